@@ -9,7 +9,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 )
 
-func TestADrillIsForetoldOrRefused(t *testing.T) {
+func TestDrillIsPredictedOrRefused(t *testing.T) {
 	tests := map[string]struct {
 		change func(*cluster.Status)
 		kind   string

@@ -6,7 +6,7 @@ import (
 )
 
 // The previous holder has looked for a better host and found none.
-func TestAnUnwellHostThatWasChosenNeedNotLookForASuccessor(t *testing.T) {
+func TestAnUnhealthyHostThatWasChosenNeedNotLookForASuccessor(t *testing.T) {
 	well, chosen := Health{Known: true, Healthy: true}, LeaseChanged{Leading: true, Term: 4, Chosen: true}
 	for name, c := range map[string]struct {
 		state State

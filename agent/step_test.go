@@ -225,7 +225,7 @@ func (s *scenario) others(word, rest string, err error) Event {
 		return Found{Request: s.request(), To: &cluster.Member{Name: rest, Healthy: true, Addresses: []string{"192.0.2.10/32"}}}
 	case "found-earlier":
 		return Found{Request: s.request(), To: &cluster.Member{Name: rest, Healthy: true}}
-	case "found-unwell":
+	case "found-unhealthy":
 		return Found{Request: s.request(), To: &cluster.Member{Name: rest, Able: true}}
 	case "found-none":
 		return Found{Request: s.request(), Err: errors.New("no other healthy member is in contact")}
@@ -322,7 +322,7 @@ func describe(a Action) string {
 		return describeCondition(a.Condition)
 	case FindSuccessor:
 		return strings.TrimSuffix("find successor "+strings.TrimPrefix(strconv.Quote(a.Target), `""`), " ") +
-			map[lease.Fitness]string{lease.Unwell: ", unwell if need be"}[a.Least]
+			map[lease.Fitness]string{lease.Unwell: ", unhealthy if necessary"}[a.Least]
 	case Prepare:
 		what := map[[2]bool]string{{true, true}: "prepare", {false, true}: "look again", {false, false}: "record"}[[2]bool{a.Warm, a.Recheck}]
 		return fmt.Sprintf("%s to hand over to %s: %s", what, a.To.Name, a.Reason) +

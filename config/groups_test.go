@@ -55,7 +55,7 @@ func groupBeside() Config {
 	return top
 }
 
-// ownOf returns a group with the defaults that it has from the outermost level.
+// ownOf returns a group with the defaults that it has from the top level.
 func ownOf(top Config, name string, addresses ...vip.Address) *Config {
 	c := top
 	c.Group, c.Groups = name, nil

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestTheSecretIsReadAnewAtEachUse(t *testing.T) {
+func TestSecretIsReadAtEachUse(t *testing.T) {
 	for _, mode := range []string{"600", "400"} {
 		dir := playground(t)
 		lay(t, dir, "k "+mode+" 0")

@@ -23,7 +23,7 @@ func (f *follower) gets(c raft.AppendEntriesRequest) {
 	f.hears(bytes.NewReader(appendCall(f.t, c)))
 }
 
-func TestALogThatConflictsBehindASnapshotIsMended(t *testing.T) {
+func TestALogThatConflictsBehindASnapshotIsRepaired(t *testing.T) {
 	for name, test := range map[string]struct {
 		snapshot uint64      // the last entry of the snapshot, of term 4
 		before   []*raft.Log // the entries after the snapshot, from the same leader

@@ -68,7 +68,7 @@ func TestTheBestMemberSucceeds(t *testing.T) {
 	})
 }
 
-func TestAnUnwellMemberThatMustLeadBeginsNoLeaseUntilItIsTheLastResort(t *testing.T) {
+func TestAnUnhealthyMemberThatMustLeadBeginsNoLeaseUntilItIsTheLastResort(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)

@@ -500,7 +500,7 @@ func TestAHostThatLeavesRemovesTheLogsOfItsGroupsAfterItsIdentity(t *testing.T) 
 	})
 }
 
-func TestAHostThatHasLostTheLogOfAGroupDoesNotBeginItAnew(t *testing.T) {
+func TestAHostThatHasLostTheLogOfAGroupDoesNotBootstrapItAgain(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formGroups(t, 3, "web")

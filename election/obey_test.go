@@ -75,7 +75,7 @@ func TestTwoClustersBecomeOne(t *testing.T) {
 }
 
 // A clock that is wrong is no reason to destroy anything.
-func TestNoHostBeginsAnewForWhatPasses(t *testing.T) {
+func TestTransientErrorsAdviseNoWipe(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 2, half)
@@ -188,7 +188,7 @@ func (h *host) refuses() error {
 	return err
 }
 
-func TestACloneBeginsAnewBesideItsOriginal(t *testing.T) {
+func TestCloneJoinsAsANewMemberBesideItsOriginal(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
@@ -213,7 +213,7 @@ func TestACloneBeginsAnewBesideItsOriginal(t *testing.T) {
 	})
 }
 
-func TestHostsThatAreAllOnOtherMachinesFormTheirClusterAnew(t *testing.T) {
+func TestHostsThatAreAllOnOtherMachinesFormANewCluster(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)

@@ -28,7 +28,7 @@ func TestASuccessorIsAskedHowItIsNow(t *testing.T) {
 
 // A holder that is stopped takes the best successor there is. A successor that was chosen in this
 // way need not look for a better member before it holds.
-func TestAHostThatIsUnwellTakesOverAtOnceFromAHolderThatFoundNobodyBetter(t *testing.T) {
+func TestAHostThatIsUnhealthyTakesOverAtOnceFromAHolderThatFoundNobodyBetter(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)

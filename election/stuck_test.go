@@ -51,7 +51,7 @@ func TestAMemberThatCannotHoldLeadsOnToOneThatCanIfItAloneHasTheWholeLog(t *test
 
 // A member stood for election and lost its power before any other member heard of that. The member
 // is a term ahead, with a shorter log.
-func TestAMemberThatStoodInVainDoesNotBlockTheElection(t *testing.T) {
+func TestFailedCandidateDoesNotBlockTheElection(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)

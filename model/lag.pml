@@ -130,9 +130,9 @@ active proctype cluster() {
 	:: atomic { follow() }
 	:: atomic { call() }
 #ifdef WITHOUT_LOG	/* the log is not scanned for removals at startup */
-	:: atomic { remembers = 0; printf("| the follower starts anew\n") }
+	:: atomic { remembers = 0; printf("| the follower restarts\n") }
 #else
-	:: atomic { remembers = written; printf("| the follower starts anew\n") }
+	:: atomic { remembers = written; printf("| the follower restarts\n") }
 #endif
 	od
 }

@@ -159,7 +159,7 @@ inline survey(i, a, b) {
 #define gives_up	lost
 #endif
 
-/* Host 2 has waited in vain for an election by host 1 and the witness. */
+/* Host 2 has timed out waiting for an election by host 1 and the witness. */
 inline do_without_witness() {
 	restored[2] && !waited && leader == NOBODY && gives_up ->
 	waited = 1;

@@ -232,7 +232,7 @@ func (d *aDaemon) says(want ...string) {
 	}
 }
 
-func TestTheExitCodeSaysWhetherOnlyTheOperatorCanMendIt(t *testing.T) {
+func TestExitCodeSaysWhetherOnlyTheOperatorCanFixIt(t *testing.T) {
 	config := theHost(t)
 	d := start(t, config, nil)
 	d.answers("init")

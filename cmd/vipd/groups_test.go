@@ -10,7 +10,7 @@ import (
 	"github.com/vipd/vipd/internal/test/testkit"
 )
 
-// One daemon runs two groups. The outermost level of its configuration has no addresses.
+// One daemon runs two groups. The top level of its configuration has no addresses.
 func TestOneDaemonRunsSeveralGroups(t *testing.T) {
 	ownNetwork(t)
 	const groups = "groups:\n  web: {vip: {interface: lo, addresses: [192.0.2.1]}}\n  db: {vip: {interface: lo, addresses: [192.0.2.2]}}\n"

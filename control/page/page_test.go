@@ -250,7 +250,7 @@ func TestTheLastMoveIsExplained(t *testing.T) {
 }
 
 // The port gives an outsider two seconds for an answer, and a stream of events lasts longer.
-func TestAStreamOfEventsOutlastsThePatienceOfThePort(t *testing.T) {
+func TestEventStreamOutlastsThePortsTimeout(t *testing.T) {
 	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestAnAppointmentIsKeptOrMissed(t *testing.T) {
+func TestScheduledSwitchoverIsDueOrMissed(t *testing.T) {
 	at := time.Date(2026, 12, 24, 2, 0, 0, 0, time.UTC)
 	for _, test := range []struct {
 		at          time.Time
@@ -24,7 +24,7 @@ func TestAnAppointmentIsKeptOrMissed(t *testing.T) {
 	}
 }
 
-func TestANewAppointmentReplacesTheOldOne(t *testing.T) {
+func TestScheduledSwitchoverReplacesTheEarlierOne(t *testing.T) {
 	at := time.Date(2026, 12, 24, 2, 0, 0, 0, time.UTC)
 	s := State{}.Apply(Command{Appoint: &Appointment{At: at, Node: "vm2"}}).Apply(Command{Appoint: &Appointment{At: at.Add(time.Hour)}})
 	if s.Appointment.Node != "" || !s.Appointment.At.Equal(at.Add(time.Hour)) {

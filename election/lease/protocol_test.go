@@ -394,7 +394,7 @@ func TestFitnessAMemberThatIsNotAbleHoldsNothing(t *testing.T) {
 	}
 }
 
-func TestFitnessAHolderThatIsMerelyUnwellGoesOnAndBeginsNothing(t *testing.T) {
+func TestFitnessAHolderThatIsMerelyUnhealthyGoesOnAndBeginsNothing(t *testing.T) {
 	b := newBench(t)
 	b.Acknowledged(7, "a", 10_000)
 	b.SetFitness(Unwell)

@@ -115,7 +115,7 @@ func TestSuccessorWaitsOutTheRecordedTimeout(t *testing.T) {
 	})
 }
 
-func TestSuccessorWaitsAnew(t *testing.T) {
+func TestSuccessorRestartsItsWait(t *testing.T) {
 	for name, change := range map[string]func(*site){
 		"in another term":    func(s *site) { s.vm2.lease("", 6) },
 		"for another record": func(s *site) { s.vm1.tell("", failed()) },

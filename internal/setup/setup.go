@@ -310,10 +310,10 @@ func (s *setup) prepareCleanUp(ctx context.Context) error {
 const enterGrace = 3 * time.Second
 
 func (s *setup) enter(ctx context.Context) error {
-	patient, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	detached, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(enterGrace, cancel) })()
-	err := s.Daemon.Enter(patient)
+	err := s.Daemon.Enter(detached)
 	if err == nil {
 		return nil
 	}

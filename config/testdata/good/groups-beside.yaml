@@ -1,4 +1,4 @@
-# A group beside the addresses of the outermost level.
+# A group beside the addresses of the top level.
 node: {name: vm1, address: 10.11.12.4}
 vip: {interface: eth0, addresses: [192.0.2.10]}
 checks: [{name: web, tcp: 80}]

@@ -1,4 +1,4 @@
-# Two services that prefer different hosts. The outermost level has no addresses.
+# Two services that prefer different hosts. The top level has no addresses.
 node: {name: vm1, address: 10.11.12.4, priority: 120}
 cluster: {expect: [10.11.12.4, 10.11.12.5, 10.11.12.6], secret_file: /etc/vipd/secret}
 preempt: true

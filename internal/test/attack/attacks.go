@@ -20,7 +20,7 @@ type attack struct {
 	spread      bool          // the callers use many addresses instead of one
 	smallBuffer bool          // the connection accepts almost no unread data
 	inside      bool          // the attack comes from an unprivileged user on the third host
-	patient     bool          // the attack lasts long enough to show that slow connections are closed
+	long        bool          // the attack lasts long enough to show that slow connections are closed
 	outsider    bool          // the attacker has a certificate of the cluster, and every order must be refused
 }
 
@@ -68,7 +68,7 @@ func floods() []attack {
 func slowness() []attack {
 	hello := clientHello(joiner())
 	return []attack{
-		{name: "drip", does: "a TLS client hello, a byte a second, on 500 connections", callers: 500, speak: drip(hello, 1), pause: moment, patient: true},
+		{name: "drip", does: "a TLS client hello, a byte a second, on 500 connections", callers: 500, speak: drip(hello, 1), pause: moment, long: true},
 		{name: "drip-spread", does: "the same from 64 addresses", callers: 500, speak: drip(hello, 1), pause: moment, spread: true},
 		{
 			name: "drip-middle", does: "the client hello at once, what follows a byte a second", callers: 500,
@@ -76,7 +76,7 @@ func slowness() []attack {
 		},
 		{
 			name: "deaf", does: "a whole handshake, then requests whose answers nobody reads", callers: 200,
-			speak: asJoiner(deaf(request("POST", "/cluster", "{}"))), pause: moment, smallBuffer: true, patient: true,
+			speak: asJoiner(deaf(request("POST", "/cluster", "{}"))), pause: moment, smallBuffer: true, long: true,
 		},
 	}
 }
@@ -114,7 +114,7 @@ func handshakes() []attack {
 		},
 		{
 			name: "key-update", does: "key updates that ask for one, without end, answers unread", callers: 16,
-			speak: sealed(keyUpdates), smallBuffer: true, patient: true,
+			speak: sealed(keyUpdates), smallBuffer: true, long: true,
 		},
 		{
 			name: "no-certificate", does: "members' protocols without a certificate", callers: 8,
@@ -150,12 +150,12 @@ func probing() []attack {
 		{name: "probe-flood", does: "probes, as fast as 16 callers can", at: health, callers: 16, speak: exchange(request("GET", "/", ""))},
 		{
 			name: "probe-drip", does: "a request, a byte a second", at: health, callers: 200,
-			speak: drip([]byte(request("GET", "/", "")), 1), pause: moment, patient: true,
+			speak: drip([]byte(request("GET", "/", "")), 1), pause: moment, long: true,
 		},
 		{name: "probe-header", does: "a header without end", at: health, callers: 16, speak: endless(huge)},
 		{
 			name: "probe-deaf", does: "requests whose answers nobody reads", at: health, callers: 200,
-			speak: deaf(request("GET", "/", "")), pause: moment, smallBuffer: true, patient: true,
+			speak: deaf(request("GET", "/", "")), pause: moment, smallBuffer: true, long: true,
 		},
 	}
 }

@@ -51,7 +51,7 @@ func (s *stage) strike(ctx context.Context, a attack, length time.Duration) (don
 	if err != nil {
 		return done, err
 	}
-	if a.patient {
+	if a.long {
 		length = max(length, lifeLimit+2*time.Second)
 	}
 	ctx, cancel := context.WithTimeout(ctx, length+waitLimit)

@@ -41,7 +41,7 @@ func newTestRig(t *testing.T) *rig {
 
 // Each kind of fault alone, at the holder: the fault can begin and end, and then one holder is
 // back. Package internal/test/lab tests the effect of each fault.
-func TestEveryKindIsMended(t *testing.T) {
+func TestEveryKindIsRepaired(t *testing.T) {
 	t.Parallel()
 	const parts = 3 // each has a lab of its own
 	for part := range parts {
@@ -49,12 +49,12 @@ func TestEveryKindIsMended(t *testing.T) {
 			t.Parallel()
 			r := newTestRig(t)
 			all := r.kinds()
-			mendEach(t, r, all[part*len(all)/parts:(part+1)*len(all)/parts])
+			repairEach(t, r, all[part*len(all)/parts:(part+1)*len(all)/parts])
 		})
 	}
 }
 
-func mendEach(t *testing.T, r *rig, kinds []kind) {
+func repairEach(t *testing.T, r *rig, kinds []kind) {
 	for i, k := range kinds {
 		wholeAgain(t, r)
 		p := planned{kind: k, holder: true, lasts: 100 * time.Millisecond, seed: uint64(i)}

@@ -272,17 +272,17 @@ func diskFull(r *rig, b blow) (func() error, string, error) {
 func diskSlow(r *rig, b blow) (func() error, string, error) {
 	each := time.Duration(1+b.random.IntN(300)) * time.Millisecond
 	r.disks[b.host].Slow(each)
-	return r.mendDisk(b.host), fmt.Sprintf("%v each", each), nil
+	return r.repairDisk(b.host), fmt.Sprintf("%v each", each), nil
 }
 
 func diskFails(r *rig, b blow) (func() error, string, error) {
 	r.disks[b.host].Fail()
-	return r.mendDisk(b.host), "", nil
+	return r.repairDisk(b.host), "", nil
 }
 
 func diskHangs(r *rig, b blow) (func() error, string, error) {
 	r.disks[b.host].Hang()
-	return r.mendDisk(b.host), "", nil
+	return r.repairDisk(b.host), "", nil
 }
 
 func noFiles(r *rig, b blow) (func() error, string, error) {

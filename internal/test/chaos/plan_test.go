@@ -39,7 +39,7 @@ func TestEveryKindIsPlannedSoonerOrLater(t *testing.T) {
 
 // In about half of the rounds all faults end at the same time, which is the hardest case to recover
 // from.
-func TestSomeRoundsAreMendedAtOnce(t *testing.T) {
+func TestSomeRoundsAreRepairedAtOnce(t *testing.T) {
 	together := 0
 	for number := range 100 {
 		faults := plan(1, number, 3, kinds())

@@ -32,7 +32,7 @@ type record struct {
 type round struct {
 	Number   int
 	From, To time.Duration
-	Mended   time.Duration // when the last fault had ended and the last dead daemon was started
+	Repaired time.Duration // when the last fault had ended and the last dead daemon was started
 	Back     time.Duration // from then until one host answered and went on answering; negative if none did in time
 	Holder   string        // the name of that host
 	Failure  string        // why no holder came back; empty if one did
@@ -114,8 +114,8 @@ func (r record) calm() []lab.Span {
 	var calm []lab.Span
 	for _, free := range r.quiet() {
 		for _, round := range r.Rounds {
-			if round.Back >= 0 && round.Mended >= free.From && round.Mended <= free.To {
-				free.From = max(free.From, round.Mended+round.Back)
+			if round.Back >= 0 && round.Repaired >= free.From && round.Repaired <= free.To {
+				free.From = max(free.From, round.Repaired+round.Back)
 			}
 		}
 		calm = append(calm, free)

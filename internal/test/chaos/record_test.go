@@ -21,8 +21,8 @@ func sample() record {
 			{Round: 2, Kind: "loss", From: 7 * second, To: 8 * second},
 		},
 		Rounds: []round{
-			{Number: 1, From: 0, Mended: 4 * second, Back: 500 * time.Millisecond},
-			{Number: 2, From: 6 * second, Mended: 8 * second, Back: -1, Failure: "it did not"},
+			{Number: 1, From: 0, Repaired: 4 * second, Back: 500 * time.Millisecond},
+			{Number: 2, From: 6 * second, Repaired: 8 * second, Back: -1, Failure: "it did not"},
 		},
 		Answers: []lab.Span{
 			{From: 0, To: 2500 * time.Millisecond, Answered: 1},

@@ -120,8 +120,8 @@ func (r *rig) possible(progress io.Writer) ([]kind, error) {
 	return slices.DeleteFunc(all, func(k kind) bool { return k.name == memoryPressure }), nil
 }
 
-// mendDisk returns a function that repairs the disk of h.
-func (r *rig) mendDisk(h *lab.Host) func() error {
+// repairDisk returns a function that repairs the disk of h.
+func (r *rig) repairDisk(h *lab.Host) func() error {
 	return func() error { r.disks[h].Stop(); return nil }
 }
 

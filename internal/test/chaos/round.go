@@ -40,7 +40,7 @@ func (r *rig) round(ctx context.Context, number int, faults []planned) (round, e
 		all.Go(func() { failures[i] = r.happen(ctx, number, p) })
 	}
 	all.Wait()
-	result.Mended = r.allRun(r.Prober.Now())
+	result.Repaired = r.allRun(r.Prober.Now())
 	r.recover(ctx, &result)
 	result.To = r.Prober.Now()
 	return result, errors.Join(failures...)
@@ -127,7 +127,7 @@ func (r *rig) recover(ctx context.Context, result *round) {
 		return
 	}
 	since := r.steadySince(holder)
-	result.Holder, result.Back = holder.Name, max(0, since-result.Mended)
+	result.Holder, result.Back = holder.Name, max(0, since-result.Repaired)
 }
 
 // whole waits until all hosts name one leader, and this leader alone has answered for 2 × detect.

@@ -66,7 +66,7 @@ func TestDiskFaultsBreakWhatTheyName(t *testing.T) {
 	}
 }
 
-func TestAHangingDiskHoldsWritesUntilItIsMended(t *testing.T) {
+func TestAHangingDiskHoldsWritesUntilItIsRepaired(t *testing.T) {
 	d, dir := newDisk(t)
 	f, err := os.Create(filepath.Join(dir, "file"))
 	if err != nil {
@@ -116,7 +116,7 @@ func TestAFullDiskHasNoRoomUntilItIsEmptied(t *testing.T) {
 
 // A lab is closed while a disk hangs and a program waits for the disk. Still nothing is left;
 // newTestLab checks that.
-func TestCloseMendsAHangingDisk(t *testing.T) {
+func TestCloseRepairsAHangingDisk(t *testing.T) {
 	l := newTestLab(t, Config{Hosts: 1})
 	h := l.Hosts[0]
 	d, err := h.InstallDisk("data", 8)

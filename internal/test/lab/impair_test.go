@@ -25,7 +25,7 @@ func impair(t *testing.T, l *Lab, paths []Path, how Impairment) (repair func()) 
 	}
 }
 
-func TestCutsOfPathsAddUpAndAreMendedOneByOne(t *testing.T) {
+func TestCutsOfPathsAddUpAndAreRepairedOneByOne(t *testing.T) {
 	t.Parallel()
 	l := newTestLab(t, Config{})
 	vm1, vm2, vm3 := l.Hosts[0], l.Hosts[1], l.Hosts[2]

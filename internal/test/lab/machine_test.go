@@ -62,7 +62,7 @@ func TestSignalAllReachesEveryProcessOfThatHostOnly(t *testing.T) {
 }
 
 // A service that repeatedly opens a file, or takes more and more memory, and reports the results.
-func TestExhaustedLimitsAreFeltAndMended(t *testing.T) {
+func TestExhaustedLimitsAreFeltAndRepaired(t *testing.T) {
 	t.Parallel()
 	l := newTestLab(t, Config{Hosts: 1})
 	tests := []struct {
@@ -107,7 +107,7 @@ func TestExhaustedLimitsAreFeltAndMended(t *testing.T) {
 	}
 }
 
-func TestStarvingTakesProcessorsUntilItIsMended(t *testing.T) {
+func TestStarvingTakesProcessorsUntilItIsRepaired(t *testing.T) {
 	l := newTestLab(t, Config{Hosts: 1})
 	repair, err := l.Starve(2)
 	if err != nil {
@@ -142,7 +142,7 @@ func TestTheGateIsDetachedByHand(t *testing.T) {
 	}
 }
 
-func TestGarbageIsSentUntilMend(t *testing.T) {
+func TestGarbageIsSentUntilRepair(t *testing.T) {
 	l := newTestLab(t, Config{Hosts: 2})
 	binary := vipdOf(t)
 	h := l.Hosts[0]

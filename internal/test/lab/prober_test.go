@@ -113,7 +113,7 @@ func waited(t Timeline) time.Duration {
 	return sum
 }
 
-func TestWholeAsksAnewWhoHolds(t *testing.T) {
+func TestWholeAsksAgainWhoHolds(t *testing.T) {
 	t.Parallel()
 	l := newTestLab(t, Config{})
 	p := startProber(t, l)

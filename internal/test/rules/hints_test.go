@@ -77,17 +77,17 @@ var hints = []hint{
 	{
 		"this host is a clone or its disk was moved",
 		"a clone of a member; a member on another machine; all members on other machines",
-		"TestACloneBeginsAnewBesideItsOriginal",
+		"TestCloneJoinsAsANewMemberBesideItsOriginal",
 	},
 	{
 		"stop vipd, empty the data directory, start vipd, and run the join command",
 		"data of a version before TLS, on one host or on all",
-		"TestHostsThatAreAllOnOtherMachinesFormTheirClusterAnew",
+		"TestHostsThatAreAllOnOtherMachinesFormANewCluster",
 	},
 	{
 		"if all hosts say this, start with `vipd init` on one of them",
 		"the end of the two hints above",
-		"TestHostsThatAreAllOnOtherMachinesFormTheirClusterAnew",
+		"TestHostsThatAreAllOnOtherMachinesFormANewCluster",
 	},
 	{"the disk of the one that wants to join was copied or set back", "a join with the id of a member", "TestACopyOfAFreshHostGetsAnIDOfItsOwn"},
 	{"if they are two clusters, each has a holder", "a join by a member of another cluster", "TestTwoClustersBecomeOne"},

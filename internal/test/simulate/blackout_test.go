@@ -10,7 +10,7 @@ import (
 // After a power cut the record of the cluster still says that all hosts are healthy, but their checks
 // fail now. The lead must not go from host to host, with an election each time, until all hosts
 // have reported; see checkHandOverRate.
-func TestHostsThatComeBackUnwellDoNotPassTheLeadAround(t *testing.T) {
+func TestHostsThatComeBackUnhealthyDoNotPassTheLeadAround(t *testing.T) {
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := runSeed(t, seed, Profile{Nodes: 3, Detect: 500 * time.Millisecond, Rounds: 3, Every: 15, Faults: 40, Weight: map[string]int{"all lose their power": 1}})
@@ -22,7 +22,7 @@ func TestHostsThatComeBackUnwellDoNotPassTheLeadAround(t *testing.T) {
 }
 
 // A holder that is stopped hands over, so that no member has to notice its loss first.
-func TestAHolderThatIsStoppedHandsOverToAHostThatIsUnwellIfThereIsNoOther(t *testing.T) {
+func TestAHolderThatIsStoppedHandsOverToAHostThatIsUnhealthyIfThereIsNoOther(t *testing.T) {
 	setRandom(t, 1)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(1, Profile{Nodes: 3, Detect: 10 * time.Second})

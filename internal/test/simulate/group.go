@@ -193,7 +193,7 @@ func (w *world) checkGroupRecovery() {
 		}
 	}
 	g.mu.Lock()
-	g.totals.Mended++
+	g.totals.Recoveries++
 	g.mu.Unlock()
 	g.settled()
 }

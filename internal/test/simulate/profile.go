@@ -170,7 +170,7 @@ type Totals struct {
 	Refusals   int     // refused reloads of that operator
 	Outages    int     // how often the groups were changed while a host was down, and all had a holder
 	Relayed    int     // clients' packets that another host has passed on to the holder
-	Mended     int     // how often a holder was found after the faults had stopped
+	Recoveries int     // how often a holder was found after the faults had stopped
 	Worst      Longest // the longest time until then, in units of detect, if no back-off kept all hosts from holding
 	Backoff    Longest // the longest time until then, in seconds, if one did
 }
@@ -219,7 +219,7 @@ func (t *Totals) Add(o Totals) {
 	t.Refusals += o.Refusals
 	t.Outages += o.Outages
 	t.Relayed += o.Relayed
-	t.Mended += o.Mended
+	t.Recoveries += o.Recoveries
 	t.Worst.add(o.Worst)
 	t.Backoff.add(o.Backoff)
 }
@@ -233,6 +233,6 @@ func (t Totals) String() string {
 		"%d times a holder, within %.1f detect times%s, or within %.0f s where all hosts were in a back-off%s",
 		t.Runs, t.Virtual.Hours(), t.Detects, t.Faults, t.Openings, t.Regained, t.Transfers, t.Changes, t.Hooks,
 		t.UnitStarts, t.Claims, t.Fencings, t.Resets, t.Pauses, t.Freezes, t.Drills, t.Restarts, t.Rotations, t.Reloads,
-		t.Refusals, t.Outages, t.Relayed, t.Mended,
+		t.Refusals, t.Outages, t.Relayed, t.Recoveries,
 		t.Worst.Time, t.Worst.source(), t.Backoff.Time, t.Backoff.source())
 }

@@ -54,7 +54,7 @@ func (w *world) converge() {
 			problem = w.anyWarning()
 		}
 		if problem == "" {
-			w.count(&w.totals.Mended)
+			w.count(&w.totals.Recoveries)
 			w.upheld(invConverges)
 			return
 		}

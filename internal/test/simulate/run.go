@@ -165,7 +165,7 @@ func (w *world) checkRecovery() {
 	}
 	w.timeline.add("run", "a host holds %s after the last fault; all were in a back-off for %s", took, backoff)
 	w.mu.Lock()
-	if w.totals.Mended++; backoff > 0 {
+	if w.totals.Recoveries++; backoff > 0 {
 		w.totals.Backoff.add(Longest{took.Seconds(), w.seed, w.detect})
 	} else {
 		w.totals.Worst.add(Longest{float64(took) / float64(w.detect), w.seed, w.detect})

@@ -69,7 +69,7 @@ func TestItemOfARemovedGroupStartsOnTheSameHostOnlyAfterItsEnd(t *testing.T) {
 				r.within(3*time.Second, "web stops", web.unitsRest)
 				r.within(3*time.Second, "the item runs", func() bool { return r.vm1.runsItem(roamingUnit) })
 				r.throughout(time.Second, "the default group serves", r.vm1.isServing)
-			}, laidOut(layout{"": {inside}, "web": {outside}}), func(h *host) { releasesUnwell(h.group) })
+			}, laidOut(layout{"": {inside}, "web": {outside}}), func(h *host) { releasesUnhealthy(h.group) })
 		})
 	}
 }

@@ -164,7 +164,7 @@ func TestRestartDoesNotHealAHost(t *testing.T) {
 		time.Sleep(100 * time.Millisecond)
 		r.restart(r.vm1)
 		r.throughout(2*time.Second, "the host is unhealthy", func() bool { return r.vm1.session().agent.State().Told.Reason != "" })
-	}, releasesUnwell, writing(func(c *config.Config) { c.Checks[0].Rise = 20 }))
+	}, releasesUnhealthy, writing(func(c *config.Config) { c.Checks[0].Rise = 20 }))
 }
 
 // The last stop before the restart has timed out, so the record says that the units may run.
@@ -179,7 +179,7 @@ func TestRestartedStandbyStopsAUnitThatIsStartedByHand(t *testing.T) {
 		r.vm1.units.systemd.Queue(r.vm1.unitNames()[0], true)
 		r.within(time.Second, "the unit starts", func() bool { return !stopped() })
 		r.within(time.Second, "vipd stops it", stopped)
-	}, releasesUnwell, quickStopTimeout)
+	}, releasesUnhealthy, quickStopTimeout)
 }
 
 // refusingGate is a platform that can't take over the gate of the previous process.

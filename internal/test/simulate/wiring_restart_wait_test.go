@@ -45,7 +45,7 @@ func TestRestartWaitsForAHookAndRefusesASecondOrder(t *testing.T) {
 		if s := d.hookState(); s.running != "" {
 			r.t.Errorf("the hook was interrupted: %+v", s)
 		}
-	}, b.install, releasesUnwell)
+	}, b.install, releasesUnhealthy)
 }
 
 func TestRestartEndsWhenTheDaemonStops(t *testing.T) {
@@ -89,7 +89,7 @@ func TestRestartWaitsForAHookThatBeginsMeanwhile(t *testing.T) {
 		if r.restart(r.vm1); d.hookState().running != "" || d.hookState().last == string(agent.Master) {
 			r.t.Errorf("the hook was interrupted: %+v", d.hookState())
 		}
-	}, b.install, releasesUnwell)
+	}, b.install, releasesUnhealthy)
 }
 
 func TestRestartWaitsWhileAVIPIsInTwoGroups(t *testing.T) {
@@ -153,7 +153,7 @@ func TestRestartWaitsForAReloadUntilItsCommandEnds(t *testing.T) {
 			cancel()
 			release()
 		}
-	}, releasesUnwell, rewiring(func(_ *vipd, cfg *daemon.Config) {
+	}, releasesUnhealthy, rewiring(func(_ *vipd, cfg *daemon.Config) {
 		cfg.Fit = func(context.Context, *config.Config) error { fit.pass(); return nil }
 	}))
 }
@@ -197,7 +197,7 @@ func TestRestartTriesAgainIfOneGroupWasNotSuspended(t *testing.T) {
 		if r.restart(r.vm1); attempts < 2 {
 			r.t.Error("the first attempt has succeeded")
 		}
-	}, b.install, kernel.inKernelOfVM1, twoGroups, func(h *host) { releasesUnwell(h.group) })
+	}, b.install, kernel.inKernelOfVM1, twoGroups, func(h *host) { releasesUnhealthy(h.group) })
 }
 
 // The new process could not wait for the script of a check.

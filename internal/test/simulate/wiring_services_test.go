@@ -65,7 +65,7 @@ func TestMasterHookDoesNotRunAfterAFailedStart(t *testing.T) {
 		if calls := r.calls(string(agent.Master)); len(calls) != 1 {
 			r.t.Errorf("the MASTER hooks are %+v", calls)
 		}
-	}, releasesUnwell)
+	}, releasesUnhealthy)
 }
 
 func TestUnitThatDiesFailsTheServiceAtOnce(t *testing.T) {
@@ -88,7 +88,7 @@ func TestUnitThatStopsLateIsReportedUntilThen(t *testing.T) {
 		r.within(2*time.Second, "the cluster records the failure", failed)
 		r.throughout(time.Second, "the failure stays on record", failed)
 		r.within(3*time.Second, "the failure ends", func() bool { return !failed() })
-	}, quickStopTimeout, releasesUnwell)
+	}, quickStopTimeout, releasesUnhealthy)
 }
 
 func TestAgentThatIsUnusableMakesTheHostUnable(t *testing.T) {
@@ -100,7 +100,7 @@ func TestAgentThatIsUnusableMakesTheHostUnable(t *testing.T) {
 		r.vm1.touchUnits()
 		r.vm1.resources.agents.Break("monitor", notInstalled)
 		r.within(3*time.Second, "the host says why it can't hold", func() bool { return strings.Contains(d.agent.State().Hook.Obstacle, "default-disk") })
-	}, releasesUnwell)
+	}, releasesUnhealthy)
 }
 
 func TestShutdownAsksForTheTimeThatTheUnitsNeed(t *testing.T) {
@@ -139,7 +139,7 @@ func TestShutdownOfTheHostEndsTheDaemon(t *testing.T) {
 		r.vm1.touchUnits()
 		r.vm1.units.systemd.ShutDown()
 		r.within(time.Second, "the daemon is told to end", ended.Load)
-	}, rewiring(func(_ *vipd, cfg *daemon.Config) { cfg.Terminate = func() { ended.Store(true) } }), releasesUnwell)
+	}, rewiring(func(_ *vipd, cfg *daemon.Config) { cfg.Terminate = func() { ended.Store(true) } }), releasesUnhealthy)
 }
 
 func (r *rig) removeDefaultGroup() string { return r.reloadWith(layout{"web": {inside}}) }
@@ -226,7 +226,7 @@ func TestNamedGroupThatFailsWithoutAServiceRunsNoHook(t *testing.T) {
 		if r.failGroup(web); d.hookState().last != "FAULT" {
 			r.t.Errorf("the hooks are at %+v", d.hookState())
 		}
-	}, twoGroups, func(h *host) { releasesUnwell(h.group) })
+	}, twoGroups, func(h *host) { releasesUnhealthy(h.group) })
 }
 
 // A unit does not stop, so the reload lasts while it asks www, which can't start, to fence this host.
@@ -241,7 +241,7 @@ func TestRemovedDefaultGroupStartsNothingDuringTheReload(t *testing.T) {
 		r.throughout(time.Second, "it stays stopped", rests)
 		r.letGo()
 		r.throughout(time.Second/2, "STOP was the last hook", func() bool { return len(r.calls("FAULT")) == 0 && len(r.calls("STOP")) == 1 })
-	}, laidOut(layout{"": {outside}}, "www"), releasesUnwell, quickStopTimeout)
+	}, laidOut(layout{"": {outside}}, "www"), releasesUnhealthy, quickStopTimeout)
 }
 
 func TestPrepareHookThatFailsRefusesTheTransfer(t *testing.T) {
@@ -267,7 +267,7 @@ func TestStatusShowsAHookThatFollowsTheJobsOfTheUnits(t *testing.T) {
 		want("FAULT")
 		r.vm1.shutDown()
 		want("STOP")
-	}, releasesUnwell)
+	}, releasesUnhealthy)
 }
 
 func TestShutdownOfTheHostNeedsNoWayToEndTheDaemon(t *testing.T) {

@@ -24,15 +24,15 @@ func (r *rig) startInPrepareHook(h *host) (runs func() bool) {
 	return runs
 }
 
-// prepareInVain runs the prepare hook of h for a switchover that does not follow.
-func (r *rig) prepareInVain(h *host) {
+// prepareWithoutMove runs the prepare hook of h for a switchover that does not follow.
+func (r *rig) prepareWithoutMove(h *host) {
 	r.t.Helper()
 	r.must(h.session().agent.Prepare(r.t.Context()))
 }
 
 func TestPrepareHookMayStartAUnit(t *testing.T) {
 	wired(t, Profile{Nodes: 2, TwoVoters: true, Units: true}, func(r *rig) {
-		r.prepareInVain(r.vm2)
+		r.prepareWithoutMove(r.vm2)
 		r.throughout(3*time.Second, "the unit runs", r.startInPrepareHook(r.vm2))
 	}, withPrepareHook)
 }
@@ -40,7 +40,7 @@ func TestPrepareHookMayStartAUnit(t *testing.T) {
 func TestWarmupDoesNotDelayTheRetryOfAStopForWhichTheHolderWaits(t *testing.T) {
 	wired(t, withResource, func(r *rig) {
 		r.strand(r.vm3)
-		r.prepareInVain(r.vm3)
+		r.prepareWithoutMove(r.vm3)
 		r.vm3.breakStop(ocftest.None)
 		r.moveTo(r.vm2)
 		r.awaitService(r.vm2)
@@ -49,7 +49,7 @@ func TestWarmupDoesNotDelayTheRetryOfAStopForWhichTheHolderWaits(t *testing.T) {
 
 func TestWarmupEndsWhenAnotherHostTakesOver(t *testing.T) {
 	wired(t, withFencedUnits, func(r *rig) {
-		r.prepareInVain(r.vm3)
+		r.prepareWithoutMove(r.vm3)
 		r.startInPrepareHook(r.vm3)
 		r.moveTo(r.vm2)
 		if r.awaitService(r.vm2); r.fencings() > 0 {
@@ -60,7 +60,7 @@ func TestWarmupEndsWhenAnotherHostTakesOver(t *testing.T) {
 
 func TestWarmupEndsBeforeTheHolderFencesThatHost(t *testing.T) {
 	wired(t, withFencedUnits, func(r *rig) {
-		r.prepareInVain(r.vm3)
+		r.prepareWithoutMove(r.vm3)
 		runs := r.startInPrepareHook(r.vm3)
 		r.within(4*time.Second, "the unit stops", func() bool { return !runs() })
 		r.throughout(3*time.Second, "vm1 serves, and fences nobody", func() bool { return r.vm1.isServing() && r.fencings() == 0 })

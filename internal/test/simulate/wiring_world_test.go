@@ -189,8 +189,8 @@ func (r *rig) says(h *host, code diag.Code) diag.Diagnostic {
 	return diag.Diagnostic{}
 }
 
-// releasesUnwell is a set-up with which a single host stops its service while its check fails.
-func releasesUnwell(h *host) { h.settings.ReleaseUnwell = true }
+// releasesUnhealthy is a set-up with which a single host stops its service while its check fails.
+func releasesUnhealthy(h *host) { h.settings.ReleaseUnwell = true }
 
 // letGo makes the check of the only host fail, and waits until it begins to stop its service.
 func (r *rig) letGo() {

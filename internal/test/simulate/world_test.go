@@ -313,7 +313,7 @@ func TestAWriteThatACrashCutsOffIsDoneOrNot(t *testing.T) {
 	})
 }
 
-func TestWhatWasWrittenIntoACutLinkArrivesAfterItIsMended(t *testing.T) {
+func TestWhatWasWrittenIntoACutLinkArrivesAfterItIsRepaired(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(1, Profile{Nodes: 2, Detect: time.Second})
 		a, b := w.hosts[0].spawn().process, w.hosts[1].spawn().process
