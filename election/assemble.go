@@ -53,11 +53,11 @@ func (h *localHost) assemble(cfg Config) *Node {
 	n.membership.witness = n.Witness
 	n.witnessFails = n.Witness.fails
 	n.downtimeTracker = &downtimeTracker{
-		raftGroup: n.raftGroup, reporter: n.reporter, replicator: n.replicator, peers: n.peers, disk: cfg.Disk,
+		raftGroup: n.raftGroup, reporter: n.reporter, replicator: n.replicator, peers: n.peers, marks: h.marks, disk: cfg.Disk,
 		started: cfg.Now(), stamped: cfg.Disk.Stamped(), due: make(chan struct{}, 1),
 		writing: make(chan struct{}, 1),
 	}
-	if h.restore().Yielded { // the timestamp may be of a holder that the winner's history lacks
+	if h.restore().pending() { // the timestamp may be of a holder in a log that this host has discarded
 		n.downtimeTracker.stamped = time.Time{}
 	}
 	n.casting = &casting{raftGroup: n.raftGroup, pairing: h.pairing, peers: n.peers, reporter: n.reporter, tenures: n.downtimeTracker}

@@ -33,6 +33,7 @@ type downtimeTracker struct {
 	reporter   *reporter // knows why this host lost its lease
 	replicator *replicator
 	peers      *peers
+	marks      *marks
 	ledger     downtime.Cache
 	writing    chan struct{} // semaphore: held from reading the ledger until its successor is committed
 	disk       datadir.Disk
@@ -193,7 +194,7 @@ func (w *downtimeTracker) heldUntil(history cluster.History) (lease.Instant, clu
 				return cmp.Or(t.ended, w.now()), cluster.Exact
 			}
 		}
-		if at := w.protocol.HeardIn(c.Term); at != 0 {
+		if at := w.protocol.HeardIn(c.Term); at != 0 && !w.marks.hadRestoredLeader(w.group, c.Term) {
 			return at, cluster.AtMost
 		}
 		if c.To != w.name {
@@ -219,6 +220,12 @@ func (w *downtimeTracker) currentDowntime() time.Duration {
 type lastHeld struct {
 	Ago      time.Duration    `json:"ago"`
 	Measured cluster.Accuracy `json:"measured"`
+	Change   time.Time        `json:"change,omitzero"` // of the member's last change of holder before that term; none up to 0.5.0
+}
+
+// fits is false if the estimate is about a holder that h lacks, such as one that restored hosts have elected.
+func (l lastHeld) fits(h cluster.History) bool {
+	return l.Change.IsZero() || slices.ContainsFunc(h, func(c cluster.Change) bool { return c.Time.Equal(l.Change) })
 }
 
 // answerLastHeld answers a new holder that does not know when its predecessor
@@ -226,7 +233,7 @@ type lastHeld struct {
 func (w *downtimeTracker) answerLastHeld(_ context.Context, term uint64) (lastHeld, error) {
 	before := slices.DeleteFunc(slices.Clone(w.machine.State().History), func(c cluster.Change) bool { return c.Term >= term })
 	until, accuracy := w.heldUntil(before)
-	return lastHeld{w.now().Sub(until), accuracy}, nil
+	return lastHeld{w.now().Sub(until), accuracy, before.Last().Time}, nil
 }
 
 // findLastHeld returns the most accurate estimate of when the VIPs were last held before term. It asks the peers unless
@@ -254,7 +261,7 @@ func (w *downtimeTracker) findLastHeld(ctx context.Context, term uint64) (until 
 		if m.ID == string(w.self) || m.Address == cluster.StoredAddress {
 			continue
 		}
-		if l, err := w.ask(ctx, m, term); err == nil {
+		if l, err := w.ask(ctx, m, term); err == nil && l.fits(st.History) {
 			consider(l)
 		}
 	}

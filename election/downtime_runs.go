@@ -32,7 +32,7 @@ type ownRun struct {
 // noteRun begins or ends a run. expired is when a lease last ran out, which ends a run whatever t says.
 // The caller must hold w.mu.
 func (w *downtimeTracker) noteRun(t cluster.Tenure, expired, now lease.Instant) {
-	up, next := t.Held && t.Up, downtime.Run{Host: w.name, Term: t.Term, Began: time.Now()}
+	up, next := t.Held && t.Up, downtime.Run{Host: w.name, Term: t.Term, ID: time.Now().UnixMilli(), Began: time.Now()}
 	if n := len(w.runs); n > 0 {
 		last := &w.runs[n-1]
 		if !last.Over() && up && last.Term == t.Term && expired <= last.since {

@@ -36,6 +36,7 @@ type marks struct {
 	unsaved  bool
 	contacts map[raft.ServerID]markContact
 	behind   map[raft.ServerID][]string // each peer's last [markReport.Behind]
+	suspect  map[string]uint64          // by the ID of the group, see [marks.hadRestoredLeader]
 
 	restoreChanged broadcast
 	diverged       chan struct{} // closed once the disk says that the logs must be discarded
@@ -98,7 +99,7 @@ func newMarks(h *localHost, stored storedMarks) *marks {
 	m := &marks{
 		host: h, run: datadir.NewID(), due: make(chan struct{}, 1), diverged: make(chan struct{}),
 		own: stored.Own, peers: make(map[raft.ServerID]lineage.Mark), restore: stored.Restore, contacts: make(map[raft.ServerID]markContact),
-		behind: make(map[raft.ServerID][]string),
+		behind: make(map[raft.ServerID][]string), suspect: make(map[string]uint64),
 	}
 	maps.Copy(m.peers, stored.Peers)
 	return m
@@ -256,6 +257,14 @@ func (m *marks) isBehind(member raft.ServerID, g cluster.Group) bool {
 	return slices.Contains(m.behind[member], g.ID)
 }
 
+// hadRestoredLeader reports whether this host has revealed a restore to the leader of a term. Its own log may have
+// another tenure in that term.
+func (m *marks) hadRestoredLeader(g cluster.Group, term uint64) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.suspect[g.ID] == term
+}
+
 func (m *marks) report(to raft.ServerID) markReport {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -267,6 +276,11 @@ func (m *marks) report(to raft.ServerID) markReport {
 func (m *marks) learn(peer raft.ServerID, theirs markReport) {
 	m.mu.Lock()
 	m.behind[peer] = theirs.Behind
+	for group, log := range theirs.Logs {
+		if log.Leads && !theirs.Own.Has(m.peers[peer]) {
+			m.suspect[group] = log.Term
+		}
+	}
 	restored := !m.own.Has(theirs.Yours) && !leftOut(ruleRestore)
 	if last := theirs.Own.Last(); theirs.Own.Has(m.peers[peer]) && m.peers[peer] != last {
 		m.peers[peer], m.unsaved = last, true

@@ -55,6 +55,7 @@ type logSummary struct {
 	LastIndex uint64          `json:"last_index"`
 	Voters    []raft.ServerID `json:"voters"` // sorted
 	Restored  bool            `json:"restored,omitempty"`
+	Leads     bool            `json:"leads,omitempty"`    // in Term; never sent up to 0.5.0
 	Expected  []voterAddress  `json:"expected,omitempty"` // the voters as far as the host knows; its log may be too old. Earlier releases send none
 	// NoWitness says that the host cannot use the object of the witness.
 	NoWitness bool `json:"no_witness,omitempty"`
@@ -63,7 +64,7 @@ type logSummary struct {
 func (m *raftGroup) summarize() logSummary {
 	s := logSummary{Term: m.raft.CurrentTerm(), Voters: slices.Sorted(slices.Values(m.view.Voters())), Restored: m.Restored()}
 	s.LastIndex, s.LastTerm = m.view.LastEntry()
-	s.Expected, s.NoWitness = m.expectedVoters(), m.witnessFails()
+	s.Leads, s.Expected, s.NoWitness = m.view.Leading(s.Term), m.expectedVoters(), m.witnessFails()
 	return s
 }
 

@@ -18,6 +18,7 @@ type Run struct {
 	Host   string    `json:"host"`
 	Term   uint64    `json:"term"`
 	Number int       `json:"number,omitempty"` // of the runs in that term
+	ID     int64     `json:"id,omitempty"`     // tells runs apart if restored hosts have used a term again
 	Began  time.Time `json:"began"`            // by the clock of the leader that has recorded it, like Ended
 	Legacy bool      `json:"legacy,omitempty"` // derived from a change of holder that an earlier release has recorded
 	End
@@ -66,7 +67,8 @@ func (l Ledger) Wants(r Run, term uint64) bool {
 	if !known {
 		return i > 0 || len(l.Runs) == 0 // otherwise it is in the totals
 	}
-	return r.Over() && (!l.isLate(i, term) || l.Runs[i].Measured != cluster.Exact)
+	same := r.ID == l.Runs[i].ID || l.Runs[i].Legacy
+	return same && r.Over() && (!l.isLate(i, term) || l.Runs[i].Measured != cluster.Exact)
 }
 
 // isLate reports whether another leader than that of term has begun the run after the one with index i.

@@ -68,6 +68,23 @@ func TestLedgerTakesAnEndOnlyFromTheClockThatBeginsTheNextRun(t *testing.T) {
 	}
 }
 
+func TestLedgerTakesNoEndFromAnotherRunOfTheSameTerm(t *testing.T) {
+	report := run(2, 40, 60, false)
+	report.ID = 40
+	for name, test := range map[string]struct {
+		stored Run
+		taken  bool
+	}{
+		"the same run":  {Run{Term: 2, ID: 40}, true},
+		"another run":   {Run{Term: 2, ID: 1}, false},
+		"a derived run": {Run{Term: 2, Legacy: true}, true},
+	} {
+		if l, _ := (Ledger{Runs: []Run{test.stored}}).With(report, 3); l.Last().Over() != test.taken {
+			t.Errorf("%s: %+v", name, l.Last())
+		}
+	}
+}
+
 func TestLedgerKeepsItsTotalWhenItDropsPeriods(t *testing.T) {
 	for _, reason := range []string{"why", strings.Repeat("<", 300)} {
 		var l Ledger
