@@ -14,8 +14,9 @@
  *                fencing.timeout is enough for the other host's agent.
  *   -DAVAILABLE  the mode available, where a ground proves nothing: hosts that have
  *                exchanged their ledgers have one open gate at most.
- *   -DPROBE      with AVAILABLE: never two open gates, if the probe sees the peer's gate,
- *                one host probes at a time, and the peer's takeover is too old by then.
+ *   -DPROBE      with AVAILABLE: never two open gates, if the probe sees the gate of a
+ *                peer that is eligible, one host probes at a time, and the peer's takeover
+ *                is too old by then.
  *   -DGROW       the vote is removed, and a third host joins.
  *   -DLOG        terms and entries instead of gates: only a takeover loses a committed
  *                entry, and the hosts never both discard their logs.
@@ -48,6 +49,7 @@
 typedef Host {
 	bit up;
 	byte gate;	/* the members on which its deadline rests */
+	bit released;	/* it is ineligible and has removed the VIPs, so no probe sees its gate */
 	/* in memory */
 	bit met;	/* it has met its peer or taken over */
 	bit giving;
@@ -207,8 +209,8 @@ inline give() {
 #endif
 #if defined(WITHOUT_GROUND)	/* silence is enough */
 #define GROUND		true
-#elif defined(PROBE)
-#define GROUND		(!peer.gate && !peer.recent && peer.ground != FOUND)
+#elif defined(PROBE)		/* the silence has outlasted a lease that rests on this host */
+#define GROUND		((!peer.gate || peer.released && peer.gate == ON_VOTE) && !peer.recent && peer.ground != FOUND)
 #else
 #define GROUND		CONFIRMED	/* or the device reports "off" */
 #endif
@@ -263,6 +265,16 @@ inline takeOver(t) {
 #else
 #define UNBROKEN	true
 #endif
+
+/* The rule "release". */
+
+inline release() {
+	me.released = 1;
+#ifndef WITHOUT_RELEASE_CUT	/* the lease of an ineligible host runs out */
+	me.gate = me.gate & ~ON_VOTE;
+#endif
+	printf("| %c becomes ineligible, and removes the VIPs\n", NAME)
+}
 
 /* Raft. */
 
@@ -334,11 +346,16 @@ active [2] proctype host() {
 		peer.follows = 1; me.follows = 0; sure = sure && i == 0;
 #endif
 		printf("| %c holds with its peer's acknowledgement\n", NAME) }
-	:: d_step { KEEPS(i) && UNBROKEN && !(peer.gate & ON_PEER) -> me.gate = me.gate | ON_VOTE; me.follows = 0;
+	:: d_step { KEEPS(i) && UNBROKEN && !me.released && !(peer.gate & ON_PEER) -> me.gate = me.gate | ON_VOTE; me.follows = 0;
 		printf("| %c holds with the vote\n", NAME); check() }
 	:: d_step { me.gate & ON_PEER -> me.gate = me.gate & ~ON_PEER; printf("| the acknowledgement of %c's peer expires\n", NAME) }
 	:: d_step { me.gate & ~ON_PEER -> me.gate = me.gate & ON_PEER; printf("| %c's other acknowledgements expire\n", NAME) }
 	:: d_step { me.recent -> me.recent = 0; printf("| %c's takeover becomes too old\n", NAME) }
+#endif
+
+#ifdef PROBE
+	:: d_step { me.up && !me.released -> release() }
+	:: d_step { me.up && me.released -> me.released = 0; printf("| %c is eligible again\n", NAME) }
 #endif
 
 #ifdef FENCE
