@@ -16,7 +16,7 @@ var pairRules = map[string]struct {
 	harm   string // a part of the violation without the rule
 }{
 	"pair: meet":      {pair.Confirm, invOneGate, bootBehindSplit, "two gates are open"},
-	"pair: take over": {pair.Fence, invOneGate, answerLate, "two gates are open"},
+	"pair: take over": {pair.Confirm, invOneGate, returnAfterConfirmation, "two gates are open"},
 	"pair: yield":     {pair.Available, invOverlapIsRecorded, (*nemesis).splitPair, "the history says 0s"},
 	"pair: members":   {pair.Confirm, invCommandSurvives, (*nemesis).keepFreeze, "had not got"},
 	"pair: lapse":     {pair.Available, invOneGate, resumeBehindBlockedPort, "two gates are open"},
@@ -49,6 +49,22 @@ func resumeBehindBlockedPort(n *nemesis, holder *host) {
 	n.checkTakeover(holder.peer(), n.takeoverTime(), "a hang")
 	d.process.resume()
 	time.Sleep(6 * n.detect)
+}
+
+// returnAfterConfirmation boots a host that was confirmed to be off. It meets its peer while that waits for the old gate.
+func returnAfterConfirmation(n *nemesis, holder *host) {
+	holder.retire()
+	time.Sleep(3 * n.detect)
+	n.running.Go(func() { holder.peer().session().confirm(holder) })
+	time.Sleep(n.detect / 4)
+	holder.reinstate()
+	time.Sleep(n.detect / 2)
+	n.setSplit(true)
+	time.Sleep(6 * n.detect)
+}
+
+func TestPairIgnoresALateAnswerOfAFenceDevice(t *testing.T) {
+	staged(t, withoutGroups(pairOf(pair.Fence)), invOneGate, answerLate)
 }
 
 // answerLate lets a device report a host as off, which boots, meets its peer and holds before that answer arrives.
