@@ -26,6 +26,7 @@ type casting struct {
 	tenures  *downtimeTracker
 
 	mu      lease.Mutex // held while the vote is cast
+	mayHold bool        // see [casting.setEligible]; guarded by mu
 	giving  atomic.Bool
 	reached atomic.Pointer[pair.Vote] // the last vote whose log this host has matched
 	skipped atomic.Bool               // the vote has sent Raft to a later term
@@ -81,10 +82,29 @@ func (c *casting) firstTerm() uint64 {
 // isConfigured reports whether the group has a casting vote among its voters. It has none during a change of the mode.
 func (c *casting) isConfigured() bool { return slices.ContainsFunc(c.view.Voters(), pair.IsVoter) }
 
+// restsOnProbes reports whether only this host's answers for the VIPs keep a silent peer from taking over.
+func (c *casting) restsOnProbes() bool {
+	return pair.ModeOf(c.pairing.state.Load().Ledger.Voter) == pair.Available && len(c.view.Voters()) >= 3
+}
+
+// setEligible ends the vote's part of the lease before an ineligible host removes the VIPs (Rule "release"). Otherwise
+// the peer could take over during the rest of the lease, and this host hold again without a probe.
+func (c *casting) setEligible(eligible bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	was := c.mayHold
+	if c.mayHold = eligible; was && c.hasReleased() && c.isConfigured() {
+		c.protocol.Stored.Cut()
+	}
+}
+
+// hasReleased reports whether Rule "release" keeps the vote out of the lease. The caller must hold c.mu.
+func (c *casting) hasReleased() bool { return !c.mayHold && c.restsOnProbes() && !leftOut(ruleRelease) }
+
 // hasLapsed reports whether the vote may start no lease, because the peer may have taken over unnoticed (Rule "lapse").
 func (c *casting) hasLapsed() bool {
 	s := c.pairing.state.Load()
-	if pair.ModeOf(s.Ledger.Voter) != pair.Available || len(c.view.Voters()) < 3 || leftOut(ruleLapse) {
+	if !c.restsOnProbes() || leftOut(ruleLapse) {
 		return false
 	}
 	_, until := c.protocol.Current()

@@ -120,7 +120,7 @@ func (c *casting) acknowledge(id raft.ServerID, term uint64, wait time.Duration)
 	if !c.counts(term) {
 		return errNotKept
 	}
-	if !c.hasLapsed() {
+	if !c.hasLapsed() && !c.hasReleased() {
 		c.protocol.Stored.Cast(id, term, sent)
 	}
 	return nil

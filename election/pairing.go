@@ -30,6 +30,7 @@ const (
 	ruleYield    = "pair: yield"
 	ruleMembers  = "pair: members"
 	ruleLapse    = "pair: lapse"
+	ruleRelease  = "pair: release"
 )
 
 // pairing keeps this host's ledger, and implements [pair.Votes]. pairing_meet.go exchanges the ledger with the peer, and

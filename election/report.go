@@ -89,6 +89,7 @@ func (r *reporter) applyFitness() {
 	defer r.applying.Unlock()
 	r.mu.Lock()
 	fitness, cutOff := r.condition.Fitness, r.cutOff
+	eligible := fitness != lease.Unable // otherwise the caller of SetCondition removes the VIPs
 	if r.heldBack {
 		fitness = min(fitness, lease.Unwell)
 	}
@@ -96,6 +97,7 @@ func (r *reporter) applyFitness() {
 	if cutOff || r.store.Full() {
 		fitness = lease.Unable
 	}
+	r.casting.setEligible(eligible)
 	r.protocol.SetFitness(fitness)
 	signal(r.due)
 }

@@ -51,7 +51,10 @@ func Pairs(seed uint64) Profile {
 		maps.Copy(p.Weight, map[string]int{"fence device fails": 2, "fence devices unreachable": 1, "host dies with its device": 1})
 	}
 	if c.in(5) {
-		p = p.withRegrouping()
+		return p.withRegrouping()
+	}
+	if p.Exclusive = p.Pair == pair.Available && c.in(2); p.Exclusive {
+		p.Weight["primary changes"] = 4
 	}
 	return p
 }

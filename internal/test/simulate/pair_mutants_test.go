@@ -21,3 +21,15 @@ func TestMutantsOfAPair(t *testing.T) {
 		})
 	}
 }
+
+func TestMutantsOfAPairsRelease(t *testing.T) {
+	lease.LeaveOut = "pair: release"
+	defer func() { lease.LeaveOut = "" }()
+	for name, s := range releases {
+		t.Run(name, func(t *testing.T) {
+			if w := s.playOn(t, slowPair(name == "stop")); !w.overlap {
+				t.Errorf("the violations are %q\n%s", w.broken, w.timeline)
+			}
+		})
+	}
+}
