@@ -205,6 +205,7 @@ func (w *world) checkClose(h *host) {
 		return // only the default group knows that the daemon was told to stop
 	}
 	w.judgeLocked(invFrozenStays, false).unlessStalled(h).unless(exExclusiveCheck, d.agent != nil && d.agent.State().Health.Excluded != "").
+		unless(exSplitPair, w.pairing.isSplit()). // the loser must yield
 		unless(exRolledBack, w.rolledBack).orFail("%s gives up its lease, and the cluster is frozen", h.name)
 }
 

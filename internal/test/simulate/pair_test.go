@@ -139,6 +139,22 @@ func TestPairElectsTheWinnerAgainBeforeTheLoserHasItsLog(t *testing.T) {
 	})
 }
 
+func TestPairEndsASplitAlthoughTheLoserIsFrozen(t *testing.T) {
+	p := withoutGroups(pairOf(pair.Available))
+	p.Units = true // only a holder whose start has taken time counts as pinned
+	staged(t, p, invSplitHeals, func(n *nemesis, loser *host) {
+		if err := loser.freezeNow(); err != nil {
+			t.Error(err)
+		}
+		time.Sleep(10 * n.detect)
+		n.setSplit(true)
+		n.waitUntil(func() bool { return len(n.reached()) == 2 })
+		n.setSplit(false)
+		time.Sleep(10 * n.detect)
+		n.thaw(loser.peer().session())
+	})
+}
+
 func TestPairKeepsItsHolderThroughARestart(t *testing.T) {
 	inEachMode(t, invRestartKeepsVotes, (*nemesis).restartQuietly)
 }
