@@ -72,6 +72,9 @@ func (d *decision) noteBindable(e Bindable) {
 	}
 	if d.Addresses.Obstacle != "" && e.Err == "" {
 		d.Addresses.BindErr = ""
+		if d.Addresses.Complete {
+			d.Network.markRecovered()
+		}
 	}
 	d.noteObstacle(&d.Addresses.Obstacle, e.Err)
 }

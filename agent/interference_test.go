@@ -37,6 +37,7 @@ func TestWhoeverWorksAgainstVipdIsNamedAndNobodyElse(t *testing.T) {
 	}{
 		{"takes the address off the holder", []Event{lease, Bound{}}, Drifted{Missing: true}, "removed a VIP while this host held it"},
 		{"the link of the holder went", []Event{lease, Bound{}, Bindable{Err: "the interface is down"}}, Drifted{Missing: true}, ""},
+		{"an obstacle kept it away", []Event{lease, Bound{}, Bindable{Err: "in two groups"}, Bindable{}}, Drifted{Missing: true}, ""},
 		{"puts the address on another host", nil, Drifted{Strays: []string{"192.0.2.1/24 on eth0"}}, "put 192.0.2.1/24 on eth0"},
 		{"puts it on the holder", []Event{lease, Bound{}}, Drifted{Strays: []string{"192.0.2.1/24 on eth0"}}, ""},
 		{"something else changes", nil, Drifted{}, ""},

@@ -10,7 +10,7 @@ import (
 type Network struct {
 	Faulty    bool      // the last known obstacle is such a fault
 	Tolerated time.Time // until when it is ignored; zero if none is being ignored
-	Recovered bool      // an ignored fault has ended, and may have taken VIPs and routes with it
+	Recovered bool      // a fault has ended while this host held, and may have taken VIPs and routes with it
 }
 
 // networkFault is an error of [Kernel].Bindable that the interfaces cause.
@@ -51,7 +51,10 @@ func (n Network) waits() bool { return !n.Tolerated.IsZero() }
 // overdue reports whether the interfaces must be examined again.
 func (n Network) overdue(now time.Time) bool { return n.waits() && !now.Before(n.Tolerated) }
 
-// takeRecovered reports, once, that an ignored fault has ended.
+// markRecovered records the end of an obstacle that this host has held through.
+func (n *Network) markRecovered() { n.Recovered = true }
+
+// takeRecovered reports, once, that a fault has ended.
 func (n *Network) takeRecovered() (recovered bool) {
 	recovered, n.Recovered = n.Recovered, false
 	return recovered
