@@ -20,7 +20,8 @@ type scene struct {
 func newScene() *scene {
 	s := &scene{Status: cluster.Status{ID: "vm1", Term: 2, Detect: time.Second, Needed: 2}, Knowledge: Knowledge{Reports: map[string]readiness.Report{}}}
 	for _, name := range []string{"vm1", "vm2", "vm3"} {
-		s.Members = append(s.Members, cluster.MemberStatus{Member: cluster.Member{ID: name, Name: name, Able: true, Healthy: true}, Voter: true})
+		m := cluster.Member{ID: name, Name: name, Version: "1", Able: true, Healthy: true}
+		s.Members = append(s.Members, cluster.MemberStatus{Member: m, Voter: true})
 		s.Reports[name] = readiness.Report{Links: map[string]readiness.Link{"vm1": {}, "vm2": {}, "vm3": {}}, Groups: map[string]readiness.Part{"": {}}}
 	}
 	s.Leader = s.Members[0].Member
@@ -101,6 +102,14 @@ func TestAssessJudgesOnlyWhatTheReportsShow(t *testing.T) {
 		"only the holder fences": {
 			func(s *scene) { s.set("vm1", readiness.Part{Settings: []string{"hooks.fence"}}) },
 			Unknown, "vm2", diag.CodeSettingMissing,
+		},
+		"the log has not said yet that vm3 is a witness": {
+			func(s *scene) {
+				s.set("vm1", readiness.Part{Settings: []string{"hooks.fence"}})
+				s.set("vm2", readiness.Part{Settings: []string{"hooks.fence"}})
+				s.Members[2].Version = ""
+			},
+			Ready, "vm2", "",
 		},
 		"the same services":         {func(s *scene) { s.lists("a b", "a b") }, Ready, "vm2", ""},
 		"a service is missing":      {func(s *scene) { s.lists("a b", "a") }, Unknown, "vm2", diag.CodeSettingMissing},

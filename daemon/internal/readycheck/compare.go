@@ -82,6 +82,7 @@ func (v view) missingKeys(m, other cluster.Member) (missing []string) {
 	for _, key := range v.part(other).Settings {
 		switch {
 		case !reported, m.Witness, slices.Contains(own.Settings, key), key == readiness.ServicesKey && own.Notifies:
+		case m.Version == "": // this host has not applied its record yet, and it may be a witness
 		case key == readiness.CloudKey && m.ID == v.Leader.ID: // that is critical, and has its own diagnostic
 		case key == readiness.FenceKey && v.part(other).Fencing != nil:
 			missing = append(missing, "fencing")
