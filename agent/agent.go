@@ -72,6 +72,9 @@ type Config struct {
 	ValidFor func() time.Duration
 	Lease    <-chan struct{} // signalled when the lease may have changed
 	Drift    <-chan struct{} // signalled when interfaces, addresses or filters have changed
+	// BeforeBind, if set, precedes each Bind of the kernel, and its error counts as Bind's. It may block, since the
+	// agent checks the lease again afterwards.
+	BeforeBind func() error
 	// AwaitProbes agrees with the successor on a time at which the load
 	// balancer's probes will detect the switchover immediately, and blocks until
 	// then. Neither host changes state meanwhile.

@@ -38,6 +38,7 @@ type host struct {
 	broken    error         // of the gate
 	bindTime  time.Duration // how long Bind waits for the kernel
 	lookTime  time.Duration // how long Bound waits for the kernel, with its answer ready
+	grantTime time.Duration
 	hookTime  time.Duration
 	hookDies  time.Duration // how long the hook takes to end after it was killed
 	did       []string
@@ -59,6 +60,7 @@ func startWith(ctx context.Context, p Policy) *host {
 		Policy: p, Election: h, Mover: h, Holders: h, Kernel: kernelModel{h}, Hooks: hookModel{h}, Validity: 3 * time.Second, Lease: h.changed, Drift: h.drift,
 		AwaitProbes: func(_ context.Context, to cluster.Member) { h.note("appoint " + to.Name); time.Sleep(5 * time.Second) },
 		Alive:       func() { h.set(func() { h.alive++ }) }, Log: zap.NewNop(),
+		BeforeBind: h.awaitGrant,
 	})
 	go func() {
 		h.agent.Run(ctx)
@@ -67,6 +69,13 @@ func startWith(ctx context.Context, p Policy) *host {
 	h.agent.Report(HealthChanged{Healthy: true})
 	time.Sleep(200 * time.Millisecond)
 	return h
+}
+
+func (h *host) awaitGrant() error {
+	var wait time.Duration
+	h.set(func() { wait = h.grantTime })
+	time.Sleep(wait)
+	return nil
 }
 
 // set changes or reads the model under its lock.

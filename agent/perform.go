@@ -64,18 +64,7 @@ func (a *Agent) performKernel(action Action) Event {
 	k := a.cfg.Kernel
 	switch action.(type) {
 	case Bind:
-		if !a.mayBind() {
-			return a.lease()
-		}
-		if err := a.bind(); err != nil {
-			_, ofRoutes := errors.AsType[routingError](err)
-			obstacle := k.Bindable()
-			return Bound{Err: hint.Text(err), Obstacle: hint.Text(obstacle), OfRoutes: ofRoutes, Tolerate: tolerance(obstacle)}
-		}
-		if a.State().Addresses.Obstacle != "" { // Bind succeeds on an interface without a carrier
-			return Bound{Obstacle: hint.Text(k.Bindable())}
-		}
-		return Bound{}
+		return a.bind()
 	case ResetConnections:
 		if err := k.ResetConnections(); err != nil {
 			a.cfg.Log.Warn("cannot reset the connections to the VIPs", zap.String("error", hint.Text(err)))
@@ -98,10 +87,32 @@ type routingError interface {
 	AddressesBound()
 }
 
-func (a *Agent) bind() error {
-	validFor := a.cfg.validity()
-	defer a.extendExpiry(validFor)
-	return a.cfg.Kernel.Bind(validFor)
+// bind binds the VIPs. If the lease has ended, it reports that instead.
+func (a *Agent) bind() Event {
+	if !a.mayBind() {
+		return a.lease()
+	}
+	var err error
+	if a.cfg.BeforeBind != nil {
+		if err = a.cfg.BeforeBind(); !a.mayBind() {
+			return a.lease()
+		}
+	}
+	k := a.cfg.Kernel
+	if err == nil {
+		validFor := a.cfg.validity()
+		err = k.Bind(validFor)
+		a.extendExpiry(validFor)
+	}
+	if err != nil {
+		_, ofRoutes := errors.AsType[routingError](err)
+		obstacle := k.Bindable()
+		return Bound{Err: hint.Text(err), Obstacle: hint.Text(obstacle), OfRoutes: ofRoutes, Tolerate: tolerance(obstacle)}
+	}
+	if a.State().Addresses.Obstacle != "" { // Bind succeeds on an interface without a carrier
+		return Bound{Obstacle: hint.Text(k.Bindable())}
+	}
+	return Bound{}
 }
 
 // expiryMargin covers the kernel's rounding of a lifetime to seconds, and the delay of its timer.

@@ -25,18 +25,15 @@ type agentKernel struct {
 	greeted   atomic.Uint64 // the term of the last greeting
 }
 
-// Bind binds the VIPs if they are granted and no other machine has them.
+// beforeBind returns nil if the VIPs are granted and no other machine has them.
 //
 // It first points the members' relays at this host. From then on this host resets the previous holder's connections,
 // and their clients reconnect at once through any member. One that still relayed to the previous holder would lose the SYN.
-func (k *agentKernel) Bind(validFor time.Duration) error {
+func (k *agentKernel) beforeBind() error {
 	if l := k.vips.Node.Lease(); l.Held && k.greeted.Swap(l.Term) != l.Term {
 		k.greet(l.Term)
 	}
-	if err := k.vips.MayBind(); err != nil {
-		return err
-	}
-	return k.Platform.Bind(validFor)
+	return k.vips.MayBind()
 }
 
 // Bindable returns why Bind would fail, or nil. It tells the agent for how long to ignore an obstacle of the interfaces.

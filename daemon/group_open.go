@@ -191,21 +191,23 @@ func (g *group) openAgent(previous *groupRecord) {
 	if cfg.Observe != nil {
 		mover, holders = cfg.Observe(node)
 	}
+	k := &agentKernel{
+		Platform:  cfg.Platform,
+		vips:      g.vips,
+		greet:     g.relay.Greet,
+		sender:    g.sender,
+		resets:    &g.resets,
+		tolerance: g.tolerance,
+	}
 	g.agent = agent.New(agent.Config{
-		Policy:   conf.Policy(g.vips.Active()),
-		Paused:   node.Paused(),
-		Resume:   g.resume(previous),
-		Election: agentElection{node, g.vips.NoteTenure},
-		Mover:    reportingMover{mover, &g.resets},
-		Holders:  s.Holders(holders),
-		Kernel: &agentKernel{
-			Platform:  cfg.Platform,
-			vips:      g.vips,
-			greet:     g.relay.Greet,
-			sender:    g.sender,
-			resets:    &g.resets,
-			tolerance: g.tolerance,
-		},
+		Policy:       conf.Policy(g.vips.Active()),
+		Paused:       node.Paused(),
+		Resume:       g.resume(previous),
+		Election:     agentElection{node, g.vips.NoteTenure},
+		Mover:        reportingMover{mover, &g.resets},
+		Holders:      s.Holders(holders),
+		Kernel:       k,
+		BeforeBind:   k.beforeBind,
 		Hooks:        s.Hooks,
 		Units:        s.Hooks,
 		Place:        s.Hooks,

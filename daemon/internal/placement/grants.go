@@ -50,8 +50,8 @@ func (k *grants) check() error {
 
 // await is check, after the wait for an imminent grant.
 func (k *grants) await() error {
-	if k.imminent.excuses(k.check()) {
-		k.imminent.await()
+	if k.imminent.excuses(k.check()) && !k.imminent.await() {
+		return k.check() // the grant is not overdue
 	}
 	err := k.check()
 	k.imminent.missed.Store(err != nil)
@@ -73,7 +73,7 @@ func (k *grants) obstacle() error {
 // expects no grant.
 type imminentGrant struct {
 	pending func(refusal error) bool // the refusal only says that the cluster has not answered yet
-	await   func()                   // blocks until the VIPs are granted, for at most grantTimeout
+	await   func() (completed bool)  // see [Group.awaitGrant]
 	missed  atomic.Bool              // Bind has failed for lack of the grant that is still missing
 }
 
@@ -101,10 +101,31 @@ func (g *Group) expectsGrant(refusal error) bool {
 	return !disputed && !errors.Is(refusal, errUnclaimed) && (g.Cluster.Established(g.Name) || g.claimed.unused.Load())
 }
 
-func (g *Group) awaitGrant() {
+// awaitGrant blocks until the VIPs are granted, for at most grantTimeout. The end of the lease interrupts it, because
+// the agent must then stop the service.
+func (g *Group) awaitGrant() (completed bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), grantTimeout)
 	defer cancel()
-	_ = g.Cluster.AwaitGrant(ctx, g.Name, conf.Addresses(g.Active())) // Bind reports the outcome
+	held := g.Node.Lease().Held // not in a grace period
+	go func() {
+		defer cancel()
+		_ = g.Cluster.AwaitGrant(ctx, g.Name, conf.Addresses(g.Active())) // Bind reports the outcome
+	}()
+	for {
+		changed, l := g.Node.NextChange(), g.Node.Lease()
+		var expiry <-chan time.Time // which is not signalled as a change
+		if l.Held {
+			expiry = time.After(l.Left + time.Millisecond)
+		} else if held {
+			return false
+		}
+		select {
+		case <-changed:
+		case <-expiry:
+		case <-ctx.Done():
+			return true
+		}
+	}
 }
 
 // vipClaim is one group's claim on its VIPs in the cluster's log.

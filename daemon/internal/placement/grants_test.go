@@ -60,10 +60,11 @@ func TestGrantsWaitForTheFirstOneWithoutAFault(t *testing.T) {
 			allowed, refusal := false, errors.New("no answer yet")
 			k := &grants{allow: func(ok bool) { allowed = ok }, parts: []*config.Config{{}}, granted: func(*config.Config) error { return refusal }}
 			k.imminent.pending = func(error) bool { return true }
-			k.imminent.await = func() {
+			k.imminent.await = func() bool {
 				if comes {
 					refusal = nil
 				}
+				return true
 			}
 			if err := k.obstacle(); err != nil || allowed {
 				t.Errorf("the host reports the obstacle %v; the gate may open: %t", err, allowed)
@@ -85,7 +86,7 @@ func TestGrantsAreAwaitedOnlyWhileAnAnswerIsPending(t *testing.T) {
 	k := &grants{allow: func(bool) {}, parts: []*config.Config{{}}}
 	k.granted = func(*config.Config) error { return refusal }
 	k.imminent.pending = func(err error) bool { return errors.Is(err, unanswered) }
-	k.imminent.await = func() { waits++ }
+	k.imminent.await = func() bool { waits++; return true }
 	for i, step := range []struct {
 		refusal, obstacle error
 		waits             int
@@ -102,5 +103,14 @@ func TestGrantsAreAwaitedOnlyWhileAnAnswerIsPending(t *testing.T) {
 		if !errors.Is(obstacle, step.obstacle) || !errors.Is(err, refusal) || waits != step.waits {
 			t.Errorf("step %d: the obstacle is %v, await returns %v, and there were %d waits", i, obstacle, err, waits)
 		}
+	}
+}
+
+func TestGrantsAreNotOverdueAfterAnInterruptedWait(t *testing.T) {
+	unanswered := errors.New("no answer yet")
+	k := &grants{allow: func(bool) {}, parts: []*config.Config{{}}, granted: func(*config.Config) error { return unanswered }}
+	k.imminent.pending, k.imminent.await = func(error) bool { return true }, func() bool { return false }
+	if err, obstacle := k.await(), k.obstacle(); !errors.Is(err, unanswered) || obstacle != nil {
+		t.Errorf("await returns %v, and the obstacle is %v", err, obstacle)
 	}
 }
