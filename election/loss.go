@@ -39,7 +39,7 @@ func (r *reporter) lost() (code, text string) {
 	case l.Late:
 		// Earlier releases look for the words "its clock stood still".
 		return diag.LostClockStopped,
-			"the others continued without this host: this host was suspended, and its clock stood still; did the hypervisor suspend or move it?"
+			"the others continued without this host: this host was probably suspended, and its clock stood still; did the hypervisor suspend or move it?"
 	case l.Unable:
 		return diag.LostIneligible, "this host can't hold the VIPs: " + r.reported().Reason
 	case l.Looked < l.Ended.Add(-r.nearEnd()):

@@ -76,7 +76,7 @@ func Explain(protocol string, err error) error {
 	case garbage, isRemoteAlert(err, versionNotSupported):
 		return &Error{"what answers there does not speak TLS 1.3", "is it vipd, and of the same version as here?"}
 	case isRemoteAlert(err, noApplicationProtocol) && protocol == Form:
-		return &Error{"the remote host has no bootstrap secret", "give it the same cluster.secret_file as here"}
+		return &Error{"the remote host is still starting, or has no bootstrap secret", "if this lasts, give it the same cluster.secret_file as here"}
 	case isRemoteAlert(err, noApplicationProtocol) && protocol == Join: // the token proves that a cluster exists
 		return &Error{"the remote host belongs to no cluster", "name a host that is a member, as the one on which the token was made; if it is one, " + sameVersion}
 	case isRemoteAlert(err, noApplicationProtocol) && strings.Contains(protocol, groupSeparator):
@@ -142,7 +142,10 @@ func Unspoken(protocols []string) error {
 	}
 	switch {
 	case slices.Equal(protocols, []string{Form}):
-		return &Error{"the caller wants to form a cluster, and this host has no secret for that", "give all hosts the same cluster.secret_file, or none"}
+		return &Error{
+			"the caller wants to form a cluster, and this host is still starting or has no secret",
+			"if this lasts, give all hosts the same cluster.secret_file, or none",
+		}
 	case IsRaft(soleProtocol(protocols)):
 		return ErrTakenForMember
 	case slices.Equal(protocols, []string{Members}), slices.Equal(protocols, []string{Join}):

@@ -134,7 +134,7 @@ func TestServerRefuses(t *testing.T) {
 		{"what it says itself when it refuses", with([]string{"none"}, good), otherVersion + `["none"]`},
 		{"a browser", with([]string{"h2", "http/1.1"}, good), otherVersion + `["h2" "http/1.1"]`},
 		{"who never comes to an end", with(slices.Repeat([]string{"x"}, 1000), good), otherVersion + "[" + strings.Repeat(`"x" `, 19) + `"x"`},
-		{"who forms a cluster", with([]string{trust.Form}, good), "the caller wants to form a cluster, and this host has no secret for that"},
+		{"who forms a cluster", with([]string{trust.Form}, good), "the caller wants to form a cluster, and this host is still starting or has no secret"},
 		{"TLS 1.2", talk(tls.Client, tls12), "the handshake failed: tls: client offered only unsupported versions: [303]"},
 
 		{"who shows no certificate", with(raft), "the handshake failed: tls: client didn't provide a certificate"},

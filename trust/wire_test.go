@@ -173,7 +173,10 @@ func TestBothWiresTrustTheSame(t *testing.T) {
 		{name: "another secret", protocol: trust.Form, client: good, server: bad, want: ends{ClientError: otherSecret, ServerError: distrusts}},
 		{
 			name: "no secret at the server", protocol: trust.Form, client: good, server: before("b"),
-			want: ends{ClientError: "the remote host has no bootstrap secret", ServerError: "the caller wants to form a cluster, and this host has no secret for that"},
+			want: ends{
+				ClientError: "the remote host is still starting, or has no bootstrap secret",
+				ServerError: "the caller wants to form a cluster, and this host is still starting or has no secret",
+			},
 		},
 		{
 			name: "a secret where a member is wanted", protocol: trust.Raft, client: trust.Keys{Member: good.Secret},
