@@ -79,7 +79,7 @@ func newSite(t *testing.T, first, second machine) *site {
 	s.host(`umask 077; echo 'the secret of the cluster that the guests form' >secret; cat >vipd.yaml <<END
 node: {name: witness, address: 10.11.12.3, witness: true}
 cluster: {expect: [10.11.12.1, 10.11.12.2, 10.11.12.3], secret_file: $PWD/secret}
-detect: 2s
+detect: 5s
 data_dir: $PWD/data
 socket: $PWD/vipd.sock
 END`)
