@@ -48,7 +48,8 @@ func (w *world) inspectClients() {
 		case checked && !h.service.answers(), slices.ContainsFunc(file.Services, h.hasFailed):
 			v.ailing = true
 		case v.failed:
-			if v.failed = false; d != nil && d.script.up && d.script.running == "" && h.kernel.armed && !h.isStalled() {
+			started := d != nil && d.script.up && d.script.running == ""
+			if v.failed = false; started && h.kernel.armed && !h.isStalled() && (file.Cloud == nil || h.hasCloudAddresses()) {
 				v.served = d
 			}
 		}
@@ -60,6 +61,11 @@ func (w *world) inspectClients() {
 	}
 	v.ailing = v.ailing && time.Since(c.ailing) <= w.noticeTime()
 	c.visits = append(c.visits, v)
+}
+
+// hasCloudAddresses reports whether the provider sends the clients to h. The caller holds world.mu.
+func (h *host) hasCloudAddresses() bool {
+	return !slices.ContainsFunc(h.kernel.gated, func(a string) bool { return h.world.provider.target(a) != h.name })
 }
 
 // hasFailed reports whether an item of the service is down or faulty on h. The caller holds world.mu.

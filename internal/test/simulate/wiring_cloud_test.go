@@ -36,6 +36,22 @@ func TestCloudAddressIsNotClaimedBeforeItsGrant(t *testing.T) {
 	}, quickProvider, laidOut(layout{"": {outside}, "db": {inside}}))
 }
 
+func TestClientsAreNotServedWhileTheCloudAddressPointsElsewhere(t *testing.T) {
+	wired(t, Profile{Nodes: 1, Cloud: true}, func(r *rig) {
+		served := func() bool {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			r.inspectClients()
+			return r.clients.visits[len(r.clients.visits)-1].served != nil
+		}
+		r.awaitClaim(outside, r.vm1)
+		r.within(time.Second, "clients are served", served)
+		if r.provider.steal(); served() {
+			r.t.Error("a client is served at a stolen address")
+		}
+	}, quickProvider, laidOut(layout{"": {outside}}))
+}
+
 var pairInCloud = Profile{Nodes: 2, TwoVoters: true, Cloud: true}
 
 func (p *provider) callCount() int {
