@@ -16,7 +16,7 @@
  *                exchanged their ledgers have one open gate at most.
  *   -DPROBE      with AVAILABLE: never two open gates, if the probe sees the gate of a
  *                peer that is eligible, one host probes at a time, and the peer's takeover
- *                is too old by then.
+ *                has led to a lease or is too old by then.
  *   -DGROW       the vote is removed, and a third host joins.
  *   -DLOG        terms and entries instead of gates: only a takeover loses a committed
  *                entry, and the hosts never both discard their logs.
@@ -55,7 +55,8 @@ typedef Host {
 	bit giving;
 	byte answer;	/* to its own call, on the way */
 	byte ground;
-	bit recent;	/* its takeover still lets the vote start a lease */
+	bit recent;	/* its takeover is not too old to let the vote start a lease */
+	bit used;	/* it has had a lease since that recent takeover */
 	bit follows;	/* it takes the peer for the leader */
 	bit leads;
 	/* on its disk */
@@ -125,7 +126,7 @@ inline store(k, v) {
 }
 
 inline stop(k) {
-	h[k].up = 0; h[k].met = 0; h[k].giving = 0; h[k].ground = 0; h[k].recent = 0; h[k].follows = 0; h[k].leads = 0;
+	h[k].up = 0; h[k].met = 0; h[k].giving = 0; h[k].ground = 0; h[k].recent = 0; h[k].used = 0; h[k].follows = 0; h[k].leads = 0;
 #ifndef WITHOUT_OWN_CALL	/* an answer to an earlier process is a meeting */
 	h[k].answer = 0;
 #endif
@@ -210,7 +211,7 @@ inline give() {
 #if defined(WITHOUT_GROUND)	/* silence is enough */
 #define GROUND		true
 #elif defined(PROBE)		/* the silence has outlasted a lease that rests on this host */
-#define GROUND		((!peer.gate || peer.released && peer.gate == ON_VOTE) && !peer.recent && peer.ground != FOUND)
+#define GROUND		((!peer.gate || peer.released && peer.gate == ON_VOTE) && (!peer.recent || peer.used) && peer.ground != FOUND)
 #else
 #define GROUND		CONFIRMED	/* or the device reports "off" */
 #endif
@@ -224,7 +225,7 @@ inline takeOver(t) {
 	v = LEDGER(t, i); store(i, v); takeovers++;
 	me.ground = 0; me.giving = 0; me.answer = 0; meet();
 #ifdef PROBE
-	me.recent = 1;
+	me.recent = 1; me.used = 0;
 #endif
 #ifdef LOG
 	lastLog[v] = me.log;
@@ -260,10 +261,12 @@ inline takeOver(t) {
 
 /* The rule "lapse". */
 
-#if defined(PROBE) && !defined(WITHOUT_LAPSE)	/* the vote starts a lease at any time */
+#if !defined(PROBE) || defined(WITHOUT_LAPSE)	/* the vote starts a lease at any time */
+#define UNBROKEN	true
+#elif defined(WITHOUT_ONE_LEASE)		/* a recent takeover starts any number of leases */
 #define UNBROKEN	(me.gate || me.recent)
 #else
-#define UNBROKEN	true
+#define UNBROKEN	(me.gate || me.recent && !me.used)
 #endif
 
 /* The rule "release". */
@@ -340,17 +343,17 @@ active [2] proctype host() {
 	/* An acknowledgement is a promise: its sender opens no gate while a lease rests on it. */
 	:: d_step { RAFT && !peer.gate -> me.gate = me.gate | ON_PEER;
 #ifdef PROBE
-		me.ground = 0; peer.ground = 0;
+		me.ground = 0; peer.ground = 0; me.used = me.recent;
 #endif
 #ifdef FENCE
 		peer.follows = 1; me.follows = 0; sure = sure && i == 0;
 #endif
 		printf("| %c holds with its peer's acknowledgement\n", NAME) }
 	:: d_step { KEEPS(i) && UNBROKEN && !me.released && !(peer.gate & ON_PEER) -> me.gate = me.gate | ON_VOTE; me.follows = 0;
-		printf("| %c holds with the vote\n", NAME); check() }
+		me.used = me.recent; printf("| %c holds with the vote\n", NAME); check() }
 	:: d_step { me.gate & ON_PEER -> me.gate = me.gate & ~ON_PEER; printf("| the acknowledgement of %c's peer expires\n", NAME) }
 	:: d_step { me.gate & ~ON_PEER -> me.gate = me.gate & ON_PEER; printf("| %c's other acknowledgements expire\n", NAME) }
-	:: d_step { me.recent -> me.recent = 0; printf("| %c's takeover becomes too old\n", NAME) }
+	:: d_step { me.recent -> me.recent = 0; me.used = 0; printf("| %c's takeover becomes too old\n", NAME) }
 #endif
 
 #ifdef PROBE
