@@ -108,7 +108,8 @@ func (c *casting) hasLapsed() bool {
 		return false
 	}
 	_, until := c.protocol.Current()
-	return until == 0 && (s.tookOver == 0 || c.now().Sub(s.tookOver) > 2*c.detect())
+	used := c.protocol.ExtendedSince(s.tookOver) && !leftOut(ruleOneLease) // the probes came before that lease
+	return until == 0 && (s.tookOver == 0 || used || c.now().Sub(s.tookOver) > 2*c.detect())
 }
 
 // awaitsTakeover reports whether this host could hold, but not on its lapsed vote. As the leader it would keep its term

@@ -30,6 +30,7 @@ const (
 	ruleYield    = "pair: yield"
 	ruleMembers  = "pair: members"
 	ruleLapse    = "pair: lapse"
+	ruleOneLease = "pair: one lease"
 	ruleRelease  = "pair: release"
 )
 

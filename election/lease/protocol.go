@@ -60,6 +60,7 @@ type Protocol struct {
 	mayHold    bool    // may hold a lease
 	mayAcquire bool    // may acquire a new lease
 	quarantine Instant // no vote, candidacy or lease before this time
+	extended   Instant // when a lease was last started or extended
 	voted      uint64  // highest term in which this member voted or campaigned
 	abdicated  uint64  // highest term whose lease this member gave up permanently
 	obeyed     uint64  // highest term in which this member accepted a TimeoutNow
@@ -225,6 +226,14 @@ func (p *Protocol) open(until, now Instant) {
 		p.promised.term, p.promised.to, p.promised.until = p.held.term, p.self, until
 	}
 	p.gate.SetDeadline(int64(until))
+	p.extended = now
+}
+
+// ExtendedSince reports whether a lease has been started or extended at or after an instant.
+func (p *Protocol) ExtendedSince(at Instant) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.extended >= at
 }
 
 // fault handles a violated invariant: it closes the gate and makes Run fail,

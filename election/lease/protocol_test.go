@@ -585,3 +585,13 @@ func TestRestoredMemberVotesOnlyForItsSponsor(t *testing.T) {
 	b.SetRestored(false, "c")
 	b.want(b.vote(9, "a", false), nil)
 }
+
+func TestExtendedSinceOutlastsTheLease(t *testing.T) {
+	b := newBench(t)
+	b.clock = 10_100
+	b.Acknowledged(7, "a", 10_000)
+	b.clock = 20_000
+	if at, after := b.ExtendedSince(10_100), b.ExtendedSince(10_101); !at || after {
+		t.Errorf("since the acknowledgement: %t, since after it: %t", at, after)
+	}
+}

@@ -33,3 +33,12 @@ func TestMutantsOfAPairsRelease(t *testing.T) {
 		})
 	}
 }
+
+// A frozen host shows this mutant only if its heartbeat resumes before Raft steps down.
+func TestMutantsOfAPairsSecondLease(t *testing.T) {
+	lease.LeaveOut = "pair: one lease"
+	defer func() { lease.LeaveOut = "" }()
+	if w := stage(interruptions["ineligible"].afterTakeover).playOn(t, slowPair(false)); !w.overlap {
+		t.Errorf("the violations are %q\n%s", w.broken, w.timeline)
+	}
+}
