@@ -113,6 +113,23 @@ func TestOutputMayHaveAnyVersion(t *testing.T) {
 	}
 }
 
+// TestAdviceMayNameDetectionOrStart covers a slow machine, on which the service's start is most of a failover.
+func TestAdviceMayNameDetectionOrStart(t *testing.T) {
+	const (
+		heading   = "HOW TO SHORTEN IT\n"
+		detection = "  Detecting the failure took 500 ms (`detect` is 500ms). `vipd doctor --watch 10m` shows whether a lower value is safe.\n"
+		start     = "  The units took 2.1 s to start.\n"
+	)
+	for advice, matches := range map[string]bool{
+		detection: true, start: true, start + detection: true,
+		"": false, "  The election took 2.1 s.\n": false, "  Detecting the failure took 500 ms.\n": false,
+	} {
+		if err := differ(heading+detection, heading+advice); (err == nil) != matches {
+			t.Errorf("advice %q: %v, want a match: %t", advice, err, matches)
+		}
+	}
+}
+
 // TestTheChinesePagesShowTheSameCommands compares the blocks, but for comments.
 func TestTheChinesePagesShowTheSameCommands(t *testing.T) {
 	translated, err := filepath.Glob("*.zh-CN.md")
@@ -186,6 +203,10 @@ func general(output string) (lines []string) {
 func differ(shown, printed string) error {
 	shown, some := strings.CutPrefix(shown, "…\n")
 	want, got := general(shown), general(printed)
+	// explain names only what took a third of the outage, so a slow start of the units can displace the detection.
+	if strings.Contains(printed, "The units took") && !strings.Contains(printed, "Detecting the failure") {
+		want = slices.DeleteFunc(want, func(line string) bool { return strings.HasPrefix(line, "Detecting the failure") })
+	}
 	if some {
 		got = slices.DeleteFunc(got, func(line string) bool { return !slices.Contains(want, line) })
 	}
