@@ -26,6 +26,7 @@ var interruptions = map[string]interruption{
 func TestPairStartsOneLeasePerTakeover(t *testing.T) {
 	for name, i := range interruptions {
 		t.Run(name, func(t *testing.T) { staged(t, slowPair(false), invOneGate, i.afterTakeover) })
+		t.Run(name+" with groups", func(t *testing.T) { staged(t, slowPair(true), invOneGate, i.afterTakeover) })
 	}
 }
 
