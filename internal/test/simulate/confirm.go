@@ -13,15 +13,20 @@ import (
 
 // An operator who follows the hints that name `vipd confirm-stopped`, and never confirms what is not true.
 
-var confirmHint = regexp.MustCompile("`vipd confirm-stopped ([^` ]+)`")
+var (
+	confirmHint   = regexp.MustCompile("`vipd confirm-stopped ([^` ]+)`")
+	nameTakenHint = regexp.MustCompile("has taken the name of the previous holder .*" + confirmHint.String())
+)
 
 // hinted returns the machine that a warning in the status of d asks to confirm; nil if there is none.
-func (d *vipd) hinted() *host {
+func (d *vipd) hinted() *host { return d.namedBy(confirmHint) }
+
+func (d *vipd) namedBy(hint *regexp.Regexp) *host {
 	w := d.host.machine().world
 	ctx, cancel := context.WithTimeout(context.Background(), w.commandTimeout())
 	defer cancel()
 	s, _ := d.operators.Status(ctx) // without a status there is no hint
-	if match := confirmHint.FindStringSubmatch(strings.Join(s.Complete().Warnings, "\n")); match != nil {
+	if match := hint.FindStringSubmatch(strings.Join(s.Complete().Warnings, "\n")); match != nil {
 		return w.named(match[1])
 	}
 	return nil
@@ -63,6 +68,19 @@ func (w *world) confirmReplaced() bool {
 	for _, d := range w.alive() {
 		m := d.host.machine()
 		if m.generation.Load() > 0 && d.agent.State().Lease.Held && d.hinted() == m {
+			d.confirm(m)
+			return true
+		}
+	}
+	return false
+}
+
+// confirmLost follows the hint about a host that `vipd recover` has left out, and whose name a new one took before the
+// fence. It does so once per loss, and reports whether it did.
+func (w *world) confirmLost() bool {
+	if d := w.serving(false); d != nil {
+		if m := d.namedBy(nameTakenHint); m != nil && w.named(m.name).losses.Load() > 0 {
+			w.named(m.name).losses.Add(-1)
 			d.confirm(m)
 			return true
 		}

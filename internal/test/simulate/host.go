@@ -82,6 +82,7 @@ type host struct {
 
 	onlyHooks  atomic.Pointer[[]string] // the file has hooks for these states in place of notify; nil: it has notify
 	generation atomic.Int64             // how often another machine has taken this one's place
+	losses     atomic.Int64             // how often it was destroyed before a `vipd recover`, less the confirmations of that
 
 	offSegment atomic.Bool // a router separates the host from the network of the VIPs
 

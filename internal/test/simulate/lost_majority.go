@@ -40,6 +40,9 @@ func loseMajority(n *nemesis) {
 	for _, h := range n.others(last) {
 		n.powerOff(h)
 		h.wipe()
+		for _, part := range h.parts() {
+			part.losses.Add(1)
+		}
 		lost = append(lost, h.name)
 	}
 	err := last.recoverWithout(lost)

@@ -187,7 +187,7 @@ func (w *world) settled() {
 		d := w.serving(true)
 		if d == nil {
 			problem = "nobody serves"
-			if w.startEverywhere() || w.confirmReplaced() || w.exempts(exAllBackOff, w.awaitsRetry()) {
+			if w.startEverywhere() || w.confirmReplaced() || w.confirmLost() || w.exempts(exAllBackOff, w.awaitsRetry()) {
 				end = time.Now().Add(time.Minute + 8*w.detect)
 			}
 			continue
