@@ -106,8 +106,8 @@ var comment = regexp.MustCompile(` *#\s.*`)
 // TestOutputMayHaveAnyVersion covers the hashes that look like something else: one commit in forty has only digits.
 func TestOutputMayHaveAnyVersion(t *testing.T) {
 	const row = "vm1  10.11.12.4:7600  holder  100   healthy  this host  %s\n"
-	for _, version := range []string{"26671824", "2667182", "26671824-dirty", "abcdefab", "1234e567", "dev"} {
-		if err := differ(fmt.Sprintf(row, "b0904649"), fmt.Sprintf(row, version)); err != nil {
+	for _, version := range []string{"0.7.0-dev.2667182", "0.7.0-dev.2667182-dirty", "0.10.0-dev.1234e56", "0.7.0-dev", "v1.0.0-dirty"} {
+		if err := differ(fmt.Sprintf(row, "v0.7.0"), fmt.Sprintf(row, version)); err != nil {
 			t.Errorf("version %s: %v", version, err)
 		}
 	}
@@ -175,7 +175,8 @@ func session(b block, hosts []string) (all []typed) {
 // variable is what differs each time that a command is typed: secrets, ids, versions, times, figures with a
 // unit and those in the last column of a table.
 var variable = regexp.MustCompile(
-	`vipdw?1\.\S+|\b[0-9a-f]{7,}\b(-dirty)?|\bdev\b|\b(?:term|entry) \d+|\b\d{4}-\d\d-\d\d(T[\d:.]+Z)?|\b\d\d:\d\d:\d\d(\.\d+)?|` +
+	`vipdw?1\.\S+|\b[0-9a-f]{7,}\b|(?:\bv[\d.]{5,}|\b[\d.]{5,}-dev)(\.\w+)?(?:-dirty)?|` +
+		`\b(?:term|entry) \d+|\b\d{4}-\d\d-\d\d(T[\d:.]+Z)?|\b\d\d:\d\d:\d\d(\.\d+)?|` +
 		`\+?\b[\d.]+ ?(ms|s|min|%|times|failed)(\W|$)|  (\d{1,6}|-)$`)
 
 var (

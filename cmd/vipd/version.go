@@ -1,6 +1,7 @@
 package main
 
 import (
+	_ "embed"
 	"fmt"
 	"regexp"
 	"runtime"
@@ -12,6 +13,11 @@ import (
 
 // The Makefile sets version: -ldflags "-X main.version=1.2.3".
 var version string
+
+// nextRelease is the number of a build without a tag. tools/version reads the same file.
+//
+//go:embed next-release.txt
+var nextRelease string
 
 // programVersion returns the version of this build. After `go install`, that is the module's.
 func programVersion() string {
@@ -25,16 +31,18 @@ func programVersion() string {
 	return moduleVersion(info.Main.Version)
 }
 
-// moduleVersion converts an untagged pseudo-version to the form of `git
-// describe --always`, so that `go install` and make report the same version.
+// moduleVersion converts a module's version to the form of tools/version, so that `go install` and make report the same.
 func moduleVersion(v string) string {
-	if untagged := regexp.MustCompile(`^v0\.0\.0-\d{14}-([0-9a-f]{7})[0-9a-f]{5}(\+dirty)?$`).FindStringSubmatch(v); untagged != nil {
-		return untagged[1] + strings.Replace(untagged[2], "+", "-", 1)
-	}
+	untagged := strings.TrimSpace(nextRelease) + "-dev"
 	if v == "" || v == "(devel)" {
-		return "dev"
+		return untagged
 	}
-	return v
+	v = strings.Replace(v, "+dirty", "-dirty", 1)
+	pseudo := regexp.MustCompile(`[-.]\d{14}-([0-9a-f]{7})[0-9a-f]{5}(-dirty)?$`).FindStringSubmatch(v)
+	if pseudo == nil {
+		return v
+	}
+	return untagged + "." + pseudo[1] + pseudo[2]
 }
 
 func versionCommand(o *options) *cobra.Command {
