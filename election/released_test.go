@@ -18,7 +18,9 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/test/compat"
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/store"
 	"github.com/vipd/vipd/store/storetest"
 	"github.com/vipd/vipd/trust"
@@ -35,7 +37,7 @@ func openReleased(t *testing.T, release string) *released {
 	t.Helper()
 	r := &released{Fixture: compat.Extract(t, release), net: newNetwork(), registers: map[string]store.Register{}}
 	time.Sleep(time.Until(r.Time().Add(time.Minute)))
-	if st := r.State(t); st.Witness.ID != "" {
+	if st := r.State(t); st.Witness.ID != "" && !pair.IsVoter(st.Witness.ID) {
 		objects := []cluster.Witness{st.Witness}
 		for _, g := range st.Groups {
 			objects = append(objects, st.Witness.For(g.ID))
@@ -121,7 +123,9 @@ func factsOf(n *Node, until time.Time) facts {
 		f.Frozen = s.Frozen.Time
 	}
 	for _, m := range s.Members {
-		f.Members = append(f.Members, fmt.Sprint(m.Name, " ", m.ID, " ", m.Voter))
+		if !pair.IsVoter(m.ID) { // the daemon's status leaves the casting vote out
+			f.Members = append(f.Members, fmt.Sprint(m.Name, " ", m.ID, " ", m.Voter))
+		}
 	}
 	for _, c := range s.History {
 		if c.Time.Before(until) {
@@ -132,6 +136,7 @@ func factsOf(n *Node, until time.Time) facts {
 }
 
 func TestTheDataOfEachReleaseOpensWhole(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	for _, release := range compat.Releases() {
 		t.Run(release, func(t *testing.T) {

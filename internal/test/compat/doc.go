@@ -12,11 +12,12 @@ const (
 	ThirdRelease  = "1167dd2" // 0.3.0
 	FourthRelease = "b090464" // 0.4.0
 	FifthRelease  = "7d6b0f7" // 0.5.0
+	SixthRelease  = "ff67d76" // 0.6.0
 )
 
 // Releases returns all released commits, the oldest first.
 func Releases() []string {
-	return []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease}
+	return []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease, SixthRelease}
 }
 
 // RestartReleases returns the releases that have `vipd restart`, the oldest first.
@@ -24,3 +25,6 @@ func RestartReleases() []string { return Releases()[3:] }
 
 // ServiceReleases returns the releases that store dirty records and service modes, the oldest first.
 func ServiceReleases() []string { return Releases()[4:] }
+
+// PairReleases returns the releases that have pairs and store the downtime, the oldest first.
+func PairReleases() []string { return Releases()[5:] }

@@ -16,6 +16,7 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/internal/pair"
 )
 
 //go:embed testdata
@@ -53,7 +54,11 @@ type Reported struct {
 	Unused   string           `json:"unused"` // a join token that is still good
 }
 
-// Extract unpacks the fixture of a release into a directory of the test.
+// PairFixture names the fixture of a pair, for one of the [PairReleases]. After a takeover and two switchovers, vm2
+// held and lost power. vm1 took over, and lost power before they met.
+func PairFixture(release string, mode pair.Mode) string { return release + "-pair-" + string(mode) }
+
+// Extract unpacks the fixture of a release, or a [PairFixture], into a directory of the test.
 func Extract(t testing.TB, release string) Fixture {
 	t.Helper()
 	f := Fixture{Dir: t.TempDir()}

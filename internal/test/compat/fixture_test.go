@@ -18,8 +18,10 @@ import (
 	"github.com/vipd/vipd/events"
 	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/outage"
+	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/test/compat"
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 func must(t *testing.T, err error) {
@@ -32,24 +34,44 @@ func must(t *testing.T, err error) {
 // Each value that a release has stored must survive being read and written again. Package election runs
 // members on the same data.
 func TestNoStoredValueIsDropped(t *testing.T) {
+	tier.CI(t)
 	for _, release := range compat.Releases() {
 		t.Run(release, func(t *testing.T) {
-			f, entries, snapshots := compat.Extract(t, release), 0, 0
-			must(t, filepath.WalkDir(f.Dir, func(path string, _ fs.DirEntry, err error) error {
-				switch filepath.Base(path) {
-				case "events.jsonl":
-					checkEvents(t, testkit.Read(t, path))
-				case "raft.db":
-					e, s := checkDisk(t, filepath.Dir(path))
-					entries, snapshots = entries+e, snapshots+s
-				}
-				return err
-			}))
+			f := compat.Extract(t, release)
+			entries, snapshots := checkFixture(t, f)
 			if entries < 100 || snapshots < len(f.Statuses) {
 				t.Errorf("only %d entries and %d snapshots were checked", entries, snapshots)
 			}
 		})
 	}
+}
+
+func TestPairsDropNoStoredValue(t *testing.T) {
+	for _, release := range compat.PairReleases() {
+		for _, mode := range pair.Modes() {
+			name := compat.PairFixture(release, mode)
+			entries, _ := checkFixture(t, compat.Extract(t, name))
+			if entries < 20 {
+				t.Errorf("%s: only %d entries were checked", name, entries)
+			}
+		}
+	}
+}
+
+func checkFixture(t *testing.T, f compat.Fixture) (entries, snapshots int) {
+	t.Helper()
+	must(t, filepath.WalkDir(f.Dir, func(path string, _ fs.DirEntry, err error) error {
+		switch filepath.Base(path) {
+		case "events.jsonl":
+			checkEvents(t, testkit.Read(t, path))
+		case "raft.db":
+			e, s := checkDisk(t, filepath.Dir(path))
+			entries += e
+			snapshots += s
+		}
+		return err
+	}))
+	return entries, snapshots
 }
 
 func checkDisk(t *testing.T, dir string) (entries, snapshots int) {
@@ -102,6 +124,7 @@ func checkRecord(t *testing.T, what string, c cluster.Claim) {
 		compat.Survives[*cluster.Freeze](t, what, text)
 	case c.ID == "service:outages":
 		compat.Survives[[]outage.Outage](t, what, text)
+	case c.ID == "service:runs": // its type is internal to election, see TestDowntimeOfEachReleaseIsReadWhole
 	default:
 		t.Errorf("%s is of an unknown kind", what)
 	}

@@ -26,6 +26,17 @@ func (e edition) canRestart() bool {
 	return !slices.Contains(compat.Releases(), e.version) || slices.Contains(compat.RestartReleases(), e.version)
 }
 
+// chosenReleases returns the releases, or only the commit FROM in the environment if that is among them.
+func chosenReleases(t *testing.T, releases []string) []string {
+	t.Helper()
+	from := os.Getenv("FROM")
+	if from == "" {
+		return releases
+	}
+	commit := history(t, "rev-parse", "--verify", from+"^{commit}")
+	return slices.DeleteFunc(releases, func(release string) bool { return !strings.HasPrefix(commit, release) })
+}
+
 // history runs git on the checkout that the test is part of.
 func history(t *testing.T, args ...string) string {
 	t.Helper()

@@ -13,13 +13,14 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/test/compat"
 )
 
 // TestRecordFixture writes the fixtures of the commit FROM. It takes up to five minutes, since raft decides when it
 // writes a snapshot:
 //
-//	sudo make fixtures FROM=7d6b0f7
+//	sudo make fixtures FROM=ff67d76
 func TestRecordFixture(t *testing.T) {
 	if os.Getenv("FROM") == "" {
 		t.Fatal("name a released commit with FROM")
@@ -34,6 +35,14 @@ func TestRecordFixture(t *testing.T) {
 			t.Parallel()
 			recordRestarts(t, e)
 		})
+	}
+	if e.hasPairs() {
+		for _, mode := range pair.Modes() {
+			t.Run("pair-"+string(mode), func(t *testing.T) {
+				t.Parallel()
+				recordPair(t, onFixedMachine(t, e), mode)
+			})
+		}
 	}
 }
 
@@ -66,7 +75,7 @@ func recordData(t *testing.T, e edition) {
 		m.switchover(t, first)
 		m.types(t, first, 0, "token", "create")
 		var tokens []control.Token // the newest first
-		if err := json.Unmarshal([]byte(m.askSocket(t, first, "/v1/tokens")), &tokens); err != nil {
+		if err := json.Unmarshal([]byte(askSocket(t, first, "/v1/tokens")), &tokens); err != nil {
 			t.Fatal(err)
 		}
 		m.types(t, first, 0, "token", "revoke", tokens[0].ID)
@@ -93,15 +102,15 @@ func recordData(t *testing.T, e edition) {
 	changeDetect(detect * 3 / 2)
 	if later {
 		m.types(t, last, 0, m.in("db", "pause")...)
-		reported.Drills = json.RawMessage(m.askSocket(t, first, "/v1/drills"))
+		reported.Drills = json.RawMessage(askSocket(t, first, "/v1/drills"))
 	}
 	if e.recordsServices() {
 		m.setServiceModes(t, stuck)
 	}
 	time.Sleep(detect) // for the reports and the measurements
-	reported.Tokens = json.RawMessage(m.askSocket(t, first, "/v1/tokens"))
+	reported.Tokens = json.RawMessage(askSocket(t, first, "/v1/tokens"))
 	for _, h := range m.Hosts {
-		reported.Statuses = append(reported.Statuses, json.RawMessage(m.askSocket(t, h, "/v1/status")))
+		reported.Statuses = append(reported.Statuses, json.RawMessage(askSocket(t, h, "/v1/status")))
 	}
 	text, err := json.MarshalIndent(reported, "", "\t")
 	if err != nil {
@@ -111,7 +120,7 @@ func recordData(t *testing.T, e edition) {
 		m.daemons[last].Kill()
 		m.daemons[first].Kill() // so that it stays dirty
 	}
-	if err := m.archive(filepath.Join("..", "compat", "testdata", e.version+".zip"), text); err != nil {
+	if err := m.archive(e.version, text); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -134,7 +143,7 @@ exec %s "$@"' vipd "$@"
 	return e
 }
 
-func (m *mixed) askSocket(t *testing.T, h *Host, path string) string {
+func askSocket(t *testing.T, h *Host, path string) string {
 	t.Helper()
 	out, err := h.Run(t.Context(), "curl", "-sSf", "--unix-socket", filepath.Join(h.Dir, "vipd.sock"), "http://vipd"+path)
 	if err != nil {
@@ -180,7 +189,7 @@ func (m *mixed) awaitSnapshots(t *testing.T) {
 }
 
 // archive stops all daemons, the holder last so that nothing moves, and packs what they have stored.
-func (m *mixed) archive(file string, reported []byte) error {
+func (m *mixed) archive(name string, reported []byte) error {
 	dir := filepath.Join(m.Dir, "fixture")
 	for _, h := range append(m.Others(m.Hosts[0]), m.Hosts[0]) {
 		if err := errors.Join(m.daemons[h].Stop(), os.CopyFS(filepath.Join(dir, h.Name), os.DirFS(filepath.Join(h.Dir, "vipd")))); err != nil {
@@ -194,10 +203,15 @@ func (m *mixed) archive(file string, reported []byte) error {
 			return err
 		}
 	}
+	return packFixture(name, dir, reported)
+}
+
+// packFixture writes the archive for [compat.Extract].
+func packFixture(name, dir string, reported []byte) error {
 	if err := os.WriteFile(filepath.Join(dir, compat.ReportedFile), reported, 0o600); err != nil {
 		return err
 	}
-	out, err := os.Create(file)
+	out, err := os.Create(filepath.Join("..", "compat", "testdata", name+".zip"))
 	if err != nil {
 		return err
 	}

@@ -27,20 +27,25 @@ type pairSite struct {
 func newPairSite(t *testing.T, mode pair.Mode) *pairSite {
 	t.Helper()
 	s := barePairSite(t)
-	s.config.Binary = vipdOf(t)
+	s.pairUp(vipdOf(t), mode)
+	return s
+}
+
+// pairUp starts a program on both hosts, and makes them a pair.
+func (s *pairSite) pairUp(binary string, mode pair.Mode) {
+	s.t.Helper()
+	s.config.Binary = binary
 	if mode == pair.Fence {
-		var err error
-		if s.power, err = s.StartPowerSwitch(detect); err != nil {
-			t.Fatal(err)
-		}
-		s.config.More = s.power.Keys
+		power, err := s.StartPowerSwitch(detect)
+		s.must(err)
+		s.power = power
+		s.config.More = power.Keys
 	}
 	s.start(s.vm1)
 	s.start(s.vm2)
 	s.form()
-	s.types(t, s.vm1, 0, "pair", string(mode))
+	s.types(s.t, s.vm1, 0, "pair", string(mode))
 	s.ready()
-	return s
 }
 
 // barePairSite is a pairSite whose hosts have no vipd yet.

@@ -252,7 +252,7 @@ func (s *releaseSite) switchOver() {
 func TestRestartBetweenReleasesKeepsServicesAndConnections(t *testing.T) {
 	t.Parallel()
 	current := buildCurrent(t)
-	for _, release := range compat.RestartReleases() {
+	for _, release := range chosenReleases(t, compat.RestartReleases()) {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			previous := buildCommit(t, release)

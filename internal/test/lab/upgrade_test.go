@@ -36,6 +36,8 @@ func scenarios(t *testing.T) []scenario {
 		{name: "relay", from: compat.ThirdRelease, features: features{relay: true}},
 		{name: "witness, groups and relay", from: compat.FourthRelease, features: features{witness: true, groups: true, relay: true}, holderFirst: true},
 		{name: "witness and groups", from: compat.FifthRelease, features: features{witness: true, groups: true}},
+		{name: "groups and relay", from: compat.SixthRelease, features: features{groups: true, relay: true}},
+		{name: "witness", from: compat.SixthRelease, features: features{witness: true}, holderFirst: true},
 	}
 	from := os.Getenv("FROM")
 	if from == "" {
