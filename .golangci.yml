@@ -4,7 +4,7 @@ version: "2"
 
 run:
   # All build tags but "mutants", see the Makefile, which reads this line for go vet.
-  build-tags: [browser, integration, kernels, model, record, stores, upgrade]
+  build-tags: [browser, integration, kernels, record, stores, upgrade]
 
 linters:
   default: none

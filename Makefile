@@ -1,4 +1,4 @@
-# Run "make" to list the targets. Only those marked "as root" need root.
+# Run "make" to list the main targets. Only those that depend on "root" need root.
 
 # Under sudo, PATH often lacks the directory of go.
 GO := $(firstword $(shell command -v go) $(wildcard /usr/local/go/bin/go /usr/lib/go-1.*/bin/go /snap/bin/go))
@@ -7,10 +7,15 @@ $(error go is not in PATH nor in /usr/local/go: see https://go.dev/doc/install)
 endif
 export PATH := $(dir $(GO)):$(PATH)
 
-# A reproducible build has no cgo, paths or timestamps. The tests and tools use the same settings, so that they find
-# each package in the build cache; the EC2 SDK alone takes minutes to compile.
+# A reproducible build has no cgo, paths or timestamps. The demo, the packages, the tests and the tools use the same
+# settings, so that they find each package in the build cache. Debug information would be stripped anyway. Without
+# optimization the EC2 SDK compiles in half the time; its calls wait for the network.
+EC2_SDK     := github.com/aws/aws-sdk-go-v2/service/ec2
+BUILD_FLAGS := -trimpath -buildvcs=false -gcflags=all=-dwarf=false '-gcflags=$(EC2_SDK)=-dwarf=false -N -l'
 export CGO_ENABLED := 0
-export GOFLAGS := $(filter-out -trimpath -buildvcs=%,$(GOFLAGS)) -trimpath -buildvcs=false
+export GOFLAGS := $(strip $(subst $(BUILD_FLAGS),,$(GOFLAGS)) $(BUILD_FLAGS))
+
+LAST_RELEASE := ff67d76
 
 VERSION := $(shell tools/version)
 
@@ -26,21 +31,12 @@ TOOL := $(GO) tool -modfile=tools/go.mod
 # A recipe stops at its first failing command, also in the middle of a loop.
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
-.PHONY: ci services clouds kernels watchdogs recipes templates help build install package repository image sbom reproduce demo takeover test stress race verify simulate steady mutate mutants fuzz bench chaos attack upgrade operations fixtures acceptance storage stores evidence model check deps clean
+.PHONY: first-build suites ci services clouds kernels watchdogs recipes templates help build install package repository image sbom reproduce demo takeover test stress race verify simulate steady mutate mutants fuzz bench chaos attack upgrade operations fixtures acceptance storage stores evidence model check deps clean
 
-# The groups of "make help". A target that none of them names is listed as a single suite.
-HELP_BUILD   := build install package repository image sbom demo takeover deps clean help
-HELP_MERGE   := ci check test stress mutate upgrade kernels
-HELP_RELEASE := verify evidence bench fixtures
-
-help: ## list the targets
-	@awk -F ':.*## ' ' \
-		function group(title, list,   names, n, i) { \
-			printf "%s%s:\n", groups++ ? "\n" : "", title; n = split(list, names, " "); \
-			for (i = 1; i <= n; i++) if (!shown[names[i]]++) printf "  make %-10s %s\n", names[i], text[names[i]] } \
-		/^[a-z]+:.*## / { text[$$1] = $$2; all = all " " $$1 } \
-		END { group("Build", "$(HELP_BUILD)"); group("Before a merge", "$(HELP_MERGE)"); \
-			group("Before a release", "$(HELP_RELEASE)"); group("Single suites", all) }' Makefile
+# "make help" lists the targets with a comment after "##". CONTRIBUTING.md has the others.
+help:
+	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "  make %-8s %s\n", $$1, $$2 }' Makefile
+	@echo 'CONTRIBUTING.md says how to run one test, and how to make a release.'
 
 # -s -w strips debug information; stack traces are unaffected.
 COMPILE := $(GO) build -ldflags '-s -w -X main.version=$(VERSION)'
@@ -48,12 +44,17 @@ COMPILE := $(GO) build -ldflags '-s -w -X main.version=$(VERSION)'
 # workspace ARCH names the workspace that an architecture needs; see the file.
 workspace = $(if $(filter riscv64 loong64,$(1)),GOWORK=$(CURDIR)/third_party/bolt.work)
 
-build: ## bin/vipd, one static binary
+# Go says nothing while it compiles.
+first-build:
+	@test "$$(GOPROXY=off $(GO) list -f '{{.Stale}}' $(EC2_SDK) 2>/dev/null)" = false || \
+		echo 'The first build downloads and compiles the dependencies: about 3 minutes on two cores. The demo, the packages and the tests share it.'
+
+build: first-build ## bin/vipd, one static binary
 	$(call workspace,$(shell $(GO) env GOARCH)) $(COMPILE) -o bin/vipd ./cmd/vipd
 	@$(call give_back,bin)
 
 # The same for any architecture. Go decides what to rebuild.
-bin/vipd-%: FORCE
+bin/vipd-%: first-build
 	GOARCH=$* $(call workspace,$*) $(COMPILE) -o $@ ./cmd/vipd
 	@$(call give_back,bin)
 
@@ -96,140 +97,165 @@ package: sbom ## dist/*.deb, dist/*.rpm and their SBOMs; ARCHES='amd64 arm64 …
 	for arch in $(arches); do tools/package '$(VERSION)' '$(SOURCE_DATE)' $$arch; done
 	@$(call give_back,dist)
 
+# dist/repository: signed apt and dnf repositories of the packages in dist/; KEY=<gpg key> URL=<where it will be served>.
 KEY ?=
 URL ?=
-repository: package ## dist/repository: signed apt and dnf repositories of the packages in dist/; KEY=<gpg key> URL=<where it will be served>
+repository: package
 	tools/repository '$(KEY)' '$(URL)'
 	@$(call give_back,dist)
 
-image: $(arches:%=bin/vipd-%) ## dist/vipd-VERSION.oci.tar: a container image; ARCHES=…
+# dist/vipd-VERSION.oci.tar: a container image; ARCHES=…
+image: $(arches:%=bin/vipd-%)
 	tools/image '$(VERSION)' '$(SOURCE_DATE)' $(arches)
 	@$(call give_back,dist)
 
+# dist/vipd-ARCH.cdx.json: the modules in the program, as CycloneDX.
 # Generated from the binary's build information, without a serial number or timestamp, so that it is reproducible.
-sbom: $(arches:%=bin/vipd-%) ## dist/vipd-ARCH.cdx.json: the modules in the program, as CycloneDX
+sbom: $(arches:%=bin/vipd-%)
 	mkdir -p dist
 	for arch in $(arches); do $(TOOL) cyclonedx-gomod bin -json -noserial -notimestamp -std -version '$(VERSION)' \
 		-output dist/vipd-$$arch.cdx.json bin/vipd-$$arch; done
 	@$(call give_back,dist)
 
-reproduce: ## check that the packages, image and SBOM are reproducible; as root, also test installing and purging them
+# Check that the packages, image and SBOM are reproducible; as root, also test installing and purging them.
+reproduce:
 	tools/reproduce '$(VERSION)' '$(SOURCE_DATE)'
 
 demo: root deps-demo build ## as root: show failovers with three hosts, a load balancer and Apache in network namespaces
 	$(GO) run ./internal/test/demo -vipd $(CURDIR)/bin/vipd
 
-takeover: root deps-keepalived build ## as root: migrate three hosts from keepalived to vipd, and show the effect on clients
+# Migrate three hosts from keepalived to vipd, and show the effect on clients.
+takeover: root deps-keepalived build
 	$(GO) run ./internal/test/demo -vipd $(CURDIR)/bin/vipd -takeover
 
-ci: root ## as root: all that must pass before a merge, which is the other targets of this group with KERNELS=5.10
+# The three tiers. internal/test/suites/table.go assigns each test to one.
+run_suites = code=0; $(GO) run ./internal/test/remains tools/test $(SUITES) || code=$$?; $(call give_back,dist); exit $$code
+
+test: SUITES = quick main-job
+test: root deps-quick build ## as root, 5 minutes: the quick tests, the gate in the kernel, and failovers with real daemons
+	@$(run_suites)
+	@$(GO) run ./internal/test/suites left-out
+
+ci: root ## as root, 25 minutes: all that must pass before a merge
 	.ci/run
 
-# `go test ./...` runs the unit tests, as any user.
-test: ## as root: unit tests, integration tests with real packets, and a check for leftovers
-stress: ## as root: most unit tests with the race detector, the comparison with keepalived, attacks and chaos
-race: ## as root: the unit tests, the simulator and the tests in the kernel, all with the race detector
-test stress race: root deps-test build
-	@code=0; $(GO) run ./internal/test/remains tools/test $@ || code=$$?; $(call give_back,dist); exit $$code
-
 STAGES ?=
-verify: root deps ## as root: the slow checks, before a release and after a change to the safety code; STAGES='model storage …'
+verify: root deps ## as root, hours: all other checks, before a release; STAGES='model storage …' runs some
 	@code=0; tools/verify $(STAGES) || code=$$?; $(call give_back,dist); exit $$code
 
+# Run the SUITES of tools/test. The upgrade builds the releases from the git history, and keeps them in
+# ~/.cache/vipd-releases; FROM selects one release, or names another commit. The clouds need micromamba or moto_server.
+export FROM ?=
+stress: SUITES = race-quick attacks
+race: SUITES = race-unit race-election race-kernel race-simulator-1 race-simulator-2
+upgrade: SUITES = upgrade downgrade
+mutants: SUITES = simulator-mutants-lease simulator-mutants-other
+mutants: mutate
+recipes: SUITES = recipes
+recipes: deps-recipes
+clouds: SUITES = clouds
+clouds: PATH := $(PATH):$(HOME)/.cache/vipd-moto/bin
+clouds: deps-clouds
+suites stress race upgrade mutants recipes clouds: root deps-test build
+	@$(run_suites)
+
+# Simulate clusters under random faults in virtual time; HOURS=… SEED=… PROFILE=…
 # HOURS is simulated time. SEED is the first seed: `make simulate SEED=17 SEEDS=1` runs only that one.
 HOURS ?= $(if $(SEEDS),0,100)
 SEED  ?=
 SEEDS ?=
-simulate: ## simulate clusters under random faults in virtual time; HOURS=… SEED=… PROFILE=…
+simulate:
 	$(GO) test ./internal/test/simulate -count=1 -timeout 0 -run '^TestSimulate$$' -v -args -rule '$(PROFILE)' -hours $(HOURS) -seed $(or $(SEED),1) $(if $(SEEDS),-seeds $(SEEDS))
 
+# Check that simulated 5 % packet loss and CPU starvation cause no failover; HOURS=…
 steady: HOURS = 24
-steady: ## check that simulated 5 % packet loss and CPU starvation cause no failover; HOURS=…
+steady:
 	$(GO) test ./internal/test/simulate -count=1 -timeout 0 -run '^TestSteady$$' -v -args -hours $(HOURS) -seed $(or $(SEED),1)
 
-mutate: root deps-test ## as root: mutation tests of the safety code
+# Mutation tests of the safety code.
+mutate: root deps-test
 	$(GO) run ./internal/test/mutate
 
-mutants: mutate ## as root: "make mutate", and check that the simulator detects each removed safety rule
-	$(GO) test -tags mutants ./internal/test/simulate -count=1 -timeout 60m -run '^TestMutants' -v
-
+# Fuzz each parser of external input for 10m, and save failures as test cases; FUZZTIME=… FUZZ=…
 # Some fuzz targets open netlink sockets and files owned by root; none changes anything on this host.
 FUZZTIME ?= 10m
 FUZZ     ?= .
-fuzz: ## fuzz each parser of external input for 10m, and save failures as test cases; FUZZTIME=… FUZZ=…
+fuzz:
 	@tools/fuzz '$(FUZZTIME)' '$(FUZZ)'
 
-bench: root deps-bench build ## as root: measure vipd, keepalived and Pacemaker for about 80 minutes, and update the docs
+# Measure vipd, keepalived and Pacemaker for about 80 minutes, and update the docs.
+bench: root deps-bench build
 	@code=0; $(GO) run ./internal/test/bench -vipd $(CURDIR)/bin/vipd || code=$$?; $(call give_back,dist docs); exit $$code
 
 # SEED determines the faults. Without it, a random seed is chosen and printed.
 MINUTES ?= 2
 HOSTS   ?= 3
 
-chaos: root deps-demo build ## as root: inject random, overlapping faults, with a report in dist/; SEED=… MINUTES=… HOSTS=…
+# Inject random, overlapping faults, with a report in dist/; SEED=… MINUTES=… HOSTS=…
+chaos: root deps-demo build
 	@code=0; seed=$(SEED); : "$${seed:=$$(od -An -N3 -tu4 /dev/urandom | tr -d ' ')}"; \
 	$(GO) run ./internal/test/chaos -vipd $(CURDIR)/bin/vipd -version '$(VERSION)' -seed "$$seed" -minutes $(MINUTES) -hosts $(HOSTS) || code=$$?; \
 	$(call give_back,dist); exit $$code
 
+# Run network attacks against a three-host test cluster, and report their effect; SECONDS=… ONLY=NAME,…
 SECONDS ?= 5
 ONLY    ?=
-attack: root deps-demo build ## as root: run network attacks against a three-host test cluster, and report their effect; SECONDS=… ONLY=NAME,…
+attack: root deps-demo build
 	$(GO) run ./internal/test/attack -vipd $(CURDIR)/bin/vipd -seconds $(SECONDS) -only '$(ONLY)'
 
-# Not part of "make test": it builds the releases from the git history, which an archive of the source does not have, and
-# keeps them in ~/.cache/vipd-releases. FROM selects one release, or names another commit.
-FROM ?=
-upgrade: root deps ## as root: rolling upgrade from each release, with switchovers between versions and a downgrade of one host; FROM=…
-	FROM='$(FROM)' $(GO) test -tags integration,upgrade ./internal/test/lab -count=1 -parallel 5 -timeout 20m -run '^Test(RollingUpgrade|RandomOperations|Downgrade.*|RestartBetweenReleases.*)$$'
-
+# Random commands, faults, upgrades and downgrades on real daemons; MINUTES=… SEED=…
 operations: MINUTES = 60
-operations: root deps ## as root: random commands, faults, upgrades and downgrades on real daemons; MINUTES=… SEED=…
+operations: root deps
 	$(GO) test -tags integration,upgrade ./internal/test/lab -count=1 -timeout 0 -run '^TestRandomOperations$$' -v -args -operations-time $(MINUTES)m -operations-seed $(or $(SEED),2)
 
-recipes: root deps-recipes ## as root: docs/recipes.md against HAProxy, Patroni, nftables and BIRD, with the outages that clients see
-	$(GO) run ./internal/test/remains $(GO) test -tags integration,stores ./internal/test/lab -count=1 -timeout 20m -run '^TestRecipe' -v
-
-clouds: root deps-clouds ## as root: docs/clouds.md against moto and Neutron, and what the relay hides; needs micromamba or moto_server
-	PATH=$$PATH:$$HOME/.cache/vipd-moto/bin $(GO) run ./internal/test/remains $(GO) test -tags integration,stores ./internal/test/lab -count=1 -timeout 20m -run '^TestClouds' -v
-
-fixtures: root deps deps-fixtures ## as root: record the data that the release FROM=… stores, for the tests that open it
-	FROM='$(FROM)' $(GO) test -tags integration,upgrade,record ./internal/test/lab -count=1 -timeout 20m -run '^TestRecordFixture$$' -v
+# Record the data that the release FROM=… stores, for the tests that open it.
+fixtures: root deps deps-fixtures
+	$(GO) test -tags integration,upgrade,record ./internal/test/lab -count=1 -parallel 3 -timeout 20m -run '^TestRecordFixture$$' -v
 	@$(call give_back,internal/test/compat/testdata)
 
+# Gate, relay and failover on Debian's kernels under QEMU; KERNELS='5.10 6.1 6.12' RUN=…
 # The kernels are kept in ~/.cache/vipd-kernels. RUN narrows the tests in the guest, as go test -run does.
 KERNELS ?= 5.10 6.1 6.12
-kernels: root deps-kernels ## as root: gate, relay and failover on Debian's kernels under QEMU; KERNELS='5.10 6.1 6.12' RUN=…
+kernels: root deps-kernels
 	$(GO) run ./internal/test/remains tools/kernels $(KERNELS)
 
-watchdogs: root deps-kernels ## as root: fencing by four watchdogs, on two guests with a shared disk under QEMU; RUN=…
+# Fencing by four watchdogs, on two guests with a shared disk under QEMU; RUN=…
+watchdogs: root deps-kernels
 	$(GO) run ./internal/test/remains tools/watchdogs 6.1
 
-# Not part of "make test": it takes minutes, and builds a Debian root file system in ~/.cache/vipd-acceptance the first time.
+# Install, use, upgrade and purge the package on three booted Debian hosts, following the docs.
+# It builds a Debian root file system in ~/.cache/vipd-acceptance the first time.
 # ANSIBLE names a conda environment with another ansible-core than Debian's, such as those that "make templates" leaves.
 ANSIBLE ?=
-acceptance: root deps-acceptance package ## as root: install, use, upgrade and purge the package on three booted Debian hosts, following the docs
+acceptance: root deps-acceptance package
 	$(GO) run ./internal/test/remains $(GO) run ./internal/test/acceptance -ansible '$(ANSIBLE)' -package "$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1)"
 
-storage: root deps-acceptance deps-ipmi package ## as root: PostgreSQL on a shared disk with fencing, on two and on three booted hosts, through switchovers and failures
+# PostgreSQL on a shared disk with fencing, on two and on three booted hosts, through switchovers and failures.
+storage: root deps-acceptance deps-ipmi package
 	$(GO) run ./internal/test/remains $(GO) run ./internal/test/acceptance -storage -package "$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1)"
 
+# Ten services of Debian on three booted hosts, through failures and maintenance; SERVICES=regexp.
 SERVICES ?= .
-services: root deps-acceptance package ## as root: ten services of Debian on three booted hosts, through failures and maintenance; SERVICES=regexp
+services: root deps-acceptance package
 	$(GO) run ./internal/test/remains $(GO) run ./internal/test/acceptance -services '$(SERVICES)' -package "$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1)"
 
-# Not part of "make test": it installs servers from npm, conda-forge and the Go module proxy.
-stores: ## test the object store clients against third-party servers in a temporary directory; needs npm and micromamba
+# Test the object store clients against third-party servers in a temporary directory; needs npm and micromamba.
+# It installs servers from npm, conda-forge and the Go module proxy.
+stores:
 	tools/stores
 
-templates: ## the Azure templates, the Ansible role and the workflow, validated by their own tools; needs micromamba
+# The Azure templates, the Ansible role and the workflow, validated by their own tools; needs micromamba.
+templates:
 	tools/templates
 
+# Run chaos, attack, simulate, steady and fuzz, and update the docs; MINUTES=… in total, at least 15.
 evidence: MINUTES = 60
-evidence: root deps-keepalived build ## as root: run chaos, attack, simulate, steady and fuzz, and update the docs; MINUTES=… in total, at least 15
+evidence: root deps-keepalived build
 	@code=0; tools/evidence $(CURDIR)/bin/vipd $(MINUTES) || code=$$?; $(call give_back,dist docs); exit $$code
 
-model: ## model-check the lease protocol with spin, with and without each rule; QUICK=1 for smaller bounds
-	nice model/run $(if $(QUICK),quick,full)
+# Model-check the lease protocol with spin, with and without each rule; QUICK=1 for smaller bounds, MODELS='pair …' for some.
+model:
+	nice model/run $(if $(QUICK),quick,full) $(MODELS)
 
 # The build tags are listed in .golangci.yml. The tag "mutants" replaces files, so its packages are checked with and without it.
 TAGS    := $(shell sed -n 's/^  build-tags: \[\(.*\)\]/\1/p' .golangci.yml | tr -d ' ')
@@ -239,13 +265,13 @@ check: ## static checks: formatting, vet, lint, API compatibility, vulnerabiliti
 	@echo '== gofumpt'; files=$$($(TOOL) gofumpt -l .); test -z "$$files" || { echo "$$files: not formatted, run: $(TOOL) gofumpt -w ."; exit 1; }
 	@echo '== go vet'; $(GO) vet ./... && $(GO) vet -tags $(TAGS) ./... && $(GO) vet -tags $(TAGS),mutants $(MUTATED)
 	@echo '== golangci-lint'; $(TOOL) golangci-lint run ./... && $(TOOL) golangci-lint run --build-tags mutants $(MUTATED)
-	@echo '== exported API'; tools/apicheck 7d6b0f7
+	@echo '== exported API'; tools/apicheck $(LAST_RELEASE)
 	@echo '== govulncheck'; tools/vulncheck $(TOOL) govulncheck ./...
 	@echo '== go mod tidy'; $(GO) mod tidy -diff && $(GO) -C tools mod tidy -diff
-	@echo '== rules of the house, units'; $(GO) test -count=1 ./internal/test/rules ./deploy
 	@tools/evidence age
 
-deps: ## as root: install the dependencies of all targets; each target also installs its own
+# Install the dependencies of all targets; each target also installs its own.
+deps:
 	tools/deps test kernels recipes acceptance ipmi verify
 
 deps-%: root FORCE

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 const minimalFile = "node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [10.11.12.20]}\n"
@@ -93,6 +95,7 @@ groups:
 }
 
 func TestLargeAndEndlessFilesAreRefused(t *testing.T) {
+	tier.CI(t)
 	bomb := func(level string) string {
 		text := "a0: &a0 {x: 1}\n"
 		for i := range 40 {

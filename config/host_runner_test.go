@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 func TestScriptSourceRefusesAFileThatOthersOrTheDaemonCanChange(t *testing.T) {
@@ -54,6 +55,7 @@ func TestCheckHostAcceptsADataFileOfAnotherUser(t *testing.T) {
 }
 
 func TestCheckHostReportsADeadShare(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	dir := playground(t)
 	lay(t, dir, "x.sh 755 0", "ca.pem 644 0")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // longList is a file with a list or a mapping of any length.
@@ -61,6 +62,7 @@ var longLists = map[string]longList{
 }
 
 func TestParseOfALongListTakesLinearTime(t *testing.T) {
+	tier.CI(t)
 	for name, list := range longLists {
 		t.Run(name, func(t *testing.T) {
 			var err error
@@ -76,6 +78,7 @@ func TestParseOfALongListTakesLinearTime(t *testing.T) {
 }
 
 func TestDifferenceAndRedactionOfALongListTakeLinearTime(t *testing.T) {
+	tier.CI(t)
 	for name, list := range longLists {
 		if list.refusal != "" {
 			continue

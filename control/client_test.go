@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 func TestTheClientSaysThatTheDaemonIsNotRunning(t *testing.T) {
@@ -60,6 +61,7 @@ func response(status, body string) string {
 }
 
 func TestTheClientSaysThatTheDaemonWentAway(t *testing.T) {
+	tier.CI(t)
 	_, err := statusFrom(t, t.Context(), "")
 	refused(t, "a daemon that went away", err, control.CodeFailed)
 }

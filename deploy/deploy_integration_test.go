@@ -10,10 +10,12 @@ import (
 	"testing"
 
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // The units as they are shipped, and with each drop-in.
 func TestUnitsAreSound(t *testing.T) {
+	tier.CI(t)
 	tests := map[string]struct {
 		unit, dropIn string
 		exposure     int // tenths of what systemd-analyze security may say at most

@@ -20,6 +20,7 @@ import (
 
 	"github.com/vipd/vipd/internal/test/lab"
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // elsewhere are the programs that do nothing on the hosts of this test, and why. All else in the
@@ -64,6 +65,7 @@ const timeout = time.Minute // of each wait and each command; generous for a bus
 //	check PAGE BLOCK           vipd check finds nothing wrong with a block, or part of a configuration
 //	read PAGE BLOCK            vipd reads the commands of a block, and does not obey
 func TestDocuments(t *testing.T) {
+	tier.Verify(t)
 	files, all := installed(t), map[string][]block{}
 	for _, page := range pages(t) {
 		all[page] = blocks(t, page)

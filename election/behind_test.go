@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // entry returns an entry of a log that only has to differ from other logs.
@@ -78,6 +79,7 @@ func TestOnlyWhatACallBringsCountsAsCommitted(t *testing.T) {
 // A member that is off for long gets a snapshot as soon as the member is back, and does not delay
 // the stop of the other members.
 func TestWhoIsOffWhileTheLogGoesOnHoldsNobodyUp(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		core, lines := observer.New(zap.WarnLevel)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 const secret = "0123456789abcdef0123456789abcdef"
@@ -63,6 +64,7 @@ func (h *host) wipe() {
 }
 
 func TestHostsFormOneClusterInWhateverOrderAndHoweverLateTheyStart(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	delays := []time.Duration{0, time.Millisecond, 300 * time.Millisecond, time.Second, 3 * time.Second, 20 * time.Second}
 	for seed := range uint64(24) {
@@ -93,6 +95,7 @@ func TestHostsFormOneClusterInWhateverOrderAndHoweverLateTheyStart(t *testing.T)
 }
 
 func TestAWipedHostOfALivingClusterJoinsItInPlaceOfItsOldSelf(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	for i := range 3 {
 		for _, away := range []int{-1, (i + 1) % 3} {
@@ -131,6 +134,7 @@ func TestAWipedHostOfALivingClusterJoinsItInPlaceOfItsOldSelf(t *testing.T) {
 }
 
 func TestTwoWipedHostsDoNotFoundASecondClusterBesideTheThird(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := formers(t, 3)

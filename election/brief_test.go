@@ -8,10 +8,12 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // Each check has read a page of HTML. In an entry of the log, the page becomes six times as long.
 func TestAHostWithManyFailingChecksIsHeardAndHandsOver(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)

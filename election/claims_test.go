@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/internal/wait"
 )
 
@@ -132,6 +133,7 @@ func TestTheFirstEntryOfAClusterIsTheClaimOfItsFounder(t *testing.T) {
 
 // Files change while hosts run and while they are stopped, hosts crash, and others lead.
 func TestAnAddressIsInOneGroupWhateverHappens(t *testing.T) {
+	tier.CI(t)
 	for seed := range uint64(3) {
 		synctest.Test(t, func(t *testing.T) {
 			dice := rand.New(rand.NewPCG(seed, 0))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // settle waits until all hosts know the priorities of all hosts.
@@ -35,6 +36,7 @@ func settle(t *testing.T, hosts []*host, priorities ...int) {
 }
 
 func TestTheHighestPriorityTakesOverFirst(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	for _, detect := range []time.Duration{100 * time.Millisecond, half} {
 		for _, priorities := range [][]int{{100, 90, 150}, {100, 150, 90}} {

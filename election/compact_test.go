@@ -5,9 +5,11 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 func TestLogStaysShortOnAHostThatRestartsEveryFewSeconds(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)

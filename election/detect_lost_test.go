@@ -11,6 +11,7 @@ import (
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // setBack restarts a host with one step in its identity and none in its log, as after a snapshot of a release that knows of
@@ -62,6 +63,7 @@ func moveLease(t *testing.T, hosts []*host, to *host) {
 }
 
 func TestDetectChangesOnAllHostsAfterOneHasLostSteps(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	for name, step := range map[string]cluster.Timing{
 		"all steps":            {Detect: time.Second},

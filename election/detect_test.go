@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/trust"
 )
@@ -39,6 +40,7 @@ func awaitDetect(t *testing.T, want time.Duration, nodes ...*Node) {
 }
 
 func TestDetectChangesInAllGroupsWithoutEndingALease(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formGroups(t, 3, "web")
@@ -60,6 +62,7 @@ func TestDetectChangesInAllGroupsWithoutEndingALease(t *testing.T) {
 }
 
 func TestDetectChangesWithAWitness(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, _, hosts := formWitnessed(t)
@@ -110,6 +113,7 @@ func stall(t *testing.T, w *network, hosts []*host, to time.Duration) {
 }
 
 func TestARestartDuringAChangeKeepsTheLongerBound(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	for _, to := range []time.Duration{100 * time.Millisecond, 2 * time.Second} {
 		bubble(t, func(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/internal/downtime"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // The loser of a pair's split can have served in a later term than the winner's.
@@ -33,6 +34,7 @@ func TestRunOfADiscardedTermNeitherBlocksNorEntersTheHistory(t *testing.T) {
 
 // After a stall, the agent may learn of a failed check before it learns of the lost lease.
 func TestRunEndsWithItsLeaseWhateverTheAgentNoticesFirst(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	for _, held := range []bool{false, true} {
 		bubble(t, func(t *testing.T) {

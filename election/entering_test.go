@@ -10,6 +10,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/trust"
 )
 
@@ -116,6 +117,7 @@ func (h *host) recoverHalfway() {
 }
 
 func TestALogOfOneClusterIsNotTakenIntoAnother(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	for _, first := range []int{0, 2} {
 		bubble(t, func(t *testing.T) {

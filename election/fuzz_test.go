@@ -27,6 +27,7 @@ import (
 	"github.com/vipd/vipd/election/link"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/trust"
 )
 
@@ -47,6 +48,7 @@ func founder(t *testing.T) *host {
 // member answers each request in order and goes on holding. Nothing gets into the replicated state
 // that the state does not survive.
 func FuzzMembersAPI(f *testing.F) {
+	tier.CI(f)
 	paths := []string{
 		apiCluster.path, apiJoin.path, apiRemove.path, apiLeave.path, apiToken.path, apiRevoke.path, apiRotate.path,
 		apiHandOver.path, apiPrepare.path, apiInherit.path, apiFreeze.path, apiThaw.path, apiReady.path,

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"testing"
 	"time"
+
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 func TestPauseAndFreezeCoverALaterGroup(t *testing.T) {
@@ -103,6 +105,7 @@ func TestAGroupDoesNotBecomeDormantDuringAChangeOfItsMembers(t *testing.T) {
 
 // A dormant group replicates nothing. A host that had missed a change of its members might be unable to wake it.
 func TestAGroupDoesNotBecomeDormantWhileAHostLacksItsLog(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formGroups(t, 3, "db")

@@ -16,6 +16,7 @@ import (
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/internal/wait"
 )
 
@@ -391,6 +392,7 @@ func moveGroup(t *testing.T, from, to *inGroups) {
 // A host that leaves and joins again is another member, and so is a host with a new disk. Both get the
 // log of the group from its leader, and found nothing.
 func TestAHostThatComesBackAsAnotherMemberFoundsNoGroup(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	for name, goes := range map[string]func(*testing.T, *inGroups){
 		"it has left": func(t *testing.T, h *inGroups) {

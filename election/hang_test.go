@@ -12,6 +12,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // drive is the hardware below a disk. It can hang and be slow.
@@ -252,6 +253,7 @@ func TestASuccessorWhoseDiskHangsDelaysTheHandOverOnly(t *testing.T) {
 // The best candidate gets its pre-votes. Then its disk hangs: at the write of the term, of the
 // vote, or of the first entry as the leader.
 func TestACandidateWhoseDiskHangsDelaysTheElectionOnly(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	for _, key := range []string{"CurrentTerm", lease.VoteKey, "log"} {
 		t.Run(strings.ReplaceAll(key, "/", "-"), func(t *testing.T) {
@@ -409,6 +411,7 @@ func TestAHandOverDoesNotWaitForADiskThatHangs(t *testing.T) {
 // of the call are on the disk. The next call waits for that answer, heartbeats included. So twice
 // the time of a write must be well below a lease.
 func TestASlowDiskCostsNoLeaseBelowAThirdOfDetect(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	for _, latency := range []time.Duration{half / 10, half / 5, half * 3 / 10, half * 2 / 5, half * 3 / 5, half} {
 		bubble(t, func(t *testing.T) {

@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // noRoom is the error of the kernel for a write without room on the disk.
@@ -84,6 +86,7 @@ func TestAFollowerWhoseDiskIsFullStaysAndSaysSo(t *testing.T) {
 
 // Raft deposes a leader that cannot append. A lease for each such leader would start and stop the service without end.
 func TestNobodyHoldsWhileAllLogsAreFull(t *testing.T) {
+	tier.CI(t)
 	for _, n := range []int{1, 3} {
 		bubble(t, func(t *testing.T) {
 			_, hosts := form(t, n, half)

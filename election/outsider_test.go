@@ -16,6 +16,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/raftlog"
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/trust"
 )
 
@@ -142,6 +143,7 @@ func overTLS(h *host) { h.cfg.Wire = trust.TLS{Now: time.Now} }
 
 // This test uses real TLS and real time. The followers know no more than their logs say.
 func TestACertificateForJoiningIsGoodForNothingElseAtAnyMember(t *testing.T) {
+	tier.CI(t)
 	const detect = 4 * half // of real time, on a busy machine
 	_, hosts := form(t, 3, detect, overTLS)
 	thief := newHost(t, hosts[0].net, 4, detect)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // The quickest standby completes an entry's majority, so all others lag for a moment after each write.
@@ -40,6 +41,7 @@ func TestSuccessorWaitsBrieflyForTheBestMemberToCatchUp(t *testing.T) {
 // A member in quarantine would refuse the take-over call after the holder has let go. Raft sends it the entries that it
 // has missed only after a back-off, which grows with its absence.
 func TestSuccessorWaitsForAMemberThatHasJustStarted(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	for _, test := range []struct {
 		detect, absence time.Duration

@@ -13,6 +13,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/store"
 	"github.com/vipd/vipd/store/storetest"
 )
@@ -154,6 +155,7 @@ func TestAWitnessInAStoreIsNotRemovedAsAHost(t *testing.T) {
 
 // The host asks all members whether it is one, and the witness answers nobody.
 func TestARemovedHostCanLeaveALaterCAAlsoWithAWitnessInAStore(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		s := new(shared)

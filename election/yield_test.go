@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // holderOfBoth returns the holder of the default group, and moves web there: any founder can win its first election.
@@ -44,6 +45,7 @@ func TestLeaseBeginsBeforeTheFirstEntryIsWritten(t *testing.T) {
 }
 
 func TestFirstEntryWaitsForTheElectionsOfOtherGroups(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := formGroups(t, 3, "web")
@@ -74,6 +76,7 @@ func TestFirstEntryWaitsForTheElectionsOfOtherGroups(t *testing.T) {
 }
 
 func TestHistoryWaitsForTheElectionsOfOtherGroups(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := formGroups(t, 3, "web")
@@ -105,6 +108,7 @@ func TestHistoryWaitsForTheElectionsOfOtherGroups(t *testing.T) {
 }
 
 func TestFirstEntryWaitsUntilOtherGroupsHaveBoundTheirVIPs(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := formGroups(t, 3, "web")
@@ -133,6 +137,7 @@ func TestFirstEntryWaitsUntilOtherGroupsHaveBoundTheirVIPs(t *testing.T) {
 }
 
 func TestServiceWaitsBrieflyForTheVIPsOfOtherGroups(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := formGroups(t, 3, "web")

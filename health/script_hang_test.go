@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/program"
 )
 
 func TestTimeoutCoversThePermissionCheck(t *testing.T) {
+	tier.CI(t)
 	dir, share := t.TempDir(), make(chan struct{})
 	var calls atomic.Int32
 	probe := Script{Command: []string{"/usr/bin/touch", dir + "/ran"}, Vet: func() (program.User, error) {
@@ -35,6 +37,7 @@ func TestTimeoutCoversThePermissionCheck(t *testing.T) {
 }
 
 func TestTimeoutCoversTheStart(t *testing.T) {
+	tier.CI(t)
 	file := testkit.Script(t, "#!/bin/sh\n")
 	release := testkit.Stall(t, file)
 	r := runner{check: Check{Probe: Script{Command: []string{file}}, Timeout: 10 * time.Millisecond}, try: try}

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/godbus/dbus/v5"
+
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 func TestAHostThatIsBeingShutDownIsKnown(t *testing.T) {
@@ -21,6 +23,7 @@ func TestAHostThatIsBeingShutDownIsKnown(t *testing.T) {
 }
 
 func TestIsShuttingDownWaitsForABusySystemd(t *testing.T) {
+	tier.CI(t)
 	systemBus{units: map[dbus.ObjectPath]map[string]string{"/org/freedesktop/systemd1": {"SystemState": "stopping"}}, delay: 1200 * time.Millisecond}.listen(t)
 	if !IsShuttingDown(t.Context()) {
 		t.Error("a late answer counts as no shutdown")

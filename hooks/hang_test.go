@@ -12,10 +12,12 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/program"
 )
 
 func TestTimeoutCoversThePermissionCheck(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	share := make(chan struct{})
 	defer close(share)
@@ -41,6 +43,7 @@ func TestTimeoutCoversThePermissionCheck(t *testing.T) {
 }
 
 func TestRunnableFailsOnADeadShare(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	file := testkit.Script(t, "#!/bin/sh\n")
 	r := NewRunner(Config{Notify: []string{file}}, zap.NewNop())

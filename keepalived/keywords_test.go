@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // keywordFile has a place for a line in each block. Its own lines need no review.
@@ -81,6 +82,7 @@ func importWith(t *testing.T, block, lines string) (files string, todo []string)
 }
 
 func TestEveryKeywordIsTheSameConvertedOrMarked(t *testing.T) {
+	tier.CI(t)
 	table, block := testkit.Read(t, "testdata/keywords.txt"), ""
 	plain, plainTodo := importWith(t, "top", "")
 	for row := range strings.Lines(table) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 const usualInstance = "vrrp_instance V {\ninterface eth0\nvirtual_ipaddress {\n10.0.0.1\n}\n"
@@ -39,6 +40,7 @@ func (f largeFile) check(t *testing.T, r *Result, err error) {
 }
 
 func TestImportOfALargeFileTakesLinearTime(t *testing.T) {
+	tier.CI(t)
 	const usual = usualInstance
 	for name, f := range map[string]largeFile{
 		"unknown words": {usual + "}\n", "virtual_ipadres%d\n", "", 16000, ""},
@@ -70,6 +72,7 @@ func TestImportOfALargeFileTakesLinearTime(t *testing.T) {
 }
 
 func TestImportRefusesAResultThatIsTooLarge(t *testing.T) {
+	tier.CI(t)
 	f := largeFile{usualInstance + "track_interface {\n", "a%014d\n", "}\n}", 20_000, "larger than 1 MiB"}
 	r, err := Import(f.hosts(f.size), Options{Read: Files})
 	f.check(t, r, err)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 func TestConditionsMatchTheWholeNameOfAFile(t *testing.T) {
@@ -37,6 +38,7 @@ func TestErrorsNameTheSource(t *testing.T) {
 }
 
 func TestTheMostAddressesAreImported(t *testing.T) {
+	tier.CI(t)
 	r := importTexts(t, instanceText("A", 100, "virtual_ipaddress_excluded {",
 		"~SEQ(i, 100, 128) ~SEQ(j, 100, 199) 198.118.${i}.${j}/32 dev eth1 label eth1:a", "}"))
 	if got := strings.Count(r.Files[0].Text, "198.118."); got != 2900 {

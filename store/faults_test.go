@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/store"
 )
 
@@ -74,6 +75,7 @@ func TestRequestsFollowTheClockOfTheStore(t *testing.T) {
 }
 
 func TestAConnectionThatTheStoreClosesIsReplacedBeforeItIsNeeded(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	connected := make(chan struct{}, 10)
 	server := behind(t, func(http.ResponseWriter, *http.Request) bool { return false })

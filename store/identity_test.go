@@ -17,6 +17,7 @@ import (
 	awsconfig "github.com/aws/aws-sdk-go-v2/config"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/store"
 	"github.com/vipd/vipd/store/storetest"
 )
@@ -172,6 +173,7 @@ func TestAzureIsAskedAgainAfterATransientError(t *testing.T) {
 }
 
 func TestElsewhereThanInACloudTheHintNamesTheFile(t *testing.T) {
+	tier.CI(t)
 	for _, url := range []string{"azure://shop/vipd?endpoint=http://127.0.0.1:1", "s3://shop?endpoint=http://127.0.0.1:1"} {
 		s := opened(t, url, "", nowhere)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/store"
 )
 
@@ -66,6 +67,7 @@ func TestARefusalSaysWhatToDo(t *testing.T) {
 }
 
 func TestAStoreThatIsNotReachedIsExplained(t *testing.T) {
+	tier.CI(t)
 	encrypted := httptest.NewTLSServer(http.NotFoundHandler())
 	defer encrypted.Close()
 	plain := httptest.NewServer(http.NotFoundHandler())

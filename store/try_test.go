@@ -3,9 +3,12 @@ package store_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 func TestOnlyStoresThatKeepTheirWordPass(t *testing.T) {
+	tier.CI(t)
 	tests := map[fault]string{
 		healthy:             "",
 		checksBeforeTheBody: "an upload that comes late replaces what was written meanwhile",

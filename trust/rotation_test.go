@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/trust"
 	"github.com/vipd/vipd/trust/trusttest"
 )
@@ -106,6 +107,7 @@ func (r *rotation) meet(w trust.Wire, client, server *rotating) {
 }
 
 func TestMembersUnderstandEachOtherThroughRotations(t *testing.T) {
+	tier.CI(t)
 	if err := flag.Set("rapid.checks", "25"); err != nil { // handshakes are slow under the race detector
 		t.Fatal(err)
 	}

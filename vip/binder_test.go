@@ -17,6 +17,7 @@ import (
 
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // shown is what `ip address show` says of the floating addresses, a line each.
@@ -136,6 +137,7 @@ func TestAddressesThatNobodyRenewsExpire(t *testing.T) {
 }
 
 func TestRenewedAddressesStay(t *testing.T) {
+	tier.CI(t)
 	const lifetime = 5 * time.Second
 	a, _ := neighbours(t)
 	b := NewBinder(testConfig(float4, float6))

@@ -11,9 +11,12 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 func TestClientsOfAPublishedPortAreReset(t *testing.T) {
+	tier.CI(t)
 	a, b := neighbours(t)
 	container := a.routed(map[string]string{inner4: inner6, service4: service6})[0]
 	a.nft(`table inet published { chain pre { type nat hook prerouting priority -100;

@@ -21,6 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // TestOnlyAnOpenGateLetsAddressesAnswer sends every kind of probe to addresses that are bound all the time.
@@ -290,6 +291,7 @@ func answeredUntilTheDeadline(t *testing.T, f *Gate, wire *tap, lasts time.Durat
 // packets to and from an address that is bound. The network stack counts the packets that get
 // through.
 func TestReplacingAGateLetsNothingThrough(t *testing.T) {
+	tier.CI(t)
 	a, b := neighbours(t)
 	cfg := testConfig(float4)
 	f := a.arm(cfg)

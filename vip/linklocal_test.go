@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 const gateway = "fe80::1"
@@ -18,6 +20,7 @@ func (h *host) answersFor(addr, link string) bool {
 }
 
 func TestALinkLocalVIPBelongsToItsInterfaceOnly(t *testing.T) {
+	tier.CI(t)
 	onBothKernels(t, func(t *testing.T, older bool) {
 		a, b := neighbours(t)
 		a.older = older

@@ -18,6 +18,7 @@ import (
 
 	"github.com/vipd/vipd/hint"
 
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/vip/internal/bpf"
 )
 
@@ -49,6 +50,7 @@ func fromHalves(first, second uint64) netip.Addr {
 // The gate and the relay find addresses by a binary search. This compares them with a plain lookup,
 // for every VIP and for near misses: its neighbours, a flipped bit, another address of its kind.
 func TestProgramsFindExactlyTheirAddressesHoweverMany(t *testing.T) {
+	tier.CI(t)
 	for _, list := range addressLists {
 		for _, n := range []int{1, 8, 9, 17, list.most} {
 			t.Run(fmt.Sprint(list.name, "/", n), func(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // gates lists the sockets for which the kernel has a gate.
@@ -42,6 +43,7 @@ func (d *aDaemon) stop() {
 // The gate exists from the boot on, as long as another member may hold the address, whether vipd
 // runs or not. The gate disturbs nobody.
 func TestTheGateStaysWhileTheDaemonIsStopped(t *testing.T) {
+	tier.CI(t)
 	config := theHost(t)
 	expect := func(when, want string) {
 		t.Helper()

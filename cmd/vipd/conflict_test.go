@@ -10,9 +10,11 @@ import (
 	"testing"
 
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 func TestCheckRefusesAnAddressThatIsHereWithoutVipd(t *testing.T) {
+	tier.CI(t)
 	config := theHost(t)
 	d := start(t, config, nil)
 	d.answers("init")

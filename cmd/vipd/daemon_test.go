@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // aDaemon is vipd in a separate process, in the network namespace of the test.
@@ -108,6 +109,7 @@ func (d *aDaemon) signal(s syscall.Signal) {
 }
 
 func TestNoHarmlessSignalEndsTheDaemonAndQuitHandsOverFirst(t *testing.T) {
+	tier.CI(t)
 	d := start(t, theHost(t), nil)
 	d.answers("init")
 	for _, s := range nonFatalSignals() {
@@ -131,6 +133,7 @@ func TestNoHarmlessSignalEndsTheDaemonAndQuitHandsOverFirst(t *testing.T) {
 
 // The reader of the log may end: journald, or the reader of a pipe.
 func TestTheDaemonHoldsOnWithoutAReaderOfItsLog(t *testing.T) {
+	tier.CI(t)
 	reader, writer, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -148,6 +151,7 @@ func TestTheDaemonHoldsOnWithoutAReaderOfItsLog(t *testing.T) {
 }
 
 func TestAfterLeavingTheNextCommandIsAnsweredByADaemonInNoCluster(t *testing.T) {
+	tier.CI(t)
 	vm1 := start(t, theHost(t), nil)
 	_, join, _ := strings.Cut(vm1.answers("init"), "vipd join ")
 	vm2 := start(t, configured(t, "10.11.12.5", "node: {name: vm2, address: 10.11.12.5, witness: true}\n"), nil)
@@ -161,6 +165,7 @@ func TestAfterLeavingTheNextCommandIsAnsweredByADaemonInNoCluster(t *testing.T) 
 
 // An operator has wiped /run, and with it the lock of the running daemon.
 func TestASecondDaemonLeavesTheKernelToTheFirst(t *testing.T) {
+	tier.CI(t)
 	config := theHost(t)
 	first := start(t, config, nil)
 	first.answers("init")
@@ -191,6 +196,7 @@ func TestASecondDaemonLeavesTheKernelToTheFirst(t *testing.T) {
 // After a loss of power, some things that a host needs come late: a file system, a link, a port.
 // The vote of the host is needed earlier.
 func TestAHostThatOnlyCannotHoldYetVotesAndSaysWhy(t *testing.T) {
+	tier.CI(t)
 	ownNetwork(t)
 	late := filepath.Join(t.TempDir(), "mnt")
 	config := configured(t, "10.11.12.4", fmt.Sprintf(`node: {name: vm1, address: 10.11.12.4}
@@ -233,6 +239,7 @@ func (d *aDaemon) says(want ...string) {
 }
 
 func TestExitCodeSaysWhetherOnlyTheOperatorCanFixIt(t *testing.T) {
+	tier.CI(t)
 	config := theHost(t)
 	d := start(t, config, nil)
 	d.answers("init")

@@ -8,10 +8,12 @@ import (
 	"testing"
 
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // One daemon runs two groups. The top level of its configuration has no addresses.
 func TestOneDaemonRunsSeveralGroups(t *testing.T) {
+	tier.CI(t)
 	ownNetwork(t)
 	const groups = "groups:\n  web: {vip: {interface: lo, addresses: [192.0.2.1]}}\n  db: {vip: {interface: lo, addresses: [192.0.2.2]}}\n"
 	config := configured(t, "10.11.12.4", "node: {name: vm1, address: 10.11.12.4}\n"+groups)
@@ -56,6 +58,7 @@ func TestOneDaemonRunsSeveralGroups(t *testing.T) {
 }
 
 func TestAGroupThatRestsIsNoDaemonThatIsDown(t *testing.T) {
+	tier.CI(t)
 	ownNetwork(t)
 	const web, db = "groups:\n  web: {vip: {interface: lo, addresses: [192.0.2.1]}}\n", "  db: {vip: {interface: lo, addresses: [192.0.2.2]}}\n"
 	config := configured(t, "10.11.12.4", "node: {name: vm1, address: 10.11.12.4}\n"+web+db)

@@ -12,10 +12,12 @@ import (
 	"testing"
 
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // A script leaves processes behind, which process 1 must reap.
 func TestAsProcess1OfAContainerVipdLeavesNoZombies(t *testing.T) {
+	tier.CI(t)
 	ownNetwork(t)
 	dir := t.TempDir()
 	script, orphans := filepath.Join(dir, "notify.sh"), filepath.Join(dir, "orphans")

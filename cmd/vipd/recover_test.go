@@ -26,6 +26,7 @@ import (
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/link"
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/trust"
 	"github.com/vipd/vipd/vip"
 )
@@ -125,6 +126,7 @@ func awaitVotes(t *testing.T, node *election.Node, want int) {
 
 // The commands of an operator who has lost two of three hosts.
 func TestRecoverAfterTheMajorityIsLost(t *testing.T) {
+	tier.CI(t)
 	ownNetwork(t)
 	dir := t.TempDir()
 	file := func(i int) string { return filepath.Join(dir, fmt.Sprintf("vm%d.yaml", i)) }

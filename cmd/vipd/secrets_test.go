@@ -18,12 +18,14 @@ import (
 	"testing"
 
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // Every secret in this test contains the marker.
 const marker = "m4rker"
 
 func TestNoOutputHasASecret(t *testing.T) {
+	tier.CI(t)
 	t.Run("script", func(t *testing.T) {
 		noOutputHasASecret(t, "{script: [SCRIPT, --password, SECRET-cloud]}", "cloud.script claim: exit status 1")
 	})
@@ -109,6 +111,7 @@ exit 1
 `
 
 func TestNoOutputHasASecretOfAFenceAgent(t *testing.T) {
+	tier.CI(t)
 	ownNetwork(t)
 	key := filepath.Join(t.TempDir(), "fence.key")
 	if err := os.WriteFile(key, []byte("password="+marker+"-file\n"), 0o600); err != nil {
@@ -159,6 +162,7 @@ func TestTheStartOfTheDaemonIsAnEvent(t *testing.T) {
 }
 
 func TestSIGHUPReloadsAndADryRunTriesNewChecks(t *testing.T) {
+	tier.CI(t)
 	d := start(t, theHost(t), nil)
 	d.answers("init")
 	write(t, d.config, testkit.Read(t, d.config)+"checks: [{name: web, tcp: \"42.159.241.126:9\", weight: -10, fall: 1}]\n")

@@ -15,6 +15,7 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // asVipd in the environment makes this program vipd.
@@ -39,6 +40,7 @@ func TestMain(m *testing.M) {
 // the end is standard input. "vm1# cut" cuts the members off from each other and from the witness,
 // "vm1# group NAME ADDRESS HOLDER" adds a group, and "vm1# priority N" edits the daemon's file.
 func TestSessions(t *testing.T) {
+	tier.CI(t)
 	files, err := filepath.Glob("testdata/sessions/*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no sessions: %v", err)

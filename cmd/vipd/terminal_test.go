@@ -13,6 +13,7 @@ import (
 
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // newTerminal returns both ends of a terminal of 80 × 10 characters (pty(7)): what the user sees and
@@ -78,6 +79,7 @@ func watched(t *testing.T, stdout io.Writer) (w world, stop func()) {
 }
 
 func TestWatchPrintsALineForEachChange(t *testing.T) {
+	tier.CI(t)
 	from, to := io.Pipe()
 	w, stop := watched(t, to)
 	first := awaitText(t, from, "\n")

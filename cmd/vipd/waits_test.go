@@ -12,6 +12,7 @@ import (
 
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/internal/report/progress"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // slowDaemon freezes once the operator has been told of the wait.
@@ -36,6 +37,7 @@ func (d slowDaemon) Write(p []byte) (int, error) {
 }
 
 func TestSlowCommandSaysOnStderrWhatItWaitsFor(t *testing.T) {
+	tier.CI(t)
 	socket, d := filepath.Join(t.TempDir(), "vipd.sock"), slowDaemon{told: make(chan struct{}, 8)}
 	l := claim(t, socket)
 	ctx, stop := context.WithTimeout(t.Context(), 15*progress.Delay)

@@ -18,6 +18,7 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/control/explain"
 	"github.com/vipd/vipd/events"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // host answers with a status that a test may change.
@@ -215,6 +216,7 @@ func next(t *testing.T, events *bufio.Scanner, name string) (data struct{ Title,
 }
 
 func TestABrowserIsToldWhatChangesAndNothingElse(t *testing.T) {
+	tier.CI(t)
 	h := &fakeHost{status: well()}
 	server := httptest.NewServer(New(h))
 	t.Cleanup(server.Close) // after the streams are closed
@@ -251,6 +253,7 @@ func TestTheLastMoveIsExplained(t *testing.T) {
 
 // The port gives an outsider two seconds for an answer, and a stream of events lasts longer.
 func TestEventStreamOutlastsThePortsTimeout(t *testing.T) {
+	tier.CI(t)
 	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -21,6 +21,7 @@ import (
 	"github.com/vipd/vipd/election/inspect"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // The tests of this file build what a loss of power can leave of raft.db. bbolt writes a change in
@@ -216,6 +217,7 @@ func crashed(t *testing.T, dir string, image []byte) (memory, error) {
 }
 
 func TestALossOfPowerAtAnyWriteForgetsNothingThatWasAcknowledged(t *testing.T) {
+	tier.CI(t)
 	r := rand.New(rand.NewPCG(1, 2))
 	l := &life{t: t, r: r, dir: t.TempDir(), term: 1}
 	l.open()

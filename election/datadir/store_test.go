@@ -15,6 +15,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 func mustOpen(t *testing.T, dir string) *Store {
@@ -45,6 +46,7 @@ func TestAFreshStoreSaysNotFoundInTheWordsThatRaftExpects(t *testing.T) {
 }
 
 func TestADataDirectoryInUseIsRefused(t *testing.T) {
+	tier.CI(t)
 	dir := t.TempDir()
 	mustOpen(t, dir)
 	if _, err := Open(dir, zap.NewNop()); err == nil || !strings.Contains(err.Error(), filepath.Join(dir, fileName)+" is in use") {

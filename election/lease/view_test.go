@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // leadAlone returns a raft that leads a cluster of its own, and its view.
@@ -32,6 +34,7 @@ func leadAlone(t *testing.T) (*raft.Raft, *View) {
 }
 
 func TestALeaderNeverSeesAnEarlierConfigurationThanItsRaft(t *testing.T) {
+	tier.CI(t)
 	r, v := leadAlone(t)
 	const changes = 300
 	changed := make(chan error, 1)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/connlimit"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 const aMember, anOutsider = "10.11.12.5", "10.11.12.66"
@@ -62,6 +63,7 @@ func manyHosts() []string {
 }
 
 func TestHowManyHandshakesMayBeUnderWay(t *testing.T) {
+	tier.CI(t)
 	tests := map[string]struct {
 		hosts []string
 		want  int
@@ -96,6 +98,7 @@ func stillOpen(all []*connlimit.Conn[netip.Prefix]) (open int) {
 }
 
 func TestHowManyMayComeInASecond(t *testing.T) {
+	tier.CI(t)
 	tests := map[string]struct {
 		hosts []string
 		want  int

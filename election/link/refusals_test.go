@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 	"unicode/utf8"
+
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 func TestARefusalIsLoggedOnceForEachReason(t *testing.T) {
@@ -32,6 +34,7 @@ func TestARefusalIsLoggedOnceForEachReason(t *testing.T) {
 }
 
 func TestWhoSaysSomethingElseEachTimeDoesNotFillTheLog(t *testing.T) {
+	tier.CI(t)
 	tests := map[string]struct{ hosts, want int }{
 		"one host":   {1, maxRefusalsOfHost},
 		"many hosts": {1000, maxRefusals},

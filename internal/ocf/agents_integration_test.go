@@ -9,6 +9,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // installed runs meta-data of the installed agents, without a network and with a /run of their own.
@@ -22,6 +24,7 @@ func (installed) Run(ctx context.Context, r *Resource, c Call) (int, string, err
 }
 
 func TestInstalledAgentsAreRefusedByNameOrUsable(t *testing.T) {
+	tier.CI(t)
 	paths, _ := filepath.Glob(Root + "/resource.d/heartbeat/[A-Za-z]*")
 	if len(paths) < 100 {
 		t.Fatalf("there are %d agents: install resource-agents", len(paths))

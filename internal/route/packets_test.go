@@ -8,10 +8,13 @@ import (
 	"testing"
 
 	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // Each case has a packet whose fate its entries decide, on a host whose own routes would take it elsewhere.
 func TestEntriesDecideWhatHappensToPackets(t *testing.T) {
+	tier.CI(t)
 	const (
 		own4, own6     = "via 254 from 192.0.2.4", "via 254 from 2001:db8::4"
 		first4, first6 = "via 1 from 192.0.2.4", "via 1 from 2001:db8::4"

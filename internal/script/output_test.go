@@ -8,11 +8,13 @@ import (
 
 	"github.com/vipd/vipd/internal/script/run"
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/program"
 )
 
 // Checks, hooks and cloud scripts use Run, and OCF agents use RunAgent.
 func TestOutputReachesALateReaderBeforeTheRunEnds(t *testing.T) {
+	tier.CI(t)
 	for name, c := range map[string]struct {
 		child         string
 		agent, remote bool

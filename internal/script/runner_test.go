@@ -17,6 +17,7 @@ import (
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/program"
 )
 
@@ -239,6 +240,7 @@ func TestDispatcherRepeatsARunThatLostItsRunner(t *testing.T) {
 }
 
 func TestDispatcherRunsScriptsItselfWhileTheRunnerIsAway(t *testing.T) {
+	tier.CI(t)
 	ran := filepath.Join(t.TempDir(), "ran")
 	check := shell("checks[a]", "echo $HOME | tee -a "+ran)
 	f := newFixture(t, check)

@@ -23,6 +23,7 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/store"
 )
 
@@ -160,6 +161,7 @@ func illnesses() map[string]illness {
 }
 
 func TestEachCheckFindsWhatWouldGoWrongAndNothingElse(t *testing.T) {
+	tier.CI(t)
 	all := illnesses()
 	for _, c := range checks() {
 		shown := false

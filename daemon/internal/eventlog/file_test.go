@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/events"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 func TestWhatLedToAMoveOutlivesARestart(t *testing.T) {
@@ -53,6 +54,7 @@ func TestWhatLedToAMoveOutlivesARestart(t *testing.T) {
 }
 
 func TestADiskThatHangsDelaysTheEndForAMomentOnly(t *testing.T) {
+	tier.CI(t)
 	file := filepath.Join(t.TempDir(), File)
 	if err := unix.Mkfifo(file+".new", 0o600); err != nil { // whoever opens it waits for a reader
 		t.Fatal(err)

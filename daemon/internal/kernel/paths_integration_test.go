@@ -19,6 +19,7 @@ import (
 
 	"github.com/vipd/vipd/internal/route"
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -143,6 +144,7 @@ func bindAll(t *testing.T, k *Linux) {
 }
 
 func TestPacketsTakeThePathsOfTheReference(t *testing.T) {
+	tier.CI(t)
 	const (
 		public, public6 = "vip 192.0.2.10/24 eth1", "vip 2001:db8:2::10/64 eth1"
 		far, far6       = "198.51.100.7", "2001:db8:9::7"

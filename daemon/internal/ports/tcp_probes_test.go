@@ -16,9 +16,11 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 func TestATCPProbeIsAWarningUntilItSendsRequests(t *testing.T) {
+	tier.CI(t)
 	settings := &config.Config{Probe: config.Probe{Listen: netip.MustParseAddrPort("127.0.0.1:0")}}
 	standby := func(context.Context) control.Role { return control.RoleStandby }
 	p := Open(t.Context(), settings, Config{Role: standby, Log: zap.NewNop()})

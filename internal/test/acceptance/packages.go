@@ -12,7 +12,7 @@ import (
 // nextScript makes the next version of a package: bash -c SCRIPT next PACKAGE DIRECTORY.
 const nextScript = `set -e
 dpkg-deb --raw-extract "$1" "$2/tree"
-CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags '-s -w -X main.version=next' -o "$2/tree/usr/bin/vipd" ./cmd/vipd
+go build -ldflags '-s -w -X main.version=next' -o "$2/tree/usr/bin/vipd" ./cmd/vipd
 sed -i 's/^Version: .*/&.next/' "$2/tree/DEBIAN/control"
 dpkg-deb --root-owner-group -Znone --build "$2/tree" "$2"
 `

@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"github.com/vipd/vipd/internal/test/lab"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // Bounds of time are left to `make attack`, since other tests run on the machine.
 func TestAShortAttack(t *testing.T) {
+	tier.Verify(t)
 	only := []string{
 		"none", "idle-spread", "inside-churn", "garbage", "old-frame", "hello-huge", "renegotiate", "foreign-ca", "join-tokens", "join-bodies", "join-words",
 		"new-words", "joiner", "removed", "probe-spread", "probe-header", "socket-deaf", "socket-orders",

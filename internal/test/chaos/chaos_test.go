@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/internal/test/lab"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 func newTestRig(t *testing.T) *rig {
@@ -42,6 +43,7 @@ func newTestRig(t *testing.T) *rig {
 // Each kind of fault alone, at the holder: the fault can begin and end, and then one holder is
 // back. Package internal/test/lab tests the effect of each fault.
 func TestEveryKindIsRepaired(t *testing.T) {
+	tier.Verify(t)
 	t.Parallel()
 	const parts = 3 // each has a lab of its own
 	for part := range parts {
@@ -103,6 +105,7 @@ func succeedFrozen(t *testing.T, r *rig, holder *lab.Host) {
 }
 
 func TestAShortRun(t *testing.T) {
+	tier.Verify(t)
 	t.Parallel()
 	out := t.TempDir()
 	var stdout, stderr strings.Builder

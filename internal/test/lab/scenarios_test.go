@@ -4,7 +4,6 @@ package lab
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"net/netip"
 	"os"
@@ -16,8 +15,6 @@ import (
 
 	"github.com/vipd/vipd/control"
 )
-
-var allCells = flag.Bool("all-cells", false, "run the scenarios for both groups and both cluster sizes")
 
 // groupScenarios is the table of what must work for every group. Each begins on a healthy cluster in which one host
 // holds both groups, and must leave the cluster healthy.
@@ -54,9 +51,6 @@ func TestScenarios(t *testing.T) {
 			t.Parallel()
 			newTestbed(t, tc.hosts, tc.target).runScenarios(t)
 		})
-		if !*allCells {
-			break
-		}
 	}
 }
 

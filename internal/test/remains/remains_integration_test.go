@@ -8,9 +8,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 func TestWhatACommandLeavesIsSeen(t *testing.T) {
+	tier.CI(t)
 	for _, test := range []struct {
 		name, script, left string
 		grace              time.Duration

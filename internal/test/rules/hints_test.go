@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // grave is what an operator can do that founds or ends a cluster, ends a member, or erases data. (To join does none of this: a
@@ -121,6 +123,7 @@ var hints = []hint{
 }
 
 func TestEachGraveHintIsObeyedByATest(t *testing.T) {
+	tier.CI(t)
 	tests, known := testNames(t), make([]bool, len(hints))
 	for _, text := range graveTexts(t) {
 		i := slices.IndexFunc(hints, func(h hint) bool { return strings.Contains(text, h.text) })

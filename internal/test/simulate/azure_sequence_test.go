@@ -6,9 +6,11 @@ import (
 
 	"github.com/vipd/vipd/azure"
 	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 func TestScheduledEventIsNotIgnoredAfterAnEarlierOne(t *testing.T) {
+	tier.Verify(t)
 	for name, c := range map[string]struct {
 		kind    string
 		notice  time.Duration // 0: it has started

@@ -14,6 +14,7 @@ import (
 	"github.com/vipd/vipd/azure"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // cloud plays the metadata service of Azure for the hosts of a world, with the times that Microsoft
@@ -169,6 +170,7 @@ func (w *world) moves(t *testing.T) int {
 // event concerns the holder, which must have handed over before. When the event has gone, the address
 // comes back: the host has the highest priority.
 func TestTheAddressIsAwayWhenAzureInterruptsItsHolder(t *testing.T) {
+	tier.Verify(t)
 	tests := map[string]struct {
 		eventFlow
 		blind bool // the holder gets no answer from its own metadata service
@@ -217,6 +219,7 @@ func TestTheAddressIsAwayWhenAzureInterruptsItsHolder(t *testing.T) {
 }
 
 func TestMembersThatAUserRestartsAtTheSameTimeAreInterruptedOneAfterAnother(t *testing.T) {
+	tier.Verify(t)
 	onAzure(t, func(t *testing.T, w *world, c *cloud) {
 		var flows sync.WaitGroup
 		for _, h := range w.hosts {
@@ -231,6 +234,7 @@ func TestMembersThatAUserRestartsAtTheSameTimeAreInterruptedOneAfterAnother(t *t
 }
 
 func TestAHostOnFailingHardwareIsLeftOnceAndMayHoldAgain(t *testing.T) {
+	tier.Verify(t)
 	onAzure(t, func(t *testing.T, w *world, c *cloud) {
 		holder, before := w.serving(true), w.moves(t)
 		c.change("event", func(e *azure.Event) bool {
@@ -267,6 +271,7 @@ func TestWhatAUserWantsOfASilentHostIsApprovedByAnother(t *testing.T) {
 }
 
 func TestAMetadataServiceThatLiesSeldomMovesTheAddress(t *testing.T) {
+	tier.Verify(t)
 	onAzure(t, func(t *testing.T, w *world, c *cloud) {
 		before, n := w.moves(t), 0
 		c.mu.Lock()
@@ -330,6 +335,7 @@ func restartsWhileItsEventRuns(t *testing.T, w *world, c *cloud) {
 
 // The host holds both groups. Something makes it harder to move one of them.
 func TestAllGroupsAreAwayWhenAzureInterruptsTheirHolder(t *testing.T) {
+	tier.Verify(t)
 	spot := eventFlow{azure.Event{Kind: "Preempt"}, 30 * time.Second, time.Minute, 0}
 	restart := eventFlow{azure.Event{Kind: "Reboot", User: true}, 15 * time.Minute, time.Minute, 0}
 	for what, test := range map[string]struct {

@@ -5,12 +5,15 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // After a power cut the record of the cluster still says that all hosts are healthy, but their checks
 // fail now. The lead must not go from host to host, with an election each time, until all hosts
 // have reported; see checkHandOverRate.
 func TestHostsThatComeBackUnhealthyDoNotPassTheLeadAround(t *testing.T) {
+	tier.Verify(t)
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := runSeed(t, seed, Profile{Nodes: 3, Detect: 500 * time.Millisecond, Rounds: 3, Every: 15, Faults: 40, Weight: map[string]int{"all lose their power": 1}})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 const cloudVIP = "42.159.241.126"
@@ -40,6 +41,7 @@ func transferTo(t *testing.T, h *host) (control.Moved, error) {
 }
 
 func TestCloudRepairsALateCall(t *testing.T) {
+	tier.Verify(t)
 	for name, p := range map[string]Profile{
 		"three hosts": {Nodes: 3}, "a witness in a store": {Nodes: 2, Stored: true}, "relay": {Nodes: 3, Relay: true}, "groups": {Nodes: 3, Groups: true},
 	} {
@@ -88,6 +90,7 @@ func TestCloudOutageMovesNothing(t *testing.T) {
 }
 
 func TestCloudHostThatCannotClaimHandsOver(t *testing.T) {
+	tier.Verify(t)
 	for _, fault := range []callFault{callsRefused, callsFail} {
 		t.Run(string(fault), func(t *testing.T) {
 			inCloud(t, Profile{Nodes: 3}, func(t *testing.T, w *world, holder *host, standbys []*host) {
@@ -111,6 +114,7 @@ func TestCloudHostThatCannotClaimHandsOver(t *testing.T) {
 }
 
 func TestCloudRefusalOfAllHostsBacksOff(t *testing.T) {
+	tier.Verify(t)
 	inCloud(t, Profile{Nodes: 3}, func(t *testing.T, w *world, holder *host, _ []*host) {
 		w.provider.set(callsRefused, w.hosts...)
 		w.provider.steal()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // verdict says whether the condition of a diagnostic holds in the real state.
@@ -75,6 +76,7 @@ type claim struct {
 }
 
 func TestDiagnosticIsRaisedExactlyWhileItsConditionHolds(t *testing.T) {
+	tier.Verify(t)
 	for code, truth := range truths() {
 		if truth.cause == nil {
 			continue
@@ -100,6 +102,7 @@ func TestDiagnosticIsRaisedExactlyWhileItsConditionHolds(t *testing.T) {
 
 // The flags -seed and -seeds choose the combinations, as for TestSimulate.
 func TestDiagnosticsStayTrueWhenFaultsCombine(t *testing.T) {
+	tier.Verify(t)
 	all := truths()
 	codes := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(code diag.Code) bool { return !all[code].combines })
 	for seed := *firstSeed; seed < *firstSeed+max(1, *seeds/8); seed++ {

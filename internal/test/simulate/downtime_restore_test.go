@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // Two restored hosts elect a holder in a term that the third host knows with another holder, or with the same one at an
 // earlier time. Whichever log wins, the outage between the two must stay in the history.
 func TestDowntimeSurvivesASecondHistory(t *testing.T) {
+	tier.Verify(t)
 	for name, test := range map[string]struct {
 		commands int           // in the second history; the first has 10
 		start    time.Duration // of the service on the third host, which estimates the outage after it

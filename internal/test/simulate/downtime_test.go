@@ -9,10 +9,12 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/control/explain"
 	"github.com/vipd/vipd/internal/test/ocftest"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // In each case, clients have no service for about a minute.
 func TestDowntimeIsWhatClientsSaw(t *testing.T) {
+	tier.Verify(t)
 	const lasts = time.Minute
 	bootAll := func(r *rig) {
 		time.Sleep(lasts)

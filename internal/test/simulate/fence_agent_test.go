@@ -8,6 +8,7 @@ import (
 
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // withAgents runs a test in a cluster whose hosts have tested their fence devices.
@@ -33,6 +34,7 @@ func withAgents(t *testing.T, p Profile, test func(*testing.T, *world)) {
 }
 
 func TestFenceAgentFaultsShowOnEveryHost(t *testing.T) {
+	tier.Verify(t)
 	for _, f := range fenceFaults {
 		t.Run(f.name, func(t *testing.T) {
 			withAgents(t, Profile{Nodes: 3}, func(t *testing.T, w *world) {
@@ -52,6 +54,7 @@ func TestFenceAgentFaultsShowOnEveryHost(t *testing.T) {
 }
 
 func TestFenceAgentSwitchesTheFailedHolderOff(t *testing.T) {
+	tier.Verify(t)
 	for name, p := range map[string]Profile{
 		"groups and relay":          {Nodes: 3, Groups: true, Relay: true},
 		"a witness in a store":      {Nodes: 2, Stored: true},

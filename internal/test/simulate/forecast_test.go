@@ -8,11 +8,13 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/agent"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // What `vipd simulate` says must then happen, with any configuration of the hosts. A forecast
 // assumes that a cluster without a healthy host goes on holding, and says so.
 func TestAForecastIsWhatThenHappens(t *testing.T) {
+	tier.Verify(t)
 	for seed := range uint64(16) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			setRandom(t, seed)

@@ -4,11 +4,14 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // For a while no host has a quorum. The other hosts could hold as well, but only the last holder has kept the VIP
 // and the service.
 func TestGraceLetsTheHolderGoOnAfterALossOfQuorum(t *testing.T) {
+	tier.Verify(t)
 	for seed := range uint64(36) {
 		setRandom(t, seed)
 		synctest.Test(t, func(t *testing.T) {

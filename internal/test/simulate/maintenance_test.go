@@ -16,6 +16,7 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/report/progress"
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // maintenanceStates are the rows of the table. In each, vm1 holds or has held last, vm2 is a standby and vm3 a witness.
@@ -81,6 +82,7 @@ var memberReason = regexp.MustCompile(`unhealthy: .*`)
 // The files in testdata/maintenance say what each command does in each state, on each kind of member. The table in
 // docs/operations.md is their short form. A unit takes 2.5 s to stop.
 func TestMaintenanceTable(t *testing.T) {
+	tier.Verify(t)
 	for _, state := range maintenanceStates {
 		t.Run(state.name, func(t *testing.T) {
 			var table strings.Builder

@@ -12,6 +12,7 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/services"
 	"github.com/vipd/vipd/internal/test/ocftest"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // failResourceStop makes the holder hand over with a stop that misbehaves.
@@ -33,6 +34,7 @@ func resourceRunsOn(w *world) (names []string) {
 }
 
 func TestResourceThatDoesNotStopIsAwaited(t *testing.T) {
+	tier.Verify(t)
 	for name, test := range map[string]struct {
 		Profile
 		fault ocftest.Fault
@@ -180,6 +182,7 @@ func TestResourceThatDoesNotStopIsFenced(t *testing.T) {
 }
 
 func TestResourceThatMovesToAnotherGroupRunsOnce(t *testing.T) {
+	tier.Verify(t)
 	monitored(t, Profile{Nodes: 3, Units: true, OCF: true, Groups: true}, defaults, func(t *testing.T, w *world, holder *host) {
 		w.group.daemonOf(holder.group).pause()
 		time.Sleep(time.Minute)

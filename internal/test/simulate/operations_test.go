@@ -9,6 +9,7 @@ import (
 
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/hooks"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // operated runs test on three healthy hosts with a layout. configure, if not nil, changes each group of each
@@ -191,6 +192,7 @@ func TestAMergeBlocksNoOtherAddressAfterARestart(t *testing.T) {
 }
 
 func TestARenamedGroupFencesAHolderThatHasNotStoppedTheService(t *testing.T) {
+	tier.Verify(t)
 	withFence := func(h *host) { h.settings.Hooks.Fence = []string{"fence"} }
 	for _, names := range [][2]string{{"web", "www"}, {"", "www"}, {"web", ""}} {
 		for fails, want := range map[bool]int{false: 0, true: 1} {
@@ -437,6 +439,7 @@ func TestNoGroupGoesDormantOnAStaleLog(t *testing.T) {
 
 // With a long detect, an unhealthy candidate delays its pre-votes for longer than a shutdown may take.
 func TestACandidateStopsPromptly(t *testing.T) {
+	tier.Verify(t)
 	setRandom(t, 1)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(1, Profile{Nodes: 3, Detect: time.Minute})

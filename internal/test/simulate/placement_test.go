@@ -8,6 +8,7 @@ import (
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // preferring gives vm1 the highest priority and vm3 the lowest. All hosts preempt at once.
@@ -113,6 +114,7 @@ func afterServiceFailure(t *testing.T, test func(t *testing.T, w *world, repair 
 }
 
 func TestPreemptionWaitsForResumeAfterAServiceFailure(t *testing.T) {
+	tier.Verify(t)
 	afterServiceFailure(t, func(t *testing.T, w *world, repair func()) {
 		vm1, vm2 := w.hosts[0], w.hosts[1]
 		if starts := vm1.starts(10*time.Minute, func() {}); len(starts) > 0 {

@@ -8,10 +8,12 @@ import (
 
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // The invariant allows "unknown". These clusters leave no room for it.
 func TestReadinessIsKnownOnEveryHost(t *testing.T) {
+	tier.Verify(t)
 	cut, off, unhealthy, hung, routed := &latentFaults[0], &latentFaults[1], &latentFaults[2], &latentFaults[3], &latentFaults[5]
 	three, withStore := Profile{Nodes: 3, Detect: time.Second}, Profile{Nodes: 2, Stored: true, Detect: time.Second}
 	for name, c := range map[string]struct {

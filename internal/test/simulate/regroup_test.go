@@ -13,6 +13,7 @@ import (
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -310,6 +311,7 @@ func TestAHolderKeepsAnAddressThatOthersHaveInItsGroup(t *testing.T) {
 
 // Files change host by host, daemons are killed, and the files agree only in the end.
 func TestAnAddressIsBehindOneOpenGateWhateverTheFilesSay(t *testing.T) {
+	tier.Verify(t)
 	places := []map[string][]string{
 		{"": {outside, inside}}, {"": {outside}, "web": {inside}}, {"": {inside}, "web": {outside}}, {"web": {outside, inside}}, {"": {another}, "web": {inside}},
 	}
@@ -422,6 +424,7 @@ func TestAGroupRestsWhileItIsInNoFile(t *testing.T) {
 // A group that is in no file has no holder that could hand over. But it has a leader until it is dormant, and
 // again while a member goes.
 func TestAnyHostLeavesWhileAGroupIsInNoFile(t *testing.T) {
+	tier.Verify(t)
 	two := control.Leaving{TwoVoters: true}
 	for name, test := range map[string]struct {
 		pause time.Duration

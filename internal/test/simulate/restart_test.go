@@ -7,6 +7,7 @@ import (
 
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // restartWorld runs test in a calm cluster with a named group, units, a holder check and a fence hook.
@@ -56,6 +57,7 @@ func (w *world) effects() (all Totals) {
 }
 
 func TestRestartInTimeHasNoEffect(t *testing.T) {
+	tier.Verify(t)
 	for name, p := range map[string]Profile{
 		"three hosts": {Nodes: 3, Relay: true}, "five hosts": {Nodes: 5}, "one host": {Nodes: 1},
 		"pair": {Nodes: 2, TwoVoters: true}, "store witness": {Nodes: 2, Stored: true},

@@ -4,9 +4,12 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 func TestRestoredPairHoldsWithoutItsWitness(t *testing.T) {
+	tier.Verify(t)
 	losses := map[witnessLoss]string{objectsDeleted: "deleted", witnessReplaced: "replaced", storeUnreachable: "away"}
 	for loss, name := range losses {
 		for count := 1; count <= 2; count++ {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // switchOver moves the VIP to h, and waits until the peers have the new marks.
@@ -268,6 +269,7 @@ func TestRivalKeepsTheVIPUntilItIsGone(t *testing.T) {
 }
 
 func TestRollbacksEndInOneState(t *testing.T) {
+	tier.Verify(t)
 	for seed := range uint64(12) {
 		p := Profile{Nodes: 3, Groups: seed/4%2 == 0, Fenced: seed/8%2 == 1}
 		switch seed % 4 {

@@ -11,6 +11,7 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // monitored runs a test on a cluster with a holder check, in which the service is up.
@@ -144,6 +145,7 @@ func TestADeadServiceCausesASwitchover(t *testing.T) {
 }
 
 func TestAServiceThatFailsEverywhereIsCriticalAndRetriedEverMoreSlowly(t *testing.T) {
+	tier.Verify(t)
 	for name, c := range map[string]struct {
 		nodes   int
 		release bool

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // withNineGroups runs test in a cluster of three hosts that has just formed.
@@ -70,6 +71,7 @@ func (w *world) openings() (n int) {
 }
 
 func TestSpreadEvensOutAFailoverWithoutASecondMove(t *testing.T) {
+	tier.Verify(t)
 	withNineGroups(t, func(*config.Config) {}, func(t *testing.T, w *world) {
 		w.wantLoads(t, "after the cluster has formed", 3, 3, 3)
 		before := w.openings()

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // storeCase is something that happens to two hosts with a witness in a store.
@@ -41,6 +43,7 @@ var storeCases = []storeCase{
 }
 
 func TestAWitnessInAStoreGivesTheThirdVote(t *testing.T) {
+	tier.Verify(t)
 	for _, c := range storeCases {
 		t.Run(c.name, func(t *testing.T) {
 			var took []time.Duration

@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/agent"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 func TestSuccessorThatTheStatusNamesTakesOverOnSlowLinks(t *testing.T) {
+	tier.Verify(t)
 	for seed := range uint64(24) {
 		setRandom(t, seed)
 		synctest.Test(t, func(t *testing.T) {
@@ -29,6 +31,7 @@ func TestSuccessorThatTheStatusNamesTakesOverOnSlowLinks(t *testing.T) {
 
 // An unhealthy member delays its campaign. That must not let a worse one overtake it.
 func TestSuccessorThatTheForecastNamesTakesOverAmongUnhealthyHosts(t *testing.T) {
+	tier.Verify(t)
 	for seed := range uint64(16) {
 		setRandom(t, seed)
 		synctest.Test(t, func(t *testing.T) {

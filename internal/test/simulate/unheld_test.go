@@ -12,11 +12,13 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // The members measure for how long nobody held, without clocks that agree. Here the simulation knows
 // the truth.
 func TestTheHistorySaysForHowLongNobodyHeld(t *testing.T) {
+	tier.Verify(t)
 	const detect = 500 * time.Millisecond
 	const slack = 5 * time.Millisecond // calls between the hosts, and the polling of held
 	tests := map[string]struct {

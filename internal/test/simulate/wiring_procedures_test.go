@@ -12,9 +12,11 @@ import (
 	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/test/ocftest"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 func TestProceduresKeepTheInvariants(t *testing.T) {
+	tier.Verify(t)
 	for _, p := range procedures {
 		t.Run(p.name, func(t *testing.T) {
 			profile := Profile{Nodes: 3, Fenced: true, Agent: true, Units: true, OCF: true, StaysOff: true}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/internal/watchdog"
 )
 
@@ -61,6 +62,7 @@ func TestWatchdogLetsAPlannedStopTakeItsTime(t *testing.T) {
 }
 
 func TestWatchdogResetsNobodyWhenTheGroupsChange(t *testing.T) {
+	tier.Verify(t)
 	for name, next := range map[string]layout{
 		"a group is removed":   {"": {outside}},
 		"a group is renamed":   {"": {outside}, "db": {inside}},

@@ -19,6 +19,7 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/keepalived"
 )
 
@@ -47,6 +48,7 @@ printf '%012d%08d %s\n' "$started" "$pid" "$*" >>"${0%/*}/${side:-keepalived}.$1
 // On a busy machine either program may briefly pick the second best host, and with nopreempt it stays
 // there. So a scenario that disagrees is played once more: a wrong conversion disagrees every time.
 func TestTheImportedFilesBehaveLikeKeepalived(t *testing.T) {
+	tier.Verify(t)
 	for seed := *firstSeed; seed < *firstSeed+*runs; seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
@@ -61,6 +63,7 @@ func TestTheImportedFilesBehaveLikeKeepalived(t *testing.T) {
 }
 
 func TestRepeatedFailuresMoveTheVIPAsUnderKeepalived(t *testing.T) {
+	tier.Verify(t)
 	for _, weight := range []string{"-20", "20"} {
 		t.Run("weight="+weight, func(t *testing.T) {
 			t.Parallel()

@@ -9,11 +9,13 @@ import (
 	"testing"
 
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/keepalived"
 )
 
 // The import drops use_vmac, and says that neighbours learn the holder's own MAC address.
 func TestANeighbourFollowsFromTheVirtualMAC(t *testing.T) {
+	tier.Verify(t)
 	t.Parallel()
 	const vip = "10.11.12.200"
 	s := newSide(t, "vmac", 1)
