@@ -10,6 +10,7 @@ import (
 
 	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/test/compat"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // runsInWords leaves out what differs between two recordings.
@@ -26,12 +27,17 @@ func runsInWords(records []dirty.Record) (runs []string) {
 // vm1 was killed while it ran the service of db under a watchdog, after it had failed to stop that of web for an
 // operator. vm2 was unmanaged in db.
 func TestDirtyRecordsAndServiceModesOfEachReleaseStayInForce(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
-	want := []string{
-		fmt.Sprintf(`vm1 "db": service true, failed false, watchdog %s, last tenure true`, compat.WatchdogTimeout),
-		`vm1 "web": service true, failed true, watchdog 0s, last tenure false`,
-	}
 	for _, release := range compat.ServiceReleases() {
+		wait := 2 * compat.WatchdogTimeout // for a watchdog that may count down twice
+		if release == compat.FifthRelease {
+			wait = compat.WatchdogTimeout
+		}
+		want := []string{
+			fmt.Sprintf(`vm1 "db": service true, failed false, watchdog %s, last tenure true`, wait),
+			`vm1 "web": service true, failed true, watchdog 0s, last tenure false`,
+		}
 		bubble(t, func(t *testing.T) {
 			r := openReleased(t, release)
 			hosts := []*host{r.host(t, 1), r.host(t, 2)}

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // leadAlone returns a raft that leads a cluster of its own, and its view.
@@ -34,7 +32,6 @@ func leadAlone(t *testing.T) (*raft.Raft, *View) {
 }
 
 func TestALeaderNeverSeesAnEarlierConfigurationThanItsRaft(t *testing.T) {
-	tier.CI(t)
 	r, v := leadAlone(t)
 	const changes = 300
 	changed := make(chan error, 1)
