@@ -131,7 +131,7 @@ takeover: root deps-keepalived build
 # The three tiers. internal/test/suites/table.go assigns each test to one.
 run_suites = code=0; $(GO) run ./internal/test/remains tools/test $(SUITES) || code=$$?; $(call give_back,dist); exit $$code
 
-test: SUITES = quick main-job
+test: SUITES = main-job quick
 test: root deps-quick build ## as root, 5 minutes: the quick tests, the gate in the kernel, and failovers with real daemons
 	@$(run_suites)
 	@$(GO) run ./internal/test/suites left-out

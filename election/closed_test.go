@@ -14,6 +14,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 func TestAJoinerThatCanNotReachTheLeaderIsToldSo(t *testing.T) {
@@ -71,6 +72,7 @@ func TestAJoinerThatTheLeaderCanNotReachIsToldSo(t *testing.T) {
 }
 
 func TestAMemberThatWasRemovedWhileItWasOffSaysSo(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)

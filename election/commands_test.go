@@ -270,6 +270,7 @@ func TestPreemptEndsWhenTheAskedLeaderIsReplaced(t *testing.T) {
 
 // The cloud interrupts a host, and its log tells the host so only some moments after the restart.
 func TestARestartedHostNeverForgetsThatItsCloudInterruptsIt(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)

@@ -17,6 +17,7 @@ import (
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // member makes the files of a member with several snapshots. The log begins after the older
@@ -150,6 +151,7 @@ func TestADamagedSnapshotIsRefused(t *testing.T) {
 // A damaged raft.db is refused with a way out, unless the damaged bytes were not in use. Open never
 // panics or hangs.
 func TestADamagedDatabaseIsRefused(t *testing.T) {
+	tier.CI(t)
 	cfg, from, _ := member(t)
 	image := contentOf(t, filepath.Join(from, dbName))
 	r := rand.New(rand.NewPCG(3, 4))

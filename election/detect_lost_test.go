@@ -127,6 +127,7 @@ func TestAHostWithAnOldDetectCannotJoinThroughALeaderThatHasLostSteps(t *testing
 }
 
 func TestAHostWithAnOutdatedDetectKeepsTheLeadersPromises(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	for _, after := range []time.Duration{0, 8 * time.Second} { // the quarantine, then the promises
 		bubble(t, func(t *testing.T) {
@@ -170,6 +171,7 @@ func TestCandidateWithAnOutdatedDetectWaitsOutItsForgottenPromise(t *testing.T) 
 }
 
 func TestCandidateWithAnOutdatedDetectLearnsTheBoundFromTheWitness(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		s := new(shared)

@@ -154,6 +154,7 @@ func wantError(t *testing.T, what string, err error, want string) {
 }
 
 func TestAStalledChangeCanOnlyBeCancelled(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)

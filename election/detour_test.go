@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // withCutLink calls f once the second of n hosts has lost its link to the first, which leads.
@@ -72,6 +73,7 @@ func TestDetourLeadsOnlyToTheLeader(t *testing.T) {
 
 // The third host cannot connect the second, like one of an earlier release.
 func TestGroupLeaderWithoutADetourMakesWayUntilItReachesTheClustersLeader(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var refuses atomic.Bool

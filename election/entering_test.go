@@ -308,6 +308,7 @@ func (c *dying) Close() error {
 }
 
 func TestAHostThatFormsDoesNotWaitForEverForAnAnswer(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formers(t, 3)

@@ -191,6 +191,7 @@ func FuzzAnswer(f *testing.F) {
 
 // FuzzStored opens the disk of a member after another value was written under a key of that disk.
 func FuzzStored(f *testing.F) {
+	tier.CI(f)
 	keys := []string{identityKey, lease.VoteKey, "CurrentTerm", "the last entry"}
 	entry := []byte("\x86\xa5Index\x3e\xa4Term\x02\xa4Type\x00\xa4Data\xc4\x02{}\xaaExtensions\xc0\xaaAppendedAt\xc0")
 	for i := range keys {
@@ -341,6 +342,7 @@ func (h *host) usesDisk(dir string, use func() error) bool {
 // FuzzDataDir changes some bytes of raft.db and corrects the checksums, as an attacker with write
 // access would.
 func FuzzDataDir(f *testing.F) {
+	tier.CI(f)
 	dir := testkit.MemoryDir(f)
 	image := imageOfMember(f, dir)
 	f.Add([]byte{})

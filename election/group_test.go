@@ -162,6 +162,7 @@ func TestEachGroupHasAHolderOfItsOwn(t *testing.T) {
 }
 
 func TestAHostWithoutTheGroupInItsConfigurationIsAWitness(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, plain := form(t, 3, half, func(h *host) {
@@ -194,6 +195,7 @@ func TestAHostWithoutTheGroupInItsConfigurationIsAWitness(t *testing.T) {
 }
 
 func TestAGroupGetsAndLosesMembersWithTheCluster(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := formGroups(t, 3, "web")
@@ -247,6 +249,7 @@ func TestAClusterShrinksToOneWithItsGroups(t *testing.T) {
 // A daemon that stops ends its part in the groups first. If its host leads the cluster, a member that leaves
 // at that moment would stay in the groups for ever, and the last host could hold nothing there.
 func TestNobodyLeavesWhileTheLeaderTakesNoPartInTheGroups(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formGroups(t, 2, "web")
@@ -305,6 +308,7 @@ func TestAMemberThatLeadsAGroupIsRemovedAfterATransfer(t *testing.T) {
 
 // Nobody could take the group over. So its leader makes way for another member that leads and does not hold.
 func TestTheLeaderOfAGroupThatNobodyHasIsRemoved(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formGroups(t, 3, "web")
@@ -331,6 +335,7 @@ func TestTheLeaderOfAGroupThatNobodyHasIsRemoved(t *testing.T) {
 
 // The only host that could hold the group is not able to. So another member leads it, and could hand it over to nobody.
 func TestAWitnessLeavesThatLeadsAGroup(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, plain := form(t, 3, half, func(h *host) {

@@ -149,6 +149,7 @@ func atMostOneOpenGate(t *testing.T, hosts []*host) {
 func write(h *host) { _ = h.node.Mover.Intend("a test", cluster.ByItself) }
 
 func TestAHolderWhoseDiskHangsIsReplaced(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	for _, detect := range []time.Duration{100 * time.Millisecond, half, 2 * time.Second} {
 		t.Run(detect.String(), func(t *testing.T) {
@@ -220,6 +221,7 @@ func TestAFollowerWhoseDiskHangsDoesNotDisturbAndIsNotChosen(t *testing.T) {
 // After a disk begins to hang and before the member notices, the member may be told to take over.
 // That must cost the cluster no more than one more election.
 func TestASuccessorWhoseDiskHangsDelaysTheHandOverOnly(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	for _, key := range []string{"CurrentTerm", lease.VoteKey, "log"} {
 		t.Run(strings.ReplaceAll(key, "/", "-"), func(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/trust"
 )
 
@@ -400,6 +401,7 @@ func TestThePairThatLostItsFounderWhileJoiningElectsAgain(t *testing.T) {
 
 // A repeated leave finds the entry of the first attempt. That entry may never be committed.
 func TestALeaveIsAcknowledgedOnlyWhenItIsCommitted(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 5, half)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 func TestNoHostJoinsUnderTheNameOfALivingMember(t *testing.T) {
@@ -97,6 +98,7 @@ func TestAMemberThatTakesTheNameOfAnotherKeepsItsOwnUntilItHasANewOne(t *testing
 }
 
 func TestTwoExpectedHostsOfOneNameDoNotFillTheLog(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formers(t, 3)

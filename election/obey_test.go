@@ -9,6 +9,7 @@ import (
 
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // The tests of this file do what hints say. internal/test/rules has the list of all hints, with the test
@@ -133,6 +134,7 @@ func TestAMajorityThatHasLostItsDataIsReplaced(t *testing.T) {
 
 // The member reads that a removed member may leave. This member was not removed.
 func TestAMemberThatCannotLeaveForgetsNothing(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)

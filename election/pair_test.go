@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // Two hosts form a cluster by themselves, and the founder loses its disk. The other host has no
@@ -56,6 +58,7 @@ func TestTwoHostsThatFormTheirClusterSurviveTheLossOfTheFounder(t *testing.T) {
 // A cluster is as strong as its votes. The second host waits for its vote until the third host has
 // joined, and then gets the vote at once.
 func TestTheThirdHostBringsTheSecondItsVote(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	for range 10 {
 		bubble(t, func(t *testing.T) {

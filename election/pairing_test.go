@@ -11,6 +11,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // formPair returns a pair whose first host holds.
@@ -365,6 +366,7 @@ func TestPairReplacesALostHost(t *testing.T) {
 
 // A change of mode ends the pair first, and must not stop there.
 func TestPairChangesItsModeAcrossASwitchover(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	for after := time.Millisecond; after < 2*half; after += half / 2 {
 		bubble(t, func(t *testing.T) {

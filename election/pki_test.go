@@ -16,6 +16,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/trust"
 	"github.com/vipd/vipd/trust/trusttest"
 )
@@ -246,6 +247,7 @@ func TestWhatNoHostWouldSayIsNotToldToTheLog(t *testing.T) {
 }
 
 func TestAHostWithACertificateThatDoesNotJoinInTimeIsAnOutsiderAgain(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 1, half)
@@ -436,6 +438,7 @@ func TestAJoinerWhoseClockIsYearsAheadIsToldSo(t *testing.T) {
 
 // After a loss of power all clocks say 1970. Then the clocks are set right one after another.
 func TestMembersWithoutClocksUnderstandEachOther(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		clocks := make(map[string]*atomic.Int64) // how far the clock of each host is behind

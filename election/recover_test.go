@@ -8,6 +8,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // recovery opens the disk of a host that was halted.
@@ -106,6 +107,7 @@ func TestTheLastMemberGoesOnWithoutALostMajority(t *testing.T) {
 
 // The hosts that are lost may still write to what the holders of a group share.
 func TestAGroupHasItsHistoryAndItsFencesAfterARecovery(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	for name, brokenOff := range map[string]bool{"at once": false, "after an attempt that was broken off": true} {
 		t.Run(name, func(t *testing.T) {

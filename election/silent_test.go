@@ -10,10 +10,12 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/trust"
 )
 
 func TestAHostThatWasStoppedInOrderDoesNotPassForLost(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)

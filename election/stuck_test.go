@@ -11,6 +11,7 @@ import (
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/test/tier"
 )
 
 // The clusters of this file have a majority that is up, and must find a holder. Each of these
@@ -143,6 +144,7 @@ func TestFoundingAndJoiningExcludeEachOther(t *testing.T) {
 }
 
 func TestAMemberThatWasRemovedWhileItWasCutOffIsToldToLeaveAndCanThenJoinAgain(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)

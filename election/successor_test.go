@@ -11,6 +11,7 @@ import (
 
 // The quickest standby completes an entry's majority, so all others lag for a moment after each write.
 func TestSuccessorWaitsBrieflyForTheBestMemberToCatchUp(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	for name, test := range map[string]struct {
 		detect, latency time.Duration // of the best member's disk
@@ -78,6 +79,7 @@ func TestSuccessorWaitsForAMemberThatHasJustStarted(t *testing.T) {
 
 // The agent runs one search at a time, so this wait would keep the VIP on a holder whose service has failed.
 func TestSuccessorStopsWaitingWhenTheHolderBecomesUnhealthy(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		const failure = 10 * time.Second

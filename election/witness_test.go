@@ -63,6 +63,7 @@ func (s *shared) inUse(t *testing.T) (urls []string) {
 
 // Each group of addresses has a log of its own, and so needs a third vote of its own.
 func TestAWitnessInAStoreVotesInAllGroups(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		s := new(shared)
@@ -113,6 +114,7 @@ func TestAWitnessInAStoreVotesInAllGroups(t *testing.T) {
 // Otherwise the removed host could go on to hold the group by the vote of the witness, and nobody could take
 // the addresses over.
 func TestAHostStaysUntilItsGroupsHaveSettledThatItGoes(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		s := new(shared)
