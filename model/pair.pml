@@ -17,9 +17,11 @@
  *   -DPROBE      with AVAILABLE: never two open gates, if the probe sees the gate of a
  *                peer that is eligible, one host probes at a time, and the peer's takeover
  *                has led to a lease or is too old by then.
+ *   -DONEWAY     a host also takes over from a running peer, with its consent: never two open gates.
  *   -DGROW       the vote is removed, and a third host joins.
  *   -DLOG        terms and entries instead of gates: only a takeover loses a committed
- *                entry, and the hosts never both discard their logs.
+ *                entry, and the hosts never both discard their logs. The loser rewinds its log
+ *                and can take over with the rest, or else discards it because of a snapshot.
  */
 
 #ifndef MOVES
@@ -53,7 +55,7 @@ typedef Host {
 	/* in memory */
 	bit met;	/* it has met its peer or taken over */
 	bit giving;
-	byte answer;	/* to its own call, on the way */
+	byte answer;	/* on the way: to its own call, or the peer's call that echoes its nonce */
 	byte ground;
 	bit recent;	/* its takeover is not too old to let the vote start a lease */
 	bit used;	/* it has had a lease since that recent takeover */
@@ -64,8 +66,8 @@ typedef Host {
 	bit ended;	/* its log has the removal of the vote */
 	byte term;
 	byte log;	/* a set with a bit for each term and host, so the greater log is the newer */
-	bit doomed;	/* it has to discard its log */
-	bit emptied;	/* it has done so, and has not caught up */
+	byte doomed;	/* the entries that it has to remove */
+	bit emptied;	/* it has discarded its log, and has not caught up */
 	/* elsewhere */
 	int told = 1 << LEDGER(0, 0);	/* the set of ledgers that it has sent */
 	bit agent;	/* its fence agent runs */
@@ -145,7 +147,7 @@ inline merge(k, v) {
 #endif
 		h[k].giving = 0; h[k].leads = 0;
 #ifndef WITHOUT_LOSER_DISCARDS	/* Raft is left to reconcile the logs */
-		h[k].doomed = h[k].doomed || (h[k].log & ~lastLog[v - MOVE(v)]) != 0;
+		h[k].doomed = h[k].doomed | h[k].log & ~lastLog[v - MOVE(v)];
 #endif
 		store(k, v); printf("| %c yields to the takeover %d\n", 'a' + k, TAKEOVER(v))
 #ifdef WITHOUT_MOVE_NUMBER	/* the move that arrives last wins */
@@ -222,7 +224,7 @@ inline give() {
 #endif
 
 inline takeOver(t) {
-	v = LEDGER(t, i); store(i, v); takeovers++;
+	v = LEDGER(t, i); store(i, v);
 	me.ground = 0; me.giving = 0; me.answer = 0; meet();
 #ifdef PROBE
 	me.recent = 1; me.used = 0;
@@ -241,7 +243,31 @@ inline takeOver(t) {
 #else
 #define GROUNDED	(me.ground == FOUND)
 #endif
-#define MAY_TAKE(t)	(GROUNDED && !me.ended && WHOLE && (t) > me.ledger / 8 && (t) <= TAKEOVERS && takeovers < TAKEOVERS)
+#define ABOVE(t)	(!me.ended && WHOLE && (t) > me.ledger / 8 && (t) <= TAKEOVERS)
+#define MAY_TAKE(t)	(GROUNDED && ABOVE(t) && takeovers < TAKEOVERS)
+
+/* The rule "outbid". Any holder may prevail here; rivals.pml says which. */
+
+#if defined(LOG)
+#define SERVES		me.leads
+#elif defined(WITHOUT_OUTBID_HOLDS)	/* a host needs no lease to outbid */
+#define SERVES		me.up
+#else
+#define SERVES		(me.up && MET(i) && me.gate)
+#endif
+#define MAY_OUTBID(t)	(SERVES && !split && ABOVE(t) && TAKEOVER(peer.ledger) > TAKEOVER(me.ledger) && LEDGER(t, i) > peer.ledger)
+
+inline outbid(t) { printf("| %c outbids its peer\n", NAME); takeOver(t); me.used = me.recent }
+
+/* The rule "consent". */
+
+inline propose(t) {
+	takeovers++; takeOver(t);
+#ifndef WITHOUT_CONSENT		/* the votes count at once */
+	me.met = 0;
+#endif
+	me.gate = me.gate & ~ON_VOTE
+}
 
 /* The rules of the mode fence. */
 
@@ -336,8 +362,15 @@ active [2] proctype host() {
 #endif
 	:: d_step { me.up && KEEPER(me.ledger) == i && !me.giving && MOVE(me.ledger) < MOVES && REASON -> mark() }
 	:: d_step { me.giving -> give() }
-	:: d_step { MAY_TAKE(1) -> takeOver(1) }
-	:: d_step { MAY_TAKE(2) -> takeOver(2) }
+	:: d_step { MAY_TAKE(1) -> takeovers++; takeOver(1) }
+	:: d_step { MAY_TAKE(2) -> takeovers++; takeOver(2) }
+	:: d_step { MAY_OUTBID(1) -> outbid(1) }
+	:: d_step { MAY_OUTBID(2) -> outbid(2) }
+#ifdef ONEWAY
+	:: d_step { me.up && ABOVE(1) && takeovers < TAKEOVERS -> propose(1) }
+	:: d_step { me.up && ABOVE(2) && takeovers < TAKEOVERS -> propose(2) }
+	:: d_step { me.met -> me.met = 0; me.answer = 0; me.gate = 0; printf("| %c's disk hangs, and it suspends its votes\n", NAME) }
+#endif
 
 #ifndef LOG
 	/* An acknowledgement is a promise: its sender opens no gate while a lease rests on it. */
@@ -395,6 +428,7 @@ active [2] proctype host() {
 		peer.term = me.term; peer.leads = 0; peer.log = me.log; peer.emptied = 0;
 		printf("| %c's log replaces the peer's\n", NAME); commit(); survives() }
 	:: d_step { KEEPS(i) && me.leads && (me.log & ENTRY) && AS_NEW && SINCE(me.term) -> printf("| %c commits with the vote\n", NAME); commit() }
+	:: d_step { me.up && me.doomed -> me.log = me.log & ~me.doomed; me.doomed = 0; printf("| %c rewinds its log\n", NAME); survives() }
 	:: d_step { me.up && me.doomed -> me.doomed = 0; me.emptied = 1; me.log = 0; printf("| %c discards its log\n", NAME); survives() }
 #endif
 	od
