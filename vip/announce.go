@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/internal/lan"
 )
 
 // Announce tells the neighbours on each VIP's interface that the VIP is now on
@@ -81,14 +83,14 @@ func (b *Binder) Announced() uint64 { return b.announced.Load() }
 
 // announce sends one packet per address. It returns how many it sent, and the first error.
 func (s *segment) announce(socket int, replies bool) (sent int, failed error) {
-	protocol, mac, operation := uint16(unix.ETH_P_ARP), broadcast(), byte(arpRequest)
+	protocol, mac, operation := uint16(unix.ETH_P_ARP), lan.Broadcast(), byte(lan.ARPRequest)
 	switch {
 	case s.is6 && replies:
 		return 0, nil
 	case s.is6:
 		protocol, mac = unix.ETH_P_IPV6, net.HardwareAddr{0x33, 0x33, 0, 0, 0, 1}
 	case replies:
-		operation = arpReply
+		operation = lan.ARPReply
 	}
 	to := &unix.SockaddrLinklayer{Protocol: binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, protocol)), Ifindex: s.index, Halen: 6}
 	copy(to.Addr[:], mac)
@@ -109,29 +111,15 @@ func (s *segment) announce(socket int, replies bool) (sent int, failed error) {
 	return sent, failed
 }
 
-func broadcast() net.HardwareAddr { return net.HardwareAddr{0xff, 0xff, 0xff, 0xff, 0xff, 0xff} }
-
-// ARP operations (RFC 826).
-const (
-	arpRequest = 1
-	arpReply   = 2
-)
-
 // gratuitousARP returns an ARP packet that maps ip to mac. Sender and target
 // are both ip. In a reply, both MAC addresses are mac (RFC 5944 §4.6); in a
 // request, the target's is zero (RFC 5227 §3).
 func gratuitousARP(operation byte, mac [6]byte, ip netip.Addr) []byte {
 	var target [6]byte
-	if operation == arpReply {
+	if operation == lan.ARPReply {
 		target = mac
 	}
-	return arp(operation, mac, ip, target, ip)
-}
-
-// arp returns an ARP packet for Ethernet and IPv4.
-func arp(operation byte, senderMAC [6]byte, sender netip.Addr, targetMAC [6]byte, target netip.Addr) []byte {
-	header := []byte{0, 1, unix.ETH_P_IP >> 8, unix.ETH_P_IP & 0xff, 6, 4, 0, operation}
-	return slices.Concat(header, senderMAC[:], sender.AsSlice(), targetMAC[:], target.AsSlice())
+	return lan.ARP(operation, mac, ip, target, ip)
 }
 
 // unsolicitedNA returns a neighbour advertisement from ip to all nodes that
@@ -143,31 +131,8 @@ func unsolicitedNA(mac [6]byte, ip netip.Addr, router bool) []byte {
 	if router {
 		flags |= routerFlag
 	}
-	return neighbourDiscovery(ip, netip.IPv6LinkLocalAllNodes(), slices.Concat(
+	return lan.NeighbourDiscovery(ip, netip.IPv6LinkLocalAllNodes(), slices.Concat(
 		[]byte{advertisement, 0, 0, 0, flags, 0, 0, 0}, ip.AsSlice(),
 		[]byte{targetLinkLayerAddress, 1}, mac[:],
 	))
-}
-
-// neighbourDiscovery returns an IPv6 packet with an ICMPv6 message of less than 256 bytes. It
-// writes the checksum into the message.
-func neighbourDiscovery(from, to netip.Addr, message []byte) []byte {
-	length := byte(len(message)) //nolint:gosec // see above
-	// The checksum covers a pseudo-header: addresses, length, next header (RFC 8200 §8.1).
-	pseudo := slices.Concat(from.AsSlice(), to.AsSlice(), []byte{0, 0, 0, length, 0, 0, 0, icmpv6})
-	binary.BigEndian.PutUint16(message[2:], checksum(slices.Concat(pseudo, message)))
-	header := []byte{0x60, 0, 0, 0, 0, length, icmpv6, 255}
-	return slices.Concat(header, from.AsSlice(), to.AsSlice(), message)
-}
-
-// checksum returns the internet checksum (RFC 1071) of an even number of bytes.
-func checksum(b []byte) uint16 {
-	var sum uint32
-	for i := 0; i < len(b); i += 2 {
-		sum += uint32(binary.BigEndian.Uint16(b[i:]))
-	}
-	for sum > 0xffff {
-		sum = sum>>16 + sum&0xffff
-	}
-	return ^uint16(sum)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/test/testkit"
 )
 
@@ -74,11 +75,11 @@ func TestAnnouncementsOnTheWire(t *testing.T) {
 		want string
 	}{
 		{
-			"ARP request", gratuitousARP(arpRequest, mac, netip.MustParseAddr("192.0.2.100")),
+			"ARP request", gratuitousARP(lan.ARPRequest, mac, netip.MustParseAddr("192.0.2.100")),
 			"0001 0800 06 04 0001 020000000009 c0000264 000000000000 c0000264",
 		},
 		{
-			"ARP reply", gratuitousARP(arpReply, mac, netip.MustParseAddr("192.0.2.100")),
+			"ARP reply", gratuitousARP(lan.ARPReply, mac, netip.MustParseAddr("192.0.2.100")),
 			"0001 0800 06 04 0002 020000000009 c0000264 020000000009 c0000264",
 		},
 		{

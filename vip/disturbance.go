@@ -14,6 +14,7 @@ import (
 	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
 
+	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
@@ -58,7 +59,7 @@ func carriersOf(cfg Config) map[int]bool {
 		}
 		seen[a.Interface] = true
 		link, err := netlink.LinkByName(a.Interface)
-		for err == nil && hasNeighbours(link.Attrs()) && !indexes[link.Attrs().Index] {
+		for err == nil && lan.HasNeighbours(link.Attrs()) && !indexes[link.Attrs().Index] {
 			attrs := link.Attrs()
 			if indexes[attrs.Index] = true; attrs.ParentIndex == 0 || attrs.NetNsID >= 0 { // the parent is in another namespace
 				break

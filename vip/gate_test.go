@@ -20,6 +20,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/sys/unix"
 
+	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/test/testkit"
 	"github.com/vipd/vipd/internal/test/tier"
 )
@@ -89,8 +90,8 @@ func TestClosedGateKeepsTheAddressFromSpeaking(t *testing.T) {
 	}{
 		"IPv4":           {float4, out.ip(ip4, to4, unix.IPPROTO_UDP, 6, make([]byte, 12))},
 		"IPv6":           {float6, out.ip(ip6, to6, unix.IPPROTO_UDP, 6, make([]byte, 12))},
-		"gratuitous ARP": {float4, out.ethernet(unix.ETH_P_ARP, gratuitousARP(arpRequest, mac, ip4))},
-		"ARP reply":      {float4, out.ethernet(unix.ETH_P_ARP, gratuitousARP(arpReply, mac, ip4))},
+		"gratuitous ARP": {float4, out.ethernet(unix.ETH_P_ARP, gratuitousARP(lan.ARPRequest, mac, ip4))},
+		"ARP reply":      {float4, out.ethernet(unix.ETH_P_ARP, gratuitousARP(lan.ARPReply, mac, ip4))},
 		"advertisement":  {float6, out.ethernet(unix.ETH_P_IPV6, unsolicitedNA(mac, ip6, false))},
 		"advertisement by others": {
 			float6,

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/vishvananda/netlink"
-	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
@@ -24,17 +24,11 @@ func (b *Binder) Carrier() error {
 			continue
 		}
 		seen[a.Interface] = true
-		if link, err := netlink.LinkByName(a.Interface); err == nil && !hasCarrier(link.Attrs()) {
+		if link, err := netlink.LinkByName(a.Interface); err == nil && !lan.HasCarrier(link.Attrs()) {
 			return hint.New(a.Interface+" has no carrier", "check the cable and the switch port, or set track_carrier: false under vip")
 		}
 	}
 	return nil
-}
-
-// hasCarrier reports whether a link passes traffic. A dormant link waits for 802.1X or the like.
-// IFF_RUNNING would say the same, but up to a second later.
-func hasCarrier(link *netlink.LinkAttrs) bool {
-	return link.RawFlags&unix.IFF_LOWER_UP != 0 && link.OperState != netlink.OperDormant
 }
 
 // CheckInterfaces returns an error for the first address that can be bound on its interface, but that
@@ -57,7 +51,7 @@ func CheckInterfaces(cfg Config) error {
 		if err := checkPort(link); err != nil {
 			return err
 		}
-		if !cfg.Announce || !hasNeighbours(link.Attrs()) { // delivery does not depend on ARP
+		if !cfg.Announce || !lan.HasNeighbours(link.Attrs()) { // delivery does not depend on ARP
 			continue
 		}
 		if err := checkSubnet(a.Prefix.Addr(), link, own); err != nil {
@@ -115,7 +109,7 @@ func checkSubnet(ip netip.Addr, link netlink.Link, own []netlink.Addr) error {
 		return nil
 	}
 	other, err := netlink.LinkByIndex(better.LinkIndex)
-	if err != nil || !hasNeighbours(other.Attrs()) || other.Attrs().MasterIndex != link.Attrs().MasterIndex { // in another VRF
+	if err != nil || !lan.HasNeighbours(other.Attrs()) || other.Attrs().MasterIndex != link.Attrs().MasterIndex { // in another VRF
 		return nil //nolint:nilerr // a link that has gone is no better one
 	}
 	return hint.New(fmt.Sprintf("the subnet of %s, %s, is on %s and not on %s, so its neighbours would miss a failover",

@@ -8,11 +8,12 @@ import (
 	"net/netip"
 	"os"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/mdlayher/packet"
-	"golang.org/x/net/bpf"
 
+	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
@@ -30,17 +31,11 @@ func (o Owner) String() string { return fmt.Sprintf("%s on %s for %s", o.MAC, o.
 // packets may be lost.
 const Questions = 3
 
-// probeTimeout is the reply timeout for each probe. RFC 5227 (§1.1) waits for
-// seconds to allow for slow networks, but an on-link host replies within a
-// millisecond.
-const probeTimeout = 100 * time.Millisecond
-
 // Owners performs duplicate address detection for the VIPs and returns the
 // hosts that reply. It probes up to the given number of times, waiting 0.1 s
-// each time, and stops at the first reply. It uses ARP probes (RFC 5227 §2.1.1)
-// and DAD neighbour solicitations (RFC 4862 §5.4.2). Neither has a sender
-// address, so neighbour caches do not change and Linux does not reply as a
-// proxy. Other proxies are ignored, see proxies.go.
+// each time, and stops at the first reply. For IPv4 it uses ARP probes (RFC 5227 §2.1.1), which have no sender
+// address, so that Linux does not reply as a proxy. Other proxies are ignored, see proxies.go. For IPv6 it uses ordinary
+// neighbour solicitations, which cost no machine its tentative address. It keeps to cfg.AnnounceRate.
 //
 // A host with a closed gate does not reply, so while this host holds, no member
 // of a healthy cluster is an owner. This host itself never is. Owners probes
@@ -67,17 +62,24 @@ func (b *Binder) Probe(questions int) (owners, proxied []Owner, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	pace := newPacer(b.Config().AnnounceRate)
+	for _, q := range asked {
+		q.pace = pace
+		q.anonymous = !q.is6
+	}
 	for ; questions > 0 && len(owners) == 0; questions-- {
-		deadline := time.Now().Add(probeTimeout)
 		for _, q := range asked {
 			if err := q.send(nil); err != nil {
 				return nil, nil, fmt.Errorf("ask who has the VIPs on %s: %w", q.link, err)
 			}
 		}
+		deadline := time.Now().Add(lan.Timeout)
 		replies := make([][]Owner, len(asked))
+		var collecting sync.WaitGroup // after the deadline, a socket no longer returns what it has received
 		for i, q := range asked {
-			replies[i] = q.collectReplies(ignored, deadline)
+			collecting.Go(func() { replies[i] = q.collectReplies(ignored, deadline) })
 		}
+		collecting.Wait()
 		for i, q := range asked {
 			hosts, err := q.fromHosts(replies[i], ignored)
 			if err != nil {
@@ -113,8 +115,7 @@ func openProbers(some []Address) (asked []*prober, err error) {
 	return asked, nil
 }
 
-// closeAll does not wait: closing a packet socket takes an RCU grace period, which would delay a pair's takeover once
-// for each of its probes.
+// closeAll does not wait: closing a packet socket takes an RCU grace period.
 func closeAll(asked []*prober) {
 	for _, q := range asked {
 		go func() { _ = q.conn.Close() }() // nothing is buffered
@@ -135,55 +136,47 @@ func hardwareAddresses() ([]string, error) {
 // prober probes a segment for its addresses.
 type prober struct {
 	*segment
-	conn *packet.Conn
+	conn      *packet.Conn
+	source    netip.Addr // see [lan.Source]
+	anonymous bool       // the requests have no sender address
+	pace      func()     // waits for the turn of a packet
 }
 
 // newProber opens a probe's socket, which the caller must close.
 func (s *segment) newProber() (*prober, error) {
-	conn, err := s.listen(replyFilter(s.is6)...)
-	return &prober{s, conn}, err
+	conn, err := s.listen(lan.ReplyFilter(s.is6)...)
+	return &prober{segment: s, conn: conn, source: lan.Source(s.index, s.addrs), pace: newPacer(0)}, err
 }
 
-// replyFilter returns a socket filter that accepts only possible replies to a
-// probe. The packets begin with the ARP or IPv6 header.
-func replyFilter(is6 bool) []bpf.Instruction {
-	take, leave := bpf.RetConstant{Val: 1 << 16}, bpf.RetConstant{Val: 0}
-	if !is6 {
-		return []bpf.Instruction{
-			bpf.LoadAbsolute{Off: 6, Size: 2}, // operation
-			bpf.JumpIf{Cond: bpf.JumpEqual, Val: arpReply, SkipFalse: 1},
-			take, leave,
-		}
+// newPacer returns a function whose calls return at a rate per second; 0 means at once.
+func newPacer(rate int) func() {
+	if rate == 0 {
+		return func() {}
 	}
-	return []bpf.Instruction{
-		bpf.LoadAbsolute{Off: ipv6Next, Size: 1},
-		bpf.JumpIf{Cond: bpf.JumpEqual, Val: icmpv6, SkipFalse: 3},
-		bpf.LoadAbsolute{Off: ipv6Size, Size: 1}, // type
-		bpf.JumpIf{Cond: bpf.JumpEqual, Val: advertisement, SkipFalse: 1},
-		take, leave,
+	var next time.Time
+	return func() {
+		time.Sleep(time.Until(next))
+		next = time.Now().Add(time.Second / time.Duration(rate))
 	}
 }
 
 // send asks for each address: all hosts, or only the one with mac.
 func (q *prober) send(mac net.HardwareAddr) error {
 	for _, ip := range q.addrs {
-		to, payload := q.whoHas(ip)
-		if mac != nil {
-			to = mac
+		r := lan.Request{MAC: q.mac, Target: ip}
+		if !q.anonymous {
+			r.From = q.source
 		}
-		if _, err := q.conn.WriteTo(payload, &packet.Addr{HardwareAddr: to}); err != nil {
+		to := mac
+		if to == nil {
+			to = r.Destination()
+		}
+		q.pace()
+		if _, err := q.conn.WriteTo(r.Packet(), &packet.Addr{HardwareAddr: to}); err != nil {
 			return fmt.Errorf("%s: %w", ip, err)
 		}
 	}
 	return nil
-}
-
-// whoHas returns the probe packet for an address, and its destination.
-func (q *prober) whoHas(ip netip.Addr) (to net.HardwareAddr, payload []byte) {
-	if last := ip.As16(); q.is6 {
-		return net.HardwareAddr{0x33, 0x33, 0xff, last[13], last[14], last[15]}, probeNS(ip) // RFC 2464 §7
-	}
-	return broadcast(), arp(arpRequest, q.mac, netip.IPv4Unspecified(), [6]byte{}, ip)
 }
 
 // collectReplies returns the other hosts that reply before the deadline, each once per address.
@@ -215,31 +208,9 @@ func (q *prober) nextReply(own []string, deadline time.Time) Owner {
 		if err != nil {
 			continue // for example, the link went down for a moment
 		}
-		mac, ip := from.(*packet.Addr).HardwareAddr, q.claimedAddress(buffer[:n])
+		mac, ip := from.(*packet.Addr).HardwareAddr, lan.Claimed(buffer[:n], q.is6, q.mac)
 		if slices.Contains(q.addrs, ip) && !slices.Contains(own, string(mac)) {
 			return Owner{ip, q.link, mac}
 		}
 	}
-}
-
-// claimedAddress returns the address that a reply claims, or the zero Addr if the
-// packet is not a reply to a probe. An ARP reply counts only if it is addressed
-// to this host, which excludes a previous holder's recent announcements.
-func (q *prober) claimedAddress(p []byte) netip.Addr {
-	var ip netip.Addr
-	switch {
-	case !q.is6 && len(p) >= 28 && [6]byte(p[18:24]) == q.mac:
-		ip, _ = netip.AddrFromSlice(p[arpSender : arpSender+4])
-	case q.is6 && len(p) >= ipv6Size+ndSize:
-		ip, _ = netip.AddrFromSlice(p[ipv6Size+ndTarget : ipv6Size+ndSize])
-	}
-	return ip
-}
-
-// probeNS returns a neighbour solicitation for ip with the unspecified source
-// address (RFC 4861 §4.3).
-func probeNS(ip netip.Addr) []byte {
-	last := ip.As16()
-	group := netip.AddrFrom16([16]byte{0xff, 2, 11: 1, 12: 0xff, 13: last[13], 14: last[14], 15: last[15]}) // RFC 4291 §2.7.1
-	return neighbourDiscovery(netip.IPv6Unspecified(), group, slices.Concat([]byte{solicitation, 0, 0, 0, 0, 0, 0, 0}, ip.AsSlice()))
 }

@@ -82,7 +82,7 @@ func TestOwnersIgnoresADeviceThatAnswersForTheWholeSubnet(t *testing.T) {
 		must(t, netlink.RouteAdd(everything))
 	})
 	a.in(func() {
-		if replies, err := Resolve(cfg.Addresses, func([]Owner) bool { return false }); err != nil || len(replies) == 0 {
+		if _, proxied, err := NewBinder(cfg).Probe(Questions); err != nil || len(proxied) == 0 {
 			t.Fatalf("the device does not answer: %v", err)
 		}
 	})
@@ -131,4 +131,14 @@ func TestOwnersIgnoresASwitchThatAnswersFromWhatItHasLearned(t *testing.T) {
 			t.Errorf("owners %v, proxied %v, %v", owners, proxied, err)
 		}
 	})
+}
+
+func TestOwnersAreFoundInEitherFamily(t *testing.T) {
+	for _, addr := range []string{float4, float6} {
+		a, b := neighbours(t)
+		b.bind(testConfig(addr))
+		if got := a.owners(testConfig(float4, float6)); len(got) != 1 {
+			t.Errorf("owners %q, want the other host for %s", got, addr)
+		}
+	}
 }

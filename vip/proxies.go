@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
@@ -17,58 +18,103 @@ import (
 
 const controlCount = 6
 
-// fromHosts returns the replies that a host has sent itself.
-func (q *prober) fromHosts(replies []Owner, own []string) ([]Owner, error) {
-	if len(replies) == 0 {
-		return nil, nil
-	}
-	proxies, err := q.proxies(own)
-	if err != nil {
-		return nil, err
-	}
-	replies = slices.DeleteFunc(slices.Clone(replies), func(o Owner) bool { return slices.Contains(proxies, string(o.MAC)) })
-	hosts, err := q.repeated(replies, own, func(o Owner) net.HardwareAddr { return o.MAC })
-	// One such reply proves nothing, since with IPv6 it may be an announcement, or the reply to another host's probe.
-	intercepted := hosts
-	for i := 0; i < Questions && err == nil; i++ {
-		intercepted, err = q.repeated(intercepted, own, func(Owner) net.HardwareAddr { return net.HardwareAddr("\x02vipd\x00") })
-	}
-	return slices.DeleteFunc(hosts, func(o Owner) bool { return o.isAmong(intercepted) }), err
-}
-
-// repeated returns the replies that come again if the request goes to one MAC address.
-func (q *prober) repeated(replies []Owner, own []string, to func(Owner) net.HardwareAddr) ([]Owner, error) {
-	if len(replies) == 0 {
-		return nil, nil
-	}
-	for range Questions { // with a lost reply, an owner would pass for a proxy
-		for _, o := range replies {
-			if err := q.about([]netip.Addr{o.Addr}).send(to(o)); err != nil {
+// fromHosts returns the replies that a host has sent itself. It examines each MAC address once.
+func (q *prober) fromHosts(replies []Owner, own []string) (hosts []Owner, err error) {
+	isHost := make(map[string]bool)
+	for _, o := range replies {
+		mac := string(o.MAC)
+		if _, examined := isHost[mac]; !examined {
+			isHost[mac], err = q.isFromHost(o, own)
+			if err != nil {
 				return nil, err
 			}
 		}
-	}
-	again := q.collectReplies(own, time.Now().Add(probeTimeout))
-	return slices.DeleteFunc(slices.Clone(replies), func(o Owner) bool { return !o.isAmong(again) }), nil
-}
-
-// about returns a prober for other addresses on the same socket.
-func (q *prober) about(addrs []netip.Addr) *prober {
-	s := *q.segment
-	s.addrs = addrs
-	return &prober{&s, q.conn}
-}
-
-// proxies returns the MAC addresses that answer for each control address that no other host answers for.
-func (q *prober) proxies(own []string) (macs []string, err error) {
-	subnet, local := q.subnet()
-	control := q.about(controlAddresses(subnet, slices.Concat(q.addrs, local)))
-	for range Questions { // with a lost reply, a proxy would pass for an owner
-		if err := control.send(nil); err != nil {
-			return nil, err
+		if isHost[mac] {
+			hosts = append(hosts, o)
 		}
 	}
-	return claimAll(control.collectReplies(own, time.Now().Add(probeTimeout)), control.addrs), nil
+	return hosts, nil
+}
+
+func (q *prober) isFromHost(o Owner, own []string) (bool, error) {
+	proxy, err := q.isProxy(o.MAC, own)
+	if proxy || err != nil {
+		return false, err
+	}
+	one := q.about(o.Addr)
+	direct, err := one.askUntilAnswered(o.MAC, own, Questions) // with a lost reply, an owner would pass for a proxy
+	if err != nil || !o.isAmong(direct) {
+		return false, err
+	}
+	for range Questions { // one reply proves nothing, since it may be meant for another probe
+		intercepted, err := one.askUntilAnswered(lan.Nobody(), own, 1)
+		if err != nil || !o.isAmong(intercepted) {
+			return true, err
+		}
+	}
+	return false, nil
+}
+
+// followTime is how long a prober waits for further replies after the first.
+const followTime = 10 * time.Millisecond
+
+// askUntilAnswered returns the replies to the first of some requests that gets any.
+func (q *prober) askUntilAnswered(to net.HardwareAddr, own []string, requests int) ([]Owner, error) {
+	for range requests {
+		if err := q.send(to); err != nil {
+			return nil, err
+		}
+		first := q.nextReply(own, time.Now().Add(lan.Timeout))
+		if first.MAC == nil {
+			continue
+		}
+		replies := q.collectReplies(own, time.Now().Add(followTime))
+		if !first.isAmong(replies) {
+			replies = append(replies, first)
+		}
+		return replies, nil
+	}
+	return nil, nil
+}
+
+// about returns a prober for one address on the same socket.
+func (q *prober) about(ip netip.Addr) *prober {
+	s := *q.segment
+	s.addrs = []netip.Addr{ip}
+	other := *q
+	other.segment = &s
+	return &other
+}
+
+// isProxy reports whether mac answers for each control address that no other host answers for. It stops at the first
+// that nobody claims.
+func (q *prober) isProxy(mac net.HardwareAddr, own []string) (bool, error) {
+	subnet, local := q.subnet()
+	controls := controlAddresses(subnet, slices.Concat(q.addrs, local))
+	var replies []Owner
+	for _, ip := range controls {
+		claims, err := q.about(ip).askForControl(mac, own)
+		if len(claims) == 0 {
+			return false, err
+		}
+		replies = append(replies, claims...)
+	}
+	return slices.Contains(claimAll(replies, controls), string(mac)), nil
+}
+
+// askForControl asks twice, since with a lost reply a proxy would pass for an owner. A control may be another machine's
+// address, so a request without a sender goes only to mac.
+func (q *prober) askForControl(mac net.HardwareAddr, own []string) ([]Owner, error) {
+	if !q.source.IsValid() {
+		return q.askUntilAnswered(mac, own, 2)
+	}
+	ordinary := *q
+	ordinary.anonymous = false
+	claims, err := ordinary.askUntilAnswered(nil, own, 1)
+	if len(claims) > 0 || err != nil {
+		return claims, err
+	}
+	return q.askUntilAnswered(mac, own, 1)
 }
 
 // claimAll returns the MAC addresses that claim most controls, if no control is left unclaimed.

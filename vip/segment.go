@@ -8,7 +8,8 @@ import (
 	"github.com/mdlayher/packet"
 	"github.com/vishvananda/netlink"
 	"golang.org/x/net/bpf"
-	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/internal/lan"
 )
 
 // segment is an interface on which neighbours resolve VIPs by ARP or by
@@ -63,7 +64,7 @@ func newSegment(a Address) (*segment, error) {
 		return nil, err
 	}
 	attrs := link.Attrs()
-	if !hasNeighbours(attrs) || attrs.Flags&net.FlagUp == 0 {
+	if !lan.HasNeighbours(attrs) || attrs.Flags&net.FlagUp == 0 {
 		return nil, nil
 	}
 	s := &segment{link: a.Interface, index: attrs.Index, mac: [6]byte(attrs.HardwareAddr), is6: a.Prefix.Addr().Is6()}
@@ -74,21 +75,8 @@ func newSegment(a Address) (*segment, error) {
 	return s, nil
 }
 
-// hasNeighbours reports whether hosts on the link use ARP or neighbour discovery to find addresses.
-func hasNeighbours(link *netlink.LinkAttrs) bool {
-	return link.RawFlags&unix.IFF_NOARP == 0 && len(link.HardwareAddr) == 6 // lo has none
-}
-
 // listen opens a socket for ARP or IPv6 packets on the link. The socket receives what filter
 // accepts.
 func (s *segment) listen(filter ...bpf.Instruction) (*packet.Conn, error) {
-	raw, err := bpf.Assemble(filter)
-	if err != nil {
-		return nil, err
-	}
-	protocol := unix.ETH_P_ARP
-	if s.is6 {
-		protocol = unix.ETH_P_IPV6
-	}
-	return packet.Listen(&net.Interface{Index: s.index}, packet.Datagram, protocol, &packet.Config{Filter: raw})
+	return lan.Listen(s.index, s.is6, filter)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/vishvananda/netlink"
 
+	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
@@ -30,10 +31,10 @@ func (b *Binder) Stations() ([]Station, error) {
 		}
 		seen[a.Interface] = true
 		link, err := netlink.LinkByName(a.Interface)
-		if err != nil || !hasNeighbours(link.Attrs()) {
+		if err != nil || !lan.HasNeighbours(link.Attrs()) {
 			continue // Bindable reports a missing interface
 		}
-		s := Station{Interface: a.Interface, Carrier: hasCarrier(link.Attrs())}
+		s := Station{Interface: a.Interface, Carrier: lan.HasCarrier(link.Attrs())}
 		if s.MACs, err = macsOf(link); err != nil {
 			return nil, fmt.Errorf("list the hardware addresses of %s: %w", a.Interface, explainNetlink(err))
 		}
@@ -56,7 +57,7 @@ func macsOf(link netlink.Link) ([]string, error) {
 		}
 	}
 	for _, l := range links {
-		if a := l.Attrs(); hasNeighbours(a) && (bonds[a.MasterIndex] || a.Index == attrs.MasterIndex) {
+		if a := l.Attrs(); lan.HasNeighbours(a) && (bonds[a.MasterIndex] || a.Index == attrs.MasterIndex) {
 			macs = append(macs, a.HardwareAddr.String())
 		}
 	}
@@ -97,7 +98,7 @@ func Neighbours(name string) (macs []string, err error) {
 	return macs, nil
 }
 
-// Resolve probes once for the addresses, as [Binder.Owners] does, and returns
+// Resolve asks once for the addresses, as a client would, and returns
 // all replies. It waits 0.1 s per segment, or until enough returns true for the
 // replies so far.
 func Resolve(some []Address, enough func([]Owner) bool) ([]Owner, error) {
@@ -113,7 +114,7 @@ func Resolve(some []Address, enough func([]Owner) bool) ([]Owner, error) {
 		}
 	}
 	for _, q := range asked {
-		for deadline := time.Now().Add(probeTimeout); !enough(found) && len(found) < maxClaimants*len(some); {
+		for deadline := time.Now().Add(lan.Timeout); !enough(found) && len(found) < maxClaimants*len(some); {
 			host := q.nextReply(nil, deadline)
 			if host.MAC == nil {
 				break

@@ -12,6 +12,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/internal/lan"
 )
 
 // Connection is a client's TCP connection to a VIP.
@@ -149,7 +151,7 @@ func acknowledgement(c Connection, sequence, acknowledged uint32) []byte {
 	segment = binary.BigEndian.AppendUint32(segment, acknowledged)
 	segment = append(segment, tcpSize/4<<4, flagACK, 0, 0, 0, 0, 0, 0)
 	pseudo := slices.Concat(from, to, []byte{0, unix.IPPROTO_TCP, 0, tcpSize})
-	binary.BigEndian.PutUint16(segment[16:], checksum(slices.Concat(pseudo, segment)))
+	binary.BigEndian.PutUint16(segment[16:], lan.Checksum(slices.Concat(pseudo, segment)))
 	header := []byte{0x45, 0, 0, ipv4Size + tcpSize, 0, 0, 0, 0, 64, unix.IPPROTO_TCP, 0, 0}
 	if c.Client.Addr().Is6() {
 		header = []byte{0x60, 0, 0, 0, 0, tcpSize, unix.IPPROTO_TCP, 64}

@@ -16,6 +16,7 @@ import (
 	"github.com/mdlayher/packet"
 	"golang.org/x/sys/unix"
 
+	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/test/testkit"
 )
 
@@ -174,13 +175,13 @@ func (p *tap) ip(src, dst netip.Addr, protocol byte, at int, payload []byte) []b
 	if protocol == unix.IPPROTO_ICMP {
 		pseudo = nil
 	}
-	sum := checksum(append(slices.Concat(pseudo, payload), make([]byte, len(payload)%2)...))
+	sum := lan.Checksum(append(slices.Concat(pseudo, payload), make([]byte, len(payload)%2)...))
 	binary.BigEndian.PutUint16(payload[at:], sum)
 	if src.Is6() {
 		return p.ethernet(unix.ETH_P_IPV6, slices.Concat([]byte{0x60, 0, 0, 0, 0, length, protocol, 255}, src.AsSlice(), dst.AsSlice(), payload))
 	}
 	header := slices.Concat([]byte{0x45, 0, 0, 20 + length, 0, 0, 0, 0, 64, protocol, 0, 0}, src.AsSlice(), dst.AsSlice())
-	binary.BigEndian.PutUint16(header[10:], checksum(header))
+	binary.BigEndian.PutUint16(header[10:], lan.Checksum(header))
 	return p.ethernet(unix.ETH_P_IP, slices.Concat(header, payload))
 }
 

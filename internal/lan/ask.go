@@ -1,0 +1,107 @@
+package lan
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/mdlayher/packet"
+	"github.com/vishvananda/netlink"
+	"golang.org/x/net/bpf"
+	"golang.org/x/sys/unix"
+)
+
+// ErrNoSource means that this host has no address from which it could ask.
+var ErrNoSource = errors.New("this host has no address there")
+
+// Listen opens a socket for ARP or IPv6 packets on an interface. It receives what filter accepts.
+func Listen(index int, is6 bool, filter []bpf.Instruction) (*packet.Conn, error) {
+	raw, err := bpf.Assemble(filter)
+	if err != nil {
+		return nil, err
+	}
+	protocol := unix.ETH_P_ARP
+	if is6 {
+		protocol = unix.ETH_P_IPV6
+	}
+	return packet.Listen(&net.Interface{Index: index}, packet.Datagram, protocol, &packet.Config{Filter: raw})
+}
+
+func ethernet(name string) (*netlink.LinkAttrs, error) {
+	link, err := netlink.LinkByName(name)
+	if err != nil {
+		return nil, fmt.Errorf("find %s: %w", name, err)
+	}
+	if !HasNeighbours(link.Attrs()) {
+		return nil, fmt.Errorf("%s has no neighbours", name)
+	}
+	return link.Attrs(), nil
+}
+
+// Ask implements [Network].
+func (Linux) Ask(q Question) (net.HardwareAddr, error) {
+	link, err := ethernet(q.Link)
+	if err != nil {
+		return nil, err
+	}
+	r := Request{MAC: [6]byte(link.HardwareAddr), From: Source(link.Index, []netip.Addr{q.Target}), Target: q.Target, Offer: q.Offer}
+	if !r.From.IsValid() && !q.VIP {
+		return nil, ErrNoSource
+	}
+	conn, err := Listen(link.Index, q.Target.Is6(), ReplyFilter(q.Target.Is6()))
+	if err != nil {
+		return nil, fmt.Errorf("listen on %s: %w", q.Link, err)
+	}
+	defer func() { go conn.Close() }() // that takes an RCU grace period; nothing is buffered
+	if q.To == nil {
+		q.To = r.Destination()
+	}
+	_ = conn.SetWriteDeadline(time.Now().Add(Timeout)) // can't fail on an open socket
+	if _, err := conn.WriteTo(r.Packet(), &packet.Addr{HardwareAddr: q.To}); err != nil {
+		return nil, fmt.Errorf("ask for %s on %s: %w", q.Target, q.Link, err)
+	}
+	_ = conn.SetReadDeadline(time.Now().Add(Timeout))
+	mac, err := receive(conn, func(reply []byte, from net.HardwareAddr) bool {
+		return Claimed(reply, q.Target.Is6(), r.MAC) == q.Target && q.Counts(from)
+	})
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return nil, nil
+	}
+	return mac, err
+}
+
+// AwaitOffer implements [Network].
+func (Linux) AwaitOffer(ctx context.Context, name string, vips []netip.Addr) (net.HardwareAddr, error) {
+	link, err := ethernet(name)
+	if err != nil {
+		return nil, err
+	}
+	is6 := vips[0].Is6()
+	conn, err := Listen(link.Index, is6, requestFilter(is6))
+	if err != nil {
+		return nil, fmt.Errorf("listen on %s: %w", name, err)
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // ends receive
+	return receive(conn, func(request []byte, _ net.HardwareAddr) bool { return slices.Contains(vips, offered(request, is6)) })
+}
+
+// receive returns the sender of the first packet that is wanted.
+func receive(conn *packet.Conn, wanted func(payload []byte, from net.HardwareAddr) bool) (net.HardwareAddr, error) {
+	buffer := make([]byte, 256)
+	for {
+		n, from, err := conn.ReadFrom(buffer)
+		if err != nil {
+			return nil, err
+		}
+		mac := from.(*packet.Addr).HardwareAddr
+		if wanted(buffer[:n], mac) {
+			return mac, nil
+		}
+	}
+}

@@ -1,0 +1,52 @@
+package lan
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"time"
+)
+
+// Timeout is how long a request waits for its reply. A machine on the link replies within a millisecond.
+const Timeout = 100 * time.Millisecond
+
+// Network is what a host can find out about its links. [Linux] is the real one.
+type Network interface {
+	// Link returns the state of an interface; the zero value if that is missing.
+	Link(name string) Link
+	// Paths names the interface to the default gateway and the one to a peer; "" where there is no route.
+	Paths(peer netip.Addr) (uplink, toPeer string)
+	// Neighbours lists the machines of one family that the kernel knows on an interface. It sends nothing.
+	Neighbours(link string, is6 bool) []Neighbour
+	// Ask sends one request, and returns who has answered within [Timeout]; nil if nobody has.
+	Ask(Question) (net.HardwareAddr, error)
+	// AwaitOffer blocks until a [Question] with Offer arrives for one of some VIPs of one family, and returns its sender.
+	AwaitOffer(ctx context.Context, link string, vips []netip.Addr) (net.HardwareAddr, error)
+}
+
+// Link is the state of an interface.
+type Link struct {
+	Up       bool
+	Carrier  bool
+	Ethernet bool // it has neighbours, which use ARP or neighbour discovery
+	Virtual  bool // no packet arrives on it, as on lo
+}
+
+// Neighbour is another machine on a link.
+type Neighbour struct {
+	Addr    netip.Addr
+	MAC     net.HardwareAddr // nil for the gateway
+	Gateway bool
+}
+
+// Question asks who has an address.
+type Question struct {
+	Link   string
+	Target netip.Addr
+	To     net.HardwareAddr            // nil means all machines
+	Counts func(net.HardwareAddr) bool // whether the reply of a machine is an answer
+	// VIP says that Target is this cluster's. Only then does a host without an address on the link ask at all.
+	VIP bool
+	// Offer tells the VIP's holder that the sender is healthy, and would take over.
+	Offer bool
+}

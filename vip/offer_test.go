@@ -1,0 +1,46 @@
+//go:build integration
+
+package vip
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/vipd/vipd/internal/lan"
+)
+
+// TestOfferReachesTheHolder also shows that its kernel answers an offer like any request.
+func TestOfferReachesTheHolder(t *testing.T) {
+	for _, addr := range []string{float4, float6} {
+		t.Run(addr, func(t *testing.T) {
+			standby, holder := neighbours(t)
+			holder.bind(testConfig(addr))
+			ip := netip.MustParseAddr(addr)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			var from net.HardwareAddr
+			var listening sync.WaitGroup
+			listening.Go(func() {
+				defer cancel()
+				holder.in(func() { from, _ = lan.Linux{}.AwaitOffer(ctx, "eth0", []netip.Addr{ip}) })
+			})
+			standby.in(func() {
+				q := lan.Question{Link: "eth0", Target: ip, VIP: true, Offer: true, Counts: func(net.HardwareAddr) bool { return true }}
+				answered := false
+				for ctx.Err() == nil {
+					mac, err := lan.Linux{}.Ask(q)
+					must(t, err)
+					answered = answered || mac != nil
+					time.Sleep(10 * time.Millisecond)
+				}
+				listening.Wait()
+				if own := standby.link("eth0").Attrs().HardwareAddr; from.String() != own.String() || !answered {
+					t.Errorf("the offer of %s came from %q; answered: %t", own, from, answered)
+				}
+			})
+		})
+	}
+}
