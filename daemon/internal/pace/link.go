@@ -47,6 +47,7 @@ type packet struct {
 	from    *Sender
 	address vip.Address
 	kind    kind
+	turn    chan struct{} // instead of the other fields, see [Host.Await]
 }
 
 // link is the queue of one interface. [Host.mu] guards it.

@@ -1,4 +1,4 @@
-// Package pace limits the ARP and neighbour discovery packets that a holder sends on each interface. Switches
+// Package pace limits the ARP and neighbour discovery packets that a host sends on each interface. Switches
 // with ARP inspection disable a port that sends too many.
 package pace
 
@@ -166,7 +166,7 @@ func (s *Sender) enqueue(some []vip.Address, which ...kind) {
 	for _, k := range which {
 		for _, a := range some {
 			if configured[a] && (k != reply || a.Prefix.Addr().Is4()) {
-				h.link(a.Interface).add(packet{s, a, k}, k == request && !s.announced[a])
+				h.link(a.Interface).add(packet{from: s, address: a, kind: k}, k == request && !s.announced[a])
 				s.announced[a] = s.announced[a] || k == request
 			}
 		}
@@ -232,6 +232,10 @@ func (h *Host) link(name string) *link {
 // wake flushing, which is about to send its own. The caller holds h.mu.
 func (h *Host) release(l *link, flushing *Sender) {
 	for _, p := range l.take(time.Now()) {
+		if p.turn != nil {
+			close(p.turn)
+			continue
+		}
 		p.from.due[p.kind] = append(p.from.due[p.kind], p.address)
 		if p.kind == probe {
 			signal(p.from.probed)
