@@ -264,7 +264,7 @@ func (a *Agent) lease() Event {
 	l, e := a.cfg.Election.Lease(), a.cfg.Election
 	return LeaseChanged{
 		Held: l.Held, Ending: l.Ending, Leading: e.Leading(), Term: l.Term, Chosen: l.Chosen, Frozen: e.Frozen() != nil, Preferred: e.Preferred(),
-		Superseded: l.Superseded, Replaced: l.Replaced,
+		Superseded: l.Superseded, Replaced: l.Replaced, RaisedFrom: l.RaisedFrom,
 	}
 }
 

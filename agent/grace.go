@@ -58,5 +58,6 @@ func (s State) graceAllowed() bool {
 	h, l := s.Hook, s.Lease
 	runs := s.Addresses.Complete && h.Wanted == Master && h.Role == Master && s.Move.Stage == Staying
 	healthy := (h.Running || h.Err == "") && s.withWorkingNetwork().fitness() == lease.Ready
-	return runs && (s.Policy.Grace > 0 && healthy || s.carriesOver()) && !l.Superseded && l.Term <= h.Term+1
+	follows := l.Term <= h.Term+1 || l.RaisedFrom == h.Term
+	return runs && (s.Policy.Grace > 0 && healthy || s.carriesOver()) && !l.Superseded && follows
 }

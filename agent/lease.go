@@ -12,6 +12,8 @@ type Lease struct {
 
 	Superseded bool // another member has been leader since this host held the lease
 	Replaced   bool `json:"-"` // and another has had the lease
+
+	RaisedFrom uint64 `json:"-"` // the term whose lease this one continues without a gap; 0 if none
 }
 
 // isPinned reports whether a freeze keeps the lease on this host for as long as
@@ -45,6 +47,7 @@ func (d *decision) noteLease(e LeaseChanged) {
 		}
 	}
 	if e.Term != was.Term {
+		d.noteRaisedTerm(was)
 		d.Fencing.endTerm()
 		d.Clearance.endTerm()
 	}

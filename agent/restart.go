@@ -22,6 +22,13 @@ func (r Restart) InProgress() bool { return r.Term != 0 }
 // carriesOver reports whether the service continues as it is, healthy or not.
 func (s State) carriesOver() bool { return s.Restart.InProgress() && s.fitness() != lease.Unable }
 
+// noteRaisedTerm carries the service into a raised term as it does after a restart.
+func (d *decision) noteRaisedTerm(was Lease) {
+	if was.Held && d.Lease.Held && d.Lease.RaisedFrom == was.Term {
+		d.Restart.Term = was.Term
+	}
+}
+
 // updateRestart ends the restart once its outcome is known. The lease of the new term may at first be only the rest of
 // the inherited one, so that takes a tick.
 func (d *decision) updateRestart() {

@@ -41,6 +41,8 @@ func TestRestartCarriesServiceOnlyIfNoOtherHostHasHeld(t *testing.T) {
 		"started too late":    {[]step{{time.Second, lost.event}}, true},
 		"superseded":          {[]step{{0, LeaseChanged{Term: 4, Superseded: true}}}, true},
 		"a term in between":   {[]step{lost, {0, LeaseChanged{Held: true, Leading: true, Term: 6}}}, true},
+		"a raised term":       {[]step{next, {0, Tick{}}, {0, LeaseChanged{Held: true, Leading: true, Term: 90, RaisedFrom: 5}}, {0, Tick{}}}, false},
+		"raised from another": {[]step{next, {0, Tick{}}, {0, LeaseChanged{Held: true, Leading: true, Term: 90, RaisedFrom: 7}}}, true},
 		"a loss after it all": {[]step{next, {0, Tick{}}, {0, LeaseChanged{Term: 5}}}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
