@@ -17,12 +17,7 @@ import (
 // an upgrade. It returns its socket.
 func earlierDaemon(t *testing.T, status string, order func(body string) error) string {
 	t.Helper()
-	socket := filepath.Join(t.TempDir(), "s")
-	l, err := new(net.ListenConfig).Listen(t.Context(), "unix", socket)
-	if err != nil {
-		t.Fatal(err)
-	}
-	server := &httptest.Server{Listener: l, Config: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return serveSocket(t, func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		if r.URL.Path == "/v1/status" {
 			_, _ = io.WriteString(w, status)
@@ -32,7 +27,18 @@ func earlierDaemon(t *testing.T, status string, order func(body string) error) s
 		} else {
 			_, _ = io.WriteString(w, "{}")
 		}
-	})}}
+	})
+}
+
+// serveSocket returns a socket on which handler answers.
+func serveSocket(t *testing.T, handler http.HandlerFunc) string {
+	t.Helper()
+	socket := filepath.Join(t.TempDir(), "s")
+	l, err := new(net.ListenConfig).Listen(t.Context(), "unix", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := &httptest.Server{Listener: l, Config: &http.Server{Handler: handler}}
 	server.Start()
 	t.Cleanup(server.Close)
 	return socket

@@ -51,7 +51,14 @@ standard input or in VIPD_TOKEN. Resuming an interrupted join needs no token.`,
 		if err != nil {
 			return err
 		}
-		return o.show(c, joined, joinedText(joined, request.Store))
+		if err := o.show(c, joined, joinedText(joined, request.Store)); err != nil || joined.PairFailure == "" {
+			return err
+		}
+		return &control.Error{
+			Message: "the two hosts are no pair yet, so neither takes over from the other: " + control.Plain(joined.PairFailure),
+			Advice:  "this host stays a member; fix the cause, and repeat the command",
+			Code:    control.CodeFailed,
+		}
 	}
 	return o.withDaemonFlags(c)
 }
@@ -157,10 +164,9 @@ func joinedText(j control.Joined, store string) string {
 	}
 	text := control.Plain(fmt.Sprintf("%s cluster %s: members %s; %s", what, j.Cluster, strings.Join(j.Members, ", "), leader))
 	switch {
+	case j.PairFailure != "": // the error follows
 	case j.Pair != "":
 		text += "\nthe two hosts are " + view.PairRule(pair.Mode(control.Plain(j.Pair)))
-	case j.PairFailure != "":
-		text += "\nTHE TWO HOSTS ARE NO PAIR YET, so neither takes over from the other: " + control.Plain(j.PairFailure)
 	case j.Waiting && store != "":
 		text += "\nthis host gets its vote once the leader has added the witness in " + store + "; `vipd status` warns until then"
 	case j.Waiting:
