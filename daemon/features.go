@@ -175,7 +175,7 @@ func (g *group) probeRivals(ctx context.Context) ([]vip.Owner, error) {
 	if isBare(g.cfg.Platform) {
 		return g.cfg.Kernel.Owners(1)
 	}
-	return g.sender.Probe(ctx, g.cfg.Platform.OwnersOf)
+	return g.sender.Probe(ctx, g.host.queues.Charged(g.cfg.Platform.OwnersOf))
 }
 
 // runAnnouncer keeps the neighbours' caches right while this host holds.

@@ -60,6 +60,7 @@ type group struct {
 	sender     *pace.Sender
 	tickles    *tickle.Queue
 	evacuation evacuate.Group
+	takeover   *takeover.Group
 	reload     *reload.Group
 	api        *api.Group
 }
@@ -163,8 +164,16 @@ func (g *group) releaseKernel(member bool) error {
 
 func (g *group) forTakeover() *takeover.Group {
 	return &takeover.Group{
-		Active: g.vips.Active, Holds: func() bool { return g.node.Lease().Held }, Led: func() bool { return g.node.Outline().Leader.ID != "" },
-		Owners: g.cfg.Platform.OwnersOf, Stations: g.cfg.Platform.Stations, Fence: g.service.FencePeer, IsOff: g.service.PeerIsOff,
+		Active: g.vips.Active,
+		Led:    func() bool { return g.node.Outline().Leader.ID != "" },
+		Served: func(ctx context.Context) bool {
+			_, held := g.node.Ask(ctx).Holder()
+			return held
+		},
+		Announce:  func() { _ = g.sender.Announce(g.cfg.Platform.Config().Addresses) }, // the announcer repeats it
+		SetCutOff: g.vips.SetCutOff,
+		Fence:     g.service.FencePeer,
+		IsOff:     g.service.PeerIsOff,
 	}
 }
 

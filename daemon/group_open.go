@@ -39,6 +39,7 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 		Settings:   cfg.settings,
 		File:       h.cfg.settings,
 		Kernel:     cfg.Platform,
+		Pace:       &h.queues,
 		SecondGate: hasSecondGate(cfg.Platform),
 		Lock:       h.reloads,
 		All:        partsOf(h, func(g *group) *placement.Group { return g.vips }),
@@ -51,24 +52,25 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	})
 	opened := h.limitInheritance(&cfg, previous)
 	node, err := openNode(election.Config{
-		Name:     c.Node.Name,
-		Address:  c.Node.Address,
-		Version:  cfg.Version,
-		Detect:   c.Detect,
-		Witness:  c.Node.Witness,
-		Settings: h.membership(g.vips.Now()),
-		Disk:     cfg.Disk,
-		Machine:  cfg.Machine,
-		Listener: cfg.Listener,
-		Dial:     cfg.Dial,
-		Wire:     cfg.Wire,
-		Left:     cfg.Left,
-		Gate:     g.vips.Permit,
-		Now:      cfg.Now,
-		Alarm:    cfg.Alarm,
-		Log:      cfg.Log,
-		Store:    cfg.Store,
-		Resume:   previous.election(),
+		Name:      c.Node.Name,
+		Address:   c.Node.Address,
+		Version:   cfg.Version,
+		Detect:    c.Detect,
+		Witness:   c.Node.Witness,
+		Settings:  h.membership(g.vips.Now()),
+		Disk:      cfg.Disk,
+		Machine:   cfg.Machine,
+		Listener:  cfg.Listener,
+		Dial:      cfg.Dial,
+		Wire:      cfg.Wire,
+		Left:      cfg.Left,
+		Gate:      g.vips.Permit,
+		Now:       cfg.Now,
+		TimeOfDay: cfg.TimeOfDay,
+		Alarm:     cfg.Alarm,
+		Log:       cfg.Log,
+		Store:     cfg.Store,
+		Resume:    previous.election(),
 	})
 	if opened(); err != nil {
 		return nil, err
@@ -79,6 +81,7 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	g.connectNetwork()
 	g.openAgent(previous)
 	g.connectOperators()
+	g.takeover = g.forTakeover()
 	if previous != nil {
 		g.cloud.Reconciler.Resume(previous.Cloud)
 	}
@@ -169,6 +172,7 @@ func (g *group) connectNetwork() {
 		Settings: cfg.settings,
 		All:      g.allFeatures,
 		Network:  cfg.Platform,
+		Pace:     &h.queues,
 		Log:      cfg.Log,
 	}
 	g.cloud = cloudclaim.New(cloudclaim.Config{

@@ -123,14 +123,15 @@ func (h *host) connect() {
 		TryStore: cfg.TryStore,
 		Log:      cfg.Log,
 	}
-	h.takeover = &takeover.Host{
+	h.takeover = takeover.New(takeover.Config{
 		Votes:   h.node.Pair(),
 		Detect:  h.node.Detect,
 		File:    cfg.settings,
-		Groups:  partsOf(h, (*group).forTakeover),
-		Gateway: cfg.Gateway,
+		Groups:  partsOf(h, func(g *group) *takeover.Group { return g.takeover }),
+		Network: cfg.network(),
+		Pace:    h.queues.Await,
 		Log:     cfg.Log,
-	}
+	})
 	h.verifier = &readycheck.Verifier{
 		Cluster:     h.node,
 		File:        cfg.settings,

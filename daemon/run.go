@@ -24,11 +24,11 @@ import (
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/cloud"
+	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/restart"
 	"github.com/vipd/vipd/internal/watchdog"
 	"github.com/vipd/vipd/ping"
 	"github.com/vipd/vipd/trust"
-	"github.com/vipd/vipd/vip"
 )
 
 // Run runs vipd until ctx is done. Before it returns, the service is stopped,
@@ -44,7 +44,7 @@ func Run(ctx context.Context, cfg *config.Config, version string, log *zap.Logge
 		Version: version, Started: time.Now(), Log: log, Level: level, JSON: json, Machine: machine, Boot: bootID(),
 		Now: kernel.Boottime, Alarm: beat.KernelAlarm, LostSize: ping.LostSize,
 		Dial: link.DialFrom(cfg.Node.Address.Addr()), Wire: trust.TLS{Now: time.Now},
-		Gateway: func(context.Context) error { return vip.ProbeGateway() },
+		Network: lan.Linux{},
 	}
 	whole := base
 	ctx, whole.Terminate = context.WithCancel(ctx)

@@ -24,6 +24,7 @@ import (
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/ocf"
 	"github.com/vipd/vipd/internal/services"
 	"github.com/vipd/vipd/internal/watchdog"
@@ -98,8 +99,12 @@ type Config struct {
 	// nil, the daemon asks the network, see [vip.Binder.Owners].
 	Owners func(vip.Config) ([]vip.Owner, error)
 	// Gateway probes once for this host's default gateway, and returns an error if there is one that does not answer.
-	// If Gateway is nil, the host has none.
+	// If Gateway is nil, the host has none. It is used only without Network.
 	Gateway func(context.Context) error
+	// Network is how the host of a pair sees its links. If it is nil, Platform and Gateway stand in for it.
+	Network lan.Network
+	// TimeOfDay may be nil, see [election.Config].
+	TimeOfDay func() time.Time
 	// Shortages returns warnings about resources that are running out. It must not block, and may be nil.
 	Shortages func() []string
 	resources func() []diag.Diagnostic // the same with codes

@@ -57,7 +57,7 @@ func (h *localHost) assemble(cfg Config) *Node {
 		started: cfg.Now(), stamped: cfg.Disk.Stamped(), due: make(chan struct{}, 1),
 		writing: make(chan struct{}, 1),
 	}
-	if h.restore().pending() { // the timestamp may be of a holder in a log that this host has discarded
+	if h.restore().pending() || h.pairing.state.Load().rewound { // the timestamp may be of a holder in entries that this host has discarded
 		n.downtimeTracker.stamped = time.Time{}
 	}
 	n.casting = &casting{raftGroup: n.raftGroup, pairing: h.pairing, peers: n.peers, reporter: n.reporter, tenures: n.downtimeTracker}

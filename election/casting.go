@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/election/inspect"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/wait"
@@ -33,6 +34,16 @@ type casting struct {
 	// peerTerm is the term with which the peer has last deposed this host. Raft does not enter it, and the next election
 	// does not wait for the peer's answer.
 	peerTerm atomic.Uint64
+
+	allowed  atomic.Int64                // the [lease.Instant] of the last takeover that lets the vote start a lease; else 0
+	released atomic.Pointer[voteRelease] // nil if this process has never given a lease up to its peer
+	peerMACs atomic.Pointer[[]string]    // see [casting.loadPeerMACs]
+}
+
+// voteRelease says when and why this host gave up a lease that rested on the vote.
+type voteRelease struct {
+	at     lease.Instant
+	reason string
 }
 
 // kept returns the vote, and whether this host may use it from the vote's term on (Rules "meet" and "receive"). Beside a
@@ -101,15 +112,87 @@ func (c *casting) setEligible(eligible bool) {
 // hasReleased reports whether Rule "release" keeps the vote out of the lease. The caller must hold c.mu.
 func (c *casting) hasReleased() bool { return !c.mayHold && c.restsOnProbes() && !leftOut(ruleRelease) }
 
+func (c *casting) holds() bool {
+	_, until := c.protocol.Current()
+	return until != 0
+}
+
+// allowLease lets the vote start one lease, since a takeover has found the VIPs free.
+func (c *casting) allowLease() { c.allowed.Store(int64(c.now())) }
+
+// isAllowedWithin reports whether a takeover less than some time ago has allowed a lease that has not begun yet.
+func (c *casting) isAllowedWithin(limit time.Duration) bool {
+	at := lease.Instant(c.allowed.Load())
+	used := c.protocol.ExtendedSince(at) && !leftOut(ruleOneLease) // the probes came before that lease
+	return at != 0 && !used && c.now().Sub(at) <= limit
+}
+
 // hasLapsed reports whether the vote may start no lease, because the peer may have taken over unnoticed (Rule "lapse").
 func (c *casting) hasLapsed() bool {
-	s := c.pairing.state.Load()
-	if !c.restsOnProbes() || leftOut(ruleLapse) {
-		return false
+	return c.restsOnProbes() && !leftOut(ruleLapse) && !c.holds() && !c.isAllowedWithin(2*c.detect())
+}
+
+// keepsTerm reports whether this host stays the leader of its term through a takeover. It does not if the peer may have
+// held since, unless it only repeats a takeover that it could not use in time.
+func (c *casting) keepsTerm() bool {
+	mayBeReplaced := c.hasVIPs() && c.hasLapsed() && !c.isAllowedWithin(3*c.detect()+time.Second)
+	return c.leading() && !mayBeReplaced
+}
+
+// raiseTerm elects this host above a term. A running lease continues.
+func (c *casting) raiseTerm(floor uint64) {
+	err := inspect.Term(floor, c.raft.CurrentTerm())
+	if err == nil {
+		err = c.guard.RaiseTerm(floor)
 	}
-	_, until := c.protocol.Current()
-	used := c.protocol.ExtendedSince(s.tookOver) && !leftOut(ruleOneLease) // the probes came before that lease
-	return until == 0 && (s.tookOver == 0 || used || c.now().Sub(s.tookOver) > 2*c.detect())
+	if err != nil {
+		c.log.Debug("the term is not raised", zap.Error(err))
+	}
+}
+
+// release lets the vote lapse at once.
+func (c *casting) release(reason string) {
+	c.noteRelease(reason)
+	c.cut()
+}
+
+// noteRelease keeps the reason for the end of a running lease, and allows no further one.
+func (c *casting) noteRelease(reason string) {
+	c.allowed.Store(0)
+	if c.holds() {
+		c.released.Store(&voteRelease{c.now(), reason})
+	}
+}
+
+// whyReleased returns why this host has given up its last lease to its peer, or "" if it has not.
+func (c *casting) whyReleased() string {
+	if r := c.released.Load(); r != nil && r.at > c.protocol.LedSince() && !c.protocol.ExtendedSince(r.at.Add(c.nearEnd())) {
+		return r.reason
+	}
+	return ""
+}
+
+// macsOf returns the hardware addresses of the peer.
+func (c *casting) macsOf(peer raft.ServerID) []string {
+	if m, _ := c.machine.State().Member(string(peer)); len(m.Reach.MACs) > 0 {
+		return m.Reach.MACs
+	}
+	if logged := c.peerMACs.Load(); logged != nil {
+		return *logged
+	}
+	return nil
+}
+
+// loadPeerMACs reads them from the log, which a host that starts alone cannot apply.
+func (c *casting) loadPeerMACs() {
+	if !c.isConfigured() {
+		return
+	}
+	for command := range c.data.Logged() {
+		if m := command.Member; m != nil && m.ID != string(c.self) && len(m.Reach.MACs) > 0 {
+			c.peerMACs.Store(&m.Reach.MACs)
+		}
+	}
 }
 
 // awaitsTakeover reports whether this host could hold, but not on its lapsed vote. As the leader it would keep its term
@@ -141,6 +224,7 @@ func (c *casting) cut() {
 
 // run lets the vote follow the group's leader until ctx is done. It may block on a hung disk.
 func (c *casting) run(ctx context.Context) {
+	c.loadPeerMACs()
 	for {
 		changed := c.changed.wait()
 		if c.raft.State() == raft.Follower && c.skipped.Swap(false) {

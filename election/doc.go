@@ -26,8 +26,8 @@
 //   - Which group may have a VIP: claims.go, claimed.go, established.go.
 //   - Changing T: detect.go, detect_network.go, detect_survey.go, timing.go.
 //   - The witness in an object store: witness.go, witness_admin.go, witness_view.go.
-//   - A pair and its casting vote: pairing.go, pairing_meet.go, pairing_yield.go, pair_admin.go, casting.go,
-//     casting_wire.go.
+//   - A pair and its casting vote: pairing.go, pairing_status.go, pairing_meet.go, pairing_takeover.go,
+//     pairing_yield.go, pairing_rewind.go, pair_admin.go, casting.go, casting_wire.go.
 //   - A restored host: marks.go, restore.go, catch_up.go, divergence.go, internal/lineage.
 //   - Permanent quorum loss: recover.go, recover_groups.go, recover_term.go.
 //

@@ -56,6 +56,7 @@ type downtimeTracker struct {
 type tenure struct {
 	term           uint64
 	began, ended   lease.Instant // ended is 0 while it lasts
+	carried        time.Duration // for how long this host had held when it raised its term to this one
 	started        bool          // the notify script has started the service
 	stopping       lease.Instant // when the notify script began stopping the service; 0 if it has not
 	first          bool          // the first tenure of its term
@@ -104,7 +105,13 @@ func (w *downtimeTracker) hold(t cluster.Tenure, now lease.Instant) {
 		if !begun.first {
 			w.add(cluster.Measurement{Term: t.Term, Again: true, Time: time.Now(), Unheld: now.Sub(last.ended), Lost: cmp.Or(w.why, w.reporter.WhyLost())})
 		}
-		w.guard.LogSlowFailover(t.Term)
+		if last.ended == now && w.protocol.RaisedFrom(t.Term) == last.term {
+			begun.carried = last.carried + now.Sub(last.began)
+			begun.started = last.started
+			begun.measuredBefore = true
+		} else {
+			w.guard.LogSlowFailover(t.Term)
+		}
 		last.measuredAfter, w.why = true, ""
 		w.tenures = append(w.tenures[max(0, len(w.tenures)+1-maxKept):], begun)
 	}

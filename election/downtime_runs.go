@@ -22,6 +22,9 @@ import (
 // keyLastRun is on this host's disk. It has the last run whose end no leader could record.
 const keyLastRun = "vipd/last-run"
 
+// reportError exceeds the error with which a leader converts the times of its own runs.
+const reportError = 50 * time.Millisecond
+
 // ownRun is a run of this host, by its own clock.
 type ownRun struct {
 	downtime.Run
@@ -44,6 +47,11 @@ func (w *downtimeTracker) noteRun(t cluster.Tenure, expired, now lease.Instant) 
 				late = now.Sub(expired)
 			}
 			last.reportedIn, last.End = 0, w.endOf(t, time.Now().Add(-min(late, time.Since(last.Began))))
+			if up && late == 0 && w.protocol.RaisedFrom(t.Term) == last.Term {
+				last.Planned = true
+				last.Reason = "the holder raised its term"
+				last.Ended = next.Began.Add(reportError) // so that no gap appears
+			}
 		}
 		if last.Term == t.Term {
 			next.Number = last.Number + 1

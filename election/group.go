@@ -104,6 +104,9 @@ func (n *Node) OpenGroup(g cluster.Group, cfg Config) (*Node, error) {
 	m := n.host.newNamedGroup(g, cfg)
 	err := m.initLog()
 	if err == nil {
+		err = n.host.pairing.rewindGroup(g, m.store)
+	}
+	if err == nil {
 		err = m.start()
 	}
 	if err != nil {

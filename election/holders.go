@@ -94,6 +94,7 @@ func (h *Holders) record(ctx context.Context, term uint64) error {
 		holder.Lasted = max(h.sinceChange(), 1)
 		holder.ReasonCode, holder.Reason = h.takeoverReason(last, term)
 		h.markRestart(&holder, last)
+		h.markRaisedTerm(&holder, last)
 	}
 	settings := h.settings.Load()
 	c := cluster.Command{Holder: &holder, Idle: settings.Idle}
@@ -101,6 +102,18 @@ func (h *Holders) record(ctx context.Context, term uint64) error {
 		c.By = h.own()
 	}
 	return h.replicator.commit(ctx, c)
+}
+
+// markRaisedTerm describes c as no change for the clients if it continues the lease of last.
+func (h *Holders) markRaisedTerm(c *cluster.Change, last cluster.Change) {
+	if h.protocol.RaisedFrom(c.Term) != last.Term {
+		return
+	}
+	c.ReasonCode = diag.ReasonQuorumRegained
+	c.Reason = "the hosts of the pair have met again"
+	c.Again = true
+	c.Asked = true
+	c.Measured = cluster.Exact
 }
 
 // Claim records this member as the holder of its lease's term, and returns the

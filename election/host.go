@@ -46,6 +46,7 @@ func (h *localHost) run(ctx context.Context, g *errgroup.Group, background *sync
 	g.Go(func() error { h.roster.completeDetectChanges(ctx); return nil })
 	g.Go(func() error { return serve(ctx, h.peers.port.Unauthenticated(), routes.uncertified) })
 	g.Go(func() error { return h.marks.awaitDivergence(ctx) })
+	g.Go(func() error { return h.pairing.awaitRewind(ctx) })
 	background.Go(func() { h.marks.keep(ctx) })
 	background.Go(func() { h.pairing.run(ctx) })
 	background.Go(h.serveBeats)

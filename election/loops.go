@@ -25,7 +25,7 @@ func (n *Node) Lease() cluster.Lease {
 	ending := left > 0 && left <= n.nearEnd()
 	return cluster.Lease{
 		Held: left > 0, Term: term, Left: left, Ending: ending, Chosen: n.Mover.chosen(), Superseded: n.protocol.Superseded(),
-		Replaced: left == 0 && n.machine.State().History.Last().Term > term,
+		Replaced: left == 0 && n.machine.State().History.Last().Term > term, RaisedFrom: n.protocol.RaisedFrom(term),
 	}
 }
 

@@ -29,9 +29,10 @@ func (r *reporter) LostCode() string {
 }
 
 func (r *reporter) lost() (code, text string) {
+	released := r.casting.whyReleased()
 	switch l := r.protocol.LastLoss(); {
-	case r.casting.pairing.state.Load().yielded > r.protocol.LedSince():
-		return diag.LostNoQuorum, "the other host has taken over"
+	case released != "":
+		return diag.LostNoQuorum, released
 	case l.Ended == 0:
 		return "", ""
 	case l.Silent:

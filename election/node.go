@@ -54,6 +54,8 @@ type Config struct {
 	Store func(url string) (store.Register, error)
 	// Resume is the record of the process that this one has replaced; nil after any other start.
 	Resume *Record
+	// TimeOfDay is the clock from which a pair takes its terms; nil means [time.Now].
+	TimeOfDay func() time.Time
 	Settings
 }
 
@@ -133,6 +135,9 @@ func Open(cfg Config) (*Node, error) {
 	if err == nil {
 		votes, err = loadPair(st)
 	}
+	if err == nil {
+		err = rewindCluster(st, &id, &votes)
+	}
 	if r := &stored.Restore; votes.Discard { // the marks may not say so yet
 		r.All, r.Shared, r.Diverged, r.Yielded = true, true, true, true
 	}
@@ -180,7 +185,8 @@ func (n *Node) start() error {
 	err := inspect.Contain(func() (err error) { // Raft panics if entries are missing
 		n.role.load()
 		entries := yieldingLog{overwriteGuard{changeGuard{n.store, n.view}, n.raftGroup}, n.raftGroup}
-		r, err = raft.NewRaft(n.raftConfig(), n.machine, &lease.Journal{LogStore: entries, Guard: n.guard}, &lease.Ballot{StableStore: n.store}, n.store, n.guard)
+		machine := rewindable{n.machine, n.casting}
+		r, err = raft.NewRaft(n.raftConfig(), machine, &lease.Journal{LogStore: entries, Guard: n.guard}, &lease.Ballot{StableStore: n.store}, n.store, n.guard)
 		return err
 	})
 	if err != nil {

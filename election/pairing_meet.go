@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/pair"
 )
 
@@ -34,6 +35,11 @@ type pairReport struct {
 	// are dormant, or has not caught up itself.
 	Unable []string `json:"unable,omitempty"`
 	Whole  bool     `json:"whole,omitempty"` // the host can use all votes, and is not about to give one away
+	Mute   bool     `json:"mute,omitempty"`  // see [pairing.isMute]; the report has nothing else
+	// Echo is the last Nonce that the host has got from its peer. 0.6.0 sends neither, nor Standing.
+	Nonce    string         `json:"nonce,omitempty"`
+	Echo     string         `json:"echo,omitempty"`
+	Standing *pair.Standing `json:"standing,omitempty"`
 }
 
 // run keeps the ledgers of the two hosts alike until ctx is done. It may block on a hung disk.
@@ -77,16 +83,41 @@ func (p *pairing) run(ctx context.Context) {
 // talk makes an exchange, and counts it in p.talking while it has a connection.
 func (p *pairing) talk(ctx context.Context) {
 	var once sync.Once
-	reached := func() { once.Do(func() { p.talking.Add(1) }) }
+	count := func() { once.Do(func() { p.talking.Add(1) }) }
+	reached := func() {
+		count()
+		p.update(func(s *pairState) { s.calling = 0 })
+	}
+	p.noteCall()
 	_ = p.exchange(context.WithValue(ctx, reachedKey{}, reached)) // [pairing.run] repeats it
-	reached()
+	count()
 	p.talking.Add(-1)
 }
 
-// isSettled reports whether an exchange would tell this host nothing.
+// noteCall keeps [pairState.calling]. Calls to a silent peer say nothing about the way to it.
+func (p *pairing) noteCall() {
+	n := p.host.cluster
+	now := n.now()
+	counts := p.silentFor(p.state.Load()) < n.detect() && !p.isMute()
+	p.update(func(s *pairState) {
+		if !counts {
+			s.calling = 0
+		} else if s.calling == 0 {
+			s.calling = now
+		}
+	})
+}
+
+// isSettled reports whether an exchange would tell neither host anything.
 func (p *pairing) isSettled(s *pairState) bool {
+	n := p.host.cluster
 	mayFence := pair.ModeOf(s.Ledger.Voter) == pair.Fence && p.keepsNone(s)
-	return s.active && s.Ledger.Agrees(s.theirs) && (!mayFence || p.fencesFirst(s))
+	agreed := s.active && s.Ledger.Agrees(s.theirs) && s.told.Equal(s.sight)
+	bothWays := s.calling == 0 && !s.standing.Unanswered && !s.mute
+	hasQuietGroup := slices.ContainsFunc(p.host.logs(), func(g *raftGroup) bool {
+		return g.casting.hasVIPs() && n.now().Sub(max(p.lastContactIn(g, s), s.heard)) > n.detect()
+	})
+	return agreed && bothWays && !hasQuietGroup && (!mayFence || p.fencesFirst(s))
 }
 
 // callInterval is short where two holders may be waiting to meet.
@@ -98,10 +129,15 @@ func (p *pairing) callInterval(s *pairState) time.Duration {
 	return detect / 4
 }
 
-// exchange calls the peer. Only the answer to its own call activates a host: a call from the peer may be older than
-// the peer's takeover (Rule "meet").
+var errCannotVote = errors.New("a host cannot vote while its disk hangs")
+
+// exchange calls the peer.
 func (p *pairing) exchange(ctx context.Context) error {
+	if p.isMute() {
+		return errCannotVote
+	}
 	n := p.host.cluster
+	before := p.state.Load()
 	peer, _, _ := n.find(string(p.peer(p.state.Load().Ledger)))
 	sent := n.now()
 	call := func() pairCall { return pairCall{peer.ID, p.report(peer.ID)} } // its tenures count back from now
@@ -112,20 +148,61 @@ func (p *pairing) exchange(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if theirs.Mute {
+		p.noteMute(sent)
+		return errCannotVote
+	}
+	p.update(func(s *pairState) {
+		s.told = before.sight
+		s.calling = 0
+	})
 	p.writing.Lock()
 	defer p.writing.Unlock()
 	if err := p.learn(peer.ID, theirs); err != nil {
 		return err
 	}
-	if s := p.state.Load(); s.Ledger.SamePair(theirs.Ledger) && s.Ledger.Takeover == theirs.Ledger.Takeover {
+	if p.state.Load().nonce != before.nonce || p.state.Load().echo != before.echo { // one of the two may need another call to meet
+		signal(p.due)
+	}
+	if p.meet(theirs.Ledger, before.nonce) {
 		p.update(func(s *pairState) {
-			if s.active, s.whole = true, 0; theirs.Whole {
+			if s.whole = 0; theirs.Whole {
 				s.whole = sent
 			}
 		})
-		p.announce()
 	}
 	return nil
+}
+
+// noteMute stops counting a peer's acknowledgements as contact, unless it has been heard since the call was sent.
+func (p *pairing) noteMute(sent lease.Instant) {
+	last := p.lastContact(p.state.Load())
+	p.update(func(s *pairState) {
+		if !s.mute && s.heard < sent {
+			s.mute = true
+			s.consents = false
+			s.heard = last
+		}
+	})
+}
+
+// meet activates this host if the peer has had the same takeover after it has heard this host's present nonce (Rule
+// "meet"). An earlier ledger may be older than the peer's takeover. The caller must hold p.writing.
+func (p *pairing) meet(theirs pair.Ledger, heard string) (met bool) {
+	before := p.state.Load()
+	if !before.Ledger.SamePair(theirs) || before.Ledger.Takeover != theirs.Takeover || before.Discard {
+		return false
+	}
+	p.update(func(s *pairState) {
+		met = s.nonce == heard
+		s.active = s.active || met
+	})
+	p.announce()
+	awaitedConsent := !before.active && before.tookOver != 0 && before.tookOver == before.decided
+	if met && awaitedConsent {
+		p.campaign()
+	}
+	return met
 }
 
 // answer serves [pairing.exchange], also on a host that has discarded its log and so knows no members.
@@ -134,11 +211,19 @@ func (p *pairing) answer(ctx context.Context, call pairCall) (pairReport, error)
 	if call.To != p.host.cluster.self {
 		return pairReport{}, errUnexpectedPeer
 	}
+	switch mute := p.isMute(); {
+	case mute && call.Report.Standing == nil:
+		return pairReport{}, errCannotVote
+	case mute:
+		return pairReport{Mute: true}, nil
+	}
 	p.writing.Lock()
 	defer p.writing.Unlock()
 	before := p.state.Load()
 	if err := errors.Join(p.begin(), p.learn(from, call.Report)); err != nil {
 		p.host.cluster.log.Debug("cannot take the votes that the other host reports", zap.Error(err))
+	} else if from == p.peer(before.Ledger) {
+		p.meet(call.Report.Ledger, call.Report.Echo)
 	}
 	if s := p.state.Load(); !s.active && (before.theirs.Voter == "" || before.Ledger.Takeover != s.Ledger.Takeover) {
 		signal(p.due)
@@ -147,7 +232,8 @@ func (p *pairing) answer(ctx context.Context, call pairCall) (pairReport, error)
 }
 
 func (p *pairing) report(to raft.ServerID) pairReport {
-	r := pairReport{Ledger: p.state.Load().Ledger, Marks: p.host.marks.fullReport(to)}
+	s := p.state.Load()
+	r := pairReport{Ledger: s.Ledger, Marks: p.host.marks.fullReport(to), Nonce: s.nonce, Echo: s.echo, Standing: new(p.standing(s))}
 	r.Unable = p.unavailableLogs()
 	r.Whole = !slices.ContainsFunc(p.host.logs(), func(g *raftGroup) bool { return g.casting.lacks() || g.leader() == to })
 	if r.Ledger.Forks != nil {
@@ -166,19 +252,43 @@ func (p *pairing) learn(from raft.ServerID, theirs pairReport) error {
 		return nil
 	}
 	p.host.marks.learn(from, theirs.Marks)
+	standing := p.standingOf(theirs)
 	p.update(func(s *pairState) {
-		s.heard, s.theirs, s.earlier = p.host.cluster.now(), theirs.Ledger, false
+		s.heard = p.host.cluster.now()
+		s.theirs = theirs.Ledger
+		s.standing = standing
+		s.echo = theirs.Nonce
+		s.consents = theirs.Standing != nil
+		s.earlier = false
+		s.mute = false
 	})
 	_, isPair := p.current() // a restored peer may be in a pair that has ended
-	switch merged := s.Ledger.Merge(theirs.Ledger); {
+	switch {
 	case !isPair || !s.Ledger.SamePair(theirs.Ledger):
-	case s.Ledger.LosesTo(theirs.Ledger) && leftOut(ruleYield):
-	case s.Ledger.LosesTo(theirs.Ledger):
-		return p.yield(theirs)
-	case !merged.Agrees(s.Ledger) || len(merged.Forks) != len(s.Ledger.Forks):
-		return p.store(s.with(merged), func(*pairState) {})
+		return nil
+	case !s.Ledger.LosesTo(theirs.Ledger):
+		return p.merge(theirs)
+	case leftOut(ruleYield):
+		return nil
+	case s.active && !p.diskHangs() && s.Ledger.Outbids(p.standing(s), standing) && !leftOut(ruleOutbid):
+		if p.outbid(theirs) == nil { // with a full disk, the gates must still close
+			return nil
+		}
 	}
-	return nil
+	return p.yield(theirs)
+}
+
+// merge takes what is new in a ledger that does not win against this host's. The caller must hold p.writing.
+func (p *pairing) merge(theirs pairReport) error {
+	s := p.state.Load()
+	if s.Ledger.Forks != nil {
+		p.passTerms(theirs)
+	}
+	merged := s.Ledger.Merge(theirs.Ledger)
+	if merged.Agrees(s.Ledger) && len(merged.Forks) == len(s.Ledger.Forks) {
+		return nil
+	}
+	return p.store(s.with(merged), func(*pairState) {})
 }
 
 // pairGreeting is a pair's part of the welcome message.

@@ -237,6 +237,7 @@ func TestPairSplitHealsAndReportsWhatWasLost(t *testing.T) {
 		b.node.SetTenure(cluster.Tenure{Held: true, Term: b.node.Lease().Term})
 		began := time.Now()
 		a.freeze()
+		a.node.Pair().Tell(pair.Sight{CutOff: true})
 		stays(t, "both hold", func() bool { return a.holds() && b.holds() })
 		met := time.Now().Add(2 * half) // the first calls to arrive are old, as after a lost SYN
 		w.mu.Lock()

@@ -1,18 +1,18 @@
 package election
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/hint"
 )
 
 // The loser of a takeover gives up its votes and what it has committed alone, and tells the history (Rule "yield").
@@ -24,37 +24,61 @@ var apiSplit = command[cluster.Split]{path: "/split", scope: perGroup, leader: t
 // "one history" covers the others.
 const groupsOpenTime = 2 * time.Second
 
-// yield adopts the winner's ledger, and discards this host's logs if one has diverged. The caller must hold p.writing.
+// yield adopts the winner's ledger, and has the logs rewound that have diverged. The caller must hold p.writing.
 func (p *pairing) yield(winner pairReport) error {
-	held := slices.ContainsFunc(p.host.logs(), func(g *raftGroup) bool { _, until := g.protocol.Current(); return until != 0 })
-	p.update(func(s *pairState) {
-		if s.active = false; held {
-			s.yielded = p.host.cluster.now()
-		}
-	})
 	for _, g := range p.host.logs() {
-		g.casting.cut()
+		g.casting.noteRelease("the other host has taken over")
 	}
+	p.deactivate()
 	if p.awaitsGroups() {
 		return nil
 	}
 	s := p.state.Load()
-	next := storedPair{s.Ledger.Merge(winner.Ledger), make(map[string]cluster.Split), s.Discard, winner.Unable}
+	next := storedPair{
+		Ledger:  s.Ledger.Merge(winner.Ledger),
+		Splits:  make(map[string]cluster.Split),
+		Discard: s.Discard,
+		Keep:    winner.Unable,
+		Rewind:  make(map[string]uint64),
+	}
 	maps.Copy(next.Splits, s.Splits)
+	maps.Copy(next.Rewind, s.Rewind)
+	discardsAll := s.Discard && len(s.Rewind) == 0
 	for _, g := range p.host.logs() {
-		theirs := winner.Tenures[g.group.ID]
+		id := g.group.ID
+		theirs := winner.Tenures[id]
 		split := cluster.Split{Host: g.name, Term: theirs.Term, Overlap: theirs.overlap(g.casting.tenures.lastTenure())}
-		if after, differs := s.Ledger.Diverged(winner.Ledger, g.group.ID, g.position()); differs && !slices.Contains(winner.Unable, g.group.ID) {
-			split.Undone, next.Discard = g.commandsAfter(after), true
+		if after, differs := s.Ledger.Diverged(winner.Ledger, id, g.position()); differs && !slices.Contains(winner.Unable, id) {
+			split.Undone = commandNames(commandsAfter(g.data, after))
+			next.Discard = true
+			next.Rewind[id] = min(after, cmp.Or(next.Rewind[id], after))
+			discardsAll = discardsAll || !canRewind(g.data, after)
 		}
 		if split.Overlap > 0 || len(split.Undone) > 0 {
-			next.Splits[g.group.ID] = split
+			next.Splits[id] = split
 		}
 	}
-	if next.Discard {
-		p.host.marks.noteYielded()
+	if discardsAll {
+		next.Rewind = nil
 	}
-	return p.store(next, func(*pairState) {})
+	if next.Discard {
+		p.Suspend()
+	}
+	err := p.store(next, func(s *pairState) { s.decided = p.host.cluster.now() })
+	if err == nil && next.Discard {
+		signal(p.rewinding)
+	}
+	return err
+}
+
+// awaitRewind returns [ErrDiverged] when the node must be opened again after a yield, or nil when ctx is done.
+func (p *pairing) awaitRewind(ctx context.Context) error {
+	select {
+	case <-p.rewinding:
+		return hint.Explain(ErrDiverged, "the other host has gone on without this one, which undoes what it has recorded alone", "")
+	case <-ctx.Done():
+		return nil
+	}
 }
 
 // unavailableLogs returns [pairReport.Unable].
@@ -76,15 +100,9 @@ func (p *pairing) awaitsGroups() bool {
 	})
 }
 
-// commandsAfter names the operator's commands in the log after an index.
-func (m *raftGroup) commandsAfter(index uint64) (names []string) {
-	first, _ := m.data.FirstIndex() // Raft itself reports log errors
-	for i := max(first, index+1); i <= m.view.LastIndex(); i++ {
-		var entry raft.Log
-		var c cluster.Command
-		if m.data.GetLog(i, &entry) != nil || entry.Type != raft.LogCommand || json.Unmarshal(entry.Data, &c) != nil {
-			continue
-		}
+// commandNames names the operator's commands among some, each once.
+func commandNames(commands []cluster.Command) (names []string) {
+	for _, c := range commands {
 		if name := commandName(c); name != "" && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
@@ -120,6 +138,8 @@ type pastTenure struct {
 	Ended time.Duration `json:"ended"` // 0 while it lasts
 }
 
+func (t pastTenure) lasts() bool { return t.Term != 0 && t.Ended == 0 }
+
 func (t pastTenure) overlap(o pastTenure) time.Duration {
 	return max(0, min(t.Began, o.Began)-max(t.Ended, o.Ended))
 }
@@ -135,7 +155,7 @@ func (w *downtimeTracker) lastTenure() pastTenure {
 	if expired := w.protocol.LastLoss().Ended; last.ended == 0 && expired > last.began { // the agent may be stalled
 		last.ended = expired
 	}
-	t := pastTenure{Term: last.term, Began: now.Sub(last.began)}
+	t := pastTenure{Term: last.term, Began: now.Sub(last.began) + last.carried}
 	if last.ended != 0 {
 		t.Ended = now.Sub(last.ended)
 	}
@@ -146,7 +166,7 @@ func (w *downtimeTracker) lastTenure() pastTenure {
 func (c *casting) reportSplit(ctx context.Context) error {
 	p := c.pairing
 	split, due := p.state.Load().Splits[c.group.ID]
-	if !due || c.leader() == "" || c.local.restore().discards() || apiSplit.callLeader(ctx, c.peers, split) != nil {
+	if !due || c.leader() == "" || c.local.restore().discards() || p.state.Load().Discard || apiSplit.callLeader(ctx, c.peers, split) != nil {
 		return nil // the next round tries again
 	}
 	p.writing.Lock()

@@ -12,7 +12,6 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/internal/lineage"
-	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 )
 
@@ -160,14 +159,6 @@ func (m *marks) noteDiverged(g *raftGroup) {
 	m.withdraw(groups, isNew)
 }
 
-// noteYielded makes this host discard all logs, which have diverged from those of a peer that has taken over.
-func (m *marks) noteYielded() {
-	m.mu.Lock()
-	m.restore.Yielded = true
-	m.mu.Unlock()
-	m.noteDiverged(m.host.cluster)
-}
-
 // noteCaughtUp records that a log has caught up, unless another restore was noticed after the state before.
 // Once the cluster's log has, this host knows all groups in which it may have voted.
 func (m *marks) noteCaughtUp(n *Node, before restoreState) {
@@ -196,9 +187,6 @@ func (m *marks) noteCaughtUp(n *Node, before restoreState) {
 func (m *marks) awaitDivergence(ctx context.Context) error {
 	select {
 	case <-m.diverged:
-		if m.restoreState().Yielded {
-			return hint.Explain(ErrDiverged, "the other host has taken over without this one, which discards its log and gets the other's", "")
-		}
 		return ErrDiverged
 	case <-ctx.Done():
 		return nil

@@ -32,6 +32,9 @@ func (w witnessAdmin) addWitness(ctx context.Context, at string) error {
 		if present && !pair.IsVoter(now.ID) {
 			return hint.New("there is a witness already, at "+now.URL, "`vipd witness remove` removes it")
 		}
+		if present && now.URL == at { // a switchover has interrupted this call, and the pair must not end for its repetition
+			return w.promoteWitness(ctx, now)
+		}
 		made, err := w.create(ctx, at)
 		if err == nil && present {
 			err = w.drop(ctx)
@@ -54,26 +57,32 @@ func (w witnessAdmin) addWitness(ctx context.Context, at string) error {
 		if err := w.roster.step(ctx, func() raft.IndexFuture { return w.raft.AddNonvoter(id, witness.Address, 0, commitTimeout) }); err != nil {
 			return fmt.Errorf("add the witness: %w", err)
 		}
-		if err := w.roster.awaitCaughtUp(ctx, id); err != nil {
-			return fmt.Errorf("the witness has not received the log yet: %w", err)
-		}
-		if err := w.roster.promote(ctx); err != nil {
-			return err
-		}
-		if mode := pair.ModeOf(id); mode != "" {
-			w.log.Info("the cluster is a pair", zap.String("mode", string(mode)), zap.Bool("votes", w.isVoter(id)))
-		} else {
-			w.log.Info("the cluster has a witness in a store", zap.String("url", made.URL), zap.Bool("votes", w.isVoter(id)))
-		}
-		if lagging := w.roster.awaitGroups(ctx, commitTimeout); lagging != "" {
-			return hint.New(fmt.Sprintf("the witness was added, but group %s does not have it yet", lagging),
-				"vipd keeps trying; stop no host until `vipd status -g "+lagging+"` lists the witness")
-		}
-		if pair.IsVoter(id) && len(w.hosts()) > 1 {
-			return w.roster.awaitCastingVotes(ctx)
-		}
-		return nil
+		return w.promoteWitness(ctx, made)
 	})
+}
+
+// promoteWitness makes a witness that is a member a voter in all groups.
+func (w witnessAdmin) promoteWitness(ctx context.Context, made cluster.Witness) error {
+	id := raft.ServerID(made.ID)
+	if err := w.roster.awaitCaughtUp(ctx, id); err != nil {
+		return fmt.Errorf("the witness has not received the log yet: %w", err)
+	}
+	if err := w.roster.promote(ctx); err != nil {
+		return err
+	}
+	if mode := pair.ModeOf(id); mode != "" {
+		w.log.Info("the cluster is a pair", zap.String("mode", string(mode)), zap.Bool("votes", w.isVoter(id)))
+	} else {
+		w.log.Info("the cluster has a witness in a store", zap.String("url", made.URL), zap.Bool("votes", w.isVoter(id)))
+	}
+	if lagging := w.roster.awaitGroups(ctx, commitTimeout); lagging != "" {
+		return hint.New(fmt.Sprintf("the witness was added, but group %s does not have it yet", lagging),
+			"vipd keeps trying; stop no host until `vipd status -g "+lagging+"` lists the witness")
+	}
+	if pair.IsVoter(id) && len(w.hosts()) > 1 {
+		return w.roster.awaitCastingVotes(ctx)
+	}
+	return nil
 }
 
 // create creates the object and verifies that all members can read it.

@@ -70,8 +70,13 @@ func (n *Node) tryStoreOn(ctx context.Context, s raft.Server, at string) error {
 	return n.peers.retryWithoutLeader(ctx, func() error { return apiTryStore.call(ctx, n.peers, string(s.Address), at) })
 }
 
-// HadOne reports whether the cluster has ever had an object-store witness.
+// HadOne reports whether the cluster has ever had an object-store witness or a casting vote. One of the latter that a change
+// of leader has kept from becoming a member does not count.
 func (w *Witness) HadOne() bool {
-	now := w.local.cluster.machine.State().Witness
+	n := w.local.cluster
+	now := n.machine.State().Witness
+	if pair.IsVoter(now.ID) {
+		return n.inConfiguration(raft.ServerID(now.ID))
+	}
 	return now.ID != "" || now.Removed
 }

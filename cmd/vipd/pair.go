@@ -34,7 +34,7 @@ holder that has fallen silent:
   confirm    after you run vipd confirm-stopped; one holder in a split, unless you
              confirm a host that still runs
   fence      after its fence agent has switched the holder off; one holder in a split
-  available  if nobody answers for the VIP and its own gateway answers. As with VRRP,
+  available  once the holder no longer answers for the VIP. As with VRRP,
              BOTH HOSTS CAN HOLD THE VIP and run the service while the network between
              them is split. It is refused with fencing or exclusive storage.
 

@@ -225,4 +225,6 @@ type Lease struct {
 	Superseded bool
 	// Replaced means that the history has a later holder than that of Term.
 	Replaced bool
+	// RaisedFrom is the term whose lease this one continues, if the holder of a pair has raised its term; else 0.
+	RaisedFrom uint64
 }

@@ -295,6 +295,11 @@ func (g *Guard) preVote(id raft.ServerID, target raft.ServerAddress, args *raft.
 func (g *Guard) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) (err error) {
 	p := g.protocol
 	start := p.now()
+	if p.isRaised(args.Term) {
+		ordinary := *args
+		ordinary.LeadershipTransfer = false
+		args = &ordinary
+	}
 	g.stages.stood(args.Term, args.LeadershipTransfer)
 	for failures := 0; ; failures++ {
 		sent := p.now()

@@ -135,6 +135,9 @@ func (p *Protocol) Acknowledged(term uint64, peer raft.ServerID, sent Instant) (
 func (p *Protocol) beginTerm(term uint64) {
 	if term > p.held.term {
 		p.held.term, p.held.acked, p.held.until, p.Stored.wrote = term, make(map[raft.ServerID]Instant), p.carried(), 0
+		if p.held.until != 0 {
+			p.restart.heir = term
+		}
 		p.report.led = p.now()
 		p.signal()
 	}

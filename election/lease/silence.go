@@ -22,6 +22,14 @@ func (p *Protocol) SetHanging(hanging bool) {
 	p.silence.hanging = hanging
 }
 
+// StepAside closes the gate, and stops this leader's RPCs for the rest of term.
+func (p *Protocol) StepAside(term uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.silence.term = max(p.silence.term, term)
+	p.close(p.now())
+}
+
 // maySend must be called before sending an RPC as the leader of term. If it
 // fails, the RPC must not be sent.
 func (p *Protocol) maySend(term uint64) error {

@@ -12,10 +12,9 @@ var (
 			"what it waits for",
 		hides(CodeNoLeader))
 	PairBlocked = declare("pair_blocked",
-		"this host of a [pair](two-hosts.md) would not take over by itself, because its gateway is silent or "+
-			"its file contradicts the mode")
+		"a host of a [pair](two-hosts.md) would not take over by itself; the text says why")
 	PairUnchecked = declare("pair_unchecked",
-		"a [pair](two-hosts.md) in the mode `available` cannot probe for a VIP, so a blocked port gives two holders")
+		"the standby of a [pair](two-hosts.md) in the mode `available` cannot see the holder answer for a VIP, so a blocked port gives two holders")
 )
 
 func confirmHint(peer string) string {
@@ -29,7 +28,7 @@ func pairWaits(peer, what, hint string) Diagnostic {
 // PeerStillHolds says that a silent peer seems to serve.
 func PeerStillHolds(peer string) Diagnostic {
 	return Diagnostic{
-		PairWaits, Warning, "", peer + " is silent, but the VIP is answered for, so this host does not take over",
+		PairWaits, Warning, "", peer + " is silent, but answers for the VIP, so this host does not take over",
 		"let the two hosts reach each other on the port of vipd (TCP)",
 	}
 }
@@ -39,9 +38,19 @@ func AwaitsConfirmation(peer string) Diagnostic {
 	return pairWaits(peer, "this host waits for your confirmation before it takes over", confirmHint(peer))
 }
 
-// AwaitsGateway says that this host may be the one that is cut off.
-func AwaitsGateway(peer, why string) Diagnostic {
-	return pairWaits(peer, "this host does not take over while "+why, "repair this host's network; or "+confirmHint(peer))
+// PortClosedOneWay says that the hosts hear each other, and cannot elect each other.
+func PortClosedOneWay(peer string, peerHolds bool) Diagnostic {
+	const remedy = "open the port of vipd (TCP) on both hosts"
+	text := "calls between this host and " + peer + " pass in one direction only"
+	if peerHolds {
+		return Diagnostic{PairWaits, Warning, "", text + "; " + peer + " holds, so this host does not take over", remedy}
+	}
+	return Diagnostic{PairWaits, Critical, "", text + ", so they elect nobody", remedy + "; or " + confirmHint(peer)}
+}
+
+// AwaitsNetwork says that this host may be the one that is cut off.
+func AwaitsNetwork(peer, why string) Diagnostic {
+	return pairWaits(peer, "this host does not take over while "+why, "repair this host's network; if that works, "+confirmHint(peer))
 }
 
 // AwaitsPeerAfterStart says that a host that has just started switches nobody off.
@@ -76,10 +85,10 @@ func CannotTakeOver(member, why, hint string) Diagnostic {
 	return Diagnostic{PairBlocked, Warning, member, member + " would not take over by itself: " + why, hint}
 }
 
-// PairWithoutCheck says that the mode available has only the gateway to go by.
+// PairWithoutCheck says that the mode available has only the peer's silence to go by.
 func PairWithoutCheck(member string) Diagnostic {
 	return Diagnostic{
-		PairUnchecked, Warning, member, member + " cannot probe for the VIP, so both hosts hold whenever they reach their gateways and not each other",
-		"to rule that out, add a witness or choose another mode: see `vipd pair --help`",
+		PairUnchecked, Warning, member, member + " cannot see the holder answer for the VIP, so both hosts hold whenever they do not reach each other",
+		"add a witness or choose another mode, see `vipd pair --help`; or accept that with `duplicate_check: false` under vip",
 	}
 }

@@ -107,15 +107,15 @@ func (l Ledger) Give(group string, term uint64, log Position) Ledger {
 type Log struct {
 	Last    Position
 	Term    uint64
-	Leading bool
+	Leading bool // and it stays in Term
 }
 
 // missedTerms is more elections than a peer can have won alone in less than as many seconds.
 const missedTerms = 16
 
 // TakeOver gives all votes to a host with those logs (Rule "take over"). A group that it leads keeps its term, and so
-// its lease. The time of day puts the others above the terms that the peer has reached alone, and orders takeovers
-// that know nothing of each other; safety does not depend on it.
+// its lease. The time of day puts the others above the terms that the peer has reached alone. Neither safety
+// nor the winner of a meeting depends on it, see [Ledger.Outbids].
 func (l Ledger) TakeOver(by string, logs map[string]Log, now time.Time) Ledger {
 	term := l.Takeover.Term
 	for _, log := range logs {

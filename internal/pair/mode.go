@@ -17,7 +17,7 @@ type Mode string
 const (
 	Confirm   Mode = "confirm"   // after an operator's confirmation
 	Fence     Mode = "fence"     // after its fence agent has switched the peer off
-	Available Mode = "available" // if nobody answers for the VIPs and its gateway answers
+	Available Mode = "available" // once the peer no longer answers for the VIPs
 )
 
 // Modes returns all modes.

@@ -9,20 +9,35 @@ type Votes interface {
 	// Silence returns [Status.Silent] at less cost, and whether this host is in a pair.
 	Silence() (_ time.Duration, isPair bool)
 	// TakeOver takes all casting votes, on a ground that was established after the Status with that Contact.
-	// It fails if the peer has been in contact since. reason is for the history.
-	TakeOver(contact int64, reason string) error
-	// Suspend stops using the votes until the next meeting or takeover.
+	// It fails if the peer has been in contact since, unless that is [Status.OneWay]: then the votes count once the peer
+	// has yielded. reason is for the history. In the mode available, they start no lease in the groups except.
+	TakeOver(contact int64, reason string, except ...string) error
+	// Suspend ends all leases, and stops using the votes until the next meeting or takeover.
 	Suspend()
+	// Release ends a lease that rests on a group's vote, in the mode available. The next one needs a takeover or the peer.
+	Release(group, reason string)
+	// Tell passes a sight on to the peer.
+	Tell(Sight)
 }
 
 // Status is a host's view of its pair. Mode is empty unless the voters are two hosts and a casting vote.
 type Status struct {
 	Mode Mode
 	Peer Host
+	// PeerMACs has the hardware addresses with which the peer has last said that it answers for VIPs.
+	PeerMACs []string
+	Theirs   Standing // from the last exchange
+	Groups   []Group  // the running groups with VIPs
 
 	Silent   time.Duration // since the last contact with the peer, or else since the start
 	Contact  int64         // the time of that contact, for TakeOver
 	Restarts bool          // the peer has announced `vipd restart`, which may still be in progress
+	// OneWay means that calls pass in one direction only, so the hosts cannot elect each other. Theirs is then current.
+	OneWay bool
+
+	DiskHangs bool
+	Unable    error // why this host cannot take over, whatever its peer does; nil if it can
+	Lower     bool  // this host has the lower ID
 
 	// Active means that this host has met its peer or taken over since it started, and so may use its votes.
 	Active bool
@@ -36,6 +51,20 @@ type Status struct {
 	LastResort []string
 	// First means that this host need not wait before it fences its peer: that waits, or has no reason to fence.
 	First bool
+}
+
+// Group is this host's part in a group.
+type Group struct {
+	Name      string
+	Holds     bool // it has the lease
+	Keeps     bool // its ledger gives it the vote
+	Lacks     bool // see [Status.Lacks]
+	Gains     bool // it is eligible, and would serve more after a takeover
+	PeerLeads bool
+	Healthy   bool
+	Frozen    bool
+	// Challenger means that it has got the group by a takeover of which the peer does not know.
+	Challenger bool
 }
 
 // Host identifies a host of a pair.

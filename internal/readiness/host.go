@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"path/filepath"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -20,8 +21,7 @@ func DataDir(member, dir string) Probe {
 	return Probe{
 		Overdue: []Problem{{Diagnostic: diag.DataDirUnwritable(member, dir, "a write hangs"), Effect: NoVote}},
 		Run: func(context.Context) []Problem {
-			var fs unix.Statfs_t
-			if time.Since(wrote) < writeInterval && unix.Access(dir, unix.W_OK) == nil && unix.Statfs(dir, &fs) == nil && fs.Bavail > 0 {
+			if time.Since(wrote) < writeInterval && seemsWritable(dir) {
 				return nil
 			}
 			effect, err := NoVote, writeTo(dir)
@@ -38,6 +38,20 @@ func DataDir(member, dir string) Probe {
 			return []Problem{{Diagnostic: diag.DataDirUnwritable(member, dir, err.Error()), Effect: effect}}
 		},
 	}
+}
+
+// seemsWritable tests a directory without writing. A file system that has failed may stay mounted for writing, and only
+// refuse to open a file so.
+func seemsWritable(dir string) bool {
+	var fs unix.Statfs_t
+	if unix.Access(dir, unix.W_OK) != nil || unix.Statfs(dir, &fs) != nil || fs.Bavail == 0 {
+		return false
+	}
+	fd, err := unix.Open(filepath.Join(dir, "raft.db"), unix.O_WRONLY|unix.O_CLOEXEC, 0)
+	if err == nil {
+		_ = unix.Close(fd) // nothing was written
+	}
+	return err == nil || errors.Is(err, unix.ENOENT)
 }
 
 // writeTo syncs a page to a file without a name, which not even a crash leaves behind.

@@ -56,7 +56,7 @@ func (h *Host) Join(ctx context.Context, peer, token string) (control.Joined, er
 		return control.Joined{}, convert.WithExitCode(err)
 	}
 	joined := control.Joined{Already: already}
-	if !already {
+	if !already || h.Cluster.Status().PairMode() == "" {
 		if err := h.awaitPair(ctx); err != nil {
 			joined.PairFailure = hint.Text(err)
 		}

@@ -84,7 +84,7 @@ func (h *Host) awaitPair(ctx context.Context) error {
 		case !pair.IsURL(at):
 			return nil
 		case time.Since(began) < pairStartTimeout:
-		case h.Cluster.Witness.HadOne():
+		case h.Cluster.Witness.HadOne(): // an operator has ended the pair, or chosen a witness
 			return nil
 		default:
 			if err := h.Witnesses.Add(ctx, at); err != nil {
@@ -98,8 +98,12 @@ func (h *Host) awaitPair(ctx context.Context) error {
 	}
 }
 
-// isPaired reports whether both hosts and the casting vote are voters, and this host has met the other.
+// isPaired reports whether both hosts and the casting vote are voters in all groups, and this host has met the other.
 func (h *Host) isPaired(s cluster.Status) bool {
-	return s.PairMode() != "" && h.Cluster.Pair().Status().Active &&
-		!slices.ContainsFunc(s.Members, func(m cluster.MemberStatus) bool { return !m.Voter })
+	lagging := slices.ContainsFunc(h.Groups(), func(g *Group) bool { return !allVote(g.Node.Status()) })
+	return allVote(s) && !lagging && h.Cluster.Pair().Status().Active
+}
+
+func allVote(s cluster.Status) bool {
+	return s.PairMode() != "" && !slices.ContainsFunc(s.Members, func(m cluster.MemberStatus) bool { return !m.Voter })
 }

@@ -3,10 +3,12 @@ package conf
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/vip"
 )
 
 // CheckPair returns the first setting of file that contradicts a mode, with its place and a hint, or nil.
@@ -17,4 +19,11 @@ func CheckPair(mode pair.Mode, file *config.Config) error {
 		return hint.New(fmt.Sprintf("%s:%d:%d: %s", p.File, p.Line, p.Column, p.Message), p.Hint)
 	}
 	return err
+}
+
+// IsUnchecked reports whether a group's file says that no probe can see another host answer for the VIPs.
+func IsUnchecked(c *config.Config) bool {
+	onLink := slices.ContainsFunc(c.VIP.Addresses, func(a vip.Address) bool { return a.Interface != "lo" })
+	steered := c.Cloud != nil || c.Probe.Listen.IsValid()
+	return !c.VIP.Announce || c.VIP.NoDuplicateCheck || !onLink || steered
 }

@@ -15,7 +15,7 @@ type Duplicates struct {
 }
 
 // Find probes the network for other machines that answer for the VIPs, for
-// all lists concurrently.
+// all lists concurrently unless they have a rate to keep.
 func (d Duplicates) Find(lists []vip.Config) ([]vip.Owner, error) {
 	found, problems := make([][]vip.Owner, len(lists)), make([]error, len(lists))
 	var wg sync.WaitGroup
@@ -24,6 +24,8 @@ func (d Duplicates) Find(lists []vip.Config) ([]vip.Owner, error) {
 		case len(list.Addresses) == 0:
 		case d.Owners != nil:
 			found[i], problems[i] = d.Owners(list)
+		case list.AnnounceRate > 0:
+			found[i], problems[i] = vip.NewBinder(list).Owners(vip.Questions)
 		default:
 			wg.Go(func() { found[i], problems[i] = vip.NewBinder(list).Owners(vip.Questions) })
 		}

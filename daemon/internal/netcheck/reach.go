@@ -93,8 +93,7 @@ func (r *Reach) round(ctx context.Context) time.Duration {
 		}
 	}
 	s, failure := r.Status(), ""
-	// Skip the first round of a term: a solicitation could reach an IPv6 address
-	// while it is being bound, and the kernel would mark it as a duplicate.
+	// Skip the first round of a term: the holder may still be binding the VIPs.
 	pending := false
 	if s.Term == r.term && s.Leader.ID != s.ID && len(s.Leader.Reach.MACs) > 0 {
 		tried := candidates(vips, stations, s.Leader)

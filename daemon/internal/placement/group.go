@@ -14,6 +14,7 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/daemon/internal/conf"
 	"github.com/vipd/vipd/daemon/internal/feature"
+	"github.com/vipd/vipd/daemon/internal/pace"
 	"github.com/vipd/vipd/daemon/internal/permit"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
@@ -41,6 +42,7 @@ type Config struct {
 	Settings   func() *config.Config // of the group
 	File       func() *config.Config // of all groups
 	Kernel     Kernel
+	Pace       *pace.Host
 	SecondGate bool // Kernel can withhold VIPs
 	Lock       Lock
 	All        func() []*Group // the groups on this host
@@ -69,6 +71,7 @@ type Group struct {
 	taken   atomic.Pointer[taken]     // nil if no VIP is
 	placed  atomic.Pointer[Placement] // changed only under the Lock
 	blocked atomic.Pointer[error]     // see Block
+	cutOff  atomic.Pointer[error]     // see SetCutOff
 	recheck wait.Signal
 
 	awaitsFirstGrant func() bool // see ExpectFirstGrant; may be nil
@@ -125,7 +128,16 @@ func (g *Group) Bindable() error {
 	if d := g.vacancy.owner.Load(); d != nil {
 		return d.Err()
 	}
+	if err := g.cutOff.Load(); err != nil && *err != nil {
+		return *err
+	}
 	return g.Kernel.Bindable()
+}
+
+// SetCutOff says why clients would not reach this host although its interfaces work; nil means that they would.
+func (g *Group) SetCutOff(err error) {
+	g.cutOff.Store(&err)
+	g.reportBindable()
 }
 
 // reportBindable tells the agent that an obstacle has come or gone.

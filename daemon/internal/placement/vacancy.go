@@ -90,7 +90,7 @@ func (g *Group) watchVacancy(ctx context.Context) error {
 			v, unconfirmed = sightings{}, 0
 			continue
 		case wanted || k.owner.Load() != nil:
-			if g.probeOwners(&v) {
+			if g.probeOwners(ctx, &v) {
 				continue
 			}
 			pause = time.Second
@@ -132,9 +132,9 @@ func (g *Group) servedByPeer(ctx context.Context, s cluster.Status) bool {
 
 // probeOwners probes once, and reports whether that has cleared this host. After another owner has fallen
 // silent, the next lease probes again.
-func (g *Group) probeOwners(v *sightings) (cleared bool) {
+func (g *Group) probeOwners(ctx context.Context, v *sightings) (cleared bool) {
 	k := g.vacancy
-	owners, err := g.Kernel.Owners(vip.Questions)
+	owners, err := g.findOwners(ctx)
 	if err != nil { // a host that cannot ask must not keep the service down
 		g.Log.Warn("cannot check for duplicate addresses", zap.Error(err))
 	}
@@ -150,6 +150,23 @@ func (g *Group) probeOwners(v *sightings) (cleared bool) {
 	}
 	g.Permit.SetVacant(cleared)
 	return cleared
+}
+
+// findOwners runs the duplicate check. Under vip.announce_rate it asks for as many VIPs as it can before the agent gives up.
+func (g *Group) findOwners(ctx context.Context) (owners []vip.Owner, err error) {
+	cfg := g.Active().VIP
+	if !cfg.Announce || cfg.NoDuplicateCheck || !g.Pace.IsLimited(cfg.Addresses) {
+		return g.Kernel.Owners(vip.Questions)
+	}
+	ctx, cancel := context.WithTimeout(ctx, verdictTimeout*2/3)
+	defer cancel()
+	for range vip.Questions {
+		owners, err = g.Pace.Ask(ctx, cfg.Addresses, true, g.Pace.Charged(g.Kernel.OwnersOf))
+		if len(owners) > 0 || err != nil || ctx.Err() != nil {
+			break
+		}
+	}
+	return owners, err
 }
 
 // noteOwners tells the agent and the log when the other owners change.

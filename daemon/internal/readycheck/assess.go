@@ -143,7 +143,7 @@ func Condition(s cluster.Status) string {
 	case pair.Fence:
 		return "once it has switched " + s.Leader.Name + " off"
 	case pair.Available:
-		return "if nobody answers for the VIP and its gateway answers"
+		return "once the holder no longer answers for the VIP"
 	}
 	return ""
 }

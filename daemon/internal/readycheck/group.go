@@ -14,10 +14,12 @@ import (
 	"github.com/vipd/vipd/daemon/internal/convert"
 	"github.com/vipd/vipd/daemon/internal/feature"
 	"github.com/vipd/vipd/daemon/internal/netcheck"
+	"github.com/vipd/vipd/daemon/internal/pace"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/readiness"
 	"github.com/vipd/vipd/vip"
 )
@@ -41,6 +43,7 @@ type Group struct {
 	Settings func() *config.Config
 	All      func() feature.List // the group's features
 	Network  Network
+	Pace     *pace.Host
 	Log      *zap.Logger
 
 	segments atomic.Pointer[[]readiness.Segment]
@@ -124,6 +127,9 @@ func (g *Group) addReadiness(s cluster.Status, status *control.Status) {
 		return // nothing could fail over, as when all VIPs are in named groups
 	}
 	status.Failover = &control.Failover{State: string(v.State), Successor: v.Successor, Reasons: v.Reasons, Condition: Condition(s)}
+	if s.PairMode() == pair.Available && conf.IsUnchecked(g.Settings()) {
+		status.Failover.Condition = "as soon as " + s.Leader.Name + " is silent; whether it still has the VIP is unchecked"
+	}
 	if v.Reasons == nil {
 		status.Failover.Reasons = []control.Diagnostic{}
 	}
@@ -151,7 +157,10 @@ func (g *Group) runEndToEnd(ctx context.Context) error {
 		Status: g.Node.Outline, Ask: g.Node.Ask, Report: g.Node.SetReach, Log: g.Log,
 		Segments: func(s []readiness.Segment) { g.segments.Store(&s) },
 		Network: netcheck.Network{
-			Stations: k.Stations, InSubnet: k.InSubnet, Neighbours: k.Neighbours, Resolve: k.Resolve, Once: k.ProbeOnce,
+			Stations: k.Stations, InSubnet: k.InSubnet, Neighbours: k.Neighbours, Once: k.ProbeOnce,
+			Resolve: func(some []vip.Address, enough func([]vip.Owner) bool) ([]vip.Owner, error) {
+				return g.Pace.Ask(ctx, some, false, func(part []vip.Address) ([]vip.Owner, error) { return k.Resolve(part, enough) })
+			},
 			OwnSubnet: func(a vip.Address) bool { return k.OwnSubnet(a, g.Verifier.IsVIP) },
 		},
 	}

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/vipd/vipd/daemon/internal/netcheck"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
 )
@@ -15,28 +15,62 @@ import (
 const electionTime = 5 * time.Second
 
 // Confirm takes over on an operator's word that vipd does not run on a member, given by name or ID. It does nothing unless
-// that is this host's silent peer and has votes. It first waits for detect, since a gate outlives its daemon.
+// that is this host's peer, has votes, and cannot elect this host. It first waits for detect, since a gate outlives its
+// daemon. It succeeds only if all groups then have a leader.
 func (h *Host) Confirm(ctx context.Context, member string) error {
-	s, detect := h.Votes.Status(), h.Detect()
-	if s.Mode == "" || member != s.Peer.Name && member != s.Peer.ID || len(s.Lacks) == 0 || s.Active && s.Silent < detect/2 {
+	s := h.Votes.Status()
+	detect := h.Detect()
+	isPeer := s.Mode != "" && (member == s.Peer.Name || member == s.Peer.ID)
+	inContact := s.Active && s.Silent < detect/2 && !s.OneWay
+	if !isPeer || len(s.Lacks) == 0 || inContact {
 		return nil
 	}
 	if !wait.Sleep(ctx, detect) {
 		return context.Cause(ctx)
 	}
-	for range vip.Questions {
-		if owners := h.probe(ctx); len(owners) > 0 {
-			return hint.New(s.Peer.Name+" or another machine still answers for a VIP: "+netcheck.OwnersText(owners),
-				"switch it off and repeat the command, or let the two hosts reach each other on the port of vipd (TCP)")
-		}
+	if err := New(h.Config).checkVacant(ctx); err != nil { // with observations of its own, since the loop may be fencing
+		return err
 	}
 	if err := h.Votes.TakeOver(s.Contact, s.Peer.Name+" was silent, and an operator confirmed that it is off"); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, electionTime+4*detect)
 	defer cancel()
-	for ctx.Err() == nil && slices.ContainsFunc(h.Groups(), func(g *Group) bool { return !g.Led() }) {
-		wait.Sleep(ctx, detect/50)
+	for slices.ContainsFunc(h.Groups(), func(g *Group) bool { return !g.Led() }) {
+		if !wait.Sleep(ctx, detect/50) {
+			return hint.New("this host has taken over, but does not lead every group yet", "see `vipd status`")
+		}
 	}
 	return nil
+}
+
+// checkVacant returns an error if the peer still serves, or if this host could not.
+func (h *Host) checkVacant(ctx context.Context) error {
+	s := h.Votes.Status()
+	h.refresh(s, 0)
+	isAttached := slices.ContainsFunc(h.watches, func(w *watch) bool { return w.linkDown == nil })
+	if len(h.watches) > 0 && !isAttached {
+		down := h.watches[0].linkDown
+		return hint.New("this host cannot take over: "+down.Error(), hint.Of(down))
+	}
+	if h.seesPeer(ctx, s) {
+		return hint.New(s.Peer.Name+" still answers for a VIP",
+			"switch it off and repeat the command, or let the two hosts reach each other on the port of vipd (TCP)")
+	}
+	return context.Cause(ctx)
+}
+
+func (h *Host) seesPeer(ctx context.Context, s pair.Status) bool {
+	if s.OneWay {
+		return len(s.Theirs.Holds) > 0
+	}
+	a := asker{Host: h, peerMACs: s.PeerMACs, urgent: true}
+	probed := slices.DeleteFunc(slices.Clone(h.watches), func(w *watch) bool { return !w.canProbe(s) })
+	h.search.doubtful = true // so that no group stands for another
+	for range vip.Questions {
+		if len(h.lookAll(ctx, a, s, probed)) > 0 {
+			return true
+		}
+	}
+	return false
 }

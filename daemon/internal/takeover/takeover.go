@@ -1,9 +1,12 @@
-// Package takeover finds the ground on which one host of a pair takes the votes of the other; see package pair.
+// Package takeover decides when one host of a pair takes the votes of the other, and when it lets go; see package pair.
+//
+// decide.go and release.go have the rules, as functions without side effects. The other files observe and act.
 package takeover
 
 import (
 	"context"
-	"slices"
+	"errors"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -11,52 +14,57 @@ import (
 
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/daemon/internal/conf"
 	"github.com/vipd/vipd/daemon/internal/feature"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/pair"
-	"github.com/vipd/vipd/internal/readiness"
-	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
 )
 
-// Group is what a takeover needs of a group.
+// Group is what a takeover needs of a group. It stays the same while the group runs.
 type Group struct {
 	Active   func() *config.Config
-	Holds    func() bool // this host has the lease
-	Led      func() bool // the group has a leader
-	Owners   func([]vip.Address) ([]vip.Owner, error)
-	Stations func() ([]vip.Station, error)
-	Fence    func(context.Context, pair.Host) error
-	IsOff    func(context.Context, pair.Host) (bool, error)
+	Led      func() bool                // the group has a leader
+	Served   func(context.Context) bool // that says that it has bound the VIPs
+	Announce func()
+	// SetCutOff makes this host unhealthy, as a lost carrier would, until it is called with nil.
+	SetCutOff func(error)
+	Fence     func(context.Context, pair.Host) error
+	IsOff     func(context.Context, pair.Host) (bool, error)
 }
 
-// Host watches the peer. All exported fields but Gateway are required.
-type Host struct {
+// Config holds the dependencies of a [Host]. All fields are required.
+type Config struct {
 	Votes   pair.Votes
 	Detect  func() time.Duration
 	File    func() *config.Config
 	Groups  func() []*Group
-	Gateway func(context.Context) error // see daemon.Config
-	Log     *zap.Logger
-
-	fencing    atomic.Bool                     // the fence agent runs, or [Host.Postpone] keeps it from that
-	waits      atomic.Pointer[diag.Diagnostic] // what a takeover waits for; nil if none is due
-	doubts     atomic.Pointer[[]diag.Diagnostic]
-	probeFails atomic.Bool // the last probe for the VIPs could not be sent
-
-	search  search    // only [Host.run] uses it, like the next two
-	audited time.Time // see [Host.audit]
-	misses  int       // of the gateway, in a row
+	Network lan.Network
+	// Pace waits until one more packet may leave an interface, and reports false if ctx is done first.
+	Pace func(ctx context.Context, link string, urgent bool) bool
+	Log  *zap.Logger
 }
 
-// search is the state of one silence of the peer.
-type search struct {
-	quiet    int       // probes in a row that nobody has answered
-	cutOff   error     // why the gateway did not answer before the first of them; nil if it did
-	doubtful bool      // the gateway has been silent, or a VIP was answered for when a dead peer's gate would have closed
-	due      time.Time // since when the VIPs are free; zero if they are not
+// Host watches the peer.
+type Host struct {
+	Config
+
+	fencing    atomic.Bool // the fence agent runs, or [Host.Postpone] keeps it from that
+	found      atomic.Pointer[findings]
+	probeFails atomic.Bool // the last probe for the VIPs could not be sent
+
+	// Only [Host.run] uses these.
+	search    search
+	watches   []*watch
+	links     links
+	segments  map[segmentKey]*segment
+	listening sync.WaitGroup
+}
+
+// New returns a host whose feature has yet to run.
+func New(cfg Config) *Host {
+	return &Host{Config: cfg, links: links{network: cfg.Network}, segments: make(map[segmentKey]*segment)}
 }
 
 // Feature returns the feature of the host.
@@ -64,221 +72,170 @@ func (h *Host) Feature() feature.Feature {
 	return feature.Feature{Name: "takeover", Run: h.run, Diagnose: feature.Local(h.diagnose)}
 }
 
-func (h *Host) diagnose() (all []diag.Diagnostic) {
-	silent, isPair := h.Votes.Silence()
-	if d := h.waits.Load(); d != nil && isPair && silent >= h.Detect() {
-		all = append(all, *d)
-	}
-	if doubts := h.doubts.Load(); doubts != nil && isPair {
-		all = append(all, *doubts...)
-	}
-	return all
-}
-
-// Obstacles returns what would keep this host from taking over, for its readiness report.
-func (h *Host) Obstacles(context.Context) (found []readiness.Problem) {
-	for _, d := range h.diagnose() {
-		if d.Code == diag.PairBlocked {
-			found = append(found, readiness.Problem{Diagnostic: d, Effect: readiness.NoHold})
-		}
-	}
-	return found
-}
-
-// Postpone keeps this host from fencing its peer until end is called. It returns false if a fence is in progress. An agent
-// that outlived its process could switch the peer off after the hosts have met again.
-func (h *Host) Postpone() (end func(), ok bool) {
-	return func() { h.fencing.Store(false) }, h.fencing.CompareAndSwap(false, true)
-}
-
 func (h *Host) run(ctx context.Context) error {
-	for {
+	defer h.listening.Wait()
+	for ctx.Err() == nil {
 		select {
 		case <-time.After(h.step(ctx)):
 		case <-ctx.Done():
-			return nil
 		}
 	}
+	return nil
 }
 
-// step does what is due, and returns the delay until the next one. The probes begin early enough to end at detect.
+// step does what is due, and returns the delay until the next one.
 func (h *Host) step(ctx context.Context) time.Duration {
+	s := h.Votes.Status()
+	suspect := h.Detect() * 2 / 5
+	switch {
+	case s.Mode == "":
+		h.endSearch()
+		for _, w := range h.watches {
+			w.end()
+		}
+		h.watches = nil
+		h.found.Store(nil)
+		return coalesce.Wait(time.Second)
+	case s.Silent < suspect && !s.OneWay:
+		if h.stepInContact(ctx, s) {
+			return min(lan.Timeout/10, suspect)
+		}
+		return min(suspect-s.Silent, time.Second)
+	}
+	return h.stepApart(ctx, s)
+}
+
+func (h *Host) endSearch() {
+	h.search = search{}
+	for _, w := range h.watches {
+		w.sightings = sightings{}
+		w.network = unknown
+		w.endListening()
+	}
+}
+
+// stepInContact reports whether more may be due.
+func (h *Host) stepInContact(ctx context.Context, s pair.Status) bool {
+	h.endSearch()
+	h.refresh(s, 2*time.Second)
+	h.release(h.facts(s))
+	audited := h.audit(ctx, s)
+	for _, w := range h.watches {
+		if w.cutOff != nil && w.cutOff.evidence() != lost {
+			w.setCutOff(nil)
+		}
+	}
+	h.publish(h.facts(s), diag.Diagnostic{})
+	return audited
+}
+
+// stepApart looks for the peer, and acts. The probes begin early enough to end at detect.
+func (h *Host) stepApart(ctx context.Context, s pair.Status) time.Duration {
 	detect := h.Detect()
-	silent, isPair := h.Votes.Silence()
-	if suspect := max(detect-vip.Questions*probeTime, detect*2/5); !isPair || silent < suspect {
-		h.search, h.misses = search{}, 0
-		h.waits.Store(nil)
-		if !isPair {
-			h.audited = time.Time{}
-			return coalesce.Wait(time.Second)
+	pause := min(max(detect/4, lan.Timeout/2), time.Second)
+	if s.Contact != h.search.contact && !s.OneWay {
+		h.endSearch()
+		h.search.contact = s.Contact
+	}
+	h.refresh(s, 0)
+	if early := detect - vip.Questions*lan.Timeout - s.Silent; early > 0 && !s.OneWay {
+		h.release(h.facts(s))
+		return min(early, pause)
+	}
+	h.search.hurry = h.search.hurry || s.Silent < detect && !s.OneWay && h.seeks(s)
+	h.round(ctx, s)
+
+	s = h.Votes.Status()
+	if ctx.Err() != nil || s.Mode == "" || s.Contact != h.search.contact && !s.OneWay {
+		return 0
+	}
+	h.refresh(s, forever)
+	f := h.facts(s)
+	h.release(f)
+	for _, w := range h.watches {
+		if f.isApart() {
+			w.setCutOff(nil) // nobody could take its place
+			h.listen(ctx, w, s)
 		}
-		began := time.Now()
-		h.audit(ctx)
-		return min(suspect-silent, time.Second) - time.Since(began)
 	}
-	s := h.Votes.Status()
-	if s.Mode == pair.Available && s.Active {
-		h.watchGateway(ctx)
+	d := h.consider(f)
+	switch {
+	case d.action != stay && h.search.isFresh():
+		return h.act(ctx, f, d)
+	case d.action != stay, h.isInconclusive(s):
+		h.search.hurry = true
+		return 0
+	case !f.isApart() && h.seeks(s):
+		return 0
 	}
-	if !h.seeks(s) {
-		h.search = search{}
-		h.waits.Store(nil)
-		return min(detect/4, time.Second)
+	h.search.hurry = false
+	for _, w := range h.probed(s) {
+		pause = min(pause, time.Until(w.next))
 	}
-	if pause, free := h.awaitVIPs(ctx, s); !free {
-		return pause
-	}
-	return h.takeOver(ctx)
+	return pause
 }
 
-// seeks reports whether this host looks for a ground. An unhealthy one does as far as all_unhealthy lets it hold.
-func (h *Host) seeks(s pair.Status) bool {
-	return !s.Restarts && (s.Wants || slices.ContainsFunc(h.Groups(), func(g *Group) bool {
-		return !g.Active().ReleaseUnwell && slices.Contains(s.LastResort, g.Active().Group)
-	}))
-}
-
-// awaitVIPs probes once, and reports whether the peer has given up the VIPs. In doubt they must stay quiet for longer,
-// or a few lost packets would do, or the moment in which this host's network comes back.
-func (h *Host) awaitVIPs(ctx context.Context, s pair.Status) (pause time.Duration, free bool) {
-	if h.search.quiet == 0 && s.Mode != pair.Confirm {
-		h.search.cutOff = h.askGateway(ctx, vip.Questions)
-	}
-	if len(h.probe(ctx)) > 0 {
-		h.search = search{doubtful: h.search.doubtful || s.Silent > h.Detect()}
-		if !h.search.doubtful {
-			return 0, false
-		}
-		h.waits.Store(new(diag.PeerStillHolds(s.Peer.Name)))
-		return min(h.Detect()/2, time.Second), false
-	}
-	needed := vip.Questions
-	if h.search.doubtful {
-		needed = doubtfulQuestions
-	}
-	h.search.quiet++
-	return 0, h.search.quiet >= needed
-}
-
-const (
-	doubtfulQuestions = 10
-	// retryInterval is the time between two calls of a fence agent.
-	retryInterval = 2 * time.Second
-)
-
-// takeOver seeks the ground of the mode.
-func (h *Host) takeOver(ctx context.Context) (pause time.Duration) {
-	s := h.Votes.Status()
-	if s.Silent < h.Detect() || !h.seeks(s) {
-		return min(max(h.Detect()-s.Silent, 0), probeTime)
-	}
-	if h.search.due.IsZero() {
+// consider decides, and says what this host waits for. The failure of the last attempt says more than the next one.
+func (h *Host) consider(f facts) decision {
+	d := decide(f)
+	switch {
+	case d.isDue && h.search.due.IsZero():
 		h.search.due = time.Now()
+	case !d.isDue && !f.has(unsure):
+		h.search.due = time.Time{}
 	}
-	seeking, cancel := h.whileSeeking(ctx)
-	defer cancel()
-	reason, waits := h.ground(seeking, s)
-	if seeking.Err() != nil && ctx.Err() == nil {
-		h.search = search{}
-		h.waits.Store(nil)
-		return probeTime
+	if d.action == stay || h.search.failure.Code == "" {
+		h.publish(f, d.waits)
+	} else {
+		h.publish(f, h.search.failure)
 	}
-	if reason != "" {
-		err := h.Votes.TakeOver(s.Contact, reason)
-		if err == nil {
-			h.search = search{}
-			h.waits.Store(nil)
-			return probeTime
-		}
-		waits = diag.TakeoverFailed(s.Peer.Name, hint.Text(err))
-	}
-	h.waits.Store(&waits)
-	if h.search.quiet = 0; s.Mode == pair.Available { // the pause outdates the probes
-		return probeTime
-	}
-	return retryInterval
+	return d
 }
 
-// whileSeeking returns a context that ends when the peer answers, or this host needs no ground any more, as after a
-// confirmation. A fence agent that waits for its device would otherwise switch off a peer that has come back.
-func (h *Host) whileSeeking(ctx context.Context) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(ctx)
-	go func() {
-		for wait.Sleep(ctx, probeTime) {
-			if s := h.Votes.Status(); s.Silent < h.Detect() || !h.seeks(s) {
-				cancel()
-			}
-		}
-	}()
-	return ctx, cancel
-}
+// retryInterval is the time between two calls of a fence agent.
+const retryInterval = 2 * time.Second
 
-// ground returns why this host may take over, or else what it waits for.
-func (h *Host) ground(ctx context.Context, s pair.Status) (reason string, waits diag.Diagnostic) {
-	peer := s.Peer.Name
-	if s.Mode == pair.Confirm {
-		return "", diag.AwaitsConfirmation(peer)
+// act takes over, once it has the ground that the decision needs.
+func (h *Host) act(ctx context.Context, f facts, d decision) (pause time.Duration) {
+	h.search.rounds = 0
+	h.search.hurry = false
+	h.search.failure = diag.Diagnostic{}
+	var err error
+	pause = probeInterval(f.detect)
+	if d.action != takeOver {
+		err = h.proveOff(ctx, d.action, f.Peer)
+		pause = retryInterval
 	}
-	if err := conf.CheckPair(s.Mode, h.File()); err != nil {
-		return "", diag.TakeoverFailed(peer, err.Error())
-	}
-	if s.Mode == pair.Fence {
-		return h.fence(ctx, s)
-	}
-	if err := h.checkNetwork(ctx); err != nil {
-		return "", diag.AwaitsGateway(peer, err.Error())
-	}
-	return peer + " was silent, and nobody answered for the VIPs", waits
-}
-
-// checkNetwork returns nil if the gateway has answered before the probes for the VIPs, and answers after them.
-func (h *Host) checkNetwork(ctx context.Context) error {
-	err := h.search.cutOff
 	if err == nil {
-		err = h.askGateway(ctx, vip.Questions)
+		err = h.Votes.TakeOver(f.Contact, d.reason, d.except...)
 	}
-	h.search.doubtful = h.search.doubtful || err != nil
-	return err
+	switch {
+	case err == nil, errors.Is(err, errNeedless):
+		h.search.due = time.Time{}
+		h.publish(f, diag.Diagnostic{})
+		return lan.Timeout
+	case !errors.Is(err, errStillOn):
+		h.search.failure = diag.TakeoverFailed(f.Peer.Name, hint.Text(err))
+		h.publish(f, h.search.failure)
+	}
+	return pause
 }
 
-// fence switches the peer off, unless that could start a race or a loop, or replace a healthy holder by an unhealthy one.
-// Then only a peer that is off will do.
-func (h *Host) fence(ctx context.Context, s pair.Status) (reason string, waits diag.Diagnostic) {
-	peer, groups := s.Peer.Name, h.Groups()
-	i := slices.IndexFunc(groups, func(g *Group) bool { return g.Active().Hooks.Agent != nil })
-	if i < 0 {
-		return "", diag.TakeoverFailed(peer, "no group has a fence agent on this host")
+// release gives up what this host should not keep.
+func (h *Host) release(f facts) {
+	if mustSuspend(f) {
+		h.Log.Warn("this host cannot hand over while its disk hangs, and falls silent so that the other can take over")
+		h.Votes.Suspend()
 	}
-	g := groups[i]
-	switch device := g.Active().Hooks.Agent; {
-	case !s.Active:
-		waits = diag.AwaitsPeerAfterStart(peer)
-	case !s.Wants:
-		waits = diag.AwaitsHealth(peer)
-	case !s.First && device != nil && time.Since(h.search.due) < device.Timeout+h.Detect():
-		waits = diag.AwaitsTurnToFence(peer, device.Timeout)
-	default:
-		if err := h.checkNetwork(ctx); err != nil {
-			waits = diag.AwaitsGateway(peer, err.Error())
-			break
+	for i, g := range f.groups {
+		reason := whyRelease(f, g)
+		w := h.watches[i]
+		if reason == "" {
+			continue
 		}
-		end, free := h.Postpone()
-		if !free {
-			return "", diag.TakeoverFailed(peer, "vipd is restarting")
+		h.Votes.Release(g.Name, reason)
+		if g.offered {
+			w.released = time.Now()
 		}
-		defer end()
-		if h.waits.Load() == nil {
-			h.waits.Store(new(diag.FencingPeer(peer)))
-		}
-		h.Log.Warn("switching the other host off", zap.String("member", peer))
-		if err := g.Fence(ctx, s.Peer); err != nil {
-			return "", diag.TakeoverFailed(peer, "its fence has failed: "+err.Error())
-		}
-		return peer + " was silent, and was switched off", waits
 	}
-	h.waits.Store(new(waits))
-	if off, _ := g.IsOff(ctx, s.Peer); off { // the readiness reports a device that fails
-		return peer + " was silent, and its fence device reported it as off", waits
-	}
-	return "", waits
 }

@@ -5,128 +5,16 @@ import (
 	"errors"
 	"net/netip"
 	"strings"
-	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/fence"
+	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/pair"
-	"github.com/vipd/vipd/vip"
 )
-
-const (
-	detect       = 500 * time.Millisecond
-	fenceTimeout = 20 * time.Second
-)
-
-// world is a standby whose peer falls silent at the start.
-type world struct {
-	*Host
-	began time.Time
-
-	mu          sync.Mutex
-	status      pair.Status
-	cfg         config.Config
-	heard       bool // the peer is not silent after all
-	answered    bool // somebody has the VIP
-	probeFails  bool
-	noGateway   bool
-	off         bool
-	fenceFails  bool
-	fenced      time.Duration // when, like the next two; 0 if not
-	tookOver    time.Duration
-	suspended   time.Duration
-	takeoverWhy string
-}
-
-func (w *world) change(f func()) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	f()
-}
-
-func (w *world) Status() (s pair.Status) {
-	w.change(func() {
-		if s = w.status; !w.heard {
-			s.Silent = time.Since(w.began)
-		}
-	})
-	return s
-}
-
-func (w *world) Silence() (time.Duration, bool) { return w.Status().Silent, true }
-
-func (w *world) TakeOver(_ int64, reason string) error {
-	w.change(func() {
-		w.tookOver, w.takeoverWhy = time.Since(w.began), reason
-		w.status.Wants, w.status.LastResort, w.status.Lacks = false, nil, nil
-	})
-	return nil
-}
-
-func (w *world) Suspend() {
-	w.change(func() { w.suspended, w.status.Active = time.Since(w.began), false })
-}
-
-func (w *world) beUnhealthy() { w.status.Wants, w.status.LastResort = false, []string{""} }
-
-func (w *world) failsIf(flag *bool, text string) (err error) {
-	w.change(func() {
-		if *flag {
-			err = errors.New(text)
-		}
-	})
-	return err
-}
-
-func (w *world) group() *Group {
-	return &Group{
-		Active: func() *config.Config { return &w.cfg }, Holds: func() bool { return false }, Led: func() bool { return true },
-		Stations: func() ([]vip.Station, error) { return []vip.Station{{Interface: "eth0"}}, nil },
-		Owners: func([]vip.Address) (owners []vip.Owner, _ error) {
-			if w.failsIf(&w.answered, "answered") != nil {
-				owners = []vip.Owner{{}}
-			}
-			return owners, w.failsIf(&w.probeFails, "too many open files")
-		},
-		Fence: func(context.Context, pair.Host) error {
-			w.change(func() { w.fenced = time.Since(w.began) })
-			return w.failsIf(&w.fenceFails, "no route to the BMC")
-		},
-		IsOff: func(context.Context, pair.Host) (bool, error) { return w.failsIf(&w.off, "off") != nil, nil },
-	}
-}
-
-// run lets a world run for a minute after prepare, and then calls check.
-func run(t *testing.T, mode pair.Mode, prepare, check func(*world)) {
-	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		w := &world{began: time.Now(), status: pair.Status{Mode: mode, Peer: pair.Host{Name: "vm1"}, Active: true, Wants: true, First: true, Lacks: []string{""}}}
-		w.cfg.VIP = vip.Config{Announce: true, Addresses: []vip.Address{{Prefix: netip.MustParsePrefix("10.0.0.9/24"), Interface: "eth0"}}}
-		if mode == pair.Fence {
-			w.cfg.Hooks.Agent = &fence.Device{Timeout: fenceTimeout}
-		}
-		w.Host = &Host{
-			Votes: w, Detect: func() time.Duration { return detect }, File: func() *config.Config { return &w.cfg },
-			Groups: func() []*Group { return []*Group{w.group()} }, Log: zap.NewNop(),
-			Gateway: func(context.Context) error { return w.failsIf(&w.noGateway, "the gateway is silent") },
-		}
-		prepare(w)
-		ctx, cancel := context.WithCancel(t.Context())
-		var running sync.WaitGroup
-		running.Go(func() { _ = w.Feature().Run(ctx) })
-		time.Sleep(time.Minute)
-		cancel()
-		running.Wait()
-		check(w)
-	})
-}
 
 func TestHostTakesOverOnTheGroundOfItsMode(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -134,22 +22,26 @@ func TestHostTakesOverOnTheGroundOfItsMode(t *testing.T) {
 		prepare          func(*world)
 		fenced, tookOver time.Duration
 	}{
-		"a crash":                {pair.Available, func(*world) {}, 0, detect},
-		"no duplicate check":     {pair.Available, func(w *world) { w.answered, w.cfg.VIP.NoDuplicateCheck = true, true }, 0, detect},
-		"a restart":              {pair.Available, func(w *world) { w.status.Restarts = true }, 0, 0},
-		"an ineligible standby":  {pair.Fence, func(w *world) { w.status.Wants, w.off = false, true }, 0, 0},
-		"an unhealthy standby":   {pair.Available, (*world).beUnhealthy, 0, detect},
-		"unhealthy, and release": {pair.Available, func(w *world) { w.beUnhealthy(); w.cfg.ReleaseUnwell = true }, 0, 0},
-		"unhealthy, and one off": {pair.Fence, func(w *world) { w.beUnhealthy(); w.off = true }, 0, detect},
-		"a peer that is heard":   {pair.Fence, func(w *world) { w.heard = true }, 0, 0},
-		"a fence":                {pair.Fence, func(*world) {}, detect, detect},
-		"a possible fence race":  {pair.Fence, func(w *world) { w.status.First = false }, 21200 * time.Millisecond, 21200 * time.Millisecond},
-		"a race with a dead one": {pair.Fence, func(w *world) { w.status.First, w.off = false, true }, 0, detect},
-		"a start beside one off": {pair.Fence, func(w *world) { w.status.Active, w.off = false, true }, 0, detect},
+		"a crash":                 {pair.Available, func(*world) {}, 0, detect},
+		"no duplicate check":      {pair.Available, func(w *world) { w.answered, w.cfg.VIP.NoDuplicateCheck = true, true }, 0, detect},
+		"a stranger with the VIP": {pair.Available, func(w *world) { w.stranger = true }, 0, detect},
+		"ARP suppression":         {pair.Available, func(w *world) { w.suppressed = true }, 0, detect},
+		"forged answers":          {pair.Available, func(w *world) { w.forged = true }, 0, 800 * time.Millisecond},
+		"a silent gateway":        {pair.Available, func(w *world) { w.noGateway = true }, 0, 1725 * time.Millisecond},
+		"a restart":               {pair.Available, func(w *world) { w.status.Restarts = true }, 0, 0},
+		"an ineligible standby":   {pair.Fence, func(w *world) { w.own.Gains, w.off = false, true }, 0, 0},
+		"an unhealthy standby":    {pair.Available, (*world).beUnhealthy, 0, detect},
+		"unhealthy, and release":  {pair.Available, func(w *world) { w.beUnhealthy(); w.cfg.ReleaseUnwell = true }, 0, 0},
+		"unhealthy, and one off":  {pair.Fence, func(w *world) { w.beUnhealthy(); w.off = true }, 0, detect},
+		"a peer that is heard":    {pair.Fence, func(w *world) { w.heard = true }, 0, 0},
+		"a fence":                 {pair.Fence, func(*world) {}, detect, detect},
+		"a possible fence race":   {pair.Fence, func(w *world) { w.status.First = false }, 21200 * time.Millisecond, 21200 * time.Millisecond},
+		"a race with a dead one":  {pair.Fence, func(w *world) { w.status.First, w.off = false, true }, 0, detect},
+		"a start beside one off":  {pair.Fence, func(w *world) { w.status.Active, w.off = false, true }, 0, detect},
 		"a VIP that is given up late": {pair.Available, func(w *world) {
 			w.answered = true
 			time.AfterFunc(1250*time.Millisecond, func() { w.change(func() { w.answered = false }) })
-		}, 0, 2300 * time.Millisecond},
+		}, 0, 1850 * time.Millisecond},
 	} {
 		run(t, c.mode, c.prepare, func(w *world) {
 			if w.fenced != c.fenced || w.tookOver != c.tookOver {
@@ -164,15 +56,19 @@ func TestHostTakesOverOnTheGroundOfItsMode(t *testing.T) {
 
 // The probes of a host without a network prove nothing, and its peer needs a moment to be heard.
 func TestHostTakesNothingOverWhenItsCableComesBack(t *testing.T) {
-	for _, mode := range []pair.Mode{pair.Available, pair.Fence} {
+	for _, c := range []struct {
+		mode     pair.Mode
+		deadPort bool
+	}{{pair.Available, false}, {pair.Fence, false}, {pair.Fence, true}} {
 		for back := 5 * time.Second; back < 7*time.Second; back += 70 * time.Millisecond {
-			run(t, mode, func(w *world) {
+			run(t, c.mode, func(w *world) {
 				w.noGateway = true
-				time.AfterFunc(back, func() { w.change(func() { w.noGateway = false }) })
-				time.AfterFunc(back+detect, func() { w.change(func() { w.heard = true }) })
+				w.noCarrier = !c.deadPort
+				w.after(back, func() { w.noGateway, w.noCarrier = false, false })
+				w.after(back+detect, func() { w.heard = true })
 			}, func(w *world) {
 				if w.tookOver != 0 || w.fenced != 0 {
-					t.Errorf("in the mode %s, back after %s: fenced after %s, and took over after %s", mode, back, w.fenced, w.tookOver)
+					t.Errorf("%+v, back after %s: fenced after %s, and took over after %s", c, back, w.fenced, w.tookOver)
 				}
 			})
 		}
@@ -185,9 +81,10 @@ func TestHostSaysWhatItWaitsFor(t *testing.T) {
 		prepare func(*world)
 	}{
 		"waits for your confirmation":      {pair.Confirm, func(w *world) { w.off = true }},
-		"but the VIP is answered for":      {pair.Fence, func(w *world) { w.answered, w.off = true, true }},
-		"while the gateway is silent":      {pair.Available, func(w *world) { w.noGateway = true }},
-		"take over while the gateway":      {pair.Fence, func(w *world) { w.noGateway = true }},
+		"but answers for the VIP":          {pair.Fence, func(w *world) { w.answered, w.off = true, true }},
+		"while eth0 has no carrier":        {pair.Available, func(w *world) { w.noCarrier = true }},
+		"pass in one direction only":       {pair.Fence, func(w *world) { w.heard, w.status.OneWay = true, true }},
+		"take over while its gateway":      {pair.Fence, func(w *world) { w.noGateway = true }},
 		"has not met it since vipd starte": {pair.Fence, func(w *world) { w.status.Active = false }},
 		"this host is not healthy":         {pair.Fence, (*world).beUnhealthy},
 		"no route to the BMC":              {pair.Fence, func(w *world) { w.fenceFails = true }},
@@ -201,25 +98,137 @@ func TestHostSaysWhatItWaitsFor(t *testing.T) {
 	}
 }
 
-func TestHostWarnsOfWhatWouldSpoilATakeover(t *testing.T) {
-	for code, prepare := range map[diag.Code]func(*world){
-		diag.PairBlocked:   func(w *world) { w.noGateway = true },
-		diag.PairUnchecked: func(w *world) { w.cfg.VIP.Announce = false },
-	} {
-		run(t, pair.Available, func(w *world) { w.heard = true; prepare(w) }, func(w *world) {
-			if all := w.diagnose(); len(all) != 1 || all[0].Code != code || w.suspended != 0 {
-				t.Errorf("want %s, got %v; suspended after %s", code, all, w.suspended)
+func TestForecastAgreesWithTheTakeover(t *testing.T) {
+	for _, mode := range []pair.Mode{pair.Available, pair.Fence} {
+		for name, fault := range map[string]func(*world){
+			"nothing":          func(*world) {},
+			"a silent gateway": func(w *world) { w.noGateway = true },
+			"no carrier":       func(w *world) { w.noCarrier = true },
+			"no meeting":       func(w *world) { w.status.Active = false },
+			"a restored log":   func(w *world) { w.status.Unable = errors.New("behind") },
+		} {
+			var ready bool
+			run(t, mode, func(w *world) {
+				fault(w)
+				w.heard = true
+				w.answered = true
+				w.after(time.Minute, func() {
+					ready = len(w.Obstacles(t.Context())) == 0
+					w.began = time.Now()
+					w.heard = false
+					w.answered = false
+				})
+			}, func(w *world) {
+				if w.is(&ready) != (w.tookOver != 0) {
+					t.Errorf("%s in the mode %s: ready is %t, and the host took over after %s", name, mode, ready, w.tookOver)
+				}
+			})
+		}
+	}
+}
+
+func TestHostWarnsOfABlindProbeUnlessItsFileExpectsThat(t *testing.T) {
+	for _, balanced := range []bool{false, true} {
+		run(t, pair.Available, func(w *world) {
+			w.heard = true
+			w.forged = true
+			if balanced {
+				w.cfg.Probe.Listen = netip.MustParseAddrPort("10.0.0.5:761")
+			}
+		}, func(w *world) {
+			all := w.diagnose()
+			if warns := len(all) == 1 && all[0].Code == diag.PairUnchecked; warns == balanced {
+				t.Errorf("behind a load balancer: %t; the status has %v", balanced, all)
 			}
 		})
 	}
 }
 
-func TestHostStopsHoldingWithoutPeerAndGatewayOnlyInTheModeAvailable(t *testing.T) {
+func TestHolderLetsGoOnlyForItsOwnLinkOrARival(t *testing.T) {
 	for _, mode := range pair.Modes() {
-		for _, silent := range []bool{false, true} {
-			run(t, mode, func(w *world) { w.status.Wants, w.noGateway = false, silent }, func(w *world) {
-				if (w.suspended != 0) != (silent && mode == pair.Available) || w.suspended > 2*detect {
-					t.Errorf("in the mode %s, with the gateway silent: %t, the host suspends after %s", mode, silent, w.suspended)
+		for name, c := range map[string]struct {
+			prepare func(*world)
+			within  time.Duration // in the mode available; 0 means never
+		}{
+			"a silent gateway": {func(w *world) { w.noGateway = true }, 0},
+			"a stranger":       {func(w *world) { w.stranger = true }, 0},
+			"ARP suppression":  {func(w *world) { w.suppressed = true }, 0},
+			"forged answers":   {func(w *world) { w.forged = true }, 0},
+			"a failed check":   {(*world).beUnhealthy, 0},
+			"no carrier":       {func(w *world) { w.noCarrier = true }, detect},
+			"a rival":          {func(w *world) { w.answered = true }, 6 * detect},
+			"a rival that goes first": {func(w *world) {
+				w.answered = true
+				w.after(5*detect, func() { w.answered = false })
+			}, 0},
+		} {
+			run(t, mode, func(w *world) { w.hold(); c.prepare(w) }, func(w *world) {
+				if (w.released != 0) != (c.within != 0 && mode == pair.Available) || w.released > c.within {
+					t.Errorf("%s in the mode %s: released after %s", name, mode, w.released)
+				}
+			})
+		}
+	}
+}
+
+func TestStandbyMissesTheVIPOnlyIfItReachesAnotherMachine(t *testing.T) {
+	for _, isolated := range []bool{false, true} {
+		run(t, pair.Confirm, func(w *world) {
+			w.heard = true
+			w.crossover = true
+			w.after(time.Minute, func() { w.noGateway = isolated })
+		}, func(w *world) {
+			if (w.sight.Misses[theVIP] == gateway) == isolated || (w.cutOff != nil) != isolated {
+				t.Errorf("isolated: %t; the standby tells %+v, and its obstacle is %v", isolated, w.sight, w.cutOff)
+			}
+		})
+	}
+}
+
+func TestHolderHandsOverOnlyIfItsPeerReachesWhatItDoesNot(t *testing.T) {
+	for name, c := range map[string]struct {
+		peerReaches netip.Addr
+		noGateway   bool
+		handsOver   bool
+	}{
+		"a dead port":                    {gateway, true, true},
+		"no ARP between the hosts":       {gateway, false, false},
+		"a router that reboots":          {netip.Addr{}, true, false},
+		"both, and a client for the two": {gateway.Next(), true, false},
+	} {
+		run(t, pair.Available, func(w *world) {
+			w.hold()
+			w.heard = true
+			w.crossover = true
+			w.noGateway = c.noGateway
+			if c.peerReaches.IsValid() {
+				w.status.Theirs.Misses = map[netip.Addr]netip.Addr{theVIP: c.peerReaches}
+			}
+		}, func(w *world) {
+			if (w.cutOff != nil) != c.handsOver {
+				t.Errorf("%s: the holder's obstacle is %v", name, w.cutOff)
+			}
+		})
+	}
+}
+
+// Switches with ARP inspection commonly allow 15 packets a second, and a holder also announces.
+func TestHostSendsFewRequests(t *testing.T) {
+	for _, mode := range pair.Modes() {
+		for name, prepare := range map[string]func(*world){
+			"a crash":         func(*world) {},
+			"a blocked port":  func(w *world) { w.answered = true },
+			"a dead port":     func(w *world) { w.noGateway = true },
+			"a failing fence": func(w *world) { w.fenceFails = true },
+			"a crossover":     func(w *world) { w.heard, w.crossover = true, true },
+		} {
+			run(t, mode, prepare, func(w *world) {
+				const most = 10
+				for i := most; i < len(w.sent); i++ {
+					if w.sent[i].Sub(w.sent[i-most]) < time.Second {
+						t.Errorf("%s in the mode %s: over %d requests in the second before %s", name, mode, most, w.sent[i].Sub(w.began))
+						return
+					}
 				}
 			})
 		}
@@ -235,12 +244,15 @@ func TestConfirmTakesOverOnlyFromASilentPeerWhoseGateHasClosed(t *testing.T) {
 		"a dead peer":          {"vm1", func(*world) {}, true, false},
 		"another host":         {"vm3", func(*world) {}, false, false},
 		"a peer that is heard": {"vm1", func(w *world) { w.heard = true }, false, false},
-		"a peer without votes": {"vm1", func(w *world) { w.status.Lacks = nil }, false, false},
+		"a peer without votes": {"vm1", func(w *world) { w.own.Lacks = false }, false, false},
+		"a stranger":           {"vm1", func(w *world) { w.stranger = true }, true, false},
+		"a closed firewall":    {"vm1", func(w *world) { w.heard, w.status.OneWay = true, true }, true, false},
+		"no carrier":           {"vm1", func(w *world) { w.noCarrier = true }, false, true},
 		"a peer with the VIP":  {"vm1", func(w *world) { w.answered = true }, false, true},
 	} {
 		run(t, pair.Confirm, c.prepare, func(w *world) {
 			err := w.Confirm(context.Background(), c.member)
-			if (w.tookOver != 0) != c.takes || (err != nil) != c.fails || c.takes && w.tookOver < time.Minute+detect {
+			if (w.tookOver != 0) != c.takes || (err != nil) != c.fails || c.takes && w.tookOver < 2*time.Minute+detect {
 				t.Errorf("%s: took over after %s, with %v", name, w.tookOver, err)
 			}
 		})
@@ -265,21 +277,19 @@ func TestHostEndsAFenceThatIsNoLongerNeeded(t *testing.T) {
 	} {
 		var ended time.Duration
 		run(t, pair.Fence, func(w *world) {
-			g := w.group()
-			g.Fence = func(ctx context.Context, _ pair.Host) error {
+			w.group.Fence = func(ctx context.Context, _ pair.Host) error {
 				<-ctx.Done()
 				ended = time.Since(w.began)
 				return ctx.Err()
 			}
-			w.Groups = func() []*Group { return []*Group{g} }
 			time.AfterFunc(at, func() { happens(w) })
-			time.AfterFunc(at+2*probeTime, func() {
-				if d := w.waits.Load(); d != nil {
+			time.AfterFunc(at+2*lan.Timeout, func() {
+				if d := w.found.Load().waits; d.Code != "" {
 					t.Errorf("%s: the status still says %q", name, d.Text)
 				}
 			})
 		}, func(*world) {
-			if ended < at || ended > at+probeTime {
+			if ended < at || ended > at+lan.Timeout {
 				t.Errorf("%s: the agent ended after %s", name, ended)
 			}
 		})

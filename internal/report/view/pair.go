@@ -15,7 +15,7 @@ func Takeover(mode pair.Mode) string {
 	case pair.Fence:
 		return "after its fence agent has switched the holder off"
 	case pair.Available:
-		return "if nobody answers for the VIP and its own gateway answers"
+		return "once the holder no longer answers for the VIP"
 	}
 	return "as a later release defines"
 }

@@ -152,23 +152,27 @@ func TestPairInTheModeAvailableKeepsAHolderThatClientsReach(t *testing.T) {
 func TestPairInTheModeAvailableHealsASplit(t *testing.T) {
 	t.Parallel()
 	s := newPairSite(t, pair.Available)
-	loser, winner := s.ready()
-	s.must(loser.Split())
-	s.await(winner, "holds", func(status control.Status) bool { return status.Lease.Held })
+	winner, loser := s.ready()
+	s.must(winner.Split())
+	s.await(loser, "holds", func(status control.Status) bool { return status.Lease.Held })
 	s.types(t, loser, 0, "freeze")
 	time.Sleep(detect)
 
-	s.must(loser.Heal())
+	s.must(winner.Heal())
 	if after := s.watch(func() { s.ready() }); after.Overlap() > 2*detect || after.Longest() > 0 || s.prober.Answering() != winner {
 		t.Errorf("%s should remain alone within 2 × detect, without an outage: %s", winner, after.Summary())
 	}
 	both := s.prober.Timeline(0).Overlap()
 	told := regexp.MustCompile(loser.Name + ` also held for (\S+); undone on ` + loser.Name + `: vipd freeze$`)
 	for _, h := range []*Host{winner, loser} {
-		status := s.await(h, "has the overlap and the lost command in its history", func(status control.Status) bool {
-			return len(status.History) > 0 && told.MatchString(status.History[0].Reason)
+		var found []string
+		s.await(h, "has the overlap and the lost command in its history", func(status control.Status) bool {
+			for _, change := range status.History {
+				found = append(found, told.FindStringSubmatch(change.Reason)...)
+			}
+			return len(found) > 0
 		})
-		recorded, err := time.ParseDuration(told.FindStringSubmatch(status.History[0].Reason)[1])
+		recorded, err := time.ParseDuration(found[1])
 		if err != nil || (recorded-both).Abs() > detect/3 {
 			t.Errorf("two hosts answered for %v, but %s says %v: %v", both, h, recorded, err)
 		}

@@ -64,7 +64,8 @@ var leaseTargets = []target{
 		dir: "daemon/internal/placement", plain: true, files: []string{"grants.go"}, tests: []string{"grants_test.go"},
 		functions: []string{"cover", "check", "await", "obstacle"},
 	},
-	{dir: "internal/pair", plain: true, files: []string{"ledger.go"}, tests: []string{"ledger_test.go"}},
+	{dir: "internal/pair", plain: true, files: []string{"ledger.go", "standing.go"}, tests: []string{"ledger_test.go", "standing_test.go"}},
+	{dir: "daemon/internal/takeover", plain: true, files: []string{"decide.go", "release.go"}, tests: []string{"decide_test.go", "takeover_test.go"}},
 	{dir: "daemon/internal/permit", wiring: true, plain: true, files: []string{"permit.go"}, tests: []string{"permit_test.go"}},
 	{
 		dir: "agent", files: []string{"step.go", "lease.go", "addresses.go", "fence.go", "state.go", "clearance.go", "run.go", "place.go", "removal.go"},

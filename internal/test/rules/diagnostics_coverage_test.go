@@ -15,11 +15,12 @@ const truthsFile = "../simulate/diagnostics_truths_test.go"
 
 // raisedBy names the codes for which that table has no cause, by the test that raises them.
 var raisedBy = map[string]string{
-	"TestHostSaysWhatItWaitsFor":             "pair_waits",
-	"TestHostWarnsOfWhatWouldSpoilATakeover": "pair_blocked pair_unchecked",
-	"TestFindings":                           "no_quorum bootstrapping versions_differ certificate_expiring certificate_expired vips_not_bound",
-	"TestWarningsOfGroupsAreSaidOnce":        "other",
-	"TestAHostThatGivesAJoinUpMayJoinLater":  "not_member",
+	"TestHostSaysWhatItWaitsFor":                         "pair_waits",
+	"TestForecastAgreesWithTheTakeover":                  "pair_blocked",
+	"TestHostWarnsOfABlindProbeUnlessItsFileExpectsThat": "pair_unchecked",
+	"TestFindings":                          "no_quorum bootstrapping versions_differ certificate_expiring certificate_expired vips_not_bound",
+	"TestWarningsOfGroupsAreSaidOnce":       "other",
+	"TestAHostThatGivesAJoinUpMayJoinLater": "not_member",
 	"TestARotationThatWaitsForALostMemberEndsWithItsRemovalAndAnotherFollows": "refused",
 	"TestAMemberThatTakesTheNameOfAnotherKeepsItsOwnUntilItHasANewOne":        "name_taken",
 	"TestASecondClusterAtTheAddressOfAMemberIsWarnedOf":                       "foreign_cluster",

@@ -23,7 +23,7 @@ var leaves = []string{"election", "vip", "health", "hooks", "control", "trust", 
 
 // daemonLayers lists the packages in daemon/internal that use one another, the lowest layer first.
 var daemonLayers = [][]string{
-	{"conf"},
+	{"conf", "pace"},
 	{"feature", "permit", "ports", "witness"},
 	{"convert", "netcheck", "relay"},
 	{"drill", "kernel", "lbprobe", "readycheck", "service", "takeover", "tickle"},
@@ -51,14 +51,14 @@ var rules = []rule{
 		},
 	},
 	{
-		reason: "only vip and internal/route may talk to the kernel about links, addresses, routes and filters: " +
+		reason: "only vip, internal/lan and internal/route may talk to the kernel about links, addresses, routes and filters: " +
 			"nobody else can then put an address where there is no gate",
 		forbids: func(importer, imported string) bool {
 			if importer == "internal/services/sockets" { // it only lists sockets
 				return within(imported, "github.com/cilium/ebpf", "github.com/mdlayher/packet") || imported == "github.com/vishvananda/netlink"
 			}
 			return within(imported, "github.com/vishvananda/netlink", "github.com/cilium/ebpf", "github.com/mdlayher/packet") &&
-				!within(importer, "vip", "internal/route")
+				!within(importer, "vip", "internal/lan", "internal/route")
 		},
 	},
 	{

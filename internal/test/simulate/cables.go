@@ -1,10 +1,7 @@
 package simulate
 
 import (
-	"context"
-	"errors"
 	"slices"
-	"time"
 )
 
 // A cut link blocks only the peer port, and ARP still passes. The faults in this file separate hosts completely.
@@ -14,6 +11,8 @@ type cabling struct {
 	unplugged   []string // hosts that reach nothing
 	split       bool     // no host reaches another, but each reaches a gateway and the fence devices
 	gatewayDown bool
+	intercepts  bool   // the network answers for a host, wherever the request goes
+	firewalled  string // the host that accepts no new connection
 }
 
 func (c *cabling) separates(a, b string) bool {
@@ -51,25 +50,23 @@ func (h *host) isUnplugged() bool {
 	return slices.Contains(n.cabling.unplugged, h.address)
 }
 
-// gatewayTimeout is how long a host waits for a silent gateway.
-const gatewayTimeout = 300 * time.Millisecond
-
-// askGateway implements [daemon.Config].Gateway.
-func (d *vipd) askGateway(ctx context.Context) error {
-	d.process.pass()
-	defer d.process.pass()
-	n, unplugged := d.host.world.network, d.host.isUnplugged()
+func (n *network) intercepts() bool {
 	n.mu.Lock()
-	down := n.cabling.gatewayDown
-	n.mu.Unlock()
-	if !down && !unplugged {
-		return nil
-	}
-	select {
-	case <-time.After(gatewayTimeout):
-	case <-ctx.Done():
-	}
-	return errors.New("the gateway does not answer")
+	defer n.mu.Unlock()
+	return n.cabling.intercepts
+}
+
+func (h *host) reachesGateway() bool {
+	n := h.world.network
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return !n.cabling.gatewayDown && !slices.Contains(n.cabling.unplugged, h.address)
+}
+
+// closeFirewall drops new connections to a host. Its own still work.
+func (w *world) closeFirewall(h *host) {
+	w.timeline.add(h.name, "its firewall closes the peer port")
+	w.recable(func(c *cabling) { c.firewalled = h.address })
 }
 
 // unplug cuts a host off. Unless the fault is behind its switch, the kernel reports that.
@@ -122,4 +119,9 @@ func silenceGateway(n *nemesis) {
 	n.timeline.add("nemesis", "the gateway is silent for %s", d)
 	n.recable(func(c *cabling) { c.gatewayDown = true })
 	n.later(d, func() { n.recable(func(c *cabling) { c.gatewayDown = false }) })
+}
+
+func closeOneFirewall(n *nemesis) {
+	n.closeFirewall(n.host())
+	n.later(n.commandSpan(), func() { n.recable(func(c *cabling) { c.firewalled = "" }) })
 }

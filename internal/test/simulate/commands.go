@@ -156,6 +156,7 @@ func (n *nemesis) rotate() {
 	if d == nil {
 		return
 	}
+	n.rotated = true
 	n.command(d, "rotate", d.node.PKI.Rotate, func(err error) {
 		if err == nil {
 			n.totals.Rotations++

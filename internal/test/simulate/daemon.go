@@ -135,7 +135,8 @@ func (d *vipd) run() error {
 		return conn, err
 	}
 	cfg.Store, cfg.Process, cfg.Record, cfg.Boot = d.openStore, &replacement{vipd: d}, d.record, d.boot
-	cfg.Gateway = d.askGateway
+	cfg.Network = ethernet{d}
+	cfg.TimeOfDay = d.host.timeOfDay
 	if cfg.Watchdog = d.dog; d.host.group != nil {
 		cfg.Environment = d.environment
 	}

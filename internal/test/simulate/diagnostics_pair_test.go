@@ -1,9 +1,9 @@
 package simulate
 
 import (
-	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/pair"
+	"time"
 )
 
 func pairTruths() map[diag.Code]truth {
@@ -15,7 +15,7 @@ func pairTruths() map[diag.Code]truth {
 			},
 		},
 		diag.PairBlocked: {
-			profile: Profile{Nodes: 2, Pair: pair.Available}, lag: usualLag,
+			profile: Profile{Nodes: 2, Pair: pair.Fence, Fenced: true, Agent: true}, lag: 2 * usualLag,
 			cause: onAll(marking(diag.PairBlocked, func(s *scene, _ *host) func() {
 				s.recable(func(c *cabling) { c.gatewayDown = true })
 				return s.repairCables
@@ -23,9 +23,10 @@ func pairTruths() map[diag.Code]truth {
 			holds: local(diag.PairBlocked),
 		},
 		diag.PairUnchecked: {
-			profile: Profile{Nodes: 2, Pair: pair.Available}, lag: usualLag,
-			cause: onAll(marking(diag.PairUnchecked, func(s *scene, h *host) func() {
-				return s.edit(h, func(c *config.Config) { c.VIP.NoDuplicateCheck = true })
+			profile: Profile{Nodes: 2, Pair: pair.Available}, lag: 80 * time.Second,
+			cause: onAll(marking(diag.PairUnchecked, func(s *scene, _ *host) func() {
+				s.recable(func(c *cabling) { c.intercepts = true })
+				return s.repairCables
 			})),
 			holds: local(diag.PairUnchecked),
 		},

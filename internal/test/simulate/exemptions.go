@@ -126,6 +126,11 @@ var (
 		reason: "Not even ARP passes between the hosts, or they have not been together for 2 × detect since. The mode prefers two holders to none.",
 		limit:  "**A pair in the mode `available` can have two holders,**",
 	})
+	exSlowClock = exempt(exemption{
+		name:   "takeover by a slow clock",
+		reason: "Until the hosts of a pair meet, only the time of day tells one of them about the other's terms.",
+		limit:  "`VIPD_TERM` can fall until the hosts meet",
+	})
 	exTakeoverUndoes = exempt(exemption{
 		name:   "takeover in a pair",
 		reason: "A host that takes over lacks what its peer has recorded alone.",

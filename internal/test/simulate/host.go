@@ -84,7 +84,9 @@ type host struct {
 	generation atomic.Int64             // how often another machine has taken this one's place
 	losses     atomic.Int64             // how often it was destroyed before a `vipd recover`, less the confirmations of that
 
-	offSegment atomic.Bool // a router separates the host from the network of the VIPs
+	offSegment    atomic.Bool  // a router separates the host from the network of the VIPs
+	offers        sync.Map     // the last [offer] for each VIP
+	notifications atomic.Int64 // calls of the notify script that have succeeded
 
 	weightedFailed atomic.Bool // it has failed at some time
 

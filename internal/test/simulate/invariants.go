@@ -149,6 +149,11 @@ var (
 	invOverlapIsRecorded     = declare("In the mode available, the history says for how long both hosts held", hasMode(pair.Available))
 	invLostCommandIsReported = declare("The history reports a freeze that a takeover has lost", isPair)
 	invCommandSurvives       = declare("A takeover loses no command that was acknowledged while both hosts were up", isPair)
+	invHolderUndisturbed     = declare("What happens only to a pair's standby or router closes no gate of the holder, and runs no hook there", isPair)
+	invServerWins            = declare("When the hosts of a pair meet, the one that has served the clients goes on, whatever their clocks say", isPair)
+	invWinnerHasHighestTerm  = declare("After the hosts of a pair have met, the holder's term is above every earlier one", isPair)
+	invRivalsBecomeOne       = declare("Two holders that see each other behind a blocked port become one within 5 × detect", hasMode(pair.Available))
+	invNoDeadEnd             = declare("A healthy host of a pair serves: by itself in the mode available, else after one confirmation", isPair)
 	invPairGrows             = declare("A pair gets a third host or a witness without an outage, and then has no casting vote", isPair)
 )
 

@@ -16,6 +16,7 @@ type nemesis struct {
 	healed  chan struct{}
 	kinds   []string // each kind as often as its weight
 	changed int      // changes of membership in this round
+	rotated bool     // a rotation has begun in this round, so the members would refuse a backup of this moment
 }
 
 // The faults. Each fault begins at once. It ends by itself within some detect times, or at the end
@@ -113,6 +114,7 @@ var faults = map[string]func(*nemesis){
 	"replace host":              replaceHost,
 	"cable pulled":              pullCable,
 	"network split":             splitNetwork,
+	"firewall closed":           closeOneFirewall,
 	"gateway silent":            silenceGateway,
 	"peer confirmed":            confirmPeer,
 	"mode changed":              changeMode,
@@ -131,6 +133,7 @@ func newNemesis(w *world, seed uint64) *nemesis {
 // round injects faults for a while, and then heals them all.
 func (n *nemesis) round() {
 	n.healed, n.changed = make(chan struct{}), 0
+	n.rotated = false
 	n.mu.Lock()
 	n.thawing = false
 	n.mu.Unlock()

@@ -149,7 +149,7 @@ func (n *network) dial(ctx context.Context, p *process, from, to string) (net.Co
 		n.mu.Lock()
 		there, through := n.once(from, to)
 		back, answered := n.once(to, from)
-		answered = answered && through && !n.poweredOff[to]
+		answered = answered && through && !n.poweredOff[to] && n.cabling.firewalled != to
 		n.mu.Unlock()
 		wait := there + back
 		if !answered {

@@ -22,7 +22,7 @@ func Pairs(seed uint64) Profile {
 		Groups: c.in(2), Relay: c.in(2), Monitored: c.in(3), Optional: c.in(2),
 		Weight: map[string]int{
 			"partition": 5, "one-way cut": 2, "flapping link": 1, "slow link": 2, "loss": 1,
-			"connections reset": 2, "gateway silent": 1,
+			"connections reset": 2, "gateway silent": 1, "firewall closed": 2,
 			"process killed": 4, "power lost": 4, "all lose their power": 1, "stopped in good order": 4,
 			"process stopped": 4, "goroutines held up": 3,
 			"slow disk": 2, "failing disk": 1, "hanging disk": 1, "service unhealthy": 3, "hook slow": 1,
@@ -30,6 +30,7 @@ func Pairs(seed uint64) Profile {
 			"hint followed": 2, "peer confirmed": 3, "mode changed": 1,
 		},
 	}
+	p.ClockLead = []time.Duration{0, time.Hour, 0, -time.Hour}[seed%4]
 	p.Spread = p.Groups && c.in(2)
 	if !c.in(3) { // without them, the mode available has no excuse for two holders
 		maps.Copy(p.Weight, map[string]int{"cable pulled": 3, "network split": 4})

@@ -111,13 +111,13 @@ func TestPairReplacesTheWinnerOfASplitBesideADormantGroup(t *testing.T) {
 		r.within(time.Minute, "the group is dormant", dormant)
 		r.setSplit(true)
 		r.within(time.Minute, "both hold", func() bool { return len(r.open()) == 2 })
-		r.must(r.vm1.freezeNow())
+		r.must(r.vm2.freezeNow())
 		r.setSplit(false)
 		time.Sleep(30 * time.Second)
 		r.throughout(10*time.Second, "the group is dormant again", dormant)
-		r.vm2.retire()
+		r.vm1.retire()
 		time.Sleep(4 * r.detect)
-		r.replace(r.vm2, r.vm1)
+		r.replace(r.vm1, r.vm2)
 	}, laidOut(withWeb))
 }
 
@@ -132,13 +132,14 @@ func TestPairMeasuresEachOverlapWhateverCallEndsIt(t *testing.T) {
 	})
 }
 
-// Each host discards its logs once while the group is dormant, and so cannot get its log back.
+// Each host rewinds its logs once while the group is dormant, and so cannot get its log back.
 func TestPairKeepsTheLogOfADormantGroupThroughTwoSplits(t *testing.T) {
 	wired(t, Profile{Nodes: 2, Pair: pair.Available}, func(r *rig) {
 		r.awaitService(r.vm1.group)
 		r.deployToAll(withoutWeb)
 		r.within(time.Minute, "the group is dormant", func() bool { return r.vm1.group.session() == nil && r.vm2.group.session() == nil })
 		for _, loser := range r.hosts {
+			r.world.moveTo(loser.peer())
 			r.setSplit(true)
 			r.within(time.Minute, "both hold", func() bool { return len(r.open()) == 2 })
 			_, _, err := loser.session().node.PKI.CreateToken(context.Background(), cluster.Use{TTL: time.Hour, Uses: 1})

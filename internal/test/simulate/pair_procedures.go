@@ -27,6 +27,15 @@ var pairProcedures = []struct {
 	{"cut the site's power", func(n *nemesis, _ *host) { n.cutSitePower(n.rng.in(2)) }},
 	{"replace a host", func(n *nemesis, h *host) { n.replacePeer(h, n.rng.in(2)) }},
 	{"lose the holder of an unhealthy standby", (*nemesis).loseLastHealthy},
+	{"interrupt the standby", func(n *nemesis, h *host) { n.interruptStandby(h, pick(n.rng, failures)) }},
+	{"reboot the router", func(n *nemesis, h *host) { n.rebootRouter(h, n.rng.in(2)) }},
+	{"return after an own takeover", (*nemesis).returnAfterOwnTakeover},
+	{"return from a dead port", (*nemesis).returnFromDeadPort},
+	{"split behind a blocked port", (*nemesis).splitBehindBlockedPort},
+	{"sicken behind a blocked port", (*nemesis).sickenBehindBlockedPort},
+	{"hang the holder's disk", (*nemesis).hangHoldersDisk},
+	{"close the standby's firewall", (*nemesis).closeStandbysFirewall},
+	{"lose the winner", (*nemesis).loseWinner},
 }
 
 func hasPairProcedures(p Profile) bool { return isPair(p) && !p.Operated }
@@ -45,6 +54,9 @@ func (n *nemesis) runPairProcedures(round int) {
 		p := pairProcedures[i]
 		n.timeline.add("run", "procedure: %s", p.name)
 		n.pairing.settle()
+		n.mu.Lock()
+		n.recordTerm = 0
+		n.mu.Unlock()
 		if p.run(n, n.serving(true).host); !n.failed() {
 			n.recoverPair()
 		}
@@ -95,14 +107,16 @@ func (h *host) hangDaemon() {
 }
 
 // watchGates returns a function that reports whether the gates that are open on h now have stayed so.
-func (h *host) watchGates() (stayedOpen func() bool) {
+func (h *host) watchGates() (stayedOpen func() bool) { return watchGatesOf(h.parts()) }
+
+func watchGatesOf(parts []*host) (stayedOpen func() bool) {
 	state := func(part *host) (time.Time, bool) {
 		part.world.mu.Lock()
 		defer part.world.mu.Unlock()
 		return part.kernel.opened, part.kernel.isOpen(part.clock.now())
 	}
 	since := time.Now()
-	held := slices.DeleteFunc(h.parts(), func(part *host) bool { _, open := state(part); return !open })
+	held := slices.DeleteFunc(parts, func(part *host) bool { _, open := state(part); return !open })
 	return func() bool {
 		return !slices.ContainsFunc(held, func(part *host) bool {
 			opened, open := state(part)

@@ -18,6 +18,7 @@ var pairRules = map[string]struct {
 	"pair: meet":      {pair.Confirm, invOneGate, bootBehindSplit, "two gates are open"},
 	"pair: take over": {pair.Confirm, invOneGate, returnAfterConfirmation, "two gates are open"},
 	"pair: yield":     {pair.Available, invOverlapIsRecorded, (*nemesis).splitPair, "the history says 0s"},
+	"pair: outbid":    {pair.Available, invHolderUndisturbed, func(n *nemesis, h *host) { n.interruptStandby(h, failures[4]) }, "has disturbed"},
 	"pair: members":   {pair.Confirm, invCommandSurvives, (*nemesis).keepFreeze, "had not got"},
 	"pair: lapse":     {pair.Available, invOneGate, resumeBehindBlockedPort, "two gates are open"},
 }

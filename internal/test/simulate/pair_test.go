@@ -103,8 +103,9 @@ func TestPairRecoversIfTheWinnerIsRestoredBeforeTheLoserHasItsLog(t *testing.T) 
 	for _, groups := range []bool{false, true} {
 		p := pairOf(pair.Available)
 		p.Groups = groups
-		staged(t, p, invRecovers, func(n *nemesis, loser *host) {
-			winner, d := loser.peer(), loser.session()
+		staged(t, p, invRecovers, func(n *nemesis, winner *host) {
+			loser := winner.peer()
+			d := loser.session()
 			old := winner.backUp()
 			_ = loser.freezeNow()
 			time.Sleep(5 * time.Second) // for the marks
@@ -123,10 +124,11 @@ func TestPairRecoversIfTheWinnerIsRestoredBeforeTheLoserHasItsLog(t *testing.T) 
 	}
 }
 
-// The loser has no log, and so no vote to give. The winner cannot take over from a peer in contact.
+// The winner cannot take over from a peer in contact.
 func TestPairElectsTheWinnerAgainBeforeTheLoserHasItsLog(t *testing.T) {
-	staged(t, withoutGroups(pairOf(pair.Available)), invRecovers, func(n *nemesis, loser *host) {
-		winner, d := loser.peer(), loser.session()
+	staged(t, withoutGroups(pairOf(pair.Available)), invRecovers, func(n *nemesis, winner *host) {
+		loser := winner.peer()
+		d := loser.session()
 		n.setSplit(true)
 		n.waitUntil(func() bool { return len(n.reached()) == 2 })
 		_ = loser.freezeNow()
@@ -196,10 +198,10 @@ func TestPairCountsTheDowntimeBeforeATakeoverThatLoses(t *testing.T) {
 	staged(t, withoutGroups(pairOf(pair.Available)), invDowntimeIsCounted, func(n *nemesis, winner *host) {
 		time.Sleep(time.Minute)
 		loser := winner.peer()
-		n.recable(func(c *cabling) { c.gatewayDown = true })
+		n.unplug(loser, false)
 		winner.killForLong()
 		time.Sleep(time.Minute)
-		n.recable(func(c *cabling) { c.gatewayDown = false })
+		n.plugIn(loser)
 		n.checkTakeover(loser, 2*n.takeoverTime(), "a killed daemon")
 		time.Sleep(20 * time.Second)
 		n.setSplit(true)
@@ -208,7 +210,10 @@ func TestPairCountsTheDowntimeBeforeATakeoverThatLoses(t *testing.T) {
 		for winner.session() == nil || !winner.session().node.Pair().Status().Active {
 			time.Sleep(time.Millisecond)
 		}
+		n.unplug(loser, false) // or it would outbid
+		time.Sleep(n.detect)
 		n.setSplit(false)
+		n.plugIn(loser)
 		winner.unhealthy.Store(false)
 		time.Sleep(time.Minute)
 		n.checkDowntime()

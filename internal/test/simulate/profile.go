@@ -12,9 +12,11 @@ import (
 // Profile says what happens in a run.
 type Profile struct {
 	Nodes     int
-	Stored    bool           // a witness in a store has the third vote of two hosts
-	TwoVoters bool           // two hosts may have the only votes
-	Pair      pair.Mode      // the two hosts have a casting vote, at first in this mode, see [Pairs]
+	Stored    bool      // a witness in a store has the third vote of two hosts
+	TwoVoters bool      // two hosts may have the only votes
+	Pair      pair.Mode // the two hosts have a casting vote, at first in this mode, see [Pairs]
+	// ClockLead is how far the first host's time of day is ahead of the other's, for a pair's terms.
+	ClockLead time.Duration
 	Varied    bool           // each host is configured differently, see vary; otherwise all alike, without optional settings
 	Optional  bool           // with Pair: the hosts have the optional settings of Varied
 	Groups    bool           // there is the named group "web"

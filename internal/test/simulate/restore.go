@@ -73,6 +73,9 @@ func (b backup) knowsBetter(old backup) bool {
 // restoreHosts backs up one or two hosts in turn, lets the cluster go on, and restores them. It gives up
 // unless each restore can be detected. The other hosts are often cut off from each other, or off.
 func restoreHosts(n *nemesis) {
+	if n.rotated {
+		return
+	}
 	hosts := n.others(nil)
 	count := 1 + n.rng.below(len(hosts)-1)
 	var backups []backup

@@ -11,6 +11,9 @@ import (
 // rollBack restores some or all hosts from backups of the same moment. They often run for a while without the others,
 // so that nothing tells them of the restore, and write a second history.
 func rollBack(n *nemesis) {
+	if n.rotated {
+		return
+	}
 	hosts := n.others(nil)
 	restored := hosts[:1+n.rng.below(len(hosts))]
 	var backups []backup

@@ -34,6 +34,7 @@ func (w *world) holderCheck() health.Check {
 // notified does to the service what a notify script has done that succeeded. A service needs longer to
 // start than fall allows, so only the start period keeps it from failing. The caller holds world.mu.
 func (h *host) notified(role agent.Role) {
+	h.notifications.Add(1)
 	switch s := &h.service; {
 	case role != agent.Master:
 		s.listens, s.dead = time.Time{}, time.Time{}

@@ -50,6 +50,7 @@ type world struct {
 	slowest   time.Duration // the highest latency between two relays
 
 	highestTerm uint64 // see checkTerm
+	recordTerm  uint64 // the same without exemptions, since the last procedure of a pair began
 	restored    bool   // a host has been restored from a backup
 	rolledBack  bool   // see [world.forget]
 	rival       bool   // a machine outside the cluster has the VIPs

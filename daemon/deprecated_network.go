@@ -1,0 +1,56 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"slices"
+
+	"github.com/vipd/vipd/internal/lan"
+	"github.com/vipd/vipd/vip"
+)
+
+// network returns [Config.Network], or what stands in for it.
+func (c *Config) network() lan.Network {
+	if c.Network != nil {
+		return c.Network
+	}
+	return platformNetwork{c}
+}
+
+// platformNetwork adapts the Platform and the Gateway of a caller that sets no Network. Its interfaces are always up.
+type platformNetwork struct{ cfg *Config }
+
+func (platformNetwork) Link(string) lan.Link {
+	return lan.Link{Up: true, Carrier: true, Ethernet: true}
+}
+
+func (platformNetwork) Paths(netip.Addr) (uplink, toPeer string) { return "uplink", "uplink" }
+
+func (n platformNetwork) Neighbours(string, bool) []lan.Neighbour {
+	if n.cfg.Gateway == nil {
+		return nil
+	}
+	return []lan.Neighbour{{Addr: netip.IPv4Unspecified(), Gateway: true}}
+}
+
+func (n platformNetwork) Ask(q lan.Question) (net.HardwareAddr, error) {
+	switch {
+	case !q.VIP && n.cfg.Gateway != nil && n.cfg.Gateway(context.Background()) == nil:
+		return lan.Broadcast(), nil
+	case !q.VIP, slices.Equal(q.To, lan.Nobody()): // OwnersOf ignores proxies by itself
+		return nil, nil
+	}
+	owners, err := n.cfg.Platform.OwnersOf([]vip.Address{{Prefix: netip.PrefixFrom(q.Target, q.Target.BitLen()), Interface: q.Link}})
+	for _, o := range owners {
+		if q.Counts(o.MAC) {
+			return o.MAC, nil
+		}
+	}
+	return nil, err
+}
+
+func (platformNetwork) AwaitOffer(context.Context, string, []netip.Addr) (net.HardwareAddr, error) {
+	return nil, errors.ErrUnsupported
+}

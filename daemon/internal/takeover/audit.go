@@ -1,0 +1,175 @@
+package takeover
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/lan"
+	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/vip"
+)
+
+// While the hosts are in contact, they test what a takeover would need. If they talk over another network than that of
+// the clients, the standby also notices that the holder has lost the latter (Rule "cut off").
+
+// audit makes one test that is due, and reports whether there was one. More could delay a failover.
+func (h *Host) audit(ctx context.Context, s pair.Status) bool {
+	a := asker{Host: h, peerMACs: s.PeerMACs}
+	for _, w := range h.watches {
+		if w.linkDown != nil {
+			continue
+		}
+		for _, segment := range w.segments {
+			if h.auditSegment(ctx, a, s, w, segment) {
+				return true
+			}
+		}
+		for _, p := range w.probes {
+			if w.canProbe(s) && w.status.PeerLeads && time.Now().After(p.due) {
+				h.auditProbe(ctx, a, w, p)
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (h *Host) isSeparate(key segmentKey) bool { return key.link != h.links.toPeer }
+
+// isOwn returns a test for the addresses of the pair.
+func (h *Host) isOwn(s pair.Status) func(netip.Addr) bool {
+	return func(ip netip.Addr) bool {
+		isVIP := slices.ContainsFunc(h.File().Floating(), func(a vip.Address) bool { return a.Prefix.Addr() == ip })
+		return isVIP || ip == addressOf(s.Peer)
+	}
+}
+
+func (h *Host) auditSegment(ctx context.Context, a asker, s pair.Status, w *watch, segment *segment) bool {
+	if s.Mode == pair.Confirm && !h.isSeparate(segment.segmentKey) {
+		return false
+	}
+	reference, missed := w.missedOn(segment.segmentKey, s)
+	interval := auditInterval
+	switch {
+	case segment.evidence() == fading:
+		interval = 0
+	case missed, w.cutOff == segment:
+		interval = probeInterval(h.Detect())
+	}
+	switch {
+	case len(segment.references) > 0 && time.Since(segment.asked) >= interval:
+		segment.check(ctx, a)
+		if missed && segment.evidence() == lost { // only this host's references may have failed
+			segment.try(ctx, a, lan.Neighbour{Addr: reference})
+		}
+		if missed && segment.evidence() == lost {
+			h.cutOff(s, segment)
+		}
+		if !h.isSeparate(segment.segmentKey) {
+			segment.forgetDeparted(h.Network)
+		}
+	case time.Now().After(segment.nextSurvey):
+		segment.survey(ctx, a, h.isOwn(s))
+	default:
+		return false
+	}
+	return true
+}
+
+// missedOn reports whether the peer gets no answer for a VIP that this host holds on a segment, and from whom it gets one.
+func (w *watch) missedOn(key segmentKey, s pair.Status) (reference netip.Addr, missed bool) {
+	for _, p := range w.probes {
+		for ip, reference := range s.Theirs.Misses {
+			if w.status.Holds && p.segmentKey == key && slices.Contains(p.vips, ip) {
+				return reference, true
+			}
+		}
+	}
+	return netip.Addr{}, false
+}
+
+// auditProbe tests whether this standby sees the holder answer.
+func (h *Host) auditProbe(ctx context.Context, a asker, w *watch, p *probe) {
+	interval := auditInterval
+	if h.isSeparate(p.segmentKey) {
+		interval = max(2*probeInterval(h.Detect()), time.Duration(len(h.watches))*packetGap)
+	}
+	segment := h.segment(p.segmentKey)
+	switch answered := p.look(ctx, a, false, interceptionTime); {
+	case answered:
+		w.blind = false
+		segment.forgetDeparted(h.Network)
+		if w.cutOff == segment {
+			w.setCutOff(nil)
+		}
+	case p.misses < vip.Questions:
+		interval = 0
+	case !h.peerServes(ctx, w):
+		p.misses = 0
+		interval = time.Second
+	case !p.everSeen && p.misses < doubtfulQuestions:
+		interval = packetGap
+	default:
+		segment.check(ctx, a)
+		w.blind = !p.everSeen
+		if p.everSeen && h.isSeparate(p.segmentKey) && segment.evidence() == lost {
+			w.setCutOff(segment)
+		}
+	}
+	p.due = time.Now().Add(interval)
+}
+
+func (*Host) peerServes(ctx context.Context, w *watch) bool {
+	ctx, cancel := context.WithTimeout(ctx, 2*lan.Timeout)
+	defer cancel()
+	return w.Served(ctx)
+}
+
+// cutOff makes this host hand over the groups that its peer misses on a segment.
+func (h *Host) cutOff(s pair.Status, segment *segment) {
+	for _, w := range h.watches {
+		if _, missed := w.missedOn(segment.segmentKey, s); missed {
+			w.setCutOff(segment)
+		}
+	}
+}
+
+// setCutOff says from which segment this host is cut off; nil means none.
+func (w *watch) setCutOff(from *segment) {
+	if w.cutOff == from {
+		return
+	}
+	w.cutOff = from
+	if from == nil {
+		w.SetCutOff(nil)
+		return
+	}
+	w.SetCutOff(hint.New("no other machine answers on "+from.link, "check the switch port and the VLAN"))
+}
+
+// sight returns what the peer should know.
+func (h *Host) sight(s pair.Status) (sight pair.Sight) {
+	for _, w := range h.watches {
+		sight.CutOff = sight.CutOff || w.wasCutOff(h.Detect())
+		if !w.status.PeerLeads {
+			continue
+		}
+		if w.blind && len(w.probes) > 0 {
+			sight.Blind = append(sight.Blind, w.status.Name)
+		}
+		for _, p := range w.probes {
+			segment := h.segment(p.segmentKey)
+			if !h.isSeparate(p.segmentKey) || p.misses < vip.Questions || segment.evidence() != reachable || s.Silent >= h.Detect() {
+				continue
+			}
+			if sight.Misses == nil {
+				sight.Misses = make(map[netip.Addr]netip.Addr)
+			}
+			sight.Misses[p.vips[0]] = segment.references[0]
+		}
+	}
+	return sight
+}

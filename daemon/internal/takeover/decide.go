@@ -1,0 +1,223 @@
+package takeover
+
+import (
+	"slices"
+	"time"
+
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/pair"
+)
+
+// facts are all that the decisions depend on.
+type facts struct {
+	pair.Status
+	detect time.Duration
+	groups []groupFacts
+
+	misfit       error         // the file contradicts the mode
+	canFence     bool          // a group has a fence agent
+	fenceTimeout time.Duration // of that agent
+	due          time.Duration // for how long there has been something to take over
+}
+
+// groupFacts are the facts about a group with VIPs.
+type groupFacts struct {
+	pair.Group
+	wanted bool // this host would serve more of it after a takeover
+	peer   sighting
+
+	linkDown   error         // why no interface of this host leads to the clients; else nil
+	downFor    time.Duration // since when
+	network    evidence
+	hasGateway bool          // among the machines on which that rests
+	intactFor  time.Duration // since the link was last down, or the network lost
+
+	rivalFor    time.Duration // for how long the peer has answered for a VIP that this host holds, until just now
+	wasCutOff   bool          // when that began
+	offered     bool          // the peer has just said that it is healthy, and would take over
+	releasedFor time.Duration // since this host has last left the group to such a peer
+}
+
+// sighting says whether the peer answers for a group's VIPs.
+type sighting int
+
+const (
+	unsure sighting = iota // too few probes have been sent
+	seen
+	absent
+	unchecked // no probe can tell
+)
+
+// action is what a host does about its peer's votes.
+type action int
+
+const (
+	stay action = iota // nothing, or not yet
+	takeOver
+	fencePeer // and then take over
+	askDevice // and take over if the peer is off
+)
+
+// decision is the result of [decide].
+type decision struct {
+	action
+	isDue  bool            // there is something to take over
+	except []string        // the groups that stay with the peer
+	reason string          // of a takeover
+	waits  diag.Diagnostic // what the status says meanwhile, if anything
+	// blocked says why this host does not take over by itself, if that has a cause on this host that time does not cure.
+	blocked error
+}
+
+var (
+	errNoAgent = hint.New("no group has a fence agent on this host", "add the key fencing, or choose another mode with `vipd pair`")
+	errUnmet   = hint.New("it has not met the other host since vipd started", "open the peer port in both directions")
+	errCutOff  = hint.New("its gateway does not answer", "see `ip route` and `ip neigh` there")
+)
+
+// isApart reports whether the hosts cannot elect each other.
+func (f facts) isApart() bool { return f.Silent >= f.detect || f.OneWay }
+
+// decide says whether this host takes over (Rule "take over"). It has no side effects, and [forecast] asks it too.
+func decide(f facts) decision {
+	peer := f.Peer.Name
+	wanted := filter(f.groups, func(g groupFacts) bool { return g.wanted })
+	switch {
+	case !f.isApart(), f.Restarts:
+		return decision{}
+	case f.Unable != nil && len(f.Lacks) > 0:
+		return blockedBy(peer, f.Unable)
+	case len(wanted) == 0:
+		return decision{}
+	}
+	linked := filter(wanted, func(g groupFacts) bool { return g.linkDown == nil })
+	if len(linked) == 0 {
+		return decision{waits: diag.AwaitsNetwork(peer, wanted[0].linkDown.Error()), blocked: wanted[0].linkDown}
+	}
+	free := filter(linked, f.isFree)
+	switch {
+	case len(free) == 0 && f.OneWay:
+		return decision{waits: diag.PortClosedOneWay(peer, true)}
+	case len(free) == 0:
+		return decision{waits: diag.PeerStillHolds(peer)}
+	case f.has(unsure):
+		return decision{}
+	}
+	d := f.decideByMode(free)
+	d.isDue = true
+	return d
+}
+
+func (f facts) decideByMode(free []groupFacts) decision {
+	switch {
+	case f.OneWay && f.Mode != pair.Available:
+		return decision{waits: diag.PortClosedOneWay(f.Peer.Name, false)}
+	case f.Mode == pair.Confirm:
+		return decision{waits: diag.AwaitsConfirmation(f.Peer.Name)}
+	case f.misfit != nil:
+		return blockedBy(f.Peer.Name, f.misfit)
+	case f.Mode == pair.Fence:
+		return f.decideFence(free)
+	}
+	return f.decideAvailable(free)
+}
+
+func blockedBy(peer string, err error) decision {
+	return decision{waits: diag.TakeoverFailed(peer, hint.Text(err)), blocked: err}
+}
+
+// has reports whether a group that this host does not hold has a sighting.
+func (f facts) has(s sighting) bool {
+	return slices.ContainsFunc(f.groups, func(g groupFacts) bool { return !g.Holds && g.peer == s })
+}
+
+// isFree reports whether the peer has left a group. Only the mode available takes one from a peer that serves another.
+func (f facts) isFree(g groupFacts) bool {
+	if f.Mode == pair.Available && g.Lacks && !g.Holds && g.peer == absent {
+		return true
+	}
+	return !f.has(seen)
+}
+
+// decideAvailable never forbids a takeover. It only delays one that is likely to be needless.
+func (f facts) decideAvailable(free []groupFacts) decision {
+	peer := f.Peer.Name
+	ready := filter(free, func(g groupFacts) bool {
+		switch {
+		case !g.Healthy && (g.offered || g.releasedFor < handOverTime(f.detect)):
+			return false
+		case g.network == lost:
+			return f.due >= f.detect
+		}
+		return g.network != fading && g.intactFor >= f.detect // the hosts need a moment to meet
+	})
+	if len(ready) == 0 {
+		return decision{}
+	}
+	d := decision{action: takeOver, reason: peer + " was silent, and did not answer for the VIPs"}
+	if f.OneWay {
+		d.reason = "the peer port was closed in one direction, and " + peer + " did not hold"
+	}
+	for _, g := range f.groups {
+		isReady := slices.ContainsFunc(ready, func(r groupFacts) bool { return r.Name == g.Name })
+		if g.Holds || !isReady {
+			d.except = append(d.except, g.Name)
+		}
+	}
+	return d
+}
+
+// handOverTime is how long a healthy peer may need to take a VIP that this host has released.
+func handOverTime(detect time.Duration) time.Duration { return 2*detect + 3*time.Second }
+
+// decideFence switches the peer off, unless that could start a race or a loop, or replace a healthy holder by an unhealthy
+// one. Then only a peer that is off will do.
+func (f facts) decideFence(free []groupFacts) decision {
+	peer := f.Peer.Name
+	connected := filter(free, func(g groupFacts) bool { return g.network != lost || !g.hasGateway })
+	unsettled := slices.ContainsFunc(connected, func(g groupFacts) bool {
+		return g.network == fading || g.network != lost && g.intactFor < f.detect
+	})
+	d := decision{action: askDevice, reason: peer + " was silent, and its fence device reported it as off"}
+	switch {
+	case !f.canFence:
+		return blockedBy(peer, errNoAgent)
+	case !f.Active:
+		d.waits = diag.AwaitsPeerAfterStart(peer)
+		d.blocked = errUnmet
+	case !f.Wants:
+		d.waits = diag.AwaitsHealth(peer)
+	case !f.First && f.due < f.fenceTimeout+f.detect:
+		d.waits = diag.AwaitsTurnToFence(peer, f.fenceTimeout)
+	case len(connected) == 0:
+		d.waits = diag.AwaitsNetwork(peer, errCutOff.Error())
+		d.blocked = errCutOff
+	case unsettled:
+		return decision{}
+	default:
+		return decision{action: fencePeer, reason: peer + " was silent, and was switched off", waits: diag.FencingPeer(peer)}
+	}
+	return d
+}
+
+// forecast returns why this host would not take a group over if its peer crashed now, or nil. The members' records
+// have its health.
+func forecast(f facts, g groupFacts) error {
+	g.wanted = true
+	g.peer = absent
+	f.groups = []groupFacts{g}
+	f.Lacks = []string{g.Name}
+	f.Wants = true
+	f.Silent = forever
+	f.due = forever
+	f.OneWay = false
+	f.Restarts = false
+	return decide(f).blocked
+}
+
+const forever = time.Duration(1 << 62)
+
+func filter(groups []groupFacts, keep func(groupFacts) bool) []groupFacts {
+	return slices.DeleteFunc(slices.Clone(groups), func(g groupFacts) bool { return !keep(g) })
+}

@@ -1,0 +1,220 @@
+package takeover
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/vipd/vipd/internal/pair"
+)
+
+var errTest = errors.New("a test's cause")
+
+// crashed returns the facts of a healthy standby of the groups a and b whose peer has crashed.
+func crashed(mode pair.Mode) facts {
+	f := facts{
+		Status: pair.Status{Mode: mode, Peer: pair.Host{Name: "vm1"}, Silent: detect, Active: true, First: true, Wants: true, Lacks: []string{"a", "b"}},
+		detect: detect, canFence: true, fenceTimeout: fenceTimeout,
+	}
+	for _, name := range f.Lacks {
+		f.groups = append(f.groups, groupFacts{
+			Group:  pair.Group{Name: name, Lacks: true, Healthy: true},
+			wanted: true, peer: absent, network: reachable, hasGateway: true, intactFor: detect, releasedFor: handOverTime(detect),
+		})
+	}
+	return f
+}
+
+type change func(*facts)
+
+func inA(edit func(*groupFacts)) change    { return func(f *facts) { edit(&f.groups[0]) } }
+func inB(edit func(*groupFacts)) change    { return func(f *facts) { edit(&f.groups[1]) } }
+func inBoth(edit func(*groupFacts)) change { return all(inA(edit), inB(edit)) }
+
+func all(changes ...change) change {
+	return func(f *facts) {
+		for _, c := range changes {
+			c(f)
+		}
+	}
+}
+
+func sighted(s sighting) func(*groupFacts)     { return func(g *groupFacts) { g.peer = s } }
+func withNetwork(e evidence) func(*groupFacts) { return func(g *groupFacts) { g.network = e } }
+func dueFor(d time.Duration) change            { return func(f *facts) { f.due = d } }
+func unplugged(g *groupFacts)                  { g.linkDown = errTest }
+func unhealthy(g *groupFacts)                  { g.Healthy = false }
+func offered(g *groupFacts)                    { g.offered = true }
+func justReleased(g *groupFacts)               { g.releasedFor-- }
+func justBack(g *groupFacts)                   { g.intactFor-- }
+func unwanted(g *groupFacts)                   { g.wanted = false }
+func holding(g *groupFacts)                    { g.Holds = true }
+func inContact(f *facts)                       { f.Silent-- }
+func unable(f *facts)                          { f.Unable = errTest }
+func second(f *facts)                          { f.First = false }
+
+func oneWay(f *facts) {
+	f.Silent = 0
+	f.OneWay = true
+}
+
+// brief says "wait" if the status says for what, and "soon" if a takeover is only delayed.
+func (d decision) brief() string {
+	word := []string{"stay", "take", "fence", "ask"}[d.action]
+	switch {
+	case d.blocked != nil:
+		return word + ", blocked"
+	case len(d.except) > 0:
+		return fmt.Sprint(word, " except ", d.except)
+	case d.action == stay && d.waits.Code != "":
+		return "wait"
+	case d.action == stay && d.isDue:
+		return "soon"
+	}
+	return word
+}
+
+func TestDecide(t *testing.T) {
+	const blocked = "stay, blocked"
+	for name, c := range map[string]struct {
+		change                    change
+		confirm, fence, available string
+	}{
+		"a crash":                       {all(), "wait", "fence", "take"},
+		"contact":                       {inContact, "stay", "stay", "stay"},
+		"a peer that restarts":          {func(f *facts) { f.Restarts = true }, "stay", "stay", "stay"},
+		"nothing to gain":               {inBoth(unwanted), "stay", "stay", "stay"},
+		"a log that is behind":          {unable, blocked, blocked, blocked},
+		"the same, and nothing lacks":   {all(unable, inBoth(unwanted), func(f *facts) { f.Lacks = nil }), "stay", "stay", "stay"},
+		"a file against the mode":       {func(f *facts) { f.misfit = errTest }, "wait", blocked, blocked},
+		"no agent":                      {func(f *facts) { f.canFence = false }, "wait", blocked, "take"},
+		"no link":                       {inBoth(unplugged), blocked, blocked, blocked},
+		"one link":                      {inA(unplugged), "wait", "fence", "take except [a]"},
+		"a link that has just returned": {inBoth(justBack), "wait", "soon", "soon"},
+		"a peer that serves":            {inBoth(sighted(seen)), "wait", "wait", "wait"},
+		"a peer that serves one group":  {inA(sighted(seen)), "wait", "wait", "take except [a]"},
+		"and perhaps the other":         {all(inA(sighted(seen)), inB(sighted(unchecked))), "wait", "wait", "wait"},
+		"and this host the other":       {all(inA(sighted(seen)), inB(holding)), "wait", "wait", "wait"},
+		"and this host soon the other":  {all(inA(sighted(seen)), inB(func(g *groupFacts) { g.Lacks = false })), "wait", "wait", "wait"},
+		"a rival in one group":          {all(inA(sighted(seen)), inA(holding)), "wait", "fence", "take except [a]"},
+		"too few probes":                {inA(sighted(unsure)), "stay", "stay", "stay"},
+		"no probes":                     {inBoth(sighted(unchecked)), "wait", "fence", "take"},
+		"no evidence":                   {inBoth(withNetwork(unknown)), "wait", "fence", "take"},
+		"fading evidence":               {inBoth(withNetwork(fading)), "wait", "soon", "soon"},
+		"a silent gateway":              {all(inBoth(withNetwork(lost)), dueFor(detect-1)), "wait", "ask, blocked", "soon"},
+		"the same for long":             {all(inBoth(withNetwork(lost)), dueFor(detect)), "wait", "ask, blocked", "take"},
+		"silent clients": {
+			all(inBoth(withNetwork(lost)), inBoth(justBack), inBoth(func(g *groupFacts) { g.hasGateway = false })), "wait", "fence", "soon",
+		},
+		"a start":                      {func(f *facts) { f.Active = false }, "wait", "ask, blocked", "take"},
+		"the second to fence":          {all(second, dueFor(fenceTimeout+detect-1)), "wait", "ask", "take"},
+		"the same for its time":        {all(second, dueFor(fenceTimeout+detect)), "wait", "fence", "take"},
+		"the last resort":              {all(inBoth(unhealthy), func(f *facts) { f.Wants = false }), "wait", "ask", "take"},
+		"unhealthy, and an offer":      {all(inA(unhealthy), inBoth(offered)), "wait", "fence", "take except [a]"},
+		"unhealthy, and just released": {all(inA(unhealthy), inBoth(justReleased)), "wait", "fence", "take except [a]"},
+		"one way":                      {oneWay, "wait", "wait", "take"},
+		"one way, and a holder":        {all(oneWay, inBoth(sighted(seen))), "wait", "wait", "wait"},
+	} {
+		for mode, want := range map[pair.Mode]string{pair.Confirm: c.confirm, pair.Fence: c.fence, pair.Available: c.available} {
+			f := crashed(mode)
+			c.change(&f)
+			d := decide(f)
+			if d.brief() != want || d.action == askDevice && d.waits.Code == "" {
+				t.Errorf("%s in the mode %s: %s (%+v), want %s", name, mode, d.brief(), d, want)
+			}
+			if strings.Contains(d.reason+d.waits.Text, "one direction") != f.OneWay {
+				t.Errorf("%s in the mode %s: %+v", name, mode, d)
+			}
+		}
+	}
+}
+
+func TestForecastIgnoresThePresentRoleAndContact(t *testing.T) {
+	f := crashed(pair.Fence)
+	all(oneWay, second, inBoth(unwanted), inBoth(sighted(seen)), inA(withNetwork(lost)))(&f)
+	f.Restarts = true
+	f.Wants = false
+	f.Lacks = nil
+	if a, b := forecast(f, f.groups[0]), forecast(f, f.groups[1]); !errors.Is(a, errCutOff) || b != nil {
+		t.Errorf("the forecasts are %v and %v", a, b)
+	}
+	unable(&f)
+	if err := forecast(f, f.groups[1]); !errors.Is(err, errTest) {
+		t.Errorf("the forecast is %v", err)
+	}
+}
+
+func TestWhyRelease(t *testing.T) {
+	downFor := func(d time.Duration) change { return inA(func(g *groupFacts) { g.downFor = d }) }
+	silentFor := func(d time.Duration) change { return func(f *facts) { f.Silent = d } }
+	rival := func(more time.Duration) change {
+		return func(f *facts) { f.groups[0].rivalFor = turn(*f, f.groups[0]) + more }
+	}
+	for name, c := range map[string]struct {
+		change   change
+		releases bool
+	}{
+		"a lost network":               {all(inA(withNetwork(lost)), downFor(time.Hour)), false},
+		"no link":                      {all(inA(unplugged), downFor(detect/2), silentFor(detect/2)), true},
+		"no link for a moment":         {all(inA(unplugged), downFor(detect/2-1)), false},
+		"no link, and a crossover":     {all(inA(unplugged), downFor(time.Hour), silentFor(0)), false},
+		"a rival":                      {rival(0), true},
+		"a rival before its turn":      {rival(-1), false},
+		"a rival in contact":           {all(rival(0), inContact), false},
+		"a rival without a lease":      {all(rival(0), inA(func(g *groupFacts) { g.Holds = false })), false},
+		"an offer":                     {inA(offered), false},
+		"unhealthy":                    {inA(unhealthy), false},
+		"unhealthy, and an offer":      {all(inA(unhealthy), inA(offered)), true},
+		"the same in a frozen cluster": {all(inA(unhealthy), inA(offered), inA(func(g *groupFacts) { g.Frozen = true })), false},
+	} {
+		for _, mode := range pair.Modes() {
+			f := crashed(mode)
+			all(inA(holding), c.change)(&f)
+			if why := whyRelease(f, f.groups[0]); (why != "") != (c.releases && mode == pair.Available) {
+				t.Errorf("%s in the mode %s: %q", name, mode, why)
+			}
+		}
+	}
+}
+
+func TestTurnsDifferAndEndWithinFiveDetects(t *testing.T) {
+	turns := []time.Duration{0}
+	for _, wasCutOff := range []bool{true, false} {
+		for _, host := range []struct{ challenger, lower bool }{{true, false}, {true, true}, {false, false}} {
+			f := facts{Status: pair.Status{Lower: host.lower}, detect: detect}
+			own := turn(f, groupFacts{Group: pair.Group{Challenger: host.challenger}, wasCutOff: wasCutOff})
+			if own <= slices.Max(turns)+probeInterval(detect) || own+probeInterval(detect) > 5*detect {
+				t.Errorf("%+v, cut off: %t: the turn comes after %s, and those before after %s", host, wasCutOff, own, turns)
+			}
+			turns = append(turns, own)
+		}
+	}
+}
+
+func TestMustSuspend(t *testing.T) {
+	for name, c := range map[string]struct {
+		change             change
+		confirm, available bool
+	}{
+		"a stuck switchover":  {all(), true, true},
+		"beside a held group": {inB(holding), false, true},
+		"a holder":            {inA(holding), false, false},
+		"a finished one":      {inA(func(g *groupFacts) { g.PeerLeads = true }), false, false},
+		"a working disk":      {func(f *facts) { f.DiskHangs = false }, false, false},
+		"a silent peer":       {func(f *facts) { f.Silent = detect }, false, false},
+		"once more":           {func(f *facts) { f.Active = false }, false, false},
+	} {
+		for mode, want := range map[pair.Mode]bool{pair.Confirm: c.confirm, pair.Available: c.available} {
+			f := crashed(mode)
+			f.DiskHangs = true
+			f.groups[0].Keeps = true
+			all(inContact, c.change)(&f)
+			if mustSuspend(f) != want {
+				t.Errorf("%s in the mode %s: want %t", name, mode, want)
+			}
+		}
+	}
+}

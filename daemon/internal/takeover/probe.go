@@ -1,0 +1,109 @@
+package takeover
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/internal/lan"
+	"github.com/vipd/vipd/vip"
+)
+
+// probeInterval is the time between two probes for a VIP while their result does not change.
+func probeInterval(detect time.Duration) time.Duration {
+	return min(max(detect/2, 250*time.Millisecond), time.Second)
+}
+
+// asker sends the requests of one step.
+type asker struct {
+	*Host
+	peerMACs []string
+	urgent   bool // a takeover waits for the answers
+}
+
+func (a asker) isPeer(mac net.HardwareAddr) bool { return slices.Contains(a.peerMACs, mac.String()) }
+
+// ask returns who answers, or nil. A host that cannot ask must not keep the service down.
+func (a asker) ask(ctx context.Context, q lan.Question) net.HardwareAddr {
+	if !a.Pace(ctx, q.Link, a.urgent) {
+		return nil
+	}
+	mac, err := a.Network.Ask(q)
+	if !q.VIP {
+		return mac
+	}
+	failedBefore := a.probeFails.Swap(err != nil)
+	if err != nil && !failedBefore {
+		a.Log.Warn("cannot check for duplicate addresses", zap.Error(err))
+	}
+	return mac
+}
+
+// probe looks for the peer among those who answer for a group's VIPs on one segment. Any other machine is left to the
+// duplicate check.
+type probe struct {
+	segmentKey
+	vips []netip.Addr
+	next int // the VIP to ask for, which changes after each miss: the peer may lack some
+
+	mac         net.HardwareAddr // that has answered last; nil after a miss
+	misses      int              // in a row
+	everSeen    bool
+	verified    time.Time // when the network was last found not to answer in the peer's name
+	intercepted time.Time // when it was last found to
+	due         time.Time // see [Host.audit]
+}
+
+// interceptionTime is how long a probe trusts its finding about the network while the peer is in contact.
+const interceptionTime = time.Minute
+
+// look reports whether the peer answers. It makes sure of that if it has not within maxAge.
+func (p *probe) look(ctx context.Context, a asker, offer bool, maxAge time.Duration) bool {
+	q := lan.Question{Link: p.link, Target: p.vips[p.next%len(p.vips)], Counts: a.isPeer, VIP: true, Offer: offer}
+	p.mac = p.find(ctx, a, q)
+	if p.mac != nil && time.Since(p.verified) > maxAge {
+		p.verify(ctx, a, q)
+	}
+	if p.mac == nil {
+		p.misses++
+		p.next++
+		return false
+	}
+	p.misses = 0
+	p.everSeen = true
+	return true
+}
+
+// find asks the peer itself, since a switch with ARP suppression answers a broadcast in the name of a dead host.
+func (p *probe) find(ctx context.Context, a asker, q lan.Question) net.HardwareAddr {
+	if time.Since(p.intercepted) < interceptionTime {
+		return nil
+	}
+	q.To = p.mac
+	if q.To == nil {
+		q.To = a.ask(ctx, q)
+	}
+	if q.To == nil {
+		return nil
+	}
+	return a.ask(ctx, q)
+}
+
+// verify discards the answer if the network also gives it for a request that reaches nobody. One such reply proves
+// nothing, since it may be meant for another request.
+func (p *probe) verify(ctx context.Context, a asker, q lan.Question) {
+	q.To = lan.Nobody()
+	for range vip.Questions {
+		if a.ask(ctx, q) == nil {
+			p.verified = time.Now()
+			return
+		}
+	}
+	p.intercepted = time.Now()
+	p.mac = nil
+	p.everSeen = false
+}

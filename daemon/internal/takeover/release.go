@@ -1,0 +1,53 @@
+package takeover
+
+import (
+	"slices"
+	"time"
+
+	"github.com/vipd/vipd/internal/pair"
+)
+
+// whyRelease says why this host gives a group up without a switchover, or returns "" (Rule "let go"). It does so only
+// for a cause of its own, or for a peer that can serve.
+func whyRelease(f facts, g groupFacts) string {
+	switch {
+	case f.Mode != pair.Available, !g.Holds:
+		return ""
+	case g.linkDown != nil && min(g.downFor, f.Silent) >= f.detect/2:
+		return g.linkDown.Error()
+	case !f.isApart():
+		return ""
+	case g.rivalFor >= turn(f, g):
+		return f.Peer.Name + " answers for the VIP too"
+	case !g.Healthy && !g.Frozen && g.offered:
+		return f.Peer.Name + " is healthy, and this host is not"
+	}
+	return ""
+}
+
+// turn returns for how long a holder keeps a VIP for which its peer answers too (Rule "turns", model/rivals.pml). The two
+// never have the same turn, since one of them at least is a challenger. The one that has served goes last.
+func turn(f facts, g groupFacts) time.Duration {
+	turns := 1
+	switch {
+	case !g.Challenger:
+		turns += 2
+	case f.Lower:
+		turns++
+	}
+	if !g.wasCutOff {
+		turns += 3
+	}
+	return time.Duration(turns) * probeInterval(f.detect) * 7 / 5
+}
+
+// mustSuspend reports whether this host falls silent, because it keeps a vote that it can neither use nor give away (Rule
+// "contact"). In the mode available it does so even if it holds other groups, which the peer then takes by itself.
+func mustSuspend(f facts) bool {
+	if !f.DiskHangs || !f.Active || f.Silent >= f.detect {
+		return false
+	}
+	isStuck := slices.ContainsFunc(f.groups, func(g groupFacts) bool { return g.Keeps && !g.Holds && !g.PeerLeads })
+	holdsOthers := slices.ContainsFunc(f.groups, func(g groupFacts) bool { return g.Holds })
+	return isStuck && (f.Mode == pair.Available || !holdsOthers)
+}

@@ -1,0 +1,76 @@
+package takeover
+
+import (
+	"context"
+	"slices"
+
+	"github.com/vipd/vipd/daemon/internal/conf"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/readiness"
+)
+
+// findings are what the last step has found for others to read.
+type findings struct {
+	waits     diag.Diagnostic // what a takeover waits for; the zero value if none is due
+	unchecked []diag.Diagnostic
+	obstacles []readiness.Problem
+}
+
+// publish replaces the findings, and tells the peer what this host sees.
+func (h *Host) publish(f facts, waits diag.Diagnostic) {
+	name := h.File().Node.Name
+	found := findings{waits: waits}
+	for i, g := range f.groups {
+		err := forecast(f, g)
+		h.watches[i].blocked = err != nil
+		hasHolder := g.Holds || g.PeerLeads || f.OneWay
+		if err != nil && hasHolder && f.Silent < f.detect {
+			d := diag.CannotTakeOver(name, err.Error(), hint.Of(err))
+			found.obstacles = append(found.obstacles, readiness.Problem{Diagnostic: d, Effect: readiness.NoHold, Groups: []string{g.Name}})
+		}
+	}
+	sight := h.sight(f.Status)
+	if h.expectsProbes(f.Mode, sight.Blind) {
+		found.unchecked = append(found.unchecked, diag.PairWithoutCheck(name))
+	}
+	if h.expectsProbes(f.Mode, f.Theirs.Blind) && f.Silent < f.detect {
+		found.unchecked = append(found.unchecked, diag.PairWithoutCheck(f.Peer.Name))
+	}
+	h.found.Store(&found)
+	h.Votes.Tell(sight)
+}
+
+// expectsProbes reports whether the file suggests that the probes work for one of some groups. Behind a load balancer or
+// in a cloud they cannot, and nothing can be done about a warning.
+func (h *Host) expectsProbes(mode pair.Mode, groups []string) bool {
+	return mode == pair.Available && slices.ContainsFunc(h.watches, func(w *watch) bool {
+		return slices.Contains(groups, w.status.Name) && !conf.IsUnchecked(w.cfg)
+	})
+}
+
+func (h *Host) diagnose() []diag.Diagnostic {
+	found := h.found.Load()
+	if found == nil {
+		return nil
+	}
+	if found.waits.Code != "" && h.stillWaits() {
+		return append([]diag.Diagnostic{found.waits}, found.unchecked...)
+	}
+	return slices.Clone(found.unchecked)
+}
+
+// stillWaits reports false as soon as the peer is back or this host has taken over, which the next step may notice later.
+func (h *Host) stillWaits() bool {
+	s := h.Votes.Status()
+	return len(s.Lacks) > 0 && facts{Status: s, detect: h.Detect()}.isApart()
+}
+
+// Obstacles returns what would keep this host from taking over, for its readiness report.
+func (h *Host) Obstacles(context.Context) []readiness.Problem {
+	if found := h.found.Load(); found != nil {
+		return found.obstacles
+	}
+	return nil
+}

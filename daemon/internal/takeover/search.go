@@ -1,0 +1,298 @@
+package takeover
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/lan"
+	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/wait"
+	"github.com/vipd/vipd/vip"
+)
+
+// While the peer is silent, a host looks for it on the networks of the VIPs, in rounds of [lan.Timeout].
+
+const (
+	// doubtfulQuestions is how many probes must fail after a silent peer has answered, or a few lost packets would do.
+	doubtfulQuestions = 6
+	// fenceQuestions is the same before a host is switched off.
+	fenceQuestions = 10
+	// packetGap is the average time between the probes of all groups while their results do not change.
+	packetGap = 200 * time.Millisecond
+	// verifyInterval limits how long a network that answers in the name of a dead peer can delay a takeover.
+	verifyInterval = 2 * time.Second
+)
+
+// search is the state of one silence of the peer.
+type search struct {
+	contact  int64           // see [pair.Status]
+	failure  diag.Diagnostic // of the last attempt to take over
+	rounds   int             // in a row, without a pause
+	ended    time.Time       // the last round
+	hurry    bool            // the next round asks again for all that this host is about to take
+	doubtful bool            // the peer has answered for a VIP when a dead one's gate would have closed
+	due      time.Time       // see [facts]
+	turn     int             // see [Host.sample]
+}
+
+// isFresh reports whether the probes are recent enough to act on.
+func (s search) isFresh() bool {
+	return s.rounds >= vip.Questions && time.Since(s.ended) <= 2*lan.Timeout
+}
+
+// sightings is a group's part of a [search].
+type sightings struct {
+	misses   int       // in a row
+	lastSeen time.Time // zero if the peer was not seen
+	probed   time.Time // the last probe
+	next     time.Time // the next one; no later than the last while the result is inconclusive
+
+	rivalSince  time.Time // zero unless both hosts hold
+	rivalCutOff bool      // see [groupFacts]
+}
+
+// needed returns how many probes must fail.
+func (h *Host) needed(mode pair.Mode) int {
+	switch {
+	case !h.search.doubtful:
+		return vip.Questions
+	case mode == pair.Fence:
+		return fenceQuestions
+	}
+	return doubtfulQuestions
+}
+
+// sighting says whether the peer serves a group.
+func (h *Host) sighting(w *watch, s pair.Status) sighting {
+	switch {
+	case s.OneWay && slices.Contains(s.Theirs.Holds, w.status.Name):
+		return seen
+	case s.OneWay:
+		return absent
+	case !w.canProbe(s):
+		return unchecked
+	case w.misses >= h.needed(s.Mode):
+		return absent
+	case h.search.doubtful && !w.lastSeen.IsZero():
+		return seen
+	}
+	return unsure
+}
+
+func (w *watch) canProbe(s pair.Status) bool {
+	return len(w.probes) > 0 && len(s.PeerMACs) > 0 && w.linkDown == nil
+}
+
+func (h *Host) seeks(s pair.Status) bool {
+	return slices.ContainsFunc(h.watches, func(w *watch) bool { return w.isWanted(s) })
+}
+
+// isInconclusive reports whether the next round should follow at once.
+func (h *Host) isInconclusive(s pair.Status) bool {
+	isUnsure := slices.ContainsFunc(h.probed(s), func(w *watch) bool { return !w.status.Holds && !w.next.After(w.probed) })
+	isFading := slices.ContainsFunc(h.watches, func(w *watch) bool { return w.network == fading && w.linkDown == nil })
+	return isUnsure || isFading
+}
+
+// probed returns the groups in which the peer's answer matters.
+func (h *Host) probed(s pair.Status) []*watch {
+	seeks := h.seeks(s)
+	return slices.DeleteFunc(slices.Clone(h.watches), func(w *watch) bool {
+		matters := seeks
+		if w.status.Holds {
+			matters = s.Mode == pair.Available && s.Silent >= h.Detect()
+		}
+		return !matters || s.OneWay || !w.canProbe(s)
+	})
+}
+
+// round sends the probes that are due. It takes [lan.Timeout] even if it cannot ask, so that a process that was stalled
+// hears from its peer first.
+func (h *Host) round(ctx context.Context, s pair.Status) {
+	probed := h.probed(s)
+	due := slices.DeleteFunc(slices.Clone(probed), func(w *watch) bool {
+		again := h.search.hurry && !w.status.Holds && w.misses > 0
+		return !again && time.Now().Before(w.next)
+	})
+	a := asker{Host: h, peerMACs: s.PeerMACs, urgent: h.search.hurry || s.Silent < 3*h.Detect()}
+	if len(due) == 0 && !h.search.hurry {
+		h.checkSegments(ctx, a, s, false)
+		return
+	}
+	if time.Since(h.search.ended) > lan.Timeout/2 || !h.search.hurry {
+		h.search.rounds = 0
+	}
+	found := h.lookAll(ctx, a, s, due)
+	h.search.rounds++
+	for _, w := range due {
+		h.note(w, s, slices.Contains(found, w), len(probed))
+	}
+	h.checkSegments(ctx, a, s, h.search.hurry && h.search.rounds == 1)
+	h.search.ended = time.Now()
+}
+
+// lookAll returns the groups for which the peer answers.
+func (h *Host) lookAll(ctx context.Context, a asker, s pair.Status, due []*watch) (found []*watch) {
+	maxAge := verifyInterval
+	if s.Silent < h.Detect() { // a hung peer's gate is still open
+		maxAge = forever
+	}
+	asked := h.sample(due)
+	answered := make([]bool, len(asked))
+	var looking sync.WaitGroup
+	for i, w := range asked {
+		offers := s.Mode == pair.Available && w.status.Healthy && !w.status.Holds && !w.blocked
+		looking.Go(func() {
+			answered[i] = w.look(ctx, a, offers, maxAge)
+		})
+	}
+	wait.Sleep(ctx, lan.Timeout)
+	looking.Wait()
+	for i, w := range asked {
+		if answered[i] {
+			found = append(found, w)
+		}
+	}
+	if len(asked) < len(due) && len(found) > 0 {
+		return due
+	}
+	return found
+}
+
+// sample returns the groups to probe. Under vip.announce_rate, one after the other stands for all until the peer has
+// been seen: the probes of many groups would delay a failover by seconds.
+func (h *Host) sample(due []*watch) []*watch {
+	limited := slices.ContainsFunc(due, func(w *watch) bool { return w.cfg.VIP.AnnounceRate > 0 })
+	holds := slices.ContainsFunc(due, func(w *watch) bool { return w.status.Holds })
+	if !limited || holds || h.search.doubtful || len(due) <= vip.Questions {
+		return due
+	}
+	h.search.turn++
+	return []*watch{due[h.search.turn%len(due)]}
+}
+
+// look reports whether the peer answers on any of the group's segments.
+func (w *watch) look(ctx context.Context, a asker, offers bool, maxAge time.Duration) bool {
+	answered := make([]bool, len(w.probes))
+	var looking sync.WaitGroup
+	for i, p := range w.probes {
+		looking.Go(func() { answered[i] = p.look(ctx, a, offers, maxAge) })
+	}
+	looking.Wait()
+	return slices.Contains(answered, true)
+}
+
+// note records the result of a probe, one of so many groups'.
+func (h *Host) note(w *watch, s pair.Status, answered bool, groups int) {
+	now := time.Now()
+	w.probed = now
+	w.next = now.Add(max(probeInterval(h.Detect()), time.Duration(groups)*packetGap) - lan.Timeout)
+	if answered {
+		w.misses = 0
+		w.lastSeen = now
+		h.search.doubtful = h.search.doubtful || s.Silent >= h.Detect()
+	} else {
+		w.misses++
+	}
+	if w.status.Holds {
+		h.noteRival(w, s)
+		return
+	}
+	inconclusive := w.misses < h.needed(s.Mode) && (!answered || !h.search.doubtful)
+	if inconclusive {
+		w.next = now
+	}
+}
+
+// noteRival follows a peer that holds too. When that has gone, the neighbours may still point at it.
+func (h *Host) noteRival(w *watch, s pair.Status) {
+	switch {
+	case w.misses == 0 && w.rivalSince.IsZero():
+		w.rivalSince = w.lastSeen
+		w.rivalCutOff = w.wasCutOff(h.Detect())
+	case w.misses == 0:
+		last := w.rivalSince.Add(turn(facts{Status: s, detect: h.Detect()}, h.groupFacts(w, s)) - lan.Timeout)
+		if last.Before(w.next) {
+			w.next = last
+		}
+	case w.rivalSince.IsZero():
+	case w.misses == 1:
+		w.Announce()
+	case w.misses >= vip.Questions:
+		w.rivalSince = time.Time{}
+	}
+}
+
+// checkSegments renews the evidence that is a second old or fading, or with now all. The probes that were sent without a
+// network prove nothing.
+func (h *Host) checkSegments(ctx context.Context, a asker, s pair.Status, now bool) {
+	if s.Mode == pair.Confirm {
+		return
+	}
+	began := time.Now()
+	for _, w := range h.watches {
+		for _, segment := range w.segments {
+			isOld := now && segment.asked.Before(began) || time.Since(segment.asked) >= time.Second
+			isFading := segment.evidence() == fading && segment.asked.Before(began)
+			if w.linkDown == nil && (isOld || isFading) {
+				segment.check(ctx, a)
+			}
+			if w.status.Holds && time.Now().After(segment.nextSurvey) {
+				segment.survey(ctx, a, h.isOwn(s))
+			}
+		}
+		was := w.network
+		w.network = w.evidence()
+		if w.network == lost || was == lost {
+			w.troubled = time.Now()
+		}
+		isBack := w.network == reachable && (was == lost || was == fading)
+		if !w.status.Holds && (isBack || w.linkDown != nil) {
+			w.misses = 0
+			w.next = time.Time{}
+		}
+	}
+}
+
+// listen lets an unhealthy holder hear the offers of a peer that it cannot reach.
+func (h *Host) listen(ctx context.Context, w *watch, s pair.Status) {
+	if s.Mode != pair.Available || !w.status.Holds || w.status.Healthy {
+		w.endListening()
+		return
+	}
+	if w.stopListening != nil {
+		return
+	}
+	ctx, w.stopListening = context.WithCancel(ctx)
+	for _, p := range w.probes {
+		vips := p.vips
+		h.listening.Go(func() {
+			for ctx.Err() == nil {
+				mac, _ := h.Network.AwaitOffer(ctx, p.link, vips) // after an error this host keeps holding
+				if slices.Contains(s.PeerMACs, mac.String()) {
+					w.offered.Store(new(time.Now()))
+				}
+				wait.Sleep(ctx, time.Second)
+			}
+		})
+	}
+}
+
+func (w *watch) endListening() {
+	if w.stopListening != nil {
+		w.stopListening()
+		w.stopListening = nil
+	}
+}
+
+// isOffered is [groupFacts.offered].
+func (w *watch) isOffered(s pair.Status) bool {
+	if s.OneWay {
+		return slices.Contains(s.Theirs.Healthy, w.status.Name)
+	}
+	at := w.offered.Load()
+	return at != nil && time.Since(*at) < 2*time.Second
+}

@@ -1,0 +1,121 @@
+package takeover
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/vipd/vipd/internal/lan"
+	"github.com/vipd/vipd/internal/wait"
+	"github.com/vipd/vipd/vip"
+)
+
+// evidence says whether this host reaches other machines on a network.
+type evidence int
+
+const (
+	unknown evidence = iota // none has ever answered
+	lost                    // those that have answered before do not
+	fading                  // too few requests have failed to say that
+	reachable
+)
+
+const (
+	maxReferences = vip.Questions
+	// auditInterval is how often a host tests what a takeover would need.
+	auditInterval = 10 * time.Second
+)
+
+// segmentKey names one family on one interface.
+type segmentKey struct {
+	link string
+	is6  bool
+}
+
+// segment is a network of clients. Its references are machines there that have answered this host, other than its peer.
+type segment struct {
+	segmentKey
+	references []netip.Addr // the next one to ask is first
+	gateway    netip.Addr   // if that is among them
+	misses     int          // in a row
+	asked      time.Time
+
+	surveys    int
+	nextSurvey time.Time
+}
+
+func (s *segment) evidence() evidence {
+	switch {
+	case len(s.references) == 0:
+		return unknown
+	case s.misses >= vip.Questions:
+		return lost
+	case s.misses > 0:
+		return fading
+	}
+	return reachable
+}
+
+// check asks one reference.
+func (s *segment) check(ctx context.Context, a asker) {
+	if len(s.references) == 0 {
+		return
+	}
+	if s.answers(ctx, a, s.references[0]) {
+		s.misses = 0
+	} else {
+		s.misses++
+		s.references = append(s.references[1:], s.references[0])
+	}
+	s.asked = time.Now()
+}
+
+func (s *segment) answers(ctx context.Context, a asker, ip netip.Addr) bool {
+	isOther := func(mac net.HardwareAddr) bool { return !a.isPeer(mac) }
+	return a.ask(ctx, lan.Question{Link: s.link, Target: ip, Counts: isOther}) != nil
+}
+
+// try makes a machine the first reference if it answers.
+func (s *segment) try(ctx context.Context, a asker, n lan.Neighbour) {
+	if !s.answers(ctx, a, n.Addr) {
+		return
+	}
+	if n.Gateway {
+		s.gateway = n.Addr
+	}
+	others := slices.DeleteFunc(s.references, func(ip netip.Addr) bool { return ip == n.Addr })
+	if len(others) >= maxReferences {
+		oldest := slices.IndexFunc(others, func(ip netip.Addr) bool { return ip != s.gateway })
+		others = slices.Delete(others, oldest, oldest+1)
+	}
+	s.references = slices.Insert(others, 0, n.Addr)
+	s.misses = 0
+}
+
+// survey tries one more of the kernel's neighbours, while the references are few or silent.
+func (s *segment) survey(ctx context.Context, a asker, isOwn func(netip.Addr) bool) {
+	s.nextSurvey = time.Now().Add(wait.Backoff(s.surveys, time.Second, auditInterval))
+	candidates := slices.DeleteFunc(a.Network.Neighbours(s.link, s.is6), func(n lan.Neighbour) bool {
+		isKnown := n.Addr == s.gateway || !n.Gateway && slices.Contains(s.references, n.Addr)
+		isNeeded := n.Gateway || len(s.references) < maxReferences || s.misses > 0
+		return isKnown || !isNeeded || isOwn(n.Addr) || a.isPeer(n.MAC)
+	})
+	if len(candidates) > 0 {
+		s.try(ctx, a, candidates[s.surveys%len(candidates)])
+	}
+	s.surveys++
+}
+
+// forgetDeparted drops silent references on a network that is known to work, except the present gateway.
+func (s *segment) forgetDeparted(network lan.Network) {
+	if s.evidence() != lost {
+		return
+	}
+	isGateway := func(n lan.Neighbour) bool { return n.Gateway && n.Addr == s.gateway }
+	if !slices.ContainsFunc(network.Neighbours(s.link, s.is6), isGateway) {
+		s.gateway = netip.Addr{}
+	}
+	s.references = slices.DeleteFunc(s.references, func(ip netip.Addr) bool { return ip != s.gateway })
+}

@@ -1,0 +1,221 @@
+package takeover
+
+import (
+	"cmp"
+	"context"
+	"net/netip"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/lan"
+	"github.com/vipd/vipd/internal/pair"
+)
+
+// watch is what this host has observed for one group with VIPs.
+type watch struct {
+	*Group
+	status pair.Group
+	cfg    *config.Config // from which the next three follow
+
+	probes   []*probe
+	segments []*segment
+	linkDown error
+
+	downSince time.Time
+	network   evidence  // at the end of the last round
+	troubled  time.Time // when the link was last down, or the network lost
+	released  time.Time // for a healthy peer
+	blocked   bool      // by the last [forecast]
+	blind     bool      // see [pair.Sight]
+	cutOff    *segment  // see [Group.SetCutOff]
+	sightings
+
+	offered       atomic.Pointer[time.Time]
+	stopListening context.CancelFunc // for offers; nil unless this host does
+}
+
+// links caches the state of the interfaces for one step.
+type links struct {
+	network        lan.Network
+	uplink, toPeer string // the last ones that had such a route
+	states         map[string]lan.Link
+	read           time.Time
+}
+
+func (l *links) reset(peer netip.Addr) {
+	uplink, toPeer := l.network.Paths(peer)
+	l.uplink = cmp.Or(uplink, l.uplink)
+	l.toPeer = cmp.Or(toPeer, l.toPeer)
+	l.states = make(map[string]lan.Link)
+	l.read = time.Now()
+}
+
+func (l *links) state(name string) lan.Link {
+	if _, known := l.states[name]; !known {
+		l.states[name] = l.network.Link(name)
+	}
+	return l.states[name]
+}
+
+// check returns nil if an interface can carry clients' packets.
+func (l *links) check(name string, ignoreCarrier bool) error {
+	switch state := l.state(name); {
+	case name == "":
+		return hint.New("it has no route", "see `ip route` there")
+	case !state.Up:
+		return hint.New(name+" is down", "see `ip link` there")
+	case !state.Carrier && !ignoreCarrier:
+		return hint.New(name+" has no carrier", "check the cable and the switch port")
+	}
+	return nil
+}
+
+// refresh brings the watches in line with the groups, and reads the interfaces if they are older than maxAge.
+func (h *Host) refresh(s pair.Status, maxAge time.Duration) {
+	reread := time.Since(h.links.read) >= maxAge
+	if reread {
+		h.links.reset(addressOf(s.Peer))
+	}
+	var current []*watch
+	for _, g := range h.Groups() {
+		cfg := g.Active()
+		i := slices.IndexFunc(s.Groups, func(status pair.Group) bool { return status.Name == cfg.Group })
+		if i < 0 {
+			continue
+		}
+		w := h.watchOf(g)
+		w.setStatus(s.Groups[i])
+		if reread || w.cfg != cfg {
+			w.cfg = cfg
+			h.examine(w, s)
+		}
+		current = append(current, w)
+	}
+	for _, w := range h.watches {
+		if !slices.Contains(current, w) {
+			w.end()
+		}
+	}
+	h.watches = current
+}
+
+func addressOf(peer pair.Host) netip.Addr {
+	address, _ := netip.ParseAddrPort(peer.Address) // Raft dials it
+	return address.Addr()
+}
+
+func (h *Host) watchOf(g *Group) *watch {
+	for _, w := range h.watches {
+		if w.Group == g {
+			return w
+		}
+	}
+	return &watch{Group: g}
+}
+
+func (w *watch) setStatus(status pair.Group) {
+	if status.Holds != w.status.Holds {
+		w.sightings = sightings{}
+	}
+	w.status = status
+}
+
+// end undoes all that the watch has told others.
+func (w *watch) end() {
+	w.endListening()
+	w.setCutOff(nil)
+}
+
+// examine finds the networks of a group's clients, and whether this host is attached to any. Those of a VIP on lo, and of
+// a group without an address, are behind the default route or on the peer's network.
+func (h *Host) examine(w *watch, s pair.Status) {
+	var keys []segmentKey
+	var problems []error
+	vips := make(map[segmentKey][]netip.Addr)
+	attach := func(key segmentKey, ignoreCarrier bool) {
+		problems = append(problems, h.links.check(key.link, ignoreCarrier))
+		if h.links.state(key.link).Ethernet && !slices.Contains(keys, key) {
+			keys = append(keys, key)
+		}
+	}
+	attachRouted := func(ignoreCarrier bool) { // the uplink may be a management network, and the other a crossover cable
+		for _, link := range []string{h.links.toPeer, h.links.uplink} {
+			attach(segmentKey{link, addressOf(s.Peer).Is6()}, ignoreCarrier)
+		}
+	}
+	for _, a := range w.cfg.VIP.Addresses {
+		if h.links.state(a.Interface).Virtual {
+			attachRouted(a.IgnoreCarrier)
+			continue
+		}
+		key := segmentKey{a.Interface, a.Prefix.Addr().Is6()}
+		attach(key, a.IgnoreCarrier)
+		if w.cfg.VIP.Announce && !w.cfg.VIP.NoDuplicateCheck {
+			vips[key] = append(vips[key], a.Prefix.Addr())
+		}
+	}
+	if len(w.cfg.VIP.Addresses) == 0 {
+		attachRouted(false)
+	}
+	w.noteLinks(problems)
+	w.setProbes(keys, vips)
+	w.segments = nil
+	for _, key := range keys {
+		w.segments = append(w.segments, h.segment(key))
+	}
+}
+
+func (h *Host) segment(key segmentKey) *segment {
+	if h.segments[key] == nil {
+		h.segments[key] = &segment{segmentKey: key}
+	}
+	return h.segments[key]
+}
+
+// noteLinks records the problem of each interface. One that has none is enough.
+func (w *watch) noteLinks(problems []error) {
+	if w.linkDown != nil { // until some time after the last look
+		w.troubled = time.Now()
+	}
+	if slices.Contains(problems, nil) {
+		w.linkDown = nil
+		return
+	}
+	if w.linkDown == nil {
+		w.downSince = time.Now()
+	}
+	w.linkDown = problems[0]
+	w.troubled = time.Now()
+}
+
+func (w *watch) setProbes(keys []segmentKey, vips map[segmentKey][]netip.Addr) {
+	earlier := w.probes
+	w.probes = nil
+	for _, key := range keys {
+		if len(vips[key]) == 0 {
+			continue
+		}
+		p := &probe{segmentKey: key}
+		if i := slices.IndexFunc(earlier, func(p *probe) bool { return p.segmentKey == key }); i >= 0 {
+			p = earlier[i]
+		}
+		p.vips = vips[key]
+		w.probes = append(w.probes, p)
+	}
+}
+
+// evidence returns the best of the group's segments.
+func (w *watch) evidence() (best evidence) {
+	for _, s := range w.segments {
+		best = max(best, s.evidence())
+	}
+	return best
+}
+
+// wasCutOff is [pair.Sight.CutOff]. It outlasts the time that two hosts need to find each other.
+func (w *watch) wasCutOff(detect time.Duration) bool {
+	return time.Since(w.troubled) < 2*detect+2*time.Second
+}

@@ -1,0 +1,236 @@
+package takeover
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/internal/fence"
+	"github.com/vipd/vipd/internal/lan"
+	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/vip"
+)
+
+const (
+	detect       = 500 * time.Millisecond
+	fenceTimeout = 20 * time.Second
+)
+
+var (
+	theVIP   = netip.MustParseAddr("10.0.0.9")
+	gateway  = netip.MustParseAddr("10.0.0.1")
+	peerMAC  = net.HardwareAddr{2, 0, 0, 0, 0, 1}
+	otherMAC = net.HardwareAddr{2, 0, 0, 0, 0, 2}
+)
+
+// world is a standby with one group and a gateway. Its peer has served, and falls silent when the test begins.
+type world struct {
+	*Host
+	began time.Time
+	group *Group
+
+	mu     sync.Mutex
+	status pair.Status
+	own    pair.Group
+	cfg    *config.Config
+
+	heard      bool // the peer is not silent
+	answered   bool // it has the VIP
+	stranger   bool // another machine has
+	suppressed bool // the switch answers broadcasts in the peer's name
+	forged     bool // and all other requests too
+	probeFails bool
+	noGateway  bool
+	noCarrier  bool
+	crossover  bool // the hosts talk on another interface
+	off        bool
+	fenceFails bool
+
+	fenced   time.Duration // when, like the next two; 0 if not
+	tookOver time.Duration
+	released time.Duration
+	sight    pair.Sight
+	cutOff   error
+	sent     []time.Time
+}
+
+func (w *world) change(f func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	f()
+}
+
+func (w *world) after(d time.Duration, f func()) { time.AfterFunc(d, func() { w.change(f) }) }
+
+func (w *world) Status() pair.Status {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	s := w.status
+	own := w.own
+	own.PeerLeads = w.heard && !own.Holds
+	s.Groups = []pair.Group{own}
+	s.Wants = own.Gains && own.Healthy
+	if own.Gains && !own.Healthy {
+		s.LastResort = []string{""}
+	}
+	if own.Lacks {
+		s.Lacks = []string{""}
+	}
+	if !w.heard {
+		s.Silent = time.Since(w.began)
+	}
+	return s
+}
+
+func (w *world) Silence() (time.Duration, bool) { return w.Status().Silent, true }
+
+func (w *world) TakeOver(int64, string, ...string) error {
+	w.change(func() {
+		w.tookOver = time.Since(w.began)
+		w.hold()
+	})
+	return nil
+}
+
+func (w *world) Suspend() { w.Release("", "") }
+
+func (w *world) Release(string, string) {
+	w.change(func() {
+		w.released = time.Since(w.began)
+		w.own = pair.Group{Lacks: true}
+	})
+}
+
+func (w *world) Tell(s pair.Sight) { w.change(func() { w.sight = s }) }
+
+func (w *world) hold()        { w.own = pair.Group{Holds: true, Keeps: true, Healthy: true} }
+func (w *world) beUnhealthy() { w.own.Healthy = false }
+
+func (w *world) is(flag *bool) (set bool) {
+	w.change(func() { set = *flag })
+	return set
+}
+
+func (w *world) Link(string) lan.Link {
+	return lan.Link{Up: true, Carrier: !w.is(&w.noCarrier), Ethernet: true}
+}
+
+func (w *world) Paths(netip.Addr) (uplink, toPeer string) {
+	if w.is(&w.crossover) {
+		return "eth0", "eth1"
+	}
+	return "eth0", "eth0"
+}
+
+func (*world) Neighbours(string, bool) []lan.Neighbour {
+	return []lan.Neighbour{{Addr: gateway, Gateway: true}}
+}
+
+func (*world) AwaitOffer(ctx context.Context, _ string, _ []netip.Addr) (net.HardwareAddr, error) {
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+func (w *world) Ask(q lan.Question) (net.HardwareAddr, error) {
+	if q.VIP && w.is(&w.probeFails) {
+		return nil, errors.New("too many open files")
+	}
+	if mac := w.replyTo(q); mac != nil && q.Counts(mac) {
+		return mac, nil
+	}
+	time.Sleep(lan.Timeout)
+	return nil, nil
+}
+
+func (w *world) replyTo(q lan.Question) net.HardwareAddr {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.sent = append(w.sent, time.Now())
+	switch {
+	case !q.VIP && (q.Target != gateway || !w.noGateway), q.VIP && w.stranger:
+		return otherMAC
+	case !q.VIP:
+		return nil
+	case w.forged, w.suppressed && q.To == nil, w.answered && !slices.Equal(q.To, lan.Nobody()):
+		return peerMAC
+	}
+	return nil
+}
+
+func (w *world) file() (cfg *config.Config) {
+	w.change(func() { cfg = w.cfg })
+	return cfg
+}
+
+func (w *world) fence(context.Context, pair.Host) error {
+	w.change(func() { w.fenced = time.Since(w.began) })
+	if w.is(&w.fenceFails) {
+		return errors.New("no route to the BMC")
+	}
+	return nil
+}
+
+func newWorld(mode pair.Mode) *world {
+	w := &world{
+		status: pair.Status{Mode: mode, Peer: pair.Host{Name: "vm1"}, PeerMACs: []string{peerMAC.String()}, Active: true, First: true},
+		own:    pair.Group{Lacks: true, Gains: true, Healthy: true},
+		cfg:    new(config.Config),
+	}
+	w.cfg.VIP = vip.Config{Announce: true, Addresses: []vip.Address{{Prefix: netip.PrefixFrom(theVIP, 24), Interface: "eth0"}}}
+	if mode == pair.Fence {
+		w.cfg.Hooks.Agent = &fence.Device{Timeout: fenceTimeout}
+	}
+	w.group = &Group{
+		Active:    w.file,
+		Led:       func() bool { return true },
+		Served:    func(context.Context) bool { return true },
+		Announce:  func() {},
+		SetCutOff: func(err error) { w.change(func() { w.cutOff = err }) },
+		Fence:     w.fence,
+		IsOff:     func(context.Context, pair.Host) (bool, error) { return w.is(&w.off), nil },
+	}
+	w.Host = New(Config{
+		Votes:   w,
+		Detect:  func() time.Duration { return detect },
+		File:    w.file,
+		Groups:  func() []*Group { return []*Group{w.group} },
+		Network: w,
+		Pace:    func(context.Context, string, bool) bool { return true },
+		Log:     zap.NewNop(),
+	})
+	return w
+}
+
+func (w *world) runFor(t *testing.T, d time.Duration) {
+	ctx, cancel := context.WithTimeout(t.Context(), d)
+	defer cancel()
+	_ = w.Feature().Run(ctx)
+}
+
+// run lets a world run for two minutes after prepare, and then calls check.
+func run(t *testing.T, mode pair.Mode, prepare, check func(*world)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(mode)
+		w.heard = true
+		w.answered = true
+		w.runFor(t, 5*time.Second)
+
+		w.began = time.Now()
+		w.heard = false
+		w.answered = false
+		w.cfg = new(*w.cfg)
+		prepare(w)
+		w.runFor(t, 2*time.Minute)
+		check(w)
+	})
+}

@@ -1,0 +1,200 @@
+package election
+
+import (
+	"slices"
+	"time"
+
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/pair"
+)
+
+// What a host of a pair knows of its peer, and what it tells the peer and the daemon. Nothing here blocks.
+
+// lastContact returns the time of the last sign of the peer, in any group, or else of the start.
+func (p *pairing) lastContact(s *pairState) lease.Instant {
+	last := max(p.started, s.heard)
+	for _, g := range p.host.logs() {
+		last = max(last, p.lastContactIn(g, s))
+	}
+	return last
+}
+
+func (p *pairing) lastContactIn(g *raftGroup, s *pairState) lease.Instant {
+	heard, _ := g.protocol.LastHeard()
+	if s.mute { // acknowledging a heartbeat needs no disk
+		return heard
+	}
+	return max(heard, g.protocol.LastAcked(p.peer(s.Ledger)))
+}
+
+func (p *pairing) silentFor(s *pairState) time.Duration {
+	last := p.lastContact(s)
+	return p.host.cluster.now().Sub(last)
+}
+
+// isUnanswered reports whether this host's calls have failed for T although it has heard of its peer.
+func (p *pairing) isUnanswered(s *pairState) bool {
+	return s.calling != 0 && p.lastContact(s).Sub(s.calling) > p.host.cluster.detect()
+}
+
+// isOneWay is [pair.Status.OneWay]. After a takeover, its winner first gets the time to serve.
+func (p *pairing) isOneWay(s *pairState) bool {
+	n := p.host.cluster
+	current := s.consents && n.now().Sub(s.heard) < n.detect()
+	justDecided := s.decided != 0 && n.now().Sub(s.decided) < 2*n.detect()
+	return current && !justDecided && (s.standing.Unanswered || p.isUnanswered(s))
+}
+
+func (p *pairing) diskHangs() bool {
+	return slices.ContainsFunc(p.host.logs(), func(g *raftGroup) bool { return g.data.Condition().Hangs })
+}
+
+// heldGroups is [pair.Standing.Holds].
+func (p *pairing) heldGroups() (names []string) {
+	for _, g := range p.host.logs() {
+		if g.casting.hasVIPs() && g.casting.holds() {
+			names = append(names, g.group.Name)
+		}
+	}
+	return names
+}
+
+// isMute reports whether this host takes part in no exchange, so that its peer can take over (Rule "contact"): it can
+// neither vote nor use a vote.
+func (p *pairing) isMute() bool {
+	s := p.state.Load()
+	return p.diskHangs() && len(p.heldGroups()) == 0 && (!s.active || p.keepsNone(s))
+}
+
+// standing returns this host's own.
+func (p *pairing) standing(s *pairState) pair.Standing {
+	own := pair.Standing{Holds: p.heldGroups(), Outbid: s.outbid, Unanswered: p.isUnanswered(s), Sight: s.sight}
+	for _, g := range p.host.logs() {
+		if me := g.casting.reporter.reported(); g.casting.hasVIPs() && me.Able && me.Healthy {
+			own.Healthy = append(own.Healthy, g.group.Name)
+		}
+		if t := g.casting.tenures.lastTenure(); t.lasts() && slices.Contains(own.Holds, g.group.Name) {
+			own.Tenure = max(own.Tenure, t.Began)
+		}
+	}
+	return own
+}
+
+// standingOf returns the peer's. That of 0.6.0 follows from its tenures.
+func (p *pairing) standingOf(theirs pairReport) (peer pair.Standing) {
+	if theirs.Standing != nil {
+		return *theirs.Standing
+	}
+	for _, g := range p.host.logs() {
+		if t := theirs.Tenures[g.group.ID]; t.lasts() && g.casting.hasVIPs() {
+			peer.Holds = append(peer.Holds, g.group.Name)
+			peer.Tenure = max(peer.Tenure, t.Began)
+		}
+	}
+	peer.Healthy = peer.Holds
+	return peer
+}
+
+// Tell implements [pair.Votes].
+func (p *pairing) Tell(sight pair.Sight) {
+	if !p.state.Load().sight.Equal(sight) {
+		p.update(func(s *pairState) { s.sight = sight })
+		signal(p.due)
+	}
+}
+
+// keepsNone reports whether the ledger has all votes with the peer.
+func (p *pairing) keepsNone(s *pairState) bool {
+	return !slices.ContainsFunc(p.host.logs(), func(g *raftGroup) bool { return s.Ledger.Vote(g.group.ID).Keeper == string(g.self) })
+}
+
+// fencesFirst is [pair.Status.First]. The own ledger does not show that the peer lacks no vote, since a move may be
+// on its way. So the peer must have said so, after this host last led.
+func (p *pairing) fencesFirst(s *pairState) bool {
+	peer := p.peer(s.Ledger)
+	return p.host.cluster.self < peer || s.whole != 0 && s.Ledger.Agrees(s.theirs) && p.keepsNone(s) &&
+		!slices.ContainsFunc(p.host.logs(), func(g *raftGroup) bool { return g.protocol.LastAcked(peer) > s.whole })
+}
+
+// Silence implements [pair.Votes].
+func (p *pairing) Silence() (time.Duration, bool) {
+	if s, isPair := p.current(); isPair && !p.host.isRemoved() {
+		return p.silentFor(s), true
+	}
+	return 0, false
+}
+
+// Status implements [pair.Votes].
+func (p *pairing) Status() pair.Status {
+	s, isPair := p.current()
+	if !isPair || p.host.isRemoved() {
+		return pair.Status{Yielded: p.host.restore().Yielded}
+	}
+	n := p.host.cluster
+	peer := p.peer(s.Ledger)
+	_, m, _ := n.find(string(peer))
+	last := p.lastContact(s)
+	status := pair.Status{
+		Mode:      pair.ModeOf(s.Ledger.Voter),
+		Peer:      pair.Host{ID: m.ID, Name: m.Name, Address: m.Address},
+		Silent:    n.now().Sub(last),
+		Contact:   int64(last),
+		OneWay:    p.isOneWay(s),
+		Theirs:    s.standing,
+		First:     p.fencesFirst(s),
+		Lower:     n.self < peer,
+		Active:    s.active,
+		Yielded:   p.host.restore().Yielded,
+		DiskHangs: p.diskHangs(),
+		Unable:    p.checkAble(s),
+	}
+	needsLog := n.casting.lacks() && !n.casting.hasVIPs()
+	for _, g := range p.host.logs() {
+		status.Restarts = status.Restarts || g.protocol.AwaitsLeader()
+		status.PeerMACs = append(status.PeerMACs, g.casting.macsOf(peer)...)
+		own := p.groupStatus(g, s, needsLog)
+		if own.Lacks {
+			status.Lacks = append(status.Lacks, own.Name)
+		}
+		if !g.casting.hasVIPs() {
+			continue
+		}
+		status.Groups = append(status.Groups, own)
+		if own.Gains && own.Healthy {
+			status.Wants = true
+		} else if own.Gains {
+			status.LastResort = append(status.LastResort, own.Name)
+		}
+	}
+	status.Lacks = append(status.Lacks, p.lackedDormant(s)...)
+	return status
+}
+
+func (p *pairing) groupStatus(g *raftGroup, s *pairState, needsLog bool) pair.Group {
+	lacks := g.casting.lacks()
+	me := g.casting.reporter.reported()
+	fork := s.Ledger.Forks[g.group.ID]
+	return pair.Group{
+		Name:       g.group.Name,
+		Holds:      g.casting.holds(),
+		Keeps:      s.Ledger.Vote(g.group.ID).Keeper == string(g.self),
+		Lacks:      lacks,
+		Gains:      me.Able && (lacks || needsLog),
+		PeerLeads:  g.leader() == p.peer(s.Ledger),
+		Healthy:    me.Healthy,
+		Frozen:     g.machine.State().Frozen != nil,
+		Challenger: fork.Term > fork.Log.Term,
+	}
+}
+
+// lackedDormant names the dormant groups whose vote is with the peer. A change of members wakes them.
+func (p *pairing) lackedDormant(s *pairState) (names []string) {
+	n := p.host.cluster
+	st := n.machine.State()
+	for _, g := range st.Groups {
+		if st.Rests(g.ID) && s.Ledger.Vote(g.ID).Keeper != string(n.self) {
+			names = append(names, g.Name)
+		}
+	}
+	return names
+}

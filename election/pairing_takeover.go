@@ -1,0 +1,200 @@
+package election
+
+import (
+	"errors"
+	"slices"
+	"sync"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/report/event"
+)
+
+// A host takes all votes of its pair: from a silent peer, with the consent of one that cannot vote, or back from one that
+// has not served.
+
+var (
+	errPeerAnswers = hint.New("the other host has been in contact since", "see `vipd status`")
+	errBehind      = hint.New("this host has not caught up with the other since its log was restored or discarded",
+		"start vipd on the other host; if that is lost for good, see `vipd recover --help`")
+	errRewinding = hint.New("this host is removing the entries from its log that the other host lacked", "try again in a moment")
+	errDiskHangs = hint.New("a write to its data directory hangs", "check this host's disk")
+)
+
+// checkAble returns why this host could not take over, whatever its peer does.
+func (p *pairing) checkAble(s *pairState) error {
+	switch {
+	case s.Discard:
+		return errRewinding
+	case p.host.cluster.Restored():
+		return errBehind
+	case p.diskHangs():
+		return errDiskHangs
+	}
+	return nil
+}
+
+// TakeOver implements [pair.Votes] (Rules "take over" and "consent").
+func (p *pairing) TakeOver(contact int64, reason string, except ...string) error {
+	p.writing.Lock()
+	defer p.writing.Unlock()
+	n := p.host.cluster
+	s, isPair := p.current()
+	if !isPair || p.host.isRemoved() {
+		return errors.New("this host is not in a pair")
+	}
+	heard := int64(p.lastContact(s)) > contact || p.silentFor(s) < n.detect()
+	needsConsent := heard && !leftOut(ruleTakeOver)
+	if needsConsent && !p.isOneWay(s) {
+		return errPeerAnswers
+	}
+	if err := p.checkAble(s); err != nil {
+		return err
+	}
+	keepsServing := pair.ModeOf(s.Ledger.Voter) == pair.Available && len(p.heldGroups()) > 0
+	active := !needsConsent || keepsServing
+	if !active {
+		p.deactivate()
+	}
+	err := p.takeVotes(s.Ledger, func(s *pairState) {
+		s.active = active
+		s.reason = reason
+	})
+	if err != nil {
+		return err
+	}
+	p.host.port.DropAll() // new connections compare the takeovers
+	for _, g := range p.host.logs() {
+		if !slices.Contains(except, g.group.Name) || !g.casting.hasVIPs() {
+			g.casting.allowLease()
+		}
+	}
+	p.campaign()
+	signal(p.due)
+	_, m, _ := n.find(string(p.peer(s.Ledger)))
+	event.PairTookOver.Warn(n.log, zap.String("member", m.Name), zap.String("reason", reason))
+	return nil
+}
+
+// takeVotes stores a takeover above that of a ledger. The caller must hold p.writing.
+func (p *pairing) takeVotes(above pair.Ledger, change func(*pairState)) error {
+	n := p.host.cluster
+	logs := make(map[string]pair.Log)
+	for _, g := range p.host.logs() {
+		logs[g.group.ID] = pair.Log{Last: g.position(), Term: g.raft.CurrentTerm(), Leading: g.casting.keepsTerm()}
+	}
+	next := p.state.Load().with(above.TakeOver(string(n.self), logs, p.timeOfDay()))
+	return p.store(next, func(s *pairState) {
+		s.tookOver = n.now()
+		s.decided = s.tookOver
+		change(s)
+	})
+}
+
+// campaign lets each group whose term is too old for its vote elect this host at once.
+func (p *pairing) campaign() {
+	var campaigns sync.WaitGroup
+	defer campaigns.Wait()
+	for _, g := range p.host.logs() {
+		vote, kept := g.casting.kept()
+		_, last := g.protocol.Lost()
+		hasLed := g.leading() || last == g.self // Raft would wait for T after the vote has deposed it
+		if kept && hasLed && g.raft.CurrentTerm() < vote.Term {
+			campaigns.Go(func() { g.casting.raiseTerm(vote.Term) })
+		} else {
+			g.protocol.StandAlone(g.raft, g.log)
+		}
+	}
+}
+
+// outbid takes the votes back from a peer that has taken over (Rule "outbid"). The caller must hold p.writing.
+func (p *pairing) outbid(theirs pairReport) error {
+	above := p.state.Load().Ledger
+	above.Takeover.Term = theirs.Ledger.Takeover.Term
+	for _, log := range theirs.Marks.Logs {
+		above.Takeover.Term = max(above.Takeover.Term, log.Term)
+	}
+	_, m, _ := p.host.cluster.find(string(p.peer(above)))
+	err := p.takeVotes(above, func(s *pairState) {
+		s.outbid = theirs.Ledger.Takeover.Term
+		s.reason = m.Name + " had taken over, but had not served the clients as this host had"
+	})
+	if err != nil {
+		return err
+	}
+	p.host.cluster.log.Warn("the other host has taken over meanwhile; this host has served, and stays the holder", zap.String("member", m.Name))
+	p.passTerms(theirs)
+	p.campaign()
+	signal(p.due)
+	return nil
+}
+
+// passTerms moves the winner's groups above all terms that the loser has reached alone, so that VIPD_TERM does not fall.
+func (p *pairing) passTerms(loser pairReport) {
+	l := p.state.Load().Ledger
+	var campaigns sync.WaitGroup
+	defer campaigns.Wait()
+	for _, g := range p.host.logs() {
+		reached := loser.Marks.Logs[g.group.ID].Term
+		if loser.Ledger.Takeover != l.Takeover {
+			reached = max(reached, loser.Ledger.Vote(g.group.ID).Term) // it may be campaigning
+		}
+		if reached <= g.raft.CurrentTerm() {
+			continue
+		}
+		if _, kept := g.casting.kept(); kept && g.leading() {
+			campaigns.Go(func() { g.casting.raiseTerm(max(reached, l.Takeover.Term)) })
+		} else {
+			g.casting.peerTerm.Store(reached)
+		}
+	}
+}
+
+// deactivate stops using the votes, and cuts the leases that rest on them.
+func (p *pairing) deactivate() {
+	p.update(func(s *pairState) {
+		if s.active {
+			s.nonce = datadir.NewID()
+		}
+		s.active = false
+	})
+	for _, g := range p.host.logs() {
+		g.casting.cut()
+	}
+}
+
+// Suspend implements [pair.Votes].
+func (p *pairing) Suspend() {
+	p.deactivate()
+	for _, g := range p.host.logs() {
+		if g.leader() == g.self {
+			g.protocol.StepAside(g.raft.CurrentTerm())
+		}
+	}
+}
+
+// Release implements [pair.Votes].
+func (p *pairing) Release(group, reason string) {
+	for _, g := range p.host.logs() {
+		if g.group.Name == group {
+			g.casting.release(reason)
+		}
+	}
+}
+
+// isAlone reports whether this process has taken over, and has not heard of its peer since.
+func (p *pairing) isAlone() bool {
+	s := p.state.Load()
+	return s.heard < s.tookOver
+}
+
+// ground returns why this host took over, if term is the first that a group has held since its last holder.
+func (p *pairing) ground(last, term uint64) string {
+	if s := p.state.Load(); s.Ledger.Takeover.By == string(p.host.cluster.self) && last < s.Ledger.Takeover.Term && term > s.Ledger.Takeover.Term {
+		return s.reason
+	}
+	return ""
+}

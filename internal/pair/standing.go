@@ -1,0 +1,58 @@
+package pair
+
+import (
+	"maps"
+	"net/netip"
+	"slices"
+	"time"
+)
+
+// Standing is what a host tells its peer about its service. It is sent as JSON, and names the groups as the file does.
+type Standing struct {
+	Holds   []string      `json:"holds,omitempty"`   // the groups with VIPs whose lease it has
+	Healthy []string      `json:"healthy,omitempty"` // those in which it is healthy and eligible
+	Tenure  time.Duration `json:"tenure,omitempty"`  // for how long it has served without a break
+	Outbid  uint64        `json:"outbid,omitempty"`  // the term of the peer's takeover that it has last outbid
+	// Unanswered says that its own calls do not reach the peer.
+	Unanswered bool `json:"unanswered,omitempty"`
+	Sight
+}
+
+// Sight is what a host has seen on the networks of the VIPs.
+type Sight struct {
+	// CutOff says that it has lost the clients' network, or had until a moment ago.
+	CutOff bool `json:"cut_off,omitempty"`
+	// Blind names the groups for whose VIPs it has never seen its peer answer, although that serves.
+	Blind []string `json:"blind,omitempty"`
+	// Misses has the VIPs for which the peer does not answer, each with a machine on that network that does.
+	Misses map[netip.Addr]netip.Addr `json:"misses,omitempty"`
+}
+
+// Equal reports whether two sights are the same.
+func (s Sight) Equal(o Sight) bool {
+	return s.CutOff == o.CutOff && slices.Equal(s.Blind, o.Blind) && maps.Equal(s.Misses, o.Misses)
+}
+
+func (s Standing) holdsHealthy() bool {
+	return slices.ContainsFunc(s.Holds, func(group string) bool { return slices.Contains(s.Healthy, group) })
+}
+
+// Outbids reports whether a host whose ledger loses to the peer's takes over again instead of yielding (Rule "outbid",
+// model/rivals.pml). The host that has served the clients wins.
+func (l Ledger) Outbids(own, peer Standing) bool {
+	switch {
+	case len(own.Holds) == 0:
+		return false
+	case len(peer.Holds) == 0:
+		return true
+	case ModeOf(l.Voter) != Available: // an operator or a fence device has declared this host off
+		return false
+	case peer.Outbid != 0 && peer.Outbid == l.Takeover.Term: // the peer has decided, and the facts may have changed since
+		return false
+	case own.CutOff != peer.CutOff:
+		return peer.CutOff
+	case own.holdsHealthy() != peer.holdsHealthy():
+		return own.holdsHealthy()
+	}
+	return own.Tenure > peer.Tenure
+}

@@ -1,0 +1,89 @@
+package simulate
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/vipd/vipd/internal/lan"
+	"github.com/vipd/vipd/internal/wait"
+	"github.com/vipd/vipd/vip"
+)
+
+var (
+	gatewayAddress = netip.MustParseAddr("192.0.2.254")
+	gatewayMAC     = net.HardwareAddr{2, 0, 0, 0, 2, 0}
+)
+
+// ethernet is the [lan.Network] of a daemon: one interface, with a gateway.
+type ethernet struct{ *vipd }
+
+// offer is a request with [lan.Question].Offer that has reached a host.
+type offer struct {
+	from net.HardwareAddr
+	at   time.Time
+}
+
+func (e ethernet) Link(string) lan.Link {
+	w := e.host.world
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return lan.Link{Up: true, Carrier: !e.host.kernel.noCarrier, Ethernet: true}
+}
+
+func (ethernet) Paths(netip.Addr) (uplink, toPeer string) { return "eth0", "eth0" }
+
+func (ethernet) Neighbours(string, bool) []lan.Neighbour {
+	return []lan.Neighbour{{Addr: gatewayAddress, Gateway: true}}
+}
+
+func (e ethernet) Ask(q lan.Question) (net.HardwareAddr, error) {
+	e.process.pass()
+	defer e.process.pass()
+	if q.Offer && !e.host.isApartFrom(e.host.peer()) && !e.process.dead.Load() {
+		e.host.peer().offers.Store(q.Target, offer{e.host.mac(), time.Now()})
+	}
+	for _, mac := range e.owners(q.Target) {
+		isAsked := q.To == nil || slices.Equal(q.To, mac) || e.host.world.network.intercepts()
+		if isAsked && q.Counts(mac) {
+			return mac, nil
+		}
+	}
+	time.Sleep(lan.Timeout)
+	return nil, nil
+}
+
+// owners returns the other machines that would answer for an address.
+func (e ethernet) owners(ip netip.Addr) (macs []net.HardwareAddr) {
+	if ip == gatewayAddress && e.host.reachesGateway() {
+		return []net.HardwareAddr{gatewayMAC}
+	}
+	for _, part := range e.host.parts() {
+		found, _ := platform{calls: calls{part, e.process}}.Resolve([]vip.Address{{Prefix: netip.PrefixFrom(ip, ip.BitLen())}}, nil)
+		for _, o := range found {
+			macs = append(macs, o.MAC)
+		}
+	}
+	return macs
+}
+
+func (e ethernet) AwaitOffer(ctx context.Context, _ string, vips []netip.Addr) (net.HardwareAddr, error) {
+	for began := time.Now(); wait.Sleep(ctx, 2*lan.Timeout); {
+		for _, ip := range vips {
+			if last, ok := e.host.offers.Load(ip); ok && last.(offer).at.After(began) {
+				return last.(offer).from, nil
+			}
+		}
+	}
+	return nil, ctx.Err()
+}
+
+// timeOfDay returns the host's wall clock.
+func (h *host) timeOfDay() time.Time {
+	if h.machine() == h.machine().world.hosts[0] {
+		return time.Now().Add(h.machine().world.profile.ClockLead)
+	}
+	return time.Now()
+}
