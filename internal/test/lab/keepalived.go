@@ -20,10 +20,15 @@ type KeepalivedConfig struct {
 // StartKeepalived starts keepalived with one instance for the floating address and all other hosts
 // as unicast peers. As with Debian's unit, a dead keepalived is not restarted.
 func (h *Host) StartKeepalived(cfg KeepalivedConfig) (*Daemon, error) {
+	return h.runKeepalived(h.keepalivedConf(cfg))
+}
+
+// runKeepalived starts keepalived with a configuration file.
+func (h *Host) runKeepalived(text string) (*Daemon, error) {
 	if err := need("keepalived", "keepalived"); err != nil {
 		return nil, err
 	}
-	conf, err := h.WriteFile("keepalived.conf", h.keepalivedConf(cfg), 0o644)
+	conf, err := h.WriteFile("keepalived.conf", text, 0o644)
 	if err != nil {
 		return nil, err
 	}

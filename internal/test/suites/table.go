@@ -44,6 +44,7 @@ var suites = []suite{
 	{name: "manual", tier: tierVerify, tags: "integration", dirs: []string{"docs"}, flags: "-parallel=3"},
 	{name: "differential", tier: tierVerify, tags: "integration", dirs: []string{"keepalived/internal/oracle"}, flags: "-parallel=8 -runs=200"},
 	{name: "attacks", tier: tierVerify, tags: "integration", dirs: []string{"internal/test/attack", "internal/test/chaos"}, flags: "-p=1 -parallel=4"},
+	{name: "versus", tier: tierVerify, tags: "integration", dirs: lab, names: named("PairVersusKeepalived"), flags: "-v -parallel=8"},
 	{name: "long", tier: tierVerify, tags: "integration", flags: "-p=1 -parallel=5"},
 
 	// A test with another build tag needs a line here.

@@ -1,0 +1,159 @@
+//go:build integration
+
+package lab
+
+import (
+	"fmt"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// mishap is a fault that both systems go through.
+type mishap struct {
+	name     string
+	begin    func(*arena) (repair func())
+	harmless bool                // it concerns neither the holder nor its clients, who must not notice it
+	peerOff  bool                // the standby was shut down before
+	disks    bool                // the hosts need disks that can fail
+	applies  func(topology) bool // nil means on all
+}
+
+// mishaps returns the faults of the table.
+func mishaps() []mishap {
+	var all []mishap
+	for _, f := range []struct {
+		name  string
+		begin func(*arena, *Host) func()
+		disks bool
+	}{
+		{name: "crash", begin: (*arena).crash},
+		{name: "shutdown", begin: (*arena).shutDown},
+		{name: "stall", begin: (*arena).stall},
+		{name: "cable", begin: (*arena).pullCable},
+		{name: "dead port", begin: (*arena).killPort},
+		{name: "ifdown", begin: (*arena).takeDown},
+		{name: "firewall", begin: (*arena).closeFirewall},
+		{name: "hung disk", begin: func(a *arena, h *Host) func() { return a.breakDisk(h, (*Disk).Hang) }, disks: true},
+		{name: "read-only disk", begin: func(a *arena, h *Host) func() { return a.breakDisk(h, (*Disk).Fail) }, disks: true},
+	} {
+		all = append(all,
+			mishap{name: "holder " + f.name, begin: func(a *arena) func() { return f.begin(a, a.holder) }, disks: f.disks},
+			mishap{name: "standby " + f.name, begin: func(a *arena) func() { return f.begin(a, a.standby) }, disks: f.disks, harmless: true},
+		)
+	}
+	hasRouter := func(n topology) bool { return !n.cloud }
+	return append(all,
+		mishap{name: "both firewalls", begin: (*arena).closeFirewalls, harmless: true},
+		mishap{name: "router", begin: (*arena).rebootRouter, harmless: true, applies: hasRouter},
+		mishap{name: "router, peer off", begin: (*arena).rebootRouter, harmless: true, applies: hasRouter, peerOff: true},
+		mishap{name: "switch", begin: (*arena).rebootSwitch},
+		mishap{name: "switch, peer off", begin: (*arena).rebootSwitch, peerOff: true},
+		mishap{name: "peer link", begin: (*arena).cutPeerLink, harmless: true, applies: func(n topology) bool { return n.peerLink }},
+		mishap{name: "holder crash, standby read-only", begin: (*arena).crashBesideFailedDisk, disks: true},
+	)
+}
+
+func inOrder(repairs ...func()) func() {
+	return func() {
+		for _, repair := range repairs {
+			repair()
+		}
+	}
+}
+
+// crash takes the carrier from a crossover cable too.
+func (a *arena) crash(h *Host) func() {
+	plugIn := a.killPort(h)
+	a.daemons[h].Kill()
+	a.must(h.SignalAll(unix.SIGKILL))
+	a.must(h.IP("addr flush to " + a.vip().String()))
+	if a.peerLink {
+		a.must(h.IP("link set eth1 down"))
+	}
+	return func() {
+		if a.peerLink {
+			a.must(h.IP("link set eth1 up"))
+		}
+		plugIn()
+		a.ifup(h)
+		a.must(a.daemons[h].Restart())
+	}
+}
+
+func (a *arena) shutDown(h *Host) func() {
+	a.must(a.daemons[h].Stop())
+	return func() { a.must(a.daemons[h].Restart()) }
+}
+
+func (a *arena) stall(h *Host) func() {
+	a.must(h.SignalAll(unix.SIGSTOP))
+	return func() { a.must(h.SignalAll(unix.SIGCONT)) }
+}
+
+func (a *arena) pullCable(h *Host) func() {
+	a.must(h.PullCable())
+	return func() { a.must(h.PlugCable()) }
+}
+
+// killPort leaves the carrier, and in a cloud the answers to ARP.
+func (a *arena) killPort(h *Host) func() {
+	frames := ""
+	if a.cloud {
+		frames = " ether type != arp"
+	}
+	return a.drop(a.wires.ns, "bridge dead", "forward", fmt.Sprintf("iifname %q%s", h, frames), fmt.Sprintf("oifname %q%s", h, frames))
+}
+
+func (a *arena) takeDown(h *Host) func() {
+	a.ifdown(h)
+	return func() { a.ifup(h) }
+}
+
+func (a *arena) closeFirewall(h *Host) func() {
+	return a.drop(h.ns, "inet firewall", "input", fmt.Sprint("tcp dport ", PeerPort), "meta l4proto 112")
+}
+
+func (a *arena) closeFirewalls() func() {
+	return inOrder(a.closeFirewall(a.holder), a.closeFirewall(a.standby))
+}
+
+// breakDisk also stops the service, as its check notices.
+func (a *arena) breakDisk(h *Host, how func(*Disk)) func() {
+	how(a.disks[h])
+	a.servers[h].broken.Store(true)
+	a.must(h.Sicken())
+	return func() {
+		a.disks[h].Stop()
+		a.servers[h].broken.Store(false)
+		a.must(h.Cure())
+	}
+}
+
+// crashBesideFailedDisk has a standby whose service needs no disk.
+func (a *arena) crashBesideFailedDisk() func() {
+	a.disks[a.standby].Fail()
+	return inOrder(a.disks[a.standby].Stop, a.crash(a.holder))
+}
+
+func (a *arena) rebootRouter() func() {
+	a.ifdown(a.Balancer)
+	return func() { a.ifup(a.Balancer) }
+}
+
+func (a *arena) rebootSwitch() func() {
+	set := func(state string) {
+		for _, h := range []*Host{a.Balancer, a.holder, a.standby} {
+			a.must(h.setPort(state))
+		}
+	}
+	set("down")
+	return func() { set("up") }
+}
+
+func (a *arena) cutPeerLink() func() {
+	return inOrder(a.drop(a.holder.ns, "inet cut", "input", "iifname eth1"), a.drop(a.standby.ns, "inet cut", "input", "iifname eth1"))
+}
+
+// phase is how long a fault lasts, and for how long the client is watched after the repair.
+const phase = 5*versusDetect + time.Second
