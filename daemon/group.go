@@ -171,6 +171,7 @@ func (g *group) forTakeover() *takeover.Group {
 			return held
 		},
 		Announce:  func() { _ = g.sender.Announce(g.cfg.Platform.Config().Addresses) }, // the announcer repeats it
+		SetQuiet:  g.sender.SetQuiet,
 		SetCutOff: g.vips.SetCutOff,
 		Fence:     g.service.FencePeer,
 		IsOff:     g.service.PeerIsOff,

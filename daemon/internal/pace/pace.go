@@ -43,6 +43,7 @@ type Sender struct {
 	wake, probed chan struct{}
 
 	// Guarded by host.mu:
+	quiet     bool
 	term      uint64
 	announced map[vip.Address]bool // in term
 	due       [kinds][]vip.Address // have left the queue
@@ -63,6 +64,13 @@ func (s *Sender) Announce(some []vip.Address) error {
 func (s *Sender) Refresh(some []vip.Address) error {
 	s.enqueue(some, request)
 	return s.flush()
+}
+
+// SetQuiet says whether to drop all announcements but the first of each VIP in a term.
+func (s *Sender) SetQuiet(quiet bool) {
+	s.host.mu.Lock()
+	defer s.host.mu.Unlock()
+	s.quiet = quiet
 }
 
 // Probe passes all VIPs to ask, each when its turn has come. It blocks until then, or until the group has ceased
@@ -163,6 +171,9 @@ func (s *Sender) enqueue(some []vip.Address, which ...kind) {
 	defer h.mu.Unlock()
 	maps.DeleteFunc(s.announced, func(a vip.Address, _ bool) bool { return term != s.term || !configured[a] })
 	s.term = term
+	if s.quiet && which[0] != probe {
+		some = slices.DeleteFunc(slices.Clone(some), func(a vip.Address) bool { return s.announced[a] })
+	}
 	for _, k := range which {
 		for _, a := range some {
 			if configured[a] && (k != reply || a.Prefix.Addr().Is4()) {

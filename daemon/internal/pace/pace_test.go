@@ -154,3 +154,18 @@ func TestWaitingAnnouncementsEndWithTheRightToSendThem(t *testing.T) {
 		})
 	}
 }
+
+func TestQuietSenderAnnouncesOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWire()
+		g := w.start(t, 1, 0)
+		for i, want := range []int{2, 2, 4} {
+			g.SetQuiet(i < 2)
+			_ = g.Announce(g.vips)
+			time.Sleep(time.Second)
+			if total, _, _ := w.counts(); total != want {
+				t.Errorf("%d packets after call %d, want %d", total, i+1, want)
+			}
+		}
+	})
+}

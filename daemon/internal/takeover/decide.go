@@ -33,6 +33,8 @@ type groupFacts struct {
 	hasGateway bool          // among the machines on which that rests
 	intactFor  time.Duration // since the link was last down, or the network lost
 
+	quiet       bool          // see [mustBeQuiet]
+	hasRival    bool          // the peer has answered the last probe for a VIP that this host holds
 	rivalFor    time.Duration // for how long the peer has answered for a VIP that this host holds, until just now
 	wasCutOff   bool          // when that began
 	offered     bool          // the peer has just said that it is healthy, and would take over

@@ -37,11 +37,13 @@ func (h *Host) groupFacts(w *watch, s pair.Status) groupFacts {
 		network:     w.evidence(),
 		hasGateway:  slices.ContainsFunc(w.segments, func(s *segment) bool { return s.gateway.IsValid() }),
 		intactFor:   time.Since(w.troubled),
+		quiet:       w.quiet,
+		hasRival:    !w.rivalSince.IsZero() && w.misses == 0,
 		wasCutOff:   w.rivalCutOff,
 		offered:     w.isOffered(s),
 		releasedFor: time.Since(w.released),
 	}
-	if !w.rivalSince.IsZero() && w.misses == 0 && time.Since(w.lastSeen) <= 2*lan.Timeout {
+	if g.hasRival && time.Since(w.lastSeen) <= 2*lan.Timeout {
 		g.rivalFor = w.lastSeen.Sub(w.rivalSince)
 	}
 	return g

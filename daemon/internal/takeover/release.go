@@ -41,6 +41,18 @@ func turn(f facts, g groupFacts) time.Duration {
 	return time.Duration(turns) * probeInterval(f.detect) * 7 / 5
 }
 
+// mustBeQuiet reports whether a holder that is cut off stops repeating its announcements. When its network returns, they
+// would draw the clients away from a peer that has served them meanwhile.
+func mustBeQuiet(f facts, g groupFacts) bool {
+	switch {
+	case f.Mode != pair.Available, !g.Holds:
+		return false
+	case f.isApart() && g.network == lost:
+		return true
+	}
+	return g.quiet && (g.hasRival || g.intactFor < f.detect)
+}
+
 // mustSuspend reports whether this host falls silent, because it keeps a vote that it can neither use nor give away (Rule
 // "contact"). In the mode available it does so even if it holds other groups, which the peer then takes by itself.
 func mustSuspend(f facts) bool {

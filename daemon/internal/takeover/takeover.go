@@ -28,6 +28,7 @@ type Group struct {
 	Led      func() bool                // the group has a leader
 	Served   func(context.Context) bool // that says that it has bound the VIPs
 	Announce func()
+	SetQuiet func(bool) // stops and resumes the repeated announcements
 	// SetCutOff makes this host unhealthy, as a lost carrier would, until it is called with nil.
 	SetCutOff func(error)
 	Fence     func(context.Context, pair.Host) error
@@ -109,6 +110,9 @@ func (h *Host) endSearch() {
 	h.search = search{}
 	for _, w := range h.watches {
 		w.sightings = sightings{}
+		if w.network == lost {
+			w.troubled = time.Now()
+		}
 		w.network = unknown
 		w.endListening()
 	}
@@ -230,6 +234,7 @@ func (h *Host) release(f facts) {
 	for i, g := range f.groups {
 		reason := whyRelease(f, g)
 		w := h.watches[i]
+		w.setQuiet(mustBeQuiet(f, g))
 		if reason == "" {
 			continue
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/readiness"
 )
 
 func TestHostTakesOverOnTheGroundOfItsMode(t *testing.T) {
@@ -40,7 +42,7 @@ func TestHostTakesOverOnTheGroundOfItsMode(t *testing.T) {
 		"a start beside one off":  {pair.Fence, func(w *world) { w.status.Active, w.off = false, true }, 0, detect},
 		"a VIP that is given up late": {pair.Available, func(w *world) {
 			w.answered = true
-			time.AfterFunc(1250*time.Millisecond, func() { w.change(func() { w.answered = false }) })
+			w.after(1249*time.Millisecond, func() { w.answered = false }) // just before a probe
 		}, 0, 1850 * time.Millisecond},
 	} {
 		run(t, c.mode, c.prepare, func(w *world) {
@@ -113,7 +115,7 @@ func TestForecastAgreesWithTheTakeover(t *testing.T) {
 				w.heard = true
 				w.answered = true
 				w.after(time.Minute, func() {
-					ready = len(w.Obstacles(t.Context())) == 0
+					ready = !slices.ContainsFunc(w.Obstacles(t.Context()), func(p readiness.Problem) bool { return p.Code == diag.PairBlocked })
 					w.began = time.Now()
 					w.heard = false
 					w.answered = false
@@ -293,5 +295,29 @@ func TestHostEndsAFenceThatIsNoLongerNeeded(t *testing.T) {
 				t.Errorf("%s: the agent ended after %s", name, ended)
 			}
 		})
+	}
+}
+
+func TestHolderThatWasCutOffAnnouncesOnlyWithoutARival(t *testing.T) {
+	const repair = 10 * time.Second
+	for _, mode := range pair.Modes() {
+		for _, rival := range []bool{false, true} {
+			run(t, mode, func(w *world) {
+				w.hold()
+				w.noGateway = true
+				w.after(repair, func() {
+					if w.quiet != (mode == pair.Available) {
+						t.Errorf("in the mode %s, quiet is %t", mode, w.quiet)
+					}
+					w.noGateway = false
+					w.answered = rival
+				})
+			}, func(w *world) {
+				want := mode == pair.Available && !rival
+				if w.quiet || (w.announced > repair) != want || w.announced > repair+2*time.Second {
+					t.Errorf("in the mode %s, with a rival %t: announced after %s, quiet %t", mode, rival, w.announced, w.quiet)
+				}
+			})
+		}
 	}
 }

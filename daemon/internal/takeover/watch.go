@@ -30,6 +30,7 @@ type watch struct {
 	released  time.Time // for a healthy peer
 	blocked   bool      // by the last [forecast]
 	blind     bool      // see [pair.Sight]
+	quiet     bool      // see [mustBeQuiet]
 	cutOff    *segment  // see [Group.SetCutOff]
 	sightings
 
@@ -127,6 +128,18 @@ func (w *watch) setStatus(status pair.Group) {
 func (w *watch) end() {
 	w.endListening()
 	w.setCutOff(nil)
+	w.SetQuiet(false)
+}
+
+func (w *watch) setQuiet(quiet bool) {
+	if quiet == w.quiet {
+		return
+	}
+	w.quiet = quiet
+	w.SetQuiet(quiet)
+	if !quiet && w.status.Holds {
+		w.Announce()
+	}
 }
 
 // examine finds the networks of a group's clients, and whether this host is attached to any. Those of a VIP on lo, and of

@@ -55,12 +55,14 @@ type world struct {
 	off        bool
 	fenceFails bool
 
-	fenced   time.Duration // when, like the next two; 0 if not
-	tookOver time.Duration
-	released time.Duration
-	sight    pair.Sight
-	cutOff   error
-	sent     []time.Time
+	fenced    time.Duration // when, like the next three; 0 if not
+	tookOver  time.Duration
+	released  time.Duration
+	announced time.Duration
+	quiet     bool
+	sight     pair.Sight
+	cutOff    error
+	sent      []time.Time
 }
 
 func (w *world) change(f func()) {
@@ -193,7 +195,8 @@ func newWorld(mode pair.Mode) *world {
 		Active:    w.file,
 		Led:       func() bool { return true },
 		Served:    func(context.Context) bool { return true },
-		Announce:  func() {},
+		Announce:  func() { w.change(func() { w.announced = time.Since(w.began) }) },
+		SetQuiet:  func(quiet bool) { w.change(func() { w.quiet = quiet }) },
 		SetCutOff: func(err error) { w.change(func() { w.cutOff = err }) },
 		Fence:     w.fence,
 		IsOff:     func(context.Context, pair.Host) (bool, error) { return w.is(&w.off), nil },
