@@ -16,6 +16,9 @@ func (h *Host) Await(ctx context.Context, link string, urgent bool) bool {
 	if rate == 0 {
 		return true
 	}
+	if ctx.Err() != nil {
+		return false
+	}
 	p := packet{turn: make(chan struct{})}
 	h.mu.Lock()
 	l := h.link(link)
@@ -65,7 +68,7 @@ func (h *Host) Ask(ctx context.Context, some []vip.Address, urgent bool, ask fun
 	}
 	var found []vip.Owner
 	for _, a := range some {
-		if ctx.Err() != nil || !h.Await(ctx, a.Interface, urgent) {
+		if !h.Await(ctx, a.Interface, urgent) {
 			break
 		}
 		owners, err := ask([]vip.Address{a})

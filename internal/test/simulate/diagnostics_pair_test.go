@@ -1,9 +1,10 @@
 package simulate
 
 import (
+	"time"
+
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/pair"
-	"time"
 )
 
 func pairTruths() map[diag.Code]truth {
