@@ -199,13 +199,14 @@ func TestMustSuspend(t *testing.T) {
 		change             change
 		confirm, available bool
 	}{
-		"a stuck switchover":  {all(), true, true},
-		"beside a held group": {inB(holding), false, true},
-		"a holder":            {inA(holding), false, false},
-		"a finished one":      {inA(func(g *groupFacts) { g.PeerLeads = true }), false, false},
-		"a working disk":      {func(f *facts) { f.DiskHangs = false }, false, false},
-		"a silent peer":       {func(f *facts) { f.Silent = detect }, false, false},
-		"once more":           {func(f *facts) { f.Active = false }, false, false},
+		"a stuck switchover":    {all(), true, true},
+		"beside a held group":   {inB(holding), false, true},
+		"that is unhealthy too": {all(inB(holding), inB(unhealthy)), true, true},
+		"a holder":              {inA(holding), false, false},
+		"a finished one":        {inA(func(g *groupFacts) { g.PeerLeads = true }), false, false},
+		"a working disk":        {func(f *facts) { f.DiskHangs = false }, false, false},
+		"a silent peer":         {func(f *facts) { f.Silent = detect }, false, false},
+		"once more":             {func(f *facts) { f.Active = false }, false, false},
 	} {
 		for mode, want := range map[pair.Mode]bool{pair.Confirm: c.confirm, pair.Available: c.available} {
 			f := crashed(mode)
@@ -215,6 +216,33 @@ func TestMustSuspend(t *testing.T) {
 			if mustSuspend(f) != want {
 				t.Errorf("%s in the mode %s: want %t", name, mode, want)
 			}
+		}
+	}
+}
+
+func TestMustBeQuiet(t *testing.T) {
+	const probed = 450 * time.Millisecond
+	cutOff := inA(withNetwork(lost))
+	tookOver := all(inA(holding), inA(func(g *groupFacts) { g.quiet = true }))
+	backFor := func(d time.Duration) change { return inA(func(g *groupFacts) { g.intactFor = d }) }
+	for name, c := range map[string]struct {
+		change change
+		want   bool
+	}{
+		"a standby":                 {all(), false},
+		"a standby that is cut off": {cutOff, true},
+		"the same in contact":       {all(cutOff, inContact), false},
+		"the same in another mode":  {all(cutOff, func(f *facts) { f.Mode = pair.Fence }), false},
+		"a holder without a router": {all(cutOff, inA(holding)), false},
+		"after the takeover":        {all(cutOff, tookOver), true},
+		"before the next probe":     {all(tookOver, backFor(probed-1)), true},
+		"after it":                  {all(tookOver, backFor(probed)), false},
+		"beside a rival":            {all(tookOver, inA(func(g *groupFacts) { g.hasRival = true })), true},
+	} {
+		f := crashed(pair.Available)
+		c.change(&f)
+		if mustBeQuiet(f, f.groups[0]) != c.want {
+			t.Errorf("%s: want %t", name, c.want)
 		}
 	}
 }

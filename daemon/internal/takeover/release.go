@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/pair"
 )
 
@@ -41,25 +42,23 @@ func turn(f facts, g groupFacts) time.Duration {
 	return time.Duration(turns) * probeInterval(f.detect) * 7 / 5
 }
 
-// mustBeQuiet reports whether a holder that is cut off stops repeating its announcements. When its network returns, they
-// would draw the clients away from a peer that has served them meanwhile.
+// mustBeQuiet reports whether a host announces a VIP only once, because it takes that over while it is cut off. When its
+// network returns, a repetition would draw the clients from the real holder before the next probe has found that.
 func mustBeQuiet(f facts, g groupFacts) bool {
-	switch {
-	case f.Mode != pair.Available, !g.Holds:
-		return false
-	case f.isApart() && g.network == lost:
-		return true
+	isUnprobed := g.network == lost || g.intactFor < probeInterval(f.detect)+2*lan.Timeout
+	if g.Holds {
+		return g.quiet && (isUnprobed || g.hasRival)
 	}
-	return g.quiet && (g.hasRival || g.intactFor < f.detect)
+	return f.Mode == pair.Available && f.isApart() && g.network == lost
 }
 
 // mustSuspend reports whether this host falls silent, because it keeps a vote that it can neither use nor give away (Rule
-// "contact"). In the mode available it does so even if it holds other groups, which the peer then takes by itself.
+// "contact"). In the mode available it does so even if it serves other groups, which the peer then takes by itself.
 func mustSuspend(f facts) bool {
 	if !f.DiskHangs || !f.Active || f.Silent >= f.detect {
 		return false
 	}
 	isStuck := slices.ContainsFunc(f.groups, func(g groupFacts) bool { return g.Keeps && !g.Holds && !g.PeerLeads })
-	holdsOthers := slices.ContainsFunc(f.groups, func(g groupFacts) bool { return g.Holds })
-	return isStuck && (f.Mode == pair.Available || !holdsOthers)
+	servesOthers := slices.ContainsFunc(f.groups, func(g groupFacts) bool { return g.Holds && g.Healthy })
+	return isStuck && (f.Mode == pair.Available || !servesOthers)
 }

@@ -298,26 +298,22 @@ func TestHostEndsAFenceThatIsNoLongerNeeded(t *testing.T) {
 	}
 }
 
-func TestHolderThatWasCutOffAnnouncesOnlyWithoutARival(t *testing.T) {
+func TestHostThatTookOverWhileCutOffAnnouncesOnlyWithoutARival(t *testing.T) {
 	const repair = 10 * time.Second
-	for _, mode := range pair.Modes() {
-		for _, rival := range []bool{false, true} {
-			run(t, mode, func(w *world) {
-				w.hold()
-				w.noGateway = true
-				w.after(repair, func() {
-					if w.quiet != (mode == pair.Available) {
-						t.Errorf("in the mode %s, quiet is %t", mode, w.quiet)
-					}
-					w.noGateway = false
-					w.answered = rival
-				})
-			}, func(w *world) {
-				want := mode == pair.Available && !rival
-				if w.quiet || (w.announced > repair) != want || w.announced > repair+2*time.Second {
-					t.Errorf("in the mode %s, with a rival %t: announced after %s, quiet %t", mode, rival, w.announced, w.quiet)
+	for _, rival := range []bool{false, true} {
+		run(t, pair.Available, func(w *world) {
+			w.noGateway = true
+			w.after(repair, func() {
+				if !w.quiet || !w.own.Holds {
+					t.Errorf("before the repair, quiet is %t in %+v", w.quiet, w.own)
 				}
+				w.noGateway = false
+				w.answered = rival
 			})
-		}
+		}, func(w *world) {
+			if w.quiet || (w.announced > repair) == rival || w.announced > repair+2*time.Second {
+				t.Errorf("with a rival %t: announced after %s, quiet %t", rival, w.announced, w.quiet)
+			}
+		})
 	}
 }

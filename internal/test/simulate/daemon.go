@@ -68,6 +68,8 @@ type vipd struct {
 	excluded time.Time // since when the daemon knows that the exclusive check fails; zero if it passes
 
 	lastResort, announcing, releasing, stoppingService duty
+
+	blind time.Time // see [world.servesBlindly]
 }
 
 // live runs the daemon d, and then the daemons that systemd starts after it.

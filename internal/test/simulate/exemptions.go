@@ -126,6 +126,11 @@ var (
 		reason: "Not even ARP passes between the hosts, or they have not been together for 2 × detect since. The mode prefers two holders to none.",
 		limit:  "**A pair in the mode `available` can have two holders,**",
 	})
+	exBlindTakeover = exempt(exemption{
+		name:   "takeover without neighbours",
+		reason: "The host has reached no other machine since before it served, or has just begun to. Its peer may be the one that clients reach.",
+		limit:  "announces the VIP only once",
+	})
 	exSlowClock = exempt(exemption{
 		name:   "takeover by a slow clock",
 		reason: "Until the hosts of a pair meet, only the time of day tells one of them about the other's terms.",

@@ -87,3 +87,17 @@ func (h *host) timeOfDay() time.Time {
 	}
 	return time.Now()
 }
+
+// servesBlindly reports whether a host of a pair has not reached the gateway since before its gate opened, except in the
+// last few seconds. The caller holds w.mu.
+func (w *world) servesBlindly(d *vipd) bool {
+	h := d.host
+	if h.machine().world.pairing == nil {
+		return false
+	}
+	lasts := func() bool { return time.Since(d.blind) < 4*time.Second+w.tolerance() }
+	if !h.reachesGateway() && (lasts() || !h.kernel.isOpen(h.clock.now())) {
+		d.blind = time.Now()
+	}
+	return lasts()
+}

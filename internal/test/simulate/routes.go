@@ -121,5 +121,6 @@ func (w *world) inspectNeighbours(d *vipd) {
 		}
 	}
 	w.judgeDuty(invAnnounced, h, &d.announcing, serves, heard, 2*time.Second).unless(exSplitPair, w.doubled).
+		unless(exBlindTakeover, w.servesBlindly(d)).
 		orFail("%s serves, and the neighbours have not heard of it", h.name)
 }
