@@ -41,6 +41,7 @@ func TestConfirmationOfAResourceLastsUntilAMonitorFindsItRunning(t *testing.T) {
 		}
 		r.agents.Break("stop", 1)
 		r.expect(r.Stop(r.Context()), "b did not stop")
+		time.Sleep(ocftest.Step + time.Millisecond) // the manager repeats the stop at once
 		wantUnconfirmed(r.T, r.Manager, "", false)
 		r.Confirm()
 		time.Sleep(time.Millisecond)
