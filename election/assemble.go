@@ -49,7 +49,7 @@ func (h *localHost) assemble(cfg Config) *Node {
 	}
 	n.Mover = &Mover{raftGroup: n.raftGroup, replicator: n.replicator, reporter: n.reporter, peers: n.peers}
 	n.Holders = &Holders{raftGroup: n.raftGroup, replicator: n.replicator}
-	n.Witness = &Witness{raftGroup: n.raftGroup, replicator: n.replicator, peers: n.peers, store: n.store}
+	n.Witness = &Witness{raftGroup: n.raftGroup, replicator: n.replicator, peers: n.peers, store: n.store, membership: n.membership}
 	n.membership.witness = n.Witness
 	n.witnessFails = n.Witness.fails
 	n.downtimeTracker = &downtimeTracker{

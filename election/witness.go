@@ -26,6 +26,7 @@ type Witness struct {
 	replicator *replicator
 	peers      *peers
 	store      *datadir.Store
+	membership *membership
 
 	present atomic.Pointer[currentWitness]
 }

@@ -70,13 +70,27 @@ func (n *Node) tryStoreOn(ctx context.Context, s raft.Server, at string) error {
 	return n.peers.retryWithoutLeader(ctx, func() error { return apiTryStore.call(ctx, n.peers, string(s.Address), at) })
 }
 
-// HadOne reports whether the cluster has ever had an object-store witness or a casting vote. One of the latter that a change
-// of leader has kept from becoming a member does not count.
-func (w *Witness) HadOne() bool {
+// IsDue reports whether the witness or the pair that a file names has yet to be added: the cluster has never had one, or a
+// change of leader has interrupted the forming of this very pair. It may wait for a change of members.
+func (w *Witness) IsDue(ctx context.Context, at string) bool {
 	n := w.local.cluster
-	now := n.machine.State().Witness
-	if pair.IsVoter(now.ID) {
-		return n.inConfiguration(raft.ServerID(now.ID))
+	isUnfinished := func() bool {
+		now := n.machine.State().Witness
+		return pair.IsVoter(now.ID) && now.URL == at && !n.inConfiguration(raft.ServerID(now.ID))
 	}
+	if !isUnfinished() {
+		return !w.HadOne()
+	}
+	due := false
+	_ = w.membership.change(ctx, func() error { // a pair that ends or changes its mode looks the same for a moment
+		due = isUnfinished()
+		return nil
+	})
+	return due
+}
+
+// HadOne reports whether the cluster has ever had an object-store witness.
+func (w *Witness) HadOne() bool {
+	now := w.local.cluster.machine.State().Witness
 	return now.ID != "" || now.Removed
 }

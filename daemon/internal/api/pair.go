@@ -76,20 +76,19 @@ func (h *Host) awaitPair(ctx context.Context) error {
 	at := h.File().Witness.URL
 	for began := time.Now(); ; {
 		s := h.Cluster.Status()
-		_, begun := s.CastingVote()
 		switch {
 		case len(s.Hosts()) > 2, h.isPaired(s):
 			return nil
-		case begun:
+		case hasCastingVote(s):
 		case !pair.IsURL(at):
 			return nil
 		case time.Since(began) < pairStartTimeout:
-		case h.Cluster.Witness.HadOne(): // an operator has ended the pair, or chosen a witness
-			return nil
-		default:
+		case h.Cluster.Witness.IsDue(ctx, at):
 			if err := h.Witnesses.Add(ctx, at); err != nil {
 				return err
 			}
+		case ctx.Err() == nil && !hasCastingVote(h.Cluster.Status()): // an operator has ended the pair, or chosen a witness
+			return nil
 		}
 		progress.Set(ctx, "the two hosts to become a pair")
 		if !wait.Sleep(ctx, 50*time.Millisecond) {
@@ -106,4 +105,9 @@ func (h *Host) isPaired(s cluster.Status) bool {
 
 func allVote(s cluster.Status) bool {
 	return s.PairMode() != "" && !slices.ContainsFunc(s.Members, func(m cluster.MemberStatus) bool { return !m.Voter })
+}
+
+func hasCastingVote(s cluster.Status) bool {
+	_, found := s.CastingVote()
+	return found
 }

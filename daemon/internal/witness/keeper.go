@@ -74,7 +74,7 @@ func (w *Keeper) Run(ctx context.Context) error {
 			asked = time.Now()
 		}
 		switch {
-		case at == "" || !w.isMissing():
+		case at == "" || !w.isMissing(ctx, at):
 			w.refused.Store(nil)
 			attempts = 0
 		case time.Now().After(next):
@@ -123,10 +123,10 @@ func (w *Keeper) addConfigured(ctx context.Context, at string) {
 }
 
 // isMissing reports whether this host leads a cluster of at least two hosts,
-// all reachable, that has never had an object-store witness.
-func (w *Keeper) isMissing() bool {
+// all reachable, to which the witness at a URL has yet to be added.
+func (w *Keeper) isMissing(ctx context.Context, at string) bool {
 	s := w.Node.Status()
-	return s.Leading && len(s.Members) > 1 && !w.Node.Witness.HadOne() &&
+	return s.Leading && len(s.Members) > 1 && w.Node.Witness.IsDue(ctx, at) &&
 		!slices.ContainsFunc(s.Members, func(m cluster.MemberStatus) bool { return m.Contact < 0 || m.Contact > s.Detect })
 }
 

@@ -1,9 +1,12 @@
 package simulate
 
 import (
+	"context"
 	"testing"
 	"time"
 
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/internal/pair"
 )
 
@@ -48,5 +51,23 @@ func TestPairHasNoDeadEnd(t *testing.T) {
 	t.Run("lost winner", func(t *testing.T) { inEachMode(t, invNoDeadEnd, (*nemesis).loseWinner) })
 	t.Run("unhealthy holder", func(t *testing.T) {
 		staged(t, pairOf(pair.Available), invNoDeadEnd, (*nemesis).sickenBehindBlockedPort)
+	})
+}
+
+// While its mode changes, a pair has no casting vote for a moment, like one that has yet to be formed.
+func TestPairKeepsAChosenModeAgainstTheOneInTheFile(t *testing.T) {
+	staged(t, withoutGroups(pairOf(pair.Available)), invHolderOutlivesStandby, func(n *nemesis, holder *host) {
+		holder.rewrites(func(c *config.Config) { c.Witness.URL = pair.Available.URL() })
+		if _, err := holder.session().operators.Reload(context.Background(), control.Reload{}); err != nil {
+			t.Error(err)
+		}
+		n.pairing.want(pair.Confirm)
+		d := holder.peer().session()
+		_, err := n.ensureMode(d)
+		time.Sleep(time.Minute)
+		if mode := d.pairMode(); err != nil || mode != pair.Confirm {
+			t.Errorf("the mode is %q: %v", mode, err)
+		}
+		n.loseStandby(holder, failures[0])
 	})
 }
