@@ -34,9 +34,10 @@ func (c *random) unit() float64 {
 	return c.rng.Float64()
 }
 
-// upTo returns a duration from 0 to d.
+// upTo returns a duration up to d. It is a microsecond at least, since the status shows a shorter one as none.
 func (c *random) upTo(d time.Duration) time.Duration {
-	return time.Duration(c.unit() * float64(d))
+	drawn := time.Duration(c.unit() * float64(d))
+	return max(drawn, min(d, time.Microsecond))
 }
 
 // exponential returns a duration that is mean on average. Its distribution is that of the time
