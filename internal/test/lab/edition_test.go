@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/vipd/vipd/internal/test/compat"
@@ -51,6 +52,9 @@ func history(t *testing.T, args ...string) string {
 	return strings.TrimSpace(string(out))
 }
 
+// building lets parallel tests share the build of a commit.
+var building sync.Mutex
+
 // buildCommit builds a commit from the history of the checkout, and keeps the program in the user's cache.
 func buildCommit(t *testing.T, name string) edition {
 	t.Helper()
@@ -62,6 +66,8 @@ func buildCommit(t *testing.T, name string) edition {
 	dir := filepath.Join(cache, "vipd-releases", commit+"-"+runtime.Version()+"-"+runtime.GOARCH)
 	e := edition{version: commit[:7], path: filepath.Join(dir, "vipd")}
 	e.fullRoot = e.version == compat.FirstRelease || e.version == compat.SecondRelease
+	building.Lock()
+	defer building.Unlock()
 	if _, err := os.Stat(e.path); err == nil {
 		return e
 	}
