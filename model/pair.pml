@@ -11,7 +11,7 @@
  *   (none)       the mode confirm: never two open gates. A confirmation is true.
  *   -DFENCE      the mode fence: the same, and a split switches off one host at most, even
  *                if that boots again. Assumed: the split lasts while an agent runs, and
- *                fencing.timeout is enough for the other host's agent.
+ *                the hosts' turns do not overlap, which fence.pml shows.
  *   -DAVAILABLE  the mode available, where a ground proves nothing: hosts that have
  *                exchanged their ledgers have one open gate at most.
  *   -DPROBE      with AVAILABLE: never two open gates, if the probe sees the gate of a
