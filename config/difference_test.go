@@ -47,7 +47,7 @@ var derived = []string{
 	".Hooks.Instance", ".Hooks.Priority", ".Hooks.Addresses", ".Hooks.Interface", ".Hooks.Vet",
 	".Services.OCF", // see TestOCFParametersAreInNoMessage
 	".Cloud.Script.Vet", ".Cloud.Script.Route", ".Cloud.Script.User",
-	".Hooks.VetAgent", ".Hooks.Agent.Common.Params.Line", ".Hooks.Routes", ".Checks.Probe.Route",
+	".Hooks.VetAgent", ".Hooks.Agent.AgentLimit", ".Hooks.Agent.Common.Params.Line", ".Hooks.Routes", ".Checks.Probe.Route",
 	".Hooks.User.Credential", ".Hooks.User.Home", ".Checks.Probe.User.Credential", ".Checks.Probe.User.Home",
 }
 

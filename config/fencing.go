@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"go.yaml.in/yaml/v4"
@@ -33,6 +34,7 @@ type fencingPlaces struct {
 	watchdog       value
 	daemon         string                                                    // the socket of the daemon, in a named group
 	settings       map[string]settingsPlaces                                 // by target; "" for the common ones
+	setLimit       func(time.Duration)                                       // see [fence.Device.AgentLimit]
 	describe       func(*fence.Device, script.Route) (fence.Metadata, error) // a function, so that no comparison reads its cache
 }
 
@@ -56,9 +58,14 @@ func (r *reader) fencing(v value, c *Config) {
 		r.described = new(descriptions)
 	}
 	at := fencingPlaces{agent: r.required(m, "agent"), targets: r.required(m, "targets"), settings: make(map[string]settingsPlaces), describe: r.described.of}
+	var limit atomic.Int64
+	at.setLimit = func(d time.Duration) { limit.Store(int64(d)) }
 	d := &fence.Device{
 		Agent: r.fenceAgent(at.agent), Targets: make(map[string]fence.Settings),
-		Timeout: r.duration(m.get("timeout"), defaultFenceTimeout, durationRange{time.Second, time.Hour}),
+		Timeout:          r.duration(m.get("timeout"), defaultFenceTimeout, durationRange{time.Second, time.Hour}),
+		IsDefaultTimeout: m.get("timeout").node == nil,
+		PriorityDelay:    r.duration(m.get("priority_delay"), 0, durationRange{time.Second, time.Hour}),
+		AgentLimit:       func() time.Duration { return time.Duration(limit.Load()) },
 	}
 	d.Common, at.settings[""] = r.fenceSettings(r.fenceEntries(m.get("params"), "{username: vipd}"), m.get(paramsFile))
 	targets := r.fenceEntries(at.targets, "{vm1: {ip: 10.0.9.1}}")
@@ -215,4 +222,18 @@ func fenceSetting(key string, s fence.Settings) setting {
 		words = append(words, fmt.Sprintf("%s=%s", paramsFile, s.File))
 	}
 	return setting{key: key, text: commandText(words), secret: commandText(secrets)}
+}
+
+func fenceTimeoutText(d *fence.Device) string {
+	if d.IsDefaultTimeout {
+		return "" // it depends on the agent
+	}
+	return FormatDuration(d.Timeout)
+}
+
+func priorityDelayText(d *fence.Device) string {
+	if d.PriorityDelay == 0 {
+		return ""
+	}
+	return FormatDuration(d.PriorityDelay)
 }

@@ -83,6 +83,16 @@ func (c *Config) checkFencing(h host, files permissionChecker) {
 	}
 	c.places.protection.found.update(func(f *findings) { f.agent = m })
 	files.checkFenceNames(m, d, at, stored)
+	var limit time.Duration
+	for _, target := range d.Targets {
+		limit = max(limit, m.Limit(paramsFor(d, target, stored)))
+	}
+	at.setLimit(limit)
+}
+
+// paramsFor returns all parameters for a target. Later ones prevail.
+func paramsFor(d *fence.Device, target fence.Settings, stored map[string][]fence.Param) []fence.Param {
+	return slices.Concat(d.Common.Params, stored[d.Common.File], target.Params, stored[target.File])
 }
 
 // passes runs an examination, and reports whether it finds nothing, even if another has reported the same path.
@@ -156,7 +166,7 @@ func (c permissionChecker) checkFenceNames(m fence.Metadata, d *fence.Device, at
 		return // a misspelled parameter would also be missing
 	}
 	for host, s := range d.Targets {
-		if missing := m.Missing(slices.Concat(d.Common.Params, stored[d.Common.File], s.Params, stored[s.File])); len(missing) > 0 {
+		if missing := m.Missing(paramsFor(d, s, stored)); len(missing) > 0 {
 			c.refuse(at.settings[host].target, "add that here, or to params or params_file for all hosts", "the agent requires %s", strings.Join(missing, " and "))
 		}
 	}

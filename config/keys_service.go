@@ -184,7 +184,11 @@ func fencingKeys() []key {
 		},
 		{
 			path: "fencing.timeout", kind: "a duration", example: "1m",
-			field: fencingText(func(d *fence.Device) string { return FormatDuration(d.Timeout) }),
+			field: fencingText(fenceTimeoutText),
+		},
+		{
+			path: "fencing.priority_delay", kind: "a duration", example: "10s",
+			field: fencingText(priorityDelayText),
 		},
 	}
 }

@@ -41,7 +41,7 @@ func (r *reader) watchdog(m mapping, c *Config) {
 
 // refuseWithoutAgent rejects the keys of fencing that only an agent uses.
 func (r *reader) refuseWithoutAgent(m mapping) {
-	for _, key := range []string{"params", paramsFile, "targets"} {
+	for _, key := range []string{"params", paramsFile, "targets", "priority_delay"} {
 		r.requires(m.get(key), "agent")
 	}
 	if v := m.get("timeout"); v.node != nil {

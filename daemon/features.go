@@ -119,6 +119,7 @@ func (h *host) listFeatures() feature.List {
 				Diagnose: feature.Local(h.witness.Diagnostics),
 			},
 			h.takeover.Feature(),
+			h.services.Fencer.Feature(),
 		},
 		h.reloader.Features(),
 		feature.List{

@@ -173,8 +173,11 @@ func (g *group) forTakeover() *takeover.Group {
 		Announce:  func() { _ = g.sender.Announce(g.cfg.Platform.Config().Addresses) }, // the announcer repeats it
 		SetQuiet:  g.sender.SetQuiet,
 		SetCutOff: g.vips.SetCutOff,
-		Fence:     g.service.FencePeer,
-		IsOff:     g.service.PeerIsOff,
+		IsStopped: func() bool { return g.agent.State().Orders.Halted },
+		MayStart: func() bool {
+			s := g.agent.State()
+			return s.Clearance.Granted || !s.Policy.Exclusive
+		},
 	}
 }
 

@@ -67,6 +67,7 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 		Gate:      g.vips.Permit,
 		Now:       cfg.Now,
 		TimeOfDay: cfg.TimeOfDay,
+		Boot:      cfg.Boot,
 		Alarm:     cfg.Alarm,
 		Log:       cfg.Log,
 		Store:     cfg.Store,

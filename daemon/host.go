@@ -17,6 +17,7 @@ import (
 	"github.com/vipd/vipd/daemon/internal/conf"
 	"github.com/vipd/vipd/daemon/internal/evacuate"
 	"github.com/vipd/vipd/daemon/internal/feature"
+	"github.com/vipd/vipd/daemon/internal/fencer"
 	"github.com/vipd/vipd/daemon/internal/netcheck"
 	"github.com/vipd/vipd/daemon/internal/pace"
 	"github.com/vipd/vipd/daemon/internal/placement"
@@ -29,6 +30,7 @@ import (
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/fence"
 	"github.com/vipd/vipd/internal/readiness"
 )
@@ -123,15 +125,6 @@ func (h *host) connect() {
 		TryStore: cfg.TryStore,
 		Log:      cfg.Log,
 	}
-	h.takeover = takeover.New(takeover.Config{
-		Votes:   h.node.Pair(),
-		Detect:  h.node.Detect,
-		File:    cfg.settings,
-		Groups:  partsOf(h, func(g *group) *takeover.Group { return g.takeover }),
-		Network: cfg.network(),
-		Pace:    h.queues.Await,
-		Log:     cfg.Log,
-	})
 	h.verifier = &readycheck.Verifier{
 		Cluster:     h.node,
 		File:        cfg.settings,
@@ -139,7 +132,6 @@ func (h *host) connect() {
 		Dial:        cfg.Dial,
 		DialService: cfg.Platform.DialService,
 	}
-	h.verifier.Open(append(cfg.Platform.Probes(cfg.settings()), readiness.Probe{Run: h.takeover.Obstacles}))
 	h.services = &service.Host{
 		Cluster:   h.node,
 		File:      cfg.settings,
@@ -149,6 +141,8 @@ func (h *host) connect() {
 		Fetch:     h.verifier.Fetch,
 	}
 	h.services.OpenRecord(cfg.Boot, h.inherited.Clean, cfg.Watchdog, cfg.Log)
+	h.connectFencing()
+	h.verifier.Open(append(cfg.Platform.Probes(cfg.settings()), readiness.Probe{Run: h.takeover.Obstacles}))
 	h.reloader = &reload.Host{
 		Cluster:      h.node,
 		File:         cfg.settings,
@@ -180,7 +174,45 @@ func (h *host) connect() {
 		Vouch:             h.vouch,
 		CheckClean:        h.services.CheckClean,
 		TakeOver:          h.takeover.Confirm,
+		TakeOverIdle:      h.takeover.TakeOverIdle,
 	}
+}
+
+// connectFencing creates the parts that deal with silent hosts.
+func (h *host) connectFencing() {
+	cfg := &h.cfg
+	records, _ := h.node.Dirty()
+	h.services.Fencer = fencer.New(fencer.Config{
+		Self:     records.Self,
+		Pair:     h.node.Pair().Status,
+		Detect:   h.node.Detect,
+		File:     cfg.settings,
+		Records:  h.services.Keeper,
+		Board:    records.Fences(),
+		Responds: h.node.Responds,
+		Agent:    h.fenceAgent,
+		Log:      cfg.Log,
+	})
+	h.takeover = takeover.New(takeover.Config{
+		Votes:   h.node.Pair(),
+		Detect:  h.node.Detect,
+		File:    cfg.settings,
+		Groups:  partsOf(h, func(g *group) *takeover.Group { return g.takeover }),
+		Network: cfg.network(),
+		Pace:    h.queues.Await,
+		Fencer:  h.services.Fencer,
+		Log:     cfg.Log,
+	})
+}
+
+// fenceAgent returns the device of the first group that has a fence agent.
+func (h *host) fenceAgent(target dirty.Identity) (fencer.Device, bool) {
+	for _, g := range h.all() {
+		if device := g.service.Device(target); device.IsOff != nil {
+			return device, true
+		}
+	}
+	return fencer.Device{}, false
 }
 
 // partsOf returns a function that lists one part of each running group.

@@ -201,9 +201,9 @@ func (h *host) replace(ctx context.Context, plan restart.Plan, outcome control.R
 	if err := firstError(groups, (*group).busy); err != nil {
 		return err
 	}
-	allowFence, idle := h.takeover.Postpone()
+	allowFence, idle := h.services.Fencer.Postpone()
 	if !idle {
-		return busyError{errors.New("this host is fencing the other host of its pair")}
+		return busyError{errors.New("this host is fencing another")}
 	}
 	defer allowFence()
 	defer h.cfg.Process.Flush(ctx)()

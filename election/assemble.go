@@ -61,6 +61,7 @@ func (h *localHost) assemble(cfg Config) *Node {
 		n.downtimeTracker.stamped = time.Time{}
 	}
 	n.casting = &casting{raftGroup: n.raftGroup, pairing: h.pairing, peers: n.peers, reporter: n.reporter, tenures: n.downtimeTracker}
+	h.pairing.ended.Delete(n.group.ID)
 	n.handleWith(Handlers{})
 	n.inherit(cfg.Resume)
 	return n
@@ -110,7 +111,9 @@ func newDefaultGroup(cfg Config, id datadir.Identity, stored storedMarks, votes 
 	h.dirty = &dirtyLog{
 		raftGroup: n.raftGroup, member: n.reporter.member, replicator: n.replicator, peers: n.peers,
 		handlers: h.handlers, background: &n.background,
+		board: &fenceBoard{cluster: n.raftGroup, replicator: n.replicator, peers: n.peers, background: &n.background},
 	}
+	h.pairing.update(func(s *pairState) { s.carried = loadCarried(n.data) })
 	h.dirty.witness, h.dial = n.Witness, cfg.Dial
 	h.joiner, h.claims, h.pki = n.joiner, n.claims, n.PKI
 	return n

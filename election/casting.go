@@ -279,29 +279,3 @@ func (c *casting) give(due func(v pair.Vote, peer raft.ServerID) bool) error {
 	signal(p.due)
 	return nil
 }
-
-// part leaves the vote with a peer that is up, so that it needs no takeover. It blocks for a second and 2 T at most.
-func (c *casting) part(ctx context.Context) {
-	p := c.pairing
-	if s, isPair := p.current(); !isPair || p.silentFor(s) > c.detect() {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, briefTimeout+2*c.detect())
-	defer cancel()
-	done := make(chan struct{})
-	p.host.background.Go(func() { // the disk may hang
-		defer close(done)
-		if err := c.give(func(pair.Vote, raft.ServerID) bool { return true }); err != nil {
-			c.log.Warn("the casting vote stays on this host", zap.Error(err))
-		}
-		if s := p.state.Load(); !s.Ledger.Agrees(s.theirs) {
-			if err := p.exchange(ctx); err != nil {
-				c.log.Warn("the other host may not have got the casting vote", zap.Error(err))
-			}
-		}
-	})
-	select {
-	case <-done:
-	case <-ctx.Done():
-	}
-}

@@ -14,6 +14,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/internal/dirtylog"
 	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/fence"
 )
 
 // keyEndedClean is the key of [dirty.Log].EndedClean on this host's disk.
@@ -47,6 +48,7 @@ type dirtyLog struct {
 	witness      *Witness
 	handlers     *atomic.Pointer[Handlers]
 	background   *sync.WaitGroup
+	board        *fenceBoard
 	reservations dirty.Reservations
 }
 
@@ -57,9 +59,29 @@ func (l *dirtyLog) Self() dirty.Writer {
 
 func (l *dirtyLog) Changed() <-chan struct{} { return l.changed.wait() }
 
-func (l *dirtyLog) Records() []dirty.Record { return dirtylog.Records(l.machine.State()) }
+func (l *dirtyLog) Fences() fence.Board { return l.board }
+
+func (l *dirtyLog) logged() []dirty.Record { return dirtylog.Records(l.machine.State()) }
+
+func (l *dirtyLog) Records() []dirty.Record {
+	logged := l.logged()
+	return dirty.Newest(logged, l.casting.pairing.carriedBeyond(logged)...)
+}
 
 func (l *dirtyLog) Write(ctx context.Context, r *dirty.Record) ([]dirty.Record, error) {
+	p := l.casting.pairing
+	if err := p.awaitCarried(ctx); err != nil {
+		return nil, err
+	}
+	for _, carried := range p.carriedBeyond(l.logged()) {
+		if _, err := l.write(ctx, &carried); err != nil {
+			return nil, err
+		}
+	}
+	return l.write(ctx, r)
+}
+
+func (l *dirtyLog) write(ctx context.Context, r *dirty.Record) ([]dirty.Record, error) {
 	all, err := apiWriteDirty.callLeader(ctx, l.peers, r)
 	return all, translateLegacy(l.witness.noteCutOff(err))
 }
@@ -86,9 +108,11 @@ func (l *dirtyLog) SetEndedClean(process string) {
 }
 
 func (l *dirtyLog) route(r *router) {
+	l.board.route(r)
 	apiWriteDirty.handle(r, l.commit)
 	apiReserve.handle(r, func(ctx context.Context, x reservation) (bool, error) {
-		return l.reservations.Reserve(callerOf(ctx).ID, x.Host, x.Group, x.During, l.hasQuorumWithout), nil
+		hasQuorum := func(without []string) bool { return l.hasQuorumWithout(append(without, l.board.targets()...)) }
+		return l.reservations.Reserve(callerOf(ctx).ID, x.Host, x.Group, x.During, hasQuorum), nil
 	})
 	apiAskDirty.handle(r, func(_ context.Context, q dirty.Question) (dirty.Answer, error) {
 		if h := l.handlers.Load().Dirty; h != nil {

@@ -21,6 +21,8 @@ var (
 	apiFence   = command[dirty.Order]{path: "/dirty/fence", scope: perGroup, timeout: noTimeout, survivesElection: true}
 	apiConfirm = command[none]{path: "/dirty/confirm", scope: perGroup, survivesElection: true}
 	apiClear   = command[clearRequest]{path: "/dirty/acquit", scope: perGroup, leader: true, timeout: retryTimeout}
+
+	apiForgetUnmanaged = command[string]{path: "/dirty/forget-unmanaged", scope: perGroup, leader: true, timeout: retryTimeout}
 )
 
 // clearRequest has the arguments of [dirty.Members].Acquit.
@@ -53,7 +55,7 @@ func (d dirtyMembers) Peers() (all []dirty.Peer) {
 			}
 			all = append(all, dirty.Peer{
 				Identity: dirty.Identity{ID: m.ID, Name: m.Name, Address: m.Address}, Version: m.Version, StopFailure: m.StopFailure,
-				Held: dirtylog.LastTermOf(d.machine.State().History, m.Name), Candidate: !m.Witness,
+				Held: dirtylog.LastTermOf(d.machine.State().History, m.Name), Candidate: !m.Witness, Paused: m.Paused, Unmanaged: m.Unmanaged,
 				Heard: d.reachable(s.ID), Absent: m.Stopped || d.contact(s.ID, d.leader()) > d.detect(),
 			})
 		}
@@ -89,8 +91,6 @@ func (d dirtyMembers) Outage() (lasted, led time.Duration) {
 	elected := d.protocol.LedSince()
 	if lasted = elected.Sub(heard) - d.detect() - d.settings.Load().Grace; heard == 0 {
 		lasted = time.Hour // it has only just started
-	} else if d.casting.pairing.isAlone() {
-		lasted = 0 // the takeover took that time
 	}
 	return lasted, d.now().Sub(elected)
 }
@@ -150,6 +150,32 @@ func (d dirtyMembers) Acquit(ctx context.Context, id string, term uint64) error 
 	return nil
 }
 
+func (d dirtyMembers) ReportUnmanaged(unmanaged bool) {
+	d.casting.reporter.unmanaged.Store(unmanaged)
+	signal(d.casting.reporter.due)
+}
+
+func (d dirtyMembers) AwaitReport(ctx context.Context) {
+	_ = apiReport.callLeader(ctx, d.peers, d.casting.reporter.reported()) // [reporter.reportLoop] repeats it
+}
+
+func (d dirtyMembers) ForgetUnmanaged(ctx context.Context, id string) error {
+	return translateLegacy(apiForgetUnmanaged.callLeader(ctx, d.peers, id))
+}
+
+// forgetUnmanaged runs on the leader.
+func (d dirtyMembers) forgetUnmanaged(ctx context.Context, id string) error {
+	if err := d.AwaitState(ctx); err != nil {
+		return err
+	}
+	m, _ := d.machine.State().Member(id)
+	if !m.Unmanaged {
+		return nil
+	}
+	m.Unmanaged = false
+	return d.holders.replicator.commit(ctx, cluster.Command{Member: &m})
+}
+
 func (d dirtyMembers) route(r *router) {
 	with := func(f func(dirty.Handler) error) error {
 		if h := d.handlers.Load().Dirty; h != nil {
@@ -163,6 +189,7 @@ func (d dirtyMembers) route(r *router) {
 	apiConfirm.handle(r, func(ctx context.Context, _ none) error {
 		return with(func(h dirty.Handler) error { return h.ConfirmHere(ctx) })
 	})
+	apiForgetUnmanaged.handle(r, d.forgetUnmanaged)
 	apiClear.handle(r, d.holders.clearHost)
 }
 

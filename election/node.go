@@ -56,6 +56,8 @@ type Config struct {
 	Resume *Record
 	// TimeOfDay is the clock from which a pair takes its terms; nil means [time.Now].
 	TimeOfDay func() time.Time
+	// Boot identifies the present boot of this host, and may be empty.
+	Boot string
 	Settings
 }
 
@@ -257,6 +259,8 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 	n.background.Go(func() { n.casting.run(ctx) })
 	if n.raftGroup != n.host.cluster {
 		n.background.Go(func() { n.stepDownIfCutOff(ctx) })
+	} else {
+		n.background.Go(func() { n.followHolder(ctx) })
 	}
 	routes := n.routes()
 	n.role.run(ctx, g, &n.background, routes)

@@ -15,6 +15,7 @@ import (
 	"github.com/vipd/vipd/election/internal/rejoin"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/pair"
 )
 
@@ -30,6 +31,7 @@ const (
 	ruleLapse    = "pair: lapse"
 	ruleOneLease = "pair: one lease"
 	ruleRelease  = "pair: release"
+	ruleCarry    = "pair: carry"
 )
 
 // pairing keeps this host's ledger, and implements [pair.Votes]. pairing_meet.go exchanges the ledger with the peer, and
@@ -38,6 +40,8 @@ type pairing struct {
 	host      *localHost
 	started   lease.Instant
 	timeOfDay func() time.Time
+	boot      string
+	ended     sync.Map      // the [pair.Log] of each group that has ended beside a silent peer, by ID
 	rewinding chan struct{} // ends the node once the disk says that its logs must be rewound
 	due       chan struct{} // asks [pairing.run] for an exchange
 	talking   atomic.Int32  // the calls of [pairing.run] that have reached the peer, and wait for it
@@ -64,6 +68,9 @@ type pairState struct {
 	mute     bool          // the peer has said that it cannot vote
 	earlier  bool          // the peer runs a release without pairs
 	whole    lease.Instant // when the last call was sent, if its answer had [pairReport.Whole]; else 0
+
+	carried, peerCarried dirty.Record // see pairing_record.go
+	parts, peerParts     bool         // see [pairReport]
 
 	tookOver lease.Instant // when this process last did; 0 if never
 	reason   string        // and why
@@ -124,7 +131,7 @@ func savePair(st *datadir.Store, p storedPair) error {
 }
 
 func newPairing(h *localHost, stored storedPair, cfg Config) *pairing {
-	p := &pairing{host: h, started: cfg.Now(), timeOfDay: cfg.TimeOfDay, due: make(chan struct{}, 1), rewinding: make(chan struct{}, 1)}
+	p := &pairing{host: h, started: cfg.Now(), timeOfDay: cfg.TimeOfDay, boot: cfg.Boot, due: make(chan struct{}, 1), rewinding: make(chan struct{}, 1)}
 	if p.timeOfDay == nil {
 		p.timeOfDay = time.Now
 	}
@@ -178,7 +185,7 @@ func (p *pairing) begin() error {
 		return nil
 	}
 	return p.store(storedPair{Ledger: first}, func(s *pairState) {
-		*s = pairState{storedPair: s.storedPair, nonce: s.nonce, sight: s.sight, heard: p.host.cluster.now()}
+		*s = pairState{storedPair: s.storedPair, nonce: s.nonce, sight: s.sight, carried: s.carried, heard: p.host.cluster.now()}
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/pair"
 )
 
@@ -40,6 +41,8 @@ type pairReport struct {
 	Nonce    string         `json:"nonce,omitempty"`
 	Echo     string         `json:"echo,omitempty"`
 	Standing *pair.Standing `json:"standing,omitempty"`
+	Carried  dirty.Record   `json:"carried,omitzero"` // see pairing_record.go
+	Parts    bool           `json:"parts,omitempty"`  // the host's daemon stops, and Carried is its last record
 }
 
 // run keeps the ledgers of the two hosts alike until ctx is done. It may block on a hung disk.
@@ -112,12 +115,12 @@ func (p *pairing) noteCall() {
 func (p *pairing) isSettled(s *pairState) bool {
 	n := p.host.cluster
 	mayFence := pair.ModeOf(s.Ledger.Voter) == pair.Fence && p.keepsNone(s)
-	agreed := s.active && s.Ledger.Agrees(s.theirs) && s.told.Equal(s.sight)
+	agreed := s.active && s.Ledger.Agrees(s.theirs) && s.told.Equal(s.sight) && s.isRankKnown()
 	bothWays := s.calling == 0 && !s.standing.Unanswered && !s.mute
 	hasQuietGroup := slices.ContainsFunc(p.host.logs(), func(g *raftGroup) bool {
 		return g.casting.hasVIPs() && n.now().Sub(max(p.lastContactIn(g, s), s.heard)) > n.detect()
 	})
-	return agreed && bothWays && !hasQuietGroup && (!mayFence || p.fencesFirst(s))
+	return agreed && bothWays && !hasQuietGroup && (!mayFence || p.isPeerWhole(s))
 }
 
 // callInterval is short where two holders may be waiting to meet.
@@ -234,6 +237,8 @@ func (p *pairing) answer(ctx context.Context, call pairCall) (pairReport, error)
 func (p *pairing) report(to raft.ServerID) pairReport {
 	s := p.state.Load()
 	r := pairReport{Ledger: s.Ledger, Marks: p.host.marks.fullReport(to), Nonce: s.nonce, Echo: s.echo, Standing: new(p.standing(s))}
+	r.Carried = s.carried
+	r.Parts = s.parts
 	r.Unable = p.unavailableLogs()
 	r.Whole = !slices.ContainsFunc(p.host.logs(), func(g *raftGroup) bool { return g.casting.lacks() || g.leader() == to })
 	if r.Ledger.Forks != nil {
@@ -261,7 +266,14 @@ func (p *pairing) learn(from raft.ServerID, theirs pairReport) error {
 		s.consents = theirs.Standing != nil
 		s.earlier = false
 		s.mute = false
+		s.peerParts = theirs.Parts
+		if theirs.Carried.ID == string(from) && theirs.Carried.Number > s.peerCarried.Number {
+			s.peerCarried = theirs.Carried
+		}
 	})
+	if standing.Rank != s.standing.Rank { // the report may be a late one
+		signal(p.due)
+	}
 	_, isPair := p.current() // a restored peer may be in a pair that has ended
 	switch {
 	case !isPair || !s.Ledger.SamePair(theirs.Ledger):

@@ -68,7 +68,7 @@ func (p *pairing) isMute() bool {
 
 // standing returns this host's own.
 func (p *pairing) standing(s *pairState) pair.Standing {
-	own := pair.Standing{Holds: p.heldGroups(), Outbid: s.outbid, Unanswered: p.isUnanswered(s), Sight: s.sight}
+	own := pair.Standing{Holds: p.heldGroups(), Outbid: s.outbid, Unanswered: p.isUnanswered(s), PeerRank: s.standing.Rank, Sight: s.sight}
 	for _, g := range p.host.logs() {
 		if me := g.casting.reporter.reported(); g.casting.hasVIPs() && me.Able && me.Healthy {
 			own.Healthy = append(own.Healthy, g.group.Name)
@@ -108,12 +108,17 @@ func (p *pairing) keepsNone(s *pairState) bool {
 	return !slices.ContainsFunc(p.host.logs(), func(g *raftGroup) bool { return s.Ledger.Vote(g.group.ID).Keeper == string(g.self) })
 }
 
-// fencesFirst is [pair.Status.First]. The own ledger does not show that the peer lacks no vote, since a move may be
+// isPeerWhole is [pair.Status.PeerIsWhole]. The own ledger does not show that the peer lacks no vote, since a move may be
 // on its way. So the peer must have said so, after this host last led.
-func (p *pairing) fencesFirst(s *pairState) bool {
+func (p *pairing) isPeerWhole(s *pairState) bool {
 	peer := p.peer(s.Ledger)
-	return p.host.cluster.self < peer || s.whole != 0 && s.Ledger.Agrees(s.theirs) && p.keepsNone(s) &&
+	return s.whole != 0 && s.Ledger.Agrees(s.theirs) && p.keepsNone(s) &&
 		!slices.ContainsFunc(p.host.logs(), func(g *raftGroup) bool { return g.protocol.LastAcked(peer) > s.whole })
+}
+
+// isRankKnown reports whether the peer has this host's rank, or does not go by ranks.
+func (s *pairState) isRankKnown() bool {
+	return s.standing.Rank.IsZero() || s.standing.PeerRank == s.sight.Rank
 }
 
 // Silence implements [pair.Votes].
@@ -141,12 +146,16 @@ func (p *pairing) Status() pair.Status {
 		Contact:   int64(last),
 		OneWay:    p.isOneWay(s),
 		Theirs:    s.standing,
-		First:     p.fencesFirst(s),
 		Lower:     n.self < peer,
 		Active:    s.active,
 		Yielded:   p.host.restore().Yielded,
 		DiskHangs: p.diskHangs(),
 		Unable:    p.checkAble(s),
+
+		PeerIsWhole: p.isPeerWhole(s),
+		Parted:      p.hasPeerParted(s),
+		Rank:        s.sight.Rank,
+		RankIsKnown: s.heard != 0 && s.isRankKnown(),
 	}
 	needsLog := n.casting.lacks() && !n.casting.hasVIPs()
 	for _, g := range p.host.logs() {
@@ -156,14 +165,8 @@ func (p *pairing) Status() pair.Status {
 		if own.Lacks {
 			status.Lacks = append(status.Lacks, own.Name)
 		}
-		if !g.casting.hasVIPs() {
-			continue
-		}
-		status.Groups = append(status.Groups, own)
-		if own.Gains && own.Healthy {
-			status.Wants = true
-		} else if own.Gains {
-			status.LastResort = append(status.LastResort, own.Name)
+		if g.casting.hasVIPs() {
+			status.Groups = append(status.Groups, own)
 		}
 	}
 	status.Lacks = append(status.Lacks, p.lackedDormant(s)...)

@@ -185,12 +185,6 @@ func (p *pairing) Release(group, reason string) {
 	}
 }
 
-// isAlone reports whether this process has taken over, and has not heard of its peer since.
-func (p *pairing) isAlone() bool {
-	s := p.state.Load()
-	return s.heard < s.tookOver
-}
-
 // ground returns why this host took over, if term is the first that a group has held since its last holder.
 func (p *pairing) ground(last, term uint64) string {
 	if s := p.state.Load(); s.Ledger.Takeover.By == string(p.host.cluster.self) && last < s.Ledger.Takeover.Term && term > s.Ledger.Takeover.Term {

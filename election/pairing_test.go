@@ -128,7 +128,7 @@ func TestPairStandbyHoldsOnlyAfterATakeover(t *testing.T) {
 		a.freeze()
 		a.mustHalt()
 		stays(t, "the standby waits", func() bool { return !b.holds() })
-		if s := b.node.Pair().Status(); !s.Wants || len(s.Lacks) != 1 || s.Peer.Name != "vm1" || s.Mode != pair.Confirm {
+		if s := b.node.Pair().Status(); len(s.Lacks) != 1 || s.Peer.Name != "vm1" || s.Mode != pair.Confirm {
 			t.Errorf("the standby's status is %+v", s)
 		}
 		b.takeOver()
@@ -146,7 +146,7 @@ func TestPairStandbyFencesFirstWhateverItsID(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, a, b := formPair(t, pair.Fence)
-		isFirst := func(h *host) func() bool { return func() bool { return h.node.Pair().Status().First } }
+		isFirst := func(h *host) func() bool { return func() bool { return h.node.Pair().Status().PeerIsWhole } }
 		await(t, "the standby need not wait", isFirst(b)) // that takes one more exchange
 		stays(t, "the standby need not wait", isFirst(b))
 		a.handOverTo(b)
@@ -278,7 +278,7 @@ func TestPairVoteStartsNoLeaseLongAfterAMeetingInTheModeAvailable(t *testing.T) 
 			time.Sleep(4 * half)
 			a.node.SetCondition(Condition{Fitness: lease.Ready})
 			time.Sleep(4 * half)
-			if s := a.node.Pair().Status(); a.holds() != resumes || s.Wants == resumes {
+			if s := a.node.Pair().Status(); a.holds() != resumes || (len(s.Lacks) > 0) == resumes {
 				t.Errorf("in the mode %s the host holds: %t, and its status is %+v", mode, a.holds(), s)
 			}
 			if !resumes {

@@ -58,6 +58,11 @@ func (p *pairing) yield(winner pairReport) error {
 			next.Splits[id] = split
 		}
 	}
+	if after, due := next.Rewind[""]; due && !s.Discard {
+		if err := p.carry(after); err != nil {
+			return err
+		}
+	}
 	if discardsAll {
 		next.Rewind = nil
 	}

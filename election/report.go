@@ -4,6 +4,7 @@ import (
 	"context"
 	"reflect"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -55,7 +56,8 @@ type reporter struct {
 	peers    *peers
 	due      chan struct{} // signalled when the report has changed
 
-	applying lease.Mutex // serializes applyFitness
+	applying  lease.Mutex // serializes applyFitness
+	unmanaged atomic.Bool
 
 	mu        sync.Mutex
 	condition Condition
@@ -186,6 +188,7 @@ func (r *reporter) reported() cluster.Member {
 	m, s := r.condition.Of(r.member), r.settings.Load()
 	m.Addresses, m.Grace, m.Reach, m.NoService = s.Addresses, s.Grace, r.reach, r.noService
 	m.NoAddress, m.Successor, m.ColdStart = s.NoAddress, r.successor, r.coldStart
+	m.Unmanaged = r.unmanaged.Load()
 	if r.cloud != nil {
 		m.Cloud = *r.cloud
 	} else {

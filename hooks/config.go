@@ -78,7 +78,7 @@ func (s Script) IsAgent() bool { return s.agent != nil }
 // TimeoutOf returns the limit for one call of a script.
 func (c Config) TimeoutOf(s Script) time.Duration {
 	if s.agent != nil {
-		return s.agent.Timeout
+		return s.agent.CallTimeout()
 	}
 	return c.Timeout
 }

@@ -17,7 +17,7 @@ func (r *Runner) FenceStatus(ctx context.Context, device *fence.Device, host str
 		return errors.New("the configuration has changed")
 	}
 	e := Event{State: "STATUS", OldHolder: host, Agent: &fence.Call{Device: s.agent, Action: fence.Status, Host: host}}
-	ctx, cancel := context.WithTimeoutCause(ctx, device.Timeout, timeoutError(device.Timeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, device.CallTimeout(), timeoutError(device.CallTimeout()))
 	defer cancel()
 	err := r.call(ctx, s, e)
 	if fence.SaysOff(err) {
@@ -38,3 +38,6 @@ func (r *Runner) fenceWithAgent(ctx context.Context, s Script, e Event) error {
 	}
 	return err
 }
+
+// Is lets the caller of a fence tell that its outcome is unknown.
+func (timeoutError) Is(target error) bool { return target == fence.ErrTimedOut }

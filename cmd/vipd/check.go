@@ -413,13 +413,16 @@ func fencingRows(c *config.Config) [][]string {
 		wait := watchdog.Wait(new(watchdog.System).LatestReset(w)).Round(time.Second)
 		rows = append(rows, []string{"watchdog", fmt.Sprintf("%s resets this host %s after a lost lease unless the service has stopped; a successor waits %s",
 			w.Device, config.FormatDuration(w.Timeout), config.FormatDuration(wait))})
+		if mayBePair := c.Hooks.Agent == nil || len(c.Hooks.Agent.Targets) <= 2; mayBePair {
+			rows = append(rows, []string{"", "a watchdog does not help a pair whose fence device dies with its host; that needs a witness"})
+		}
 	}
 	d := c.Hooks.Agent
 	if d == nil {
 		return rows
 	}
 	hosts := strings.Join(slices.Sorted(maps.Keys(d.Targets)), ", ")
-	text := fmt.Sprintf("%s for %s; timeout %s%s", d.Agent, hosts, config.FormatDuration(d.Timeout), fenceFailureText(c))
+	text := fmt.Sprintf("%s for %s; timeout %s%s", d.Agent, hosts, config.FormatDuration(d.CallTimeout()), fenceFailureText(c))
 	if filepath.Base(d.Agent) == "fence_dummy" {
 		text += "; for tests only: it switches nothing off"
 	}

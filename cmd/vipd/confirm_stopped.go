@@ -21,7 +21,7 @@ sure that the host is off, or that vipd has exited and no part of the service ru
 mounted. A wrong confirmation can destroy data.
 
 In a pair, run it on the host that is left, for the silent one: it then takes over, in every
-mode. That is refused while that host still answers for a VIP.
+mode and for all groups. That is refused while that host still answers for a VIP.
 
 Run it on any member. It does not affect the holder. This applies to all groups, unless -g
 names one.`,

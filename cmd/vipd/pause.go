@@ -71,6 +71,7 @@ func thawCommand(o *options) *cobra.Command {
 // "group G") and the flag " -g G", which is empty without --group.
 func (o *options) clusterCommand(c *cobra.Command, order func(*control.Client, context.Context) error, text string) *cobra.Command {
 	c.Args = noArguments
+	c.PostRun = o.warnOfSilentHosts
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if err := o.inGroups(c.Context(), func(daemon *control.Client) error { return order(daemon, c.Context()) }); err != nil {
 			return err

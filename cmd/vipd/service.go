@@ -18,12 +18,14 @@ reboots, and apply to all groups, unless -g names one.`,
 		Short: "Keep the service stopped on all hosts",
 		Long: `Stop the service and remove the VIP, and let no host take over until vipd service start.
 The command succeeds once no host is known to run the service. It fails, and the stop stays
-in effect, if a stop fails or an unmanaged host runs the service. Run it on any member.`,
+in effect, if a stop fails or an unmanaged host runs the service. A pair in the mode fence
+refuses it while the other host is silent and not known to be off. Run it on any member.`,
 	}, (*control.Client).StopService, "the service of %[1]s is stopped on all hosts; vipd service start%[2]s ends it"), o.clusterCommand(&cobra.Command{
 		Use:   "start",
 		Short: "Let the service run again",
 		Long: `Let a host take the VIP and start the service after vipd service stop. The command has all
-hosts probe the service again, and fails while a copy runs. Run it on any member.`,
+hosts probe the service again, and fails while a copy runs or an unmanaged host is silent.
+Run it on any member.`,
 	}, (*control.Client).StartService, "the service of %[1]s may run again; vipd status%[2]s shows where it starts"), o.clusterCommand(&cobra.Command{
 		Use:   "unmanage",
 		Short: "Leave the service alone on this host",

@@ -138,6 +138,7 @@ func tokenRevokeCommand(o *options) *cobra.Command {
 		Short:   "Revoke a token",
 		Long:    `Revoke a token. ID is an id from vipd token list, or the token itself.`,
 		Example: "  vipd token revoke 5d41402a",
+		PostRun: o.warnOfSilentHosts,
 		Args:    oneArgument("the id of a token", "5d41402a"),
 		RunE: o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
 			id := args[0]

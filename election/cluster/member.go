@@ -57,6 +57,9 @@ type Member struct {
 	// [MemberStatus.ObstacleKind].
 	Excluded bool `json:"excluded,omitempty"`
 
+	// Unmanaged says that an operator may run the service there by hand.
+	Unmanaged bool `json:"unmanaged,omitempty"`
+
 	// ServiceFailed says that the service failed when the member last held, and that no operator has resumed
 	// the member since.
 	ServiceFailed bool `json:"service_failed,omitempty"`

@@ -15,6 +15,8 @@ var (
 		"a host of a [pair](two-hosts.md) would not take over by itself; the text says why")
 	PairUnchecked = declare("pair_unchecked",
 		"the standby of a [pair](two-hosts.md) in the mode `available` cannot see the holder answer for a VIP, so a blocked port gives two holders")
+	PairNoReference = declare("pair_no_reference",
+		"a host of a [pair](two-hosts.md#networks) in the mode `fence` could not tell that it has lost the clients' network")
 )
 
 func confirmHint(peer string) string {
@@ -65,9 +67,27 @@ func AwaitsHealth(peer string) Diagnostic {
 		"make this host healthy; or "+confirmHint(peer))
 }
 
-// AwaitsTurnToFence says that the peer may fence first.
-func AwaitsTurnToFence(peer string, timeout time.Duration) Diagnostic {
-	return pairWaits(peer, fmt.Sprintf("may be fencing this host, which so waits %s before it switches %s off", timeout, peer), "wait; or "+confirmHint(peer))
+// AwaitsTurnToFence says that the peer may fence first. turn is the silence at which this host may.
+func AwaitsTurnToFence(peer string, turn time.Duration) Diagnostic {
+	what := fmt.Sprintf("may be fencing this host, whose turn to switch %s off comes after %s of silence", peer, turn.Round(time.Second))
+	return pairWaits(peer, what, "wait; or "+confirmHint(peer))
+}
+
+// AwaitsOff says why this host does not fence its peer, and takes over only if that is off.
+func AwaitsOff(peer, why string) Diagnostic {
+	return pairWaits(peer, "this host does not switch it off, because "+why, confirmHint(peer))
+}
+
+// AwaitsReturn says that the peer's network may come back a little later than this host's.
+func AwaitsReturn(peer string) Diagnostic {
+	return pairWaits(peer, "gets up to 20 s to return, because this host was cut off itself", "wait; or "+confirmHint(peer))
+}
+
+// NothingToStart says that this host lacks votes that only commands need.
+func NothingToStart(peer string) Diagnostic {
+	d := pairWaits(peer, "keeps a vote that commands need; this host has nothing to start, so it leaves "+peer+" alone", confirmHint(peer))
+	d.Severity = Warning
+	return d
 }
 
 // FencingPeer says that the fence agent is running.
@@ -90,5 +110,13 @@ func PairWithoutCheck(member string) Diagnostic {
 	return Diagnostic{
 		PairUnchecked, Warning, member, member + " cannot see the holder answer for the VIP, so both hosts hold whenever they do not reach each other",
 		"add a witness or choose another mode, see `vipd pair --help`; or accept that with `duplicate_check: false` under vip",
+	}
+}
+
+// PairWithoutReference says that a host would take its own isolation for its peer's failure.
+func PairWithoutReference(member string) Diagnostic {
+	return Diagnostic{
+		PairNoReference, Warning, member, member + " knows no other machine on the clients' network, so if it is cut off there, it switches the healthy holder off",
+		"give it a default route through a router on that network, even with a high metric; or add a witness",
 	}
 }

@@ -3,6 +3,8 @@ package dirty
 import (
 	"context"
 	"time"
+
+	"github.com/vipd/vipd/internal/fence"
 )
 
 // Log is the cluster's log, as one host sees it. The election implements it.
@@ -19,6 +21,8 @@ type Log interface {
 	// EndedClean returns the last argument of SetEndedClean on this host, which survives the process.
 	EndedClean() (process string)
 	SetEndedClean(process string)
+	// Fences returns the fences whose outcome is not known yet.
+	Fences() fence.Board
 }
 
 // Members is one group of the cluster, as one host sees it. The election implements it. Calls to a member fail with
@@ -44,6 +48,12 @@ type Members interface {
 	// Acquit removes a host from the group's unreleased holders, and its failure from its member record, unless it has
 	// held in term or a later one.
 	Acquit(ctx context.Context, id string, term uint64) error
+	// ReportUnmanaged sets [Peer].Unmanaged for this host. It does not block.
+	ReportUnmanaged(bool)
+	// AwaitReport blocks until the log has that, or ctx is done.
+	AwaitReport(ctx context.Context)
+	// ForgetUnmanaged clears it for another, until that reports again.
+	ForgetUnmanaged(ctx context.Context, id string) error
 }
 
 // Identity names a host, which need not be a member any more.
@@ -62,6 +72,8 @@ type Peer struct {
 	Candidate   bool   // it has the group in its file
 	Heard       bool   // it has acknowledged a heartbeat of this leader within detect
 	Absent      bool   // it has shut down, or has been silent for longer than detect
+	Paused      bool
+	Unmanaged   bool // an operator may run the service there by hand; 0.6.0 and earlier do not say
 }
 
 // Scope describes a group on this host.
@@ -111,6 +123,8 @@ type Order struct {
 	Reason string   `json:"reason"`
 	// Tested is set if a device for that host is known to be wrong. Then only one that has passed its test will do.
 	Tested bool `json:"tested,omitempty"`
+	// IsNeeded reports false once another group's fence is in the log. It is nil on a member that fences for the leader.
+	IsNeeded func(context.Context) bool `json:"-"`
 }
 
 // Handler is a group's end of the calls of [Members].

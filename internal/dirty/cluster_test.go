@@ -15,6 +15,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/vipd/vipd/internal/fence"
 	"github.com/vipd/vipd/internal/test/watchdogtest"
 	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/internal/watchdog"
@@ -58,6 +59,7 @@ type machine struct {
 	note, stopFailure                string
 	addresses, hosts                 []string
 	silent, mute, removed, lags      bool
+	paused, unmanaged                bool
 	witness, absent                  bool
 	earlier                          map[string]Unstopped // not nil: it runs an earlier release
 	stateErr, confirmErr, releaseErr error
@@ -117,6 +119,7 @@ func (m *machine) in(name string) *Group {
 			FenceTime: func() time.Duration { return time.Minute }, StopTime: func() time.Duration { return stopTime },
 			CanFence: func() bool { return !m.noDevice }, Watchdog: func() (s watchdog.Settings) { m.with(func() { s = m.watchdog }); return s },
 			Lease:   func() (term uint64) { m.with(func() { term = m.leases[name] }); return term },
+			Defers:  func(_ Identity, lasted, led time.Duration) bool { return led < lasted },
 			Expired: func(host string) { m.expired = append(m.expired, host) },
 			Probe: func(since time.Time, all bool) []string {
 				m.with(func() { m.probes = append(m.probes, probe{since, all}) })
@@ -194,7 +197,7 @@ func withOCF(r Report) Report {
 
 func hooksOnly(r Report) Report { r.Items, r.Listed = nil, nil; return r }
 
-var findings = [...]string{"silent", "returning", "mute", "stopping", "failed", "serving", "earlier", "unverified", "resetting"}
+var findings = [...]string{"silent", "returning", "mute", "stopping", "failed", "serving", "earlier", "unverified", "resetting", "unmanaged"}
 
 // finds checks the result of a survey, such as "vm1 failed: busy".
 func (m *machine) finds(group string, r Report, want string) []Host {
@@ -220,7 +223,7 @@ func (s *site) apply(r Record) {
 	text, _ := json.Marshal(r)
 	var stored Record
 	_ = json.Unmarshal(text, &stored)
-	s.records = newest(s.records, stored)
+	s.records = Newest(s.records, stored)
 }
 
 func (s *site) deliverLate() {
@@ -274,7 +277,10 @@ func (m *machine) Peers() (all []Peer) {
 	defer m.mu.Unlock()
 	for _, o := range []*machine{m.vm1, m.vm2, m.vm3} {
 		if o != m && !o.removed {
-			all = append(all, Peer{o.identity(), o.Version, o.stopFailure, o.held, !o.witness, !o.silent, o.absent && !m.follows})
+			all = append(all, Peer{
+				Identity: o.identity(), Version: o.Version, StopFailure: o.stopFailure, Held: o.held,
+				Candidate: !o.witness, Heard: !o.silent, Absent: o.absent && !m.follows, Paused: o.paused, Unmanaged: o.unmanaged,
+			})
 		}
 	}
 	return all
@@ -373,5 +379,16 @@ func (m *machine) confirm(group string) error {
 		}
 		m.in(group).Report(r)
 	}
+	return nil
+}
+
+func (*machine) Fences() fence.Board { return nil }
+
+func (m *machine) ReportUnmanaged(unmanaged bool) { m.unmanaged = unmanaged }
+
+func (*machine) AwaitReport(context.Context) {}
+
+func (m *machine) ForgetUnmanaged(_ context.Context, id string) error {
+	m.find(id).unmanaged = false
 	return nil
 }

@@ -30,7 +30,7 @@ func (g *Group) Confirm(ctx context.Context, who string) (changed bool, err erro
 			continue
 		}
 		covers := func(r Run) bool { return concerns(r) && (r.Group != g.name || r.Left || s.ID != scope.Leader) }
-		if known = true; s.unreleased || Untag(s.peer.StopFailure) != "" || slices.ContainsFunc(s.record.Runs, covers) {
+		if known = true; s.unreleased || s.peer.Unmanaged || Untag(s.peer.StopFailure) != "" || slices.ContainsFunc(s.record.Runs, covers) {
 			changed, err = true, errors.Join(err, g.confirmOther(ctx, *s, s.proof(covers, scope.Term)))
 		}
 	}
@@ -51,7 +51,10 @@ func (g *Group) confirmOther(ctx context.Context, s suspect, p proof) error {
 	if err := g.keeper.clear(ctx, p); err != nil {
 		return err
 	}
-	return g.recordRelease(ctx, p)
+	if err := g.recordRelease(ctx, p); err != nil || !s.peer.Unmanaged {
+		return err
+	}
+	return g.members.ForgetUnmanaged(ctx, s.ID)
 }
 
 // confirmOn leaves a confirmation to the member that it is about. It is not done if that is down, or has no group to

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -26,6 +27,7 @@ type Keeper struct {
 	due           wait.Signal
 	guard         *watchdogGuard
 	obstacles     wait.Broadcast // see [Group.Obstacle]
+	off           atomic.Pointer[Off]
 
 	mu        sync.Mutex
 	own       own
@@ -74,6 +76,9 @@ func (k *Keeper) Run(ctx context.Context) error {
 			if _, err := k.sync(ctx); err != nil && !errors.Is(err, ErrEarlierRelease) {
 				later = time.After(retryInterval)
 			}
+		}
+		if err := k.recordOff(ctx); err != nil {
+			later = time.After(retryInterval)
 		}
 		k.endReleases()
 		select {
@@ -170,11 +175,11 @@ func (k *Keeper) ownRuns() []Run {
 func (k *Keeper) Records() []Record {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return newest(k.log.Records(), k.seen...)
+	return Newest(k.log.Records(), k.seen...)
 }
 
-// newest returns all with each of others that is newer or missing.
-func newest(all []Record, others ...Record) []Record {
+// Newest returns all with each of others that is newer or missing.
+func Newest(all []Record, others ...Record) []Record {
 	all = slices.Clone(all)
 	for _, r := range others {
 		if i := slices.IndexFunc(all, func(o Record) bool { return o.Key == r.Key }); i < 0 && r.Key != "" {
@@ -333,7 +338,7 @@ func (k *Keeper) clear(ctx context.Context, p proof) error {
 			}
 		}
 		k.mu.Lock()
-		k.seen = newest(k.seen, r)
+		k.seen = Newest(k.seen, r)
 		k.mu.Unlock()
 	}
 	return nil
@@ -343,7 +348,7 @@ func (k *Keeper) clear(ctx context.Context, p proof) error {
 func (k *Keeper) answer(q Question) (a Answer) {
 	a.Doubted = k.reprobe(q) // first, so that what a probe finds meanwhile is in one of the lists
 	k.change(func(o *own) {
-		if k.seen = newest(k.seen, q.Own); k.log.Self().owns(q.Yours) {
+		if k.seen = Newest(k.seen, q.Own); k.log.Self().owns(q.Yours) {
 			k.follow(q.Yours)
 		}
 		if q.Held != nil {

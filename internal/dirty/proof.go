@@ -111,6 +111,12 @@ var ErrWrongDevice = errors.New("its fence device belongs to another machine")
 // ErrProved is the error of a fence that was given up, because other proof has reached the log.
 var ErrProved = errors.New("the host is no longer dirty")
 
+// ErrNotDue is the error of a fence that was given up, because the facts have changed since the survey.
+var ErrNotDue = errors.New("the fence is not due")
+
+// IsVoid reports whether the error of a fence is no failure, and only calls for a new survey.
+func IsVoid(err error) bool { return errors.Is(err, ErrProved) || errors.Is(err, ErrNotDue) }
+
 // Fence fences a host, unless the quorum needs it. If this host fails to, it asks the others that have the group. It
 // gives up once there is other proof: a dead device would hold the service up, and could hit the repaired host.
 func (g *Group) Fence(ctx context.Context, o Order) error {
@@ -132,11 +138,26 @@ func (g *Group) Fence(ctx context.Context, o Order) error {
 			}
 		})
 	}
+	o.IsNeeded = func(ctx context.Context) bool { return !g.isProvedSinceSurvey(ctx, o.Host.ID) }
 	err := g.fenceByAny(fencing, o)
 	if err != nil && errors.Is(context.Cause(fencing), ErrProved) {
 		return ErrProved
 	}
 	return err
+}
+
+// isProvedSinceSurvey reports whether the log has lost what the last survey found against a host.
+func (g *Group) isProvedSinceSurvey(ctx context.Context, id string) bool {
+	g.mu.Lock()
+	surveyed := g.surveyed[id]
+	g.mu.Unlock()
+	if !slices.ContainsFunc(surveyed.record.Runs, surveyed.covers) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, briefAnswer)
+	defer cancel()
+	_, err := g.keeper.sync(ctx)
+	return err == nil && !g.onRecord(id)
 }
 
 // onRecord reports whether this host's copies of the logs have anything against a host. It does not block.
@@ -162,6 +183,9 @@ func (g *Group) fenceByAny(ctx context.Context, o Order) error {
 		if p.ID == "" {
 			own = g.cfg.Fence(ctx, o)
 			o.Tested = errors.Is(own, ErrWrongDevice)
+		}
+		if IsVoid(own) {
+			return own
 		}
 		if own == nil || p.ID != "" && g.fenceFrom(ctx, p.ID, o, limit) == nil {
 			return nil

@@ -17,7 +17,7 @@ type Finding int
 // The findings. With all but Unverified, the host is dirty.
 const (
 	Silent     Finding = iota // it neither answers nor acknowledges heartbeats, or is no member
-	Returning                 // it is silent, but so were all hosts a short time ago
+	Returning                 // it is silent, and gets more time, see [Config].Defers
 	Mute                      // it acknowledges heartbeats, and does not answer
 	Stopping                  // it answers, and has not stopped yet
 	Failed                    // it answers that its stop has failed
@@ -25,6 +25,7 @@ const (
 	Earlier                   // it has held, and its release cannot give proof
 	Unverified                // nothing is on record, but it is running and has not probed its resources or not answered
 	Resetting                 // it has a watchdog, and this host has no other way to fence it
+	Unmanaged                 // it does not answer, and an operator may run the service there; only from [Group.Running]
 )
 
 // Host is another host that may be dirty.
@@ -43,8 +44,6 @@ const (
 	briefAnswer = 250 * time.Millisecond
 	// answerLimit limits the wait for a host that is running and says nothing.
 	answerLimit = 10 * time.Second
-	// returnLimit limits the wait for a silent host after an outage of the whole cluster.
-	returnLimit = 20 * time.Second
 )
 
 // suspect is a host with the evidence against it.
@@ -122,7 +121,10 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 			return nil, err
 		}
 	}
-	list := g.gather(records, unreleased, want, current)
+	list, err := g.withoutOff(ctx, g.gather(records, unreleased, want, current))
+	if err != nil {
+		return nil, err
+	}
 	if current {
 		g.watch(ctx, list, want)
 	}
@@ -169,7 +171,8 @@ func (g *Group) Running(ctx context.Context, since time.Time) (hosts []Host, err
 		hosts = append(hosts, h)
 	}
 	for _, s := range g.gather(records, nil, want, true) {
-		if !s.onRecord() && !s.peer.Candidate {
+		isOff := g.keeper.IsOff(s.ID) && !s.peer.Unmanaged
+		if isOff || !s.onRecord() && !s.peer.Candidate {
 			continue
 		}
 		if h := g.examine(ctx, *s, want, since, true); h != nil {
@@ -223,6 +226,10 @@ func (g *Group) examine(ctx context.Context, s suspect, want Run, since time.Tim
 		return h
 	}
 	answer, earlier, err := g.ask(ctx, s, Question{Age: age(since), Probe: probe})
+	if err != nil && probe && g.mayBeUnmanaged(s) {
+		h.Finding = Unmanaged
+		return h
+	}
 	if err != nil {
 		return g.unanswered(s, h)
 	}
@@ -257,6 +264,11 @@ func (g *Group) examine(ctx context.Context, s suspect, want Run, since time.Tim
 	return h
 }
 
+// mayBeUnmanaged also holds for a paused and dirty member whose release may not say.
+func (g *Group) mayBeUnmanaged(s suspect) bool {
+	return s.peer.Unmanaged || s.peer.Paused && s.onRecord() && s.peer.Version != g.keeper.log.Self().Version
+}
+
 // unanswered completes h for a member that has not answered.
 func (g *Group) unanswered(s suspect, h *Host) *Host {
 	lasted, led := g.members.Outage()
@@ -267,7 +279,7 @@ func (g *Group) unanswered(s suspect, h *Host) *Host {
 		h.Finding = Unverified
 	case !s.onRecord():
 		return nil
-	case led < min(lasted, returnLimit):
+	case g.cfg.Defers(s.Identity, lasted, led):
 		h.Finding = Returning
 	}
 	return h

@@ -96,14 +96,35 @@ func TestSurveyReleasesAHolderThatHasStopped(t *testing.T) {
 	})
 }
 
-func TestSilentHostGetsAsLongAsTheOutageLasted(t *testing.T) {
-	for outage, want := range map[time.Duration]time.Duration{5 * time.Second: 5 * time.Second, time.Hour: returnLimit} {
+func TestSilentHostIsReturningWhileItsFenceIsDeferred(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", serving())
+		s.vm1.silent = true
+		s.outage = 1500 * time.Millisecond
+		s.vm2.finds("", marked(), "vm1 returning") // takes a second
+		s.vm2.finds("", marked(), "vm1 silent")
+	})
+}
+
+func TestRunningNamesASilentUnmanagedHostUntilItIsConfirmed(t *testing.T) {
+	for name, unmanage := range map[string]func(*machine){
+		"this release": func(m *machine) { m.unmanaged = true },
+		"an earlier one": func(m *machine) {
+			m.Version = "1"
+			m.paused = true
+			m.tell("", stopping())
+		},
+	} {
 		inSite(t, func(s *site) {
-			s.vm1.tell("", serving())
-			s.vm1.silent, s.outage = true, outage
-			time.Sleep(want - 1500*time.Millisecond)
-			s.vm2.finds("", marked(), "vm1 returning") // takes a second
-			s.vm2.finds("", marked(), "vm1 silent")
+			unmanage(s.vm1)
+			s.vm1.silent = true
+			s.vm2.tell("", clean())
+			before, _ := s.vm2.in("").Running(s.t.Context(), time.Now())
+			_, err := s.vm2.in("").Confirm(s.t.Context(), "vm1")
+			after, _ := s.vm2.in("").Running(s.t.Context(), time.Now())
+			if len(before) != 1 || before[0].Finding != Unmanaged || err != nil || len(after) > 0 {
+				t.Errorf("%s: %+v before the confirmation (%v), and %+v after it", name, before, err, after)
+			}
 		})
 	}
 }

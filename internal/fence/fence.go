@@ -21,7 +21,13 @@ type Device struct {
 	Agent   string              `json:"agent"` // an absolute path
 	Common  Settings            `json:"common"`
 	Targets map[string]Settings `json:"targets"` // by member name
-	Timeout time.Duration       `json:"-"`
+
+	// Timeout is as the file has it; see [Device.CallTimeout].
+	Timeout          time.Duration `json:"-"`
+	IsDefaultTimeout bool          `json:"-"`
+	PriorityDelay    time.Duration `json:"-"` // 0 unless it is set
+	// AgentLimit returns the longest [Metadata.Limit] of the targets, once the metadata has been read. It may be nil.
+	AgentLimit func() time.Duration `json:"-"`
 }
 
 // Settings are the parameters for all targets, or for one.

@@ -15,11 +15,16 @@ type Standing struct {
 	Outbid  uint64        `json:"outbid,omitempty"`  // the term of the peer's takeover that it has last outbid
 	// Unanswered says that its own calls do not reach the peer.
 	Unanswered bool `json:"unanswered,omitempty"`
+	// PeerRank is the rank that it has last got from the peer.
+	PeerRank Rank `json:"peer_rank,omitzero"`
 	Sight
 }
 
-// Sight is what a host has seen on the networks of the VIPs.
+// Sight is what a host has seen on the networks of the VIPs, and in its file.
 type Sight struct {
+	Rank Rank `json:"rank,omitzero"`
+	// Unsure says that it could not tell whether it has lost the clients' network.
+	Unsure bool `json:"unsure,omitempty"`
 	// CutOff says that it has lost the clients' network, or had until a moment ago.
 	CutOff bool `json:"cut_off,omitempty"`
 	// Blind names the groups for whose VIPs it has never seen its peer answer, although that serves.
@@ -30,7 +35,7 @@ type Sight struct {
 
 // Equal reports whether two sights are the same.
 func (s Sight) Equal(o Sight) bool {
-	return s.CutOff == o.CutOff && slices.Equal(s.Blind, o.Blind) && maps.Equal(s.Misses, o.Misses)
+	return s.Rank == o.Rank && s.Unsure == o.Unsure && s.CutOff == o.CutOff && slices.Equal(s.Blind, o.Blind) && maps.Equal(s.Misses, o.Misses)
 }
 
 func (s Standing) holdsHealthy() bool {

@@ -45,12 +45,13 @@ type Status struct {
 	Yielded bool
 	// Lacks names the groups that this host cannot lead without its peer; "" is the default group.
 	Lacks []string
-	// Wants means that this host is healthy, and would serve more after a takeover.
-	Wants bool
-	// LastResort names the groups that this host would hold after a takeover only for lack of a healthy one.
-	LastResort []string
-	// First means that this host need not wait before it fences its peer: that waits, or has no reason to fence.
-	First bool
+	// PeerIsWhole means that the peer lacks no vote, and so has no reason to fence this host for one.
+	PeerIsWhole bool
+	// Parted means that the peer's daemon has stopped, and has left all votes and its dirty record with this host.
+	Parted bool
+	// Rank is this host's, from the last [Votes.Tell]. RankIsKnown means that this process has agreed on it with the peer.
+	Rank        Rank
+	RankIsKnown bool
 }
 
 // Group is this host's part in a group.

@@ -46,6 +46,8 @@ type Host struct {
 	CheckClean        func(context.Context) error // fails if this host must not leave
 
 	TakeOver func(ctx context.Context, member string) error // in a pair, on the word that a member is off
+	// TakeOverIdle gets a pair in the mode available a leader for `vipd service start`.
+	TakeOverIdle func(context.Context)
 }
 
 // Reloader changes the configuration.

@@ -54,6 +54,9 @@ func (all serviceCopies) refusal(words string) error {
 		switch {
 		case c.byHand:
 			places, advice = append(places, c.Name+", which is unmanaged"), diag.StopUnmanaged(c.Name)
+		case c.Finding == dirty.Unmanaged:
+			places = append(places, c.Name+", which is unmanaged and does not answer")
+			advice = "start vipd on " + c.Name + "; or make sure that nothing of the service runs there, and run `vipd confirm-stopped " + c.Name + "`"
 		case c.Failure != "":
 			places = append(places, c.Name+", where "+c.Failure)
 		default:

@@ -23,6 +23,11 @@ const stopWait = 270 * time.Second
 
 // StopService implements [control.Maintainer].
 func (g *Group) StopService(ctx context.Context) error {
+	if !g.Node.Maintenance().Halted() {
+		if err := g.Service.Host.Fencer.CheckStop(ctx); err != nil {
+			return err
+		}
+	}
 	if err := g.Node.Maintenance().SetHalted(ctx, true); err != nil {
 		return convert.WithExitCode(err)
 	}
@@ -49,6 +54,9 @@ const probeWait = 10 * time.Second
 
 // StartService implements [control.Maintainer].
 func (g *Group) StartService(ctx context.Context) error {
+	if g.Node.Maintenance().Halted() {
+		g.Host.TakeOverIdle(ctx)
+	}
 	if err := g.checkNoCopy(ctx); err != nil {
 		return err
 	}
@@ -56,8 +64,8 @@ func (g *Group) StartService(ctx context.Context) error {
 	return convert.WithExitCode(g.Node.Maintenance().SetHalted(ctx, false))
 }
 
-// checkNoCopy has all hosts probe a stopped service again, and returns an error if it may run on one that answers. It
-// waits for a stop in progress, such as that of an item which a reload has just removed.
+// checkNoCopy has all hosts probe a stopped service again, and returns an error if it may run on one that answers or is
+// unmanaged. It waits for a stop in progress, such as that of an item which a reload has just removed.
 func (g *Group) checkNoCopy(ctx context.Context) error {
 	progress.Set(ctx, "the hosts to say where the service runs")
 	for since := time.Now(); g.Node.Maintenance().Halted(); {
@@ -67,7 +75,8 @@ func (g *Group) checkNoCopy(ctx context.Context) error {
 		}
 		overdue := time.Since(since) > probeWait
 		blocking := slices.DeleteFunc(slices.Clone(found), func(c serviceCopy) bool {
-			return c.Finding != dirty.Failed && !c.byHand && (c.Finding != dirty.Stopping || !overdue)
+			needsOperator := c.Finding == dirty.Failed || c.Finding == dirty.Unmanaged || c.byHand
+			return !needsOperator && (c.Finding != dirty.Stopping || !overdue)
 		})
 		if len(blocking) > 0 {
 			return blocking.refusal("the service stays stopped, because a copy may still run on ")
@@ -92,7 +101,7 @@ func (g *Group) UnmanageService(ctx context.Context) error {
 		s := g.Agent.State()
 		idle := !s.Lease.Held && !s.Orders.Unrelieved || s.Orders.Halted
 		if s.Orders.Paused && idle && !s.Hook.Running && s.Hook.Role == s.Hook.Wanted && (!s.MayRun() || g.Service.Units.Unmanaged()) {
-			return g.Service.Unmanage()
+			return g.unmanage(ctx)
 		}
 		const managed = "this host is paused, but vipd still manages the service here: "
 		progress.Set(ctx, "this host to hand over and stop the service")
@@ -105,6 +114,18 @@ func (g *Group) UnmanageService(ctx context.Context) error {
 			return hint.New(managed+"it has not stopped", "see `vipd status`, and repeat this command")
 		}
 	}
+}
+
+// unmanage also waits a moment for the log, so that the other hosts know even if this one falls silent next.
+func (g *Group) unmanage(ctx context.Context) error {
+	if err := g.Service.Unmanage(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	_, members := g.Node.Dirty()
+	members.AwaitReport(ctx)
+	return nil
 }
 
 // ConfirmStopped implements [control.StopConfirmer].

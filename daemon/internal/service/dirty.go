@@ -35,7 +35,7 @@ func (g *Group) openDirty() {
 	_, members := g.Node.Dirty()
 	g.Units.Permit(nil)
 	g.Dirty = g.Host.Keeper.Group(g.Name, questioned{members, &g.questions}, dirty.Config{
-		Fence: g.fenceHere, Readiness: g.Host.fetchUnstopped,
+		Fence: g.fenceHere, Defers: g.defers, Readiness: g.Host.fetchUnstopped,
 		Confirm: g.confirmHere, Probe: g.Units.Probe, Runs: g.Host.hears,
 		FenceTime: func() time.Duration { return fenceTimeout(g.Active()) },
 		CanFence:  func() bool { return conf.HasFenceDevice(g.Active()) },
@@ -117,6 +117,11 @@ func (r Record) ConfirmUnits() { r.g.Units.Confirm() }
 func (r Record) Survey(ctx context.Context, unreleased []dirty.Identity) ([]dirty.Host, error) {
 	if r.g.Node.Maintenance().Halted() || r.g.Units.Unmanaged() { // the agent learns of it in a moment
 		return nil, errHalted
+	}
+	if _, runs := r.g.started(); !runs {
+		if err := r.g.Host.Fencer.CheckStart(ctx); err != nil {
+			return nil, err
+		}
 	}
 	if r.g.Active().VIPAfter != "" {
 		if err := r.g.AwaitVIPs(ctx); err != nil {

@@ -9,10 +9,12 @@ import (
 	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/daemon/internal/conf"
+	"github.com/vipd/vipd/daemon/internal/fencer"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/fence"
 )
 
 // Holders delays the query for hosts to fence, see [Config.AwaitVIPs].
@@ -40,7 +42,7 @@ func (x *Hooks) Fence(ctx context.Context, m cluster.Member, term uint64, reason
 // fenceTimeout returns how long one call of the fence script or agent may take.
 func fenceTimeout(c *config.Config) time.Duration {
 	if c.Hooks.Agent != nil {
-		return c.Hooks.Agent.Timeout
+		return c.Hooks.Agent.CallTimeout()
 	}
 	return c.Hooks.Timeout
 }
@@ -58,8 +60,8 @@ func checkCanFence(c *config.Config, target dirty.Identity) error {
 	return nil
 }
 
-// fenceHere runs this host's fence script or agent, for itself or for the group's leader.
-func (g *Group) fenceHere(ctx context.Context, o dirty.Order) error {
+// checkTarget returns an error if this host's fence script or agent would not reach the host of an order.
+func (g *Group) checkTarget(o dirty.Order) error {
 	c := g.Active()
 	if err := checkCanFence(c, o.Host); err != nil {
 		return err
@@ -68,9 +70,56 @@ func (g *Group) fenceHere(ctx context.Context, o dirty.Order) error {
 		return err
 	}
 	if device := c.Hooks.Agent; device != nil {
-		if err := checkIdentified(g.Host.Devices.Found(deviceKey(device, o.Host.ID, o.Host.Name)), o); err != nil {
-			return err
-		}
+		return checkIdentified(g.Host.Devices.Found(deviceKey(device, o.Host.ID, o.Host.Name)), o)
+	}
+	return nil
+}
+
+// fenceHere fences with this host's script or agent, for itself or for the group's leader.
+func (g *Group) fenceHere(ctx context.Context, o dirty.Order) error {
+	if err := g.checkTarget(o); err != nil {
+		return err
+	}
+	return g.Host.Fencer.Fence(ctx, g.Device(o.Host), o)
+}
+
+// Device returns the group's fence script or agent for a host.
+func (g *Group) Device(host dirty.Identity) fencer.Device {
+	c := g.Active()
+	device := c.Hooks.Agent
+	if device == nil {
+		return fencer.Device{Horizon: c.Hooks.Timeout, Off: g.runFence}
+	}
+	return fencer.Device{
+		Key:       deviceKey(device, host.ID, host.Name),
+		CutsPower: c.FenceFlaw() == fence.NoFlaw,
+		Horizon:   device.Horizon(),
+		Off:       g.runAgent,
+		IsOff:     func(ctx context.Context) (bool, error) { return g.isOff(ctx, device, host) },
+	}
+}
+
+func (g *Group) isOff(ctx context.Context, device *fence.Device, host dirty.Identity) (bool, error) {
+	if err := g.checkTarget(dirty.Order{Host: host}); err != nil {
+		return false, err
+	}
+	if err := g.Scripts.FenceStatus(ctx, device, host.Name); !errors.Is(err, fence.ErrOff) {
+		return false, err
+	}
+	return true, nil
+}
+
+// runAgent does not let a script stand in for the agent after a reload: that may only cut off the storage.
+func (g *Group) runAgent(ctx context.Context, o dirty.Order) error {
+	if g.Active().Hooks.Agent == nil {
+		return dirty.ErrNotDue
+	}
+	return g.runFence(ctx, o)
+}
+
+func (g *Group) runFence(ctx context.Context, o dirty.Order) error {
+	if err := g.checkTarget(o); err != nil {
+		return err
 	}
 	address := o.Host.Address
 	if a, err := netip.ParseAddrPort(address); err == nil {
@@ -84,4 +133,25 @@ func (g *Group) fenceHere(ctx context.Context, o dirty.Order) error {
 		return err
 	}
 	return checkCanFence(g.Active(), o.Host) // a script that a reload has just removed succeeds without running
+}
+
+// defers implements [dirty.Config].Defers.
+func (g *Group) defers(host dirty.Identity, lasted, led time.Duration) bool {
+	return g.Active().Fences() && g.Host.Fencer.Defers(host, lasted, led)
+}
+
+// started returns when this host began to start the service, and whether that still runs.
+func (g *Group) started() (time.Time, bool) {
+	hook := g.Agent.State().Hook
+	return hook.Since, hook.Role == agent.Master && hook.Wanted == agent.Master
+}
+
+// fenceObstacle keeps the group away from a host that may yet be switched off. A service that has run undisturbed since
+// before the request stays: most likely the requester was cut off, and never reached the device.
+func (g *Group) fenceObstacle() error {
+	since, runs := g.started()
+	if !runs {
+		since = time.Now()
+	}
+	return g.Host.Fencer.Threat(since, g.Node.Lease().Held)
 }

@@ -40,7 +40,7 @@ func (g *Group) Unmanage() error {
 	if err := g.Node.Maintenance().SetUnmanaged(true); err != nil {
 		return err
 	}
-	g.Units.Unmanage(true)
+	g.setUnmanaged(true)
 	g.Log.Warn("an operator has taken over the service on this host", zap.String("hint", "`vipd resume` ends that"))
 	return nil
 }
@@ -50,8 +50,14 @@ func (g *Group) manage() error {
 	if err := g.Node.Maintenance().SetUnmanaged(false); err != nil {
 		return err
 	}
-	g.Units.Unmanage(false)
+	g.setUnmanaged(false)
 	return nil
+}
+
+func (g *Group) setUnmanaged(unmanaged bool) {
+	g.Units.Unmanage(unmanaged)
+	_, members := g.Node.Dirty()
+	members.ReportUnmanaged(unmanaged)
 }
 
 // runByHand returns the items that run on this host while it is unmanaged, sorted.

@@ -126,6 +126,7 @@ func (g *Group) watchScripts(ctx context.Context) error {
 	var ofScripts error
 	seen, due := make(chan error, 1), time.After(0)
 	var failed <-chan struct{}
+	threatened := g.Host.Fencer.Changed()
 	for changed := g.Units.Changed(); ; {
 		select {
 		case <-due:
@@ -139,12 +140,14 @@ func (g *Group) watchScripts(ctx context.Context) error {
 			continue
 		case ofScripts = <-seen:
 			due = time.After(ScriptCheckInterval)
+		case <-threatened:
+			threatened = g.Host.Fencer.Changed()
 		case <-changed:
 			changed = g.Units.Changed()
 		case <-ctx.Done():
 			return nil
 		}
-		g.Agent.Report(agent.Runnable{Err: hint.Text(cmp.Or(ofScripts, g.Units.Obstacle(ctx)))})
+		g.Agent.Report(agent.Runnable{Err: hint.Text(cmp.Or(ofScripts, g.fenceObstacle(), g.Units.Obstacle(ctx)))})
 		if g.Agent.State().Hook.OfUnits && g.Units.Stopped() {
 			g.Agent.Report(agent.UnitsStopped{})
 		}

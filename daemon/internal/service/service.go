@@ -9,6 +9,7 @@ import (
 
 	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/daemon/internal/fencer"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hooks"
@@ -19,7 +20,8 @@ import (
 	"github.com/vipd/vipd/internal/services"
 )
 
-// Host is what the services of all groups share. The caller sets the fields above Keeper, and calls OpenRecord.
+// Host is what the services of all groups share. The caller sets the fields above Keeper, calls OpenRecord, and sets
+// Fencer.
 type Host struct {
 	Cluster   *election.Node        // of the default group
 	File      func() *config.Config // of all groups
@@ -30,6 +32,7 @@ type Host struct {
 	Fetch func(ctx context.Context, id string) (map[string]readiness.Part, error)
 
 	Keeper *dirty.Keeper
+	Fencer *fencer.Fencer
 	owners services.Owners
 }
 
@@ -69,7 +72,7 @@ func New(c Config) *Group {
 	g := &Group{Config: c, resources: ocf.NewSet(c.OCF, c.Log), pausing: make(chan struct{}, 1)}
 	g.Hooks, g.Units = &Hooks{g: g}, services.NewManager(c.Systemd, g.resources, c.Active().Services, c.Log)
 	g.Units.Share(&c.Host.owners)
-	g.Units.Unmanage(c.Node.Paused() && c.Node.Maintenance().Unmanaged())
+	g.setUnmanaged(c.Node.Paused() && c.Node.Maintenance().Unmanaged())
 	g.openDirty()
 	return g
 }

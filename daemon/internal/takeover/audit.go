@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/vipd/vipd/daemon/internal/fencer"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/pair"
@@ -152,11 +153,16 @@ func (w *watch) setCutOff(from *segment) {
 
 // sight returns what the peer should know.
 func (h *Host) sight(s pair.Status) (sight pair.Sight) {
+	sight.Rank = s.Rank
+	if s.Silent < h.Detect()/4 || !s.RankIsKnown { // a silent peer goes by the old one
+		sight.Rank = fencer.RankOf(h.File())
+	}
 	for _, w := range h.watches {
 		sight.CutOff = sight.CutOff || w.wasCutOff(h.Detect())
 		if !w.status.PeerLeads {
 			continue
 		}
+		sight.Unsure = sight.Unsure || s.Mode == pair.Fence && w.lacksReference()
 		if w.blind && len(w.probes) > 0 {
 			sight.Blind = append(sight.Blind, w.status.Name)
 		}

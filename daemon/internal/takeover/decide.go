@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/vipd/vipd/daemon/internal/fencer"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/pair"
@@ -15,23 +16,25 @@ type facts struct {
 	detect time.Duration
 	groups []groupFacts
 
-	misfit       error         // the file contradicts the mode
-	canFence     bool          // a group has a fence agent
-	fenceTimeout time.Duration // of that agent
-	due          time.Duration // for how long there has been something to take over
+	misfit   error         // the file contradicts the mode
+	canFence bool          // a group has a fence agent
+	fence    fencer.Case   // in the mode fence, without what depends on the groups
+	proof    string        // see [fencer.Fencer.Proof]
+	due      time.Duration // for how long there has been something to take over
 }
 
 // groupFacts are the facts about a group with VIPs.
 type groupFacts struct {
 	pair.Group
 	wanted bool // this host would serve more of it after a takeover
+	idle   bool // but has nothing to start in it
 	peer   sighting
 
-	linkDown   error         // why no interface of this host leads to the clients; else nil
-	downFor    time.Duration // since when
-	network    evidence
-	hasGateway bool          // among the machines on which that rests
-	intactFor  time.Duration // since the link was last down, or the network lost
+	linkDown  error         // why no interface of this host leads to the clients; else nil
+	downFor   time.Duration // since when
+	network   evidence
+	weakest   evidence      // of its networks, whereas network is the best
+	intactFor time.Duration // since the link was last down, or the network lost
 
 	quiet       bool          // see [mustBeQuiet]
 	hasRival    bool          // the peer has answered the last probe for a VIP that this host holds
@@ -58,16 +61,16 @@ const (
 	stay action = iota // nothing, or not yet
 	takeOver
 	fencePeer // and then take over
-	askDevice // and take over if the peer is off
 )
 
 // decision is the result of [decide].
 type decision struct {
 	action
-	isDue  bool            // there is something to take over
-	except []string        // the groups that stay with the peer
-	reason string          // of a takeover
-	waits  diag.Diagnostic // what the status says meanwhile, if anything
+	isDue      bool            // there is something to take over
+	asksDevice bool            // whether the peer is off
+	except     []string        // the groups that stay with the peer
+	reason     string          // of a takeover
+	waits      diag.Diagnostic // what the status says meanwhile, if anything
 	// blocked says why this host does not take over by itself, if that has a cause on this host that time does not cure.
 	blocked error
 }
@@ -75,7 +78,7 @@ type decision struct {
 var (
 	errNoAgent = hint.New("no group has a fence agent on this host", "add the key fencing, or choose another mode with `vipd pair`")
 	errUnmet   = hint.New("it has not met the other host since vipd started", "open the peer port in both directions")
-	errCutOff  = hint.New("its gateway does not answer", "see `ip route` and `ip neigh` there")
+	errCutOff  = hint.New("no other machine answers on the clients' network", "see `ip route` and `ip neigh` there")
 )
 
 // isApart reports whether the hosts cannot elect each other.
@@ -115,6 +118,10 @@ func (f facts) decideByMode(free []groupFacts) decision {
 	switch {
 	case f.OneWay && f.Mode != pair.Available:
 		return decision{waits: diag.PortClosedOneWay(f.Peer.Name, false)}
+	case f.Parted:
+		return decision{action: takeOver, reason: "vipd was stopped on " + f.Peer.Name}
+	case f.Mode == pair.Confirm && len(filter(free, groupFacts.starts)) == 0:
+		return decision{waits: diag.NothingToStart(f.Peer.Name)}
 	case f.Mode == pair.Confirm:
 		return decision{waits: diag.AwaitsConfirmation(f.Peer.Name)}
 	case f.misfit != nil:
@@ -173,44 +180,42 @@ func (f facts) decideAvailable(free []groupFacts) decision {
 // handOverTime is how long a healthy peer may need to take a VIP that this host has released.
 func handOverTime(detect time.Duration) time.Duration { return 2*detect + 3*time.Second }
 
-// decideFence switches the peer off, unless that could start a race or a loop, or replace a healthy holder by an unhealthy
-// one. Then only a peer that is off will do.
+func (g groupFacts) starts() bool { return !g.idle }
+
+// decideFence takes over on proof that the peer is off, and leaves it to [fencer.Decide] whether to bring that about.
 func (f facts) decideFence(free []groupFacts) decision {
-	peer := f.Peer.Name
-	connected := filter(free, func(g groupFacts) bool { return g.network != lost || !g.hasGateway })
-	unsettled := slices.ContainsFunc(connected, func(g groupFacts) bool {
-		return g.network == fading || g.network != lost && g.intactFor < f.detect
-	})
-	d := decision{action: askDevice, reason: peer + " was silent, and its fence device reported it as off"}
 	switch {
+	case f.proof != "":
+		return decision{action: takeOver, reason: f.proof}
 	case !f.canFence:
-		return blockedBy(peer, errNoAgent)
-	case !f.Active:
-		d.waits = diag.AwaitsPeerAfterStart(peer)
-		d.blocked = errUnmet
-	case !f.Wants:
-		d.waits = diag.AwaitsHealth(peer)
-	case !f.First && f.due < f.fenceTimeout+f.detect:
-		d.waits = diag.AwaitsTurnToFence(peer, f.fenceTimeout)
-	case len(connected) == 0:
-		d.waits = diag.AwaitsNetwork(peer, errCutOff.Error())
-		d.blocked = errCutOff
-	case unsettled:
-		return decision{}
-	default:
-		return decision{action: fencePeer, reason: peer + " was silent, and was switched off", waits: diag.FencingPeer(peer)}
+		return blockedBy(f.Peer.Name, errNoAgent)
 	}
-	return d
+	starting := filter(free, groupFacts.starts)
+	healthy := filter(starting, func(g groupFacts) bool { return g.Healthy })
+	connected := filter(healthy, func(g groupFacts) bool { return g.weakest != lost })
+	c := f.fence
+	c.Needless = len(starting) == 0
+	c.Unhealthy = len(healthy) == 0
+	c.CutOff = len(connected) == 0
+	verdict := fencer.Decide(c)
+	switch {
+	case verdict != fencer.Due:
+		return awaitOff(f.Peer.Name, c, verdict)
+	case slices.ContainsFunc(connected, func(g groupFacts) bool { return g.weakest == fading }):
+		return decision{}
+	}
+	return decision{action: fencePeer, waits: diag.FencingPeer(f.Peer.Name)}
 }
 
 // forecast returns why this host would not take a group over if its peer crashed now, or nil. The members' records
 // have its health.
 func forecast(f facts, g groupFacts) error {
 	g.wanted = true
+	g.idle = false
+	g.Healthy = true
 	g.peer = absent
 	f.groups = []groupFacts{g}
 	f.Lacks = []string{g.Name}
-	f.Wants = true
 	f.Silent = forever
 	f.due = forever
 	f.OneWay = false

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/vipd/vipd/daemon/internal/fencer"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/pair"
 )
 
@@ -16,13 +18,13 @@ var errTest = errors.New("a test's cause")
 // crashed returns the facts of a healthy standby of the groups a and b whose peer has crashed.
 func crashed(mode pair.Mode) facts {
 	f := facts{
-		Status: pair.Status{Mode: mode, Peer: pair.Host{Name: "vm1"}, Silent: detect, Active: true, First: true, Wants: true, Lacks: []string{"a", "b"}},
-		detect: detect, canFence: true, fenceTimeout: fenceTimeout,
+		Status: pair.Status{Mode: mode, Peer: pair.Host{Name: "vm1"}, Silent: detect, Active: true, Lacks: []string{"a", "b"}},
+		detect: detect, canFence: true,
 	}
 	for _, name := range f.Lacks {
 		f.groups = append(f.groups, groupFacts{
 			Group:  pair.Group{Name: name, Lacks: true, Healthy: true},
-			wanted: true, peer: absent, network: reachable, hasGateway: true, intactFor: detect, releasedFor: handOverTime(detect),
+			wanted: true, peer: absent, network: reachable, weakest: reachable, intactFor: detect, releasedFor: handOverTime(detect),
 		})
 	}
 	return f
@@ -42,19 +44,26 @@ func all(changes ...change) change {
 	}
 }
 
-func sighted(s sighting) func(*groupFacts)     { return func(g *groupFacts) { g.peer = s } }
-func withNetwork(e evidence) func(*groupFacts) { return func(g *groupFacts) { g.network = e } }
-func dueFor(d time.Duration) change            { return func(f *facts) { f.due = d } }
-func unplugged(g *groupFacts)                  { g.linkDown = errTest }
-func unhealthy(g *groupFacts)                  { g.Healthy = false }
-func offered(g *groupFacts)                    { g.offered = true }
-func justReleased(g *groupFacts)               { g.releasedFor-- }
-func justBack(g *groupFacts)                   { g.intactFor-- }
-func unwanted(g *groupFacts)                   { g.wanted = false }
-func holding(g *groupFacts)                    { g.Holds = true }
-func inContact(f *facts)                       { f.Silent-- }
-func unable(f *facts)                          { f.Unable = errTest }
-func second(f *facts)                          { f.First = false }
+func sighted(s sighting) func(*groupFacts) { return func(g *groupFacts) { g.peer = s } }
+func dueFor(d time.Duration) change        { return func(f *facts) { f.due = d } }
+func unplugged(g *groupFacts)              { g.linkDown = errTest }
+func unhealthy(g *groupFacts)              { g.Healthy = false }
+func offered(g *groupFacts)                { g.offered = true }
+func justReleased(g *groupFacts)           { g.releasedFor-- }
+func justBack(g *groupFacts)               { g.intactFor-- }
+func unwanted(g *groupFacts)               { g.wanted = false }
+func holding(g *groupFacts)                { g.Holds = true }
+func inContact(f *facts)                   { f.Silent-- }
+func unable(f *facts)                      { f.Unable = errTest }
+func second(f *facts)                      { f.fence.Contest = &fencer.Contest{Agreed: true} }
+func idle(g *groupFacts)                   { g.idle = true }
+
+func withNetwork(e evidence) func(*groupFacts) {
+	return func(g *groupFacts) {
+		g.network = e
+		g.weakest = e
+	}
+}
 
 func oneWay(f *facts) {
 	f.Silent = 0
@@ -63,12 +72,16 @@ func oneWay(f *facts) {
 
 // brief says "wait" if the status says for what, and "soon" if a takeover is only delayed.
 func (d decision) brief() string {
-	word := []string{"stay", "take", "fence", "ask"}[d.action]
+	word := []string{"stay", "take", "fence"}[d.action]
+	if d.asksDevice {
+		word = "ask"
+	}
 	switch {
 	case d.blocked != nil:
 		return word + ", blocked"
 	case len(d.except) > 0:
 		return fmt.Sprint(word, " except ", d.except)
+	case d.asksDevice:
 	case d.action == stay && d.waits.Code != "":
 		return "wait"
 	case d.action == stay && d.isDue:
@@ -93,7 +106,7 @@ func TestDecide(t *testing.T) {
 		"no agent":                      {func(f *facts) { f.canFence = false }, "wait", blocked, "take"},
 		"no link":                       {inBoth(unplugged), blocked, blocked, blocked},
 		"one link":                      {inA(unplugged), "wait", "fence", "take except [a]"},
-		"a link that has just returned": {inBoth(justBack), "wait", "soon", "soon"},
+		"a link that has just returned": {all(inBoth(justBack), func(f *facts) { f.fence.Outage = detect }), "wait", "ask", "soon"},
 		"a peer that serves":            {inBoth(sighted(seen)), "wait", "wait", "wait"},
 		"a peer that serves one group":  {inA(sighted(seen)), "wait", "wait", "take except [a]"},
 		"and perhaps the other":         {all(inA(sighted(seen)), inB(sighted(unchecked))), "wait", "wait", "wait"},
@@ -106,23 +119,24 @@ func TestDecide(t *testing.T) {
 		"fading evidence":               {inBoth(withNetwork(fading)), "wait", "soon", "soon"},
 		"a silent gateway":              {all(inBoth(withNetwork(lost)), dueFor(detect-1)), "wait", "ask, blocked", "soon"},
 		"the same for long":             {all(inBoth(withNetwork(lost)), dueFor(detect)), "wait", "ask, blocked", "take"},
-		"silent clients": {
-			all(inBoth(withNetwork(lost)), inBoth(justBack), inBoth(func(g *groupFacts) { g.hasGateway = false })), "wait", "fence", "soon",
-		},
-		"a start":                      {func(f *facts) { f.Active = false }, "wait", "ask, blocked", "take"},
-		"the second to fence":          {all(second, dueFor(fenceTimeout+detect-1)), "wait", "ask", "take"},
-		"the same for its time":        {all(second, dueFor(fenceTimeout+detect)), "wait", "fence", "take"},
-		"the last resort":              {all(inBoth(unhealthy), func(f *facts) { f.Wants = false }), "wait", "ask", "take"},
-		"unhealthy, and an offer":      {all(inA(unhealthy), inBoth(offered)), "wait", "fence", "take except [a]"},
-		"unhealthy, and just released": {all(inA(unhealthy), inBoth(justReleased)), "wait", "fence", "take except [a]"},
-		"one way":                      {oneWay, "wait", "wait", "take"},
-		"one way, and a holder":        {all(oneWay, inBoth(sighted(seen))), "wait", "wait", "wait"},
+		"one of two networks lost":      {inBoth(func(g *groupFacts) { g.weakest = lost }), "wait", "ask, blocked", "take"},
+		"a start":                       {func(f *facts) { f.fence.Unmet = true }, "wait", "ask, blocked", "take"},
+		"the second to fence":           {second, "wait", "ask", "take"},
+		"proof":                         {all(second, func(f *facts) { f.proof = "off" }), "wait", "take", "take"},
+		"a clean shutdown":              {func(f *facts) { f.Parted = true }, "take", "take", "take"},
+		"nothing to start":              {inBoth(idle), "wait", "ask", "take"},
+		"one group to start":            {inA(idle), "wait", "fence", "take"},
+		"the last resort":               {inBoth(unhealthy), "wait", "ask", "take"},
+		"unhealthy, and an offer":       {all(inA(unhealthy), inBoth(offered)), "wait", "fence", "take except [a]"},
+		"unhealthy, and just released":  {all(inA(unhealthy), inBoth(justReleased)), "wait", "fence", "take except [a]"},
+		"one way":                       {oneWay, "wait", "wait", "take"},
+		"one way, and a holder":         {all(oneWay, inBoth(sighted(seen))), "wait", "wait", "wait"},
 	} {
 		for mode, want := range map[pair.Mode]string{pair.Confirm: c.confirm, pair.Fence: c.fence, pair.Available: c.available} {
 			f := crashed(mode)
 			c.change(&f)
 			d := decide(f)
-			if d.brief() != want || d.action == askDevice && d.waits.Code == "" {
+			if d.brief() != want || d.asksDevice && d.waits.Code == "" {
 				t.Errorf("%s in the mode %s: %s (%+v), want %s", name, mode, d.brief(), d, want)
 			}
 			if strings.Contains(d.reason+d.waits.Text, "one direction") != f.OneWay {
@@ -132,11 +146,22 @@ func TestDecide(t *testing.T) {
 	}
 }
 
+func TestDecideOnlyWarnsAHostWithNothingToStart(t *testing.T) {
+	for _, mode := range []pair.Mode{pair.Confirm, pair.Fence} {
+		f := crashed(mode)
+		inA(idle)(&f)
+		withOne := decide(f).waits
+		inB(idle)(&f)
+		if withNone := decide(f).waits; withOne.Severity != diag.Critical || withNone.Severity != diag.Warning {
+			t.Errorf("in the mode %s: %+v, and %+v", mode, withOne, withNone)
+		}
+	}
+}
+
 func TestForecastIgnoresThePresentRoleAndContact(t *testing.T) {
 	f := crashed(pair.Fence)
-	all(oneWay, second, inBoth(unwanted), inBoth(sighted(seen)), inA(withNetwork(lost)))(&f)
+	all(oneWay, second, inBoth(unwanted), inBoth(idle), inBoth(unhealthy), inBoth(sighted(seen)), inA(withNetwork(lost)))(&f)
 	f.Restarts = true
-	f.Wants = false
 	f.Lacks = nil
 	if a, b := forecast(f, f.groups[0]), forecast(f, f.groups[1]); !errors.Is(a, errCutOff) || b != nil {
 		t.Errorf("the forecasts are %v and %v", a, b)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/daemon/internal/conf"
+	"github.com/vipd/vipd/daemon/internal/fencer"
 	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/pair"
 )
@@ -12,11 +13,11 @@ import (
 // facts collects what this host has observed.
 func (h *Host) facts(s pair.Status) facts {
 	f := facts{Status: s, detect: h.Detect(), misfit: conf.CheckPair(s.Mode, h.File())}
-	if g := h.fencer(); g != nil {
-		if device := g.Active().Hooks.Agent; device != nil { // a reload may have removed it
-			f.canFence = true
-			f.fenceTimeout = device.Timeout
-		}
+	if s.Mode == pair.Fence {
+		h.Fencer.NoteNetwork(h.network(s))
+		f.canFence = slices.ContainsFunc(h.Groups(), func(g *Group) bool { return g.Active().Hooks.Agent != nil })
+		f.fence = h.Fencer.PeerCase(s)
+		f.proof = h.Fencer.Proof(s.Peer.ID)
 	}
 	if !h.search.due.IsZero() {
 		f.due = time.Since(h.search.due)
@@ -35,7 +36,8 @@ func (h *Host) groupFacts(w *watch, s pair.Status) groupFacts {
 		linkDown:    w.linkDown,
 		downFor:     time.Since(w.downSince),
 		network:     w.evidence(),
-		hasGateway:  slices.ContainsFunc(w.segments, func(s *segment) bool { return s.gateway.IsValid() }),
+		weakest:     w.weakest(),
+		idle:        w.IsStopped() || w.status.Holds && !w.status.Lacks && w.MayStart(),
 		intactFor:   time.Since(w.troubled),
 		quiet:       w.quiet,
 		hasRival:    !w.rivalSince.IsZero() && w.misses == 0,
@@ -49,7 +51,31 @@ func (h *Host) groupFacts(w *watch, s pair.Status) groupFacts {
 	return g
 }
 
-// isWanted is [groupFacts.wanted]. An unhealthy host wants a group as far as all_unhealthy lets it hold.
+// isWanted is [groupFacts.wanted]. An unhealthy host wants a group as far as all_unhealthy lets it hold. A stopped
+// service needs the votes for `vipd service start`.
 func (w *watch) isWanted(s pair.Status) bool {
+	if s.Mode != pair.Available && w.IsStopped() {
+		return len(s.Lacks) > 0 && !s.Restarts
+	}
 	return w.status.Gains && (w.status.Healthy || !w.cfg.ReleaseUnwell) && !s.Restarts
+}
+
+// network sums up whether this host reaches the clients of any group, and since when.
+func (h *Host) network(s pair.Status) fencer.Network {
+	n := fencer.Network{CutOff: true, Troubled: h.stalled}
+	for _, w := range h.watches {
+		isLost := w.linkDown != nil || w.weakest() == lost
+		if w.wasLost && s.Silent >= h.Detect()/2 {
+			w.lostAt = time.Now()
+		}
+		w.wasLost = isLost
+		if isLost || w.weakest() == fading {
+			continue
+		}
+		n.CutOff = false
+		if w.lostAt.After(n.Troubled) {
+			n.Troubled = w.lostAt
+		}
+	}
+	return n
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/vipd/vipd/daemon/internal/conf"
+	"github.com/vipd/vipd/daemon/internal/fencer"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/pair"
@@ -37,6 +38,12 @@ func (h *Host) publish(f facts, waits diag.Diagnostic) {
 	}
 	if h.expectsProbes(f.Mode, f.Theirs.Blind) && f.Silent < f.detect {
 		found.unchecked = append(found.unchecked, diag.PairWithoutCheck(f.Peer.Name))
+	}
+	if sight.Unsure {
+		found.unchecked = append(found.unchecked, diag.PairWithoutReference(name))
+	}
+	if f.Theirs.Unsure && f.Silent < f.detect {
+		found.unchecked = append(found.unchecked, diag.PairWithoutReference(f.Peer.Name))
 	}
 	h.found.Store(&found)
 	h.Votes.Tell(sight)
@@ -73,4 +80,33 @@ func (h *Host) Obstacles(context.Context) []readiness.Problem {
 		return found.obstacles
 	}
 	return nil
+}
+
+// awaitOff is the decision of a host that does not fence its peer now.
+func awaitOff(peer string, c fencer.Case, verdict fencer.Verdict) decision {
+	d := decision{asksDevice: true}
+	switch verdict {
+	case fencer.Needless:
+		d.waits = diag.NothingToStart(peer)
+	case fencer.Unmet:
+		d.waits = diag.AwaitsPeerAfterStart(peer)
+		d.blocked = errUnmet
+	case fencer.Unhealthy:
+		d.waits = diag.AwaitsHealth(peer)
+	case fencer.CutOff:
+		d.waits = diag.AwaitsNetwork(peer, errCutOff.Error())
+		d.blocked = errCutOff
+	case fencer.Targeted:
+		d.waits = diag.AwaitsOff(peer, "a fence of this host may still take effect")
+	case fencer.NoDevice:
+		d.waits = diag.TakeoverFailed(peer, "its fence has failed: "+hint.Text(c.Device))
+	case fencer.Returning:
+		d.waits = diag.AwaitsReturn(peer)
+	case fencer.NoOrder:
+		d.waits = diag.AwaitsOff(peer, "the two have not agreed on who fences first")
+	case fencer.NoTurn:
+		d.waits = diag.AwaitsTurnToFence(peer, c.Contest.Turn())
+	case fencer.Due:
+	}
+	return d
 }

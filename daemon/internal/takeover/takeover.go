@@ -5,7 +5,7 @@ package takeover
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,8 +15,10 @@ import (
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/daemon/internal/feature"
+	"github.com/vipd/vipd/daemon/internal/fencer"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/vip"
@@ -31,8 +33,8 @@ type Group struct {
 	SetQuiet func(bool) // stops and resumes the repeated announcements
 	// SetCutOff makes this host unhealthy, as a lost carrier would, until it is called with nil.
 	SetCutOff func(error)
-	Fence     func(context.Context, pair.Host) error
-	IsOff     func(context.Context, pair.Host) (bool, error)
+	IsStopped func() bool // by an operator
+	MayStart  func() bool // the service needs no further write to the cluster's log
 }
 
 // Config holds the dependencies of a [Host]. All fields are required.
@@ -42,6 +44,7 @@ type Config struct {
 	File    func() *config.Config
 	Groups  func() []*Group
 	Network lan.Network
+	Fencer  *fencer.Fencer
 	// Pace waits until one more packet may leave an interface, and reports false if ctx is done first.
 	Pace func(ctx context.Context, link string, urgent bool) bool
 	Log  *zap.Logger
@@ -51,12 +54,12 @@ type Config struct {
 type Host struct {
 	Config
 
-	fencing    atomic.Bool // the fence agent runs, or [Host.Postpone] keeps it from that
 	found      atomic.Pointer[findings]
 	probeFails atomic.Bool // the last probe for the VIPs could not be sent
 
 	// Only [Host.run] uses these.
 	search    search
+	stalled   time.Time // when this process last resumed after a stall
 	watches   []*watch
 	links     links
 	segments  map[segmentKey]*segment
@@ -76,9 +79,16 @@ func (h *Host) Feature() feature.Feature {
 func (h *Host) run(ctx context.Context) error {
 	defer h.listening.Wait()
 	for ctx.Err() == nil {
+		proved := h.Fencer.Changed()
+		pause := max(h.step(ctx), 0)
+		due := time.Now().Add(pause)
 		select {
-		case <-time.After(h.step(ctx)):
+		case <-time.After(pause):
+		case <-proved:
 		case <-ctx.Done():
+		}
+		if time.Since(due) > h.Detect()/2 {
+			h.stalled = time.Now()
 		}
 	}
 	return nil
@@ -96,6 +106,7 @@ func (h *Host) step(ctx context.Context) time.Duration {
 		}
 		h.watches = nil
 		h.found.Store(nil)
+		h.Votes.Tell(pair.Sight{Rank: fencer.RankOf(h.File())})
 		return coalesce.Wait(time.Second)
 	case s.Silent < suspect && !s.OneWay:
 		if h.stepInContact(ctx, s) {
@@ -163,6 +174,9 @@ func (h *Host) stepApart(ctx context.Context, s pair.Status) time.Duration {
 		}
 	}
 	d := h.consider(f)
+	if d.asksDevice {
+		h.Fencer.Inquire(dirty.Identity(f.Peer))
+	}
 	switch {
 	case d.action != stay && h.search.isFresh():
 		return h.act(ctx, f, d)
@@ -199,30 +213,46 @@ func (h *Host) consider(f facts) decision {
 // retryInterval is the time between two calls of a fence agent.
 const retryInterval = 2 * time.Second
 
-// act takes over, once it has the ground that the decision needs.
+// act takes over, once it has the proof that the decision needs.
 func (h *Host) act(ctx context.Context, f facts, d decision) (pause time.Duration) {
 	h.search.rounds = 0
 	h.search.hurry = false
 	h.search.failure = diag.Diagnostic{}
 	var err error
 	pause = probeInterval(f.detect)
-	if d.action != takeOver {
-		err = h.proveOff(ctx, d.action, f.Peer)
+	if d.action == fencePeer {
+		d.reason, err = h.fence(ctx, dirty.Identity(f.Peer))
 		pause = retryInterval
 	}
 	if err == nil {
 		err = h.Votes.TakeOver(f.Contact, d.reason, d.except...)
 	}
-	switch {
-	case err == nil, errors.Is(err, errNeedless):
+	if err == nil || dirty.IsVoid(err) {
 		h.search.due = time.Time{}
 		h.publish(f, diag.Diagnostic{})
 		return lan.Timeout
-	case !errors.Is(err, errStillOn):
-		h.search.failure = diag.TakeoverFailed(f.Peer.Name, hint.Text(err))
-		h.publish(f, h.search.failure)
 	}
+	h.search.failure = diag.TakeoverFailed(f.Peer.Name, hint.Text(err))
+	h.publish(f, h.search.failure)
 	return pause
+}
+
+// fence asks the fencer for proof that the peer is off.
+func (h *Host) fence(ctx context.Context, peer dirty.Identity) (proof string, _ error) {
+	device, exists := h.Fencer.Agent(peer)
+	if !exists {
+		return "", errNoAgent
+	}
+	h.Log.Warn("switching the other host off", zap.String("member", peer.Name))
+	if err := h.Fencer.Fence(ctx, device, dirty.Order{Host: peer, Reason: peer.Name + " is silent"}); err != nil {
+		h.Fencer.Inquire(peer)
+		return "", fmt.Errorf("its fence has failed: %w", err)
+	}
+	proof = h.Fencer.Proof(peer.ID)
+	if proof == "" { // it has answered meanwhile
+		return "", dirty.ErrNotDue
+	}
+	return proof, nil
 }
 
 // release gives up what this host should not keep.

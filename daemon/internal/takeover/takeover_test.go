@@ -7,12 +7,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/readiness"
@@ -24,22 +26,22 @@ func TestHostTakesOverOnTheGroundOfItsMode(t *testing.T) {
 		prepare          func(*world)
 		fenced, tookOver time.Duration
 	}{
-		"a crash":                 {pair.Available, func(*world) {}, 0, detect},
-		"no duplicate check":      {pair.Available, func(w *world) { w.answered, w.cfg.VIP.NoDuplicateCheck = true, true }, 0, detect},
-		"a stranger with the VIP": {pair.Available, func(w *world) { w.stranger = true }, 0, detect},
-		"ARP suppression":         {pair.Available, func(w *world) { w.suppressed = true }, 0, detect},
-		"forged answers":          {pair.Available, func(w *world) { w.forged = true }, 0, 800 * time.Millisecond},
-		"a silent gateway":        {pair.Available, func(w *world) { w.noGateway = true }, 0, 1725 * time.Millisecond},
-		"a restart":               {pair.Available, func(w *world) { w.status.Restarts = true }, 0, 0},
-		"an ineligible standby":   {pair.Fence, func(w *world) { w.own.Gains, w.off = false, true }, 0, 0},
-		"an unhealthy standby":    {pair.Available, (*world).beUnhealthy, 0, detect},
-		"unhealthy, and release":  {pair.Available, func(w *world) { w.beUnhealthy(); w.cfg.ReleaseUnwell = true }, 0, 0},
-		"unhealthy, and one off":  {pair.Fence, func(w *world) { w.beUnhealthy(); w.off = true }, 0, detect},
-		"a peer that is heard":    {pair.Fence, func(w *world) { w.heard = true }, 0, 0},
-		"a fence":                 {pair.Fence, func(*world) {}, detect, detect},
-		"a possible fence race":   {pair.Fence, func(w *world) { w.status.First = false }, 21200 * time.Millisecond, 21200 * time.Millisecond},
-		"a race with a dead one":  {pair.Fence, func(w *world) { w.status.First, w.off = false, true }, 0, detect},
-		"a start beside one off":  {pair.Fence, func(w *world) { w.status.Active, w.off = false, true }, 0, detect},
+		"a crash":                      {pair.Available, func(*world) {}, 0, detect},
+		"no duplicate check":           {pair.Available, func(w *world) { w.answered, w.cfg.VIP.NoDuplicateCheck = true, true }, 0, detect},
+		"another machine with the VIP": {pair.Available, func(w *world) { w.foreign = true }, 0, detect},
+		"ARP suppression":              {pair.Available, func(w *world) { w.suppressed = true }, 0, detect},
+		"forged answers":               {pair.Available, func(w *world) { w.forged = true }, 0, 800 * time.Millisecond},
+		"a silent gateway":             {pair.Available, func(w *world) { w.noGateway = true }, 0, 1725 * time.Millisecond},
+		"a restart":                    {pair.Available, func(w *world) { w.status.Restarts = true }, 0, 0},
+		"an ineligible standby":        {pair.Fence, func(w *world) { w.own.Gains, w.off = false, true }, 0, 0},
+		"an unhealthy standby":         {pair.Available, (*world).beUnhealthy, 0, detect},
+		"unhealthy, and release":       {pair.Available, func(w *world) { w.beUnhealthy(); w.cfg.ReleaseUnwell = true }, 0, 0},
+		"unhealthy, and one off":       {pair.Fence, func(w *world) { w.beUnhealthy(); w.off = true }, 0, detect},
+		"a peer that is heard":         {pair.Fence, func(w *world) { w.heard = true }, 0, 0},
+		"a fence":                      {pair.Fence, func(*world) {}, detect, detect},
+		"a possible fence race":        {pair.Fence, func(w *world) { w.status.PeerIsWhole = false }, 26700 * time.Millisecond, 26700 * time.Millisecond},
+		"a race with a dead one":       {pair.Fence, func(w *world) { w.status.PeerIsWhole, w.off = false, true }, 0, detect},
+		"a start beside one off":       {pair.Fence, func(w *world) { w.status.Active, w.off = false, true }, 0, detect},
 		"a VIP that is given up late": {pair.Available, func(w *world) {
 			w.answered = true
 			w.after(1249*time.Millisecond, func() { w.answered = false }) // just before a probe
@@ -86,7 +88,7 @@ func TestHostSaysWhatItWaitsFor(t *testing.T) {
 		"but answers for the VIP":          {pair.Fence, func(w *world) { w.answered, w.off = true, true }},
 		"while eth0 has no carrier":        {pair.Available, func(w *world) { w.noCarrier = true }},
 		"pass in one direction only":       {pair.Fence, func(w *world) { w.heard, w.status.OneWay = true, true }},
-		"take over while its gateway":      {pair.Fence, func(w *world) { w.noGateway = true }},
+		"take over while no other":         {pair.Fence, func(w *world) { w.noGateway = true }},
 		"has not met it since vipd starte": {pair.Fence, func(w *world) { w.status.Active = false }},
 		"this host is not healthy":         {pair.Fence, (*world).beUnhealthy},
 		"no route to the BMC":              {pair.Fence, func(w *world) { w.fenceFails = true }},
@@ -153,7 +155,7 @@ func TestHolderLetsGoOnlyForItsOwnLinkOrARival(t *testing.T) {
 			within  time.Duration // in the mode available; 0 means never
 		}{
 			"a silent gateway": {func(w *world) { w.noGateway = true }, 0},
-			"a stranger":       {func(w *world) { w.stranger = true }, 0},
+			"another machine":  {func(w *world) { w.foreign = true }, 0},
 			"ARP suppression":  {func(w *world) { w.suppressed = true }, 0},
 			"forged answers":   {func(w *world) { w.forged = true }, 0},
 			"a failed check":   {(*world).beUnhealthy, 0},
@@ -247,7 +249,7 @@ func TestConfirmTakesOverOnlyFromASilentPeerWhoseGateHasClosed(t *testing.T) {
 		"another host":         {"vm3", func(*world) {}, false, false},
 		"a peer that is heard": {"vm1", func(w *world) { w.heard = true }, false, false},
 		"a peer without votes": {"vm1", func(w *world) { w.own.Lacks = false }, false, false},
-		"a stranger":           {"vm1", func(w *world) { w.stranger = true }, true, false},
+		"another machine":      {"vm1", func(w *world) { w.foreign = true }, true, false},
 		"a closed firewall":    {"vm1", func(w *world) { w.heard, w.status.OneWay = true, true }, true, false},
 		"no carrier":           {"vm1", func(w *world) { w.noCarrier = true }, false, true},
 		"a peer with the VIP":  {"vm1", func(w *world) { w.answered = true }, false, true},
@@ -274,12 +276,15 @@ func TestHostWarnsOnceOfAProbeThatFails(t *testing.T) {
 func TestHostEndsAFenceThatIsNoLongerNeeded(t *testing.T) {
 	const at = 5 * time.Second
 	for name, happens := range map[string]func(*world){
-		"a confirmation":   func(w *world) { _ = w.TakeOver(0, "confirmed") },
+		"a confirmation": func(w *world) {
+			_ = w.TakeOver(0, "confirmed")
+			w.Fencer.Confirmed(w.Status())
+		},
 		"the peer is back": func(w *world) { w.change(func() { w.heard = true }) },
 	} {
 		var ended time.Duration
 		run(t, pair.Fence, func(w *world) {
-			w.group.Fence = func(ctx context.Context, _ pair.Host) error {
+			w.device.Off = func(ctx context.Context, _ dirty.Order) error {
 				<-ctx.Done()
 				ended = time.Since(w.began)
 				return ctx.Err()
@@ -313,6 +318,40 @@ func TestHostThatTookOverWhileCutOffAnnouncesOnlyWithoutARival(t *testing.T) {
 		}, func(w *world) {
 			if w.quiet || (w.announced > repair) == rival || w.announced > repair+2*time.Second {
 				t.Errorf("with a rival %t: announced after %s, quiet %t", rival, w.announced, w.quiet)
+			}
+		})
+	}
+}
+
+func TestHostWarnsIfItCouldNotTellThatItIsCutOff(t *testing.T) {
+	for _, alone := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(pair.Fence)
+			w.heard = true
+			w.answered = true
+			w.noGateway = alone
+			w.runFor(t, 10*time.Second)
+			all := w.diagnose()
+			if warns := len(all) == 1 && all[0].Code == diag.PairNoReference; warns != alone {
+				t.Errorf("without a neighbour: %t; the status has %v", alone, all)
+			}
+		})
+	}
+}
+
+func TestHostGivesItsPeerTimeAfterItsOwnOutage(t *testing.T) {
+	const outage = 10 * time.Second
+	for name, fault := range map[string]func(*world) *bool{
+		"a dead port":          func(w *world) *bool { return &w.noGateway },
+		"no carrier":           func(w *world) *bool { return &w.noCarrier },
+		"no way to the device": func(w *world) *bool { return &w.fenceFails },
+	} {
+		run(t, pair.Fence, func(w *world) {
+			*fault(w) = true
+			w.after(outage, func() { *fault(w) = false })
+		}, func(w *world) {
+			if w.tookOver < 2*outage || w.tookOver > 2*outage+5*time.Second {
+				t.Errorf("%s: took over after %s", name, w.tookOver)
 			}
 		})
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/vip"
 )
 
 // watch is what this host has observed for one group with VIPs.
@@ -27,6 +28,8 @@ type watch struct {
 	downSince time.Time
 	network   evidence  // at the end of the last round
 	troubled  time.Time // when the link was last down, or the network lost
+	wasLost   bool      // any of its networks, at the last look
+	lostAt    time.Time // when that was last so
 	released  time.Time // for a healthy peer
 	blocked   bool      // by the last [forecast]
 	blind     bool      // see [pair.Sight]
@@ -226,6 +229,22 @@ func (w *watch) evidence() (best evidence) {
 		best = max(best, s.evidence())
 	}
 	return best
+}
+
+// weakest returns the worst evidence of the group's segments that have any. Clients may be on each of them.
+func (w *watch) weakest() (worst evidence) {
+	for _, s := range w.segments {
+		if e := s.evidence(); worst == unknown || e != unknown && e < worst {
+			worst = e
+		}
+	}
+	return worst
+}
+
+// lacksReference reports whether no machine on the group's networks has answered, although this host has looked.
+func (w *watch) lacksReference() bool {
+	isNew := slices.ContainsFunc(w.segments, func(s *segment) bool { return s.surveys < vip.Questions })
+	return len(w.segments) > 0 && !isNew && w.evidence() == unknown
 }
 
 // wasCutOff is [pair.Sight.CutOff]. It outlasts the time that two hosts need to find each other.

@@ -14,9 +14,12 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/daemon/internal/fencer"
+	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/fence"
 	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/test/watchdogtest"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -35,8 +38,9 @@ var (
 // world is a standby with one group and a gateway. Its peer has served, and falls silent when the test begins.
 type world struct {
 	*Host
-	began time.Time
-	group *Group
+	began  time.Time
+	group  *Group
+	device fencer.Device
 
 	mu     sync.Mutex
 	status pair.Status
@@ -45,7 +49,7 @@ type world struct {
 
 	heard      bool // the peer is not silent
 	answered   bool // it has the VIP
-	stranger   bool // another machine has
+	foreign    bool // another machine has
 	suppressed bool // the switch answers broadcasts in the peer's name
 	forged     bool // and all other requests too
 	probeFails bool
@@ -80,9 +84,8 @@ func (w *world) Status() pair.Status {
 	own := w.own
 	own.PeerLeads = w.heard && !own.Holds
 	s.Groups = []pair.Group{own}
-	s.Wants = own.Gains && own.Healthy
-	if own.Gains && !own.Healthy {
-		s.LastResort = []string{""}
+	if w.heard {
+		s.Contact = time.Now().UnixNano()
 	}
 	if own.Lacks {
 		s.Lacks = []string{""}
@@ -158,7 +161,7 @@ func (w *world) replyTo(q lan.Question) net.HardwareAddr {
 	defer w.mu.Unlock()
 	w.sent = append(w.sent, time.Now())
 	switch {
-	case !q.VIP && (q.Target != gateway || !w.noGateway), q.VIP && w.stranger:
+	case !q.VIP && (q.Target != gateway || !w.noGateway), q.VIP && w.foreign:
 		return otherMAC
 	case !q.VIP:
 		return nil
@@ -173,7 +176,7 @@ func (w *world) file() (cfg *config.Config) {
 	return cfg
 }
 
-func (w *world) fence(context.Context, pair.Host) error {
+func (w *world) fence(context.Context, dirty.Order) error {
 	w.change(func() { w.fenced = time.Since(w.began) })
 	if w.is(&w.fenceFails) {
 		return errors.New("no route to the BMC")
@@ -183,7 +186,7 @@ func (w *world) fence(context.Context, pair.Host) error {
 
 func newWorld(mode pair.Mode) *world {
 	w := &world{
-		status: pair.Status{Mode: mode, Peer: pair.Host{Name: "vm1"}, PeerMACs: []string{peerMAC.String()}, Active: true, First: true},
+		status: pair.Status{Mode: mode, Peer: pair.Host{Name: "vm1"}, PeerMACs: []string{peerMAC.String()}, Active: true, PeerIsWhole: true, RankIsKnown: true},
 		own:    pair.Group{Lacks: true, Gains: true, Healthy: true},
 		cfg:    new(config.Config),
 	}
@@ -198,8 +201,8 @@ func newWorld(mode pair.Mode) *world {
 		Announce:  func() { w.change(func() { w.announced = time.Since(w.began) }) },
 		SetQuiet:  func(quiet bool) { w.change(func() { w.quiet = quiet }) },
 		SetCutOff: func(err error) { w.change(func() { w.cutOff = err }) },
-		Fence:     w.fence,
-		IsOff:     func(context.Context, pair.Host) (bool, error) { return w.is(&w.off), nil },
+		IsStopped: func() bool { return false },
+		MayStart:  func() bool { return true },
 	}
 	w.Host = New(Config{
 		Votes:   w,
@@ -207,6 +210,7 @@ func newWorld(mode pair.Mode) *world {
 		File:    w.file,
 		Groups:  func() []*Group { return []*Group{w.group} },
 		Network: w,
+		Fencer:  w.newFencer(),
 		Pace:    func(context.Context, string, bool) bool { return true },
 		Log:     zap.NewNop(),
 	})
@@ -216,6 +220,9 @@ func newWorld(mode pair.Mode) *world {
 func (w *world) runFor(t *testing.T, d time.Duration) {
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	defer cancel()
+	var fencing sync.WaitGroup
+	defer fencing.Wait()
+	fencing.Go(func() { _ = w.Fencer.Feature().Run(ctx) })
 	_ = w.Feature().Run(ctx)
 }
 
@@ -235,5 +242,46 @@ func run(t *testing.T, mode pair.Mode, prepare, check func(*world)) {
 		prepare(w)
 		w.runFor(t, 2*time.Minute)
 		check(w)
+	})
+}
+
+// emptyLog is a cluster's log in which nothing stands.
+type emptyLog struct {
+	dirty.Log
+	fence.Board
+}
+
+func (emptyLog) Self() dirty.Writer                     { return dirty.Writer{ID: "vm2"} }
+func (emptyLog) Records() []dirty.Record                { return nil }
+func (emptyLog) Changed() <-chan struct{}               { return nil }
+func (emptyLog) Posted() fence.Requests                 { return nil }
+func (emptyLog) Kept() ([]fence.Request, time.Duration) { return nil, 0 }
+
+func (emptyLog) Post(context.Context, string, []fence.Request) (fence.Requests, error) {
+	return nil, errTest
+}
+
+func (emptyLog) Keep([]fence.Request) <-chan struct{} {
+	done := make(chan struct{})
+	close(done)
+	return done
+}
+
+func (w *world) newFencer() *fencer.Fencer {
+	w.device = fencer.Device{Key: "bmc", Off: w.fence, IsOff: func(context.Context) (bool, error) {
+		if w.is(&w.fenceFails) {
+			return false, errors.New("no route to the BMC")
+		}
+		return w.is(&w.off), nil
+	}}
+	return fencer.New(fencer.Config{
+		Self:    emptyLog{}.Self,
+		Pair:    w.Status,
+		Detect:  func() time.Duration { return detect },
+		File:    w.file,
+		Records: dirty.NewKeeper(emptyLog{}, "", new(watchdogtest.Kernel).Start(), zap.NewNop()),
+		Board:   emptyLog{},
+		Agent:   func(dirty.Identity) (fencer.Device, bool) { return w.device, true },
+		Log:     zap.NewNop(),
 	})
 }

@@ -26,6 +26,17 @@ func Records(st cluster.State) (all []dirty.Record) {
 	return all
 }
 
+// Written returns the records that some commands store.
+func Written(commands []cluster.Command) []dirty.Record {
+	var st cluster.State
+	for _, c := range commands {
+		if c.Claim != nil {
+			st.Claims = append(st.Claims, *c.Claim)
+		}
+	}
+	return Records(st)
+}
+
 // WriteCommand returns the command that stores r.
 func WriteCommand(r *dirty.Record) cluster.Command {
 	text, _ := json.Marshal(r) // it has nothing that could fail

@@ -16,6 +16,8 @@ const truthsFile = "../simulate/diagnostics_truths_test.go"
 // raisedBy names the codes for which that table has no cause, by the test that raises them.
 var raisedBy = map[string]string{
 	"TestHostSaysWhatItWaitsFor":                         "pair_waits",
+	"TestHostWarnsIfItCouldNotTellThatItIsCutOff":        "pair_no_reference",
+	"TestRequestedFenceIsShownAndKeepsTheServiceAway":    "fence_pending",
 	"TestForecastAgreesWithTheTakeover":                  "pair_blocked",
 	"TestHostWarnsOfABlindProbeUnlessItsFileExpectsThat": "pair_unchecked",
 	"TestFindings":                          "no_quorum bootstrapping versions_differ certificate_expiring certificate_expired vips_not_bound",

@@ -25,7 +25,7 @@ var leaves = []string{"election", "vip", "health", "hooks", "control", "trust", 
 var daemonLayers = [][]string{
 	{"conf", "pace"},
 	{"feature", "permit", "ports", "witness"},
-	{"convert", "netcheck", "relay"},
+	{"convert", "fencer", "netcheck", "relay"},
 	{"drill", "kernel", "lbprobe", "readycheck", "service", "takeover", "tickle"},
 	{"preflight"},
 	{"placement"},

@@ -24,6 +24,9 @@ type bmc struct {
 	locked atomic.Bool  // it has another password than the files
 	cutOff atomic.Bool  // the machine reaches no device
 	delay  atomic.Int64 // of the answer "off" to this machine, in nanoseconds
+	takes  atomic.Int64 // to switch this machine off, the same
+
+	accepted acceptedFences
 
 	rotated  atomic.Bool            // the file has the second valid password
 	mistyped atomic.Bool            // the file has a wrong one
@@ -36,6 +39,7 @@ func (b *bmc) heal() {
 	b.locked.Store(false)
 	b.cutOff.Store(false)
 	b.delay.Store(0)
+	b.takes.Store(0)
 }
 
 // reachesDevice reports whether the fence device of a machine answers h.
@@ -82,6 +86,9 @@ func (h *host) useAgent(c *config.Config) {
 	d := &agents.Device{
 		Agent: "fence_simulated", Timeout: hookTimeout, Targets: make(map[string]agents.Settings),
 		Common: agents.Settings{Params: []agents.Param{{Name: "ip", Value: "bmc-default"}, {Name: "password", Value: password}}},
+	}
+	if w.profile.SlowDevices {
+		d.AgentLimit = w.fenceHorizon
 	}
 	is := func(name *string, other *host) bool { return name != nil && *name == other.name }
 	for _, other := range w.hosts {

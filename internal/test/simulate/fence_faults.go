@@ -24,7 +24,11 @@ func Fencing(seed uint64) Profile {
 	if p = p.withUnits("unit started", "unit dies", "unit does not stop"); c.in(2) {
 		p = p.withResources()
 	}
-	return p.withFenceFaults().withAgent(seed)
+	p = p.withFenceFaults().withAgent(seed)
+	if p.Agent && !p.KeepsHook && seed%2 == 1 {
+		return p.withSlowDevices()
+	}
+	return p
 }
 
 // withFenceFaults returns p with the faults that only another member or an operator can overcome.

@@ -16,12 +16,6 @@ func (w *world) onlyPrimary(primary *host) {
 	}
 }
 
-func (w *world) fencings() int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.totals.Fencings
-}
-
 func (w *world) besides(h *host) *host {
 	if w.hosts[0] == h {
 		return w.hosts[1]

@@ -92,6 +92,7 @@ func (d *vipd) execute(ctx context.Context, e hooks.Event) error {
 	h.world.checkProbe(d, e.State, !removed && d.session.Answering())
 	if e.State == fence {
 		d.checkFence(e)
+		d.checkPeerFence()
 	}
 	h.world.hookBegins(d, e)
 	if removed || stop && orders.Resume || h.machine().onlyHooks.Load() != nil || len(d.settings.Load().Hooks.Notify) == 0 {
@@ -121,11 +122,7 @@ func (d *vipd) execute(ctx context.Context, e hooks.Event) error {
 		err = errors.New("exit status 1")
 	}
 	if err == nil && e.State == fence && !d.process.dead.Load() {
-		if w := h.world; w.pairing != nil {
-			w.checkMayFence(h.machine())
-			time.Sleep(w.random.upTo(switchTime))
-		}
-		h.world.fenceHost(e.OldHolder)
+		err = d.requestFence(ctx, e.OldHolder)
 	}
 	if h.world.hookEnds(d, e, err); err == nil && ignored {
 		return errors.New("exit status 1")

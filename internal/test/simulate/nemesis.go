@@ -71,6 +71,7 @@ var faults = map[string]func(*nemesis){
 	"prepare hook":              (*nemesis).injectPrepareFault,
 	"fence hook":                (*nemesis).injectFenceFault,
 	"fence device fails":        failFenceDevice,
+	"fence device slow":         slowDownDevice,
 	"fence password rotated":    rotateFencePassword,
 	"fence devices unreachable": cutOffFromDevices,
 	"host dies with its device": dieWithDevice,

@@ -50,6 +50,9 @@ func Pairs(seed uint64) Profile {
 	if p.Pair == pair.Fence || p.Pair == pair.Confirm && c.in(2) {
 		p.Fenced, p.Agent = true, true
 		maps.Copy(p.Weight, map[string]int{"fence device fails": 2, "fence devices unreachable": 1, "host dies with its device": 1})
+		if seed%2 == 1 {
+			p = p.withSlowDevices()
+		}
 	}
 	if c.in(5) {
 		return p.withRegrouping()

@@ -42,3 +42,11 @@ func TestMutantsOfAPairsSecondLease(t *testing.T) {
 		t.Errorf("the violations are %q\n%s", w.broken, w.timeline)
 	}
 }
+
+func TestMutantsOfAPairsCarriedRecord(t *testing.T) {
+	lease.LeaveOut = "pair: carry"
+	defer func() { lease.LeaveOut = "" }()
+	if w := stage(yieldWithRunningService).playOn(t, withSlowClock()); !strings.Contains(strings.Join(w.broken, "\n"), "service") {
+		t.Errorf("the violations are %q\n%s", w.broken, w.timeline)
+	}
+}

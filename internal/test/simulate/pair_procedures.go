@@ -36,6 +36,11 @@ var pairProcedures = []struct {
 	{"hang the holder's disk", (*nemesis).hangHoldersDisk},
 	{"close the standby's firewall", (*nemesis).closeStandbysFirewall},
 	{"lose the winner", (*nemesis).loseWinner},
+	{"fence the holder of all groups", inModeFence((*nemesis).fenceOnce)},
+	{"restart the switch", inModeFence((*nemesis).restartSwitch)},
+	{"split with late devices", inModeFence((*nemesis).splitWithLateDevices)},
+	{"pause the holder's VM", inModeFence((*nemesis).pauseHolder)},
+	{"stop the service behind a blocked port", inModeFence((*nemesis).stopBehindBlockedPort)},
 }
 
 func hasPairProcedures(p Profile) bool { return isPair(p) && !p.Operated }
@@ -153,7 +158,7 @@ func (h *host) awaitAlone(limit time.Duration) bool {
 // wait of the second host.
 func (w *world) takeoverTime() time.Duration {
 	if w.profile.Fenced {
-		return 4*w.detect + 3*hookTimeout
+		return 4*w.detect + 2*hookTimeout + w.fenceHorizon()
 	}
 	return 2*w.detect + time.Second
 }

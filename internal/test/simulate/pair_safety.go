@@ -102,7 +102,3 @@ func (w *world) checkMayFence(h *host) {
 	w.judge(invStartedFencesNobody, !unmet).
 		orFail("%s has neither met its peer nor taken over since its start, and fences it", h.name)
 }
-
-// switchTime is the longest time that a pair's fence device takes. It completes a command whose sender has died, so
-// that both hosts can switch each other off.
-const switchTime = 2 * time.Second

@@ -39,6 +39,7 @@ type Profile struct {
 	Fenced       bool        // all groups have a fence hook; otherwise see Varied
 	Agent        bool        // the groups that fence have the key fencing, see fence_agent.go
 	KeepsHook    bool        // but the first host has the hook
+	SlowDevices  bool        // a fence can take effect after its agent's timeout
 	Watchdog     bool        // with Fenced: each group has the key fencing.watchdog, see watchdog.go
 	OnlyWatchdog bool        // and no other fencing
 	StaysOff     bool        // a fenced host stays off until an operator repairs it, see fence_faults.go

@@ -224,6 +224,7 @@ func (w *world) roleBegins(d *vipd, e hooks.Event) {
 	if e.State == string(agent.Master) {
 		s.term, s.since = e.Term, time.Now()
 		w.checkPrimaryStarts(d)
+		w.checkNotRequested(h)
 		w.checkServiceStart(d)
 		w.checkTerm(h, e)
 		closed := h.kernel.closedFor(h.clock.now())

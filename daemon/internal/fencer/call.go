@@ -1,0 +1,189 @@
+package fencer
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/fence"
+	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/wait"
+)
+
+const (
+	// briefTimeout limits a write that a fence can do without.
+	briefTimeout = time.Second
+	pollInterval = 100 * time.Millisecond
+)
+
+// call is one run of an agent, for which the other groups wait.
+type call struct {
+	key  string
+	done chan struct{}
+	err  error // set before done is closed
+}
+
+// Fence fences a host. It returns [dirty.ErrProved] if another group or member has done so meanwhile, and
+// [dirty.ErrNotDue] if the caller must decide again.
+func (f *Fencer) Fence(ctx context.Context, device Device, o dirty.Order) error {
+	own := &call{key: device.Key, done: make(chan struct{})}
+	if err := f.enter(ctx, own, o.Host); err != nil {
+		return err
+	}
+	err := f.fenceAlone(ctx, device, o)
+	if ctx.Err() == nil {
+		own.err = err
+	}
+	f.leave(own, o.Host)
+	return err
+}
+
+// enter waits until no other agent of this host runs for the target. The same call is not repeated after its failure.
+func (f *Fencer) enter(ctx context.Context, own *call, host dirty.Identity) error {
+	for {
+		other, err := f.tryEnter(own, host)
+		if other == nil {
+			return err
+		}
+		select {
+		case <-other.done:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+		if other.key == own.key && other.err != nil {
+			return other.err
+		}
+	}
+}
+
+func (f *Fencer) tryEnter(own *call, host dirty.Identity) (other *call, _ error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	t := f.target(host)
+	switch {
+	case f.postponed:
+		return nil, dirty.ErrNotDue
+	case own.key == "": // each group's hook may fence something else
+	case t.call != nil:
+		return t.call, nil
+	default:
+		t.call = own
+	}
+	f.calls++
+	return nil, nil
+}
+
+func (f *Fencer) leave(own *call, host dirty.Identity) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if t := f.target(host); t.call == own {
+		t.call = nil
+	}
+	f.calls--
+	close(own.done)
+}
+
+// fenceAlone announces a request, and makes it unless another member is ahead.
+func (f *Fencer) fenceAlone(ctx context.Context, device Device, o dirty.Order) error {
+	for {
+		if err := f.checkDue(ctx, o.Host); err != nil {
+			return err
+		}
+		id, others := f.announce(ctx, device, o.Host)
+		ahead := slices.IndexFunc(others, func(r request) bool { return r.Host == o.Host.ID && r.CutsPower && !r.Ended })
+		if ahead < 0 || o.IsNeeded == nil || !f.answers(ctx, others[ahead].by) {
+			return f.request(ctx, id, device, o)
+		}
+		f.withdraw(id)
+		f.awaitEnd(ctx, others[ahead])
+	}
+}
+
+func (f *Fencer) checkDue(ctx context.Context, host dirty.Identity) error {
+	switch {
+	case f.Records.IsOff(host.ID):
+		return dirty.ErrProved
+	case !f.isDue(host.ID, 0, 0):
+		return dirty.ErrNotDue
+	}
+	return context.Cause(ctx)
+}
+
+func (f *Fencer) answers(ctx context.Context, id string) bool {
+	ctx, cancel := context.WithTimeout(ctx, briefTimeout)
+	defer cancel()
+	return f.Responds(ctx, id)
+}
+
+// awaitEnd waits while another member's agent runs, and that member answers.
+func (f *Fencer) awaitEnd(ctx context.Context, other request) {
+	answered := time.Now()
+	for wait.Sleep(ctx, pollInterval) {
+		if !slices.ContainsFunc(f.open(), func(r request) bool { return r.ID == other.ID && !r.Ended }) {
+			return
+		}
+		if time.Since(answered) < briefTimeout {
+			continue
+		}
+		if !f.answers(ctx, other.by) {
+			return
+		}
+		answered = time.Now()
+	}
+}
+
+// request calls the device for an announced request, and keeps that on record if the device may still act on it.
+func (f *Fencer) request(ctx context.Context, id string, device Device, o dirty.Order) error {
+	err := dirty.ErrProved
+	if o.IsNeeded == nil || o.IsNeeded(ctx) {
+		err = f.checkDue(ctx, o.Host) // the announcement took time
+	}
+	if err != nil {
+		f.withdraw(id)
+		return err
+	}
+	before := f.expect(o.Host)
+	interrupted, err := f.callDevice(ctx, before.pair, device, o)
+	if err == nil {
+		f.prove(ctx, before, device, "was switched off")
+	} else if !interrupted {
+		f.noteResult(o.Host, before.pair.Contact, false, err)
+	}
+	if interrupted || fence.MayStillAct(err) {
+		f.keepOpen(id, device.Horizon)
+	} else {
+		f.withdraw(id)
+	}
+	return err
+}
+
+// callDevice ends the agent when a silent peer returns or is confirmed, since it may not have reached the device yet.
+func (f *Fencer) callDevice(ctx context.Context, before pair.Status, device Device, o dirty.Order) (interrupted bool, _ error) {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	if f.isApart(before, o.Host.ID) {
+		watching.Go(func() { cancel(f.awaitNeedless(ctx, before)) })
+	}
+	err := device.Off(ctx, o)
+	if err != nil && ctx.Err() != nil {
+		return true, errors.Join(context.Cause(ctx), err)
+	}
+	return false, err
+}
+
+func (f *Fencer) awaitNeedless(ctx context.Context, before pair.Status) error {
+	for wait.Sleep(ctx, pollInterval) {
+		if !f.isSilentSince(before) {
+			return dirty.ErrNotDue
+		}
+		if f.Records.IsOff(before.Peer.ID) {
+			return dirty.ErrProved
+		}
+	}
+	return nil
+}

@@ -1,0 +1,130 @@
+package election
+
+import (
+	"context"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/wait"
+)
+
+// A host leaves the votes that it does not need with its peer, which then has no reason to fence it.
+
+// part gives the vote of a group that ends to a peer that is up. The default group ends last, and also gives those of the
+// groups that have ended while the peer was silent. It blocks for a second and 2 T at most.
+func (c *casting) part(ctx context.Context) {
+	p := c.pairing
+	s, isPair := p.current()
+	if !isPair {
+		return
+	}
+	if p.silentFor(s) > c.detect() {
+		c.giving.Store(true)
+		c.cut()
+		p.ended.Store(c.group.ID, pair.Log{Last: c.position(), Term: c.raft.CurrentTerm()})
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, briefTimeout+2*c.detect())
+	defer cancel()
+	done := make(chan struct{})
+	p.host.background.Go(func() { // the disk may hang
+		defer close(done)
+		c.giveAtEnd(ctx)
+	})
+	select {
+	case <-done:
+	case <-ctx.Done():
+	}
+}
+
+func (c *casting) giveAtEnd(ctx context.Context) {
+	p := c.pairing
+	err := c.give(func(pair.Vote, raft.ServerID) bool { return true })
+	if err == nil && c.raftGroup == p.host.cluster && !c.restsOnProbes() {
+		err = p.takeLeave()
+	}
+	if err != nil {
+		c.log.Warn("the casting vote stays on this host", zap.Error(err))
+	}
+	s := p.state.Load()
+	isNews := !s.Ledger.Agrees(s.theirs)
+	if !isNews && !s.parts {
+		return
+	}
+	if err := p.exchange(ctx); err != nil && isNews {
+		c.log.Warn("the other host may not have got the casting vote", zap.Error(err))
+	}
+}
+
+// takeLeave prepares this process's last report (Rule "part").
+func (p *pairing) takeLeave() error {
+	p.writing.Lock()
+	defer p.writing.Unlock()
+	s := p.state.Load()
+	ledger := s.Ledger
+	for _, g := range p.host.identity.get().Begun {
+		ended, hasEnded := p.ended.Load(g.ID)
+		if hasEnded && ledger.Vote(g.ID).Keeper == string(p.host.cluster.self) {
+			log := ended.(pair.Log)
+			ledger = ledger.Give(g.ID, log.Term, log.Last)
+		}
+	}
+	last := p.lastRecord()
+	return p.store(s.with(ledger), func(s *pairState) {
+		s.parts = true
+		s.carried = last
+	})
+}
+
+// hasPeerParted is [pair.Status.Parted]. A late report of an earlier process does no harm: its ledger agrees only while
+// the peer has had no vote since.
+func (p *pairing) hasPeerParted(s *pairState) bool {
+	for _, g := range p.host.logs() {
+		if s.Ledger.Vote(g.group.ID).Keeper != string(g.self) {
+			return false
+		}
+	}
+	return s.peerParts && s.Ledger.Agrees(s.theirs)
+}
+
+// followHolder hands a cluster's log without VIPs over to the host that leads all groups, until ctx is done.
+func (n *Node) followHolder(ctx context.Context) {
+	p := n.host.pairing
+	for wasDue := false; wait.Sleep(ctx, coalesce.Wait(time.Second)); {
+		isDue := p.isLogLeftBehind()
+		if isDue && wasDue { // the groups' own writes come first
+			_, peer, _ := n.find(string(p.peer(p.state.Load().Ledger)))
+			if err := n.Mover.HandOver(ctx, peer, 0); err != nil {
+				n.log.Debug("the cluster's log has not followed the holder", zap.Error(err))
+			}
+		}
+		wasDue = isDue
+	}
+}
+
+func (p *pairing) isLogLeftBehind() (isLeft bool) {
+	n := p.host.cluster
+	if n.casting.hasVIPs() || !n.leading() {
+		return false
+	}
+	s, isPair := p.current()
+	peer := p.peer(s.Ledger)
+	if !isPair || n.casting.restsOnProbes() || n.now().Sub(n.protocol.LastAcked(peer)) > n.detect()/4 {
+		return false
+	}
+	for _, g := range p.host.logs() {
+		if !g.casting.hasVIPs() {
+			continue
+		}
+		holder, _ := g.machine.State().Member(string(peer))
+		if g.leader() != peer || !holder.Healthy {
+			return false
+		}
+		isLeft = true
+	}
+	return isLeft
+}

@@ -1,0 +1,47 @@
+package fence
+
+import (
+	"strconv"
+	"time"
+)
+
+// Limit returns how long the agent allows itself for an [Off] with those parameters, of which later ones prevail.
+// It is 0 for an agent without the usual timeouts.
+func (m Metadata) Limit(params []Param) time.Duration {
+	seconds := func(name string) time.Duration {
+		n, _ := strconv.ParseUint(m.valueOf(name, params), 10, 16) // the agent refuses anything else
+		return time.Duration(n) * time.Second                      //nolint:gosec // of 16 bits
+	}
+	// power_timeout counts polls, each of a second and a call of the device.
+	return seconds("delay") + seconds("login_timeout") + seconds("power_wait") + seconds("power_timeout")*3/2
+}
+
+func (m Metadata) valueOf(name string, params []Param) (value string) {
+	for _, p := range m.Parameters {
+		if spelling(p.Name) == name {
+			value = p.Content.Default
+		}
+	}
+	for _, p := range params {
+		if m.present(p.Name) == name {
+			value = bare(p.Value)
+		}
+	}
+	return value
+}
+
+// Horizon returns for how long after its request a fence can take effect. Ending the agent does not shorten that.
+func (d *Device) Horizon() time.Duration {
+	if d.AgentLimit == nil {
+		return d.Timeout
+	}
+	return max(d.Timeout, d.AgentLimit())
+}
+
+// CallTimeout returns how long the agent may run.
+func (d *Device) CallTimeout() time.Duration {
+	if d.IsDefaultTimeout {
+		return d.Horizon()
+	}
+	return d.Timeout
+}

@@ -1,0 +1,43 @@
+package fence
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+)
+
+func TestDefaultTimeoutFollowsTheAgent(t *testing.T) {
+	m, err := ParseMetadata(`<resource-agent><parameters><parameter name="power_timeout"><content default="150"/></parameter>
+		<parameter name="login_timeout"><content default="5"/></parameter></parameters></resource-agent>`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for want, params := range map[time.Duration][]Param{
+		230 * time.Second: nil,
+		260 * time.Second: {{Name: "delay", Value: `"30"`}},
+		time.Minute:       {{Name: "power_timeout", Value: "900"}, {Name: "power-timeout", Value: "20"}},
+	} {
+		d := Device{Timeout: time.Minute, AgentLimit: func() time.Duration { return m.Limit(params) }}
+		if d.Horizon() != want || d.CallTimeout() != time.Minute {
+			t.Errorf("%v and a timeout: the horizon is %s, and the timeout %s", params, d.Horizon(), d.CallTimeout())
+		}
+		d.IsDefaultTimeout = true
+		if d.CallTimeout() != want {
+			t.Errorf("%v: the timeout is %s", params, d.CallTimeout())
+		}
+	}
+}
+
+func TestMayStillAct(t *testing.T) {
+	for err, want := range map[error]bool{
+		nil:                                  false,
+		fmt.Errorf("agent: %w", ErrTimedOut): true,
+		errors.New("exit status 1: Failed: Timed out waiting to power OFF"):    true,
+		errors.New("exit status 1: Unable to connect/login to fencing device"): false,
+	} {
+		if MayStillAct(err) != want {
+			t.Errorf("%v: want %t", err, want)
+		}
+	}
+}

@@ -1,0 +1,53 @@
+package fence
+
+import (
+	"context"
+	"errors"
+	"regexp"
+	"time"
+)
+
+// Request is a fence whose outcome is not known yet. Its JSON is stored. It has durations, since the hosts' clocks differ.
+type Request struct {
+	ID      string `json:"id"`
+	By      string `json:"by"`   // the name of the member that has made it
+	Host    string `json:"host"` // the ID of the target, whose name and address follow
+	Name    string `json:"name"`
+	Address string `json:"address"`
+
+	CutsPower bool          `json:"cuts_power,omitempty"`
+	Ended     bool          `json:"ended,omitempty"` // its agent or hook has
+	Age       time.Duration `json:"age"`
+	Left      time.Duration `json:"left"` // until it can no longer take effect
+}
+
+// Requests has the requests of each member that has any, by its ID.
+type Requests map[string][]Request
+
+// Board stores the requests. The election implements it. Only Post and Ask block.
+type Board interface {
+	// Posted returns this host's copy of those in the cluster's log.
+	Posted() Requests
+	// Changed returns a channel that is closed when that may have changed.
+	Changed() <-chan struct{}
+	// Post replaces a member's requests in the log, and returns all as of that write.
+	Post(ctx context.Context, by string, requests []Request) (Requests, error)
+
+	// Keep replaces this host's own on its disk.
+	Keep([]Request) (onDisk <-chan struct{})
+	// Kept returns those of an earlier process, and how long ago that wrote them.
+	Kept() (_ []Request, age time.Duration)
+	// Ask returns what another member keeps.
+	Ask(ctx context.Context, id string) ([]Request, error)
+}
+
+// ErrTimedOut is in the error of an agent or hook that was ended for its timeout.
+var ErrTimedOut = errors.New("timed out")
+
+// unfinished matches the messages with which the agents' library gives up after it has reached the device.
+var unfinished = regexp.MustCompile(`(?i)timed out waiting to power off|connection lost`)
+
+// MayStillAct reports whether a device may yet carry out an [Off] that has failed with err.
+func MayStillAct(err error) bool {
+	return err != nil && (errors.Is(err, ErrTimedOut) || unfinished.MatchString(err.Error()))
+}
