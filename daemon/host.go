@@ -132,6 +132,8 @@ func (h *host) connect() {
 		Dial:        cfg.Dial,
 		DialService: cfg.Platform.DialService,
 	}
+	obstacles := func(ctx context.Context) []readiness.Problem { return h.takeover.Obstacles(ctx) }
+	h.verifier.Open(append(cfg.Platform.Probes(cfg.settings()), readiness.Probe{Run: obstacles}))
 	h.services = &service.Host{
 		Cluster:   h.node,
 		File:      cfg.settings,
@@ -142,7 +144,6 @@ func (h *host) connect() {
 	}
 	h.services.OpenRecord(cfg.Boot, h.inherited.Clean, cfg.Watchdog, cfg.Log)
 	h.connectFencing()
-	h.verifier.Open(append(cfg.Platform.Probes(cfg.settings()), readiness.Probe{Run: h.takeover.Obstacles}))
 	h.reloader = &reload.Host{
 		Cluster:      h.node,
 		File:         cfg.settings,

@@ -99,16 +99,8 @@ func (r Record) Observe(others bool) agent.Observed {
 	}
 }
 
-// Report reads the items after it has withdrawn a permit, since a start may have begun after the agent's last look.
-func (r Record) Report(x agent.SetRun) {
-	if !x.Permit {
-		r.g.Units.Permit(nil)
-	}
-	x.Items = r.g.Units.Items()
-	if r.g.Dirty.Report(x.Report); x.Permit {
-		r.g.Units.Permit(x.Listed)
-	}
-}
+// Report implements [agent.Record].
+func (r Record) Report(x agent.SetRun) { r.g.report(x) }
 
 // ConfirmUnits applies an operator's confirmation to the items.
 func (r Record) ConfirmUnits() { r.g.Units.Confirm() }
@@ -128,6 +120,7 @@ func (r Record) Survey(ctx context.Context, unreleased []dirty.Identity) ([]dirt
 			return nil, err
 		}
 	}
+	r.g.applyMark()
 	return r.g.survey(ctx, unreleased)
 }
 

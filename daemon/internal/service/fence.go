@@ -28,6 +28,7 @@ func (h Holders) Claim(ctx context.Context) (election.Claim, error) {
 	if err := h.g.AwaitVIPs(ctx); err != nil {
 		return election.Claim{}, err
 	}
+	h.g.applyMark()
 	if err := h.g.Dirty.Mark(ctx); err != nil {
 		return election.Claim{}, err
 	}

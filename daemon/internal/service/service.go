@@ -62,6 +62,7 @@ type Group struct {
 	Dirty *dirty.Group
 
 	audit     services.Audit
+	mark      mark
 	questions questions
 	resources *ocf.Set      // the OCF resources among Units
 	pausing   chan struct{} // semaphore: held while a pause is recorded and reported to the agent
