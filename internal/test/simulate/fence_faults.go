@@ -57,8 +57,16 @@ func dieWithDevice(n *nemesis) {
 	})
 }
 
-// repairFenced switches the fenced hosts on.
+// repairFenced switches the fenced hosts on, and again those that a late request then switches off.
 func (w *world) repairFenced() {
+	w.switchFencedOn()
+	for slices.ContainsFunc(w.hosts, func(h *host) bool { return h.scripts.device.accepted.isBusy() }) {
+		time.Sleep(w.detect)
+		w.switchFencedOn()
+	}
+}
+
+func (w *world) switchFencedOn() {
 	for _, h := range w.hosts {
 		w.mu.Lock()
 		was := h.fenced

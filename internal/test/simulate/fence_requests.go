@@ -40,6 +40,12 @@ func (a *acceptedFences) add(f *acceptedFence) (remove func()) {
 	}
 }
 
+func (a *acceptedFences) isBusy() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return len(a.all) > 0
+}
+
 // ofLiving returns the requests whose daemon still runs.
 func (a *acceptedFences) ofLiving() []*acceptedFence {
 	a.mu.Lock()
