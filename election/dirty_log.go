@@ -74,14 +74,14 @@ func (l *dirtyLog) Write(ctx context.Context, r *dirty.Record) ([]dirty.Record, 
 		return nil, err
 	}
 	for _, carried := range p.carriedBeyond(l.logged()) {
-		if _, err := l.write(ctx, &carried); err != nil {
+		if _, err := l.send(ctx, &carried); err != nil {
 			return nil, err
 		}
 	}
-	return l.write(ctx, r)
+	return l.send(ctx, r)
 }
 
-func (l *dirtyLog) write(ctx context.Context, r *dirty.Record) ([]dirty.Record, error) {
+func (l *dirtyLog) send(ctx context.Context, r *dirty.Record) ([]dirty.Record, error) {
 	all, err := apiWriteDirty.callLeader(ctx, l.peers, r)
 	return all, translateLegacy(l.witness.noteCutOff(err))
 }

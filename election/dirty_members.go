@@ -163,8 +163,8 @@ func (d dirtyMembers) ForgetUnmanaged(ctx context.Context, id string) error {
 	return translateLegacy(apiForgetUnmanaged.callLeader(ctx, d.peers, id))
 }
 
-// forgetUnmanaged runs on the leader.
-func (d dirtyMembers) forgetUnmanaged(ctx context.Context, id string) error {
+// serveForget runs on the leader.
+func (d dirtyMembers) serveForget(ctx context.Context, id string) error {
 	if err := d.AwaitState(ctx); err != nil {
 		return err
 	}
@@ -189,7 +189,7 @@ func (d dirtyMembers) route(r *router) {
 	apiConfirm.handle(r, func(ctx context.Context, _ none) error {
 		return with(func(h dirty.Handler) error { return h.ConfirmHere(ctx) })
 	})
-	apiForgetUnmanaged.handle(r, d.forgetUnmanaged)
+	apiForgetUnmanaged.handle(r, d.serveForget)
 	apiClear.handle(r, d.holders.clearHost)
 }
 

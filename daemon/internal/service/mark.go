@@ -24,7 +24,7 @@ func (g *Group) report(x agent.SetRun) {
 	}
 	m.last = x
 	m.inEffect = x.Marked && (m.inEffect || x.Permit || !x.Fenced)
-	g.record()
+	g.noteStart()
 	if x.Permit {
 		g.Units.Permit(x.Listed)
 	}
@@ -37,12 +37,12 @@ func (g *Group) applyMark() {
 	defer m.mu.Unlock()
 	if m.last.Marked && !m.inEffect {
 		m.inEffect = true
-		g.record()
+		g.noteStart()
 	}
 }
 
-// record updates the host's record. The caller holds g.mark.mu.
-func (g *Group) record() {
+// noteStart updates the host's record. The caller holds g.mark.mu.
+func (g *Group) noteStart() {
 	r := g.mark.last.Report
 	r.Marked = g.mark.inEffect
 	r.Items = g.Units.Items()
