@@ -60,6 +60,13 @@ func (d *decision) failService(failure string, counts bool) {
 	}
 }
 
+// reword follows a failure whose error has changed.
+func (b *Backoff) reword(earlier, present string) {
+	if b.Failure == earlier {
+		b.Failure = present
+	}
+}
+
 // prolong restarts the backoff timer at now.
 func (b *Backoff) prolong(now time.Time) { b.Until = now.Add(b.duration()) }
 

@@ -93,6 +93,9 @@ func (d *decision) noteStart(failed bool) {
 // backoff, which ends if the service recovers while this host still holds.
 func (d *decision) noteService(v ServiceVerdict) {
 	s := &d.Service
+	if text := []rune(v.Failure); len(text) > maxFailureLength {
+		v.Failure = string(text[:maxFailureLength]) + "…"
+	}
 	switch {
 	case !s.Checking || v.ID != s.ID:
 	case v.Up && !s.Up:
@@ -102,12 +105,13 @@ func (d *decision) noteService(v ServiceVerdict) {
 			d.endBackoff()
 		}
 	case v.Failure != "" && (s.Failure == "" || s.Drill && !v.Drill):
-		if text := []rune(v.Failure); len(text) > maxFailureLength {
-			v.Failure = string(text[:maxFailureLength]) + "…"
-		}
 		s.Up, s.Failure, s.Drill = false, d.Policy.describeFailure(v.Failure), v.Drill
 		d.failService(s.Failure, !v.Drill && !s.Counted)
 		s.Failed, s.Counted = s.Failed || !v.Drill, s.Counted || !v.Drill
+	case v.Failure != "" && v.Drill == s.Drill:
+		present := d.Policy.describeFailure(v.Failure)
+		d.Backoff.reword(s.Failure, present)
+		s.Failure = present
 	}
 }
 

@@ -39,6 +39,7 @@ type Monitor struct {
 
 // checkState is the runtime state of a check.
 type checkState struct {
+	reported     reportedReason
 	state        riseFall
 	result       Result
 	runner       runner
@@ -158,7 +159,7 @@ func (m *Monitor) Verdict() Verdict {
 // it kills the running checks and returns nil.
 //
 // Run calls report with the verdict at startup, after each Set, and whenever a
-// check changes state. It does so on the calling goroutine and processes no
+// check changes its state or its error. It does so on the calling goroutine and processes no
 // results meanwhile, so report must not block. A Monitor runs only once.
 func (m *Monitor) Run(ctx context.Context, report func(Verdict)) error {
 	outcomes := make(chan outcome)
@@ -279,7 +280,7 @@ func (m *Monitor) runLoop(ctx context.Context, w, old *checkState, outcomes chan
 	}
 }
 
-// record records an outcome and reports whether the check changed state. Outcomes
+// record records an outcome and reports whether the verdict is to be reported. Outcomes
 // of replaced checks are ignored.
 func (m *Monitor) record(o outcome) (changed bool) {
 	if !slices.Contains(m.states, o.of) {
@@ -327,7 +328,7 @@ func (m *Monitor) record(o outcome) (changed bool) {
 		event.CheckChanged.Log(m.log, level, fields...)
 	}
 	m.publish()
-	return changed
+	return w.reported.isDue(*r, changed)
 }
 
 // publish recomputes the verdict from the current results.

@@ -258,7 +258,7 @@ func TestACheckThatCannotBeKilledFailsOnAndIsNotStartedAgain(t *testing.T) {
 		if r := m.Verdict().Checks[0]; r.Failures != 4 || r.Reason != "an earlier run hangs in the kernel and can't be killed" {
 			t.Errorf("while it hangs: %+v", r)
 		}
-		if v := s.after(2 * time.Second)[2]; !v.Healthy {
+		if v := s.after(2 * time.Second)[3]; !v.Healthy { // the second error was reported too
 			t.Errorf("after it has gone: %+v", v)
 		}
 		if diff := cmp.Diff([]time.Duration{0, 5 * time.Second, 6 * time.Second}, s.starts["web"]); diff != "" {
