@@ -27,6 +27,7 @@ func (h *Host) LogDiagnostics(ctx context.Context, stopping func() bool) {
 		}
 		all[0].Groups = all[1:]
 		now := diagnosticsByGroup(all[0].Complete())
+		softenTransitions(before, now)
 		logChanges(h.Log, before, now)
 		before = now
 	}
@@ -36,6 +37,26 @@ func (h *Host) LogDiagnostics(ctx context.Context, stopping func() bool) {
 type groupDiagnostic struct {
 	diag.Diagnostic
 	group string
+	since time.Time // when it was first seen
+}
+
+// transitionTime is how long a start, a join or a switchover may leave a host without a holder before that is an error.
+const transitionTime = time.Minute
+
+// softenTransitions makes warnings of the states through which those pass. A step that fails logs its own error.
+func softenTransitions(before, now []groupDiagnostic) {
+	passing := []diag.Code{diag.CodeNotMember, diag.CodeNoQuorum, diag.CodeNoLeader, diag.CodeNoHolder, diag.CodeVIPsNotBound}
+	for i := range now {
+		d := &now[i]
+		d.since = time.Now()
+		if j := slices.IndexFunc(before, func(o groupDiagnostic) bool { return o.group == d.group && o.Code == d.Code }); j >= 0 {
+			d.since = before[j].since
+		}
+		isPassing := slices.Contains(passing, d.Code) && time.Since(d.since) < transitionTime
+		if isPassing || d.Code == diag.CodeNoCluster || d.Code == diag.CodeServiceStarting {
+			d.Severity = diag.Warning
+		}
+	}
 }
 
 func diagnosticsByGroup(s control.Status) (all []groupDiagnostic) {
@@ -46,7 +67,7 @@ func diagnosticsByGroup(s control.Status) (all []groupDiagnostic) {
 	for _, part := range parts {
 		for _, d := range part.Diagnostics {
 			if d.Code != diag.CodeHolderUnknown { // the leader was not asked
-				all = append(all, groupDiagnostic{d, part.GroupName()})
+				all = append(all, groupDiagnostic{Diagnostic: d, group: part.GroupName()})
 			}
 		}
 	}

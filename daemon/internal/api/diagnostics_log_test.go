@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
@@ -16,9 +17,9 @@ func TestDiagnosticIsLoggedOnceWhenRaisedAndOnceWhenCleared(t *testing.T) {
 	lost, reworded := diag.MemberUnhealthy("vm2", "web fails"), diag.MemberUnhealthy("vm2", "db fails")
 	var before []groupDiagnostic
 	for _, now := range [][]groupDiagnostic{
-		{{lost, "web"}, {lost, "db"}},
-		{{reworded, "web"}, {lost, "db"}},
-		{{lost, "db"}, {diag.NoLeader(), "db"}},
+		{{Diagnostic: lost, group: "web"}, {Diagnostic: lost, group: "db"}},
+		{{Diagnostic: reworded, group: "web"}, {Diagnostic: lost, group: "db"}},
+		{{Diagnostic: lost, group: "db"}, {Diagnostic: diag.NoLeader(), group: "db"}},
 	} {
 		logChanges(zap.New(core), before, now)
 		before = now
@@ -34,5 +35,16 @@ func TestDiagnosticIsLoggedOnceWhenRaisedAndOnceWhenCleared(t *testing.T) {
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestMissingLeaderIsAnErrorOnlyIfItLasts(t *testing.T) {
+	for lasted, want := range map[time.Duration]diag.Severity{time.Second: diag.Warning, transitionTime: diag.NoLeader().Severity} {
+		before := []groupDiagnostic{{Diagnostic: diag.NoLeader(), since: time.Now().Add(-lasted)}}
+		now := []groupDiagnostic{{Diagnostic: diag.NoLeader()}}
+		softenTransitions(before, now)
+		if now[0].Severity != want {
+			t.Errorf("after %s: %v, want %v", lasted, now[0].Severity, want)
+		}
 	}
 }
