@@ -27,6 +27,7 @@ type layout struct {
 	Part     bool    // this is the page of one of several groups
 	Members  []member
 	Quorum   string
+	NotReady string // why the next failover would not work
 	Lanes    []lane
 	Began    string // when the timeline begins
 	Changes  []change
@@ -81,7 +82,9 @@ func newLayout(s control.Status, log []events.Event, story explain.Story) layout
 	} else if q.Reachable != nil {
 		v.Quorum = fmt.Sprintf("voters: %d reachable, %d needed", *q.Reachable, q.Needed)
 	}
-	if s.Failover != nil {
+	if s.Failover != nil && s.Failover.State == control.FailoverNotReady {
+		v.NotReady = "next failover: " + control.Plain(s.Failover.Text())
+	} else if s.Failover != nil {
 		v.Quorum = strings.TrimPrefix(v.Quorum+"; next failover: "+control.Plain(s.Failover.Text()), "; ")
 	}
 	v.Lanes, v.Began = timeline(s)
