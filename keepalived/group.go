@@ -139,6 +139,24 @@ func (g *group) assignRanks() {
 	}
 }
 
+// mayReach reports whether another host's weights can raise it to the rank of top.
+func (g *group) mayReach(top *member) bool {
+	for _, m := range g.present() {
+		highest := m.rank
+		for _, t := range m.trackers {
+			if t.reverse {
+				highest += max(-t.weight, 0)
+			} else {
+				highest += max(t.weight, 0)
+			}
+		}
+		if m.instances[0].priority < top.instances[0].priority && highest >= top.rank {
+			return true
+		}
+	}
+	return false
+}
+
 // timeout returns how long a holder may be silent. All hosts must agree on it.
 func (g *group) timeout() time.Duration {
 	var longest time.Duration

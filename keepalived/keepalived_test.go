@@ -140,3 +140,30 @@ func FuzzImport(f *testing.F) {
 		}
 	})
 }
+
+func TestPriority255IsMarkedIfAWeightCanReachIt(t *testing.T) {
+	const text = `vrrp_script db {
+script /bin/true
+weight %s
+}
+vrrp_instance VI_1 {
+interface eth0
+virtual_router_id 51
+priority %d
+virtual_ipaddress {
+10.11.12.20
+}
+track_script {
+db
+}
+}`
+	for weight, want := range map[string]bool{"5": true, "-5 reverse": true, "1": false, "-5": false} {
+		r, err := Import([]Host{
+			{Input{"a.conf", fmt.Appendf(nil, text, weight, 255)}, "10.11.12.4"},
+			{Input{"b.conf", fmt.Appendf(nil, text, weight, 252)}, "10.11.12.5"},
+		}, Options{})
+		if err != nil || strings.Contains(fmt.Sprint(r.Todo), "another host can reach") != want {
+			t.Errorf("weight %s: %q, %v", weight, r.Todo, err)
+		}
+	}
+}

@@ -58,6 +58,8 @@ func (s section) priority(m mapping, key string) {
 		switch {
 		case in.priority != lead.priority:
 			line.changed("%s: %d: the group has one priority, that of %s", key, s.rank, lead.value())
+		case in.priority > s.rank && s.group.mayReach(s.member):
+			line.changed("%s: %d, the highest in vipd, which another host can reach too; lower that host's priority or weights", key, s.rank).review()
 		case in.priority < s.rank:
 			line.changed("%s: %d, so that the host with state MASTER wins among equals; with preempt it also takes the VIP back", key, s.rank)
 		case in.priority > s.rank:
