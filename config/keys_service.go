@@ -31,6 +31,7 @@ func serviceKeys() []key {
 		{path: "services[].start_timeout", kind: "a duration", example: "2m"},
 		{path: "services[].stop_timeout", kind: "a duration", example: "2m"},
 		{path: "services[].restart_timeout", kind: "a duration", example: "10s"},
+		{path: "services[].liveness", kind: "an IP address and a port", example: "80"},
 		{
 			path: "vip_after", kind: "the name of an item of services", example: "nfs-server.service", scope: perGroup,
 			field: shown(func(c *Config) string { return c.VIPAfter }),

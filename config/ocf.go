@@ -39,7 +39,7 @@ func (r *reader) resource(m mapping, allowed durationRange) (Service, value) {
 	}
 	res.Provider, res.Type = r.agent(at.agent)
 	res.Params, at.names = r.params(at.params)
-	for _, key := range []string{"unit", "restart_timeout"} {
+	for _, key := range []string{"unit", "restart_timeout", "liveness"} {
 		if v := m.get(key); v.node != nil {
 			r.refuse(v, "remove it; an item is either a unit or an OCF resource", "does not go with ocf")
 		}

@@ -24,6 +24,8 @@ type Own struct {
 	// Changed, if set, is called before each run. The channel tells when the result may have changed, and
 	// the next run then starts at once.
 	Changed func() <-chan struct{}
+	// OfService says that it asks the service, so that a restart excuses its failure; see [Monitor.SetRestarts].
+	OfService bool
 }
 
 func (h HTTP) run(ctx context.Context, _ io.Writer) error    { return h.try(ctx) }

@@ -122,7 +122,7 @@ func (m *Monitor) SetRestarts(restarted func(context.Context) time.Time) { m.res
 // excuses reports whether a restart of the service explains why a run of w has failed. passed is when the
 // last successful run began.
 func (m *Monitor) excuses(ctx context.Context, w *checkState, passed, began time.Time) bool {
-	if _, own := w.runner.check.Probe.(Own); own || w.session == nil || m.restarted == nil {
+	if own, isOwn := w.runner.check.Probe.(Own); isOwn && !own.OfService || w.session == nil || m.restarted == nil {
 		return false
 	}
 	at := m.restarted(ctx)

@@ -262,7 +262,7 @@ func configText(c *config.Config) string {
 		rows = append(rows, []string{"cluster", formationText(c.Formation)})
 	}
 	if mode, _ := pair.ParseURL(c.Witness.URL); mode != "" {
-		rows = append(rows, []string{"pair", "in the mode " + string(mode) + " as soon as the cluster has two hosts"})
+		rows = append(rows, []string{"pair", "in the mode " + string(mode) + " when the second host joins; afterwards only `vipd pair` changes the mode"})
 	} else if c.Witness.URL != "" {
 		rows = append(rows, []string{"witness", "in " + c.Witness.URL + " as soon as the cluster has two hosts"})
 	}
@@ -317,6 +317,9 @@ func holderRows(c *config.Config) [][]string {
 	}
 	for _, s := range c.Services {
 		rows = append(rows, []string{"service", s.Unit + ": " + config.ServiceText(s)})
+		if strings.HasSuffix(s.Unit, ".service") {
+			rows = append(rows, []string{"hang", hangText(c, s)})
+		}
 		if s.Unit == c.VIPAfter {
 			rows = append(rows, []string{"vip_after", "the VIP is bound after " + s.Unit + " has started, and removed before it stops"})
 		}
@@ -336,6 +339,18 @@ func holderRows(c *config.Config) [][]string {
 		rows = append(rows, []string{"probe", probeText(c.Probe)})
 	}
 	return slices.Concat(rows, hookRows(c), fencingRows(c))
+}
+
+// hangText gives the worst case for a unit that hangs, and the remedy.
+func hangText(c *config.Config, s config.Service) string {
+	const remedy = "; a web server or proxy can have the key liveness"
+	switch {
+	case s.Liveness.IsValid():
+		return "if " + s.Unit + " stops answering, it is killed and the VIP moves"
+	case len(c.Checks) == 0:
+		return "a hang of " + s.Unit + " goes unnoticed without a check" + remedy
+	}
+	return "if " + s.Unit + " hangs, clients wait for its stop, up to " + config.FormatDuration(s.StopTimeout) + ": shorten its TimeoutStopSec" + remedy
 }
 
 func formationText(f config.Formation) string {

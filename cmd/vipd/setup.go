@@ -290,6 +290,21 @@ func (d setupDaemon) Warnings(ctx context.Context) []diag.Diagnostic {
 
 func (d setupDaemon) Enter(ctx context.Context) error { return d.enter(ctx, d.client) }
 
+func (d setupDaemon) Checks(ctx context.Context) (names []string) {
+	s, _ := d.client.Status(ctx) // the status warns of a missing check
+	for _, m := range s.Cluster.Members {
+		for _, check := range m.Checks {
+			names = append(names, check.Name)
+		}
+	}
+	return names
+}
+
+func (d setupDaemon) Reload(ctx context.Context) error {
+	_, err := d.client.Reload(ctx, control.Reload{})
+	return err
+}
+
 func (d setupDaemon) Leave(ctx context.Context) error {
 	s, err := d.client.Status(ctx)
 	if err != nil || s.Cluster.ID == "" {

@@ -29,13 +29,15 @@ type Audit struct {
 
 // Subject is what an [Audit] examines.
 type Subject struct {
-	Items  []Service    // of the group
-	Listed []Service    // of all groups
-	VIPs   []netip.Addr // at which clients should reach the items now; none on a standby
+	Items   []Service    // of the group
+	Listed  []Service    // of all groups
+	VIPs    []netip.Addr // at which clients should reach the items now; none on a standby
+	Started time.Time    // a restart may change the sockets
 }
 
 func (s Subject) equal(o Subject) bool {
-	return slices.EqualFunc(s.Listed, o.Listed, Service.Same) && slices.EqualFunc(s.Items, o.Items, Service.Same) && slices.Equal(s.VIPs, o.VIPs)
+	sameRun := s.Started.Equal(o.Started) && slices.Equal(s.VIPs, o.VIPs)
+	return sameRun && slices.EqualFunc(s.Listed, o.Listed, Service.Same) && slices.EqualFunc(s.Items, o.Items, Service.Same)
 }
 
 // Diagnostics returns the last findings.

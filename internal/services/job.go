@@ -100,8 +100,13 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 		do, u.erased = u.item.Start, u.failedStop(before)
 	}
 	erased := u.failedStop(before)
+	hung := u.hangs
+	u.hangs = false
 	m.signal()
 	m.mu.Unlock()
+	if !start && (hung || before.runs()) && m.mustKill(ctx, s, hung) {
+		m.kill(ctx, s.Unit)
+	}
 	err := do(ctx)
 	if err == nil && !start && erased != before.FailedStop {
 		err = hint.New(erased.why, erased.remedy)

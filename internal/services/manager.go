@@ -54,6 +54,7 @@ type unit struct {
 	disturbed  time.Time     // when it was last seen not to be up
 	heldUp     bool          // its stop has had to wait for a failed one, or for another manager
 	restarting bool          // at the last change of its verdict
+	hangs      bool          // at its last probe, see hang.go
 	previous   *unit         // listed before it
 	failures   int           // of the stop, in a row
 	state      dirty.State

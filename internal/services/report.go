@@ -193,3 +193,15 @@ func (m *Manager) Recovered() bool {
 
 // Busy reports whether a unit is being started or stopped.
 func (m *Manager) Busy() bool { return len(m.turn) > 0 }
+
+// LastDisturbed returns when a unit was last seen not to be up. It does not block.
+func (m *Manager) LastDisturbed() (last time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, u := range m.units {
+		if u.disturbed.After(last) {
+			last = u.disturbed
+		}
+	}
+	return last
+}

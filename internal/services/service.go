@@ -5,6 +5,7 @@ package services
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"regexp"
 	"strconv"
 	"strings"
@@ -28,6 +29,8 @@ type Service struct {
 	StartTimeout, StopTimeout time.Duration
 	// RestartTimeout limits the time that systemd's Restart= may take to bring the unit back.
 	RestartTimeout time.Duration
+	// Liveness is where the unit must answer, or be killed; the zero value if nowhere.
+	Liveness netip.AddrPort
 }
 
 // Default returns the service of a unit with the default timeouts. Those for jobs exceed systemd's
@@ -108,8 +111,12 @@ func (s Service) agent() string {
 // Describe returns the item's settings, without its name and its parameters.
 func (s Service) Describe(format func(time.Duration) string) string {
 	if s.IsUnit() {
-		return fmt.Sprintf("start_timeout %s, stop_timeout %s, restart_timeout %s",
+		text := fmt.Sprintf("start_timeout %s, stop_timeout %s, restart_timeout %s",
 			format(s.StartTimeout), format(s.StopTimeout), format(s.RestartTimeout))
+		if s.Liveness.IsValid() {
+			text += ", liveness " + s.Liveness.String()
+		}
+		return text
 	}
 	text, t := "ocf "+s.OCF.Agent(), s.OCF.Timing
 	keys := []string{"start_timeout", "stop_timeout", "monitor_timeout", "interval"}
@@ -138,6 +145,8 @@ type Systemd interface {
 	Watch(ctx context.Context, unit string, report func(systemd.State, error))
 	Start(ctx context.Context, unit string) error
 	Stop(ctx context.Context, unit string, spare ...string) error
+	Answers(ctx context.Context, unit string, at netip.AddrPort) error
+	Kill(ctx context.Context, unit string) error
 	Inspect(ctx context.Context, unit string) (systemd.Definition, error)
 	Listeners(ctx context.Context, unit string) (found []sockets.Listener, known bool, err error)
 	ShuttingDown(ctx context.Context) bool

@@ -2,90 +2,87 @@ package setup
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"net/netip"
-	"slices"
+	"strings"
 	"time"
 
-	"github.com/vipd/vipd/health"
-	"github.com/vipd/vipd/internal/services/sockets"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/services/liveness"
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// This file suggests a holder check, because systemd does not notice a service that hangs. The check is not written
-// into the file: all hosts need the same, and only the operator knows which answer is a healthy one.
+// This file adds the key liveness to the units, because systemd does not notice a service that hangs. The first host looks
+// at the running services. The others take its result from the cluster, so that all have the same.
 
-// portTimeout is how long a service that vipd has just started may take to open its port.
-const portTimeout = 3 * time.Second
+const (
+	// startTimeout is how long the first host waits for the start of a service, on top of detect.
+	startTimeout = 15 * time.Second
+	// portTimeout is how long a service that has just started may take to open its port.
+	portTimeout  = 3 * time.Second
+	pollInterval = 100 * time.Millisecond
+)
 
-// findCheck looks at the services before they are stopped. The last one is nearest to the clients.
-func (s *setup) findCheck(ctx context.Context) error {
-	if s.Listeners == nil || s.Peer.IsValid() {
+// addLiveness runs on a new member. A failure only costs the checks.
+func (s *setup) addLiveness(ctx context.Context, flags string) {
+	s.plan.liveness = make(map[string]netip.AddrPort)
+	var lines []string
+	for _, name := range s.plan.services {
+		if !strings.HasSuffix(name, ".service") {
+			continue
+		}
+		at := s.findLiveness(ctx, name)
+		if at.IsValid() {
+			s.plan.liveness[name] = at
+			lines = append(lines, "if "+name+" stops answering at "+at.String()+", vipd kills it and moves the VIP")
+		} else if !s.Peer.IsValid() {
+			lines = append(lines, "a hang of "+name+" will go unnoticed: vipd knows no check for it; see \"Notice a service that hangs\" in services.md")
+		}
+	}
+	if err := s.writeLiveness(ctx, flags); err != nil {
+		s.Warn(diag.Diagnostic{Text: "a hang of the service will go unnoticed: " + err.Error(), Hint: "add liveness to its item in services, and run `vipd reload`"})
+		return
+	}
+	s.changes = append(s.changes, lines...)
+}
+
+func (s *setup) writeLiveness(ctx context.Context, flags string) error {
+	if len(s.plan.liveness) == 0 {
 		return nil
 	}
-	for _, u := range slices.Backward(s.services) {
-		found, _, _ := s.Listeners(ctx, u.name()) // without them there is no suggestion
-		if s.check = checkFor(ctx, found, s.plan.vips[0].prefix.Addr(), passes); s.check != "" {
-			break
-		}
+	if err := s.before.write(s.plan.text(flags)); err != nil {
+		return err
+	}
+	if err := s.Daemon.Reload(ctx); err != nil {
+		return errors.Join(err, s.before.write(s.text))
 	}
 	return nil
 }
 
-// suggestCheck first waits for the port of a service that has not run before.
-func (s *setup) suggestCheck(ctx context.Context) {
-	idle := s.Listeners != nil && !s.Peer.IsValid() && slices.ContainsFunc(s.services, func(u unit) bool { return !u.running() })
-	for end := time.Now().Add(portTimeout); idle && s.check == "" && time.Now().Before(end) && wait.Sleep(ctx, portTimeout/30); {
-		_ = s.findCheck(ctx) // it never fails
+func (s *setup) findLiveness(ctx context.Context, name string) netip.AddrPort {
+	if s.Peer.IsValid() {
+		return liveness.AddressIn(s.Daemon.Checks(ctx), name)
 	}
-	if s.check != "" {
-		s.changes = append(s.changes,
-			"to notice a service that hangs, add this to "+s.File+" on each host once all have joined, and run `vipd reload`:",
-			checkLine(s.check))
+	if s.Listeners == nil || !s.awaitStart(ctx, name) {
+		return netip.AddrPort{}
 	}
-}
-
-// checkLine is not indented, so that it can be pasted.
-func checkLine(probe string) string {
-	return "checks: [{name: service, " + probe + ", when: holder, fall: 3}]"
-}
-
-// checkFor returns the probe of a check as YAML, or "" if clients reach none of the TCP ports at vip. The kernel
-// accepts connections for a process that hangs, so an HTTP request is better if it passes.
-func checkFor(ctx context.Context, all []sockets.Listener, vip netip.Addr, passes func(context.Context, string) bool) string {
-	var targets []netip.AddrPort
-	for _, l := range all {
-		if !l.UDP && l.Accepts(vip) {
-			targets = append(targets, netip.AddrPortFrom(localAddress(l, vip), l.At.Port()))
+	end := time.Now().Add(portTimeout)
+	for {
+		found, _, _ := s.Listeners(ctx, name) // without them there is no check
+		if len(found) > 0 || time.Now().After(end) || !wait.Sleep(ctx, pollInterval) {
+			return liveness.Find(ctx, name, found, s.plan.vips[0].prefix.Addr())
 		}
 	}
-	if len(targets) == 0 {
-		return ""
-	}
-	slices.SortFunc(targets, func(a, b netip.AddrPort) int { return int(a.Port()) - int(b.Port()) })
-	for _, at := range targets {
-		// Other servers would log a request as an attack.
-		if url := "http://" + at.String() + "/"; slices.Contains([]uint16{80, 8000, 8080}, at.Port()) && passes(ctx, url) {
-			return fmt.Sprintf("http: {url: %q}", url)
-		}
-	}
-	return fmt.Sprintf("tcp: %q", targets[0])
 }
 
-// localAddress returns where the holder itself reaches l, which accepts clients at vip.
-func localAddress(l sockets.Listener, vip netip.Addr) netip.Addr {
-	switch {
-	case !l.At.Addr().Unmap().IsUnspecified():
-		return vip
-	case vip.Is4():
-		return netip.AddrFrom4([4]byte{127, 0, 0, 1})
-	}
-	return netip.IPv6Loopback()
-}
-
-// passes reports whether an HTTP check of url passes now.
-func passes(ctx context.Context, url string) bool {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+// awaitStart reports whether vipd starts a unit in time.
+func (s *setup) awaitStart(ctx context.Context, name string) bool {
+	ctx, cancel := context.WithTimeout(ctx, startTimeout+s.plan.detect)
 	defer cancel()
-	return health.Once(ctx, health.HTTP{URL: url}) == nil
+	for s.Run.systemctl(ctx, "is-active", name) != nil {
+		if !wait.Sleep(ctx, pollInterval) {
+			return false
+		}
+	}
+	return true
 }

@@ -5,53 +5,71 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/internal/services/sockets"
 )
 
-func TestSuggestedCheckTestsAPortThatClientsReach(t *testing.T) {
-	for _, c := range []struct{ vip, listeners, want string }{
-		{"10.0.0.9", "0.0.0.0:443 0.0.0.0:80", `http: {url: "http://127.0.0.1:80/"}`},
-		{"10.0.0.9", "[::]:8080", `tcp: "127.0.0.1:8080"`}, // its page is an error
-		{"10.0.0.9", "0.0.0.0:16379 0.0.0.0:6379", `tcp: "127.0.0.1:6379"`},
-		{"10.0.0.9", "127.0.0.1:80 10.0.0.9:5432", `tcp: "10.0.0.9:5432"`},
-		{"fd00::9", "0.0.0.0:25 [::]:80", `http: {url: "http://[::1]:80/"}`},
-		{"10.0.0.9", "127.0.0.1:5432 udp:0.0.0.0:53", ""},
-	} {
-		var all []sockets.Listener
-		for text := range strings.FieldsSeq(c.listeners) {
-			at, udp := strings.CutPrefix(text, "udp:")
-			all = append(all, sockets.Listener{At: netip.MustParseAddrPort(at), UDP: udp})
-		}
-		got := checkFor(t.Context(), all, netip.MustParseAddr(c.vip), func(_ context.Context, url string) bool { return !strings.Contains(url, "8080") })
-		if got != c.want {
-			t.Errorf("%s: %s, want %s", c.listeners, got, c.want)
-		}
-		if got == "" {
-			continue
-		}
-		file := filepath.Join(t.TempDir(), "vipd.yaml")
-		text := "node: {name: vm1, address: 10.0.0.1}\nvip: {interface: eth0, addresses: [10.0.0.9]}\nservices: [a.service]\n" + checkLine(got)
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if cfg, err := config.Load(file); err != nil || len(cfg.Warnings()) > 0 || !cfg.Checks[0].Holder {
-			t.Errorf("%s: %v", text, err)
-		}
+// startsAt makes the new cluster start nginx, with a socket.
+func (m *machine) startsAt(l sockets.Listener) {
+	m.enter = func(context.Context) error {
+		m.units["nginx.service"]["ActiveState"] = "active"
+		return nil
+	}
+	m.Listeners = func(context.Context, string) ([]sockets.Listener, bool, error) {
+		return []sockets.Listener{l}, true, nil
 	}
 }
 
-func TestHTTPCheckIsSuggestedOnlyIfItPasses(t *testing.T) {
-	for status, want := range map[int]bool{http.StatusOK: true, http.StatusForbidden: false} {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }))
-		if got := passes(t.Context(), server.URL); got != want {
-			t.Errorf("status %d: %t", status, got)
-		}
-		server.Close()
+// requireServices sets nginx up, and compares the key services and the last line of the output.
+func (m *machine) requireServices(t *testing.T, items, said string) {
+	t.Helper()
+	changes, err := Run(t.Context(), serving("nginx.service"), m.Host)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f, _ := readFile(m.File)
+	if !strings.Contains(f.content, "\nservices: ["+items+"]\n") || strings.Contains(f.content, "\nchecks:") {
+		t.Errorf("want the items %s:\n%s", items, f.content)
+	}
+	if !strings.Contains(changes[len(changes)-1], said) {
+		t.Errorf("output %q, want %q at its end", changes, said)
+	}
+}
+
+func TestSetupWritesLivenessForAServerThatAnswers(t *testing.T) {
+	server := httptest.NewServer(http.NotFoundHandler())
+	defer server.Close()
+	at := netip.MustParseAddrPort(server.Listener.Addr().String())
+	m := newMachine(t)
+	m.startsAt(sockets.Listener{At: netip.AddrPortFrom(netip.IPv4Unspecified(), at.Port())})
+	m.requireServices(t, `{unit: nginx.service, liveness: "`+at.String()+`"}`, "vipd kills it")
+}
+
+func TestSetupSaysThatAHangGoesUnnoticed(t *testing.T) {
+	m := newMachine(t)
+	m.startsAt(sockets.Listener{At: netip.MustParseAddrPort("0.0.0.0:53"), UDP: true})
+	m.requireServices(t, "nginx.service", "will go unnoticed")
+}
+
+func newJoiner(t *testing.T) *machine {
+	t.Helper()
+	m := newMachine(t)
+	m.Peer = netip.MustParseAddrPort("10.11.12.5:7600")
+	m.checks = []string{"nginx.service", "nginx.service=127.0.0.1:443"}
+	return m
+}
+
+func TestSetupOfAJoinerTakesLivenessFromTheCluster(t *testing.T) {
+	newJoiner(t).requireServices(t, `{unit: nginx.service, liveness: "127.0.0.1:443"}`, "vipd kills it")
+}
+
+func TestSetupKeepsTheRunningFileIfLivenessIsRefused(t *testing.T) {
+	m := newJoiner(t)
+	m.failing = "Reload"
+	m.requireServices(t, "nginx.service", "started vipd.service")
+	if len(m.warnings) != 1 {
+		t.Errorf("warnings %v", m.warnings)
 	}
 }

@@ -22,6 +22,7 @@ type plan struct {
 	link         string // the interface of node
 	vips         []vip
 	services     []string
+	liveness     map[string]netip.AddrPort // by unit
 	loadBalancer bool
 	witness      bool
 	store, key   string // witness.url and witness.credentials_file

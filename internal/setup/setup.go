@@ -44,6 +44,9 @@ type Daemon interface {
 	Settle(ctx context.Context) error
 	// Enter makes the running daemon bootstrap or join. It may be repeated on a member.
 	Enter(ctx context.Context) error
+	// Checks returns the names of the members' checks.
+	Checks(ctx context.Context) []string
+	Reload(ctx context.Context) error
 	// Leave takes the running daemon out of the cluster that Enter failed to enter.
 	Leave(ctx context.Context) error
 	// Release removes what the stopped daemon has left in the kernel.
@@ -59,7 +62,7 @@ func Run(ctx context.Context, r Request, h Host) (changes []string, err error) {
 		err = s.apply(ctx)
 	}
 	if err == nil {
-		s.suggestCheck(ctx)
+		s.addLiveness(ctx, r.effective().Flags())
 		return s.changes, nil
 	}
 	if ctx.Err() != nil {
@@ -78,7 +81,6 @@ type setup struct {
 	vipd      unit
 	services  []unit
 	umbrellas []unit
-	check     string // the probe of the holder check to suggest
 
 	changes []string
 	undo    []func(context.Context) error
@@ -165,10 +167,14 @@ func (s *setup) repeats(r Request) bool {
 }
 
 func (s *setup) apply(ctx context.Context) error {
-	steps := []func(context.Context) error{s.findCheck, s.stopVipd, s.writeFile, s.takeOverServices, s.startVipd, s.Daemon.Settle, s.enter}
+	steps := []func(context.Context) error{s.stopVipd, s.writeFile, s.takeOverServices, s.startVipd, s.Daemon.Settle, s.enter}
 	if s.member {
 		steps = []func(context.Context) error{s.startVipd, s.Daemon.Enter}
 	}
+	return runSteps(ctx, steps)
+}
+
+func runSteps(ctx context.Context, steps []func(context.Context) error) error {
 	for _, step := range steps {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -291,8 +297,8 @@ func (s *setup) prepareCleanUp(ctx context.Context) error {
 		return err
 	}
 	var idle []string
-	for _, name := range s.vipd.list("Wants") {
-		if strings.HasPrefix(name, "vipd") && s.Run.systemctl(ctx, "is-active", name) != nil {
+	for _, name := range s.vipd.helpers() {
+		if s.Run.systemctl(ctx, "is-active", name) != nil {
 			idle = append(idle, name)
 		}
 	}

@@ -12,11 +12,9 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/vipd/vipd/deploy"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/services/sockets"
 	"github.com/vipd/vipd/internal/test/testkit"
 )
 
@@ -26,6 +24,7 @@ type machine struct {
 	units    map[string]unit
 	outputs  map[string]string // of other commands
 	cluster  string
+	checks   []string // of its members
 	gate     bool
 	warnings []diag.Diagnostic
 	changes  int          // so far
@@ -107,7 +106,7 @@ func (m *machine) run(_ context.Context, argv ...string) (out string, err error)
 			err, u["UnitFileState"] = m.change(), verb+"d"
 		case "stop":
 			err, u["ActiveState"] = m.change(), "inactive"
-		case "start":
+		case "start", "restart":
 			if err, u["ActiveState"] = m.change(), "active"; name == m.Unit {
 				m.gate, m.units["vipd-close.service"]["ActiveState"] = true, "active"
 				err = errors.Join(err, os.MkdirAll(m.DataDir, 0o700))
@@ -121,6 +120,8 @@ func (m *machine) change() error { m.changes++; return m.before() }
 
 func (m *machine) Cluster(context.Context) (string, error) { return m.cluster, m.call("Cluster") }
 func (m *machine) Check(context.Context, string) error     { return m.call("Check") }
+func (m *machine) Checks(context.Context) []string         { return m.checks }
+func (m *machine) Reload(context.Context) error            { return m.call("Reload") }
 func (m *machine) Settle(context.Context) error            { return m.change() }
 func (m *machine) Leave(context.Context) error             { return errors.Join(m.call("Leave"), m.leave) }
 
@@ -344,28 +345,5 @@ func TestSetupNamesTheCommandThatOpensTheFirewall(t *testing.T) {
 		if got := fmt.Sprint(m.warnings); (len(m.warnings) > 0) != (test.command != "") || !strings.Contains(got, test.command) {
 			t.Errorf("%q: %s, want %q", test.outputs, got, test.command)
 		}
-	}
-}
-
-func TestSetupSuggestsACheckOnTheFirstHost(t *testing.T) {
-	for _, running := range []bool{true, false} {
-		synctest.Test(t, func(t *testing.T) {
-			m := newMachine(t)
-			if !running {
-				m.units["nginx.service"]["ActiveState"] = "inactive"
-			}
-			began := time.Now()
-			m.Listeners = func(_ context.Context, unit string) ([]sockets.Listener, bool, error) {
-				if m.units[unit].running() || !running && m.cluster != "" && time.Since(began) > time.Second { // vipd has started it
-					return []sockets.Listener{{At: netip.MustParseAddrPort("0.0.0.0:443")}}, true, nil
-				}
-				return nil, true, nil
-			}
-			changes, err := Run(t.Context(), Request{VIPs: []string{"10.11.12.20"}, Services: []string{"nginx.service"}}, m.Host)
-			const want = `checks: [{name: service, tcp: "127.0.0.1:443", when: holder, fall: 3}]`
-			if err != nil || changes[len(changes)-1] != want {
-				t.Errorf("running %t: %q, %v", running, changes, err)
-			}
-		})
 	}
 }

@@ -3,6 +3,7 @@ package setup
 import (
 	"errors"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -46,7 +47,8 @@ func TestSetupDoesAndReportsOnlyWhatIsNeeded(t *testing.T) {
 		test.arrange(m)
 		m.write(t, "")
 		changes, err := Run(t.Context(), serving(test.service), m.Host)
-		if got := m.actions(); err != nil || got != test.actions || !strings.HasPrefix(changes[0], "wrote ") || strings.Join(changes[1:], "; ") != test.changes {
+		said := regexp.MustCompile("^wrote [^;]+; " + regexp.QuoteMeta(test.changes) + "; a hang of ")
+		if got := m.actions(); err != nil || got != test.actions || !said.MatchString(strings.Join(changes, "; ")) {
 			t.Errorf("%s: %v\nactions: %s\nchanges: %q", name, err, got, changes)
 		}
 		if _, text, _ := strings.Cut(testkit.Read(t, m.File), "\nservices:"); !strings.Contains(text, strings.TrimSuffix(test.service, ".service")) {

@@ -67,7 +67,11 @@ func (p plan) holderLines() []string {
 	if len(p.services) > 0 {
 		var units []string
 		for _, unit := range p.services {
-			units = append(units, scalar(unit))
+			item := scalar(unit)
+			if at, found := p.liveness[unit]; found {
+				item = fmt.Sprintf("{unit: %s, liveness: %q}", item, at)
+			}
+			units = append(units, item)
 		}
 		lines = append(lines, "services: ["+strings.Join(units, ", ")+"]")
 	}

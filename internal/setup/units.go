@@ -72,6 +72,11 @@ func (u unit) list(properties ...string) (names []string) {
 	return names
 }
 
+// helpers returns the units that come with one of vipd.
+func (u unit) helpers() []string {
+	return slices.DeleteFunc(u.list("Wants"), func(name string) bool { return !strings.HasPrefix(name, "vipd") })
+}
+
 // unitName matches what systemd.unit(5) allows, except templates. systemctl would expand a pattern.
 var unitName = regexp.MustCompile(`^[\w:.\\-]+(@[\w:\\-][\w:.\\@-]*)?$`)
 

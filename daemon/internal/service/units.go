@@ -10,6 +10,7 @@ import (
 	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/internal/services/liveness"
 )
 
 // unitChecks returns a holder check for each unit of c.
@@ -18,8 +19,22 @@ func (g *Group) unitChecks(c *config.Config) (all []health.Check) {
 		all = append(all, health.Check{Name: s.Unit, Holder: true, Interval: time.Second, Timeout: time.Minute, Probe: health.Own{
 			What: "unit " + s.Unit, Changed: g.Units.Changed, Try: func(context.Context) error { return g.Units.Check(s.Unit) },
 		}})
+		if s.Liveness.IsValid() {
+			all = append(all, g.livenessCheck(s))
+		}
 	}
 	return all
+}
+
+func (g *Group) livenessCheck(s config.Service) health.Check {
+	return health.Check{
+		Name: liveness.CheckName(s.Unit, s.Liveness), Holder: true, Fall: 3,
+		Interval: time.Second, Timeout: 5 * liveness.Timeout, StartPeriod: s.StartTimeout,
+		Probe: health.Own{
+			What: "liveness of " + s.Unit, OfService: true,
+			Try: func(ctx context.Context) error { return g.Units.CheckLiveness(ctx, s) },
+		},
+	}
 }
 
 // configure applies the part of the configuration that is in effect.

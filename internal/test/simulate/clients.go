@@ -70,7 +70,7 @@ func (h *host) hasCloudAddresses() bool {
 
 // hasFailed reports whether an item of the service is down or faulty on h. The caller holds world.mu.
 func (h *host) hasFailed(s config.Service) bool {
-	return !h.runsItem(s.Unit) || !s.IsUnit() && h.agentsOf(s.Unit).Faulty()
+	return !h.runsItem(s.Unit) || h.units.systemd.Hangs(s.Unit) || !s.IsUnit() && h.agentsOf(s.Unit).Faulty()
 }
 
 // checkDowntime compares each group's history with what its clients saw.

@@ -70,7 +70,7 @@ func (h *host) checks() []health.Check {
 // check runs in place of the checks' scripts.
 func (d *vipd) check(ctx context.Context, c health.Check) error {
 	d.process.pass()
-	if own, ok := c.Probe.(health.Own); ok && c.Name == "cloud claim" {
+	if own, ok := c.Probe.(health.Own); ok && (c.Name == "cloud claim" || own.OfService) {
 		return own.Try(ctx)
 	}
 	if own, ofUnit := c.Probe.(health.Own); ofUnit && c.Holder {

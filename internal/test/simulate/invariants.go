@@ -101,6 +101,7 @@ var (
 	invUnitStopOrder    = declare("Units stop in reverse order", hasUnits)
 	invVIPInItsPlace    = declare("With vip_after, the address comes after that unit and goes before it", placesVIP)
 	invUnitsFollowRole  = declare("Units run on the holder, and on no standby", hasUnits)
+	invHungUnitIsKilled = declare("A unit that hangs is killed, and no other", func(p Profile) bool { return p.Liveness })
 	invUnitCheckIsTrue  = declare("Only a real failure fails the check of a unit", hasUnits)
 )
 

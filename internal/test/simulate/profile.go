@@ -46,6 +46,7 @@ type Profile struct {
 	Staged       bool        // with Fenced: an operator's procedure follows each round, see procedures.go
 	FencesLater  bool        // with Fenced: a reload adds the fencing after the first round
 	VIPAfter     bool        // with Units: the VIPs come after the first unit, see place.go
+	Liveness     bool        // with Units: one has that key, see hang.go
 	Roaming      bool        // with Units and Operated: one more item moves between the groups, see roaming.go
 	Restarts     bool        // an operator runs `vipd restart` beside some of the faults, see restart.go
 	Spread       bool        // all hosts have the same priority and the key spread, see spread.go
@@ -77,6 +78,7 @@ func Everything(seed uint64) Profile {
 	}
 	if newRandom(seed, 7).in(2) {
 		p = p.withUnits(slices.Collect(maps.Keys(unitFaults))...)
+		p.Liveness = newRandom(seed, 87).in(2)
 		if newRandom(seed, 41).in(2) {
 			p = p.withResources()
 		}

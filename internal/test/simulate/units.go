@@ -23,6 +23,7 @@ type units struct {
 	harmed    bool      // a unit has died or was broken, and vipd has not stopped the units since
 	broken    bool      // a unit fails to start
 	stuck     bool      // the stop of a unit leaves processes behind
+	hung      bool      // a unit has hung, and was not killed since
 	touched   time.Time // when an operator last did something to a unit
 	unmanaged bool      // `vipd service unmanage` has been given, and no resume has succeeded since
 	leftAlone time.Time // when it has succeeded; zero once a resume has begun
@@ -48,7 +49,7 @@ func (h *host) services() (all []config.Service) {
 		all = append(all, services.Of(h.resource()))
 	}
 	for _, name := range names {
-		all = append(all, services.Default(name))
+		all = append(all, h.withLiveness(services.Default(name)))
 	}
 	return all
 }
@@ -98,6 +99,7 @@ func (c unitCalls) Stop(ctx context.Context, unit string, _ ...string) error {
 				orFail("%s stops %s, which is unmanaged", h.name, unit)
 		}
 		h.world.checkPlaceAtJob(h, unit, false)
+		c.checkNotHung(unit)
 	}
 	if ran && unit == names[0] {
 		h.world.judgeLocked(invUnitStopOrder, c.Peek(names[1]).Stopped()).unless(exUnitsTouched, !h.units.quiet()).
@@ -204,6 +206,7 @@ func onUnit(what string, harms bool, do func(n *nemesis, h *host, unit string)) 
 // unitFaults are the failures of units, and what administrators do to them.
 var unitFaults = map[string]func(*nemesis){
 	"unit dies":      onUnit("dies", true, func(_ *nemesis, h *host, unit string) { h.units.systemd.Crash(unit, false) }),
+	"unit hangs":     onUnit("or the next one hangs", true, func(_ *nemesis, h *host, _ string) { h.hangUnit() }),
 	"unit restarted": onUnit("is restarted", false, func(_ *nemesis, h *host, unit string) { h.units.systemd.Restart(unit) }),
 	"unit started": onUnit("is started by hand", false, func(_ *nemesis, h *host, unit string) {
 		if !h.units.systemd.Peek(unit).Running() {

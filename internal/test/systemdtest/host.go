@@ -33,6 +33,7 @@ type unit struct {
 	state  systemd.State
 	course int // counts the courses of states; a later one replaces an earlier one
 	broken bool
+	hangs  bool // until its process ends
 	slow   time.Duration
 	leaves systemd.Remains // at each stop
 
@@ -80,6 +81,7 @@ type stage struct {
 // follow takes u through stages, unless a later call replaces them. The caller is within change.
 func (h *Host) follow(u *unit, stages ...stage) {
 	u.course++
+	u.hangs = false
 	s, course := stages[0], u.course
 	if u.state.Active, u.state.Job = s.active, s.job; s.active == "active" && u.broken {
 		u.state.Active = "failed"
@@ -113,6 +115,8 @@ func (h *Host) Queue(name string, start bool) {
 		case start && !u.state.Running() && u.state.Job != "start" && u.state.Job != "restart":
 			u.state.Restarts = 0
 			h.follow(u, starting, running)
+		case !start && u.hangs && u.state.Running():
+			h.follow(u, stage{"deactivating", "stop", StopTimeout}, stopped)
 		case !start && !u.state.Stopped() && u.state.Job != "stop":
 			h.follow(u, stopping, stopped)
 		}

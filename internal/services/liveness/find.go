@@ -1,0 +1,81 @@
+package liveness
+
+import (
+	"context"
+	"crypto/tls"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/vipd/vipd/internal/services/sockets"
+)
+
+var webServer = regexp.MustCompile(`^(apache2|caddy|haproxy|httpd|lighttpd|nginx|varnish)[@.]`)
+
+// Find returns where to probe a running unit, or the zero value. Only web ports will do: a database or a mail server
+// behind a proxy would take the requests for an attack.
+func Find(ctx context.Context, unit string, listeners []sockets.Listener, vip netip.Addr) netip.AddrPort {
+	var targets []netip.AddrPort
+	for _, l := range listeners {
+		if !l.UDP && l.Accepts(vip) {
+			targets = append(targets, netip.AddrPortFrom(localAddress(l, vip), l.At.Port()))
+		}
+	}
+	slices.SortFunc(targets, func(a, b netip.AddrPort) int { return int(a.Port()) - int(b.Port()) })
+	for _, at := range targets {
+		if slices.Contains([]uint16{80, 443, 8000, 8080, 8443}, at.Port()) && Probe(ctx, unit, at) == nil {
+			return at
+		}
+	}
+	for _, at := range targets {
+		if webServer.MatchString(unit) && (speaksHTTP(ctx, at) || speaksTLS(ctx, at)) {
+			return at
+		}
+	}
+	return netip.AddrPort{}
+}
+
+// localAddress returns where each holder reaches its own l, which accepts clients at vip.
+func localAddress(l sockets.Listener, vip netip.Addr) netip.Addr {
+	switch {
+	case !l.At.Addr().Unmap().IsUnspecified():
+		return vip
+	case vip.Is4():
+		return netip.AddrFrom4([4]byte{127, 0, 0, 1})
+	}
+	return netip.IPv6Loopback()
+}
+
+func speaksHTTP(ctx context.Context, at netip.AddrPort) bool {
+	conn, err := dial(ctx, at)
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	answer, _ := exchange(conn) // empty after an error
+	return strings.HasPrefix(answer, "HTTP/")
+}
+
+func speaksTLS(ctx context.Context, at netip.AddrPort) bool {
+	conn, err := dial(ctx, at)
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	client := tls.Client(conn, &tls.Config{InsecureSkipVerify: true}) //nolint:gosec // only the protocol matters
+	return client.HandshakeContext(ctx) == nil
+}
+
+// CheckName returns the name of a unit's check. A host that joins reads the address from it, so it must not change.
+func CheckName(unit string, at netip.AddrPort) string { return unit + "=" + at.String() }
+
+// AddressIn returns the address in the [CheckName] of a unit among some names, or the zero value.
+func AddressIn(names []string, unit string) (at netip.AddrPort) {
+	for _, name := range names {
+		if text, found := strings.CutPrefix(name, unit+"="); found {
+			at, _ = netip.ParseAddrPort(text) // no other check's name has that sign
+		}
+	}
+	return at
+}
