@@ -124,9 +124,9 @@ reproduce:
 demo: root deps-demo build ## as root: show failovers with three hosts, a load balancer and Apache in network namespaces
 	$(GO) run ./internal/test/demo -vipd $(CURDIR)/bin/vipd
 
-# Migrate three hosts from keepalived to vipd, and show the effect on clients.
-takeover: root deps-keepalived build
-	$(GO) run ./internal/test/demo -vipd $(CURDIR)/bin/vipd -takeover
+# Migrate a booted pair with HAProxy from keepalived to vipd and back, and show the effect on clients.
+takeover: STEPS = ^cutover
+takeover: acceptance
 
 # The three tiers. internal/test/suites/table.go assigns each test to one.
 run_suites = code=0; $(GO) run ./internal/test/remains tools/test $(SUITES) || code=$$?; $(call give_back,dist); exit $$code
@@ -228,7 +228,7 @@ watchdogs: root deps-kernels
 # ANSIBLE names a conda environment with another ansible-core than Debian's, such as those that "make templates" leaves.
 ANSIBLE ?=
 acceptance: root deps-acceptance package
-	$(GO) run ./internal/test/remains $(GO) run ./internal/test/acceptance -ansible '$(ANSIBLE)' -package "$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1)"
+	$(GO) run ./internal/test/remains $(GO) run ./internal/test/acceptance -steps '$(STEPS)' -ansible '$(ANSIBLE)' -package "$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1)"
 
 # PostgreSQL on a shared disk with fencing, on two and on three booted hosts, through switchovers and failures.
 storage: root deps-acceptance deps-ipmi package

@@ -56,18 +56,20 @@ type Hooks interface {
 // are optional. AwaitProbes is required only with Policy.AwaitProbes, and
 // CheckService only with Policy.HolderChecks. All other fields are required.
 type Config struct {
-	Policy   Policy // initial policy; see [Agent.Adopt]
-	Paused   bool   // an operator paused this host before the daemon started
-	Resume   *State // after a restart, see [State.Resumed]; otherwise nil
-	Election Election
-	Mover    Mover
-	Holders  Holders
-	Kernel   Kernel
-	Hooks    Hooks
-	Units    Units         // optional
-	Place    Place         // required with Policy.VIPLater
-	Record   Record        // required with Policy.Service
-	Validity time.Duration // kernel lifetime of a bound VIP; renewed every second
+	Policy Policy // initial policy; see [Agent.Adopt]
+	Paused bool   // an operator paused this host before the daemon started
+	// ServiceFailed is [Risks.ServiceFailed] from before the daemon started.
+	ServiceFailed bool
+	Resume        *State // after a restart, see [State.Resumed]; otherwise nil
+	Election      Election
+	Mover         Mover
+	Holders       Holders
+	Kernel        Kernel
+	Hooks         Hooks
+	Units         Units         // optional
+	Place         Place         // required with Policy.VIPLater
+	Record        Record        // required with Policy.Service
+	Validity      time.Duration // kernel lifetime of a bound VIP; renewed every second
 	// ValidFor, if set, replaces Validity with a value that may change.
 	ValidFor func() time.Duration
 	Lease    <-chan struct{} // signalled when the lease may have changed

@@ -74,6 +74,12 @@ func (d *decision) startMove(to *cluster.Member, asked *Request) {
 		m.Request, m.Reason, m.Cause, m.Hasty = asked.ID, asked.Reason, asked.Cause, asked.Hasty
 	case d.Orders.Stopping:
 		m.Reason, m.Cause = "the holder was stopped", cluster.ByOperator
+	case d.unhealthyReason() != "":
+	case d.Orders.Paused:
+		m.Reason = "the holder was paused"
+		m.Cause = cluster.ByOperator
+	case d.Orders.Halted:
+		m.Cause = cluster.ByOperator
 	}
 	if d.mayBind() && d.Addresses.boundUnderLease() {
 		m.Term = d.Lease.Term

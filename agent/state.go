@@ -230,6 +230,9 @@ func (s State) serves() bool { return s.mayBind() && s.Addresses.Complete }
 
 // initialState returns the state before the first step.
 func (c Config) initialState() (s State) {
+	if c.ServiceFailed {
+		s.Risks.noteFailure()
+	}
 	if c.Resume != nil {
 		s = *c.Resume
 	}

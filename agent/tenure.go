@@ -4,7 +4,6 @@ import (
 	"cmp"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/diag"
 )
 
@@ -20,6 +19,7 @@ func (s State) tenure() cluster.Tenure {
 	if t.Held {
 		t.Started = s.hasStarted()
 		t.Up = s.isUp() || t.Started && s.Service.Drill // a drill only fails the check
+		t.Up = t.Up && s.Addresses.Obstacle == ""       // as without a carrier
 	}
 	if !t.Up {
 		t.Why, t.Planned = s.interruption()
@@ -35,13 +35,12 @@ func (s State) fencingFailure() string {
 	return "the previous holder can't be fenced: " + s.FenceFailure()
 }
 
-// interruption returns why the service is not up here, as far as that is known, and whether that is intended.
+// interruption returns why the service is not up here, as far as that is known, and whether an operator has asked for it.
 func (s State) interruption() (why string, planned bool) {
-	fitness, problem := s.fitnessAndReason()
+	_, problem := s.fitnessAndReason()
 	switch {
 	case s.Move.Stage >= Hooking:
-		healthy := s.unhealthyReason() == "" && (fitness != lease.Unable || s.Orders.Halted || s.Orders.Paused)
-		return s.Move.Reason, healthy || s.Move.Cause != cluster.ByItself || s.Service.Drill
+		return s.Move.Reason, s.Move.Cause == cluster.ByOperator || s.Service.Drill
 	case s.Removal.Active:
 		return reasonRemoved, true
 	case s.Orders.QuorumEnding:
@@ -52,6 +51,8 @@ func (s State) interruption() (why string, planned bool) {
 		return "vipd was stopped on the holder", true
 	case s.Service.Restarting && s.Backoff.Failure == "":
 		return "a reload restarted the service", true
+	case s.serves() && s.Addresses.Obstacle != "":
+		return s.Addresses.Obstacle, false
 	case s.serves():
 		return "the service was being started", false
 	}

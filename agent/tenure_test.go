@@ -6,7 +6,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 )
 
-func TestInterruptionIsPlannedOnlyIfNothingHasFailed(t *testing.T) {
+func TestInterruptionIsPlannedOnlyIfAnOperatorHasAsked(t *testing.T) {
 	handsOver := func(cause cluster.Cause, healthy bool) func(*State) {
 		return func(s *State) {
 			s.Move = Move{Stage: Hooking, Cause: cause, Reason: "a switchover"}
@@ -17,7 +17,7 @@ func TestInterruptionIsPlannedOnlyIfNothingHasFailed(t *testing.T) {
 		change  func(*State)
 		planned bool
 	}{
-		"preemption":               {handsOver(cluster.ByItself, true), true},
+		"preemption":               {handsOver(cluster.ByItself, true), false},
 		"failed check":             {handsOver(cluster.ByItself, false), false},
 		"transfer while unhealthy": {handsOver(cluster.ByOperator, false), true},
 		"failed exclusive check":   {func(s *State) { handsOver(cluster.ByItself, true)(s); s.Health.Excluded = "a replica" }, false},

@@ -22,11 +22,13 @@ type Scrape struct {
 	Relay   bool          // the relay is enabled
 	Scripts []Script      // the configured hooks
 	Changes Changes       // seen by this host since the daemon started
-	Unheld  time.Duration // total downtime
+	Unheld  time.Duration // total time without a holder
 	Tokens  []Token       // that the cluster knows
 	Figures Figures
 
 	UnreachableFrom int // how many standbys report that the end-to-end check of the VIPs fails
+
+	Downtime *time.Duration // the total of the history; nil while this host does not know it
 }
 
 // RelayUsage describes the relay's table of established TCP connections.
@@ -229,6 +231,12 @@ func clusterMetrics() []metric {
 		{"vipd_holder_changes_total", "counter", "Changes of holder, by cause.", unlessBare(func(s Scrape) []sample {
 			return slices.Concat(one(float64(s.Changes.Operator), "cause", "operator"), one(float64(s.Changes.Cloud), "cause", "cloud"),
 				one(float64(s.Changes.Holder), "cause", "holder"), one(float64(s.Changes.Loss), "cause", "loss"))
+		})},
+		{"vipd_downtime_seconds_total", "counter", "Downtime, as in vipd history. A corrected estimate can lower it.", unlessBare(func(s Scrape) []sample {
+			if s.Downtime == nil {
+				return nil
+			}
+			return one(s.Downtime.Seconds())
 		})},
 		{"vipd_unheld_seconds_total", "counter", "Time without a holder, as measured by the members.", unlessBare(func(s Scrape) []sample {
 			return one(s.Unheld.Seconds())

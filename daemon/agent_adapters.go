@@ -94,11 +94,8 @@ func (m reportingMover) Bequeath(ctx context.Context, to cluster.Member, connect
 // agentElection is the election as the agent uses it.
 type agentElection struct {
 	*election.Node
-	changed func()
+	setTenure func(cluster.Tenure)
 }
 
 // SetTenure implements [agent.Election].
-func (e agentElection) SetTenure(t cluster.Tenure) {
-	e.Node.SetTenure(t)
-	e.changed()
-}
+func (e agentElection) SetTenure(t cluster.Tenure) { e.setTenure(t) }

@@ -83,6 +83,7 @@ func (g *group) listFeatures() feature.List {
 				}.Run,
 			},
 			{Name: "spread", Run: g.wakeSpreader},
+			{Name: "cutover", Diagnose: feature.Local(g.diagnoseTrial)},
 			{Name: "installation", Diagnose: feature.Local(g.diagnoseInstallation)},
 		},
 		g.readiness.Features(),

@@ -61,6 +61,7 @@ type group struct {
 	tickles    *tickle.Queue
 	evacuation evacuate.Group
 	takeover   *takeover.Group
+	tenure     tenureReport
 	reload     *reload.Group
 	api        *api.Group
 }

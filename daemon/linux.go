@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"path/filepath"
@@ -22,6 +23,7 @@ import (
 	"github.com/vipd/vipd/events"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hooks"
+	"github.com/vipd/vipd/internal/cutover"
 	"github.com/vipd/vipd/internal/report/event"
 )
 
@@ -134,6 +136,9 @@ func (l *linux) Equip(ctx context.Context, begun bool) (cfg Config, err error) {
 	now := cfg.settings()
 	l.kernel = kernel.New(now.VIP, l.process.Process, l.process.clouds, cfg.Log)
 	cfg.Platform, cfg.Monitor = linuxPlatform{l.kernel}, health.NewMonitor(slices.Concat(now.Checks, l.ports.Checks()), cfg.Log)
+	if trial := cutover.TrialOf(cmp.Or(l.main, l).base.settings().Socket); trial.IsOn() {
+		cfg.Platform = &trialPlatform{Platform: cfg.Platform, trial: trial, log: cfg.Log}
+	}
 	if l.main != nil {
 		l.kernel.Share(l.main.kernel)
 		cfg.Disk, err = datadir.OpenGroup(now.DataDir, begun, cfg.Log)

@@ -29,6 +29,8 @@ var elsewhere = map[string]string{
 	"apt":              "`make acceptance` installs the package; here the hosts have its files",
 	"firewall-cmd":     "`make acceptance` has hosts with firewalld",
 	"dnf":              "the hosts are Debian; `make reproduce` looks into the package for rpm",
+	"chcon":            "`make selinux` has a guest with SELinux",
+	"restorecon":       "`make selinux` has a guest with SELinux",
 	"bpftool":          "looks at what the tests of vip look at",
 	"make":             "takes minutes; it only looks whether there is such a target",
 	"ansible-playbook": "`make acceptance` runs the playbook",
@@ -246,7 +248,11 @@ func (s *site) check(ctx context.Context, b block, _ []string) error {
 }
 
 func (s *site) read(ctx context.Context, b block, _ []string) error {
-	return s.on(ctx, []string{"vm1", "vipd() { command vipd \"$@\" --help; }\ncurl() { :; }\nset -e\n" + b.text})
+	lines := []string{`vipd() { command vipd "$@" --help; }`, "curl() { :; }", "set -e"}
+	for _, t := range session(b, []string{"vm1"}) {
+		lines = append(lines, t.command)
+	}
+	return s.on(ctx, []string{"vm1", strings.Join(lines, "\n")})
 }
 
 // profile lets vipd doctor see a clock that a time service keeps right. The clock is that of this machine.

@@ -37,7 +37,8 @@ func (h *localHost) assemble(cfg Config) *Node {
 	n.replicator = &replicator{raftGroup: n.raftGroup, ended: make(chan struct{})}
 	n.peers = &peers{raftGroup: n.raftGroup}
 	n.reporter = &reporter{
-		raftGroup: n.raftGroup, store: n.store, identity: identity, peers: n.peers, due: make(chan struct{}, 1),
+		failureChanged: make(chan struct{}, 1),
+		raftGroup:      n.raftGroup, store: n.store, identity: identity, peers: n.peers, due: make(chan struct{}, 1),
 		member: cluster.Member{
 			ID: id, Name: cfg.Name, Address: cfg.Address.String(), Version: cfg.Version, Witness: cfg.Witness,
 		},

@@ -134,6 +134,7 @@ func (w *downtimeTracker) add(m cluster.Measurement) {
 // run measures and reports downtime until ctx is done.
 func (w *downtimeTracker) run(ctx context.Context) {
 	w.loadLastRun()
+	servedAlone := w.loadServedAlone()
 	for {
 		select {
 		case <-w.due:
@@ -149,6 +150,9 @@ func (w *downtimeTracker) run(ctx context.Context) {
 		w.flush(ctx)
 		w.reportRuns(ctx, true)
 		w.endLapsedRun(ctx)
+		if !servedAlone.IsZero() && w.correctEstimate(ctx, servedAlone) {
+			servedAlone = time.Time{}
+		}
 	}
 }
 

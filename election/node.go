@@ -121,10 +121,7 @@ type Node struct {
 func Open(cfg Config) (*Node, error) {
 	cfg.closeGate()
 	st := &datadir.Store{Disk: cfg.Disk}
-	id, err := st.Identify(cfg.Machine)
-	if err == nil && id.Cluster != "" && id.Timing.Number == 0 && id.Detect != cfg.Detect {
-		err = detectDiffers(cfg.Detect, id.Detect)
-	}
+	id, err := identify(st, cfg)
 	if err == nil && cfg.Resume != nil && string(cfg.Resume.Lease.Self) != id.ID {
 		err = errForeignRecord
 	}
@@ -208,13 +205,8 @@ func (n *Node) start() error {
 	}))
 	n.view.Attach(r)
 	n.Holders.logged = r.CurrentTerm()
-	for _, s := range n.view.Configuration().Servers {
-		if s.ID == n.self && s.Address != n.guard.LocalAddr() {
-			err = cluster.Mistake(fmt.Sprintf("node.address is %s, but the cluster knows this host at %s", n.guard.LocalAddr(), s.Address),
-				"restore the old value, run `vipd leave`, and then change it and join again; "+
-					"if no host has the old address any more, run `vipd remove "+n.name+"` on another member, empty the data directory here, and join again")
-			return errors.Join(err, r.Shutdown().Error())
-		}
+	if err := checkAddress(n.view.Configuration(), n.self, n.name, n.guard.LocalAddr()); err != nil {
+		return errors.Join(err, r.Shutdown().Error())
 	}
 	n.host.beat.Join(n.group.ID, n.guard, n.peers.port.IsMute)
 	return nil
@@ -252,6 +244,8 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 	g.Go(func() error { n.Witness.run(ctx); return nil })
 	// Some of the following goroutines write to the disk, which may hang.
 	n.background.Go(func() { n.downtimeTracker.stamp(ctx) })
+	n.background.Go(func() { n.downtimeTracker.noteServedAlone(ctx) })
+	n.background.Go(func() { n.keepServiceFailed(ctx) })
 	n.background.Go(func() { n.keepConnected(ctx) })
 	n.background.Go(func() { n.catchUp(ctx) })
 	n.background.Go(func() { n.compactAtStart(ctx) })

@@ -56,6 +56,8 @@ type reporter struct {
 	peers    *peers
 	due      chan struct{} // signalled when the report has changed
 
+	failureChanged chan struct{} // see service_failed.go
+
 	applying  lease.Mutex // serializes applyFitness
 	unmanaged atomic.Bool
 
@@ -79,6 +81,9 @@ func (r *reporter) SetCondition(c Condition) {
 	c.Reason, c.Checks = cluster.Brief(c.Reason), cluster.BriefChecks(c.Checks)
 	c.StopFailure = cluster.Brief(c.StopFailure)
 	r.mu.Lock()
+	if c.ServiceFailed != r.condition.ServiceFailed {
+		signal(r.failureChanged)
+	}
 	r.condition = c
 	r.mu.Unlock()
 	r.applyFitness()

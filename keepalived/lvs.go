@@ -50,8 +50,8 @@ func (c *conversion) balancer(h *host) {
 	}
 	c.Balancers = append(c.Balancers, File{Host: h.name, Name: "keepalived.conf", Text: text.String()})
 	if len(c.Balancers) == 1 {
-		c.Todo = append(c.Todo, "vipd does not balance load, so keepalived keeps the virtual_server blocks, and the check lvs watches it: at the cutover, "+
-			"copy the keepalived.conf that --to writes to /etc/keepalived, and restart keepalived instead of disabling it")
+		c.Todo = append(c.Todo, "vipd does not balance load, so keepalived keeps the virtual_server blocks, and the check lvs watches it: "+
+			"copy the keepalived.conf that --to writes to /etc/vipd too, where `vipd cutover` finds it")
 	}
 }
 

@@ -158,10 +158,10 @@ func TestTheMeaningIsKeptOrTheLineIsMarked(t *testing.T) {
 		}, {
 			name: "a real server whose failure stops keepalived",
 			text: instanceText("A", 100) + "virtual_server 10.0.0.100 3306 {\nreal_server 10.0.0.1 3306 {\nnotify_down /bin/n\nTCP_CHECK {\n}\n}\n}",
-			has:  "all_unhealthy: release checks: - name: lvs process: keepalived", todo: "restart keepalived",
+			has:  "all_unhealthy: release checks: - name: lvs process: keepalived", todo: "vipd cutover",
 		}, {
 			name: "a firewall mark with direct routing", text: instanceText("A", 100) + "virtual_server fwmark 1 {\nlb_kind DR\nreal_server 10.0.0.50 {\n}\n}",
-			has: "forward: false", todo: "restart keepalived",
+			has: "forward: false", todo: "vipd cutover",
 		}, {
 			name: "a failing notify script moves nothing", text: instanceText("A", 100, "notify_master /bin/n"),
 			has: "ignore_failure: true",

@@ -7,6 +7,7 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/daemon"
+	"github.com/vipd/vipd/internal/cutover"
 )
 
 func closeCommand(o *options) *cobra.Command {
@@ -23,6 +24,9 @@ leaves it closed when it stops. vipd release removes it.`,
 			cfg, err := config.Load(o.config)
 			if err != nil {
 				return err
+			}
+			if cutover.TrialOf(cfg.Socket).IsOn() { // keepalived has the VIPs
+				return nil
 			}
 			var failures []error
 			for _, group := range cfg.All() {

@@ -52,9 +52,11 @@ func TestCheckComparesTheFileWithItsClusterAndWithOtherGroups(t *testing.T) {
 			t.Errorf("check: %+v, want 2 and %q", got, want)
 		}
 	}
-	refused(config, strings.Replace(good, "detect: 2s", "detect: 3s", 1), "detect is 3s in the configuration, but 2s in the cluster")
-	refused(config, strings.Replace(good, "10.11.12.4", "10.11.12.9", 1), "node.address is 10.11.12.9:7600, but the cluster knows this host at 10.11.12.4:7600")
-	write(t, config, good)
+	for _, then := range []func(){d.stop, func() { write(t, config, good) }} { // with the daemon, and from its data
+		refused(config, strings.Replace(good, "detect: 2s", "detect: 3s", 1), "detect is 3s in the configuration of this host, but 2s in the cluster")
+		refused(config, strings.Replace(good, "10.11.12.4", "10.11.12.9", 1), "node.address is 10.11.12.9:7600, but the cluster knows this host at 10.11.12.4:7600")
+		then()
+	}
 
 	web := filepath.Join(filepath.Dir(config), "web.yaml")
 	const other = "node: {name: vm1, address: %s}\nvip: {interface: lo, addresses: [%s]}\n"

@@ -57,7 +57,7 @@ https://github.com/vipd/vipd/blob/main/docs/limits.md`,
 		thawCommand(o), serviceCommand(o), confirmStoppedCommand(o),
 		leaderCommand(o), statusCommand(o), historyCommand(o), explainCommand(o), eventsCommand(o), reportCommand(o), doctorCommand(o), simulateCommand(o),
 		runCommand(o), scriptRunnerCommand(o), reloadCommand(o), restartCommand(o), restartPlanCommand(o),
-		logLevelCommand(o), checkCommand(o), importCommand(o), closeCommand(o), releaseCommand(o), recoverCommand(o),
+		logLevelCommand(o), checkCommand(o), importCommand(o), cutoverCommand(o), closeCommand(o), releaseCommand(o), recoverCommand(o),
 		versionCommand(o), completionCommand(),
 	)
 }

@@ -73,3 +73,14 @@ func ScriptExpectsSecondary(place string) Diagnostic {
 		"test `[ \"$VIPD_STATE\" = MASTER ]` instead",
 	}
 }
+
+// CodeCutoverUnfinished is the code of [CutoverUnfinished].
+var CodeCutoverUnfinished = declare("cutover_unfinished", "`vipd cutover` has started vipd, and has not replaced keepalived yet")
+
+// CutoverUnfinished says that the daemon is in its trial.
+func CutoverUnfinished() Diagnostic {
+	return Diagnostic{
+		Code: CodeCutoverUnfinished, Severity: Warning, Text: "the cutover is not finished: vipd leaves the VIPs and the service to keepalived",
+		Hint: "if `vipd cutover` was interrupted, repeat it, or run it with --rollback",
+	}
+}

@@ -21,6 +21,8 @@ var (
 		"a member has too few file descriptors for a failover")
 	CodeSettingMissing = declare("setting_missing",
 		"a host lacks another's fencing or relay, or lists other services")
+	CodeChecksDiffer = declare("checks_differ",
+		"a host lacks another's check, or one of its checks tests something else")
 	CodeExclusiveViolated = declare("exclusive_violated",
 		"an exclusive check passes on several hosts")
 	CodeStandbysFailed = declare("standbys_failed",
@@ -151,4 +153,13 @@ func FailoverNoStandby(member, why, hint string) Diagnostic {
 // FailoverUnverified says why vipd cannot tell whether a failover would work. member may be empty.
 func FailoverUnverified(member, why string) Diagnostic {
 	return Diagnostic{Code: CodeFailoverUnverified, Severity: Warning, Subject: member, Text: why}
+}
+
+// ChecksDiffer says that a failure would be noticed on only one of two hosts.
+func ChecksDiffer(member, holder, differences string) Diagnostic {
+	return Diagnostic{
+		Code: CodeChecksDiffer, Severity: Warning, Subject: member,
+		Text: fmt.Sprintf("%s and %s have different checks: %s", member, holder, differences),
+		Hint: "write the same checks and liveness keys on all hosts, except for each host's own address, and run `vipd reload`",
+	}
 }

@@ -58,3 +58,15 @@ func WitnessNeeded(since time.Time) Diagnostic {
 func WitnessNotAdded(why, hint string) Diagnostic {
 	return Diagnostic{CodeWitnessNotAdded, Warning, "", "the configured witness can't be added yet: " + why, hint}
 }
+
+// CodeWitnessIgnored is the code of [WitnessIgnored].
+var CodeWitnessIgnored = declare("witness_ignored", "`witness.url` names another store or pair mode than the cluster has")
+
+// WitnessIgnored says that a file's witness.url is not in effect, and which command would apply it.
+func WitnessIgnored(file, written, actual, command string) Diagnostic {
+	return Diagnostic{
+		Code: CodeWitnessIgnored, Severity: Warning,
+		Text: "witness.url is " + written + " in " + file + ", but the cluster has " + actual,
+		Hint: "run `" + command + "` to apply it; or correct or remove the key, and run `vipd reload`",
+	}
+}

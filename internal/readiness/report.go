@@ -66,6 +66,9 @@ type Part struct {
 	Probed      Evidence  `json:"probed,omitempty"`    // a load balancer probes this host
 	Fencing     *Fencing  `json:"fencing,omitempty"`   // nil without a fence agent
 
+	// Checks has a digest of what each check tests, by name; nil up to 0.6.0.
+	Checks map[string]string `json:"checks,omitzero"`
+
 	Items []string `json:"items,omitempty"` // the names in the key services, in order
 	// Warnings are about those items on this host.
 	Warnings []diag.Diagnostic `json:"warnings,omitempty"`

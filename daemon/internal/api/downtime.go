@@ -44,3 +44,14 @@ func heldUntil(s cluster.Status, now time.Time) time.Time {
 	}
 	return now
 }
+
+// totalDowntime is [control.Scrape.Downtime]. It counts only what is recorded, since a host that is merely cut off would
+// take that for downtime, and have to take it back.
+func (g *Group) totalDowntime() *time.Duration {
+	ledger := g.Node.Ledger()
+	if len(ledger.Runs) == 0 {
+		return nil
+	}
+	_, sum := ledger.Review(g.Node.Holders.Outages(), time.Time{}, time.Now())
+	return new(sum.Planned + sum.Unplanned)
+}

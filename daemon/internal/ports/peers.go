@@ -37,7 +37,12 @@ func ListenForPeers(ctx context.Context, p *restart.Process, address netip.AddrP
 // TryAddress checks that an address is usable by briefly listening on an
 // ephemeral port.
 func TryAddress(ctx context.Context, own netip.Addr) error {
-	listener, err := link.Listen(ctx, netip.AddrPortFrom(own, 0))
+	return TryPeerPort(ctx, netip.AddrPortFrom(own, 0))
+}
+
+// TryPeerPort listens briefly.
+func TryPeerPort(ctx context.Context, at netip.AddrPort) error {
+	listener, err := link.Listen(ctx, at)
 	if err != nil {
 		return cannotListen(err)
 	}

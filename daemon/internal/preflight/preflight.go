@@ -17,6 +17,7 @@ import (
 	"github.com/vipd/vipd/daemon/internal/conf"
 	"github.com/vipd/vipd/daemon/internal/kernel"
 	"github.com/vipd/vipd/daemon/internal/ports"
+	"github.com/vipd/vipd/internal/cutover"
 	"github.com/vipd/vipd/internal/services"
 	"github.com/vipd/vipd/internal/services/systemd"
 	"github.com/vipd/vipd/vip"
@@ -60,8 +61,8 @@ func Try(ctx context.Context, cfg *config.Config) error {
 // conflictWithMember compares a changed configuration with the running daemon.
 // Cluster-wide settings cannot be changed by a restart.
 func conflictWithMember(ctx context.Context, cfg *config.Config) error {
-	if control.Ended(cfg.Socket) {
-		return nil
+	if _, err := os.Lstat(cfg.Socket); errors.Is(err, os.ErrNotExist) || control.Ended(cfg.Socket) {
+		return tryStart(ctx, cfg)
 	}
 	s, err := control.NewClient(cfg.Socket, config.Unit(cfg.Name)).Status(ctx)
 	if err != nil || s.Cluster.ID == "" {
@@ -70,7 +71,7 @@ func conflictWithMember(ctx context.Context, cfg *config.Config) error {
 	if cluster := time.Duration(s.Cluster.Detect); cluster != cfg.Detect && !s.Cluster.DetectChanged {
 		here, there := config.FormatDuration(cfg.Detect), config.FormatDuration(cluster)
 		return control.UsageError("run `vipd detect "+here+"` to change it for the whole cluster, or write `detect: "+there+"`",
-			"detect is %s in the configuration, but %s in the cluster", here, there)
+			"detect is %s in the configuration of this host, but %s in the cluster", here, there)
 	}
 	if here := cfg.Node.Address.String(); here != s.Node.Address {
 		return control.UsageError("restore the old value, run `vipd leave`, and then change it and join again",
@@ -158,13 +159,18 @@ func CheckNotForeign(host interface{ Foreign() ([]string, error) }) error {
 	if err != nil || len(foreign) == 0 {
 		return err
 	}
-	return control.UsageError(foreignHint, "%s: %s", foreignText, strings.Join(foreign, ", "))
+	return foreignError{control.UsageError(foreignHint, "%s: %s", cutover.ErrForeignVIP, strings.Join(foreign, ", "))}
 }
 
+type foreignError struct{ error }
+
+func (e foreignError) Unwrap() error { return e.error }
+
+func (foreignError) Is(target error) bool { return target == cutover.ErrForeignVIP }
+
 const (
-	foreignText = "this host has the address already, and not from vipd"
 	foreignHint = "only vipd may bind it: remove it from the network configuration and the interface; while migrating from keepalived," +
-		" this is expected on its master until you stop keepalived; on Google Cloud, ip_forwarding = false" +
+		" this is expected on its master until `vipd cutover`; on Google Cloud, ip_forwarding = false" +
 		" under [NetworkInterfaces] in /etc/default/instance_configs.cfg keeps the guest agent from adding local routes"
 )
 

@@ -224,6 +224,7 @@ func (v view) warnings() (all []diag.Diagnostic) {
 	for _, m := range v.Members { // in an order that does not change
 		if v.runs(m.ID) {
 			all = slices.Concat(all, v.blockedLinks(m), v.problems(m, readiness.NoVote, readiness.NoHold), v.failures(m), v.missingSettings(m))
+			all = append(all, v.differentChecks(m)...)
 		}
 	}
 	return slices.Concat(all, v.itemWarnings(), v.copies(), v.severalPrimaries(), v.unfenceable())

@@ -67,6 +67,9 @@ func (g *Group) verify(p *readiness.Part) {
 	if segments := g.segments.Load(); segments != nil {
 		p.Segments = *segments
 	}
+	if cfg.HasVIP() {
+		p.Checks = checkDigests(cfg, g.Node.Status().Hosts())
+	}
 	p.Port, p.Passes = g.port.Result()
 	for _, c := range cfg.Checks {
 		if c.Exclusive {

@@ -67,6 +67,7 @@ func (h *Host) Features() feature.List {
 		{Name: "configuration file", Run: h.watchFile, Diagnose: h.pendingDiagnostics, Measure: func(_ cluster.Status, s *control.Scrape) {
 			s.Pending = h.pending.Load() != nil
 		}},
+		{Name: "witness.url", Diagnose: func(s cluster.Status) []diag.Diagnostic { return h.witnessDiagnostics(h.File(), s) }},
 		{Name: "detect", Run: h.followDetect, Diagnose: feature.Local(h.detectDiagnostics)},
 	}
 }
@@ -111,7 +112,8 @@ func (h *Host) ReloadWith(ctx context.Context, next *config.Config, changes []co
 	if !dryRun || len(changes) == 0 {
 		h.pending.Store(nil)
 	}
-	advice, groups := h.detectDiagnostics(), h.Groups()
+	advice := append(h.detectDiagnostics(), h.witnessDiagnostics(next, h.Cluster.Status())...)
+	groups := h.Groups()
 	for _, g := range groups {
 		advice = slices.Concat(advice, g.Service.MissingTargets(next), g.Service.HookWarnings(next.In(g.Name)))
 	}

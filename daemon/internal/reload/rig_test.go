@@ -119,7 +119,9 @@ func (r *rig) settle() { time.Sleep(4 * detect) }
 
 func (r *rig) start(features feature.List) {
 	for _, f := range features {
-		r.running.Go(func() { _ = f.Run(r.Context()) })
+		if f.Run != nil {
+			r.running.Go(func() { _ = f.Run(r.Context()) })
+		}
 	}
 }
 

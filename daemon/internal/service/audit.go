@@ -17,10 +17,12 @@ import (
 // auditUnits examines the files and the ports of the group's units until ctx ends.
 func (g *Group) auditUnits(ctx context.Context) error {
 	g.audit.Run(ctx, g.Systemd, func() services.Subject {
+		g.SetUnserved(g.whyUnserved())
 		c := g.Active()
 		s := services.Subject{Items: c.Services, Listed: conf.Units(g.Host.File())}
 		// With drill.probe, the standbys test the service from outside.
 		if g.Agent.State().Holding(time.Now()).Service == cluster.ServiceUp && len(c.Services) > 0 && c.ExplicitDrillProbe() == "" {
+			s.Started = g.Units.LastDisturbed()
 			for _, a := range c.VIP.Addresses {
 				s.VIPs = append(s.VIPs, a.Prefix.Addr())
 			}
@@ -28,6 +30,16 @@ func (g *Group) auditUnits(ctx context.Context) error {
 		return s
 	})
 	return nil
+}
+
+// whyUnserved returns why clients do not reach the units although systemd calls them active, or "".
+func (g *Group) whyUnserved() string {
+	for _, d := range g.unitDiagnostics() {
+		if slices.Contains(diag.Unserving(), d.Code) {
+			return d.Text
+		}
+	}
+	return ""
 }
 
 // unitDiagnostics returns what this host knows about the group's items. The other hosts show it too.

@@ -71,6 +71,9 @@ func (x *Hooks) notify(ctx context.Context, e hooks.Event) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx) // no script would run, so none knows of this state
 	}
+	if x.g.InTrial() {
+		return nil
+	}
 	configured, err := x.g.Scripts.TryNotify(ctx, e)
 	if x.last, x.lastErr = e.State, err; !configured {
 		return dirty.ErrNoHook

@@ -17,7 +17,7 @@ func TestNotifyForgetsAStateThatNoScriptWasTold(t *testing.T) {
 	failure := errors.New("exit status 1")
 	runner := hooks.NewRunner(hooks.Config{Notify: []string{"notify"}, Timeout: time.Minute}, zap.NewNop())
 	runner.RunInstead(func(context.Context, hooks.Event) error { return failure })
-	x := &Hooks{g: &Group{Config: Config{Scripts: runner}}}
+	x := &Hooks{g: &Group{Config: Config{Scripts: runner, InTrial: func() bool { return false }}}}
 	if err := x.notify(t.Context(), hooks.Event{State: "MASTER"}); !errors.Is(err, failure) {
 		t.Fatal(err)
 	}

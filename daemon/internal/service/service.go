@@ -51,6 +51,10 @@ type Config struct {
 	Log      *zap.Logger
 	// AwaitVIPs blocks until the VIPs are granted and no other machine serves them.
 	AwaitVIPs func(context.Context) error
+	// InTrial reports whether keepalived still decides about the service; see package cutover.
+	InTrial func() bool
+	// SetUnserved is told why clients do not reach the running service, or "".
+	SetUnserved func(why string)
 }
 
 // Group is one group's service on this host.

@@ -74,7 +74,8 @@ func (l Ledger) Wants(r Run, term uint64) bool {
 // isLate reports whether another leader than that of term has begun the run after the one with index i.
 func (l Ledger) isLate(i int, term uint64) bool { return i+1 < len(l.Runs) && l.Runs[i+1].Term != term }
 
-// estimateError is the most by which an estimate is taken to be wrong. A greater difference is blamed on the clocks.
+// estimateError is the most by which an estimate is taken to be late. A greater difference is blamed on the clocks. It can
+// be early by any time, since a host of a pair serves without its peer.
 const estimateError = time.Minute
 
 // agreement is the difference up to which two measurements count as the same.
@@ -94,7 +95,7 @@ func (l Ledger) With(r Run, term uint64) (Ledger, bool) {
 	if next < len(l.Runs) && (!r.Over() || r.Ended.Sub(l.Runs[next].Began) > agreement) {
 		return l, false // the host's clock stood still
 	}
-	if known && l.isLate(i, term) && (r.Began.Sub(l.Runs[i].Began).Abs() > time.Second || r.Ended.Sub(l.Runs[i].Ended).Abs() > estimateError) {
+	if known && l.isLate(i, term) && (r.Began.Sub(l.Runs[i].Began).Abs() > time.Second || l.Runs[i].Ended.Sub(r.Ended) > estimateError) {
 		return l, false // the leaders' clocks differ
 	}
 	if l.Runs = slices.Clone(l.Runs); !known {
@@ -153,7 +154,7 @@ func (l Ledger) WithLegacy(history cluster.Record) Ledger {
 
 // EndBefore returns the end of a run of which only the next change of holder tells.
 func EndBefore(c cluster.Change, at time.Time, measured cluster.Accuracy) End {
-	return End{Ended: at, Measured: measured, Planned: c.Asked || c.Cloud || c.Drill != "", Reason: c.Why()}
+	return End{Ended: at, Measured: measured, Planned: c.Asked || c.Drill != "", Reason: c.Why()}
 }
 
 // Limits of a stored ledger.

@@ -119,26 +119,23 @@ func (s *site) cutOver(ctx context.Context) error {
 		}
 	}
 	const probe = "echo 'probe: {listen: 0.0.0.0:761}' >>/etc/vipd/vipd.yaml"
-	if err := perform(ctx, []action{
+	err = perform(ctx, []action{
 		{host: master, line: probe},
-		{host: backup, line: probe + " && vipd check && systemctl disable --now keepalived && systemctl enable --now vipd"},
+		{host: backup, line: probe},
 		{host: witness, line: "vipd check && systemctl enable --now vipd"},
-		{host: master, line: "systemctl disable --now keepalived"},
-		{host: backup, line: "vipd init"},
-		{host: master, line: "systemctl enable --now vipd"},
-	}); err != nil {
+	})
+	if err != nil {
 		return err
 	}
-	for _, host := range []*lab.System{master, witness} {
-		token, err := run(ctx, backup, "vipd token create")
-		if err == nil {
-			_, err = run(ctx, host, fmt.Sprintf("vipd join %s --token %s", backup.Host.Address, secret.FindString(token)))
-		}
-		if err != nil {
-			return err
-		}
+	if err := s.followMigration(ctx, "Cut over"); err != nil {
+		return err
 	}
-	return nil
+	token, err := run(ctx, master, "vipd token create")
+	if err != nil {
+		return err
+	}
+	_, err = run(ctx, witness, fmt.Sprintf("vipd join %s --token %s", master.Host.Address, secret.FindString(token)))
+	return err
 }
 
 func copyFile(ctx context.Context, from *lab.System, source string, to *lab.System, target string) error {

@@ -102,6 +102,7 @@ var steps = []step{
 	{"boot", (*site).up},
 	{"one command: refusals change nothing", (*site).refusals},
 	{"one command per host, for nginx", (*site).oneCommand},
+	{"one command: nginx hangs", hangs("nginx")},
 	{"one command for a second instance", (*site).database},
 	{"purge nginx and vipd", (*site).purge},
 	{"install with apt", (*site).install},
@@ -135,6 +136,7 @@ var steps = []step{
 	{"pair: form it, and cut the power", inPair((*site).formPair)},
 	{"pair: reboot of the holder", inPair((*site).reboot)},
 	{"pair: kill -9", inPair((*site).kill)},
+	{"pair: Apache hangs", inPair(hangs("apache2"))},
 	{"pair: both off, one returns", inPair((*site).oneReturns)},
 	{"pair: purge", inPair((*site).purge)},
 	{"new machines with cloud-init", (*site).cloudInit},
@@ -143,6 +145,11 @@ var steps = []step{
 	{"upgrade with Ansible", (*site).ansibleUpgrade},
 	{"purge for the migration", (*site).purge},
 	{"migrate from keepalived", (*site).migrate},
+	{"cutover: keepalived with HAProxy", inPair((*site).importProxyPair)},
+	{"cutover: refusals", inPair((*site).refuseCutovers)},
+	{"cutover: to vipd", inPair((*site).cutProxyOver)},
+	{"cutover: back to keepalived", inPair((*site).rollProxyBack)},
+	{"cutover: again, and purge", inPair((*site).repeatCutover)},
 }
 
 // take does a step, and says how long it took and what clients could notice.

@@ -4,6 +4,4 @@
 // follows another. The demo shows which host answered for the floating address at which time, as
 // measured by a probe of each host every millisecond. The exit code is 0 only if the address moved
 // each time and two hosts never answered at once.
-//
-// With -takeover the three hosts run keepalived first, and move to vipd.
 package main

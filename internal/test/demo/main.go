@@ -13,26 +13,20 @@ import (
 func main() { lab.Main(lab.ProgramOf("demo", &show{})) }
 
 // show is the command of the demo.
-type show struct{ takeOver bool }
+type show struct{}
 
-func (s *show) Flags(f *flag.FlagSet) {
-	f.BoolVar(&s.takeOver, "takeover", false, "show how keepalived is replaced by vipd, and no faults")
-}
+func (*show) Flags(*flag.FlagSet) {}
 
 func (*show) Check() error { return nil }
 
 // Do returns 0 if the address moved in each act and two hosts never answered at once.
-func (s *show) Do(ctx context.Context, vipd string, stdout, _ io.Writer) (code int, err error) {
-	start, play := (*stage).startVipd, (*stage).faults
-	if s.takeOver {
-		start, play = (*stage).startKeepalived, (*stage).takeOver
-	}
-	on, err := newStage(vipd, newScreen(stdout), start)
+func (*show) Do(ctx context.Context, vipd string, stdout, _ io.Writer) (code int, err error) {
+	on, err := newStage(vipd, newScreen(stdout))
 	if err != nil {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, on.Close()) }()
-	safe, err := play(on, ctx)
+	safe, err := on.faults(ctx)
 	if !safe {
 		code = 1
 	}

@@ -15,25 +15,24 @@ type stage struct {
 	out    *screen
 	vipd   string
 	poller *lab.Poller
-	holder func(context.Context) (*lab.Host, error) // waits until it is known who has the address
 }
 
-// newStage makes the hosts, a load balancer and a client. start starts the daemon of each host.
-func newStage(vipd string, out *screen, start func(*stage, *lab.Host) (*lab.Daemon, error)) (*stage, error) {
+// newStage makes the hosts, a load balancer and a client.
+func newStage(vipd string, out *screen) (*stage, error) {
 	s := &stage{out: out, vipd: vipd}
 	return s, lab.OpenStage(lab.Config{}, func(empty *lab.Stage) error {
-		s.Stage, s.holder = empty, empty.Agreed
-		return s.build(start)
+		s.Stage = empty
+		return s.build()
 	})
 }
 
-func (s *stage) build(start func(*stage, *lab.Host) (*lab.Daemon, error)) error {
+func (s *stage) build() error {
 	s.out.heading("Three hosts, a load balancer, a client")
 	s.out.line("vm1 10.11.12.4, vm2 10.11.12.5, vm3 10.11.12.6 and a client 10.11.12.100, each with a kernel network of its own.")
 	s.out.line("The load balancer asks each host's port 80 every 100 ms (a cloud's every 5 s) and routes %s", s.Floating)
 	s.out.line("to the hosts that answer, with the destination address untouched; hosts answer the client straight.")
 	s.StartBalancer(lab.BalancerConfig{Interval: 100 * time.Millisecond})
-	if err := s.StartAll(func(h *lab.Host) (*lab.Daemon, error) { return start(s, h) }); err != nil {
+	if err := s.StartAll(s.startVipd); err != nil {
 		return err
 	}
 	s.poller = s.StartPoller(20 * time.Millisecond)
@@ -123,7 +122,7 @@ func (s *stage) whole(ctx context.Context) (*lab.Host, error) {
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 	defer cancel()
 	began := time.Now()
-	holder, err := s.Prober.Whole(ctx, time.Second, s.holder)
+	holder, err := s.Prober.Whole(ctx, time.Second, s.Agreed)
 	if err != nil {
 		return nil, err
 	}

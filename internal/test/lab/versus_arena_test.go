@@ -199,3 +199,22 @@ func (a *arena) suffer(m mishap) (o outcome) {
 	}
 	return o
 }
+
+// compareHistory compares vipd's downtime with the client's. A check takes up to a second to fail, a silent host's period
+// begins at the last contact, and the client has to learn of the new holder.
+func (a *arena) compareHistory(o outcome) {
+	saw := o.during.outage + o.after.outage
+	tolerance := 2 * versusDetect
+	s, err := statusOf(a.t.Context(), a.standby)
+	if err != nil { // it is off
+		s, err = statusOf(a.t.Context(), a.holder)
+	}
+	a.must(err)
+	if s.Availability == nil {
+		a.t.Fatal("the status has no downtime")
+	}
+	said := s.Availability.ServiceDown.Duration()
+	if (said - saw).Abs() > tolerance {
+		a.t.Errorf("the history has %s of downtime, and the client saw %s: %+v", said, saw, s.Downtime)
+	}
+}

@@ -76,6 +76,7 @@ func runCell(t *testing.T, n topology, m mishap) {
 	a := newArena(t, n, m.disks)
 	a.startVipd()
 	ours := a.suffer(m)
+	a.compareHistory(ours)
 	oracle.Wait()
 	t.Logf("%-48s vipd: %v, then %v; keepalived: %v, then %v", n.name+"/"+m.name, ours.during, ours.after, theirs.during, theirs.after)
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/control/explain"
+	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/test/ocftest"
 	"github.com/vipd/vipd/internal/test/tier"
 )
@@ -123,6 +124,7 @@ func TestDowntimeIsWhatClientsSaw(t *testing.T) {
 					d.Lasted.Duration() < saw-r.detect/10 || d.Lasted.Duration() > saw+slack {
 					t.Errorf("clients saw %s; the status has %+v, and %s in total", saw, d, s.Availability.ServiceDown.Text())
 				}
+				r.wantMetric(d.Lasted.Duration())
 				story := explain.Incident{Change: s.History[0], Downtime: s.DowntimeAt(s.History[0])}.Story(time.UTC)
 				if text := strings.Join(story.Headline, " "); !strings.Contains(text, d.Text()) || test.kind == "planned" && strings.Contains(text, "failed") {
 					t.Errorf("the downtime was %s and %s; `vipd explain` says: %s", d.Text(), d.Kind(), text)
@@ -195,4 +197,30 @@ func TestDowntimeInvariantsFindAWrongHistory(t *testing.T) {
 			r.mu.Unlock()
 		}
 	})
+}
+
+func (r *rig) wantMetric(want time.Duration) {
+	r.t.Helper()
+	got := r.serving(true).session.Scrape().Downtime
+	if got == nil || (*got-want).Abs() > time.Millisecond {
+		r.t.Errorf("the metric has %v of downtime, and the history %s", got, want)
+	}
+}
+
+func TestDowntimeLeavesOutTheAbsenceOfAStandby(t *testing.T) {
+	wired(t, Profile{Nodes: 2, Pair: pair.Available}, func(r *rig) {
+		time.Sleep(time.Minute)
+		r.vm2.retire()
+		time.Sleep(5 * time.Minute)
+		r.vm1.retire()
+		r.vm2.reinstate()
+		time.Sleep(time.Minute)
+		r.vm1.reinstate()
+		time.Sleep(time.Minute)
+		down := r.vm2.status(t).Availability.ServiceDown.Duration()
+		if down == 0 || down > 30*time.Second {
+			t.Errorf("%s of downtime", down)
+		}
+		r.wantMetric(down)
+	}, func(h *host) { h.clock.rate = 1 })
 }

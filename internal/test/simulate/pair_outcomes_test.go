@@ -2,11 +2,13 @@ package simulate
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/pair"
 )
 
@@ -67,6 +69,10 @@ func TestPairKeepsAChosenModeAgainstTheOneInTheFile(t *testing.T) {
 		time.Sleep(time.Minute)
 		if mode := d.pairMode(); err != nil || mode != pair.Confirm {
 			t.Errorf("the mode is %q: %v", mode, err)
+		}
+		r := &rig{world: n.world, t: t}
+		if said := r.says(holder, diag.CodeWitnessIgnored); !strings.Contains(said.Hint, "`vipd pair available`") {
+			t.Errorf("about the file, the status says %+v", said)
 		}
 		n.loseStandby(holder, failures[0])
 	})

@@ -1,0 +1,32 @@
+package reload
+
+import (
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/pair"
+)
+
+// witnessDiagnostics reports a witness.url that is not the cluster's third vote. Only a command changes that, since the
+// hosts' files need not agree.
+func (h *Host) witnessDiagnostics(file *config.Config, s cluster.Status) []diag.Diagnostic {
+	written := file.Witness.URL
+	if written == "" {
+		return nil
+	}
+	actual := h.Cluster.Witness.Status().URL
+	if mode := s.PairMode(); mode != "" {
+		actual = mode.URL()
+	}
+	if actual == "" || actual == written {
+		return nil
+	}
+	command := "vipd witness add " + written
+	if mode, _ := pair.ParseURL(written); mode != "" {
+		command = "vipd pair " + string(mode)
+	}
+	if !pair.IsURL(actual) {
+		command = "vipd witness remove; " + command
+	}
+	return []diag.Diagnostic{diag.WitnessIgnored(file.File, written, actual, command)}
+}

@@ -1,0 +1,47 @@
+package daemon
+
+import (
+	"cmp"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/lease"
+)
+
+// tenureReport tells the election whether clients are served here. The agent does not know on which addresses the service
+// listens.
+type tenureReport struct {
+	mu       lease.Mutex
+	ofAgent  cluster.Tenure
+	unserved string
+}
+
+func (g *group) setTenure(t cluster.Tenure) {
+	g.tenure.mu.Lock()
+	g.tenure.ofAgent = t
+	if !t.Started {
+		g.tenure.unserved = ""
+	}
+	g.reportTenure()
+	g.tenure.mu.Unlock()
+	g.vips.NoteTenure()
+}
+
+// setUnserved says why clients do not reach a service that runs; "" if they do.
+func (g *group) setUnserved(why string) {
+	g.tenure.mu.Lock()
+	defer g.tenure.mu.Unlock()
+	if why != g.tenure.unserved && g.tenure.ofAgent.Started {
+		g.tenure.unserved = why
+		g.reportTenure()
+	}
+}
+
+// reportTenure is called with g.tenure.mu held.
+func (g *group) reportTenure() {
+	t := g.tenure.ofAgent
+	if g.tenure.unserved != "" {
+		t.Up = false
+		t.Failure = cmp.Or(t.Failure, g.tenure.unserved)
+	}
+	g.node.SetTenure(t)
+}

@@ -1,0 +1,57 @@
+package election
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/inspect"
+)
+
+// CheckDisk returns why [Open] would refuse a data directory. It uses the fields Name, Address, Detect, Disk, Machine and
+// Log of cfg. It may write to the disk, and closes it.
+func CheckDisk(cfg Config) error {
+	r := &Recovery{cfg: cfg, store: &datadir.Store{Disk: cfg.Disk}, machine: cluster.NewMachine(nil)}
+	return errors.Join(inspect.Contain(r.checkDisk), r.Close())
+}
+
+func (r *Recovery) checkDisk() error {
+	id, err := identify(r.store, r.cfg)
+	if err != nil || id.Cluster == "" {
+		return err
+	}
+	if _, err := loadPair(r.store); err != nil {
+		return err
+	}
+	address := raft.ServerAddress(r.cfg.Address.String())
+	_, wire := raft.NewInmemTransport(address)
+	members, err := raft.GetConfiguration(r.raftConfig(id.ID), r.machine, r.store, r.store, r.store, wire)
+	if err != nil {
+		return fmt.Errorf("data directory: open the log and the snapshots: %w", err)
+	}
+	return checkAddress(members, raft.ServerID(id.ID), r.cfg.Name, address)
+}
+
+// identify returns the identity on a disk, if that fits the configuration.
+func identify(st *datadir.Store, cfg Config) (datadir.Identity, error) {
+	id, err := st.Identify(cfg.Machine)
+	if err == nil && id.Cluster != "" && id.Timing.Number == 0 && id.Detect != cfg.Detect {
+		err = detectDiffers(cfg.Detect, id.Detect)
+	}
+	return id, err
+}
+
+func checkAddress(members raft.Configuration, self raft.ServerID, name string, address raft.ServerAddress) error {
+	for _, s := range members.Servers {
+		if s.ID == self && s.Address != address {
+			return cluster.Mistake(fmt.Sprintf("node.address is %s, but the cluster knows this host at %s", address, s.Address),
+				"restore the old value, run `vipd leave`, and then change it and join again; "+
+					"if no host has the old address any more, run `vipd remove "+name+"` on another member, empty the data directory here, and join again; "+
+					"if all hosts have new addresses, see \"Change a host's address\" in hosts.md")
+		}
+	}
+	return nil
+}
