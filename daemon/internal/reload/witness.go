@@ -2,9 +2,11 @@ package reload
 
 import (
 	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/daemon/internal/witness"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/pair"
+	"strings"
 )
 
 // witnessDiagnostics reports a witness.url that is not the cluster's third vote. Only a command changes that, since the
@@ -14,11 +16,12 @@ func (h *Host) witnessDiagnostics(file *config.Config, s cluster.Status) []diag.
 	if written == "" {
 		return nil
 	}
-	actual := h.Cluster.Witness.Status().URL
+	actual, _ := witness.CutObject(h.Cluster.Witness.Status().URL)
 	if mode := s.PairMode(); mode != "" {
 		actual = mode.URL()
 	}
-	if actual == "" || actual == written {
+	withoutSlash := strings.TrimSuffix(strings.Replace(written, "/?", "?", 1), "/")
+	if actual == "" || actual == written || actual == withoutSlash {
 		return nil
 	}
 	command := "vipd witness add " + written

@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/test/tier"
 )
 
@@ -256,5 +258,17 @@ func TestTheStatusExplainsAWitnessInAStore(t *testing.T) {
 		other.returns()
 		time.Sleep(3 * time.Second)
 		says(other, "this host cannot reach "+holder.name+", to which the witness has promised its vote")
+	})
+}
+
+func TestWitnessURLIsAWarningOnlyIfItNamesAnotherStore(t *testing.T) {
+	wired(t, Profile{Nodes: 2, Stored: true}, func(r *rig) {
+		for written, differs := range map[string]bool{storeURL: false, storeURL + "/": false, storeURL + "/other": true, "pair://confirm": true} {
+			r.vm1.rewrites(func(c *config.Config) { c.Witness.URL = written })
+			r.vm1.reloads(t)
+			if said := r.says(r.vm1, diag.CodeWitnessIgnored); (said.Code != "") != differs {
+				t.Errorf("%s: %+v", written, said)
+			}
+		}
 	})
 }
