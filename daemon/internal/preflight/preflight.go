@@ -37,7 +37,7 @@ func Try(ctx context.Context, cfg *config.Config) error {
 			continue
 		}
 		b := vip.NewBinder(group.VIP)
-		if err := cmp.Or(vip.Try(group.VIP), b.Bindable(), vip.CheckInterfaces(group.VIP), b.Carrier()); err != nil {
+		if err := cmp.Or(tryGate(group.VIP), b.Bindable(), vip.CheckInterfaces(group.VIP), b.Carrier()); err != nil {
 			return fmt.Errorf("this host can't serve %s as configured: %w", group.VIP.Addresses[0].Prefix.Addr(), err)
 		}
 	}

@@ -80,6 +80,7 @@ func (s *site) refusals(ctx context.Context) error {
 		refused(ctx, vm1, initNginx+" --interface eth9 --address 10.11.12.4", "eth9"),
 		refused(ctx, vm1, "runuser -u nobody -- "+initNginx, "needs root"),
 		refused(ctx, vm1, "unshare --mount sh -c 'mount -t tmpfs none /run/systemd && "+initNginx+"'", "needs systemd"),
+		refused(ctx, vm1, "unshare --map-root-user "+initNginx, "unprivileged container"),
 		refused(ctx, vm1, interrupted, "interrupted\nnothing was changed"),
 		refused(ctx, vm3, initNginx, "has been edited"),
 		refused(ctx, vm3, "vipd init --vip 10.11.12.20 --service masked --config /etc/vipd/web.yaml", "is masked"),
