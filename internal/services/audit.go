@@ -87,8 +87,14 @@ func examine(ctx context.Context, host Systemd, s Subject) (warnings []diag.Diag
 		}
 		warnings = append(warnings, found...)
 	}
+	unreached, ports := ExaminePorts(ctx, host, s)
+	return append(warnings, unreached...), ports
+}
+
+// ExaminePorts returns [Audit.Ports], and a warning if clients reach no port.
+func ExaminePorts(ctx context.Context, host Systemd, s Subject) (warnings []diag.Diagnostic, ports []uint16) {
 	if len(s.VIPs) == 0 {
-		return warnings, nil
+		return nil, nil
 	}
 	listeners, known := listenersOf(ctx, host, s.Items)
 	reached := false

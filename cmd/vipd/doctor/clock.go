@@ -28,6 +28,6 @@ func clock(_ context.Context, h *Host) ([]Finding, error) {
 	return []Finding{{
 		What:   "the clock of this host is not synchronized",
 		Why:    "the logs of the hosts can't be compared, and a host whose clock is a day off can't join the cluster (leases do not depend on the time of day)",
-		Remedy: "apt install systemd-timesyncd, or chrony, then `timedatectl set-ntp true`; `timedatectl` shows the result",
+		Remedy: "install chrony or systemd-timesyncd, and run `timedatectl set-ntp true`; `timedatectl` shows the result",
 	}}, nil
 }

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/vipd/vipd/health"
@@ -41,7 +42,7 @@ func services(ctx context.Context, h *Host) ([]Finding, error) {
 		}
 	}
 	for _, group := range h.cfg.All() {
-		found = append(found, h.hookedUnits(group)...)
+		found = slices.Concat(found, h.hookedUnits(group), h.unreachedUnits(ctx, group))
 	}
 	for _, d := range UnitWarnings(ctx, h.cfg) {
 		found = append(found, Finding{What: d.Text, Why: "a switchover or a reboot may not be clean", Remedy: d.Hint})

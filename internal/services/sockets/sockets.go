@@ -18,6 +18,7 @@ type Listener struct {
 	UDP    bool
 	V6Only bool
 	User   uint32
+	Inode  uint32
 	Group  uint64 // the ID of the control group that has created it; 0 if the kernel does not say
 }
 
@@ -70,6 +71,7 @@ func parse(m []byte, udp bool) Listener {
 		ip = netip.AddrFrom4([4]byte(m[addressAt:]))
 	}
 	l := Listener{At: netip.AddrPortFrom(ip, binary.BigEndian.Uint16(m[portAt:])), UDP: udp, User: binary.NativeEndian.Uint32(m[userAt:])}
+	l.Inode = binary.NativeEndian.Uint32(m[inodeAt:])
 	attributes, _ := nl.ParseRouteAttr(m[messageSize:]) // both are optional
 	for _, a := range attributes {
 		switch {

@@ -74,8 +74,8 @@ func (r *reader) listenOf(ctx context.Context, unit string) (found []sockets.Lis
 	return found
 }
 
-// socketsOf selects the sockets of a service. vipd may not read the descriptors of other processes, so it goes by the
-// control group that has created each. Without one, as before Linux 5.8 or with only cgroup v1, it goes by the user.
+// socketsOf selects the sockets of a service. It goes by the control group that has created each. Without one, as
+// before Linux 5.8 or with only cgroup v1, a command reads the descriptors. The daemon may not, and goes by the user.
 func (r *reader) socketsOf(ctx context.Context, unit string, all []sockets.Listener) (own []sockets.Listener, known bool) {
 	pids, err := r.processes(ctx, unit)
 	if r.err = cmp.Or(r.err, err); len(pids) == 0 {
@@ -84,6 +84,9 @@ func (r *reader) socketsOf(ctx context.Context, unit string, all []sockets.Liste
 	groups := groupIDs(read[string](ctx, r, unit, "Service", "ControlGroup"))
 	if len(groups) > 0 && !slices.ContainsFunc(all, func(l sockets.Listener) bool { return l.Group == 0 }) {
 		return slices.DeleteFunc(slices.Clone(all), func(l sockets.Listener) bool { return !slices.Contains(groups, l.Group) }), true
+	}
+	if own, err := sockets.OpenIn(pids, all); err == nil {
+		return own, true
 	}
 	var users []uint32
 	for _, pid := range pids {
