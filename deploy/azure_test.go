@@ -62,6 +62,39 @@ func TestTheMachinesOnAzureFormACluster(t *testing.T) {
 	}
 }
 
+func TestTwoMachinesOnAzureGetAThirdVote(t *testing.T) {
+	const (
+		account = "vipd2f67726f7570"
+		blob    = "azure://" + account + ".blob.core.chinacloudapi.cn/vipd"
+	)
+	for name, test := range map[string]struct {
+		given    object
+		url, sku string
+	}{
+		"zones":    {object{}, blob, "Standard_ZRS"},
+		"no zones": {object{"faultDomains": 2}, blob, "Standard_LRS"},
+		"a pair":   {object{"pair": "available"}, "pair://available", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			test.given["hostAddresses"] = []any{"10.11.12.4", "10.11.12.5"}
+			test.given["image"] = "almalinux:almalinux-x86_64:9-gen2:latest"
+			made := deploy(t, "azure/azuredeploy.json", forAzure(t, test.given))
+			storage, hasBlob := made["Storage/storageAccounts "+account]
+			if hasBlob != (test.sku != "") || hasBlob && at(storage, "sku", "name") != test.sku || made["Compute/virtualMachines vipd3"] != nil {
+				t.Errorf("the account %v among %q", storage, slices.Sorted(maps.Keys(made)))
+			}
+			for _, name := range []string{"vipd1", "vipd2"} {
+				machine := made["Compute/virtualMachines "+name]
+				cfg := configured(t, at(machine, "properties", "osProfile", "customData").(string))
+				image := at(machine, "properties", "storageProfile", "imageReference", "sku")
+				if cfg.Witness.URL != test.url || len(cfg.Formation.Expect) != 2 || (machine["identity"] != nil) != hasBlob || image != "9-gen2" {
+					t.Errorf("%s: witness %q, cluster %v, identity %v, image %v", name, cfg.Witness.URL, cfg.Formation.Expect, machine["identity"], image)
+				}
+			}
+		})
+	}
+}
+
 // at returns what is in v under the keys and indexes, one after the other.
 func at(v any, path ...any) any {
 	for _, step := range path {

@@ -9,15 +9,12 @@ write_files:
       cluster:
         expect: [10.11.12.4, 10.11.12.5, 10.11.12.6]
         secret_file: /etc/vipd/secret
+      # witness: {url: "pair://available"}  # for two hosts; see docs/two-hosts.md
       vip:
         interface: eth0
         addresses: [10.11.12.20]
-      services: [apache2.service]     # runs on the holder only
-      checks:
-        - name: web                   # notices an Apache that runs but does not answer
-          when: holder
-          http: {url: "http://127.0.0.1/"}
-          fall: 2
+      services:                       # run on the holder only
+        - {unit: apache2.service, liveness: 80}
   - path: /etc/vipd/secret
     permissions: "0600"
     content: SECRET                   # openssl rand -hex 32

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"reflect"
 	"regexp"
 	"strconv"
 	"strings"
@@ -125,7 +126,7 @@ func (e *expression) term() any {
 		case e.skip("."):
 			v = v.(object)[e.take()]
 		case e.skip("["):
-			v = v.([]any)[number(e.term())]
+			v = reflect.ValueOf(v).Index(number(e.term())).Interface()
 			e.take()
 		default:
 			return v
@@ -169,6 +170,7 @@ func (d *deployment) call(function string, args []any) any {
 var functions = map[string]func([]any) any{
 	"and":          func(a []any) any { return a[0].(bool) && a[1].(bool) },
 	"base64":       func(a []any) any { return base64.StdEncoding.EncodeToString([]byte(a[0].(string))) },
+	"concat":       func(a []any) any { return fmt.Sprint(a...) },
 	"createArray":  func(a []any) any { return append([]any{}, a...) },
 	"createObject": func(a []any) any { return object{a[0].(string): a[1]} },
 	"empty":        func(a []any) any { return a[0] == "" },
@@ -176,12 +178,16 @@ var functions = map[string]func([]any) any{
 	"format":       func(a []any) any { return strings.ReplaceAll(a[0].(string), "{0}", fmt.Sprint(a[1])) },
 	"if":           func(a []any) any { return map[any]any{true: a[1], false: a[2]}[a[0]] },
 	"join":         func(a []any) any { return strings.ReplaceAll(strings.Trim(fmt.Sprint(a[0]), "[]"), " ", a[1].(string)) },
+	"length":       func(a []any) any { return len(a[0].([]any)) },
 	"less":         func(a []any) any { return number(a[0]) < number(a[1]) },
 	"not":          func(a []any) any { return !a[0].(bool) },
 	"null":         func([]any) any { return nil },
+	"or":           func(a []any) any { return a[0].(bool) || a[1].(bool) },
 	"replace":      func(a []any) any { return strings.ReplaceAll(a[0].(string), a[1].(string), a[2].(string)) },
+	"split":        func(a []any) any { return strings.Split(a[0].(string), a[1].(string)) },
 	"string":       func(a []any) any { return fmt.Sprint(a[0]) },
 
+	"environment":            func([]any) any { return object{"suffixes": object{"storage": "core.chinacloudapi.cn"}} },
 	"guid":                   func(a []any) any { return fmt.Sprintf("%x", fmt.Sprint(a...)) },
 	"uniqueString":           func(a []any) any { return fmt.Sprintf("%x", fmt.Sprint(a...)) },
 	"resourceGroup":          func([]any) any { return object{"id": "/group", "location": "here"} },

@@ -15,13 +15,10 @@ vipd:
       cluster:                    # automatic bootstrap
         expect: "{{ groups.vipd | map('extract', hostvars, 'ansible_host') }}"
         secret_file: /etc/vipd/secret
+      # witness: {url: "pair://available"}  # for two hosts; see docs/two-hosts.md
       vip:
         interface: eth0
         addresses: [10.11.12.20]
       services:                   # run on the holder only; the role takes them out of the boot
-        - "{{ 'httpd' if ansible_facts.os_family == 'RedHat' else 'apache2' }}.service"
-      checks:
-        - name: web               # notices an Apache that runs but does not answer
-          when: holder
-          http: {url: "http://127.0.0.1/"}
-          fall: 2
+        - unit: "{{ 'httpd' if ansible_facts.os_family == 'RedHat' else 'apache2' }}.service"
+          liveness: 80            # notices an Apache that runs but does not answer

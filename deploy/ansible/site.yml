@@ -9,7 +9,7 @@
 
 - name: Restart vipd where the running version is not the installed one
   hosts: vipd
-  serial: 1 # the VIP moves at most twice, and two hosts are always up
+  serial: 1 # the VIP moves at most twice, and the other hosts stay up
   tasks:
     - name: Restart vipd
       ansible.builtin.include_role:

@@ -17,7 +17,16 @@ write_files:
 runcmd:
   - |
     set -e
-    curl --fail --silent --show-error --location --retry 60 --retry-delay 5 --retry-all-errors --output /root/vipd.deb '${package_url}'
-    echo '${package_sha256}  /root/vipd.deb' | sha256sum --check
-    apt-get install --yes --option DPkg::Lock::Timeout=900 /root/vipd.deb # a VM extension may be installing too
+    curl --fail --silent --show-error --location --retry 60 --retry-delay 5 --retry-all-errors --output /root/vipd '${package_url}'
+    echo '${package_sha256}  /root/vipd' | sha256sum --check
+    if command -v dnf; then
+      mv /root/vipd /root/vipd.rpm
+      dnf install --assumeyes /root/vipd.rpm firewalld
+      firewall-offline-cmd --add-port=7600/tcp
+      systemctl enable firewalld
+      systemctl restart firewalld
+    else
+      mv /root/vipd /root/vipd.deb
+      apt-get install --yes --option DPkg::Lock::Timeout=900 /root/vipd.deb # a VM extension may be installing too
+    fi
     systemctl enable --now vipd

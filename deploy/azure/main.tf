@@ -1,4 +1,4 @@
-# Three machines with vipd behind a Standard load balancer with floating IP, as azuredeploy.json makes them.
+# Two or three machines with vipd behind a Standard load balancer with floating IP, as azuredeploy.json makes them.
 # docs/azure.md says how to use this file.
 
 terraform {
@@ -6,7 +6,7 @@ terraform {
   required_providers {
     azurerm = {
       source  = "hashicorp/azurerm"
-      version = "~> 4.55"
+      version = ">= 4.55, < 6"
     }
   }
 }
@@ -28,16 +28,16 @@ variable "resource_group" {
 }
 
 variable "subnet_id" {
-  description = "The id of the subnet for the machines. It needs outbound access to package_url and to Ubuntu's packages, such as a NAT gateway."
+  description = "The id of the subnet for the machines. It needs outbound access to package_url and to the distribution's packages, such as a NAT gateway."
   type        = string
 }
 
 variable "host_addresses" {
-  description = "The node IPs of the three machines: free addresses of the subnet."
+  description = "The node IPs of the two or three machines: free addresses of the subnet."
   type        = list(string)
   validation {
-    condition     = length(var.host_addresses) == 3
-    error_message = "Three addresses are needed."
+    condition     = contains([2, 3], length(var.host_addresses))
+    error_message = "Two or three addresses are needed."
   }
 }
 
@@ -80,6 +80,26 @@ variable "witness" {
   default     = false
 }
 
+variable "pair" {
+  description = "For two machines: the mode of their pair, available or confirm. Empty: a blob is their third vote, which needs permission to assign roles."
+  type        = string
+  default     = ""
+  validation {
+    condition     = contains(["", "available", "confirm"], var.pair)
+    error_message = "Write available, confirm, or nothing."
+  }
+}
+
+variable "image" {
+  description = "The URN of the image, such as almalinux:almalinux-x86_64:9-gen2:latest. It must need no purchase plan."
+  type        = string
+  default     = "Canonical:ubuntu-24_04-lts:server:latest"
+  validation {
+    condition     = length(split(":", var.image)) == 4
+    error_message = "Write PUBLISHER:OFFER:SKU:VERSION."
+  }
+}
+
 variable "witness_size" {
   description = "The size of the witness."
   type        = string
@@ -87,7 +107,7 @@ variable "witness_size" {
 }
 
 variable "package_url" {
-  description = "Where the machines fetch the Debian package of vipd."
+  description = "Where the machines fetch the .deb or .rpm of vipd."
   type        = string
   sensitive   = true
 }
@@ -113,7 +133,7 @@ variable "ssh_public_key" {
 }
 
 variable "fence" {
-  description = "Whether the machines may power each other off, for hooks.fence. Needs permission to create roles, which the Owner role has."
+  description = "Whether the machines may power each other off, for fencing. Needs permission to create roles, which the Owner role has."
   type        = bool
   default     = false
 }
@@ -123,7 +143,11 @@ locals {
   floating = local.public ? azurerm_public_ip.vipd[0].ip_address : var.floating_address
   clients  = coalesce(var.clients, local.public ? "Internet" : "VirtualNetwork")
   zones    = var.fault_domains == 0 ? ["1", "2", "3"] : null
-  holders  = var.witness ? 2 : 3
+  machines = length(var.host_addresses)
+  holders  = var.witness ? 2 : local.machines
+  image    = split(":", var.image)
+  blob     = local.machines == 2 && var.pair == ""
+  vote     = local.blob ? "azure://${azurerm_storage_account.witness[0].primary_blob_host}/vipd" : "pair://${var.pair}"
 }
 
 data "azurerm_resource_group" "vipd" {
@@ -269,7 +293,7 @@ resource "azurerm_network_security_group" "vipd" {
 }
 
 resource "azurerm_network_interface" "vipd" {
-  count               = 3
+  count               = local.machines
   name                = "vipd${count.index + 1}"
   location            = data.azurerm_resource_group.vipd.location
   resource_group_name = data.azurerm_resource_group.vipd.name
@@ -283,7 +307,7 @@ resource "azurerm_network_interface" "vipd" {
 }
 
 resource "azurerm_network_interface_security_group_association" "vipd" {
-  count                     = 3
+  count                     = local.machines
   network_interface_id      = azurerm_network_interface.vipd[count.index].id
   network_security_group_id = azurerm_network_security_group.vipd.id
 }
@@ -305,7 +329,7 @@ resource "azurerm_availability_set" "vipd" {
 }
 
 resource "azurerm_linux_virtual_machine" "vipd" {
-  count                 = 3
+  count                 = local.machines
   name                  = "vipd${count.index + 1}"
   location              = data.azurerm_resource_group.vipd.location
   resource_group_name   = data.azurerm_resource_group.vipd.name
@@ -319,6 +343,8 @@ resource "azurerm_linux_virtual_machine" "vipd" {
     address        = var.host_addresses[count.index]
     members        = join(", ", var.host_addresses)
     floating       = local.floating
+    service_port   = var.service_port
+    witness        = local.machines == 2 ? "{url: '${local.vote}'}" : "{}"
     secret         = var.cluster_secret
     package_url    = var.package_url
     package_sha256 = var.package_sha256
@@ -330,10 +356,10 @@ resource "azurerm_linux_virtual_machine" "vipd" {
   }
 
   source_image_reference {
-    publisher = "Canonical"
-    offer     = "ubuntu-24_04-lts"
-    sku       = "server"
-    version   = "latest"
+    publisher = local.image[0]
+    offer     = local.image[1]
+    sku       = local.image[2]
+    version   = local.image[3]
   }
 
   os_disk {
@@ -342,7 +368,7 @@ resource "azurerm_linux_virtual_machine" "vipd" {
   }
 
   dynamic "identity" {
-    for_each = var.fence && count.index < local.holders ? ["fence"] : []
+    for_each = (var.fence || local.blob) && count.index < local.holders ? ["own"] : []
     content {
       type = "SystemAssigned"
     }
@@ -351,6 +377,11 @@ resource "azurerm_linux_virtual_machine" "vipd" {
   # Changing the custom data would replace all VMs at once, and it is only used at first boot.
   lifecycle {
     ignore_changes = [custom_data]
+
+    precondition {
+      condition     = local.machines == 2 ? !var.witness : var.pair == ""
+      error_message = "pair is for two host_addresses, and witness for three."
+    }
   }
 
   # The VMs' outbound traffic may go through the load balancer.
@@ -359,6 +390,31 @@ resource "azurerm_linux_virtual_machine" "vipd" {
     azurerm_network_interface_backend_address_pool_association.vipd,
     azurerm_lb_rule.service,
   ]
+}
+
+# Geo-replication could roll the vote back.
+resource "azurerm_storage_account" "witness" {
+  count                           = local.blob ? 1 : 0
+  name                            = "vipd${substr(sha256(data.azurerm_resource_group.vipd.id), 0, 16)}"
+  location                        = data.azurerm_resource_group.vipd.location
+  resource_group_name             = data.azurerm_resource_group.vipd.name
+  account_tier                    = "Standard"
+  account_replication_type        = var.fault_domains == 0 ? "ZRS" : "LRS"
+  allow_nested_items_to_be_public = false
+}
+
+resource "azurerm_storage_container" "witness" {
+  count              = local.blob ? 1 : 0
+  name               = "vipd"
+  storage_account_id = azurerm_storage_account.witness[0].id
+}
+
+resource "azurerm_role_assignment" "witness" {
+  count                = local.blob ? 2 : 0
+  scope                = azurerm_storage_account.witness[0].id
+  role_definition_name = "Storage Blob Data Contributor"
+  principal_id         = azurerm_linux_virtual_machine.vipd[count.index].identity[0].principal_id
+  principal_type       = "ServicePrincipal"
 }
 
 resource "azurerm_role_definition" "fence" {

@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"errors"
 	"strings"
+	"time"
 
 	"github.com/vipd/vipd/internal/test/lab"
 )
@@ -14,7 +16,7 @@ func (s *site) ansible(ctx context.Context) error {
 		if err := s.admin.CopyIn(s.otherAnsible); err != nil {
 			return err
 		}
-		if _, err := run(ctx, s.admin, "ln -s '"+s.otherAnsible+"'/bin/ansible-playbook /usr/local/bin"); err != nil {
+		if _, err := run(ctx, s.admin, "ln -sf '"+s.otherAnsible+"'/bin/ansible-playbook /usr/local/bin"); err != nil {
 			return err
 		}
 	}
@@ -23,7 +25,7 @@ func (s *site) ansible(ctx context.Context) error {
 		return err
 	}
 	s.remark = strings.TrimSpace(version)
-	key, err := run(ctx, s.admin, "ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519 && cat .ssh/id_ed25519.pub")
+	key, err := run(ctx, s.admin, "[ -e .ssh/id_ed25519 ] || ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519 && cat .ssh/id_ed25519.pub")
 	if err != nil {
 		return err
 	}
@@ -40,6 +42,42 @@ func (s *site) ansible(ctx context.Context) error {
 		return err
 	}
 	return s.doctor(ctx)
+}
+
+// ansiblePair edits the inventory as docs/install.md says.
+func (s *site) ansiblePair(ctx context.Context) error {
+	if _, err := run(ctx, s.admin, `sed -i '/vm3:/d; s/# witness:/witness:/' ansible/hosts.yml`); err != nil {
+		return err
+	}
+	return s.ansible(ctx)
+}
+
+// agentSetUp installs an OCF agent whose resource is a file.
+const agentSetUp = `install -D /dev/stdin /usr/lib/ocf/resource.d/lab/File <<'END'
+#!/bin/sh
+case $1 in
+meta-data) echo '<resource-agent name="File"><parameters/><actions/></resource-agent>' ;;
+start) touch /run/resource ;;
+stop) rm -f /run/resource ;;
+monitor) [ -e /run/resource ] || exit 7 ;;
+esac
+END`
+
+// ansibleResource adds an OCF item and a bare unit name to that pair.
+func (s *site) ansibleResource(ctx context.Context) error {
+	err := errors.Join(s.everywhere(ctx, agentSetUp), perform(ctx, []action{
+		{s.hosts[0], "vipd pair confirm", ""},
+		{s.admin, `sed -i s/available/confirm/ ansible/hosts.yml`, ""},
+		{s.admin, `printf '        - %s\n' '{name: file, ocf: "lab:File"}' cron.service >>ansible/hosts.yml`, ""},
+	}))
+	if err != nil {
+		return err
+	}
+	if err := s.play(ctx, "next/vipd_*.deb"); err != nil {
+		return err
+	}
+	const follows = `! systemctl is-enabled cron && if [ $(vipd leader) = $(hostname) ]; then [ -e /run/resource ]; else [ ! -e /run/resource ]; fi`
+	return eventually(ctx, time.Minute, func() error { return s.everywhere(ctx, follows) })
 }
 
 // ansibleUpgrade has the role install the next version, and restart vipd on one host after the

@@ -16,7 +16,7 @@ sed /^Before=sysinit.target/d /lib/systemd/system/cloud-init.service >/etc/syste
 echo '{network: {config: disabled}, datasource_list: [NoCloud]}' >/etc/cloud/cloud.cfg.d/lab.cfg
 mkdir -p /var/lib/cloud/seed/nocloud
 cd /var/lib/cloud/seed/nocloud
-echo "{instance-id: $(hostname), local-hostname: $(hostname)}" >meta-data
+echo "{instance-id: i-$(date +%s%N), local-hostname: $(hostname)}" >meta-data
 cat >user-data <<'END'
 `
 
@@ -27,10 +27,20 @@ func (s *site) cloudInit(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	data := strings.NewReplacer("SECRET", strings.Repeat("5ec2e7", 12), "https://example.org/", "file:///srv/").Replace(string(text))
+	data := strings.NewReplacer("SECRET", clusterSecret, "https://example.org/", "file:///srv/").Replace(string(text))
+	if len(s.hosts) == 2 {
+		data = strings.NewReplacer(", 10.11.12.6", "", "# witness:", "witness:").Replace(data)
+	}
 	if err := s.everywhere(ctx, seedScript+data+"END\n"); err != nil {
 		return err
 	}
+	return s.firstBoot(ctx)
+}
+
+var clusterSecret = strings.Repeat("5ec2e7", 12)
+
+// firstBoot follows [seedScript].
+func (s *site) firstBoot(ctx context.Context) error {
 	for _, host := range s.hosts {
 		if err := s.shutDown(ctx, host, "reboot"); err != nil {
 			return err
@@ -41,13 +51,13 @@ func (s *site) cloudInit(ctx context.Context) error {
 	}
 	for _, host := range s.hosts {
 		err := eventually(ctx, 5*time.Minute, func() error {
-			_, err := run(ctx, host, "vipd leader")
+			_, err := run(ctx, host, "tail /var/log/cloud-init-output.log; vipd leader")
 			return err
 		})
 		if err != nil {
 			return err
 		}
 	}
-	_, err = s.whole(ctx)
+	_, err := s.whole(ctx)
 	return err
 }

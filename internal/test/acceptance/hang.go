@@ -50,7 +50,7 @@ func hangs(unit string) func(*site, context.Context) error {
 		if err != nil {
 			return err
 		}
-		if _, err := run(ctx, holder, "! pgrep "+unit+" && vipd resume"); err != nil {
+		if _, err := run(ctx, holder, "timeout 10 sh -c 'while pgrep --runstates T; do sleep 0.1; done' && vipd resume"); err != nil {
 			return err
 		}
 		_, err = s.whole(ctx)

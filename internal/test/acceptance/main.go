@@ -27,6 +27,7 @@ func program(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	cache := f.String("cache", filepath.Join(home, "vipd-acceptance"), "the directory in which the Debian of the hosts is kept")
 	ansible := f.String("ansible", "", "the absolute path of a conda environment with ansible-core, to use instead of Debian's")
 	shared := f.Bool("storage", false, "test the recipe for a shared disk instead")
+	onAzure := f.Bool("azure", false, "test the cloud-init of the Azure templates instead")
 	var services *regexp.Regexp
 	f.Func("services", "test the services of Debian whose names match this `regexp` instead", func(pattern string) (err error) {
 		services, err = regexp.Compile(pattern)
@@ -47,6 +48,8 @@ func program(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	switch {
 	case *shared:
 		err = acceptStorage(ctx, *first, *cache, stdout, stderr)
+	case *onAzure:
+		err = accept(ctx, azureSteps, *first, *cache, "", stdout, stderr)
 	case services != nil:
 		err = acceptServices(ctx, services, *first, *cache, stdout, stderr)
 	default:
@@ -143,7 +146,14 @@ var steps = []step{
 	{"purge once more", (*site).purge},
 	{"install with Ansible", (*site).ansible},
 	{"upgrade with Ansible", (*site).ansibleUpgrade},
-	{"purge for the migration", (*site).purge},
+	{"purge after Ansible", (*site).purge},
+	{"pair with cloud-init", inPair((*site).cloudInit)},
+	{"pair with cloud-init: power cut", inPair((*site).cutPower)},
+	{"pair with cloud-init: purge", inPair((*site).purge)},
+	{"pair with Ansible", inPair((*site).ansiblePair)},
+	{"pair with Ansible: upgrade", inPair((*site).ansibleUpgrade)},
+	{"pair with Ansible: an OCF item", inPair((*site).ansibleResource)},
+	{"pair with Ansible: purge", inPair((*site).purge)},
 	{"migrate from keepalived", (*site).migrate},
 	{"cutover: keepalived with HAProxy", inPair((*site).importProxyPair)},
 	{"cutover: refusals", inPair((*site).refuseCutovers)},

@@ -5,80 +5,29 @@ package lab
 import (
 	"context"
 	"fmt"
-	"io"
-	"net"
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 )
 
-// metadataService is the metadata service of Azure. All hosts get the same events, as in an
-// availability set.
-type metadataService struct {
-	mu       sync.Mutex
-	event    string         // an event as JSON; empty: there is none
-	asked    map[string]int // how often each virtual machine has asked for events
-	dead     string         // the virtual machine that gets no answer
-	approved string         // the bodies of all approvals
-}
-
-// startMetadataService starts the service on the balancer, which has no other role in this test.
-// The virtual machine of vm1 is prod-vm1.
-func startMetadataService(t *testing.T, l *Lab) *metadataService {
+func startMetadataService(t *testing.T, l *Lab) *MetadataService {
 	t.Helper()
-	const address = "169.254.169.254"
-	if err := l.Balancer.IP("addr add " + address + "/32 dev eth0"); err != nil {
-		t.Fatal(err)
-	}
-	names := make(map[string]string)
-	for _, h := range l.Hosts {
-		names[h.Address.String()] = "prod-" + h.Name
-		if err := h.IP("route add " + address + "/32 dev eth0"); err != nil {
-			t.Fatal(err)
-		}
-	}
-	var listener net.Listener
-	err := l.Balancer.ns.within(func() (err error) {
-		listener, err = net.Listen("tcp", address+":80")
-		return err
-	})
+	m, err := l.StartMetadataService()
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &metadataService{asked: make(map[string]int)}
-	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		from, _, _ := net.SplitHostPort(r.RemoteAddr)
-		m.answer(w, r, names[from])
-	})}
-	go server.Serve(listener)
-	t.Cleanup(func() { server.Close() })
+	for _, h := range l.Hosts {
+		if err := h.IP("route add " + MetadataAddress + " dev eth0"); err != nil {
+			t.Fatal(err)
+		}
+	}
 	return m
 }
 
-func (m *metadataService) answer(w http.ResponseWriter, r *http.Request, vm string) {
-	body, _ := io.ReadAll(r.Body)
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	switch {
-	case r.Header.Get("Metadata") != "true":
-		w.WriteHeader(http.StatusBadRequest)
-	case m.dead == vm:
-		w.WriteHeader(http.StatusInternalServerError)
-	case r.URL.Path == "/metadata/instance/compute/name":
-		io.WriteString(w, vm)
-	case r.Method == http.MethodPost:
-		m.approved += string(body)
-	default:
-		m.asked[vm]++
-		fmt.Fprintf(w, `{"DocumentIncarnation": 1, "Events": [%s]}`, m.event)
-	}
-}
-
 // announce sets the event; an empty status ends the event.
-func (m *metadataService) announce(vm, status string, notBefore time.Time) {
+func (m *MetadataService) announce(vm, status string, notBefore time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.event = ""; status != "" {

@@ -51,6 +51,7 @@
     name: "{{ item.unit if item is mapping else item }}"
     enabled: false
   loop: "{{ [vipd_service] | select | list + vipd_sections | selectattr('services', 'defined') | map(attribute='services') | flatten }}"
+  when: item is not mapping or item.unit is defined # an OCF resource has no unit
   vars:
     vipd_sections: "{{ [vipd_config] + (vipd_config.groups | default({}, true)).values() | list }}"
 
