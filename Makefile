@@ -31,7 +31,7 @@ TOOL := $(GO) tool -modfile=tools/go.mod
 # A recipe stops at its first failing command, also in the middle of a loop.
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
-.PHONY: first-build suites ci services clouds kernels watchdogs recipes templates help build install package repository image sbom reproduce demo takeover test stress race verify simulate steady mutate mutants fuzz bench chaos attack upgrade operations fixtures acceptance storage stores evidence model check deps clean
+.PHONY: first-build suites ci services clouds kernels watchdogs recipes templates help build install package repository image sbom reproduce demo takeover test stress race verify simulate steady mutate mutants fuzz bench chaos attack upgrade operations fixtures acceptance azure selinux storage stores evidence model check deps clean
 
 # "make help" lists the targets with a comment after "##". CONTRIBUTING.md has the others.
 help:
@@ -229,6 +229,14 @@ watchdogs: root deps-kernels
 ANSIBLE ?=
 acceptance: root deps-acceptance package
 	$(GO) run ./internal/test/remains $(GO) run ./internal/test/acceptance -steps '$(STEPS)' -ansible '$(ANSIBLE)' -package "$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1)"
+
+# The cloud-init of the Azure templates on two booted hosts, against models of Azure's services.
+azure: root deps-acceptance package
+	$(GO) run ./internal/test/remains $(GO) run ./internal/test/acceptance -azure -package "$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1)"
+
+# The package and two recipes under SELinux enforcing, in a guest under QEMU.
+selinux: root deps-acceptance deps-kernels package
+	$(GO) run ./internal/test/remains tools/selinux "$$(ls -t dist/vipd_*_amd64.deb | head -1)"
 
 # PostgreSQL on a shared disk with fencing, on two and on three booted hosts, through switchovers and failures.
 storage: root deps-acceptance deps-ipmi package
