@@ -19,7 +19,7 @@ func holderChecks() Config {
 	return Config{
 		Name: "holder", Node: node("vm1", "10.11.12.4:7600"), PreemptDelay: 30 * time.Second, Detect: 500 * time.Millisecond,
 		VIP: vip.Config{
-			Addresses: []vip.Address{address("42.159.241.126/32", "eth0")}, Announce: true,
+			Addresses: []vip.Address{address("198.51.100.126/32", "eth0")}, Announce: true,
 			AnnounceInterval: 3 * time.Second, Instance: "/run/vipd/holder.sock",
 		},
 		Checks: []health.Check{
@@ -32,7 +32,7 @@ func holderChecks() Config {
 			onHolder("file", 10*time.Second, health.File{Path: "/run/ready"}),
 			usual("everywhere", 0, health.Link{Name: "eth0"}),
 		},
-		Hooks:      told(hooks.Config{Timeout: 30 * time.Second, Instance: "holder", Interface: "eth0"}, "42.159.241.126"),
-		DrillProbe: "tcp://42.159.241.126:80", DataDir: "/var/lib/vipd/holder", Socket: "/run/vipd/holder.sock",
+		Hooks:      told(hooks.Config{Timeout: 30 * time.Second, Instance: "holder", Interface: "eth0"}, "198.51.100.126"),
+		DrillProbe: "tcp://198.51.100.126:80", DataDir: "/var/lib/vipd/holder", Socket: "/run/vipd/holder.sock",
 	}
 }

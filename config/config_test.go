@@ -44,7 +44,7 @@ func TestGoodFilesMeanThis(t *testing.T) {
 			Name: "checks",
 			Node: node("vm1", "10.11.12.4:7600"),
 			VIP: vip.Config{
-				Addresses: []vip.Address{address("42.159.241.126/32", "eth0")},
+				Addresses: []vip.Address{address("198.51.100.126/32", "eth0")},
 				Announce:  true, AnnounceInterval: 3 * time.Second,
 				Instance: "/run/vipd/checks.sock",
 			},
@@ -75,8 +75,8 @@ func TestGoodFilesMeanThis(t *testing.T) {
 				usual("there", 253, health.File{Path: "/run/ready"}),
 				usual("maintenance", -253, health.File{Path: "/run/maintenance", Absent: true}),
 			},
-			DrillProbe: "tcp://42.159.241.126:80", // the first check that tells a port
-			Hooks:      told(hooks.Config{Timeout: 30 * time.Second, Instance: "checks", Interface: "eth0"}, "42.159.241.126"),
+			DrillProbe: "tcp://198.51.100.126:80", // the first check that tells a port
+			Hooks:      told(hooks.Config{Timeout: 30 * time.Second, Instance: "checks", Interface: "eth0"}, "198.51.100.126"),
 			DataDir:    "/var/lib/vipd/checks",
 			Socket:     "/run/vipd/checks.sock",
 		},
@@ -84,13 +84,13 @@ func TestGoodFilesMeanThis(t *testing.T) {
 			Name: "smallest",
 			Node: node("vm1", "10.11.12.4:7600"),
 			VIP: vip.Config{
-				Addresses: []vip.Address{address("42.159.241.126/32", "eth0")},
+				Addresses: []vip.Address{address("198.51.100.126/32", "eth0")},
 				Announce:  true, AnnounceInterval: 3 * time.Second,
 				Instance: "/run/vipd/smallest.sock",
 			},
 			Detect:       500 * time.Millisecond,
 			PreemptDelay: 30 * time.Second,
-			Hooks:        told(hooks.Config{Timeout: 30 * time.Second, Instance: "smallest", Interface: "eth0"}, "42.159.241.126"),
+			Hooks:        told(hooks.Config{Timeout: 30 * time.Second, Instance: "smallest", Interface: "eth0"}, "198.51.100.126"),
 			DataDir:      "/var/lib/vipd/smallest",
 			Socket:       "/run/vipd/smallest.sock",
 		},
@@ -98,7 +98,7 @@ func TestGoodFilesMeanThis(t *testing.T) {
 			Name: "vipd",
 			Node: node("vm1", "10.11.12.4:7600"),
 			VIP: vip.Config{
-				Addresses: []vip.Address{address("42.159.241.126/32", "eth0")},
+				Addresses: []vip.Address{address("198.51.100.126/32", "eth0")},
 				Announce:  true, AnnounceInterval: 3 * time.Second,
 				Instance: "/run/vipd/vipd.sock",
 			},
@@ -110,7 +110,7 @@ func TestGoodFilesMeanThis(t *testing.T) {
 			}},
 			Hooks: told(hooks.Config{
 				Notify: []string{"/etc/vipd/notify.sh"}, Timeout: 30 * time.Second, Instance: "vipd", Interface: "eth0",
-			}, "42.159.241.126"),
+			}, "198.51.100.126"),
 			DataDir: "/var/lib/vipd",
 			Socket:  "/run/vipd/vipd.sock",
 		},
@@ -170,7 +170,7 @@ func TestGoodFilesMeanThis(t *testing.T) {
 			Name: "relay",
 			Node: node("vm1", "10.11.12.4:7600"),
 			VIP: vip.Config{
-				Addresses: []vip.Address{address("42.159.241.126/32", "lo")},
+				Addresses: []vip.Address{address("198.51.100.126/32", "lo")},
 				Announce:  true, AnnounceInterval: 3 * time.Second,
 				Instance: "/run/vipd/relay.sock",
 				Relay: &vip.RelayConfig{
@@ -181,7 +181,7 @@ func TestGoodFilesMeanThis(t *testing.T) {
 			Detect:       500 * time.Millisecond,
 			PreemptDelay: 30 * time.Second,
 			DrainTime:    10 * time.Second,
-			Hooks:        told(hooks.Config{Notify: []string{"/etc/vipd/notify.sh"}, Timeout: 30 * time.Second, Instance: "relay", Interface: "lo"}, "42.159.241.126"),
+			Hooks:        told(hooks.Config{Notify: []string{"/etc/vipd/notify.sh"}, Timeout: 30 * time.Second, Instance: "relay", Interface: "lo"}, "198.51.100.126"),
 			StopLast:     true,
 			Probe:        Probe{Listen: netip.MustParseAddrPort("0.0.0.0:761"), OnlyHolder: true, Threshold: 2},
 			DataDir:      "/var/lib/vipd/relay",

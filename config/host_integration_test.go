@@ -14,7 +14,7 @@ func TestAHostThatHasEverythingIsAccepted(t *testing.T) {
 	script, authority := program755(t), certificate(t)
 	c := accepted(t, `
 node: {address: 10.11.12.4}
-vip: {interface: eth0, addresses: [42.159.241.126/24, {address: 42.159.241.127, interface: lo}]}
+vip: {interface: eth0, addresses: [198.51.100.126/24, {address: 198.51.100.127, interface: lo}]}
 checks: [{name: appsvc, script: `+script+` --fast}, {name: nic, link: eth0}, {name: web, http: {url: "https://[::1]/", tls: {ca: `+authority+`}}}]
 hooks: {notify: [`+script+`, vip], prepare: `+script+`, fence: `+script+`}
 probe: {listen: "[fd00::4]:761"}

@@ -179,7 +179,7 @@ func TestTheWayToAFileIsTheKernels(t *testing.T) {
 	}
 }
 
-const smallest = "node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [42.159.241.126]}\n"
+const smallest = "node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [198.51.100.126]}\n"
 
 const expecting = "cluster: {expect: [10.11.12.4, 10.11.12.5], secret_file: DIR/k}\n"
 

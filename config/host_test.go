@@ -19,7 +19,7 @@ func vm1() host {
 		addresses: []netip.Addr{
 			netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("10.11.12.4"),
 			netip.MustParseAddr("::1"), netip.MustParseAddr("fe80::4"), netip.MustParseAddr("fd00::4"),
-			netip.MustParseAddr("42.159.241.126"), // a floating address that is on this host now
+			netip.MustParseAddr("198.51.100.126"), // a floating address that is on this host now
 		},
 	}
 }
@@ -35,64 +35,64 @@ func TestAHostIsRefusedWithThisText(t *testing.T) {
 	}
 	tests := map[string]struct{ file, want string }{
 		"another host's address": {
-			"node: {address: 10.11.12.5}\nvip: {interface: eth0, addresses: [42.159.241.126]}\n",
+			"node: {address: 10.11.12.5}\nvip: {interface: eth0, addresses: [198.51.100.126]}\n",
 			`vipd.yaml:1:17: node.address: 10.11.12.5 is not an address of this host
     node: {address: 10.11.12.5}
                     ^
 hint: this host has 10.11.12.4, fd00::4`,
 		},
 		"one missing link for two addresses": {
-			"node: {address: 10.11.12.4}\nvip: {interface: ens3, addresses: [42.159.241.126, 42.159.241.127]}\n",
+			"node: {address: 10.11.12.4}\nvip: {interface: ens3, addresses: [198.51.100.126, 198.51.100.127]}\n",
 			`vipd.yaml:2:18: vip.interface: this host has no interface "ens3"
-    vip: {interface: ens3, addresses: [42.159.241.126, 42.159.241.127]}
+    vip: {interface: ens3, addresses: [198.51.100.126, 198.51.100.127]}
                      ^
 hint: this host has eth0, lo, self0`,
 		},
 		"a misspelled link": {
-			"node: {address: 10.11.12.4}\nvip: {addresses: [{address: 42.159.241.126, interface: eth1}]}\n",
+			"node: {address: 10.11.12.4}\nvip: {addresses: [{address: 198.51.100.126, interface: eth1}]}\n",
 			`vipd.yaml:2:56: vip.addresses[0].interface: this host has no interface "eth1"
-    vip: {addresses: [{address: 42.159.241.126, interface: eth1}]}
+    vip: {addresses: [{address: 198.51.100.126, interface: eth1}]}
                                                            ^
 hint: did you mean eth0?`,
 		},
 		"a prefix on a loopback link that is not called lo": {
-			"node: {address: 10.11.12.4}\nvip: {interface: self0, addresses: [42.159.241.126, 42.159.241.127/24]}\n",
-			`vipd.yaml:2:53: vip.addresses[1]: on self0 the kernel takes all of 42.159.241.0/24 for this host, ` +
+			"node: {address: 10.11.12.4}\nvip: {interface: self0, addresses: [198.51.100.126, 198.51.100.127/24]}\n",
+			`vipd.yaml:2:53: vip.addresses[1]: on self0 the kernel takes all of 198.51.100.0/24 for this host, ` +
 				`which would cut it off from every other host in there, its peers included
-    vip: {interface: self0, addresses: [42.159.241.126, 42.159.241.127/24]}
+    vip: {interface: self0, addresses: [198.51.100.126, 198.51.100.127/24]}
                                                         ^
-hint: write 42.159.241.127, which means 42.159.241.127/32`,
+hint: write 198.51.100.127, which means 198.51.100.127/32`,
 		},
 		"a data directory that is a file": {
-			"node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [42.159.241.126]}\ndata_dir: DIR/notify.sh\n",
+			"node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [198.51.100.126]}\ndata_dir: DIR/notify.sh\n",
 			`vipd.yaml:3:11: data_dir: "DIR/notify.sh" is not a directory
     data_dir: DIR/notify.sh
               ^
 hint: name a directory that only vipd uses, or leave data_dir out`,
 		},
 		"a data directory below a file": {
-			"node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [42.159.241.126]}\ndata_dir: DIR/notify.sh/x\n",
+			"node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [198.51.100.126]}\ndata_dir: DIR/notify.sh/x\n",
 			`vipd.yaml:3:11: data_dir: "DIR/notify.sh/x" is not a directory
     data_dir: DIR/notify.sh/x
               ^
 hint: name a directory that only vipd uses, or leave data_dir out`,
 		},
 		"a script from Windows": {
-			"node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [42.159.241.126]}\nhooks: {notify: DIR/windows.sh}\n",
+			"node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [198.51.100.126]}\nhooks: {notify: DIR/windows.sh}\n",
 			`vipd.yaml:3:17: hooks.notify: the lines of "DIR/windows.sh" end as on Windows, and Linux looks for an interpreter of the name "/bin/sh\r"
     hooks: {notify: DIR/windows.sh}
                     ^
 hint: sed -i 's/\r$//' DIR/windows.sh`,
 		},
 		"a probe on another host's address": {
-			"node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [42.159.241.126]}\nprobe: {listen: 10.11.12.5:761}\n",
+			"node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [198.51.100.126]}\nprobe: {listen: 10.11.12.5:761}\n",
 			`vipd.yaml:3:17: probe.listen: 10.11.12.5 is not an address of this host
     probe: {listen: 10.11.12.5:761}
                     ^
 hint: this host has 10.11.12.4, fd00::4`,
 		},
 		"what checks need and is not here": {
-			"node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [42.159.241.126]}\n" +
+			"node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [198.51.100.126]}\n" +
 				"checks:\n" +
 				"  - {name: a, link: eth1}\n" +
 				"  - {name: b, http: {url: 'https://[::1]/', tls: {ca: DIR/none.pem}}}\n" +
@@ -123,7 +123,7 @@ vipd.yaml:13:26: checks[6].http.tls.certificate: cannot be used with the key "/n
 hint: both must be in PEM form, the key without a password, and belong to the user that runs vipd`,
 		},
 		"scripts that nobody can start": {
-			"node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [42.159.241.126]}\n" +
+			"node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [198.51.100.126]}\n" +
 				"checks:\n" +
 				"  - {name: a, script: DIR/none.sh}\n" +
 				"  - {name: b, script: [DIR/none.sh --fast]}\n" +
@@ -189,7 +189,7 @@ hint: write the path of a program`,
 
 func TestAProbeMayListenOnAllAddressesAndOnALoopbackOne(t *testing.T) {
 	for _, listen := range []string{"0.0.0.0:761", "'[::]:761'", "127.0.0.2:761"} {
-		c := accepted(t, "node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [42.159.241.126]}\nprobe: {listen: "+listen+"}\n")
+		c := accepted(t, "node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [198.51.100.126]}\nprobe: {listen: "+listen+"}\n")
 		if err := c.checkAgainst(vm1()); err != nil {
 			t.Error(err)
 		}
@@ -203,7 +203,7 @@ func TestAWitnessNeedsOnlyAnAddress(t *testing.T) {
 }
 
 func TestAHostWithoutAnAddressIsToldSo(t *testing.T) {
-	c := accepted(t, "node: {address: 10.11.12.4}\nvip: {interface: lo, addresses: [42.159.241.126]}\n")
+	c := accepted(t, "node: {address: 10.11.12.4}\nvip: {interface: lo, addresses: [198.51.100.126]}\n")
 	err := c.checkAgainst(host{links: vm1().links, addresses: []netip.Addr{netip.MustParseAddr("127.0.0.1")}})
 	if err == nil || !strings.Contains(err.Error(), "hint: this host has no address yet that its peers could reach") {
 		t.Error(err)

@@ -123,10 +123,10 @@ func pathKeys() []key {
 func groupKeys() []key {
 	return []key{
 		{
-			path: "groups", kind: "a mapping", example: "{web: {vip: {interface: eth0, addresses: [42.159.241.127]}}}",
+			path: "groups", kind: "a mapping", example: "{web: {vip: {interface: eth0, addresses: [198.51.100.127]}}}",
 			scope: holderOnly,
 		},
-		{path: "groups.NAME", kind: "a mapping", example: "{vip: {interface: eth0, addresses: [42.159.241.127]}}"},
+		{path: "groups.NAME", kind: "a mapping", example: "{vip: {interface: eth0, addresses: [198.51.100.127]}}"},
 		{path: "groups.NAME.priority", kind: "a whole number", example: "100"},
 	}
 }

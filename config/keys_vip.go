@@ -10,11 +10,11 @@ import (
 
 func vipKeys() []key {
 	return []key{
-		{path: "vip", kind: "a mapping", example: "{interface: eth0, addresses: [42.159.241.126]}", scope: perGroup},
+		{path: "vip", kind: "a mapping", example: "{interface: eth0, addresses: [198.51.100.126]}", scope: perGroup},
 		{path: "vip.interface", kind: "an interface name", example: "eth0"},
-		{path: "vip.addresses", kind: "a list", example: "[42.159.241.126]", field: field{settings: addressSettings}},
-		{path: "vip.addresses[]", kind: "a VIP", example: "42.159.241.126"},
-		{path: "vip.addresses[].address", kind: "a VIP", example: "42.159.241.126"},
+		{path: "vip.addresses", kind: "a list", example: "[198.51.100.126]", field: field{settings: addressSettings}},
+		{path: "vip.addresses[]", kind: "a VIP", example: "198.51.100.126"},
+		{path: "vip.addresses[].address", kind: "a VIP", example: "198.51.100.126"},
 		{path: "vip.addresses[].interface", kind: "an interface name", example: "eth0"},
 		{path: "vip.addresses[].label", kind: "a label", example: "eth0:vip"},
 		{path: "vip.addresses[].scope", kind: "a scope", example: "global"},

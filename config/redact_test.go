@@ -5,7 +5,7 @@ import "testing"
 func TestWhatMayBeSecretIsTakenOutOfATextAndNothingElse(t *testing.T) {
 	c, err := parse("/etc/vipd/vipd.yaml", []byte(`
 node: {address: 10.11.12.4}
-vip: {interface: eth0, addresses: [42.159.241.126]}
+vip: {interface: eth0, addresses: [198.51.100.126]}
 checks:
   - {name: db, script: [/etc/vipd/db.sh, --user, vipd, --password, 'hunter"2']}
   - {name: web, http: {url: "http://127.0.0.1/healthz?token=abc"}}

@@ -9,7 +9,7 @@ import (
 func TestServicesHaveFullNamesAndTimeouts(t *testing.T) {
 	c, err := parse("vipd.yaml", []byte(`
 node: {address: 10.11.12.4}
-vip: {interface: eth0, addresses: [42.159.241.126]}
+vip: {interface: eth0, addresses: [198.51.100.126]}
 services: [srv.mount, php8.2-fpm, {unit: postgresql@15-main, stop_timeout: 1h, restart_timeout: 0s}]
 hooks: {fence: /etc/vipd/fence.sh}
 probe: {listen: 10.11.12.4:761, wait_for_hook: true}

@@ -128,7 +128,7 @@ func (r *reader) vipEntry(item, common value, link string, track bool) vipEntry 
 	}
 	a.Prefix, a.IgnoreCarrier = r.prefix(a.address), !track
 	if a.link.node == nil && a.Prefix.IsValid() {
-		r.refuse(a.address, "add interface: eth0 under vip, or to this address as in {address: 42.159.241.126, interface: eth0}",
+		r.refuse(a.address, "add interface: eth0 under vip, or to this address as in {address: 198.51.100.126, interface: eth0}",
 			"no interface is given for this address")
 	}
 	if ip := a.Prefix.Addr(); ip.Is6() && ip.IsLinkLocalUnicast() && a.link.path == common.path {

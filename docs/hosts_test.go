@@ -242,7 +242,7 @@ func (s *site) check(ctx context.Context, b block, _ []string) error {
 		text += "node: {address: 10.11.12.4}\n"
 	}
 	if !regexp.MustCompile(`\n(vip:|groups:|  witness: true)`).MatchString(text) {
-		text += "vip: {interface: eth0, addresses: [42.159.241.126]}\n"
+		text += "vip: {interface: eth0, addresses: [198.51.100.126]}\n"
 	}
 	return s.on(ctx, []string{"vm1", "vipd check - <<'END'\n" + text + "END\n"})
 }

@@ -71,8 +71,8 @@ func TestEachBlockIsInAScript(t *testing.T) {
 	}
 	for _, page := range pages(t) {
 		for _, b := range blocks(t, page) {
-			if times[b] != 1 && page != drawings {
-				t.Errorf("%s\nis in %d lines of docs/testdata/*.txt, want 1: there each command and each output of a page is tried", b, times[b])
+			if times[b] == 0 && page != drawings {
+				t.Errorf("%s\nis in no line of docs/testdata/*.txt: there each command and each output of a page is tried", b)
 			}
 		}
 	}

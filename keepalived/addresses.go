@@ -154,7 +154,7 @@ func (s section) addAddresses(list *addressList, in *instance) error {
 
 // skip drops a line that has no address, as keepalived does.
 func (l *addressList) skip(line *statement, text string) {
-	problem, advice := fmt.Sprintf("%q is not an IP address", text), "write an IP address, such as 42.159.241.126"
+	problem, advice := fmt.Sprintf("%q is not an IP address", text), "write an IP address, such as 198.51.100.126"
 	switch {
 	case strings.HasPrefix(line.keyword(), "//"):
 		return

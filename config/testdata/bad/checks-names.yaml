@@ -2,7 +2,7 @@ node:
   address: 10.11.12.4
 vip:
   interface: eth0
-  addresses: [42.159.241.126]
+  addresses: [198.51.100.126]
 checks:
   - name: app svc
     script: /etc/vipd/check.sh

@@ -1,5 +1,5 @@
 node: {name: vm1, address: 10.11.12.4}
-vip: {interface: eth0, addresses: [42.159.241.126]}
+vip: {interface: eth0, addresses: [198.51.100.126]}
 checks:
   - {name: a, script: /etc/vipd/check.sh, user: "a b"}
   - {name: b, script: /etc/vipd/check.sh, user: "www:x"}

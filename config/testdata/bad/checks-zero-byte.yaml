@@ -2,7 +2,7 @@ node:
   address: 10.11.12.4
 vip:
   interface: eth0
-  addresses: [42.159.241.126]
+  addresses: [198.51.100.126]
 checks:
   - {name: a, script: [/bin/true, "a\0b"]}
   - {name: b, script: "/bin/true a\0b"}

@@ -1,5 +1,5 @@
 node: {address: 10.11.12.4}
-vip: {interface: eth0, addresses: [42.159.241.126]}
+vip: {interface: eth0, addresses: [198.51.100.126]}
 cluster:
   expect:
     - 10.11.12.5
@@ -7,6 +7,6 @@ cluster:
     - 127.0.0.1
     - 10.11.12.5:7600
     - 10.11.12.7:0
-    - 42.159.241.126
+    - 198.51.100.126
     - 
   secret_file: secret

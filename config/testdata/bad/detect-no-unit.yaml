@@ -2,5 +2,5 @@ node:
   address: 10.11.12.4
 vip:
   interface: eth0
-  addresses: [42.159.241.126]
+  addresses: [198.51.100.126]
 detect: 500

@@ -1,3 +1,3 @@
 node: {address: 10.11.12.4}
-vip: {interface: eth0, addresses: [42.159.241.126]}
+vip: {interface: eth0, addresses: [198.51.100.126]}
 drain_time: 10s

@@ -3,7 +3,7 @@ node:
   address: localhost
 vip:
   interface: lo
-  addresses: [42.159.241.126/29, 42.159.241.300]
+  addresses: [198.51.100.126/29, 198.51.100.300]
 detect: 5
 checks:
   - name: appsvc

@@ -10,6 +10,6 @@ vrrp_instance VI_1 {
     virtual_router_id 51
     priority 100
     virtual_ipaddress {
-        42.159.241.126/24 dev eth0 label eth0:1
+        198.51.100.126/24 dev eth0 label eth0:1
     }
 }

@@ -2,4 +2,4 @@ node:
   address: 0.0.0.0:7600
 vip:
   interface: eth0
-  addresses: [42.159.241.126]
+  addresses: [198.51.100.126]

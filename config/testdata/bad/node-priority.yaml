@@ -4,4 +4,4 @@ node:
   witness: no
 vip:
   interface: eth0
-  addresses: [42.159.241.126]
+  addresses: [198.51.100.126]

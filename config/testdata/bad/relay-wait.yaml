@@ -1,5 +1,5 @@
 node: {address: 10.11.12.4}
-vip: {interface: lo, addresses: [42.159.241.126]}
+vip: {interface: lo, addresses: [198.51.100.126]}
 relay: true
 hooks: {notify: /etc/vipd/notify.sh}
 probe: {listen: 0.0.0.0:761, wait_for_hook: true}

@@ -1,5 +1,5 @@
 node: {address: 10.11.12.4}
-vip: {interface: eth0, addresses: [42.159.241.126]}
+vip: {interface: eth0, addresses: [198.51.100.126]}
 checks: [{name: db.service, tcp: 5432}]
 services:
   - nginx
@@ -16,8 +16,8 @@ services:
   -
 groups:
   web:
-    vip: {interface: eth0, addresses: [42.159.241.127]}
+    vip: {interface: eth0, addresses: [198.51.100.127]}
     services: [nginx]
   db:
-    vip: {interface: eth0, addresses: [42.159.241.128]}
+    vip: {interface: eth0, addresses: [198.51.100.128]}
     services: postgresql

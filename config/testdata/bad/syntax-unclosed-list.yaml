@@ -1,5 +1,5 @@
 node:
   address: 10.11.12.4
 vip:
-  addresses: [42.159.241.126
+  addresses: [198.51.100.126
   interface: eth0

@@ -5,7 +5,7 @@ node:
 vip:
   interfaces: eth0
   interface: eth0
-  addresses: [42.159.241.126]
+  addresses: [198.51.100.126]
 interface: eth0
 advert_int: 1
 Node: {}

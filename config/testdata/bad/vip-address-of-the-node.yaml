@@ -2,4 +2,4 @@ node:
   address: 10.11.12.4
 vip:
   interface: lo
-  addresses: [42.159.241.126, 10.11.12.4]
+  addresses: [198.51.100.126, 10.11.12.4]

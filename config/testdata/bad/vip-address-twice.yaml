@@ -3,7 +3,7 @@ node:
 vip:
   interface: lo
   addresses:
-    - 42.159.241.126
+    - 198.51.100.126
     - 2001:db8::10
-    - {address: 42.159.241.126/24, interface: eth0}
+    - {address: 198.51.100.126/24, interface: eth0}
     - 2001:DB8:0::10

@@ -3,6 +3,6 @@ node:
 vip:
   interface: enp0s31f6.42.1000
   addresses:
-    - {address: 42.159.241.126, interface: eth0/1}
-    - {address: 42.159.241.127, interface: "eth0:1"}
-    - {address: 42.159.241.128, interface: ""}
+    - {address: 198.51.100.126, interface: eth0/1}
+    - {address: 198.51.100.127, interface: "eth0:1"}
+    - {address: 198.51.100.128, interface: ""}

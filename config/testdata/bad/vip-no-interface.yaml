@@ -2,5 +2,5 @@ node:
   address: 10.11.12.4
 vip:
   addresses:
-    - 42.159.241.126
-    - {address: 42.159.241.127, interface: eth0}
+    - 198.51.100.126
+    - {address: 198.51.100.127, interface: eth0}

@@ -3,6 +3,6 @@ node:
 vip:
   interface: lo
   addresses:
-    - 42.159.241.126/24
+    - 198.51.100.126/24
     - 2001:db8::10/64
-    - {address: 42.159.241.127/24, interface: eth0}
+    - {address: 198.51.100.127/24, interface: eth0}

@@ -3,6 +3,6 @@ node:
 vip:
   interface: eth0
   addresses:
-    - {address: 42.159.241.126, scope: globl}
-    - {address: 42.159.241.127, scope: site}
+    - {address: 198.51.100.126, scope: globl}
+    - {address: 198.51.100.127, scope: site}
     - {address: 2001:db8::10, scope: link}

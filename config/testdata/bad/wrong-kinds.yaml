@@ -3,7 +3,7 @@ node:
   address: {ip: 10.11.12.4}
 vip:
   interface: [eth0]
-  addresses: 42.159.241.126
+  addresses: 198.51.100.126
   announce: yes
 detect: [500ms]
 checks:

@@ -3,7 +3,7 @@ node:
   address: 10.11.12.4
 vip:
   interface: eth0
-  addresses: [42.159.241.126]
+  addresses: [198.51.100.126]
 checks:
   - {name: script, script: /etc/vipd/check.sh --fast, user: www-data}
   - {name: web, http: {url: "http://127.0.0.1/healthz"}}

@@ -1,6 +1,6 @@
 # each host passes packets for the address on to the holder
 node: {address: 10.11.12.4}
-vip: {interface: lo, addresses: [42.159.241.126]}
+vip: {interface: lo, addresses: [198.51.100.126]}
 relay: direct
 drain_time: 10s
 hooks: {notify: /etc/vipd/notify.sh, stop_last: true}

@@ -3,7 +3,7 @@ node:
   address: 10.11.12.4       # port 7600 unless said
 vip:
   interface: eth0           # lo is allowed
-  addresses: [42.159.241.126]   # no prefix = /32 (/128)
+  addresses: [198.51.100.126]   # no prefix = /32 (/128)
 detect: 500ms               # silence after which the holder counts as gone
 checks:
   - name: appsvc

@@ -17,7 +17,6 @@ func blocks(r *results) []block {
 		{"origin", origin(r)},
 		{"failover", failoverTable(r)},
 		{"loaded groups", loadedGroupsTable(r)},
-		{"tail", tailTable(r)},
 		{"pair", pairTables(r)},
 		{"detection", detectionTables(r)},
 		{"busy", busyTable(r)},
@@ -29,14 +28,14 @@ func blocks(r *results) []block {
 	}
 }
 
-// page returns the project's targets, the errors of the run and all generated parts as one text.
+// page returns the project's targets, the errors of the run, all generated parts and the slowest failovers as one text.
 func page(r *results) string {
 	var b strings.Builder
 	b.WriteString(targetTable(r) + problemList(r) + "\n")
 	for _, part := range blocks(r) {
 		b.WriteString(part.text + "\n")
 	}
-	return b.String()
+	return b.String() + tailTable(r)
 }
 
 // table is a Markdown table.

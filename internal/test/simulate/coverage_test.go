@@ -1,12 +1,13 @@
 package simulate
 
 import (
-	"os"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/vipd/vipd/internal/test/testkit"
 )
 
 func TestJudgementCountsOnlyWhatCouldHaveFailed(t *testing.T) {
@@ -95,14 +96,14 @@ func TestInvariantsAllApplyToTheDefaultSeeds(t *testing.T) {
 	}
 }
 
-func TestExemptionsHaveAReasonAndTheirPlaceInTheLimits(t *testing.T) {
-	limits, err := os.ReadFile("../../../docs/limits.md")
-	if err != nil {
-		t.Fatal(err)
+func TestExemptionsHaveAReasonAndTheirPlaceInTheManual(t *testing.T) {
+	var manual strings.Builder
+	for _, page := range []string{"limits", "design", "groups", "monitoring", "restore", "service-rules", "two-hosts"} {
+		manual.WriteString(testkit.Read(t, "../../../docs/"+page+".md"))
 	}
 	for _, e := range exemptions {
-		if e.reason == "" || !strings.Contains(string(limits), e.limit) {
-			t.Errorf("%s: the reason is %q, and docs/limits.md must say %q", e.name, e.reason, e.limit)
+		if e.reason == "" || !strings.Contains(manual.String(), e.limit) {
+			t.Errorf("%s: the reason is %q, and the manual must say %q", e.name, e.reason, e.limit)
 		}
 	}
 }

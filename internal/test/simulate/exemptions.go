@@ -5,7 +5,7 @@ type exemption struct {
 	index  int // in exemptions
 	name   string
 	reason string
-	limit  string // the words of docs/limits.md that admit it; empty if it is no limit of the product
+	limit  string // the words of the manual that admit it; empty if it is no limit of the product
 }
 
 // exemptions lists all that [exempt] has returned.
