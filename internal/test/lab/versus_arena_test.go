@@ -4,6 +4,7 @@ package lab
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -214,7 +215,11 @@ func (a *arena) compareHistory(o outcome) {
 		a.t.Fatal("the status has no downtime")
 	}
 	said := s.Availability.ServiceDown.Duration()
-	if (said - saw).Abs() > tolerance {
+	most := saw + tolerance
+	if slices.ContainsFunc(s.Downtime, func(d control.Downtime) bool { return d.Measured == "about" }) {
+		most += time.Minute // both daemons were down; see docs/monitoring.md
+	}
+	if said < saw-tolerance || said > most {
 		a.t.Errorf("the history has %s of downtime, and the client saw %s: %+v", said, saw, s.Downtime)
 	}
 }

@@ -45,7 +45,8 @@ func Pairs(seed uint64) Profile {
 		p.Weight["service dies"] = 2
 	}
 	if c.in(2) {
-		p = p.withUnits("unit dies")
+		p = p.withUnits("unit dies", "unit hangs")
+		p.Liveness = true
 	}
 	if p.Pair == pair.Fence || p.Pair == pair.Confirm && c.in(2) {
 		p.Fenced, p.Agent = true, true

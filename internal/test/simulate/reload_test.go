@@ -366,7 +366,7 @@ func TestAHealthyClusterWithAWitnessAndAGroupHasNoWarning(t *testing.T) {
 		for _, h := range w.hosts {
 			h.rewrites(func(c *config.Config) {
 				for _, part := range c.All() {
-					part.Witness.URL = "nowhere:" // the cluster has a witness, so nobody may try to add this one
+					part.Witness.URL = storeURL // the cluster has that witness, so nobody may try to add it
 				}
 			})
 			h.reloads(t)

@@ -127,8 +127,10 @@ func profile(seed uint64) Profile {
 		p = Watchdogs(seed)
 	case *rule == "fencing", *rule == "" && seed%8 == 2:
 		p = Fencing(seed)
-	case *rule == "pair", *rule == "" && seed%16 == 15:
+	case *rule == "pair":
 		p = Pairs(seed)
+	case *rule == "" && seed%16 == 15:
+		p = Pairs(seed / 16) // it goes by the lowest bits too
 	case *rule == "regrouping":
 		p = regrouping(seed)
 	case *rule == "operations", *rule == "" && seed%8 == 6:
