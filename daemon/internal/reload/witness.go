@@ -1,12 +1,13 @@
 package reload
 
 import (
+	"strings"
+
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/daemon/internal/witness"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/pair"
-	"strings"
 )
 
 // witnessDiagnostics reports a witness.url that is not the cluster's third vote. Only a command changes that, since the

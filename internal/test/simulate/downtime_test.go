@@ -217,7 +217,7 @@ func TestDowntimeLeavesOutTheAbsenceOfAStandby(t *testing.T) {
 		time.Sleep(time.Minute)
 		r.vm1.reinstate()
 		time.Sleep(time.Minute)
-		down := r.vm2.status(t).Availability.ServiceDown.Duration()
+		down := r.vm2.status(r.t).Availability.ServiceDown.Duration()
 		if down == 0 || down > 30*time.Second {
 			t.Errorf("%s of downtime", down)
 		}

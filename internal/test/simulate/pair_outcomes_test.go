@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -70,9 +71,12 @@ func TestPairKeepsAChosenModeAgainstTheOneInTheFile(t *testing.T) {
 		if mode := d.pairMode(); err != nil || mode != pair.Confirm {
 			t.Errorf("the mode is %q: %v", mode, err)
 		}
-		r := &rig{world: n.world, t: t}
-		if said := r.says(holder, diag.CodeWitnessIgnored); !strings.Contains(said.Hint, "`vipd pair available`") {
-			t.Errorf("about the file, the status says %+v", said)
+		s, err := holder.session().operators.Status(context.Background())
+		isIgnored := func(d diag.Diagnostic) bool {
+			return d.Code == diag.CodeWitnessIgnored && strings.Contains(d.Hint, "`vipd pair available`")
+		}
+		if err != nil || !slices.ContainsFunc(s.Diagnostics, isIgnored) {
+			t.Errorf("about the file, the status says %+v, %v", s.Diagnostics, err)
 		}
 		n.loseStandby(holder, failures[0])
 	})

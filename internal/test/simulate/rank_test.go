@@ -20,7 +20,7 @@ func TestFailedServiceIsRememberedUntilResume(t *testing.T) {
 		if !failedAfterReboot() {
 			t.Error("the reboot has made vm1 forget its failure")
 		}
-		r.must(r.vm1.session().operators.Resume(t.Context(), control.Target{}))
+		r.must(r.vm1.session().operators.Resume(r.t.Context(), control.Target{}))
 		if failedAfterReboot() {
 			t.Error("the failure has returned after vipd resume")
 		}

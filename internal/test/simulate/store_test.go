@@ -265,7 +265,7 @@ func TestWitnessURLIsAWarningOnlyIfItNamesAnotherStore(t *testing.T) {
 	wired(t, Profile{Nodes: 2, Stored: true}, func(r *rig) {
 		for written, differs := range map[string]bool{storeURL: false, storeURL + "/": false, storeURL + "/other": true, "pair://confirm": true} {
 			r.vm1.rewrites(func(c *config.Config) { c.Witness.URL = written })
-			r.vm1.reloads(t)
+			r.vm1.reloads(r.t)
 			if said := r.says(r.vm1, diag.CodeWitnessIgnored); (said.Code != "") != differs {
 				t.Errorf("%s: %+v", written, said)
 			}
