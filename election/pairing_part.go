@@ -35,9 +35,14 @@ func (c *casting) part(ctx context.Context) {
 		defer close(done)
 		c.giveAtEnd(ctx)
 	})
-	select {
-	case <-done:
-	case <-ctx.Done():
+	for !p.diskHangs() { // or this host's heartbeats would only delay the takeover
+		select {
+		case <-done:
+			return
+		case <-ctx.Done():
+			return
+		case <-time.After(c.detect() / 10):
+		}
 	}
 }
 

@@ -81,3 +81,13 @@ func TestPairKeepsAChosenModeAgainstTheOneInTheFile(t *testing.T) {
 		n.loseStandby(holder, failures[0])
 	})
 }
+
+func TestPairHolderThatStopsDoesNotWaitForItsHungDisk(t *testing.T) {
+	wired(t, Profile{Nodes: 2, Pair: pair.Available, Detect: 8 * time.Second}, func(r *rig) {
+		time.Sleep(time.Minute)
+		r.vm1.disk.set(diskFaults{hang: make(chan struct{})})
+		defer r.vm1.disk.set(diskFaults{})
+		r.stopDaemon(r.vm1.session())
+		r.within(3*r.detect, "the standby serves", r.standbyServes)
+	})
+}

@@ -277,6 +277,9 @@ func (n *nemesis) splitPair(holder *host) {
 func (n *nemesis) checkFencedSplit() {
 	boots := []int64{n.hosts[0].boots.Load(), n.hosts[1].boots.Load()}
 	time.Sleep(3 * n.takeoverTime())
+	if n.profile.SlowDevices { // a host that is started again before its device was asked must be fenced in another turn
+		time.Sleep(3 * n.takeoverTime())
+	}
 	var on []*host
 	for i, h := range n.hosts {
 		if h.boots.Load() == boots[i] {
