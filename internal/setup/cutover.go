@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"path/filepath"
 
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/cutover"
@@ -192,10 +193,26 @@ func (c Cutover) RollBack(ctx context.Context) (changes []string, _ error) {
 		r.startKeepalived(ctx),
 		c.Run.systemctl(ctx, "disable", c.Unit),
 		c.Run.systemctl(ctx, "enable", keepalivedUnit),
-		os.RemoveAll(c.DataDir), // or the old cluster would revive in the next cutover
+		c.removeData(), // or the old cluster would revive in the next cutover
 	)
 	if err != nil {
 		return nil, hint.Add(err, "vipd is stopped; fix that, and repeat the command")
 	}
-	return []string{"stopped and disabled " + c.Unit + ", and removed " + c.DataDir, "enabled and started " + keepalivedUnit}, nil
+	return []string{"stopped and disabled " + c.Unit + ", and removed its data in " + c.DataDir, "enabled and started " + keepalivedUnit}, nil
+}
+
+// removeData spares the directories of other instances, which lie in that of the first.
+func (c Cutover) removeData() error {
+	entries, err := os.ReadDir(c.DataDir)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	for _, entry := range entries {
+		_, missing := os.Lstat(filepath.Join(filepath.Dir(c.File), entry.Name()+".yaml"))
+		if missing != nil {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(c.DataDir, entry.Name())))
+		}
+	}
+	_ = os.Remove(c.DataDir) // unless it has those, or is a mount point
+	return err
 }

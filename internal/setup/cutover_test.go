@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"testing/fstest"
 
 	"github.com/vipd/vipd/internal/cutover"
 )
@@ -78,5 +79,18 @@ func TestCutoverReturnsToKeepalivedFromEveryStep(t *testing.T) {
 				t.Errorf("change %d, balancer %q: %v\n%s\nwant\n%s", failing, balancer, err, m.state(), before)
 			}
 		}
+	}
+}
+
+func TestRollbackSparesTheDataOfOtherInstances(t *testing.T) {
+	m, c := underKeepalived(t)
+	files := fstest.MapFS{"db.yaml": {}, "data/db/raft.db": {}, "data/raft.db": {}, "data/snapshots/1": {}}
+	if err := os.CopyFS(filepath.Dir(m.File), files); err != nil {
+		t.Fatal(err)
+	}
+	_, err := c.RollBack(t.Context())
+	left, _ := os.ReadDir(m.DataDir)
+	if err != nil || len(left) != 1 || left[0].Name() != "db" {
+		t.Errorf("left: %v, %v", left, err)
 	}
 }
