@@ -56,7 +56,7 @@ func (s *site) ansiblePair(ctx context.Context) error {
 const agentSetUp = `install -D /dev/stdin /usr/lib/ocf/resource.d/lab/File <<'END'
 #!/bin/sh
 case $1 in
-meta-data) echo '<resource-agent name="File"><parameters/><actions/></resource-agent>' ;;
+meta-data) echo "<resource-agent name='File'><actions>$(printf '<action name="%s" timeout="20s"/>' start stop monitor)</actions></resource-agent>" ;;
 start) touch /run/resource ;;
 stop) rm -f /run/resource ;;
 monitor) [ -e /run/resource ] || exit 7 ;;

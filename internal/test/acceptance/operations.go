@@ -191,7 +191,7 @@ func (s *site) unnoticed(ctx context.Context, upgrade func(holder *lab.System) e
 		return err
 	}
 	versions, err := run(ctx, s.hosts[0], "vipd status | grep -c ' next$'")
-	if err == nil && versions != "3\n" {
+	if err == nil && versions != fmt.Sprintln(len(s.hosts)) {
 		err = fmt.Errorf("%s hosts run the next version", versions)
 	}
 	return err

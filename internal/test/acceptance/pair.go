@@ -48,7 +48,11 @@ func (s *site) cutPower(ctx context.Context) error {
 	halt := func(holder *lab.System) error {
 		return errors.Join(holder.Host.Crash(), holder.Host.SignalAll(unix.SIGSTOP))
 	}
-	return s.loses(ctx, halt, s.powerOn)
+	if err := s.loses(ctx, halt, s.powerOn); err != nil {
+		return err
+	}
+	_, err := s.whole(ctx)
+	return err
 }
 
 // oneReturns shuts both hosts down. The one that went first must serve when it boots alone.
