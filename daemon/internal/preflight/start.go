@@ -30,7 +30,7 @@ func tryStart(ctx context.Context, cfg *config.Config) error {
 func tryDataDir(cfg *config.Config) error {
 	dir, err := os.MkdirTemp("", "vipd-check-")
 	if err != nil {
-		return nil //nolint:nilerr // that says nothing about the data
+		return nil // that says nothing about the data
 	}
 	defer os.RemoveAll(dir)
 	if !copyLog(cfg.DataDir, dir) {
@@ -56,7 +56,7 @@ func copyLog(from, to string) bool {
 		if name == "format" && errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
-		if err != nil || os.WriteFile(filepath.Join(to, name), content, 0o600) != nil {
+		if err != nil || os.WriteFile(filepath.Join(to, name), content, 0o600) != nil { //nolint:gosec // the names are fixed
 			return false
 		}
 	}

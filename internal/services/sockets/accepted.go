@@ -23,7 +23,10 @@ const (
 // IsAccepted reports whether a server on this host has taken a client's TCP connection from the kernel's queue.
 func IsAccepted(server, client netip.AddrPort) bool {
 	request := make([]byte, requestSize)
-	request[0] = byte(nl.GetIPFamily(server.Addr().AsSlice()))
+	request[0] = unix.AF_INET6
+	if server.Addr().Unmap().Is4() {
+		request[0] = unix.AF_INET
+	}
 	request[1] = unix.IPPROTO_TCP
 	binary.BigEndian.PutUint16(request[ownPortAt:], server.Port())
 	binary.BigEndian.PutUint16(request[peerPortAt:], client.Port())
