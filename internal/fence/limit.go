@@ -10,7 +10,7 @@ import (
 func (m Metadata) Limit(params []Param) time.Duration {
 	seconds := func(name string) time.Duration {
 		n, _ := strconv.ParseUint(m.valueOf(name, params), 10, 16) // the agent refuses anything else
-		return time.Duration(n) * time.Second                     
+		return time.Duration(n) * time.Second
 	}
 	// power_timeout counts polls, each of a second and a call of the device.
 	return seconds("delay") + seconds("login_timeout") + seconds("power_wait") + seconds("power_timeout")*3/2
