@@ -28,7 +28,7 @@ type Scrape struct {
 
 	UnreachableFrom int // how many standbys report that the end-to-end check of the VIPs fails
 
-	Downtime *time.Duration // the total of the history; nil while this host does not know it
+	TotalDowntime *time.Duration // the total of the history; nil while this host does not know it
 }
 
 // RelayUsage describes the relay's table of established TCP connections.
@@ -233,10 +233,10 @@ func clusterMetrics() []metric {
 				one(float64(s.Changes.Holder), "cause", "holder"), one(float64(s.Changes.Loss), "cause", "loss"))
 		})},
 		{"vipd_downtime_seconds_total", "counter", "Downtime, as in vipd history. A corrected estimate can lower it.", unlessBare(func(s Scrape) []sample {
-			if s.Downtime == nil {
+			if s.TotalDowntime == nil {
 				return nil
 			}
-			return one(s.Downtime.Seconds())
+			return one(s.TotalDowntime.Seconds())
 		})},
 		{"vipd_unheld_seconds_total", "counter", "Time without a holder, as measured by the members.", unlessBare(func(s Scrape) []sample {
 			return one(s.Unheld.Seconds())

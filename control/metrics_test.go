@@ -19,7 +19,7 @@ import (
 func scraped() Scrape {
 	return Scrape{
 		Status: full(), Term: 7, Relay: true, Changes: Changes{Operator: 3, Cloud: 4, Holder: 2, Loss: 1}, Unheld: 1234 * time.Millisecond,
-		Downtime: new(97 * time.Second),
+		TotalDowntime: new(97 * time.Second),
 		Scripts: []Script{
 			{Script: "notify", Calls: 9, Took: 900 * time.Millisecond},
 			{Script: "fence", Calls: 2, Failures: 1, Timeouts: 1, Failed: true, Took: 30 * time.Second},

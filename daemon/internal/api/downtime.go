@@ -45,7 +45,7 @@ func heldUntil(s cluster.Status, now time.Time) time.Time {
 	return now
 }
 
-// totalDowntime is [control.Scrape.Downtime]. It counts only what is recorded, since a host that is merely cut off would
+// totalDowntime is [control.Scrape.TotalDowntime]. It counts only what is recorded, since a host that is merely cut off would
 // take that for downtime, and have to take it back.
 func (g *Group) totalDowntime() *time.Duration {
 	ledger := g.Node.Ledger()

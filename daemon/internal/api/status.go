@@ -57,7 +57,7 @@ func (g *Group) Scrape() control.Scrape {
 			Mended: state.Interference.Ever + state.Gate.Breaks, Writes: control.Writes(measured.Writes),
 		},
 	}
-	scrape.Downtime = g.totalDowntime()
+	scrape.TotalDowntime = g.totalDowntime()
 	for _, t := range g.Node.PKI.Tokens() {
 		scrape.Tokens = append(scrape.Tokens, convert.Token(t))
 	}

@@ -201,7 +201,7 @@ func TestDowntimeInvariantsFindAWrongHistory(t *testing.T) {
 
 func (r *rig) wantMetric(want time.Duration) {
 	r.t.Helper()
-	got := r.serving(true).session.Scrape().Downtime
+	got := r.serving(true).session.Scrape().TotalDowntime
 	if got == nil || (*got-want).Abs() > time.Millisecond {
 		r.t.Errorf("the metric has %v of downtime, and the history %s", got, want)
 	}
