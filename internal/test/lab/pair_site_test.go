@@ -139,7 +139,15 @@ func (s *pairSite) watch(happens func()) Timeline {
 	happens()
 	to := s.prober.Now()
 	time.Sleep(short) // for the answers to the last probes
-	return s.prober.Timeline(from).Between(from, to)
+	seen := s.prober.Timeline(from).Between(from, to)
+	// At either end, rounds that were never sent would count as an outage.
+	for len(seen.Ticks) > 0 && seen.Ticks[0].Sent < 0 {
+		seen = seen.Between(seen.due(1), to)
+	}
+	for n := len(seen.Ticks); n > 0 && seen.Ticks[n-1].Sent < 0; n-- {
+		seen.Ticks = seen.Ticks[:n-1]
+	}
+	return seen
 }
 
 // undisturbed fails the test unless the holder, and no other host, answers every probe while something happens.
