@@ -230,6 +230,7 @@ func (r *rig) addGroup(part *config.Config) (run func()) {
 	scripts.RunInstead(func(_ context.Context, e hooks.Event) error { return r.note(name, e.State) })
 	g.Service = service.New(service.Config{
 		Host: r.services, Name: g.Name, Node: r.Cluster, Settings: g.Current.Load, Active: g.VIPs.Active, Claimed: g.VIPs.Claimed, Scripts: scripts,
+		InTrial: func() bool { return false }, SetUnserved: func(string) {},
 		OCF: ocf.System{}, Log: r.Log,
 	})
 	g.VIPs.Attach(r.Cluster, r.Cluster)

@@ -29,7 +29,7 @@ func TestNotifyForgetsAStateThatNoScriptWasTold(t *testing.T) {
 }
 
 func TestNotifySaysThatNoHookHasRun(t *testing.T) {
-	x := &Hooks{g: &Group{Config: Config{Scripts: hooks.NewRunner(hooks.Config{}, zap.NewNop())}}}
+	x := &Hooks{g: &Group{Config: Config{Scripts: hooks.NewRunner(hooks.Config{}, zap.NewNop()), InTrial: func() bool { return false }}}}
 	if err := x.notify(t.Context(), hooks.Event{State: "BACKUP"}); !errors.Is(err, dirty.ErrNoHook) || x.lastErr != nil {
 		t.Errorf("got %v, and %v is on record", err, x.lastErr)
 	}

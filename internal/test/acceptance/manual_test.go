@@ -25,7 +25,7 @@ func TestTheDocumentsHaveWhatTheStepsType(t *testing.T) {
 		{"README.md", "Form a cluster", 2, "vipd leader"},
 		{"README.md", "Use a notify script", 1, ""},
 		{"docs/two-hosts.md", pairHeading, 1, "vipd init --pair available --vip 10.11.12.20 --service apache2"},
-		{"docs/two-hosts.md", pairHeading, 2, "vipd status | head -8"},
+		{"docs/two-hosts.md", pairHeading, 2, "vipd status | grep -A1 '^a pair'"},
 		{"docs/two-hosts.md", pairHeading, 3, "curl --silent --max-time 1 http://10.11.12.20/"},
 	}
 	for _, test := range tests {
