@@ -33,7 +33,7 @@ func (a *Addresses) ignoreObstacle() { a.Obstacle = "" }
 // failure to remove them delays neither a switchover nor a shutdown.
 func (s State) silenced() bool {
 	a := s.Addresses
-	return !a.Bound || a.UnbindErr != "" && (s.Gate.Armed || a.Expired)
+	return !a.Bound || (a.UnbindErr != "" && (s.Gate.Armed || a.Expired))
 }
 
 // noteBound records the result of [Bind]. A failure with a known cause needs no
@@ -47,8 +47,11 @@ func (d *decision) noteBound(e Bound) {
 		return
 	}
 	recovered := a.BindErr != "" && e.Err == "" && d.Backoff.Failures <= 1
-	usable := e.Err == "" || e.OfRoutes && (a.Complete || d.isLastResort())
-	a.Bound, a.Complete, a.BindErr, a.UnbindErr = true, usable, e.Err, ""
+	usable := e.Err == "" || (e.OfRoutes && (a.Complete || d.isLastResort()))
+	a.Bound = true
+	a.Complete = usable
+	a.BindErr = e.Err
+	a.UnbindErr = ""
 	d.noteObstacle(&a.Obstacle, e.Obstacle)
 	switch {
 	case e.Err != "" && e.Obstacle == "":
@@ -60,7 +63,10 @@ func (d *decision) noteBound(e Bound) {
 
 func (d *decision) noteUnbound(e Unbound) {
 	a := &d.Addresses
-	a.Bound, a.Complete, a.UnbindErr, a.BindErr = e.Err != "", false, e.Err, ""
+	a.Bound = e.Err != ""
+	a.Complete = false
+	a.UnbindErr = e.Err
+	a.BindErr = ""
 	a.Expired = a.Bound && e.Expired
 }
 

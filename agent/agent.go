@@ -263,7 +263,8 @@ func (a *Agent) shutdown(cancel context.CancelCauseFunc) {
 }
 
 func (a *Agent) lease() Event {
-	l, e := a.cfg.Election.Lease(), a.cfg.Election
+	l := a.cfg.Election.Lease()
+	e := a.cfg.Election
 	return LeaseChanged{
 		Held: l.Held, Ending: l.Ending, Leading: e.Leading(), Term: l.Term, Chosen: l.Chosen, Frozen: e.Frozen() != nil, Preferred: e.Preferred(),
 		Superseded: l.Superseded, Replaced: l.Replaced, RaisedFrom: l.RaisedFrom,
@@ -284,7 +285,9 @@ func (a *Agent) process(ctx context.Context, e Event) {
 		if after.Addresses.Bound != before.Addresses.Bound || after.Addresses.Complete != before.Addresses.Complete {
 			a.bindGeneration++
 		}
-		if was, is := before.tenure(), after.tenure(); was != is {
+		was := before.tenure()
+		is := after.tenure()
+		if was != is {
 			a.cfg.Election.SetTenure(is)
 		}
 		a.stopScripts(after)

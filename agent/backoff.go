@@ -41,7 +41,9 @@ func (d *decision) backOff(failure string, service bool) {
 		d.Search.restart()
 		b.Failures++
 	}
-	b.Until, b.Failure, b.Service = d.now.Add(b.duration()), failure, service
+	b.Until = d.now.Add(b.duration())
+	b.Failure = failure
+	b.Service = service
 }
 
 // failService starts a backoff after a holder check failed. In a drill the
@@ -52,7 +54,9 @@ func (d *decision) failService(failure string, counts bool) {
 	if counts {
 		b.Failures++
 	}
-	b.Until, b.Failure, b.Service = d.now, failure, true
+	b.Until = d.now
+	b.Failure = failure
+	b.Service = true
 	if !d.Service.Drill {
 		d.Risks.noteFailure()
 		b.Failures = max(b.Failures, 1)
@@ -72,7 +76,8 @@ func (b *Backoff) prolong(now time.Time) { b.Until = now.Add(b.duration()) }
 
 // expire makes the next tick end the backoff, and resets the failure count.
 func (b *Backoff) expire(now time.Time) {
-	if b.Failures = 0; b.Failure != "" {
+	b.Failures = 0
+	if b.Failure != "" {
 		b.Until = now
 	}
 }
@@ -117,7 +122,8 @@ func (d *decision) endBindBackoff() {
 	if h := d.Hook; h.Role != Master || h.Err == "" {
 		d.endBackoff()
 	} else if d.Backoff.Failure != "" {
-		d.Backoff.Failure, d.Backoff.Service = h.failure(), d.Policy.HolderChecks
+		d.Backoff.Failure = h.failure()
+		d.Backoff.Service = d.Policy.HolderChecks
 	}
 }
 
@@ -126,7 +132,8 @@ func (d *decision) endBackoff() {
 	if d.Service.Failure != "" {
 		return
 	}
-	d.Backoff.Failure, d.Backoff.Service = "", false
+	d.Backoff.Failure = ""
+	d.Backoff.Service = false
 	if d.Health.Healthy && d.obstacle() == "" {
 		d.Search.restart()
 	}

@@ -65,7 +65,11 @@ func (c Clearance) AwaitsWatchdogs() bool {
 }
 
 // outdate voids the clearance, and any claim that is running.
-func (c *Clearance) outdate() { c.Current, c.Granted, c.Next = false, false, time.Time{} }
+func (c *Clearance) outdate() {
+	c.Current = false
+	c.Granted = false
+	c.Next = time.Time{}
+}
 
 // withdraw gives up the mark. From then on others may take this host for clean, so no earlier claim counts.
 func (c *Clearance) withdraw() { *c = Clearance{Suspected: c.Suspected} }
@@ -80,7 +84,7 @@ func (c *Clearance) hurry() { c.Next = time.Time{} }
 
 // mayStart reports whether the service and its items may be started.
 func (s State) mayStart() bool {
-	return !s.Policy.Service || s.Clearance.Granted && len(s.Fencing.Unfenced) == 0
+	return !s.Policy.Service || (s.Clearance.Granted && len(s.Fencing.Unfenced) == 0)
 }
 
 // blockedStart returns why the service of a holder cannot start until an operator acts, or "".
@@ -105,26 +109,29 @@ func (s State) wantsToServe() bool {
 // updateClearance withdraws the mark of a host that will not start, and claims for one that will. With fencing, the
 // holder goes on claiming while the log has another host as dirty.
 func (d *decision) updateClearance() {
-	c, f, p := &d.Clearance, d.Fencing, d.Policy
+	c := &d.Clearance
+	f := d.Fencing
+	p := d.Policy
 	starts := p.Service && d.Hook.Wanted == Master
-	if !d.wantsToServe() || !p.Fence && !starts {
+	if !d.wantsToServe() || (!p.Fence && !starts) {
 		c.withdraw()
 		return
 	}
-	open := !c.Granted || len(f.Unfenced) > 0 || p.Fence && c.Suspected
-	needed := p.Fence && (f.Claimed != d.Lease.Term || d.isReleased()) || p.Service && open
+	open := !c.Granted || len(f.Unfenced) > 0 || (p.Fence && c.Suspected)
+	needed := (p.Fence && (f.Claimed != d.Lease.Term || d.isReleased())) || (p.Service && open)
 	if !needed {
 		c.Began = time.Time{}
 	}
-	c.Long = !c.Began.IsZero() && d.now.Sub(c.Began) >= longWait && (len(c.Awaited) > 0 || !c.Granted && d.cleared())
+	c.Long = !c.Began.IsZero() && d.now.Sub(c.Began) >= longWait && (len(c.Awaited) > 0 || (!c.Granted && d.cleared()))
 	busy := f.Claiming || f.Running || d.Release.Running || d.Restart.InProgress()
-	leaving := d.Orders.Stopping || !starts && (!d.mayBegin() || d.Move.Stage != Staying)
+	leaving := d.Orders.Stopping || (!starts && (!d.mayBegin() || d.Move.Stage != Staying))
 	awaitsTick := f.ClaimErr != "" && !p.Service && !d.retry
 	early := awaitsTick || d.now.Before(c.Next)
 	if !needed || busy || leaving || early {
 		return
 	}
-	c.Marked, c.Current = !c.Yields, true
+	c.Marked = !c.Yields
+	c.Current = true
 	if c.Began.IsZero() {
 		c.Began = d.now
 	}
@@ -149,19 +156,23 @@ func (d *decision) noteClaimed(e Claimed) {
 	}
 	due, awaited := d.judge(e)
 	marked := c.Marked
-	c.Awaited, c.Yields = awaited, false
+	c.Awaited = awaited
+	c.Yields = false
 	for _, h := range awaited {
 		switch h.Finding {
 		case dirty.Serving:
-			c.Marked, c.Yields, pause = false, true, pause+h.Limit
+			c.Marked = false
+			c.Yields = true
+			pause += h.Limit
 		case dirty.Resetting:
 			pause = min(pause, max(h.Limit, shortestPoll))
 		default:
 		}
 	}
-	c.Granted, d.surveyed = marked && len(awaited) == 0, true
+	c.Granted = marked && len(awaited) == 0
+	d.surveyed = true
 	d.planFencing(due, c.Granted)
-	if len(due)+len(awaited) > 0 || marked && c.Suspected {
+	if len(due)+len(awaited) > 0 || (marked && c.Suspected) {
 		d.claimAgainIn(pause)
 	}
 }
@@ -205,7 +216,7 @@ func (p Policy) waitsFor(h dirty.Host, overdue bool) bool {
 	case dirty.Stopping:
 		return !overdue || !p.Fence
 	case dirty.Mute, dirty.Unverified:
-		return !overdue || !p.Fence && h.Failure != ""
+		return !overdue || (!p.Fence && h.Failure != "")
 	case dirty.Returning:
 		return p.Fence || h.Failure != ""
 	default:

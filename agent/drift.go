@@ -27,8 +27,11 @@ func (a *Agent) startDriftCheck() {
 	if a.driftDone != nil {
 		return
 	}
-	looking, s, placed := make(chan driftResult, 1), a.State(), a.bindGeneration
-	a.driftDone, a.lastDriftCheck = looking, time.Now()
+	looking := make(chan driftResult, 1)
+	s := a.State()
+	placed := a.bindGeneration
+	a.driftDone = looking
+	a.lastDriftCheck = time.Now()
 	a.background.Go(func() { looking <- driftResult{placed, a.inspect(s)} })
 }
 
@@ -39,10 +42,11 @@ func (a *Agent) startDriftCheck() {
 func (a *Agent) tick(ctx context.Context, changed bool) {
 	hindered := a.State().Addresses.Obstacle != "" // the kernel does not report every obstacle that clears
 	wanted := changed || hindered || time.Since(a.lastDriftCheck) >= driftCheckInterval
-	if a.tickDeferred || a.driftDone == nil && !wanted {
+	if a.tickDeferred || (a.driftDone == nil && !wanted) {
 		a.process(ctx, Tick{})
 	}
-	if a.tickDeferred = a.driftDone != nil || wanted; a.tickDeferred {
+	a.tickDeferred = a.driftDone != nil || wanted
+	if a.tickDeferred {
 		a.startDriftCheck()
 	}
 }

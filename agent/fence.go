@@ -29,14 +29,23 @@ type Fencing struct {
 }
 
 // endTerm forgets the findings and errors of the previous term.
-func (f *Fencing) endTerm() { f.ClaimErr, f.Err, f.Unfenced, f.Kept = "", "", nil, false }
+func (f *Fencing) endTerm() {
+	f.ClaimErr = ""
+	f.Err = ""
+	f.Unfenced = nil
+	f.Kept = false
+}
 
 // extendTo extends the last claim to term, because no other host has held in
 // between.
 func (f *Fencing) extendTo(term uint64) { f.Claimed = term }
 
 // begin enables fencing. The VIPs may stay bound in term.
-func (f *Fencing) begin(term uint64) { f.Claimed, f.Unfenced, f.Kept = term, nil, false }
+func (f *Fencing) begin(term uint64) {
+	f.Claimed = term
+	f.Unfenced = nil
+	f.Kept = false
+}
 
 func (f *Fencing) claim() { f.Claiming = true }
 
@@ -48,7 +57,7 @@ func (f *Fencing) noteClaimError(err string) { f.ClaimErr = err }
 // sufficient.
 func (s State) cleared() bool {
 	f := s.Fencing
-	return !s.isReleased() && (!s.Policy.Fence || f.Claimed == s.Lease.Term && (f.Kept || len(f.Unfenced) == 0))
+	return !s.isReleased() && (!s.Policy.Fence || (f.Claimed == s.Lease.Term && (f.Kept || len(f.Unfenced) == 0)))
 }
 
 // FenceFailure returns why the last fence has failed, with the way out; "" if it has not, or the lease has ended.
@@ -62,16 +71,20 @@ func (s State) FenceFailure() string {
 // planFencing applies the result of a claim. granted says that no host but those that are due keeps this one from starting.
 func (d *decision) planFencing(due []dirty.Host, granted bool) {
 	f := &d.Fencing
-	if f.Kept = d.cleared(); d.Policy.Fence {
-		if d.Release.revoke(d.Lease.Term); granted {
+	f.Kept = d.cleared()
+	if d.Policy.Fence {
+		d.Release.revoke(d.Lease.Term)
+		if granted {
 			f.Claimed = d.Lease.Term
 		} else if !f.Kept {
 			f.Claimed = 0
 		}
 	}
-	f.Unfenced, f.Findings = nil, make(map[string]dirty.Finding)
+	f.Unfenced = nil
+	f.Findings = make(map[string]dirty.Finding)
 	for _, h := range due {
-		f.Unfenced, f.Findings[h.ID] = append(f.Unfenced, cluster.Member{ID: h.ID, Name: h.Name, Address: h.Address, StopFailure: h.Failure}), h.Finding
+		f.Unfenced = append(f.Unfenced, cluster.Member{ID: h.ID, Name: h.Name, Address: h.Address, StopFailure: h.Failure})
+		f.Findings[h.ID] = h.Finding
 	}
 	if !slices.ContainsFunc(due, func(h dirty.Host) bool { return h.ID == f.Target.ID }) {
 		f.Err = ""
@@ -89,7 +102,8 @@ func (d *decision) mayFence() bool {
 // advanceFencing fences the next host. It may have given proof since an earlier claim, so only a new one counts.
 func (d *decision) advanceFencing() {
 	if f := &d.Fencing; d.mayFence() && (d.surveyed || !d.Policy.Service) {
-		f.Running, f.Target = true, f.Unfenced[0]
+		f.Running = true
+		f.Target = f.Unfenced[0]
 		reason := f.Target.Name + " was the holder and did not release the VIPs cleanly"
 		if f.Target.StopFailure != "" {
 			reason = "on " + f.Target.Name + ", " + f.Target.StopFailure
@@ -102,7 +116,7 @@ func (d *decision) advanceFencing() {
 // it, or its result would be lost. Under another leader, the target may be the holder. A stop must not wait for it.
 func (s State) mayGoOnFencing() bool {
 	stops := s.Hook.Role == Master && s.Hook.Wanted != Master
-	return !stops && (s.Lease.Held || !s.Lease.Superseded && !s.Orders.Stopping)
+	return !stops && (s.Lease.Held || (!s.Lease.Superseded && !s.Orders.Stopping))
 }
 
 // noteFenced records the result of a fence. For a later term it is only a record: the next claim reads it.
@@ -119,12 +133,14 @@ func (d *decision) noteFenced(e Fenced) {
 	if e.Void || e.Term != d.Lease.Term {
 		return
 	}
-	if f.Err = e.Err; !failed {
+	f.Err = e.Err
+	if !failed {
 		f.Unfenced = slices.DeleteFunc(slices.Clone(f.Unfenced), func(m cluster.Member) bool { return m.ID == f.Target.ID && m.Name == f.Target.Name })
 		d.Clearance.hurry()
 		return
 	}
-	if f.Again = d.now.Add(fenceRetryInterval); e.Needed && !d.cleared() {
+	f.Again = d.now.Add(fenceRetryInterval)
+	if e.Needed && !d.cleared() {
 		d.handOverTo(f.Target)
 	}
 }

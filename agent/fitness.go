@@ -59,7 +59,7 @@ func (s State) fitnessAndReason() (lease.Fitness, string) {
 // stopsUnderLease reports whether a holder that may not hold any more keeps its lease until the service has stopped. No
 // other host waits for the lease then, and without it a watchdog would cut the stop short.
 func (s State) stopsUnderLease() bool {
-	stops := s.Hook.Role == Master || s.Hook.Running && s.MayRun()
+	stops := s.Hook.Role == Master || (s.Hook.Running && s.MayRun())
 	unwanted := (s.Orders.Halted || s.released()) && s.Health.Excluded == ""
 	return s.Policy.Fence && s.Lease.Held && s.Gate.Armed && !s.Orders.Done && unwanted && stops
 }
@@ -80,7 +80,7 @@ func (s State) unhealthyReason() string {
 // successor this host keeps trying anyway.
 func (s State) retryAt() int64 {
 	b := s.Backoff
-	if _, reason := s.fitnessAndReason(); b.Failure == "" || reason != b.Failure || s.Search.Alone || b.Service && s.Service.Drill {
+	if _, reason := s.fitnessAndReason(); b.Failure == "" || reason != b.Failure || s.Search.Alone || (b.Service && s.Service.Drill) {
 		return 0
 	}
 	return b.Until.Unix()

@@ -167,7 +167,8 @@ func failCheck(m *cluster.MemberStatus, name string, holds bool) error {
 	m.Checks = slices.Clone(m.Checks)
 	m.Checks[i].Healthy = false
 	if m.Checks[i].Weight == 0 && m.Healthy {
-		m.Healthy, m.Reason = false, name+" fails"
+		m.Healthy = false
+		m.Reason = name + " fails"
 	}
 	return nil
 }
@@ -181,7 +182,8 @@ func refreshCondition(m *cluster.MemberStatus, s cluster.Status) {
 
 // stateOf reconstructs a member's agent state from the cluster status.
 func stateOf(m cluster.MemberStatus, s cluster.Status) State {
-	leads, preferred := m.ID == s.Leader.ID, ""
+	leads := m.ID == s.Leader.ID
+	preferred := ""
 	if m.Preempts(s.Leader, !m.HoldDown.IsZero()) {
 		preferred = cluster.Ranks(m.Member, s.Leader)
 	}
@@ -198,12 +200,14 @@ func stateOf(m cluster.MemberStatus, s cluster.Status) State {
 
 // predictHolder predicts the next holder.
 func predictHolder(s cluster.Status) (name, why string, planned bool) {
-	voters, left := 0, []cluster.MemberStatus(nil)
+	voters := 0
+	left := []cluster.MemberStatus(nil)
 	for _, m := range s.Ranked() {
 		if !m.Voter {
 			continue
 		}
-		if voters++; m.Contact <= s.Detect {
+		voters++
+		if m.Contact <= s.Detect {
 			left = append(left, m)
 		}
 	}
@@ -215,7 +219,8 @@ func predictHolder(s cluster.Status) (name, why string, planned bool) {
 		return predictFailover(left[0].Member)
 	}
 	s.Leader = left[i].Member
-	leader, others := stateOf(left[i], s), slices.Delete(slices.Clone(left), i, i+1)
+	leader := stateOf(left[i], s)
+	others := slices.Delete(slices.Clone(left), i, i+1)
 	if leader.fitness() != lease.Ready {
 		what, _ := left[i].Obstacle(s.Detect)
 		return predictSwitchover(leader, s.Leader, what, others)

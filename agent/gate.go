@@ -12,7 +12,8 @@ func (d *decision) noteGate(e GateChecked) {
 	if d.Gate.Armed && e.Err != "" {
 		d.Gate.Breaks++
 	}
-	d.Gate.Armed, d.Gate.Err = e.Err == "", e.Err
+	d.Gate.Armed = e.Err == ""
+	d.Gate.Err = e.Err
 }
 
 // rearm tries to reinstall an inactive gate.

@@ -23,8 +23,9 @@ func (d *decision) graceExpired() bool { return d.inGrace() && !d.now.Before(d.G
 // updateGrace keeps the VIPs and the service for up to Policy.Grace after the lease
 // expires, and carries them over into the next lease.
 func (d *decision) updateGrace() {
-	g, held := &d.Grace, d.Lease.Held
-	if !d.graceAllowed() || !held && d.graceExpired() {
+	g := &d.Grace
+	held := d.Lease.Held
+	if !d.graceAllowed() || (!held && d.graceExpired()) {
 		g.Until = time.Time{}
 		return
 	}
@@ -55,9 +56,10 @@ func (d *decision) updateGrace() {
 // the current term, because a term has at most one leader. A lost carrier does not
 // count, since a restarting switch takes that of every host.
 func (s State) graceAllowed() bool {
-	h, l := s.Hook, s.Lease
+	h := s.Hook
+	l := s.Lease
 	runs := s.Addresses.Complete && h.Wanted == Master && h.Role == Master && s.Move.Stage == Staying
 	healthy := (h.Running || h.Err == "") && s.withWorkingNetwork().fitness() == lease.Ready
 	follows := l.Term <= h.Term+1 || l.RaisedFrom == h.Term
-	return runs && (s.Policy.Grace > 0 && healthy || s.carriesOver()) && !l.Superseded && follows
+	return runs && ((s.Policy.Grace > 0 && healthy) || s.carriesOver()) && !l.Superseded && follows
 }

@@ -47,13 +47,18 @@ type Hook struct {
 // want sets the desired role. term is 0 for roles other than MASTER, except
 // during a service restart.
 func (h *Hook) want(role Role, term uint64) {
-	if h.Wanted, h.WantedTerm = role, term; role == Fault && h.Role == Fault && term == 0 {
+	h.Wanted = role
+	h.WantedTerm = term
+	if role == Fault && h.Role == Fault && term == 0 {
 		h.Term = 0 // a restart that ends early has already run this hook
 	}
 }
 
 // extendTo records that the service keeps running under the lease of a new term.
-func (h *Hook) extendTo(term uint64) { h.Term, h.WantedTerm = term, term }
+func (h *Hook) extendTo(term uint64) {
+	h.Term = term
+	h.WantedTerm = term
+}
 
 // repeat schedules the current role's hook to run again, unless it is running.
 func (h *Hook) repeat() { h.Again = !h.Running }
@@ -106,7 +111,11 @@ func (d *decision) noteUnitsStopped() {
 
 // end records the result of the running hook.
 func (h *Hook) end(e HookDone, now time.Time) {
-	h.Running, h.Err, h.OfUnits, h.Cancelled, h.Took = false, e.Err, e.OfUnits, e.Cancelled, now.Sub(h.Since)
+	h.Running = false
+	h.Err = e.Err
+	h.OfUnits = e.OfUnits
+	h.Cancelled = e.Cancelled
+	h.Took = now.Sub(h.Since)
 	h.proceed()
 }
 
@@ -118,7 +127,8 @@ func (h *Hook) proceed() { h.AtVIPs = false }
 // forgetStopFailure records that the service does not run although its stop has failed.
 func (h *Hook) forgetStopFailure() {
 	if h.stopFailure() != "" {
-		h.Err, h.OfUnits = "", false
+		h.Err = ""
+		h.OfUnits = false
 	}
 }
 
@@ -132,10 +142,13 @@ func (h *Hook) confirmStop(itemsMayRun bool) {
 }
 
 func (d *decision) noteHook(e HookDone) {
-	if d.Hook.Missing = d.Hook.Missing || e.Missing; e.Role != Master && d.Hook.Missing && d.Run.Hooked {
-		e.Err, e.OfUnits = strings.TrimSpace(diag.NoStopHook(string(e.Role))+"\n"+e.Err), false
+	d.Hook.Missing = d.Hook.Missing || e.Missing
+	if e.Role != Master && d.Hook.Missing && d.Run.Hooked {
+		e.Err = strings.TrimSpace(diag.NoStopHook(string(e.Role)) + "\n" + e.Err)
+		e.OfUnits = false
 	}
-	if d.Hook.end(e, d.now); e.Cancelled {
+	d.Hook.end(e, d.now)
+	if e.Cancelled {
 		d.Hook.repeat()
 		return
 	}
@@ -145,7 +158,7 @@ func (d *decision) noteHook(e HookDone) {
 		d.noteStopResult()
 	}
 	switch {
-	case e.Role != Master || !d.Lease.Held && !d.Restart.InProgress():
+	case e.Role != Master || (!d.Lease.Held && !d.Restart.InProgress()):
 	case e.Err != "":
 		d.fail(d.Hook.failure(), d.Policy.HolderChecks)
 	case d.Addresses.Complete && d.Addresses.BindErr == "":
@@ -209,8 +222,13 @@ func (d *decision) startHook() {
 		d.Run.start(d.Policy.Service)
 	}
 	h.Notified = h.LastNotified()
-	h.Previous, h.Role, h.Term, h.Since = h.Role, h.Wanted, h.WantedTerm, d.now
-	h.Running, h.Again, h.Missing = true, false, !d.Policy.hasHook(h.Role)
+	h.Previous = h.Role
+	h.Role = h.Wanted
+	h.Term = h.WantedTerm
+	h.Since = d.now
+	h.Running = true
+	h.Again = false
+	h.Missing = !d.Policy.hasHook(h.Role)
 	h.Reason = d.reason()
 	d.Warmup.end()
 	if skipped {

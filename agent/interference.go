@@ -22,7 +22,10 @@ func (i *Interference) note(what string, now time.Time) {
 	if now.Sub(i.Last) > stablePeriod {
 		i.Times = 0
 	}
-	i.Times, i.Ever, i.Last, i.What = i.Times+1, i.Ever+1, now, what
+	i.Times++
+	i.Ever++
+	i.Last = now
+	i.What = what
 }
 
 // Diagnostics reports repeated interference until five minutes have passed without

@@ -24,7 +24,8 @@ func (l *stageTimer) record(before, after Stage) {
 	if before == after {
 		return
 	}
-	now, done := time.Now(), []Lap(nil)
+	now := time.Now()
+	done := []Lap(nil)
 	if before != Staying {
 		done = append(slices.Clone(l.all()), Lap{before, now.Sub(l.since)})
 	}

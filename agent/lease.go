@@ -20,8 +20,11 @@ type Lease struct {
 // it is eligible.
 func (l Lease) isPinned() bool { return l.Frozen && l.Held }
 
-// markTransferred records that leadership was transferred.
-func (l *Lease) markTransferred() { l.Held, l.Leading = false, false } // until the next LeaseChanged
+// markTransferred records that leadership was transferred, until the next LeaseChanged.
+func (l *Lease) markTransferred() {
+	l.Held = false
+	l.Leading = false
+}
 
 // noteLease records the lease state. In a new term the VIPs may still be bound
 // from the previous one, with the gate closed in between. [decision.hold] then

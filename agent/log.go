@@ -13,7 +13,9 @@ import (
 // logChanges logs one line for each operator-visible change that a step made.
 func (a *Agent) logChanges(before, after State, e Event) {
 	log := a.cfg.Log
-	if was, is := before.Hook, after.Hook; !after.Policy.Bare && (was.Role != is.Role || was.Term != is.Term && !was.Since.Equal(is.Since)) {
+	was := before.Hook
+	is := after.Hook
+	if !after.Policy.Bare && (was.Role != is.Role || (was.Term != is.Term && !was.Since.Equal(is.Since))) {
 		level := zap.InfoLevel
 		if after.Hook.Role == Fault {
 			level = zap.WarnLevel
@@ -106,7 +108,8 @@ func logInterference(log *zap.Logger, i Interference) {
 
 // logMove logs the progress of a switchover.
 func logMove(log *zap.Logger, before, after State) {
-	was, is := before.Move, after.Move
+	was := before.Move
+	is := after.Move
 	switch {
 	case was.Stage == Staying && is.Stage != Staying && is.To == nil:
 		log.Info("stopping without a successor", zap.String("reason", is.Reason))

@@ -71,9 +71,13 @@ func (d *decision) startMove(to *cluster.Member, asked *Request) {
 	m := Move{Stage: Preparing, ID: d.Move.ID, To: to, Reason: problem}
 	switch {
 	case asked != nil:
-		m.Request, m.Reason, m.Cause, m.Hasty = asked.ID, asked.Reason, asked.Cause, asked.Hasty
+		m.Request = asked.ID
+		m.Reason = asked.Reason
+		m.Cause = asked.Cause
+		m.Hasty = asked.Hasty
 	case d.Orders.Stopping:
-		m.Reason, m.Cause = "the holder was stopped", cluster.ByOperator
+		m.Reason = "the holder was stopped"
+		m.Cause = cluster.ByOperator
 	case d.unhealthyReason() != "":
 	case d.Orders.Paused:
 		m.Reason = "the holder was paused"
@@ -168,7 +172,8 @@ func (d *decision) noteWaited(e Waited) {
 // a successor, the VIPs are removed first.
 func (d *decision) stopService() {
 	m := &d.Move
-	m.Stage, m.Role = Hooking, d.roleWithoutLease()
+	m.Stage = Hooking
+	m.Role = d.roleWithoutLease()
 	if d.Policy.StopLast && m.To != nil {
 		m.Stage = Unbinding
 	}
@@ -199,7 +204,8 @@ func (d *decision) advanceMove() {
 	}
 	if m.Stage == Unbinding && d.silenced() {
 		d.want(m.Role, 0) // already done, unless Policy.StopLast is set
-		m.Stage, m.Clean = Moving, d.hasStopped()
+		m.Stage = Moving
+		m.Clean = d.hasStopped()
 		d.transferLease()
 	}
 }
@@ -222,7 +228,7 @@ func (d *decision) abortMoveIfStale() {
 	if m.Stage == Staying || m.Stage == Moving {
 		return
 	}
-	lost := !d.Lease.Leading || m.Term != 0 && (!d.Lease.Held || d.Lease.Term != m.Term)
+	lost := !d.Lease.Leading || (m.Term != 0 && (!d.Lease.Held || d.Lease.Term != m.Term))
 	idle := m.Stage < Draining && m.Request == 0 && !d.isUnfit()
 	if !lost && !idle {
 		return

@@ -42,7 +42,8 @@ func (a *Agent) findSuccessor(ctx context.Context, x FindSuccessor) Found {
 // reason for the switchover.
 func (a *Agent) prepareSuccessor(ctx context.Context, x Prepare) error {
 	if x.Warm {
-		warming, cancel := ctx, context.CancelFunc(func() {})
+		warming := ctx
+		cancel := context.CancelFunc(func() {})
 		if limit := a.State().Policy.PrepareLimit; limit > 0 {
 			warming, cancel = context.WithTimeoutCause(ctx, limit, fmt.Errorf("timed out after %s", limit))
 		}
@@ -83,7 +84,10 @@ func (a *Agent) handOver(ctx context.Context, x HandOver) error {
 }
 
 // The timeout for sending the connection list grows with its length. Shutdown waits for that call.
-const sendConnectionsTimeout, timePerConnection = time.Second, 200 * time.Microsecond
+const (
+	sendConnectionsTimeout = time.Second
+	timePerConnection      = 200 * time.Microsecond
+)
 
 // sendConnections sends the connection list to the new holder, which resets the
 // connections once its service is up; a client that was reset earlier would

@@ -33,7 +33,7 @@ func (d *decision) tolerates(obstacle string, limit time.Duration) bool {
 	n.Faulty = obstacle != "" && limit > 0
 	switch {
 	case !n.Faulty || d.Addresses.Obstacle != "":
-		n.Recovered = n.Recovered || obstacle == "" && n.waits()
+		n.Recovered = n.Recovered || (obstacle == "" && n.waits())
 	case !n.waits():
 		n.Tolerated = d.now.Add(limit)
 		d.do(Wait{For: limit}) // the result wakes the agent, which looks again
@@ -56,7 +56,8 @@ func (n *Network) markRecovered() { n.Recovered = true }
 
 // takeRecovered reports, once, that a fault has ended.
 func (n *Network) takeRecovered() (recovered bool) {
-	recovered, n.Recovered = n.Recovered, false
+	recovered = n.Recovered
+	n.Recovered = false
 	return recovered
 }
 

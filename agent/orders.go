@@ -43,12 +43,12 @@ func (d *decision) notePause(e PauseChanged) {
 // that, and then nobody would hold.
 func (d *decision) updateRelief() {
 	o := &d.Orders
-	o.Unrelieved = o.Paused && (d.Lease.Held || o.Unrelieved && !d.Lease.Replaced)
+	o.Unrelieved = o.Paused && (d.Lease.Held || (o.Unrelieved && !d.Lease.Replaced))
 }
 
 func (d *decision) noteStop(e StopAsked) {
 	o := &d.Orders
-	o.Urgent = o.Urgent || o.Hasty && e.Hasty
+	o.Urgent = o.Urgent || (o.Hasty && e.Hasty)
 	o.Hasty = o.Hasty || e.Hasty
 	o.Resume = e.Resume && (o.Resume || !o.Stopping)
 	o.Stopping = true

@@ -94,7 +94,8 @@ func (a *Agent) bind() Event {
 	}
 	var err error
 	if a.cfg.BeforeBind != nil {
-		if err = a.cfg.BeforeBind(); !a.mayBind() {
+		err = a.cfg.BeforeBind()
+		if !a.mayBind() {
 			return a.lease()
 		}
 	}
@@ -120,7 +121,9 @@ const expiryMargin = 3 * time.Second
 
 // extendExpiry records that a VIP may just have been bound for validFor.
 func (a *Agent) extendExpiry(validFor time.Duration) {
-	if until, known := time.Now().Add(validFor+expiryMargin), a.expiry.Load(); known == nil || until.After(*known) {
+	until := time.Now().Add(validFor + expiryMargin)
+	known := a.expiry.Load()
+	if known == nil || until.After(*known) {
 		a.expiry.Store(&until)
 	}
 }
@@ -134,8 +137,9 @@ func (a *Agent) logAnnounceError(err error) {
 // mayBind rechecks the lease: since the last step it may have expired, or
 // another member may have become leader.
 func (a *Agent) mayBind() bool {
-	s, l := a.State(), a.cfg.Election.Lease()
-	return l.Term == s.Lease.Term && (l.Held || s.inGrace() && !l.Superseded)
+	s := a.State()
+	l := a.cfg.Election.Lease()
+	return l.Term == s.Lease.Term && (l.Held || (s.inGrace() && !l.Superseded))
 }
 
 // wait sleeps, then reports [Waited], unless ctx is done first.

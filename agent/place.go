@@ -13,7 +13,7 @@ type Place interface {
 // hasReachedVIPs reports whether this term's start has come as far as the VIPs.
 func (s State) hasReachedVIPs() bool {
 	h := s.Hook
-	return h.Role == Master && h.Term == s.Lease.Term && h.AtVIPs || s.hasStarted()
+	return (h.Role == Master && h.Term == s.Lease.Term && h.AtVIPs) || s.hasStarted()
 }
 
 // placeVIPs lets the units' jobs go on once the VIPs are bound for a start, or removed for a stop.
@@ -22,7 +22,8 @@ func (d *decision) placeVIPs() {
 		return
 	}
 	if d.Hook.Role != Master {
-		if d.unbind(); !d.silenced() {
+		d.unbind()
+		if !d.silenced() {
 			return
 		}
 	} else if d.serves() && d.mayStartUnits() {

@@ -44,5 +44,6 @@ func (d *decision) notePreempted(e Preempted) {
 	if e.Err != nil {
 		wait = preemptRetryInterval
 	}
-	d.Preemption.Asking, d.Preemption.NotBefore = false, d.now.Add(wait)
+	d.Preemption.Asking = false
+	d.Preemption.NotBefore = d.now.Add(wait)
 }

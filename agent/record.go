@@ -94,7 +94,7 @@ func (a *Agent) runFence(ctx context.Context, x RunFence) {
 	a.background.Go(func() {
 		defer cancel(nil)
 		err := a.cfg.Hooks.Fence(fencing, x.Previous, x.Term, x.Reason)
-		void := err != nil && fencing.Err() != nil || dirty.IsVoid(err)
+		void := (err != nil && fencing.Err() != nil) || dirty.IsVoid(err)
 		a.Report(Fenced{Term: x.Term, Err: hint.Text(err), Void: void, Needed: errors.Is(err, dirty.ErrNeeded)})
 	})
 }

@@ -36,14 +36,17 @@ func (d *decision) recordRelease() {
 	r := &d.Release
 	idle := d.Lease.Leading && d.Search.Alone && d.Move.Stage == Staying && d.fitness() == lease.Unable && !d.Fencing.Claiming
 	if idle && d.Policy.Fence && d.owesRelease() && d.hasStopped() && !r.Running && (!r.Failed || d.retry) {
-		r.Running, r.Void = true, r.Term
+		r.Running = true
+		r.Void = r.Term
 		d.do(RecordRelease{r.Term})
 	}
 }
 
 func (d *decision) noteReleaseRecorded(e ReleaseRecorded) {
 	r := &d.Release
-	if r.Running, r.Failed = false, e.Err != ""; !r.Failed {
+	r.Running = false
+	r.Failed = e.Err != ""
+	if !r.Failed {
 		r.Recorded = max(r.Recorded, e.Term)
 	}
 }
@@ -54,7 +57,8 @@ func (r *Release) handOver(term uint64) { r.Recorded = term }
 // revoke records that the cluster counts this host as the holder of term again.
 func (r *Release) revoke(term uint64) {
 	if r.Void == term {
-		r.Void, r.Recorded = 0, 0
+		r.Void = 0
+		r.Recorded = 0
 	}
 }
 

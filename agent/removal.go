@@ -51,7 +51,8 @@ func (d *decision) advanceRemoval() {
 // answerRemoval answers the pending request, if any.
 func (d *decision) answerRemoval(r Reply) {
 	if d.Removal.Request != 0 {
-		r.Request, d.Removal.Request = d.Removal.Request, 0
+		r.Request = d.Removal.Request
+		d.Removal.Request = 0
 		d.do(r)
 	}
 }

@@ -33,7 +33,7 @@ func (d *decision) noteRaisedTerm(was Lease) {
 // the inherited one, so that takes a tick.
 func (d *decision) updateRestart() {
 	l := d.Lease
-	if l.Held && l.Term > d.Restart.Term && !l.Ending && d.retry || !l.Held && !d.inGrace() {
+	if (l.Held && l.Term > d.Restart.Term && !l.Ending && d.retry) || (!l.Held && !d.inGrace()) {
 		d.Restart = Restart{}
 	}
 }

@@ -60,7 +60,10 @@ func (r *Run) start(service bool) {
 }
 
 func (r *Run) set(service dirty.State) {
-	r.Service, r.Failure, r.Retry, r.Pause = service, "", time.Time{}, 0
+	r.Service = service
+	r.Failure = ""
+	r.Retry = time.Time{}
+	r.Pause = 0
 	r.Hooked = r.Hooked && service == dirty.MayRun
 }
 
@@ -92,10 +95,12 @@ func (d *decision) noteStopResult() {
 
 func (d *decision) noteObserved(e Observed) {
 	r := &d.Run
-	if r.Items = e.Items; e.Inherited && d.Policy.Service {
+	r.Items = e.Items
+	if e.Inherited && d.Policy.Service {
 		d.inherit(e.Hooked)
 	}
-	r.Left, r.Awaited = e.Inherited && !d.Policy.Service, e.Awaited
+	r.Left = e.Inherited && !d.Policy.Service
+	r.Awaited = e.Awaited
 	if h := d.Hook; e.Recovered && h.Role == Master && h.OfUnits && d.serves() && d.Move.Stage == Staying {
 		d.Hook.repeat() // adopts it, and starts the rest
 	}
@@ -109,7 +114,8 @@ func (d *decision) inherit(hooked bool) {
 	r := &d.Run
 	skipped := hooked && r.Service == dirty.Stopped && !r.Verified
 	if r.Service == dirty.Unknown || skipped {
-		r.Service, r.Failure = dirty.MayRun, d.Hook.ownStopFailure()
+		r.Service = dirty.MayRun
+		r.Failure = d.Hook.ownStopFailure()
 		if (r.Failure != "" || skipped) && !d.Orders.Stopping {
 			r.Failure = "" // that hook may have failed long ago, when nobody waited for it
 			d.Hook.repeat()
@@ -151,8 +157,10 @@ func (d *decision) noteConfirmed(e StopConfirmed) {
 
 // noteRemoved takes the result of a stop that the caller of [Agent.RemoveService] has run.
 func (d *decision) noteRemoved(e ServiceRemoved) {
-	if d.Run.set(dirty.Stopped); e.Err != "" {
-		d.Run.Service, d.Run.Failure = dirty.MayRun, e.Err
+	d.Run.set(dirty.Stopped)
+	if e.Err != "" {
+		d.Run.Service = dirty.MayRun
+		d.Run.Failure = e.Err
 	}
 	d.endService()
 	d.do(Reply{Request: e.Request})
@@ -162,10 +170,19 @@ func (d *decision) noteRemoved(e ServiceRemoved) {
 func (d *decision) reportRun() {
 	x := SetRun{Report: dirty.Report{Items: d.Run.Items}}
 	if p := d.Policy; p.Service {
-		x.Term, x.Service, x.Failure, x.Listed = d.Release.Term, d.Run.Service, d.Run.Failure, strings.Fields(p.Items)
-		x.Marked, x.Serves, x.Exclusive, x.Permit = d.Clearance.Marked, d.wantsToServe() || d.inGrace(), p.Exclusive, d.mayStart()
-		x.Fenced, x.Lingers, x.Presumed = p.Fence, p.Grace > 0, d.Run.Presumed && d.Run.Service == dirty.MayRun
-		x.Hooked, x.Verified = d.Run.Hooked || x.Marked && p.startsByHook(), d.Run.Verified
+		x.Term = d.Release.Term
+		x.Service = d.Run.Service
+		x.Failure = d.Run.Failure
+		x.Listed = strings.Fields(p.Items)
+		x.Marked = d.Clearance.Marked
+		x.Serves = d.wantsToServe() || d.inGrace()
+		x.Exclusive = p.Exclusive
+		x.Permit = d.mayStart()
+		x.Fenced = p.Fence
+		x.Lingers = p.Grace > 0
+		x.Presumed = d.Run.Presumed && d.Run.Service == dirty.MayRun
+		x.Hooked = d.Run.Hooked || (x.Marked && p.startsByHook())
+		x.Verified = d.Run.Verified
 	}
 	if len(x.Items) == 0 {
 		x.Items = nil
@@ -180,7 +197,8 @@ func (d *decision) reportRun() {
 		}
 		return true
 	})
-	if d.Run.Told = x; first < 0 {
+	d.Run.Told = x
+	if first < 0 {
 		first = len(d.actions)
 	}
 	d.actions = slices.Insert(d.actions, first, Action(x))

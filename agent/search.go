@@ -27,7 +27,10 @@ func (s *Search) restart() { s.Alone = false }
 func (s *Search) markAlone() { s.Alone = true }
 
 // end records that a successor was found or is not needed.
-func (s *Search) end() { s.Request, s.Alone = nil, false }
+func (s *Search) end() {
+	s.Request = nil
+	s.Alone = false
+}
 
 // postpone delays the search until the next tick.
 func (s *Search) postpone() { s.Refused = true }
@@ -60,13 +63,14 @@ func (d *decision) refuseTransfer(err error) {
 // next one waits for a tick or a change of conditions.
 func (d *decision) seekSuccessor() {
 	s := &d.Search
-	if s.Running || (s.Alone || s.Refused) && !d.retry && s.Request == nil {
+	if s.Running || ((s.Alone || s.Refused) && !d.retry && s.Request == nil) {
 		return
 	}
 	s.Running = true
 	f := FindSuccessor{Least: d.minSuccessorFitness()}
 	if s.Request != nil {
-		f.Request, f.Target = s.Request.ID, s.Request.Target
+		f.Request = s.Request.ID
+		f.Target = s.Request.Target
 	}
 	d.do(f)
 }

@@ -84,8 +84,12 @@ func (s *Service) endChecks() { s.Checking = false }
 
 // noteStart records that the MASTER hook has finished.
 func (d *decision) noteStart(failed bool) {
-	s, checked := &d.Service, d.Policy.HolderChecks
-	s.Up, s.Since, s.Counted, s.Drill = !checked, d.now, false, false
+	s := &d.Service
+	checked := d.Policy.HolderChecks
+	s.Up = !checked
+	s.Since = d.now
+	s.Counted = false
+	s.Drill = false
 	s.Failed = checked && (s.Failed || failed)
 }
 
@@ -100,14 +104,20 @@ func (d *decision) noteService(v ServiceVerdict) {
 	case !s.Checking || v.ID != s.ID:
 	case v.Up && !s.Up:
 		recovered := s.Failure != ""
-		s.Up, s.Since, s.Failure, s.Failed = true, d.now, "", false
+		s.Up = true
+		s.Since = d.now
+		s.Failure = ""
+		s.Failed = false
 		if recovered {
 			d.endBackoff()
 		}
-	case v.Failure != "" && (s.Failure == "" || s.Drill && !v.Drill):
-		s.Up, s.Failure, s.Drill = false, d.Policy.describeFailure(v.Failure), v.Drill
+	case v.Failure != "" && (s.Failure == "" || (s.Drill && !v.Drill)):
+		s.Up = false
+		s.Failure = d.Policy.describeFailure(v.Failure)
+		s.Drill = v.Drill
 		d.failService(s.Failure, !v.Drill && !s.Counted)
-		s.Failed, s.Counted = s.Failed || !v.Drill, s.Counted || !v.Drill
+		s.Failed = s.Failed || !v.Drill
+		s.Counted = s.Counted || !v.Drill
 	case v.Failure != "" && v.Drill == s.Drill:
 		present := d.Policy.describeFailure(v.Failure)
 		d.Backoff.reword(s.Failure, present)
@@ -119,7 +129,9 @@ func (d *decision) noteService(v ServiceVerdict) {
 // all of them.
 func (d *decision) clearServiceResults() {
 	s := &d.Service
-	s.Up, s.Failure, s.Failed = true, "", false
+	s.Up = true
+	s.Failure = ""
+	s.Failed = false
 	if d.Backoff.Service {
 		d.Backoff.expire(d.now)
 	}
@@ -139,7 +151,10 @@ func (d *decision) retryService() {
 	}
 }
 
-func (d *decision) restartService() { d.Service.Restarting, d.Service.Restarted = true, d.now }
+func (d *decision) restartService() {
+	d.Service.Restarting = true
+	d.Service.Restarted = d.now
+}
 
 // restartWithoutVIPs removes the VIPs before a reload stops an item that they depend on. The next start binds them at
 // their place.
@@ -170,10 +185,12 @@ func (d *decision) superviseService() {
 	s.Restarting = s.Restarting && serves
 	switch wanted := d.Policy.HolderChecks && serves && d.hasStarted() && d.Hook.settled(); {
 	case wanted && !s.Checking:
-		s.Checking, s.ID = true, s.ID+1
+		s.Checking = true
+		s.ID++
 		d.do(StartChecks{ID: s.ID, Started: d.Hook.Since.Add(d.Hook.Took), Up: s.Up})
 	case !wanted && s.Checking:
-		s.Checking, s.Failure = false, ""
+		s.Checking = false
+		s.Failure = ""
 		d.actions = slices.Insert(d.actions, 0, Action(StopChecks{}))
 	case !wanted && !d.Restart.InProgress():
 		s.Failure = "" // the result of the previous process, whose checks this one has not continued
@@ -196,7 +213,8 @@ func (c *holderChecks) wait() {
 
 func (a *Agent) startChecks(ctx context.Context, x StartChecks) {
 	ctx, stop := context.WithCancel(ctx)
-	before, checks := a.checks, &holderChecks{stop, make(chan struct{})}
+	before := a.checks
+	checks := &holderChecks{stop, make(chan struct{})}
 	a.checks = checks
 	a.background.Go(func() {
 		defer close(checks.ended)

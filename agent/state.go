@@ -79,7 +79,10 @@ func (d *decision) notePolicy(e PolicyChanged) {
 func (p Policy) hasHook(role Role) bool { return !strings.Contains(p.Unhooked, string(role)) }
 
 // dropService anticipates the policy of a group without a service.
-func (d *decision) dropService() { d.Policy.Service, d.Policy.Fence = false, false }
+func (d *decision) dropService() {
+	d.Policy.Service = false
+	d.Policy.Fence = false
+}
 
 // State is the agent's entire decision state. It is a value: [Step] returns a
 // new State. Each part has its own file, and only code in that file assigns to

@@ -161,7 +161,9 @@ func (d *decision) reconcile() {
 }
 
 // mustHandOver reports whether this host is the leader and should hand over.
-func (s State) mustHandOver() bool { return s.Search.Request != nil && s.Lease.Leading || s.isUnfit() }
+func (s State) mustHandOver() bool {
+	return (s.Search.Request != nil && s.Lease.Leading) || s.isUnfit()
+}
 
 // isUnfit reports whether this host is the leader but is stopping, ineligible
 // or unhealthy. In a frozen cluster an unhealthy holder stays as long as it is

@@ -18,8 +18,8 @@ func (s State) tenure() cluster.Tenure {
 	}
 	if t.Held {
 		t.Started = s.hasStarted()
-		t.Up = s.isUp() || t.Started && s.Service.Drill // a drill only fails the check
-		t.Up = t.Up && s.Addresses.Obstacle == ""       // as without a carrier
+		t.Up = s.isUp() || (t.Started && s.Service.Drill) // a drill only fails the check
+		t.Up = t.Up && s.Addresses.Obstacle == ""         // as without a carrier
 	}
 	if !t.Up {
 		t.Why, t.Planned = s.interruption()

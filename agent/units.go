@@ -25,8 +25,11 @@ func (noUnits) Stop(context.Context) error { return nil }
 
 // runHook changes the role of the service in the background, once the holder checks have ended.
 func (a *Agent) runHook(ctx context.Context, x RunHook) {
-	checks, s, units := a.checks, a.State(), a.cfg.Units
-	if a.proceed = make(chan struct{}); s.Policy.VIPLater {
+	checks := a.checks
+	s := a.State()
+	units := a.cfg.Units
+	a.proceed = make(chan struct{})
+	if s.Policy.VIPLater {
 		units = placedUnits{units, a.cfg.Place, a, a.proceed}
 	}
 	starting, cancel := context.WithCancel(ctx)

@@ -57,7 +57,8 @@ func (d *decision) warmUp() {
 	if d.scriptRunning() || d.inGrace() {
 		return
 	}
-	w.Running, w.Until = true, d.now.Add(d.Policy.DrainTime+warmupLifetime)
+	w.Running = true
+	w.Until = d.now.Add(d.Policy.DrainTime + warmupLifetime)
 	d.do(RunPrepare{Request: w.Request, Reason: "the holder is about to hand over to this host"})
 }
 
@@ -78,7 +79,8 @@ func (s State) checkCanTakeOver() error {
 
 func (d *decision) notePrepareDone(e PrepareDone) {
 	w := &d.Warmup
-	w.Request, w.Running = 0, false
+	w.Request = 0
+	w.Running = false
 	d.do(Reply{Request: e.Request, Err: e.Err})
 	if !w.Until.IsZero() { // no hook has begun meanwhile
 		w.Until = d.now.Add(d.Policy.DrainTime + warmupLifetime)
@@ -89,7 +91,7 @@ func (d *decision) notePrepareDone(e PrepareDone) {
 // rerunning the hook for the current role.
 func (d *decision) expireWarmup() {
 	w := &d.Warmup
-	if w.Until.IsZero() || w.Request != 0 || d.now.Before(w.Until) && !d.Run.Awaited {
+	if w.Until.IsZero() || w.Request != 0 || (d.now.Before(w.Until) && !d.Run.Awaited) {
 		return
 	}
 	w.end()

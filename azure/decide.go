@@ -140,7 +140,7 @@ func (v View) self() Host {
 // asks only once it is drained.
 func (d decision) wantsLock(h Host) bool {
 	return !h.Leads && slices.ContainsFunc(d.known, func(e Event) bool {
-		return e.affects(h) && (e.Started || !e.Distant && !e.Others && (h.Turn || !d.Undrained))
+		return e.affects(h) && (e.Started || (!e.Distant && !e.Others && (h.Turn || !d.Undrained)))
 	})
 }
 
@@ -188,7 +188,7 @@ func (v View) all() []Event {
 	known := slices.Clone(v.Read)
 	for _, h := range v.Hosts {
 		for _, e := range h.Events {
-			if h.Self || contains(known, e.ID) || !h.Heard && !e.affects(h) {
+			if h.Self || contains(known, e.ID) || (!h.Heard && !e.affects(h)) {
 				continue
 			}
 			if !h.Heard {

@@ -22,7 +22,7 @@ func badAddressHint(text string) string {
 	if _, err := netip.ParseAddrPort(text); err == nil {
 		return "write the address without a port"
 	}
-	if strings.ContainsFunc(text, func(c rune) bool { return c >= 'g' && c <= 'z' || c >= 'G' && c <= 'Z' }) {
+	if strings.ContainsFunc(text, func(c rune) bool { return (c >= 'g' && c <= 'z') || (c >= 'G' && c <= 'Z') }) {
 		return "write the address itself; names are not looked up, because an election must not wait for DNS"
 	}
 	return form

@@ -32,14 +32,17 @@ func (e *expander) copy(n *yaml.Node) *yaml.Node {
 	if n.Kind == yaml.AliasNode {
 		return e.resolve(n)
 	}
-	if e.values, e.bytes = e.values+1, e.bytes+len(n.Value); e.outermost != nil && (e.values > maxValues || e.bytes > maxSize) {
+	e.values++
+	e.bytes += len(n.Value)
+	if e.outermost != nil && (e.values > maxValues || e.bytes > maxSize) {
 		e.fail(e.outermost, "use fewer aliases, or move some groups to another instance",
 			"with the alias *%s expanded, the file has more than %d values or %d MiB", e.outermost.Value, maxValues, maxSize>>20)
 	} else if e.values > maxValues {
 		e.fail(n, "is this the right file?", "the file has more than %d values", maxValues)
 	}
 	own := *n
-	own.Anchor, own.Content = "", nil
+	own.Anchor = ""
+	own.Content = nil
 	e.open[n] = true
 	defer delete(e.open, n)
 	for _, child := range n.Content {
@@ -65,7 +68,8 @@ func (e *expander) resolve(alias *yaml.Node) *yaml.Node {
 		defer func() { e.outermost = nil }()
 	}
 	n := e.copy(alias.Alias)
-	n.Line, n.Column = alias.Line, alias.Column
+	n.Line = alias.Line
+	n.Column = alias.Column
 	return n
 }
 
@@ -73,7 +77,9 @@ func (e *expander) resolve(alias *yaml.Node) *yaml.Node {
 func (e *expander) merge(m *yaml.Node) {
 	var own, sources []*yaml.Node
 	for i := 0; i+1 < len(m.Content); i += 2 {
-		switch k, v := m.Content[i], m.Content[i+1]; {
+		k := m.Content[i]
+		v := m.Content[i+1]
+		switch {
 		case k.Tag != mergeTag:
 			own = append(own, k, v)
 		case v.Kind == yaml.SequenceNode:

@@ -21,10 +21,12 @@ func (p parser) checkCharacters() bool {
 	}
 	reported := make(map[rune]bool)
 	for i, line := range p.lines {
-		column, comment, last := 0, false, ' '
+		column := 0
+		comment := false
+		last := ' '
 		for offset, c := range line {
 			column++
-			comment = comment || c == '#' && (last == ' ' || last == '\t')
+			comment = comment || (c == '#' && (last == ' ' || last == '\t'))
 			last = c
 			if message, advice := badCharacter(c, line[offset:], comment); message != "" && !reported[c] {
 				p.refuseAt(position{i + 1, column}, advice, "%s", message)
@@ -95,7 +97,8 @@ var (
 // that is not ASCII belongs to that text.
 func firstLookalike(line string, number int) (lookalike, bool) {
 	var quote rune
-	column, last := 0, ' '
+	column := 0
+	last := ' '
 	for offset, c := range line {
 		column++
 		ascii, similar := hint.Lookalike(c)
@@ -109,7 +112,8 @@ func firstLookalike(line string, number int) (lookalike, bool) {
 		case c == '#' && (last == ' ' || last == '\t'):
 			return lookalike{}, false
 		case similar && (last <= unicode.MaxASCII || !unicode.IsLetter(last)):
-			before, after := line[:offset], line[offset+utf8.RuneLen(c):]
+			before := line[:offset]
+			after := line[offset+utf8.RuneLen(c):]
 			quotesValue := slices.Contains([]rune{'"', '\''}, ascii) && valueStart.MatchString(before)
 			beginsOption := ascii == '-' && commandLine.MatchString(before) && after != "" && after[0] != ' '
 			beginsComment := ascii == '#' && last == ' '

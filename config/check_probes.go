@@ -19,7 +19,8 @@ import (
 // examines.
 func (r *reader) probeOfCheck(m mapping) (probe health.Probe, hostValue value) {
 	kind := r.kind(m)
-	v, name := m.get(kind), m.get("user")
+	v := m.get(kind)
+	name := m.get("user")
 	user := program.User{Name: r.user(name)}
 	if kind != "script" && kind != "" && name.node != nil {
 		r.refuse(name, "remove it: vipd runs this check itself, without starting a program", "has no effect without script")
@@ -48,7 +49,8 @@ func (r *reader) kind(m mapping) string {
 	kinds := []string{"script", "http", "tcp", "unit", "process", "link", "file"}
 	given := slices.DeleteFunc(slices.Clone(kinds), func(kind string) bool { return m.get(kind).node == nil })
 	slices.SortFunc(given, func(a, b string) int {
-		first, second := m.get(a).key, m.get(b).key
+		first := m.get(a).key
+		second := m.get(b).key
 		return cmp.Or(cmp.Compare(first.line, second.line), cmp.Compare(first.column, second.column))
 	})
 	switch {
@@ -123,7 +125,7 @@ func cutUnitType(unit string) (name, kind string) {
 }
 
 func notInUnit(c rune) bool {
-	return !(c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || strings.ContainsRune(`:-_.\@`, c))
+	return !((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || strings.ContainsRune(`:-_.\@`, c))
 }
 
 // process reads the name of a process, or the path of its PID file.

@@ -8,7 +8,10 @@ import (
 
 // maxRiseFall is the maximum rise and fall, and [maxWeight] the maximum weight,
 // as in keepalived.conf(5).
-const maxRiseFall, maxWeight = 100, 253
+const (
+	maxRiseFall = 100
+	maxWeight   = 253
+)
 
 // defaultStartPeriod is the default of start_period. Many services do not listen yet when `systemctl start`
 // returns, and without a start period the first check would fail on one host after the other.
@@ -16,7 +19,8 @@ const defaultStartPeriod = 10 * time.Second
 
 func (r *reader) checks(v value, c *Config) {
 	// A process takes milliseconds to start. With shorter times a check would always fail.
-	intervals, timeouts := durationRange{50 * time.Millisecond, time.Hour}, durationRange{10 * time.Millisecond, time.Hour}
+	intervals := durationRange{50 * time.Millisecond, time.Hour}
+	timeouts := durationRange{10 * time.Millisecond, time.Hour}
 	seen := make(map[string]string)
 	for _, item := range r.list(v) {
 		m := r.mapping(item)
@@ -47,7 +51,8 @@ func (r *reader) checks(v value, c *Config) {
 
 // exclusive reads whether a check is meant to pass on one host only.
 func (r *reader) exclusive(v value, check *health.Check) {
-	switch check.Exclusive = r.boolean(v, false); {
+	check.Exclusive = r.boolean(v, false)
+	switch {
 	case check.Exclusive && check.Holder:
 		r.refuse(v, "remove when", "cannot be combined with when: holder, because the check decides which host holds")
 	case check.Exclusive && check.Weight != 0:
@@ -57,7 +62,8 @@ func (r *reader) exclusive(v value, check *health.Check) {
 
 // when reads a check's "when" key and the keys that depend on it.
 func (r *reader) when(m mapping, check *health.Check) {
-	when, period := m.get("when"), m.get("start_period")
+	when := m.get("when")
+	period := m.get("start_period")
 	problems := len(r.problems)
 	check.Holder = r.choice(when, "always", "holder") == "holder"
 	switch {

@@ -30,11 +30,14 @@ func (r *reader) cloud(v value, c *Config) {
 		Interval: r.duration(m.get("interval"), 30*time.Second, durationRange{100 * time.Millisecond, time.Hour}),
 		Timeout:  r.duration(m.get("timeout"), 2*time.Minute, durationRange{time.Second, time.Hour}),
 	}
-	switch script, aws := m.get("script"), m.get("aws"); {
+	script := m.get("script")
+	aws := m.get("aws")
+	switch {
 	case script.node != nil && aws.node != nil:
 		r.refuse(value{path: aws.path, at: aws.key}, "remove one of them", "a group has either script or aws")
 	case script.node != nil:
-		c.Cloud.Script.Command, r.places.cloud = r.command(script), firstWord(script)
+		c.Cloud.Script.Command = r.command(script)
+		r.places.cloud = firstWord(script)
 	case aws.node != nil:
 		c.Cloud.AWS = r.aws(r.mapping(aws), c)
 	case len(m.values) == len(v.node.Content)/2: // otherwise a misspelled key has been reported
@@ -94,7 +97,7 @@ func (r *reader) refusesElasticIP(v value, a *aws, c *Config) bool {
 // routeTables reads the IDs of the route tables.
 func (r *reader) routeTables(v value) (ids []string) {
 	items := r.list(v)
-	if items != nil && len(items) == 0 || len(items) > maxRouteTables {
+	if (items != nil && len(items) == 0) || len(items) > maxRouteTables {
 		r.refuse(v, fmt.Sprintf("list 1 to %d tables", maxRouteTables), "there are %d route tables", len(items))
 		return nil
 	}
@@ -121,7 +124,7 @@ func (r *reader) matching(v value, form string) string {
 // endpoint reads the URL of an API. The messages do not quote it, since a rejected one may contain a secret.
 func (r *reader) endpoint(v value) string {
 	text, ok := r.text(v)
-	if u, err := url.Parse(text); ok && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || strings.ContainsAny(text, "@?#")) {
+	if u, err := url.Parse(text); ok && (err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || strings.ContainsAny(text, "@?#")) {
 		r.refuse(v, "write, for example, "+keyAt(v.path).assignment(), "is not an HTTP URL without a user and a query")
 		return ""
 	}

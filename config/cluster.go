@@ -9,7 +9,10 @@ import (
 )
 
 // The minimum and maximum number of hosts for automatic bootstrap.
-const minExpected, maxExpected = 2, 32
+const (
+	minExpected = 2
+	maxExpected = 32
+)
 
 // cluster reads the settings for automatic bootstrap. node.address and the VIPs
 // must have been read first.

@@ -280,7 +280,8 @@ func parse(file string, data []byte, hostname string) (*Config, error) {
 	if err := sortedErrors(r.problems); err != nil {
 		return nil, err
 	}
-	c.source, c.places = r.source, r.places
+	c.source = r.source
+	c.places = r.places
 	if err := c.CheckPair(c.Witness.pairMode()); err != nil {
 		return nil, err
 	}
@@ -311,7 +312,8 @@ func (r *reader) file(m mapping, c *Config, hostname string) {
 	r.section(r.mapping(m.get("azure")), c)
 	r.log(r.mapping(m.get("log")), c)
 	c.DataDir = r.path(m.get("data_dir"), defaultDataDir(c.Name))
-	r.places.dataDir, r.places.socket = m.get("data_dir"), m.get("socket")
+	r.places.dataDir = m.get("data_dir")
+	r.places.socket = m.get("socket")
 	c.Socket = r.socket(m.get("socket"), DefaultSocket(c.Name))
 	c.VIP.Instance = c.Socket
 	if c.VIP.Relay != nil {

@@ -5,7 +5,8 @@ import "time"
 // WithDetect returns a copy of c and its groups with another detect.
 func (c *Config) WithDetect(detect time.Duration) *Config {
 	next := *c
-	next.Detect, next.Groups = detect, nil
+	next.Detect = detect
+	next.Groups = nil
 	if c.VIP.Relay != nil {
 		next.VIP.Relay = new(*c.VIP.Relay)
 		next.VIP.Relay.Valid = detect

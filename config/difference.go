@@ -31,9 +31,12 @@ type Change struct {
 // inherited and default settings are omitted.
 func Difference(before, after *Config) []Change {
 	var changes []Change
-	was, is := before.settings(), after.settings()
-	wasByKey, isByKey := byKey(was), byKey(is)
-	wasInherited, isInherited := sync.OnceValue(before.inheritedSettings), sync.OnceValue(after.inheritedSettings)
+	was := before.settings()
+	is := after.settings()
+	wasByKey := byKey(was)
+	isByKey := byKey(is)
+	wasInherited := sync.OnceValue(before.inheritedSettings)
+	isInherited := sync.OnceValue(after.inheritedSettings)
 	for _, s := range was {
 		if to, known := isByKey[s.key]; (to.text != s.text || to.secret != s.secret) && (known || !s.isIn(wasInherited())) {
 			changes = append(changes, Change{Key: s.key, From: s.text, To: to.text, restart: to.restart}) // a group that goes needs no restart
@@ -120,7 +123,8 @@ func (c *Config) settings() []setting {
 // path.
 func (c *Config) ofGroup(all []setting) []setting {
 	path := "groups." + c.Group
-	own, keys := []setting{{key: path, text: "a group"}}, keysOfGroup()
+	own := []setting{{key: path, text: "a group"}}
+	keys := keysOfGroup()
 	for _, s := range all {
 		if s.key == "node.priority" {
 			own = append(own, setting{key: path + ".priority", text: s.text, restart: s.restart})
@@ -250,7 +254,8 @@ func probeText(p health.Probe) string {
 	var more []detail
 	switch p := p.(type) {
 	case health.Script:
-		text, more = commandText(p.Command), []detail{{"user", p.User.Name}}
+		text = commandText(p.Command)
+		more = []detail{{"user", p.User.Name}}
 	case health.HTTP:
 		text = "GET " + p.URL // with the query, so that a reload notices a change to it
 		more = []detail{

@@ -77,7 +77,8 @@ func (r *reader) fencing(v value, c *Config) {
 		r.fenceTarget(t, d, at, machines)
 	}
 	at.targets.at = at.targets.key
-	c.Hooks.Agent, r.places.fencing = d, at
+	c.Hooks.Agent = d
+	r.places.fencing = at
 }
 
 // fenceAgent returns the path of an agent that is given by its name or its path.
@@ -95,7 +96,8 @@ func (r *reader) fenceAgent(v value) string {
 
 // fenceTarget adds one host's target to d. machines has the first host with each identity so far.
 func (r *reader) fenceTarget(t fenceEntry, d *fence.Device, at fencingPlaces, machines map[string]string) {
-	key, before := value{path: t.path, at: t.key}, len(r.problems)
+	key := value{path: t.path, at: t.key}
+	before := len(r.problems)
 	if !isName(t.name) {
 		r.refuse(key, "write the member's name, as in node.name", "is not the name of a host")
 		return
@@ -117,14 +119,16 @@ func (r *reader) fenceTarget(t fenceEntry, d *fence.Device, at fencingPlaces, ma
 		machines[identity] = t.name
 	}
 	places.target = key
-	d.Targets[t.name], at.settings[t.name] = s, places
+	d.Targets[t.name] = s
+	at.settings[t.name] = places
 }
 
 // fenceSettings reads parameters and the path of a file with more. No message has a value in it.
 func (r *reader) fenceSettings(entries []fenceEntry, file value) (s fence.Settings, at settingsPlaces) {
 	set := make(map[string]bool)
 	for _, e := range entries {
-		p, key := fence.Param{Name: e.name, Value: e.node.Value}, value{path: e.path, at: e.key}
+		p := fence.Param{Name: e.name, Value: e.node.Value}
+		key := value{path: e.path, at: e.key}
 		switch err := cmp.Or(fence.CheckName(p.Name), p.CheckValue()); {
 		case err != nil:
 			r.refuse(key, hint.Of(err), "%v", err)
@@ -134,12 +138,14 @@ func (r *reader) fenceSettings(entries []fenceEntry, file value) (s fence.Settin
 			r.refuse(key, "keep one of them", "is set already, under another name")
 		default:
 			set[p.Canonical()] = true
-			s.Params, at.params = append(s.Params, p), append(at.params, key)
+			s.Params = append(s.Params, p)
+			at.params = append(at.params, key)
 		}
 	}
 	slices.SortFunc(at.params, func(a, b value) int { return cmp.Compare(a.path, b.path) })
 	slices.SortFunc(s.Params, func(a, b fence.Param) int { return cmp.Compare(a.Name, b.Name) })
-	at.file, s.File = file, r.paramsPath(file)
+	at.file = file
+	s.File = r.paramsPath(file)
 	return s, at
 }
 
@@ -179,7 +185,8 @@ func (r *reader) fenceEntries(v value, example string) (entries []fenceEntry) {
 			r.refuse(value{path: e.path, at: e.key}, "keep one of them", "is a duplicate")
 			continue
 		}
-		entries, seen[e.name] = append(entries, e), true
+		entries = append(entries, e)
+		seen[e.name] = true
 	}
 	return entries
 }
@@ -214,7 +221,8 @@ func fenceSetting(key string, s fence.Settings) setting {
 	var words, secrets []string
 	for _, p := range s.Params {
 		if !fence.IsPublic(p.Name) {
-			secrets, p.Value = append(secrets, p.Value), fence.Hidden
+			secrets = append(secrets, p.Value)
+			p.Value = fence.Hidden
 		}
 		words = append(words, p.Name+"="+p.Value)
 	}

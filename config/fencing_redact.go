@@ -54,11 +54,13 @@ var (
 // maskFencing returns the lines for excerpts. In the key fencing, each ends before the first value that may be secret.
 // That goes by the indentation, since the file may not be valid YAML.
 func maskFencing(lines []string) []string {
-	shown, section := slices.Clone(lines), -1 // the indentation of the key that the line is in
+	shown := slices.Clone(lines)
+	section := -1 // the indentation of the key that the line is in
 	for i, line := range lines {
 		text := strings.TrimLeft(line, " \t")
 		if indent := len(line) - len(text); text != "" && text[0] != '#' && (section < 0 || indent <= section) {
-			if section = -1; fencingKey.MatchString(line) {
+			section = -1
+			if fencingKey.MatchString(line) {
 				section = indent
 			}
 		}

@@ -63,7 +63,8 @@ func (r groups) validName(v value, name string) bool {
 
 // group reads one group.
 func (r groups) group(v value, name string) *Config {
-	c, m := r.top.common(name), r.mapping(v)
+	c := r.top.common(name)
+	m := r.mapping(v)
 	if m.broken {
 		return c
 	}
@@ -74,13 +75,17 @@ func (r groups) group(v value, name string) *Config {
 	readService(r.reader, m, c)
 	r.places.fencing.daemon = r.top.Socket
 	if relay := c.VIP.Relay; relay != nil {
-		relay.Valid, relay.Memory, relay.Owner = c.Detect, c.Socket+".relay", r.top.VIP.Instance
+		relay.Valid = c.Detect
+		relay.Memory = c.Socket + ".relay"
+		relay.Owner = r.top.VIP.Instance
 	}
 	if len(c.Socket) > maxSocketPath {
 		r.refuse(value{path: v.path, at: v.key}, "write a shorter name, or a shorter path for socket",
 			"the path of its socket, %s, is %d bytes long, and may have %d", quote(c.Socket), len(c.Socket), maxSocketPath)
 	}
-	c.source, c.places, r.places = r.source, r.places, file
+	c.source = r.source
+	c.places = r.places
+	r.places = file
 	return c
 }
 

@@ -27,7 +27,8 @@ func readPolicy(r *reader, m mapping, c *Config) {
 // readService reads the VIPs and the settings of the service behind them.
 func readService(r *reader, m mapping, c *Config) {
 	r.places.protection = protection{unfenced: make(map[string]bool), found: new(hostFindings)}
-	r.places.vip, r.places.vipAfter = m.get("vip"), m.get("vip_after")
+	r.places.vip = m.get("vip")
+	r.places.vipAfter = m.get("vip_after")
 	r.places.vip.at = r.places.vip.key
 	r.relay(m.get("relay"), c)
 	r.topLevel(m, c, perGroup)

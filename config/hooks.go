@@ -20,7 +20,8 @@ const defaultHookTimeout = 30 * time.Second // default for hooks.timeout
 // hooks reads the operator's scripts and the values that the scripts get. The key fencing must have been read first.
 func (r *reader) hooks(v value, c *Config) {
 	m := r.mapping(v)
-	c.Hooks.Instance, c.Hooks.Priority = cmp.Or(c.Group, c.Name), c.Node.Priority
+	c.Hooks.Instance = cmp.Or(c.Group, c.Name)
+	c.Hooks.Priority = c.Node.Priority
 	c.Hooks.Timeout = r.duration(m.get("timeout"), defaultHookTimeout, durationRange{100 * time.Millisecond, time.Hour})
 	for i, a := range c.VIP.Addresses {
 		c.Hooks.Addresses = append(c.Hooks.Addresses, a.Prefix.Addr().String())
@@ -33,7 +34,8 @@ func (r *reader) hooks(v value, c *Config) {
 	}
 	r.section(m, c)
 	if name, ok := r.text(m.get("instance")); ok {
-		if c.Hooks.Instance = name; name == "" || strings.ContainsFunc(name, unicode.IsControl) {
+		c.Hooks.Instance = name
+		if name == "" || strings.ContainsFunc(name, unicode.IsControl) {
 			r.wrongKind(m.get("instance"))
 		}
 	}
@@ -51,13 +53,17 @@ func (r *reader) hooks(v value, c *Config) {
 			c.Hooks.States[state] = words
 		}
 	}
-	c.Hooks.Notify, c.Hooks.Prepare, c.Hooks.Fence, c.Hooks.Event = command("notify"), command("prepare"), command("fence"), command("event")
-	standsAlone := m.get("event").node != nil || c.Hooks.Agent != nil && m.get("fence_failure").node != nil
+	c.Hooks.Notify = command("notify")
+	c.Hooks.Prepare = command("prepare")
+	c.Hooks.Fence = command("fence")
+	c.Hooks.Event = command("event")
+	standsAlone := m.get("event").node != nil || (c.Hooks.Agent != nil && m.get("fence_failure").node != nil)
 	standsAlone = standsAlone && m.get("prepare").node == nil && m.get("fence").node == nil
 	if len(c.Hooks.States) == 0 && len(c.Services) == 0 && !standsAlone {
 		r.required(m, "notify")
 	}
-	r.places.user, r.places.fenceFailure = m.get("user"), m.get("fence_failure")
+	r.places.user = m.get("user")
+	r.places.fenceFailure = m.get("fence_failure")
 	c.Hooks.User.Name = r.user(r.places.user)
 	r.hooksAndFencing(m, c)
 }
@@ -68,7 +74,8 @@ func (r *reader) hooksAndFencing(m mapping, c *Config) {
 	switch fence := m.get("fence"); {
 	case fence.node == nil && c.Hooks.Agent == nil:
 		r.requires(m.get("fence_failure"), "fence or a fence agent")
-		if key = "fencing"; !c.Fences() {
+		key = "fencing"
+		if !c.Fences() {
 			return
 		}
 	case fence.node == nil:

@@ -243,7 +243,8 @@ func (h host) linkHint(name string) string {
 // bounded runs an examination of path, and rejects the path if its file system does not respond.
 func (c permissionChecker) bounded(v value, path string, examine func(permissionChecker)) {
 	own := c // examine may outlive this call
-	own.reader, own.reported = &reader{source: c.source, prevents: c.prevents, group: c.group}, maps.Clone(c.reported)
+	own.reader = &reader{source: c.source, prevents: c.prevents, group: c.group}
+	own.reported = maps.Clone(c.reported)
 	if err := c.guard.Do(path, *c.timeout, func() { examine(own) }); err != nil {
 		*c.timeout = 500 * time.Millisecond // many scripts may be on the same share
 		c.refuse(v, hint.Of(err), "%v", err)

@@ -67,7 +67,9 @@ func describeAgent(device *fence.Device, route script.Route) (fence.Metadata, er
 
 // checkFencing rejects an agent that cannot run, files that are not private, and parameters that do not fit the agent.
 func (c *Config) checkFencing(h host, files permissionChecker) {
-	d, at, route := c.Hooks.Agent, c.places.fencing, c.Hooks.Routes["fence"]
+	d := c.Hooks.Agent
+	at := c.places.fencing
+	route := c.Hooks.Routes["fence"]
 	if _, known := d.Targets[c.Node.Name]; !known {
 		files.refuse(at.targets, "add "+c.Node.Name+"; each host needs a target under its node.name, except a witness", "this host, %s, has no target", c.Node.Name)
 	}
@@ -98,7 +100,8 @@ func paramsFor(d *fence.Device, target fence.Settings, stored map[string][]fence
 // passes runs an examination, and reports whether it finds nothing, even if another has reported the same path.
 func (c permissionChecker) passes(examine func(permissionChecker)) bool {
 	own := c
-	own.reader, own.reported = &reader{source: c.source, prevents: c.prevents, group: c.group}, make(map[string]bool)
+	own.reader = &reader{source: c.source, prevents: c.prevents, group: c.group}
+	own.reported = make(map[string]bool)
 	examine(own)
 	c.problems = append(c.problems, own.problems...)
 	return len(own.problems) == 0
@@ -113,9 +116,12 @@ func settingsByTarget(d *fence.Device) map[string]fence.Settings {
 
 // paramsFiles returns the content of the parameter files by path, or nil if one is rejected.
 func (c permissionChecker) paramsFiles(d *fence.Device, at fencingPlaces) map[string][]fence.Param {
-	stored, settings, ok := make(map[string][]fence.Param), settingsByTarget(d), true
+	stored := make(map[string][]fence.Param)
+	settings := settingsByTarget(d)
+	ok := true
 	for _, host := range slices.Sorted(maps.Keys(settings)) {
-		path, v := settings[host].File, at.settings[host].file
+		path := settings[host].File
+		v := at.settings[host].file
 		if _, seen := stored[path]; seen || path == "" {
 			continue
 		}
@@ -148,9 +154,11 @@ func (c permissionChecker) paramsFile(v value, path string) []fence.Param {
 // and is not repeated.
 func (c permissionChecker) checkFenceNames(m fence.Metadata, d *fence.Device, at fencingPlaces, stored map[string][]fence.Param) {
 	advice := func(err error) string { return strings.ReplaceAll(hint.Of(err), "AGENT", hint.Quote(d.Agent)) }
-	settings, before := settingsByTarget(d), len(c.problems)
+	settings := settingsByTarget(d)
+	before := len(c.problems)
 	for _, host := range slices.Sorted(maps.Keys(settings)) {
-		s, places := settings[host], at.settings[host]
+		s := settings[host]
+		places := at.settings[host]
 		for i, p := range s.Params {
 			if err := m.CheckName(p.Name); err != nil {
 				c.refuse(places.params[i], advice(err), "%v", err)

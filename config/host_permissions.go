@@ -51,7 +51,9 @@ func (s pathComponent) sticky() bool {
 // returns every component visited, from the root to the file itself.
 func resolvePath(path string) ([]pathComponent, error) {
 	const maxLinks = 40 // as in the kernel (MAXSYMLINKS in include/linux/namei.h)
-	at, links, rest := "/", 0, strings.Split(path, "/")
+	at := "/"
+	links := 0
+	rest := strings.Split(path, "/")
 	root, err := lstat(at)
 	steps := []pathComponent{root}
 	for err == nil && len(rest) > 0 {
@@ -108,9 +110,10 @@ func (c permissionChecker) file(v value, path string, more ...uint32) {
 	trusted := append([]uint32{0, c.uid}, more...)
 	inSticky := false
 	for _, s := range steps {
-		foreign, open := !slices.Contains(trusted, s.uid), s.writableByOthers() && (inSticky || !s.sticky())
+		foreign := !slices.Contains(trusted, s.uid)
+		open := s.writableByOthers() && (inSticky || !s.sticky())
 		inSticky = s.sticky() && s.writableByOthers()
-		if !foreign && !open || c.reported[s.path] {
+		if (!foreign && !open) || c.reported[s.path] {
 			continue
 		}
 		c.reported[s.path] = true

@@ -16,7 +16,7 @@ const groupOtherBits = 0o077 // mode bits for the group and others
 // vipd's user. A missing directory is created at startup.
 func (c permissionChecker) checkDataDir(v value, path string) {
 	info, err := os.Stat(path)
-	if errors.Is(err, syscall.ENOTDIR) || err == nil && !info.IsDir() {
+	if errors.Is(err, syscall.ENOTDIR) || (err == nil && !info.IsDir()) {
 		c.refuse(v, "name a directory that only vipd uses, or leave data_dir out", "%s is not a directory", quote(path))
 		return
 	}

@@ -39,7 +39,8 @@ func (c *Config) route(d *script.Dispatcher) {
 	for i, check := range c.Checks {
 		if s, ok := check.Probe.(health.Script); ok {
 			spec := script.Spec{Group: c.Group, Key: "checks[" + check.Name + "]", Command: s.Command, User: s.User.Name, Sandboxed: c.SandboxScripts}
-			s.Route, s.Vet = script.Route{Spec: spec, Dispatcher: d}, func() (program.User, error) { return vet(spec.Command, spec.User) }
+			s.Route = script.Route{Spec: spec, Dispatcher: d}
+			s.Vet = func() (program.User, error) { return vet(spec.Command, spec.User) }
 			c.Checks[i].Probe = s
 		}
 	}

@@ -16,7 +16,8 @@ import (
 // CheckHost.
 func (r *reader) http(v value) (probe health.HTTP, ca value) {
 	m := r.mapping(v)
-	where, tls := r.required(m, "url"), m.get("tls")
+	where := r.required(m, "url")
+	tls := m.get("tls")
 	probe = health.HTTP{
 		URL:    r.url(where),
 		Expect: r.statuses(m.get("expect")),
@@ -74,7 +75,11 @@ func (r *reader) statuses(v value) []health.StatusRange {
 
 // status reads a status (200) or a range (200-399); nil if the key is missing.
 func (r *reader) status(v value) []health.StatusRange {
-	const lowest, highest = 100, 599 // RFC 9110 §15
+	// RFC 9110 §15
+	const (
+		lowest  = 100
+		highest = 599
+	)
 	text, ok := r.text(v)
 	if !ok {
 		return nil
@@ -108,7 +113,7 @@ func (r *reader) body(v value) string {
 func (r *reader) hostname(v value, more string) string {
 	text, ok := r.text(v)
 	invalid := func(c rune) bool {
-		return c > unicode.MaxASCII || !unicode.IsLetter(c) && !unicode.IsDigit(c) && !strings.ContainsRune("._-"+more, c)
+		return c > unicode.MaxASCII || (!unicode.IsLetter(c) && !unicode.IsDigit(c) && !strings.ContainsRune("._-"+more, c))
 	}
 	if ok && (text == "" || strings.ContainsFunc(text, invalid)) {
 		r.wrongKind(v)
@@ -126,7 +131,8 @@ func (r *reader) tls(v value) (tls health.TLS, ca value) {
 	}
 	if m.get("certificate").node != nil || m.get("key").node != nil {
 		certificate := r.required(m, "certificate")
-		tls.Certificate, tls.Key = r.path(certificate, ""), r.path(r.required(m, "key"), "")
+		tls.Certificate = r.path(certificate, "")
+		tls.Key = r.path(r.required(m, "key"), "")
 		r.places.clients = append(r.places.clients, clientFiles{certificate, tls.Certificate, tls.Key})
 	}
 	if tls.Insecure && tls.CA != "" {

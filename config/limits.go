@@ -14,10 +14,12 @@ const maxAddressBytes = 60 << 10
 
 // limitAddresses refuses the first VIP that does not fit.
 func (r *reader) limitAddresses(c *Config) {
-	size, count := 0, 0
+	size := 0
+	count := 0
 	for _, group := range c.All() {
 		for _, a := range group.VIP.Addresses {
-			if size += len(`"` + a.Prefix.String() + `",`); size > maxAddressBytes {
+			size += len(`"` + a.Prefix.String() + `",`)
+			if size > maxAddressBytes {
 				r.refuseAt(r.taken.vips[a.Prefix.Addr()], "move the rest to another instance, or route a prefix to one VIP",
 					"too many VIPs: the first %d fill the %d KiB that the list may take", count, maxAddressBytes>>10)
 				return

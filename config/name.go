@@ -16,7 +16,7 @@ func isName(text string) bool {
 		return false
 	}
 	return strings.IndexFunc(text, func(c rune) bool {
-		return c > unicode.MaxASCII || !unicode.IsLetter(c) && !unicode.IsDigit(c) && !strings.ContainsRune("_.-", c)
+		return c > unicode.MaxASCII || (!unicode.IsLetter(c) && !unicode.IsDigit(c) && !strings.ContainsRune("_.-", c))
 	}) < 0
 }
 

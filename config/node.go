@@ -11,7 +11,10 @@ import (
 const defaultPort = 7600
 
 // The range of priorities, as in keepalived.conf(5).
-const minPriority, maxPriority = 1, 254
+const (
+	minPriority = 1
+	maxPriority = 254
+)
 
 func (r *reader) node(m mapping, c *Config, hostname string) {
 	c.Node.Name = r.nodeName(m, hostname)

@@ -45,7 +45,8 @@ func (r *reader) resource(m mapping, allowed durationRange) (Service, value) {
 		}
 	}
 	name := at.agent
-	if res.Name = res.Type; m.get("name").node != nil {
+	res.Name = res.Type
+	if m.get("name").node != nil {
 		name = m.get("name")
 		res.Name = r.name(name)
 	}

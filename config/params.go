@@ -18,7 +18,8 @@ var paramName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
 // params reads the parameters of an agent. It also returns the place of each name.
 func (r *reader) params(v value) (params map[string]string, names map[string]value) {
-	params, names = make(map[string]string), make(map[string]value)
+	params = make(map[string]string)
+	names = make(map[string]value)
 	if !r.given(v) {
 		return params, names
 	}
@@ -27,7 +28,8 @@ func (r *reader) params(v value) (params map[string]string, names map[string]val
 		return params, names
 	}
 	for pair := range slices.Chunk(v.node.Content, 2) {
-		name, n := pair[0].Value, pair[1]
+		name := pair[0].Value
+		n := pair[1]
 		at := value{path: v.path, at: place(pair[0])}
 		switch first, duplicate := names[name]; {
 		case pair[0].Kind != yaml.ScalarNode || !paramName.MatchString(name):
@@ -39,7 +41,8 @@ func (r *reader) params(v value) (params map[string]string, names map[string]val
 		case n.Kind != yaml.ScalarNode || strings.ContainsRune(n.Value, 0):
 			r.refuse(at, "write the value as one text in quotes", "the value of %s is not a text", name)
 		default:
-			params[name], names[name] = n.Value, at
+			params[name] = n.Value
+			names[name] = at
 		}
 	}
 	return params, names
@@ -54,7 +57,8 @@ var (
 // maskParams returns the lines of a file with a * for each character of a parameter's value. It works on the text, since
 // the file may not be valid YAML.
 func maskParams(lines []string) []string {
-	masked, depth := slices.Clone(lines), -1 // lines that are indented more than depth continue params
+	masked := slices.Clone(lines)
+	depth := -1 // lines that are indented more than depth continue params
 	for i, line := range lines {
 		switch text := strings.TrimSpace(line); {
 		case text == "" || text[0] == '#':
@@ -62,7 +66,8 @@ func maskParams(lines []string) []string {
 			masked[i] = maskValues(line, true)
 		case strings.Contains(line, "params") && paramsKey.MatchString(line):
 			at := paramsKey.FindStringIndex(line)
-			masked[i], depth = line[:at[1]]+maskValues(line[at[1]:], false), at[0]
+			masked[i] = line[:at[1]] + maskValues(line[at[1]:], false)
+			depth = at[0]
 			if strings.Count(line, "{") > strings.Count(line, "}") {
 				depth = indentation(line)
 			}

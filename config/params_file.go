@@ -23,7 +23,8 @@ func (c *Config) loadParamsFiles() {
 		for _, res := range part.resources() {
 			if at := part.places.resources[res]; at.path != "" {
 				if err := addStoredParams(res, at.path); err != nil {
-					at.unread, at.remedy = err.Error(), hint.Of(err)
+					at.unread = err.Error()
+					at.remedy = hint.Of(err)
 				}
 				part.places.resources[res] = at
 			}
@@ -36,7 +37,8 @@ func addStoredParams(res *ocf.Resource, path string) error {
 	if err != nil {
 		return err
 	}
-	params, stored := maps.Clone(res.Params), []string(nil)
+	params := maps.Clone(res.Params)
+	stored := []string(nil)
 	for _, e := range entries {
 		_, taken := params[e.Name]
 		switch {
@@ -47,10 +49,12 @@ func addStoredParams(res *ocf.Resource, path string) error {
 		case e.Doubt() != "":
 			return diag.ParamInDoubt(path, e.Line, e.Doubt()).Err()
 		}
-		params[e.Name], stored = e.Unquoted(), append(stored, e.Name)
+		params[e.Name] = e.Unquoted()
+		stored = append(stored, e.Name)
 	}
 	whole := *res
-	whole.Params, whole.Stored = params, stored
+	whole.Params = params
+	whole.Stored = stored
 	for _, name := range stored {
 		err = errors.Join(err, whole.ParamRefusal(name))
 	}

@@ -71,9 +71,11 @@ func (r *reader) listen(v value, who string) netip.AddrPort {
 	problem, hint := badListen(at.Addr())
 	switch {
 	case err != nil:
-		problem, hint = quote(text)+" is not "+keyAt(v.path).kind, badListenHint(v.path, text)
+		problem = quote(text) + " is not " + keyAt(v.path).kind
+		hint = badListenHint(v.path, text)
 	case at.Port() == 0:
-		problem, hint = "0 is not a port", "write a port from 1 to 65535"
+		problem = "0 is not a port"
+		hint = "write a port from 1 to 65535"
 	}
 	if problem != "" {
 		r.refuse(v, hint, "%s", problem)

@@ -61,7 +61,8 @@ func (r *reader) refuse(v value, hint, format string, args ...any) {
 		message = v.path + ": " + message
 	}
 	p := r.problem(v.at, hint, message)
-	p.Prevents, p.Group = r.prevents, r.group
+	p.Prevents = r.prevents
+	p.Group = r.group
 	r.problems = append(r.problems, p)
 }
 
@@ -71,7 +72,8 @@ func (r *reader) addOnce(p Problem) {
 		r.added = make(map[Problem]bool)
 	}
 	if !r.added[p] {
-		r.problems, r.added[p] = append(r.problems, p), true
+		r.problems = append(r.problems, p)
+		r.added[p] = true
 	}
 }
 

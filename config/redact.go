@@ -79,7 +79,8 @@ func (c *Config) Redact() func(string) string {
 	}
 	known := strings.NewReplacer(pairs...)
 	return func(text string) string {
-		if text = known.Replace(text); !strings.Contains(text, "?") {
+		text = known.Replace(text)
+		if !strings.Contains(text, "?") {
 			return text
 		}
 		return urlQuery.ReplaceAllString(text, "${1}?"+hidden)
@@ -117,7 +118,9 @@ func (c *Config) Redacted() (string, error) {
 
 // redactNode redacts n, the value of key, in place.
 func redactNode(n *yaml.Node, key string) {
-	n.HeadComment, n.LineComment, n.FootComment = "", "", ""
+	n.HeadComment = ""
+	n.LineComment = ""
+	n.FootComment = ""
 	isCommand := slices.Contains([]string{"script", "notify", "prepare", "fence", "event"}, key) || slices.Contains(hooks.States(), strings.ToUpper(key))
 	switch {
 	case key == "params" && n.Kind == yaml.MappingNode:

@@ -11,7 +11,8 @@ func (r *reader) relay(v value, c *Config) {
 	if v.node != nil && isBoolean(v.node) { // True and TRUE, as for other keys
 		v.node.Value = strings.ToLower(v.node.Value)
 	}
-	mode, own := r.choice(v, "false", "true", "direct"), c.Node.Address
+	mode := r.choice(v, "false", "true", "direct")
+	own := c.Node.Address
 	if mode == "false" {
 		return
 	}

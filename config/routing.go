@@ -29,7 +29,8 @@ func (r *reader) routing(m mapping) (set route.Set) {
 			r.refuse(item, "give one of them another metric or table, or write one route with several nexthops",
 				"the route in line %d has the same destination, table and metric", line)
 		}
-		set.Routes, r.routes = append(set.Routes, next), append(r.routes, located[route.Route]{next, item.at.line})
+		set.Routes = append(set.Routes, next)
+		r.routes = append(r.routes, located[route.Route]{next, item.at.line})
 	}
 	for item, text := range r.routingEntries(m.get("rules")) {
 		next, err := route.ParseRule(text)

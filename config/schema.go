@@ -65,7 +65,8 @@ func (k key) assignment() string {
 // namesIn lists the keys of one mapping.
 func namesIn(path string) []string {
 	var names []string
-	if path = normalizePath(path); path == "groups.NAME" {
+	path = normalizePath(path)
+	if path == "groups.NAME" {
 		names = keysOfGroup()
 	}
 	for _, k := range keys() {

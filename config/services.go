@@ -43,7 +43,8 @@ func (r *reader) services(v value, c *Config) {
 			r.refuse(at, "remove that check, since vipd watches the unit anyway, or rename it", "%s is also the name of a check", s.Unit)
 		}
 		r.taken.units[s.Unit] = item.path
-		c.Services, r.places.services = append(c.Services, s), append(r.places.services, at)
+		c.Services = append(c.Services, s)
+		r.places.services = append(r.places.services, at)
 	}
 }
 
@@ -61,7 +62,8 @@ func (r *reader) service(item value) (s Service, name value) {
 	if item.node.Kind != yaml.MappingNode {
 		return services.Default(r.serviceUnit(item)), item
 	}
-	m, allowed := r.mapping(item), durationRange{time.Second, 24 * time.Hour}
+	m := r.mapping(item)
+	allowed := durationRange{time.Second, 24 * time.Hour}
 	if m.get("ocf").node != nil {
 		s, name = r.resource(m, allowed)
 	} else {
@@ -100,7 +102,8 @@ func (r *reader) serviceUnit(v value) string {
 			r.refuse(v, fmt.Sprintf("write %s.%s, or %s.service if that is the name", name, near, text), "%s has no known unit type", quote(text))
 			return ""
 		}
-		name, kind = text, "service"
+		name = text
+		kind = "service"
 	}
 	switch unit := name + "." + kind; {
 	case strings.ContainsFunc(text, notInUnit), len(unit) > maxUnitName, name == "", name[0] == '@':

@@ -72,11 +72,15 @@ func (s source) around(at position) (before, on rune) {
 
 // excerpt shows at most width characters of a line, with a caret below a column.
 func excerpt(text string, column int) string {
-	const width, lead = 100, 60
+	const (
+		width = 100
+		lead  = 60
+	)
 	line := []rune(strings.Map(visible, text))
 	caret := max(column-1, 0)
 	if cut := caret - lead; len(line) > width && cut > 0 && cut < len(line) {
-		line, caret = line[cut:], lead
+		line = line[cut:]
+		caret = lead
 		line[0] = '…'
 	}
 	if len(line) > width {

@@ -25,7 +25,8 @@ func (r *reader) vip(m mapping, c *Config) {
 	c.VIP.NoDuplicateCheck = !r.boolean(m.get("duplicate_check"), true)
 	list := r.required(m, "addresses")
 	c.VIP.Routing = r.routing(m)
-	if c.NoAddress = isNoAddress(list); c.NoAddress {
+	c.NoAddress = isNoAddress(list)
+	if c.NoAddress {
 		r.refuseWithoutAddress(m, "interface", "announce", "announce_interval", "announce_rate", "duplicate_check", "track_carrier", "forward")
 		return
 	}
@@ -115,18 +116,23 @@ type vipEntry struct {
 // track is vip.track_carrier.
 func (r *reader) vipEntry(item, common value, link string, track bool) vipEntry {
 	a := vipEntry{address: item, link: common}
-	a.Interface, a.Scope = link, "global" // rtnetlink(7)
+	a.Interface = link
+	a.Scope = "global" // rtnetlink(7)
 	if item.node.Kind == yaml.MappingNode {
 		m := r.mapping(item)
-		a.address, a.label, a.scope = r.required(m, "address"), m.get("label"), m.get("scope")
+		a.address = r.required(m, "address")
+		a.label = m.get("label")
+		a.scope = m.get("scope")
 		a.Label, _ = r.text(a.label)
 		a.Scope = r.choice(a.scope, "global", "link", "host")
 		track = r.boolean(m.get("track_carrier"), track)
 		if own := m.get("interface"); own.node != nil {
-			a.Interface, a.link = r.link(own), own
+			a.Interface = r.link(own)
+			a.link = own
 		}
 	}
-	a.Prefix, a.IgnoreCarrier = r.prefix(a.address), !track
+	a.Prefix = r.prefix(a.address)
+	a.IgnoreCarrier = !track
 	if a.link.node == nil && a.Prefix.IsValid() {
 		r.refuse(a.address, "add interface: eth0 under vip, or to this address as in {address: 198.51.100.126, interface: eth0}",
 			"no interface is given for this address")

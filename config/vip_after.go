@@ -20,7 +20,8 @@ func (r *reader) vipAfter(m mapping, c *Config) {
 	case c.StopLast:
 		r.refuse(v, "remove stop_last, or remove vip_after if the service may run on two hosts", "cannot be used together with hooks.stop_last")
 	default:
-		c.VIPAfter, r.places.protection.strict = r.listedItem(v, name, c.Services), true
+		c.VIPAfter = r.listedItem(v, name, c.Services)
+		r.places.protection.strict = true
 	}
 }
 
@@ -33,7 +34,8 @@ func (r *reader) listedItem(v value, name string, list []Service) string {
 		if s.IsUnit() {
 			stem, _ = cutUnitType(s.Unit)
 		}
-		names, stems = append(names, s.Unit), append(stems, stem)
+		names = append(names, s.Unit)
+		stems = append(stems, stem)
 	}
 	for _, full := range []string{name, name + ".service"} {
 		if slices.Contains(names, full) {

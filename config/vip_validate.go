@@ -61,7 +61,8 @@ func isBroadcastOf(p netip.Prefix) bool {
 // suffix.
 func (r *reader) validateLabel(a vipEntry, ip netip.Addr) {
 	const longest = 15 // IFNAMSIZ - 1
-	link, label := a.Interface, a.Label
+	link := a.Interface
+	label := a.Label
 	suffix, prefixed := strings.CutPrefix(label, link+":")
 	switch {
 	case label == "":

@@ -13,7 +13,8 @@ const defaultWatchdogTimeout = 10 * time.Second
 
 // watchdog reads the two keys for it in fencing.
 func (r *reader) watchdog(m mapping, c *Config) {
-	device, timeout := m.get("watchdog"), m.get("watchdog_timeout")
+	device := m.get("watchdog")
+	timeout := m.get("watchdog_timeout")
 	if device.node == nil {
 		r.requires(timeout, "watchdog")
 		return
@@ -33,7 +34,8 @@ func (r *reader) watchdog(m mapping, c *Config) {
 		r.refuse(device, "lower grace, or raise fencing.watchdog_timeout", "would reset this host after %s, during its grace of %s",
 			FormatDuration(c.Watchdog.Timeout), FormatDuration(c.Grace))
 	}
-	if r.watchdogs = cmp.Or(r.watchdogs, c.Watchdog); r.watchdogs != c.Watchdog { // a reset hits all groups
+	r.watchdogs = cmp.Or(r.watchdogs, c.Watchdog)
+	if r.watchdogs != c.Watchdog { // a reset hits all groups
 		r.refuse(device, "give all groups the same watchdog and watchdog_timeout", "differs from %s, with a timeout of %s, in another group",
 			r.watchdogs.Device, FormatDuration(r.watchdogs.Timeout))
 	}

@@ -52,7 +52,8 @@ func peerCredentials(c net.Conn) (who unix.Ucred, known bool) {
 	}
 	_ = raw.Control(func(fd uintptr) {
 		if cred, err := unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED); err == nil {
-			who, known = *cred, true
+			who = *cred
+			known = true
 		}
 	})
 	return who, known

@@ -20,7 +20,8 @@ func (s Status) diagnose() []Diagnostic {
 		all = s.failoverFindings()
 	}
 	for i, d := range all {
-		all[i].Text, all[i].Hint = forInstance(d.Text, s.Instance), forInstance(d.Hint, s.Instance)
+		all[i].Text = forInstance(d.Text, s.Instance)
+		all[i].Hint = forInstance(d.Hint, s.Instance)
 	}
 	return diag.Sorted(all)
 }

@@ -32,7 +32,8 @@ type ServiceAvailability struct {
 
 // WithDowntime returns a with the service's downtime from a.Since to now.
 func (a Availability) WithDowntime(now time.Time, planned, unplanned, longest Millis) Availability {
-	a.ServiceDown, a.ServiceLongest = planned+unplanned, longest
+	a.ServiceDown = planned + unplanned
+	a.ServiceLongest = longest
 	a.Service = &ServiceAvailability{Ratio: 1, Planned: planned, Unplanned: unplanned}
 	if window := now.Sub(a.Since); window > 0 {
 		a.Service.Ratio = max(0, 1-a.ServiceDown.Duration().Seconds()/window.Seconds())
@@ -107,9 +108,11 @@ func (s Status) DowntimeAt(c Change) *Downtime {
 		return max(d.Time.Sub(c.Time), c.Time.Sub(d.Time)-d.Lasted.Duration())
 	}
 	for _, d := range s.Downtime {
-		from, to := d.FromTerm < c.Term, d.Open || c.Term <= d.ToTerm
+		from := d.FromTerm < c.Term
+		to := d.Open || c.Term <= d.ToTerm
 		if c.To == "" {
-			from, to = true, d.Open
+			from = true
+			to = d.Open
 		} else if c.Again && !c.Asked { // a term may have several
 			from = d.FromTerm <= c.Term && distance(&d) < time.Second
 		}

@@ -77,6 +77,7 @@ type DrillView struct {
 
 // complete replaces nil slices with empty ones.
 func (d Drill) complete() Drill {
-	d.Steps, d.Views = nonNil(d.Steps), nonNil(d.Views)
+	d.Steps = nonNil(d.Steps)
+	d.Views = nonNil(d.Views)
 	return d
 }

@@ -54,7 +54,7 @@ func ErrorOf(err error) *Error {
 	if c, ok := errors.AsType[interface {
 		error
 		ExitCode() int
-	}](err); ok && (c.ExitCode() >= CodeFailed && c.ExitCode() <= CodeNoLeader || c.ExitCode() == CodeFinal) {
+	}](err); ok && ((c.ExitCode() >= CodeFailed && c.ExitCode() <= CodeNoLeader) || c.ExitCode() == CodeFinal) {
 		e.Code = c.ExitCode()
 	}
 	return e

@@ -112,7 +112,8 @@ func decodeStrictly(body []byte, to any) error {
 func writeError(w http.ResponseWriter, err error) {
 	e := ErrorOf(err)
 	if errors.Is(err, context.DeadlineExceeded) && e.Advice == "" {
-		e.Message, e.Advice = "not done in time: "+e.Message, "it may still happen: see `vipd status`"
+		e.Message = "not done in time: " + e.Message
+		e.Advice = "it may still happen: see `vipd status`"
 	}
 	writeJSON(w, httpStatus(e.Code), e)
 }

@@ -47,7 +47,8 @@ func (f Failover) Text() string {
 		if i := slices.Index(causes, cause); i >= 0 && cause != text {
 			reasons[i] = strings.TrimSuffix(reasons[i], ": "+cause) + ", " + text
 		} else {
-			causes, reasons = append(causes, cause), append(reasons, text)
+			causes = append(causes, cause)
+			reasons = append(reasons, text)
 		}
 	}
 	return Because(f.Word(), strings.Join(reasons, "; "))

@@ -141,7 +141,8 @@ func (h Holder) findings(leader *Member) []Diagnostic {
 	switch {
 	case h.Failure != "":
 		d := diag.HolderFailing(h.Name, h.Failure)
-		if d.Code = cmp.Or(diag.Code(h.FailureCode), d.Code); h.FailureCode == "" && h.Service == ServiceUp {
+		d.Code = cmp.Or(diag.Code(h.FailureCode), d.Code)
+		if h.FailureCode == "" && h.Service == ServiceUp {
 			d.Severity = diag.Warning // an earlier release reports a failure until its back-off ends
 		}
 		return []Diagnostic{d}
@@ -308,7 +309,7 @@ func without(list, other []string) []string {
 
 // sizeFindings warns if the cluster is too small to tolerate a failure.
 func (s Status) sizeFindings() []Diagnostic {
-	if voters, witnesses := s.voters(); voters == 1 || voters == 2 && !s.Cluster.Paired() {
+	if voters, witnesses := s.voters(); voters == 1 || (voters == 2 && !s.Cluster.Paired()) {
 		return []Diagnostic{diag.TooFewVoters(len(s.Cluster.Members), voters, witnesses)}
 	}
 	return nil

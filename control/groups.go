@@ -80,7 +80,8 @@ func (s Status) AllWarnings() []string {
 // AllDiagnostics returns the diagnostics of s and its groups without duplicates, the critical ones first. The
 // text of one that applies to only some groups is prefixed with their names.
 func (s Status) AllDiagnostics() []Diagnostic {
-	own, parts := s.stated(), s.Parts()
+	own := s.stated()
+	parts := s.Parts()
 	var distinct []Diagnostic
 	groups := make(map[Diagnostic][]string)
 	for _, part := range parts {

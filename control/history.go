@@ -105,7 +105,8 @@ func (a Availability) Percent() string { return percent(a.Ratio) }
 
 // complete replaces nil slices with empty ones.
 func (h History) complete() History {
-	h.Changes, h.Days = nonNil(h.Changes), nonNil(h.Days)
+	h.Changes = nonNil(h.Changes)
+	h.Days = nonNil(h.Days)
 	return h
 }
 

@@ -258,7 +258,7 @@ func unlessBare(read func(Scrape) []sample) func(Scrape) []sample {
 // memberHealth exports the members' own reports only while they are current.
 func memberHealth(s Scrape) []sample {
 	return members(func(m Member) []sample {
-		if m.Witness || m.Paused || !m.Self && m.Contact == nil {
+		if m.Witness || m.Paused || (!m.Self && m.Contact == nil) {
 			return nil
 		}
 		return one(number(m.Healthy && (m.Self || *m.Contact <= s.Cluster.Detect)), "member", m.Name)

@@ -59,9 +59,12 @@ func (p *Probers) Rhythm() (address string, interval, next time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, each := range p.last {
-		every, since := each.interval(), time.Since(each.Last)
+		every := each.interval()
+		since := time.Since(each.Last)
 		if every > 0 && since < every*3/2 && (interval == 0 || every < interval) {
-			address, interval, next = each.Address, every, max(0, every-since)
+			address = each.Address
+			interval = every
+			next = max(0, every-since)
 		}
 	}
 	return address, interval, next
@@ -78,7 +81,8 @@ func (p *Probers) note(r *http.Request) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if i := slices.IndexFunc(p.last, same); i >= 0 {
-		now.gap, now.gapBefore = now.Last.Sub(p.last[i].Last), p.last[i].gap
+		now.gapBefore = p.last[i].gap
+		now.gap = now.Last.Sub(p.last[i].Last)
 	}
 	others := slices.DeleteFunc(p.last, same)
 	p.last = slices.Insert(others[:min(len(others), maxProbers-1)], 0, now)

@@ -50,7 +50,10 @@ type Restarted struct {
 }
 
 func (r Restarted) complete() Restarted {
-	r.Kept, r.Lost, r.Changes, r.Warnings = nonNil(r.Kept), nonNil(r.Lost), nonNil(r.Changes), nonNil(r.Warnings)
+	r.Kept = nonNil(r.Kept)
+	r.Lost = nonNil(r.Lost)
+	r.Changes = nonNil(r.Changes)
+	r.Warnings = nonNil(r.Warnings)
 	return r
 }
 

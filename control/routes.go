@@ -82,7 +82,9 @@ func routes(d Daemon, log *zap.Logger) http.Handler {
 	mux.Handle("POST /v1/resume", commandWithoutResult(g, d.Resume))
 	orders := map[string]func(context.Context) error{"freeze": d.Freeze, "thaw": d.Thaw, "rotate": d.Rotate, "witness/remove": d.RemoveWitness}
 	if m, ok := d.(Maintainer); ok {
-		orders["service/stop"], orders["service/start"], orders["service/unmanage"] = m.StopService, m.StartService, m.UnmanageService
+		orders["service/stop"] = m.StopService
+		orders["service/start"] = m.StartService
+		orders["service/unmanage"] = m.UnmanageService
 	}
 	for name, do := range orders {
 		mux.Handle("POST /v1/"+name, commandWithoutResult(g, func(ctx context.Context, _ noArguments) error { return do(ctx) }))

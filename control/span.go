@@ -7,7 +7,8 @@ import (
 
 // Span formats a duration with at most two units, for warnings and the status.
 func Span(d time.Duration) string {
-	switch d = max(d, 0); {
+	d = max(d, 0)
+	switch {
 	case d < time.Second:
 		return fmt.Sprintf("%d ms", d.Milliseconds())
 	case d < 10*time.Second:

@@ -345,13 +345,17 @@ func (s Status) normalized() Status {
 	s.Probe.Probers = nonNil(s.Probe.Probers)
 	if s.Holder != nil {
 		h := *s.Holder
-		h.Addresses, s.Holder = nonNil(h.Addresses), &h
+		h.Addresses = nonNil(h.Addresses)
+		s.Holder = &h
 	}
-	s.Services, s.Checks = nonNil(s.Services), nonNil(s.Checks)
+	s.Services = nonNil(s.Services)
+	s.Checks = nonNil(s.Checks)
 	s.Trust.Waiting = nonNil(s.Trust.Waiting)
 	s.History = nonNil(s.History)
-	s.Warnings, s.Diagnostics = nonNil(s.Warnings), nonNil(s.Diagnostics)
-	s.Groups, s.Active = nonNil(s.Groups), nonNil(s.Active)
+	s.Warnings = nonNil(s.Warnings)
+	s.Diagnostics = nonNil(s.Diagnostics)
+	s.Groups = nonNil(s.Groups)
+	s.Active = nonNil(s.Active)
 	for i, group := range s.Groups {
 		s.Groups[i] = group.normalized()
 	}

@@ -7,8 +7,9 @@ import (
 
 // Limits of [TokenUse].
 const (
-	minTTL, maxTTL = time.Minute, 30 * 24 * time.Hour
-	maxUses        = 100
+	minTTL  = time.Minute
+	maxTTL  = 30 * 24 * time.Hour
+	maxUses = 100
 )
 
 // TokenUse is how long a token is valid and how many hosts may join with it.

@@ -10,7 +10,8 @@ import (
 
 // diagnoseHolding returns the problems that the agent and the election know of.
 func (g *group) diagnoseHolding(s cluster.Status) (all []diag.Diagnostic) {
-	state, name := g.agent.State(), g.cfg.settings().Node.Name
+	state := g.agent.State()
+	name := g.cfg.settings().Node.Name
 	if g.node.Restored() && !g.node.Pair().Status().Yielded {
 		all = append(all, diag.Restored(name))
 	}

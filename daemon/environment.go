@@ -35,8 +35,11 @@ func runSessions(ctx context.Context, env Environment, h *host, g cluster.Group)
 		if err != nil {
 			return err
 		}
-		if cfg.Left, cfg.Rehearsed = left, rehearsed; h != nil {
-			cfg.Cluster, cfg.Group = h.session, g
+		cfg.Left = left
+		cfg.Rehearsed = rehearsed
+		if h != nil {
+			cfg.Cluster = h.session
+			cfg.Group = g
 		}
 		s, err := Open(cfg)
 		if err == nil {

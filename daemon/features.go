@@ -138,11 +138,17 @@ func (h *host) listFeatures() feature.List {
 			{Name: "spreading", Run: h.spreader.Run},
 			{Name: "own record", Run: h.services.Keeper.Run},
 			{Name: "watchdog", Run: h.services.Keeper.RunWatchdog},
-			{Name: "fence devices", Run: func(ctx context.Context) error { h.services.Devices.Run(ctx); return nil }},
+			{Name: "fence devices", Run: func(ctx context.Context) error {
+				h.services.Devices.Run(ctx)
+				return nil
+			}},
 			{Name: "readiness", Run: h.verifier.Run},
 			{
 				Name: "diagnostics",
-				Run:  func(ctx context.Context) error { h.api.LogDiagnostics(ctx, h.isStopping); return nil },
+				Run: func(ctx context.Context) error {
+					h.api.LogDiagnostics(ctx, h.isStopping)
+					return nil
+				},
 			},
 			{Name: "restart", Run: h.awaitResumption},
 		},

@@ -84,7 +84,8 @@ func (g *group) tolerance() time.Duration {
 func (g *group) holding() cluster.Holding {
 	h := g.agent.State().Holding(time.Now())
 	if rivals := g.rivals(); h.Held && h.Failure == "" && len(rivals) > 0 {
-		h.Failure, h.FailureCode = rivals[0].String(), string(rivals[0].Code)
+		h.Failure = rivals[0].String()
+		h.FailureCode = string(rivals[0].Code)
 	}
 	if h.Failure == diag.AwaitsLog {
 		if silent := g.service.Unanswered(); len(silent) > 0 {
@@ -106,7 +107,8 @@ func (g *group) awaitService(ctx context.Context) bool {
 // noteAlive records the agent's heartbeat, and feeds the watchdog unless
 // another group's agent hangs.
 func (g *group) noteAlive() {
-	if g.alive.Store(time.Now().Unix()); g.host.alive() {
+	g.alive.Store(time.Now().Unix())
+	if g.host.alive() {
 		g.cfg.Notify(systemd.SdNotifyWatchdog)
 	}
 }

@@ -73,7 +73,8 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 		Store:     cfg.Store,
 		Resume:    previous.election(),
 	})
-	if opened(); err != nil {
+	opened()
+	if err != nil {
 		return nil, err
 	}
 	g.node = node
@@ -123,7 +124,8 @@ func (g *group) openService() {
 
 // connectNetwork creates the parts that deal with clients, neighbours, load balancers and the cloud.
 func (g *group) connectNetwork() {
-	cfg, h := &g.cfg, g.host
+	cfg := &g.cfg
+	h := g.host
 	g.relay = relay.Keeper{
 		Node:     g.node,
 		Host:     h.node,
@@ -193,8 +195,11 @@ func (g *group) connectNetwork() {
 
 // openAgent creates the agent, which continues from previous if that is not nil.
 func (g *group) openAgent(previous *groupRecord) {
-	cfg, node, s := &g.cfg, g.node, g.service
-	mover, holders := agent.Mover(node.Mover), agent.Holders(node.Holders)
+	cfg := &g.cfg
+	node := g.node
+	s := g.service
+	mover := agent.Mover(node.Mover)
+	holders := agent.Holders(node.Holders)
 	if cfg.Observe != nil {
 		mover, holders = cfg.Observe(node)
 	}
@@ -229,13 +234,15 @@ func (g *group) openAgent(previous *groupRecord) {
 		Log:           cfg.Log,
 		HookEnded:     func(h agent.Hook) { g.drills.NoteHook(h) },
 	})
-	g.vips.Agent, s.Agent = g.agent, g.agent
+	g.vips.Agent = g.agent
+	s.Agent = g.agent
 	s.KeepStopFailure()
 }
 
 // connectOperators creates the parts that give orders to the agent.
 func (g *group) connectOperators() {
-	cfg, h := &g.cfg, g.host
+	cfg := &g.cfg
+	h := g.host
 	g.drills = drill.New(drill.Config{
 		Node:          g.node,
 		Agent:         g.agent,

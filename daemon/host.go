@@ -89,7 +89,9 @@ func openHost(cfg Config) (*Session, error) {
 		return nil, err
 	}
 	g.vips.ExpectFirstGrant()
-	h.main, h.groups, h.api.Ending = g, []*group{g}, g.ending
+	h.main = g
+	h.groups = []*group{g}
+	h.api.Ending = g.ending
 	for _, part := range cfg.settings().Groups { // before they run, so that a restart keeps their grants
 		h.node.Claim(part.Group, conf.Addresses(part))
 	}
@@ -308,7 +310,11 @@ func (h *host) all() []*group {
 func (h *host) runAgents(ctx context.Context, tasks *errgroup.Group) {
 	named, stopNamed := context.WithCancel(context.WithoutCancel(ctx))
 	released := make(chan struct{})
-	tasks.Go(func() error { defer close(released); h.runNamedGroups(named); return nil })
+	tasks.Go(func() error {
+		defer close(released)
+		h.runNamedGroups(named)
+		return nil
+	})
 	tasks.Go(func() error {
 		select {
 		case <-h.stopping:
@@ -321,7 +327,8 @@ func (h *host) runAgents(ctx context.Context, tasks *errgroup.Group) {
 	stopNamed()
 	<-released
 	h.main.service.End(false, nil)
-	if h.services.Close(ctx); h.isStopping() {
+	h.services.Close(ctx)
+	if h.isStopping() {
 		h.main.service.Dirty.Leave(ctx, func() bool { return h.stops.Load() > 2 })
 	}
 }

@@ -69,12 +69,15 @@ func openLinux(ctx context.Context, base Config, cfg *config.Config, main *linux
 	l.ports = ports.Open(ctx, cfg, served)
 	l.onClose(l.ports.Close)
 	base.Settings.Store(cfg)
-	base.Read, base.Listen = cfg.Reread, l.ports.Reopen
+	base.Read = cfg.Reread
+	base.Listen = l.ports.Reopen
 	base.Fit = func(ctx context.Context, next *config.Config) error {
 		return errors.Join(preflight.Validate(ctx, next), ports.Try(ctx, base.Settings.Load(), next))
 	}
-	base.Log, base.Events = log, recorder
-	base.Scripts, base.Probers = hooks.NewRunner(cfg.Hooks, log), &l.ports.Probers
+	base.Log = log
+	base.Events = recorder
+	base.Scripts = hooks.NewRunner(cfg.Hooks, log)
+	base.Probers = &l.ports.Probers
 	base.portProblems = l.ports.Diagnostics
 	base.Serve = func(ctx context.Context, d control.Daemon) error {
 		listener, err := operators.Share()
@@ -115,7 +118,10 @@ func (l *linux) startEvents(ctx context.Context) {
 	c := &l.base
 	stopFile := eventlog.StartFile(ctx, c.Events, filepath.Join(c.settings().DataDir, eventlog.File), c.Log)
 	stopHook := eventlog.StartHook(ctx, c.Events, c.Scripts, c.Log)
-	l.stopEvents = sync.OnceFunc(func() { stopHook(); stopFile() })
+	l.stopEvents = sync.OnceFunc(func() {
+		stopHook()
+		stopFile()
+	})
 }
 
 // onFirstReady returns notify, extended to call ready when the daemon first reports that it is ready.
@@ -135,7 +141,8 @@ func (l *linux) Equip(ctx context.Context, begun bool) (cfg Config, err error) {
 	cfg = l.base
 	now := cfg.settings()
 	l.kernel = kernel.New(now.VIP, l.process.Process, l.process.clouds, cfg.Log)
-	cfg.Platform, cfg.Monitor = linuxPlatform{l.kernel}, health.NewMonitor(slices.Concat(now.Checks, l.ports.Checks()), cfg.Log)
+	cfg.Platform = linuxPlatform{l.kernel}
+	cfg.Monitor = health.NewMonitor(slices.Concat(now.Checks, l.ports.Checks()), cfg.Log)
 	if trial := cutover.TrialOf(cmp.Or(l.main, l).base.settings().Socket); trial.IsOn() {
 		cfg.Platform = &trialPlatform{Platform: cfg.Platform, trial: trial, log: cfg.Log}
 	}
@@ -167,7 +174,8 @@ func (p linuxPlatform) Relay() Relay {
 // Opened makes the ports report on s.
 func (l *linux) Opened(s *Session) {
 	l.running.Store(s.group)
-	if l.ports.Ready(); l.opened != nil {
+	l.ports.Ready()
+	if l.opened != nil {
 		l.opened(s.group.host)
 	}
 }

@@ -100,7 +100,8 @@ func (p *linuxProcess) Replace(record func() ([]byte, error)) error {
 // descriptors returns what the group passes on, apart from its public ports. A named group that is just starting
 // has no record, and so needs no gate.
 func (l *linux) descriptors() map[string]int {
-	files, socket := make(map[string]int), l.base.settings().Socket
+	files := make(map[string]int)
+	socket := l.base.settings().Socket
 	addDescriptor(files, "lock "+socket, l.socket.Lock())
 	addDescriptor(files, "control "+socket, l.operators)
 	g := l.running.Load()
@@ -124,8 +125,10 @@ func addDescriptor(files map[string]int, name string, c syscall.Conn) {
 // claimSocket locks the control socket and listens on it, or takes both over from the previous process. Otherwise
 // that has crashed or stopped, and its routes are removed.
 func claimSocket(p *restart.Process, path string, log *zap.Logger) (*control.Socket, *control.Listener, error) {
-	if lock, listener := p.File("lock "+path), p.File("control "+path); lock != nil && listener != nil {
-		return control.Inherit(path, lock, listener)
+	lock := p.File("lock " + path)
+	inherited := p.File("control " + path)
+	if lock != nil && inherited != nil {
+		return control.Inherit(path, lock, inherited)
 	}
 	socket, err := control.Claim(path)
 	if err != nil {

@@ -56,7 +56,8 @@ func (h *host) Restart(ctx context.Context, order control.Restart) (control.Rest
 	defer h.restarting.Store(false)
 	outcome := control.Restarted{ID: order.ID, Node: h.cfg.settings().Node.Name, Previous: h.cfg.Version}
 	plan, err := h.cfg.Process.Inspect(ctx)
-	if outcome.Version = plan.Version; err == nil {
+	outcome.Version = plan.Version
+	if err == nil {
 		err = h.checkPlan(plan)
 	}
 	if err == nil {
@@ -99,7 +100,10 @@ func (h *host) checkPlan(p restart.Plan) error {
 		return hint.New("version "+p.Version+" cannot take over from this one", "run `systemctl restart "+config.Unit(now.Name)+"`, which hands over first")
 	}
 	next := *now
-	if next.Node.Address, next.DataDir, next.Socket = p.Address, p.DataDir, p.Socket; h.node.Timing().Number == 0 && h.node.Status().Cluster != "" {
+	next.Node.Address = p.Address
+	next.DataDir = p.DataDir
+	next.Socket = p.Socket
+	if h.node.Timing().Number == 0 && h.node.Status().Cluster != "" {
 		next.Detect = p.Detect
 	}
 	var problems []error
@@ -159,7 +163,8 @@ func (g *group) mayServe() bool {
 
 // busy returns why the group cannot be suspended now, or nil.
 func (g *group) busy() error {
-	placed, reason := g.vips.Now(), g.agent.State().Busy()
+	placed := g.vips.Now()
+	reason := g.agent.State().Busy()
 	switch {
 	case reason != "":
 	case g.stops.Load() > 0 || g.host.stops.Load() > 0:
@@ -240,7 +245,9 @@ func (h *host) replace(ctx context.Context, plan restart.Plan, outcome control.R
 		r := record{Outcome: outcome, Made: h.cfg.Now(), Detect: h.node.Detect(), Groups: make(map[string]*groupRecord), Clean: h.services.Keeper.CleanProcess()}
 		for i, g := range groups {
 			election, resume := g.node.Suspend()
-			records[i].Election, r.Groups[g.name], undo = election, &records[i], append(undo, resume)
+			records[i].Election = election
+			r.Groups[g.name] = &records[i]
+			undo = append(undo, resume)
 		}
 		return r.encode()
 	})
@@ -252,7 +259,10 @@ func suspend(ctx context.Context, groups []*group) ([]groupRecord, error) {
 	var steps errgroup.Group
 	records := make([]groupRecord, len(groups))
 	for _, g := range groups {
-		steps.Go(func() error { g.cfg.Monitor.Suspend(ctx); return nil })
+		steps.Go(func() error {
+			g.cfg.Monitor.Suspend(ctx)
+			return nil
+		})
 	}
 	_ = steps.Wait()
 	if i := slices.IndexFunc(groups, func(g *group) bool { return g.node.Lease().Held }); i >= 0 {

@@ -75,7 +75,8 @@ func (in *inheritance) load(cfg *Config) {
 		return
 	}
 	in.until = time.Now().Add(in.Made.Sub(cfg.Now()) + election.RestartTimeout + 2*in.Detect)
-	in.taken, in.settled = make(map[string]bool), make(chan struct{})
+	in.taken = make(map[string]bool)
+	in.settled = make(chan struct{})
 }
 
 // take returns the record of a group, only once (Rule "restart"), and only if the group can continue from it.
@@ -86,7 +87,8 @@ func (in *inheritance) take(cfg *Config) *groupRecord {
 	if r == nil || in.taken[cfg.Group.Name] {
 		return nil
 	}
-	if in.taken[cfg.Group.Name] = true; r.Layout != conf.Layout(cfg.settings()) {
+	in.taken[cfg.Group.Name] = true
+	if r.Layout != conf.Layout(cfg.settings()) {
 		return nil
 	}
 	return r
@@ -175,20 +177,23 @@ func (g *group) resume(r *groupRecord) *agent.State {
 func (h *host) Restarted(context.Context) (control.Restarted, error) {
 	in := &h.inherited
 	outcome := in.Outcome
-	outcome.Node, outcome.Version = h.cfg.settings().Node.Name, h.cfg.Version
-	running, waiting := h.all(), time.Now().Before(in.until)
+	outcome.Node = h.cfg.settings().Node.Name
+	outcome.Version = h.cfg.Version
+	running := h.all()
+	waiting := time.Now().Before(in.until)
 	for _, name := range slices.Sorted(maps.Keys(in.Groups)) {
 		before := in.Groups[name].Agent
 		i := slices.IndexFunc(running, func(g *group) bool { return g.name == name })
 		if i < 0 {
 			if before.Addresses.Complete {
-				outcome.Lost, outcome.Pending = append(outcome.Lost, name), outcome.Pending || waiting
+				outcome.Lost = append(outcome.Lost, name)
+				outcome.Pending = outcome.Pending || waiting
 			}
 			continue
 		}
 		g := running[i]
 		now := g.agent.State()
-		outcome.Pending = outcome.Pending || waiting && (g.node.Resuming() || now.Restart.InProgress() && !g.hasRecordedTerm())
+		outcome.Pending = outcome.Pending || (waiting && (g.node.Resuming() || (now.Restart.InProgress() && !g.hasRecordedTerm())))
 		switch {
 		case !before.Addresses.Complete || before.Policy.Bare:
 		case now.Lease.Held && now.Addresses.Complete && now.Hook.Since.Equal(before.Hook.Since):

@@ -63,14 +63,17 @@ func Run(ctx context.Context, cfg *config.Config, version string, log *zap.Logge
 	whole.Store = (&witness.Stores{File: func() string { return whole.Settings.Load().Witness.CredentialsFile }}).Object
 	process := &linuxProcess{Process: restart.From(ctx), file: cfg.File, clouds: cloud.Drivers(ctx)}
 	process.watchdog = &watchdog.System{Instance: cfg.Socket, Inherited: func() *os.File { return process.File(watchdogFile) }}
-	if whole.Watchdog = process.watchdog; process.Process != nil {
+	whole.Watchdog = process.watchdog
+	if process.Process != nil {
 		whole.Process = process
 		defer time.AfterFunc(election.RestartTimeout+2*cfg.Detect, process.CloseRest).Stop() // of groups that no longer run
 	}
 	var main *linux
 	whole.Environment = func(ctx context.Context, settings *config.Config) (Environment, error) {
 		part := base
-		part.Notify, part.Settings, part.Store = func(string) {}, new(atomic.Pointer[config.Config]), whole.Store
+		part.Notify = func(string) {}
+		part.Settings = new(atomic.Pointer[config.Config])
+		part.Store = whole.Store
 		return openLinux(ctx, part, settings, main, process)
 	}
 	main, err := openLinux(ctx, whole, cfg, nil, process)

@@ -140,7 +140,8 @@ type Session struct {
 // the election. If the gate cannot be armed, the session runs but does not
 // hold. Call [Session.Run] next.
 func Open(cfg Config) (*Session, error) {
-	if cfg = cfg.withPlatform(); cfg.Cluster != nil {
+	cfg = cfg.withPlatform()
+	if cfg.Cluster != nil {
 		return cfg.Cluster.group.host.openNamedGroup(cfg)
 	}
 	return openHost(cfg)

@@ -19,10 +19,12 @@ import (
 
 // Limits of a [Recorder]. The oldest events are evicted first.
 const (
-	maxNotable, notableBytes = 512, 256 << 10
-	maxFine, fineBytes       = 4096, 1 << 20
-	maxDetailsSize           = 16 << 10 // bytes per event; the rest is truncated
-	maxRepeats               = 10       // debug entries per message and minute; the rest is dropped
+	maxNotable     = 512
+	notableBytes   = 256 << 10
+	maxFine        = 4096
+	fineBytes      = 1 << 20
+	maxDetailsSize = 16 << 10 // bytes per event; the rest is truncated
+	maxRepeats     = 10       // debug entries per message and minute; the rest is dropped
 )
 
 // Recorder keeps the most recent events. Create one with [NewRecorder].

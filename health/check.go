@@ -55,7 +55,8 @@ func (c Check) nextDelay() time.Duration {
 // equals reports whether c and o have the same probe and rules. Functions are
 // not compared: two [Own] probes are equal if their descriptions are.
 func (c Check) equals(o Check) bool {
-	c.Probe, o.Probe = withoutFunctions(c.Probe), withoutFunctions(o.Probe)
+	c.Probe = withoutFunctions(c.Probe)
+	o.Probe = withoutFunctions(o.Probe)
 	return reflect.DeepEqual(c, o)
 }
 

@@ -137,7 +137,10 @@ func (h HTTP) checkStatus(status int) error {
 }
 
 func (h HTTP) checkBody(body io.Reader) error {
-	const most, shown = 64 << 10, 60
+	const (
+		most  = 64 << 10
+		shown = 60
+	)
 	if h.Body == "" {
 		return nil
 	}

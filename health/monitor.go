@@ -206,19 +206,31 @@ func (m *Monitor) applyChecks(ctx context.Context) (begin []func(chan<- outcome)
 			m.states = append(m.states, old)
 			continue
 		case continues:
-			w.state, w.result, w.passed = old.state, old.result, old.passed
+			w.state = old.state
+			w.result = old.result
+			w.passed = old.passed
 		case c.Holder:
-			w.state.known, w.state.healthy, w.result.Healthy = true, true, true
-			w.result.Standby, w.result.Starting = h == nil, starting
+			w.state.known = true
+			w.state.healthy = true
+			w.result.Healthy = true
+			w.result.Standby = h == nil
+			w.result.Starting = starting
 			if old != nil && old.drilled {
 				m.drill.Store(nil) // the drill has moved the VIPs, which may come back immediately
 			}
 		case inherited:
-			w.state.known, w.state.healthy, w.state.failures, w.result = last.Known || last.Healthy, last.Healthy, last.Failures, last
+			w.state.known = last.Known || last.Healthy
+			w.state.healthy = last.Healthy
+			w.state.failures = last.Failures
+			w.result = last
 		case (before != nil || m.resumed != nil) && m.presumesHealthy(c):
-			w.state.known, w.state.healthy, w.result.Healthy = true, true, true
+			w.state.known = true
+			w.state.healthy = true
+			w.result.Healthy = true
 		}
-		w.state.fall, w.state.rise, w.result.Weight = max(c.Fall, 1), max(c.Rise, 1), c.Weight
+		w.state.fall = max(c.Fall, 1)
+		w.state.rise = max(c.Rise, 1)
+		w.result.Weight = c.Weight
 		w.result.Exclusive = c.Exclusive
 		running := m.checkContext(ctx, w)
 		m.states = append(m.states, w)
@@ -247,7 +259,8 @@ func (m *Monitor) runLoop(ctx context.Context, w, old *checkState, outcomes chan
 	defer end()
 	passing := false
 	for passed := (time.Time{}); ctx.Err() == nil; {
-		next, changed := time.After(r.check.nextDelay()), r.changed()
+		next := time.After(r.check.nextDelay())
+		changed := r.changed()
 		began := time.Now()
 		output, err := m.suspension.run(ctx, r)
 		if err != nil && passing && m.awaitLink(ctx, r.check) {
@@ -267,7 +280,7 @@ func (m *Monitor) runLoop(ctx context.Context, w, old *checkState, outcomes chan
 		var sooner <-chan time.Time
 		if err == nil {
 			passed = began
-		} else if excused || passed.IsZero() && w.inStartPeriod(began) {
+		} else if excused || (passed.IsZero() && w.inStartPeriod(began)) {
 			sooner = time.After(time.Until(began.Add(startInterval)))
 		}
 		select {
@@ -287,7 +300,9 @@ func (m *Monitor) record(o outcome) (changed bool) {
 		return false
 	}
 	w := o.of
-	j, r, d := &w.state, &w.result, m.drill.Load()
+	j := &w.state
+	r := &w.result
+	d := m.drill.Load()
 	injected := d.fails(r.Name, o.ended)
 	if injected {
 		o.err = errDrill
@@ -298,20 +313,25 @@ func (m *Monitor) record(o outcome) (changed bool) {
 	} else if w.failingSince.IsZero() {
 		w.failingSince = o.ended.Add(-o.took)
 	}
-	if injected || !o.excused && (w.passed || !w.inStartPeriod(o.ended.Add(-o.took))) {
+	if injected || (!o.excused && (w.passed || !w.inStartPeriod(o.ended.Add(-o.took)))) {
 		changed = j.add(o.err == nil)
 	}
 	if o.err != nil {
-		changed = changed || w.session != nil && !j.healthy && w.drilled != injected
+		changed = changed || (w.session != nil && !j.healthy && w.drilled != injected)
 		w.drilled = injected
 	}
 	r.Starting = r.Starting && !w.passed && j.healthy
-	changed = changed || !r.Known && !r.Starting
+	changed = changed || (!r.Known && !r.Starting)
 	if injected && !j.healthy {
 		d.markUnhealthy(o.ended)
 	}
-	r.Known, r.Healthy, r.Failures = !r.Starting, j.healthy, j.failures
-	r.Last, r.Took, r.Output, r.Reason = o.ended, o.took, o.output, reason(o.err)
+	r.Known = !r.Starting
+	r.Healthy = j.healthy
+	r.Failures = j.failures
+	r.Last = o.ended
+	r.Took = o.took
+	r.Output = o.output
+	r.Reason = reason(o.err)
 	if _, late := errors.AsType[timeoutError](o.err); late {
 		r.Timeouts++
 	}
@@ -381,7 +401,8 @@ func summarize(results []Result) Verdict {
 		v.Healthy = v.Healthy && r.Healthy
 		deciding = append(deciding, r)
 	}
-	v.Reason, v.Excluded = reasons(deciding), reasons(exclusive)
+	v.Reason = reasons(deciding)
+	v.Excluded = reasons(exclusive)
 	return v
 }
 

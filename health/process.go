@@ -140,7 +140,10 @@ func parseStat(stat []byte) (name string, running bool) {
 	if !ok || end < 0 || end+2 >= len(rest) {
 		return "", false
 	}
-	const zombie, dead = 'Z', 'X'
+	const (
+		zombie = 'Z'
+		dead   = 'X'
+	)
 	state := rest[end+2]
 	return string(rest[:end]), state != zombie && state != dead
 }

@@ -91,7 +91,8 @@ func (s *suspension) leave(r *activeRun) {
 func (m *Monitor) Resume(results []Result) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.resumed, m.verdict = append([]Result{}, results...), summarize(results)
+	m.resumed = append([]Result{}, results...)
+	m.verdict = summarize(results)
 }
 
 // inherited returns the result of c in the previous process, if it still applies.

@@ -15,9 +15,11 @@ type riseFall struct {
 // add records a result and reports whether the state changed.
 func (j *riseFall) add(ok bool) (changed bool) {
 	if ok {
-		j.successes, j.failures = j.successes+1, 0
+		j.successes++
+		j.failures = 0
 	} else {
-		j.successes, j.failures = 0, j.failures+1
+		j.successes = 0
+		j.failures++
 	}
 	healthy := j.healthy
 	switch {
@@ -27,6 +29,7 @@ func (j *riseFall) add(ok bool) (changed bool) {
 		healthy = !j.healthy
 	}
 	changed = !j.known || healthy != j.healthy
-	j.known, j.healthy = true, healthy
+	j.known = true
+	j.healthy = healthy
 	return changed
 }

@@ -27,7 +27,8 @@ func (r *runner) run(ctx context.Context) (output string, err error) {
 	if r.runs == nil {
 		r.runs = new(run.Runner)
 	}
-	check, out := r.check, run.Tail{Limit: run.BriefOutput}
+	check := r.check
+	out := run.Tail{Limit: run.BriefOutput}
 	err = r.runs.Run(ctx, "", func(ctx context.Context) error { return r.try(ctx, check, &out) })
 	return out.End(), err
 }

@@ -110,7 +110,8 @@ func serviceVerdict(h *holderSession, all []*checkState) ServiceVerdict {
 			}
 		}
 	}
-	v.Failure, v.Drill = reasons(failed), drills > 0 && drills == len(failed)
+	v.Failure = reasons(failed)
+	v.Drill = drills > 0 && drills == len(failed)
 	return v
 }
 
@@ -122,7 +123,7 @@ func (m *Monitor) SetRestarts(restarted func(context.Context) time.Time) { m.res
 // excuses reports whether a restart of the service explains why a run of w has failed. passed is when the
 // last successful run began.
 func (m *Monitor) excuses(ctx context.Context, w *checkState, passed, began time.Time) bool {
-	if own, isOwn := w.runner.check.Probe.(Own); isOwn && !own.OfService || w.session == nil || m.restarted == nil {
+	if own, isOwn := w.runner.check.Probe.(Own); (isOwn && !own.OfService) || w.session == nil || m.restarted == nil {
 		return false
 	}
 	at := m.restarted(ctx)

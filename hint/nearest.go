@@ -5,10 +5,12 @@ import "strings"
 // Nearest returns the candidate that a word most likely misspells, with at most one wrong letter in
 // three.
 func Nearest(word string, candidates []string) (string, bool) {
-	best, found := len(word)/3+1, ""
+	best := len(word)/3 + 1
+	found := ""
 	for _, candidate := range candidates {
 		if d := distance(strings.ToLower(word), candidate); d < best && d <= max(1, len(candidate)/3) {
-			best, found = d, candidate
+			best = d
+			found = candidate
 		}
 	}
 	return found, found != ""

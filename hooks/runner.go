@@ -45,7 +45,8 @@ type Runner struct {
 // log.
 func NewRunner(cfg Config, log *zap.Logger) *Runner {
 	r := &Runner{cfg: cfg, log: log, running: make(chan struct{}, 1)}
-	r.call, r.checkRunnable = r.execute, r.inspect
+	r.call = r.execute
+	r.checkRunnable = r.inspect
 	return r
 }
 
@@ -93,7 +94,8 @@ func (r *Runner) Notify(ctx context.Context, e Event) error {
 // TryNotify is like Notify, and also reports whether any script is configured for e.State.
 func (r *Runner) TryNotify(ctx context.Context, e Event) (configured bool, err error) {
 	c := r.config()
-	first, second := c.forState(e.State), c.notify()
+	first := c.forState(e.State)
+	second := c.notify()
 	err = errors.Join(r.run(ctx, first, e), r.run(ctx, second, e))
 	if err != nil && c.IgnoreFailure && ctx.Err() == nil {
 		event.HookFailed.Warn(r.log, zap.String("state", e.State), zap.String("error", err.Error()), zap.Bool("ignored", true))
@@ -150,7 +152,8 @@ func (r *Runner) inspect(s Script) error {
 	var found error
 	if err := r.files.Do(s.Command[0], script.InspectTimeout, func() {
 		var taken bool
-		if taken, found = r.config().Routes[s.Name].Vet(); !taken {
+		taken, found = r.config().Routes[s.Name].Vet()
+		if !taken {
 			found = program.Runnable(s.Command[0])
 		}
 	}); err != nil {
@@ -217,7 +220,9 @@ func (r *Runner) execute(ctx context.Context, s Script, e Event) error {
 	if err := context.Cause(ctx); err != nil {
 		return err
 	}
-	cfg, log, lastLine := r.config(), r.log.With(zap.String("state", e.State)), make(chan string, 1)
+	cfg := r.config()
+	log := r.log.With(zap.String("state", e.State))
+	lastLine := make(chan string, 1)
 	job := script.Job{
 		Command: program.Command{Argv: cfg.argv(s, e), Env: r.env(e), User: cfg.User},
 		Read:    func(output io.Reader) { lastLine <- logLines(output, log) },
@@ -225,10 +230,15 @@ func (r *Runner) execute(ctx context.Context, s Script, e Event) error {
 	if cfg.Vet != nil {
 		job.Vet = func() (program.User, error) { return cfg.Vet(s.Command) }
 	}
-	key, route := s.Command[0]+" "+s.Name+" "+e.State, cfg.Routes[s.Name]
+	key := s.Command[0] + " " + s.Name + " " + e.State
+	route := cfg.Routes[s.Name]
 	if s.IsAgent() { // a reload must not mix two versions of it
-		job.Command, job.Vet, job.Fence = program.Command{Argv: s.Command}, s.vet, e.Agent
-		if key, route = key+" "+e.OldHolder, s.route; e.Agent.Action == fence.Status {
+		job.Command = program.Command{Argv: s.Command}
+		job.Vet = s.vet
+		job.Fence = e.Agent
+		key = key + " " + e.OldHolder
+		route = s.route
+		if e.Agent.Action == fence.Status {
 			log = zap.NewNop()
 		}
 	}

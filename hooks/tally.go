@@ -28,7 +28,9 @@ func (t *tallies) add(script string, took time.Duration, err error) {
 		t.byScript = make(map[string]Tally)
 	}
 	n := t.byScript[script]
-	n.Calls, n.Failed, n.Took = n.Calls+1, err != nil, took
+	n.Calls++
+	n.Failed = err != nil
+	n.Took = took
 	if n.Failed {
 		n.Failures++
 	}

@@ -13,7 +13,8 @@ import (
 // apart from track_interface.
 func (in *instance) trackedLinks() []string {
 	var links []string
-	primary, untracked := in.link(""), !in.last("dont_track_primary").missing()
+	primary := in.link("")
+	untracked := !in.last("dont_track_primary").missing()
 	if !untracked && !in.last("interface").missing() {
 		links = append(links, primary)
 	}
@@ -93,7 +94,8 @@ func (s section) vip() (carriers map[string]bool, err error) {
 
 // explainInterface sets the fates of interface and dont_track_primary.
 func (in *instance) explainInterface(list addressList) {
-	line, untracked := in.setting("interface", "default_interface"), in.last("dont_track_primary")
+	line := in.setting("interface", "default_interface")
+	untracked := in.last("dont_track_primary")
 	tracked := slices.Contains(list.tracked, line.value())
 	switch {
 	case list.carriers[line.value()]:
@@ -144,7 +146,8 @@ func (s section) addAddresses(list *addressList, in *instance) error {
 				if dev := line.after("dev"); dev != "" {
 					link = in.link(dev)
 				}
-				s.homes[ip], list.seen[ip] = s.group, true
+				s.homes[ip] = s.group
+				list.seen[ip] = true
 				s.addresses = append(s.addresses, list.add(line, ip, link))
 			}
 		}
@@ -154,12 +157,14 @@ func (s section) addAddresses(list *addressList, in *instance) error {
 
 // skip drops a line that has no address, as keepalived does.
 func (l *addressList) skip(line *statement, text string) {
-	problem, advice := fmt.Sprintf("%q is not an IP address", text), "write an IP address, such as 198.51.100.126"
+	problem := fmt.Sprintf("%q is not an IP address", text)
+	advice := "write an IP address, such as 198.51.100.126"
 	switch {
 	case strings.HasPrefix(line.keyword(), "//"):
 		return
 	case strings.Contains(text, "$"):
-		problem, advice = fmt.Sprintf("keepalived does not replace %q here", text), "define the variable above this line, and write ${NAME} if text follows it"
+		problem = fmt.Sprintf("keepalived does not replace %q here", text)
+		advice = "define the variable above this line, and write ${NAME} if text follows it"
 	}
 	line.dropped("%s, so keepalived ignores the line: %s", problem, advice).review()
 	if l.invalid == nil {
@@ -192,7 +197,7 @@ func (l *addressList) add(line *statement, ip netip.Addr, link string) string {
 	text, prefix := bindable(line, ip, link)
 	m := newMapping()
 	m.set("address", text, nil)
-	if link != l.usual || ip.IsLinkLocalUnicast() && ip.Is6() {
+	if link != l.usual || (ip.IsLinkLocalUnicast() && ip.Is6()) {
 		m.set("interface", link, nil)
 	}
 	line.taken("vip.addresses")
@@ -208,7 +213,8 @@ func (l *addressList) add(line *statement, ip netip.Addr, link string) string {
 	}
 	item.Style |= yaml.FlowStyle
 	item.LineComment = line.comment()
-	l.items, l.carriers[link] = append(l.items, item), true
+	l.items = append(l.items, item)
+	l.carriers[link] = true
 	return prefix.String()
 }
 
@@ -216,9 +222,12 @@ func (l *addressList) add(line *statement, ip netip.Addr, link string) string {
 func addressOptions(m mapping, line *statement, link string, v4 bool) {
 	const maxLabel = 15
 	for words := line.Words[1:]; len(words) > 0 && !strings.HasPrefix(words[0], "//"); {
-		word, value := words[0], ""
-		if words = words[1:]; len(words) > 0 && slices.Contains([]string{"dev", "scope", "label", "brd", "broadcast", "peer", "preferred_lft"}, word) {
-			value, words = words[0], words[1:]
+		word := words[0]
+		value := ""
+		words = words[1:]
+		if len(words) > 0 && slices.Contains([]string{"dev", "scope", "label", "brd", "broadcast", "peer", "preferred_lft"}, word) {
+			value = words[0]
+			words = words[1:]
 		}
 		switch option := strings.TrimSpace(word + " " + value); {
 		case word == "dev", word == "no_track", word == "noprefixroute", word == "-nodad", option == "scope global", !v4 && option == "preferred_lft 0":

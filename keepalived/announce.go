@@ -19,7 +19,8 @@ func (s section) announceInterval(v mapping) {
 			continue
 		}
 		interval := time.Duration(line.number(0, 24*60*60, 0)) * time.Second
-		if intervals[line] = interval; chosen == nil || interval > 0 && (intervals[chosen] == 0 || interval < intervals[chosen]) {
+		intervals[line] = interval
+		if chosen == nil || (interval > 0 && (intervals[chosen] == 0 || interval < intervals[chosen])) {
 			chosen = line
 		}
 	}
@@ -41,17 +42,20 @@ const maxRate = 100_000
 // announceRate sets the rate of the longest pause between announcements that applies to a VIP of the group.
 func (s section) announceRate(v mapping, list addressList) {
 	var chosen *statement
-	longest, pauses := 0.0, s.pauses(list)
+	longest := 0.0
+	pauses := s.pauses(list)
 	for _, line := range pauses {
 		if pause, err := strconv.ParseFloat(line.value(), 64); err == nil && pause > longest && pause*maxRate >= 1 {
-			chosen, longest = line, pause
+			chosen = line
+			longest = pause
 		}
 	}
 	if chosen == nil {
 		return
 	}
 	v.set("announce_rate", max(int(1/longest+1e-9), 1), chosen)
-	if chosen.taken("vip.announce_rate"); longest > 1 {
+	chosen.taken("vip.announce_rate")
+	if longest > 1 {
 		chosen.changed("announce_rate: 1, because vipd sends at least one announcement per second").review()
 	}
 	for _, line := range pauses {

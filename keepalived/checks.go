@@ -39,7 +39,8 @@ func (s section) checks(carriers map[string]bool) {
 		}
 	}
 	own, needed := s.keepalivedChecks(used)
-	if checks = append(checks, own...); release || needed {
+	checks = append(checks, own...)
+	if release || needed {
 		s.set("all_unhealthy", "release", nil)
 	}
 	if len(checks) > 0 {
@@ -93,7 +94,8 @@ func processCheck(m mapping, t tracker) bool {
 	}
 	name := processName(line, t.definition)
 	m.set("process", name, line)
-	if line.taken("checks[].process"); name != line.value() || len(line.Words) > 2 {
+	line.taken("checks[].process")
+	if name != line.value() || len(line.Words) > 2 {
 		line.changed("process: %s: vipd compares the name only, not the path or the arguments", name).review()
 	}
 	for _, count := range t.definition.all("quorum", "quorum_max") {
@@ -131,7 +133,8 @@ func processDelays(m mapping, definition *statement) {
 	for i, keyword := range []string{"terminate_delay", "fork_delay"} {
 		for _, line := range definition.all("delay", keyword) {
 			line.unused("a later line overrides it")
-			lines[i], delays[i] = line, line.seconds(0, 0)
+			lines[i] = line
+			delays[i] = line.seconds(0, 0)
 		}
 	}
 	interval := time.Second
@@ -162,7 +165,8 @@ func fileCheck(m mapping, t tracker) (tracker, bool) {
 		return t, false
 	}
 	if t.weight != 0 { // keepalived adds the weight times the number
-		t.reverse, t.weight = (t.weight > 0) != t.reverse, -max(t.weight, -t.weight)
+		t.reverse = (t.weight > 0) != t.reverse
+		t.weight = -max(t.weight, -t.weight)
 		t.item.changed("every number in the file but 0 counts as 1, because a check has one weight").review()
 	}
 	test := `grep -qs '^[[:blank:]]*[-+]\{0,1\}0*[1-9]' "$1"`
@@ -173,7 +177,7 @@ func fileCheck(m mapping, t tracker) (tracker, bool) {
 	m.set("timeout", lookTimeout, nil)
 	line.changed("a script that reads the file each second; a missing file counts as 0")
 	for _, start := range t.definition.all("init_file") {
-		if len(start.Words) == 1 || len(start.Words) == 2 && start.value() == "0" {
+		if len(start.Words) == 1 || (len(start.Words) == 2 && start.value() == "0") {
 			start.dropped("a missing file counts as 0")
 		} else {
 			start.dropped("vipd does not write the file: write it at boot, for example with tmpfiles.d(5)").review()

@@ -60,7 +60,8 @@ func Import(of []Host, o Options) (*Result, error) {
 		c.balancer(h)
 		r.add(h)
 	}
-	c.Lines, c.Todo = r.lines, append(r.actions(), c.Todo...)
+	c.Lines = r.lines
+	c.Todo = append(r.actions(), c.Todo...)
 	if missing := missingVoter(c.voters, o.Witness); missing != "" {
 		c.Todo = append(c.Todo, missing)
 	}
@@ -103,7 +104,8 @@ func (c *conversion) asCluster(g *group, port int) error {
 			c.noteMissing(h, g)
 			continue
 		}
-		node, m := nodeOf(h.address, port, h.origin), newMapping()
+		node := nodeOf(h.address, port, h.origin)
+		m := newMapping()
 		m.set("node", node, nil)
 		m.set("detect", g.detect, g.members[i].instances[0].last("advert_int"))
 		s := section{mapping: m, group: g, member: g.members[i], hosts: c.hosts, homes: c.homes, place: g.name + ".yaml"}
@@ -125,7 +127,8 @@ func (c *conversion) asCluster(g *group, port int) error {
 func (c *conversion) asGroups(groups []*group) error {
 	detect := slices.MinFunc(groups, func(a, b *group) int { return cmp.Compare(a.detect, b.detect) }).detect
 	for i, h := range c.hosts {
-		m, all := newMapping(), newMapping()
+		m := newMapping()
+		all := newMapping()
 		m.set("node", nodeOf(h.address, firstPort, h.origin), nil)
 		m.set("detect", detect, nil)
 		m.set("groups", all, nil)

@@ -37,14 +37,16 @@ func groupsOf(hosts []*host) []*group {
 	for h, host := range hosts {
 		for _, in := range host.instances {
 			if on[in.id] == nil {
-				ids, on[in.id] = append(ids, in.id), make([]*instance, len(hosts))
+				ids = append(ids, in.id)
+				on[in.id] = make([]*instance, len(hosts))
 			}
 			on[in.id][h] = in
 		}
 	}
 	sets := make(disjointSets)
 	for _, id := range ids {
-		behaviour, synced := "", false
+		behaviour := ""
+		synced := false
 		for h, in := range on[id] {
 			behaviour += "\n" + in.behaviour()
 			if in != nil && in.sync != nil {
@@ -62,7 +64,8 @@ func groupsOf(hosts []*host) []*group {
 		g := known[sets.find(id)]
 		if g == nil {
 			g = &group{members: make([]*member, len(hosts))}
-			groups, known[sets.find(id)] = append(groups, g), g
+			groups = append(groups, g)
+			known[sets.find(id)] = g
 		}
 		for h, in := range on[id] {
 			if in != nil {
@@ -73,7 +76,8 @@ func groupsOf(hosts []*host) []*group {
 	}
 	used := names{"vipd": 1} // the name of the top level
 	for _, g := range groups {
-		if g.name = "vipd"; len(groups) > 1 {
+		g.name = "vipd"
+		if len(groups) > 1 {
 			g.name = used.unique(strings.ReplaceAll(g.first().name(), ".", "_"))
 		}
 		for _, m := range g.present() {
@@ -96,7 +100,9 @@ func (d disjointSets) find(element string) string {
 }
 
 func (d disjointSets) join(a, b string) {
-	if a, b = d.find(a), d.find(b); a != b {
+	a = d.find(a)
+	b = d.find(b)
+	if a != b {
 		d[a] = b
 	}
 }
@@ -122,18 +128,22 @@ func isWeighted(t tracker) bool { return t.weight != 0 }
 func (g *group) assignRanks() {
 	compare := func(a, b *member) int {
 		master := map[bool]int{true: 1}
-		x, y := a.instances[0], b.instances[0]
+		x := a.instances[0]
+		y := b.instances[0]
 		return cmp.Or(cmp.Compare(x.priority, y.priority), cmp.Compare(master[x.master], master[y.master]))
 	}
-	order, weighted := g.present(), g.tracks(isWeighted)
+	order := g.present()
+	weighted := g.tracks(isWeighted)
 	slices.SortStableFunc(order, compare)
 	for i, m := range order {
-		if m.rank = m.instances[0].priority; i > 0 && !weighted {
+		m.rank = m.instances[0].priority
+		if i > 0 && !weighted {
 			m.rank = max(m.rank, order[i-1].rank+compare(m, order[i-1]))
 		}
 	}
 	for i, m := range slices.Backward(order) {
-		if m.rank = min(m.rank, maxPriority); i+1 < len(order) && !weighted {
+		m.rank = min(m.rank, maxPriority)
+		if i+1 < len(order) && !weighted {
 			m.rank = min(m.rank, order[i+1].rank-compare(order[i+1], m))
 		}
 	}
@@ -210,7 +220,7 @@ func (n names) unique(text string) string {
 // validName returns text with '_' for each character that a name in vipd cannot have.
 func validName(text string) string {
 	name := strings.Map(func(c rune) rune {
-		if c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || strings.ContainsRune("_.-", c) {
+		if (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || strings.ContainsRune("_.-", c) {
 			return c
 		}
 		return '_'

@@ -41,7 +41,8 @@ func (s section) hooks() {
 		hooks.set("ignore_failure", true, nil)
 		s.hookUser(hooks, all)
 	}
-	if s.mail(hooks); len(hooks.Content) > 0 {
+	s.mail(hooks)
+	if len(hooks.Content) > 0 {
 		s.set("hooks", hooks, nil)
 	}
 }
@@ -59,7 +60,8 @@ func (s section) notifications(key string) []notification {
 			continue
 		}
 		if i < len(s.instances) {
-			n.kind, n.priority = "INSTANCE", s.instances[i].priority
+			n.kind = "INSTANCE"
+			n.priority = s.instances[i].priority
 		}
 		var err error
 		if n.Command, err = command.Parse(n.line.Raw); err != nil {
@@ -96,8 +98,11 @@ func (s section) batch(key string, scripts []notification) []string {
 	for i, n := range scripts {
 		if key != "notify" {
 			b.Add(n.Command)
-		} else if b.AddNotify(n.Command, n.kind, n.name, n.priority); n.kind == "INSTANCE" && slices.ContainsFunc(s.trackers, isWeighted) {
-			n.line.changed("its fourth argument is always %d", n.priority)
+		} else {
+			b.AddNotify(n.Command, n.kind, n.name, n.priority)
+			if n.kind == "INSTANCE" && slices.ContainsFunc(s.trackers, isWeighted) {
+				n.line.changed("its fourth argument is always %d", n.priority)
+			}
 		}
 		if i+1 < len(scripts) {
 			n.line.changed("the next script of the group waits for it")
@@ -117,7 +122,8 @@ func (s section) hookUser(hooks mapping, scripts []notification) {
 		return cmp.Or(global.value(), "root")
 	}
 	chosen := scripts[max(slices.IndexFunc(scripts, func(n notification) bool { return len(n.Extra) == 0 }), 0)]
-	user, from := userOf(chosen), global
+	user := userOf(chosen)
+	from := global
 	if len(chosen.Extra) > 0 {
 		from = chosen.line
 	}

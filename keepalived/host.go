@@ -83,7 +83,8 @@ func noInstance(h *host, c *syntax.Config) error {
 // load indexes the top-level statements.
 func (h *host) load(c *syntax.Config) {
 	h.root = &statement{block: statementsOf(c.Statements)}
-	h.globals, h.defined = &statement{}, make(map[string]*statement)
+	h.globals = &statement{}
+	h.defined = make(map[string]*statement)
 	for _, s := range h.root.all("global_defs") {
 		s.taken("see the lines below")
 		h.globals.block = append(h.globals.block, s.block...)
@@ -187,7 +188,9 @@ func chooseAddresses(hosts []*host) error {
 		origin := "--address"
 		for _, in := range h.instances {
 			if source := in.source(); h.address == "" && (common == "" || in.id == common) {
-				h.address, h.origin, origin = in.sourceIP(), source, source.where()
+				h.address = in.sourceIP()
+				h.origin = source
+				origin = source.where()
 			}
 		}
 		if h.address == "" {

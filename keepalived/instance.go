@@ -74,7 +74,8 @@ func instancesOf(h *host, instances, syncs []*statement) []*instance {
 
 // readPriority derives the priority, the initial state and the preemption, which depend on each other.
 func (in *instance) readPriority(strict bool) {
-	states, given := in.all("state"), in.last("priority")
+	states := in.all("state")
+	given := in.last("priority")
 	in.master = slices.ContainsFunc(states, func(s *statement) bool { return s.value() == "MASTER" })
 	n, err := strconv.Atoi(given.value())
 	switch {
@@ -96,7 +97,8 @@ func (in *instance) readPriority(strict bool) {
 		in.master = n == ownerPriority
 	}
 
-	switches, delay := in.all("preempt", "nopreempt"), in.last("preempt_delay")
+	switches := in.all("preempt", "nopreempt")
+	delay := in.last("preempt_delay")
 	in.preempt = len(switches) == 0 || switches[len(switches)-1].keyword() == "preempt"
 	if !in.preempt && (in.master || n == ownerPriority) {
 		in.preempt = true

@@ -82,10 +82,12 @@ func (s *statement) write(to *strings.Builder, depth int) {
 // syncDaemon returns the lvs_sync_daemon line without its VRRP instance, or "". The host then both sends and
 // receives connections.
 func (h *host) syncDaemon() string {
-	line, owner := h.globals.first("lvs_sync_daemon"), (*statement)(nil)
+	line := h.globals.first("lvs_sync_daemon")
+	owner := (*statement)(nil)
 	for _, in := range h.instances {
 		if old := in.last("lvs_sync_daemon_interface"); line.missing() && !old.missing() {
-			line, owner = old, in.statement
+			line = old
+			owner = in.statement
 		}
 	}
 	if line.value() == "" {
@@ -94,7 +96,8 @@ func (h *host) syncDaemon() string {
 	words := []string{"lvs_sync_daemon", line.value()}
 	for rest := line.Words[2:]; len(rest) > 0; rest = rest[1:] {
 		if len(rest) > 1 && slices.Contains([]string{"id", "maxlen", "port", "ttl", "group"}, rest[0]) {
-			words, rest = append(words, rest[:2]...), rest[1:]
+			words = append(words, rest[:2]...)
+			rest = rest[1:]
 		} else if named := h.defined["vrrp_instance "+rest[0]]; named != nil {
 			owner = named
 		} else if owner != nil && strings.Trim(rest[0], "0123456789") == "" { // the id of keepalived 1.2
@@ -162,9 +165,9 @@ func (c *conversion) isOtherMember(h *host, address string) bool {
 // the VIP's packets to the real servers.
 func (s section) forward(v mapping) {
 	for _, service := range s.host.root.all("virtual_server") {
-		marked := service.value() == "fwmark" || service.value() == "group" && slices.ContainsFunc(s.host.root.all("virtual_server_group"), func(g *statement) bool {
+		marked := service.value() == "fwmark" || (service.value() == "group" && slices.ContainsFunc(s.host.root.all("virtual_server_group"), func(g *statement) bool {
 			return g.value() == service.after("group") && (len(g.all("fwmark")) > 0 || len(s.host.globals.all("nftables_ipvs")) > 0)
-		})
+		}))
 		if marked && len(directServers(service)) > 0 {
 			v.set("forward", false, service)
 			return

@@ -22,7 +22,8 @@ func (s section) mail(hooks mapping) {
 			}
 		}
 	}
-	server, recipients := globals.last("smtp_server"), mailAddresses(globals.items("notification_email"))
+	server := globals.last("smtp_server")
+	recipients := mailAddresses(globals.items("notification_email"))
 	if len(alerts) == 0 || server.missing() || len(recipients) == 0 {
 		return
 	}

@@ -49,7 +49,7 @@ func Files(pattern string) ([]Input, error) {
 	var files []Input
 	remaining := syntax.MaxSize
 	for _, name := range names {
-		if info, err := os.Stat(name); err != nil || !info.Mode().IsRegular() || hidden(name) && !hidden(pattern) {
+		if info, err := os.Stat(name); err != nil || !info.Mode().IsRegular() || (hidden(name) && !hidden(pattern)) {
 			continue
 		}
 		in, err := open(name, remaining)
@@ -57,7 +57,8 @@ func Files(pattern string) ([]Input, error) {
 			return nil, err
 		}
 		files = append(files, in)
-		if remaining -= len(in.Data); remaining < 0 {
+		remaining -= len(in.Data)
+		if remaining < 0 {
 			break // the parser refuses the last file
 		}
 	}
@@ -119,7 +120,8 @@ func literal(path string) string {
 // script returns the text of a file that has this path on the host: the copy beside the host's configuration, or
 // else the file of this machine. It returns "" if there is none.
 func (r *includer) script(h *host, path string) string {
-	directory, relative := filepath.Dir(h.file), strings.TrimPrefix(path, syntax.ConfigDir+"/")
+	directory := filepath.Dir(h.file)
+	relative := strings.TrimPrefix(path, syntax.ConfigDir+"/")
 	for _, name := range []string{filepath.Join(directory, relative), filepath.Join(directory, filepath.Base(path)), path} {
 		if found, err := r.glob("", literal(name)); err == nil && len(found) == 1 {
 			return string(found[0].Data)

@@ -54,7 +54,8 @@ func (r remark) review() {
 
 func (o *outcome) taken(why string, args ...any) {
 	if o.fate == "" {
-		o.fate, o.reasons = Taken, []string{fmt.Sprintf(why, args...)}
+		o.fate = Taken
+		o.reasons = []string{fmt.Sprintf(why, args...)}
 	}
 }
 
@@ -64,7 +65,8 @@ func (o *outcome) changed(why string, args ...any) remark {
 	switch {
 	case o.fate == Dropped:
 	case o.fate != Changed:
-		o.fate, o.reasons = Changed, []string{text}
+		o.fate = Changed
+		o.reasons = []string{text}
 	case !slices.Contains(o.reasons, text):
 		o.reasons = append(o.reasons, text)
 	}
@@ -73,7 +75,10 @@ func (o *outcome) changed(why string, args ...any) remark {
 
 func (o *outcome) dropped(why string, args ...any) remark {
 	text := fmt.Sprintf(why, args...)
-	o.fate, o.reasons, o.urgent, o.notes = Dropped, []string{text}, nil, nil
+	o.fate = Dropped
+	o.reasons = []string{text}
+	o.urgent = nil
+	o.notes = nil
 	return remark{o, text}
 }
 
@@ -107,7 +112,8 @@ type action struct {
 // add appends the statements of a host in the order of the source.
 func (r *report) add(h *host) {
 	if r.reasons == nil {
-		r.reasons, r.index = reasons(), make(map[string]int)
+		r.reasons = reasons()
+		r.index = make(map[string]int)
 		r.known = slices.Concat(strings.Fields(imported), slices.Sorted(maps.Keys(r.reasons)))
 	}
 	all := r.visible(slices.Clone(h.directives), h.root.block)
@@ -134,7 +140,8 @@ func (r *report) visible(all, block []*statement) []*statement {
 		if s.fate == "" {
 			r.drop(s)
 		}
-		if all = append(all, s); s.fate != Dropped && !s.opaque {
+		all = append(all, s)
+		if s.fate != Dropped && !s.opaque {
 			all = r.visible(all, s.block)
 		}
 	}
@@ -163,7 +170,8 @@ func (r *report) drop(s *statement) {
 
 func (r *report) dropUnknown(s *statement) {
 	why := "keepalived 2.4 does not know this keyword, and ignores it"
-	if r.guesses++; r.guesses <= maxGuesses {
+	r.guesses++
+	if r.guesses <= maxGuesses {
 		if near, ok := hint.Nearest(s.keyword(), r.known); ok {
 			why = "unknown keyword: did you mean " + near + "?"
 		}

@@ -80,7 +80,8 @@ func (s section) keepalivedChecks(used names) (checks []*yaml.Node, release bool
 	}
 	stopped := slices.ContainsFunc(s.hosts, func(h *host) bool { return h.stopped }) // another host's copy may be unread
 	if stopped {
-		m, file := newMapping(), newMapping()
+		m := newMapping()
+		file := newMapping()
 		file.Style = yaml.FlowStyle
 		file.set("path", diag.StopFile, nil)
 		file.set("absent", true, nil)

@@ -66,7 +66,8 @@ func syncTrackers(h *host, sync *statement, hasOwner bool) []tracker {
 	all := trackersIn(h, sync)
 	for i := range all {
 		t := &all[i]
-		if t.ofGroup = true; hasOwner && t.weight != 0 {
+		t.ofGroup = true
+		if hasOwner && t.weight != 0 {
 			t.weight = 0
 			t.item.changed("a check without a weight: keepalived clears weights in a sync group with priority 255")
 		}
@@ -88,7 +89,8 @@ func trackersIn(h *host, owner *statement) []tracker {
 				if t.list == "track_file" && t.weight < -maxWeight && !t.reverse { // a fault
 					t.weight = 0
 				}
-				t.weight, seen[t.id()] = min(max(t.weight, -maxWeight), maxWeight), true
+				seen[t.id()] = true
+				t.weight = min(max(t.weight, -maxWeight), maxWeight)
 				all = append(all, t)
 			}
 		}
@@ -102,7 +104,8 @@ func (t *tracker) resolve(h *host) bool {
 	if block == "" {
 		return true
 	}
-	if t.definition = h.defined[block+" "+t.name()]; t.definition == nil {
+	t.definition = h.defined[block+" "+t.name()]
+	if t.definition == nil {
 		t.item.dropped("there is no %s %s, so keepalived ignores it", block, t.name()).review()
 		return false
 	}
@@ -115,7 +118,8 @@ func (t *tracker) resolve(h *host) bool {
 	if t.list == "track_file" {
 		byDefault = 1
 	}
-	t.weight, t.reverse = t.weightFrom.number(-maxWeight-1, maxWeight+1, byDefault), t.weightFrom.has("reverse")
+	t.weight = t.weightFrom.number(-maxWeight-1, maxWeight+1, byDefault)
+	t.reverse = t.weightFrom.has("reverse")
 	t.weightFrom.unused("overridden or ignored where it is tracked")
 	return true
 }
@@ -132,13 +136,15 @@ func (t *tracker) readOptions() bool {
 		return false
 	}
 	if n, err := strconv.Atoi(options[1]); err == nil && max(n, -n) <= maxWeight+1 {
-		t.weight, t.weightFrom = n, t.item
+		t.weight = n
+		t.weightFrom = t.item
 	} else {
 		t.item.changed("without the weight %q, which keepalived ignores: it is not a number from -253 to 253", options[1]).review()
 	}
 	rest := options[2:]
 	if len(rest) > 0 && slices.Contains([]string{"reverse", "noreverse"}, rest[0]) {
-		t.reverse, rest = rest[0] == "reverse", rest[1:]
+		t.reverse = rest[0] == "reverse"
+		rest = rest[1:]
 	}
 	if len(rest) > 0 {
 		t.item.changed("without %q, which keepalived ignores: give each item its own line", rest[0]).review()
@@ -164,7 +170,8 @@ func distinct(instances []*instance) []tracker {
 		for _, t := range in.trackers {
 			i, seen := index[t.id()]
 			if !seen {
-				index[t.id()], all = len(all), append(all, t)
+				index[t.id()] = len(all)
+				all = append(all, t)
 				continue
 			}
 			if precedence(t) > precedence(all[i]) {

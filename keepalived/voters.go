@@ -21,7 +21,8 @@ func voters(hosts []*host, witness string) []string {
 			owners[ip] = name
 		}
 	}
-	if add(witness, "the witness"); witness != "" {
+	add(witness, "the witness")
+	if witness != "" {
 		found[witness] = true
 	}
 	for _, h := range hosts {
@@ -36,7 +37,8 @@ func voters(hosts []*host, witness string) []string {
 			for _, list := range in.all("unicast_peer") {
 				list.changed("the members are set by `vipd join` or cluster.expect")
 			}
-			peers, source := in.items("unicast_peer"), in.sourceIP()
+			peers := in.items("unicast_peer")
+			source := in.sourceIP()
 			for _, line := range peers {
 				ip, err := netip.ParseAddr(withoutLength(line.keyword()))
 				switch {
@@ -44,7 +46,7 @@ func voters(hosts []*host, witness string) []string {
 					line.dropped("it is not an IP address")
 				case owners[ip] != "":
 					line.taken("%s", owners[ip])
-				case source == h.address || source == "" && sameNetwork(ip, h.address):
+				case source == h.address || (source == "" && sameNetwork(ip, h.address)):
 					found[ip.String()] = true
 					line.changed("counted as a member, but there is no file for it: import the files of all hosts at once").review()
 				case len(peers) >= len(hosts):
@@ -101,14 +103,15 @@ func (c *conversion) pairSetting() string {
 // bootstrapComment returns the setting for automatic bootstrap as a comment; "" while a voter is missing.
 func (c *conversion) bootstrapComment(port int) string {
 	voters := c.voters
-	if len(voters)%2 == 0 && !c.isPair() || len(voters) == 1 {
+	if (len(voters)%2 == 0 && !c.isPair()) || len(voters) == 1 {
 		return ""
 	}
 	var addresses []string
 	for _, address := range voters {
 		addresses = append(addresses, withPort(address, port))
 	}
-	cluster, m := newMapping(), newMapping()
+	cluster := newMapping()
+	m := newMapping()
 	cluster.Style = yaml.FlowStyle
 	cluster.set("expect", addresses, nil)
 	cluster.set("secret_file", "/etc/vipd/secret", nil)

@@ -68,9 +68,11 @@ func (c *Conn) Answer() (seq, size int, err error) {
 
 // echo parses message if it is an echo reply for this process.
 func (c *Conn) echo(message []byte) (*icmp.Echo, bool) {
-	protocol, reply := unix.IPPROTO_ICMP, icmp.Type(ipv4.ICMPTypeEchoReply)
+	protocol := unix.IPPROTO_ICMP
+	reply := icmp.Type(ipv4.ICMPTypeEchoReply)
 	if c.isIPv6 {
-		protocol, reply = unix.IPPROTO_ICMPV6, ipv6.ICMPTypeEchoReply
+		protocol = unix.IPPROTO_ICMPV6
+		reply = ipv6.ICMPTypeEchoReply
 	}
 	m, err := icmp.ParseMessage(protocol, message)
 	if err != nil || m.Type != reply {

@@ -39,9 +39,13 @@ func LostSize(ctx context.Context, own, peer netip.Addr) (int, error) {
 // disableFragmentation disables fragmentation on the connection (IP_MTU_DISCOVER,
 // ip(7)) and returns the known path MTU.
 func (c *Conn) disableFragmentation() (mtu int, err error) {
-	level, discover, size := unix.IPPROTO_IP, unix.IP_MTU_DISCOVER, unix.IP_MTU
+	level := unix.IPPROTO_IP
+	discover := unix.IP_MTU_DISCOVER
+	size := unix.IP_MTU
 	if c.isIPv6 {
-		level, discover, size = unix.IPPROTO_IPV6, unix.IPV6_MTU_DISCOVER, unix.IPV6_MTU
+		level = unix.IPPROTO_IPV6
+		discover = unix.IPV6_MTU_DISCOVER
+		size = unix.IPV6_MTU
 	}
 	raw, err := c.SyscallConn()
 	if err != nil {

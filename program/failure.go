@@ -27,7 +27,7 @@ func Explain(argv []string, err error) error {
 	named := fmt.Errorf("%w (%s)", err, line) // reason first, in case the message is truncated
 	_, isExit := errors.AsType[exitError](err)
 	exit, isChild := errors.AsType[*exec.ExitError](err)
-	if isChild && exit.ExitCode() == notFound || errors.Is(err, fs.ErrPermission) || errors.Is(err, fs.ErrNotExist) {
+	if (isChild && exit.ExitCode() == notFound) || errors.Is(err, fs.ErrPermission) || errors.Is(err, fs.ErrNotExist) {
 		if why := Runnable(argv[0]); why != nil {
 			return hint.Add(fmt.Errorf("%w (%s)", why, line), hint.Of(why))
 		}

@@ -80,7 +80,8 @@ func checkInterpreter(program string) error {
 // kernel. /bin/sh would run such a script in place of its interpreter, and a check that must fail could
 // pass.
 func garbled(program string) error {
-	line, quoted := firstLine(program), hint.Quote(program)
+	line := firstLine(program)
+	quoted := hint.Quote(program)
 	switch {
 	case strings.HasPrefix(line, "\ufeff"):
 		return hint.Add(fmt.Errorf("%q begins with a byte order mark (U+FEFF), so Linux does not recognize its first line", program),

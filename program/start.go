@@ -100,7 +100,8 @@ func (c Command) start(out io.Writer) (*Process, error) {
 	if err != nil {
 		return nil, err
 	}
-	cmd.Stdout, cmd.Stderr = out, out
+	cmd.Stdout = out
+	cmd.Stderr = out
 	if c.Input != "" {
 		cmd.Stdin = strings.NewReader(c.Input)
 	}
@@ -111,7 +112,10 @@ func (c Command) start(out io.Writer) (*Process, error) {
 	var killing sync.Once
 	kill := func() { killing.Do(func() { killGroup(cmd.Process.Pid) }) }
 	var killed atomic.Bool
-	p := &Process{kill: func() { killed.Store(true); go kill() }, exited: make(chan struct{})}
+	p := &Process{kill: func() {
+		killed.Store(true)
+		go kill()
+	}, exited: make(chan struct{})}
 	started := make(chan error)
 	go func() {
 		// The kernel sends Pdeathsig when the thread that started the child exits
@@ -124,7 +128,8 @@ func (c Command) start(out io.Writer) (*Process, error) {
 			}
 			return c, err
 		})
-		if started <- err; err != nil {
+		started <- err
+		if err != nil {
 			return
 		}
 		defer close(p.exited)
@@ -132,7 +137,8 @@ func (c Command) start(out io.Writer) (*Process, error) {
 		if err := cmd.Wait(); !errors.Is(err, exec.ErrWaitDelay) {
 			p.err = err
 		}
-		if p.err = cmp.Or(p.err, finishOutput()); killed.Load() {
+		p.err = cmp.Or(p.err, finishOutput())
+		if killed.Load() {
 			kill() // waits for the rest of the group
 		}
 	}()

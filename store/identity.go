@@ -84,15 +84,21 @@ func (i *identity) refresh(ctx context.Context) {
 		i.delay = 0
 	}
 	i.delay = min(max(2*i.delay, fetchRetryDelay), maxFetchDelay)
-	i.fetching, i.fetched, i.err = nil, time.Now(), nil
+	i.fetching = nil
+	i.fetched = time.Now()
+	i.err = nil
 	if err != nil {
-		i.err, i.due = fmt.Errorf("get the identity of this machine from %s: %w", i.cloud, err), i.fetched.Add(i.delay)
+		i.err = fmt.Errorf("get the identity of this machine from %s: %w", i.cloud, err)
+		i.due = i.fetched.Add(i.delay)
 		if hint.Of(err) == "" {
 			i.err = hint.Add(i.err, i.advice)
 		}
 		return
 	}
-	i.cached, i.expires, i.refused, i.due = fresh, expires, false, i.fetched.Add(staticRefresh)
+	i.cached = fresh
+	i.expires = expires
+	i.refused = false
+	i.due = i.fetched.Add(staticRefresh)
 	if !expires.IsZero() {
 		i.due = i.fetched.Add(max(expires.Sub(i.fetched)/2, maxFetchDelay))
 	}
@@ -102,5 +108,6 @@ func (i *identity) refresh(ctx context.Context) {
 func (i *identity) noteRefusal() {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	i.refused, i.due = true, i.fetched.Add(i.delay)
+	i.refused = true
+	i.due = i.fetched.Add(i.delay)
 }

@@ -76,7 +76,8 @@ type keyLine struct {
 func parseLines(text string) (lines []keyLine) {
 	profile := ""
 	for i, line := range strings.Split(text, "\n") {
-		switch line = strings.TrimSpace(line); {
+		line = strings.TrimSpace(line)
+		switch {
 		case line == "" || line[0] == '#' || line[0] == ';':
 		case line[0] == '[':
 			profile = strings.Trim(line, "[] ")

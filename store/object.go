@@ -67,9 +67,11 @@ func (o object) Swap(ctx context.Context, is Version, content []byte) (Version, 
 
 // put is like Swap, with a body that may be slow.
 func (o object) put(ctx context.Context, is Version, u upload) (Version, error) {
-	condition, value := "If-Match", string(is)
+	condition := "If-Match"
+	value := string(is)
 	if is == "" {
-		condition, value = "If-None-Match", "*"
+		condition = "If-None-Match"
+		value = "*"
 	}
 	a, err := o.roundTrip(ctx, http.MethodPut, condition, value, u)
 	switch {
@@ -170,8 +172,8 @@ func (a answer) notFound() bool {
 // another version or is missing. A leased Azure blob returns the same status,
 // but a retry would not help.
 func (a answer) conflict() bool {
-	return a.notFound() || a.status == http.StatusPreconditionFailed && a.code != "LeaseIdMissing" ||
-		a.status == http.StatusConflict && (a.code == "BlobAlreadyExists" || a.code == "ConditionalRequestConflict")
+	return a.notFound() || (a.status == http.StatusPreconditionFailed && a.code != "LeaseIdMissing") ||
+		(a.status == http.StatusConflict && (a.code == "BlobAlreadyExists" || a.code == "ConditionalRequestConflict"))
 }
 
 func (a answer) version() (Version, error) {

@@ -75,7 +75,7 @@ var errTransient = errors.New("transient error of the store")
 
 func isTransient(status int) bool {
 	lasts := status == http.StatusNotImplemented || status == http.StatusInsufficientStorage
-	return status >= 500 && !lasts || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout
+	return (status >= 500 && !lasts) || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout
 }
 
 func (s *Store) remedy(a answer) string {
@@ -138,9 +138,9 @@ func (s *Store) sasRemedy() string {
 // unreachable explains why there was no response. The request may still have
 // arrived.
 func (s *Store) unreachable(at *url.URL, err error) error {
-	host, reach := at.Host,
-		"see whether "+at.Hostname()+" is up, and let this host reach it by TCP, port "+
-			cmp.Or(at.Port(), map[string]string{"http": "80", "https": "443"}[at.Scheme])
+	host := at.Host
+	reach := "see whether " + at.Hostname() + " is up, and let this host reach it by TCP, port " +
+		cmp.Or(at.Port(), map[string]string{"http": "80", "https": "443"}[at.Scheme])
 	if errors.Is(err, context.DeadlineExceeded) {
 		return hint.Explain(err, host+" does not answer in time", reach)
 	}

@@ -22,7 +22,8 @@ func (s *Store) openS3(u *url.URL, file string, dial dialer) error {
 	if err != nil {
 		return err
 	}
-	bucket, region := u.Host, values.Get("region")
+	bucket := u.Host
+	region := values.Get("region")
 	if region == "" && values.Get("endpoint") != "" {
 		region = "us-east-1" // what servers without regions expect
 	}
@@ -38,7 +39,7 @@ func (s *Store) openS3(u *url.URL, file string, dial dialer) error {
 		return err
 	}
 	s.base = server + "/" + prefix
-	if style := values.Get("style"); style == "host" || style == "" && values.Get("endpoint") == "" && !strings.Contains(bucket, ".") {
+	if style := values.Get("style"); style == "host" || (style == "" && values.Get("endpoint") == "" && !strings.Contains(bucket, ".")) {
 		s.base = strings.Replace(server, "://", "://"+bucket+".", 1) + "/" + strings.TrimPrefix(prefix, bucket+"/")
 	} else if style != "" && style != "path" {
 		return hint.New(fmt.Sprintf("style %q is not known", style), "write style=host for https://BUCKET.HOST, or style=path for https://HOST/BUCKET")

@@ -140,7 +140,7 @@ func (t *trial) replace(ctx context.Context) error {
 
 func (t *trial) measure(ctx context.Context) error {
 	var reads, writes []time.Duration
-	for began := time.Now(); len(writes) < minWrites || len(writes) < rounds && time.Since(began) < measureFor; {
+	for began := time.Now(); len(writes) < minWrites || (len(writes) < rounds && time.Since(began) < measureFor); {
 		start := time.Now()
 		if err := t.next(ctx); err != nil {
 			return err
@@ -163,7 +163,8 @@ func (t *trial) measure(ctx context.Context) error {
 func (t *trial) race(ctx context.Context) error {
 	wins := 0
 	var failed error
-	for start, round := time.Now(), 0; round < rounds && time.Since(start) < raceFor; round++ {
+	start := time.Now()
+	for round := 0; round < rounds && time.Since(start) < raceFor; round++ {
 		won, err := t.raceOnce(ctx)
 		if len(won) > 1 {
 			return unsafeStoreError(fmt.Sprintf("%d of %d writers have replaced the same version", len(won), writers))
@@ -175,7 +176,8 @@ func (t *trial) race(ctx context.Context) error {
 		case err == nil && now != append(won, t.current)[0]:
 			return unsafeStoreError("it has lost a write, or made one that it had refused")
 		}
-		t.current, failed = now, err
+		t.current = now
+		failed = err
 		wins += len(won)
 	}
 	if wins == 0 {
@@ -238,7 +240,7 @@ func (t *trial) overtake(ctx context.Context) error {
 	<-ended
 	t.current = next
 	now, failed := t.version(ctx)
-	if late == nil || failed == nil && now != next {
+	if late == nil || (failed == nil && now != next) {
 		return unsafeStoreError("an upload that comes late replaces what was written meanwhile")
 	}
 	return failed

@@ -73,7 +73,8 @@ func (w *warmRegister) end(version Version, ok, byCaller bool) {
 	defer w.mu.Unlock()
 	now := time.Now()
 	w.running--
-	w.version, w.answered = cmp.Or(version, w.version), time.Time{}
+	w.version = cmp.Or(version, w.version)
+	w.answered = time.Time{}
 	if byCaller {
 		w.used = now
 	}
@@ -90,7 +91,8 @@ func (w *warmRegister) noteClosed() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if idle := time.Since(w.answered); w.wantsPing() && idle >= minIdle {
-		w.interval, w.learned = max(idle*3/4, minPingInterval), time.Now()
+		w.interval = max(idle*3/4, minPingInterval)
+		w.learned = time.Now()
 		w.schedule(0)
 	}
 }
@@ -108,7 +110,8 @@ func (w *warmRegister) schedule(after time.Duration) {
 
 func (w *warmRegister) ping() {
 	w.mu.Lock()
-	wanted, unless := w.wantsPing(), w.version
+	wanted := w.wantsPing()
+	unless := w.version
 	if wanted {
 		w.running++
 	}

@@ -62,7 +62,8 @@ func (a Authority) Next(cluster string, now time.Time) (Authority, error) {
 		return a, err
 	}
 	cross := *root
-	cross.SignatureAlgorithm, cross.SerialNumber = 0, nil
+	cross.SignatureAlgorithm = 0
+	cross.SerialNumber = nil
 	signed, err := sign(&cross, a.newest(), root.PublicKey, a.key)
 	if err != nil {
 		return a, err

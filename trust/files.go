@@ -48,7 +48,8 @@ func (f Files) read() (*tls.Config, error) {
 		return c, nil
 	}
 	roots, err := os.ReadFile(f.ClientCA)
-	if c.ClientCAs = x509.NewCertPool(); err == nil && !c.ClientCAs.AppendCertsFromPEM(roots) {
+	c.ClientCAs = x509.NewCertPool()
+	if err == nil && !c.ClientCAs.AppendCertsFromPEM(roots) {
 		err = errors.New("there is no certificate in PEM form")
 	}
 	if err != nil {

@@ -20,7 +20,8 @@ func memberName(cluster, id string) *url.URL {
 // parseIdentity extracts the cluster and the member ID from a certificate.
 func parseIdentity(c *x509.Certificate) (cluster, id string, err error) {
 	if len(c.URIs) == 1 && len(c.URIs[0].Path) > 1 {
-		cluster, id = c.URIs[0].Host, c.URIs[0].Path[1:]
+		cluster = c.URIs[0].Host
+		id = c.URIs[0].Path[1:]
 	}
 	if !isName(cluster) || !isName(id) || *c.URIs[0] != *memberName(cluster, id) || !slices.Equal(c.DNSNames, []string{serverName(cluster)}) {
 		return "", "", errors.New("the certificate names no member of a cluster")

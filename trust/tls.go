@@ -59,7 +59,8 @@ func handshakeError(err error) error { return fmt.Errorf("the handshake failed: 
 
 // clientConfig returns the client configuration.
 func (w TLS) clientConfig(protocol string, keys Keys) (*tls.Config, error) {
-	c, own := w.config(), keys.Shown(protocol)
+	c := w.config()
+	own := keys.Shown(protocol)
 	c.NextProtos = []string{protocol}
 	if protocol == Join {
 		c.InsecureSkipVerify = true // only the root's fingerprint is known; verified by [verifyPinned]
@@ -72,7 +73,8 @@ func (w TLS) clientConfig(protocol string, keys Keys) (*tls.Config, error) {
 	if protocol == Form {
 		c.Time = fixedTime
 	}
-	c.RootCAs, c.ServerName = own.pool(), serverName(own.cluster)
+	c.RootCAs = own.pool()
+	c.ServerName = serverName(own.cluster)
 	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own.tlsCertificate(), nil }
 	return c, nil
 }
@@ -81,12 +83,14 @@ func (w TLS) clientConfig(protocol string, keys Keys) (*tls.Config, error) {
 // requested.
 func (w TLS) serverConfig(protocol string, own *Credentials) *tls.Config {
 	c := w.config()
-	c.NextProtos, c.Certificates = []string{protocol}, []tls.Certificate{*own.tlsCertificate()}
+	c.NextProtos = []string{protocol}
+	c.Certificates = []tls.Certificate{*own.tlsCertificate()}
 	if protocol == Form {
 		c.Time = fixedTime
 	}
 	if protocol != Join {
-		c.ClientAuth, c.ClientCAs = tls.RequireAndVerifyClientCert, own.pool()
+		c.ClientAuth = tls.RequireAndVerifyClientCert
+		c.ClientCAs = own.pool()
 	}
 	return c
 }
@@ -119,7 +123,8 @@ func soleProtocol(protocols []string) string {
 // fingerprint. During a rotation that may be the old root, reached through the
 // cross-signed new one.
 func verifyPinned(state tls.ConnectionState, root string, now time.Time) error {
-	roots, intermediates := x509.NewCertPool(), x509.NewCertPool()
+	roots := x509.NewCertPool()
+	intermediates := x509.NewCertPool()
 	for _, c := range state.PeerCertificates {
 		if fingerprint(c) == root {
 			roots.AddCert(c)

@@ -83,12 +83,15 @@ func (b *Binder) Announced() uint64 { return b.announced.Load() }
 
 // announce sends one packet per address. It returns how many it sent, and the first error.
 func (s *segment) announce(socket int, replies bool) (sent int, failed error) {
-	protocol, mac, operation := uint16(unix.ETH_P_ARP), lan.Broadcast(), byte(lan.ARPRequest)
+	protocol := uint16(unix.ETH_P_ARP)
+	mac := lan.Broadcast()
+	operation := byte(lan.ARPRequest)
 	switch {
 	case s.is6 && replies:
 		return 0, nil
 	case s.is6:
-		protocol, mac = unix.ETH_P_IPV6, net.HardwareAddr{0x33, 0x33, 0, 0, 0, 1}
+		protocol = unix.ETH_P_IPV6
+		mac = net.HardwareAddr{0x33, 0x33, 0, 0, 0, 1}
 	case replies:
 		operation = lan.ARPReply
 	}
@@ -126,7 +129,11 @@ func gratuitousARP(operation byte, mac [6]byte, ip netip.Addr) []byte {
 // maps ip to mac, with the Override flag. Without the Router flag, neighbours
 // delete their default routes through ip (RFC 4861 §7.2.5).
 func unsolicitedNA(mac [6]byte, ip netip.Addr, router bool) []byte {
-	const routerFlag, override, targetLinkLayerAddress = 0x80, 0x20, 2
+	const (
+		routerFlag             = 0x80
+		override               = 0x20
+		targetLinkLayerAddress = 2
+	)
 	flags := byte(override)
 	if router {
 		flags |= routerFlag

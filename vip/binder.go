@@ -258,7 +258,8 @@ func (b *Binder) Bound() (bool, error) {
 		link   int
 		prefix netip.Prefix
 	}
-	bound, links := make(map[place]bool, len(found)), make(map[string]int)
+	bound := make(map[place]bool, len(found))
+	links := make(map[string]int)
 	for _, addr := range found {
 		bound[place{addr.LinkIndex, prefixOf(addr)}] = true
 	}
@@ -299,7 +300,8 @@ func present(addrs []netip.Addr) ([]netlink.Addr, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list addresses: %w", explainNetlink(err))
 	}
-	wanted, anywhere := onLink(addrs), among(addrs)
+	wanted := onLink(addrs)
+	anywhere := among(addrs)
 	return slices.DeleteFunc(all, func(addr netlink.Addr) bool {
 		ip := prefixOf(addr).Addr()
 		return !wanted(ip, addr.LinkIndex) && !(anywhere(ip) && isLeased(addr))

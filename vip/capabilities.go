@@ -32,7 +32,8 @@ func setEffective(c capabilities) error {
 	var data [2]unix.CapUserData
 	err := unix.Capget(header, &data[0])
 	if err == nil {
-		data[0].Effective, data[1].Effective = uint32(c), uint32(c>>32) //nolint:gosec // the two halves
+		data[0].Effective = uint32(c) //nolint:gosec // the lower half
+		data[1].Effective = uint32(c >> 32)
 		err = unix.Capset(header, &data[0])
 	}
 	if err != nil {
@@ -63,5 +64,5 @@ func withUnitCapabilities(f func() error) error {
 // mayUseBPF reports whether the calling thread has the capabilities that the gate needs.
 func mayUseBPF() bool {
 	c := effectiveCapabilities()
-	return c.has(unix.CAP_SYS_ADMIN) || c.has(unix.CAP_BPF) && c.has(unix.CAP_NET_ADMIN)
+	return c.has(unix.CAP_SYS_ADMIN) || (c.has(unix.CAP_BPF) && c.has(unix.CAP_NET_ADMIN))
 }

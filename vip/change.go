@@ -28,7 +28,8 @@ func (g *Gate) Change(cfg Config) error {
 		closePairs(next)
 		return fmt.Errorf("change the gate: %w", explainBPF(err))
 	}
-	before, twins := g.cfg, g.pairs
+	before := g.cfg
+	twins := g.pairs
 	if err := g.exchange(cfg, next); err != nil {
 		err = errors.Join(err, g.exchange(before, twins))
 		closePairs(next)
@@ -44,7 +45,9 @@ func (g *Gate) Change(cfg Config) error {
 // exchange attaches the new program pairs to all interfaces, and then removes
 // the gate's other programs.
 func (g *Gate) exchange(cfg Config, twins [2]programPair) error {
-	g.cfg, g.pairs, g.gated = cfg, twins, make(map[int]bool)
+	g.cfg = cfg
+	g.pairs = twins
+	g.gated = make(map[int]bool)
 	if !g.tcx {
 		return g.Check() // replaces the filters one by one
 	}

@@ -51,7 +51,8 @@ func WatchClaimants(ctx context.Context, ip netip.Addr) (seen Claimants, err err
 		for _, mac := range now {
 			seen.Hosts = appendMAC(seen.Hosts, mac)
 		}
-		if shared++; len(now) < 2 {
+		shared++
+		if len(now) < 2 {
 			shared = 0
 		}
 		seen.Together = seen.Together || shared > 1

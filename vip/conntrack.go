@@ -89,7 +89,8 @@ func readTranslated(entry []byte) (Connection, bool) {
 		return Connection{}, false
 	}
 	entry = entry[nl.SizeofNfgenmsg:]
-	status, state := rtnl.Attribute(entry, nl.CTA_STATUS), rtnl.Attribute(entry, nl.CTA_PROTOINFO, nl.CTA_PROTOINFO_TCP, nl.CTA_PROTOINFO_TCP_STATE)
+	status := rtnl.Attribute(entry, nl.CTA_STATUS)
+	state := rtnl.Attribute(entry, nl.CTA_PROTOINFO, nl.CTA_PROTOINFO_TCP, nl.CTA_PROTOINFO_TCP_STATE)
 	if len(status) != 4 || binary.BigEndian.Uint32(status)&statusDNAT == 0 ||
 		len(state) != 1 || state[0] == nl.TCP_CONNTRACK_TIME_WAIT || state[0] == nl.TCP_CONNTRACK_CLOSE {
 		return Connection{}, false

@@ -52,7 +52,8 @@ func (b *Binder) AwaitLinkChange(ctx context.Context) error {
 // carriersOf returns the indexes of the VIPs' interfaces that have neighbours,
 // and of their lower devices, such as the bond under a VLAN.
 func carriersOf(cfg Config) map[int]bool {
-	indexes, seen := make(map[int]bool), make(map[string]bool)
+	indexes := make(map[int]bool)
+	seen := make(map[string]bool)
 	for _, a := range cfg.Addresses {
 		if seen[a.Interface] {
 			continue
@@ -61,7 +62,8 @@ func carriersOf(cfg Config) map[int]bool {
 		link, err := netlink.LinkByName(a.Interface)
 		for err == nil && lan.HasNeighbours(link.Attrs()) && !indexes[link.Attrs().Index] {
 			attrs := link.Attrs()
-			if indexes[attrs.Index] = true; attrs.ParentIndex == 0 || attrs.NetNsID >= 0 { // the parent is in another namespace
+			indexes[attrs.Index] = true
+			if attrs.ParentIndex == 0 || attrs.NetNsID >= 0 { // the parent is in another namespace
 				break
 			}
 			link, err = netlink.LinkByIndex(attrs.ParentIndex)
@@ -81,7 +83,7 @@ func concerns(m syscall.NetlinkMessage, links map[int]bool) bool {
 		return false
 	}
 	master := rtnl.Attribute(attributes, unix.IFLA_MASTER)
-	return links[index] || len(master) == 4 && links[int(binary.NativeEndian.Uint32(master))]
+	return links[index] || (len(master) == 4 && links[int(binary.NativeEndian.Uint32(master))])
 }
 
 // AwaitClaim blocks until another host sends ARP or a neighbour advertisement
@@ -121,7 +123,8 @@ const maxFiltered = 200
 // arpClaims returns a socket filter for the packets in which a host may claim an address of the segment. It
 // compares the last four bytes of the address.
 func (s *segment) arpClaims() []bpf.Instruction {
-	take, leave := bpf.RetConstant{Val: 256}, bpf.RetConstant{Val: 0}
+	take := bpf.RetConstant{Val: 256}
+	leave := bpf.RetConstant{Val: 0}
 	filter := []bpf.Instruction{bpf.LoadAbsolute{Off: arpSender, Size: 4}}
 	if s.is6 {
 		filter = []bpf.Instruction{
@@ -145,10 +148,13 @@ func (s *segment) arpClaims() []bpf.Instruction {
 
 // awaitClaim sends the first other host that claims an address to heard. It ends when conn is closed.
 func (s *segment) awaitClaim(conn *packet.Conn, own []string, heard chan<- Owner) {
-	buffer, isVIP := make([]byte, 256), among(s.addrs)
-	start, end := arpSender, arpSender+4
+	buffer := make([]byte, 256)
+	isVIP := among(s.addrs)
+	start := arpSender
+	end := arpSender + 4
 	if s.is6 {
-		start, end = ipv6Size+ndTarget, ipv6Size+ndSize
+		start = ipv6Size + ndTarget
+		end = ipv6Size + ndSize
 	}
 	for {
 		n, from, err := conn.ReadFrom(buffer)

@@ -134,12 +134,14 @@ func (g *Gate) warnXDP(links []netlink.Link) {
 	var names []string
 	for _, link := range links {
 		if a := link.Attrs(); a.Xdp != nil && a.Xdp.Attached {
-			if found[a.Index] = true; !g.xdp[a.Index] {
+			found[a.Index] = true
+			if !g.xdp[a.Index] {
 				names = append(names, a.Name)
 			}
 		}
 	}
-	if g.xdp = found; len(names) > 0 {
+	g.xdp = found
+	if len(names) > 0 {
 		g.log.Warn("an XDP program gets packets before the gate; what it answers or forwards by itself is not gated", zap.Strings("links", names))
 	}
 }

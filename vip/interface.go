@@ -81,7 +81,8 @@ func checkPort(link netlink.Link) error {
 	if top == link {
 		return nil
 	}
-	name, master := link.Attrs().Name, top.Attrs().Name
+	name := link.Attrs().Name
+	master := top.Attrs().Name
 	advice := "set interface: " + master
 	if top.Type() == "openvswitch" { // the master is the datapath, which is not a usable interface
 		advice = fmt.Sprintf("set interface to the bridge that `ovs-vsctl port-to-br %s` prints", name)
@@ -96,7 +97,9 @@ func checkSubnet(ip netip.Addr, link netlink.Link, own []netlink.Addr) error {
 	numbered := false
 	var better netlink.Addr
 	for _, addr := range own {
-		switch prefix, here := prefixOf(addr), addr.LinkIndex == link.Attrs().Index; {
+		prefix := prefixOf(addr)
+		here := addr.LinkIndex == link.Attrs().Index
+		switch {
 		case here && prefix.Contains(ip):
 			return nil
 		case here:

@@ -42,7 +42,7 @@ func localRoute(ip netip.Addr) (netip.Prefix, bool) {
 			near[len(near)-1-bit/8] ^= 1 << (bit % 8)
 		}
 		routes, _ := netlink.RouteGetWithOptions(near, &netlink.RouteGetOptions{FIBMatch: true}) // fails if there is no route
-		if len(routes) == 0 || routes[0].Type != unix.RTN_LOCAL && routes[0].Type != unix.RTN_BROADCAST && routes[0].Type != unix.RTN_ANYCAST {
+		if len(routes) == 0 || (routes[0].Type != unix.RTN_LOCAL && routes[0].Type != unix.RTN_BROADCAST && routes[0].Type != unix.RTN_ANYCAST) {
 			break
 		}
 		if r := routes[0]; r.Type == unix.RTN_LOCAL && r.Protocol != unix.RTPROT_KERNEL && r.Dst != nil && r.Dst.Contains(ip.AsSlice()) {

@@ -87,7 +87,8 @@ func (b *Binder) Probe(questions int) (owners, proxied []Owner, err error) {
 			}
 			owners = append(owners, hosts...)
 			for _, o := range slices.DeleteFunc(replies[i], func(o Owner) bool { return o.isAmong(hosts) }) {
-				proxied, ignored = append(proxied, o), append(ignored, string(o.MAC))
+				proxied = append(proxied, o)
+				ignored = append(ignored, string(o.MAC))
 			}
 		}
 	}
@@ -202,13 +203,14 @@ func (q *prober) nextReply(own []string, deadline time.Time) Owner {
 	buffer := make([]byte, 256)
 	for {
 		n, from, err := q.conn.ReadFrom(buffer)
-		if errors.Is(err, os.ErrDeadlineExceeded) || err != nil && !time.Now().Before(deadline) {
+		if errors.Is(err, os.ErrDeadlineExceeded) || (err != nil && !time.Now().Before(deadline)) {
 			return Owner{}
 		}
 		if err != nil {
 			continue // for example, the link went down for a moment
 		}
-		mac, ip := from.(*packet.Addr).HardwareAddr, lan.Claimed(buffer[:n], q.is6, q.mac)
+		mac := from.(*packet.Addr).HardwareAddr
+		ip := lan.Claimed(buffer[:n], q.is6, q.mac)
 		if slices.Contains(q.addrs, ip) && !slices.Contains(own, string(mac)) {
 			return Owner{ip, q.link, mac}
 		}

@@ -52,7 +52,8 @@ func ResolvePeers(ctx context.Context, peers func() ([]netip.Addr, time.Duration
 		}
 		resolveAgain(hops)
 		var next time.Time
-		if left--; left > 0 {
+		left--
+		if left > 0 {
 			next = time.Now().Add(span / resolveAttempts)
 		}
 		_ = socket.SetReadDeadline(next) // fails only on a closed socket, and so does Read

@@ -8,7 +8,10 @@ import (
 
 type direction = bpf.Direction
 
-const ingress, egress = bpf.Ingress, bpf.Egress
+const (
+	ingress = bpf.Ingress
+	egress  = bpf.Egress
+)
 
 // Packet formats that this package shares with the programs.
 const (

@@ -127,7 +127,8 @@ func claimAll(replies []Owner, controls []netip.Addr) (macs []string) {
 	claimed := make(map[string]int)
 	for _, o := range replies {
 		mac := string(o.MAC)
-		if claimed[mac]++; claimed[mac] == max(2, (len(controls)+1)/2) {
+		claimed[mac]++
+		if claimed[mac] == max(2, (len(controls)+1)/2) {
 			macs = append(macs, mac)
 		}
 	}
@@ -142,7 +143,8 @@ func (q *prober) subnet() (subnet netip.Prefix, local []netip.Addr) {
 	own, _ := rtnl.Addresses(0, q.index, nil) // none after an error
 	for _, addr := range own {
 		p := prefixOf(addr)
-		if local = append(local, p.Addr()); p.Contains(ip) && p.Bits() > subnet.Bits() && !p.IsSingleIP() {
+		local = append(local, p.Addr())
+		if p.Contains(ip) && p.Bits() > subnet.Bits() && !p.IsSingleIP() {
 			subnet = p
 		}
 	}
@@ -159,7 +161,8 @@ func controlAddresses(subnet netip.Prefix, except []netip.Addr) (controls []neti
 			hosts = append(hosts, ip)
 		}
 	}
-	for i, count := 0, min(controlCount, len(hosts)); i < count; i++ {
+	count := min(controlCount, len(hosts))
+	for i := range count {
 		controls = append(controls, hosts[(2*i+1)*len(hosts)/(2*count)])
 	}
 	if len(hosts) > 0 && len(hosts) <= controlCount {

@@ -111,7 +111,9 @@ func (r *Relay) check() {
 // kept.
 func (r *Relay) change(cfg Config) {
 	r.mu.Lock()
-	r.cfg, r.programs.Config, r.settings.Valid = cfg, forPrograms(cfg), cfg.Relay.Valid
+	r.programs.Config = forPrograms(cfg)
+	r.settings.Valid = cfg.Relay.Valid
+	r.cfg = cfg
 	r.programs.Uplink = 0 // makes [Relay.restore] reload the programs
 	r.mu.Unlock()
 	r.check()

@@ -42,7 +42,10 @@ func newRelayTables() (t relayTables, err error) {
 }
 
 func (t relayTables) close() {
-	_, _, _ = t.peers.Close(), t.open.Close(), t.flows.Close() // close(2) of a bpf descriptor has nothing to report
+	// close(2) of a bpf descriptor has nothing to report.
+	_ = t.peers.Close()
+	_ = t.open.Close()
+	_ = t.flows.Close()
 }
 
 // RelayUsage describes the relay's table of established TCP connections.
@@ -90,7 +93,9 @@ func (r *Relay) Sweep(b *Binder) error {
 
 func keysOf(table *ebpf.Map) (map[[bpf.FlowSize]byte]bool, error) {
 	const batch = 4096
-	all, keys, values := make(map[[bpf.FlowSize]byte]bool), make([][bpf.FlowSize]byte, batch), make([]uint64, batch)
+	all := make(map[[bpf.FlowSize]byte]bool)
+	keys := make([][bpf.FlowSize]byte, batch)
+	values := make([]uint64, batch)
 	for cursor := new(ebpf.MapBatchCursor); ; {
 		n, err := table.BatchLookup(cursor, keys, values, nil)
 		for _, key := range keys[:n] {

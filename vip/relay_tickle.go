@@ -18,7 +18,8 @@ import (
 func (r *Relay) Tickle(b *Binder, connections []Connection) error {
 	problems := []error{b.Tickle(connections)}
 	r.mu.Lock()
-	members, idle := r.members, r.broken != nil || r.settings.Direct
+	members := r.members
+	idle := r.broken != nil || r.settings.Direct
 	r.mu.Unlock()
 	if idle {
 		return problems[0]
@@ -47,7 +48,8 @@ func (r *Relay) steer(connections []Connection, member netip.Addr) error {
 
 // flowOf returns the key of a TCP connection in the table of flows.
 func flowOf(c Connection) (key [bpf.FlowSize]byte) {
-	client, floating := c.Client.Addr().As16(), c.Address.Addr().As16()
+	client := c.Client.Addr().As16()
+	floating := c.Address.Addr().As16()
 	copy(key[bpf.FlowClient:], client[:])
 	copy(key[bpf.FlowFloating:], floating[:])
 	binary.BigEndian.PutUint16(key[bpf.FlowPorts:], c.Client.Port())

@@ -48,7 +48,9 @@ func (b *Binder) order(validFor time.Duration) (order, error) {
 	if validFor <= 0 {
 		return order{}, fmt.Errorf("bind for %s: the lifetime must be positive", validFor)
 	}
-	cfg, seconds, links := b.cfg.Load(), int((validFor+time.Second-1)/time.Second), make(usableLinks)
+	cfg := b.cfg.Load()
+	seconds := int((validFor + time.Second - 1) / time.Second)
+	links := make(usableLinks)
 	var requests, routes []*nl.NetlinkRequest
 	networks := make(ownNetworks)
 	for _, a := range cfg.Addresses {

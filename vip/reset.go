@@ -52,7 +52,8 @@ func (b *Binder) resetWithin(limit time.Duration, obsolete func() bool) (int, er
 		return 0, nil
 	}
 	if incomplete != nil {
-		incomplete, d.deadline = fmt.Errorf("list them: %w", explainDiag(incomplete)), time.Now().Add(limit/2)
+		incomplete = fmt.Errorf("list them: %w", explainDiag(incomplete))
+		d.deadline = time.Now().Add(limit / 2)
 	}
 	reset, err := d.resetAll(connections)
 	if err = errors.Join(incomplete, err); err != nil {
@@ -130,7 +131,10 @@ func (b *Binder) socketLister(d *diag) func() ([]connection, error) {
 // connections lists the connections with one of the local addresses, and perhaps others. It uses the older request
 // (struct inet_diag_req in linux/inet_diag.h), for which the kernel walks its sockets once for both families.
 func (d *diag) connections(addrs []netip.Addr) (found []connection, err error) {
-	const getTCPSockets, bytecode = 18, 1 // TCPDIAG_GETSOCK, INET_DIAG_REQ_BYTECODE
+	const (
+		getTCPSockets = 18 // TCPDIAG_GETSOCK
+		bytecode      = 1  // INET_DIAG_REQ_BYTECODE
+	)
 	r := nl.NewNetlinkRequest(getTCPSockets, unix.NLM_F_DUMP)
 	r.Sockets = d.shared
 	r.AddRawData(slices.Concat(make([]byte, 4+len(connection{}.id)), nl.Uint32Attr(openStates), nl.Uint32Attr(0)))
@@ -164,7 +168,8 @@ func (d *diag) resetAll(connections []connection) (reset int, err error) {
 		for _, answer := range answers {
 			switch {
 			case answer == nil:
-				reset, left = reset+1, left-1
+				reset++
+				left--
 			case errors.Is(answer, unix.ENOENT), errors.Is(answer, unix.ESTALE):
 				left--
 			default:

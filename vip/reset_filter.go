@@ -19,7 +19,8 @@ func covering(addrs []netip.Addr) []netip.Prefix {
 		for _, ip := range addrs {
 			prefixes = append(prefixes, netip.PrefixFrom(ip, max(0, ip.BitLen()-shorter)).Masked())
 		}
-		if prefixes = slices.Compact(prefixes); len(prefixes) <= maxConditions {
+		prefixes = slices.Compact(prefixes)
+		if len(prefixes) <= maxConditions {
 			return prefixes
 		}
 	}
@@ -29,7 +30,11 @@ func covering(addrs []netip.Addr) []netip.Prefix {
 // (INET_DIAG_REQ_BYTECODE in linux/inet_diag.h). An IPv4 prefix also matches IPv4-mapped addresses. Each operation
 // says how many bytes to skip if it holds, and if not. Reaching the end accepts a socket, and passing it rejects.
 func socketFilter(prefixes []netip.Prefix) []byte {
-	const jump, sourceIn, operationSize = 1, 7, 4 // INET_DIAG_BC_JMP, which never holds, and INET_DIAG_BC_S_COND
+	const (
+		jump          = 1 // INET_DIAG_BC_JMP, which never holds
+		sourceIn      = 7 // INET_DIAG_BC_S_COND
+		operationSize = 4
+	)
 	operation := func(code byte, yes, no int) []byte {
 		return binary.NativeEndian.AppendUint16([]byte{code, byte(yes)}, uint16(no)) //nolint:gosec // see maxConditions
 	}

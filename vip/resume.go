@@ -23,7 +23,9 @@ const (
 func (g *Gate) Descriptors() map[string]int {
 	all := map[string]int{filePage: g.table.FD()}
 	if g.relay != nil {
-		all[filePeers], all[fileOpen], all[fileFlows] = g.relay.peers.FD(), g.relay.open.FD(), g.relay.flows.FD()
+		all[filePeers] = g.relay.peers.FD()
+		all[fileOpen] = g.relay.open.FD()
+		all[fileFlows] = g.relay.flows.FD()
 	}
 	return all
 }
@@ -98,8 +100,10 @@ func (g *Gate) adoptRelay(take func(name string) int) (err error) {
 	}
 	r := g.relay
 	uplink, err := uplinkOf(r.settings.Own)
-	if r.broken = err; err == nil {
-		r.programs.MTU, r.broken = uplink.Attrs().MTU, r.listen()
+	r.broken = err
+	if err == nil {
+		r.programs.MTU = uplink.Attrs().MTU
+		r.broken = r.listen()
 	}
 	r.loadState()
 	return nil

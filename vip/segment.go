@@ -42,7 +42,8 @@ func segments(addresses []Address) ([]*segment, error) {
 			if s, err = newSegment(a); err != nil {
 				return nil, err
 			}
-			if found[k] = s; s != nil {
+			found[k] = s
+			if s != nil {
 				inOrder = append(inOrder, s)
 			}
 		}

@@ -19,8 +19,12 @@ import (
 // packets for each VIP, before they are attached. It leaves the gate closed and
 // the drop counter at zero.
 func (g *Gate) selfTest() error {
-	defer func() { g.SetDeadline(0); g.page.Dropped.Store(0) }()
-	addrs, others := addresses(g.cfg), make(map[int]netip.Addr) // one non-VIP address per family
+	defer func() {
+		g.SetDeadline(0)
+		g.page.Dropped.Store(0)
+	}()
+	addrs := addresses(g.cfg)
+	others := make(map[int]netip.Addr) // one non-VIP address per family
 	for _, addr := range addrs {
 		if !others[addr.BitLen()].IsValid() {
 			others[addr.BitLen()] = foreign(addrs, addr)
@@ -56,7 +60,8 @@ func (g *Gate) selfTestAddress(d direction, addr, other netip.Addr) error {
 
 func (g *Gate) expect(d direction, addr netip.Addr, deadline int64, want netlink.TcAct) error {
 	g.SetDeadline(deadline)
-	src, dst := foreign(nil, addr), addr
+	src := foreign(nil, addr)
+	dst := addr
 	if d == egress {
 		src, dst = dst, src
 	}

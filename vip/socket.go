@@ -37,7 +37,10 @@ func openNetlink(groups ...uint) (*os.File, error) {
 // (cstamp and tstamp in struct ifa_cacheinfo, in hundredths of a second).
 func dropRenewals(socket *os.File) error {
 	const attributes = unix.SizeofNlMsghdr + unix.SizeofIfAddrmsg
-	const made, changed = unix.SizeofRtAttr + 8, unix.SizeofRtAttr + 12
+	const (
+		made    = unix.SizeofRtAttr + 8
+		changed = unix.SizeofRtAttr + 12
+	)
 	newAddress := binary.BigEndian.Uint16(binary.NativeEndian.AppendUint16(nil, unix.RTM_NEWADDR)) // the filter loads in network byte order
 	program, err := bpf.Assemble([]bpf.Instruction{
 		bpf.LoadAbsolute{Off: 4, Size: 2}, // the type of the message

@@ -34,11 +34,15 @@ const networkMetric = 1 << 24
 func networkRoute(p netip.Prefix, link int, table uint32, seconds int) *nl.NetlinkRequest {
 	address := p.Addr()
 	message := nl.NewRtMsg()
-	message.Family, message.Dst_len, message.Scope = unix.AF_INET, uint8(p.Bits()), unix.RT_SCOPE_LINK //nolint:gosec // at most 128
-	flags, attribute := unix.NLM_F_APPEND, nl.NewRtAttr(unix.RTA_PREFSRC, address.AsSlice())
+	message.Family = unix.AF_INET
+	message.Dst_len = uint8(p.Bits()) //nolint:gosec // at most 128
+	message.Scope = unix.RT_SCOPE_LINK
+	flags := unix.NLM_F_APPEND
+	attribute := nl.NewRtAttr(unix.RTA_PREFSRC, address.AsSlice())
 	if address.Is6() {
 		message.Family = unix.AF_INET6
-		flags, attribute = unix.NLM_F_REPLACE, nl.NewRtAttr(unix.RTA_EXPIRES, nl.Uint32Attr(uint32(seconds))) //nolint:gosec // positive
+		flags = unix.NLM_F_REPLACE
+		attribute = nl.NewRtAttr(unix.RTA_EXPIRES, nl.Uint32Attr(uint32(seconds))) //nolint:gosec // positive
 	}
 	request := nl.NewNetlinkRequest(unix.RTM_NEWROUTE, unix.NLM_F_CREATE|unix.NLM_F_ACK|flags)
 	request.AddData(message)
@@ -69,7 +73,8 @@ func (n ownNetworks) routeFor(p netip.Prefix, link usable, seconds int) (*nl.Net
 		own := prefixOf(a)
 		return own.Bits() < p.Bits() && own.Contains(p.Addr())
 	}) {
-		request.Type, request.Flags = unix.RTM_DELROUTE, unix.NLM_F_REQUEST|unix.NLM_F_ACK
+		request.Type = unix.RTM_DELROUTE
+		request.Flags = unix.NLM_F_REQUEST | unix.NLM_F_ACK
 	}
 	return request, nil
 }
@@ -104,7 +109,10 @@ func keepSecondaries(addr netlink.Addr) error {
 // promoteSecondaries sets the sysctl promote_secondaries for a link (ip-sysctl). It uses rtnetlink,
 // since /proc/sys is read-only under systemd.
 func promoteSecondaries(link int) error {
-	const inetConf, promote = 1, 20 // IFLA_INET_CONF (if_link.h), IPV4_DEVCONF_PROMOTE_SECONDARIES (ip.h)
+	const (
+		inetConf = 1  // IFLA_INET_CONF (if_link.h)
+		promote  = 20 // IPV4_DEVCONF_PROMOTE_SECONDARIES (ip.h)
+	)
 	message := nl.NewIfInfomsg(unix.AF_UNSPEC)
 	message.Index = int32(link) //nolint:gosec // as the kernel has it
 	families := nl.NewRtAttr(unix.IFLA_AF_SPEC, nil)

@@ -68,7 +68,7 @@ func macsOf(link netlink.Link) ([]string, error) {
 // InSubnet reports whether this host has an address in the subnet of a on its interface, or a is link-local.
 func InSubnet(a Address) bool {
 	ip := a.Prefix.Addr()
-	return isLinkLocal(ip) && indexOf(a.Interface) != 0 || slices.ContainsFunc(PrefixesOn(a.Interface), func(p netip.Prefix) bool { return p.Contains(ip) })
+	return (isLinkLocal(ip) && indexOf(a.Interface) != 0) || slices.ContainsFunc(PrefixesOn(a.Interface), func(p netip.Prefix) bool { return p.Contains(ip) })
 }
 
 // PrefixesOn lists the addresses of an interface; none if it is missing or cannot be read.

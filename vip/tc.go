@@ -100,7 +100,7 @@ func firstFilters(link netlink.Link, d direction) ([]*netlink.BpfFilter, error) 
 	var gates []*netlink.BpfFilter
 	for _, filter := range filters {
 		attrs := filter.Attrs()
-		if attrs.Chain != nil && *attrs.Chain != 0 || attrs.Priority > filterPriority {
+		if (attrs.Chain != nil && *attrs.Chain != 0) || attrs.Priority > filterPriority {
 			continue // runs after the gate
 		}
 		if _, vipds := labelOf(filter); !vipds {

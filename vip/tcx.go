@@ -81,7 +81,7 @@ func (g *Gate) replace(earlier []*netlink.BpfFilter) error {
 		return errors.Join(append(problems, err)...)
 	}
 	for _, filter := range earlier {
-		if isLabel(filter) && !running[programOf(filter)] || !isLabel(filter) && g.gated[filter.LinkIndex] {
+		if (isLabel(filter) && !running[programOf(filter)]) || (!isLabel(filter) && g.gated[filter.LinkIndex]) {
 			problems = append(problems, removeFilter(filter))
 		}
 	}
@@ -94,7 +94,8 @@ func (g *Gate) swap(earlier []*netlink.BpfFilter) {
 	open := make(map[ebpf.ProgramID]*ebpf.Program)
 	for _, filter := range earlier {
 		if id := programOf(filter); isLabel(filter) && open[id] == nil {
-			if open[id] = openProgram(g.cfg.Instance, id); open[id] != nil {
+			open[id] = openProgram(g.cfg.Instance, id)
+			if open[id] != nil {
 				defer open[id].Close()
 			}
 		}
@@ -271,7 +272,8 @@ func detach(index int, d direction, ids ...ebpf.ProgramID) error {
 		}
 		a := detachment{target: uint32(index), kind: uint32(tcxHook(d)), flags: unix.BPF_F_BEFORE, revision: found.Revision} //nolint:gosec // an index is positive
 		if at > 0 {
-			a.flags, a.relative = unix.BPF_F_AFTER|unix.BPF_F_ID, uint32(found.Programs[at-1].ID)
+			a.flags = unix.BPF_F_AFTER | unix.BPF_F_ID
+			a.relative = uint32(found.Programs[at-1].ID)
 		}
 		if err := a.do(); errors.Is(err, unix.ESTALE) && stale < maxAttempts {
 			stale++

@@ -95,9 +95,11 @@ func tickle(from Address, connections []Connection, cfg Config) (failed error) {
 // rules for its address. The caller supplies the IP header (raw(7)).
 func openRaw(a Address) (socket int, err error) {
 	ip := a.Prefix.Addr()
-	family, local := unix.AF_INET6, unix.Sockaddr(&unix.SockaddrInet6{Addr: ip.As16()})
+	family := unix.AF_INET6
+	local := unix.Sockaddr(&unix.SockaddrInet6{Addr: ip.As16()})
 	if ip.Is4() {
-		family, local = unix.AF_INET, &unix.SockaddrInet4{Addr: ip.As4()}
+		family = unix.AF_INET
+		local = &unix.SockaddrInet4{Addr: ip.As4()}
 	}
 	if socket, err = unix.Socket(family, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.IPPROTO_RAW); err != nil || isLinkLocal(ip) {
 		return socket, err // see destinations
@@ -144,7 +146,8 @@ func destinations(c Connection, cfg Config) (all []unix.Sockaddr) {
 // the client (RFC 9293 §3.1). The kernel fills in the IPv4 header checksum.
 func acknowledgement(c Connection, sequence, acknowledged uint32) []byte {
 	const flagACK = 0x10
-	from, to := c.Address.Addr().AsSlice(), c.Client.Addr().AsSlice()
+	from := c.Address.Addr().AsSlice()
+	to := c.Client.Addr().AsSlice()
 	segment := binary.BigEndian.AppendUint16(nil, c.Address.Port())
 	segment = binary.BigEndian.AppendUint16(segment, c.Client.Port())
 	segment = binary.BigEndian.AppendUint32(segment, sequence)

@@ -106,7 +106,9 @@ func addressRequest(kind, flags int, addr netlink.Addr) *nl.NetlinkRequest {
 	if prefix.Addr().Is6() {
 		message.Family = unix.AF_INET6
 	}
-	message.Prefixlen, message.Scope, message.Index = uint8(prefix.Bits()), uint8(addr.Scope), uint32(addr.LinkIndex) //nolint:gosec // as the kernel has them
+	message.Prefixlen = uint8(prefix.Bits()) //nolint:gosec // at most 128
+	message.Scope = uint8(addr.Scope)        //nolint:gosec // as the kernel has it
+	message.Index = uint32(addr.LinkIndex)   //nolint:gosec // as the kernel has it
 	request := nl.NewNetlinkRequest(kind, unix.NLM_F_ACK|flags)
 	request.AddData(message)
 	request.AddData(nl.NewRtAttr(unix.IFA_LOCAL, prefix.Addr().AsSlice()))

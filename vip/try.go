@@ -83,7 +83,9 @@ func (g *Gate) tryAttach() error {
 // try loads the programs for a dummy uplink. In an isolated namespace, it also
 // creates the tunnel and attaches them, with lo as the uplink.
 func (r *Relay) try(isolated bool) error {
-	r.programs.Uplink, r.programs.MTU, r.programs.MAC = loopback, 1500, make([]byte, 6)
+	r.programs.Uplink = loopback
+	r.programs.MTU = 1500
+	r.programs.MAC = make([]byte, 6)
 	if err := r.load(); err != nil || !isolated {
 		return err
 	}

@@ -49,8 +49,10 @@ func (c *Changes) Told() <-chan struct{} { return c.changed }
 func (c *Changes) take() (links map[int]bool, all bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	links, all = c.links, c.all
-	c.links, c.all = make(map[int]bool), false
+	links = c.links
+	all = c.all
+	c.links = make(map[int]bool)
+	c.all = false
 	return links, all
 }
 
@@ -174,7 +176,7 @@ func addressIn(m syscall.NetlinkMessage) (found netip.Addr) {
 	}
 	attributes, _ := nl.ParseRouteAttr(m.Data[unix.SizeofIfAddrmsg:])
 	for _, a := range attributes {
-		if a.Attr.Type == unix.IFA_LOCAL || a.Attr.Type == unix.IFA_ADDRESS && !found.IsValid() {
+		if a.Attr.Type == unix.IFA_LOCAL || (a.Attr.Type == unix.IFA_ADDRESS && !found.IsValid()) {
 			found, _ = netip.AddrFromSlice(a.Value)
 		}
 	}

@@ -41,7 +41,8 @@ func (c *Changes) approve(inOrder map[int]programOrder) {
 // interface once and caches the result in now for the other gates.
 func (c *Changes) noteOrder(now map[int]programOrder) {
 	c.mu.Lock()
-	approved, also := c.approved, c.subscribers
+	approved := c.approved
+	also := c.subscribers
 	c.mu.Unlock()
 	for index, was := range approved {
 		if _, known := now[index]; !known {

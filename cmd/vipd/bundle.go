@@ -83,7 +83,8 @@ func newBundle(file string) (bundle, error) {
 		if _, unreadable := os.ReadFile(file); unreadable != nil {
 			return b, err
 		}
-		b.cfg, b.invalid = &config.Config{Socket: config.SocketOf(file)}, true
+		b.cfg = &config.Config{Socket: config.SocketOf(file)}
+		b.invalid = true
 		b.cfg.Node.Name, _ = os.Hostname() // only for the name of the report
 	}
 	b.daemon = control.NewClient(b.cfg.Socket, b.unit)
@@ -112,7 +113,10 @@ type source struct {
 func (b bundle) parts(ctx context.Context) []part {
 	sources := []source{
 		{"versions.txt", b.versions},
-		{"status.json", func(ctx context.Context) (string, error) { s, err := b.daemon.Status(ctx); return inJSON(s, err) }},
+		{"status.json", func(ctx context.Context) (string, error) {
+			s, err := b.daemon.Status(ctx)
+			return inJSON(s, err)
+		}},
 	}
 	sources = append(sources, b.eventSources(ctx, "", b.daemon)...)
 	for _, g := range b.cfg.Groups {

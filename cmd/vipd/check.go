@@ -368,7 +368,8 @@ func priorityText(c *config.Config) string {
 		failing = append(failing, cluster.Check{Weight: h.Weight})
 		well = append(well, cluster.Check{Weight: h.Weight, Healthy: true})
 	}
-	least, most := cluster.Priority(c.Node.Priority, failing), cluster.Priority(c.Node.Priority, well)
+	least := cluster.Priority(c.Node.Priority, failing)
+	most := cluster.Priority(c.Node.Priority, well)
 	text := strconv.Itoa(c.Node.Priority)
 	if least != most {
 		text += fmt.Sprintf(", with its checks %d to %d", least, most)

@@ -51,7 +51,8 @@ func incident(ctx context.Context, daemon *control.Client, which string, now tim
 	}
 	period := explain.Around(change)
 	if which == "" && s.Holder == nil && !s.HolderUnknown() { // the outage may have lasted for days
-		change, period.To = explain.Unheld(change, now), now
+		change = explain.Unheld(change, now)
+		period.To = now
 	}
 	evidence, err := daemon.Evidence(ctx, period)
 	if err != nil {

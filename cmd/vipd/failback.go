@@ -31,7 +31,8 @@ func preemptor(c control.Cluster, holder string) (name string) {
 	highest := c.Members[at].Priority
 	for _, m := range c.Members {
 		if m.Preempt && m.Able && m.Healthy && !m.ServiceFailed && m.Priority > highest {
-			name, highest = m.Name, m.Priority
+			name = m.Name
+			highest = m.Priority
 		}
 	}
 	return name

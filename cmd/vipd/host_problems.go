@@ -29,7 +29,7 @@ func (finalError) ExitCode() int { return control.CodeFinal }
 func final(err error) error {
 	_, mistake := errors.AsType[*cluster.MistakeError](err)
 	problems, wrong := errors.AsType[*config.Errors](err)
-	if mistake || wrong && problems.Prevents() == config.Starting {
+	if mistake || (wrong && problems.Prevents() == config.Starting) {
 		return finalError{err}
 	}
 	return err

@@ -138,7 +138,8 @@ func readToken(stdin io.Reader) (string, error) {
 			return "", fmt.Errorf("read the token from standard input: %w", err)
 		}
 		line = withoutSpace(line)
-		first, joined = cmp.Or(first, line), joined+line
+		first = cmp.Or(first, line)
+		joined += line
 		switch _, invalid := trust.ParseToken(joined); {
 		case first == "":
 			return "", control.UsageError("vipd token create, on a member, prints one", "there is no token on standard input")
@@ -205,7 +206,8 @@ func cutToken(args []string) (rest []string, token string) {
 		value, joined := strings.CutPrefix(args[i], flag+"=")
 		if args[i] == flag && i+1 < len(args) {
 			i++
-			value, joined = args[i], true
+			value = args[i]
+			joined = true
 		}
 		switch {
 		case !joined:

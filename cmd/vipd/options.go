@@ -80,7 +80,7 @@ func noArguments(c *cobra.Command, args []string) error {
 // the hint. without says what the command does without the argument.
 func optionalArgument(what, example, without string) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error {
-		if len(args) > 1 || len(args) == 1 && args[0] == "" {
+		if len(args) > 1 || (len(args) == 1 && args[0] == "") {
 			return control.UsageError(c.CommandPath()+" "+example+", or "+c.CommandPath()+" "+without, "%s takes %s, or nothing", c.Name(), what)
 		}
 		return nil

@@ -38,7 +38,8 @@ func (o *options) withPairWaits(c *cobra.Command) {
 		err := run(c, args)
 		if e, ok := errors.AsType[*control.Error](err); ok && e.Code == control.CodeNoLeader {
 			if _, waits, _ := o.pairStatus(c.Context()); waits != nil {
-				e.Message, e.Advice = e.Message+": "+waits.Text, waits.Hint
+				e.Message = e.Message + ": " + waits.Text
+				e.Advice = waits.Hint
 			}
 		}
 		return err

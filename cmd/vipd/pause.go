@@ -31,15 +31,18 @@ To leave the VIP where it is, as Patroni's pause does, use vipd freeze.`,
 // name, the phrase " in group G" and the flag " -g G"; the last two are empty
 // without --group.
 func (o *options) memberCommand(c *cobra.Command, order func(*control.Client, context.Context, control.Target) error, text string) *cobra.Command {
-	c.Args, c.ValidArgsFunction = optionalArgument("the name of one member", "vm2", "for this host"), o.members
+	c.Args = optionalArgument("the name of one member", "vm2", "for this host")
+	c.ValidArgsFunction = o.members
 	c.RunE = func(c *cobra.Command, args []string) error {
 		t := control.Target{Node: strings.Join(args, "")}
 		if err := o.inGroups(c.Context(), func(daemon *control.Client) error { return order(daemon, c.Context(), t) }); err != nil {
 			return err
 		}
-		in, flag := "", ""
+		in := ""
+		flag := ""
 		if o.group != "" {
-			in, flag = " in group "+o.group, " -g "+o.group
+			in = " in group " + o.group
+			flag = " -g " + o.group
 		}
 		return o.show(c, done{}, fmt.Sprintf(text, cmp.Or(t.Node, "this host"), in, flag))
 	}
@@ -76,9 +79,11 @@ func (o *options) clusterCommand(c *cobra.Command, order func(*control.Client, c
 		if err := o.inGroups(c.Context(), func(daemon *control.Client) error { return order(daemon, c.Context()) }); err != nil {
 			return err
 		}
-		what, flag := "the cluster", ""
+		what := "the cluster"
+		flag := ""
 		if o.group != "" {
-			what, flag = "group "+o.group, " -g "+o.group
+			what = "group " + o.group
+			flag = " -g " + o.group
 		}
 		return o.show(c, done{}, fmt.Sprintf(text, what, flag))
 	}

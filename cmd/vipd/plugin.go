@@ -56,10 +56,10 @@ func (o *options) plugin(c *cobra.Command) error {
 func asPlugin(c *cobra.Command, args []string, err error) error {
 	_, concluded := errors.AsType[severity](err)
 	check := func(arg string) bool {
-		return arg == "--check" || strings.HasPrefix(arg, "--check=") && arg != "--check=false"
+		return arg == "--check" || (strings.HasPrefix(arg, "--check=") && arg != "--check=false")
 	}
 	// Parsing stops at the first wrong flag, and a wrong flag before the command's name hides that name.
-	isStatus := c.Name() == "status" || !c.HasParent() && slices.Contains(args, "status")
+	isStatus := c.Name() == "status" || (!c.HasParent() && slices.Contains(args, "status"))
 	if err == nil || concluded || !isStatus || !slices.ContainsFunc(args, check) {
 		return err
 	}

@@ -29,7 +29,8 @@ another host holds it. Refused while the daemon runs: stop it, or use vipd trans
 			var removed []netip.Addr
 			for _, cfg := range all {
 				found, failure := daemon.Release(cfg)
-				removed, err = append(removed, found...), errors.Join(err, failure)
+				removed = append(removed, found...)
+				err = errors.Join(err, failure)
 			}
 			for _, a := range removed {
 				c.PrintErrf("vipd: removed %s\n", a)

@@ -21,7 +21,8 @@ vipd service unmanage. It also ends any back-off, such as after a failed unit, h
 holder check. It does not end vipd freeze or vipd service stop.`,
 		Example: "  vipd resume\n  vipd resume vm2\n  vipd resume --all",
 	}, (*control.Client).Resume, "%[1]s may hold the VIP again%[2]s")
-	all, one := c.Flags().Bool("all", false, "end the back-offs of all running hosts; a paused one stays paused"), c.RunE
+	all := c.Flags().Bool("all", false, "end the back-offs of all running hosts; a paused one stays paused")
+	one := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
 		switch {
 		case !*all:
@@ -112,9 +113,11 @@ func (o *options) noteStoppedServices(c *cobra.Command) {
 	}
 	s, _ := daemon.Status(c.Context()) // the command has succeeded, and the zero Status is not stopped
 	for _, part := range s.Parts() {
-		what, flag := "the service", ""
+		what := "the service"
+		flag := ""
 		if s.Grouped() || s.Group != "" {
-			what, flag = "the service of group "+part.GroupName(), " -g "+part.GroupName()
+			what = "the service of group " + part.GroupName()
+			flag = " -g " + part.GroupName()
 		}
 		if part.Stopped() {
 			c.PrintErrln(control.Plain("note: " + what + " stays stopped until vipd service start" + flag))

@@ -64,8 +64,10 @@ https://github.com/vipd/vipd/blob/main/docs/limits.md`,
 
 // group sets up c as a command that only has subcommands.
 func group(c *cobra.Command, commands ...*cobra.Command) *cobra.Command {
-	c.DisableFlagsInUseLine, c.SuggestionsMinimumDistance = true, 2
-	c.Args, c.RunE = knownCommand, needCommand
+	c.DisableFlagsInUseLine = true
+	c.SuggestionsMinimumDistance = 2
+	c.Args = knownCommand
+	c.RunE = needCommand
 	c.AddCommand(commands...)
 	return c
 }

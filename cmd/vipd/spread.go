@@ -105,9 +105,11 @@ func equalsOfHolder(s control.Status) (names []string) {
 
 func (r spreadResult) text(dryRun bool) string {
 	var lines, loads []string
-	moved, holds := "%s: %s → %s", "%s holds %d"
+	moved := "%s: %s → %s"
+	holds := "%s holds %d"
 	if dryRun {
-		moved, holds = "%s: %s would hand over to %s", "%s would hold %d"
+		moved = "%s: %s would hand over to %s"
+		holds = "%s would hold %d"
 	}
 	for _, m := range r.Moves {
 		lines = append(lines, control.Plain(fmt.Sprintf(moved, m.Group, m.From, m.To)))

@@ -42,7 +42,8 @@ func (o *options) spareVoter(c *cobra.Command, args []string, accepted bool) (na
 	if len(args) > 0 {
 		who = args[0]
 	}
-	if name, spare = spareOf(s, who); !spare || len(args) > 0 && s.Holder != nil && s.Holder.Name == name { // the holder can't be removed
+	name, spare = spareOf(s, who)
+	if !spare || (len(args) > 0 && s.Holder != nil && s.Holder.Name == name) { // the holder can't be removed
 		return "", false
 	}
 	if o.socket == "" {
@@ -57,12 +58,14 @@ func (o *options) spareVoter(c *cobra.Command, args []string, accepted bool) (na
 // running voter with exactly two other voters. Without a leader no member can
 // be removed.
 func spareOf(s control.Status, who string) (name string, spare bool) {
-	others, led := 0, false
+	others := 0
+	led := false
 	for _, m := range s.Cluster.Members {
 		led = led || m.Leader
 		switch {
 		case m.Name == who || m.ID == who:
-			name, spare = m.Name, m.Voter && !m.Stopped && (m.Contact == nil || *m.Contact <= s.Cluster.Detect)
+			name = m.Name
+			spare = m.Voter && !m.Stopped && (m.Contact == nil || *m.Contact <= s.Cluster.Detect)
 		case m.Voter:
 			others++
 		}

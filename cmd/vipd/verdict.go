@@ -31,7 +31,8 @@ func accepted(file, text string, warnings []error) verdict {
 
 func (v *verdict) warn(warnings []error) {
 	for _, w := range warnings {
-		v.warnings, v.Warnings = append(v.warnings, w), append(v.Warnings, hint.Text(w))
+		v.warnings = append(v.warnings, w)
+		v.Warnings = append(v.Warnings, hint.Text(w))
 	}
 }
 

@@ -139,7 +139,8 @@ func witnessText(views []control.WitnessView, now time.Time) string {
 	if i < 0 {
 		return "the cluster has no witness in a store: vipd witness add --help"
 	}
-	rows, wrong := [][]string{{"HOST", "STATE", "SINCE", "STORE ANSWERED", "WRITES TAKE", "COUNTER"}}, []string(nil)
+	rows := [][]string{{"HOST", "STATE", "SINCE", "STORE ANSWERED", "WRITES TAKE", "COUNTER"}}
+	wrong := []string(nil)
 	for _, v := range views {
 		rows = append(rows, witnessRow(v, now))
 		if what := v.Missing + v.Trouble; what != "" {
@@ -171,7 +172,9 @@ func witnessRow(v control.WitnessView, now time.Time) []string {
 	if v.Missing != "" {
 		return []string{control.Plain(v.Name), "?", "-", "-", "-", "-"}
 	}
-	state, answered, writes := control.Plain(v.State), "never", "-"
+	state := control.Plain(v.State)
+	answered := "never"
+	writes := "-"
 	switch {
 	case v.Lost:
 		state = "LOST"

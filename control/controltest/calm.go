@@ -24,7 +24,8 @@ func (h *Host) setPaused(ctx context.Context, t control.Target, paused bool) err
 		return err
 	}
 	defer unlock()
-	c, name := h.cluster, cmp.Or(t.Node, h.name)
+	c := h.cluster
+	name := cmp.Or(t.Node, h.name)
 	if name != h.name {
 		if err := c.needMember(name); err != nil {
 			return err

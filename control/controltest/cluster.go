@@ -78,7 +78,9 @@ func (c *Cluster) Group(name, address, holder string) *Cluster {
 		names = append(names, h.name)
 	}
 	g := NewCluster(names...)
-	g.name, g.address, g.members = name, address, slices.Clone(c.members)
+	g.name = name
+	g.address = address
+	g.members = slices.Clone(c.members)
 	g.enfranchise()
 	g.give(holder, "the first holder")
 	c.groups = append(c.groups, g)
@@ -98,7 +100,8 @@ func (c *Cluster) Host(name string) *Host {
 func (c *Cluster) Cut() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.cut, c.holder = true, ""
+	c.cut = true
+	c.holder = ""
 }
 
 // give makes to the holder, in a new term.
@@ -109,7 +112,8 @@ func (c *Cluster) give(to, reason string) {
 	c.term++
 	change := control.Change{Time: Now(), From: c.holder, To: to, Term: c.term, Reason: reason, Measured: "exact"}
 	c.history = slices.Insert(c.history, 0, change)
-	c.holder, c.asked = to, false
+	c.holder = to
+	c.asked = false
 }
 
 // giveOnOrder is [Cluster.give] at an operator's request.
@@ -170,7 +174,8 @@ func (c *Cluster) has(name string) bool { return slices.Contains(c.members, name
 // drop takes a member out of the cluster.
 func (c *Cluster) drop(name string) {
 	is := func(m string) bool { return m == name }
-	c.members, c.voters = slices.DeleteFunc(c.members, is), slices.DeleteFunc(c.voters, is)
+	c.members = slices.DeleteFunc(c.members, is)
+	c.voters = slices.DeleteFunc(c.voters, is)
 }
 
 // lock locks the model unless ctx has ended.

@@ -35,8 +35,10 @@ func (h *Host) Drill(ctx context.Context, o control.DrillOrder) (control.Drill, 
 	if o.DryRun {
 		return d, nil
 	}
-	d.Term, d.Time = c.term, Now().Add(time.Duration(len(c.drills))*time.Hour)
-	outage, watcher := control.Millis(30*time.Millisecond), ""
+	d.Term = c.term
+	d.Time = Now().Add(time.Duration(len(c.drills)) * time.Hour)
+	outage := control.Millis(30 * time.Millisecond)
+	watcher := ""
 	if o.Kind == "crash" {
 		outage = control.Millis(500 * time.Millisecond)
 	}
@@ -47,7 +49,10 @@ func (h *Host) Drill(ctx context.Context, o control.DrillOrder) (control.Drill, 
 	}
 	began := d
 	c.giveOnOrder(to, "a drill: "+o.Kind)
-	d.Over, d.To, d.Outage, d.Whole = true, to, &outage, control.Millis(4*time.Second)
+	d.Over = true
+	d.To = to
+	d.Outage = &outage
+	d.Whole = control.Millis(4 * time.Second)
 	d.Unheld = new(control.Millis(4 * time.Millisecond))
 	d.Steps = []control.DrillStep{
 		{Host: d.From, What: "notify BACKUP", Took: control.Millis(12 * time.Millisecond)},

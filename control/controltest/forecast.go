@@ -40,15 +40,19 @@ func (h *Host) Simulate(ctx context.Context, s control.Suppose) (control.Forecas
 	case len(left) < needed:
 		f.Why = fmt.Sprintf("%d of %d voters would be left, and %d are needed", len(left), len(c.voters), needed)
 	case ill[c.holder] == "":
-		f.After, f.Why = c.holder, "it is healthy"
+		f.After = c.holder
+		f.Why = "it is healthy"
 	case next < 0 && lost(c.holder):
 		f.Why = "none of the remaining hosts is eligible"
 	case next < 0:
-		f.After, f.Why = c.holder, fmt.Sprintf("it is %s, but no other host is healthy", ill[c.holder])
+		f.After = c.holder
+		f.Why = fmt.Sprintf("it is %s, but no other host is healthy", ill[c.holder])
 	case lost(c.holder):
-		f.After, f.Why = left[next], fmt.Sprintf("it is the best of the remaining hosts (priority %d)", priority)
+		f.After = left[next]
+		f.Why = fmt.Sprintf("it is the best of the remaining hosts (priority %d)", priority)
 	default:
-		f.After, f.Planned = left[next], true
+		f.After = left[next]
+		f.Planned = true
 		f.Why = fmt.Sprintf("%s is %s; it is the best of the others (priority %d)", c.holder, ill[c.holder], priority)
 	}
 	return f, nil
@@ -77,7 +81,8 @@ func (c *Cluster) suppose(s control.Suppose) (map[string]string, error) {
 		if err := c.needMember(name); err != nil {
 			return nil, err
 		}
-		if ill[name] = isPaused; i >= len(s.Pause) {
+		ill[name] = isPaused
+		if i >= len(s.Pause) {
 			ill[name] = "unreachable for more than 500ms"
 		}
 	}

@@ -21,7 +21,8 @@ func (h *Host) Init(ctx context.Context, _ control.Founding) (control.Formed, er
 		if err := h.cluster.needLeader(); err != nil {
 			return control.Formed{}, err
 		}
-		formed.Already, formed.JoinCommand = true, h.newToken(initUse()).JoinCommand
+		formed.Already = true
+		formed.JoinCommand = h.newToken(initUse()).JoinCommand
 		return formed, nil
 	}
 	if len(h.cluster.members) > 0 {
@@ -178,7 +179,8 @@ func (c *Cluster) successor(name string) (string, error) {
 		return "", refused("switchovers are frozen in this cluster", "run `vipd thaw` first")
 	}
 	if name == "" {
-		if name = c.other(); name == "" {
+		name = c.other()
+		if name == "" {
 			return "", refused("no other healthy member is in contact", "see `vipd status`")
 		}
 	}

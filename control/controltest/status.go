@@ -54,7 +54,8 @@ func (h *Host) Status(ctx context.Context) (control.Status, error) {
 		if err != nil {
 			return control.Status{}, err
 		}
-		s.Groups, s.Active = append(s.Groups, other), append(s.Active, other.Group)
+		s.Groups = append(s.Groups, other)
+		s.Active = append(s.Active, other.Group)
 	}
 	return s, nil
 }
@@ -108,7 +109,8 @@ func (h *Host) node() control.Node {
 		Priority: priority, Paused: slices.Contains(c.paused, h.name),
 	}
 	if c.holder == h.name {
-		n.State, n.Reason = control.StateMaster, "the lease was gained"
+		n.State = control.StateMaster
+		n.Reason = "the lease was gained"
 	}
 	if n.Paused {
 		n.Reason = isPaused

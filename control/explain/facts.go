@@ -43,7 +43,8 @@ type stages struct {
 
 // examine finds the key events.
 func (i Incident) examine() facts {
-	c, all := i.Change, i.all()
+	c := i.Change
+	all := i.all()
 	if c.To == "" {
 		return i.examineUnheld(all)
 	}
@@ -87,7 +88,10 @@ func (i Incident) examine() facts {
 			f.stages.silent = f.stages.noticed.Add(-i.Detect.Duration())
 			f.late = last(since(f.events, f.stages.noticed), f.stages.gained, func(s memberEvent) bool { return s.Kind == "started" })
 		}
-	} else if f.loss = last(f.events, f.stages.gained, func(s memberEvent) bool { return s.is(c.From, "lease_lost") }); f.loss.by != "" {
+		return f
+	}
+	f.loss = last(f.events, f.stages.gained, func(s memberEvent) bool { return s.is(c.From, "lease_lost") })
+	if f.loss.by != "" {
 		f.stages.silent = f.loss.Time
 	} else {
 		f.stages.silent = first(f.events, f.handOver.Time, func(s memberEvent) bool { return s.is(c.From, "state_changed") && s.Detail("previous") == "MASTER" }).Time
@@ -97,7 +101,8 @@ func (i Incident) examine() facts {
 
 // holderFailed reports whether a failure of the previous holder may be the cause of a change that was no switchover.
 func (i Incident) holderFailed() bool {
-	c, d := i.Change, i.Downtime
+	c := i.Change
+	d := i.Downtime
 	switch {
 	case c.Drill != "":
 		return true
@@ -143,7 +148,8 @@ func (f *facts) examineUnits(c control.Change) {
 	} else {
 		f.unitsStarted = outcome
 	}
-	if f.stages.served = f.started.Time; f.started.by == "" && !f.hookBegan(c.To) {
+	f.stages.served = f.started.Time
+	if f.started.by == "" && !f.hookBegan(c.To) {
 		f.stages.served = f.unitsStarted.Time
 	}
 }

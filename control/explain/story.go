@@ -29,7 +29,8 @@ func (i Incident) Story(zone *time.Location) Story {
 // headline says who holds, since when and why, how long the downtime was, and
 // what to do now.
 func (i Incident) headline(f facts, zone *time.Location) []string {
-	c, at := i.Change, f.stages.gained.In(zone).Format(time.DateTime)
+	c := i.Change
+	at := f.stages.gained.In(zone).Format(time.DateTime)
 	var lines []string
 	switch {
 	case c.To == "":
@@ -79,7 +80,8 @@ func (i Incident) interruption(f facts, zone *time.Location) string {
 	if d == nil {
 		return f.interruption(i.Change)
 	}
-	began, why := d.Time.In(zone).Format(time.DateTime), ""
+	began := d.Time.In(zone).Format(time.DateTime)
+	why := ""
 	if d.Failure != "" || !strings.Contains(i.Change.Reason, d.Reason) {
 		why = ": " + d.Why()
 	}
@@ -101,7 +103,8 @@ func (f facts) outageBefore(c control.Change, d *control.Downtime) []string {
 	}
 	failing := f.check.duration("failing_for") + max(0, f.stages.silent.Sub(f.check.Time))
 	if d != nil {
-		if failing = min(failing, f.check.duration("failing_for")+d.Time.Sub(f.check.Time)); failing < 100*time.Millisecond {
+		failing = min(failing, f.check.duration("failing_for")+d.Time.Sub(f.check.Time))
+		if failing < 100*time.Millisecond {
 			return nil
 		}
 	}
@@ -111,9 +114,12 @@ func (f facts) outageBefore(c control.Change, d *control.Downtime) []string {
 
 // outageHeadline is [Incident.headline] for an ongoing outage.
 func (i Incident) outageHeadline(f facts, zone *time.Location) []string {
-	since, at, cause := "for an unknown time", f.stages.gained, i.failureCause(f)
+	since := "for an unknown time"
+	at := f.stages.gained
+	cause := i.failureCause(f)
 	if d := i.Downtime; d != nil {
-		if at = d.Time; f.elected || d.Failure != "" {
+		at = d.Time
+		if f.elected || d.Failure != "" {
 			cause = fmt.Sprintf("The downtime is %s: %s.", d.Kind(), d.Why())
 		}
 	}
@@ -128,7 +134,8 @@ func (i Incident) outageHeadline(f facts, zone *time.Location) []string {
 
 // failureCause says why the previous holder failed.
 func (i Incident) failureCause(f facts) string {
-	from, account := i.Change.From, i.account(i.Change.From)
+	from := i.Change.From
+	account := i.account(i.Change.From)
 	reason := cmp.Or(f.loss.Detail("reason"), i.Change.Lost)
 	switch {
 	case reason != "":

@@ -18,7 +18,8 @@ const maxRows = 40
 // timeline returns a row for each event that matters to an operator: the time,
 // the delay since the previous row, the member and the event.
 func (i Incident) timeline(f facts, zone *time.Location) [][]string {
-	from, to := f.stages.gained.Add(-4*time.Second-4*i.Detect.Duration()), f.stages.end().Add(time.Second)
+	from := f.stages.gained.Add(-4*time.Second - 4*i.Detect.Duration())
+	to := f.stages.end().Add(time.Second)
 	if h := f.handOver; h.by != "" && h.Time.Before(from) {
 		from = h.Time.Add(-time.Second)
 	}
@@ -40,7 +41,7 @@ func (i Incident) timeline(f facts, zone *time.Location) [][]string {
 			continue
 		}
 		told[s.by+what] = s.Time
-		if what == "" || s.Time.Before(from) || s.Time.After(to) && s.Number != f.loss.Number && s.Number != f.restart.Number {
+		if what == "" || s.Time.Before(from) || (s.Time.After(to) && s.Number != f.loss.Number && s.Number != f.restart.Number) {
 			continue
 		}
 		later := ""

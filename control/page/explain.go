@@ -48,7 +48,8 @@ func (e *explainer) due(s control.Status) bool {
 	if len(s.History) == 0 {
 		return false
 	}
-	age, last := s.Time.Sub(s.History[0].Time).Abs(), e.last.Load()
+	age := s.Time.Sub(s.History[0].Time).Abs()
+	last := e.last.Load()
 	if last == nil || !same(last.change, s.History[0]) {
 		return age >= settled
 	}

@@ -19,9 +19,15 @@ type group struct {
 // overview returns what the page shows of several groups. Each group has a page of its own.
 func overview(s control.Status, log []events.Event) layout {
 	shared := s
-	shared.History, shared.Availability, shared.Downtime, shared.Groups = nil, nil, nil, nil
+	shared.History = nil
+	shared.Availability = nil
+	shared.Downtime = nil
+	shared.Groups = nil
 	v := newLayout(shared, log, explain.Story{})
-	v.Title, v.Since, v.Holds, v.Host = "Every VIP group has a holder", "", "", plainRows(still(s).Daemon())
+	v.Title = "Every VIP group has a holder"
+	v.Since = ""
+	v.Holds = ""
+	v.Host = plainRows(still(s).Daemon())
 	if clauses := still(s).Unserved(); len(clauses) > 0 {
 		v.Title = sentence(strings.Join(clauses, "; "))
 	}
@@ -36,12 +42,14 @@ func overview(s control.Status, log []events.Event) layout {
 			Holder: control.Plain(holder), Mood: mood,
 		}
 		if h := part.Holder; h != nil {
-			g.Since, holds[g.Holder] = control.Clock(h.Since, s.Time), append(holds[g.Holder], name)
+			g.Since = control.Clock(h.Since, s.Time)
+			holds[g.Holder] = append(holds[g.Holder], name)
 		}
 		v.Groups = append(v.Groups, g)
 	}
 	for i, m := range v.Members {
-		v.Members[i].Role, v.Members[i].Why = "", "holds nothing"
+		v.Members[i].Role = ""
+		v.Members[i].Why = "holds nothing"
 		if names := holds[m.Name]; len(names) > 0 {
 			v.Members[i].Why = "holds " + strings.Join(names, ", ")
 		}

@@ -71,7 +71,8 @@ func newLayout(s control.Status, log []events.Event, story explain.Story) layout
 		v.Since = words.Since(h.Since)
 	}
 	if service := words.Service(); service != "" {
-		v.Title, v.Holds = sentence(service), v.Title
+		v.Holds = v.Title
+		v.Title = sentence(service)
 	}
 	v.judge(s)
 	for _, m := range s.Cluster.Members {
@@ -125,7 +126,8 @@ func (v *layout) addDowntime(s control.Status) {
 
 // judge sets the mood of the page, and its warnings with their codes.
 func (v *layout) judge(s control.Status) {
-	v.Mood, v.Warnings = view.VerdictOf(s).Mood(), nil
+	v.Mood = view.VerdictOf(s).Mood()
+	v.Warnings = nil
 	for _, d := range s.AllDiagnostics() {
 		w := warning{control.Plain(d.Labelled()), "warn"}
 		if d.Severity == diag.Critical {

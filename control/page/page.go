@@ -99,7 +99,8 @@ func (p *Page) of(group string) *Page {
 		return nil
 	}
 	made := New(host)
-	made.watchers, made.part = p.watchers, true
+	made.watchers = p.watchers
+	made.part = true
 	kept, _ := p.groups.LoadOrStore(group, made)
 	return kept.(*Page) //nolint:forcetypeassert // see groups
 }
@@ -121,7 +122,8 @@ func (p *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("X-Content-Type-Options", "nosniff")
 	if group := r.URL.Query().Get("group"); group != "" {
-		if p = p.of(group); p == nil {
+		p = p.of(group)
+		if p == nil {
 			http.Error(w, "there is no such VIP group", http.StatusNotFound)
 			return
 		}
@@ -207,10 +209,12 @@ func (p *Page) stream(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "too many browsers follow this host", http.StatusServiceUnavailable)
 		return
 	}
-	ctx, stream := r.Context(), http.NewResponseController(w)
+	ctx := r.Context()
+	stream := http.NewResponseController(w)
 	_ = stream.SetReadDeadline(time.Time{}) // otherwise the server's read timeout would cancel the request
 	w.Header().Set("Content-Type", "text/event-stream")
-	beats, shown := time.NewTicker(pulseInterval), seen{}
+	beats := time.NewTicker(pulseInterval)
+	shown := seen{}
 	defer beats.Stop()
 	var asking sync.WaitGroup
 	defer asking.Wait()
@@ -221,7 +225,8 @@ func (p *Page) stream(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		if now.Verdict != shown.Verdict || now.Details != shown.Details {
-			news, shown = news+event("state", now), now
+			news += event("state", now)
+			shown = now
 		}
 		if p.explains.due(now.status) {
 			asking.Go(func() { p.explains.ask(ctx, now.status) })

@@ -45,7 +45,8 @@ func timeline(s control.Status) (lanes []lane, began string) {
 	if len(s.History) == 0 {
 		return nil, ""
 	}
-	shown, end := s.History[:min(len(s.History), shownChanges)], s.Time.Truncate(time.Minute).Add(time.Minute)
+	shown := s.History[:min(len(s.History), shownChanges)]
+	end := s.Time.Truncate(time.Minute).Add(time.Minute)
 	a := axis{end.Add(-max(time.Minute, end.Sub(shown[len(shown)-1].Time))), end}
 	down, gaps := downtimeLane(s, a)
 	if len(down.Bars) > 0 {
@@ -85,14 +86,16 @@ func downtimeLane(s control.Status, a axis) (down lane, gaps []interval) {
 		failed := d.Time.Add(d.Planned.Duration())
 		if d.Open { // nothing may depend on the exact present
 			whole = interval{d.Time.Truncate(time.Second), a.to}
-			if failed = whole.from.Add(d.Planned.Duration()); d.Planned == d.Lasted {
+			failed = whole.from.Add(d.Planned.Duration())
+			if d.Planned == d.Lasted {
 				failed = a.to
 			}
 		}
 		gaps = append(gaps, whole)
 		add := func(part interval, mood string) {
 			if b, visible := a.bar(part, "down from "+control.Clock(d.Time, s.Time)+" on: "+control.Plain(d.Why())); visible {
-				b.Length, b.Mood = max(thinnest, b.Length), mood
+				b.Length = max(thinnest, b.Length)
+				b.Mood = mood
 				down.Bars = append(down.Bars, b)
 			}
 		}
@@ -106,7 +109,8 @@ func downtimeLane(s control.Status, a axis) (down lane, gaps []interval) {
 func without(i interval, gaps []interval) (parts []interval) {
 	for _, gap := range gaps {
 		if gap.to.After(i.from) && gap.from.Before(i.to) {
-			parts, i.from = append(parts, interval{i.from, gap.from}), gap.to
+			parts = append(parts, interval{i.from, gap.from})
+			i.from = gap.to
 		}
 	}
 	return append(parts, i)
@@ -116,7 +120,8 @@ func without(i interval, gaps []interval) (parts []interval) {
 func withBar(lanes []lane, member string, b bar) []lane {
 	i := slices.IndexFunc(lanes, func(l lane) bool { return l.Name == member })
 	if i < 0 {
-		i, lanes = len(lanes), append(lanes, lane{Name: member})
+		i = len(lanes)
+		lanes = append(lanes, lane{Name: member})
 	}
 	lanes[i].Bars = append(lanes[i].Bars, b)
 	return lanes

@@ -52,7 +52,8 @@ func KernelAlarm(ctx context.Context) func(time.Duration) {
 		return err != nil
 	}
 	return func(d time.Duration) {
-		length.Value, started = unix.NsecToTimespec(d.Nanoseconds()), false
+		length.Value = unix.NsecToTimespec(d.Nanoseconds())
+		started = false
 		if failed := conn.Read(over); failed != nil || err != nil {
 			slow(d) // the file is closed or cannot be polled
 		}

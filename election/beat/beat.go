@@ -155,7 +155,8 @@ func (b *Beat) pause(wait func(time.Duration)) {
 // send.
 func (b *Beat) send() bool {
 	b.mu.Lock()
-	groups, lines := b.groups, b.conns
+	groups := b.groups
+	lines := b.conns
 	b.mu.Unlock()
 	spoke := false
 	for _, l := range lines {
@@ -181,7 +182,8 @@ func (b *Beat) Line(member raft.ServerID, at raft.ServerAddress) uint64 {
 		}
 		return b.conns[i].number
 	}
-	now, d := time.Now(), b.dials[member]
+	now := time.Now()
+	d := b.dials[member]
 	if now.Sub(d.asked) > max(time.Second, b.detect()) && len(b.groups) < 2 {
 		d.since = now // this host has just become the leader, or lost the connection
 	}

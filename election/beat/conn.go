@@ -51,7 +51,9 @@ func (l *peerConn) send(groups []group, now lease.Instant) bool {
 		l.miss()
 		return true
 	}
-	l.missed, l.batch, l.out = 0, l.batch[:0], beginFrame(l.out)
+	l.missed = 0
+	l.batch = l.batch[:0]
+	l.out = beginFrame(l.out)
 	l.late.Store(false)
 	for _, g := range groups {
 		if g.isMute() {
@@ -60,7 +62,8 @@ func (l *peerConn) send(groups []group, now lease.Instant) bool {
 		}
 		if h, ok := g.guard.Speak(l.to, now); ok {
 			if h.Bound != l.bound {
-				l.bound, l.batch = h.Bound, append(l.batch, sentHeartbeat{})
+				l.bound = h.Bound
+				l.batch = append(l.batch, sentHeartbeat{})
 				l.out = appendHeartbeat(l.out, boundName, uint64(h.Bound)) //nolint:gosec // never negative
 			}
 			l.batch = append(l.batch, sentHeartbeat{h, g.guard})
@@ -79,10 +82,11 @@ func (l *peerConn) send(groups []group, now lease.Instant) bool {
 
 // miss handles a tick at which the previous batch is still unanswered.
 func (l *peerConn) miss() {
-	if l.missed++; l.missed == l.maxMissed {
+	l.missed++
+	if l.missed == l.maxMissed {
 		_ = l.conn.Close() // the member may be reachable on a new connection
 	}
-	if len(l.batch) <= smallBatch || l.missed > 1 && !l.delivered() {
+	if len(l.batch) <= smallBatch || (l.missed > 1 && !l.delivered()) {
 		l.late.Store(true)
 		l.repeat()
 	}

@@ -64,7 +64,10 @@ func (r *responder) respond(heartbeats []byte) (err error) {
 	r.beat.mu.Lock()
 	groups := r.beat.groups
 	r.beat.mu.Unlock()
-	for r.out, r.groups, r.slow = beginFrame(r.out), 0, r.slow[:0]; len(heartbeats) > 0; {
+	r.out = beginFrame(r.out)
+	r.groups = 0
+	r.slow = r.slow[:0]
+	for len(heartbeats) > 0 {
 		var name []byte
 		if name, r.call.Term, heartbeats, err = nextHeartbeat(heartbeats); err != nil {
 			return err
@@ -92,8 +95,10 @@ func (r *responder) hear(g group) bool {
 	if last := r.waiting[g.name]; last != nil && !isClosed(last) {
 		return false
 	}
-	s, call := &slowAnswer{at: len(r.out), done: make(chan struct{})}, r.call
-	r.slow, r.waiting[g.name] = append(r.slow, s), s.done
+	s := &slowAnswer{at: len(r.out), done: make(chan struct{})}
+	call := r.call
+	r.slow = append(r.slow, s)
+	r.waiting[g.name] = s.done
 	go func() {
 		defer close(s.done)
 		s.answer, s.err = g.guard.Hear(&call)

@@ -41,7 +41,8 @@ func (s State) appendHistory(c Change) State {
 }
 
 func (p Past) plus(c Change) Past {
-	c.Reason, c.Lost = shorten(c.Reason, pastText), shorten(c.Lost, pastText)
+	c.Reason = shorten(c.Reason, pastText)
+	c.Lost = shorten(c.Lost, pastText)
 	p.Changes = append(slices.Clone(p.Changes), c)
 	if len(p.Changes) > pastChanges {
 		return p.aggregate(p.busiest())

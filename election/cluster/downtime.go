@@ -65,8 +65,8 @@ type Measurement struct {
 // addsTo reports whether m adds information to c.
 func (m Measurement) addsTo(c Change) bool {
 	return m.Term == c.Term && !c.Again &&
-		(m.Measured.Betters(c.Measured) || m.Started > 0 && c.Started == 0 ||
-			m.Stopping > 0 && c.Stopping == 0 || m.Lost != "" && c.Lost == "")
+		(m.Measured.Betters(c.Measured) || (m.Started > 0 && c.Started == 0) ||
+			(m.Stopping > 0 && c.Stopping == 0) || (m.Lost != "" && c.Lost == ""))
 }
 
 // Successor returns the first change after term whose new holder is known to
@@ -130,7 +130,8 @@ func (s State) withMeasurement(m Measurement) State {
 	if m.Measured.Betters(c.Measured) {
 		unheld := max(0, m.Unheld)
 		s.Unheld += max(0, unheld-c.Unheld)
-		c.Unheld, c.Measured = unheld, m.Measured
+		c.Unheld = unheld
+		c.Measured = m.Measured
 	}
 	if c.Started == 0 {
 		c.Started = max(0, m.Started)
@@ -139,7 +140,8 @@ func (s State) withMeasurement(m Measurement) State {
 		c.Stopping = max(0, m.Stopping)
 	}
 	if c.Lost == "" {
-		c.Lost, c.LostCode = Brief(m.Lost), Brief(m.LostCode)
+		c.Lost = Brief(m.Lost)
+		c.LostCode = Brief(m.LostCode)
 	}
 	return s
 }

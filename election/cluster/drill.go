@@ -65,7 +65,8 @@ type DrillView struct {
 func (d Drill) Outage() (longest time.Duration, known bool) {
 	for _, v := range d.Views {
 		if v.Failure == "" {
-			longest, known = max(longest, v.Outage), true
+			longest = max(longest, v.Outage)
+			known = true
 		}
 	}
 	return longest, known
@@ -87,7 +88,9 @@ func (s State) withDrill(d Drill) []Drill {
 // markDrill returns c, marked as a drill if the last drill caused it.
 func (s State) markDrill(c Change, before uint64) Change {
 	if n := len(s.Drills); n > 0 && s.Drills[n-1].causes(c, before) {
-		c.Drill, c.Asked, c.Reason = s.Drills[n-1].Kind, true, "a drill: "+c.Reason
+		c.Drill = s.Drills[n-1].Kind
+		c.Asked = true
+		c.Reason = "a drill: " + c.Reason
 	}
 	return c
 }

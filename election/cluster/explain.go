@@ -152,7 +152,8 @@ func (s *Status) whyNoSwitchover(alone string) string {
 
 // explainOther says why a healthy, eligible member is not the holder.
 func (s *Status) explainOther(m MemberStatus) string {
-	own, others := m.EffectivePriority(), s.Leader.EffectivePriority()
+	own := m.EffectivePriority()
+	others := s.Leader.EffectivePriority()
 	switch {
 	case s.Leader.ID == "":
 		return "there is no leader now"

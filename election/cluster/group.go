@@ -86,7 +86,8 @@ func (s State) AtRest(g Group) Group {
 // Rested.
 func (s State) withGroup(g Group) State {
 	i := slices.IndexFunc(s.Groups, func(o Group) bool { return o.Name == g.Name })
-	if s.Groups = slices.Clone(s.Groups); i < 0 {
+	s.Groups = slices.Clone(s.Groups)
+	if i < 0 {
 		if s.Frozen != nil {
 			g.MissedFreezes = 1
 		}
@@ -99,7 +100,9 @@ func (s State) withGroup(g Group) State {
 
 // withFreeze returns s after a freeze or, if f is nil, a thaw.
 func (s State) withFreeze(f *Freeze, seen uint64) State {
-	s.Frozen, s.FreezesSeen, s.Groups = f, max(s.FreezesSeen, seen), slices.Clone(s.Groups)
+	s.Frozen = f
+	s.FreezesSeen = max(s.FreezesSeen, seen)
+	s.Groups = slices.Clone(s.Groups)
 	for i, g := range s.Groups {
 		if s.Abandoned(g.Name) {
 			s.Groups[i].MissedFreezes++

@@ -158,13 +158,16 @@ func (h History) HoldDown(name string, since time.Duration) time.Duration {
 	// last is the age of the newest flap, and before that of the one visited
 	// last.
 	var wait, last, before time.Duration
-	for i, ago := len(h)-2, since; i >= 0; i-- {
-		got, lost := h[i], h[i+1]
+	ago := since
+	for i := len(h) - 2; i >= 0; i-- {
+		got := h[i]
+		lost := h[i+1]
 		if got.To == name && lost.To != name && !lost.Asked {
-			if lost.Lasted == 0 || lost.Lasted >= flapThreshold || wait > 0 && ago-before > 2*maxHoldDown {
+			if lost.Lasted == 0 || lost.Lasted >= flapThreshold || (wait > 0 && ago-before > 2*maxHoldDown) {
 				break
 			}
-			if before = ago; wait == 0 {
+			before = ago
+			if wait == 0 {
 				last = ago
 			}
 			wait = min(max(2*wait, firstHoldDown), maxHoldDown)

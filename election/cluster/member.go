@@ -93,8 +93,11 @@ type Check struct {
 // Beside evaluates m as a successor of holder. It returns m, marked unhealthy
 // if it would bind different VIPs.
 func (m Member) Beside(holder Member) Member {
-	if own, held := m.binds(), holder.binds(); own != "" && held != "" && own != held {
-		m.Healthy, m.Excluded = false, false
+	own := m.binds()
+	held := holder.binds()
+	if own != "" && held != "" && own != held {
+		m.Healthy = false
+		m.Excluded = false
 		m.Reason = fmt.Sprintf("it would bind %s, and %s binds %s: vip.addresses differ in their files",
 			own, holder.Name, held)
 	}

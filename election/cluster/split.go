@@ -35,7 +35,9 @@ func (s State) withSplit(split Split) State {
 	}
 	s.History = slices.Clone(s.History)
 	c := &s.History[i]
-	c.Overlap, c.Reason, c.Healed = c.Overlap+split.Overlap, c.Reason+words, split.Time
+	c.Overlap += split.Overlap
+	c.Reason += words
+	c.Healed = split.Time
 	c.Undone = strings.Join(slices.DeleteFunc(append([]string{c.Undone}, split.Undone...), func(s string) bool { return s == "" }), ", ")
 	return s
 }

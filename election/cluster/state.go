@@ -132,7 +132,9 @@ func (s State) execute(c Command) State {
 	switch {
 	case c.Found != nil:
 		if s.Cluster == "" {
-			s.Cluster, s.Detect, s.Authority = c.Found.Cluster, c.Found.Detect, c.Found.Authority
+			s.Cluster = c.Found.Cluster
+			s.Detect = c.Found.Detect
+			s.Authority = c.Found.Authority
 		}
 	case c.Member != nil:
 		s.Members = append(without(s.Members, c.Member.ID), s.withMaintenanceLock(*c.Member))
@@ -148,7 +150,8 @@ func (s State) execute(c Command) State {
 		s.Leaving = *c.Leaving
 	case c.Forget != "":
 		s.Leaving = ""
-		s.Members, s.Enrolled = without(s.Members, c.Forget), s.enrolmentsExcept(c.Forget)
+		s.Members = without(s.Members, c.Forget)
+		s.Enrolled = s.enrolmentsExcept(c.Forget)
 		s = s.withoutClaim(c.Forget)
 		s.Removed = lastOf(append(slices.Clone(s.Removed), c.Forget), maxRemoved)
 	case c.Authority != nil:
@@ -201,14 +204,18 @@ func (s State) holds(term uint64) bool {
 func (s State) record(c Change, by *Holder, idle bool) State {
 	var before uint64
 	if n := len(s.History); n > 0 {
-		if before = s.History[n-1].Term; before >= c.Term {
+		before = s.History[n-1].Term
+		if before >= c.Term {
 			return s
 		}
 		c.From = s.History[n-1].To
 	}
 	for _, i := range s.Intents {
 		if i.Term == before && (i.Term+1 == c.Term || i.Cause == ByRecovery) { // ignore intents of leaders that never held; a recovery skips terms
-			c.Reason, c.Asked, c.Cloud, c.Planned = i.Reason, i.Cause == ByOperator, i.Cause == ByCloud, i.Cause != ByRecovery
+			c.Reason = i.Reason
+			c.Asked = i.Cause == ByOperator
+			c.Cloud = i.Cause == ByCloud
+			c.Planned = i.Cause != ByRecovery
 			c.ReasonCode = i.Cause.code()
 		}
 	}
@@ -222,7 +229,8 @@ func (s State) record(c Change, by *Holder, idle bool) State {
 	default:
 		s.Unfenced = nil
 	}
-	s.Holder, s.Unheld = by, s.Unheld+max(0, c.Unheld) // only a restart comes with its downtime
+	s.Holder = by
+	s.Unheld += max(0, c.Unheld) // only a restart comes with its downtime
 	return s.appendHistory(c)
 }
 
@@ -231,7 +239,8 @@ func (s State) record(c Change, by *Holder, idle bool) State {
 func (s State) toFence(c Change, released bool) []Holder {
 	last := s.Holder
 	if last == nil && c.From != "" { // without fencing, the last holder did not record a release
-		last, released = new(s.holderNamed(c.From)), c.Planned
+		last = new(s.holderNamed(c.From))
+		released = c.Planned
 	}
 	owed := slices.Clone(s.Unfenced)
 	if last != nil && !released && !slices.Contains(owed, *last) {
@@ -250,7 +259,7 @@ func (s State) holderNamed(name string) Holder {
 
 // replaces reports whether p is h, or an earlier host at its address.
 func (h Holder) replaces(p Holder) bool {
-	return p.ID == h.ID || p.Address == h.Address && h.Address != ""
+	return p.ID == h.ID || (p.Address == h.Address && h.Address != "")
 }
 
 // Member returns the member with the given id.
@@ -292,7 +301,9 @@ func (s State) withAuthority(a trust.Authority) State {
 	if !a.Follows(s.Authority) {
 		return s
 	}
-	if s.Authority, s.Tokens = a, nil; a.Changing() {
+	s.Authority = a
+	s.Tokens = nil
+	if a.Changing() {
 		s.Enrolled = nil
 	}
 	return s

@@ -80,7 +80,8 @@ func (s Status) Hosts() []MemberStatus {
 func (s Status) CastingVote() (vote MemberStatus, found bool) {
 	for _, m := range s.Members {
 		if pair.IsVoter(m.ID) && (!found || m.Voter) { // there are two while the mode changes
-			vote, found = m, true
+			vote = m
+			found = true
 		}
 	}
 	return vote, found
@@ -136,7 +137,10 @@ func (s Status) WhyLeader() string {
 // Complete merges in a leader's report. That leader may differ from the one
 // that this host knew.
 func (s *Status) Complete(l LeaderView) {
-	s.Term, s.Holding, s.Unheld, s.Reachable = l.Term, &l.Holding, l.Holding.Unheld, 0
+	s.Term = l.Term
+	s.Holding = &l.Holding
+	s.Unheld = l.Holding.Unheld
+	s.Reachable = 0
 	for i := range s.Members {
 		m := &s.Members[i]
 		if m.ID == string(l.ID) {

@@ -21,7 +21,8 @@ func (t Timing) Longer() time.Duration { return max(t.Detect, t.Next) }
 // withTiming ignores a step that is not newer than the last one.
 func (s State) withTiming(t Timing) State {
 	if t.Number > s.Timing.Number {
-		s.Timing, s.Detect = t, t.Detect
+		s.Timing = t
+		s.Detect = t.Detect
 	}
 	return s
 }

@@ -17,8 +17,9 @@ const (
 	tokenRetention = 7 * 24 * time.Hour // how long an expired token is kept
 	maxRemoved     = 1000               // ids of 16 bytes
 
-	minTTL, maxTTL = time.Minute, 30 * 24 * time.Hour
-	maxUses        = 100
+	minTTL  = time.Minute
+	maxTTL  = 30 * 24 * time.Hour
+	maxUses = 100
 )
 
 // Token is the replicated record of a join token. No member stores the secret.

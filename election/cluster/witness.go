@@ -37,7 +37,8 @@ func (w Witness) For(group string) Witness {
 	}
 	at.Path += "-" + group
 	key := sha256.Sum256(append(slices.Clone(w.Key), group...))
-	w.URL, w.Key = at.String(), key[:]
+	w.URL = at.String()
+	w.Key = key[:]
 	return w
 }
 

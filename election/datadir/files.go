@@ -138,7 +138,8 @@ func openDB(path string) (db *boltdb.BoltStore, err error) {
 // create creates an empty raft.db atomically. It removes any snapshots and
 // timestamp: without a raft.db, they are leftovers from a former member.
 func create(dir string) error {
-	path, unfinished := filepath.Join(dir, fileName), filepath.Join(dir, newFileName)
+	path := filepath.Join(dir, fileName)
+	unfinished := filepath.Join(dir, newFileName)
 	if err := errors.Join(removeAuxiliaryFiles(dir), os.RemoveAll(unfinished)); err != nil {
 		return err
 	}
@@ -337,7 +338,8 @@ func removeAuxiliaryFiles(dir string) error {
 
 // Stamp records the current time.
 func (d *dataDir) Stamp() error {
-	path, now := filepath.Join(d.path, stampName), time.Now()
+	path := filepath.Join(d.path, stampName)
+	now := time.Now()
 	err := os.Chtimes(path, now, now)
 	if errors.Is(err, fs.ErrNotExist) {
 		return os.WriteFile(path, nil, 0o600)

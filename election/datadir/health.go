@@ -83,7 +83,7 @@ func (h *health) recordWrite(err error) {
 		failure = "data directory: " + err.Error()
 	}
 	before := h.failure.Swap(&failure)
-	changed := before == nil && err != nil || before != nil && *before != failure
+	changed := (before == nil && err != nil) || (before != nil && *before != failure)
 	switch {
 	case changed && err != nil:
 		h.log.Error("the data directory can't be written", zap.Error(err))

@@ -61,7 +61,8 @@ func (s *Store) Identify(here string) (Identity, error) {
 			"stop vipd, empty the data directory, start vipd, and run the join command that `vipd token create` prints on a member; "+
 				"if all hosts say this, start with `vipd init` on one of them")
 	}
-	now, before := hardwareOf(here), hardwareOf(id.Machine)
+	now := hardwareOf(here)
+	before := hardwareOf(id.Machine)
 	if difference := now.differs(before); difference != "" {
 		return id, cluster.Mistake("the data directory was made on another machine: "+difference,
 			"this host is a clone or its disk was moved; stop vipd, empty the data directory, start vipd, and run the join command "+

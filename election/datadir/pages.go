@@ -47,7 +47,8 @@ func checkPages(data []byte) error {
 	if err != nil {
 		return err
 	}
-	f.size, f.end = uint64(binary.NativeEndian.Uint32(meta[8:])), binary.NativeEndian.Uint64(meta[40:])
+	f.size = uint64(binary.NativeEndian.Uint32(meta[8:]))
+	f.end = binary.NativeEndian.Uint64(meta[40:])
 	if f.end > uint64(len(data))/f.size {
 		return fmt.Errorf("it has %d bytes, and should have %d pages of %d", len(data), f.end, f.size)
 	}
@@ -135,7 +136,8 @@ func (f *boltFile) leaf(page []byte) error {
 	var last []byte
 	for i := range int(binary.NativeEndian.Uint16(page[10:])) {
 		e := page[pageHead+i*elementSize:] // flags uint32, pos uint32, ksize uint32, vsize uint32
-		pos, ksize := binary.NativeEndian.Uint32(e[4:]), binary.NativeEndian.Uint32(e[8:])
+		pos := binary.NativeEndian.Uint32(e[4:])
+		ksize := binary.NativeEndian.Uint32(e[8:])
 		if err := ascending(&last, span(e, pos, ksize), i); err != nil {
 			return err
 		}
@@ -178,9 +180,11 @@ func (f *boltFile) free(id uint64) error {
 	if binary.NativeEndian.Uint16(page[8:]) != freelistPage {
 		return errors.New("the freelist page has the wrong type")
 	}
-	count, ids := uint64(binary.NativeEndian.Uint16(page[10:])), page[pageHead:]
+	count := uint64(binary.NativeEndian.Uint16(page[10:]))
+	ids := page[pageHead:]
 	if count == 0xFFFF { // the first 8 bytes have the count
-		count, ids = binary.NativeEndian.Uint64(ids), ids[8:]
+		count = binary.NativeEndian.Uint64(ids)
+		ids = ids[8:]
 	}
 	if count > uint64(len(ids))/8 {
 		return errors.New("the list of free pages is longer than its page")

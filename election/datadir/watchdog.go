@@ -69,9 +69,11 @@ func (w *watchdog) finish(began *time.Time) {
 	w.pending = slices.DeleteFunc(w.pending, func(b *time.Time) bool { return b == began })
 	took := now.Sub(*began)
 	if took >= w.limit {
-		w.ended, w.took = now, took
+		w.ended = now
+		w.took = took
 	}
-	w.count.Ended, w.count.Took = w.count.Ended+1, w.count.Took+took
+	w.count.Ended++
+	w.count.Took += took
 	w.update(now)
 }
 
@@ -94,7 +96,8 @@ func (w *watchdog) stop() { w.timer.Stop() }
 func (w *watchdog) update(now time.Time) {
 	c, next := w.condition(now)
 	if c != w.last {
-		if w.last = c; c.Hangs {
+		w.last = c
+		if c.Hangs {
 			w.count.Hangs++
 		}
 		w.onChange(c)
@@ -109,7 +112,8 @@ func (w *watchdog) update(now time.Time) {
 // its own, or 0 if only a write can change it.
 func (w *watchdog) condition(now time.Time) (c Condition, next time.Duration) {
 	if len(w.pending) > 0 {
-		if next = w.pending[0].Add(w.limit).Sub(now); next <= 0 {
+		next = w.pending[0].Add(w.limit).Sub(now)
+		if next <= 0 {
 			return Condition{true, "data directory: a write hangs since " + w.pending[0].Format(time.TimeOnly)}, 0
 		}
 	}

@@ -58,7 +58,7 @@ const (
 // Term rejects an implausible term from a peer. own is the local term. If it is
 // 0, this member is new and accepts any term up to [MaxTerm].
 func Term(term, own uint64) error {
-	if term > MaxTerm || own > 0 && term > own+maxTermJump {
+	if term > MaxTerm || (own > 0 && term > own+maxTermJump) {
 		return fmt.Errorf("term %d is out of range", term)
 	}
 	return nil
@@ -88,7 +88,10 @@ func configuration(encoded []byte) error {
 		return fmt.Errorf("a configuration: %w", err)
 	}
 	var c raft.Configuration
-	if err := Contain(func() error { c = raft.DecodeConfiguration(encoded); return nil }); err != nil {
+	if err := Contain(func() error {
+		c = raft.DecodeConfiguration(encoded)
+		return nil
+	}); err != nil {
 		return err
 	}
 	for _, s := range c.Servers {

@@ -85,7 +85,8 @@ func (c *validatingConn) Read(b []byte) (int, error) {
 }
 
 func (c *validatingConn) validate() error {
-	if c.seen.Reset(); c.seen.Cap() > maxKeptBuffer {
+	c.seen.Reset()
+	if c.seen.Cap() > maxKeptBuffer {
 		c.seen = bytes.Buffer{}
 	}
 	s := &scanner{in: c.in, seen: &c.seen}

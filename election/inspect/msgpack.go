@@ -58,7 +58,8 @@ func (s *scanner) command(caller string, stamped bool) error {
 		if stamped && len(id) > StampSize {
 			id = id[StampSize:]
 		}
-		if named = id == caller; !named {
+		named = id == caller
+		if !named {
 			return fmt.Errorf("member %s calls as %q", caller, id)
 		}
 	}
@@ -93,7 +94,8 @@ const (
 )
 
 func (s *scanner) value(depth int) error {
-	if s.values++; s.values > maxValues || depth > maxDepth {
+	s.values++
+	if s.values > maxValues || depth > maxDepth {
 		return fmt.Errorf("a message has more than %d values, or more than %d levels of nesting", maxValues, maxDepth)
 	}
 	kind, err := s.number(1)

@@ -64,7 +64,8 @@ func (c *campaign) begin() {
 	c.wasInterrupted(since, lost) // before its evidence is replaced
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.began, c.beganWithout = c.now(), lost
+	c.began = c.now()
+	c.beganWithout = lost
 }
 
 // wasInterrupted reports whether the last contact with a leader, at that time, only interrupted this member's campaigns.
@@ -95,7 +96,8 @@ func (c *campaign) noteRequest() (first Instant) {
 // as slow as that. The best candidate does not claim that time if it is unlikely to win: it is unhealthy, or
 // candidate has a longer log and so refuses it.
 func (c *campaign) awaitsBetterCandidate(candidate raft.ServerID, longerLog bool, first Instant) bool {
-	order, detect := c.Order(), c.detect()
+	order := c.Order()
+	detect := c.detect()
 	rank := slices.Index(order, candidate)
 	heard, _ := c.heard()
 	if rank <= 0 || heard == 0 {
@@ -114,7 +116,8 @@ func (c *campaign) awaitsBetterCandidate(candidate raft.ServerID, longerLog bool
 // only the leader failed, the first request arrives soon after T, and nobody waits.
 func (c *campaign) awaitsOldLeader(candidate raft.ServerID, first Instant) bool {
 	since, lost := c.lost()
-	silence, detect := first.Sub(since), c.detect()
+	silence := first.Sub(since)
+	detect := c.detect()
 	quorumLost := silence > detect*3/2 || c.wasInterrupted(since, lost)
 	return candidate != lost && quorumLost && c.Grace() > 0 && silence < detect+c.Grace() && c.now().Sub(first) < 3*detect
 }
@@ -131,7 +134,8 @@ func (c *campaign) grant(candidate raft.ServerID, longerLog bool) bool {
 	if c.isRecent(c.acceptedAt) {
 		return false
 	}
-	c.grantedTo, c.grantedAt = candidate, c.now()
+	c.grantedTo = candidate
+	c.grantedAt = c.now()
 	return true
 }
 
@@ -225,7 +229,7 @@ func (g *Guard) handlePreVote(call raft.RPC, c *raft.RequestPreVoteRequest) (any
 	response, err := g.pass(call, c)
 	if v, is := response.(*raft.RequestPreVoteResponse); err == nil && is && v.Granted {
 		// With a slow disk, this member's own vote requests may not have left yet.
-		if g.standsIn(c.Term) && g.campaign.tookWithin(g.protocol.Detect()) || !g.campaign.grant(candidate, c.LastLogIndex > g.raft.LastIndex()) {
+		if (g.standsIn(c.Term) && g.campaign.tookWithin(g.protocol.Detect())) || !g.campaign.grant(candidate, c.LastLogIndex > g.raft.LastIndex()) {
 			return refused, nil
 		}
 		v.Addr = []byte(preferencePrefix + g.campaign.better(candidate))
@@ -261,7 +265,8 @@ func (g *Guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args
 			continue
 		}
 		sent := p.now()
-		switch *resp, failure = g.preVote(id, target, args); {
+		*resp, failure = g.preVote(id, target, args)
+		switch {
 		case failure != nil && !g.worthRetrying(sent, failure):
 			return failure
 		case failure != nil:

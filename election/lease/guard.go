@@ -85,7 +85,8 @@ func (g *Guard) handleAppend(call raft.RPC, c *raft.AppendEntriesRequest, pass p
 		if err := g.protocol.promise(c.Term, leader); err != nil {
 			return nil, fmt.Errorf("withdrawn: %w", err)
 		}
-		g.lastAck.term, g.lastAck.at = c.Term, g.protocol.now()
+		g.lastAck.term = c.Term
+		g.lastAck.at = g.protocol.now()
 	}
 	return response, err
 }
@@ -143,7 +144,8 @@ func (g *Guard) handleTimeoutNow(call raft.RPC, c *raft.TimeoutNowRequest) (any,
 	if len(c.ID) <= inspect.StampSize {
 		return nil, errors.New("refused: take-over call without a term")
 	}
-	term, leader := binary.BigEndian.Uint64(c.ID), c.ID[inspect.StampSize:]
+	term := binary.BigEndian.Uint64(c.ID)
+	leader := c.ID[inspect.StampSize:]
 	if leftOut(ruleTakeOver) {
 		term = g.raft.Term()
 	}

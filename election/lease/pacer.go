@@ -63,7 +63,8 @@ func (pc *pacer) ackReportInterval() time.Duration { return pc.detect() - leaseF
 // awaitBatchedAck delegates one of Raft's heartbeats to the batches. It blocks
 // until there is a result for Raft.
 func (pc *pacer) awaitBatchedAck(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest) outcome {
-	now, done := pc.now(), make(chan outcome, 1)
+	now := pc.now()
+	done := make(chan outcome, 1)
 	kept, _ := pc.heartbeats.LoadOrStore(id, new(peerHeartbeat))
 	p := kept.(*peerHeartbeat) //nolint:forcetypeassert // nothing else is stored
 	p.mu.Lock()
@@ -72,7 +73,10 @@ func (pc *pacer) awaitBatchedAck(id raft.ServerID, target raft.ServerAddress, ar
 		return outcome{sendRPC: true}
 	}
 	p.complete(outcome{sendRPC: true}) // complete an earlier term's pending call
-	p.target, p.request, p.began, p.outcome = target, *args, now, done
+	p.target = target
+	p.request = *args
+	p.began = now
+	p.outcome = done
 	p.mu.Unlock()
 	if pc.beat.Line(id, target) == 0 {
 		pc.lost(id)
@@ -186,7 +190,8 @@ func (pc *pacer) recordResponse(id raft.ServerID, h Heartbeat, a Answer, err err
 	case err != nil || !a.Success || a.Term != h.Term:
 		p.invalidate()
 	default:
-		if p.answered = h.Sent; h.Sent.Sub(p.returned) >= pc.ackReportInterval() {
+		p.answered = h.Sent
+		if h.Sent.Sub(p.returned) >= pc.ackReportInterval() {
 			p.succeed(h.Sent)
 		}
 	}
@@ -194,7 +199,8 @@ func (pc *pacer) recordResponse(id raft.ServerID, h Heartbeat, a Answer, err err
 
 // late resends an unanswered heartbeat using call, see [Guard.Late].
 func (pc *pacer) late(member raft.ServerID, call appendCall) {
-	p, now := pc.heartbeatOf(member), pc.now()
+	p := pc.heartbeatOf(member)
+	now := pc.now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.request.Term == 0 {
@@ -206,7 +212,8 @@ func (pc *pacer) late(member raft.ServerID, call appendCall) {
 		return
 	default:
 	}
-	target, request := p.target, p.request
+	target := p.target
+	request := p.request
 	pc.hedge.attempts.Go(func() {
 		if resp, err := call(member, target, &request); err == nil {
 			pc.recordResponse(member, Heartbeat{Term: request.Term, Sent: now}, Answer{Term: resp.Term, Success: resp.Success}, nil)
@@ -216,7 +223,9 @@ func (pc *pacer) late(member raft.ServerID, call appendCall) {
 
 // lost makes Raft contact member directly, see [Guard.Lost].
 func (pc *pacer) lost(member raft.ServerID) {
-	if p, now := pc.heartbeatOf(member), pc.now(); p != nil {
+	p := pc.heartbeatOf(member)
+	now := pc.now()
+	if p != nil {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.report(now)

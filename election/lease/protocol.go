@@ -104,7 +104,8 @@ func NewProtocol(self raft.ServerID, detect time.Duration, now func() Instant, o
 	p.Stored = &Stored{protocol: p, epoch: 1}
 	gate.SetDeadline(0)
 	p.started = now()
-	if p.quarantine = p.started.Add(detect); leftOut(ruleQuarantine) {
+	p.quarantine = p.started.Add(detect)
+	if leftOut(ruleQuarantine) {
 		p.quarantine = 0
 	}
 	return p
@@ -134,7 +135,10 @@ func (p *Protocol) Acknowledged(term uint64, peer raft.ServerID, sent Instant) (
 // beginTerm discards the acknowledgements of earlier terms.
 func (p *Protocol) beginTerm(term uint64) {
 	if term > p.held.term {
-		p.held.term, p.held.acked, p.held.until, p.Stored.wrote = term, make(map[raft.ServerID]Instant), p.carried(), 0
+		p.held.acked = make(map[raft.ServerID]Instant)
+		p.held.until = p.carried()
+		p.held.term = term
+		p.Stored.wrote = 0
 		if p.held.until != 0 {
 			p.restart.heir = term
 		}
@@ -162,7 +166,7 @@ func (p *Protocol) extend(now Instant) {
 	}
 	until := p.majority(voters, now).Add(p.Length())
 	began := p.held.until <= now // also true after an earlier lease of this term has expired
-	if until <= p.held.until || until <= now || began && !p.mayAcquire {
+	if until <= p.held.until || until <= now || (began && !p.mayAcquire) {
 		return
 	}
 	p.open(until, now)
@@ -226,7 +230,9 @@ func (p *Protocol) open(until, now Instant) {
 	p.noteRenewal(now)
 	p.held.until = until
 	if !leftOut(ruleOwnLease) {
-		p.promised.term, p.promised.to, p.promised.until = p.held.term, p.self, until
+		p.promised.term = p.held.term
+		p.promised.to = p.self
+		p.promised.until = until
 	}
 	p.gate.SetDeadline(int64(until))
 	p.extended = now
@@ -277,7 +283,9 @@ func (p *Protocol) promise(term uint64, leader raft.ServerID) error {
 	if leftOut(rulePromise) {
 		until = p.promised.until
 	}
-	p.promised.term, p.promised.to, p.promised.until = term, leader, until
+	p.promised.term = term
+	p.promised.to = leader
+	p.promised.until = until
 	p.noteHeard(term, now)
 	if p.held.until != 0 && p.held.term < term {
 		p.noteLate(now)
@@ -384,7 +392,8 @@ func (p *Protocol) Abdicate(term uint64) {
 	defer p.mu.Unlock()
 	now := p.now()
 	if term > p.abdicated {
-		p.abdicated, p.silence.since = term, now
+		p.abdicated = term
+		p.silence.since = now
 	}
 	p.Stored.invalidateWrites()
 	p.close(now)
@@ -437,7 +446,8 @@ func (p *Protocol) checkMayTakeOver() error {
 func (p *Protocol) SetFitness(f Fitness) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.mayHold, p.mayAcquire = f != Unable, f >= LastResort
+	p.mayHold = f != Unable
+	p.mayAcquire = f >= LastResort
 	p.stepAsideIfHung(p.held.term)
 	p.extend(p.now()) // using the acknowledgements already received
 }

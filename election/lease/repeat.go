@@ -76,18 +76,22 @@ func (pc *pacer) noteAcked(id raft.ServerID, t ackedPosition) {
 	now := pc.now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.acked, p.ackedAt = t, now
+	p.acked = t
+	p.ackedAt = now
 }
 
 // awaitChange blocks while there is nothing new to send to a peer at position t: until
 // the log grows, the cached response is invalidated, or ackValidity has passed.
 // It returns an error if the guard is shutting down.
 func (pc *pacer) awaitChange(id raft.ServerID, t ackedPosition) error {
-	p, now, resumed := pc.heartbeatOf(id), pc.now(), make(chan struct{})
+	p := pc.heartbeatOf(id)
+	now := pc.now()
+	resumed := make(chan struct{})
 	p.mu.Lock()
 	p.resume()
 	p.resumed = resumed
-	wait, invalidated := p.ackedAt.Add(ackValidity).Sub(now), p.acked != t
+	wait := p.ackedAt.Add(ackValidity).Sub(now)
+	invalidated := p.acked != t
 	p.mu.Unlock()
 	// The wakeup condition may have occurred before p.resumed was set.
 	if invalidated || pc.raft.LastIndex() > t.committed || pc.attending.Load() > 0 || wait <= 0 {

@@ -40,7 +40,8 @@ func (p *Protocol) Figures() Figures {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := p.now()
-	if p.noteEnd(now); p.held.until > now {
+	p.noteEnd(now)
+	if p.held.until > now {
 		p.noteUsed(now)
 	}
 	f := Figures{Renewals: p.report.renewals, Lowest: -1, Late: max(0, p.report.timerLatency.maximum(now)), RoundTrips: maps.Clone(p.report.roundTrip)}
@@ -100,7 +101,8 @@ func (p *Protocol) noteHeard(term uint64, now Instant) {
 	}
 	r.heard = now
 	if n := len(r.terms); n == 0 || r.terms[n-1].term != term {
-		r.terms, r.resumed = append(r.terms[max(0, n+1-heardTerms):], termContact{term: term}), 0
+		r.terms = append(r.terms[max(0, n+1-heardTerms):], termContact{term: term})
+		r.resumed = 0
 	}
 	if r.resumed == 0 || now.Sub(r.resumed) >= p.Detect()/2 {
 		r.terms[len(r.terms)-1].at = now
@@ -152,7 +154,8 @@ func (p *Protocol) noteEnd(now Instant) {
 
 // noteClose records that the lease was closed before it expired.
 func (p *Protocol) noteClose(now Instant) {
-	switch p.noteEnd(now); {
+	p.noteEnd(now)
+	switch {
 	case p.held.until <= now:
 	case p.report.late == p.held.term:
 		p.report.loss = Loss{Ended: now, Late: true}
@@ -210,7 +213,8 @@ func (p *Protocol) Current() (term uint64, until Instant) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := p.now()
-	if p.noteEnd(now); p.held.until <= now {
+	p.noteEnd(now)
+	if p.held.until <= now {
 		return p.held.term, 0
 	}
 	p.report.lastQueried = now

@@ -62,14 +62,25 @@ func (p *Protocol) Suspend() (r Record, abandon func()) {
 // gate must also close the gate of that process.
 func ResumeProtocol(r Record, detect time.Duration, now func() Instant, own ownRaft, gate Gate) *Protocol {
 	p := NewProtocol(r.Self, detect, now, own, noGate{})
-	p.gate, p.started, p.quarantine, p.forgotten = gate, r.Started, r.Quarantine, r.Forgotten
-	p.voted, p.abdicated, p.obeyed = r.Voted, r.Abdicated, r.Obeyed
+	p.gate = gate
+	p.started = r.Started
+	p.quarantine = r.Quarantine
+	p.forgotten = r.Forgotten
+	p.voted = r.Voted
+	p.abdicated = r.Abdicated
+	p.obeyed = r.Obeyed
 	if leftOut(ruleRestart) { // the time of the last contact would delay the vote as well
-		r.PromisedUntil, r.Heard = 0, 0
+		r.PromisedUntil = 0
+		r.Heard = 0
 	}
-	p.promised.term, p.promised.to, p.promised.until = r.PromisedTerm, r.PromisedTo, r.PromisedUntil
-	p.held.term, p.held.until, p.held.acked = r.Term, r.Until, make(map[raft.ServerID]Instant)
-	p.restart.inherited, p.Stored.degraded = r.Term, r.Degraded
+	p.promised.term = r.PromisedTerm
+	p.promised.to = r.PromisedTo
+	p.promised.until = r.PromisedUntil
+	p.held.term = r.Term
+	p.held.until = r.Until
+	p.held.acked = make(map[raft.ServerID]Instant)
+	p.restart.inherited = r.Term
+	p.Stored.degraded = r.Degraded
 	if r.Heard != 0 {
 		p.noteHeard(r.PromisedTerm, r.Heard)
 	}
@@ -104,7 +115,8 @@ func (p *Protocol) AwaitRestart(leader raft.ServerID, d time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.promised.to == leader {
-		p.restart.awaitedTerm, p.restart.awaitedUntil = p.promised.term, p.now().Add(d)
+		p.restart.awaitedTerm = p.promised.term
+		p.restart.awaitedUntil = p.now().Add(d)
 	}
 }
 

@@ -16,7 +16,8 @@ var errRestored = errors.New("the data directory was restored and has not caught
 func (p *Protocol) SetRestored(restored bool, sponsor raft.ServerID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.restored, p.sponsor = restored, sponsor
+	p.restored = restored
+	p.sponsor = sponsor
 	if restored {
 		p.close(p.now())
 	}

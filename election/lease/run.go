@@ -17,7 +17,10 @@ import (
 // must exit, because only a restart recovers the member.
 func (p *Protocol) Run(ctx context.Context, r *raft.Raft, log *zap.Logger) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { p.detectSilence(ctx, r, log); return nil })
+	g.Go(func() error {
+		p.detectSilence(ctx, r, log)
+		return nil
+	})
 	g.Go(func() error { return p.holdAlone(ctx, r) })
 	g.Go(func() error {
 		select {
@@ -46,7 +49,8 @@ func (p *Protocol) detectSilence(ctx context.Context, r *raft.Raft, log *zap.Log
 			case state == raft.Leader:
 				wait = coalesce.Wait(wait)
 			case state == raft.Follower && (heard != poked || recent):
-				poked, wait = heard, preVoteInterval(p.Detect())
+				poked = heard
+				wait = preVoteInterval(p.Detect())
 				p.triggerLeaderCheck(r, log)
 			}
 		}
@@ -91,9 +95,11 @@ func (p *Protocol) holdAlone(ctx context.Context, r *raft.Raft) error {
 		return wait
 	}
 	for wait := p.Detect(); sleep(soon(wait), ctx.Done()) == nil; {
-		now, term := p.now(), r.CurrentTerm()
+		now := p.now()
+		term := r.CurrentTerm()
 		voters := len(Voters(p.raft.Configuration()))
-		if wait = p.Detect() / 2; voters > 2 { // shorter than a lease, in case the last peer is removed
+		wait = p.Detect() / 2
+		if voters > 2 { // shorter than a lease, in case the last peer is removed
 			wait = coalesce.Wait(p.Detect()) // membership changes are T apart
 		}
 		if r.State() == raft.Leader && r.CurrentTerm() == term && voters == 1 {

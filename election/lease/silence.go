@@ -55,7 +55,9 @@ func (p *Protocol) stepAsideIfHung(term uint64) {
 // one. It only counts members that acknowledged a request in term within the
 // last T.
 func (p *Protocol) hasQuorumWithoutSelf(term uint64) bool {
-	voters, others, now := p.voters(term), 0, p.now()
+	voters := p.voters(term)
+	others := 0
+	now := p.now()
 	for _, id := range voters {
 		if sent, ok := p.held.acked[id]; ok && id != p.self && !isCasting(id) && p.held.term == term && now.Sub(sent) < p.Detect() {
 			others++
@@ -75,5 +77,5 @@ func (p *Protocol) IsSilent(term uint64) bool {
 }
 
 func (p *Protocol) silent(term uint64) bool {
-	return p.abdicated >= term && p.now().Sub(p.silence.since) > 2*p.Detect() || p.silence.term >= term
+	return (p.abdicated >= term && p.now().Sub(p.silence.since) > 2*p.Detect()) || p.silence.term >= term
 }

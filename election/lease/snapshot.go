@@ -43,7 +43,8 @@ func (g *Guard) appendAfterSnapshot(call raft.RPC, c *raft.AppendEntriesRequest,
 	if index, term := g.raft.Snapshot(); index != c.PrevLogEntry || term != c.PrevLogTerm || g.raft.Forget(index) != nil {
 		return response, err
 	}
-	own.PrevLogEntry, own.PrevLogTerm = 0, 0
+	own.PrevLogEntry = 0
+	own.PrevLogTerm = 0
 	return pass(call, &own)
 }
 

@@ -51,7 +51,8 @@ func (s *stages) preVoted(now Instant) {
 // stood records a candidacy. A leadership transfer is no failover.
 func (s *stages) stood(term uint64, transfer bool) {
 	s.update(func(f *failover) {
-		if f.term = term; transfer {
+		f.term = term
+		if transfer {
 			*f = failover{}
 		}
 	})
@@ -98,10 +99,12 @@ func (g *Guard) LogSlowFailover(term uint64) {
 	var f failover
 	g.stages.update(func(last *failover) {
 		if last.term == term {
-			f, *last = *last, failover{}
+			f = *last
+			*last = failover{}
 		}
 	})
-	now, detect := g.protocol.now(), g.protocol.Detect()
+	now := g.protocol.now()
+	detect := g.protocol.Detect()
 	if f.heard == 0 || now.Sub(f.heard) <= detect*13/10 {
 		return
 	}

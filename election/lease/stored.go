@@ -63,7 +63,8 @@ func (s *Stored) Degrade() {
 // setDegraded records the current mode.
 func (s *Stored) setDegraded(degraded bool) {
 	if s.degraded != degraded {
-		s.degraded, s.changed = degraded, s.protocol.now()
+		s.degraded = degraded
+		s.changed = s.protocol.now()
 	}
 }
 
@@ -94,7 +95,7 @@ func (s *Stored) Written(witness raft.ServerID, term uint64, sent Instant, degra
 	p := s.protocol
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if term < p.held.term || degraded != s.epoch && !leftOut(ruleStale) {
+	if term < p.held.term || (degraded != s.epoch && !leftOut(ruleStale)) {
 		return
 	}
 	if leftOut(ruleStoredSendTime) {
@@ -119,7 +120,8 @@ func (s *Stored) record(witness raft.ServerID, term uint64, sent Instant) {
 	p.noteEnd(now)
 	p.beginTerm(term)
 	if witness != s.witness {
-		s.witness, s.wrote = witness, 0
+		s.witness = witness
+		s.wrote = 0
 	}
 	s.wrote = max(s.wrote, sent)
 	p.extend(now)
@@ -134,7 +136,7 @@ func (s *Stored) sent(witness raft.ServerID) Instant {
 	if leftOut(ruleOnlyWrites) {
 		wrote = s.protocol.held.acked[witness]
 	}
-	if wrote == 0 || witness != s.witness && !leftOut(ruleOnlyWrites) {
+	if wrote == 0 || (witness != s.witness && !leftOut(ruleOnlyWrites)) {
 		return 0
 	}
 	if isCasting(witness) {
@@ -158,9 +160,11 @@ func (s *Stored) Cut() {
 	p := s.protocol
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	now, until := p.now(), Instant(0)
+	now := p.now()
+	until := Instant(0)
 	p.noteEnd(now)
-	if s.invalidateWrites(); leftOut(ruleCut) {
+	s.invalidateWrites()
+	if leftOut(ruleCut) {
 		return
 	}
 	if voters := p.voters(p.held.term); slices.Contains(voters, p.self) {

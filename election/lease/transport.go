@@ -216,7 +216,7 @@ func (g *Guard) Drain() { g.hedge.attempts.Wait() }
 // to a pooled connection when the peer restarts. Timeouts do not count.
 func isBroken(err error) bool {
 	var timeout interface{ Timeout() bool }
-	if err == nil || errors.As(err, &timeout) && timeout.Timeout() {
+	if err == nil || (errors.As(err, &timeout) && timeout.Timeout()) {
 		return false
 	}
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)

@@ -136,7 +136,8 @@ func (v *View) Snapshot() (index, term uint64) {
 
 // LastEntry returns the index and term of the last entry, in the log or the snapshot.
 func (v *View) LastEntry() (index, term uint64) {
-	if index, term = v.Snapshot(); v.LastIndex() > index {
+	index, term = v.Snapshot()
+	if v.LastIndex() > index {
 		var last raft.Log
 		if v.log.GetLog(v.LastIndex(), &last) == nil {
 			return last.Index, last.Term
@@ -149,8 +150,8 @@ func (v *View) LastEntry() (index, term uint64) {
 func (v *View) isPast(index, term uint64) bool {
 	snapshot, snapshotTerm := v.Snapshot()
 	var e raft.Log
-	has := snapshot == index && snapshotTerm == term || v.log.GetLog(index, &e) == nil && e.Term == term
-	return snapshot > index || has && v.LastIndex() > index
+	has := (snapshot == index && snapshotTerm == term) || (v.log.GetLog(index, &e) == nil && e.Term == term)
+	return snapshot > index || (has && v.LastIndex() > index)
 }
 
 // Forget deletes the log entries up to index, which the snapshot must cover. It

@@ -17,7 +17,8 @@ func (m *windowMax) note(now Instant, d time.Duration) {
 	if kept.last/windowStep != now/windowStep {
 		kept.most = 0
 	}
-	kept.last, kept.most = now, max(kept.most, d)
+	kept.last = now
+	kept.most = max(kept.most, d)
 }
 
 // maximum returns the maximum, or a negative duration if there are no samples.

@@ -59,7 +59,8 @@ func (a *admission) enter(conn net.Conn) (*connlimit.Conn[netip.Prefix], bool) {
 // client.
 func (a *admission) limiter(caller net.Addr) *connlimit.Limiter[netip.Prefix] {
 	address, err := netip.ParseAddr(HostOf(caller))
-	if address = address.Unmap(); err != nil || !a.isMember(address) {
+	address = address.Unmap()
+	if err != nil || !a.isMember(address) {
 		return a.unauthenticated
 	}
 	a.mu.Lock()
@@ -76,7 +77,9 @@ func (a *admission) allowRate(from netip.Prefix, unauthenticated bool) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if now := a.now(); now.Sub(a.windowStart) >= time.Second || now.Before(a.windowStart) {
-		a.windowStart, a.counted, a.bySource = now, 0, make(map[netip.Prefix]int)
+		a.windowStart = now
+		a.counted = 0
+		a.bySource = make(map[netip.Prefix]int)
 	}
 	switch {
 	case !unauthenticated && a.bySource[from] >= memberRate:

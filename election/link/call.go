@@ -131,7 +131,8 @@ func (p *Port) refusal(address string, err *RefusedError) error {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.refused, p.refusedAt = err, time.Now()
+	p.refused = err
+	p.refusedAt = time.Now()
 	return err
 }
 

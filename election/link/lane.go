@@ -65,7 +65,8 @@ func (l *Lane) Close() {
 		delete(l.lanes, l.group)
 	}
 	l.mu.Unlock()
-	_, _ = l.raft.Close(), l.members.Close()
+	_ = l.raft.Close()
+	_ = l.members.Close()
 	l.Drop(func(p trust.Peer) bool { return p.Group != l.group })
 }
 

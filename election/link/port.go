@@ -131,7 +131,8 @@ func (p *Port) serveConn(caller *unauthenticated, conn *trackedConn) {
 	}
 	if err = p.cfg.Admits(peer); err != nil {
 		p.logRefusal(conn.RemoteAddr(), err)
-		w.Refused, w.Removed = err.Error(), errors.Is(err, cluster.ErrRemoved)
+		w.Refused = err.Error()
+		w.Removed = errors.Is(err, cluster.ErrRemoved)
 	}
 	if err := writeFrame(secure, w); err != nil || w.Refused != "" || !p.identify(conn, peer, lane) {
 		_ = secure.Close()
@@ -220,13 +221,17 @@ func HostOf(address net.Addr) string {
 // Raft leaves open. It waits for pending handshakes to end.
 func (p *Port) Close() {
 	_ = p.cfg.Listener.Close()
-	_, _ = p.unauthenticated.Close(), p.beats.Close()
+	_ = p.unauthenticated.Close()
+	_ = p.beats.Close()
 	p.mu.Lock()
-	open, lanes := p.open, p.lanes
-	p.open, p.lanes = nil, make(map[string]*Lane)
+	open := p.open
+	lanes := p.lanes
+	p.open = nil
+	p.lanes = make(map[string]*Lane)
 	p.mu.Unlock()
 	for _, l := range lanes {
-		_, _ = l.raft.Close(), l.members.Close()
+		_ = l.raft.Close()
+		_ = l.members.Close()
 	}
 	for conn := range open {
 		_ = conn.Close()

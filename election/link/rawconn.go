@@ -49,7 +49,8 @@ func (c *rawConn) Write(b []byte) (int, error) {
 			return sent, nil
 		}
 		n, err := c.out.transfer(b[sent:])
-		if sent += n; err != nil {
+		sent += n
+		if err != nil {
 			return sent, err
 		}
 	}

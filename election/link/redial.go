@@ -42,7 +42,8 @@ func (p *Port) redial(ctx context.Context, address string, timeout time.Duration
 func (r *redialer) dial(ctx context.Context, timeout time.Duration, dial func(context.Context) (net.Conn, error)) (net.Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	probeUntil := r.begin(timeout).Add(timeout / 2)
-	first, later := make(chan dialResult, 1), make(chan dialResult, 1)
+	first := make(chan dialResult, 1)
+	later := make(chan dialResult, 1)
 	go func() {
 		conn, err := dial(ctx)
 		first <- dialResult{conn, err}
@@ -53,11 +54,14 @@ func (r *redialer) dial(ctx context.Context, timeout time.Duration, dial func(co
 	select {
 	case result = <-first:
 	case result = <-later:
-		if loser = first; result.conn == nil {
-			result, loser = <-first, nil
+		loser = first
+		if result.conn == nil {
+			result = <-first
+			loser = nil
 		}
 	}
-	if cancel(); result.err == nil {
+	cancel()
+	if result.err == nil {
 		r.answered()
 	}
 	if loser != nil {
@@ -88,7 +92,8 @@ func (r *redialer) repeat(ctx context.Context, timeout time.Duration, probeUntil
 		select {
 		case <-ctx.Done():
 		case <-reached:
-			reached, conn = nil, try(timeout)
+			reached = nil
+			conn = try(timeout)
 		case now := <-next.C:
 			if reached == nil {
 				reached = r.nextAnswer()
@@ -133,5 +138,6 @@ func (r *redialer) answered() {
 	if r.reached != nil {
 		close(r.reached)
 	}
-	r.silent, r.reached = time.Time{}, nil
+	r.silent = time.Time{}
+	r.reached = nil
 }

@@ -32,7 +32,9 @@ func (c *refusals) shouldLog(host string, err error, now time.Time) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.logged == nil || now.Sub(c.since) >= refusalWindow {
-		c.since, c.logged, c.perHost = now, make(map[refused]bool), make(map[string]int)
+		c.since = now
+		c.logged = make(map[refused]bool)
+		c.perHost = make(map[string]int)
 	}
 	if c.logged[one] || len(c.logged) >= maxRefusals || c.perHost[host] >= maxRefusalsOfHost {
 		return ""

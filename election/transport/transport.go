@@ -94,6 +94,7 @@ type rpcConn struct {
 }
 
 func (t *Transport) newRPCConn(conn net.Conn) *rpcConn {
-	in, out := bufio.NewReader(conn), bufio.NewWriter(conn)
+	in := bufio.NewReader(conn)
+	out := bufio.NewWriter(conn)
 	return &rpcConn{conn, in, out, codec.NewDecoder(in, &t.reading), codec.NewEncoder(out, &t.writing)}
 }

@@ -18,10 +18,12 @@ type backoff struct {
 
 // note records the result of an attempt that ended at now.
 func (b *backoff) note(now lease.Instant, err error) {
-	if b.failures++; err == nil {
+	b.failures++
+	if err == nil {
 		b.failures = 0
 	}
-	if b.next = 0; b.failures > b.immediate {
+	b.next = 0
+	if b.failures > b.immediate {
 		b.next = now.Add(min(b.first<<min(b.failures-b.immediate-1, 16), b.limit))
 	}
 }

@@ -19,8 +19,10 @@ func (v *Voter) campaign(args *raft.RequestPreVoteRequest) {
 	var o object
 	stands := false
 	if _, err := v.change(0, func(next *object) bool {
-		if stands = v.mayTakeVote(next) && next.isQuorum(v.ID, v.Self) && next.ahead(args.LastLogIndex, args.LastLogTerm); stands {
-			next.Term, next.Vote = max(next.Term+1, args.Term), v.ID
+		stands = v.mayTakeVote(next) && next.isQuorum(v.ID, v.Self) && next.ahead(args.LastLogIndex, args.LastLogTerm)
+		if stands {
+			next.Term = max(next.Term+1, args.Term)
+			next.Vote = v.ID
 			o = *next
 		}
 		return stands
@@ -45,7 +47,8 @@ func (v *Voter) replicateToSelf(o *object) {
 		}
 		next = max(next, o.Snapshot.Index+1)
 		call := &raft.AppendEntriesRequest{RPCHeader: h, Term: o.Term, PrevLogEntry: next - 1}
-		if call.PrevLogTerm = o.Snapshot.Term; next-1 > o.Snapshot.Index {
+		call.PrevLogTerm = o.Snapshot.Term
+		if next-1 > o.Snapshot.Index {
 			call.PrevLogTerm = o.Entries[next-2-o.Snapshot.Index].Term
 		}
 		for _, e := range o.Entries[next-1-o.Snapshot.Index:] {
@@ -63,7 +66,8 @@ func (v *Voter) replicateToSelf(o *object) {
 // sendSnapshot sends this host the witness's snapshot and reports whether it
 // was installed.
 func (v *Voter) sendSnapshot(o *object) bool {
-	h, s := v.header(), o.Snapshot
+	h := v.header()
+	s := o.Snapshot
 	answer, err := v.Receive(&raft.InstallSnapshotRequest{
 		RPCHeader: h, SnapshotVersion: raft.SnapshotVersionMax, Term: o.Term, LastLogIndex: s.Index, LastLogTerm: s.Term,
 		Configuration: s.Configuration, ConfigurationIndex: s.ConfigurationIndex, Size: int64(len(s.State)),

@@ -120,7 +120,8 @@ func (v *Voter) perform(ctx context.Context, waiting []*change) (w written, err 
 // otherwise (Rule "stored promise").
 func (v *Voter) swap(ctx context.Context, is store.Version, next *object) (written, error) {
 	w := written{promised: v.Protocol.Stored.Degraded()}
-	if next.Promised = ""; w.promised != 0 {
+	next.Promised = ""
+	if w.promised != 0 {
 		next.Promised = v.Self
 	}
 	next.Count++
@@ -150,7 +151,8 @@ func (v *Voter) newest(ctx context.Context, waiting []*change) (seen, error) {
 	if v.isRolledBack() {
 		return seen{}, errRolledBack
 	}
-	s, now := v.last(), v.Now()
+	s := v.last()
+	now := v.Now()
 	if s.object != nil && !s.stale && !slices.ContainsFunc(waiting, func(c *change) bool { return c.age != 0 && now.Sub(s.fresh) > c.age }) {
 		return s, nil
 	}
@@ -171,13 +173,17 @@ func (v *Voter) recordRead(sent lease.Instant, content []byte, version store.Ver
 	unchanged := errors.Is(err, store.ErrUnchanged)
 	switch {
 	case unchanged:
-		v.seen.fresh, v.seen.stale, err = now, false, nil
+		v.seen.fresh = now
+		v.seen.stale = false
+		err = nil
 	case errors.Is(err, store.ErrNone):
 		err = errGone
 	case err == nil && v.seen.object != nil && o.Count < v.seen.Count:
-		v.store.lost, err = true, errRolledBack
+		v.store.lost = true
+		err = errRolledBack
 	}
-	if v.store.note(sent, now, err); err != nil || unchanged {
+	v.store.note(sent, now, err)
+	if err != nil || unchanged {
 		return v.seen, err
 	}
 	since := now

@@ -63,7 +63,8 @@ func (k *keeper) step() time.Duration {
 // until the next step. The thresholds of 3/8 T and T/4 exceed T/5, the longest
 // gap between heartbeats.
 func (k *keeper) lead(term uint64) time.Duration {
-	now, detect := k.Now(), k.Protocol.Detect()
+	now := k.Now()
+	detect := k.Protocol.Detect()
 	if !slices.Contains(k.Raft.Voters(), k.ID) {
 		if k.Protocol.Stored.Degraded() != 0 {
 			k.enterNormalMode("the witness has no vote")
@@ -72,7 +73,9 @@ func (k *keeper) lead(term uint64) time.Duration {
 		return detect
 	}
 	if term != k.term {
-		k.term, k.led, k.promptSince = term, now, 0
+		k.term = term
+		k.led = now
+		k.promptSince = 0
 	}
 	heard := max(k.Protocol.Stored.Heard(term), k.led)
 	switch age := now.Sub(heard); {
@@ -141,7 +144,8 @@ func (k *keeper) renew(term uint64) error {
 	for began := k.Now(); ; {
 		leads := false
 		w, err := k.change(0, func(o *object) bool {
-			if leads = o.Term <= term && k.Raft.Term() == term; leads {
+			leads = o.Term <= term && k.Raft.Term() == term
+			if leads {
 				o.adoptTerm(term)
 				o.Bound = k.Protocol.Bound()
 			}

@@ -45,7 +45,7 @@ func (o *object) last() (index, term uint64) {
 // entry (Raft, §5.4.1).
 func (o *object) ahead(index, term uint64) bool {
 	i, t := o.last()
-	return t > term || t == term && i > index
+	return t > term || (t == term && i > index)
 }
 
 // matches reports whether the log agrees with that of a leader that has this
@@ -65,12 +65,16 @@ func (o *object) isRefutedBy(index, term uint64) bool {
 }
 
 // forget empties the log, which the leader then sends again.
-func (o *object) forget() { o.Snapshot, o.Entries = snapshot{}, nil }
+func (o *object) forget() {
+	o.Snapshot = snapshot{}
+	o.Entries = nil
+}
 
 // adoptTerm adopts a leader's or candidate's term if it is newer.
 func (o *object) adoptTerm(term uint64) {
 	if term > o.Term {
-		o.Term, o.Vote = term, ""
+		o.Term = term
+		o.Vote = ""
 	}
 }
 
@@ -111,14 +115,18 @@ func (o *object) compact(committed uint64) {
 	if len(o.Entries) <= maxEntries || committed <= o.Snapshot.Index {
 		return
 	}
-	s, some := o.Snapshot, o.Entries[:min(committed-o.Snapshot.Index, uint64(len(o.Entries)))]
+	s := o.Snapshot
+	some := o.Entries[:min(committed-o.Snapshot.Index, uint64(len(o.Entries)))]
 	state, err := cluster.Fold(s.State, some)
 	if err != nil {
 		return
 	}
 	for _, e := range some {
-		if s.Index, s.Term = e.Index, e.Term; e.Type == raft.LogConfiguration {
-			s.Configuration, s.ConfigurationIndex = e.Data, e.Index
+		s.Index = e.Index
+		s.Term = e.Term
+		if e.Type == raft.LogConfiguration {
+			s.Configuration = e.Data
+			s.ConfigurationIndex = e.Index
 		}
 	}
 	s.State = state

@@ -12,7 +12,8 @@ const refreshInterval = 5 * time.Second
 // waits for the result, but only briefly if the store is known to fail.
 func (v *Voter) Refresh(ctx context.Context) {
 	v.mu.Lock()
-	now, failing := v.Now(), v.store.lastErr != nil
+	now := v.Now()
+	failing := v.store.lastErr != nil
 	due := now.Sub(max(v.began, v.store.answered, v.refreshed)) > refreshInterval && !v.checking.Swap(true)
 	if due {
 		v.refreshed = now

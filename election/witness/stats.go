@@ -25,9 +25,11 @@ const maxLatencies = 100
 
 // note records the result of a request.
 func (f *figures) note(sent, now lease.Instant, err error) {
-	switch f.lastErr = err; {
+	f.lastErr = err
+	switch {
 	case err == nil:
-		f.answered, f.failing = sent, 0
+		f.answered = sent
+		f.failing = 0
 	case f.failing == 0:
 		f.failing = now
 	}
@@ -67,7 +69,9 @@ var errUnread = errors.New("the object was not read yet")
 // Status returns this host's view of the object and the store. It does not
 // block.
 func (v *Voter) Status() cluster.WitnessStatus {
-	now, degraded, changed := v.Now(), v.Protocol.Stored.Degraded() != 0, max(v.began, v.Protocol.Stored.Changed())
+	now := v.Now()
+	degraded := v.Protocol.Stored.Degraded() != 0
+	changed := max(v.began, v.Protocol.Stored.Changed())
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	f := v.store
@@ -86,7 +90,8 @@ func (v *Voter) Status() cluster.WitnessStatus {
 		s.Write = sorted[len(sorted)*99/100]
 	}
 	if v.seen.object != nil {
-		s.Counter, s.Promised = v.seen.Count, string(v.seen.Promised)
+		s.Counter = v.seen.Count
+		s.Promised = string(v.seen.Promised)
 	}
 	return s
 }

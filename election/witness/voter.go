@@ -126,7 +126,7 @@ func (v *Voter) AppendEntries(args *raft.AppendEntriesRequest) (resp raft.Append
 			return resp, err
 		}
 		o := v.last().object
-		if args.PrevLogEntry == 0 || o != nil && o.Term <= args.Term && o.matches(args.PrevLogEntry, args.PrevLogTerm) {
+		if args.PrevLogEntry == 0 || (o != nil && o.Term <= args.Term && o.matches(args.PrevLogEntry, args.PrevLogTerm)) {
 			resp.Success = true
 			return resp, nil
 		}
@@ -168,7 +168,8 @@ func (v *Voter) InstallSnapshot(args *raft.InstallSnapshotRequest, data io.Reade
 	}
 	w, err := v.change(0, func(o *object) bool {
 		resp.Term = max(args.Term, o.Term, v.Raft.Term())
-		if resp.Success = resp.Term == args.Term; !resp.Success {
+		resp.Success = resp.Term == args.Term
+		if !resp.Success {
 			return false
 		}
 		o.adoptTerm(args.Term)
@@ -193,7 +194,8 @@ func (v *Voter) RequestPreVote(args *raft.RequestPreVoteRequest) (resp raft.Requ
 		ahead = free && o.ahead(args.LastLogIndex, args.LastLogTerm)
 		resp.Granted = free && !ahead && o.Term <= args.Term
 	})
-	if resp.Granted = resp.Granted && err == nil; err == nil && ahead {
+	resp.Granted = resp.Granted && err == nil
+	if err == nil && ahead {
 		v.campaign(args)
 	}
 	return resp
@@ -205,13 +207,15 @@ func (v *Voter) RequestVote(args *raft.RequestVoteRequest) (resp raft.RequestVot
 	resp = raft.RequestVoteResponse{RPCHeader: v.header(), Term: args.Term}
 	for began := v.Now(); ; {
 		w, err := v.change(v.renewal()/10, func(o *object) bool {
-			resp.Term, resp.Peers = max(args.Term, o.Term), lease.EncodeBound(o.Bound)
-			resp.Granted = o.Term < args.Term || o.Term == args.Term && (o.Vote == "" || o.Vote == v.Self)
+			resp.Term = max(args.Term, o.Term)
+			resp.Peers = lease.EncodeBound(o.Bound)
+			resp.Granted = o.Term < args.Term || (o.Term == args.Term && (o.Vote == "" || o.Vote == v.Self))
 			resp.Granted = resp.Granted && v.Raft.Term() == args.Term && v.mayTakeVote(o) && !o.ahead(args.LastLogIndex, args.LastLogTerm)
-			if !resp.Granted || o.Term == args.Term && o.Vote == v.Self {
+			if !resp.Granted || (o.Term == args.Term && o.Vote == v.Self) {
 				return false
 			}
-			o.Term, o.Vote = args.Term, v.Self
+			o.Term = args.Term
+			o.Vote = v.Self
 			if !args.LeadershipTransfer {
 				v.Protocol.Stored.Degrade()
 			}

@@ -69,11 +69,16 @@ func (r *Reconciler) Set(t *Target) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	identity := ""
-	if r.target = t; t != nil {
-		identity, r.driver = t.identity(), r.cfg.Open(*t)
+	r.target = t
+	if t != nil {
+		identity = t.identity()
+		r.driver = r.cfg.Open(*t)
 	}
 	if identity != r.identity {
-		r.identity, r.changes, r.tenure, r.access = identity, r.changes+1, tenure{}, Access{}
+		r.identity = identity
+		r.changes++
+		r.tenure = tenure{}
+		r.access = Access{}
 	}
 	select {
 	case r.wake <- struct{}{}:
@@ -133,7 +138,9 @@ func (r *Reconciler) current() (Driver, bool) {
 // watch returns when the role has changed. Meanwhile it signals each member that returns, whose calls may be late.
 func (r *Reconciler) watch(ctx context.Context, ro role, returned chan<- struct{}) {
 	for before := r.cfg.View(); ; {
-		changed, bound, v := r.cfg.Changed(), r.cfg.Bound(), r.cfg.View()
+		changed := r.cfg.Changed()
+		bound := r.cfg.Bound()
+		v := r.cfg.View()
 		if r.role(v) != ro {
 			return
 		}
@@ -163,7 +170,8 @@ func (r *Reconciler) hold(ctx context.Context, ro role, returned <-chan struct{}
 	})
 	for {
 		r.reconcile(ctx, ro)
-		for ended, waiting := time.Now(), true; waiting; {
+		ended := time.Now()
+		for waiting := true; waiting; {
 			var wait time.Duration
 			if !r.update(ctx, ro, func() { wait = r.tenure.pause(ended, ro.interval) }) {
 				return
@@ -192,7 +200,8 @@ func (r *Reconciler) reconcile(ctx context.Context, ro role) {
 			return
 		}
 		if err := write(ctx); err != nil && !errors.Is(failure, ErrRefused) {
-			if failure = err; !errors.Is(err, ErrRefused) {
+			failure = err
+			if !errors.Is(err, ErrRefused) {
 				break
 			}
 		}
@@ -223,13 +232,15 @@ func (r *Reconciler) read(ctx context.Context, ro role) (writes []Write, due boo
 				due = len(writes) > 0
 			}
 		case len(writes) == 0:
-			if t.found(); !was {
+			t.found()
+			if !was {
 				r.cfg.Log.Info("the cloud provider confirms that the address points at this host")
 			}
 			r.note(nil)
 		default:
 			t.servesSome = r.target.AWS != nil && r.target.AWS.SecondaryIPs() && len(writes) < len(r.target.Addresses)
-			if due = t.missed(); was {
+			due = t.missed()
+			if was {
 				r.counts.Thefts++
 				event.CloudAddressStolen.Warn(r.cfg.Log, zap.Uint64("term", ro.term))
 			}
@@ -240,7 +251,9 @@ func (r *Reconciler) read(ctx context.Context, ro role) (writes []Write, due boo
 
 // verify tests this standby's access at each interval. It first leaves the provider to the new holder.
 func (r *Reconciler) verify(ctx context.Context, ro role) {
-	for wait, failures := min(fastInterval, ro.interval), 0; ; {
+	wait := min(fastInterval, ro.interval)
+	failures := 0
+	for {
 		select {
 		case <-time.After(wait):
 		case <-ctx.Done():
@@ -252,7 +265,8 @@ func (r *Reconciler) verify(ctx context.Context, ro role) {
 			r.access = Access{true, ro.term, err}
 			r.note(err)
 		})
-		if failures++; err == nil {
+		failures++
+		if err == nil {
 			failures = 0
 		}
 		wait = retryPause(err, failures, ro.interval, ro.interval)
@@ -273,10 +287,12 @@ func (r *Reconciler) update(ctx context.Context, ro role, f func()) bool {
 // note counts a failure, and logs it unless it repeats the last. The caller holds r.mu.
 func (r *Reconciler) note(err error) {
 	before := r.logged
-	if r.logged = hint.Text(err); err == nil {
+	r.logged = hint.Text(err)
+	if err == nil {
 		return
 	}
-	if r.counts.Failures++; r.logged == before {
+	r.counts.Failures++
+	if r.logged == before {
 		return
 	}
 	fields := []zap.Field{zap.String("error", r.cfg.Redact(err.Error()))}

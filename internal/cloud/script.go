@@ -55,7 +55,8 @@ func (d scriptDriver) claim(ctx context.Context) error {
 func (d scriptDriver) run(ctx context.Context, verb string, timeout time.Duration) (int, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no result after %s", timeout))
 	defer cancel()
-	s, out := d.Script, &run.Tail{Limit: run.BriefOutput}
+	s := d.Script
+	out := &run.Tail{Limit: run.BriefOutput}
 	job := script.Job{
 		Command: program.Command{Argv: append(s.Command[:len(s.Command):len(s.Command)], verb), Env: d.Env()}, Vet: s.Vet,
 		Read: out.Consume,
@@ -69,9 +70,11 @@ func (d scriptDriver) run(ctx context.Context, verb string, timeout time.Duratio
 		error
 		ExitCode() int
 	}](err); ran {
-		status, err = exit.ExitCode(), hint.Add(err, "vipd's log on that host has the script's output")
+		status = exit.ExitCode()
+		err = hint.Add(err, "vipd's log on that host has the script's output")
 	}
-	if err = (scriptError{fmt.Errorf("cloud.script %s: %w", verb, err), out.End()}); status == exitThrottled {
+	err = (scriptError{fmt.Errorf("cloud.script %s: %w", verb, err), out.End()})
+	if status == exitThrottled {
 		err = fmt.Errorf("%w: %w", ErrThrottled, err)
 	}
 	return status, err

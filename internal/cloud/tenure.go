@@ -79,10 +79,16 @@ func (t *tenure) found() {
 
 // missed records that the provider points elsewhere, and reports whether a claim is due.
 func (t *tenure) missed() bool {
-	if t.readErr, t.failures = nil, 0; t.claimErr == nil {
-		t.failing, t.refusals = time.Time{}, 0
+	t.readErr = nil
+	t.failures = 0
+	if t.claimErr == nil {
+		t.failing = time.Time{}
+		t.refusals = 0
 	}
-	t.stolen, t.confirmed, t.answered, t.blind = t.stolen || t.confirmed, false, true, false
+	t.stolen = t.stolen || t.confirmed
+	t.confirmed = false
+	t.answered = true
+	t.blind = false
 	return time.Since(t.lastClaim) >= t.claimPause()
 }
 
@@ -99,7 +105,9 @@ func (t *tenure) claimPause() time.Duration {
 
 // unanswered records a failed read.
 func (t *tenure) unanswered(err error) {
-	if t.readErr, t.failures = err, t.failures+1; !t.confirmed {
+	t.readErr = err
+	t.failures++
+	if !t.confirmed {
 		t.fail(err)
 	}
 }
@@ -113,12 +121,17 @@ func (t *tenure) mayClaimBlindly(err error) bool {
 
 // claimed records the result of a claim.
 func (t *tenure) claimed(err error) {
-	t.claims, t.lastClaim, t.claimErr = t.claims+1, time.Now(), err
+	t.claims++
+	t.lastClaim = time.Now()
+	t.claimErr = err
 	if err != nil {
 		t.fail(err)
 		return
 	}
-	t.accepted, t.failing, t.refusals, t.blind = cmp.Or(t.accepted, time.Now()), time.Time{}, 0, t.readErr != nil
+	t.accepted = cmp.Or(t.accepted, time.Now())
+	t.failing = time.Time{}
+	t.refusals = 0
+	t.blind = t.readErr != nil
 }
 
 func (t *tenure) fail(err error) {
@@ -126,9 +139,11 @@ func (t *tenure) fail(err error) {
 	case errors.Is(err, ErrRefused):
 		t.refusals++
 	case errors.Is(err, ErrThrottled): // rate limits are per account, so no other host would do better
-		t.failing, t.accepted = time.Time{}, time.Time{}
+		t.failing = time.Time{}
+		t.accepted = time.Time{}
 	default:
-		t.failing, t.accepted = cmp.Or(t.failing, time.Now()), time.Time{}
+		t.failing = cmp.Or(t.failing, time.Now())
+		t.accepted = time.Time{}
 	}
 }
 

@@ -52,10 +52,13 @@ func LoadAWS(ctx context.Context, region string, dial Dialer) (aws.Config, error
 // configure sets up a transport for credential services. Those on
 // this machine or its hypervisor are never contacted through a proxy.
 func configure(t *http.Transport, dial Dialer) {
-	t.DialContext, t.DisableKeepAlives = dial, true
-	t.TLSHandshakeTimeout, t.ResponseHeaderTimeout, t.MaxResponseHeaderBytes = connectTimeout, requestTimeout, 16<<10
+	t.DialContext = dial
+	t.DisableKeepAlives = true
+	t.TLSHandshakeTimeout = connectTimeout
+	t.ResponseHeaderTimeout = requestTimeout
+	t.MaxResponseHeaderBytes = 16 << 10
 	t.Proxy = func(r *http.Request) (*url.URL, error) {
-		if ip, err := netip.ParseAddr(r.URL.Hostname()); err == nil && (ip.IsLinkLocalUnicast() || ip.Is6() && ip.IsPrivate()) {
+		if ip, err := netip.ParseAddr(r.URL.Hostname()); err == nil && (ip.IsLinkLocalUnicast() || (ip.Is6() && ip.IsPrivate())) {
 			return nil, nil
 		}
 		return http.ProxyFromEnvironment(r)

@@ -46,5 +46,5 @@ func Catalog() []Entry {
 func (d Diagnostic) hides(other Diagnostic) bool {
 	e := catalog[d.Code]
 	return d.Severity.rank() <= other.Severity.rank() &&
-		(slices.Contains(e.Hides, other.Code) || d.Subject == other.Subject && slices.Contains(e.HidesSubject, other.Code))
+		(slices.Contains(e.Hides, other.Code) || (d.Subject == other.Subject && slices.Contains(e.HidesSubject, other.Code)))
 }

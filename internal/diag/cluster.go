@@ -166,17 +166,21 @@ func TooFewVoters(members, voters, witnesses int) Diagnostic {
 	d := Diagnostic{Code: CodeTooFewVoters, Severity: Warning}
 	switch {
 	case members == 1:
-		d.Text, d.Hint = "one voter: losing this host causes an outage", "join two more, or one for a pair or with a witness"
+		d.Text = "one voter: losing this host causes an outage"
+		d.Hint = "join two more, or one for a pair or with a witness"
 	case voters == 1 && members == 2:
-		d.Text, d.Hint = "only one of the two members has a vote, and losing it causes an outage", "add a third voter, and all have one: "+thirdVoter
+		d.Text = "only one of the two members has a vote, and losing it causes an outage"
+		d.Hint = "add a third voter, and all have one: " + thirdVoter
 	case voters == 1:
 		d.Text = "only one member has a vote, and losing it causes an outage until the others have caught up and have theirs"
 	case members > 2:
 		d.Text = "two members have a vote, and the loss of either stops the service until another one has caught up and has its vote"
 	case witnesses == 0:
-		d.Text, d.Hint = "with two hosts that vote the loss of either stops the service", "add a third voter: "+thirdVoter
+		d.Text = "with two hosts that vote the loss of either stops the service"
+		d.Hint = "add a third voter: " + thirdVoter
 	default:
-		d.Text, d.Hint = "with one host and a witness the loss of either stops the service", "add a host"
+		d.Text = "with one host and a witness the loss of either stops the service"
+		d.Hint = "add a host"
 	}
 	return d
 }

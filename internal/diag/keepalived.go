@@ -39,19 +39,23 @@ func ScriptUsesKeepalived(place string, use KeepalivedUse) Diagnostic {
 		does = "stops keepalived, which no longer moves the VIP"
 		hint = "write `touch " + StopFile + "` instead" + check + "; the host holds again once you remove that file. In a check without a weight, `exit 1` works too"
 	case RestartsKeepalived:
-		does, hint = "restarts keepalived, which no longer moves the VIP, and would bind it beside vipd",
-			"write `touch "+StopFile+"; (sleep 10; rm -f "+StopFile+") &` instead"+check
+		does = "restarts keepalived, which no longer moves the VIP, and would bind it beside vipd"
+		hint = "write `touch " + StopFile + "; (sleep 10; rm -f " + StopFile + ") &` instead" + check
 	case StartsKeepalived:
-		does, hint = "starts keepalived, which would bind the VIP beside vipd", "write `rm -f "+StopFile+"` instead, which undoes the replacement for a stop"
+		does = "starts keepalived, which would bind the VIP beside vipd"
+		hint = "write `rm -f " + StopFile + "` instead, which undoes the replacement for a stop"
 	case ReloadsKeepalived:
-		does, hint = "reloads keepalived, which has no effect on vipd", "delete the command; after a change of vipd's file, run `vipd reload`"
+		does = "reloads keepalived, which has no effect on vipd"
+		hint = "delete the command; after a change of vipd's file, run `vipd reload`"
 	case QueriesKeepalived:
-		does, hint = "looks for keepalived, which no longer runs", "delete the test, since vipd runs whenever it runs a script; or look for `vipd` instead"
+		does = "looks for keepalived, which no longer runs"
+		hint = "delete the test, since vipd runs whenever it runs a script; or look for `vipd` instead"
 	case ReadsVRRPState:
-		does, hint = "asks keepalived for its state, which it no longer has", "test `[ \"$VIPD_STATE\" = MASTER ]` instead"
+		does = "asks keepalived for its state, which it no longer has"
+		hint = "test `[ \"$VIPD_STATE\" = MASTER ]` instead"
 	case ReadsKeepalivedConf:
-		does, hint = "uses keepalived.conf, which vipd does not read",
-			"take the VIPs from `$VIPD_ADDRESSES` and the interface from `$VIPD_INTERFACE`; a check's weight changes the priority"
+		does = "uses keepalived.conf, which vipd does not read"
+		hint = "take the VIPs from `$VIPD_ADDRESSES` and the interface from `$VIPD_INTERFACE`; a check's weight changes the priority"
 	}
 	return Diagnostic{CodeScriptUsesKeepalived, Warning, place, place + " " + does, hint}
 }

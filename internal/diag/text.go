@@ -53,7 +53,8 @@ func withHint(d Diagnostic, line string) Diagnostic {
 	d.Text = line
 	if at := hints.FindAllStringIndex(line, -1); len(at) > 0 && at[len(at)-1][1] == len(line) && strings.HasSuffix(line, ")") {
 		start := at[len(at)-1][0]
-		d.Text, d.Hint = line[:start], line[start+len(hintStart):len(line)-1]
+		d.Text = line[:start]
+		d.Hint = line[start+len(hintStart) : len(line)-1]
 	}
 	return d
 }

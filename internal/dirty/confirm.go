@@ -16,22 +16,27 @@ var ErrUnknownHost = errors.New("no such host")
 // all resources of the group. Otherwise it covers the failed stops, and what no group looks after there. It reports
 // whether anything was on record.
 func (g *Group) Confirm(ctx context.Context, who string) (changed bool, err error) {
-	self, scope, concerns := g.keeper.log.Self(), g.members.Scope(), g.concerns()
+	self := g.keeper.log.Self()
+	scope := g.members.Scope()
+	concerns := g.concerns()
 	records := g.keeper.Records()
 	if all, err := g.keeper.log.Write(ctx, nil); err == nil { // a failure shows when a proof is written
 		records = all
 	}
 	known := who == "" || who == self.Name || who == self.ID
 	if known {
-		changed, err = slices.ContainsFunc(g.keeper.ownRuns(), concerns), g.ConfirmHere(ctx)
+		changed = slices.ContainsFunc(g.keeper.ownRuns(), concerns)
+		err = g.ConfirmHere(ctx)
 	}
 	for _, s := range g.gather(records, scope.Unreleased, Run{}, false) {
-		if s.Name != who && s.ID != who || s.ID == self.ID && slices.ContainsFunc(g.keeper.ownRuns(), concerns) {
+		if (s.Name != who && s.ID != who) || (s.ID == self.ID && slices.ContainsFunc(g.keeper.ownRuns(), concerns)) {
 			continue
 		}
 		covers := func(r Run) bool { return concerns(r) && (r.Group != g.name || r.Left || s.ID != scope.Leader) }
-		if known = true; s.unreleased || s.peer.Unmanaged || Untag(s.peer.StopFailure) != "" || slices.ContainsFunc(s.record.Runs, covers) {
-			changed, err = true, errors.Join(err, g.confirmOther(ctx, *s, s.proof(covers, scope.Term)))
+		known = true
+		if s.unreleased || s.peer.Unmanaged || Untag(s.peer.StopFailure) != "" || slices.ContainsFunc(s.record.Runs, covers) {
+			changed = true
+			err = errors.Join(err, g.confirmOther(ctx, *s, s.proof(covers, scope.Term)))
 		}
 	}
 	if !known {

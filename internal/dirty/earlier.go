@@ -44,7 +44,8 @@ func (g *Group) askEarlier(ctx context.Context, id string) (a Answer, err error)
 		r := Run{Group: group, Items: slices.Sorted(maps.Keys(groups[group])), Hosts: g.members.Scope().Hosts, Serves: group != g.name}
 		for _, name := range r.Items {
 			if failure := groups[group][name]; failure != "" {
-				r.Failure, r.Serves = cmp.Or(r.Failure, name+" did not stop: "+failure), false
+				r.Failure = cmp.Or(r.Failure, name+" did not stop: "+failure)
+				r.Serves = false
 			}
 		}
 		a.Runs = append(a.Runs, r)

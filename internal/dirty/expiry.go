@@ -19,7 +19,7 @@ type expiry struct {
 // started without a record in a later term: after a downgrade, or while the cluster's leader ran an earlier release.
 func (s suspect) recordedInTenure(group string) bool {
 	term, watched := s.record.Tenures[group]
-	return s.peer.ID != "" && watched && (!s.unreleased || s.peer.Held != 0 && term >= s.peer.Held)
+	return s.peer.ID != "" && watched && (!s.unreleased || (s.peer.Held != 0 && term >= s.peer.Held))
 }
 
 // stoppedInTenure reports whether a holder has recorded its stop, and only its release is missing.
@@ -41,14 +41,16 @@ func (s suspect) timeout(group string) (longest time.Duration) {
 // watch begins or continues the wait for each suspect with a watchdog. The list must come from the leader's log. A holder
 // that has recorded its stop and not its release is recorded as released.
 func (g *Group) watch(ctx context.Context, list []*suspect, want Run) {
-	term, expiries := g.cfg.Lease(), make(map[string]expiry)
+	term := g.cfg.Lease()
+	expiries := make(map[string]expiry)
 	for _, s := range list {
 		if s.stoppedInTenure(g.name) {
 			_ = g.recordRelease(ctx, s.proof(nil, g.members.Scope().Term)) // otherwise the next holder reads the same
 			s.unreleased = false
 		} else if timeout := s.timeout(g.name); timeout > 0 && term != 0 {
 			p := s.proof(func(r Run) bool { return r.blocks(want) }, term)
-			p.exact, p.presumed = true, true
+			p.exact = true
+			p.presumed = true
 			expiries[s.ID] = expiry{p, time.Now().Add(watchdog.Wait(timeout))}
 		}
 	}
@@ -84,6 +86,8 @@ func (g *Group) awaitReset(h *Host) {
 	e, watched := g.expiries[h.ID]
 	g.mu.Unlock()
 	if watched && h.Finding != Serving && !g.cfg.CanFence() {
-		h.Finding, h.Failure, h.Limit = Resetting, "", time.Until(e.due)
+		h.Finding = Resetting
+		h.Failure = ""
+		h.Limit = time.Until(e.due)
 	}
 }

@@ -119,7 +119,8 @@ func (g *Group) want() (Run, Report) {
 	var hosts []string
 	g.keeper.mu.Lock()
 	if p := g.keeper.own.parts[g.name]; p != nil {
-		r, hosts = p.Report, p.hosts
+		r = p.Report
+		hosts = p.hosts
 	}
 	g.keeper.mu.Unlock()
 	s := g.members.Scope()
@@ -165,7 +166,8 @@ func (g *Group) Suspects() bool {
 
 // Failures returns the hosts, this one included, that have failed to stop a resource of the group. It does not block.
 func (g *Group) Failures() (hosts []Host) {
-	concerns, self := g.concerns(), g.keeper.log.Self()
+	concerns := g.concerns()
+	self := g.keeper.log.Self()
 	for _, r := range append(filter(g.keeper.Records(), func(r Record) bool { return !self.owns(r) }), Record{Writer: self, Runs: g.keeper.ownRuns()}) {
 		var items []string
 		runs := filter(r.Runs, concerns)
@@ -187,7 +189,7 @@ func (g *Group) concerns() func(Run) bool {
 	running := slices.Collect(maps.Keys(g.keeper.own.parts))
 	g.keeper.mu.Unlock()
 	return func(r Run) bool {
-		return r.Group == g.name || r.blocks(want) || g.name == "" && !slices.Contains(running, r.Group)
+		return r.Group == g.name || r.blocks(want) || (g.name == "" && !slices.Contains(running, r.Group))
 	}
 }
 
@@ -201,7 +203,8 @@ const (
 // other hosts, whose copies of the log may lag.
 func (g *Group) Flush(ctx context.Context) {
 	own := func(r Run) bool { return r.Group == g.name }
-	failed, limit := firstFailure(filter(g.keeper.ownRuns(), own)) != "", cleanFlush
+	failed := firstFailure(filter(g.keeper.ownRuns(), own)) != ""
+	limit := cleanFlush
 	if failed {
 		limit = failedFlush
 	} else if !slices.ContainsFunc(g.keeper.ownIn(g.keeper.Records()).Runs, own) {

@@ -219,11 +219,12 @@ func (k *Keeper) next(r Record) *Record {
 	}
 	runs := k.own.runs(false)
 	k.own.noteTenures(runs)
-	if reflect.DeepEqual(runs, r.Runs) && maps.Equal(k.own.tenures, r.Tenures) && (len(runs) == 0 || r.Process == k.process && k.attempted <= r.Number) {
+	if reflect.DeepEqual(runs, r.Runs) && maps.Equal(k.own.tenures, r.Tenures) && (len(runs) == 0 || (r.Process == k.process && k.attempted <= r.Number)) {
 		return nil
 	}
 	self := k.log.Self()
-	self.Boot, self.Process = k.boot, k.process
+	self.Boot = k.boot
+	self.Process = k.process
 	if r.ID != self.ID {
 		r.Former = r.ID
 	}
@@ -294,7 +295,8 @@ func (k *Keeper) sync(ctx context.Context) ([]Record, error) {
 		var next *Record
 		k.mu.Lock()
 		if k.read {
-			if next = k.next(k.ownIn(all)); next != nil {
+			next = k.next(k.ownIn(all))
+			if next != nil {
 				k.attempted = max(k.attempted, next.Number)
 			}
 		}
@@ -307,7 +309,8 @@ func (k *Keeper) sync(ctx context.Context) ([]Record, error) {
 			return nil, err
 		}
 		k.mu.Lock()
-		k.seen, k.read = all, true
+		k.seen = all
+		k.read = true
 		k.follow(k.ownIn(all))
 		k.mu.Unlock()
 	}
@@ -317,14 +320,17 @@ func (k *Keeper) sync(ctx context.Context) ([]Record, error) {
 // clear writes a proof. What the host has written since under another boot or another term stays, because it may have
 // started that after the proof.
 func (k *Keeper) clear(ctx context.Context, p proof) error {
-	read, covers := p.record, p.covers
+	read := p.record
+	covers := p.covers
 	covered := filter(read.Runs, covers)
 	proved := func(r Run) bool { return covers(r) && slices.ContainsFunc(covered, r.sameTenure) }
-	for r, attempt := read, 0; r.sameBoot(read.Writer) && (!p.exact || r.Report == read.Report) && slices.ContainsFunc(r.Runs, proved); attempt++ {
+	r := read
+	for attempt := 0; r.sameBoot(read.Writer) && (!p.exact || r.Report == read.Report) && slices.ContainsFunc(r.Runs, proved); attempt++ {
 		if attempt == maxWrites {
 			return errContended
 		}
-		r.Number, r.Runs = r.Number+1, filter(r.Runs, func(run Run) bool { return !proved(run) })
+		r.Number++
+		r.Runs = filter(r.Runs, func(run Run) bool { return !proved(run) })
 		if p.presumed {
 			r.Presumed = r.Number
 		}
@@ -348,7 +354,8 @@ func (k *Keeper) clear(ctx context.Context, p proof) error {
 func (k *Keeper) answer(q Question) (a Answer) {
 	a.Doubted = k.reprobe(q) // first, so that what a probe finds meanwhile is in one of the lists
 	k.change(func(o *own) {
-		if k.seen = Newest(k.seen, q.Own); k.log.Self().owns(q.Yours) {
+		k.seen = Newest(k.seen, q.Own)
+		if k.log.Self().owns(q.Yours) {
 			k.follow(q.Yours)
 		}
 		if q.Held != nil {
@@ -357,7 +364,8 @@ func (k *Keeper) answer(q Question) (a Answer) {
 		if q.Awaits != nil {
 			o.await(*q.Awaits)
 		}
-		a.Runs, a.Unprobed = o.runs(true), o.unprobed()
+		a.Runs = o.runs(true)
+		a.Unprobed = o.unprobed()
 	})
 	return a
 }

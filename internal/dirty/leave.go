@@ -76,7 +76,8 @@ func (g *Group) askAll(ctx context.Context, q Question) map[string]Answer {
 // endsQuorum reports whether there is a quorum now, and none without the members that leave. Only the leader knows
 // whether one that does not answer this host is down.
 func (g *Group) endsQuorum(answers map[string]Answer) bool {
-	scope, self := g.members.Scope(), g.keeper.log.Self().ID
+	scope := g.members.Scope()
+	self := g.keeper.log.Self().ID
 	absent := answers[scope.Leader].Absent
 	if _, answered := answers[scope.Leader]; !answered {
 		absent = g.absent()
@@ -92,7 +93,8 @@ func (g *Group) endsQuorum(answers map[string]Answer) bool {
 
 // absent returns the members that are down, or have just said that they leave: the log learns that only after their end.
 func (g *Group) absent() (ids []string) {
-	peers, detect := g.members.Peers(), g.members.Scope().Detect
+	peers := g.members.Peers()
+	detect := g.members.Scope().Detect
 	g.keeper.mu.Lock()
 	defer g.keeper.mu.Unlock()
 	for _, p := range peers {
@@ -109,11 +111,12 @@ func (g *Group) answerLeaver(q Question) Answer {
 	a := Answer{Absent: g.absent()}
 	k.mu.Lock()
 	k.leavers[q.Leaver] = time.Now()
-	if a.Leaves = k.leaving; q.EndsQuorum {
+	a.Leaves = k.leaving
+	if q.EndsQuorum {
 		k.quorumEndHeard = time.Now()
 	}
 	for group, p := range k.own.parts {
-		if r := p.claimed(group); p.stopsForLeaver() && (p.Serves || !r.empty() && r.Failure == "") {
+		if r := p.claimed(group); p.stopsForLeaver() && (p.Serves || (!r.empty() && r.Failure == "")) {
 			a.Stopping = true
 		}
 	}

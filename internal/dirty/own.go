@@ -49,7 +49,8 @@ func (p *part) running(group string) Run {
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.Items)) {
 		if item := p.Items[name]; item.State == MayRun {
-			r.Items, r.Failure = append(r.Items, name), cmp.Or(r.Failure, item.Failure)
+			r.Items = append(r.Items, name)
+			r.Failure = cmp.Or(r.Failure, item.Failure)
 		}
 	}
 	r.Failure = fmt.Sprintf("%.*s", maxFailure, cmp.Or(r.Failure, p.inherited))
@@ -60,7 +61,8 @@ func (p *part) running(group string) Run {
 func (p *part) claimed(group string) Run {
 	r := p.running(group)
 	if p.Marked {
-		r.Service, r.Items = true, union(r.Items, p.Listed)
+		r.Service = true
+		r.Items = union(r.Items, p.Listed)
 	}
 	return r
 }
@@ -69,7 +71,7 @@ func (p *part) claimed(group string) Run {
 // to stop it.
 func (p *part) needsGuard(group string) bool {
 	r := p.running(group)
-	return p.Marked || !r.empty() && r.Failure != "" && !p.wasFenced
+	return p.Marked || (!r.empty() && r.Failure != "" && !p.wasFenced)
 }
 
 // own is what may run on this host. Only a verified stop, a new boot or somebody else's proof removes anything from it.
@@ -103,9 +105,13 @@ func (o *own) update(group string, r Report) {
 	}
 	p.Report = r
 	if idle := p.running(group).empty(); idle || r.Marked {
-		p.inherited, p.wasFenced, p.awaited, p.recorded = "", false, false, p.recorded && !idle
+		p.inherited = ""
+		p.wasFenced = false
+		p.awaited = false
+		p.recorded = p.recorded && !idle
 	}
-	p.recorded, p.wasFenced = p.recorded || r.Exclusive, p.wasFenced && !r.Serves
+	p.recorded = p.recorded || r.Exclusive
+	p.wasFenced = p.wasFenced && !r.Serves
 	if p.claimed(group).empty() {
 		p.watchdog = 0
 	}
@@ -123,7 +129,8 @@ func (o *own) await(group string) {
 func (o *own) leave(group string, next Report) {
 	p := o.parts[group]
 	r := p.running(group)
-	r.Left, r.Service = true, r.Service && next.Service == Unknown
+	r.Left = true
+	r.Service = r.Service && next.Service == Unknown
 	r.Items = filter(r.Items, func(name string) bool {
 		item, listed := next.Items[name]
 		o.stopped[name] = o.stopped[name] || !listed
@@ -171,9 +178,10 @@ func (p *part) takeOver(group string, r *Run) {
 	}
 	runs := false
 	renamed := p.Marked && p.Service == MayRun && !p.Presumed && overlap(r.Addresses, p.addresses)
-	knowsHook := !r.hooked() || p.Verified && r.Group == group || p.Hooked && p.Service == MayRun
-	if r.Service && knowsHook && (renamed || r.Group == group && p.Service != Unknown) {
-		r.Service, runs = false, p.Service == MayRun
+	knowsHook := !r.hooked() || (p.Verified && r.Group == group) || (p.Hooked && p.Service == MayRun)
+	if r.Service && knowsHook && (renamed || (r.Group == group && p.Service != Unknown)) {
+		r.Service = false
+		runs = p.Service == MayRun
 	}
 	r.Items = filter(r.Items, func(name string) bool {
 		runs = runs || p.Items[name].State == MayRun
@@ -182,7 +190,8 @@ func (p *part) takeOver(group string, r *Run) {
 	if runs {
 		p.watchdog = max(p.watchdog, r.Watchdog)
 	}
-	if p.recorded = p.recorded || runs; runs && !p.Marked {
+	p.recorded = p.recorded || runs
+	if runs && !p.Marked {
 		p.inherited = cmp.Or(p.inherited, r.Failure)
 	}
 }
@@ -206,10 +215,13 @@ func (o *own) inherit(runs []Run, rebooted bool) {
 	for _, r := range runs {
 		key := r.serviceKey()
 		if rebooted {
-			o.stopped[key], o.stopped[serviceOf(r.Group)], r.Failure = true, true, ""
+			o.stopped[key] = true
+			o.stopped[serviceOf(r.Group)] = true
+			r.Failure = ""
 		}
 		known := slices.ContainsFunc(o.left, func(l Run) bool { return l.Service && l.serviceKey() == key })
-		r.Left, r.Service = true, r.Service && !known && !o.stopped[key]
+		r.Left = true
+		r.Service = r.Service && !known && !o.stopped[key]
 		r.Items = filter(r.Items, func(name string) bool {
 			return !o.stopped[name] && !slices.ContainsFunc(o.left, func(l Run) bool { return l.Group == r.Group && slices.Contains(l.Items, name) })
 		})
@@ -233,7 +245,7 @@ func (o *own) acceptProof(proved func(Run) bool) {
 	o.left = filter(o.left, func(r Run) bool {
 		gone := proved(r)
 		for _, key := range []string{serviceOf(r.Group), r.serviceKey()} {
-			o.stopped[key] = o.stopped[key] || gone && r.Service
+			o.stopped[key] = o.stopped[key] || (gone && r.Service)
 		}
 		return !gone
 	})
@@ -259,7 +271,8 @@ func (o *own) all(live bool) (all []Run) {
 	for _, group := range slices.Sorted(maps.Keys(o.parts)) {
 		p := o.parts[group]
 		r := p.claimed(group)
-		if r.Serves = live && p.Serves; !r.empty() && !p.wasFenced && (live || p.recorded || r.Failure != "") {
+		r.Serves = live && p.Serves
+		if !r.empty() && !p.wasFenced && (live || p.recorded || r.Failure != "") {
 			all = append(all, r)
 		}
 	}
@@ -289,7 +302,7 @@ func (o *own) liftReleased() {
 // noteTenures remembers the terms of the runs with fencing.
 func (o *own) noteTenures(runs []Run) {
 	for _, r := range runs {
-		if p := o.parts[r.Group]; r.Watchdog > 0 || p != nil && p.Fenced && !r.Left {
+		if p := o.parts[r.Group]; r.Watchdog > 0 || (p != nil && p.Fenced && !r.Left) {
 			o.tenures[r.Group] = cmp.Or(r.Term, o.tenures[r.Group]) // a new process has had no lease yet
 		}
 	}

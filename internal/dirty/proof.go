@@ -40,7 +40,8 @@ func (g *Group) recordRelease(ctx context.Context, p proof) error {
 
 // remember keeps what a fence of each suspect would prove.
 func (g *Group) remember(list []*suspect, want Run) {
-	surveyed, term := make(map[string]proof), g.members.Scope().Term
+	surveyed := make(map[string]proof)
+	term := g.members.Scope().Term
 	for _, s := range list {
 		surveyed[s.ID] = s.proof(func(r Run) bool { return r.blocks(want) }, term)
 	}
@@ -132,7 +133,8 @@ func (g *Group) Fence(ctx context.Context, o Order) error {
 	if g.onRecord(o.Host.ID) {
 		watching.Go(func() {
 			for wait.Sleep(fencing, briefAnswer) {
-				if g.expire(); !g.onRecord(o.Host.ID) {
+				g.expire()
+				if !g.onRecord(o.Host.ID) {
 					cancel(ErrProved)
 				}
 			}
@@ -187,7 +189,7 @@ func (g *Group) fenceByAny(ctx context.Context, o Order) error {
 		if IsVoid(own) {
 			return own
 		}
-		if own == nil || p.ID != "" && g.fenceFrom(ctx, p.ID, o, limit) == nil {
+		if own == nil || (p.ID != "" && g.fenceFrom(ctx, p.ID, o, limit) == nil) {
 			return nil
 		}
 	}

@@ -37,12 +37,12 @@ type Writer struct {
 
 // owns reports whether r is about the host of w, which may have joined again under another ID.
 func (w Writer) owns(r Record) bool {
-	return r.ID == w.ID || len(r.Runs) > 0 && r.Address == w.Address && r.Machine == w.Machine
+	return r.ID == w.ID || (len(r.Runs) > 0 && r.Address == w.Address && r.Machine == w.Machine)
 }
 
 // sameBoot reports whether the host is known not to have booted between two writers.
 func (w Writer) sameBoot(o Writer) bool {
-	return w.Process == o.Process || w.Boot != "" && w.Boot == o.Boot
+	return w.Process == o.Process || (w.Boot != "" && w.Boot == o.Boot)
 }
 
 // Run is what may run on a host for one group. It also describes what a holder wants to start.
@@ -64,7 +64,10 @@ type Run struct {
 }
 
 // The limits of a [Run], so that the records of all hosts fit into one call.
-const maxAddresses, maxFailure = 16, 300
+const (
+	maxAddresses = 16
+	maxFailure   = 300
+)
 
 // hookMark is among the Addresses of a run whose service a hook has started, so that only a hook can stop it. A field
 // of its own would be dropped by a leader of an earlier release.
@@ -93,7 +96,7 @@ func (r Run) sameTenure(o Run) bool { return r.Group == o.Group && r.Term == o.T
 // same name for different items.
 func (r Run) blocks(want Run) bool {
 	same := r.Group == want.Group
-	if same && !r.Left || r.Service && (same || overlap(r.Addresses, want.Addresses)) {
+	if (same && !r.Left) || (r.Service && (same || overlap(r.Addresses, want.Addresses))) {
 		return true
 	}
 	return overlap(r.Items, want.Items) && (same || overlap(r.Hosts, want.Hosts))

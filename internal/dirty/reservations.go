@@ -21,7 +21,8 @@ func (r *Reservations) Reserve(by, host, group string, during time.Duration, has
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	maps.DeleteFunc(r.until, func(_ reservation, until time.Time) bool { return time.Now().After(until) })
-	own, gone := reservation{by, host, group}, []string{host}
+	own := reservation{by, host, group}
+	gone := []string{host}
 	for other := range r.until {
 		if other.host == by {
 			return false

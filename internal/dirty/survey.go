@@ -68,7 +68,8 @@ func (g *Group) gather(records []Record, unreleased []Identity, want Run, all bo
 	of := func(id Identity) *suspect {
 		i := slices.IndexFunc(list, func(s *suspect) bool { return s.ID == id.ID })
 		if i < 0 {
-			i, list = len(list), append(list, &suspect{Identity: id})
+			i = len(list)
+			list = append(list, &suspect{Identity: id})
 		}
 		return list[i]
 	}
@@ -78,7 +79,8 @@ func (g *Group) gather(records []Record, unreleased []Identity, want Run, all bo
 			of(id).unreleased = true
 		} else if r := records[i]; !self.owns(r) {
 			s := of(Identity{r.ID, r.Name, r.Address})
-			s.unreleased, s.former = true, id.ID
+			s.unreleased = true
+			s.former = id.ID
 		}
 	}
 	for _, p := range g.members.Peers() {
@@ -89,10 +91,11 @@ func (g *Group) gather(records []Record, unreleased []Identity, want Run, all bo
 		return (len(r.Runs) > 0 || held) && !self.owns(r)
 	}) {
 		s := of(Identity{r.ID, r.Name, r.Address})
-		s.record, s.runs = r, filter(r.Runs, func(run Run) bool {
+		s.record = r
+		s.runs = filter(r.Runs, func(run Run) bool {
 			// An earlier release keeps no record. Once it has held, the group's log says whether it has stopped.
 			superseded := s.peer.Version != r.Version && run.Group == g.name && s.peer.Held > run.Term
-			return run.blocks(want) && (all && !superseded || run.Failure != "")
+			return run.blocks(want) && ((all && !superseded) || run.Failure != "")
 		})
 	}
 	return list
@@ -109,14 +112,16 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 	scope := g.members.Scope() // unreleased may be older than those proofs
 	unreleased = slices.DeleteFunc(slices.Clone(unreleased), func(id Identity) bool { return !slices.Contains(scope.Unreleased, id) })
 	want, report := g.want()
-	records, current := g.keeper.Records(), false
+	records := g.keeper.Records()
+	current := false
 	if report.Exclusive {
 		if err := g.members.AwaitState(ctx); err != nil {
 			return nil, err
 		}
 		switch all, err := g.publish(ctx); {
 		case err == nil:
-			records, current = all, true
+			records = all
+			current = true
 		case !errors.Is(err, ErrEarlierRelease):
 			return nil, err
 		}
@@ -131,7 +136,8 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 	list = slices.DeleteFunc(list, func(s *suspect) bool {
 		return !s.onRecord() && (s.peer.ID == "" || s.peer.Absent || !report.Exclusive || !hasOCF(report.Items))
 	})
-	found, since := make([]*Host, len(list)), g.markedAt()
+	found := make([]*Host, len(list))
+	since := g.markedAt()
 	var asking sync.WaitGroup
 	for i, s := range list {
 		asking.Go(func() { found[i] = g.examine(ctx, *s, want, since, false) })
@@ -157,7 +163,8 @@ func (g *Group) Running(ctx context.Context, since time.Time) (hosts []Host, err
 	}
 	want, _ := g.want()
 	self := g.keeper.log.Self()
-	own, blocks := g.keeper.answer(Question{Age: age(since), Probe: true}), func(r Run) bool { return r.blocks(want) }
+	own := g.keeper.answer(Question{Age: age(since), Probe: true})
+	blocks := func(r Run) bool { return r.blocks(want) }
 	runs := filter(own.Runs, blocks)
 	switch h := (Host{Identity: Identity{self.ID, self.Name, self.Address}, Failure: firstFailure(runs)}); {
 	case h.Failure != "":
@@ -172,7 +179,7 @@ func (g *Group) Running(ctx context.Context, since time.Time) (hosts []Host, err
 	}
 	for _, s := range g.gather(records, nil, want, true) {
 		isOff := g.keeper.IsOff(s.ID) && !s.peer.Unmanaged
-		if isOff || !s.onRecord() && !s.peer.Candidate {
+		if isOff || (!s.onRecord() && !s.peer.Candidate) {
 			continue
 		}
 		if h := g.examine(ctx, *s, want, since, true); h != nil {
@@ -242,9 +249,12 @@ func (g *Group) examine(ctx context.Context, s suspect, want Run, since time.Tim
 	}
 	doubted := slices.ContainsFunc(answer.Doubted, blocks)
 	serving := filter(runs, func(r Run) bool { return r.Serves && r.Group != g.name })
-	switch h.Failure = cmp.Or(firstFailure(runs), h.Failure); {
+	h.Failure = cmp.Or(firstFailure(runs), h.Failure)
+	switch {
 	case len(serving) > 0:
-		if h.Finding, h.Limit = Serving, 0; serving[0].Group < g.name {
+		h.Finding = Serving
+		h.Limit = 0
+		if serving[0].Group < g.name {
 			h.Limit = briefAnswer
 		}
 	case h.Failure != "":
@@ -252,7 +262,8 @@ func (g *Group) examine(ctx context.Context, s suspect, want Run, since time.Tim
 	case earlier && s.unreleased:
 		h.Finding = Earlier
 	case len(runs) > 0, s.unreleased && slices.ContainsFunc(answer.Unprobed, blocks), doubted && !probe:
-		h.Finding, h.Limit = Stopping, h.Limit+g.cfg.StopTime()
+		h.Finding = Stopping
+		h.Limit += g.cfg.StopTime()
 	case doubted, slices.ContainsFunc(answer.Unprobed, blocks):
 		h.Finding = Unverified
 	default:
@@ -266,7 +277,7 @@ func (g *Group) examine(ctx context.Context, s suspect, want Run, since time.Tim
 
 // mayBeUnmanaged also holds for a paused and dirty member whose release may not say.
 func (g *Group) mayBeUnmanaged(s suspect) bool {
-	return s.peer.Unmanaged || s.peer.Paused && s.onRecord() && s.peer.Version != g.keeper.log.Self().Version
+	return s.peer.Unmanaged || (s.peer.Paused && s.onRecord() && s.peer.Version != g.keeper.log.Self().Version)
 }
 
 // unanswered completes h for a member that has not answered.
@@ -293,7 +304,9 @@ func (g *Group) hears(id string) bool {
 func (g *Group) ask(ctx context.Context, s suspect, q Question) (a Answer, earlier bool, err error) {
 	detect := g.members.Scope().Detect
 	brief := max(briefAnswer, min(detect, time.Second))
-	if q.Yours, q.Awaits = s.record, &g.name; s.unreleased {
+	q.Yours = s.record
+	q.Awaits = &g.name
+	if s.unreleased {
 		q.Held = &g.name
 	}
 	if s.peer.Absent {

@@ -98,7 +98,8 @@ func (k *Keeper) syncWatchdog() (again time.Duration, err error) {
 	defer func() { <-g.turn }()
 	err = k.placeGuards()
 	k.mu.Lock()
-	guarded, groups := k.own.guarded(), maps.Clone(k.groups)
+	guarded := k.own.guarded()
+	groups := maps.Clone(k.groups)
 	k.mu.Unlock()
 	if len(guarded) == 0 {
 		g.unfed = false
@@ -122,7 +123,8 @@ func (k *Keeper) syncWatchdog() (again time.Duration, err error) {
 	if was := g.unfed; !fed && !was {
 		g.log.Warn("this host has no lease, so the watchdog resets it unless the service stops in time", zap.Duration("timeout", timeout))
 	}
-	if g.unfed = !fed; g.unfed {
+	g.unfed = !fed
+	if g.unfed {
 		return unfedPoll, err
 	}
 	return min(timeout/10, time.Second), err
@@ -144,9 +146,10 @@ func (k *Keeper) placeGuards() error {
 	needed, settings, idle := k.reviewGuards(g.timer.Note().Settings)
 	var refusal error
 	switch note := g.timer.Note(); {
-	case len(needed) == 0 || note.Actual > 0 && note.Settings == settings:
+	case len(needed) == 0 || (note.Actual > 0 && note.Settings == settings):
 	case !idle:
-		needed, refusal = nil, errRearming
+		needed = nil
+		refusal = errRearming
 	default:
 		if err := k.arm(settings); err != nil {
 			return err
@@ -196,7 +199,8 @@ func (k *Keeper) arm(s watchdog.Settings) error {
 // setFailure stores the result for [Group.Obstacle].
 func (k *Keeper) setFailure(err error) {
 	k.mu.Lock()
-	k.guard.failure, k.guard.failedAt = err, time.Now()
+	k.guard.failure = err
+	k.guard.failedAt = time.Now()
 	k.mu.Unlock()
 	if err != nil {
 		k.obstacles.Send()
@@ -208,16 +212,20 @@ func (k *Keeper) setFailure(err error) {
 func (k *Keeper) reviewGuards(armed watchdog.Settings) (needed []string, settings watchdog.Settings, idle bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	guarded, releasing, tenures := k.own.guarded(), make(map[string]bool), len(k.own.tenures)
+	guarded := k.own.guarded()
+	releasing := make(map[string]bool)
+	tenures := len(k.own.tenures)
 	for _, group := range slices.Sorted(maps.Keys(k.own.parts)) {
-		p, wanted := k.own.parts[group], k.groups[group].cfg.Watchdog()
+		p := k.own.parts[group]
+		wanted := k.groups[group].cfg.Watchdog()
 		if wanted != armed && slices.ContainsFunc(guarded, func(r Run) bool { return r.Group == group }) {
 			releasing[group] = true
 		}
 		if wanted.Device == "" && !p.Fenced {
 			delete(k.own.tenures, group) // its starts need not be on record any more
 		} else if wanted.Device != "" && p.watchdog == 0 && p.needsGuard(group) && (needed == nil || wanted == settings) {
-			needed, settings = append(needed, group), wanted
+			needed = append(needed, group)
+			settings = wanted
 		}
 	}
 	if !maps.Equal(releasing, k.own.releasing) || len(k.own.tenures) != tenures {
@@ -256,12 +264,14 @@ func (g *Group) guard() error {
 
 // Obstacle returns why this host could not arm the group's watchdog, or nil.
 func (g *Group) Obstacle() error {
-	k, device := g.keeper, g.cfg.Watchdog().Device
+	k := g.keeper
+	device := g.cfg.Watchdog().Device
 	if device == "" {
 		return nil
 	}
 	k.mu.Lock()
-	failure, at := k.guard.failure, k.guard.failedAt
+	failure := k.guard.failure
+	at := k.guard.failedAt
 	k.mu.Unlock()
 	if failure != nil && time.Since(at) < armRetry {
 		return failure

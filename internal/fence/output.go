@@ -21,7 +21,7 @@ const minSecret = 4
 func Hider(params []Param) func(string) string {
 	var found [][2]string
 	for _, p := range params {
-		if p.Line == 0 && IsPublic(p.Name) || bare(p.Value) == "" {
+		if (p.Line == 0 && IsPublic(p.Name)) || bare(p.Value) == "" {
 			continue
 		}
 		found = append(found, [2]string{p.Name + "=" + p.Value, p.Name + "=" + Hidden})

@@ -79,7 +79,8 @@ func (w *Watcher) Result(key string, test func(context.Context) error) (failure 
 		d = new(watched)
 		w.devices[key] = d
 	}
-	if d.asked = time.Now(); !d.busy && !d.asked.Before(d.due) {
+	d.asked = time.Now()
+	if !d.busy && !d.asked.Before(d.due) {
 		d.test = test
 		select {
 		case w.wake <- struct{}{}:
@@ -94,7 +95,9 @@ func (w *Watcher) Recheck() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, d := range w.devices {
-		d.due, d.again, d.retry = time.Time{}, d.busy, 0
+		d.due = time.Time{}
+		d.again = d.busy
+		d.retry = 0
 	}
 }
 
@@ -124,7 +127,8 @@ func (w *Watcher) Run(ctx context.Context) {
 		maps.DeleteFunc(w.devices, func(_ string, d *watched) bool { return time.Since(d.asked) > StatusInterval })
 		for _, d := range w.devices {
 			if test := d.test; test != nil {
-				d.test, d.busy = nil, true
+				d.test = nil
+				d.busy = true
 				running.Go(func() { w.record(d, test(ctx)) })
 			}
 		}
@@ -143,19 +147,28 @@ func (w *Watcher) record(d *watched, err error) {
 	switch {
 	case errors.Is(err, ErrOff) && d.found == Wrong:
 	case err == nil:
-		wait, d.retry, d.found = StatusInterval, 0, Right
+		wait = StatusInterval
+		d.retry = 0
+		d.found = Right
 		fallthrough
 	case errors.Is(err, ErrOff):
-		d.failures, d.failure, d.tested = 0, "", true
+		d.failures = 0
+		d.failure = ""
+		d.tested = true
 	default:
-		if d.failures++; d.failures == 1 {
-			wait, d.retry = firstRetry, firstRetry
+		d.failures++
+		if d.failures == 1 {
+			wait = firstRetry
+			d.retry = firstRetry
 		} else {
-			d.failure, d.tested = err.Error(), true
+			d.failure = err.Error()
+			d.tested = true
 		}
 	}
 	if d.again {
 		wait = 0
 	}
-	d.busy, d.again, d.due = false, false, time.Now().Add(wait)
+	d.busy = false
+	d.again = false
+	d.due = time.Now().Add(wait)
 }

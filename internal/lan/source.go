@@ -30,7 +30,7 @@ func Source(index int, targets []netip.Addr) netip.Addr {
 		if a.Contains(targets[0].AsSlice()) {
 			return ip
 		}
-		if !first.IsValid() || ip.Is6() && ip.IsLinkLocalUnicast() {
+		if !first.IsValid() || (ip.Is6() && ip.IsLinkLocalUnicast()) {
 			first = ip
 		}
 	}

@@ -102,7 +102,7 @@ func (r result) promoted() bool {
 
 // unusable reports whether the agent has refused to do anything, or has not run.
 func (r result) unusable() bool {
-	return r.Code >= codeInvalid && r.Code <= codeNotConfigured || r.Code == codeNotRun
+	return (r.Code >= codeInvalid && r.Code <= codeNotConfigured) || r.Code == codeNotRun
 }
 
 // reason returns the agent's last exit reason, or "".
@@ -117,7 +117,8 @@ func (r result) reason() string {
 
 // err describes a result that is not the expected one.
 func (r result) err() error {
-	meaning, remedy := "failed", "what the agent printed is in the log of that host: journalctl -u vipd"
+	meaning := "failed"
+	remedy := "what the agent printed is in the log of that host: journalctl -u vipd"
 	switch r.Code {
 	case codeNotRun:
 		return r.cause
@@ -134,13 +135,15 @@ func (r result) err() error {
 	case codeNotInstalled:
 		meaning = "needs something that this host lacks"
 	case codeNotConfigured:
-		meaning, remedy = "found parameters that are invalid on every host", "correct params on all hosts, and run `vipd reload`"
+		meaning = "found parameters that are invalid on every host"
+		remedy = "correct params on all hosts, and run `vipd reload`"
 	case codeNotRunning:
 		meaning = "says that it does not run"
 	case codeDegraded:
 		meaning = "says that it runs degraded"
 	case codePromoted, codeFailedPromoted, codeDegradedPromoted:
-		meaning, remedy = "reports a promoted role, which vipd does not support", "configure the service as a single instance"
+		meaning = "reports a promoted role, which vipd does not support"
+		remedy = "configure the service as a single instance"
 	}
 	return hint.Add(errors.New(strings.TrimSuffix(fmt.Sprintf("%s %s (exit code %d): %s", r.Action, meaning, r.Code, r.reason()), ": ")), remedy)
 }

@@ -101,11 +101,15 @@ func (i *Instance) view() view {
 	defer i.set.mu.Unlock()
 	v := view{resource: i.resource, inspected: i.meta != nil, active: i.active, stuck: i.failure != "", confirmed: i.confirmed, status: i.status, next: i.next}
 	v.unsettled = max(0, time.Until(i.settles))
-	v.status.Owed, v.status.Failure, v.status.Confirming = i.active, i.failure, i.confirmed && i.failure != ""
-	if v.timing = (Metadata{}).Timing(i.resource); v.inspected {
+	v.status.Owed = i.active
+	v.status.Failure = i.failure
+	v.status.Confirming = i.confirmed && i.failure != ""
+	v.timing = (Metadata{}).Timing(i.resource)
+	if v.inspected {
 		v.timing = i.meta.Timing(i.resource)
 	}
-	if v.due = i.monitored.Add(v.timing.Interval); i.status.Silence != nil {
+	v.due = i.monitored.Add(v.timing.Interval)
+	if i.status.Silence != nil {
 		v.due = i.monitored.Add(retryInterval)
 	} else if i.probed.Before(i.wanted) {
 		v.due = i.wanted
@@ -237,7 +241,8 @@ func (i *Instance) monitor(ctx context.Context, probe bool) Status {
 	if v := i.view(); r.cause == nil || v.active {
 		c := Call{Action: "monitor", Timeout: v.timing.Monitor, Interval: v.timing.Interval, CheckLevel: v.resource.CheckLevel}
 		if probe {
-			c.Interval, c.CheckLevel = 0, 0
+			c.Interval = 0
+			c.CheckLevel = 0
 		}
 		r = call(ctx, &i.runs, i.set.host, v.resource, c)
 		if !r.running() && r.Code != codeNotRunning && fmt.Sprint(v.status.Err) != fmt.Sprint(r.err()) {
@@ -256,7 +261,8 @@ func (i *Instance) monitor(ctx context.Context, probe bool) Status {
 // note records the result of a monitor. The caller has the turn and the lock.
 func (i *Instance) note(r result) {
 	s := Status{Phase: Failed, Err: r.err()}
-	switch i.monitored = time.Now(); {
+	i.monitored = time.Now()
+	switch {
 	case i.runs.Hangs("start"): // it may still take effect
 		s.Err = errors.New("its start hangs in the kernel")
 	case r.Code == codeSuccess:
@@ -266,11 +272,18 @@ func (i *Instance) note(r result) {
 	case r.Code == codeNotRunning && time.Now().Before(i.settles):
 		s = Status{Phase: Starting}
 	case r.Code == codeNotRunning:
-		s.Phase, i.active, i.failure, i.confirmed, i.excused = Stopped, i.active && i.failure == "", "", false, false
+		s.Phase = Stopped
+		i.active = i.active && i.failure == ""
+		i.failure = ""
+		i.confirmed = false
+		i.excused = false
 	case r.promoted():
-		i.active, i.confirmed = true, false
+		i.active = true
+		i.confirmed = false
 	case r.unusable() && !i.active: // otherwise a typing error could fence a host
-		s.Phase, s.Unusable, s.Missing = Stopped, true, r.Code == codeInvalid || r.Code == codeNotInstalled
+		s.Phase = Stopped
+		s.Unusable = true
+		s.Missing = r.Code == codeInvalid || r.Code == codeNotInstalled
 	case i.excused && !i.active && r.Code > 0: // some agents can't probe without what only the holder has
 		s.Phase = Stopped
 	case r.Code == codeNotRun:
@@ -278,9 +291,13 @@ func (i *Instance) note(r result) {
 		s.Silence = r.cause
 	}
 	if s.Phase == Running {
-		i.active, i.ran, i.confirmed = true, true, false
+		i.active = true
+		i.ran = true
+		i.confirmed = false
 	} else if i.confirmed {
-		s, i.active, i.failure = Status{Phase: Stopped}, false, ""
+		s = Status{Phase: Stopped}
+		i.active = false
+		i.failure = ""
 	}
 	i.status = s
 }
@@ -289,7 +306,8 @@ func (i *Instance) note(r result) {
 func (i *Instance) act(ctx context.Context, c Call, insist bool) result {
 	for began := time.Now(); ; {
 		r := call(ctx, &i.runs, i.set.host, i.view().resource, c)
-		if i.logOutput(r); r.Code != codeNotRun || !insist || time.Since(began) >= c.Timeout {
+		i.logOutput(r)
+		if r.Code != codeNotRun || !insist || time.Since(began) >= c.Timeout {
 			return r
 		}
 		select {
@@ -316,12 +334,19 @@ func (i *Instance) Start(ctx context.Context) error {
 		}
 		before := i.view()
 		i.change(func() {
-			i.active, i.ran, i.confirmed, i.status = true, true, false, Status{Phase: Starting}
-			i.starting, i.settles = before.timing.Start, time.Now().Add(before.timing.Start)
+			i.active = true
+			i.ran = true
+			i.confirmed = false
+			i.status = Status{Phase: Starting}
+			i.starting = before.timing.Start
+			i.settles = time.Now().Add(before.timing.Start)
 		})
 		r := i.act(ctx, Call{Action: "start", Timeout: before.timing.Start}, false)
 		if ctx.Err() == nil && r.Code != codeKilled {
-			i.change(func() { i.starting, i.settles = 0, time.Time{} })
+			i.change(func() {
+				i.starting = 0
+				i.settles = time.Time{}
+			})
 		}
 		if r.running() {
 			return i.verifyStart(ctx)
@@ -330,7 +355,11 @@ func (i *Instance) Start(ctx context.Context) error {
 		if r.unusable() && !before.active { // the stop will be refused too, which must not count as a failed stop
 			i.act(ctx, Call{Action: "stop", Timeout: before.timing.Stop}, false)
 		}
-		i.change(func() { i.status, i.monitored, i.active = s, time.Now(), before.active || !r.unusable() })
+		i.change(func() {
+			i.status = s
+			i.monitored = time.Now()
+			i.active = before.active || !r.unusable()
+		})
 		return s.Err
 	})
 }
@@ -352,7 +381,7 @@ func (i *Instance) verifyStart(ctx context.Context) error {
 // afterwards finds it stopped.
 func (i *Instance) Stop(ctx context.Context) error {
 	return i.inTurn(ctx, func() error {
-		if v := i.view(); v.confirmed && v.status.Phase == Stopped || (!v.active || v.stuck) && i.monitor(ctx, true).Phase == Stopped {
+		if v := i.view(); (v.confirmed && v.status.Phase == Stopped) || ((!v.active || v.stuck) && i.monitor(ctx, true).Phase == Stopped) {
 			return context.Cause(ctx)
 		}
 		err := i.stopAndVerify(ctx)
@@ -363,8 +392,12 @@ func (i *Instance) Stop(ctx context.Context) error {
 			return context.Cause(ctx)
 		}
 		i.change(func() {
-			if i.active, i.failure = err != nil, ""; err != nil {
-				i.failure, i.status, i.monitored = err.Error(), Status{Phase: Failed, Err: err}, time.Now()
+			i.active = err != nil
+			i.failure = ""
+			if err != nil {
+				i.failure = err.Error()
+				i.status = Status{Phase: Failed, Err: err}
+				i.monitored = time.Now()
 			}
 		})
 		return err

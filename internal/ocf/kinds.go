@@ -62,7 +62,7 @@ func (r *Resource) ParamRefusal(name string) error {
 	switch value := r.Params[name]; {
 	case strings.HasPrefix(name, "CRM_"):
 		return hint.New(name+" is set by the cluster manager", "remove it; the timeouts and the interval have keys of their own")
-	case r.Type == "pgsql" && (among(name, pgsqlReplication) || name == "rep_mode" && value != "none"),
+	case r.Type == "pgsql" && (among(name, pgsqlReplication) || (name == "rep_mode" && value != "none")),
 		r.Type == "mysql" && (among(name, mysqlReplication) || strings.HasPrefix(name, "replication_")):
 		return hint.New(name+" is for replication, which needs Pacemaker", "remove it to run a single instance, or "+replicationHint)
 	case r.Type == "LVM-activate" && name == "vg_access_mode" && among(value, "clvmd lvmlockd"):

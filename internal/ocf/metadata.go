@@ -66,7 +66,8 @@ func (m Metadata) checkParams(r *Resource) (problems []error) {
 		if strings.EqualFold(name, "OCF_CHECK_LEVEL") || name == "check_level" {
 			remedy = "remove it from params, and give the item the key check_level: 10 or 20"
 		} else if near, ok := hint.Nearest(name, known); ok {
-			remedy, missing = "did you mean "+near+"?", slices.DeleteFunc(missing, func(m string) bool { return m == near })
+			remedy = "did you mean " + near + "?"
+			missing = slices.DeleteFunc(missing, func(m string) bool { return m == near })
 		}
 		problems = append(problems, ParamError{name, hint.New(r.Agent()+" has no parameter "+name, remedy)})
 	}
@@ -80,7 +81,7 @@ func (m Metadata) checkParams(r *Resource) (problems []error) {
 func (m Metadata) advice(action string) (found agentxml.Action) {
 	plain := func(a agentxml.Action) bool { return a.Role == "" && (a.Depth == "" || a.Depth == "0") }
 	for _, a := range m.Actions {
-		if a.Name == action && (found.Name == "" || plain(a) && !plain(found)) {
+		if a.Name == action && (found.Name == "" || (plain(a) && !plain(found))) {
 			found = a
 		}
 	}
@@ -117,7 +118,7 @@ func Validate(ctx context.Context, host Host, r *Resource, first bool) []diag.Di
 		return nil
 	}
 	result := call(ctx, new(run.Runner), host, r, Call{Action: "validate-all", Timeout: max(span(m.advice("validate-all").Timeout), defaultTimeout)})
-	if result.Code == codeSuccess || result.Code == codeUnimplemented || !first && result.Code != codeNotConfigured {
+	if result.Code == codeSuccess || result.Code == codeUnimplemented || (!first && result.Code != codeNotConfigured) {
 		return nil // an earlier item may provide what is missing
 	}
 	return []diag.Diagnostic{diag.ResourceInvalid(r.Name, fmt.Sprint(result.err()))}

@@ -34,8 +34,10 @@ func NewSet(host Host, log *zap.Logger) *Set {
 	s := &Set{host: host, log: log, saved: host.Load()}
 	for _, r := range s.saved {
 		i := s.Instance(r.Resource)
-		i.active, i.failure = true, r.Failure
-		i.starting, i.settles = r.Starting, time.Now().Add(r.Starting)
+		i.active = true
+		i.failure = r.Failure
+		i.starting = r.Starting
+		i.settles = time.Now().Add(r.Starting)
 	}
 	return s
 }
@@ -116,7 +118,8 @@ func (s *Set) confirmEach(chosen func(*Instance) bool) {
 	defer s.mu.Unlock()
 	for _, i := range s.instances {
 		if chosen(i) {
-			i.confirmed, i.monitored = true, time.Time{}
+			i.confirmed = true
+			i.monitored = time.Time{}
 			i.wake()
 		}
 	}

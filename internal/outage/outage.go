@@ -40,7 +40,8 @@ func With(list []Outage, s Sighting, starts []Start) (next []Outage, changed boo
 	if open {
 		if i := slices.IndexFunc(starts, func(x Start) bool { return x.Term > next[last].Term && x.Term < s.Term }); i >= 0 {
 			next[last].end(starts[i].Time)
-			open, changed = false, true
+			open = false
+			changed = true
 		}
 	}
 	switch {
@@ -58,7 +59,8 @@ func With(list []Outage, s Sighting, starts []Start) (next []Outage, changed boo
 
 // end tolerates clocks that differ.
 func (o *Outage) end(at time.Time) {
-	if o.Ended = at; at.Before(o.Began) {
+	o.Ended = at
+	if at.Before(o.Began) {
 		o.Ended = o.Began
 	}
 }

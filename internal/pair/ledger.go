@@ -125,7 +125,8 @@ func (l Ledger) TakeOver(by string, logs map[string]Log, now time.Time) Ledger {
 	if odd := term%2 == 1; odd != (by == l.Hosts[0]) { // hosts that take over at once get different terms
 		term++
 	}
-	l.Takeover, l.Votes = Takeover{Term: term, By: by}, nil
+	l.Takeover = Takeover{Term: term, By: by}
+	l.Votes = nil
 	for group, log := range logs {
 		if log.Leading {
 			l.Votes = with(l.Votes, group, Vote{Keeper: by, Term: log.Term})
@@ -145,7 +146,9 @@ func (l Ledger) LosesTo(peer Ledger) bool { return peer.Takeover.Term > l.Takeov
 func (l Ledger) Merge(peer Ledger) Ledger {
 	switch {
 	case l.LosesTo(peer):
-		l.Takeover, l.Votes, l.Forks = peer.Takeover, peer.Votes, nil
+		l.Takeover = peer.Takeover
+		l.Votes = peer.Votes
+		l.Forks = nil
 	case l.Takeover == peer.Takeover:
 		l.Forks = nil
 		for group, v := range peer.Votes {

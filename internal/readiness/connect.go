@@ -36,7 +36,8 @@ func Connect(ctx context.Context, dial func(context.Context, string) (net.Conn, 
 			failure, _ := errors.AsType[net.Error](err)
 			switch {
 			case err == nil:
-				outcomes[i], _ = Connected, conn.Close()
+				outcomes[i] = Connected
+				_ = conn.Close()
 			case errors.Is(err, syscall.ECONNREFUSED):
 				outcomes[i] = Refused
 			case ctx.Err() != nil:

@@ -24,7 +24,8 @@ func DataDir(member, dir string) Probe {
 			if time.Since(wrote) < writeInterval && seemsWritable(dir) {
 				return nil
 			}
-			effect, err := NoVote, writeTo(dir)
+			effect := NoVote
+			err := writeTo(dir)
 			switch {
 			case err == nil:
 				wrote = time.Now()

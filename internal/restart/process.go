@@ -69,7 +69,8 @@ func Receive() (*Process, error) {
 	for _, fd := range m.Files {
 		unix.CloseOnExec(fd)
 	}
-	if p.inherited = m; m.PID != os.Getpid() || m.Format != Format {
+	p.inherited = m
+	if m.PID != os.Getpid() || m.Format != Format {
 		p.inherited.Record = nil
 		p.CloseRest()
 		return p, fmt.Errorf("the record is for process %d and has format %d", m.PID, m.Format)
@@ -142,7 +143,8 @@ func (p *Process) Descriptor(name string) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	fd, found := p.inherited.Files[name]
-	if delete(p.inherited.Files, name); !found {
+	delete(p.inherited.Files, name)
+	if !found {
 		return -1
 	}
 	return fd
@@ -183,7 +185,8 @@ func (p *Process) Inspect(ctx context.Context, file string) (plan Plan, err erro
 	}
 	ctx, cancel := context.WithTimeout(ctx, planTimeout)
 	defer cancel()
-	if err = child.Wait(ctx, time.Second); ctx.Err() != nil {
+	err = child.Wait(ctx, time.Second)
+	if ctx.Err() != nil {
 		return plan, hint.New("the installed binary "+p.path+" did not answer in time", "`"+p.path+" check` may show why")
 	}
 	if err == nil && json.Unmarshal(out.Bytes(), &plan) == nil && len(plan.Formats) > 0 {

@@ -60,7 +60,8 @@ func Journaled(dir string) (instances []string) {
 // journal was lost. The instance is the path of a control socket, which the caller has claimed.
 func Clear(instance string, configured Set) error {
 	entries, err := readJournal(instance)
-	if entries = append(entries, missingFrom(entries, configured.entries())...); len(entries) == 0 {
+	entries = append(entries, missingFrom(entries, configured.entries())...)
+	if len(entries) == 0 {
 		return err
 	}
 	if err := errors.Join(err, remove(entries)); err != nil {

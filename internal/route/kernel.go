@@ -83,7 +83,9 @@ func (r Route) request(k *kernel, hops []hop) (*netlink.Route, error) {
 			next.LinkIndex = link.Index
 		}
 		if len(r.hops) == 1 {
-			n.Gw, n.LinkIndex, n.Flags = next.Gw, next.LinkIndex, next.Flags
+			n.Gw = next.Gw
+			n.LinkIndex = next.LinkIndex
+			n.Flags = next.Flags
 		} else {
 			n.MultiPath = append(n.MultiPath, next)
 		}
@@ -92,7 +94,8 @@ func (r Route) request(k *kernel, hops []hop) (*netlink.Route, error) {
 }
 
 func (r Route) add(k *kernel) (added bool, err error) {
-	if added, err = r.create(k); added && r.hasDefaultScope() {
+	added, err = r.create(k)
+	if added && r.hasDefaultScope() {
 		err = r.asGlobal().delete(k) // of the previous process, see [Manager.HandOver]
 	}
 	return added, err
@@ -185,11 +188,20 @@ func (r Route) isIntact(n netlink.Route) bool {
 
 func (r Rule) request() *netlink.Rule {
 	n := netlink.NewRule()
-	n.Protocol, n.Family, n.Priority, n.Type, n.Table = Protocol, r.family, int(r.priority), typeOf(r.action), int(r.table)
-	n.Invert, n.Src, n.Dst, n.IifName, n.OifName = r.not, ipNet(r.from), ipNet(r.to), r.iif, r.oif
+	n.Protocol = Protocol
+	n.Family = r.family
+	n.Priority = int(r.priority)
+	n.Type = typeOf(r.action)
+	n.Table = int(r.table)
+	n.Invert = r.not
+	n.Src = ipNet(r.from)
+	n.Dst = ipNet(r.to)
+	n.IifName = r.iif
+	n.OifName = r.oif
 	n.SuppressPrefixlen = r.suppress
 	if r.mask != 0 {
-		n.Mark, n.Mask = r.mark, &r.mask
+		n.Mark = r.mark
+		n.Mask = &r.mask
 	}
 	return n
 }

@@ -71,7 +71,8 @@ func (m *Manager) Install() error {
 	defer k.Close()
 	m.watch()
 	entries := m.set.entries()
-	if m.clean = false; !m.journaled {
+	m.clean = false
+	if !m.journaled {
 		m.journaled = true // one attempt: a full /run must not cause an outage
 		if err := writeJournal(m.instance, entries); err != nil {
 			m.log.Warn("cannot record the routes; after a crash only those still in the configuration will be removed", zap.Error(err))
@@ -128,14 +129,17 @@ func (m *Manager) logRestored(e entry) {
 func (m *Manager) Remove() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.unwatch(); m.clean {
+	m.unwatch()
+	if m.clean {
 		return
 	}
 	err := Clear(m.instance, m.set)
 	if err != nil {
 		m.log.Warn("cannot remove the routes and rules", zap.Error(err))
 	}
-	m.clean, m.journaled, m.results = err == nil, false, nil
+	m.clean = err == nil
+	m.journaled = false
+	m.results = nil
 	m.publish(err)
 }
 
@@ -148,7 +152,8 @@ func (m *Manager) Change(next Set) error {
 			return err
 		}
 	}
-	m.set, m.journaled = next, false
+	m.set = next
+	m.journaled = false
 	m.publish(nil)
 	return nil
 }

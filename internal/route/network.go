@@ -53,10 +53,12 @@ func readNetwork() (n Network, err error) {
 	if err := errors.Join(linkErr, addressErr, routeErr); err != nil {
 		return n, err
 	}
-	names, usable := make(map[int]string), make(map[int]bool)
+	names := make(map[int]string)
+	usable := make(map[int]bool)
 	for _, link := range links {
 		a := link.Attrs()
-		names[a.Index], usable[a.Index] = a.Name, a.Flags&(net.FlagUp|net.FlagLoopback) == net.FlagUp
+		names[a.Index] = a.Name
+		usable[a.Index] = a.Flags&(net.FlagUp|net.FlagLoopback) == net.FlagUp
 	}
 	const unreliable = unix.IFA_F_SECONDARY | unix.IFA_F_DEPRECATED | unix.IFA_F_TENTATIVE // IFA_F_TEMPORARY is IFA_F_SECONDARY
 	for _, a := range addresses {

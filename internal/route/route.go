@@ -70,7 +70,9 @@ func (p *routeParser) word(word string) {
 		p.kind = strings.TrimPrefix(word, "unicast")
 	case "nexthop":
 		p.hops = append(p.hops, hop{})
-		p.seen["via"], p.seen["dev"], p.seen["weight"] = false, false, false
+		p.seen["via"] = false
+		p.seen["dev"] = false
+		p.seen["weight"] = false
 	case "via", "gw":
 		p.hop().via = p.address("via")
 	case "or": // keepalived's short form of two next hops
@@ -99,7 +101,8 @@ func (p *routeParser) attribute(word string) {
 	case "advmss":
 		p.advmss = p.number("advmss", 1, 65495)
 	case "scope":
-		if p.scope = p.value("scope"); !slices.Contains([]string{"global", "link", "host"}, p.scope) {
+		p.scope = p.value("scope")
+		if !slices.Contains([]string{"global", "link", "host"}, p.scope) {
 			p.fail("write global, link or host", "%.60q is not a scope", p.scope)
 		}
 	default:
@@ -136,7 +139,8 @@ func (p *routeParser) completeDestination() {
 		p.fail("write "+p.to.Masked().String(), "%s has bits set after its prefix length", p.to)
 	}
 	if p.to.Addr().Is6() {
-		p.metric, p.scope = cmp.Or(p.metric, defaultMetric6), "" // IPv6 routes have no scope
+		p.metric = cmp.Or(p.metric, defaultMetric6)
+		p.scope = "" // IPv6 routes have no scope
 	}
 }
 
@@ -151,7 +155,8 @@ func (p *routeParser) completeHops() {
 	}
 	for i := range p.hops {
 		h := &p.hops[i]
-		h.dev, h.onlink = cmp.Or(h.dev, p.direct.dev), h.onlink || p.direct.onlink
+		h.dev = cmp.Or(h.dev, p.direct.dev)
+		h.onlink = h.onlink || p.direct.onlink
 		p.checkHop(*h)
 	}
 	switch {
@@ -166,7 +171,7 @@ func (p *routeParser) checkHop(h hop) {
 	switch {
 	case !h.via.IsValid() && (len(p.hops) > 1 || h.onlink || h.dev == ""):
 		p.fail("add via GATEWAY", "a next hop has no gateway")
-	case h.dev == "" && (h.onlink || h.via.Is6() && h.via.IsLinkLocalUnicast()):
+	case h.dev == "" && (h.onlink || (h.via.Is6() && h.via.IsLinkLocalUnicast())):
 		p.fail("add dev INTERFACE", "the kernel cannot find the interface of gateway %s", h.via)
 	case h.via.IsValid() && p.scope != "" && p.scope != "global":
 		p.fail("remove scope", "a route with a gateway cannot have scope %s", p.scope)

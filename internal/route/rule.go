@@ -33,7 +33,8 @@ const ruleKeywords = "not, from, to, iif, oif, fwmark, table, priority, suppress
 
 // ParseRule reads a rule such as "from 192.0.2.10 table 100 priority 1000". Errors have a hint.
 func ParseRule(text string) (Rule, error) {
-	w, r := scan(text), Rule{suppress: -1}
+	w := scan(text)
+	r := Rule{suppress: -1}
 	for w.more() {
 		r.word(w, w.next())
 	}
@@ -66,7 +67,8 @@ func (r *Rule) word(w *words, word string) {
 		r.oif = w.link("oif")
 	case "fwmark":
 		mark, mask, masked := strings.Cut(w.value("fwmark"), "/")
-		if r.mark = w.parseNumber("fwmark", mark, 0, math.MaxUint32); masked {
+		r.mark = w.parseNumber("fwmark", mark, 0, math.MaxUint32)
+		if masked {
 			r.mask = w.parseNumber("mask", mask, 1, math.MaxUint32)
 		} else if r.mark != 0 {
 			r.mask = math.MaxUint32

@@ -140,7 +140,8 @@ func deletions() []bpf.Instruction {
 		return uint32(binary.BigEndian.Uint16(binary.NativeEndian.AppendUint16(nil, t)))
 	}
 	up := binary.BigEndian.Uint32(binary.NativeEndian.AppendUint32(nil, unix.IFF_UP))
-	take, leave := bpf.RetConstant{Val: header}, bpf.RetConstant{Val: 0}
+	take := bpf.RetConstant{Val: header}
+	leave := bpf.RetConstant{Val: 0}
 	return []bpf.Instruction{
 		bpf.LoadAbsolute{Off: 4, Size: 2},
 

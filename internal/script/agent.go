@@ -72,7 +72,8 @@ var errConfined = hint.New("it is confined, and OCF agents must not be", "remove
 func retired(scripts map[string]Spec) map[string]Spec {
 	agents := make(map[string]Spec)
 	for id, s := range scripts {
-		if s.Retired = true; s.Agent != nil {
+		s.Retired = true
+		if s.Agent != nil {
 			agents[id] = s
 		}
 	}

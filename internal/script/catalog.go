@@ -45,9 +45,13 @@ func (c *catalog) find(daemon peer, ids []string) ([]Spec, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.Daemon != daemon {
-		c.Daemon, c.Scripts = daemon, retired(c.Scripts)
+		c.Daemon = daemon
+		c.Scripts = retired(c.Scripts)
 	}
-	if slices.ContainsFunc(ids, func(id string) bool { _, known := c.Scripts[id]; return !known }) {
+	if slices.ContainsFunc(ids, func(id string) bool {
+		_, known := c.Scripts[id]
+		return !known
+	}) {
 		if err := c.load(); err != nil {
 			return nil, err
 		}
@@ -57,7 +61,8 @@ func (c *catalog) find(daemon peer, ids []string) ([]Spec, error) {
 	specs := make([]Spec, len(ids))
 	for i, id := range ids {
 		var known bool
-		if specs[i], known = c.Scripts[id]; !known {
+		specs[i], known = c.Scripts[id]
+		if !known {
 			return nil, hint.New(c.source.File+" does not name a script that the daemon uses", "`vipd reload` applies the file")
 		}
 	}

@@ -41,7 +41,7 @@ type Dispatcher struct {
 func NewDispatcher(file string) *Dispatcher {
 	noNewPrivileges, fewCapabilities := restrictions()
 	socket := os.Getenv(SocketVariable)
-	if os.Geteuid() != 0 || !noNewPrivileges && !fewCapabilities {
+	if os.Geteuid() != 0 || (!noNewPrivileges && !fewCapabilities) {
 		socket = ""
 	}
 	if absolute, err := filepath.Abs(file); err == nil {
@@ -111,7 +111,9 @@ func (r Route) Vet() (taken bool, err error) {
 
 // note records the permission error that a run has printed, or that there was none.
 func (r Route) note(j Job, message string) {
-	d, id, state := r.Dispatcher, r.Spec.id(), ""
+	d := r.Dispatcher
+	id := r.Spec.id()
+	state := ""
 	if r.Spec.states() != nil { // one state's run says nothing about the other branches of the script
 		state = j.Command.Argv[len(j.Command.Argv)-2]
 	} else if r.Spec.Key == CloudKey {

@@ -20,7 +20,9 @@ type Guard struct {
 // the background, and no other function for that path is called before it ends.
 func (g *Guard) Do(path string, limit time.Duration, f func()) error {
 	found, _ := g.busy.LoadOrStore(path, make(chan struct{}, 1))
-	busy, done, late := found.(chan struct{}), make(chan struct{}), time.After(limit)
+	busy := found.(chan struct{})
+	done := make(chan struct{})
+	late := time.After(limit)
 	select {
 	case busy <- struct{}{}:
 		go func() {

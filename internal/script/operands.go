@@ -50,14 +50,17 @@ func Operands(command []string) (code []string) {
 		if r == inspector {
 			break
 		}
-		before, file := command[i], filepath.IsAbs(word) && program.IsFile(word)
+		before := command[i]
+		file := filepath.IsAbs(word) && program.IsFile(word)
 		switch {
 		case r == locker && filepath.IsAbs(word):
 			r = wrapper
-		case file && (r == interpreter || r == filter && before == "-f"):
-			code, r = append(code, word), unknown
-		case file && (r == wrapper || r == unknown && isProgram(word)):
-			code, r = append(code, word), roleOf(word)
+		case file && (r == interpreter || (r == filter && before == "-f")):
+			code = append(code, word)
+			r = unknown
+		case file && (r == wrapper || (r == unknown && isProgram(word))):
+			code = append(code, word)
+			r = roleOf(word)
 		case r == interpreter && before == "-c": // the code is in the configuration itself
 			r = unknown
 		case i > 0 && command[i-1] == "-c": // its $0

@@ -64,7 +64,10 @@ func (r runner) serve(ctx context.Context, listener *net.UnixListener) error {
 		switch {
 		case err == nil:
 			active.Add(1)
-			go r.handle(context.WithoutCancel(ctx), conn, func() { active.Add(-1); interrupt() })
+			go r.handle(context.WithoutCancel(ctx), conn, func() {
+				active.Add(-1)
+				interrupt()
+			})
 		case !errors.Is(err, os.ErrDeadlineExceeded):
 			return fmt.Errorf("accept a connection: %w", err)
 		case active.Load() == 0 && !time.Now().Before(idle):
@@ -152,7 +155,7 @@ func (r runner) admit(conn *net.UnixConn, req request, out *os.File) ([]Spec, er
 		return nil, hint.New(fmt.Sprintf("it reads %s, and the daemon reads %s", own, req.File),
 			"give its ExecStart= the daemon's --config with `systemctl edit`, and restart it")
 	}
-	if one := req.Op == opVet || req.Op == opRun; one && len(req.Scripts) != 1 || !one && req.Op != opRegister {
+	if one := req.Op == opVet || req.Op == opRun; (one && len(req.Scripts) != 1) || (!one && req.Op != opRegister) {
 		return nil, errors.New("it does not understand the request")
 	}
 	specs, err := r.catalog.find(daemon, req.Scripts)

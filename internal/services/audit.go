@@ -60,15 +60,18 @@ func (a *Audit) Run(ctx context.Context, host Systemd, subject func() Subject) {
 	var changed, due time.Time
 	for ctx.Err() == nil {
 		if s := subject(); !s.equal(last) {
-			last, changed, due = s, time.Now(), time.Time{}
+			last = s
+			changed = time.Now()
+			due = time.Time{}
 		}
 		if !time.Now().Before(due) {
 			warnings, ports := examine(ctx, host, last)
 			a.mu.Lock()
-			a.warnings, a.ports = warnings, ports
+			a.warnings = warnings
+			a.ports = ports
 			a.mu.Unlock()
 			due = time.Now().Add(auditInterval)
-			if len(warnings) > 0 || len(last.VIPs) > 0 && len(ports) == 0 && time.Since(changed) < auditInterval {
+			if len(warnings) > 0 || (len(last.VIPs) > 0 && len(ports) == 0 && time.Since(changed) < auditInterval) {
 				due = time.Now().Add(recheckInterval)
 			}
 		}
@@ -99,7 +102,8 @@ func ExaminePorts(ctx context.Context, host Systemd, s Subject) (warnings []diag
 	listeners, known := listenersOf(ctx, host, s.Items)
 	reached := false
 	for _, l := range listeners {
-		if reached = reached || slices.ContainsFunc(s.VIPs, l.Accepts); !l.UDP && l.Accepts(s.VIPs[0]) {
+		reached = reached || slices.ContainsFunc(s.VIPs, l.Accepts)
+		if !l.UDP && l.Accepts(s.VIPs[0]) {
 			ports = append(ports, l.At.Port())
 		}
 	}
@@ -125,7 +129,8 @@ func listenersOf(ctx context.Context, host Systemd, items []Service) (all []sock
 			continue
 		}
 		found, complete, err := host.Listeners(ctx, item.Unit)
-		all, known = append(all, found...), known && complete && err == nil
+		all = append(all, found...)
+		known = known && complete && err == nil
 	}
 	return all, known
 }

@@ -26,7 +26,8 @@ func Follow(ctx context.Context, host Systemd, s Service, changed func()) *Follo
 // followFrom is like [Follow] for an item that was last seen in a phase.
 func followFrom(ctx context.Context, host Systemd, item Item, s Service, last Phase, changed func()) *Follower {
 	ctx, cancel := context.WithCancel(ctx)
-	f, answers := &Follower{cancel: cancel, known: make(chan struct{}), service: s}, make(chan answer)
+	f := &Follower{cancel: cancel, known: make(chan struct{}), service: s}
+	answers := make(chan answer)
 	f.running.Go(func() {
 		item.Watch(ctx, func(state Observation, err error) {
 			select {
@@ -60,7 +61,8 @@ func (f *Follower) run(ctx context.Context, host Systemd, j judge, answers <-cha
 		}
 		around.upgrading = j.isCommanded() && host.Upgrading()
 		f.mu.Lock()
-		j.Service, timer = f.service, nil
+		j.Service = f.service
+		timer = nil
 		f.mu.Unlock()
 		if again := j.update(around, time.Now()); !again.IsZero() {
 			timer = time.After(time.Until(again))

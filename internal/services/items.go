@@ -42,7 +42,8 @@ func (u *unit) failureText() string {
 func (m *Manager) Permit(names []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.restricted, m.permitted = true, slices.Clone(names)
+	m.restricted = true
+	m.permitted = slices.Clone(names)
 	m.signal()
 }
 
@@ -61,7 +62,10 @@ func (m *Manager) Confirm() {
 	for _, u := range slices.Concat(m.units, m.removed) {
 		if u.instance == nil && !u.verdict().State.runs() && (u.failure != "" || slices.ContainsFunc(failed, u.Same)) {
 			u.erased = failure{}
-			u.state, u.failure, u.confirmed, u.rested = dirty.Stopped, "", true, u.verdict().State.rests()
+			u.state = dirty.Stopped
+			u.failure = ""
+			u.confirmed = true
+			u.rested = u.verdict().State.rests()
 			m.forget(u)
 		}
 	}
@@ -117,11 +121,14 @@ func (u *unit) observe() {
 		u.rested = rests
 		return
 	}
-	switch u.confirmed = false; {
+	u.confirmed = false
+	switch {
 	case !clean:
 		u.state = dirty.MayRun
 	case !u.started:
-		u.state, u.failure, u.erased = dirty.Stopped, "", failure{}
+		u.state = dirty.Stopped
+		u.failure = ""
+		u.erased = failure{}
 	}
 }
 
@@ -137,10 +144,14 @@ func (u *unit) failedStop(o Observation) failure {
 func (u *unit) noteResult(start bool, err error) {
 	switch {
 	case err == nil && start:
-		u.failure, u.erased = "", failure{}
+		u.failure = ""
+		u.erased = failure{}
 	case err == nil:
-		u.state, u.failure = dirty.Stopped, ""
+		u.state = dirty.Stopped
+		u.failure = ""
 	case !start:
-		u.state, u.failure, u.remedy = dirty.MayRun, err.Error(), hint.Of(err)
+		u.state = dirty.MayRun
+		u.failure = err.Error()
+		u.remedy = hint.Of(err)
 	}
 }

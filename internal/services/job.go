@@ -86,7 +86,8 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 		return err
 	}
 	u.job = Job{Unit: s.Unit, Start: start, Began: time.Now(), Running: true}
-	if u.started = false; u.state == dirty.Stopped {
+	u.started = false
+	if u.state == dirty.Stopped {
 		u.state = dirty.Unknown
 	}
 	if start && !m.closed { // what a killed start has begun could come up after the stop
@@ -97,7 +98,8 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 	}
 	do := u.item.Stop
 	if start {
-		do, u.erased = u.item.Start, u.failedStop(before)
+		do = u.item.Start
+		u.erased = u.failedStop(before)
 	}
 	erased := u.failedStop(before)
 	hung := u.hangs
@@ -112,23 +114,28 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 		err = hint.New(erased.why, erased.remedy)
 	}
 	m.mu.Lock()
-	u.job.Running, u.job.Took, u.started = false, time.Since(u.job.Began), start && ctx.Err() == nil
+	u.job.Running = false
+	u.job.Took = time.Since(u.job.Began)
+	u.started = start && ctx.Err() == nil
 	if u.confirmed {
 		err = nil
 	}
 	if ctx.Err() == nil {
 		u.noteResult(start, err)
 	}
-	if err = u.job.describe(err); ctx.Err() == nil {
+	err = u.job.describe(err)
+	if ctx.Err() == nil {
 		u.job.Err = err
 	}
-	if u.failures++; err == nil || start {
+	u.failures++
+	if err == nil || start {
 		u.failures = 0
 	}
 	u.unfollow()
 	u.disturbed = time.Now()
 	u.heldUp = false
-	job, repeated := u.job, u.failures > 1
+	job := u.job
+	repeated := u.failures > 1
 	m.mu.Unlock()
 	if ctx.Err() == nil && !repeated {
 		m.logJob(job, before.runs(), before.rests())
@@ -147,7 +154,8 @@ func (m *Manager) admit(u *unit, start bool) error {
 	case m.restricted && !slices.Contains(m.permitted, u.Unit):
 		return fmt.Errorf("%s: %w", u.Unit, ErrNotPermitted)
 	default:
-		u.state, u.confirmed = dirty.MayRun, false
+		u.state = dirty.MayRun
+		u.confirmed = false
 	}
 	return nil
 }

@@ -61,7 +61,8 @@ type judge struct {
 // note records an answer of systemd.
 func (j *judge) note(s Observation, err error, now time.Time) {
 	if err != nil {
-		if j.Silence = err; j.silent.IsZero() {
+		j.Silence = err
+		if j.silent.IsZero() {
 			j.silent = now
 		}
 		return
@@ -70,13 +71,17 @@ func (j *judge) note(s Observation, err error, now time.Time) {
 		if now.Sub(j.crash) > crashWindow {
 			j.crashes = 0
 		}
-		j.crashes, j.crash, j.crashed = j.crashes+int(s.Restarts-j.State.Restarts), now, true
+		j.crashes = j.crashes + int(s.Restarts-j.State.Restarts)
+		j.crash = now
+		j.crashed = true
 	}
 	j.aborted = s.Failed && !s.Unverified && (j.State.Stopping || j.aborted)
 	if s.Restarts < j.State.Restarts { // somebody has started it again
 		j.crashes = 0
 	}
-	j.State, j.silent, j.Silence = s, time.Time{}, nil
+	j.State = s
+	j.silent = time.Time{}
+	j.Silence = nil
 }
 
 // isCommanded reports whether the situation matters: the unit ran, and a command may have stopped it.
@@ -90,14 +95,18 @@ func (j *judge) update(host situation, now time.Time) (again time.Time) {
 	if phase != j.Phase {
 		j.Since = now
 	}
-	if j.Phase, j.Reason = phase, reason; phase != Restarting {
-		j.crashed, j.upgraded = false, false
+	j.Phase = phase
+	j.Reason = reason
+	if phase != Restarting {
+		j.crashed = false
+		j.upgraded = false
 	}
 	return again
 }
 
 func (j *judge) decide(host situation, now time.Time) (Phase, string, time.Time) {
-	s, never := j.State, time.Time{}
+	s := j.State
+	never := time.Time{}
 	switch {
 	case j.Silence != nil && (now.Sub(j.silent) >= silenceLimit || errors.Is(j.Silence, systemd.ErrAbsent)):
 		j.State = Observation{}
@@ -120,11 +129,13 @@ func (j *judge) decide(host situation, now time.Time) (Phase, string, time.Time)
 
 // decideOutage judges a unit that ran and does not run now.
 func (j *judge) decideOutage(host situation, now time.Time) (Phase, string, time.Time) {
-	s, began, never := j.State, now, time.Time{}
+	s := j.State
+	began := now
+	never := time.Time{}
 	if j.Phase == Restarting {
 		began = j.Since
 	}
-	j.crashed = j.crashed || !s.Commanded && !s.rests()
+	j.crashed = j.crashed || (!s.Commanded && !s.rests())
 	limit := j.StopTimeout + j.StartTimeout
 	if j.crashed {
 		limit = j.RestartTimeout
@@ -133,7 +144,8 @@ func (j *judge) decideOutage(host situation, now time.Time) (Phase, string, time
 	if s.rests() || s.Stopping {
 		switch clean := !j.crashed && (!s.Failed || j.aborted); {
 		case clean && host.upgrading:
-			j.upgraded, again = true, now.Add(upgradeInterval)
+			j.upgraded = true
+			again = now.Add(upgradeInterval)
 		case clean && j.upgraded && s.rests():
 			return Abandoned, s.Text, never
 		case !clean || !j.upgraded:

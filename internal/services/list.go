@@ -23,7 +23,8 @@ func (m *Manager) Set(list, elsewhere []Service) {
 		}
 		m.define(u, s)
 		u.previous = previous
-		m.units, previous = append(m.units, u), u
+		m.units = append(m.units, u)
+		previous = u
 	}
 	m.removed = slices.DeleteFunc(before, func(u *unit) bool {
 		moved := slices.ContainsFunc(elsewhere, u.Same)
@@ -54,7 +55,8 @@ func (m *Manager) inherit(list []Service) {
 	for _, s := range list {
 		u := m.newUnit(s)
 		u.previous = previous
-		m.units, previous = append(m.units, u), u
+		m.units = append(m.units, u)
+		previous = u
 	}
 	m.keepResources()
 }
@@ -75,7 +77,8 @@ func (m *Manager) newUnit(s Service) *unit {
 	if s.OCF != nil {
 		u.instance = m.resources.Instance(s.OCF)
 		if status := u.instance.Status(); status.Owed {
-			u.state, u.failure = dirty.MayRun, status.Failure
+			u.state = dirty.MayRun
+			u.failure = status.Failure
 		}
 	}
 	m.define(u, s)
@@ -84,7 +87,9 @@ func (m *Manager) newUnit(s Service) *unit {
 
 // define applies s, and so its timeouts, to u.
 func (m *Manager) define(u *unit, s Service) {
-	if u.Service, u.item = s, (systemdUnit{s, m.host, func() []string { return m.staying(u) }}); u.instance != nil {
+	u.item = (systemdUnit{s, m.host, func() []string { return m.staying(u) }})
+	u.Service = s
+	if u.instance != nil {
 		u.item = resource{u.instance, s.Unit, s.StopTimeout}
 	}
 	if u.follower != nil {

@@ -112,7 +112,9 @@ func (m *Manager) Changed() <-chan struct{} {
 func (m *Manager) Allow() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.standby, m.halted, m.placed = false, false, true
+	m.standby = false
+	m.halted = false
+	m.placed = true
 	for _, u := range m.units {
 		u.stray = time.Time{}
 	}
@@ -160,7 +162,8 @@ func (m *Manager) verdictOf(ctx context.Context, u *unit) Verdict {
 // follow returns the follower of u, or nil if nobody would close one. The caller holds m.mu.
 func (m *Manager) follow(ctx context.Context, u *unit) *Follower {
 	if u.follower == nil && !m.closed && (slices.Contains(m.units, u) || slices.Contains(m.removed, u)) {
-		u.follower, u.resumed = followFrom(context.WithoutCancel(ctx), m.host, u.item, u.Service, u.resumed, func() { m.noteChange(u) }), Unknown
+		u.follower = followFrom(context.WithoutCancel(ctx), m.host, u.item, u.Service, u.resumed, func() { m.noteChange(u) })
+		u.resumed = Unknown
 	}
 	return u.follower
 }

@@ -74,7 +74,7 @@ func (m *Manager) own() {
 
 // awaitsOwner reports whether another manager still has u, or an operator. The caller holds m.mu.
 func (m *Manager) awaitsOwner(u *unit) bool {
-	awaits := m.unmanaged && !u.started || m.owners.excludes(m, u.Unit)
+	awaits := (m.unmanaged && !u.started) || m.owners.excludes(m, u.Unit)
 	u.heldUp = u.heldUp || awaits
 	return awaits
 }

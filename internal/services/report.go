@@ -39,7 +39,8 @@ func (m *Manager) Reports() (all []Report) {
 	for i, u := range m.units {
 		r := u.report()
 		if o := u.verdict().State; o.obstructs(i == 0) && r.State == StateStopped {
-			r.State, r.Reason = StateFailed, o.Refusal
+			r.State = StateFailed
+			r.Reason = o.Refusal
 		}
 		all = append(all, r)
 	}
@@ -51,19 +52,25 @@ func (u *unit) report() Report {
 	r := Report{Unit: u.Unit, Agent: u.agent(), Since: v.Since, Last: u.job}
 	switch {
 	case u.job.Running && u.job.Start && v.Phase != Up:
-		r.State, r.Since = StateStarting, u.job.Began
+		r.State = StateStarting
+		r.Since = u.job.Began
 	case u.job.Running && !u.job.Start && !v.State.rests():
-		r.State, r.Since = StateStopping, u.job.Began
+		r.State = StateStopping
+		r.Since = u.job.Began
 	case u.failure != "" && (v.State.Activity == Unseen || v.State.rests()):
-		r.State, r.Reason = StateFailed, u.failure
+		r.State = StateFailed
+		r.Reason = u.failure
 	case v.State.Activity == Unseen:
-		r.State, r.Reason = StateUnknown, v.Reason
+		r.State = StateUnknown
+		r.Reason = v.Reason
 	case v.Phase == Up:
 		r.State = StateRunning
 	case v.State.obstructs(true) && u.IsUnit(), u.started && v.Phase == Down:
-		r.State, r.Reason = StateFailed, v.Reason
+		r.State = StateFailed
+		r.Reason = v.Reason
 	case u.started && v.Phase != Shutdown:
-		r.State, r.Reason = StateRestarting, v.Reason
+		r.State = StateRestarting
+		r.Reason = v.Reason
 	case v.State.rests():
 		r.State = StateStopped
 	case v.State.Activity == Ending:
@@ -150,7 +157,7 @@ func (m *Manager) Restarted(ctx context.Context) (last time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, u := range m.units {
-		if !u.started || u.verdict().Phase != Up || len(m.removed) > 0 && m.removed[len(m.removed)-1].failure == "" {
+		if !u.started || u.verdict().Phase != Up || (len(m.removed) > 0 && m.removed[len(m.removed)-1].failure == "") {
 			return time.Now()
 		}
 		if u.disturbed.After(last) {

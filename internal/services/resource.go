@@ -14,7 +14,8 @@ import (
 // Of returns the item of an OCF resource. Nothing restarts it; the other timeouts limit its absence during a package upgrade.
 func Of(r *ocf.Resource) Service {
 	s := Default(r.Name)
-	s.OCF, s.RestartTimeout = r, 0
+	s.OCF = r
+	s.RestartTimeout = 0
 	return s
 }
 
@@ -50,7 +51,9 @@ func observeResource(name string, s ocf.Status) Observation {
 		o.Text += " (" + s.Err.Error() + ")"
 	}
 	if s.Unusable {
-		o.Obstacle, o.Missing, o.Refusal = diag.Unusable(name, "cannot run: "+s.Err.Error(), hint.Of(s.Err)), s.Missing, s.Err.Error()
+		o.Obstacle = diag.Unusable(name, "cannot run: "+s.Err.Error(), hint.Of(s.Err))
+		o.Missing = s.Missing
+		o.Refusal = s.Err.Error()
 	}
 	return o
 }

@@ -12,10 +12,12 @@ func (m *Manager) Resume(started bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	defer m.signal()
-	m.standby, m.placed = !started, true
+	m.standby = !started
+	m.placed = true
 	for _, u := range m.units {
 		started = started && !slices.ContainsFunc(m.removed, func(old *unit) bool { return old.Unit == u.Unit })
-		if u.started = started; started {
+		u.started = started
+		if started {
 			u.state = dirty.MayRun
 			u.resumed = Up // so that a restart of the unit between the two processes is no failure
 		}

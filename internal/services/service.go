@@ -118,7 +118,8 @@ func (s Service) Describe(format func(time.Duration) string) string {
 		}
 		return text
 	}
-	text, t := "ocf "+s.OCF.Agent(), s.OCF.Timing
+	text := "ocf " + s.OCF.Agent()
+	t := s.OCF.Timing
 	keys := []string{"start_timeout", "stop_timeout", "monitor_timeout", "interval"}
 	for i, d := range []time.Duration{t.Start, t.Stop, t.Monitor, t.Interval} {
 		if d > 0 {

@@ -20,11 +20,13 @@ const stopRetryDelay = time.Second
 func (m *Manager) Run(ctx context.Context) error {
 	defer m.close()
 	for ctx.Err() == nil {
-		changed, freed := m.woken(), m.owners.next()
+		changed := m.woken()
+		freed := m.owners.next()
 		var retry <-chan time.Time
 		if m.needsStop(ctx) && m.inTurn(ctx, func() error { return m.stopStrays(ctx) }) != nil {
 			m.noteHoldUp(ctx)
-			changed, retry = nil, time.After(m.retryDelay())
+			changed = nil
+			retry = time.After(m.retryDelay())
 		}
 		select {
 		case <-changed:
@@ -65,12 +67,13 @@ func (m *Manager) stopStrays(ctx context.Context) error {
 		m.verdictOf(ctx, u) // a unit that a reload has just added must not be skipped for lack of a state
 		m.mu.Lock()
 		s := u.verdict().State
-		stray, known := m.isStray(u), u.started || u.heldUp || u.failures > 0 || s.rests()
+		stray := m.isStray(u)
+		known := u.started || u.heldUp || u.failures > 0 || s.rests()
 		m.mu.Unlock()
 		if !stray {
 			continue
 		}
-		if s.Activity == Unseen || s.Stopping || s.Commanded && m.host.Upgrading() {
+		if s.Activity == Unseen || s.Stopping || (s.Commanded && m.host.Upgrading()) {
 			return nil // the earlier units wait for this one, whose next state is a change
 		}
 		if !known {

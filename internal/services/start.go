@@ -90,7 +90,8 @@ func (m *Manager) startEach(ctx context.Context, due func(*unit) bool) error {
 			return nil
 		}
 		err := m.runJob(ctx, u, true)
-		if tried[u] = err == nil; err != nil && !errors.Is(err, errReloaded) {
+		tried[u] = err == nil
+		if err != nil && !errors.Is(err, errReloaded) {
 			return err
 		}
 	}

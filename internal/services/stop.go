@@ -49,8 +49,10 @@ func (m *Manager) StopAfter(ctx context.Context, name string) error {
 
 func (m *Manager) stopLater(ctx context.Context, name string) error {
 	m.mu.Lock()
-	units, first := slices.Clone(m.units[m.place(name)+1:]), !m.placed
-	m.placed, m.through = true, nil
+	units := slices.Clone(m.units[m.place(name)+1:])
+	first := !m.placed
+	m.placed = true
+	m.through = nil
 	m.mu.Unlock()
 	if err := m.stopRemoved(ctx); err != nil {
 		return err

@@ -74,7 +74,8 @@ func (run Runner) firewalld(ctx context.Context, p plan) firewall {
 		text, _ := run(ctx, argv...) // the first query has shown whether firewalld answers
 		rules += text
 	}
-	f.closed, f.simple = closed(), err == nil && !zoneDetails.MatchString(rules) && !strings.Contains(rules, "-j ACCEPT")
+	f.closed = closed()
+	f.simple = err == nil && !zoneDetails.MatchString(rules) && !strings.Contains(rules, "-j ACCEPT")
 	f.command = strings.Join(command, " ") + " --permanent --add-port=" + strings.Join(f.closed, " --add-port=") + " && firewall-cmd --reload"
 	return f
 }

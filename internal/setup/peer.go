@@ -20,14 +20,16 @@ import (
 func (r Request) ResolvePeer(ctx context.Context, peer string) (netip.AddrPort, error) {
 	host, port, err := net.SplitHostPort(peer)
 	if err != nil {
-		host, port = strings.Trim(peer, "[]"), strconv.Itoa(peerPort)
+		host = strings.Trim(peer, "[]")
+		port = strconv.Itoa(peerPort)
 	}
 	number, err := strconv.ParseUint(port, 10, 16)
 	if err != nil || number == 0 {
 		return netip.AddrPort{}, invalid(diag.SetupBadFlag("the peer", peer, "write a member's address, as in 10.11.12.4 or 10.11.12.4:7601"))
 	}
 	found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-	if found = slices.DeleteFunc(found, netip.Addr.IsLoopback); err != nil || len(found) == 0 {
+	found = slices.DeleteFunc(found, netip.Addr.IsLoopback)
+	if err != nil || len(found) == 0 {
 		return netip.AddrPort{}, invalid(diag.SetupBadFlag("the peer", peer, "that does not resolve to another host; write a member's IP address"))
 	}
 	own, _, _ := parseAddress(r.Address) // derive reports an invalid one

@@ -41,7 +41,11 @@ func derive(r Request, peer netip.AddrPort, n route.Network) (p plan, err error)
 		return p, invalid(diag.SetupBadFlag("--interface", r.Interface,
 			"omit it: behind a load balancer the VIP is on lo, and --address selects the network of the peers"))
 	}
-	p.loadBalancer, p.witness, p.store, p.pair, p.detect = r.LoadBalancer, r.Witness, r.Store, r.Pair, r.Detect
+	p.loadBalancer = r.LoadBalancer
+	p.witness = r.Witness
+	p.store = r.Store
+	p.pair = r.Pair
+	p.detect = r.Detect
 	for _, text := range r.VIPs {
 		v, err := placeVIP(text, r, peer.Addr(), n)
 		if err != nil {
@@ -63,7 +67,8 @@ func derive(r Request, peer netip.AddrPort, n route.Network) (p plan, err error)
 	if !own {
 		return p, invalid(diag.SetupBadFlag("--address", r.Address, "this host does not have that IP; `ip -brief address` lists its addresses"))
 	}
-	p.node, p.link = netip.AddrPortFrom(ip, cmp.Or(port, peer.Port(), peerPort)), link
+	p.node = netip.AddrPortFrom(ip, cmp.Or(port, peer.Port(), peerPort))
+	p.link = link
 	return p, nil
 }
 
@@ -79,7 +84,8 @@ func placeVIP(text string, r Request, peer netip.Addr, n route.Network) (v vip, 
 	if ip == peer {
 		return v, invalid(diag.SetupVIPNotFloating(ip, "the peer"))
 	}
-	if v.link = r.Interface; r.LoadBalancer {
+	v.link = r.Interface
+	if r.LoadBalancer {
 		v.link = "lo"
 	}
 	var links []string
@@ -114,7 +120,8 @@ func placeVIP(text string, r Request, peer netip.Addr, n route.Network) (v vip, 
 func (p plan) nodeIP(peer netip.Addr, n route.Network) (netip.Addr, error) {
 	var found []netip.Addr
 	if peer.IsValid() {
-		if found = facing(peer, "", n); len(found) == 0 {
+		found = facing(peer, "", n)
+		if len(found) == 0 {
 			return peer, diag.SetupPeerUnreachable(peer.String(), "this host has no route to it").Err()
 		}
 	} else {

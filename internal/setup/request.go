@@ -65,7 +65,8 @@ func (r Request) Flags() string {
 // WithDetect returns the result of [Request.Flags] with another detect; 0 is the default.
 func WithDetect(flags string, detect time.Duration) string {
 	const flag = " --detect "
-	if flags, _, _ = strings.Cut(flags, flag); detect > 0 {
+	flags, _, _ = strings.Cut(flags, flag)
+	if detect > 0 {
 		flags += flag + detect.String()
 	}
 	return flags

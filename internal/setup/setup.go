@@ -98,7 +98,8 @@ func (s *setup) prepare(ctx context.Context, r Request) (err error) {
 		return err
 	}
 	cluster, err := s.Daemon.Cluster(ctx)
-	switch s.member = cluster != ""; {
+	s.member = cluster != ""
+	switch {
 	case err != nil:
 		return err
 	case s.member && s.repeats(r):
@@ -111,7 +112,8 @@ func (s *setup) prepare(ctx context.Context, r Request) (err error) {
 	if s.plan, err = derive(r, s.Peer, s.Network); err != nil {
 		return err
 	}
-	if s.plan.key = s.storeKey(); s.plan.key == "" && strings.HasPrefix(s.plan.store, "vipd://") { // other stores accept a cloud identity
+	s.plan.key = s.storeKey()
+	if s.plan.key == "" && strings.HasPrefix(s.plan.store, "vipd://") { // other stores accept a cloud identity
 		return diag.SetupUnsupported("a token for "+s.plan.store,
 			"run `vipd witness token create` on the machine of the store, and put its token line into "+s.keyFile()+" here, with mode 0600").Err()
 	}
@@ -262,7 +264,8 @@ func (s *setup) takeOverServices(ctx context.Context) error {
 
 // disable is not interrupted, or a linked unit could be lost.
 func (s *setup) disable(ctx context.Context, u unit) error {
-	ctx, target := context.WithoutCancel(ctx), u.linkTarget()
+	ctx = context.WithoutCancel(ctx)
+	target := u.linkTarget()
 	if err := s.change(ctx, "disable", "enable", u); err != nil || target == "" {
 		return err
 	}

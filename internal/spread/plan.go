@@ -33,11 +33,13 @@ func Plan(groups []Group) (moves []Move) {
 		load[g.Holder]++
 	}
 	for groups = slices.Clone(groups); ; {
-		best, at := Move{FromLoad: 1}, -1 // a difference of one is even
+		best := Move{FromLoad: 1} // a difference of one is even
+		at := -1
 		for i, g := range groups {
 			for _, to := range g.Equals {
 				if g.Holder != "" && load[g.Holder]-load[to] > best.FromLoad-best.ToLoad {
-					best, at = Move{g.Name, g.Holder, to, load[g.Holder], load[to]}, i
+					best = Move{g.Name, g.Holder, to, load[g.Holder], load[to]}
+					at = i
 				}
 			}
 		}

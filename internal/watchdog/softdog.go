@@ -79,7 +79,8 @@ func (s *System) findSoftdogOption() int {
 
 func lastMatch(pattern *regexp.Regexp, text string) (value string, found bool) {
 	for _, match := range pattern.FindAllStringSubmatch(text, -1) {
-		value, found = match[1], true
+		value = match[1]
+		found = true
 	}
 	return value, found
 }

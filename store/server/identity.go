@@ -37,7 +37,8 @@ func (d Directory) Certificate() (certificate, key string, err error) {
 	if err := d.checkFormat(); err != nil {
 		return "", "", err
 	}
-	certificate, key = filepath.Join(string(d), "tls.crt"), filepath.Join(string(d), "tls.key")
+	certificate = filepath.Join(string(d), "tls.crt")
+	key = filepath.Join(string(d), "tls.key")
 	if _, err = os.Stat(certificate); errors.Is(err, fs.ErrNotExist) {
 		err = d.certify(certificate, key)
 	}

@@ -201,7 +201,8 @@ func put(w http.ResponseWriter, r *http.Request, t *tenant, register string) err
 // condition returns a request's precondition on the current version.
 // Unconditional writes are rejected.
 func condition(h http.Header) (func(version string) error, error) {
-	match, none := h.Get("If-Match"), h.Get("If-None-Match")
+	match := h.Get("If-Match")
+	none := h.Get("If-None-Match")
 	if (match == "") == (none != "*") {
 		return nil, failure{http.StatusBadRequest, "MissingCondition"}
 	}

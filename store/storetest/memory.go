@@ -51,5 +51,6 @@ func (m *Memory) Swap(ctx context.Context, is store.Version, content []byte) (st
 func (m *Memory) Delete() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.version, m.content = "", nil
+	m.version = ""
+	m.content = nil
 }

@@ -128,7 +128,9 @@ func (w Plain) serverHello(protocol string, keys trust.Keys) hello {
 	}
 	p := hello{Protocol: protocol, Cluster: own.Cluster(), ID: own.ID(), Vouchers: own.Vouchers(), Trusts: own.Roots(), Joins: own.Joins()}
 	if protocol != trust.Form {
-		p.Begins, p.Ends, p.Now = own.Begins(), own.Ends(), w.Now()
+		p.Begins = own.Begins()
+		p.Ends = own.Ends()
+		p.Now = w.Now()
 	}
 	return p
 }
@@ -176,7 +178,10 @@ func (p hello) peer(other hello) trust.Peer {
 	var peer trust.Peer
 	peer.Protocol, peer.Group = trust.Spoken(p.Protocol)
 	if p.Protocol != trust.Form && len(other.Vouchers) > 0 {
-		peer.Cluster, peer.ID, peer.Roots, peer.Joins = other.Cluster, other.ID, p.trustedRoots(other), other.Joins
+		peer.Cluster = other.Cluster
+		peer.ID = other.ID
+		peer.Roots = p.trustedRoots(other)
+		peer.Joins = other.Joins
 	}
 	return peer
 }

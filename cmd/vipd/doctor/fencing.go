@@ -41,7 +41,9 @@ func fenceDevices(ctx context.Context, h *Host) ([]Finding, error) {
 		for _, host := range slices.Sorted(maps.Keys(device.Targets)) {
 			if key := (fence.Call{Device: device, Host: host}).Key(); host != h.cfg.Node.Name && !asked[key] {
 				result := new(error)
-				asked[key], results, hosts = true, append(results, result), append(hosts, host)
+				asked[key] = true
+				results = append(results, result)
+				hosts = append(hosts, host)
 				asking.Go(func() { *result = agent.FenceStatus(ctx, device, host) })
 			}
 		}

@@ -23,7 +23,8 @@ func firewall(ctx context.Context, h *Host) ([]Finding, error) {
 	var unknown []string
 	for _, n := range needs {
 		closed, doubt := f.judge(n)
-		if found = append(found, closed...); doubt != "" && !slices.Contains(unknown, doubt) {
+		found = append(found, closed...)
+		if doubt != "" && !slices.Contains(unknown, doubt) {
 			unknown = append(unknown, doubt)
 		}
 	}
@@ -115,7 +116,8 @@ func (f filter) judge(n need) (closed []Finding, doubt string) {
 // judgePort says what shows a port to be closed, or why that is unknown. Both are empty if it is open.
 func (f filter) judgePort(n need, p port) (closed, doubt string) {
 	a := f.attempts[netip.AddrPortFrom(n.at, p.number)]
-	passed, failed := a.connected, a.dropped
+	passed := a.connected
+	failed := a.dropped
 	if n.listens {
 		failed = slices.Concat(failed, a.refused)
 	} else if f.absent || f.rules.names(p) { // otherwise the refusal may be the firewall's
@@ -129,7 +131,7 @@ func (f filter) judgePort(n need, p port) (closed, doubt string) {
 	case drops && len(a.connected) == 0:
 		return fmt.Sprintf("the firewall of this host drops %s packets to port %d (chain %s of table %s %s)",
 			strings.ToUpper(p.protocol), p.number, c.Name, c.Family, c.Table), ""
-	case len(failed) > 0 && (n.from == members || n.from == clients && len(passed) == 0 && f.rules.filters() && !f.rules.names(p)):
+	case len(failed) > 0 && (n.from == members || (n.from == clients && len(passed) == 0 && f.rules.filters() && !f.rules.names(p))):
 		return cannot, ""
 	case len(failed) > 0:
 		return "", cannot + ", which may be open to other hosts"
@@ -150,9 +152,11 @@ func (h *Host) readRuleset(ctx context.Context) (ruleset, error) {
 	if err != nil {
 		return ruleset{}, err
 	}
-	version, legacy := "ip", "ip_tables_names"
+	version := "ip"
+	legacy := "ip_tables_names"
 	if h.cfg.Node.Address.Addr().Is6() {
-		version, legacy = "ip6", "ip6_tables_names"
+		version = "ip6"
+		legacy = "ip6_tables_names"
 	}
 	rules, err := parseRuleset(text, version)
 	if err == nil && strings.TrimSpace(h.read("proc/thread-self/net/"+legacy)) != "" {

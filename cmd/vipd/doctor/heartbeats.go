@@ -68,7 +68,8 @@ func (w *Watched) limitAdvice(present time.Duration) {
 // judge returns the problems that the measurements imply for the cluster's
 // current detect.
 func (h *Host) judge(w *Watched) []Finding {
-	detect, found := h.detect(), []Finding(nil)
+	detect := h.detect()
+	found := []Finding(nil)
 	text := config.FormatDuration(detect)
 	late := w.Late.Duration() > detect/4
 	if late {
@@ -146,7 +147,10 @@ func (h *Host) processorTime() processorTime {
 	var t processorTime
 	line, _, _ := strings.Cut(h.read("proc/stat"), "\n")
 	for i, field := range strings.Fields(line) {
-		const stolen, guest = 8, 9 // the time of guests is part of the user time
+		const (
+			stolen = 8
+			guest  = 9 // the time of guests is part of the user time
+		)
 		ticks, err := strconv.ParseFloat(field, 64)
 		if err != nil || i >= guest {
 			continue

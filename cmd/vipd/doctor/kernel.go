@@ -39,7 +39,8 @@ func loopbackNetworks(context.Context, *Host) ([]Finding, error) {
 // (rp_filter in ip-sysctl, RFC 3704 §2.2). Such an interface may serve only its
 // own subnet, so it is reported only if packets have been dropped.
 func reversePathFilter(_ context.Context, h *Host) ([]Finding, error) {
-	gateways, drops := h.gatewayLinks(), h.sourceDrops()
+	gateways := h.gatewayLinks()
+	drops := h.sourceDrops()
 	if len(gateways) == 0 {
 		return nil, nil
 	}
@@ -86,7 +87,11 @@ func (h *Host) clientLinks() []string {
 func (h *Host) gatewayLinks() []string {
 	var links []string
 	for line := range strings.Lines(h.read("proc/thread-self/net/route")) {
-		const destination, mask, anywhere = 1, 7, "00000000"
+		const (
+			destination = 1
+			mask        = 7
+			anywhere    = "00000000"
+		)
 		if f := strings.Fields(line); len(f) > mask && f[destination] == anywhere && f[mask] == anywhere {
 			links = append(links, f[0])
 		}

@@ -11,8 +11,11 @@ func mayMatch(match any, to port) bool {
 	if op := text(match, "op"); op != "==" && op != "in" {
 		return true
 	}
-	left, right := field(match, "left"), field(match, "right")
-	payload, meta, ct := field(left, "payload"), field(left, "meta"), field(left, "ct")
+	left := field(match, "left")
+	right := field(match, "right")
+	payload := field(left, "payload")
+	meta := field(left, "meta")
+	ct := field(left, "ct")
 	switch protocol := text(payload, "protocol"); protocol {
 	case to.protocol, "th":
 		return text(payload, "field") != "dport" || contains(right, float64(to.number))

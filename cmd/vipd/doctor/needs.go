@@ -40,7 +40,8 @@ const (
 
 // needed lists what other hosts connect to.
 func (h *Host) needed() []need {
-	own, runs := h.cfg.Node.Address, h.statusErr == nil
+	own := h.cfg.Node.Address
+	runs := h.statusErr == nil
 	listener := func(at netip.AddrPort, why string) need {
 		n := need{protocol: "tcp", ports: []uint16{at.Port()}, from: selected, listens: runs, why: why}
 		if at.Addr().IsUnspecified() || at.Addr() == own.Addr() {
@@ -65,7 +66,7 @@ func (h *Host) needed() []need {
 		}
 		if group.VIP.Relay != nil { // a successor is ready only if its relay packets get to the holder and back
 			relay.ports = []uint16{own.Port()}
-			relay.inUse = relay.inUse || s.VIP.RelaysTo != "" || s.Lease.Held && s.Failover != nil && s.Failover.State == control.FailoverReady
+			relay.inUse = relay.inUse || s.VIP.RelaysTo != "" || (s.Lease.Held && s.Failover != nil && s.Failover.State == control.FailoverReady)
 		}
 		if len(group.VIP.Addresses) > 0 {
 			needs = append(needs, h.service(group, s.VIP.Answering))
@@ -94,7 +95,8 @@ func (h *Host) statusOf(group *config.Config) control.Status {
 // listening sockets. The members test them on the VIP if this host holds it on their network, else on the node IP.
 func (h *Host) service(group *config.Config, holds bool) need {
 	n := need{protocol: "tcp", at: h.cfg.Node.Address.Addr(), from: clients, why: "clients are not served while this host holds"}
-	target, listening := readiness.Target(group.DrillProbe), h.listeningPorts(group)
+	target := readiness.Target(group.DrillProbe)
+	listening := h.listeningPorts(group)
 	if target.IsValid() {
 		n.ports = []uint16{target.Port()}
 	}
@@ -126,8 +128,8 @@ func (h *Host) listeningPorts(group *config.Config) (ports []uint16) {
 	sockets := h.socketsOf(h.unitsOf(group))
 	for _, f := range slices.Concat(h.listeners("tcp"), h.listeners("tcp6")) {
 		at := socketAddress(f[socketLocal])
-		if at.Addr().IsUnspecified() && slices.Contains(sockets, "socket:["+f[socketInode]+"]") ||
-			at != group.Probe.Listen && slices.ContainsFunc(group.VIP.Addresses, func(a vip.Address) bool { return a.Prefix.Addr() == at.Addr() }) {
+		if (at.Addr().IsUnspecified() && slices.Contains(sockets, "socket:["+f[socketInode]+"]")) ||
+			(at != group.Probe.Listen && slices.ContainsFunc(group.VIP.Addresses, func(a vip.Address) bool { return a.Prefix.Addr() == at.Addr() })) {
 			ports = append(ports, at.Port())
 		}
 	}
@@ -135,7 +137,11 @@ func (h *Host) listeningPorts(group *config.Config) (ports []uint16) {
 }
 
 // The columns of a table of sockets.
-const socketLocal, socketState, socketInode = 1, 3, 9
+const (
+	socketLocal = 1
+	socketState = 3
+	socketInode = 9
+)
 
 // listeners returns the fields of each listening socket in a table. The kernel lists them first, and the
 // connections that follow may take seconds to read.

@@ -28,7 +28,8 @@ func probe(_ context.Context, h *Host) (found []Finding, err error) {
 	}
 	for _, s := range probed {
 		missing, unknown := h.probed(s)
-		found, err = append(found, missing...), cmp.Or(err, unknown)
+		found = append(found, missing...)
+		err = cmp.Or(err, unknown)
 	}
 	return found, err
 }

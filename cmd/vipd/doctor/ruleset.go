@@ -64,7 +64,7 @@ func parseRuleset(text, version string) (ruleset, error) {
 func (r ruleset) closedTo(to port) (chain, bool) {
 	i := slices.IndexFunc(r.bases, func(c chain) bool {
 		f := r.fate(c.chainName, to)
-		return f == dropped || f == undecided && c.Policy == "drop"
+		return f == dropped || (f == undecided && c.Policy == "drop")
 	})
 	if i < 0 {
 		return chain{}, false
@@ -81,10 +81,11 @@ func (r ruleset) mayDrop(c chain) bool { return c.Policy == "drop" || len(r.rule
 func (r ruleset) names(to port) bool {
 	for _, rules := range r.rules {
 		for _, one := range rules {
-			matches, accepts := false, false
+			matches := false
+			accepts := false
 			for _, statement := range one {
 				match := statement["match"]
-				matches = matches || text(field(field(match, "left"), "payload"), "field") == "dport" && mayMatch(match, to)
+				matches = matches || (text(field(field(match, "left"), "payload"), "field") == "dport" && mayMatch(match, to))
 				_, accepts = statement["accept"] // a verdict comes last
 			}
 			if matches && accepts {
@@ -156,7 +157,7 @@ func (r ruleset) judge(in chainName, one rule, to port) (f fate, ends bool) {
 				return undecided, always
 			case "jump", "goto":
 				f := r.fate(chainName{in.Family, in.Table, text(body, "target")}, to)
-				return f, f == accepted || always && (f == dropped || kind == "goto")
+				return f, f == accepted || (always && (f == dropped || kind == "goto"))
 			case "vmap":
 				return accepted, r.mapAccepts(in, body, to)
 			default: // a limit, a match of iptables, a queue, …

@@ -52,7 +52,8 @@ func services(ctx context.Context, h *Host) ([]Finding, error) {
 
 // needsVIP returns where a service is configured to listen on a VIP, unless this host may bind addresses that it lacks.
 func (h *Host) needsVIP(service string) (where string, ip netip.Addr) {
-	if where, ip = h.listensOnFloating("etc/" + service); where == "" || h.sysctl(family(ip)+"/ip_nonlocal_bind") == 1 {
+	where, ip = h.listensOnFloating("etc/" + service)
+	if where == "" || h.sysctl(family(ip)+"/ip_nonlocal_bind") == 1 {
 		return "", netip.Addr{}
 	}
 	return where, ip
@@ -108,7 +109,8 @@ func (h *Host) listensOnFloating(folder string) (where string, ip netip.Addr) {
 			return nil //nolint:nilerr // a link to nowhere
 		}
 		var line int
-		if line, ip = h.lineWith(name, listens.MatchString); line > 0 {
+		line, ip = h.lineWith(name, listens.MatchString)
+		if line > 0 {
 			where = fmt.Sprintf("/%s:%d", name, line)
 			return fs.SkipAll
 		}

@@ -16,7 +16,8 @@ func UnitWarnings(ctx context.Context, cfg *config.Config) (all []diag.Diagnosti
 	var listed []config.Service
 	hooks := false
 	for _, part := range cfg.All() {
-		listed, hooks = append(listed, part.Services...), hooks || part.Hooks.Notifies()
+		listed = append(listed, part.Services...)
+		hooks = hooks || part.Hooks.Notifies()
 	}
 	for _, part := range cfg.All() {
 		for i, item := range part.Services {

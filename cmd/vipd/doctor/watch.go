@@ -138,9 +138,11 @@ func (w *watch) answered(peer, seq int) {
 	if ago >= min(maxOutstanding, w.last+1) {
 		return // too late, or an answer to another process
 	}
-	number, now := w.last-ago, time.Since(w.began)
+	number := w.last - ago
+	now := time.Since(w.began)
 	sent := w.sent[number%maxOutstanding]
-	way, took := &w.ways[peer], control.Millis(now-sent)
+	way := &w.ways[peer]
+	took := control.Millis(now - sent)
 	way.RoundTrip = (way.RoundTrip*control.Millis(way.Answered) + took) / control.Millis(way.Answered+1)
 	way.Longest = max(way.Longest, took)
 	way.Answered++

@@ -102,7 +102,8 @@ func newForm(json *atomic.Bool, journald bool) formatter {
 }
 
 func (f formatter) line(e zapcore.Entry, fields []zapcore.Field) (line, error) {
-	json, encoder := f.json != nil && f.json.Load(), f.text
+	json := f.json != nil && f.json.Load()
+	encoder := f.text
 	if json {
 		encoder = f.object
 	}

@@ -29,7 +29,8 @@ func (r *repeats) take(l line, now time.Time) []line {
 	var out []line
 	if now.Sub(r.since) >= sameWithin {
 		out = r.rest()
-		r.since, r.times = now, make(map[string]int)
+		r.since = now
+		r.times = make(map[string]int)
 	}
 	times := r.times[l.text] + 1
 	if times > 1 || len(r.times) < sameTexts {

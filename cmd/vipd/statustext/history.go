@@ -38,7 +38,8 @@ func (p *printer) downtime(h control.History) {
 	if len(h.Downtime) == 0 {
 		return
 	}
-	rows, unlisted := [][]string{{"DOWN AT", "FOR", "KIND"}}, h.Availability.ServiceDown
+	rows := [][]string{{"DOWN AT", "FOR", "KIND"}}
+	unlisted := h.Availability.ServiceDown
 	for _, d := range h.Downtime {
 		rows = append(rows, []string{d.Time.In(p.now.Location()).Format(time.DateTime), d.Text(), d.Kind()})
 		unlisted -= d.Lasted

@@ -21,7 +21,8 @@ const (
 // only the first hint. It counts the problems for which there is no room.
 func Line(s control.Status) string {
 	p := &printer{s: s}
-	line, all := p.view().Holding(), s.AllDiagnostics()
+	line := p.view().Holding()
+	all := s.AllDiagnostics()
 	if s.Grouped() {
 		line = p.groupsLine()
 	}
@@ -34,7 +35,8 @@ func Line(s control.Status) string {
 	said := ""
 	for i, d := range all {
 		text := diag.WithoutHints(d.Text)
-		d.Text, said = terminal.Fit(withoutCause(text, said), problemLength), said+text+"\n"
+		d.Text = terminal.Fit(withoutCause(text, said), problemLength)
+		said = said + text + "\n"
 		if i > 0 || utf8.RuneCountInString(line+"; "+d.String()) > lineLength {
 			d.Hint = ""
 		}

@@ -75,9 +75,11 @@ func (p *printer) appointment(s control.Status) {
 	if a == nil {
 		return
 	}
-	what, cancel := "the VIP", "vipd transfer --cancel"
+	what := "the VIP"
+	cancel := "vipd transfer --cancel"
 	if s.Group != "" {
-		what, cancel = what+" of "+s.Group, cancel+" -g "+s.Group
+		what = what + " of " + s.Group
+		cancel = cancel + " -g " + s.Group
 	}
 	text := fmt.Sprintf("%s moves to %s on %s, as scheduled by %s; `%s` cancels that", what,
 		terminal.Fit(cmp.Or(a.Node, "the best eligible member"), terminal.NameWidth),
@@ -87,7 +89,8 @@ func (p *printer) appointment(s control.Status) {
 
 // verdict adds a text in the colour of the status, and the warnings below it.
 func (p *printer) verdict(text string) {
-	verdict, warnings := view.VerdictOf(p.s), p.s.AllDiagnostics()
+	verdict := view.VerdictOf(p.s)
+	warnings := p.s.AllDiagnostics()
 	colour := map[view.Mood]func(string) string{view.Good: p.style.Green, view.Warn: p.style.Yellow, view.Bad: p.style.Red}[verdict.Mood()]
 	if verdict == view.OK {
 		text += "; all is well"

@@ -40,7 +40,11 @@ func IsTerminal(stream any) bool {
 // content without flicker: they overwrite each line from the top and clear the
 // rest (ECMA-48 §8.3.21, 8.3.41, 8.3.39). Lines that do not fit are omitted.
 func (s Screen) Redraw(text string) string {
-	const home, clearLine, clearBelow = "\x1b[H", "\x1b[K", "\x1b[J"
+	const (
+		home       = "\x1b[H"
+		clearLine  = "\x1b[K"
+		clearBelow = "\x1b[J"
+	)
 	lines := strings.Split(text, "\n")
 	lines = lines[:min(len(lines), s.Rows-1)]
 	return home + strings.Join(lines, clearLine+"\n") + clearLine + "\n" + clearBelow

@@ -89,7 +89,7 @@ func (a admin) In(name string) page.Host {
 // returns the time until the leader counts as unreachable.
 func (a admin) Pulse() page.Pulse {
 	g := a.session()
-	if g == nil || !a.singleGroup && len(g.Groups()) > 1 {
+	if g == nil || (!a.singleGroup && len(g.Groups()) > 1) {
 		return page.Pulse{}
 	}
 	st := g.Node.Status()

@@ -18,7 +18,7 @@ type serviceCopy struct {
 
 // pending reports whether the host will say more without an operator's help.
 func (c serviceCopy) pending() bool {
-	return c.Finding == dirty.Stopping && !c.byHand || c.Finding == dirty.Unverified
+	return (c.Finding == dirty.Stopping && !c.byHand) || c.Finding == dirty.Unverified
 }
 
 type serviceCopies []serviceCopy
@@ -53,7 +53,8 @@ func (all serviceCopies) refusal(words string) error {
 	for _, c := range all {
 		switch {
 		case c.byHand:
-			places, advice = append(places, c.Name+", which is unmanaged"), diag.StopUnmanaged(c.Name)
+			places = append(places, c.Name+", which is unmanaged")
+			advice = diag.StopUnmanaged(c.Name)
 		case c.Finding == dirty.Unmanaged:
 			places = append(places, c.Name+", which is unmanaged and does not answer")
 			advice = "start vipd on " + c.Name + "; or make sure that nothing of the service runs there, and run `vipd confirm-stopped " + c.Name + "`"

@@ -25,7 +25,8 @@ func (g *Group) Evidence(ctx context.Context, p control.Period) (control.Evidenc
 	ctx, cancel := context.WithTimeout(ctx, peerQueryTimeout)
 	defer cancel()
 	hosts := s.Hosts()
-	names, accounts := memberNames(s.Members), make([]control.Account, len(hosts))
+	names := memberNames(s.Members)
+	accounts := make([]control.Account, len(hosts))
 	var wg sync.WaitGroup
 	for i, m := range hosts {
 		wg.Go(func() { accounts[i] = g.memberEvents(ctx, m, p, names) })

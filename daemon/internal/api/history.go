@@ -22,7 +22,8 @@ func (g *Group) History(ctx context.Context, window time.Duration) (control.Hist
 	r := g.Node.Holders.Review(since)
 	now := time.Now()
 	h := g.review(s, r, now)
-	h.Time, h.Changes = now, convert.History(r.Changes)
+	h.Time = now
+	h.Changes = convert.History(r.Changes)
 	g.redactor().Changes(h.Changes)
 	for _, d := range slices.Backward(r.Days) {
 		h.Days = append(h.Days, convert.Day(d))

@@ -33,13 +33,16 @@ func (g *Group) StopService(ctx context.Context) error {
 	}
 	g.Log.Warn("an operator has stopped the service on all hosts")
 	progress.Set(ctx, "the hosts to say where the service runs")
-	for since, halted := time.Now(), false; ; {
+	since := time.Now()
+	halted := false
+	for {
 		found, err := g.findCopies(ctx, since)
 		if err != nil || len(found) == 0 {
 			return convert.WithExitCode(err)
 		}
 		wasHalted := halted // this host's log may not have had the order at first
-		if halted = g.Node.Maintenance().Halted(); wasHalted && !halted {
+		halted = g.Node.Maintenance().Halted()
+		if wasHalted && !halted {
 			return hint.New("`vipd service start` has ended the stop meanwhile", "see `vipd status`")
 		}
 		progress.Set(ctx, found.awaited())
@@ -99,7 +102,7 @@ func (g *Group) UnmanageService(ctx context.Context) error {
 	}
 	for end := time.Now().Add(g.Settings().DrainTime + g.Service.StopTime()); ; {
 		s := g.Agent.State()
-		idle := !s.Lease.Held && !s.Orders.Unrelieved || s.Orders.Halted
+		idle := (!s.Lease.Held && !s.Orders.Unrelieved) || s.Orders.Halted
 		if s.Orders.Paused && idle && !s.Hook.Running && s.Hook.Role == s.Hook.Wanted && (!s.MayRun() || g.Service.Units.Unmanaged()) {
 			return g.unmanage(ctx)
 		}

@@ -62,14 +62,16 @@ func (h *Host) Join(ctx context.Context, peer, token string) (control.Joined, er
 		}
 	}
 	s := h.Cluster.Status()
-	if joined.Cluster, joined.Leader = s.Cluster, s.Leader.Name; len(s.Hosts()) == 2 {
+	joined.Cluster = s.Cluster
+	joined.Leader = s.Leader.Name
+	if len(s.Hosts()) == 2 {
 		joined.Pair = string(s.PairMode())
 	}
 	for _, m := range s.Members {
 		if !pair.IsVoter(m.ID) {
 			joined.Members = append(joined.Members, m.Name)
 		}
-		joined.Waiting = joined.Waiting || m.ID == s.ID && !m.Voter && len(s.Members) < 3 // the third member gets a vote in a moment
+		joined.Waiting = joined.Waiting || (m.ID == s.ID && !m.Voter && len(s.Members) < 3) // the third member gets a vote in a moment
 	}
 	return joined, nil
 }

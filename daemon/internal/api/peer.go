@@ -22,17 +22,21 @@ func peerAddress(ctx context.Context, peer string, own netip.Addr, resolve looku
 	if strings.Contains(peer, "/") {
 		return "", control.UsageError(example, "%q is neither an address nor the name of a host", peer)
 	}
-	host, port := peer, fmt.Sprint(election.DefaultPort)
+	host := peer
+	port := fmt.Sprint(election.DefaultPort)
 	if h, p, err := net.SplitHostPort(peer); err == nil {
-		host, port = h, p
+		host = h
+		port = p
 	}
 	host = strings.Trim(host, "[]")
 	if host == "" || strings.Contains(host, " ") {
 		return "", control.UsageError(example, "%q is neither an address nor the name of a host", peer)
 	}
-	family, version := "ip6", 6
+	family := "ip6"
+	version := 6
 	if own.Is4() {
-		family, version = "ip4", 4
+		family = "ip4"
+		version = 4
 	}
 	ip, err := netip.ParseAddr(host)
 	if err != nil {
@@ -40,7 +44,8 @@ func peerAddress(ctx context.Context, peer string, own netip.Addr, resolve looku
 			return "", control.UsageError("name the address of a member: "+example, "%q has no IPv%d address here: %v", host, version, err)
 		}
 	}
-	if ip = ip.Unmap(); ip.Is4() != own.Is4() {
+	ip = ip.Unmap()
+	if ip.Is4() != own.Is4() {
 		return "", control.UsageError(fmt.Sprintf("name its IPv%d address; all hosts of a cluster reach each other over one version of IP", version),
 			"%s can't be reached from node.address, %s, which is of the other version of IP", ip, own)
 	}

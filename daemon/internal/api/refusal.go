@@ -42,9 +42,11 @@ func whyNoSuccessor(s cluster.Status, err error) error {
 		m.Member = m.Beside(s.Leader)
 		what, remedy := m.Obstacle(s.Detect)
 		if m.ObstacleKind(s.Detect) == obstacle.None {
-			what, remedy = "has not confirmed that it is ready", "try again in a few seconds"
+			what = "has not confirmed that it is ready"
+			remedy = "try again in a few seconds"
 		}
-		reasons, advice = append(reasons, m.Name+" can't take over: "+what), cmp.Or(advice, remedy)
+		reasons = append(reasons, m.Name+" can't take over: "+what)
+		advice = cmp.Or(advice, remedy)
 	}
 	if len(reasons) == 0 {
 		return hint.Explain(err, "no member but "+s.Leader.Name+" has this group's VIPs", "add a standby")

@@ -43,13 +43,16 @@ func (g *Group) Status(ctx context.Context) (control.Status, error) {
 		wg.Go(func() { all[i] = part.describe(part.Node.StatusOfAll(ctx)) })
 	}
 	wg.Wait()
-	all[0].Groups, all[0].Active = all[1:], g.Active()
+	all[0].Groups = all[1:]
+	all[0].Active = g.Active()
 	return all[0], nil
 }
 
 // Scrape returns the group's metrics. It contacts no other host and does not block.
 func (g *Group) Scrape() control.Scrape {
-	s, state, measured := g.Node.Status(), g.Agent.State(), g.Node.Figures()
+	s := g.Node.Status()
+	state := g.Agent.State()
+	measured := g.Node.Figures()
 	scrape := control.Scrape{
 		Status: g.describe(s), Term: s.Term, Disk: g.Node.DiskFails(), Changes: control.Changes(g.Node.Holders.Changes()), Unheld: g.Node.Holders.Unheld(),
 		Figures: control.Figures{
@@ -67,9 +70,12 @@ func (g *Group) Scrape() control.Scrape {
 
 func (g *Group) describe(s cluster.Status) control.Status {
 	status := g.describeNow(s)
-	if status.History = convert.History(s.History); len(status.History) > 0 {
+	status.History = convert.History(s.History)
+	if len(status.History) > 0 {
 		h := g.review(s, g.Node.Holders.Review(status.Time.Add(-control.AvailabilityWindow)), status.Time)
-		status.Availability, status.Outages, status.Downtime = &h.Availability, h.Outages, h.Downtime
+		status.Availability = &h.Availability
+		status.Outages = h.Outages
+		status.Downtime = h.Downtime
 	}
 	g.redactor().Changes(status.History)
 	return status
@@ -82,7 +88,8 @@ func (g *Group) describeNow(s cluster.Status) control.Status {
 		Time: time.Now(), Instance: g.Settings().Name, Group: g.Settings().Group, Node: g.nodeStatus(s), Cluster: convert.Cluster(s), Holder: convert.Holder(s),
 		Lease: convert.Lease(s), Trust: control.Trust(g.Node.PKI.Trust()),
 	}
-	status.Cluster.Forming, status.Cluster.Claimant = g.Node.Formation(), g.Node.TakenForMember()
+	status.Cluster.Forming = g.Node.Formation()
+	status.Cluster.Claimant = g.Node.TakenForMember()
 	if halt := g.Node.Maintenance().Halt(); halt != nil {
 		status.Cluster.ServiceStopped = &control.Frozen{By: halt.By, Time: halt.Time}
 	}
@@ -104,7 +111,8 @@ func (g *Group) describeNow(s cluster.Status) control.Status {
 }
 
 func (g *Group) nodeStatus(s cluster.Status) control.Node {
-	state, own := g.Agent.State(), g.Settings().Node
+	state := g.Agent.State()
+	own := g.Settings().Node
 	n := control.Node{
 		Name: own.Name, ID: s.ID, Address: own.Address.String(), Version: g.Version,
 		State: string(state.Hook.Role), Reason: state.Why(time.Now()), Since: convert.CorrectForClockStep(state.Hook.Since),

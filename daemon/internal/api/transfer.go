@@ -25,7 +25,8 @@ const settleTimeout = 10 * time.Second
 
 // Transfer performs or schedules a switchover, and returns the outcome.
 func (g *Group) Transfer(ctx context.Context, t control.Transfer) (control.Moved, error) {
-	s, began := g.Node.Ask(ctx), time.Now()
+	s := g.Node.Ask(ctx)
+	began := time.Now()
 	switch {
 	case s.Leader.ID == "" || s.Removed:
 		return control.Moved{}, convert.WithExitCode(s.NoLeader())
@@ -119,7 +120,8 @@ type handOver struct {
 // awaitOutcome polls the status until the new holder has started its service and the cloud provider has confirmed, or
 // something has failed. After [settleTimeout], which the wait for the provider extends, it returns the outcome so far.
 func (h handOver) awaitOutcome(ctx context.Context, ask func(context.Context) cluster.Status) (control.Moved, error) {
-	late, handedOver := time.After(settleTimeout), time.Now()
+	late := time.After(settleTimeout)
+	handedOver := time.Now()
 	for n := 0; ; n++ {
 		s := ask(ctx)
 		if h.isOver(s) {

@@ -16,7 +16,8 @@ import (
 
 // Witness queries every member's view of the witness concurrently.
 func (g *Group) Witness(ctx context.Context) ([]control.WitnessView, error) {
-	s, w := g.Node.Status(), g.Node.Witness.Status()
+	s := g.Node.Status()
+	w := g.Node.Witness.Status()
 	if s.Cluster == "" || s.Removed {
 		return nil, convert.WithExitCode(s.NoLeader())
 	}

@@ -79,12 +79,14 @@ func sample(dataDir string) usage {
 	var fs unix.Statfs_t
 	if unix.Statfs(dataDir, &fs) == nil {
 		block := uint64(fs.Bsize) //nolint:gosec // never negative
-		u.bytes, u.inodes = pool{fs.Bavail * block, fs.Blocks * block}, pool{fs.Ffree, fs.Files}
+		u.bytes = pool{fs.Bavail * block, fs.Blocks * block}
+		u.inodes = pool{fs.Ffree, fs.Files}
 	}
 	var limit unix.Rlimit
 	if unix.Getrlimit(unix.RLIMIT_NOFILE, &limit) == nil {
 		open, err := os.ReadDir("/proc/self/fd")
-		if u.descriptors = poolOf(uint64(len(open)), limit.Cur); errors.Is(err, unix.EMFILE) {
+		u.descriptors = poolOf(uint64(len(open)), limit.Cur)
+		if errors.Is(err, unix.EMFILE) {
 			u.descriptors.free = 0
 		}
 	}

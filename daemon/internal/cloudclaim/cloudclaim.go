@@ -71,7 +71,8 @@ func (g *Group) cloudView() cloud.View {
 	s := g.Node.Status()
 	v := cloud.View{Term: s.Term, Member: s.Member && !s.Removed, Reachable: s.Reachable}
 	if t := g.Tenure(); t.Stage >= placement.Leased {
-		v.Term, v.Serving = t.Term, t.Stage >= placement.Bound
+		v.Term = t.Term
+		v.Serving = t.Stage >= placement.Bound
 	}
 	return v
 }
@@ -144,7 +145,9 @@ func (g *Group) checks(c *config.Config) []health.Check {
 // obstacles reports a standby's last verification. It makes no calls itself, since it is asked more often than rate
 // limits allow.
 func (g *Group) obstacles() []readiness.Problem {
-	switch c, access := g.Settings(), g.Reconciler.Access(); {
+	c := g.Settings()
+	access := g.Reconciler.Access()
+	switch {
 	case c.Cloud == nil, g.Node.Lease().Held, access.Known && access.Err == nil:
 		return nil
 	case access.Known:

@@ -29,10 +29,12 @@ func Except(list, some []string) []string {
 // Extended returns now with what next adds, except the VIPs in moving. It takes nothing away, and leaves out a
 // VIP that only changes its form. It leaves out all new routes if they may depend on a VIP that it leaves out.
 func Extended(now, next vip.Config, moving []string) vip.Config {
-	both, later := next, slices.Concat(IPs(now.Addresses), moving)
+	both := next
+	later := slices.Concat(IPs(now.Addresses), moving)
 	missing := next.Without(now).Addresses
 	added := slices.DeleteFunc(slices.Clone(missing), func(a vip.Address) bool { return slices.Contains(later, a.Prefix.Addr().String()) })
-	both.Addresses, both.Routing = slices.Concat(now.Addresses, added), now.Routing
+	both.Addresses = slices.Concat(now.Addresses, added)
+	both.Routing = now.Routing
 	if len(added) == len(missing) {
 		both.Routing = now.Routing.With(next.Routing)
 	}

@@ -21,7 +21,7 @@ const prepareGrace = 5 * time.Second
 // relay, or as soon as it announces the addresses. A load balancer alone leaves them at the old holder.
 func connectionsFollow(cfg *config.Config) bool {
 	balanced := cfg.Probe.Listen.IsValid() || slices.ContainsFunc(cfg.VIP.Addresses, func(a vip.Address) bool { return a.Interface == "lo" })
-	return cfg.VIP.Relay != nil || cfg.VIP.Announce && !balanced
+	return cfg.VIP.Relay != nil || (cfg.VIP.Announce && !balanced)
 }
 
 // Policy returns the part of the configuration that the agent needs.
@@ -33,7 +33,7 @@ func Policy(cfg *config.Config) agent.Policy {
 		AwaitProbes: cfg.LongestProbeWait() > 0, StopLast: cfg.StopLast, Bequeath: connectionsFollow(cfg),
 		Fence: cfg.Fences(), FenceProceeds: cfg.FenceProceeds, WaitForHook: cfg.Probe.WaitForHook,
 		HolderChecks: len(cfg.Services) > 0 || cfg.Cloud != nil || slices.ContainsFunc(cfg.Checks, func(c health.Check) bool { return c.Holder }),
-		Service:      cfg.RunsService() || cfg.HasVIP() && cfg.Fences(), Exclusive: isExclusive(cfg), Items: ItemNames(cfg), VIPLater: cfg.VIPAfter != "",
+		Service:      cfg.RunsService() || (cfg.HasVIP() && cfg.Fences()), Exclusive: isExclusive(cfg), Items: ItemNames(cfg), VIPLater: cfg.VIPAfter != "",
 		Unhooked: strings.Join(services.Unhooked(cfg.Hooks), " "),
 		Bare:     !cfg.HasVIP() && len(cfg.Groups) > 0,
 	}

@@ -35,7 +35,8 @@ func Layout(c *config.Config) string {
 func WithRestartKeys(file, now *config.Config) *config.Config {
 	file = file.WithDetect(now.Detect) // a copy; checkPlan has compared the two
 	for _, part := range file.All() {
-		part.Node.Name, part.ScheduledEvents = now.Node.Name, now.ScheduledEvents
+		part.Node.Name = now.Node.Name
+		part.ScheduledEvents = now.ScheduledEvents
 		if before := now.In(part.Group); !before.Node.Witness {
 			part.VIP.Relay = before.VIP.Relay
 		}

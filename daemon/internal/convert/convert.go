@@ -34,7 +34,8 @@ func Cluster(s cluster.Status) control.Cluster {
 	if s.Reachable >= 0 {
 		c.Quorum.Reachable = &s.Reachable
 	}
-	if c.Removed = s.Removed; s.Removed {
+	c.Removed = s.Removed
+	if s.Removed {
 		return c // a removed member has no current data on the others
 	}
 	if s.Frozen != nil {
@@ -228,7 +229,11 @@ func ShowWitness(c *control.Cluster, of cluster.WitnessStatus, now time.Time) {
 	c.Witness = w
 	for i := range c.Members {
 		if m := &c.Members[i]; w != nil && m.ID == of.ID {
-			m.Store, m.Address, m.Version, m.Contact, m.Why = w.URL, w.URL, "", w.Contact, "a witness, which votes and never holds"
+			m.Store = w.URL
+			m.Address = w.URL
+			m.Version = ""
+			m.Contact = w.Contact
+			m.Why = "a witness, which votes and never holds"
 		}
 	}
 }
@@ -241,7 +246,8 @@ func ShowPair(c *control.Cluster, s cluster.Status, met bool) {
 		return
 	}
 	c.Members = slices.DeleteFunc(c.Members, func(m control.Member) bool { return pair.IsVoter(m.ID) })
-	voters, reachable := 0, 0
+	voters := 0
+	reachable := 0
 	for _, m := range s.Hosts() {
 		if m.Voter {
 			voters++
@@ -254,7 +260,8 @@ func ShowPair(c *control.Cluster, s cluster.Status, met bool) {
 	if !c.Paired() {
 		return
 	}
-	if c.Quorum.Needed = 1; c.Quorum.Reachable != nil {
+	c.Quorum.Needed = 1
+	if c.Quorum.Reachable != nil {
 		c.Quorum.Reachable = new(max(1, reachable)) // the leader has answered
 	}
 }

@@ -67,7 +67,10 @@ func (r *Runner) watch(ctx context.Context, target string) cluster.DrillView {
 		two <- haveTwoAnswered(vip.WatchClaimants(ctx, ip))
 	}()
 	seen := health.Watch(ctx, probe)
-	v.Asked, v.Lost, v.Outage, v.Two = seen.Asked, seen.Lost, seen.Outage, <-two
+	v.Asked = seen.Asked
+	v.Lost = seen.Lost
+	v.Outage = seen.Outage
+	v.Two = <-two
 	if seen.Lost == seen.Asked {
 		v.Failure = cluster.Brief("it got no answer at any time: " + hint.Text(seen.Last))
 	}

@@ -188,7 +188,8 @@ func (m *Evacuator) status(ctx context.Context, read []azure.Event) cluster.Stat
 	if len(read) == 0 && !slices.ContainsFunc(s.Members, func(o cluster.MemberStatus) bool { return len(o.Cloud.Events) > 0 }) {
 		return s
 	}
-	if s = m.cfg.Node.Ask(ctx); s.Reachable < 0 {
+	s = m.cfg.Node.Ask(ctx)
+	if s.Reachable < 0 {
 		return cluster.Status{}
 	}
 	return s
@@ -208,7 +209,8 @@ func (m *Evacuator) view(last response, s cluster.Status) azure.View {
 	for _, member := range s.Members {
 		h := AzureHost(member, s)
 		if h.Self {
-			h.VM, h.Turn = last.vm, m.cfg.Node.HasTurn()
+			h.VM = last.vm
+			h.Turn = m.cfg.Node.HasTurn()
 		}
 		h.Leads = h.Leads || slices.Contains(holders, member.ID)
 		v.Hosts = append(v.Hosts, h)
@@ -221,12 +223,16 @@ func (m *Evacuator) viewOf(part *Group, v azure.View) azure.View {
 	s := part.Node.Status()
 	s.Members = s.Ranked()
 	hosts := v.Hosts
-	v.Hosts, v.Frozen, v.HandedOver = nil, s.Frozen != nil, part.occasions
+	v.Hosts = nil
+	v.Frozen = s.Frozen != nil
+	v.HandedOver = part.occasions
 	for _, member := range s.Members {
 		i := slices.IndexFunc(hosts, func(h azure.Host) bool { return h.Name == member.Name })
 		if i >= 0 {
-			h, own := hosts[i], AzureHost(member, s)
-			h.Leads, h.Fit = own.Leads, own.Fit
+			h := hosts[i]
+			own := AzureHost(member, s)
+			h.Leads = own.Leads
+			h.Fit = own.Fit
 			v.Hosts = append(v.Hosts, h)
 		}
 	}
@@ -290,7 +296,8 @@ func (m *Evacuator) handOverAll(ctx context.Context, v azure.View) {
 // postpones reports whether a hand-over has to wait because of an earlier one. That limits the moves which a faulty
 // metadata service can cause, but must not make the group miss an event.
 func (g *Group) postpones(h azure.HandOver) bool {
-	now, resumes := time.Now(), g.moved.Add(moveDelay)
+	now := time.Now()
+	resumes := g.moved.Add(moveDelay)
 	switch {
 	case h.Occasion == g.failed && now.Before(g.retry):
 		return true
@@ -315,11 +322,13 @@ func (g *Group) handOver(ctx context.Context, h azure.HandOver) {
 		Target: h.To, Reason: h.Reason, Cause: cluster.ByCloud, Hasty: h.Started || time.Until(h.NotBefore) < g.needs(),
 	})
 	if err != nil {
-		g.failed, g.retry = h.Occasion, time.Now().Add(min(retryDelay, max(time.Until(h.NotBefore), retryDelay)/10))
+		g.failed = h.Occasion
+		g.retry = time.Now().Add(min(retryDelay, max(time.Until(h.NotBefore), retryDelay)/10))
 		g.Log.Warn("this host can't hand over before a scheduled event", zap.String("to", h.To), zap.String("error", hint.Text(err)))
 		return
 	}
-	g.moved, g.late = time.Now(), h.Started
+	g.moved = time.Now()
+	g.late = h.Started
 	g.occasions = append(g.occasions[max(0, len(g.occasions)-100):], h.Occasion)
 }
 

@@ -31,7 +31,8 @@ const (
 // which may hang.
 func StartFile(ctx context.Context, recorder *events.Recorder, file string, log *zap.Logger) (stop func()) {
 	following, end := context.WithCancel(context.WithoutCancel(ctx))
-	kept, ended := recorder.Last(), make(chan struct{})
+	kept := recorder.Last()
+	ended := make(chan struct{})
 	write := func() {
 		all := recorder.All()
 		kept = all[len(all)-1].Number // covers any further incident during the delay

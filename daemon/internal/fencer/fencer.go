@@ -92,7 +92,7 @@ func (f *Fencer) NoteNetwork(n Network) {
 // PeerCase returns what this host knows about fencing its silent peer in the mode fence. It does not block.
 func (f *Fencer) PeerCase(s pair.Status) Case {
 	c := Case{Targeted: f.isTargeted(), Unmet: !s.Active}
-	isUnopposed := s.Parted || s.PeerIsWhole && f.Records.IsClean()
+	isUnopposed := s.Parted || (s.PeerIsWhole && f.Records.IsClean())
 	if !isUnopposed {
 		c.Contest = contestOf(s, f.Detect(), f.File())
 	}

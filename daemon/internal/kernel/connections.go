@@ -24,7 +24,8 @@ func (k *Linux) ResetConnections() error {
 	if g := k.gate.Load(); g != nil {
 		g.StopAdmitting()
 	}
-	result, abandoned := make(chan error), make(chan struct{})
+	result := make(chan error)
+	abandoned := make(chan struct{})
 	defer close(abandoned)
 	k.resetting.Go(func() {
 		err := k.reset(k.Binder, func() bool { return k.binds.Load() != binds })

@@ -34,10 +34,14 @@ func Feature(k Observed, now func() lease.Instant) feature.Feature {
 		},
 		Describe: func(_ cluster.Status, status *control.Status) {
 			routing := k.Routes()
-			status.Gate, status.VIP.Routes, status.VIP.Rules = gateStatus(k, now()), convert.RouteStates(routing.Routes), convert.RouteStates(routing.Rules)
+			status.Gate = gateStatus(k, now())
+			status.VIP.Routes = convert.RouteStates(routing.Routes)
+			status.VIP.Rules = convert.RouteStates(routing.Rules)
 		},
 		Measure: func(_ cluster.Status, s *control.Scrape) {
-			s.Figures.Dropped, s.Figures.Announced, s.Figures.Relay = k.Dropped(), k.Announced(), control.RelayUsage(k.RelayUsage())
+			s.Figures.Dropped = k.Dropped()
+			s.Figures.Announced = k.Announced()
+			s.Figures.Relay = control.RelayUsage(k.RelayUsage())
 		},
 	}
 }

@@ -23,16 +23,21 @@ func (k *Linux) RelayUsage() vip.RelayUsage {
 // sweepFlows keeps connections that have ended unseen from filling the relay's table, until ctx is done. A sweep
 // lists all connections, so it runs only while the table is at least half full.
 func (k *Linux) sweepFlows(ctx context.Context) {
-	const look, rest = 5 * time.Second, time.Minute
+	const (
+		look = 5 * time.Second
+		rest = time.Minute
+	)
 	var last time.Time
 	for left := 0; k.Config().Relay != nil && wait.Sleep(ctx, coalesce.Wait(look)); {
-		g, u := k.gate.Load(), k.RelayUsage()
-		if g == nil || g.Relay() == nil || u.Connections < u.Limit/2 || u.Connections < left+u.Limit/8 && time.Since(last) < rest {
+		g := k.gate.Load()
+		u := k.RelayUsage()
+		if g == nil || g.Relay() == nil || u.Connections < u.Limit/2 || (u.Connections < left+u.Limit/8 && time.Since(last) < rest) {
 			continue
 		}
 		if err := g.Relay().Sweep(k.Binder); err != nil {
 			k.log.Warn("cannot remove ended connections from the relay's table", zap.String("error", hint.Text(err)))
 		}
-		last, left = time.Now(), k.RelayUsage().Connections
+		last = time.Now()
+		left = k.RelayUsage().Connections
 	}
 }

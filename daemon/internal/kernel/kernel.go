@@ -56,14 +56,17 @@ var errNeverArmed = errors.New("the gate was never armed")
 // New returns the kernel of a group, without a gate. process may be nil.
 func New(cfg vip.Config, process *restart.Process, clouds cloud.Opener, log *zap.Logger) *Linux {
 	k := &Linux{Binder: vip.NewBinder(cfg), routes: route.NewManager(cfg.Instance, cfg.Routing, log), log: log, changes: vip.NewChanges()}
-	k.process, k.clouds, k.prepared = process, clouds, new(sync.Once)
+	k.process = process
+	k.clouds = clouds
+	k.prepared = new(sync.Once)
 	k.broken.Store(&errNeverArmed)
 	return k
 }
 
 // Share makes a named group use the watcher and the listings of the default group.
 func (k *Linux) Share(main *Linux) {
-	k.watched, k.prepared = main.changes, main.prepared
+	k.watched = main.changes
+	k.prepared = main.prepared
 	k.ListWith(main.Binder)
 }
 

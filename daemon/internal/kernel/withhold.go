@@ -34,7 +34,8 @@ func (k *Linux) armWithheld(addresses []vip.Address) (err error) {
 	if k.withheldGate != nil {
 		k.withheldGate.Detach()
 	}
-	k.withheldGate, k.withheld = gate, addresses
+	k.withheldGate = gate
+	k.withheld = addresses
 	return nil
 }
 

@@ -71,7 +71,8 @@ func handoverDelay(holder election.Rhythm, since time.Duration, successes int, l
 	if since >= interval*3/2 {
 		return 0
 	}
-	no, yes := holder.Next, max(0, interval-since)+time.Duration(successes-1)*interval // when the deciding probe reaches the holder and the successor
+	no := holder.Next                                                   // when the deciding probe reaches the holder
+	yes := max(0, interval-since) + time.Duration(successes-1)*interval // when it reaches the successor
 	for no < yes-interval/2 {
 		no += interval
 	}
@@ -127,7 +128,8 @@ func (m *Timer) AwaitProbes(ctx context.Context, successor cluster.Member) {
 
 // Schedule answers a holder that is about to hand over to this host, see [election.Handlers].
 func (m *Timer) Schedule(holder election.Rhythm) time.Duration {
-	probers, cfg := m.Probers.Last(), m.Settings()
+	probers := m.Probers.Last()
+	cfg := m.Settings()
 	i := slices.IndexFunc(probers, func(p control.Prober) bool { return p.Address == holder.Address })
 	if i < 0 {
 		return 0
@@ -144,7 +146,8 @@ func (m *Timer) Schedule(holder election.Rhythm) time.Duration {
 // DelayAnswer delays a probe response around the switchover time, until this
 // host starts or stops serving.
 func (m *Timer) DelayAnswer(ctx context.Context) {
-	t, answered := m.last(), m.Answering()
+	t := m.last()
+	answered := m.Answering()
 	for t.delays(time.Now()) && m.Answering() == answered && wait.Sleep(ctx, pollInterval) {
 	}
 }
@@ -156,7 +159,8 @@ func (m *Timer) Invited() bool {
 	if !t.invites(time.Now()) {
 		return false
 	}
-	now, state := m.Node.Status(), m.State()
+	now := m.Node.Status()
+	state := m.State()
 	elected := now.Term == t.term+1 && (now.Leading || now.Leader.ID == "")
 	return (now.Term == t.term || elected) && state.Move.Stage == agent.Staying && state.Told.Fitness == lease.Ready
 }

@@ -109,7 +109,7 @@ func (r *Responder) AwaitDrain(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	r.drain.Await(ctx, func() bool {
-		if stops := r.Stops(); stops > 2 || stops == 2 && !shuttingDown() {
+		if stops := r.Stops(); stops > 2 || (stops == 2 && !shuttingDown()) {
 			cancel()
 		}
 		return r.roleNow() == control.RoleDraining

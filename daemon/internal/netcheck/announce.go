@@ -65,7 +65,8 @@ func (a *Announcer) Run(ctx context.Context) error {
 		case !cfg.Announce || len(cfg.Addresses) == 0:
 		case holds(s):
 			if s.Term != term { // a reload must not postpone the next announcement
-				plan, term = schedule{last: time.Now(), addresses: cfg.Addresses}, s.Term
+				plan = schedule{last: time.Now(), addresses: cfg.Addresses}
+				term = s.Term
 			}
 			a.serve(ctx, cfg, s, &plan)
 			continue
@@ -189,17 +190,22 @@ func (p *schedule) burst(s cluster.Status) {
 // send sends what cannot wait for the next call, which comes after the time next.
 func (p *schedule) send(to Sender, cfg vip.Config, next time.Duration) error {
 	const jitter = 100 * time.Millisecond // of the calls, which must not advance a refresh by a whole polling interval
-	now, planned, changed := time.Now(), len(p.pending), !slices.Equal(p.addresses, cfg.Addresses)
-	p.addresses, p.pending = cfg.Addresses, slices.DeleteFunc(p.pending, func(at time.Time) bool { return !at.After(now) })
+	now := time.Now()
+	planned := len(p.pending)
+	changed := !slices.Equal(p.addresses, cfg.Addresses)
+	p.addresses = cfg.Addresses
+	p.pending = slices.DeleteFunc(p.pending, func(at time.Time) bool { return !at.After(now) })
 	switch {
 	case len(p.pending) < planned:
-		p.last, p.refreshed = now, nil
+		p.last = now
+		p.refreshed = nil
 		return to.Announce(cfg.Addresses)
 	case cfg.AnnounceInterval == 0:
 		p.refreshed = nil
 		return nil
 	case changed: // the turns have changed, and no VIP may miss its own
-		p.last, p.refreshed = now, nil
+		p.last = now
+		p.refreshed = nil
 		return to.Refresh(cfg.Addresses)
 	}
 	for n := len(cfg.Addresses); len(p.refreshed) < n; { // the first turns come early, which spreads them over the interval
@@ -208,7 +214,8 @@ func (p *schedule) send(to Sender, cfg vip.Config, next time.Duration) error {
 	var due []vip.Address
 	for i, a := range cfg.Addresses {
 		if now.Sub(p.refreshed[i])+max(0, next-jitter) >= cfg.AnnounceInterval {
-			due, p.refreshed[i] = append(due, a), now
+			due = append(due, a)
+			p.refreshed[i] = now
 		}
 	}
 	if len(due) == 0 {

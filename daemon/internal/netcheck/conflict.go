@@ -62,7 +62,8 @@ func (c *Conflicts) Run(ctx context.Context) error {
 			return nil
 		}
 		if !c.Holds() { // a host may still hold the addresses for another group
-			asked, before = 0, nil
+			asked = 0
+			before = nil
 			c.note("")
 			continue
 		}

@@ -17,7 +17,8 @@ type Duplicates struct {
 // Find probes the network for other machines that answer for the VIPs, for
 // all lists concurrently unless they have a rate to keep.
 func (d Duplicates) Find(lists []vip.Config) ([]vip.Owner, error) {
-	found, problems := make([][]vip.Owner, len(lists)), make([]error, len(lists))
+	found := make([][]vip.Owner, len(lists))
+	problems := make([]error, len(lists))
 	var wg sync.WaitGroup
 	for i, list := range lists {
 		switch {

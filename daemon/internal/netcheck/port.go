@@ -44,7 +44,8 @@ func (p *ServicePort) Run(ctx context.Context, cfg PortConfig) {
 			p.last.Store(nil)
 			continue
 		}
-		s, passes := cfg.Status(), make(map[string]readiness.Evidence)
+		s := cfg.Status()
+		passes := make(map[string]readiness.Evidence)
 		for _, m := range s.Hosts() {
 			if at, err := netip.ParseAddrPort(m.Address); err == nil && m.ID != s.ID && !m.Witness {
 				passes[m.ID] = cfg.passes(ctx, m.ID, netip.AddrPortFrom(at.Addr(), port))

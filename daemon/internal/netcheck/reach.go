@@ -73,7 +73,8 @@ const (
 
 // Run checks until ctx ends.
 func (r *Reach) Run(ctx context.Context) error {
-	r.shared, r.absent = make(map[vip.Address]bool), make(map[vip.Address]absence)
+	r.shared = make(map[vip.Address]bool)
+	r.absent = make(map[vip.Address]absence)
 	for {
 		if !wait.Sleep(ctx, r.round(ctx)) {
 			return nil
@@ -92,7 +93,8 @@ func (r *Reach) round(ctx context.Context) time.Duration {
 			r.Log.Debug("cannot check the VIPs end to end", zap.Error(err))
 		}
 	}
-	s, failure := r.Status(), ""
+	s := r.Status()
+	failure := ""
 	// Skip the first round of a term: the holder may still be binding the VIPs.
 	pending := false
 	if s.Term == r.term && s.Leader.ID != s.ID && len(s.Leader.Reach.MACs) > 0 {
@@ -228,11 +230,15 @@ func (r *Reach) report(stations []vip.Station, failure string) {
 		next.MACs = append(next.MACs, s.MACs...)
 	}
 	slices.Sort(next.MACs)
-	if next.MACs = slices.Compact(next.MACs); len(next.MACs) > maxMACs {
+	next.MACs = slices.Compact(next.MACs)
+	if len(next.MACs) > maxMACs {
 		next.MACs = nil // a partial list would make the others report failures
 	}
 	if failure != "" {
-		next.Failure, next.Probe, next.Term, next.Seen = failure, r.probeFails, r.term, r.reported.Seen
+		next.Failure = failure
+		next.Probe = r.probeFails
+		next.Term = r.term
+		next.Seen = r.reported.Seen
 		if time.Since(time.Unix(next.Seen, 0)).Abs() >= refreshTime {
 			next.Seen = time.Now().Unix()
 		}

@@ -29,7 +29,8 @@ func (r *Reach) noteAbsence(a vip.Address, proxied bool) {
 
 // confirmAbsences reports whether the absence of one of the VIPs needs more rounds.
 func (r *Reach) confirmAbsences(ctx context.Context, term uint64, vips []vip.Address) (pending bool) {
-	asked, serving := false, false
+	asked := false
+	serving := false
 	for _, a := range vips {
 		seen := r.absent[a]
 		if seen.rounds == 0 || seen.confirmed || r.shared[a] {
@@ -40,9 +41,11 @@ func (r *Reach) confirmAbsences(ctx context.Context, term uint64, vips []vip.Add
 			continue
 		}
 		if !asked {
-			asked, serving = true, serves(r.Ask(ctx), term)
+			asked = true
+			serving = serves(r.Ask(ctx), term)
 		}
-		if seen.confirmed = serving; serving {
+		seen.confirmed = serving
+		if serving {
 			r.absent[a] = seen
 		} else {
 			delete(r.absent, a)
@@ -54,7 +57,8 @@ func (r *Reach) confirmAbsences(ctx context.Context, term uint64, vips []vip.Add
 // reportSegments describes this host's attachment to the networks of the VIPs.
 func (r *Reach) reportSegments(vips []vip.Address, stations []vip.Station) {
 	if time.Since(r.subnetsRead) >= refreshTime {
-		r.subnets, r.subnetsRead = make(map[vip.Address]bool), time.Now()
+		r.subnets = make(map[vip.Address]bool)
+		r.subnetsRead = time.Now()
 	}
 	var segments []readiness.Segment
 	for _, a := range representatives(vips, stations) {
@@ -67,7 +71,8 @@ func (r *Reach) reportSegments(vips []vip.Address, stations []vip.Station) {
 		if seen := r.absent[a]; r.shared[a] {
 			s.Shared = readiness.Yes
 		} else if seen.confirmed {
-			s.Shared, s.Proxied = readiness.No, seen.proxied
+			s.Shared = readiness.No
+			s.Proxied = seen.proxied
 		}
 		segments = append(segments, s)
 	}

@@ -82,7 +82,8 @@ func (l *link) remove(matches func(packet) bool) {
 		}
 		return matches(p)
 	}
-	l.first, l.rest = slices.DeleteFunc(l.first, drop), slices.DeleteFunc(l.rest, drop)
+	l.first = slices.DeleteFunc(l.first, drop)
+	l.rest = slices.DeleteFunc(l.rest, drop)
 }
 
 // take returns the packets that may leave now.
@@ -93,9 +94,12 @@ func (l *link) take(now time.Time) (due []packet) {
 	}
 	gap := window / time.Duration(l.rate)
 	for len(l.first)+len(l.rest) > 0 {
-		queue, room, ahead := &l.rest, l.rate, l.burst()
+		queue := &l.rest
+		room := l.rate
+		ahead := l.burst()
 		if len(l.first) > 0 {
-			queue, ahead = &l.first, ahead+1
+			queue = &l.first
+			ahead++
 		} else if l.strict && l.rate > 1 {
 			room-- // so that the first announcement of a single VIP need not wait
 		}
@@ -103,9 +107,11 @@ func (l *link) take(now time.Time) (due []packet) {
 			break
 		}
 		p := (*queue)[0]
-		*queue, due = (*queue)[1:], append(due, p)
+		*queue = (*queue)[1:]
+		due = append(due, p)
 		delete(l.queued, p)
-		l.sent, l.paid = append(l.sent, now), l.paid.Add(gap)
+		l.sent = append(l.sent, now)
+		l.paid = l.paid.Add(gap)
 	}
 	return due
 }

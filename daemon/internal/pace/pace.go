@@ -84,7 +84,8 @@ func (s *Sender) Probe(ctx context.Context, ask func([]vip.Address) ([]vip.Owner
 		waiting := s.awaitsProbes()
 		if some := s.collect(probe); len(some) > 0 {
 			owners, failed := ask(some)
-			found, err = append(found, owners...), cmp.Or(err, failed)
+			found = append(found, owners...)
+			err = cmp.Or(err, failed)
 		}
 		if !waiting {
 			return found, err
@@ -162,11 +163,14 @@ func (s *Sender) drop() {
 
 // enqueue queues packets of the given kinds for each address.
 func (s *Sender) enqueue(some []vip.Address, which ...kind) {
-	cfg, term, h := s.cfg.VIPs(), s.cfg.Term(), s.host
+	cfg := s.cfg.VIPs()
+	term := s.cfg.Term()
+	h := s.host
 	if !cfg.Announce || len(some) == 0 {
 		return
 	}
-	limits, configured := s.limits(cfg), setOf(cfg.Addresses)
+	limits := s.limits(cfg)
+	configured := setOf(cfg.Addresses)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	maps.DeleteFunc(s.announced, func(a vip.Address, _ bool) bool { return term != s.term || !configured[a] })
@@ -202,7 +206,8 @@ func (s *Sender) limits(own vip.Config) map[string]limit {
 	s.host.mu.Lock()
 	all := s.host.senders
 	s.host.mu.Unlock()
-	rates, needs := make(map[string]int), make(map[string]float64)
+	rates := make(map[string]int)
+	needs := make(map[string]float64)
 	count := func(cfg vip.Config, holds bool) {
 		round := min(cmp.Or(cfg.AnnounceInterval, longestRound), longestRound)
 		for _, a := range cfg.Addresses {

@@ -27,7 +27,8 @@ func New(gate lease.Gate, probe, changed func()) *Permit {
 func (p *Permit) SetDeadline(boottime int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.deadline = boottime; boottime == 0 {
+	p.deadline = boottime
+	if boottime == 0 {
 		p.gate.SetDeadline(0)
 	}
 	p.open()
@@ -41,7 +42,8 @@ func (p *Permit) SetGranted(granted bool) {
 	if granted == p.granted {
 		return
 	}
-	if p.granted = granted; !granted {
+	p.granted = granted
+	if !granted {
 		p.gate.SetDeadline(0)
 	}
 	p.open()
@@ -53,7 +55,8 @@ func (p *Permit) SetGranted(granted bool) {
 func (p *Permit) SetVacant(vacant bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.vacant = vacant; vacant {
+	p.vacant = vacant
+	if vacant {
 		p.open()
 	}
 	p.changed()

@@ -112,7 +112,8 @@ func (g *Group) awaitGrant() (completed bool) {
 		_ = g.Cluster.AwaitGrant(ctx, g.Name, conf.Addresses(g.Active())) // Bind reports the outcome
 	}()
 	for {
-		changed, l := g.Node.NextChange(), g.Node.Lease()
+		changed := g.Node.NextChange()
+		l := g.Node.Lease()
 		var expiry <-chan time.Time // which is not signalled as a change
 		if l.Held {
 			expiry = time.After(l.Left + time.Millisecond)

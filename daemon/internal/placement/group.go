@@ -85,14 +85,18 @@ func New(cfg Config) *Group {
 	g.Permit = permit.New(cfg.Kernel, g.vacancy.wanted.Send, g.tenures.Send)
 	g.vacancy.permit = g.Permit
 	g.grants = &grants{allow: g.Permit.SetGranted, granted: g.granted, parts: []*config.Config{c}}
-	g.grants.imminent.pending, g.grants.imminent.await = g.expectsGrant, g.awaitGrant
+	g.grants.imminent.pending = g.expectsGrant
+	g.grants.imminent.await = g.awaitGrant
 	g.placed.Store(&Placement{Want: c, Active: c})
 	return g
 }
 
 // Attach claims the VIPs in the log of the cluster.
 func (g *Group) Attach(node, cluster *election.Node) {
-	g.Node, g.Cluster, g.claimed.node, g.claimed.group = node, cluster, cluster, g.Name
+	g.Node = node
+	g.Cluster = cluster
+	g.claimed.node = cluster
+	g.claimed.group = g.Name
 	g.Claim(conf.Addresses(g.Active()))
 }
 
@@ -170,9 +174,13 @@ func (g *Group) diagnose(cluster.Status) []diag.Diagnostic {
 }
 
 func (g *Group) describe(_ cluster.Status, status *control.Status) {
-	here, c, v := g.Agent.State().Addresses, g.Settings(), &status.VIP
-	v.Addresses, v.NoAddress = conf.Prefixes(c.VIP), c.NoAddress
-	v.Bound, v.Answering = here.Complete || here.UnbindErr != "", g.Tenure().Stage == Answering
+	here := g.Agent.State().Addresses
+	c := g.Settings()
+	v := &status.VIP
+	v.Addresses = conf.Prefixes(c.VIP)
+	v.NoAddress = c.NoAddress
+	v.Bound = here.Complete || here.UnbindErr != ""
+	v.Answering = g.Tenure().Stage == Answering
 	if len(c.VIP.Addresses) > 0 {
 		v.Interface = c.VIP.Addresses[0].Interface
 	}

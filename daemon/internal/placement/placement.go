@@ -36,12 +36,15 @@ func (p *Placement) Idle() bool { return p.Postponed || !p.Active.HasVIP() }
 func (g *Group) place(want *config.Config) *Placement { return g.withoutTaken(g.placeGranted(want)) }
 
 func (g *Group) placeGranted(want *config.Config) *Placement {
-	before, p := g.placed.Load(), &Placement{Want: want, Active: want}
+	before := g.placed.Load()
+	p := &Placement{Want: want, Active: want}
 	established := g.isEstablished()
 	if before.Postponed && want.RunsService() && g.blocked.Load() != nil { // a reload has only taken the disputed VIPs out
 		active := *want
-		active.Hooks, active.Services = before.Active.Hooks, before.Active.Services
-		p.Active, p.Postponed = &active, true
+		active.Hooks = before.Active.Hooks
+		active.Services = before.Active.Services
+		p.Active = &active
+		p.Postponed = true
 		return p
 	}
 	if g.claimed.granted(conf.Addresses(want)) == nil {
@@ -57,14 +60,18 @@ func (g *Group) placeGranted(want *config.Config) *Placement {
 		}
 	}
 	needed := len(disputed) > 0 || g.Node.Lease().Held // otherwise the grant is imminent
-	safe := established || len(disputed) == len(missing) && g.sourcesRemain(disputed)
+	safe := established || (len(disputed) == len(missing) && g.sourcesRemain(disputed))
 	switch active := *want; {
-	case len(missing) < len(want.VIP.Addresses) && (len(before.Withheld) > 0 || needed && safe && g.canWithhold()):
-		active.VIP, active.Hooks.Addresses = conf.Without(want, missing).VIP, conf.Except(want.Hooks.Addresses, missing)
-		p.Active, p.Withheld = &active, want.VIP.Without(active.VIP).Addresses
+	case len(missing) < len(want.VIP.Addresses) && (len(before.Withheld) > 0 || (needed && safe && g.canWithhold())):
+		active.VIP = conf.Without(want, missing).VIP
+		active.Hooks.Addresses = conf.Except(want.Hooks.Addresses, missing)
+		p.Active = &active
+		p.Withheld = want.VIP.Without(active.VIP).Addresses
 	case want.RunsService() && !before.Active.RunsService() && g.mayDisturb(missing):
-		active.Hooks, active.Services = before.Active.Hooks, before.Active.Services
-		p.Active, p.Postponed = &active, true
+		active.Hooks = before.Active.Hooks
+		active.Services = before.Active.Services
+		p.Active = &active
+		p.Postponed = true
 	}
 	return p
 }
@@ -95,7 +102,8 @@ func (g *Group) sourcesRemain(addresses []string) (remain bool) {
 			if name == g.Name || len(conf.Except(addresses, claimed)) == len(addresses) {
 				continue
 			}
-			if remain = g.File().In(name).HasVIP(); !remain {
+			remain = g.File().In(name).HasVIP()
+			if !remain {
 				return false
 			}
 		}
@@ -114,8 +122,10 @@ func (g *Group) canWithhold() bool {
 // The caller holds the [Lock], and releases the claim on a VIP only
 // afterwards.
 func (g *Group) Activate(ctx context.Context, want *config.Config) error {
-	before, after := g.placed.Load(), g.place(want)
-	now, next := before.Active, after.Active
+	before := g.placed.Load()
+	after := g.place(want)
+	now := before.Active
+	next := after.Active
 	blocked := g.grants.check() != nil
 	err := g.Agent.Adopt(ctx, func(validFor time.Duration) (agent.PolicyChanged, error) {
 		if s := g.Agent.State(); s.Addresses.Bound && s.Move.Stage != agent.Staying && displacesVIPs(now, next) {
@@ -130,10 +140,11 @@ func (g *Group) Activate(ctx context.Context, want *config.Config) error {
 		g.placed.Store(after)
 		g.Configure(want, next)
 		p := conf.Policy(next)
-		p.Replaces, p.Displaced = before.Idle() && !after.Idle(), displacesVIPs(now, next)
+		p.Replaces = before.Idle() && !after.Idle()
+		p.Displaced = displacesVIPs(now, next)
 		return agent.PolicyChanged{
 			Policy: p, Added: len(next.VIP.Without(now.VIP).Addresses) > 0,
-			Untold: !now.Hooks.Notifies() && next.Hooks.Notifies() || !now.RunsService() && next.RunsService(),
+			Untold: (!now.Hooks.Notifies() && next.Hooks.Notifies()) || (!now.RunsService() && next.RunsService()),
 		}, nil
 	})
 	if err != nil {
@@ -189,7 +200,8 @@ func (g *Group) Outdated() bool {
 	if g.Stopping() {
 		return false
 	}
-	now, next := g.placed.Load(), g.place(g.Settings())
+	now := g.placed.Load()
+	next := g.place(g.Settings())
 	return now.Want != next.Want || now.Postponed != next.Postponed || !slices.Equal(now.Withheld, next.Withheld)
 }
 
@@ -203,7 +215,9 @@ func (g *Group) Reconcile(ctx context.Context) error {
 
 // followGrants keeps the placement in line with the grants until ctx ends.
 func (g *Group) followGrants(ctx context.Context) error {
-	for failure, disputed := "", false; ; {
+	failure := ""
+	disputed := false
+	for {
 		changed := g.Cluster.NextChange()
 		var retry <-chan time.Time
 		if g.Outdated() {
@@ -216,10 +230,12 @@ func (g *Group) followGrants(ctx context.Context) error {
 			if text := hint.Text(err); text != failure && text != "" && ctx.Err() == nil {
 				g.Log.Warn("the current configuration is not applied to the group yet", zap.Error(err), zap.String("hint", hint.Of(err)))
 			}
-			failure, retry = hint.Text(err), time.After(time.Second)
+			failure = hint.Text(err)
+			retry = time.After(time.Second)
 		}
 		was := disputed
-		if _, disputed = errors.AsType[cluster.Dispute](g.grants.check()); disputed && !was { // and not withheld
+		_, disputed = errors.AsType[cluster.Dispute](g.grants.check())
+		if disputed && !was { // and not withheld
 			g.reportBindable()
 		}
 		select {

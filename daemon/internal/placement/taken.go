@@ -54,13 +54,17 @@ func (g *Group) leaveTo(owners []vip.Owner) {
 
 // withoutTaken returns p with the taken VIPs withheld too.
 func (g *Group) withoutTaken(p *Placement) *Placement {
-	gone, all := g.taken.Load().addresses(), conf.Addresses(p.Active)
+	gone := g.taken.Load().addresses()
+	all := conf.Addresses(p.Active)
 	if left := len(conf.Except(all, gone)); left == 0 || left == len(all) {
 		return p
 	}
 	active := *p.Active
-	active.VIP, active.Hooks.Addresses = conf.Without(p.Active, gone).VIP, conf.Except(active.Hooks.Addresses, gone)
-	p.Active, p.Withheld, p.Taken = &active, p.Want.VIP.Without(active.VIP).Addresses, p.Active.VIP.Without(active.VIP).Addresses
+	active.VIP = conf.Without(p.Active, gone).VIP
+	active.Hooks.Addresses = conf.Except(active.Hooks.Addresses, gone)
+	p.Withheld = p.Want.VIP.Without(active.VIP).Addresses
+	p.Taken = p.Active.VIP.Without(active.VIP).Addresses
+	p.Active = &active
 	return p
 }
 

@@ -25,7 +25,8 @@ type Tenure struct {
 
 // Tenure reads the live lease, since the agent may lag. It does not block. See also [Group.NextTenure].
 func (g *Group) Tenure() Tenure {
-	state, allowed := g.Agent.State(), g.Permit.Allows()
+	state := g.Agent.State()
+	allowed := g.Permit.Allows()
 	holding := state.Holding(time.Now())
 	l := g.Node.Lease() // read last, since the caller may act on it
 	t := Tenure{Term: l.Term}

@@ -68,8 +68,11 @@ type sightings struct {
 func (g *Group) watchVacancy(ctx context.Context) error {
 	k := g.vacancy
 	var v sightings
-	for wanted, unconfirmed := false, 0; ; {
-		changed, s := g.Node.NextChange(), g.Node.Outline()
+	wanted := false
+	unconfirmed := 0
+	for {
+		changed := g.Node.NextChange()
+		s := g.Node.Outline()
 		limit := vacancyLimit(s)
 		if vacant := !s.Lease.Held && (s.Leading || !s.Leader.Able); !vacant {
 			v.since = time.Time{}
@@ -87,7 +90,8 @@ func (g *Group) watchVacancy(ctx context.Context) error {
 		case g.Vouched() || g.servedByPeer(ctx, s):
 			g.noteOwners(nil)
 			g.Permit.SetVacant(true)
-			v, unconfirmed = sightings{}, 0
+			v = sightings{}
+			unconfirmed = 0
 			continue
 		case wanted || k.owner.Load() != nil:
 			if g.probeOwners(ctx, &v) {
@@ -99,7 +103,8 @@ func (g *Group) watchVacancy(ctx context.Context) error {
 			unconfirmed++
 		}
 		asked := k.wanted
-		if wanted = false; k.owner.Load() != nil {
+		wanted = false
+		if k.owner.Load() != nil {
 			asked = nil
 		}
 		select {
@@ -144,7 +149,8 @@ func (g *Group) probeOwners(ctx context.Context, v *sightings) (cleared bool) {
 		g.noteOwners(owners)
 		g.leaveTo(owners)
 	case k.owner.Load() == nil:
-		*v, cleared = sightings{}, true
+		*v = sightings{}
+		cleared = true
 	case time.Since(v.answered) > ownerSilence:
 		g.noteOwners(nil)
 	}
@@ -175,7 +181,7 @@ func (g *Group) noteOwners(owners []vip.Owner) {
 	if len(owners) > 0 {
 		now = new(diag.ServedElsewhere(netcheck.OwnersText(owners)))
 	}
-	if was := g.vacancy.owner.Swap(now); was == now || was != nil && now != nil && *was == *now {
+	if was := g.vacancy.owner.Swap(now); was == now || (was != nil && now != nil && *was == *now) {
 		return
 	}
 	g.reportBindable()

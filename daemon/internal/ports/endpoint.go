@@ -37,7 +37,8 @@ const listenRetry = time.Second
 // open serves in the background until [endpoint.close] is called, even after
 // ctx is done. An error means that it is not listening yet and keeps retrying.
 func (e *endpoint) open(ctx context.Context, at config.Admin) error {
-	e.at, e.close = at, func() {}
+	e.at = at
+	e.close = func() {}
 	if !at.Listen.IsValid() {
 		return nil
 	}
@@ -59,7 +60,10 @@ func (e *endpoint) open(ctx context.Context, at config.Admin) error {
 		}
 		e.serve(ctx)
 	})
-	e.close = func() { cancel(); serving.Wait() }
+	e.close = func() {
+		cancel()
+		serving.Wait()
+	}
 	return err
 }
 
@@ -83,7 +87,8 @@ func (e *endpoint) listen(ctx context.Context) error {
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", e.at.Listen.String())
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.err = err; err == nil {
+	e.err = err
+	if err == nil {
 		e.use(listener)
 	}
 	return err

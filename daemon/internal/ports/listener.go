@@ -30,7 +30,8 @@ func (l *Listener) Accept() (net.Conn, error) {
 		if err == nil {
 			return countedConn{conn, sync.OnceFunc(func() { l.serving.Add(-1) })}, nil
 		}
-		if l.serving.Add(-1); !errors.Is(err, os.ErrDeadlineExceeded) {
+		l.serving.Add(-1)
+		if !errors.Is(err, os.ErrDeadlineExceeded) {
 			return nil, err
 		}
 	}

@@ -22,7 +22,10 @@ func ListenForPeers(ctx context.Context, p *restart.Process, address netip.AddrP
 	if inherited := inheritedListener(p, address); inherited != nil {
 		return inherited, nil
 	}
-	const timeout, pause = 5 * time.Second, 100 * time.Millisecond
+	const (
+		timeout = 5 * time.Second
+		pause   = 100 * time.Millisecond
+	)
 	for began := time.Now(); ; {
 		listener, err := link.Listen(ctx, address)
 		if err == nil {

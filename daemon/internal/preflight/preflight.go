@@ -69,7 +69,8 @@ func conflictWithMember(ctx context.Context, cfg *config.Config) error {
 		return nil //nolint:nilerr // there is nobody to compare with
 	}
 	if cluster := time.Duration(s.Cluster.Detect); cluster != cfg.Detect && !s.Cluster.DetectChanged {
-		here, there := config.FormatDuration(cfg.Detect), config.FormatDuration(cluster)
+		here := config.FormatDuration(cfg.Detect)
+		there := config.FormatDuration(cluster)
 		return control.UsageError("run `vipd detect "+here+"` to change it for the whole cluster, or write `detect: "+there+"`",
 			"detect is %s in the configuration of this host, but %s in the cluster", here, there)
 	}

@@ -41,14 +41,15 @@ type view struct {
 func Assess(s cluster.Status, group string, k Knowledge) Verdict {
 	holder, led := leader(s)
 	v := newView(s, group, k)
-	if !led || !holder.Able || s.Holding != nil && !s.Holding.Held {
+	if !led || !holder.Able || (s.Holding != nil && !s.Holding.Held) {
 		return Verdict{State: Unknown, Reasons: []diag.Diagnostic{diag.FailoverUnverified("", "no holder is known")}, Warnings: v.copies()}
 	}
 	verdict := v.judge()
 	if self, outdated := v.outdated(); outdated && !slices.ContainsFunc(verdict.Reasons, func(d diag.Diagnostic) bool { return d.Subject == self }) {
 		verdict = Verdict{State: Unknown, Reasons: []diag.Diagnostic{diag.FailoverUnverified(self, self+" cannot store the state of the other members")}}
 	}
-	verdict.Reasons, verdict.Warnings = diag.Sorted(verdict.Reasons), v.warnings()
+	verdict.Reasons = diag.Sorted(verdict.Reasons)
+	verdict.Warnings = v.warnings()
 	return verdict
 }
 
@@ -68,7 +69,7 @@ func newView(s cluster.Status, group string, k Knowledge) view {
 	v := view{Status: s, Knowledge: k, group: group}
 	for _, m := range s.Ranked() {
 		// Only the leader has contact with all hosts, and it does not call a store that it does not need.
-		if stored(m) || m.ID == s.Leader.ID || !m.Stopped && m.Contact <= s.Detect && (m.Contact >= 0 || !slices.Contains(k.Down, m.ID)) {
+		if stored(m) || m.ID == s.Leader.ID || (!m.Stopped && m.Contact <= s.Detect && (m.Contact >= 0 || !slices.Contains(k.Down, m.ID))) {
 			v.running = append(v.running, m)
 		}
 	}
@@ -122,7 +123,8 @@ func (v view) judge() Verdict {
 		if found := append(v.failures(m), unfenced...); len(found) > 0 {
 			return Verdict{State: NotReady, Successor: m.Name, Reasons: found}
 		}
-		if doubts = slices.Concat(v.doubts(m), unsure, doubts); len(doubts) > 0 {
+		doubts = slices.Concat(v.doubts(m), unsure, doubts)
+		if len(doubts) > 0 {
 			return Verdict{State: Unknown, Successor: m.Name, Reasons: doubts}
 		}
 		return Verdict{State: Ready, Successor: m.Name}
@@ -153,7 +155,8 @@ func (v view) votesFor(candidate cluster.MemberStatus, voters []cluster.MemberSt
 	for _, m := range voters {
 		link, tested := v.Reports[candidate.ID].Links[m.ID]
 		if store := v.part(candidate.Member).Store; stored(m) && store != nil {
-			link, tested = *store, true
+			link = *store
+			tested = true
 		}
 		switch broken := v.problems(m, readiness.NoVote); {
 		case m.ID == candidate.ID, pair.IsVoter(m.ID):
@@ -182,7 +185,9 @@ func (v view) problems(m cluster.MemberStatus, effects ...readiness.Effect) (fou
 			p.Effect = readiness.Doubt
 		}
 		if slices.Contains(effects, p.Effect) && (len(p.Groups) == 0 || slices.Contains(p.Groups, v.group)) {
-			p.Severity, p.Text, p.Hint = diag.Warning, cluster.Brief(p.Text), cluster.Brief(p.Hint)
+			p.Severity = diag.Warning
+			p.Text = cluster.Brief(p.Text)
+			p.Hint = cluster.Brief(p.Hint)
 			found = append(found, p.Diagnostic)
 		}
 	}

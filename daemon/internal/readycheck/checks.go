@@ -54,12 +54,12 @@ var hostWord = regexp.MustCompile(`[0-9a-fA-F]*(:[0-9a-fA-F]*){2,}|\d+(\.\d+){3}
 // withoutHost replaces the name or an address of this host, or of another member, by its role.
 func withoutHost(word string, cfg *config.Config, hosts []cluster.MemberStatus) string {
 	ip, _ := netip.ParseAddr(word) // most words are none
-	if word == cfg.Node.Name || ip.IsValid() && isOwnAddress(ip, cfg) {
+	if word == cfg.Node.Name || (ip.IsValid() && isOwnAddress(ip, cfg)) {
 		return "SELF"
 	}
 	for _, m := range hosts {
 		address, _ := netip.ParseAddrPort(m.Address) // Raft dials it
-		if word == m.Name || ip.IsValid() && ip == address.Addr() {
+		if word == m.Name || (ip.IsValid() && ip == address.Addr()) {
 			return "PEER"
 		}
 	}

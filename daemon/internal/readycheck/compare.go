@@ -18,7 +18,8 @@ func (v view) blockedLinks(m cluster.MemberStatus) []diag.Diagnostic {
 	why := ""
 	for _, peer := range v.Members {
 		if failure := v.Reports[m.ID].Links[peer.ID].Failure; failure != "" && v.runs(peer.ID) {
-			names, why = append(names, peer.Name), cmp.Or(why, failure)
+			names = append(names, peer.Name)
+			why = cmp.Or(why, failure)
 		}
 	}
 	if len(names) == 0 {
@@ -33,7 +34,7 @@ func (v view) offSegment(m cluster.MemberStatus) []diag.Diagnostic {
 	for _, own := range v.part(m.Member).Segments {
 		for _, other := range v.Members {
 			if own.Shared == readiness.No && slices.ContainsFunc(v.part(other.Member).Segments, func(s readiness.Segment) bool {
-				return s.VIP == own.VIP && (s.InSubnet && !own.InSubnet || s.Shared == readiness.Yes && !own.Proxied)
+				return s.VIP == own.VIP && ((s.InSubnet && !own.InSubnet) || (s.Shared == readiness.Yes && !own.Proxied))
 			}) {
 				return []diag.Diagnostic{diag.MemberOffSegment(m.Name, cluster.Brief(own.VIP), cluster.Brief(own.Interface), other.Name)}
 			}
@@ -62,7 +63,8 @@ func (v view) blockedPort(m cluster.MemberStatus) []diag.Diagnostic {
 	unanimous := func(id string, want readiness.Evidence) (seen bool) {
 		for _, observer := range v.running {
 			if p := v.part(observer.Member); p.Port == port && p.Passes[id] != "" {
-				if seen = true; p.Passes[id] != want {
+				seen = true
+				if p.Passes[id] != want {
 					return false
 				}
 			}
@@ -97,7 +99,8 @@ func (v view) missingKeys(m, other cluster.Member) (missing []string) {
 func (v view) missingSettings(m cluster.MemberStatus) []diag.Diagnostic {
 	other, name, _ := v.model(m, func(other cluster.Member) bool { return len(v.missingKeys(m.Member, other)) > 0 })
 	missing := v.missingKeys(m.Member, other)
-	held, listed := v.part(v.Leader).Items, v.part(m.Member).Items
+	held := v.part(v.Leader).Items
+	listed := v.part(m.Member).Items
 	compared := len(held) > 0 && len(listed) > 0 // an earlier release reports none
 	for _, item := range held {
 		if compared && !slices.Contains(listed, item) {
@@ -120,8 +123,10 @@ func (v view) itemWarnings() (all []diag.Diagnostic) {
 			unserved := slices.Contains(diag.Unserving(), d.Code)
 			outdated := unserved && m.ID != v.Leader.ID // the report is from before a move
 			if m.ID != v.ID && v.runs(m.ID) && d.Code != diag.UnitStopFailed && !outdated {
-				d.Severity, d.Subject = diag.Warning, cluster.Brief(d.Subject)
-				d.Text, d.Hint = "on "+m.Name+", "+cluster.Brief(d.Text), cluster.Brief(d.Hint)
+				d.Severity = diag.Warning
+				d.Subject = cluster.Brief(d.Subject)
+				d.Text = "on " + m.Name + ", " + cluster.Brief(d.Text)
+				d.Hint = cluster.Brief(d.Hint)
 				all = append(all, d.CriticalIf(unserved))
 			}
 		}

@@ -20,7 +20,8 @@ func (v view) cannotFence(target cluster.MemberStatus, members ...cluster.Member
 		case slices.Contains(f.Missing, target.Name):
 			lacking = append(lacking, m.Name)
 		case f.Devices[target.Name].Failure != "":
-			failing, why = append(failing, m.Name), f.Devices[target.Name].Failure
+			failing = append(failing, m.Name)
+			why = f.Devices[target.Name].Failure
 		}
 	}
 	if len(lacking) > 0 {
@@ -38,7 +39,7 @@ func (v view) fencing(m cluster.MemberStatus) (failures, doubts []diag.Diagnosti
 	f := v.part(m.Member).Fencing
 	mode := v.PairMode()
 	watched := slices.Contains(v.part(v.Leader).Settings, readiness.WatchdogKey) // then the agent only saves time
-	if f == nil || mode == pair.Confirm || watched && mode != pair.Fence {
+	if f == nil || mode == pair.Confirm || (watched && mode != pair.Fence) {
 		return nil, nil
 	}
 	for _, target := range v.Members {

@@ -63,7 +63,9 @@ func (g *Group) Features() feature.List {
 
 func (g *Group) verify(p *readiness.Part) {
 	cfg := g.Settings()
-	p.Store, p.DiskTrouble, p.Settings = storeLink(g.Node.Witness.Status()), g.Node.DiskFails(), sharedSettings(cfg)
+	p.Store = storeLink(g.Node.Witness.Status())
+	p.DiskTrouble = g.Node.DiskFails()
+	p.Settings = sharedSettings(cfg)
 	if segments := g.segments.Load(); segments != nil {
 		p.Segments = *segments
 	}

@@ -84,7 +84,9 @@ func (m *Monitor) Run(ctx context.Context) error {
 	for i := range m.cfg.Probes {
 		running.Go(func() { m.runProbe(ctx, i) })
 	}
-	for told, due := 0, time.Now(); ; {
+	told := 0
+	due := time.Now()
+	for {
 		s := m.cfg.Status()
 		for id, l := range m.due(s, m.cfg.Parts()) {
 			running.Go(func() {
@@ -97,7 +99,8 @@ func (m *Monitor) Run(ctx context.Context) error {
 		version := m.version
 		m.mu.Unlock()
 		if version != told || !time.Now().Before(due) { // a relayed report or a new holder has no version
-			told, due = version, time.Now().Add(interval(s))
+			told = version
+			due = time.Now().Add(interval(s))
 			m.cfg.Changed()
 		}
 		if !wait.Sleep(ctx, coalesce.Wait(max(time.Second, s.Detect))) {
@@ -124,7 +127,8 @@ func peers(s cluster.Status) (ids []string) {
 
 // due forgets former members and old reports, and returns the links to test now.
 func (m *Monitor) due(s cluster.Status, parts map[string]readiness.Part) map[string]*link {
-	ids, due := peers(s), make(map[string]*link)
+	ids := peers(s)
+	due := make(map[string]*link)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	maps.DeleteFunc(m.links, func(id string, _ *link) bool { return !slices.Contains(ids, id) })
@@ -141,7 +145,9 @@ func (m *Monitor) due(s cluster.Status, parts map[string]readiness.Part) map[str
 		}
 		l := m.links[id]
 		if news := l.told != m.version && l.failures == 0 && !l.down; !l.busy && (news || !time.Now().Before(l.due)) {
-			l.busy, l.told, due[id] = true, m.version, l
+			l.busy = true
+			l.told = m.version
+			due[id] = l
 		}
 	}
 	return due
@@ -165,7 +171,8 @@ func (m *Monitor) message() readiness.Message {
 	out := readiness.Message{Own: m.report(parts), Heard: make(map[string]readiness.Aged)}
 	room := maxMessage - size(out.Own)
 	for id, r := range m.direct {
-		if room -= size(r.Report); room > 0 {
+		room -= size(r.Report)
+		if room > 0 {
 			out.Heard[id] = readiness.Aged{Report: r.Report, Age: time.Since(r.at)}
 		}
 	}
@@ -200,7 +207,10 @@ func (m *Monitor) exchange(ctx context.Context, s cluster.Status, id string, l *
 		l.busy = l.failures > 0 && l.failures < confirmations && time.Since(began) >= max(retryInterval, s.Detect)
 		return l.busy
 	}
-	l.result, l.failures, l.down, l.due = new(readiness.Link), 0, false, time.Now().Add(interval(s))
+	l.result = new(readiness.Link)
+	l.failures = 0
+	l.down = false
+	l.due = time.Now().Add(interval(s))
 	if answer == nil {
 		delete(m.direct, id)
 		delete(m.relayed, id)
@@ -215,13 +225,15 @@ func (l *link) fail(s cluster.Status, id string, err error) {
 	l.due = time.Now().Add(max(retryInterval, s.Detect))
 	l.down = slices.ContainsFunc(s.Members, func(m cluster.MemberStatus) bool { return m.ID == id && (m.Stopped || m.Contact > s.Detect) })
 	if _, led := leader(s); l.down || !led {
-		if l.failures = 0; l.result != nil && l.result.Failure != "" {
+		l.failures = 0
+		if l.result != nil && l.result.Failure != "" {
 			l.result = nil
 		}
 		l.down = l.down || !led
 		return
 	}
-	if l.failures++; l.failures == confirmations { // later errors may differ in details
+	l.failures++
+	if l.failures == confirmations { // later errors may differ in details
 		l.result = &readiness.Link{Failure: cluster.Brief(err.Error())}
 	}
 }
@@ -240,7 +252,8 @@ func (m *Monitor) Answer(from string, in readiness.Message) readiness.Message {
 	m.mu.Lock()
 	m.receive(from, in)
 	if l := m.links[from]; l != nil && l.down {
-		l.down, l.due = false, time.Time{}
+		l.down = false
+		l.due = time.Time{}
 	}
 	m.mu.Unlock()
 	return m.message()

@@ -21,7 +21,8 @@ func (m *Monitor) runProbe(ctx context.Context, i int) {
 		done := make(chan []readiness.Problem, 1)
 		go func() { done <- p.Run(ctx) }() // abandoned if it hangs on a disk
 		var found []readiness.Problem
-		for waiting, overdue := true, time.After(readiness.Interval); waiting; {
+		overdue := time.After(readiness.Interval)
+		for waiting := true; waiting; {
 			select {
 			case found = <-done:
 				waiting = false
@@ -35,7 +36,8 @@ func (m *Monitor) runProbe(ctx context.Context, i int) {
 			set(found)
 		}
 		pause := max(p.Every, readiness.Interval)
-		if suspect = len(found) > 0; suspect {
+		suspect = len(found) > 0
+		if suspect {
 			pause /= 5
 		}
 		if !wait.Sleep(ctx, coalesce.Wait(pause)) {

@@ -37,16 +37,19 @@ type prober struct {
 // note records a probe that arrived at the given time.
 func (p *prober) note(at time.Time, passed bool) {
 	if !p.failing || passed {
-		p.pending, p.refused = p.round(), time.Time{}
+		p.pending = p.round()
+		p.refused = time.Time{}
 	}
 	if gap := at.Sub(p.last); gap > slowestProbe {
 		p.gaps = nil
 	} else {
 		p.gaps = within(slices.Insert(p.gaps[:min(len(p.gaps), maxGaps-1)], 0, gap), 2*slowestProbe)
 	}
-	p.last, p.failing = at, !passed
+	p.last = at
+	p.failing = !passed
 	if p.failing {
-		if p.pending--; p.pending == 0 {
+		p.pending--
+		if p.pending == 0 {
 			p.refused = time.Now()
 		}
 	}
@@ -70,7 +73,8 @@ func (p *prober) round() int {
 // within returns the first gaps that together last no longer than span.
 func within(gaps []time.Duration, span time.Duration) []time.Duration {
 	for i, gap := range gaps {
-		if span -= gap; span < 0 {
+		span -= gap
+		if span < 0 {
 			return gaps[:i]
 		}
 	}

@@ -50,12 +50,15 @@ func (k Keeper) Run(ctx context.Context) error {
 		failure string
 	)
 	for k.Settings().VIP.Relay != nil && ctx.Err() == nil {
-		changed, hostChanged := k.Node.NextChange(), k.Host.NextChange()
+		changed := k.Node.NextChange()
+		hostChanged := k.Host.NextChange()
 		if r := k.Tunnel(); r != nil {
 			var err error
 			if now, number := k.peers(); number != 0 && (r != told || number != key || !slices.Equal(now, members)) {
 				if err = r.SetMembers(now, number); err == nil {
-					told, members, key = r, now, number
+					told = r
+					members = now
+					key = number
 				}
 			}
 			if lease := k.Node.Lease(); err == nil && lease.Held && k.MayServe() {
@@ -80,7 +83,9 @@ func (k Keeper) Run(ctx context.Context) error {
 
 // Greet tells the members at once that this host holds in term, if it does. Run repeats that, and reports failures.
 func (k Keeper) Greet(term uint64) {
-	if r, lease := k.Tunnel(), k.Node.Lease(); r != nil && lease.Held && lease.Term == term && k.MayServe() {
+	r := k.Tunnel()
+	lease := k.Node.Lease()
+	if r != nil && lease.Held && lease.Term == term && k.MayServe() {
 		_ = r.Greet(term)
 	}
 }

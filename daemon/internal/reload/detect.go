@@ -65,7 +65,8 @@ func (h *Host) applyDetect(ctx context.Context, detect time.Duration) error {
 }
 
 func (h *Host) detectDiagnostics() []diag.Diagnostic {
-	t, file := h.Cluster.Timing(), time.Duration(h.fileDetect.Load())
+	t := h.Cluster.Timing()
+	file := time.Duration(h.fileDetect.Load())
 	if t.Number == 0 || t.Next != 0 || t.Detect == file {
 		return nil
 	}

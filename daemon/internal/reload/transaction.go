@@ -61,7 +61,8 @@ func (h *Host) apply(ctx context.Context, groups []*Group, file *config.Config) 
 	}
 	for _, g := range groups {
 		c := &groupChange{Group: g, now: g.Current.Load(), next: file.In(g.Name)}
-		if c.restarts = g.RestartsFor(c.next); c.restarts {
+		c.restarts = g.RestartsFor(c.next)
+		if c.restarts {
 			c.next = conf.Without(c.now, t.moving)
 		}
 		t.changes = append(t.changes, c)
@@ -116,7 +117,8 @@ func (t *transaction) move(ctx context.Context) error {
 	for _, c := range t.staying() {
 		now := c.VIPs.Now().Want.VIP
 		to := conf.Extended(now, c.next.VIP, nil)
-		if to.Routing = now.Routing; len(to.Addresses) == len(now.Addresses) {
+		to.Routing = now.Routing
+		if len(to.Addresses) == len(now.Addresses) {
 			continue
 		}
 		if err := t.setVIP(ctx, c, to); err != nil {
@@ -131,7 +133,10 @@ func (t *transaction) move(ctx context.Context) error {
 func (t *transaction) keepBlocked() {
 	for _, c := range t.changes {
 		if c.VIPs.Block() {
-			t.undo = append(t.undo, func(context.Context) error { c.VIPs.Unblock(); return nil })
+			t.undo = append(t.undo, func(context.Context) error {
+				c.VIPs.Unblock()
+				return nil
+			})
 		}
 	}
 }
@@ -144,7 +149,10 @@ func (t *transaction) acquireGrants(ctx context.Context) error {
 		if leftOut(ruleClaimUntilCommit) {
 			c.VIPs.Claim(conf.Except(conf.Addresses(c.next), t.moving))
 		}
-		t.undo = append(t.undo, func(context.Context) error { c.VIPs.Claim(conf.Addresses(c.now)); return nil })
+		t.undo = append(t.undo, func(context.Context) error {
+			c.VIPs.Claim(conf.Addresses(c.now))
+			return nil
+		})
 	}
 	for _, c := range t.staying() {
 		if added := conf.Except(conf.Addresses(c.next), slices.Concat(conf.Addresses(c.now), t.moving)); len(added) > 0 && c.VIPs.Serves() {
@@ -165,10 +173,14 @@ func (t *transaction) acquirePorts(ctx context.Context) error {
 		for _, c := range left {
 			var err error
 			if c.checks, err = c.Listen(ctx, c.next); err != nil {
-				failed, failures = append(failed, c), errors.Join(failures, err)
+				failed = append(failed, c)
+				failures = errors.Join(failures, err)
 				continue
 			}
-			t.undo = append(t.undo, func(ctx context.Context) error { _, err := c.Listen(ctx, c.now); return err })
+			t.undo = append(t.undo, func(ctx context.Context) error {
+				_, err := c.Listen(ctx, c.now)
+				return err
+			})
 		}
 		if len(failed) == len(left) {
 			return failures

@@ -145,7 +145,8 @@ func (h *Host) checkAddedNotInUse(ctx context.Context, next *config.Config) erro
 		added := conf.Without(part, conf.IPs(now.Floating()))
 		switch {
 		case slices.ContainsFunc(h.Groups(), func(g *Group) bool { return g.Name == part.Group && g.Node.Lease().Held }):
-			lists, served = append(lists, added.VIP), append(served, conf.Addresses(added)...)
+			lists = append(lists, added.VIP)
+			served = append(served, conf.Addresses(added)...)
 		case len(now.In(part.Group).VIP.Addresses) == 0:
 			lists = append(lists, added.VIP)
 		}

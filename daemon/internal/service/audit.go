@@ -59,7 +59,8 @@ func (g *Group) UnitWarnings(ctx context.Context, file *config.Config) (all []di
 
 // DrillTarget returns what the members probe in a drill: drill.probe, the port of a check, or one of the units.
 func (g *Group) DrillTarget() string {
-	c, learned := g.Settings(), ""
+	c := g.Settings()
+	learned := ""
 	if ports := g.audit.Ports(); len(ports) > 0 && len(c.VIP.Addresses) > 0 {
 		learned = "tcp://" + netip.AddrPortFrom(c.VIP.Addresses[0].Prefix.Addr(), ports[0]).String()
 	}

@@ -69,8 +69,11 @@ func (g *Group) End(stopped bool, err error) {
 
 // finalReport adds the result of those STOP hooks to the agent's last report.
 func finalReport(last dirty.Report, stopped bool, err error) dirty.Report {
-	if last.Marked, last.Serves = false, false; stopped && last.Service == dirty.MayRun {
-		if last.Failure = hint.Text(err); err == nil {
+	last.Marked = false
+	last.Serves = false
+	if stopped && last.Service == dirty.MayRun {
+		last.Failure = hint.Text(err)
+		if err == nil {
 			last.Service = dirty.Stopped
 		}
 	}

@@ -30,7 +30,7 @@ func (g *Group) Remove(ctx context.Context, file *config.Config) error {
 	mayRun := g.Agent.State().MayRun()
 	if ended != nil {
 		ofHooks, ofUnits := g.Hooks.stopAfterAgent(ctx, "the group has left the configuration")
-		return errors.Join(ofHooks, ofUnits, g.RequestFencing(ctx, file, mayRun && ofHooks != nil || ofUnits != nil))
+		return errors.Join(ofHooks, ofUnits, g.RequestFencing(ctx, file, (mayRun && ofHooks != nil) || ofUnits != nil))
 	}
 	if failure == "" {
 		return nil

@@ -22,7 +22,8 @@ func (g *Group) Features() feature.List {
 }
 
 func (g *Group) describe(_ cluster.Status, status *control.Status) {
-	status.Hooks, status.Services = g.hooksStatus(), g.unitsStatus()
+	status.Hooks = g.hooksStatus()
+	status.Services = g.unitsStatus()
 }
 
 func (g *Group) measure(_ cluster.Status, s *control.Scrape) {
@@ -33,8 +34,11 @@ func (g *Group) measure(_ cluster.Status, s *control.Scrape) {
 
 func (g *Group) verify(p *readiness.Part) {
 	c := g.Settings()
-	p.Notifies, p.Items, p.Warnings = c.Hooks.Notifies(), strings.Fields(conf.ItemNames(c)), g.unitDiagnostics()
-	p.Fencing, p.Resources = g.fencing(), g.resources.Unstopped()
+	p.Notifies = c.Hooks.Notifies()
+	p.Items = strings.Fields(conf.ItemNames(c))
+	p.Warnings = g.unitDiagnostics()
+	p.Fencing = g.fencing()
+	p.Resources = g.resources.Unstopped()
 	p.ByHand = g.runByHand()
 }
 

@@ -75,7 +75,9 @@ func (x *Hooks) notify(ctx context.Context, e hooks.Event) error {
 		return nil
 	}
 	configured, err := x.g.Scripts.TryNotify(ctx, e)
-	if x.last, x.lastErr = e.State, err; !configured {
+	x.last = e.State
+	x.lastErr = err
+	if !configured {
 		return dirty.ErrNoHook
 	}
 	return err
@@ -127,17 +129,20 @@ const ScriptCheckInterval = 10 * time.Second
 // abandoned.
 func (g *Group) watchScripts(ctx context.Context) error {
 	var ofScripts error
-	seen, due := make(chan error, 1), time.After(0)
+	seen := make(chan error, 1)
+	due := time.After(0)
 	var failed <-chan struct{}
 	threatened := g.Host.Fencer.Changed()
 	for changed := g.Units.Changed(); ; {
 		select {
 		case <-due:
-			due, failed = nil, g.Dirty.NextObstacle()
+			due = nil
+			failed = g.Dirty.NextObstacle()
 			go func() { seen <- cmp.Or(g.Scripts.Runnable(), g.Dirty.Obstacle()) }()
 			continue
 		case <-failed:
-			if failed = nil; due != nil {
+			failed = nil
+			if due != nil {
 				due = time.After(0)
 			}
 			continue

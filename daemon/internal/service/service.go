@@ -75,7 +75,8 @@ type Group struct {
 // New returns a service that may not start yet.
 func New(c Config) *Group {
 	g := &Group{Config: c, resources: ocf.NewSet(c.OCF, c.Log), pausing: make(chan struct{}, 1)}
-	g.Hooks, g.Units = &Hooks{g: g}, services.NewManager(c.Systemd, g.resources, c.Active().Services, c.Log)
+	g.Hooks = &Hooks{g: g}
+	g.Units = services.NewManager(c.Systemd, g.resources, c.Active().Services, c.Log)
 	g.Units.Share(&c.Host.owners)
 	g.setUnmanaged(c.Node.Paused() && c.Node.Maintenance().Unmanaged())
 	g.openDirty()

@@ -68,7 +68,8 @@ func (g *Group) CheckService(ctx context.Context, x agent.StartChecks) {
 
 // Environment returns the variables that check scripts have in common with hooks.
 func (g *Group) Environment() []string {
-	state, hooks := g.Agent.State(), g.Active().Hooks
+	state := g.Agent.State()
+	hooks := g.Active().Hooks
 	return []string{
 		"VIPD_STATE=" + string(state.RoleForChecks()),
 		"VIPD_TERM=" + strconv.FormatUint(state.Lease.Term, 10),
@@ -80,7 +81,8 @@ func (g *Group) Environment() []string {
 
 // Resume continues after `vipd restart` from the role of the last hook.
 func (g *Group) Resume(hook agent.Hook, unitsStarted bool) {
-	if g.Hooks.last = string(hook.LastNotified()); hook.Role != "" {
+	g.Hooks.last = string(hook.LastNotified())
+	if hook.Role != "" {
 		g.Units.Resume(unitsStarted && hook.Role == agent.Master)
 	}
 }

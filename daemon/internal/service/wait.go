@@ -16,7 +16,9 @@ import (
 
 // describeWait returns the diagnostic for a start that has no clearance yet.
 func (g *Group) describeWait(c agent.Clearance) diag.Diagnostic {
-	switch self, silent := g.Settings().Node.Name, g.Unanswered(); {
+	self := g.Settings().Node.Name
+	silent := g.Unanswered()
+	switch {
 	case c.AwaitsWatchdogs():
 		return diag.ServiceAwaitsWatchdogs(self, c.Names())
 	case len(c.Awaited) > 0:

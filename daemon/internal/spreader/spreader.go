@@ -70,7 +70,8 @@ type Spreader struct {
 // cluster. A member that starts is a host that returns, and takes nothing.
 func New(groups func() []Local, configured []string, member bool, log *zap.Logger) *Spreader {
 	s := &Spreader{groups: groups, log: log, due: make(chan struct{}, 1), began: time.Now(), known: map[string]bool{}, fresh: map[string]bool{}}
-	s.holders, s.displaced = make(map[string]holders), make(map[string]bool)
+	s.holders = make(map[string]holders)
+	s.displaced = make(map[string]bool)
 	s.coldUntil = s.began.Add(startupTime)
 	for _, name := range configured {
 		s.known[name] = member
@@ -159,7 +160,8 @@ func (s *Spreader) noteNew(groups []Local) {
 // follow. A host that returns has not seen that holder, or was it.
 func (s *Spreader) noteFailovers(views []view) (pending bool) {
 	for _, v := range views {
-		h, leader := s.holders[v.Name], v.status.Leader.ID
+		h := s.holders[v.Name]
+		leader := v.status.Leader.ID
 		if leader == "" {
 			continue
 		}
@@ -167,9 +169,11 @@ func (s *Spreader) noteFailovers(views []view) (pending bool) {
 			h = holders{now: leader, before: h.now, until: time.Now().Add(2*v.status.Detect + time.Second)}
 		}
 		if h.before != "" && time.Now().Before(h.until) && !v.reachable(h.before) {
-			s.displaced[v.Name], h.before = true, ""
+			s.displaced[v.Name] = true
+			h.before = ""
 		}
-		s.holders[v.Name], pending = h, pending || !v.reachable(leader)
+		s.holders[v.Name] = h
+		pending = pending || !v.reachable(leader)
 	}
 	return pending
 }
@@ -189,8 +193,11 @@ func observe(ctx context.Context, groups []Local) (views []view) {
 	var contacts view
 	if i := slices.IndexFunc(views, func(v view) bool { return v.status.Leading }); i >= 0 {
 		contacts = views[i]
-	} else if contacts.status = groups[0].Node.Ask(ctx); contacts.status.Holding == nil {
-		return nil
+	} else {
+		contacts.status = groups[0].Node.Ask(ctx)
+		if contacts.status.Holding == nil {
+			return nil
+		}
 	}
 	reachable := func(id string) bool {
 		m := contacts.find(func(m cluster.MemberStatus) bool { return m.ID == id })
@@ -250,13 +257,15 @@ func isComplete(views []view) bool {
 func (s *Spreader) nextMove(views []view) (spread.Move, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now, me := time.Now(), views[0].self().Name
+	now := time.Now()
+	me := views[0].self().Name
 	flapped := slices.ContainsFunc(views, func(v view) bool { return v.Node.HeldDown() })
 	cold := s.sawCold && views[0].status.Leader.ColdStart // once could be an old record, while the log is replayed
 	s.sawCold = views[0].status.Leader.ColdStart
 	var groups []spread.Group
 	for _, v := range views {
-		if s.fresh[v.Name] = s.fresh[v.Name] || v.Spread && cold; !v.counts() {
+		s.fresh[v.Name] = s.fresh[v.Name] || (v.Spread && cold)
+		if !v.counts() {
 			continue
 		}
 		g := v.group()
@@ -272,7 +281,8 @@ func (s *Spreader) nextMove(views []view) (spread.Move, bool) {
 		s.noteEven(views, now)
 		return spread.Move{}, false
 	}
-	if s.even = (time.Time{}); s.uneven.IsZero() {
+	s.even = (time.Time{})
+	if s.uneven.IsZero() {
 		s.uneven = now
 	}
 	v := views[slices.IndexFunc(views, func(v view) bool { return v.Name == plan[at].Group })]
@@ -283,7 +293,8 @@ func (s *Spreader) nextMove(views []view) (spread.Move, bool) {
 // noteEven records that this host has its share of the groups in which it is healthy. While members or votes are still
 // missing, that may change. The caller holds s.mu.
 func (s *Spreader) noteEven(views []view, now time.Time) {
-	if s.uneven = (time.Time{}); s.even.IsZero() {
+	s.uneven = (time.Time{})
+	if s.even.IsZero() {
 		s.even = now
 	}
 	if !isComplete(views) && now.Sub(s.even) < startupTime {

@@ -36,7 +36,8 @@ func (v view) candidates() (all []cluster.Member) {
 // equalTo returns the names of those members that rank like m.
 func equalTo(m cluster.Member, members []cluster.Member) (names []string) {
 	for _, other := range members {
-		if m.Name = other.Name; cluster.Compare(m, other) == 0 {
+		m.Name = other.Name
+		if cluster.Compare(m, other) == 0 {
 			names = append(names, other.Name)
 		}
 	}
@@ -97,6 +98,6 @@ func (v view) awaitsVoter(top view) bool {
 // isComplete reports whether the group has a leader, and all of that many members have a vote and are ready.
 func (v view) isComplete(members int) bool {
 	return v.status.Leader.ID != "" && len(v.status.Members) == members && !slices.ContainsFunc(v.status.Members, func(m cluster.MemberStatus) bool {
-		return !m.Voter || !v.reachable(m.ID) || !m.Healthy && !m.Witness
+		return !m.Voter || !v.reachable(m.ID) || (!m.Healthy && !m.Witness)
 	})
 }

@@ -162,7 +162,7 @@ func (h *Host) sight(s pair.Status) (sight pair.Sight) {
 		if !w.status.PeerLeads {
 			continue
 		}
-		sight.Unsure = sight.Unsure || s.Mode == pair.Fence && w.lacksReference()
+		sight.Unsure = sight.Unsure || (s.Mode == pair.Fence && w.lacksReference())
 		if w.blind && len(w.probes) > 0 {
 			sight.Blind = append(sight.Blind, w.status.Name)
 		}

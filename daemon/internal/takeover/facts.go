@@ -37,7 +37,7 @@ func (h *Host) groupFacts(w *watch, s pair.Status) groupFacts {
 		downFor:     time.Since(w.downSince),
 		network:     w.evidence(),
 		weakest:     w.weakest(),
-		idle:        w.IsStopped() || w.status.Holds && !w.status.Lacks && w.MayStart(),
+		idle:        w.IsStopped() || (w.status.Holds && !w.status.Lacks && w.MayStart()),
 		intactFor:   time.Since(w.troubled),
 		quiet:       w.quiet,
 		hasRival:    !w.rivalSince.IsZero() && w.misses == 0,

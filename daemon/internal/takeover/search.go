@@ -235,7 +235,7 @@ func (h *Host) checkSegments(ctx context.Context, a asker, s pair.Status, now bo
 	began := time.Now()
 	for _, w := range h.watches {
 		for _, segment := range w.segments {
-			isOld := now && segment.asked.Before(began) || time.Since(segment.asked) >= time.Second
+			isOld := (now && segment.asked.Before(began)) || time.Since(segment.asked) >= time.Second
 			isFading := segment.evidence() == fading && segment.asked.Before(began)
 			if w.linkDown == nil && (isOld || isFading) {
 				segment.check(ctx, a)

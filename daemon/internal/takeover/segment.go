@@ -98,7 +98,7 @@ func (s *segment) try(ctx context.Context, a asker, n lan.Neighbour) {
 func (s *segment) survey(ctx context.Context, a asker, isOwn func(netip.Addr) bool) {
 	s.nextSurvey = time.Now().Add(wait.Backoff(s.surveys, time.Second, auditInterval))
 	candidates := slices.DeleteFunc(a.Network.Neighbours(s.link, s.is6), func(n lan.Neighbour) bool {
-		isKnown := n.Addr == s.gateway || !n.Gateway && slices.Contains(s.references, n.Addr)
+		isKnown := n.Addr == s.gateway || (!n.Gateway && slices.Contains(s.references, n.Addr))
 		isNeeded := n.Gateway || len(s.references) < maxReferences || s.misses > 0
 		return isKnown || !isNeeded || isOwn(n.Addr) || a.isPeer(n.MAC)
 	})

@@ -157,11 +157,11 @@ func (h *Host) stepApart(ctx context.Context, s pair.Status) time.Duration {
 		h.release(h.facts(s))
 		return min(early, pause)
 	}
-	h.search.hurry = h.search.hurry || s.Silent < detect && !s.OneWay && h.seeks(s)
+	h.search.hurry = h.search.hurry || (s.Silent < detect && !s.OneWay && h.seeks(s))
 	h.round(ctx, s)
 
 	s = h.Votes.Status()
-	if ctx.Err() != nil || s.Mode == "" || s.Contact != h.search.contact && !s.OneWay {
+	if ctx.Err() != nil || s.Mode == "" || (s.Contact != h.search.contact && !s.OneWay) {
 		return 0
 	}
 	h.refresh(s, forever)

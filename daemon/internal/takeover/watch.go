@@ -234,7 +234,7 @@ func (w *watch) evidence() (best evidence) {
 // weakest returns the worst evidence of the group's segments that have any. Clients may be on each of them.
 func (w *watch) weakest() (worst evidence) {
 	for _, s := range w.segments {
-		if e := s.evidence(); worst == unknown || e != unknown && e < worst {
+		if e := s.evidence(); worst == unknown || (e != unknown && e < worst) {
 			worst = e
 		}
 	}

@@ -69,7 +69,8 @@ func (q *Queue) Run(ctx context.Context) error {
 				continue
 			}
 			q.noteLateClients(q.Tickle(connections))
-			sent, repeat = append(sent, connections), time.After(tickleRepeat)
+			sent = append(sent, connections)
+			repeat = time.After(tickleRepeat)
 		case <-repeat:
 			if q.Introducing() {
 				repeat = time.After(tickleRepeat)

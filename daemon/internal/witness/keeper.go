@@ -68,8 +68,9 @@ func (w *Keeper) Try(ctx context.Context, at string) error {
 func (w *Keeper) Run(ctx context.Context) error {
 	var next, asked time.Time
 	for attempts := 0; wait.Sleep(ctx, coalesce.Wait(time.Second)); {
-		now, at := w.Node.Witness.Status(), w.Settings().Witness.URL
-		if since := time.Since(asked); since > witnessCheckInterval || w.peerWarning.Load() != nil && since > queryTimeout {
+		now := w.Node.Witness.Status()
+		at := w.Settings().Witness.URL
+		if since := time.Since(asked); since > witnessCheckInterval || (w.peerWarning.Load() != nil && since > queryTimeout) {
 			w.peerWarning.Store(w.checkPeers(ctx, now))
 			asked = time.Now()
 		}
@@ -156,7 +157,8 @@ func (w Logger) Run(ctx context.Context) error {
 			continue
 		}
 		w.logChange(before, now)
-		before, promised = now, w.logPromise(promised, now)
+		before = now
+		promised = w.logPromise(promised, now)
 	}
 	return nil
 }

@@ -37,7 +37,8 @@ func (s *Stores) at(location string) (*store.Store, error) {
 		for _, old := range s.open {
 			old.Close()
 		}
-		s.opened, s.open = file, make(map[string]*store.Store)
+		s.opened = file
+		s.open = make(map[string]*store.Store)
 	}
 	if s.open[location] == nil {
 		opened, err := store.Open(location, s.opened)

@@ -124,7 +124,7 @@ func (d *driver) readElasticIP(ctx context.Context) ([]cloud.Write, error) {
 		return nil, nil
 	}
 	out, err := d.client.describeAddresses(ctx, &ec2.DescribeAddressesInput{AllocationIds: []string{d.ElasticIP}})
-	if err != nil || len(out.Addresses) == 1 && aws.ToString(out.Addresses[0].NetworkInterfaceId) == d.eni {
+	if err != nil || (len(out.Addresses) == 1 && aws.ToString(out.Addresses[0].NetworkInterfaceId) == d.eni) {
 		return nil, d.explain("DescribeAddresses", err)
 	}
 	return []cloud.Write{func(ctx context.Context) error { return d.associate(ctx, nil) }}, nil
@@ -153,7 +153,7 @@ func (d *driver) readSecondaryIPs(ctx context.Context) (writes []cloud.Write, er
 		assigned := slices.ContainsFunc(eni.PrivateIpAddresses, func(a types.NetworkInterfacePrivateIpAddress) bool {
 			return aws.ToString(a.PrivateIpAddress) == vip.String()
 		})
-		if !assigned || len(local) > 0 && !slices.Contains(local, vip.String()) {
+		if !assigned || (len(local) > 0 && !slices.Contains(local, vip.String())) {
 			writes = append(writes, func(ctx context.Context) error { return d.assign(ctx, vip) })
 		}
 	}

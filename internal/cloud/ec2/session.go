@@ -74,7 +74,9 @@ func (d *driver) newSession(ctx context.Context) (*session, error) {
 		return nil, fmt.Errorf("%w: load the settings for AWS: %w", cloud.ErrRefused, credential.WithoutSecrets(err))
 	}
 	s := &session{eni: d.NetworkInterface, imds: imds.NewFromConfig(cfg, func(o *imds.Options) {
-		o.HTTPClient, o.EnableFallback, o.Retryer = credential.MetadataClient(dial), aws.FalseTernary, aws.NopRetryer{}
+		o.HTTPClient = credential.MetadataClient(dial)
+		o.EnableFallback = aws.FalseTernary
+		o.Retryer = aws.NopRetryer{}
 	})}
 	if cfg.Region == "" {
 		region, err := s.metadata(ctx, "placement/region")
@@ -91,7 +93,8 @@ func (d *driver) newSession(ctx context.Context) (*session, error) {
 		}
 	}
 	c := ec2.NewFromConfig(cfg, func(o *ec2.Options) {
-		o.Retryer, o.RetryMaxAttempts = aws.NopRetryer{}, 0 // a retry could outlast the lease
+		o.Retryer = aws.NopRetryer{}
+		o.RetryMaxAttempts = 0 // a retry could outlast the lease
 		if h, ok := o.HTTPClient.(*awshttp.BuildableClient); ok {
 			o.HTTPClient = h.WithTimeout(requestTimeout)
 		}
@@ -99,7 +102,8 @@ func (d *driver) newSession(ctx context.Context) (*session, error) {
 			o.BaseEndpoint = &d.Endpoint
 		}
 	})
-	s.credentials, s.client = cfg.Credentials, client{
+	s.credentials = cfg.Credentials
+	s.client = client{
 		c.DescribeRouteTables, c.CreateRoute, c.ReplaceRoute, c.DescribeAddresses, c.AssociateAddress, c.DescribeNetworkInterfaces, c.AssignPrivateIpAddresses,
 	}
 	return s, nil
@@ -141,7 +145,8 @@ func (s *session) metadata(ctx context.Context, path string) (string, error) {
 
 // explain classifies the error of a request, and replaces its text: EC2's messages may quote the request and its token.
 func (s *session) explain(request string, err error) error {
-	code, status := errorCode(err), httpStatus(err)
+	code := errorCode(err)
+	status := httpStatus(err)
 	if err == nil || code == "DryRunOperation" {
 		return nil
 	}

@@ -43,10 +43,12 @@ func Begin(ctx context.Context, what string) (_ context.Context, end func()) {
 	}
 	present := new(atomic.Pointer[string])
 	present.Store(&what)
-	stop, stopped := make(chan struct{}), make(chan struct{})
+	stop := make(chan struct{})
+	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
-		for told, pause := "", Delay; ; pause = interval {
+		told := ""
+		for pause := Delay; ; pause = interval {
 			select {
 			case <-stop:
 				return

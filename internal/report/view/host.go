@@ -97,7 +97,8 @@ func (v View) gate() Row {
 }
 
 func (v View) bound() (rows []Row) {
-	vip, state := v.Status.VIP, "not bound"
+	vip := v.Status.VIP
+	state := "not bound"
 	if vip.Bound {
 		state = "bound to " + vip.Interface
 	}
@@ -149,9 +150,11 @@ func (v View) check(c control.Check) (string, Mood) {
 	case c.Exclusive && !c.Healthy:
 		return control.Because("exclusive, and does not pass here", why), ""
 	}
-	text, mood := "healthy since "+v.Since(c.Since), Good
+	text := "healthy since " + v.Since(c.Since)
+	mood := Good
 	if !c.Healthy {
-		text, mood = "UNHEALTHY since "+v.Since(c.Since), Bad
+		text = "UNHEALTHY since " + v.Since(c.Since)
+		mood = Bad
 	}
 	last := fmt.Sprintf(", ran %s ago, took %s", control.Span(v.Now.Sub(c.LastRun)), control.Span(c.Took.Duration()))
 	switch c.Failures {

@@ -24,7 +24,8 @@ const longName = 24
 
 // Holding says who holds the VIPs of one group.
 func (v View) Holding() string {
-	s, what := v.Status, v.Addresses()
+	s := v.Status
+	what := v.Addresses()
 	switch {
 	case s.Cluster.ID == "":
 		return short(s.Node.Name) + " is in no cluster and does not hold " + what

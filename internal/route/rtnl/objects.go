@@ -61,7 +61,8 @@ func decodeLink(l *netlink.GenericLink, kind uint16, value []byte) {
 func Addresses(family uint8, index int, wanted func(netip.Addr) bool) ([]netlink.Addr, error) {
 	header := binary.NativeEndian.AppendUint32([]byte{family, 0, 0, 0}, uint32(index)) //nolint:gosec // an index is positive
 	return list(query{unix.RTM_GETADDR, header, nil}, func(header, data []byte) (netlink.Addr, bool) {
-		local, peer := Attribute(data, unix.IFA_LOCAL), Attribute(data, unix.IFA_ADDRESS)
+		local := Attribute(data, unix.IFA_LOCAL)
+		peer := Attribute(data, unix.IFA_ADDRESS)
 		bits := int(header[1])
 		if local == nil {
 			local = peer
@@ -69,7 +70,7 @@ func Addresses(family uint8, index int, wanted func(netip.Addr) bool) ([]netlink
 			bits = 8 * len(local)
 		}
 		ip, ok := netip.AddrFromSlice(local)
-		if !ok || family != 0 && header[0] != family || wanted != nil && !wanted(ip) {
+		if !ok || (family != 0 && header[0] != family) || (wanted != nil && !wanted(ip)) {
 			return netlink.Addr{}, false
 		}
 		a := netlink.Addr{
@@ -77,7 +78,8 @@ func Addresses(family uint8, index int, wanted func(netip.Addr) bool) ([]netlink
 			Flags: int(header[2]) | int(number(Attribute(data, unix.IFA_FLAGS))), Label: unix.ByteSliceToString(Attribute(data, unix.IFA_LABEL)),
 		}
 		if times := Attribute(data, unix.IFA_CACHEINFO); len(times) >= 8 {
-			a.PreferedLft, a.ValidLft = int(number(times)), int(number(times[4:]))
+			a.PreferedLft = int(number(times))
+			a.ValidLft = int(number(times[4:]))
 		}
 		return a, true
 	})
@@ -117,7 +119,8 @@ func IngressQdisc(index int) (found, shared bool, err error) {
 		if int(number(header[4:])) != index || number(header[12:]) != netlink.HANDLE_INGRESS {
 			return true
 		}
-		found, shared = unix.ByteSliceToString(Attribute(data, nl.TCA_KIND)) == "ingress", Attribute(data, nl.TCA_INGRESS_BLOCK) != nil
+		found = unix.ByteSliceToString(Attribute(data, nl.TCA_KIND)) == "ingress"
+		shared = Attribute(data, nl.TCA_INGRESS_BLOCK) != nil
 		return false
 	})
 	return found, shared, err

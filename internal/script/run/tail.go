@@ -35,6 +35,7 @@ func (t *Tail) End() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	text := string(t.kept)
-	t.kept, t.Limit = nil, 0
+	t.kept = nil
+	t.Limit = 0
 	return strings.TrimSpace(strings.ToValidUTF8(text, "?"))
 }

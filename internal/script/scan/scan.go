@@ -137,7 +137,8 @@ func (s *scan) follow(dir, word string, interpreted bool) {
 		}
 		text := s.Read(name)
 		isScript := strings.HasPrefix(text, "#!") || interpreted || strings.HasSuffix(name, ".sh")
-		if s.seen[name] = text == "" || isScript; text == "" {
+		s.seen[name] = text == "" || isScript
+		if text == "" {
 			continue
 		}
 		if isScript && !strings.Contains(text, "\x00") {

@@ -13,7 +13,8 @@ const maxCommand = 4 << 10
 func pipelines(line string) (all [][]string) {
 	var stages []string
 	var quote byte
-	start, depth := 0, 0
+	start := 0
+	depth := 0
 	line += "\n"
 	for i := 0; i < len(line); i++ {
 		switch c := line[i]; {
@@ -25,7 +26,7 @@ func pipelines(line string) (all [][]string) {
 			}
 		case c == '"' || c == '\'' || c == '`':
 			quote = c
-		case c == '(' && (depth > 0 || i > 0 && line[i-1] == '$'):
+		case c == '(' && (depth > 0 || (i > 0 && line[i-1] == '$')):
 			depth++
 		case c == ')' && depth > 0:
 			depth--
@@ -33,9 +34,12 @@ func pipelines(line string) (all [][]string) {
 		case c == '#' && (i == 0 || line[i-1] == ' ' || line[i-1] == '\t'):
 			return append(all, append(stages, line[start:i]))
 		case c == '|' && line[i+1] != '|' && (i == 0 || line[i-1] != '|'):
-			stages, start = append(stages, line[start:i]), i+1
-		case c == ';' || c == '\n' || c == '|' || c == '&' && line[i+1] == '&':
-			all, stages, start = append(all, append(stages, line[start:i])), nil, i+1
+			stages = append(stages, line[start:i])
+			start = i + 1
+		case c == ';' || c == '\n' || c == '|' || (c == '&' && line[i+1] == '&'):
+			all = append(all, append(stages, line[start:i]))
+			stages = nil
+			start = i + 1
 		}
 	}
 	return append(all, append(stages, line[start:])) // after an unclosed quote
@@ -68,7 +72,8 @@ func (v variables) expand(text, dir string) string {
 		if !known {
 			value = m[2]
 		}
-		if room -= len(value); room < 0 || !known && value == "" {
+		room -= len(value)
+		if room < 0 || (!known && value == "") {
 			return ref
 		}
 		return value

@@ -73,11 +73,11 @@ func (c command) action() diag.KeepalivedUse {
 	switch {
 	case c.has("restart try-restart condrestart reload-or-restart try-reload-or-restart"):
 		return diag.RestartsKeepalived
-	case c.has("stop --stop force-stop disable mask") || c.has("docker podman sv") && c.has("down pause rm"):
+	case c.has("stop --stop force-stop disable mask") || (c.has("docker podman sv") && c.has("down pause rm")):
 		return diag.StopsKeepalived
 	case c.has("reload force-reload"):
 		return diag.ReloadsKeepalived
-	case c.has("start --start enable unmask") || c.has("docker podman sv") && c.has("up unpause run"):
+	case c.has("start --start enable unmask") || (c.has("docker podman sv") && c.has("up unpause run")):
 		return diag.StartsKeepalived
 	case c.has("journalctl"):
 		return diag.ReadsVRRPState

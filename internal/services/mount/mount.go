@@ -23,14 +23,14 @@ func (s Source) IsDevice() bool {
 	if s.binds() || among(s.Type, networkTypes) || among(s.Type, memoryTypes) {
 		return false
 	}
-	return s.Type == "zfs" || begins(s.What, devicePrefixes) && !begins(s.What, localPrefixes)
+	return s.Type == "zfs" || (begins(s.What, devicePrefixes) && !begins(s.What, localPrefixes))
 }
 
 // IsWritableShare reports whether s is a network file system that is mounted for writing.
 func (s Source) IsWritableShare() bool {
 	network := among(s.Type, networkTypes)
 	if s.Type == "" || s.Type == "auto" { // mount(8) then goes by the form of the source
-		network = strings.HasPrefix(s.What, "//") || !strings.HasPrefix(s.What, "/") && strings.Contains(s.What, ":/")
+		network = strings.HasPrefix(s.What, "//") || (!strings.HasPrefix(s.What, "/") && strings.Contains(s.What, ":/"))
 	}
 	return network && !s.binds() && s.last("ro rw") != "ro"
 }

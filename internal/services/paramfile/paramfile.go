@@ -34,7 +34,8 @@ func Read(path string) (entries []Entry, err error) {
 		return nil, hint.Add(err, "write name=value lines there, in a file that only vipd's user can read")
 	}
 	for i, line := range strings.Split(strings.TrimPrefix(text, "\ufeff"), "\n") {
-		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+		line = strings.TrimSpace(line)
+		if line == "" || line[0] == '#' {
 			continue
 		}
 		name, value, assigns := strings.Cut(line, "=")

@@ -25,7 +25,7 @@ type Listener struct {
 // Accepts reports whether clients reach l at ip.
 func (l Listener) Accepts(ip netip.Addr) bool {
 	own := l.At.Addr().Unmap().WithZone("")
-	return own == ip.WithZone("") || own.IsUnspecified() && (own.Is4() == ip.Is4() || own.Is6() && !l.V6Only)
+	return own == ip.WithZone("") || (own.IsUnspecified() && (own.Is4() == ip.Is4() || (own.Is6() && !l.V6Only)))
 }
 
 func (l Listener) String() string {
@@ -40,7 +40,8 @@ func Listeners() (all []Listener, err error) {
 	for protocol, state := range map[uint8]int{unix.IPPROTO_TCP: unix.BPF_TCP_LISTEN, unix.IPPROTO_UDP: unix.BPF_TCP_CLOSE} {
 		for _, family := range []uint8{unix.AF_INET, unix.AF_INET6} {
 			request := make([]byte, requestSize)
-			request[0], request[1] = family, protocol
+			request[0] = family
+			request[1] = protocol
 			binary.NativeEndian.PutUint32(request[4:], 1<<state)
 			r := nl.NewNetlinkRequest(nl.SOCK_DIAG_BY_FAMILY, unix.NLM_F_DUMP)
 			r.AddRawData(request)
@@ -60,9 +61,13 @@ func Listeners() (all []Listener, err error) {
 
 // The layout of struct inet_diag_req_v2 and struct inet_diag_msg, and two attributes (linux/inet_diag.h).
 const (
-	requestSize, messageSize        = 56, 72
-	portAt, addressAt, userAt       = 4, 8, 64
-	v6OnlyAttribute, groupAttribute = 11, 21
+	requestSize     = 56
+	messageSize     = 72
+	portAt          = 4
+	addressAt       = 8
+	userAt          = 64
+	v6OnlyAttribute = 11
+	groupAttribute  = 21
 )
 
 func parse(m []byte, udp bool) Listener {

@@ -24,7 +24,7 @@ func (c command) failure(timeout uint64) string {
 	switch {
 	case c.Began == 0 || c.Ignored:
 		return ""
-	case c.Ended == 0 || timeout > 0 && c.Ended-c.Began >= timeout:
+	case c.Ended == 0 || (timeout > 0 && c.Ended-c.Began >= timeout):
 		return "timed out"
 	case c.Code != exited:
 		return fmt.Sprint("was ended by signal ", c.Status)

@@ -131,7 +131,8 @@ func (c *conn) follow(ctx context.Context, units map[string]State) (added bool, 
 	}
 	for id := range units {
 		if !slices.Contains(c.units, id) {
-			added, err = true, errors.Join(err, c.bus.AddMatchSignalContext(ctx, signalsOf(unitPath(id))...))
+			added = true
+			err = errors.Join(err, c.bus.AddMatchSignalContext(ctx, signalsOf(unitPath(id))...))
 		}
 	}
 	c.units = slices.Collect(maps.Keys(units))

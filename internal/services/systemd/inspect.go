@@ -54,9 +54,11 @@ func read[T bool | string | uint64 | []string](ctx context.Context, r *reader, u
 
 func (r *reader) definition(ctx context.Context, unit string) (d Definition) {
 	d.State, r.err = r.ownState(ctx, unit)
-	d.ID, d.Ends = read[string](ctx, r, unit, "Unit", "Id"), r.ends(ctx, unit)
+	d.ID = read[string](ctx, r, unit, "Unit", "Id")
+	d.Ends = r.ends(ctx, unit)
 	d.Manual = !read[bool](ctx, r, unit, "Unit", "RefuseManualStart") && !read[bool](ctx, r, unit, "Unit", "RefuseManualStop")
-	d.After, d.Disabled = read[[]string](ctx, r, unit, "Unit", "After"), read[string](ctx, r, unit, "Unit", "UnitFileState") == "disabled"
+	d.After = read[[]string](ctx, r, unit, "Unit", "After")
+	d.Disabled = read[string](ctx, r, unit, "Unit", "UnitFileState") == "disabled"
 	members := r.members(ctx, unit)
 	for _, name := range append([]string{d.ID}, members...) {
 		d.Booted = cmp.Or(d.Booted, r.booted(ctx, name))
@@ -70,7 +72,7 @@ func (r *reader) definition(ctx context.Context, unit string) (d Definition) {
 	if strings.HasSuffix(unit, ".target") {
 		stopped := slices.Concat(parts, read[[]string](ctx, r, unit, "Unit", "BoundBy"), read[[]string](ctx, r, unit, "Unit", "RequiredBy"))
 		d.Loose = slices.DeleteFunc(servicesIn(r.started(ctx, unit), parts), func(name string) bool {
-			return r.ends(ctx, name) || slices.Contains(stopped, name) && slices.Contains(awaited, name)
+			return r.ends(ctx, name) || (slices.Contains(stopped, name) && slices.Contains(awaited, name))
 		})
 	}
 	return d
@@ -86,7 +88,8 @@ func servicesIn(units, except []string) []string {
 // booted returns the enabled unit that starts unit at boot, directly or through others, or "".
 func (r *reader) booted(ctx context.Context, unit string) string {
 	boot := []string{"multi-user.target", "graphical.target", "local-fs.target", "remote-fs.target"} // generators add to these
-	for queue, i := []string{unit}, 0; i < len(queue) && r.err == nil; i++ {
+	queue := []string{unit}
+	for i := 0; i < len(queue) && r.err == nil; i++ {
 		if read[string](ctx, r, queue[i], "Unit", "UnitFileState") == "enabled" {
 			return queue[i]
 		}

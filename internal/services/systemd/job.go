@@ -102,7 +102,8 @@ func (Host) Stop(ctx context.Context, unit string, spare ...string) error {
 }
 
 func (c *conn) stopWhole(ctx context.Context, unit string, spare []string) error {
-	r, spare := &reader{conn: c}, append(slices.Clone(spare), unit)
+	r := &reader{conn: c}
+	spare = append(slices.Clone(spare), unit)
 	spared := func(name string) bool { return slices.Contains(spare, name) }
 	for _, name := range slices.DeleteFunc(read[[]string](ctx, r, unit, "Unit", "TriggeredBy"), spared) {
 		_ = c.stop(ctx, name) // the unit's own stop is what counts
@@ -120,7 +121,9 @@ func (c *conn) stopWhole(ctx context.Context, unit string, spare []string) error
 
 // stop stops a unit without its members.
 func (c *conn) stop(ctx context.Context, unit string) error {
-	for result, overdue := "", false; ; {
+	result := ""
+	overdue := false
+	for {
 		s, err := c.ownState(ctx, unit)
 		switch {
 		case err != nil, s.Stopped() && s.Remains == Remains{}:
@@ -128,7 +131,8 @@ func (c *conn) stop(ctx context.Context, unit string) error {
 		case s.Stopped() && s.Remains.Command == "" && !overdue:
 			// systemd does not signal the end of these processes. It forgets the time of the stop with the last one, so
 			// only a state that is read after the wait counts.
-			if overdue = !c.isWindingDown(ctx, unit); overdue || wait.Sleep(ctx, 2*reconnectDelay) {
+			overdue = !c.isWindingDown(ctx, unit)
+			if overdue || wait.Sleep(ctx, 2*reconnectDelay) {
 				continue
 			}
 			fallthrough
@@ -220,7 +224,8 @@ func (c *conn) waitsForThisProcess(ctx context.Context, job dbus.ObjectPath) boo
 				return true
 			}
 			if !seen[j.JobPath] {
-				seen[j.JobPath], queue = true, append(queue, j.JobPath)
+				seen[j.JobPath] = true
+				queue = append(queue, j.JobPath)
 			}
 		}
 	}

@@ -27,14 +27,16 @@ func (Host) Listeners(ctx context.Context, unit string) (found []sockets.Listene
 	}
 	err = attempt(ctx, func(c *conn) error {
 		r := &reader{conn: c}
-		found, known = nil, true
+		found = nil
+		known = true
 		for _, name := range r.family(ctx, unit) {
 			switch path.Ext(name) {
 			case ".socket":
 				found = append(found, r.listenOf(ctx, name)...)
 			case ".service":
 				own, complete := r.socketsOf(ctx, name, all)
-				found, known = append(found, own...), known && complete
+				found = append(found, own...)
+				known = known && complete
 			}
 		}
 		return r.err
@@ -78,7 +80,8 @@ func (r *reader) listenOf(ctx context.Context, unit string) (found []sockets.Lis
 // before Linux 5.8 or with only cgroup v1, a command reads the descriptors. The daemon may not, and goes by the user.
 func (r *reader) socketsOf(ctx context.Context, unit string, all []sockets.Listener) (own []sockets.Listener, known bool) {
 	pids, err := r.processes(ctx, unit)
-	if r.err = cmp.Or(r.err, err); len(pids) == 0 {
+	r.err = cmp.Or(r.err, err)
+	if len(pids) == 0 {
 		return nil, true
 	}
 	groups := groupIDs(read[string](ctx, r, unit, "Service", "ControlGroup"))

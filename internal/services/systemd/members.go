@@ -68,7 +68,9 @@ func (c *conn) state(ctx context.Context, unit string) (State, error) {
 
 func (v *survey) whole(ctx context.Context, unit string) State {
 	s, err := v.ownState(ctx, unit)
-	if v.own[unit], v.err = s, cmp.Or(v.err, err); v.err != nil || !s.Running() && !s.Stopped() {
+	v.own[unit] = s
+	v.err = cmp.Or(v.err, err)
+	if v.err != nil || (!s.Running() && !s.Stopped()) {
 		return s
 	}
 	members := v.members(ctx, unit)
@@ -91,8 +93,11 @@ func (v *survey) whole(ctx context.Context, unit string) State {
 		case m.Running() || !whole.Running() || !v.mustRun(ctx, name, m):
 			whole.Restarts += m.Restarts
 		default:
-			m.Part, m.Restarts, m.Remains = cmp.Or(m.Part, name), m.Restarts+whole.Restarts, Remains{}
-			if whole = m; m.Stopped() {
+			m.Part = cmp.Or(m.Part, name)
+			m.Restarts += whole.Restarts
+			m.Remains = Remains{}
+			whole = m
+			if m.Stopped() {
 				whole.Remains = Remains{Unit: unit, Active: true}
 			}
 		}

@@ -19,7 +19,7 @@ func (Host) Upgrading() bool {
 // answer, and only the first while it calls dpkg, which may be several times.
 func isInstalling(frontEnd, database string) bool {
 	name, _ := os.ReadFile("/proc/" + database + "/comm") // the process may have ended
-	return frontEnd != database || database != "" && string(name) == "dpkg\n"
+	return frontEnd != database || (database != "" && string(name) == "dpkg\n")
 }
 
 // lockHolder returns the ID of the process that has a write lock on a file, or "". locks is proc_locks(5), since only

@@ -74,7 +74,7 @@ func (c *conn) remains(ctx context.Context, unit string, s State) (r Remains, er
 	if len(pids) > 0 {
 		r.Process = pids[0]
 	}
-	if kind := path.Ext(unit); s.Active != "failed" || kind != ".service" && kind != ".socket" {
+	if kind := path.Ext(unit); s.Active != "failed" || (kind != ".service" && kind != ".socket") {
 		return r, nil
 	}
 	run, err := c.lastRun(ctx, unit)
@@ -111,12 +111,14 @@ func (c *conn) lastRun(ctx context.Context, unit string) (lastRun, error) {
 	if path.Ext(unit) == ".socket" {
 		r.stopKey = "ExecStopPre"
 	}
-	r.stop, r.stopPost = commands(r.stopKey), commands("ExecStopPost")
+	r.stop = commands(r.stopKey)
+	r.stopPost = commands("ExecStopPost")
 	if valueOf[string](all, "Type") == "forking" && !valueOf[bool](all, "GuessMainPID") && valueOf[string](all, "PIDFile") == "" &&
 		!valueOf[bool](all, "RemainAfterExit") && len(r.stop) == 1 {
 		r.stop = nil // without a main process, as in Postfix, nothing tells its failure after a crash from a failed stop
 	}
-	code, status := valueOf[int32](all, "ExecMainCode"), valueOf[int32](all, "ExecMainStatus")
+	code := valueOf[int32](all, "ExecMainCode")
+	status := valueOf[int32](all, "ExecMainStatus")
 	r.mainFailed = status != 0 && (code == exited || unix.Signal(status) != unix.SIGTERM)
 	if !valueOf[bool](all, "RemainAfterExit") {
 		r.mainEnded = number("ExecMainExitTimestampMonotonic")

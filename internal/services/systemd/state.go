@@ -64,7 +64,8 @@ func unitPath(unit string) dbus.ObjectPath {
 // ownState reads the state of a unit without its members. If it does not run, its state and its job come from one answer,
 // because together they tell a restart from a stop.
 func (c *conn) ownState(ctx context.Context, unit string) (s State, err error) {
-	path, service := unitPath(unit), strings.HasSuffix(unit, ".service")
+	path := unitPath(unit)
+	service := strings.HasSuffix(unit, ".service")
 	if s.Active, err = property[string](ctx, c, path, "Unit", "ActiveState"); err != nil {
 		return s, err
 	}

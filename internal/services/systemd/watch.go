@@ -54,7 +54,7 @@ func (c *conn) watch(ctx context.Context, unit string, processes *vitality, repo
 		} else if added { // a signal may have been missed
 			continue
 		}
-		if exited := s.exited(); last != (State{}) && (exited && !last.exited() || s.Restarts > last.Restarts) {
+		if exited := s.exited(); last != (State{}) && ((exited && !last.exited()) || s.Restarts > last.Restarts) {
 			s.Words = c.wordsBefore(ctx, cmp.Or(s.Part, id), exited && s.Restarts == 0)
 		} else if exited || s.Restarts > 0 {
 			s.Words = last.Words
@@ -149,7 +149,8 @@ func (p *vitality) emptied(ctx context.Context, r *reader, unit string) bool {
 		return false
 	}
 	pids, err := r.processes(ctx, unit)
-	if r.err = cmp.Or(r.err, err); len(pids) > 0 {
+	r.err = cmp.Or(r.err, err)
+	if len(pids) > 0 {
 		p.since = cmp.Or(p.since, time.Now())
 		p.daemon = time.Since(p.since) >= daemonAge
 	} else if !p.daemon {

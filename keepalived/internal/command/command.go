@@ -93,7 +93,7 @@ func (c Command) Negated() []string {
 // the program is a shell.
 func (c Command) ShellSyntax() string {
 	i := slices.IndexFunc(c.Words[1:], shellSyntax.MatchString)
-	if i < 0 || shells.MatchString(path.Base(c.Words[0])) && len(c.Words) == 3 {
+	if i < 0 || (shells.MatchString(path.Base(c.Words[0])) && len(c.Words) == 3) {
 		return ""
 	}
 	return c.Words[1+i]

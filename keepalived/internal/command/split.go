@@ -15,24 +15,32 @@ func split(text string, unescape bool) ([]string, error) {
 	var quote byte
 	begun := false
 	for text += " "; text != ""; {
-		c, length := text[0], 1
+		c := text[0]
+		length := 1
 		switch {
 		case c == '\\' && len(text) == 2:
 			return nil, errors.New("it ends with a backslash")
 		case c == '\\' && unescape:
 			c, length = escape(text)
-			word, begun = append(word, c), true
+			word = append(word, c)
+			begun = true
 		case c == '\\':
-			word, begun, length = append(word, text[:2]...), true, 2
+			word = append(word, text[:2]...)
+			begun = true
+			length = 2
 		case quote != 0 && c == quote:
 			quote = 0
 		case quote == 0 && (c == '"' || c == '\''):
-			quote, begun = c, true
+			quote = c
+			begun = true
 		case quote != 0 || !strings.ContainsRune(" \t\n\v\f\r", rune(c)):
-			word, begun = append(word, c), true
+			word = append(word, c)
+			begun = true
 		case begun:
 			beforeZero, _, _ := strings.Cut(string(word), "\x00")
-			words, word, begun = append(words, beforeZero), nil, false
+			words = append(words, beforeZero)
+			word = nil
+			begun = false
 		}
 		text = text[length:]
 	}
@@ -47,9 +55,11 @@ var numeric = regexp.MustCompile(`^\\(?:x([[:xdigit:]]{1,2})|([0-7]{1,3}))`)
 // escape resolves the escape sequence at the start of text, and returns its length.
 func escape(text string) (c byte, length int) {
 	if m := numeric.FindStringSubmatch(text); m != nil {
-		digits, base := m[1], 16
+		digits := m[1]
+		base := 16
 		if digits == "" {
-			digits, base = m[2], 8
+			digits = m[2]
+			base = 8
 		}
 		n, _ := strconv.ParseUint(digits, base, 16) // the pattern admits only digits
 		return byte(n & 0xff), len(m[0])

@@ -34,14 +34,17 @@ func (p *parser) line(at Place, text string, depth int) error {
 	}
 	substituted := false
 	for range maxSubstitutions {
-		if text = strings.TrimLeft(text, blanks); text == "" {
+		text = strings.TrimLeft(text, blanks)
+		if text == "" {
 			return nil
 		}
-		if p.work += max(len(text), 16); p.work > maxWork {
+		p.work += max(len(text), 16)
+		if p.work > maxWork {
 			return at.Errorf("write the values out", "variables and loops make the configuration too large")
 		}
 		if m := condition.FindStringSubmatch(text); m != nil {
-			if text = text[len(m[0]):]; p.isThisHost(at, m[2]) != (m[1] == "") {
+			text = text[len(m[0]):]
+			if p.isThisHost(at, m[2]) != (m[1] == "") {
 				keyword := text[:strings.IndexAny(text+" ", " \t=")]
 				return p.note(Directive{At: at, Kind: OtherHost, Text: "@" + m[1] + m[2] + " " + keyword})
 			}
@@ -66,7 +69,8 @@ func (p *parser) line(at Place, text string, depth int) error {
 		case strings.Contains(next, "\n"):
 			return p.lines(at, next, depth+1)
 		}
-		text, substituted = next, true
+		text = next
+		substituted = true
 	}
 	return at.Errorf("does a variable refer to itself?", "the line needs more than %d substitutions", maxSubstitutions)
 }
@@ -90,16 +94,19 @@ func (p *parser) isThisHost(at Place, id string) bool {
 // substitute replaces the first defined variable in text. A multi-line variable counts only at the end.
 func (p *parser) substitute(at Place, text string) (result string, found bool, err error) {
 	for _, m := range reference.FindAllStringSubmatchIndex(text, -1) {
-		start, end := m[0], m[1]
+		start := m[0]
+		end := m[1]
 		if m[4] >= 0 {
 			end = m[5]
 		}
 		name := strings.Trim(text[start:end], "${}")
 		value, defined := p.variables[name]
 		if name == "_PWD" && !defined {
-			value, defined, err = ConfigDir, true, p.note(Directive{At: at, Kind: Directory, Text: "${_PWD}"})
+			value = ConfigDir
+			defined = true
+			err = p.note(Directive{At: at, Kind: Directory, Text: "${_PWD}"})
 		}
-		if !defined || strings.Contains(value, "\n") && end < len(text) {
+		if !defined || (strings.Contains(value, "\n") && end < len(text)) {
 			continue
 		}
 		result = text[:start] + value + text[end:]
@@ -139,7 +146,8 @@ func (p *parser) expanded(at Place, text string) error {
 
 func (p *parser) include(at Place, pattern string) error {
 	patterns := expandBraces(pattern)
-	if p.includes += len(patterns); p.includes > MaxIncludes {
+	p.includes += len(patterns)
+	if p.includes > MaxIncludes {
 		return at.Errorf("does the file include itself?", "the configuration has more than %d includes", MaxIncludes)
 	}
 	if p.fileDepth == MaxDepth {

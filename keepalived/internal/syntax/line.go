@@ -18,7 +18,8 @@ var multiLine = regexp.MustCompile(`^(?:@\S+\s+)*\$[A-Za-z_]\w*=.*\\$`)
 // file reads the lines of a file.
 func (p *parser) file(f File) error {
 	at := Place{File: f.Name, Line: 1, Column: 1}
-	if p.size += len(f.Data); p.size > MaxSize {
+	p.size += len(f.Data)
+	if p.size > MaxSize {
 		return at.Errorf("is this the right file?", "the configuration is larger than %d KiB", MaxSize>>10)
 	}
 	if bytes.HasPrefix(f.Data, []byte("\xff\xfe")) || bytes.HasPrefix(f.Data, []byte("\xfe\xff")) {
@@ -38,8 +39,8 @@ func (p *parser) file(f File) error {
 			start.Column += len(raw) - len(strings.TrimLeft(raw, blanks))
 		}
 		at.Line++
-		continues := strings.HasSuffix(line, `\`) || line == "" && raw != ""
-		if joined != nil && continues || multiLine.MatchString(line) {
+		continues := strings.HasSuffix(line, `\`) || (line == "" && raw != "")
+		if (joined != nil && continues) || multiLine.MatchString(line) {
 			joined = append(joined, strings.TrimRight(strings.TrimSuffix(line, `\`), blanks))
 			continue
 		}
@@ -60,11 +61,13 @@ func (p *parser) clean(at Place, raw string) (string, error) {
 	}
 	code := raw[:end]
 	if i := strings.Index(code, "auth_pass "); i >= 0 {
-		code, openQuote = code[:i], -1 // a password may contain anything
+		code = code[:i]
+		openQuote = -1 // a password may contain anything
 	}
 	for _, m := range remark.FindAllStringIndex(code, -1) {
 		if strings.Count(code[:m[0]], `"`)%2 == 0 {
-			code, openQuote = code[:m[0]], -1
+			code = code[:m[0]]
+			openQuote = -1
 			break
 		}
 	}
@@ -84,11 +87,11 @@ var remark = regexp.MustCompile(`(?:^|[ \t{}])//`)
 func stripComment(raw string) (line string, end, openQuote int) {
 	var kept []byte
 	openQuote = -1
-	for ; end < len(raw) && (openQuote >= 0 || raw[end] != '#' && raw[end] != '!'); end++ {
+	for ; end < len(raw) && (openQuote >= 0 || (raw[end] != '#' && raw[end] != '!')); end++ {
 		switch c := raw[end]; {
 		case c == '\\' && end+1 < len(raw):
 			end++
-			if openQuote >= 0 || raw[end] != '#' && raw[end] != '!' {
+			if openQuote >= 0 || (raw[end] != '#' && raw[end] != '!') {
 				kept = append(kept, c)
 			}
 		case c == '"' && openQuote >= 0:

@@ -31,7 +31,8 @@ func (p *parser) loop(at Place, text string, depth int) error {
 	}
 	for _, row := range rows {
 		for i, name := range names {
-			if p.variables[name] = ""; i < len(row) {
+			p.variables[name] = ""
+			if i < len(row) {
 				p.variables[name] = row[i]
 			}
 		}
@@ -75,9 +76,12 @@ func (p *parser) sequence(at Place, arguments string, hex bool) (names []string,
 	if len(numbers) == 0 || len(numbers) > 3 {
 		return nil, nil
 	}
-	first, step, last := numbers[0], int64(1), numbers[len(numbers)-1]
+	first := numbers[0]
+	step := int64(1)
+	last := numbers[len(numbers)-1]
 	if len(numbers) == 1 {
-		if first = 1; last < 0 {
+		first = 1
+		if last < 0 {
 			first = -1
 		}
 	}

@@ -225,7 +225,8 @@ func (p *parser) suspect(at Place, advice, format string, args ...any) error {
 
 // next counts a statement or directive.
 func (p *parser) next(at Place) (int, error) {
-	if p.count++; p.count > MaxStatements {
+	p.count++
+	if p.count > MaxStatements {
 		return 0, at.Errorf("is this the right file?", "the configuration has more than %d statements", MaxStatements)
 	}
 	return p.count, nil

@@ -9,10 +9,13 @@ import (
 
 // TCP headers (RFC 9293 §3.1).
 const (
-	TCPSize, tcpSequence, tcpFlags = 20, 4, 13
+	TCPSize     = 20
+	tcpSequence = 4
+	tcpFlags    = 13
 
-	synOnly, synAndAck = 0x02, 0x12 // the flag SYN, and the mask of SYN and ACK
-	resetAck           = 0x14       // the flags RST and ACK
+	synOnly   = 0x02 // the flag SYN
+	synAndAck = 0x12 // the mask of SYN and ACK
+	resetAck  = 0x14 // the flags RST and ACK
 )
 
 // assembleOpen handles a VIP's packet while the gate is open.

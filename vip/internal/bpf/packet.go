@@ -23,25 +23,29 @@ const (
 	pulled         = 128
 	vlanIDMask     = 0xfff // the VLAN ID bits of a tag
 
-	ARPSender        = 14
-	IPv4Size         = 20
-	ipv4Fragment     = 6
-	ipv4Protocol     = 9
-	ipv4Src          = 12 // the destination follows
-	ipv6Src, ipv6Dst = 8, 24
-	IPv6Next         = 6
-	IPv6Size         = 40
-	ICMPv6           = 58
-	Solicitation     = 135
-	Advertisement    = 136
-	NDTarget         = 8
-	NDSize           = 24
+	ARPSender     = 14
+	IPv4Size      = 20
+	ipv4Fragment  = 6
+	ipv4Protocol  = 9
+	ipv4Src       = 12 // the destination follows
+	ipv6Src       = 8
+	ipv6Dst       = 24
+	IPv6Next      = 6
+	IPv6Size      = 40
+	ICMPv6        = 58
+	Solicitation  = 135
+	Advertisement = 136
+	NDTarget      = 8
+	NDSize        = 24
 )
 
 // struct bpf_fib_lookup (linux/bpf.h).
 const (
-	routeFamily, routeLink       = 0, 8
-	routeSrc, routeDst, routeEnd = 16, 32, 64
+	routeFamily = 0
+	routeLink   = 8
+	routeSrc    = 16
+	routeDst    = 32
+	routeEnd    = 64
 )
 
 // loadHeader copies size bytes at offset from the network header into the

@@ -23,7 +23,12 @@ type FlowValue struct {
 const valueClosed = 4 // offset
 
 // TCP flags (RFC 9293 §3.1).
-const flagFIN, flagSYN, flagRST, flagACK = 1, 2, 4, 16
+const (
+	flagFIN = 1
+	flagSYN = 2
+	flagRST = 4
+	flagACK = 16
+)
 
 // Registers of the code in this file.
 const (
@@ -51,7 +56,8 @@ func landing(name string) asm.Instruction { return asm.Mov.Imm(asm.R0, 0).WithSy
 // recordFlow records that a client's packet came through regMember. A non-TCP flow is also recorded without ports,
 // for fragments and errors that may come back.
 func (p RelayPrograms) recordFlow(name string) asm.Instructions {
-	brief, done := name+"_brief", name+"_noted"
+	brief := name + "_brief"
+	done := name + "_noted"
 	return slices.Concat(
 		asm.Instructions{asm.JEq.Imm(regFlags, 0, brief)},
 		p.lookUp(p.Open, flow),
@@ -111,7 +117,8 @@ func setMember(name string) asm.Instructions {
 
 // findFlow reads the member for a packet of the service into regMember, or jumps to unknown.
 func (p RelayPrograms) findFlow(name, unknown string) asm.Instructions {
-	brief, found := name+"_brief", name+"_found"
+	brief := name + "_brief"
+	found := name + "_found"
 	return slices.Concat(
 		asm.Instructions{asm.JEq.Imm(regFlags, 0, brief)},
 		p.lookUp(p.Open, flow),

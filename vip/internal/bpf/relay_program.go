@@ -10,7 +10,11 @@ import (
 
 // Fields and sizes in the programs of the relay.
 const (
-	keyNumber, keyRemote, keyTTL, keySize = 0, 4, 21, 28 // struct bpf_tunnel_key (linux/bpf.h); the 28 bytes that every kernel supports
+	// Offsets in struct bpf_tunnel_key (linux/bpf.h).
+	keyNumber = 0
+	keyRemote = 4
+	keyTTL    = 21
+	keySize   = 28 // the 28 bytes that every kernel supports
 
 	FlowClient   = 0
 	FlowFloating = 16
@@ -272,7 +276,10 @@ func toHolder(tunnel int, nobody string) asm.Instructions {
 // fragmented here anyway. Azure fragments packets without that flag at 1,400
 // bytes, and drops fragments that arrive out of order.
 func intoTunnel(tunnel int) asm.Instructions {
-	const dontFragment, headers = 4, EthernetSize + IPv6Size + TCPSize // BPF_F_DONT_FRAGMENT
+	const (
+		dontFragment = 4 // BPF_F_DONT_FRAGMENT
+		headers      = EthernetSize + IPv6Size + TCPSize
+	)
 	return slices.Concat(
 		asm.Instructions{
 			asm.LoadMem(asm.R0, skb, offsetSegment, asm.Word).WithSymbol("tunnel"),

@@ -29,7 +29,12 @@ func storeBytes(offset asm.Instruction, size int32) asm.Instructions {
 // common TCP stacks put the MSS. Segments of other stacks are fragmented in the
 // tunnel.
 func (p RelayPrograms) clamp() asm.Instructions {
-	const option, size, checksumAt, header = 20, 22, 16, 24
+	const (
+		option     = 20
+		size       = 22
+		checksumAt = 16
+		header     = 24
+	)
 	limit := binary.BigEndian.AppendUint16(nil, uint16(p.MTU-VXLANOverhead-IPv6Size-20)) //nolint:gosec // a link has at least 1,280
 	return slices.Concat(
 		unless(flagSYN, "clamped"),
@@ -165,9 +170,13 @@ func storePorts(to [2]int16) asm.Instructions {
 // then the offset of the IP payload. All fragments between two hosts are one
 // flow, since only the first has ports. It jumps to "end" for non-IP packets.
 func (p RelayPrograms) match(d Direction, hit string) asm.Instructions {
-	source, destination, ports := int16(FlowClient), int16(FlowFloating), [2]int16{FlowPorts, FlowPorts + 2}
+	source := int16(FlowClient)
+	destination := int16(FlowFloating)
+	ports := [2]int16{FlowPorts, FlowPorts + 2}
 	if d == Egress {
-		source, destination, ports = FlowFloating, FlowClient, [2]int16{FlowPorts + 2, FlowPorts}
+		source = FlowFloating
+		destination = FlowClient
+		ports = [2]int16{FlowPorts + 2, FlowPorts}
 	}
 	name := func(part string) string { return d.String() + "_" + part }
 	return slices.Concat(

@@ -41,7 +41,8 @@ func match16(offset int16, addrs []netip.Addr, hit string) asm.Instructions {
 		first := binary.NativeEndian.Uint64(b[:8])
 		seconds[first] = append(seconds[first], binary.NativeEndian.Uint64(b[8:]))
 	}
-	compareFirst, compareSecond := compare64(asm.R3), compare64(asm.R4)
+	compareFirst := compare64(asm.R3)
+	compareSecond := compare64(asm.R4)
 	return append(asm.Instructions{
 		asm.LoadMem(asm.R3, asm.RFP, offset, asm.DWord),
 		asm.LoadMem(asm.R4, asm.RFP, offset+8, asm.DWord),

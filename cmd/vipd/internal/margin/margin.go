@@ -56,7 +56,8 @@ func longest(c *config.Config, timing func(*ocf.Resource) ocf.Timing) (start, st
 	stop = c.Grace + start
 	for _, item := range c.Services {
 		t := item.Timing(timing)
-		start, stop = max(start, t.Start+t.Monitor), stop+t.Stop+t.Monitor
+		start = max(start, t.Start+t.Monitor)
+		stop = stop + t.Stop + t.Monitor
 	}
 	return start, stop
 }
