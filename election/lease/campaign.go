@@ -113,12 +113,13 @@ func (c *campaign) awaitsBetterCandidate(candidate raft.ServerID, longerLog bool
 // awaitsOldLeader reports whether candidate must wait for the previous leader. After a quorum loss the members
 // reconnect one by one. The previous leader has kept its VIPs and service and should win, so other candidates get no
 // pre-vote for 3 T after the first request: its next campaign begins within 2 T, and may need new connections. If
-// only the leader failed, the first request arrives soon after T, and nobody waits.
+// only the leader failed, the first request arrives soon after T, and nobody waits. The previous leader itself knows
+// that it has not failed. It cannot go by the silence, which a late acknowledgement shortens.
 func (c *campaign) awaitsOldLeader(candidate raft.ServerID, first Instant) bool {
 	since, lost := c.lost()
 	silence := first.Sub(since)
 	detect := c.detect()
-	quorumLost := silence > detect*3/2 || c.wasInterrupted(since, lost)
+	quorumLost := lost == c.self || silence > detect*3/2 || c.wasInterrupted(since, lost)
 	return candidate != lost && quorumLost && c.Grace() > 0 && silence < detect+c.Grace() && c.now().Sub(first) < 3*detect
 }
 

@@ -182,3 +182,17 @@ func TestLateHeartbeatDoesNotHideALossOfQuorum(t *testing.T) {
 		}
 	}
 }
+
+// The end of a partition delivers late acknowledgements, which renew the lease for a moment after Raft has stepped down.
+func TestOldLeaderKeepsItsPreVoteAfterALateAcknowledgement(t *testing.T) {
+	for grace, waits := range map[time.Duration]bool{time.Minute: true, 0: false} {
+		acknowledged := Instant(time.Hour)
+		clock := acknowledged.Add(half)
+		a := campaigns(&clock, "b", "c", "a")["a"]
+		a.Grace = func() time.Duration { return grace }
+		a.lost = func() (Instant, raft.ServerID) { return acknowledged, "a" }
+		if a.grant("b", false) == waits {
+			t.Errorf("grace %s: waits %t", grace, !waits)
+		}
+	}
+}
