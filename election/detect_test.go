@@ -34,7 +34,7 @@ func awaitDetect(t *testing.T, want time.Duration, nodes ...*Node) {
 	t.Helper()
 	for _, n := range nodes {
 		await(t, fmt.Sprintf("%s uses %s in %q", n.name, want, n.group.Name), func() bool {
-			return n.Detect() == want && n.protocol.Bound() == want && n.raft.ReloadableConfig().HeartbeatTimeout == want
+			return n.Detect() == want && n.protocol.Bound() == want && n.raft.ReloadableConfig().HeartbeatTimeout == want*95/100
 		})
 	}
 }

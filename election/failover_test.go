@@ -48,6 +48,23 @@ func failover(t *testing.T, w *network, hosts []*host) (*host, time.Duration) {
 	return holder(hosts[1:]), time.Since(began)
 }
 
+func TestFailoverEndsBeforeDetectOnAFastNetwork(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		w, hosts := form(t, 3, half)
+		time.Sleep(20 * time.Second) // until all members have connected to each other
+		w.isolate(hosts[0].cfg.Address.String(), true)
+		time.Sleep(half / 2)
+		heard, _ := hosts[1].node.protocol.LastHeard()
+		await(t, "another holder", func() bool { return holder(hosts[1:]) != nil })
+		silence := holder(hosts[1:]).node.protocol.LedSince().Sub(heard)
+		if silence < half*95/100 || silence >= half {
+			t.Errorf("the successor leads %s after the last heartbeat", silence)
+		}
+		haltAll(t, hosts)
+	})
+}
+
 func TestStaleConnectionsDoNotDelayAFailover(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {

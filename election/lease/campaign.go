@@ -103,9 +103,10 @@ func (c *campaign) awaitsBetterCandidate(candidate raft.ServerID, longerLog bool
 	if rank <= 0 || heard == 0 {
 		return false
 	}
-	until := min(max(first, heard.Add(detect)), heard.Add(2*detect)).Add(detect / 5)
+	promiseEnd := heard.Add(promiseFor(detect))
+	until := min(max(first, promiseEnd), heard.Add(2*detect)).Add(detect / 5)
 	if order[0] == c.self && (longerLog || c.Handicap() > 0) {
-		until = heard.Add(detect + max(detect/25, 2*preVoteInterval(detect)))
+		until = promiseEnd.Add(max(detect/25, 2*preVoteInterval(detect)))
 	}
 	return c.now() < until.Add(time.Duration(rank-1)*detect/5)
 }

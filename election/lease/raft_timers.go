@@ -60,15 +60,19 @@ func (p *Protocol) RaftDetect() time.Duration {
 	return max(p.Detect(), time.Duration(p.raftDetect.Load()))
 }
 
+// heartbeatTimeout returns the silence after which Raft gives up on a leader. That is as long as a promise, before whose
+// end no member may vote.
+func (p *Protocol) heartbeatTimeout() time.Duration { return promiseFor(p.RaftDetect()) }
+
 // Timers sets Raft's own timeouts, as a fallback in case detectSilence stalls.
 // Raft's leader lease must be longer than this package's, or Raft would step
 // down while the gate is open: it does not see every acknowledgement (see
 // [pacer.ackReportInterval]), and sees the last one a tick late (see
 // [peerHeartbeat.report]).
 func (p *Protocol) Timers(c *raft.Config) {
-	detect := p.RaftDetect()
-	c.HeartbeatTimeout = detect
-	c.ElectionTimeout = electionTimeout(detect, raft.Configuration{})
-	c.LeaderLeaseTimeout = detect
-	c.CommitTimeout = min(max(detect/2, 25*time.Millisecond), 500*time.Millisecond)
+	timeout := p.heartbeatTimeout()
+	c.HeartbeatTimeout = timeout
+	c.ElectionTimeout = electionTimeout(timeout, raft.Configuration{})
+	c.LeaderLeaseTimeout = timeout
+	c.CommitTimeout = min(max(p.RaftDetect()/2, 25*time.Millisecond), 500*time.Millisecond)
 }

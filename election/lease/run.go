@@ -33,21 +33,21 @@ func (p *Protocol) Run(ctx context.Context, r *raft.Raft, log *zap.Logger) error
 	return g.Wait()
 }
 
-// detectSilence makes Raft detect a leader failure after T. On its own, Raft
-// checks the last contact at random times, T to 3 T after it. But it checks
+// detectSilence makes Raft detect a leader failure when the promise ends. On its own, Raft
+// checks the last contact at random times, up to 3 T after it. But it checks
 // immediately when its heartbeat timeout is lowered. That is repeated for a while,
 // because by Raft's own clock and record the last contact may be a little later.
 func (p *Protocol) detectSilence(ctx context.Context, r *raft.Raft, log *zap.Logger) {
 	var poked Instant
 	for {
 		heard, _ := p.LastHeard()
-		wait := heard.Add(p.RaftDetect() + time.Millisecond).Sub(p.now())
+		wait := heard.Add(p.heartbeatTimeout() + time.Millisecond).Sub(p.now())
 		if wait <= 0 {
 			recent := heard != 0 && -wait < p.RaftDetect()/4
-			wait = p.Detect() // a request that arrives meanwhile sets a later deadline
+			wait = promiseFor(p.Detect()) // a request that arrives meanwhile sets a later deadline
 			switch state := r.State(); {
 			case state == raft.Leader:
-				wait = coalesce.Wait(wait)
+				wait = coalesce.Wait(p.Detect())
 			case state == raft.Follower && (heard != poked || recent):
 				poked = heard
 				wait = preVoteInterval(p.Detect())

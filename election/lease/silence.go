@@ -3,7 +3,7 @@ package lease
 import "errors"
 
 // silence tracks when a leader steps aside on its own by no longer sending
-// RPCs. The other members then elect a new leader after T. This only speeds up
+// RPCs. The other members then elect a new leader within T. This only speeds up
 // failover; safety does not depend on it.
 type silence struct {
 	hanging bool    // a disk write hangs, which blocks Raft
