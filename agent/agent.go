@@ -75,7 +75,7 @@ type Config struct {
 	Lease    <-chan struct{} // signalled when the lease may have changed
 	Drift    <-chan struct{} // signalled when interfaces, addresses or filters have changed
 	// BeforeBind, if set, precedes each Bind of the kernel, and its error counts as Bind's. It may block, since the
-	// agent checks the lease again afterwards.
+	// agent checks the lease again afterwards. An error with a method Pending() only postpones the Bind.
 	BeforeBind func() error
 	// AwaitProbes agrees with the successor on a time at which the load
 	// balancer's probes will detect the switchover immediately, and blocks until

@@ -39,6 +39,8 @@ type host struct {
 	bindTime  time.Duration // how long Bind waits for the kernel
 	lookTime  time.Duration // how long Bound waits for the kernel, with its answer ready
 	grantTime time.Duration
+	pending   error         // of BeforeBind
+	tellTime  time.Duration // how long the successor takes to hear of the connections
 	hookTime  time.Duration
 	hookDies  time.Duration // how long the hook takes to end after it was killed
 	did       []string
@@ -71,11 +73,12 @@ func startWith(ctx context.Context, p Policy) *host {
 	return h
 }
 
-func (h *host) awaitGrant() error {
+func (h *host) awaitGrant() (err error) {
 	var wait time.Duration
 	h.set(func() { wait = h.grantTime })
 	time.Sleep(wait)
-	return nil
+	h.set(func() { err = h.pending })
+	return err
 }
 
 // set changes or reads the model under its lock.
@@ -188,7 +191,14 @@ func (h *host) HandOver(_ context.Context, to cluster.Member, _ uint64) error {
 	return nil
 }
 
-func (h *host) Bequeath(_ context.Context, to cluster.Member, connections []cluster.Connection) error {
+func (h *host) Bequeath(ctx context.Context, to cluster.Member, connections []cluster.Connection) error {
+	var wait time.Duration
+	h.set(func() { wait = h.tellTime })
+	select {
+	case <-time.After(wait):
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 	h.note(fmt.Sprintf("tell %s of %d connections", to.Name, len(connections)))
 	return nil
 }

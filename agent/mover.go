@@ -79,14 +79,17 @@ func (a *Agent) handOver(ctx context.Context, x HandOver) error {
 	if err := a.cfg.Mover.HandOver(ctx, *x.To, x.Term); err != nil {
 		return err
 	}
-	a.background.Go(func() { a.sendConnections(context.WithoutCancel(ctx), *x.To) })
+	a.background.Go(func() { a.sendConnections(ctx, *x.To) })
 	return nil
 }
 
-// The timeout for sending the connection list grows with its length. Shutdown waits for that call.
 const (
-	sendConnectionsTimeout = time.Second
-	timePerConnection      = 200 * time.Microsecond
+	// sendConnectionsTimeout is long, since the successor is busy starting its service and nothing waits for the call.
+	sendConnectionsTimeout = 10 * time.Second
+	// sendConnectionsAtExit is how long the call goes on in a shutdown. It leaves time to drop the sockets.
+	sendConnectionsAtExit = shutdownTimeout * 3 / 4
+	// timePerConnection lengthens both.
+	timePerConnection = 200 * time.Microsecond
 )
 
 // sendConnections sends the connection list to the new holder, which resets the
@@ -100,9 +103,12 @@ func (a *Agent) sendConnections(ctx context.Context, to cluster.Member) {
 	if len(connections) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, sendConnectionsTimeout+time.Duration(len(connections))*timePerConnection)
+	extra := time.Duration(len(connections)) * timePerConnection
+	sending, cancel := context.WithTimeout(context.WithoutCancel(ctx), sendConnectionsTimeout+extra)
 	defer cancel()
-	a.logResetError(a.cfg.Mover.Bequeath(ctx, to, connections))
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(sendConnectionsAtExit+extra, cancel) })
+	defer stop()
+	a.logResetError(a.cfg.Mover.Bequeath(sending, to, connections))
 	if !a.cfg.Election.Lease().Held { // otherwise the VIPs are back, with new connections
 		a.logResetError(a.cfg.Kernel.ResetConnections())
 	}

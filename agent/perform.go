@@ -87,7 +87,14 @@ type routingError interface {
 	AddressesBound()
 }
 
-// bind binds the VIPs. If the lease has ended, it reports that instead.
+// pendingError is an error of [Config].BeforeBind that is no failure: its answer is not known yet.
+type pendingError interface {
+	error
+	Pending()
+}
+
+// bind binds the VIPs. If the lease has ended, it reports that instead. After a [pendingError] it reports nothing, and
+// the next step asks again.
 func (a *Agent) bind() Event {
 	if !a.mayBind() {
 		return a.lease()
@@ -98,6 +105,9 @@ func (a *Agent) bind() Event {
 		if !a.mayBind() {
 			return a.lease()
 		}
+	}
+	if _, pending := errors.AsType[pendingError](err); pending {
+		return nil
 	}
 	k := a.cfg.Kernel
 	if err == nil {

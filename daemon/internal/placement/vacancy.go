@@ -26,6 +26,7 @@ type vacancy struct {
 	wanted   wait.Signal                     // a lease waits for the probe
 	left     wait.Signal                     // the group leaves some VIPs to another machine, see [taken]
 	owner    atomic.Pointer[diag.Diagnostic] // the last probe has found one; else nil
+	timeouts atomic.Int32                    // of [vacancy.await] since the last verdict
 }
 
 const (
@@ -35,24 +36,37 @@ const (
 	ownerSilence = 5 * time.Second
 	// verdictTimeout limits the agent's wait for a probe, which takes 0.3 s.
 	verdictTimeout = 2 * time.Second
+	// maxTimeouts is how many such waits a slow probe may take before this host leaves the VIPs to another one.
+	maxTimeouts = 5
 )
 
 var errNotProbed = hint.New("the check for other machines with the VIPs has not finished", "vipd retries")
+
+// slowProbeError is errNotProbed while the agent should ask again.
+type slowProbeError struct{ error }
+
+// Pending tells the agent that nothing has failed.
+func (slowProbeError) Pending() {}
 
 // await returns nil if this host may take the VIPs, after a probe if necessary.
 func (k *vacancy) await() error {
 	for timeout := time.After(verdictTimeout); ; {
 		verdict := k.verdicts.Next()
 		if k.permit.Vacant() {
+			k.timeouts.Store(0)
 			return nil
 		}
 		if d := k.owner.Load(); d != nil {
+			k.timeouts.Store(0)
 			return d.Err()
 		}
 		k.wanted.Send()
 		select {
 		case <-verdict:
 		case <-timeout:
+			if k.timeouts.Add(1)%maxTimeouts != 0 {
+				return slowProbeError{errNotProbed}
+			}
 			return errNotProbed
 		}
 	}
