@@ -168,9 +168,14 @@ func (s State) isLastResort() bool { return (s.Search.Alone || s.Lease.Frozen) &
 func (d *decision) release() {
 	d.unbind()
 	d.want(d.roleWithoutLease(), 0)
-	if d.Orders.Stopping && !d.Lease.Leading && d.silenced() && (d.Hook.settled() || d.Orders.Urgent) {
+	if d.Orders.Stopping && d.mayExit() {
 		d.finishStop()
 	}
+}
+
+// mayExit reports whether a daemon that is stopping has nothing left to wait for.
+func (d *decision) mayExit() bool {
+	return !d.Lease.Leading && d.silenced() && (d.Hook.settled() || d.Orders.Urgent)
 }
 
 // unbind removes the VIPs. After a failure, the next tick retries.

@@ -103,7 +103,8 @@ func (s State) blockedStart() string {
 
 // wantsToServe reports whether this host has the lease, and is not giving it up.
 func (s State) wantsToServe() bool {
-	return s.mayHold() && !s.Orders.Done && s.Move.Stage < Hooking && (s.Hook.Wanted == Master || !s.Orders.Stopping)
+	givesUp := s.Orders.Done || s.Move.Stage >= Hooking || (s.Orders.Stopping && s.Hook.Wanted != Master)
+	return s.mayHold() && !givesUp
 }
 
 // updateClearance withdraws the mark of a host that will not start, and claims for one that will. With fencing, the
@@ -118,11 +119,13 @@ func (d *decision) updateClearance() {
 		return
 	}
 	open := !c.Granted || len(f.Unfenced) > 0 || (p.Fence && c.Suspected)
-	needed := (p.Fence && (f.Claimed != d.Lease.Term || d.isReleased())) || (p.Service && open)
+	unclaimed := f.Claimed != d.Lease.Term || d.isReleased()
+	needed := (p.Fence && unclaimed) || (p.Service && open)
 	if !needed {
 		c.Began = time.Time{}
 	}
-	c.Long = !c.Began.IsZero() && d.now.Sub(c.Began) >= longWait && (len(c.Awaited) > 0 || (!c.Granted && d.cleared()))
+	waiting := len(c.Awaited) > 0 || (!c.Granted && d.cleared())
+	c.Long = waiting && !c.Began.IsZero() && d.now.Sub(c.Began) >= longWait
 	busy := f.Claiming || f.Running || d.Release.Running || d.Restart.InProgress()
 	leaving := d.Orders.Stopping || (!starts && (!d.mayBegin() || d.Move.Stage != Staying))
 	awaitsTick := f.ClaimErr != "" && !p.Service && !d.retry

@@ -56,8 +56,13 @@ func (f *Fencing) noteClaimError(err string) { f.ClaimErr = err }
 // cleared reports whether the VIPs may be bound: there is proof for all dirty hosts. Without fencing, holding the lease is
 // sufficient.
 func (s State) cleared() bool {
+	return !s.isReleased() && (!s.Policy.Fence || s.hasAllProofs())
+}
+
+// hasAllProofs reports whether the claim of this term has left no host to fence.
+func (s State) hasAllProofs() bool {
 	f := s.Fencing
-	return !s.isReleased() && (!s.Policy.Fence || (f.Claimed == s.Lease.Term && (f.Kept || len(f.Unfenced) == 0)))
+	return f.Claimed == s.Lease.Term && (f.Kept || len(f.Unfenced) == 0)
 }
 
 // FenceFailure returns why the last fence has failed, with the way out; "" if it has not, or the lease has ended.
@@ -95,8 +100,10 @@ func (d *decision) planFencing(due []dirty.Host, granted bool) {
 func (d *decision) mayFence() bool {
 	f := d.Fencing
 	due := d.Policy.Fence && len(f.Unfenced) > 0 && (f.Err == "" || !d.now.Before(f.Again))
-	ready := d.wantsToServe() && d.Move.Stage == Staying && !d.Orders.Stopping && (d.mayBegin() || d.cleared())
-	return due && ready && !f.Claiming && !d.Release.Running && !d.isReleased() && !d.scriptRunning()
+	staying := d.wantsToServe() && d.Move.Stage == Staying && !d.Orders.Stopping && !d.isReleased()
+	allowed := d.mayBegin() || d.cleared()
+	busy := f.Claiming || d.Release.Running || d.scriptRunning()
+	return due && staying && allowed && !busy
 }
 
 // advanceFencing fences the next host. It may have given proof since an earlier claim, so only a new one counts.

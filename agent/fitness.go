@@ -61,7 +61,8 @@ func (s State) fitnessAndReason() (lease.Fitness, string) {
 func (s State) stopsUnderLease() bool {
 	stops := s.Hook.Role == Master || (s.Hook.Running && s.MayRun())
 	unwanted := (s.Orders.Halted || s.released()) && s.Health.Excluded == ""
-	return s.Policy.Fence && s.Lease.Held && s.Gate.Armed && !s.Orders.Done && unwanted && stops
+	holds := s.Lease.Held && s.Gate.Armed && !s.Orders.Done
+	return s.Policy.Fence && holds && unwanted && stops
 }
 
 // unhealthyReason returns why this host is unhealthy, or "". A failing check takes
@@ -80,7 +81,10 @@ func (s State) unhealthyReason() string {
 // successor this host keeps trying anyway.
 func (s State) retryAt() int64 {
 	b := s.Backoff
-	if _, reason := s.fitnessAndReason(); b.Failure == "" || reason != b.Failure || s.Search.Alone || (b.Service && s.Service.Drill) {
+	_, reason := s.fitnessAndReason()
+	decidesHealth := b.Failure != "" && reason == b.Failure
+	drilled := b.Service && s.Service.Drill
+	if !decidesHealth || s.Search.Alone || drilled {
 		return 0
 	}
 	return b.Until.Unix()

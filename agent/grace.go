@@ -61,5 +61,6 @@ func (s State) graceAllowed() bool {
 	runs := s.Addresses.Complete && h.Wanted == Master && h.Role == Master && s.Move.Stage == Staying
 	healthy := (h.Running || h.Err == "") && s.withWorkingNetwork().fitness() == lease.Ready
 	follows := l.Term <= h.Term+1 || l.RaisedFrom == h.Term
-	return runs && ((s.Policy.Grace > 0 && healthy) || s.carriesOver()) && !l.Superseded && follows
+	entitled := (s.Policy.Grace > 0 && healthy) || s.carriesOver()
+	return runs && entitled && !l.Superseded && follows
 }

@@ -170,7 +170,8 @@ func (d *decision) noteRunnable(e Runnable) { d.noteObstacle(&d.Hook.Obstacle, e
 
 // hasStarted reports whether the MASTER hook of this term succeeded.
 func (s State) hasStarted() bool {
-	return s.Hook.Role == Master && s.Hook.Term == s.Lease.Term && !s.Hook.Running && s.Hook.Err == "" && !s.Hook.Cancelled
+	succeeded := !s.Hook.Running && s.Hook.Err == "" && !s.Hook.Cancelled
+	return s.Hook.Role == Master && s.Hook.Term == s.Lease.Term && succeeded
 }
 
 // RoleForChecks returns the role passed to check scripts. It is MASTER only
@@ -210,7 +211,8 @@ func (s State) scriptRunning() bool { return s.Hook.Running || s.Warmup.Running 
 // running, this host is in a grace period, or a start has no [Clearance]. That hook takes over
 // responsibility for a warmed-up service.
 func (d *decision) startHook() {
-	if d.scriptRunning() || d.inGrace() || d.Hook.Wanted == "" || d.Hook.settled() || d.Orders.Done {
+	due := d.Hook.Wanted != "" && !d.Hook.settled() && !d.Orders.Done
+	if !due || d.scriptRunning() || d.inGrace() {
 		return
 	}
 	h := &d.Hook

@@ -34,8 +34,10 @@ func (d *decision) preempt() {
 
 func (s State) wouldPreempt() bool {
 	l := s.Lease
-	return s.Policy.Preempt && l.Preferred != "" && !l.Leading && !l.Held && !l.Frozen &&
-		!s.Orders.Paused && !s.Orders.Stopping && s.fitness() == lease.Ready
+	preferred := s.Policy.Preempt && l.Preferred != ""
+	standby := !l.Leading && !l.Held
+	eligible := !s.Orders.Paused && !s.Orders.Stopping && s.fitness() == lease.Ready
+	return preferred && standby && eligible && !l.Frozen
 }
 
 // notePreempted delays the next request only briefly after a success, because that request may be a failover.

@@ -23,7 +23,8 @@ func (r *Release) noteLease(l Lease) {
 // hasStopped reports whether the service was stopped cleanly and clients cannot reach the VIPs here.
 func (s State) hasStopped() bool {
 	h := s.Hook
-	return h.settled() && h.Role != "" && h.Role != Master && h.Err == "" && !s.Run.Left && s.silenced()
+	stopSucceeded := h.settled() && h.Role != "" && h.Role != Master && h.Err == ""
+	return stopSucceeded && !s.Run.Left && s.silenced()
 }
 
 // owesRelease reports whether the next holder would fence this host for its last lease. It may have ended.
@@ -34,8 +35,11 @@ func (s State) owesRelease() bool {
 // recordRelease records the release of a leader that has no successor.
 func (d *decision) recordRelease() {
 	r := &d.Release
-	idle := d.Lease.Leading && d.Search.Alone && d.Move.Stage == Staying && d.fitness() == lease.Unable && !d.Fencing.Claiming
-	if idle && d.Policy.Fence && d.owesRelease() && d.hasStopped() && !r.Running && (!r.Failed || d.retry) {
+	noSuccessor := d.Lease.Leading && d.Search.Alone && d.Move.Stage == Staying
+	idle := d.fitness() == lease.Unable && !d.Fencing.Claiming
+	due := d.Policy.Fence && d.owesRelease() && d.hasStopped()
+	mayTry := !r.Running && (!r.Failed || d.retry)
+	if noSuccessor && idle && due && mayTry {
 		r.Running = true
 		r.Void = r.Term
 		d.do(RecordRelease{r.Term})

@@ -33,7 +33,9 @@ func (d *decision) noteRaisedTerm(was Lease) {
 // the inherited one, so that takes a tick.
 func (d *decision) updateRestart() {
 	l := d.Lease
-	if (l.Held && l.Term > d.Restart.Term && !l.Ending && d.retry) || (!l.Held && !d.inGrace()) {
+	kept := l.Held && l.Term > d.Restart.Term && !l.Ending && d.retry
+	lost := !l.Held && !d.inGrace()
+	if kept || lost {
 		d.Restart = Restart{}
 	}
 }

@@ -101,7 +101,7 @@ func (d *decision) noteObserved(e Observed) {
 	}
 	r.Left = e.Inherited && !d.Policy.Service
 	r.Awaited = e.Awaited
-	if h := d.Hook; e.Recovered && h.Role == Master && h.OfUnits && d.serves() && d.Move.Stage == Staying {
+	if e.Recovered && d.servesAfterUnitsFailed() {
 		d.Hook.repeat() // adopts it, and starts the rest
 	}
 	d.noteHalt(e.Halted || e.QuorumEnding, !e.Halted)
@@ -127,8 +127,11 @@ func (d *decision) inherit(hooked bool) {
 // retryStop repeats a hook that has failed to stop the service, since other hosts wait for that. The units are retried
 // in the background.
 func (d *decision) retryStop() {
-	switch r := &d.Run; {
-	case r.Failure == "" || !d.Policy.Service || !d.Hook.settled() || d.Orders.Stopping || d.Move.Stage != Staying:
+	r := &d.Run
+	failed := r.Failure != "" && d.Policy.Service && d.Hook.settled()
+	leaving := d.Orders.Stopping || d.Move.Stage != Staying
+	switch {
+	case !failed || leaving:
 	case r.Retry.IsZero():
 		r.Pause = min(max(2*r.Pause, firstStopRetry), longestStopRetry)
 		r.Retry = d.now.Add(r.Pause)
@@ -202,4 +205,9 @@ func (d *decision) reportRun() {
 		first = len(d.actions)
 	}
 	d.actions = slices.Insert(d.actions, first, Action(x))
+}
+
+// servesAfterUnitsFailed reports whether this host stays the holder although its units have failed to start.
+func (s State) servesAfterUnitsFailed() bool {
+	return s.Hook.Role == Master && s.Hook.OfUnits && s.serves() && s.Move.Stage == Staying
 }

@@ -63,7 +63,8 @@ func (d *decision) refuseTransfer(err error) {
 // next one waits for a tick or a change of conditions.
 func (d *decision) seekSuccessor() {
 	s := &d.Search
-	if s.Running || ((s.Alone || s.Refused) && !d.retry && s.Request == nil) {
+	awaitsTick := (s.Alone || s.Refused) && !d.retry && s.Request == nil
+	if s.Running || awaitsTick {
 		return
 	}
 	s.Running = true

@@ -45,8 +45,10 @@ func (s State) isUp() bool { return s.hasStarted() && (s.Service.Up || !s.Policy
 // serviceState returns the state of the service for the status. A service that has failed on this
 // host counts as down until it is up, so the status stays critical through the retries.
 func (s State) serviceState() cluster.ServiceState {
-	switch h := s.Hook; {
-	case !s.Policy.HolderChecks && h.Role == Master && h.Err != "" && (!h.Running || h.Previous == Master):
+	h := s.Hook
+	startFailed := h.Role == Master && h.Err != "" && (!h.Running || h.Previous == Master)
+	switch {
+	case !s.Policy.HolderChecks && startFailed:
 		return cluster.ServiceDown
 	case !s.Policy.HolderChecks:
 		return ""

@@ -50,7 +50,9 @@ func (d *decision) notePolicy(e PolicyChanged) {
 	} else if e.Fence && !d.Policy.Fence {
 		d.Fencing.begin(d.Lease.Term)
 	}
-	if was := d.Policy; e.Replaces || e.Added || was.Fence != e.Fence || was.Exclusive != e.Exclusive || was.Items != e.Items {
+	was := d.Policy
+	protectionChanged := was.Fence != e.Fence || was.Exclusive != e.Exclusive || was.Items != e.Items
+	if e.Replaces || e.Added || protectionChanged {
 		d.Clearance.outdate()
 	}
 	if e.Untold {
@@ -145,7 +147,8 @@ func (s State) condition() election.Condition {
 // again: the MASTER hook must come first.
 func (s State) Answering() bool {
 	wanted := s.Hook.Wanted == Master && s.Hook.WantedTerm == s.Lease.Term && s.Move.Stage < Draining
-	return s.serves() && wanted && s.Hook.Role == Master && (!s.Policy.WaitForHook || s.isUp())
+	started := s.Hook.Role == Master && (!s.Policy.WaitForHook || s.isUp())
+	return s.serves() && wanted && started
 }
 
 // Why returns the reason for this host's current role.

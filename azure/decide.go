@@ -140,7 +140,8 @@ func (v View) self() Host {
 // asks only once it is drained.
 func (d decision) wantsLock(h Host) bool {
 	return !h.Leads && slices.ContainsFunc(d.known, func(e Event) bool {
-		return e.affects(h) && (e.Started || (!e.Distant && !e.Others && (h.Turn || !d.Undrained)))
+		approvable := !e.Distant && !e.Others && (h.Turn || !d.Undrained)
+		return e.affects(h) && (e.Started || approvable)
 	})
 }
 

@@ -60,8 +60,8 @@ func (a announcement) isKnown() bool {
 // isWord reports whether text is plausible as an Azure ID, type or name.
 func isWord(text string) bool {
 	const longest = 80
-	return text != "" && len(text) <= longest &&
-		!strings.ContainsFunc(text, func(c rune) bool { return c > unicode.MaxASCII || !unicode.IsGraphic(c) || c == ' ' })
+	invalid := func(c rune) bool { return c > unicode.MaxASCII || !unicode.IsGraphic(c) || c == ' ' }
+	return text != "" && len(text) <= longest && !strings.ContainsFunc(text, invalid)
 }
 
 func (a announcement) event() Event {

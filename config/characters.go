@@ -72,7 +72,8 @@ func (r *reader) blameLookalikes(parsed bool) {
 	reported := make(map[rune]bool)
 	for i, line := range r.lines {
 		found, ok := firstLookalike(line, i+1)
-		if ok && !reported[found.char] && (found.certain || faulty[i+1] || !parsed) {
+		unintended := found.certain || faulty[i+1] || !parsed
+		if ok && unintended && !reported[found.char] {
 			reported[found.char] = true
 			blamed = append(blamed, r.problem(found.at,
 				fmt.Sprintf("type %c instead, here and on other lines; if you mean %c, put the value in plain quotes",

@@ -125,7 +125,9 @@ func cutUnitType(unit string) (name, kind string) {
 }
 
 func notInUnit(c rune) bool {
-	return !((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || strings.ContainsRune(`:-_.\@`, c))
+	letter := (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')
+	digit := c >= '0' && c <= '9'
+	return !letter && !digit && !strings.ContainsRune(`:-_.\@`, c)
 }
 
 // process reads the name of a process, or the path of its PID file.

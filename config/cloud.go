@@ -124,7 +124,9 @@ func (r *reader) matching(v value, form string) string {
 // endpoint reads the URL of an API. The messages do not quote it, since a rejected one may contain a secret.
 func (r *reader) endpoint(v value) string {
 	text, ok := r.text(v)
-	if u, err := url.Parse(text); ok && (err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || strings.ContainsAny(text, "@?#")) {
+	u, err := url.Parse(text)
+	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != ""
+	if ok && (!isHTTP || strings.ContainsAny(text, "@?#")) {
 		r.refuse(v, "write, for example, "+keyAt(v.path).assignment(), "is not an HTTP URL without a user and a query")
 		return ""
 	}

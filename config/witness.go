@@ -35,10 +35,16 @@ func readWitness(r *reader, section value) (w Witness) {
 			r.refuse(v, "write pair://confirm, pair://fence or pair://available", "%s names no mode of a pair", quote(text))
 			return w
 		}
-	} else if scheme, rest, found := strings.Cut(text, "://"); !found || rest == "" || (scheme != "azure" && scheme != "s3" && scheme != "vipd") {
+	} else if !isStoreURL(text) {
 		r.refuse(v, "write azure://ACCOUNT/CONTAINER, s3://BUCKET?region=REGION, vipd://HOST/CLUSTER or pair://MODE", "%s is not the URL of a store", quote(text))
 		return w
 	}
 	w.URL = text
 	return w
+}
+
+// isStoreURL reports whether text has the scheme of an object store, and something after it.
+func isStoreURL(text string) bool {
+	scheme, rest, _ := strings.Cut(text, "://")
+	return rest != "" && (scheme == "azure" || scheme == "s3" || scheme == "vipd")
 }

@@ -47,8 +47,9 @@ func (s Status) formingFindings() []Diagnostic {
 func (s Status) weightFindings() []Diagnostic {
 	var found []Diagnostic
 	for _, m := range s.Cluster.Members {
+		holds := s.Holder != nil && s.Holder.Name == m.Name
 		for _, c := range m.Checks {
-			if s.Holder != nil && s.Holder.Name == m.Name && c.Weight != 0 && !c.Healthy && c.Reason != "" {
+			if holds && c.Weight != 0 && !c.Healthy && c.Reason != "" {
 				found = append(found, diag.WeightedCheckFails(c.Name, m.Name, c.Reason))
 			}
 		}
@@ -109,8 +110,12 @@ func (s Status) holderFindings() []Diagnostic {
 // this host's query.
 func (s Status) HolderUnknown() bool {
 	leader := s.leader()
-	return s.Holder == nil && s.Cluster.Quorum.Reachable == nil &&
-		leader != nil && !leader.Self && !leader.Witness && leader.Contact != nil && *leader.Contact <= s.Cluster.Detect
+	if leader == nil || leader.Self || leader.Witness {
+		return false
+	}
+	heard := leader.Contact != nil && *leader.Contact <= s.Cluster.Detect
+	unanswered := s.Holder == nil && s.Cluster.Quorum.Reachable == nil
+	return heard && unanswered
 }
 
 // whyNotHeld lists why each member, other than witnesses, does not hold.

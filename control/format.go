@@ -80,7 +80,8 @@ func (s Status) reportsCheck(c Check) bool {
 	}
 	// The reason of a host is sure to name only the first check that fails.
 	first := slices.IndexFunc(s.Checks, func(c Check) bool { return c.Known && !c.Healthy && c.Weight == 0 && !c.Exclusive })
-	return first >= 0 && s.Checks[first].Name == c.Name && s.Gate.Armed && !s.Node.Paused && s.givesReason(s.Node.Name, c.Name+": "+c.Reason)
+	isFirst := first >= 0 && s.Checks[first].Name == c.Name
+	return isFirst && s.Gate.Armed && !s.Node.Paused && s.givesReason(s.Node.Name, c.Name+": "+c.Reason)
 }
 
 // Addresses returns the holder's VIPs. If no holder is known, it returns those

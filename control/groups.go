@@ -17,8 +17,9 @@ func (s Status) GroupName() string { return cmp.Or(s.Group, s.Instance) }
 // groups, as far as this host knows. This status is then only about the
 // membership.
 func (s Status) Bare() bool {
-	return len(s.Groups) > 0 && !s.NoAddress() && len(s.VIP.Addresses) == 0 && (s.Holder == nil || len(s.Holder.Addresses) == 0) &&
-		!slices.ContainsFunc(s.Cluster.Members, func(m Member) bool { return len(m.Addresses) > 0 })
+	hasVIPs := len(s.VIP.Addresses) > 0 || (s.Holder != nil && len(s.Holder.Addresses) > 0)
+	memberHasVIPs := slices.ContainsFunc(s.Cluster.Members, func(m Member) bool { return len(m.Addresses) > 0 })
+	return len(s.Groups) > 0 && !s.NoAddress() && !hasVIPs && !memberHasVIPs
 }
 
 // Parts returns the status of each group that is in use, the default group

@@ -193,7 +193,8 @@ func (h *host) Restarted(context.Context) (control.Restarted, error) {
 		}
 		g := running[i]
 		now := g.agent.State()
-		outcome.Pending = outcome.Pending || (waiting && (g.node.Resuming() || (now.Restart.InProgress() && !g.hasRecordedTerm())))
+		resuming := g.node.Resuming() || (now.Restart.InProgress() && !g.hasRecordedTerm())
+		outcome.Pending = outcome.Pending || (waiting && resuming)
 		switch {
 		case !before.Addresses.Complete || before.Policy.Bare:
 		case now.Lease.Held && now.Addresses.Complete && now.Hook.Since.Equal(before.Hook.Since):

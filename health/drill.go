@@ -25,7 +25,10 @@ func (m *Monitor) Fail(check string, limit, d time.Duration) {
 
 // fails reports whether a run of check that ended at now counts as failed.
 func (d *drill) fails(check string, now time.Time) bool {
-	return d != nil && d.check == check && ((d.until.IsZero() && now.Before(d.deadline)) || now.Before(d.until))
+	if d == nil || d.check != check {
+		return false
+	}
+	return (d.until.IsZero() && now.Before(d.deadline)) || now.Before(d.until)
 }
 
 // markUnhealthy records that the check has become unhealthy.

@@ -201,7 +201,9 @@ func (m *Monitor) applyChecks(ctx context.Context) (begin []func(chan<- outcome)
 			w.result.Timeouts = old.result.Timeouts
 		}
 		last, inherited := m.inherited(c)
-		switch continues := old != nil && old.result.Holder == c.Holder && (old.result.Exclusive || !c.Exclusive) && old.session == w.session; {
+		sameKind := old != nil && old.result.Holder == c.Holder && (old.result.Exclusive || !c.Exclusive)
+		continues := sameKind && old.session == w.session
+		switch {
 		case continues && old.runner.check.equals(c):
 			m.states = append(m.states, old)
 			continue

@@ -177,7 +177,8 @@ func (l *addressList) skip(line *statement, text string) {
 func bindable(line *statement, ip netip.Addr, link string) (text string, prefix netip.Prefix) {
 	single := netip.PrefixFrom(ip, ip.BitLen())
 	prefix, err := netip.ParsePrefix(line.keyword())
-	edge := err == nil && ip.Is4() && prefix.Bits() < 31 && (ip == prefix.Masked().Addr() || !prefix.Contains(ip.Next()))
+	hasBroadcast := err == nil && ip.Is4() && prefix.Bits() < 31
+	edge := hasBroadcast && (ip == prefix.Masked().Addr() || !prefix.Contains(ip.Next()))
 	switch {
 	case !strings.Contains(line.keyword(), "/"), prefix.IsSingleIP():
 		return line.keyword(), single
@@ -229,10 +230,10 @@ func addressOptions(m mapping, line *statement, link string, v4 bool) {
 			value = words[0]
 			words = words[1:]
 		}
+		validLabel := len(value) <= maxLabel && (value == link || strings.HasPrefix(value, link+":"))
 		switch option := strings.TrimSpace(word + " " + value); {
 		case word == "dev", word == "no_track", word == "noprefixroute", word == "-nodad", option == "scope global", !v4 && option == "preferred_lft 0":
-		case v4 && word == "scope" && (value == "link" || value == "host"),
-			v4 && word == "label" && len(value) <= maxLabel && (value == link || strings.HasPrefix(value, link+":")):
+		case v4 && word == "scope" && (value == "link" || value == "host"), v4 && word == "label" && validLabel:
 			m.set(word, value, nil)
 		case v4 && (word == "scope" || word == "label"), slices.Contains([]string{"peer", "preferred_lft", "home", "mngtmpaddr", "autojoin", "use_vmac"}, word):
 			line.changed("without %s, which vipd cannot set", option).review()

@@ -114,8 +114,8 @@ func processCheck(m mapping, t tracker) bool {
 func processName(line, definition *statement) string {
 	const longestName = 15 // TASK_COMM_LEN
 	text := line.value()
-	isName := len(text) <= longestName && !strings.Contains(text, "/") && !strings.Contains(text, " -") &&
-		definition.first("full_command").missing()
+	looksLikeName := len(text) <= longestName && !strings.Contains(text, "/") && !strings.Contains(text, " -")
+	isName := looksLikeName && definition.first("full_command").missing()
 	if isName || len(line.Words) > 2 {
 		return path.Base(text)
 	}

@@ -220,7 +220,9 @@ func (n names) unique(text string) string {
 // validName returns text with '_' for each character that a name in vipd cannot have.
 func validName(text string) string {
 	name := strings.Map(func(c rune) rune {
-		if (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || strings.ContainsRune("_.-", c) {
+		letter := (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')
+		digit := c >= '0' && c <= '9'
+		if letter || digit || strings.ContainsRune("_.-", c) {
 			return c
 		}
 		return '_'

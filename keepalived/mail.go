@@ -60,7 +60,8 @@ func mailAddresses(lines []*statement) (found []string) {
 				word = word[i:]
 			}
 			word = strings.Trim(word, "<>,")
-			if (strings.Contains(word, "@") || len(line.Words) == 1) && word != "" && word[0] != '-' && !slices.Contains(found, word) {
+			isAddress := strings.Contains(word, "@") || len(line.Words) == 1
+			if isAddress && word != "" && word[0] != '-' && !slices.Contains(found, word) {
 				found = append(found, word)
 			}
 		}

@@ -53,7 +53,8 @@ func (i *identity) keys(ctx context.Context) (keys, error) {
 		i.fetching = make(chan struct{})
 		go i.refresh(context.WithoutCancel(ctx))
 	}
-	if fetching := i.fetching; fetching != nil && i.err == nil && (i.cached == nil || i.refused || i.expired(now)) {
+	unusable := i.cached == nil || i.refused || i.expired(now)
+	if fetching := i.fetching; fetching != nil && i.err == nil && unusable {
 		i.mu.Unlock()
 		select {
 		case <-fetching:

@@ -150,8 +150,8 @@ func errorCode(body []byte) string {
 // refusesCredentials reports whether authentication or authorization failed. S3
 // returns 400 for a bad session token.
 func (a answer) refusesCredentials() bool {
-	return a.status == http.StatusUnauthorized || a.status == http.StatusForbidden ||
-		slices.Contains([]string{"ExpiredToken", "InvalidToken", "TokenRefreshRequired"}, a.code)
+	badToken := slices.Contains([]string{"ExpiredToken", "InvalidToken", "TokenRefreshRequired"}, a.code)
+	return a.status == http.StatusUnauthorized || a.status == http.StatusForbidden || badToken
 }
 
 // skew returns how far the store's clock is ahead, or 0 if that is unknown or
@@ -172,8 +172,9 @@ func (a answer) notFound() bool {
 // another version or is missing. A leased Azure blob returns the same status,
 // but a retry would not help.
 func (a answer) conflict() bool {
-	return a.notFound() || (a.status == http.StatusPreconditionFailed && a.code != "LeaseIdMissing") ||
-		(a.status == http.StatusConflict && (a.code == "BlobAlreadyExists" || a.code == "ConditionalRequestConflict"))
+	otherVersion := a.status == http.StatusPreconditionFailed && a.code != "LeaseIdMissing"
+	lostRace := a.status == http.StatusConflict && (a.code == "BlobAlreadyExists" || a.code == "ConditionalRequestConflict")
+	return a.notFound() || otherVersion || lostRace
 }
 
 func (a answer) version() (Version, error) {

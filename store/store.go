@@ -151,7 +151,8 @@ func endpoint(values url.Values, otherwise string) (string, error) {
 		return otherwise, nil
 	}
 	u, err := url.Parse(text)
-	if err != nil || u.Host == "" || (u.Scheme != "https" && u.Scheme != "http") || u.RawQuery != "" || u.User != nil {
+	isHTTP := err == nil && u.Host != "" && (u.Scheme == "https" || u.Scheme == "http")
+	if !isHTTP || u.RawQuery != "" || u.User != nil {
 		return "", hint.New(fmt.Sprintf("endpoint %q is not the URL of a server", text), "write it as https://store.example.com:9000")
 	}
 	return strings.TrimSuffix(text, "/"), nil

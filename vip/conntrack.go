@@ -91,8 +91,9 @@ func readTranslated(entry []byte) (Connection, bool) {
 	entry = entry[nl.SizeofNfgenmsg:]
 	status := rtnl.Attribute(entry, nl.CTA_STATUS)
 	state := rtnl.Attribute(entry, nl.CTA_PROTOINFO, nl.CTA_PROTOINFO_TCP, nl.CTA_PROTOINFO_TCP_STATE)
-	if len(status) != 4 || binary.BigEndian.Uint32(status)&statusDNAT == 0 ||
-		len(state) != 1 || state[0] == nl.TCP_CONNTRACK_TIME_WAIT || state[0] == nl.TCP_CONNTRACK_CLOSE {
+	translated := len(status) == 4 && binary.BigEndian.Uint32(status)&statusDNAT != 0
+	open := len(state) == 1 && state[0] != nl.TCP_CONNTRACK_TIME_WAIT && state[0] != nl.TCP_CONNTRACK_CLOSE
+	if !translated || !open {
 		return Connection{}, false
 	}
 	tuple := rtnl.Attribute(entry, nl.CTA_TUPLE_ORIG)

@@ -24,8 +24,9 @@ type renewal struct {
 // system call per hundred addresses, plus a few.
 func (b *Binder) Renew(validFor time.Duration, changes *Changes) error {
 	next := renewal{validFor: validFor, changeCount: changes.count.Load(), made: time.Now()}
-	if last := b.renewal.Load(); last != nil && last.cfg == b.cfg.Load() && last.validFor == validFor && last.changeCount == next.changeCount &&
-		next.made.Sub(last.made) < fullCheckInterval && last.apply() == nil {
+	last := b.renewal.Load()
+	unchanged := last != nil && last.cfg == b.cfg.Load() && last.validFor == validFor && last.changeCount == next.changeCount
+	if unchanged && next.made.Sub(last.made) < fullCheckInterval && last.apply() == nil {
 		return nil
 	}
 	var err error

@@ -46,7 +46,9 @@ func (b *Binder) Stations() ([]Station, error) {
 func macsOf(link netlink.Link) ([]string, error) {
 	attrs := link.Attrs()
 	macs := []string{attrs.HardwareAddr.String()}
-	if link.Type() != "bond" && link.Type() != "team" && attrs.MasterIndex == 0 && (attrs.ParentIndex == 0 || attrs.NetNsID >= 0) {
+	isBond := link.Type() == "bond" || link.Type() == "team"
+	hasLocalParent := attrs.ParentIndex != 0 && attrs.NetNsID < 0
+	if !isBond && attrs.MasterIndex == 0 && !hasLocalParent {
 		return macs, nil
 	}
 	links, err := rtnl.Links()

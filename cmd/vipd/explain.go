@@ -59,7 +59,9 @@ func incident(ctx context.Context, daemon *control.Client, which string, now tim
 		return explain.Incident{}, err
 	}
 	i := explain.Incident{Change: change, Downtime: s.DowntimeAt(change), Detect: s.Cluster.Detect, Evidence: evidence}
-	if d := s.Downtime; which == "" && len(d) > 0 && d[0].FromTerm >= change.Term && (i.Downtime == nil || *i.Downtime != d[0]) {
+	d := s.Downtime
+	hasLater := len(d) > 0 && d[0].FromTerm >= change.Term && (i.Downtime == nil || *i.Downtime != d[0])
+	if which == "" && hasLater {
 		i.Later = &d[0]
 	}
 	return i, nil

@@ -30,7 +30,8 @@ func preemptor(c control.Cluster, holder string) (name string) {
 	}
 	highest := c.Members[at].Priority
 	for _, m := range c.Members {
-		if m.Preempt && m.Able && m.Healthy && !m.ServiceFailed && m.Priority > highest {
+		eligible := m.Able && m.Healthy && !m.ServiceFailed
+		if m.Preempt && eligible && m.Priority > highest {
 			name = m.Name
 			highest = m.Priority
 		}

@@ -95,8 +95,10 @@ func equalsOfHolder(s control.Status) (names []string) {
 	holder := s.Cluster.Members[at]
 	for _, m := range s.Cluster.Members {
 		reachable := m.Contact != nil && *m.Contact < s.Cluster.Detect
-		if reachable && m.Voter && m.Healthy && !m.ServiceFailed && m.SlowHook == "" && m.NoService == "" &&
-			m.Priority == holder.Priority && slices.Equal(m.Addresses, holder.Addresses) {
+		eligible := reachable && m.Voter && m.Healthy
+		canServe := !m.ServiceFailed && m.SlowHook == "" && m.NoService == ""
+		likeHolder := m.Priority == holder.Priority && slices.Equal(m.Addresses, holder.Addresses)
+		if eligible && canServe && likeHolder {
 			names = append(names, m.Name)
 		}
 	}

@@ -41,7 +41,8 @@ func (i Incident) timeline(f facts, zone *time.Location) [][]string {
 			continue
 		}
 		told[s.by+what] = s.Time
-		if what == "" || s.Time.Before(from) || (s.Time.After(to) && s.Number != f.loss.Number && s.Number != f.restart.Number) {
+		tooLate := s.Time.After(to) && s.Number != f.loss.Number && s.Number != f.restart.Number
+		if what == "" || s.Time.Before(from) || tooLate {
 			continue
 		}
 		later := ""

@@ -146,9 +146,11 @@ func (p *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	h.Set("Content-Type", "text/html; charset=utf-8")
-	h.Set("Content-Length", strconv.Itoa(len(text)))            // so the browser does not wait for what follows
-	if _, err := io.WriteString(w, string(text)); err != nil || //nolint:gosec // html/template has escaped all of it
-		http.NewResponseController(w).Flush() != nil {
+	h.Set("Content-Length", strconv.Itoa(len(text)))           // so the browser does not wait for what follows
+	if _, err := io.WriteString(w, string(text)); err != nil { //nolint:gosec // html/template has escaped all of it
+		return
+	}
+	if err := http.NewResponseController(w).Flush(); err != nil {
 		return
 	}
 	p.explains.ask(r.Context(), now.status) // for the next request

@@ -64,9 +64,13 @@ type Measurement struct {
 
 // addsTo reports whether m adds information to c.
 func (m Measurement) addsTo(c Change) bool {
-	return m.Term == c.Term && !c.Again &&
-		(m.Measured.Betters(c.Measured) || (m.Started > 0 && c.Started == 0) ||
-			(m.Stopping > 0 && c.Stopping == 0) || (m.Lost != "" && c.Lost == ""))
+	if m.Term != c.Term || c.Again {
+		return false
+	}
+	addsStart := m.Started > 0 && c.Started == 0
+	addsStop := m.Stopping > 0 && c.Stopping == 0
+	addsReason := m.Lost != "" && c.Lost == ""
+	return m.Measured.Betters(c.Measured) || addsStart || addsStop || addsReason
 }
 
 // Successor returns the first change after term whose new holder is known to

@@ -35,7 +35,9 @@ func (s *Status) Explain(now time.Time) {
 
 // isOutdated reports whether only its last report says that m is unhealthy: without a leader it cannot send another.
 func (s *Status) isOutdated(m MemberStatus) bool {
-	return s.Leader.ID == "" && m.ID != s.ID && m.Contact < 0 && !m.Healthy && !m.Witness && !m.Paused && !m.Stopped
+	cannotReport := s.Leader.ID == "" && m.ID != s.ID && m.Contact < 0
+	unhealthy := !m.Healthy && !m.Witness && !m.Paused && !m.Stopped
+	return cannotReport && unhealthy
 }
 
 // ObstacleKind returns what disqualifies or impairs a member as holder, regardless of the other members.

@@ -54,8 +54,9 @@ func (s State) Unfounded() []string {
 // Abandoned reports whether no member configures the group or claims an address
 // in it.
 func (s State) Abandoned(group string) bool {
-	return !slices.ContainsFunc(s.Members, func(m Member) bool { return slices.Contains(m.Groups, group) }) &&
-		!slices.ContainsFunc(s.Claims, func(c Claim) bool { return len(c.Addresses[group]) > 0 })
+	configured := slices.ContainsFunc(s.Members, func(m Member) bool { return slices.Contains(m.Groups, group) })
+	claimed := slices.ContainsFunc(s.Claims, func(c Claim) bool { return len(c.Addresses[group]) > 0 })
+	return !configured && !claimed
 }
 
 // Rests reports whether the group with this ID is dormant, so that no member

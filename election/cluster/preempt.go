@@ -8,7 +8,9 @@ import "slices"
 // With weighted checks, preemption is the failover. So the hold-down and an earlier failure of m's service
 // protect only a holder whose checks are as good as m's.
 func (m Member) Preempts(holder Member, heldDown bool) bool {
-	return m.Outranks(holder) && m.SlowHook == "" && m.NoService == "" && ((!heldDown && !m.ServiceFailed) || m.relieves(holder))
+	canServe := m.SlowHook == "" && m.NoService == ""
+	failedRecently := heldDown || m.ServiceFailed
+	return m.Outranks(holder) && canServe && (!failedRecently || m.relieves(holder))
 }
 
 // relieves reports whether a weighted check fails on holder and not on m. m need not have that check: often

@@ -109,7 +109,9 @@ func (s Status) Spare(who string) (Member, bool) {
 			voters++
 		}
 	}
-	return m.Member, s.Leader.ID != "" && !s.Removed && m.Voter && !m.Stopped && m.Contact >= 0 && m.Contact <= s.Detect && voters == 2
+	current := s.Leader.ID != "" && !s.Removed
+	running := !m.Stopped && m.Contact >= 0 && m.Contact <= s.Detect
+	return m.Member, current && m.Voter && running && voters == 2
 }
 
 // NoLeader returns the error that explains why this host has no leader: it

@@ -121,7 +121,8 @@ func (c *campaign) awaitsOldLeader(candidate raft.ServerID, first Instant) bool 
 	silence := first.Sub(since)
 	detect := c.detect()
 	quorumLost := lost == c.self || silence > detect*3/2 || c.wasInterrupted(since, lost)
-	return candidate != lost && quorumLost && c.Grace() > 0 && silence < detect+c.Grace() && c.now().Sub(first) < 3*detect
+	inGrace := c.Grace() > 0 && silence < detect+c.Grace()
+	return candidate != lost && quorumLost && inGrace && c.now().Sub(first) < 3*detect
 }
 
 // grant records a pre-vote granted to candidate, which should then request votes
@@ -314,8 +315,11 @@ func (g *Guard) RequestVote(id raft.ServerID, target raft.ServerAddress, args *r
 		if err == nil && resp.Granted {
 			g.stages.voted(args.Term, p.now())
 		}
-		if err == nil || IsStored(id) || !g.worthRetrying(sent, err) || !g.standsIn(args.Term) || p.now().Sub(start) > p.Detect() ||
-			sleep(retryDelay(p.Detect(), failures), g.ending) != nil || !g.standsIn(args.Term) {
+		retriable := err != nil && !IsStored(id) && g.worthRetrying(sent, err)
+		if !retriable || !g.standsIn(args.Term) || p.now().Sub(start) > p.Detect() {
+			return err
+		}
+		if sleep(retryDelay(p.Detect(), failures), g.ending) != nil || !g.standsIn(args.Term) {
 			return err
 		}
 	}

@@ -34,7 +34,10 @@ func (g *Guard) HearNow(c *raft.AppendEntriesRequest) bool {
 	p := g.protocol
 	p.learnBound(c.Leader)
 	age := p.now().Sub(g.lastAck.at)
-	if g.lastAck.term != c.Term || age >= p.Length() || g.raft.Term() != c.Term || g.raft.Campaigning(c.Term+1) || p.promise(c.Term, p.internID(c.ID)) != nil {
+	if g.lastAck.term != c.Term || age >= p.Length() || g.raft.Term() != c.Term || g.raft.Campaigning(c.Term+1) {
+		return false
+	}
+	if p.promise(c.Term, p.internID(c.ID)) != nil {
 		return false
 	}
 	if age >= p.Detect()*2/5 {
@@ -132,8 +135,9 @@ func (g *Guard) handleVote(call raft.RPC, c *raft.RequestVoteRequest) (any, erro
 func (g *Guard) eligible(h raft.RPCHeader, term uint64, transfer bool) (candidate raft.ServerID, ok bool) {
 	candidate = raft.ServerID(h.ID)
 	members := g.raft.Configuration().Servers
-	listed := slices.ContainsFunc(members, func(s raft.Server) bool { return s.ID == candidate && s.Address == g.wire.DecodePeer(h.Addr) }) &&
-		slices.ContainsFunc(members, func(s raft.Server) bool { return s.ID == g.protocol.self })
+	isCandidate := func(s raft.Server) bool { return s.ID == candidate && s.Address == g.wire.DecodePeer(h.Addr) }
+	isSelf := func(s raft.Server) bool { return s.ID == g.protocol.self }
+	listed := slices.ContainsFunc(members, isCandidate) && slices.ContainsFunc(members, isSelf)
 	known := h.ProtocolVersion == raft.ProtocolVersionMax && candidate != "" && (listed || g.protocol.sponsors(candidate))
 	return candidate, known && g.protocol.mayVote(term, candidate, transfer) == nil
 }

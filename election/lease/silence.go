@@ -59,7 +59,9 @@ func (p *Protocol) hasQuorumWithoutSelf(term uint64) bool {
 	others := 0
 	now := p.now()
 	for _, id := range voters {
-		if sent, ok := p.held.acked[id]; ok && id != p.self && !isCasting(id) && p.held.term == term && now.Sub(sent) < p.Detect() {
+		sent, ok := p.held.acked[id]
+		recent := ok && p.held.term == term && now.Sub(sent) < p.Detect()
+		if recent && id != p.self && !isCasting(id) {
 			others++
 		}
 	}

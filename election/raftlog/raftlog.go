@@ -33,8 +33,11 @@ func operatorMessages() []string {
 func isExpected(details []any) bool {
 	return slices.ContainsFunc(details, func(detail any) bool {
 		err, ok := detail.(error)
-		return ok && (errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, raft.ErrNothingNewToSnapshot) || errors.Is(err, raft.ErrRaftShutdown) ||
-			strings.HasPrefix(err.Error(), "cannot take snapshot now"))
+		if !ok {
+			return false
+		}
+		postponed := strings.HasPrefix(err.Error(), "cannot take snapshot now") // Raft has no value for this error
+		return postponed || errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, raft.ErrNothingNewToSnapshot) || errors.Is(err, raft.ErrRaftShutdown)
 	})
 }
 

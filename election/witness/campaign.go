@@ -56,7 +56,8 @@ func (v *Voter) replicateToSelf(o *object) {
 		}
 		answer, err := v.Receive(call, nil)
 		a, ok := answer.(*raft.AppendEntriesResponse)
-		if err != nil || !ok || a.Success || a.Term > o.Term || next == 1 {
+		lacksEntries := err == nil && ok && !a.Success && a.Term <= o.Term
+		if !lacksEntries || next == 1 {
 			return
 		}
 		next = min(next-1, a.LastLog+1)

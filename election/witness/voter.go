@@ -133,8 +133,8 @@ func (v *Voter) AppendEntries(args *raft.AppendEntriesRequest) (resp raft.Append
 	}
 	w, err := v.change(0, func(o *object) bool {
 		resp.Term = max(args.Term, o.Term, v.Raft.Term())
-		refuted := resp.Term == args.Term && (o.isRefutedBy(args.PrevLogEntry, args.PrevLogTerm) ||
-			slices.ContainsFunc(args.Entries, func(e *raft.Log) bool { return o.isRefutedBy(e.Index, e.Term) }))
+		refutes := func(e *raft.Log) bool { return o.isRefutedBy(e.Index, e.Term) }
+		refuted := resp.Term == args.Term && (o.isRefutedBy(args.PrevLogEntry, args.PrevLogTerm) || slices.ContainsFunc(args.Entries, refutes))
 		if refuted {
 			o.adoptTerm(args.Term)
 			o.forget()
@@ -243,7 +243,8 @@ func (v *Voter) RequestVote(args *raft.RequestVoteRequest) (resp raft.RequestVot
 func (v *Voter) mayTakeVote(o *object) bool {
 	s := v.last()
 	unchanged := s.since != 0 && v.Now().Sub(s.since) >= v.promise(o)
-	return o.hasMember(v.Self) && (o.Promised == "" || o.Promised == v.Self || unchanged || leftOut(ruleObservation))
+	free := o.Promised == "" || o.Promised == v.Self
+	return o.hasMember(v.Self) && (free || unchanged || leftOut(ruleObservation))
 }
 
 // noteVote records a vote, whose promise counts once this host is the leader of

@@ -45,6 +45,6 @@ func Catalog() []Entry {
 // hides reports whether d makes other redundant. A warning never hides a critical diagnostic.
 func (d Diagnostic) hides(other Diagnostic) bool {
 	e := catalog[d.Code]
-	return d.Severity.rank() <= other.Severity.rank() &&
-		(slices.Contains(e.Hides, other.Code) || (d.Subject == other.Subject && slices.Contains(e.HidesSubject, other.Code)))
+	covers := slices.Contains(e.Hides, other.Code) || (d.Subject == other.Subject && slices.Contains(e.HidesSubject, other.Code))
+	return covers && d.Severity.rank() <= other.Severity.rank()
 }

@@ -19,7 +19,8 @@ type expiry struct {
 // started without a record in a later term: after a downgrade, or while the cluster's leader ran an earlier release.
 func (s suspect) recordedInTenure(group string) bool {
 	term, watched := s.record.Tenures[group]
-	return s.peer.ID != "" && watched && (!s.unreleased || (s.peer.Held != 0 && term >= s.peer.Held))
+	coversLastTenure := s.peer.Held != 0 && term >= s.peer.Held
+	return s.peer.ID != "" && watched && (!s.unreleased || coversLastTenure)
 }
 
 // stoppedInTenure reports whether a holder has recorded its stop, and only its release is missing.

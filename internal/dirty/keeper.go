@@ -219,7 +219,9 @@ func (k *Keeper) next(r Record) *Record {
 	}
 	runs := k.own.runs(false)
 	k.own.noteTenures(runs)
-	if reflect.DeepEqual(runs, r.Runs) && maps.Equal(k.own.tenures, r.Tenures) && (len(runs) == 0 || (r.Process == k.process && k.attempted <= r.Number)) {
+	unchanged := reflect.DeepEqual(runs, r.Runs) && maps.Equal(k.own.tenures, r.Tenures)
+	final := r.Process == k.process && k.attempted <= r.Number
+	if unchanged && (len(runs) == 0 || final) {
 		return nil
 	}
 	self := k.log.Self()

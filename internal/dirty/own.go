@@ -178,8 +178,11 @@ func (p *part) takeOver(group string, r *Run) {
 	}
 	runs := false
 	renamed := p.Marked && p.Service == MayRun && !p.Presumed && overlap(r.Addresses, p.addresses)
-	knowsHook := !r.hooked() || (p.Verified && r.Group == group) || (p.Hooked && p.Service == MayRun)
-	if r.Service && knowsHook && (renamed || (r.Group == group && p.Service != Unknown)) {
+	sameGroup := r.Group == group
+	hookMayRun := p.Hooked && p.Service == MayRun
+	knowsHook := !r.hooked() || (p.Verified && sameGroup) || hookMayRun
+	knowsService := renamed || (sameGroup && p.Service != Unknown)
+	if r.Service && knowsHook && knowsService {
 		r.Service = false
 		runs = p.Service == MayRun
 	}
@@ -272,7 +275,8 @@ func (o *own) all(live bool) (all []Run) {
 		p := o.parts[group]
 		r := p.claimed(group)
 		r.Serves = live && p.Serves
-		if !r.empty() && !p.wasFenced && (live || p.recorded || r.Failure != "") {
+		wanted := live || p.recorded || r.Failure != ""
+		if wanted && !r.empty() && !p.wasFenced {
 			all = append(all, r)
 		}
 	}

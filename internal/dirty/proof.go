@@ -175,7 +175,8 @@ func (g *Group) onRecord(id string) bool {
 func (g *Group) fenceByAny(ctx context.Context, o Order) error {
 	var own error
 	for _, p := range append([]Peer{{}}, g.members.Peers()...) {
-		if p.ID != "" && (p.ID == o.Host.ID || !p.Candidate || !p.Heard || ctx.Err() != nil) {
+		cannotFence := p.ID == o.Host.ID || !p.Candidate || !p.Heard
+		if p.ID != "" && (cannotFence || ctx.Err() != nil) {
 			continue
 		}
 		limit := g.cfg.FenceTime() + time.Second + 2*g.members.Scope().Detect

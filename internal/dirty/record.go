@@ -96,7 +96,8 @@ func (r Run) sameTenure(o Run) bool { return r.Group == o.Group && r.Term == o.T
 // same name for different items.
 func (r Run) blocks(want Run) bool {
 	same := r.Group == want.Group
-	if (same && !r.Left) || (r.Service && (same || overlap(r.Addresses, want.Addresses))) {
+	sameService := r.Service && (same || overlap(r.Addresses, want.Addresses))
+	if (same && !r.Left) || sameService {
 		return true
 	}
 	return overlap(r.Items, want.Items) && (same || overlap(r.Hosts, want.Hosts))

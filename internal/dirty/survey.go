@@ -134,7 +134,8 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 		g.watch(ctx, list, want)
 	}
 	list = slices.DeleteFunc(list, func(s *suspect) bool {
-		return !s.onRecord() && (s.peer.ID == "" || s.peer.Absent || !report.Exclusive || !hasOCF(report.Items))
+		needsProbe := s.peer.ID != "" && !s.peer.Absent && report.Exclusive && hasOCF(report.Items)
+		return !s.onRecord() && !needsProbe
 	})
 	found := make([]*Host, len(list))
 	since := g.markedAt()

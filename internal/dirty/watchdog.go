@@ -221,9 +221,10 @@ func (k *Keeper) reviewGuards(armed watchdog.Settings) (needed []string, setting
 		if wanted != armed && slices.ContainsFunc(guarded, func(r Run) bool { return r.Group == group }) {
 			releasing[group] = true
 		}
+		lacksGuard := wanted.Device != "" && p.watchdog == 0 && p.needsGuard(group)
 		if wanted.Device == "" && !p.Fenced {
 			delete(k.own.tenures, group) // its starts need not be on record any more
-		} else if wanted.Device != "" && p.watchdog == 0 && p.needsGuard(group) && (needed == nil || wanted == settings) {
+		} else if lacksGuard && (needed == nil || wanted == settings) {
 			needed = append(needed, group)
 			settings = wanted
 		}

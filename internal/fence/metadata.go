@@ -72,7 +72,8 @@ func (m Metadata) Missing(params []Param) (names []string) {
 	for _, want := range m.Parameters {
 		name := m.present(want.Name)
 		given := slices.ContainsFunc(params, func(p Param) bool { return m.present(p.Name) == name })
-		if want.Required == "1" && want.Content.Default == "" && m.CheckName(name) == nil && !given && !slices.Contains(names, name) {
+		required := want.Required == "1" && want.Content.Default == "" && m.CheckName(name) == nil
+		if required && !given && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}

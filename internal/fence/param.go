@@ -80,7 +80,8 @@ func Identity(params []Param) string {
 	var parts []string
 	for _, p := range params {
 		name := canonical(p.Name)
-		tuning := name == "username" || name == "lanplus" || name == "delay" || strings.HasSuffix(name, "_timeout") || strings.HasSuffix(name, "_wait")
+		timing := name == "delay" || strings.HasSuffix(name, "_timeout") || strings.HasSuffix(name, "_wait")
+		tuning := timing || name == "username" || name == "lanplus"
 		if bare(p.Value) != "" && !tuning && (name == "key" || !IsCredential(name)) { // fence_mpath selects by key
 			parts = append(parts, name+"="+bare(p.Value))
 		}

@@ -381,7 +381,10 @@ func (i *Instance) verifyStart(ctx context.Context) error {
 // afterwards finds it stopped.
 func (i *Instance) Stop(ctx context.Context) error {
 	return i.inTurn(ctx, func() error {
-		if v := i.view(); (v.confirmed && v.status.Phase == Stopped) || ((!v.active || v.stuck) && i.monitor(ctx, true).Phase == Stopped) {
+		v := i.view()
+		knownStopped := v.confirmed && v.status.Phase == Stopped
+		mayBeStopped := !v.active || v.stuck
+		if knownStopped || (mayBeStopped && i.monitor(ctx, true).Phase == Stopped) {
 			return context.Cause(ctx)
 		}
 		err := i.stopAndVerify(ctx)

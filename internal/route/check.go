@@ -74,7 +74,8 @@ func (c checker) check(r Route) error {
 				return hint.New(h.dev+" is down", "ip link set "+h.dev+" up")
 			}
 		}
-		if h.via.IsValid() && !h.onlink && !c.reaches(h.via) && (r.table == unix.RT_TABLE_MAIN || !c.mayReach(h.via, r.table)) {
+		needsNetwork := h.via.IsValid() && !h.onlink
+		if needsNetwork && !c.reaches(h.via) && (r.table == unix.RT_TABLE_MAIN || !c.mayReach(h.via, r.table)) {
 			return hint.New("the gateway is not on a network of this host", gatewayHint)
 		}
 	}

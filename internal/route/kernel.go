@@ -183,7 +183,10 @@ func (k *kernel) dropSourceless(routes []Route) error {
 
 // isIntact reports whether n is r with its source address.
 func (r Route) isIntact(n netlink.Route) bool {
-	return n.Protocol == Protocol && n.Src != nil && prefixOf(n.Dst) == r.to && n.Table == int(r.table) && n.Priority == int(r.metric)
+	if n.Protocol != Protocol || n.Src == nil {
+		return false
+	}
+	return prefixOf(n.Dst) == r.to && n.Table == int(r.table) && n.Priority == int(r.metric)
 }
 
 func (r Rule) request() *netlink.Rule {

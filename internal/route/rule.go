@@ -124,7 +124,8 @@ func (r Rule) Equal(o Rule) bool { return r == o }
 // Conflicts reports whether the kernel could take one rule for the other. It treats a selector that a
 // request leaves out as a wildcard, and ignores "not" (rule_find in net/core/fib_rules.c).
 func (r Rule) Conflicts(o Rule) bool {
-	return r.family == o.family && r.priority == o.priority && r.table == o.table && r.action == o.action && (r.covers(o) || o.covers(r))
+	sameKey := r.family == o.family && r.priority == o.priority && r.table == o.table && r.action == o.action
+	return sameKey && (r.covers(o) || o.covers(r))
 }
 
 // covers reports whether o has every selector of r.

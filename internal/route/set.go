@@ -104,7 +104,8 @@ func (s Set) With(next Set) Set {
 
 // resembles reports whether a request to delete one of the routes may match the other.
 func (r Route) resembles(o Route) bool {
-	otherGateway := len(r.hops) == 1 && len(o.hops) == 1 && r.hasGateway() && o.hasGateway() && r.hops[0].via != o.hops[0].via
+	singleHops := len(r.hops) == 1 && len(o.hops) == 1
+	otherGateway := singleHops && r.hasGateway() && o.hasGateway() && r.hops[0].via != o.hops[0].via
 	return r.to == o.to && r.table == o.table && !otherGateway
 }
 

@@ -73,8 +73,9 @@ func Operands(command []string) (code []string) {
 
 // installed reports whether name is that of a program in the usual directories.
 func installed(name string) bool {
-	return !strings.Contains(name, "/") && slices.ContainsFunc([]string{"/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"},
-		func(dir string) bool { return program.IsFile(filepath.Join(dir, name)) })
+	dirs := []string{"/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"}
+	hasIt := func(dir string) bool { return program.IsFile(filepath.Join(dir, name)) }
+	return !strings.Contains(name, "/") && slices.ContainsFunc(dirs, hasIt)
 }
 
 // isProgram reports whether a regular file is an executable script or binary. The mode alone is not enough: on

@@ -117,7 +117,8 @@ func (u *unit) observe() {
 	}
 	rests := v.State.rests()
 	clean := rests && !v.State.Unverified && u.failedStop(v.State) == failure{}
-	if u.confirmed && !clean && !v.State.runs() && (rests || !u.rested) { // it has not been started since the confirmation
+	notStartedSince := !v.State.runs() && (rests || !u.rested)
+	if u.confirmed && !clean && notStartedSince {
 		u.rested = rests
 		return
 	}

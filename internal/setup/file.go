@@ -46,7 +46,8 @@ func FlagsOf(path string) string {
 
 // replaceable reports whether the file holds none of an operator's work.
 func (f file) replaceable() bool {
-	return !f.exists || (f.mode.IsRegular() && (f.content == "" || isExample(f.content) || flagsIn(f.content) != ""))
+	unedited := f.content == "" || isExample(f.content) || flagsIn(f.content) != ""
+	return !f.exists || (f.mode.IsRegular() && unedited)
 }
 
 // isExample reports whether text is the example of this release or of an earlier one: an upgrade of the

@@ -125,13 +125,15 @@ func (f filter) judgePort(n need, p port) (closed, doubt string) {
 	}
 	c, drops := f.rules.closedTo(p)
 	cannot := fmt.Sprintf("%s cannot connect to %s", strings.Join(failed, ", "), netip.AddrPortFrom(n.at, p.number))
+	allPassed := len(passed) > 0 && len(failed)+len(a.untried) == 0
+	closedToClients := n.from == clients && len(passed) == 0 && f.rules.filters() && !f.rules.names(p)
 	switch {
-	case n.inUse, len(a.connected) > 0 && n.from != members, len(passed) > 0 && len(failed)+len(a.untried) == 0 && (!drops || len(a.connected) > 0):
+	case n.inUse, len(a.connected) > 0 && n.from != members, allPassed && (!drops || len(a.connected) > 0):
 		return "", ""
 	case drops && len(a.connected) == 0:
 		return fmt.Sprintf("the firewall of this host drops %s packets to port %d (chain %s of table %s %s)",
 			strings.ToUpper(p.protocol), p.number, c.Name, c.Family, c.Table), ""
-	case len(failed) > 0 && (n.from == members || (n.from == clients && len(passed) == 0 && f.rules.filters() && !f.rules.names(p))):
+	case len(failed) > 0 && (n.from == members || closedToClients):
 		return cannot, ""
 	case len(failed) > 0:
 		return "", cannot + ", which may be open to other hosts"

@@ -66,7 +66,8 @@ func (h *Host) needed() []need {
 		}
 		if group.VIP.Relay != nil { // a successor is ready only if its relay packets get to the holder and back
 			relay.ports = []uint16{own.Port()}
-			relay.inUse = relay.inUse || s.VIP.RelaysTo != "" || (s.Lease.Held && s.Failover != nil && s.Failover.State == control.FailoverReady)
+			hasReadySuccessor := s.Lease.Held && s.Failover != nil && s.Failover.State == control.FailoverReady
+			relay.inUse = relay.inUse || s.VIP.RelaysTo != "" || hasReadySuccessor
 		}
 		if len(group.VIP.Addresses) > 0 {
 			needs = append(needs, h.service(group, s.VIP.Answering))
@@ -118,8 +119,8 @@ func (h *Host) service(group *config.Config, holds bool) need {
 func (h *Host) onLink(a vip.Address) bool {
 	link, err := net.InterfaceByName(a.Interface)
 	ip := a.Prefix.Addr()
-	return err == nil && !ip.IsLinkLocalUnicast() &&
-		slices.ContainsFunc(prefixesOn(*link), func(p netip.Prefix) bool { return p.Contains(ip) && !h.isVIP(p.Addr()) })
+	isItsSubnet := func(p netip.Prefix) bool { return p.Contains(ip) && !h.isVIP(p.Addr()) }
+	return err == nil && !ip.IsLinkLocalUnicast() && slices.ContainsFunc(prefixesOn(*link), isItsSubnet)
 }
 
 // listeningPorts returns the TCP ports on which something listens on a VIP of the group, or one of its units on all
@@ -128,8 +129,9 @@ func (h *Host) listeningPorts(group *config.Config) (ports []uint16) {
 	sockets := h.socketsOf(h.unitsOf(group))
 	for _, f := range slices.Concat(h.listeners("tcp"), h.listeners("tcp6")) {
 		at := socketAddress(f[socketLocal])
-		if (at.Addr().IsUnspecified() && slices.Contains(sockets, "socket:["+f[socketInode]+"]")) ||
-			(at != group.Probe.Listen && slices.ContainsFunc(group.VIP.Addresses, func(a vip.Address) bool { return a.Prefix.Addr() == at.Addr() })) {
+		unitOnAll := at.Addr().IsUnspecified() && slices.Contains(sockets, "socket:["+f[socketInode]+"]")
+		onVIP := slices.ContainsFunc(group.VIP.Addresses, func(a vip.Address) bool { return a.Prefix.Addr() == at.Addr() })
+		if unitOnAll || (onVIP && at != group.Probe.Listen) {
 			ports = append(ports, at.Port())
 		}
 	}

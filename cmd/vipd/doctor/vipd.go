@@ -116,7 +116,8 @@ func sameAddresses(_ context.Context, h *Host) ([]Finding, error) {
 	for _, s := range h.status.Parts() {
 		own := slices.Sorted(slices.Values(s.VIP.Addresses))
 		for _, m := range s.Cluster.Members {
-			if len(own) > 0 && len(m.Addresses) == 0 && !m.Self && !m.Witness && !m.NoAddress {
+			shouldReport := !m.Self && !m.Witness && !m.NoAddress
+			if shouldReport && len(own) > 0 && len(m.Addresses) == 0 {
 				unknown = errors.New(m.Name + " has not reported its VIPs")
 			}
 			if m.Self || len(own) == 0 || len(m.Addresses) == 0 || slices.Equal(slices.Sorted(slices.Values(m.Addresses)), own) {

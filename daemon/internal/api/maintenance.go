@@ -103,7 +103,8 @@ func (g *Group) UnmanageService(ctx context.Context) error {
 	for end := time.Now().Add(g.Settings().DrainTime + g.Service.StopTime()); ; {
 		s := g.Agent.State()
 		idle := (!s.Lease.Held && !s.Orders.Unrelieved) || s.Orders.Halted
-		if s.Orders.Paused && idle && !s.Hook.Running && s.Hook.Role == s.Hook.Wanted && (!s.MayRun() || g.Service.Units.Unmanaged()) {
+		hookDone := !s.Hook.Running && s.Hook.Role == s.Hook.Wanted
+		if s.Orders.Paused && idle && hookDone && (!s.MayRun() || g.Service.Units.Unmanaged()) {
 			return g.unmanage(ctx)
 		}
 		const managed = "this host is paused, but vipd still manages the service here: "

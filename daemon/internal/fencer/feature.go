@@ -116,8 +116,9 @@ func (f *Fencer) differs(posted []fence.Request) bool {
 	lacks := func(list []fence.Request, r fence.Request) bool {
 		return !slices.ContainsFunc(list, func(o fence.Request) bool { return sightingOf(o) == sightingOf(r) })
 	}
-	return slices.ContainsFunc(posted, func(r fence.Request) bool { return lacks(own, r) }) ||
-		slices.ContainsFunc(own, func(r fence.Request) bool { return r.Ended && lacks(posted, r) })
+	hasClosed := slices.ContainsFunc(posted, func(r fence.Request) bool { return lacks(own, r) })
+	lacksEnded := slices.ContainsFunc(own, func(r fence.Request) bool { return r.Ended && lacks(posted, r) })
+	return hasClosed || lacksEnded
 }
 
 func (f *Fencer) diagnose() (all []diag.Diagnostic) {

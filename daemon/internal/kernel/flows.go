@@ -31,7 +31,8 @@ func (k *Linux) sweepFlows(ctx context.Context) {
 	for left := 0; k.Config().Relay != nil && wait.Sleep(ctx, coalesce.Wait(look)); {
 		g := k.gate.Load()
 		u := k.RelayUsage()
-		if g == nil || g.Relay() == nil || u.Connections < u.Limit/2 || (u.Connections < left+u.Limit/8 && time.Since(last) < rest) {
+		justSwept := u.Connections < left+u.Limit/8 && time.Since(last) < rest
+		if g == nil || g.Relay() == nil || u.Connections < u.Limit/2 || justSwept {
 			continue
 		}
 		if err := g.Relay().Sweep(k.Binder); err != nil {

@@ -126,8 +126,8 @@ func serves(s cluster.Status, term uint64) bool {
 // candidates returns the VIPs that the holder has too, on interfaces of this host that have a carrier.
 func candidates(vips []vip.Address, stations []vip.Station, holder cluster.Member) []vip.Address {
 	return slices.DeleteFunc(slices.Clone(vips), func(a vip.Address) bool {
-		return !slices.Contains(holder.Addresses, a.Prefix.String()) ||
-			!slices.ContainsFunc(stations, func(s vip.Station) bool { return s.Interface == a.Interface && s.Carrier })
+		hasCarrier := slices.ContainsFunc(stations, func(s vip.Station) bool { return s.Interface == a.Interface && s.Carrier })
+		return !hasCarrier || !slices.Contains(holder.Addresses, a.Prefix.String())
 	})
 }
 

@@ -61,8 +61,10 @@ func (g *Group) placeGranted(want *config.Config) *Placement {
 	}
 	needed := len(disputed) > 0 || g.Node.Lease().Held // otherwise the grant is imminent
 	safe := established || (len(disputed) == len(missing) && g.sourcesRemain(disputed))
+	someGranted := len(missing) < len(want.VIP.Addresses)
+	mayWithhold := func() bool { return len(before.Withheld) > 0 || (needed && safe && g.canWithhold()) }
 	switch active := *want; {
-	case len(missing) < len(want.VIP.Addresses) && (len(before.Withheld) > 0 || (needed && safe && g.canWithhold())):
+	case someGranted && mayWithhold():
 		active.VIP = conf.Without(want, missing).VIP
 		active.Hooks.Addresses = conf.Except(want.Hooks.Addresses, missing)
 		p.Active = &active

@@ -69,7 +69,8 @@ func newView(s cluster.Status, group string, k Knowledge) view {
 	v := view{Status: s, Knowledge: k, group: group}
 	for _, m := range s.Ranked() {
 		// Only the leader has contact with all hosts, and it does not call a store that it does not need.
-		if stored(m) || m.ID == s.Leader.ID || (!m.Stopped && m.Contact <= s.Detect && (m.Contact >= 0 || !slices.Contains(k.Down, m.ID))) {
+		reachable := m.Contact <= s.Detect && (m.Contact >= 0 || !slices.Contains(k.Down, m.ID))
+		if stored(m) || m.ID == s.Leader.ID || (!m.Stopped && reachable) {
 			v.running = append(v.running, m)
 		}
 	}

@@ -34,7 +34,9 @@ func (v view) offSegment(m cluster.MemberStatus) []diag.Diagnostic {
 	for _, own := range v.part(m.Member).Segments {
 		for _, other := range v.Members {
 			if own.Shared == readiness.No && slices.ContainsFunc(v.part(other.Member).Segments, func(s readiness.Segment) bool {
-				return s.VIP == own.VIP && ((s.InSubnet && !own.InSubnet) || (s.Shared == readiness.Yes && !own.Proxied))
+				onlyOtherInSubnet := s.InSubnet && !own.InSubnet
+				onlyOtherAnswered := s.Shared == readiness.Yes && !own.Proxied
+				return s.VIP == own.VIP && (onlyOtherInSubnet || onlyOtherAnswered)
 			}) {
 				return []diag.Diagnostic{diag.MemberOffSegment(m.Name, cluster.Brief(own.VIP), cluster.Brief(own.Interface), other.Name)}
 			}
@@ -149,8 +151,8 @@ func (v view) severalPrimaries() (found []diag.Diagnostic) {
 	for _, name := range v.part(v.Leader).Exclusive {
 		var passing []string
 		for _, m := range v.Members {
-			if v.runs(m.ID) && m.Able && slices.Contains(v.part(m.Member).Exclusive, name) &&
-				slices.ContainsFunc(m.Checks, func(c cluster.Check) bool { return c.Name == name && c.Healthy }) {
+			passes := slices.ContainsFunc(m.Checks, func(c cluster.Check) bool { return c.Name == name && c.Healthy })
+			if passes && v.runs(m.ID) && m.Able && slices.Contains(v.part(m.Member).Exclusive, name) {
 				passing = append(passing, m.Name)
 			}
 		}

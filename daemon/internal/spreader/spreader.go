@@ -287,7 +287,8 @@ func (s *Spreader) nextMove(views []view) (spread.Move, bool) {
 	}
 	v := views[slices.IndexFunc(views, func(v view) bool { return v.Name == plan[at].Group })]
 	joining := now.Sub(s.uneven) < startupTime && slices.ContainsFunc(views, func(v view) bool { return v.awaitsVoter(views[0]) })
-	return plan[at], !joining && !now.Before(s.notBefore) && (s.fresh[v.Name] || s.displaced[v.Name] || now.Sub(s.uneven) >= v.PreemptDelay)
+	due := s.fresh[v.Name] || s.displaced[v.Name] || now.Sub(s.uneven) >= v.PreemptDelay
+	return plan[at], due && !joining && !now.Before(s.notBefore)
 }
 
 // noteEven records that this host has its share of the groups in which it is healthy. While members or votes are still

@@ -127,8 +127,8 @@ func (w *Keeper) addConfigured(ctx context.Context, at string) {
 // all reachable, to which the witness at a URL has yet to be added.
 func (w *Keeper) isMissing(ctx context.Context, at string) bool {
 	s := w.Node.Status()
-	return s.Leading && len(s.Members) > 1 && w.Node.Witness.IsDue(ctx, at) &&
-		!slices.ContainsFunc(s.Members, func(m cluster.MemberStatus) bool { return m.Contact < 0 || m.Contact > s.Detect })
+	allReachable := !slices.ContainsFunc(s.Members, func(m cluster.MemberStatus) bool { return m.Contact < 0 || m.Contact > s.Detect })
+	return s.Leading && len(s.Members) > 1 && w.Node.Witness.IsDue(ctx, at) && allReachable
 }
 
 // Diagnostics reports a witness that cannot be added, or that another host cannot use.

@@ -70,7 +70,8 @@ func Addresses(family uint8, index int, wanted func(netip.Addr) bool) ([]netlink
 			bits = 8 * len(local)
 		}
 		ip, ok := netip.AddrFromSlice(local)
-		if !ok || (family != 0 && header[0] != family) || (wanted != nil && !wanted(ip)) {
+		otherFamily := family != 0 && header[0] != family
+		if !ok || otherFamily || (wanted != nil && !wanted(ip)) {
 			return netlink.Addr{}, false
 		}
 		a := netlink.Addr{

@@ -132,7 +132,8 @@ func (s *scan) follow(dir, word string, interpreted bool) {
 	}
 	for _, name := range paths {
 		top, _, _ := strings.Cut(name[1:], "/")
-		if s.seen[name] || len(s.seen) >= maxReads || top == "proc" || top == "sys" || top == "dev" {
+		virtual := top == "proc" || top == "sys" || top == "dev"
+		if s.seen[name] || len(s.seen) >= maxReads || virtual {
 			continue
 		}
 		text := s.Read(name)

@@ -36,7 +36,7 @@ func pipelines(line string) (all [][]string) {
 		case c == '|' && line[i+1] != '|' && (i == 0 || line[i-1] != '|'):
 			stages = append(stages, line[start:i])
 			start = i + 1
-		case c == ';' || c == '\n' || c == '|' || (c == '&' && line[i+1] == '&'):
+		case c == ';', c == '\n', c == '|', c == '&' && line[i+1] == '&':
 			all = append(all, append(stages, line[start:i]))
 			stages = nil
 			start = i + 1
@@ -87,7 +87,8 @@ func (v variables) assign(stages []string) bool {
 		return false
 	}
 	v[m[1]+m[2]+m[3]] = strings.NewReplacer(`"`, "", "'", "").Replace(strings.TrimSpace(m[4]))
-	return m[3] == "" && !strings.Contains(m[4], "$(") && !strings.Contains(m[4], "`") && (m[2] != "" || literal.MatchString(m[4]))
+	runsCommand := strings.Contains(m[4], "$(") || strings.Contains(m[4], "`")
+	return m[3] == "" && !runsCommand && (m[2] != "" || literal.MatchString(m[4]))
 }
 
 // withoutMessages joins the stages of a pipeline. Of a command that only prints or sends text, it keeps the program,

@@ -25,7 +25,8 @@ type Listener struct {
 // Accepts reports whether clients reach l at ip.
 func (l Listener) Accepts(ip netip.Addr) bool {
 	own := l.At.Addr().Unmap().WithZone("")
-	return own == ip.WithZone("") || (own.IsUnspecified() && (own.Is4() == ip.Is4() || (own.Is6() && !l.V6Only)))
+	acceptsFamily := own.Is4() == ip.Is4() || (own.Is6() && !l.V6Only)
+	return own == ip.WithZone("") || (own.IsUnspecified() && acceptsFamily)
 }
 
 func (l Listener) String() string {

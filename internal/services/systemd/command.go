@@ -72,6 +72,7 @@ func (r lastRun) failedStop() string {
 func (r lastRun) isForgottenFailure() bool {
 	all := slices.Concat(r.stop, r.stopPost)
 	forgotten := !slices.ContainsFunc(slices.Concat(r.start, all), func(c command) bool { return c.Began != 0 })
-	return forgotten && !r.mainFailed && slices.ContainsFunc(all, func(c command) bool { return !c.Ignored }) &&
-		slices.Contains([]string{"exit-code", "signal", "core-dump", "timeout"}, r.result)
+	canFail := slices.ContainsFunc(all, func(c command) bool { return !c.Ignored })
+	commandFailed := slices.Contains([]string{"exit-code", "signal", "core-dump", "timeout"}, r.result)
+	return forgotten && !r.mainFailed && canFail && commandFailed
 }

@@ -11,8 +11,8 @@ import (
 func (Host) Upgrading() bool {
 	locks, _ := os.ReadFile("/proc/locks") // without it, nothing is locked
 	holder := func(file string) string { return lockHolder(string(locks), file) }
-	return holder("/var/lib/rpm/.rpm.lock") != "" || holder("/usr/lib/sysimage/rpm/.rpm.lock") != "" ||
-		isInstalling(holder("/var/lib/dpkg/lock-frontend"), holder("/var/lib/dpkg/lock"))
+	rpmRuns := holder("/var/lib/rpm/.rpm.lock") != "" || holder("/usr/lib/sysimage/rpm/.rpm.lock") != ""
+	return rpmRuns || isInstalling(holder("/var/lib/dpkg/lock-frontend"), holder("/var/lib/dpkg/lock"))
 }
 
 // isInstalling judges by the processes that have dpkg's two locks. apt has both while it downloads or waits for an

@@ -113,8 +113,8 @@ func (c *conn) lastRun(ctx context.Context, unit string) (lastRun, error) {
 	}
 	r.stop = commands(r.stopKey)
 	r.stopPost = commands("ExecStopPost")
-	if valueOf[string](all, "Type") == "forking" && !valueOf[bool](all, "GuessMainPID") && valueOf[string](all, "PIDFile") == "" &&
-		!valueOf[bool](all, "RemainAfterExit") && len(r.stop) == 1 {
+	noMainProcess := valueOf[string](all, "Type") == "forking" && !valueOf[bool](all, "GuessMainPID") && valueOf[string](all, "PIDFile") == ""
+	if noMainProcess && !valueOf[bool](all, "RemainAfterExit") && len(r.stop) == 1 {
 		r.stop = nil // without a main process, as in Postfix, nothing tells its failure after a crash from a failed stop
 	}
 	code := valueOf[int32](all, "ExecMainCode")

@@ -99,7 +99,8 @@ func (c *conn) changes(ctx context.Context, s *dbus.Signal, id string, known Sta
 	case manager + ".JobNew", manager + ".JobRemoved":
 		return len(s.Body) > 2 && s.Body[2] == id
 	case manager + ".UnitNew": // the only signal after mount(8) or swapon(8), if systemd had unloaded the unit
-		return len(s.Body) > 0 && s.Body[0] == id && IsMountUnit(id) && known.Stopped() && c.isLoadedAndActive(ctx, id)
+		concernsUnit := len(s.Body) > 0 && s.Body[0] == id
+		return concernsUnit && IsMountUnit(id) && known.Stopped() && c.isLoadedAndActive(ctx, id)
 	case properties + ".PropertiesChanged":
 		return s.Path == unitPath(id) && !confirmsStop(s, known)
 	}

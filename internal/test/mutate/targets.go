@@ -78,6 +78,7 @@ var leaseTargets = []target{
 			"Step", "noteLease", "noteDrift", "hold", "release", "unbind", "cleared", "advanceFencing", "noteClaimed", "noteFenced", "mayHold", "mayBind",
 			"mayStart", "waitsFor", "planFencing", "noteStopResult", "noteObserved", "noteConfirmed", "noteRemoved", "hasReachedVIPs", "placeVIPs",
 			"noteRemovalAsked", "want", "advanceRemoval", "answerRemoval", "endService", "hasNothingToStart",
+			"mayExit", "hasAllProofs", "servesAfterUnitsFailed",
 		},
 	},
 	{
