@@ -96,7 +96,8 @@ func (h Hook) ownStopFailure() string {
 
 // failure describes Err.
 func (h Hook) failure() string {
-	if h.OfUnits || strings.HasPrefix(h.Err, diag.NoStopHook(string(h.Role))) {
+	noStopHook := h.Missing && h.Role != Master
+	if h.OfUnits || noStopHook {
 		return h.Err
 	}
 	return "the " + string(h.Role) + " hook failed: " + h.Err

@@ -212,10 +212,19 @@ func (s State) notServingReason() string {
 		return diag.Awaits(s.Clearance.Names(), s.Clearance.failure())
 	case s.Fencing.Running:
 		return diag.BeingFenced(s.Fencing.Target.Name)
-	case len(s.Fencing.Unfenced) == 0:
+	case s.AwaitsLog():
 		return diag.AwaitsLog
 	}
 	return "the previous holder is being fenced"
+}
+
+// AwaitsLog reports whether only the answer to its claim keeps a host with the lease from binding the VIPs.
+func (s State) AwaitsLog() bool {
+	f := s.Fencing
+	able := s.Lease.Held && s.obstacle() == "" && s.Backoff.Failure == "" && !s.isCutOff()
+	fences := f.Running || f.Err != "" || len(f.Unfenced) > 0
+	awaitsHosts := fences || len(s.Clearance.Awaited) > 0
+	return able && !s.cleared() && !awaitsHosts
 }
 
 // isCutOff reports whether the last claim could not reach the cluster's leader. The election makes way for another

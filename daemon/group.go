@@ -82,12 +82,13 @@ func (g *group) tolerance() time.Duration {
 // holding returns the VIP and service status that this host reports to members
 // and operators.
 func (g *group) holding() cluster.Holding {
-	h := g.agent.State().Holding(time.Now())
+	state := g.agent.State()
+	h := state.Holding(time.Now())
 	if rivals := g.rivals(); h.Held && h.Failure == "" && len(rivals) > 0 {
 		h.Failure = rivals[0].String()
 		h.FailureCode = string(rivals[0].Code)
 	}
-	if h.Failure == diag.AwaitsLog {
+	if !h.Held && state.AwaitsLog() {
 		if silent := g.service.Unanswered(); len(silent) > 0 {
 			h.Failure = diag.AwaitsAnswers(silent)
 		}

@@ -27,7 +27,8 @@ func TestConfirmationCoversOnlyTheItemThatHasFailed(t *testing.T) {
 	for _, on := range []string{"id-vm1", "id-vm3"} {
 		inSite(t, func(s *site) {
 			s.vm1.tell("", failedAboveDisk())
-			if s.unreleased = []Identity{s.vm1.identity()}; s.vm3.in("").Failures()[0].Items != "db, disk" {
+			s.unreleased = []Identity{s.vm1.identity()}
+			if h := s.vm3.in("").Failures()[0]; h.Items != "db, disk" || h.ItemCount != 2 {
 				t.Errorf("the failures are %+v", s.vm3.in("").Failures())
 			}
 			if s.find(on).confirms("vm1", ""); s.releases > 0 {

@@ -175,7 +175,10 @@ func (g *Group) Failures() (hosts []Host) {
 			items = union(items, run.Items)
 		}
 		if failure := firstFailure(runs); failure != "" {
-			hosts = append(hosts, Host{Identity: Identity{r.ID, r.Name, r.Address}, Finding: Failed, Failure: failure, Items: strings.Join(items, ", ")})
+			hosts = append(hosts, Host{
+				Identity: Identity{r.ID, r.Name, r.Address}, Finding: Failed, Failure: failure,
+				Items: strings.Join(items, ", "), ItemCount: len(items),
+			})
 		}
 	}
 	return hosts

@@ -31,9 +31,10 @@ const (
 // Host is another host that may be dirty.
 type Host struct {
 	Identity
-	Finding Finding
-	Failure string // its last reported failed stop
-	Items   string // all that may run there, for operators; only from [Group.Failures]
+	Finding   Finding
+	Failure   string // its last reported failed stop
+	Items     string // all that may run there, for operators; only from [Group.Failures]
+	ItemCount int    `json:"-"` // how many Items lists
 	// Limit is how long a host that is Mute, Stopping or Unverified may take. For one that is Serving it is its head
 	// start, in case it only waits for this host. For one that is Resetting it is the rest of the wait.
 	Limit time.Duration

@@ -3,7 +3,6 @@ package service
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"go.uber.org/zap"
@@ -154,7 +153,7 @@ func (g *Group) dirtyDiagnostics(s cluster.Status) (all []diag.Diagnostic) {
 	}
 	for _, h := range failed {
 		d := diag.ResourceNotStopped(h.Name, h.Failure, settings.Fences())
-		if strings.Contains(h.Items, ",") { // the failure names only one
+		if h.ItemCount > 1 { // the failure names only one
 			d.Hint += "; none of " + h.Items + " is known to have stopped"
 		}
 		all = append(all, d)
