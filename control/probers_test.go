@@ -31,7 +31,7 @@ func TestTheLastProbersAreRememberedAndNoMore(t *testing.T) {
 	})
 }
 
-func TestTheRhythmIsThatOfTheLoadBalancer(t *testing.T) {
+func TestTheProbeScheduleIsThatOfTheLoadBalancer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var p Probers
 		asks := func(from string) { p.note(&http.Request{RemoteAddr: from + ":4000"}) }

@@ -29,14 +29,14 @@ type Environment interface {
 // sessions opens a host.
 func runSessions(ctx context.Context, env Environment, h *host, g cluster.Group) error {
 	defer env.Close()
-	var rehearsed []cluster.DrillStep
+	var drillSteps []cluster.DrillStep
 	for left := false; ; {
 		cfg, err := env.Equip(ctx, h == nil || h.node.HasBegun(g))
 		if err != nil {
 			return err
 		}
 		cfg.Left = left
-		cfg.Rehearsed = rehearsed
+		cfg.Rehearsed = drillSteps
 		if h != nil {
 			cfg.Cluster = h.session
 			cfg.Group = g
@@ -51,7 +51,7 @@ func runSessions(ctx context.Context, env Environment, h *host, g cluster.Group)
 		case stopped && ctx.Err() != nil:
 			return nil
 		case stopped:
-			rehearsed = drill.Steps
+			drillSteps = drill.Steps
 		case h == nil && errors.Is(err, election.ErrDiverged) && ctx.Err() == nil:
 			cfg.Log.Warn(err.Error())
 		case h == nil && errors.Is(err, election.ErrLeft):

@@ -18,11 +18,11 @@ import (
 
 // remedies holds the hints for one store's errors.
 type remedies struct {
-	missing string // the bucket, container or cluster does not exist
-	keys    string // authentication failed
-	expired string // the session token has expired; "" to use the hint for authentication
-	rights  string // authorization failed
-	trust   string // the store's certificate is not trusted
+	missing     string // the bucket, container or cluster does not exist
+	keys        string // authentication failed
+	expired     string // the session token has expired; "" to use the hint for authentication
+	permissions string // authorization failed
+	trust       string // the store's certificate is not trusted
 }
 
 // azureRemedies returns the hints for a container. file holds its key, or is ""
@@ -35,15 +35,15 @@ func azureRemedies(account, container, file string) remedies {
 	}
 	return remedies{
 		missing: fmt.Sprintf("make the container: az storage container create --account-name %s --name %s", account, container),
-		keys:    access, rights: access,
+		keys:    access, permissions: access,
 	}
 }
 
 func s3Remedies(bucket, region, file string) remedies {
 	r := remedies{
-		missing: fmt.Sprintf("make the bucket: aws s3 mb s3://%s --region %s", bucket, region),
-		keys:    "compare the key in " + file + " with the one that the store has given out",
-		rights:  "allow s3:GetObject, s3:PutObject and s3:DeleteObject on arn:aws:s3:::" + bucket + "/*, and s3:ListBucket on arn:aws:s3:::" + bucket,
+		missing:     fmt.Sprintf("make the bucket: aws s3 mb s3://%s --region %s", bucket, region),
+		keys:        "compare the key in " + file + " with the one that the store has given out",
+		permissions: "allow s3:GetObject, s3:PutObject and s3:DeleteObject on arn:aws:s3:::" + bucket + "/*, and s3:ListBucket on arn:aws:s3:::" + bucket,
 	}
 	if file == "" {
 		r.keys = "check the role of this virtual machine"
@@ -105,7 +105,7 @@ func (s *Store) remedy(a answer) string {
 	}
 	switch {
 	case a.status == http.StatusUnauthorized || a.status == http.StatusForbidden:
-		return s.remedies.rights
+		return s.remedies.permissions
 	case a.status == http.StatusNotImplemented:
 		return "the store lacks conditional writes: upgrade it, or take another store; docs/witness.md lists some"
 	case a.status == http.StatusRequestEntityTooLarge:

@@ -41,7 +41,7 @@ func (s *Store) openServer(u *url.URL, file string) error {
 		r.Header.Set("Authorization", "Bearer "+hex.EncodeToString(t.Secret[:]))
 		return nil
 	}
-	s.remedies = remedies{missing: create, keys: "the token is that of another cluster, or was replaced: " + create, rights: create, trust: create}
+	s.remedies = remedies{missing: create, keys: "the token is that of another cluster, or was replaced: " + create, permissions: create, trust: create}
 	if file == "" {
 		return hint.New(u.Redacted()+" needs a token", create)
 	}

@@ -204,19 +204,19 @@ func consequence(err error) string {
 	if !ok {
 		return ""
 	}
-	var grave []string
+	var serious []string
 	for _, p := range problems.Problems {
-		if line := strconv.Itoa(p.Line); p.Prevents != config.Holding && !slices.Contains(grave, line) {
-			grave = append(grave, line)
+		if line := strconv.Itoa(p.Line); p.Prevents != config.Holding && !slices.Contains(serious, line) {
+			serious = append(serious, line)
 		}
 	}
-	switch len(grave) {
+	switch len(serious) {
 	case 0:
 		return "vipd: with this, vipd starts and votes, but cannot hold the VIP until this is fixed:\n"
 	case len(problems.Problems):
 		return ""
 	}
-	return fmt.Sprintf("vipd: line %s keeps vipd from starting; the rest only from holding the VIP:\n", strings.Join(grave, ", "))
+	return fmt.Sprintf("vipd: line %s keeps vipd from starting; the rest only from holding the VIP:\n", strings.Join(serious, ", "))
 }
 
 // unprivileged is the first port that any user may listen on (ip_unprivileged_port_start in ip-sysctl).
@@ -363,13 +363,13 @@ func formationText(f config.Formation) string {
 
 // priorityText gives the priority, its range with all checks, and whether this host preempts.
 func priorityText(c *config.Config) string {
-	var failing, well []cluster.Check
+	var failing, healthy []cluster.Check
 	for _, h := range c.Checks {
 		failing = append(failing, cluster.Check{Weight: h.Weight})
-		well = append(well, cluster.Check{Weight: h.Weight, Healthy: true})
+		healthy = append(healthy, cluster.Check{Weight: h.Weight, Healthy: true})
 	}
 	least := cluster.Priority(c.Node.Priority, failing)
-	most := cluster.Priority(c.Node.Priority, well)
+	most := cluster.Priority(c.Node.Priority, healthy)
 	text := strconv.Itoa(c.Node.Priority)
 	if least != most {
 		text += fmt.Sprintf(", with its checks %d to %d", least, most)

@@ -91,7 +91,7 @@ func (o *options) cutOver(c *cobra.Command, d *cutoverDaemon, backups []string) 
 		c.PrintErrln(change)
 	}
 	if plan.IsMaster {
-		c.PrintErrln(foundedText(d.formed))
+		c.PrintErrln(bootstrappedText(d.formed))
 		return o.show(c, d.formed, d.formed.JoinCommand)
 	}
 	c.PrintErrln("this host takes over only once it has joined; now run on the master, with any other backups' IPs too:")

@@ -32,7 +32,7 @@ type cutoverDaemon struct {
 
 func (d *cutoverDaemon) plan() setup.Cutover {
 	return setup.Cutover{
-		Host:           setup.Host{File: d.cfg.File, Unit: config.Unit(d.cfg.Name) + ".service", DataDir: d.cfg.DataDir, Run: executeAloud, Daemon: d},
+		Host:           setup.Host{File: d.cfg.File, Unit: config.Unit(d.cfg.Name) + ".service", DataDir: d.cfg.DataDir, Run: executeWithProgress, Daemon: d},
 		IsMaster:       d.isMaster,
 		Trial:          cutover.TrialOf(d.cfg.Socket),
 		TakeOver:       d.takeOver,

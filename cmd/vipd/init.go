@@ -33,7 +33,7 @@ mean split brain. A host that has lost its disk must join, not bootstrap again. 
 		if err != nil {
 			return err
 		}
-		c.PrintErrln(foundedText(formed))
+		c.PrintErrln(bootstrappedText(formed))
 		return o.show(c, formed, formed.JoinCommand)
 	}
 	c.Flags().BoolVar(&f.Force, "force", false, "bootstrap even if a cluster seems to exist; if it does, two hosts will hold the VIP")
@@ -69,7 +69,7 @@ func (o *options) bootstrap(c *cobra.Command, r setup.Request, f control.Foundin
 	return formed, err
 }
 
-func foundedText(f control.Formed) string {
+func bootstrappedText(f control.Formed) string {
 	use := fmt.Sprintf("(the token is valid for %s)", useText(f.TokenUse))
 	if f.Already {
 		return fmt.Sprintf("%s is already a member of cluster %s; to add hosts, run on each of them %s:", f.Node, f.Cluster, use)

@@ -157,7 +157,7 @@ func (o *options) setUp(c *cobra.Command, r setup.Request, e entry) error {
 	defer lock.Close()
 	unit := config.Unit(defaults.Name)
 	changes, err := setup.Run(c.Context(), r, setup.Host{
-		File: file, Unit: unit + ".service", DataDir: defaults.DataDir, Peer: e.peer, Network: network, Run: executeAloud,
+		File: file, Unit: unit + ".service", DataDir: defaults.DataDir, Peer: e.peer, Network: network, Run: executeWithProgress,
 		Listeners: systemd.Host{}.Listeners,
 		Daemon:    setupDaemon{e, defaults, control.NewClient(config.SocketOf(file), unit)},
 		Warn:      func(d diag.Diagnostic) { c.PrintErrf("warning: %s\nhint: %s\n", d.Text, d.Hint) },

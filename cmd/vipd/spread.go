@@ -63,8 +63,8 @@ func (o *options) spread(ctx context.Context, dryRun bool) (spreadResult, error)
 		_, err := clients[0].Leader(ctx) // says how to become a member
 		return result, err
 	}
-	if unheld := slices.Concat(s.Unheld(), s.Unknown()); len(unheld) > 0 {
-		return result, &control.Error{Message: "no holder is known for " + strings.Join(unheld, ", "), Advice: "see `vipd status`", Code: control.CodeFailed}
+	if noHolder := slices.Concat(s.Unheld(), s.Unknown()); len(noHolder) > 0 {
+		return result, &control.Error{Message: "no holder is known for " + strings.Join(noHolder, ", "), Advice: "see `vipd status`", Code: control.CodeFailed}
 	}
 	var groups []spread.Group
 	for _, part := range s.Parts() {

@@ -18,8 +18,8 @@ func sayWaits(ctx context.Context, stderr io.Writer) context.Context {
 	})
 }
 
-// executeAloud is [setup.Execute], and names a program that takes long.
-func executeAloud(ctx context.Context, argv ...string) (string, error) {
+// executeWithProgress is [setup.Execute], and names a program that takes long.
+func executeWithProgress(ctx context.Context, argv ...string) (string, error) {
 	ctx, end := progress.Begin(ctx, "`"+strings.Join(argv, " ")+"`")
 	defer end()
 	return setup.Execute(ctx, argv...)

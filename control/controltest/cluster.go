@@ -81,7 +81,7 @@ func (c *Cluster) Group(name, address, holder string) *Cluster {
 	g.name = name
 	g.address = address
 	g.members = slices.Clone(c.members)
-	g.enfranchise()
+	g.promoteMembers()
 	g.give(holder, "the first holder")
 	c.groups = append(c.groups, g)
 	return g
@@ -162,8 +162,8 @@ func (h *Host) memberNames() []string {
 	return slices.Clone(h.cluster.members)
 }
 
-// enfranchise gives all members a vote, unless the cluster has two members and no witness.
-func (c *Cluster) enfranchise() {
+// promoteMembers gives all members a vote, unless the cluster has two members and no witness.
+func (c *Cluster) promoteMembers() {
 	if len(c.members) != 2 || c.witness != "" {
 		c.voters = slices.Clone(c.members)
 	}

@@ -29,7 +29,7 @@ func (h *Host) Init(ctx context.Context, _ control.Founding) (control.Formed, er
 		return control.Formed{}, &control.Error{Message: "the model has one cluster only", Code: control.CodeFailed}
 	}
 	h.cluster.members = []string{h.name}
-	h.cluster.enfranchise()
+	h.cluster.promoteMembers()
 	h.cluster.give(h.name, "the first holder")
 	formed.JoinCommand = h.newToken(initUse()).JoinCommand
 	return formed, nil
@@ -60,7 +60,7 @@ func (h *Host) Join(ctx context.Context, peer, token string) (control.Joined, er
 			return control.Joined{}, err
 		}
 		c.members = append(c.members, h.name)
-		c.enfranchise()
+		c.promoteMembers()
 	}
 	waiting := !slices.Contains(c.voters, h.name)
 	return control.Joined{Cluster: ClusterID, Leader: c.holder, Members: slices.Clone(c.members), Already: already, Waiting: waiting}, nil

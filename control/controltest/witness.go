@@ -68,7 +68,7 @@ func (h *Host) AddWitness(ctx context.Context, at control.WitnessPlace) error {
 		}
 	}
 	c.witness = at.URL
-	c.enfranchise()
+	c.promoteMembers()
 	return nil
 }
 

@@ -46,7 +46,7 @@ func (i Incident) examine() facts {
 	c := i.Change
 	all := i.all()
 	if c.To == "" {
-		return i.examineUnheld(all)
+		return i.examineWithoutHolder(all)
 	}
 	f := facts{lost: !c.Planned && !c.Again && c.From != c.To && c.From != ""}
 	f.elected = !c.Planned && !i.holderFailed()
@@ -154,9 +154,9 @@ func (f *facts) examineUnits(c control.Change) {
 	}
 }
 
-// examineUnheld is [Incident.examine] for an ongoing outage. stages.gained is
+// examineWithoutHolder is [Incident.examine] for an ongoing outage. stages.gained is
 // then when the members started looking for a new holder.
-func (i Incident) examineUnheld(all []memberEvent) facts {
+func (i Incident) examineWithoutHolder(all []memberEvent) facts {
 	held := last(all, i.Change.Time, func(s memberEvent) bool { return s.Kind == "holder_changed" })
 	f := facts{lost: true, elected: i.Downtime != nil && i.Downtime.Planned > 0, events: since(all, held.Time)}
 	f.loss = last(f.events, i.Change.Time, func(s memberEvent) bool { return s.is(i.Change.From, "lease_lost") })

@@ -132,9 +132,9 @@ func (s State) withMeasurement(m Measurement) State {
 	s.History = slices.Clone(s.History)
 	c := &s.History[i]
 	if m.Measured.Betters(c.Measured) {
-		unheld := max(0, m.Unheld)
-		s.Unheld += max(0, unheld-c.Unheld)
-		c.Unheld = unheld
+		downtime := max(0, m.Unheld)
+		s.Unheld += max(0, downtime-c.Unheld)
+		c.Unheld = downtime
 		c.Measured = m.Measured
 	}
 	if c.Started == 0 {

@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-const half = 500 * time.Millisecond
+const defaultDetect = 500 * time.Millisecond
 
 func TestStatusSaysWhyEachMemberHoldsOrDoesNot(t *testing.T) {
 	now := time.Date(2026, 11, 27, 12, 0, 0, 0, time.UTC)
@@ -16,7 +16,7 @@ func TestStatusSaysWhyEachMemberHoldsOrDoesNot(t *testing.T) {
 		change(&m)
 		return m
 	}
-	s := Status{Detect: half, Members: []MemberStatus{
+	s := Status{Detect: defaultDetect, Members: []MemberStatus{
 		member("vm1", func(*MemberStatus) {}),
 		member("vm2", func(m *MemberStatus) { m.Priority = 90 }),
 		member("vm3", func(*MemberStatus) {}),
@@ -102,7 +102,7 @@ func TestStatusSaysWhyTheLeaderHoldsOrDoesNot(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			s := Status{Detect: half}
+			s := Status{Detect: defaultDetect}
 			for _, name := range []string{"vm1", "vm2"} {
 				s.Members = append(s.Members, MemberStatus{Member: Member{ID: name, Name: name, Able: true, Healthy: true}, Voter: true})
 			}
@@ -133,7 +133,7 @@ func TestWhoLetsAClusterBearALoss(t *testing.T) {
 	}
 	for what, test := range tests {
 		test.vm3.Name = "vm3"
-		s := Status{Detect: half, Leader: Member{ID: "vm1"}, Members: []MemberStatus{well, test.vm3, well}}
+		s := Status{Detect: defaultDetect, Leader: Member{ID: "vm1"}, Members: []MemberStatus{well, test.vm3, well}}
 		if m, spare := s.Spare("vm3"); m.Name != "vm3" || spare != test.spare {
 			t.Errorf("%s: %s, %v", what, m.Name, spare)
 		}

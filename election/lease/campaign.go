@@ -232,7 +232,7 @@ func (g *Guard) handlePreVote(call raft.RPC, c *raft.RequestPreVoteRequest) (any
 	response, err := g.pass(call, c)
 	if v, is := response.(*raft.RequestPreVoteResponse); err == nil && is && v.Granted {
 		// With a slow disk, this member's own vote requests may not have left yet.
-		if (g.standsIn(c.Term) && g.campaign.tookWithin(g.protocol.Detect())) || !g.campaign.grant(candidate, c.LastLogIndex > g.raft.LastIndex()) {
+		if (g.isCandidateIn(c.Term) && g.campaign.tookWithin(g.protocol.Detect())) || !g.campaign.grant(candidate, c.LastLogIndex > g.raft.LastIndex()) {
 			return refused, nil
 		}
 		v.Addr = []byte(preferencePrefix + g.campaign.better(candidate))
@@ -308,7 +308,7 @@ func (g *Guard) RequestVote(id raft.ServerID, target raft.ServerAddress, args *r
 		ordinary.LeadershipTransfer = false
 		args = &ordinary
 	}
-	g.stages.stood(args.Term, args.LeadershipTransfer)
+	g.stages.campaigned(args.Term, args.LeadershipTransfer)
 	for failures := 0; ; failures++ {
 		sent := p.now()
 		*resp, err = hedgedLate(&g.hedge, func() (raft.RequestVoteResponse, error) { return g.vote(id, target, args) })
@@ -316,17 +316,17 @@ func (g *Guard) RequestVote(id raft.ServerID, target raft.ServerAddress, args *r
 			g.stages.voted(args.Term, p.now())
 		}
 		retriable := err != nil && !IsStored(id) && g.worthRetrying(sent, err)
-		if !retriable || !g.standsIn(args.Term) || p.now().Sub(start) > p.Detect() {
+		if !retriable || !g.isCandidateIn(args.Term) || p.now().Sub(start) > p.Detect() {
 			return err
 		}
-		if sleep(retryDelay(p.Detect(), failures), g.ending) != nil || !g.standsIn(args.Term) {
+		if sleep(retryDelay(p.Detect(), failures), g.ending) != nil || !g.isCandidateIn(args.Term) {
 			return err
 		}
 	}
 }
 
-// standsIn reports whether this member is a candidate that has entered term.
-func (g *Guard) standsIn(term uint64) bool { return g.raft.Campaigning(term + 1) }
+// isCandidateIn reports whether this member is a candidate that has entered term.
+func (g *Guard) isCandidateIn(term uint64) bool { return g.raft.Campaigning(term + 1) }
 
 // worthRetrying reports whether to repeat a request that has just failed. A slow
 // one has been hedged already, and more would add to a peer's overload. An error

@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-const half = 500 * time.Millisecond
+const defaultDetect = 500 * time.Millisecond
 
 // campaigns returns the campaigns of the members at an election, on one clock. ids has the best
 // member first.
@@ -15,7 +15,7 @@ func campaigns(clock *Instant, ids ...raft.ServerID) map[raft.ServerID]*campaign
 	all := make(map[raft.ServerID]*campaign)
 	for _, id := range ids {
 		all[id] = &campaign{
-			self: id, detect: func() time.Duration { return half }, now: func() Instant { return *clock },
+			self: id, detect: func() time.Duration { return defaultDetect }, now: func() Instant { return *clock },
 			Ranking: Ranking{
 				Order: func() []raft.ServerID { return ids }, Handicap: func() time.Duration { return 0 }, Grace: func() time.Duration { return 0 },
 			},
@@ -32,7 +32,7 @@ func TestTheBetterMemberStandsFirst(t *testing.T) {
 	if a, b, c := all["a"].delay(), all["b"].delay(), all["c"].delay(); a != 0 || b <= a || c <= b {
 		t.Errorf("the delays of a, b and c are %s, %s and %s", a, b, c)
 	}
-	all["a"].Handicap = func() time.Duration { return half / 4 }
+	all["a"].Handicap = func() time.Duration { return defaultDetect / 4 }
 	if a, c := all["a"].delay(), all["c"].delay(); a <= c {
 		t.Errorf("a, which is not well, stands after %s, and c after %s", a, c)
 	}
@@ -63,7 +63,7 @@ func TestWhoGavePreVoteHoldsItsOwnBackForAMoment(t *testing.T) {
 	if !b.recentlyGranted() {
 		t.Error("b has just given a pre-vote, and asks for votes itself")
 	}
-	if clock = clock.Add(half); b.recentlyGranted() {
+	if clock = clock.Add(defaultDetect); b.recentlyGranted() {
 		t.Error("b still holds back for a candidate that did not stand")
 	}
 }
@@ -77,7 +77,7 @@ func TestWhoIsAboutToAskForVotesGivesNoPreVote(t *testing.T) {
 	if a.grant("b", false) {
 		t.Error("a has a pre-vote, and gives b one as well")
 	}
-	if clock = clock.Add(half); !a.grant("b", false) {
+	if clock = clock.Add(defaultDetect); !a.grant("b", false) {
 		t.Error("a gives no pre-vote any more")
 	}
 }
@@ -85,7 +85,7 @@ func TestWhoIsAboutToAskForVotesGivesNoPreVote(t *testing.T) {
 // A worse member has noticed the loss before the best member.
 func TestAWorseMemberWaitsForTheBestToNotice(t *testing.T) {
 	lost := Instant(time.Hour)
-	clock := lost.Add(half - time.Millisecond)
+	clock := lost.Add(defaultDetect - time.Millisecond)
 	all := campaigns(&clock, "a", "b", "c")
 	for _, one := range all {
 		one.heard = func() (Instant, raft.ServerID) { return lost, "z" }
@@ -96,7 +96,7 @@ func TestAWorseMemberWaitsForTheBestToNotice(t *testing.T) {
 	if !all["b"].grant("a", false) {
 		t.Error("the best one is given none")
 	}
-	if clock = lost.Add(half + half/20); all["a"].grant("b", false) {
+	if clock = lost.Add(defaultDetect + defaultDetect/20); all["a"].grant("b", false) {
 		t.Error("the best one gives a pre-vote while its own request may be on its way")
 	}
 	if !all["a"].grant("b", true) {
@@ -105,10 +105,10 @@ func TestAWorseMemberWaitsForTheBestToNotice(t *testing.T) {
 	if all["b"].grant("c", false) {
 		t.Error("b can't know yet that a does not stand")
 	}
-	if clock = lost.Add(half + half/5); all["b"].grant("c", false) || !all["c"].grant("b", false) {
+	if clock = lost.Add(defaultDetect + defaultDetect/5); all["b"].grant("c", false) || !all["c"].grant("b", false) {
 		t.Error("a does not stand, and b is not next")
 	}
-	if clock = lost.Add(half + 2*half/5); !all["b"].grant("c", false) {
+	if clock = lost.Add(defaultDetect + 2*defaultDetect/5); !all["b"].grant("c", false) {
 		t.Error("c is given none though nobody better stands")
 	}
 }
@@ -121,12 +121,12 @@ func TestOthersWaitForALostLeaderThatKeepsAddressesAndService(t *testing.T) {
 		grace, silence time.Duration // silence: until the members hear each other again
 		waits          bool
 	}{
-		"the leader alone was lost":     {10 * half, half, false},
-		"a loss of quorum":              {10 * half, 4 * half, true},
-		"the leader keeps nothing":      {0, 4 * half, false},
-		"the leader has let go by now":  {10 * half, 12 * half, false},
-		"the leader has just let go":    {2 * half, 3 * half, false},
-		"the leader has just kept them": {2 * half, 3*half - time.Millisecond, true},
+		"the leader alone was lost":     {10 * defaultDetect, defaultDetect, false},
+		"a loss of quorum":              {10 * defaultDetect, 4 * defaultDetect, true},
+		"the leader keeps nothing":      {0, 4 * defaultDetect, false},
+		"the leader has let go by now":  {10 * defaultDetect, 12 * defaultDetect, false},
+		"the leader has just let go":    {2 * defaultDetect, 3 * defaultDetect, false},
+		"the leader has just kept them": {2 * defaultDetect, 3*defaultDetect - time.Millisecond, true},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -141,9 +141,9 @@ func TestOthersWaitForALostLeaderThatKeepsAddressesAndService(t *testing.T) {
 				if b.grant("c", false) == test.waits {
 					t.Errorf("after %s: waits %t", clock.Sub(lost), !test.waits)
 				}
-				clock = clock.Add(half / 9)
+				clock = clock.Add(defaultDetect / 9)
 			}
-			if clock = clock.Add(half / 9); !b.grant("c", false) {
+			if clock = clock.Add(defaultDetect / 9); !b.grant("c", false) {
 				t.Error("the others wait for too long")
 			}
 		})
@@ -168,15 +168,15 @@ func TestOneOfTwoCandidatesYieldsEvenIfTheirRankingsDiffer(t *testing.T) {
 }
 
 func TestLateHeartbeatDoesNotHideALossOfQuorum(t *testing.T) {
-	for contact, waits := range map[time.Duration]bool{half: true, 3 * half: false} { // how long after the campaign it ends
+	for contact, waits := range map[time.Duration]bool{defaultDetect: true, 3 * defaultDetect: false} { // how long after the campaign it ends
 		since := Instant(time.Hour)
-		clock := since.Add(half)
+		clock := since.Add(defaultDetect)
 		b := campaigns(&clock, "b", "c")["b"]
 		b.Grace = func() time.Duration { return time.Minute }
 		b.lost = func() (Instant, raft.ServerID) { return since, "a" }
 		b.begin()
 		since = clock.Add(contact)
-		clock = since.Add(half)
+		clock = since.Add(defaultDetect)
 		if b.begin(); b.grant("c", false) == waits {
 			t.Errorf("contact for %s: waits %t", contact, !waits)
 		}
@@ -187,7 +187,7 @@ func TestLateHeartbeatDoesNotHideALossOfQuorum(t *testing.T) {
 func TestOldLeaderKeepsItsPreVoteAfterALateAcknowledgement(t *testing.T) {
 	for grace, waits := range map[time.Duration]bool{time.Minute: true, 0: false} {
 		acknowledged := Instant(time.Hour)
-		clock := acknowledged.Add(half)
+		clock := acknowledged.Add(defaultDetect)
 		a := campaigns(&clock, "b", "c", "a")["a"]
 		a.Grace = func() time.Duration { return grace }
 		a.lost = func() (Instant, raft.ServerID) { return acknowledged, "a" }

@@ -83,7 +83,7 @@ func (g *Guard) handleAppend(call raft.RPC, c *raft.AppendEntriesRequest, pass p
 	}
 	g.protocol.learnBound(c.Leader)
 	response, err := g.appendAfterSnapshot(call, c, pass)
-	hesitate()
+	stallPoint()
 	if a, ok := response.(*raft.AppendEntriesResponse); err == nil && ok && a.Success && a.Term == c.Term {
 		if err := g.protocol.promise(c.Term, leader); err != nil {
 			return nil, fmt.Errorf("withdrawn: %w", err)
@@ -112,7 +112,7 @@ func (g *Guard) handleVote(call raft.RPC, c *raft.RequestVoteRequest) (any, erro
 		asked.ID = nil // or Raft looks for it in its configuration
 	}
 	response, err := g.pass(call, &asked)
-	hesitate()
+	stallPoint()
 	if v, is := response.(*raft.RequestVoteResponse); err == nil && is && v.Granted {
 		if err := g.protocol.vote(c.Term, candidate, c.LeadershipTransfer); err != nil {
 			return nil, fmt.Errorf("withdrawn: %w", err)

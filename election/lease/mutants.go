@@ -14,11 +14,11 @@ var LeaveOut string
 
 func leftOut(r rule) bool { return LeaveOut == string(r) }
 
-// Hesitate is called where a goroutine could stall between a check and the
+// StallPoint is called where a goroutine could stall between a check and the
 // action that depends on it. Set it once, before any member is opened.
-var Hesitate = func() {}
+var StallPoint = func() {}
 
-func hesitate() { Hesitate() }
+func stallPoint() { StallPoint() }
 
 // shortcuts maps each guard to Raft's heartbeat fast path.
 var shortcuts sync.Map

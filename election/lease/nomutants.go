@@ -7,8 +7,8 @@ import "github.com/hashicorp/raft"
 // leftOut always returns false in production builds, see mutants.go.
 func leftOut(rule) bool { return false }
 
-// hesitate is a no-op in production builds.
-func hesitate() {}
+// stallPoint is a no-op in production builds.
+func stallPoint() {}
 
 // bypass is a no-op in production builds.
 func bypass(*Guard, func(raft.RPC)) {}

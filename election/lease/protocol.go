@@ -140,7 +140,7 @@ func (p *Protocol) beginTerm(term uint64) {
 		p.held.term = term
 		p.Stored.wrote = 0
 		if p.held.until != 0 {
-			p.restart.heir = term
+			p.restart.continuedBy = term
 		}
 		p.report.led = p.now()
 		p.signal()

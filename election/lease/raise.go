@@ -38,7 +38,7 @@ func (p *Protocol) isRaised(term uint64) bool {
 func (p *Protocol) RaisedFrom(term uint64) uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if term != p.restart.raised || term != p.restart.heir {
+	if term != p.restart.raised || term != p.restart.continuedBy {
 		return 0
 	}
 	return p.restart.inherited

@@ -34,9 +34,9 @@ type Record struct {
 
 // restart is the part of a [Protocol] that concerns restarts.
 type restart struct {
-	inherited uint64 // the term of a lease from a Record, which only a later term can extend; 0 if there was none
-	heir      uint64 // the term that has continued it
-	raised    uint64 // see [Guard.RaiseTerm]
+	inherited   uint64 // the term of a lease from a Record, which only a later term can extend; 0 if there was none
+	continuedBy uint64 // the term that has continued it
+	raised      uint64 // see [Guard.RaiseTerm]
 
 	awaitedTerm  uint64 // see AwaitRestart
 	awaitedUntil Instant

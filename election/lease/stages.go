@@ -48,8 +48,8 @@ func (s *stages) preVoted(now Instant) {
 	})
 }
 
-// stood records a candidacy. A leadership transfer is no failover.
-func (s *stages) stood(term uint64, transfer bool) {
+// campaigned records a candidacy. A leadership transfer is no failover.
+func (s *stages) campaigned(term uint64, transfer bool) {
 	s.update(func(f *failover) {
 		f.term = term
 		if transfer {

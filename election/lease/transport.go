@@ -188,7 +188,7 @@ func (g *Guard) EncodePeer(id raft.ServerID, addr raft.ServerAddress) []byte {
 
 // DecodePeer is the inverse of EncodePeer.
 func (g *Guard) DecodePeer(b []byte) raft.ServerAddress {
-	hesitate() // Raft calls DecodePeer between checking a request's term and responding
+	stallPoint() // Raft calls DecodePeer between checking a request's term and responding
 	return g.wire.DecodePeer(b)
 }
 

@@ -17,16 +17,16 @@ func (v *Voter) campaign(args *raft.RequestPreVoteRequest) {
 	}
 	v.Protocol.Stored.Cut() // so that the write withdraws any promise to this host
 	var o object
-	stands := false
+	campaigns := false
 	if _, err := v.change(0, func(next *object) bool {
-		stands = v.mayTakeVote(next) && next.isQuorum(v.ID, v.Self) && next.ahead(args.LastLogIndex, args.LastLogTerm)
-		if stands {
+		campaigns = v.mayTakeVote(next) && next.isQuorum(v.ID, v.Self) && next.ahead(args.LastLogIndex, args.LastLogTerm)
+		if campaigns {
 			next.Term = max(next.Term+1, args.Term)
 			next.Vote = v.ID
 			o = *next
 		}
-		return stands
-	}); err != nil || !stands {
+		return campaigns
+	}); err != nil || !campaigns {
 		return
 	}
 	index, term := o.last()

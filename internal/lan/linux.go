@@ -45,11 +45,11 @@ func (Linux) Link(name string) Link {
 
 // Paths implements [Network].
 func (Linux) Paths(peer netip.Addr) (uplink, toPeer string) {
-	return linkTo(faraway(peer.Is6())), linkTo(peer)
+	return linkTo(remoteAddress(peer.Is6())), linkTo(peer)
 }
 
-// faraway returns a reserved address, which only a default route covers. A dump of the routes could take seconds.
-func faraway(is6 bool) netip.Addr {
+// remoteAddress returns a reserved address, which only a default route covers. A dump of the routes could take seconds.
+func remoteAddress(is6 bool) netip.Addr {
 	if is6 {
 		return netip.MustParseAddr("3fff:fff::1")
 	}
@@ -74,7 +74,7 @@ func (Linux) Neighbours(name string, is6 bool) (found []Neighbour) {
 	if err != nil {
 		return nil
 	}
-	routes, _ := netlink.RouteGetWithOptions(faraway(is6).AsSlice(), &netlink.RouteGetOptions{Oif: name})
+	routes, _ := netlink.RouteGetWithOptions(remoteAddress(is6).AsSlice(), &netlink.RouteGetOptions{Oif: name})
 	for _, r := range routes {
 		if ip, ok := netip.AddrFromSlice(r.Gw); ok {
 			found = append(found, Neighbour{Addr: ip.Unmap(), Gateway: true})

@@ -26,23 +26,23 @@ type Activity int
 
 // The activities.
 const (
-	Unseen  Activity = iota // nothing is known
-	Running                 // it runs
-	Ending                  // it is on its way down
-	Resting                 // it neither runs nor is about to
-	Unready                 // it starts, or neither runs properly nor rests
+	Unseen   Activity = iota // nothing is known
+	Running                  // it runs
+	Ending                   // it is on its way down
+	Inactive                 // it neither runs nor is about to
+	Unready                  // it starts, or neither runs properly nor is inactive
 )
 
 // Observation is what is known about an item at one moment.
 type Observation struct {
 	Activity Activity
 	Text     string // completes "the item is"
-	Failed   bool   // it rests after a failure
+	Failed   bool   // it is inactive after a failure
 	// Commanded says that its supervisor has a job for it, and Stopping that this job is a stop.
 	Commanded, Stopping bool
 	Restarts            uint32 // by its supervisor, since the last start by a command
 	Words               string // its last error line before the last of them
-	// Unverified says that it rests, and is not verified stopped. FailedStop is the stop command that has failed, if any.
+	// Unverified says that it is inactive, and is not verified stopped. FailedStop is the stop command that has failed, if any.
 	Unverified bool
 	FailedStop failure
 	// Obstacle is why it cannot run on this host. Missing says that an earlier item may provide what it lacks.
@@ -57,7 +57,7 @@ type failure struct{ why, remedy string }
 
 func (o Observation) runs() bool { return o.Activity == Running }
 
-func (o Observation) rests() bool { return o.Activity == Resting }
+func (o Observation) isInactive() bool { return o.Activity == Inactive }
 
 // obstructs reports whether the obstacle counts. first says that no item starts before this one.
 func (o Observation) obstructs(first bool) bool {

@@ -65,7 +65,7 @@ func (m *Manager) Confirm() {
 			u.state = dirty.Stopped
 			u.failure = ""
 			u.confirmed = true
-			u.rested = u.verdict().State.rests()
+			u.seenInactive = u.verdict().State.isInactive()
 			m.forget(u)
 		}
 	}
@@ -115,11 +115,11 @@ func (u *unit) observe() {
 	if u.job.Running || v.State.Activity == Unseen {
 		return
 	}
-	rests := v.State.rests()
-	clean := rests && !v.State.Unverified && u.failedStop(v.State) == failure{}
-	notStartedSince := !v.State.runs() && (rests || !u.rested)
+	inactive := v.State.isInactive()
+	clean := inactive && !v.State.Unverified && u.failedStop(v.State) == failure{}
+	notStartedSince := !v.State.runs() && (inactive || !u.seenInactive)
 	if u.confirmed && !clean && notStartedSince {
-		u.rested = rests
+		u.seenInactive = inactive
 		return
 	}
 	u.confirmed = false

@@ -138,7 +138,7 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 	repeated := u.failures > 1
 	m.mu.Unlock()
 	if ctx.Err() == nil && !repeated {
-		m.logJob(job, before.runs(), before.rests())
+		m.logJob(job, before.runs(), before.isInactive())
 	}
 	m.verdictOf(ctx, u)
 	m.Wake()
@@ -171,7 +171,7 @@ func (j Job) describe(err error) error {
 	return diag.StopFailed(j.Unit, err.Error(), hint.Of(err)).Err()
 }
 
-func (m *Manager) logJob(j Job, ran, rested bool) {
+func (m *Manager) logJob(j Job, ran, wasInactive bool) {
 	fields := []zap.Field{zap.String("unit", j.Unit), zap.Duration("took", j.Took)}
 	d, failed := diag.Of(j.Err)
 	switch {
@@ -181,7 +181,7 @@ func (m *Manager) logJob(j Job, ran, rested bool) {
 		m.log.Info("unit adopted", fields[0])
 	case j.Start:
 		event.UnitStarted.Info(m.log, fields...)
-	case !rested:
+	case !wasInactive:
 		event.UnitStopped.Info(m.log, fields...)
 	}
 }

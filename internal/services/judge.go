@@ -119,7 +119,7 @@ func (j *judge) decide(host situation, now time.Time) (Phase, string, time.Time)
 		return Up, s.Text, never
 	case j.Phase == Shutdown, j.isCommanded() && host.shuttingDown:
 		return Shutdown, "stopping with the host", never
-	case j.Phase == Abandoned && s.rests():
+	case j.Phase == Abandoned && s.isInactive():
 		return Abandoned, s.Text, never
 	case j.Phase != Abandoned && !j.isCommanded():
 		return Down, s.Text, never
@@ -135,18 +135,18 @@ func (j *judge) decideOutage(host situation, now time.Time) (Phase, string, time
 	if j.Phase == Restarting {
 		began = j.Since
 	}
-	j.crashed = j.crashed || (!s.Commanded && !s.rests())
+	j.crashed = j.crashed || (!s.Commanded && !s.isInactive())
 	limit := j.StopTimeout + j.StartTimeout
 	if j.crashed {
 		limit = j.RestartTimeout
 	}
 	again := began.Add(limit)
-	if s.rests() || s.Stopping {
+	if s.isInactive() || s.Stopping {
 		switch clean := !j.crashed && (!s.Failed || j.aborted); {
 		case clean && host.upgrading:
 			j.upgraded = true
 			again = now.Add(upgradeInterval)
-		case clean && j.upgraded && s.rests():
+		case clean && j.upgraded && s.isInactive():
 			return Abandoned, s.Text, never
 		case !clean || !j.upgraded:
 			return Down, s.Text, never

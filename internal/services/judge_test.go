@@ -122,7 +122,7 @@ func TestUnitWithoutItsDaemonIsAWarning(t *testing.T) {
 }
 
 func TestJudgeDoesNotCallAUnitStoppedAfterALongSilence(t *testing.T) {
-	if got := judged(Default("a"), "inactive silent 90s"); got.State.rests() {
+	if got := judged(Default("a"), "inactive silent 90s"); got.State.isInactive() {
 		t.Errorf("got %+v", got)
 	}
 }

@@ -44,25 +44,25 @@ type Manager struct {
 // unit is the entry of an item in the list. Manager.mu guards its fields.
 type unit struct {
 	Service
-	item       Item
-	instance   *ocf.Instance // nil unless it is an OCF resource; never changed
-	follower   *Follower     // replaced after each job, so that it knows no earlier state; nil until Run needs one
-	started    bool          // its start was tried, and no stop since
-	resumed    Phase         // as the previous process has left it, until it is followed
-	job        Job           // the running or the last one
-	stray      time.Time     // when it was last found running on this standby
-	disturbed  time.Time     // when it was last seen not to be up
-	heldUp     bool          // its stop has had to wait for a failed one, or for another manager
-	restarting bool          // at the last change of its verdict
-	hangs      bool          // at its last probe, see hang.go
-	previous   *unit         // listed before it
-	failures   int           // of the stop, in a row
-	state      dirty.State
-	failure    string  // why its last stop has failed
-	remedy     string  // the hint for failure
-	erased     failure // a failed stop command, which systemd has forgotten at a start
-	confirmed  bool    // see [Manager.Confirm]
-	rested     bool    // it was seen not to run since the confirmation
+	item         Item
+	instance     *ocf.Instance // nil unless it is an OCF resource; never changed
+	follower     *Follower     // replaced after each job, so that it knows no earlier state; nil until Run needs one
+	started      bool          // its start was tried, and no stop since
+	resumed      Phase         // as the previous process has left it, until it is followed
+	job          Job           // the running or the last one
+	stray        time.Time     // when it was last found running on this standby
+	disturbed    time.Time     // when it was last seen not to be up
+	heldUp       bool          // its stop has had to wait for a failed one, or for another manager
+	restarting   bool          // at the last change of its verdict
+	hangs        bool          // at its last probe, see hang.go
+	previous     *unit         // listed before it
+	failures     int           // of the stop, in a row
+	state        dirty.State
+	failure      string  // why its last stop has failed
+	remedy       string  // the hint for failure
+	erased       failure // a failed stop command, which systemd has forgotten at a start
+	confirmed    bool    // see [Manager.Confirm]
+	seenInactive bool    // it was seen not to run since the confirmation
 }
 
 // NewManager returns the manager of the units in list. Call [Manager.Run] next.

@@ -54,10 +54,10 @@ func (u *unit) report() Report {
 	case u.job.Running && u.job.Start && v.Phase != Up:
 		r.State = StateStarting
 		r.Since = u.job.Began
-	case u.job.Running && !u.job.Start && !v.State.rests():
+	case u.job.Running && !u.job.Start && !v.State.isInactive():
 		r.State = StateStopping
 		r.Since = u.job.Began
-	case u.failure != "" && (v.State.Activity == Unseen || v.State.rests()):
+	case u.failure != "" && (v.State.Activity == Unseen || v.State.isInactive()):
 		r.State = StateFailed
 		r.Reason = u.failure
 	case v.State.Activity == Unseen:
@@ -71,7 +71,7 @@ func (u *unit) report() Report {
 	case u.started && v.Phase != Shutdown:
 		r.State = StateRestarting
 		r.Reason = v.Reason
-	case v.State.rests():
+	case v.State.isInactive():
 		r.State = StateStopped
 	case v.State.Activity == Ending:
 		r.State = StateStopping

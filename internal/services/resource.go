@@ -41,7 +41,7 @@ func observeResource(name string, s ocf.Status) Observation {
 		ocf.Starting: {Activity: Unready, Text: "activating"},
 		ocf.Running:  {Activity: Running, Text: "active"},
 		ocf.Failed:   {Activity: Unready, Text: "faulty"},
-		ocf.Stopped:  {Activity: Resting, Text: "inactive", Unverified: s.Owed},
+		ocf.Stopped:  {Activity: Inactive, Text: "inactive", Unverified: s.Owed},
 	}[s.Phase]
 	switch {
 	case s.Err == nil:

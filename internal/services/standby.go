@@ -68,7 +68,7 @@ func (m *Manager) stopStrays(ctx context.Context) error {
 		m.mu.Lock()
 		s := u.verdict().State
 		stray := m.isStray(u)
-		known := u.started || u.heldUp || u.failures > 0 || s.rests()
+		known := u.started || u.heldUp || u.failures > 0 || s.isInactive()
 		m.mu.Unlock()
 		if !stray {
 			continue

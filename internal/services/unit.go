@@ -59,7 +59,7 @@ func observeUnit(name string, s systemd.State) Observation {
 	case s.Running():
 		o.Activity = Running
 	case s.Stopped():
-		o.Activity = Resting
+		o.Activity = Inactive
 	case s.Active == "deactivating":
 		o.Activity = Ending
 	}

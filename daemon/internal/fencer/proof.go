@@ -115,8 +115,8 @@ func (f *Fencer) expect(host dirty.Identity) expectation {
 // prove passes the success of a call on to all that it is proof for.
 func (f *Fencer) prove(ctx context.Context, before expectation, device Device, how string) {
 	isPeer := before.pair.Peer.ID == before.host.ID && f.isSilentSince(before.pair)
-	isGround := device.CutsPower || (device.IsOff != nil && before.pair.Mode == pair.Fence)
-	if isPeer && isGround {
+	allowsTakeover := device.CutsPower || (device.IsOff != nil && before.pair.Mode == pair.Fence)
+	if isPeer && allowsTakeover {
 		f.notePeerOff(before.pair, how, false)
 	} else if device.CutsPower {
 		recording, cancel := context.WithTimeout(context.WithoutCancel(ctx), briefTimeout)

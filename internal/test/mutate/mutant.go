@@ -152,7 +152,7 @@ func (r *rewriter) statements(list []ast.Stmt) {
 // wrap puts text around a node; %s is the mutant's switch, and %d its number.
 func (r *rewriter) wrap(n ast.Node, change, before, after string) {
 	text := r.text(n)
-	if strings.Contains(text, "leftOut(") || strings.Contains(text, "hesitate(") {
+	if strings.Contains(text, "leftOut(") || strings.Contains(text, "stallPoint(") {
 		return // is there to be broken
 	}
 	if (text == "err != nil" || text == "err == nil") && (!r.wiring || r.system) {

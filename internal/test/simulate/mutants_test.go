@@ -50,8 +50,8 @@ func TestMutants(t *testing.T) {
 // leaveOut searches for two open gates without a rule.
 func leaveOut(t *testing.T, rule string, p Profile) {
 	t.Helper()
-	lease.Hesitate = hesitate
-	defer func() { lease.Hesitate = func() {} }()
+	lease.StallPoint = stallAtRandom
+	defer func() { lease.StallPoint = func() {} }()
 	last, ok := missed(t, rule, p)
 	if !ok {
 		return
@@ -86,16 +86,16 @@ func missed(t *testing.T, rule string, p Profile) (seed uint64, ok bool) {
 	return seed, false
 }
 
-// hesitate delays a goroutine between two steps of the rules now and then. Where raft acknowledges
+// stallAtRandom delays a goroutine between two steps of the rules now and then. Where raft acknowledges
 // heartbeats beside its main loop, which happens only in a mutant, see shortcut.
-func hesitate() {
+func stallAtRandom() {
 	w := currentWorld.Load()
-	if w == nil || w.profile.Hesitate == 0 {
+	if w == nil || w.profile.StallOneIn == 0 {
 		return
 	}
 	if onShortcut() {
 		time.Sleep(delayedHeartbeats.wait(w))
-	} else if w.random.in(w.profile.Hesitate) {
+	} else if w.random.in(w.profile.StallOneIn) {
 		time.Sleep(w.random.upTo(w.detect))
 	}
 }

@@ -16,20 +16,20 @@ type Profile struct {
 	TwoVoters bool      // two hosts may have the only votes
 	Pair      pair.Mode // the two hosts have a casting vote, at first in this mode, see [Pairs]
 	// ClockLead is how far the first host's time of day is ahead of the other's, for a pair's terms.
-	ClockLead time.Duration
-	Varied    bool           // each host is configured differently, see vary; otherwise all alike, without optional settings
-	Optional  bool           // with Pair: the hosts have the optional settings of Varied
-	Groups    bool           // there is the named group "web"
-	Operated  bool           // an operator changes the groups, the witness and the hosts, see [Operations]
-	Relay     bool           // hosts pass clients' packets on to the holder
-	Without   string         // the rule of the relay that is left out; see relay.go
-	Detect    time.Duration  // 0: drawn at random from 50 ms to 1 min
-	Rounds    int            // of faults, each followed by a check of the recovery
-	Every     float64        // detect times between faults, on average
-	Faults    float64        // detect times of faults in a round
-	Far       float64        // the highest latency of a healthy link, in detect times; 0: 0.2 ms; see maxLatency
-	Hesitate  int            // one in so many calls is delayed between two steps of the rules; 0: none; see hesitate
-	Weight    map[string]int // how often each kind of fault is drawn, by name
+	ClockLead  time.Duration
+	Varied     bool           // each host is configured differently, see vary; otherwise all alike, without optional settings
+	Optional   bool           // with Pair: the hosts have the optional settings of Varied
+	Groups     bool           // there is the named group "web"
+	Operated   bool           // an operator changes the groups, the witness and the hosts, see [Operations]
+	Relay      bool           // hosts pass clients' packets on to the holder
+	Without    string         // the rule of the relay that is left out; see relay.go
+	Detect     time.Duration  // 0: drawn at random from 50 ms to 1 min
+	Rounds     int            // of faults, each followed by a check of the recovery
+	Every      float64        // detect times between faults, on average
+	Faults     float64        // detect times of faults in a round
+	Far        float64        // the highest latency of a healthy link, in detect times; 0: 0.2 ms; see maxLatency
+	StallOneIn int            // one in so many calls is delayed between two steps of the rules; 0: none; see stallAtRandom
+	Weight     map[string]int // how often each kind of fault is drawn, by name
 
 	Monitored    bool        // a check on the holder tests the service, see service.go
 	Units        bool        // each group has the key services, see units.go

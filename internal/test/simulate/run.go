@@ -58,7 +58,7 @@ func Run(t *testing.T, seed uint64, p Profile) (r Result) {
 	return r
 }
 
-// currentWorld is the present run, for hesitate.
+// currentWorld is the present run, for stallAtRandom.
 var currentWorld atomic.Pointer[world]
 
 // play founds a cluster and runs the rounds, until an invariant fails.
