@@ -19,6 +19,12 @@ type access struct {
 	removedAtStart []string // IDs that the log listed as removed at startup
 }
 
+// newAccess returns the rules for the connections of a group.
+func newAccess(g *raftGroup) *access { return &access{raftGroup: g} }
+
+// loadRemoved reads from the log which members were removed. Call it before the port opens. It may panic on a damaged log.
+func (a *access) loadRemoved() { a.removedAtStart = a.data.Removed() }
+
 // admits authorizes an authenticated client, or returns why not.
 //
 // A host that was offline may not know a new member yet. Only the leader can

@@ -35,7 +35,7 @@ func (r *roster) admit(ctx context.Context, m cluster.Member) (joinResponse, err
 		if st := r.machine.State(); m.Groups == nil && len(st.Groups)+len(st.Claims) > 0 {
 			return hint.New("the cluster keeps groups of addresses apart, and this version of vipd knows none", "install the version of the members on this host")
 		}
-		if err := r.checkDetectCurrent(m); err != nil {
+		if err := checkDetectCurrent(r.raftGroup, m); err != nil {
 			return err
 		}
 		if err := r.replace(ctx, m); err != nil {
@@ -47,7 +47,7 @@ func (r *roster) admit(ctx context.Context, m cluster.Member) (joinResponse, err
 		}
 		waited := r.inConfiguration(id)
 		if !waited { // check again: an entry whose commit has timed out may still take effect
-			if err := cmp.Or(r.replicator.barrier(ctx), r.checkDetectCurrent(m)); err != nil {
+			if err := cmp.Or(r.replicator.barrier(ctx), checkDetectCurrent(r.raftGroup, m)); err != nil {
 				return err
 			}
 		}

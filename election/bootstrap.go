@@ -21,15 +21,12 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
-// Formation configures automatic bootstrap: hosts join or create a cluster
-// without an operator's command.
-type Formation struct {
-	Expect []netip.AddrPort       // all hosts, this host included; the same on all hosts
-	Secret func() ([]byte, error) // the same secret on all hosts; called each second; may block
-
-	// MayCreate returns why this host must not create the cluster now. It may block, and may be nil.
-	MayCreate func() error
-}
+// The peer calls of this package. Paths and bodies are the wire format, which must stay compatible with earlier releases.
+//
+//nolint:gochecknoglobals // never changed
+var (
+	apiBootstrapState = endpoint[none, bootstrapState]{path: "/forming", callers: uncertified}
+)
 
 // bootstrapInterval is how often a host without a cluster polls the expected hosts.
 const bootstrapInterval = time.Second
@@ -61,9 +58,13 @@ type bootstrap struct {
 	certified string // the cluster that issued this host's certificate; used only by [bootstrap.attempt]
 }
 
-// Formation says what automatic bootstrap is waiting for. It is empty if this
-// host is a member or bootstrap is not configured. It runs on any host.
-func (n *Node) Formation() string { return n.host.bootstrap.currentWaitReason() }
+// newBootstrap returns the automatic bootstrap of the host that j belongs to.
+func newBootstrap(j *joiner) *bootstrap {
+	return &bootstrap{raftGroup: j.raftGroup, identity: j.identity, peers: j.peers, joiner: j}
+}
+
+// route registers the peer call that hosts with the secret make.
+func (b *bootstrap) route(r *router) { apiBootstrapState.handle(r, b.answer) }
 
 func (b *bootstrap) currentWaitReason() string {
 	b.mu.Lock()
@@ -150,8 +151,8 @@ func (b *bootstrap) attempt(ctx context.Context) string {
 	if len(silent) > 0 {
 		return "it waits for " + strings.Join(silent, ", ")
 	}
-	if b.address != forms.first() {
-		return fmt.Sprintf("it waits for %s to bootstrap the cluster", forms.first())
+	if b.address != creatorOf(forms) {
+		return fmt.Sprintf("it waits for %s to bootstrap the cluster", creatorOf(forms))
 	}
 	if forms.MayCreate != nil {
 		if err := forms.MayCreate(); err != nil {
@@ -210,7 +211,7 @@ func (b *bootstrap) queryHost(ctx context.Context, forms *Formation, address str
 		return o, ""
 	case o.Left:
 		return o, "it has left a cluster, and joins one only with `vipd join`"
-	case !forms.same(o.Expect):
+	case !expectsSame(forms, o.Expect):
 		return o, "its cluster.expect names other hosts"
 	}
 	return o, ""
@@ -271,12 +272,12 @@ func (b *bootstrap) answer(ctx context.Context, _ none) (bootstrapState, error) 
 	return own, nil
 }
 
-// first returns the address of the host that creates the cluster: the lowest
+// creatorOf returns the address of the host that creates the cluster: the lowest
 // one.
-func (f *Formation) first() netip.AddrPort { return slices.MinFunc(f.Expect, netip.AddrPort.Compare) }
+func creatorOf(f *Formation) netip.AddrPort { return slices.MinFunc(f.Expect, netip.AddrPort.Compare) }
 
-// same reports whether expect lists the same hosts as f.
-func (f *Formation) same(expect []netip.AddrPort) bool {
+// expectsSame reports whether expect lists the same hosts as f.
+func expectsSame(f *Formation, expect []netip.AddrPort) bool {
 	a, b := slices.Clone(f.Expect), slices.Clone(expect)
 	slices.SortFunc(a, netip.AddrPort.Compare)
 	slices.SortFunc(b, netip.AddrPort.Compare)

@@ -56,3 +56,11 @@ func (b *broadcast) send() {
 		b.next = nil
 	}
 }
+
+// signal does a non-blocking send on a channel of capacity one.
+func signal(tokens chan struct{}) {
+	select {
+	case tokens <- struct{}{}:
+	default:
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/inspect"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/pair"
@@ -21,10 +22,11 @@ import (
 // casting_wire.go answers Raft for it. Its methods run on every host, and do nothing outside a pair.
 type casting struct {
 	*raftGroup
-	pairing  *pairing
-	peers    *peers
-	reporter *reporter
-	tenures  *downtimeTracker
+	pairing    *pairing
+	peers      *peers
+	replicator *replicator
+	reporter   recordReporter
+	tenures    tenureSource
 
 	mu      lease.Mutex // held while the vote is cast
 	mayHold bool        // see [casting.setEligible]; guarded by mu
@@ -38,6 +40,33 @@ type casting struct {
 	allowed  atomic.Int64                // the [lease.Instant] of the last takeover that lets the vote start a lease; else 0
 	released atomic.Pointer[voteRelease] // nil if this process has never given a lease up to its peer
 	peerMACs atomic.Pointer[[]string]    // see [casting.loadPeerMACs]
+}
+
+// recordReporter knows this host's state in a group.
+type recordReporter interface {
+	// reported returns this host's current member record.
+	reported() cluster.Member
+}
+
+// tenureSource knows when this host has held the VIPs of a group.
+type tenureSource interface {
+	// lastTenure returns the zero value if this process has never held.
+	lastTenure() pastTenure
+}
+
+// newVote returns the casting vote of a group that is being opened.
+func (p *pairing) newVote(g *raftGroup, replicator *replicator, peers *peers, reporter recordReporter, tenures tenureSource) *casting {
+	p.ended.Delete(g.group.ID)
+	return &casting{raftGroup: g, pairing: p, peers: peers, replicator: replicator, reporter: reporter, tenures: tenures}
+}
+
+// route registers the peer call that the leader answers.
+func (c *casting) route(r *router) { apiSplit.handle(r, c.recordSplit) }
+
+// isKept reports whether this host may use the vote, at least from some term on.
+func (c *casting) isKept() bool {
+	_, kept := c.kept()
+	return kept
 }
 
 // voteRelease says when and why this host gave up a lease that rested on the vote.
@@ -278,4 +307,10 @@ func (c *casting) give(due func(v pair.Vote, peer raft.ServerID) bool) error {
 	}
 	signal(p.due)
 	return nil
+}
+
+// position returns the last entry of the log.
+func (c *casting) position() (p pair.Position) {
+	p.Index, p.Term = c.view.LastEntry()
+	return p
 }

@@ -22,6 +22,9 @@ type castingWire struct {
 	vote *casting
 }
 
+// wire returns a transport that answers Raft's calls to the vote, and passes all others on to next.
+func (c *casting) wire(next witness.Wire) castingWire { return castingWire{next, c} }
+
 var errNotKept = errors.New("this host cannot use the casting vote")
 
 func castingHeader(id raft.ServerID) raft.RPCHeader {

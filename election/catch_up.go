@@ -15,29 +15,29 @@ import (
 // The methods in this file end the restrictions of a restored member, see restore.go. They run on every host.
 
 // catchUp applies the restrictions to this group, and lifts them once its log has caught up.
-func (n *Node) catchUp(ctx context.Context) {
+func (n *logChecker) catchUp(ctx context.Context) {
 	var plan catchUpElection
 	for was := false; ; {
-		changed, state := n.host.marks.restoreChanged.wait(), n.host.marks.restoreState()
+		changed, state := n.marks.restoreChanged.wait(), n.marks.restoreState()
 		if state.Count != plan.count {
 			plan = catchUpElection{count: state.Count}
 		}
 		restored := n.Restored()
 		if restored || was {
 			n.protocol.SetRestored(restored, plan.sponsor)
-			signal(n.reporter.due)
+			n.reporter.wake()
 		}
 		if was && !restored {
 			n.log.Info("this host has caught up with the cluster's log")
 		}
 		var retry <-chan time.Time
-		if was = restored; restored && !state.discards() && (!state.All || n.raftGroup == n.host.cluster) {
+		if was = restored; restored && !state.discards() && (!state.All || n.raftGroup == n.local.cluster) {
 			switch alone := state.Shared && slices.Equal(n.view.Voters(), []raft.ServerID{n.self}); {
 			case alone && n.raft.State() == raft.Leader: // elected under a configuration that the cluster has left behind
-				n.host.marks.noteDiverged(n.host.cluster)
+				n.marks.noteDiverged(n.local.cluster)
 			case alone:
 			case n.hasCaughtUp(ctx, plan):
-				n.host.marks.noteCaughtUp(n, state)
+				n.marks.noteCaughtUp(n.raftGroup, state)
 				continue
 			default:
 				n.chooseSponsor(ctx, &plan)
@@ -63,7 +63,7 @@ type catchUpElection struct {
 
 // hasCaughtUp reports whether this member has all that a leader has committed, and an entry of that
 // leader's term. It may be the leader itself if all voters have confirmed that it has the best log.
-func (n *Node) hasCaughtUp(ctx context.Context, plan catchUpElection) bool {
+func (n *logChecker) hasCaughtUp(ctx context.Context, plan catchUpElection) bool {
 	ctx, cancel := context.WithTimeout(ctx, briefTimeout+2*n.detect())
 	defer cancel()
 	l, err := n.peers.askLeader(ctx)
@@ -78,7 +78,7 @@ func (n *Node) hasCaughtUp(ctx context.Context, plan catchUpElection) bool {
 
 // chooseSponsor prepares an election if the voters that were not restored are too few for one. That needs the state
 // of all voters, since any of them may have what this member has lost. The best log says who the voters are.
-func (n *Node) chooseSponsor(ctx context.Context, plan *catchUpElection) {
+func (n *logChecker) chooseSponsor(ctx context.Context, plan *catchUpElection) {
 	logs, complete := n.surveyLogs(ctx)
 	sponsor := bestLog(logs)
 	voters, term, intact, waiting := logs[sponsor].Voters, uint64(0), 0, cmp.Or(plan.waiting, n.now())
@@ -114,7 +114,7 @@ func (n *Node) chooseSponsor(ctx context.Context, plan *catchUpElection) {
 // witnessTimeout returns how long a witness in a store counts as an intact voter. It may have entries that this member
 // has lost, so it comes first; but it may be gone, and only a leader can replace it. One that the intact hosts can read
 // gets the time for its promise to expire and for several elections.
-func (n *Node) witnessTimeout(logs map[raft.ServerID]logSummary) time.Duration {
+func (n *logChecker) witnessTimeout(logs map[raft.ServerID]logSummary) time.Duration {
 	timeout := lease.StoredDetect(n.protocol.Bound())
 	for _, log := range logs {
 		if !log.Restored && !log.NoWitness {
@@ -129,8 +129,8 @@ func (n *Node) witnessTimeout(logs map[raft.ServerID]logSummary) time.Duration {
 
 // surveyLogs asks the voters that this member expects, and those that they expect. It is complete if all have answered that a
 // restored member expects.
-func (n *Node) surveyLogs(ctx context.Context) (logs map[raft.ServerID]logSummary, complete bool) {
-	own := n.summarize()
+func (n *logChecker) surveyLogs(ctx context.Context) (logs map[raft.ServerID]logSummary, complete bool) {
+	own := summarize(n.raftGroup)
 	logs, asked := map[raft.ServerID]logSummary{n.self: own}, map[raft.ServerID]bool{n.self: true}
 	for due := slices.Clone(own.Expected); len(due) > 0; due = due[1:] {
 		s := raft.Server{ID: raft.ServerID(due[0].ID), Address: raft.ServerAddress(due[0].Address)}
@@ -138,7 +138,7 @@ func (n *Node) surveyLogs(ctx context.Context) (logs map[raft.ServerID]logSummar
 			continue
 		}
 		asked[s.ID] = true
-		if report, err := n.host.marks.exchange(ctx, s); err == nil {
+		if report, err := n.marks.exchange(ctx, s); err == nil {
 			if log, runs := report.Logs[n.group.ID]; runs {
 				logs[s.ID], due = log, append(due, log.Expected...)
 			}

@@ -9,30 +9,35 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/inspect"
+	"github.com/vipd/vipd/election/raftlog"
 )
 
 // CheckDisk returns why [Open] would refuse a data directory. It uses the fields Name, Address, Detect, Disk, Machine and
 // Log of cfg. It may write to the disk, and closes it.
 func CheckDisk(cfg Config) error {
-	r := &Recovery{cfg: cfg, store: &datadir.Store{Disk: cfg.Disk}, machine: cluster.NewMachine(nil)}
-	return errors.Join(inspect.Contain(r.checkDisk), r.Close())
+	st := &datadir.Store{Disk: cfg.Disk}
+	err := inspect.Contain(func() error { return checkStore(st, cfg) })
+	return errors.Join(err, st.Close())
 }
 
-func (r *Recovery) checkDisk() error {
-	id, err := identify(r.store, r.cfg)
+func checkStore(st *datadir.Store, cfg Config) error {
+	id, err := identify(st, cfg)
 	if err != nil || id.Cluster == "" {
 		return err
 	}
-	if _, err := loadPair(r.store); err != nil {
+	if _, err := loadPair(st); err != nil {
 		return err
 	}
-	address := raft.ServerAddress(r.cfg.Address.String())
+	address := raft.ServerAddress(cfg.Address.String())
 	_, wire := raft.NewInmemTransport(address)
-	members, err := raft.GetConfiguration(r.raftConfig(id.ID), r.machine, r.store, r.store, r.store, wire)
+	c := raft.DefaultConfig()
+	c.LocalID = raft.ServerID(id.ID)
+	c.Logger = raftlog.New(cfg.Log)
+	members, err := raft.GetConfiguration(c, cluster.NewMachine(nil), st, st, st, wire)
 	if err != nil {
 		return fmt.Errorf("data directory: open the log and the snapshots: %w", err)
 	}
-	return checkAddress(members, raft.ServerID(id.ID), r.cfg.Name, address)
+	return checkAddress(members, raft.ServerID(id.ID), cfg.Name, address)
 }
 
 // identify returns the identity on a disk, if that fits the configuration.

@@ -18,6 +18,16 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
+// The peer calls of this package. Paths and bodies are the wire format, which must stay compatible with earlier releases.
+//
+//nolint:gochecknoglobals // never changed
+var (
+	// The response has the disputed addresses by [cluster.Dispute.Places].
+	apiClaim = endpoint[cluster.Claim, map[string][]string]{
+		path: "/claim", leader: true, timeout: retryTimeout, detour: true,
+	}
+)
+
 // claims keeps each VIP in a single group (Rule "one group"). Each group has
 // its own holder, so a VIP in two groups could be on two hosts. The hosts'
 // configurations do differ while an operator moves a VIP between groups.
@@ -45,6 +55,22 @@ type claims struct {
 
 	established []string // see Establish; replaced, never modified
 }
+
+// newClaims returns the claims of this host, as its identity has them. g is the default group.
+func newClaims(g *raftGroup, replicator *replicator, peers *peers) *claims {
+	id := g.local.identity.get()
+	return &claims{
+		raftGroup:   g,
+		identity:    g.local.identity,
+		replicator:  replicator,
+		peers:       peers,
+		unclaimed:   id.Claim.Number == 0,
+		established: id.Established,
+	}
+}
+
+// route registers the peer call that the leader answers.
+func (c *claims) route(r *router) { apiClaim.handle(r, c.record) }
 
 // Claim declares the VIPs, without prefix lengths, that this host may bind for
 // a group; "" is the default group. Call it before binding new VIPs and after
@@ -297,4 +323,11 @@ func (c *claims) record(ctx context.Context, claim cluster.Claim) (map[string][]
 		disputed[d.Places] = d.Addresses
 	}
 	return disputed, nil
+}
+
+// Claimed returns a member's claimed addresses by group, as far as this host
+// has applied the log. The caller must not modify them.
+func (c *claims) Claimed(id string) map[string][]string {
+	claim, _ := c.machine.State().ClaimOf(id)
+	return claim.Addresses
 }

@@ -109,9 +109,6 @@ func post(ctx context.Context, address string, r route, connect func() (net.Conn
 	return decode(response, out)
 }
 
-// briefTimeout limits a best-effort RPC or commit.
-const briefTimeout = time.Second
-
 // callTimeout limits an RPC that needs at most a few commits.
 const callTimeout = 2 * commitTimeout
 

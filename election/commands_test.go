@@ -47,7 +47,7 @@ func TestTheHighestPriorityTakesOverFirst(t *testing.T) {
 						settle(t, hosts, priorities...)
 						w.isolate(hosts[0].cfg.Address.String(), true)
 						await(t, "another holds", func() bool { return holder(hosts[1:]) != nil })
-						if got := holder(hosts[1:]).node.reported().Priority; got != 150 {
+						if got := holder(hosts[1:]).node.reporter.reported().Priority; got != 150 {
 							t.Errorf("priority %d took over, and 150 did not", got)
 						}
 						haltAll(t, hosts)

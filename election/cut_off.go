@@ -11,7 +11,6 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/wait"
@@ -19,20 +18,6 @@ import (
 
 // No detour leads through a witness in a store, or through a member of an earlier release. A named group's leader whose
 // start needs the cluster's log then makes way, and is ineligible until it reaches that again.
-
-// errCutOff is [cluster.ErrNoLeader] for a host that knows that another one leads.
-var errCutOff = hint.Explain(cluster.ErrNoLeader, diag.CutOff,
-	"all hosts must reach each other on the port of vipd (TCP)")
-
-// noteCutOff returns errCutOff in place of [cluster.ErrNoLeader] if another host leads with the witness's vote.
-func (w *Witness) noteCutOff(err error) error {
-	if v := w.voter(); v != nil && errors.Is(err, cluster.ErrNoLeader) && w.missesLeader() {
-		if to := v.Status().Promised; to != "" && to != string(w.self) {
-			return errCutOff
-		}
-	}
-	return err
-}
 
 // stepDownIfCutOff runs on every host until ctx is done. A successor that answers is used soon. Otherwise the other
 // host may have failed, and this one gets the time to win the cluster's election too.
@@ -46,16 +31,12 @@ func (n *Node) stepDownIfCutOff(ctx context.Context) {
 		if lasted < briefTimeout+2*n.detect() {
 			continue
 		}
-		_, err := n.Mover.successorNow(ctx, "", lease.Ready)
+		_, err := n.mover.successorNow(ctx, "", lease.Ready)
 		if err == nil || n.hasStoredVoter() && lasted > 2*lease.StoredDetect(n.detect()) {
 			n.stayIneligible(ctx)
 			lastOK = n.now()
 		}
 	}
-}
-
-func (m *raftGroup) hasStoredVoter() bool {
-	return slices.ContainsFunc(m.view.Voters(), lease.IsStored)
 }
 
 // stayIneligible keeps this host from holding until it reaches the cluster's leader.
@@ -84,13 +65,13 @@ func (n *Node) stepDown(ctx context.Context) {
 	defer cancel()
 	clean := n.changed.until(lapsing, func() bool { return !n.Lease().Held && n.runsNothing() })
 	if clean && n.machine.State().History.Last().Term == term {
-		if err := n.Holders.Released(term); err != nil {
+		if err := n.holders.Released(term); err != nil {
 			n.log.Debug("the next holder may fence this host", zap.Error(err))
 		}
 	}
-	to, err := n.Mover.Successor(ctx, "", lease.Unwell)
-	if err == nil && n.Mover.Intend(diag.CutOff, cluster.ByItself) == nil {
-		_ = n.Mover.HandOver(ctx, to, term) // a failure forces an election
+	to, err := n.mover.Successor(ctx, "", lease.Unwell)
+	if err == nil && n.mover.Intend(diag.CutOff, cluster.ByItself) == nil {
+		_ = n.mover.HandOver(ctx, to, term) // a failure forces an election
 	}
 	n.protocol.Abdicate(term)
 }

@@ -241,8 +241,33 @@ func (n *Node) Move(ctx context.Context, m Move) error {
 // Deprecated: Use [Mover.Successor].
 func (n *Node) Successor(ctx context.Context, target string) (Member, error) {
 	least := lease.Ready
-	if target == "" && !n.reported().Able { // an unhealthy member succeeds only one that can't hold at all
+	if target == "" && !n.reporter.reported().Able { // an unhealthy member succeeds only one that can't hold at all
 		least = lease.Unwell
 	}
 	return n.Mover.Successor(ctx, target, least)
 }
+
+// Restored is the same as [Node.Restored].
+//
+// Deprecated: Use [Node.Restored].
+func (v *Mover) Restored() bool { return v.group.Restored() }
+
+// Restored is the same as [Node.Restored].
+//
+// Deprecated: Use [Node.Restored].
+func (h *Holders) Restored() bool { return h.group.Restored() }
+
+// Restored is the same as [Node.Restored].
+//
+// Deprecated: Use [Node.Restored].
+func (p *PKI) Restored() bool { return p.group.Restored() }
+
+// Restored is the same as [Node.Restored].
+//
+// Deprecated: Use [Node.Restored].
+func (w *Witness) Restored() bool { return w.group.Restored() }
+
+// Restored is the same as [Node.Restored].
+//
+// Deprecated: Use [Node.Restored].
+func (m Maintenance) Restored() bool { return m.group.Restored() }

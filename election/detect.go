@@ -23,17 +23,17 @@ import (
 
 // SetDetect changes detect for the whole cluster, while the holders keep their leases. It blocks until this host uses the
 // new value. If ctx ends first, the change continues. The old value cancels a change that is in progress.
-func (n *Node) SetDetect(ctx context.Context, detect time.Duration) error {
-	h := n.host
-	if detect > n.detect() {
+func (t *timing) SetDetect(ctx context.Context, detect time.Duration) error {
+	h := t.host
+	if detect > h.cluster.detect() {
 		asking, cancel := context.WithCancel(ctx)
 		defer cancel()
-		go h.timing.askForLongerTimeouts(asking, detect)
+		go t.askForLongerTimeouts(asking, detect)
 	}
 	var first cluster.Timing
-	if err := h.peers.retryWithoutLeader(ctx, func() (err error) {
-		if err = apiSetDetect.callLeader(ctx, n.peers, detect); err == nil {
-			first, err = apiDetect.callLeader(ctx, n.peers, none{})
+	if err := t.peers.retryWithoutLeader(ctx, func() (err error) {
+		if err = apiSetDetect.callLeader(ctx, t.peers, detect); err == nil {
+			first, err = apiDetect.callLeader(ctx, t.peers, none{})
 		}
 		return err
 	}); err != nil {
@@ -42,7 +42,7 @@ func (n *Node) SetDetect(ctx context.Context, detect time.Duration) error {
 	var step cluster.Timing
 	if !h.cluster.changed.until(ctx, func() bool {
 		step = h.latestTiming()
-		return step.Number >= first.Number && step.Next == 0 && step == *h.timing.applied.Load()
+		return step.Number >= first.Number && step.Next == 0 && step == *t.applied.Load()
 	}) {
 		return hint.New(fmt.Sprintf("the change to %s is not complete yet", detect),
 			"it continues as soon as all hosts run; `vipd status` warns until it is complete")
@@ -54,19 +54,43 @@ func (n *Node) SetDetect(ctx context.Context, detect time.Duration) error {
 	return nil
 }
 
+// detectChanger commits the steps of a change of detect. Its methods run on the leader of the cluster.
+type detectChanger struct {
+	*raftGroup
+	replicator *replicator
+	peers      *peers
+	roster     changeLock
+}
+
+// newDetectChanger returns the leader's side of a change. g is the default group.
+func newDetectChanger(g *raftGroup, replicator *replicator, peers *peers, roster changeLock) *detectChanger {
+	return &detectChanger{
+		raftGroup:  g,
+		replicator: replicator,
+		peers:      peers,
+		roster:     roster,
+	}
+}
+
+// changeLock keeps a change of detect apart from changes of the members.
+type changeLock interface {
+	// change runs f exclusively of other changes, once this leader has applied the entries of earlier terms.
+	change(ctx context.Context, f func() error) error
+}
+
 // settledTiming returns the current step after a barrier. Like all methods of
-// the roster, it runs on the leader.
-func (r *roster) settledTiming(ctx context.Context) (cluster.Timing, error) {
+// the [detectChanger], it runs on the leader.
+func (r *detectChanger) settledTiming(ctx context.Context) (cluster.Timing, error) {
 	err := r.replicator.barrier(ctx)
 	return r.local.latestTiming(), err
 }
 
 // changeDetect begins or cancels a change.
-func (r *roster) changeDetect(ctx context.Context, detect time.Duration) error {
+func (r *detectChanger) changeDetect(ctx context.Context, detect time.Duration) error {
 	if detect < minDetect || detect > maxDetect {
 		return cluster.Unknown(fmt.Sprintf("detect cannot be %s", detect), "give a duration from 50ms to 1m")
 	}
-	return r.change(ctx, func() error {
+	return r.roster.change(ctx, func() error {
 		now, err := r.agreedTiming(ctx)
 		var next time.Duration
 		switch {
@@ -94,7 +118,7 @@ func (r *roster) changeDetect(ctx context.Context, detect time.Duration) error {
 const minDetect, maxDetect = 50 * time.Millisecond, time.Minute
 
 // completeDetectChanges takes the second step of each change while this host leads, until ctx ends.
-func (r *roster) completeDetectChanges(ctx context.Context) {
+func (r *detectChanger) completeDetectChanges(ctx context.Context) {
 	for ctx.Err() == nil {
 		changed := r.changed.wait()
 		step := r.local.latestTiming()
@@ -112,7 +136,7 @@ func (r *roster) completeDetectChanges(ctx context.Context) {
 	}
 }
 
-func (r *roster) completeDetectChange(ctx context.Context, step cluster.Timing) error {
+func (r *detectChanger) completeDetectChange(ctx context.Context, step cluster.Timing) error {
 	if err := r.appliedEverywhere(ctx, step); err != nil {
 		return err
 	}
@@ -123,7 +147,7 @@ func (r *roster) completeDetectChange(ctx context.Context, step cluster.Timing) 
 	if !wait.Sleep(ctx, settling) {
 		return context.Cause(ctx)
 	}
-	return r.change(ctx, func() error {
+	return r.roster.change(ctx, func() error {
 		if now, err := r.settledTiming(ctx); err != nil || now != step {
 			return err
 		}
@@ -160,7 +184,7 @@ func allowsEnrolment(now cluster.Timing, detect time.Duration) error {
 
 // checkDetectCurrent returns an error if a joining host got its certificate before the last change of detect: the host
 // would keep promises of the old length.
-func (r *roster) checkDetectCurrent(m cluster.Member) error {
+func checkDetectCurrent(r *raftGroup, m cluster.Member) error {
 	switch now := r.local.latestTiming(); {
 	case now.Number == 0, r.inConfiguration(raft.ServerID(m.ID)):
 		return nil
@@ -170,15 +194,6 @@ func (r *roster) checkDetectCurrent(m cluster.Member) error {
 		return detectChangedSinceEnrolment(now.Detect)
 	}
 	return nil
-}
-
-// checkDetectUnchanged is checkDetectCurrent on the joining host, since the leader may have forgotten the change.
-func (j *joiner) checkDetectUnchanged(ctx context.Context, peer string) error {
-	info, err := apiCluster.call(ctx, j.peers, peer, none{})
-	if err == nil && info.Detect != j.detect() {
-		return detectChangedSinceEnrolment(info.Detect)
-	}
-	return nil // the request for admission reports an unreachable peer
 }
 
 func detectChangedSinceEnrolment(detect time.Duration) error {

@@ -23,7 +23,7 @@ const roundTripsPerDetect = 5
 
 // checkLowering returns an error if detect is below the old value, and the network between the leader and some host cannot
 // carry it. One fast sample per host is enough, since a slow one may be due to a handshake or a write.
-func (r *roster) checkLowering(ctx context.Context, old, detect time.Duration) error {
+func (r *detectChanger) checkLowering(ctx context.Context, old, detect time.Duration) error {
 	if detect > old {
 		return nil
 	}
@@ -68,7 +68,7 @@ func (t *timing) askForLongerTimeouts(ctx context.Context, limit time.Duration) 
 		var raftDetect time.Duration
 		t.callAll(ctx, func(ctx context.Context, address string) {
 			began := n.now()
-			if _, err := apiCluster.call(ctx, t.host.peers, address, none{}); err == nil {
+			if _, err := apiCluster.call(ctx, t.peers, address, none{}); err == nil {
 				took := n.now().Sub(began) // three round trips, with the handshakes
 				mu.Lock()
 				defer mu.Unlock()
@@ -77,7 +77,7 @@ func (t *timing) askForLongerTimeouts(ctx context.Context, limit time.Duration) 
 		})
 		if raftDetect > n.detect() {
 			t.callAll(ctx, func(ctx context.Context, address string) {
-				_ = apiRaftDetect.call(ctx, t.host.peers, address, raftDetect) // a majority is enough
+				_ = apiRaftDetect.call(ctx, t.peers, address, raftDetect) // a majority is enough
 			})
 		}
 		if !wait.Sleep(ctx, time.Second) {

@@ -30,7 +30,7 @@ type hostTiming struct {
 }
 
 // survey asks all hosts, including non-voters, for their steps. own is this host's.
-func (r *roster) survey(ctx context.Context, own cluster.Timing) []hostTiming {
+func (r *detectChanger) survey(ctx context.Context, own cluster.Timing) []hostTiming {
 	servers := slices.DeleteFunc(slices.Clone(r.view.Configuration().Servers), isStored)
 	hosts := make([]hostTiming, len(servers))
 	var asking sync.WaitGroup
@@ -52,7 +52,7 @@ func (r *roster) survey(ctx context.Context, own cluster.Timing) []hostTiming {
 }
 
 // askEarlierRelease infers the step of a host that reports only its present detect and, at most, a number.
-func (r *roster) askEarlierRelease(ctx context.Context, s raft.Server, own cluster.Timing) (hostTiming, error) {
+func (r *detectChanger) askEarlierRelease(ctx context.Context, s raft.Server, own cluster.Timing) (hostTiming, error) {
 	number, err := apiDetectApplied.call(ctx, r.peers, string(s.Address), none{})
 	fixed := errors.Is(err, errLegacyPeer)
 	if err != nil && !fixed {
@@ -70,7 +70,7 @@ func (r *roster) askEarlierRelease(ctx context.Context, s raft.Server, own clust
 // would take it for one of its own steps.
 func (t *timing) answerEarlierLeader(ctx context.Context, _ none) (uint64, error) {
 	applied := *t.applied.Load()
-	step, err := apiDetect.callLeader(ctx, t.host.peers, none{})
+	step, err := apiDetect.callLeader(ctx, t.peers, none{})
 	if err == nil && applied.Number >= step.Number && applied != step {
 		err = diag.DetectForgotten().Err()
 	}
@@ -80,7 +80,7 @@ func (t *timing) answerEarlierLeader(ctx context.Context, _ none) (uint64, error
 var errDetectLags = errors.New("has not applied the last change of detect yet")
 
 // awaitApplied is appliedEverywhere, but gives hosts that are finishing a step a moment.
-func (r *roster) awaitApplied(ctx context.Context, step cluster.Timing) error {
+func (r *detectChanger) awaitApplied(ctx context.Context, step cluster.Timing) error {
 	for began := r.now(); ; {
 		err := r.appliedEverywhere(ctx, step)
 		if !errors.Is(err, errDetectLags) || r.now().Sub(began) > commitTimeout+2*r.detect() || !wait.Sleep(ctx, r.detect()/2) {
@@ -90,7 +90,7 @@ func (r *roster) awaitApplied(ctx context.Context, step cluster.Timing) error {
 }
 
 // appliedEverywhere returns nil if all hosts have applied exactly this step.
-func (r *roster) appliedEverywhere(ctx context.Context, step cluster.Timing) error {
+func (r *detectChanger) appliedEverywhere(ctx context.Context, step cluster.Timing) error {
 	for _, h := range r.survey(ctx, step) {
 		switch {
 		case h.err != nil:
@@ -110,7 +110,7 @@ func (r *roster) appliedEverywhere(ctx context.Context, step cluster.Timing) err
 //
 // No change completes before this host has stored its first step, and releases that would forget that one refuse to start
 // on it. So this host always knows the value in force, but may have missed how a change has ended.
-func (r *roster) agreedTiming(ctx context.Context) (cluster.Timing, error) {
+func (r *detectChanger) agreedTiming(ctx context.Context) (cluster.Timing, error) {
 	own, err := r.settledTiming(ctx)
 	if err != nil {
 		return own, err
@@ -134,7 +134,7 @@ func (r *roster) agreedTiming(ctx context.Context) (cluster.Timing, error) {
 
 // commitStep commits a step whose number exceeds after. It also exceeds the last index of the log, which survives a
 // downgrade, and which the earlier steps' numbers have not passed.
-func (r *roster) commitStep(ctx context.Context, after uint64, detect, next time.Duration) (cluster.Timing, error) {
+func (r *detectChanger) commitStep(ctx context.Context, after uint64, detect, next time.Duration) (cluster.Timing, error) {
 	step := cluster.Timing{Number: max(after, r.raft.LastIndex()) + 1, Detect: detect, Next: next}
 	return step, r.replicator.commit(ctx, cluster.Command{Timing: &step})
 }

@@ -234,7 +234,7 @@ func (h *host) enrolOnly(peer *host) error {
 		return err
 	}
 	as := h.node.peers.as(trust.Join, trust.Keys{Root: token.Authority})
-	return h.node.enrol(h.t.Context(), as, peer.cfg.Address.String(), enrolRequest{TokenID: token.ID, Secret: []byte(token.Secret)})
+	return h.node.host.joiner.enrol(h.t.Context(), as, peer.cfg.Address.String(), enrolRequest{TokenID: token.ID, Secret: []byte(token.Secret)})
 }
 
 func TestARecoveryKeepsTheChangedDetect(t *testing.T) {

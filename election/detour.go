@@ -14,6 +14,8 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/link"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // A host can lead a named group although its link to the cluster's leader is cut. Its calls then take a detour: another
@@ -67,14 +69,13 @@ func (e endpoint[Request, Response]) callByDetour(ctx context.Context, p *peers,
 	return out, failure
 }
 
-// missesLeader reports whether this host has not heard a leader for longer than an ordinary failover takes.
-func (m *raftGroup) missesLeader() bool {
-	heard, _ := m.protocol.LastHeard()
-	return m.leader() != m.self && m.now().Sub(heard) > m.detect()*3/2
-}
-
 // reachedKey has a func() in the context of a call, which runs when TCP has connected, before the handshake.
 type reachedKey struct{}
+
+// whenConnected returns a context for a call that runs reached when TCP has connected, before the handshake.
+func whenConnected(ctx context.Context, reached func()) context.Context {
+	return context.WithValue(ctx, reachedKey{}, reached)
+}
 
 // dialer returns a dialer that takes the detour which its context names, if there is one.
 func (p *peers) dialer(direct link.Dialer) link.Dialer {
@@ -125,10 +126,15 @@ func requestDetour(ctx context.Context, conn net.Conn, via, to string) error {
 	return nil
 }
 
+// routeDetour lets other members reach the leader through this host. dial connects without a handshake.
+func (p *peers) routeDetour(r *router, dial link.Dialer) {
+	r.members.Handle("POST "+detourPath, p.serveDetour(dial))
+}
+
 // serveDetour connects a member to the leader, and to no other address, for the time of one call.
-func (m *raftGroup) serveDetour(dial link.Dialer) http.HandlerFunc {
+func (p *peers) serveDetour(dial link.Dialer) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		to := m.view.Leader()
+		to := p.view.Leader()
 		if to == "" || to != r.URL.Query().Get("to") {
 			answer(w, nil, cluster.ErrNoLeader)
 			return
@@ -144,7 +150,7 @@ func (m *raftGroup) serveDetour(dial link.Dialer) http.HandlerFunc {
 			return
 		}
 		end := sync.OnceFunc(func() { _, _ = leader.Close(), caller.Close() })
-		ctx, cancel := context.WithTimeout(r.Context(), briefTimeout+2*m.detect())
+		ctx, cancel := context.WithTimeout(r.Context(), briefTimeout+2*p.detect())
 		defer cancel()
 		context.AfterFunc(ctx, end)
 		_ = caller.SetDeadline(time.Time{})
@@ -155,3 +161,7 @@ func (m *raftGroup) serveDetour(dial link.Dialer) http.HandlerFunc {
 		_, _ = io.Copy(caller, leader)
 	}
 }
+
+// errCutOff is [cluster.ErrNoLeader] for a host that knows that another one leads.
+var errCutOff = hint.Explain(cluster.ErrNoLeader, diag.CutOff,
+	"all hosts must reach each other on the port of vipd (TCP)")

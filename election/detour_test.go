@@ -104,10 +104,10 @@ func TestGroupLeaderWithoutADetourMakesWayUntilItReachesTheClustersLeader(t *tes
 		far.net.part(leader.cfg.Address.String(), far.cfg.Address.String(), true)
 		await(t, "vm3 holds", func() bool { return third.holds("web") })
 		log, _ := n.Dirty()
-		if _, err := log.Write(t.Context(), nil); !errors.Is(err, errCutOff) || n.reported().Able {
-			t.Errorf("vm2 gets %v, and reports %+v", err, n.reported())
+		if _, err := log.Write(t.Context(), nil); !errors.Is(err, errCutOff) || n.reporter.reported().Able {
+			t.Errorf("vm2 gets %v, and reports %+v", err, n.reporter.reported())
 		}
 		refuses.Store(false)
-		await(t, "vm2 is eligible", func() bool { return n.reported().Able })
+		await(t, "vm2 is eligible", func() bool { return n.reporter.reported().Able })
 	})
 }

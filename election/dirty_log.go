@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -36,25 +35,61 @@ type reservation struct {
 	During time.Duration `json:"during"`
 }
 
-// Dirty returns the record of the dirty hosts, and this node's group for it.
-func (n *Node) Dirty() (dirty.Log, dirty.Members) { return n.host.dirty, n.dirtyMembers() }
-
 // dirtyLog implements [dirty.Log] with the default group.
 type dirtyLog struct {
 	*raftGroup
-	member       cluster.Member
+	version      string // of this host
+	pair         carrier
 	replicator   *replicator
 	peers        *peers
-	witness      *Witness
-	handlers     *atomic.Pointer[Handlers]
+	witness      cutOffWatcher
+	handler      func() dirty.Handler // returns nil if the host has none
 	background   *sync.WaitGroup
 	board        *fenceBoard
 	reservations dirty.Reservations
 }
 
+// newDirtyLog returns the records in the log of the default group g. version is that of this host's vipd, handler returns
+// nil if the host has none, and background takes the goroutines that may hang with the disk.
+func newDirtyLog(
+	g *raftGroup,
+	replicator *replicator,
+	peers *peers,
+	version string,
+	pair carrier,
+	witness cutOffWatcher,
+	handler func() dirty.Handler,
+	background *sync.WaitGroup,
+) *dirtyLog {
+	return &dirtyLog{
+		raftGroup:  g,
+		replicator: replicator,
+		peers:      peers,
+		version:    version,
+		pair:       pair,
+		witness:    witness,
+		handler:    handler,
+		background: background,
+		board:      &fenceBoard{cluster: g, replicator: replicator, peers: peers, background: background},
+	}
+}
+
+// carrier is this host's part in a pair, whose hosts carry their records past a takeover.
+type carrier interface {
+	// carriedBeyond returns the carried records that are newer than those of the log.
+	carriedBeyond(logged []dirty.Record) []dirty.Record
+	// awaitCarried returns an error unless this host knows what its peer carries.
+	awaitCarried(ctx context.Context) error
+}
+
+// cutOffWatcher is the witness of the default group, which knows of a leader that this host cannot reach.
+type cutOffWatcher interface {
+	// noteCutOff returns err, or a more specific error if there is such a leader.
+	noteCutOff(err error) error
+}
+
 func (l *dirtyLog) Self() dirty.Writer {
-	m := l.member
-	return dirty.Writer{ID: m.ID, Name: m.Name, Address: m.Address, Machine: l.local.identity.get().Machine, Version: m.Version}
+	return dirty.Writer{ID: string(l.self), Name: l.name, Address: l.address.String(), Machine: l.local.identity.get().Machine, Version: l.version}
 }
 
 func (l *dirtyLog) Changed() <-chan struct{} { return l.changed.wait() }
@@ -65,15 +100,14 @@ func (l *dirtyLog) logged() []dirty.Record { return dirtylog.Records(l.machine.S
 
 func (l *dirtyLog) Records() []dirty.Record {
 	logged := l.logged()
-	return dirty.Newest(logged, l.casting.pairing.carriedBeyond(logged)...)
+	return dirty.Newest(logged, l.pair.carriedBeyond(logged)...)
 }
 
 func (l *dirtyLog) Write(ctx context.Context, r *dirty.Record) ([]dirty.Record, error) {
-	p := l.casting.pairing
-	if err := p.awaitCarried(ctx); err != nil {
+	if err := l.pair.awaitCarried(ctx); err != nil {
 		return nil, err
 	}
-	for _, carried := range p.carriedBeyond(l.logged()) {
+	for _, carried := range l.pair.carriedBeyond(l.logged()) {
 		if _, err := l.send(ctx, &carried); err != nil {
 			return nil, err
 		}
@@ -115,7 +149,7 @@ func (l *dirtyLog) route(r *router) {
 		return l.reservations.Reserve(callerOf(ctx).ID, x.Host, x.Group, x.During, hasQuorum), nil
 	})
 	apiAskDirty.handle(r, func(_ context.Context, q dirty.Question) (dirty.Answer, error) {
-		if h := l.handlers.Load().Dirty; h != nil {
+		if h := l.handler(); h != nil {
 			return h.Answer(q), nil
 		}
 		return dirty.Answer{}, errUnsupported
@@ -139,29 +173,4 @@ func (l *dirtyLog) commit(ctx context.Context, r *dirty.Record) ([]dirty.Record,
 	return slices.DeleteFunc(l.Records(), func(o dirty.Record) bool {
 		return len(o.Runs) == 0 && !l.inConfiguration(raft.ServerID(o.ID)) && (r == nil || o.Key != r.Key)
 	}), nil
-}
-
-// hasLostQuorum reports whether this leader has lost its lease for lack of answers. Raft steps down only later, and an
-// entry in between would win this host the next election, whatever the priorities.
-func (m *raftGroup) hasLostQuorum() bool {
-	voters := m.view.Voters()
-	silent := slices.DeleteFunc(slices.Clone(voters), func(id raft.ServerID) bool {
-		return id == m.self || m.now().Sub(m.protocol.LastAcked(id)) < m.protocol.Length()
-	})
-	if 2*len(silent) < len(voters) {
-		return false
-	}
-	_, until := m.protocol.Current() // a lease through a store outlasts its last answer by more
-	return until == 0
-}
-
-// hasQuorumWithout reports whether this leader would keep its quorum if those members were switched off.
-func (m *raftGroup) hasQuorumWithout(gone []string) bool {
-	q, lost := m.quorumWithout(""), 0
-	for _, id := range m.view.Voters() {
-		if slices.Contains(gone, string(id)) && m.reachable(id) {
-			lost++
-		}
-	}
-	return lost == 0 || q.reachable-lost >= q.needed
 }

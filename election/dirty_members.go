@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -34,19 +33,52 @@ type clearRequest struct {
 // dirtyMembers implements [dirty.Members].
 type dirtyMembers struct {
 	*raftGroup
-	holders  *Holders
-	peers    *peers
-	claims   *claims
-	handlers *atomic.Pointer[Handlers]
-
-	ofCluster *Witness
+	replicator *replicator
+	peers      *peers
+	claims     claimSource
+	reporter   recordSender
+	ofCluster  cutOffWatcher
+	handler    func() dirty.Handler // returns nil if the host has none
 }
 
-func (n *Node) dirtyMembers() dirtyMembers {
-	return dirtyMembers{n.raftGroup, n.Holders, n.peers, n.claims, &n.handlers, n.host.voter}
+// newDirtyMembers returns the members of a group. handler returns nil if the host has none.
+func newDirtyMembers(
+	g *raftGroup,
+	replicator *replicator,
+	peers *peers,
+	claims claimSource,
+	reporter recordSender,
+	ofCluster cutOffWatcher,
+	handler func() dirty.Handler,
+) *dirtyMembers {
+	return &dirtyMembers{
+		raftGroup:  g,
+		replicator: replicator,
+		peers:      peers,
+		claims:     claims,
+		reporter:   reporter,
+		ofCluster:  ofCluster,
+		handler:    handler,
+	}
 }
 
-func (d dirtyMembers) Peers() (all []dirty.Peer) {
+// claimSource knows which VIPs this host claims.
+type claimSource interface {
+	// get returns them by the name of the group.
+	get() map[string][]string
+}
+
+// recordSender reports the members' records to the leader of the group.
+type recordSender interface {
+	// reported returns this host's current record.
+	reported() cluster.Member
+	// send asks the leader to replace a member's record.
+	send(ctx context.Context, m cluster.Member) error
+	// setUnmanaged changes [cluster.Member.Unmanaged] in this host's record.
+	setUnmanaged(unmanaged bool)
+}
+
+func (d *dirtyMembers) Peers() (all []dirty.Peer) {
 	for _, s := range d.view.Configuration().Servers {
 		if s.ID != d.self && !lease.IsStored(s.ID) {
 			_, m, _ := d.find(string(s.ID))
@@ -63,7 +95,7 @@ func (d dirtyMembers) Peers() (all []dirty.Peer) {
 	return all
 }
 
-func (d dirtyMembers) Scope() dirty.Scope {
+func (d *dirtyMembers) Scope() dirty.Scope {
 	st := d.machine.State()
 	s := dirty.Scope{Claimed: d.claims.get()[d.group.Name], Hosts: []string{d.name}, Leader: string(d.leader()), Term: d.raft.CurrentTerm(), Detect: d.detect()}
 	for _, prefix := range d.settings.Load().Addresses {
@@ -86,7 +118,7 @@ func (d dirtyMembers) Scope() dirty.Scope {
 	return s
 }
 
-func (d dirtyMembers) Outage() (lasted, led time.Duration) {
+func (d *dirtyMembers) Outage() (lasted, led time.Duration) {
 	heard, _ := d.protocol.LastHeard()
 	elected := d.protocol.LedSince()
 	if lasted = elected.Sub(heard) - d.detect() - d.settings.Load().Grace; heard == 0 {
@@ -95,22 +127,22 @@ func (d dirtyMembers) Outage() (lasted, led time.Duration) {
 	return lasted, d.now().Sub(elected)
 }
 
-func (d dirtyMembers) AwaitState(ctx context.Context) error {
-	return d.holders.replicator.awaitState(ctx)
+func (d *dirtyMembers) AwaitState(ctx context.Context) error {
+	return d.replicator.awaitState(ctx)
 }
 
-func (d dirtyMembers) addressOf(id string) string {
+func (d *dirtyMembers) addressOf(id string) string {
 	s, _, _ := d.find(id)
 	return string(s.Address)
 }
 
-func (d dirtyMembers) Ask(ctx context.Context, id string, q dirty.Question) (dirty.Answer, error) {
+func (d *dirtyMembers) Ask(ctx context.Context, id string, q dirty.Question) (dirty.Answer, error) {
 	a, err := apiAskDirty.call(ctx, d.peers, d.addressOf(id), q)
 	return a, translateLegacy(err)
 }
 
 // Reserve asks this group first, whose contacts may differ from those of the cluster's leader.
-func (d dirtyMembers) Reserve(ctx context.Context, id string, during time.Duration) error {
+func (d *dirtyMembers) Reserve(ctx context.Context, id string, during time.Duration) error {
 	if !d.hasQuorumWithout([]string{id}) {
 		return dirty.ErrNeeded
 	}
@@ -123,16 +155,16 @@ func (d dirtyMembers) Reserve(ctx context.Context, id string, during time.Durati
 	return dirty.ErrNeeded
 }
 
-func (d dirtyMembers) FenceFrom(ctx context.Context, id string, o dirty.Order) error {
+func (d *dirtyMembers) FenceFrom(ctx context.Context, id string, o dirty.Order) error {
 	return translateLegacy(apiFence.call(ctx, d.peers, d.addressOf(id), o))
 }
 
-func (d dirtyMembers) ConfirmOn(ctx context.Context, id string) error {
+func (d *dirtyMembers) ConfirmOn(ctx context.Context, id string) error {
 	return translateLegacy(apiConfirm.call(ctx, d.peers, d.addressOf(id), none{}))
 }
 
 // Acquit can only have a leader of an earlier release forget the failure.
-func (d dirtyMembers) Acquit(ctx context.Context, id string, term uint64) error {
+func (d *dirtyMembers) Acquit(ctx context.Context, id string, term uint64) error {
 	err := apiClear.callLeader(ctx, d.peers, clearRequest{id, term})
 	if !errors.Is(err, errLegacyPeer) {
 		return err
@@ -140,7 +172,7 @@ func (d dirtyMembers) Acquit(ctx context.Context, id string, term uint64) error 
 	st := d.machine.State()
 	if m, _ := st.Member(id); dirty.Untag(m.StopFailure) != "" {
 		m.StopFailure = ""
-		if err := apiReport.callLeader(ctx, d.peers, m); err != nil {
+		if err := d.reporter.send(ctx, m); err != nil {
 			return err
 		}
 	}
@@ -150,21 +182,20 @@ func (d dirtyMembers) Acquit(ctx context.Context, id string, term uint64) error 
 	return nil
 }
 
-func (d dirtyMembers) ReportUnmanaged(unmanaged bool) {
-	d.casting.reporter.unmanaged.Store(unmanaged)
-	signal(d.casting.reporter.due)
+func (d *dirtyMembers) ReportUnmanaged(unmanaged bool) {
+	d.reporter.setUnmanaged(unmanaged)
 }
 
-func (d dirtyMembers) AwaitReport(ctx context.Context) {
-	_ = apiReport.callLeader(ctx, d.peers, d.casting.reporter.reported()) // [reporter.reportLoop] repeats it
+func (d *dirtyMembers) AwaitReport(ctx context.Context) {
+	_ = d.reporter.send(ctx, d.reporter.reported()) // [reporter.reportLoop] repeats it
 }
 
-func (d dirtyMembers) ForgetUnmanaged(ctx context.Context, id string) error {
+func (d *dirtyMembers) ForgetUnmanaged(ctx context.Context, id string) error {
 	return translateLegacy(apiForgetUnmanaged.callLeader(ctx, d.peers, id))
 }
 
 // serveForget runs on the leader.
-func (d dirtyMembers) serveForget(ctx context.Context, id string) error {
+func (d *dirtyMembers) serveForget(ctx context.Context, id string) error {
 	if err := d.AwaitState(ctx); err != nil {
 		return err
 	}
@@ -173,12 +204,12 @@ func (d dirtyMembers) serveForget(ctx context.Context, id string) error {
 		return nil
 	}
 	m.Unmanaged = false
-	return d.holders.replicator.commit(ctx, cluster.Command{Member: &m})
+	return d.replicator.commit(ctx, cluster.Command{Member: &m})
 }
 
-func (d dirtyMembers) route(r *router) {
+func (d *dirtyMembers) route(r *router) {
 	with := func(f func(dirty.Handler) error) error {
-		if h := d.handlers.Load().Dirty; h != nil {
+		if h := d.handler(); h != nil {
 			return f(h)
 		}
 		return errUnsupported
@@ -190,11 +221,11 @@ func (d dirtyMembers) route(r *router) {
 		return with(func(h dirty.Handler) error { return h.ConfirmHere(ctx) })
 	})
 	apiForgetUnmanaged.handle(r, d.serveForget)
-	apiClear.handle(r, d.holders.clearHost)
+	apiClear.handle(r, d.clearHost)
 }
 
 // clearHost runs on the leader.
-func (h *Holders) clearHost(ctx context.Context, a clearRequest) error {
+func (h *dirtyMembers) clearHost(ctx context.Context, a clearRequest) error {
 	if err := h.replicator.awaitState(ctx); err != nil {
 		return err
 	}

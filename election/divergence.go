@@ -15,6 +15,13 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
+// The peer calls of this package. Paths and bodies are the wire format, which must stay compatible with earlier releases.
+//
+//nolint:gochecknoglobals // never changed
+var (
+	apiLog = endpoint[none, lineage.Log]{path: "/log", scope: perGroup, leader: true}
+)
+
 // After a restore, detected or not, two members can have different entries with the same index and term, and a leader
 // can replace entries that a follower has applied. Raft notices neither. So each follower compares its log with that of
 // each new leader, and discards its own if they have diverged (Rule "one history", model/timelines.pml).
@@ -29,25 +36,8 @@ const (
 	maxCompared = 1000
 )
 
-// overwriteGuard notes that Raft replaces entries which this member has applied.
-type overwriteGuard struct {
-	raft.LogStore
-	group *raftGroup
-}
-
-// DeleteRange deletes the oldest entries after a snapshot, or the newest after a conflict.
-func (g overwriteGuard) DeleteRange(from, to uint64) error {
-	if m := g.group; from <= m.machine.Applied() && to == m.view.LastIndex() {
-		if snapshot, _ := m.view.Snapshot(); to > snapshot {
-			m.overwritten.Store(true)
-			m.changed.send()
-		}
-	}
-	return g.LogStore.DeleteRange(from, to)
-}
-
 // compareLogs runs on every host until ctx is done.
-func (n *Node) compareLogs(ctx context.Context) {
+func (n *logChecker) compareLogs(ctx context.Context) {
 	for !leftOut(ruleOneHistory) {
 		changed := n.changed.wait()
 		if n.leader() == "" || n.compared.Load() == n.raft.CurrentTerm() && !n.overwritten.Load() {
@@ -62,14 +52,14 @@ func (n *Node) compareLogs(ctx context.Context) {
 			return
 		}
 		if n.hasDiverged(ctx) {
-			n.host.marks.noteDiverged(n.raftGroup)
+			n.marks.noteDiverged(n.raftGroup)
 			return
 		}
 	}
 }
 
 // hasDiverged compares this member's log with the leader's. It returns false if it cannot tell yet.
-func (n *Node) hasDiverged(ctx context.Context) bool {
+func (n *logChecker) hasDiverged(ctx context.Context) bool {
 	defer n.awaitTurn(ctx)()
 	own, snapshot := n.describeLog()
 	if !n.leading() {
@@ -88,8 +78,8 @@ func (n *Node) hasDiverged(ctx context.Context) bool {
 
 // answerLog runs on the leader. A named group's waits until it knows that it keeps its own logs: if it discarded them
 // with the cluster's log, and its followers theirs, nobody would have the group's.
-func (n *Node) answerLog(context.Context, none) (lineage.Log, error) {
-	if c := n.host.cluster; n.raftGroup != c && (c.compared.Load() != c.raft.CurrentTerm() || c.Restored()) {
+func (n *logChecker) answerLog(context.Context, none) (lineage.Log, error) {
+	if c := n.local.cluster; n.raftGroup != c && (c.compared.Load() != c.raft.CurrentTerm() || c.Restored()) {
 		return lineage.Log{}, cluster.ErrNoLeader
 	}
 	l, _ := n.describeLog()
@@ -100,7 +90,7 @@ func (n *Node) answerLog(context.Context, none) (lineage.Log, error) {
 }
 
 // describeLog leaves out the entries that a snapshot from the leader has made obsolete.
-func (m *raftGroup) describeLog() (l lineage.Log, snapshot lineage.Position) {
+func (m *logChecker) describeLog() (l lineage.Log, snapshot lineage.Position) {
 	l.Term, l.Last = m.raft.CurrentTerm(), m.view.LastIndex()
 	snapshot.Index, snapshot.Term = m.view.Snapshot() // afterwards, so that it covers all obsolete entries
 	l.Last = max(l.Last, snapshot.Index)

@@ -30,10 +30,11 @@ import (
 // clock.
 type downtimeTracker struct {
 	*raftGroup
-	reporter   *reporter // knows why this host lost its lease
+	reporter   lossReporter
 	replicator *replicator
 	peers      *peers
-	marks      *marks
+	marks      restoreWatcher
+	pair       silenceWatcher
 	ledger     downtime.Cache
 	writing    chan struct{} // semaphore: held from reading the ledger until its successor is committed
 	disk       datadir.Disk
@@ -50,6 +51,62 @@ type downtimeTracker struct {
 	sightings []outage.Sighting // not in the log yet
 	runs      []ownRun          // the last ten, the newest last
 	saved     downtime.Run      // the last one on disk
+}
+
+// newDowntimeTracker returns the tracker of a group. It reads the last timestamp from the group's disk.
+func newDowntimeTracker(
+	g *raftGroup,
+	replicator *replicator,
+	peers *peers,
+	disk datadir.Disk,
+	reporter lossReporter,
+	marks restoreWatcher,
+	pair silenceWatcher,
+) *downtimeTracker {
+	return &downtimeTracker{
+		raftGroup:  g,
+		replicator: replicator,
+		peers:      peers,
+		disk:       disk,
+		reporter:   reporter,
+		marks:      marks,
+		pair:       pair,
+		started:    g.now(),
+		stamped:    disk.Stamped(),
+		due:        make(chan struct{}, 1),
+		writing:    make(chan struct{}, 1),
+	}
+}
+
+// ignoreStamp makes the tracker disregard the timestamp on disk. Call it before [downtimeTracker.run].
+func (w *downtimeTracker) ignoreStamp() { w.stamped = time.Time{} }
+
+// continueTenure takes over the tenure of the process that this one has replaced. Call it before [downtimeTracker.run].
+func (w *downtimeTracker) continueTenure(term uint64) {
+	w.tenures = []tenure{{term: term, began: w.now(), started: true, measuredBefore: true}}
+}
+
+// wake makes [downtimeTracker.run] look for something to measure now. It does not block.
+func (w *downtimeTracker) wake() { signal(w.due) }
+
+// lossReporter knows why this host has lost its last lease.
+type lossReporter interface {
+	// lost returns the code and the text of the reason; both are empty if it is unknown.
+	lost() (code, text string)
+	// WhyLost returns only the text.
+	WhyLost() string
+}
+
+// restoreWatcher knows which peers were restored from a backup.
+type restoreWatcher interface {
+	// hadRestoredLeader reports whether the leader of a term in a group was such a peer.
+	hadRestoredLeader(g cluster.Group, term uint64) bool
+}
+
+// silenceWatcher is this host's part in a pair.
+type silenceWatcher interface {
+	// Silence returns for how long the other host has been silent, and whether there is a pair.
+	Silence() (time.Duration, bool)
 }
 
 // tenure is an uninterrupted period in which this host held the VIPs.

@@ -29,7 +29,7 @@ func (w *downtimeTracker) loadServedAlone() (at time.Time) {
 // noteServedAlone runs until ctx is done. It may block on a hung disk.
 func (w *downtimeTracker) noteServedAlone(ctx context.Context) {
 	for wait.Sleep(ctx, coalesce.Wait(aloneInterval)) {
-		silent, isPair := w.casting.pairing.Silence()
+		silent, isPair := w.pair.Silence()
 		if !isPair || silent < w.detect() || !w.isServing() {
 			continue
 		}

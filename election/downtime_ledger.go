@@ -11,12 +11,6 @@ import (
 	"github.com/vipd/vipd/election/internal/record"
 )
 
-//nolint:gochecknoglobals // never changed
-var (
-	apiClock = endpoint[none, leaderClock]{path: "/clock", scope: perGroup, leader: true}
-	apiRun   = command[runReport]{path: "/run", scope: perGroup, leader: true, deferrable: true}
-)
-
 // leaderClock is the time of the leader of a term.
 type leaderClock struct {
 	Time time.Time `json:"time"`

@@ -13,9 +13,6 @@ import (
 	"github.com/vipd/vipd/internal/outage"
 )
 
-// Outages returns the periods in which the group's service had failed, oldest first. It does not block.
-func (h *Holders) Outages() []outage.Outage { return downtime.Outages(h.machine.State()) }
-
 // queueSighting queues what a holder knows about its service, if that is new. The caller must hold w.mu.
 func (w *downtimeTracker) queueSighting(t cluster.Tenure) {
 	s := outage.Sighting{Outage: outage.Outage{Began: time.Now(), Host: w.name, Reason: cluster.Brief(diag.WithoutHints(t.Failure)), Term: t.Term}, Up: t.Up}

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/internal/downtime"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/diag"
@@ -285,4 +286,14 @@ func (w *downtimeTracker) estimateEnd(ctx context.Context, r downtime.Run) downt
 		end.Reason = "vipd was down on a majority of the hosts"
 	}
 	return end
+}
+
+func forgetRunAfter(st *datadir.Store, term uint64) error {
+	var r downtime.Run
+	text, _ := st.Get([]byte(keyLastRun))
+	_ = json.Unmarshal(text, &r) // usually there is none
+	if r.Term <= term {
+		return nil
+	}
+	return st.Set([]byte(keyLastRun), nil)
 }

@@ -169,7 +169,7 @@ func TestAHostThatHasLeftAndJoinsOnOrderFoundsNothingMeanwhile(t *testing.T) {
 		}
 		token, _ := trust.ParseToken(old[0].token())
 		as := hosts[0].node.peers.as(trust.Join, trust.Keys{Root: token.Authority})
-		if err := hosts[0].node.enrol(t.Context(), as, "10.11.12.4", enrolRequest{TokenID: token.ID, Secret: []byte(token.Secret)}); err != nil {
+		if err := hosts[0].node.host.joiner.enrol(t.Context(), as, "10.11.12.4", enrolRequest{TokenID: token.ID, Secret: []byte(token.Secret)}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(10 * time.Second) // the join is broken off here
@@ -213,7 +213,7 @@ func TestWhoIsEnrolledMayJoinAndNothingElse(t *testing.T) {
 		late.start()
 		token, _ := trust.ParseToken(hosts[0].token())
 		as := late.node.peers.as(trust.Join, trust.Keys{Root: token.Authority})
-		if err := late.node.enrol(t.Context(), as, "10.11.12.4", enrolRequest{TokenID: token.ID, Secret: []byte(token.Secret)}); err != nil {
+		if err := late.node.host.joiner.enrol(t.Context(), as, "10.11.12.4", enrolRequest{TokenID: token.ID, Secret: []byte(token.Secret)}); err != nil {
 			t.Fatal(err)
 		}
 		if left := time.Until(late.node.identity.get().Credentials.Ends()); left > 49*time.Hour {
@@ -230,7 +230,7 @@ func TestWhoIsEnrolledMayJoinAndNothingElse(t *testing.T) {
 				t.Errorf("%s: %v", r.path, err)
 			}
 		}
-		other := late.node.reported()
+		other := late.node.reporter.reported()
 		other.ID = datadir.NewID()
 		if err := late.node.peers.asMember().call(t.Context(), "10.11.12.4", route(apiJoin), other, new(none)); err == nil {
 			t.Error("it joins under an id that it has no certificate for")

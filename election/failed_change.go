@@ -26,3 +26,25 @@ func (g changeGuard) StoreLogs(logs []*raft.Log) error {
 	}
 	return err
 }
+
+// overwriteGuard notes that Raft replaces entries which this member has applied.
+type overwriteGuard struct {
+	raft.LogStore
+	group *raftGroup
+}
+
+// DeleteRange deletes the oldest entries after a snapshot, or the newest after a conflict.
+func (g overwriteGuard) DeleteRange(from, to uint64) error {
+	if m := g.group; from <= m.machine.Applied() && to == m.view.LastIndex() {
+		if snapshot, _ := m.view.Snapshot(); to > snapshot {
+			m.overwritten.Store(true)
+			m.changed.send()
+		}
+	}
+	return g.LogStore.DeleteRange(from, to)
+}
+
+// logStore returns the log that Raft writes to: the data directory, behind the guards of this file and of yield.go.
+func (m *raftGroup) logStore() raft.LogStore {
+	return yieldingLog{overwriteGuard{changeGuard{m.data, m.view}, m}, m}
+}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/lease"
 )
 
 // The methods in this file run on the cluster's leader and bootstrap named
@@ -60,8 +59,6 @@ func (r *roster) bootstrapGroups(ctx context.Context) error {
 // ruleWitnessFounds is the name of a rule, see mutants.go.
 const ruleWitnessFounds = "the witness is a founder"
 
-func isStored(s raft.Server) bool { return lease.IsStored(s.ID) }
-
 // initialVoters returns the voters of the cluster, except a witness that is about to lose its vote.
 func (r *roster) initialVoters() []raft.Server {
 	return slices.DeleteFunc(slices.Clone(r.view.Configuration().Servers), func(s raft.Server) bool {
@@ -93,12 +90,4 @@ func (r *roster) newGroup(ctx context.Context, name string, voters []raft.Server
 		return g, fmt.Errorf("create the witness's object: %w", err)
 	}
 	return g, nil
-}
-
-// initialConfiguration returns the configuration in the first entry of a group's log.
-func initialConfiguration(g cluster.Group) (c raft.Configuration) {
-	for _, f := range g.Founders {
-		c.Servers = append(c.Servers, raft.Server{ID: raft.ServerID(f.ID), Address: raft.ServerAddress(f.Address)})
-	}
-	return c
 }

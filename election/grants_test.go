@@ -58,7 +58,7 @@ func (c claimant) commit(command cluster.Command) {
 func (c claimant) claims(group string, addresses ...string) {
 	c.t.Helper()
 	c.Claim(group, addresses)
-	if err := c.submit(c.t.Context(), c.next()); err != nil {
+	if err := c.host.claims.submit(c.t.Context(), c.host.claims.next()); err != nil {
 		c.t.Fatal(err)
 	}
 }
@@ -69,7 +69,7 @@ func (c claimant) claimsUnanswered(group string, addresses ...string) {
 	c.Claim(group, addresses)
 	lost, cancel := context.WithCancel(c.t.Context())
 	cancel()
-	if c.submit(lost, c.next()) == nil {
+	if c.host.claims.submit(lost, c.host.claims.next()) == nil {
 		c.t.Fatal("the claim needed no answer")
 	}
 }
@@ -106,7 +106,7 @@ func TestOnlyUndisputedAddressesAreGranted(t *testing.T) {
 		c.otherClaims(3, disputed)
 		c.claims("web", disputed)
 		c.expect("when the other claim is the later one", "web", disputed)
-		c.asked = nil
+		c.host.claims.asked = nil
 		c.expect("after a restart", "web", disputed)
 	})
 }
@@ -115,13 +115,13 @@ func TestAGrantEndsBeforeTheClusterHearsOfIt(t *testing.T) {
 	withClaimant(t, func(c claimant) {
 		c.claims("web", disputed, undisputed)
 		c.Claim("web", []string{undisputed})
-		c.next()
+		c.host.claims.next()
 		c.expect("once the next claim is chosen", "web", undisputed)
 		c.claimsUnanswered("web", undisputed)
-		c.asked = nil
+		c.host.claims.asked = nil
 		c.expect("after a call without an answer, and a restart", "web", undisputed)
 		c.Claim("web", nil)
-		c.next()
+		c.host.claims.next()
 		c.Claim("web", []string{undisputed})
 		c.expect("when an address comes back", "web")
 	})
@@ -158,7 +158,7 @@ func TestAClaimThatTheDiskLacksVoidsItsGrants(t *testing.T) {
 			if err := c.identity.change(func(id *datadir.Identity) error { *id = backup; return nil }); err != nil {
 				c.t.Fatal(err)
 			}
-			c.asked = nil
+			c.host.claims.asked = nil
 			c.expect("after the restore", "web")
 			c.claims("web", disputed, undisputed)
 			c.expect("after the next claim", "web", undisputed)
@@ -179,7 +179,7 @@ func TestAMemberWithoutGroupsExemptsOnlyAHostThatNeverClaimed(t *testing.T) {
 		c.otherClaims(1)
 		c.expect("when all members know groups", "")
 		c.Claim("", nil)
-		if first := c.next(); first.Number != 1 {
+		if first := c.host.claims.next(); first.Number != 1 {
 			c.t.Errorf("the first claim is %v", first)
 		}
 	})
@@ -197,7 +197,7 @@ func TestTheLeaderGrantsOnlyTheLatestClaimOfTheMemberThatCalls(t *testing.T) {
 			"that is late":       {"2", cluster.Claim{ID: "2", Number: 1}},
 		} {
 			ctx := context.WithValue(c.t.Context(), peerKey{}, caller{Peer: trust.Peer{ID: call.by}})
-			if _, err := c.Node.claims.record(ctx, call.claim); err == nil {
+			if _, err := c.Node.host.claims.record(ctx, call.claim); err == nil {
 				c.t.Errorf("a claim %s is granted", name)
 			}
 		}
@@ -206,7 +206,7 @@ func TestTheLeaderGrantsOnlyTheLatestClaimOfTheMemberThatCalls(t *testing.T) {
 		if err := c.raft.Shutdown().Error(); err != nil {
 			c.t.Fatal(err)
 		}
-		if _, err := c.Node.claims.record(ctx, known); err == nil {
+		if _, err := c.Node.host.claims.record(ctx, known); err == nil {
 			c.t.Error("a former leader grants a claim that it has on record")
 		}
 	})

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/hashicorp/raft"
 
@@ -16,7 +15,7 @@ import (
 // own log, lease and votes. A host that does not configure the group acts as a
 // witness in it. The node shares the identity, certificate and port with the
 // default group's node, and its membership follows the cluster's, see
-// [namedGroup.syncMembers].
+// [memberSync.syncMembers].
 //
 // A group must never have two logs, since each could elect a holder. A log is
 // therefore initialized in only two ways:
@@ -30,64 +29,12 @@ import (
 // participates. If the log later disappears, the member has lost its votes and
 // refuses to start.
 
-// groups tracks the named groups that are running on this host.
-type groups struct {
-	mu   sync.RWMutex
-	open []*raftGroup
-	left []*datadir.Store // closed logs to delete after this host has left the cluster
-}
-
-func (g *groups) all() []*raftGroup {
-	g.mu.RLock()
-	defer g.mu.RUnlock()
-	return slices.Clone(g.open)
-}
-
-func (g *groups) isOpen(group cluster.Group) bool {
-	return slices.ContainsFunc(g.all(), func(m *raftGroup) bool { return m.group.ID == group.ID })
-}
-
-func (g *groups) add(m *raftGroup) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.open = append(g.open, m)
-}
-
-func (g *groups) remove(m *raftGroup) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.open = slices.DeleteFunc(g.open, func(o *raftGroup) bool { return o == m })
-}
-
-func (g *groups) leave(log *datadir.Store) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.left = append(g.left, log)
-}
-
-func (g *groups) removeLogs() (err error) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for _, log := range g.left {
-		err = errors.Join(err, log.Remove())
-	}
-	return err
-}
-
-// Groups returns this host's named groups: those whose logs it has initialized,
-// and those that the cluster has bootstrapped since.
-func (n *Node) Groups() []cluster.Group {
-	all := slices.Clone(n.identity.get().Begun)
-	for _, g := range n.host.cluster.machine.State().Groups {
-		if !n.HasBegun(g) && n.host.cluster.isMember() { // otherwise an interrupted recovery needs the logs
-			all = append(all, g)
-		}
-	}
-	return all
-}
-
 // Rests reports whether a group is dormant, see [cluster.State.Rests].
 func (n *Node) Rests(g cluster.Group) bool { return n.host.cluster.machine.State().Rests(g.ID) }
+
+// Groups returns this host's named groups: those whose logs it has initialized, and those that the cluster has
+// bootstrapped since.
+func (n *Node) Groups() []cluster.Group { return n.local.knownGroups() }
 
 // HasBegun reports whether this host has initialized its log of a group.
 func (n *Node) HasBegun(g cluster.Group) bool { return n.identity.hasBegun(g) }
@@ -97,10 +44,10 @@ func (n *Node) HasBegun(g cluster.Group) bool { return n.identity.hasBegun(g) }
 // [datadir.OpenGroup].
 func (n *Node) OpenGroup(g cluster.Group, cfg Config) (*Node, error) {
 	cfg.closeGate()
-	n.host.timing.mu.Lock() // so that the group misses no change of detect
-	defer n.host.timing.mu.Unlock()
+	release := n.host.timing.hold()
+	defer release()
 	cfg.Name, cfg.Address, cfg.Now = n.name, n.address, n.now
-	cfg.Version = n.reporter.member.Version
+	cfg.Version = n.version
 	m := n.host.newNamedGroup(g, cfg)
 	err := m.initLog()
 	if err == nil {
@@ -113,7 +60,8 @@ func (n *Node) OpenGroup(g cluster.Group, cfg Config) (*Node, error) {
 		m.peers.port.Close()
 		return nil, errors.Join(err, m.store.Close())
 	}
-	m.leaderPeers = m.peers
+	m.host.pairing.addVote(m.casting)
+	m.host.roster.addGroup(m.raftGroup, m.peers)
 	m.host.groups.add(m.raftGroup)
 	return m, nil
 }
@@ -152,4 +100,14 @@ func (n *Node) bootstrapLog() error {
 		return err
 	}
 	return n.inheritTerm()
+}
+
+// inheritTerm starts a group's new log at the cluster's term if the cluster was recovered: the lost members may have run
+// the group without this host. Only a sole founder may call it, since a late founder's term would depose the holder.
+func (n *Node) inheritTerm() error {
+	term := n.host.cluster.raft.CurrentTerm()
+	if term < missedTerms {
+		return nil
+	}
+	return n.store.SetUint64([]byte(keyTerm), term)
 }

@@ -53,27 +53,27 @@ func (r *roster) markDormantGroups(ctx context.Context) error {
 // It does so only under a leader, and until then it cannot help to replace a lost member. Without ask, only members that
 // have said so are asked again.
 func (r *roster) isCatchingUp(ctx context.Context, g cluster.Group, ask bool) bool {
-	marks := r.casting.pairing.host.marks
 	return slices.ContainsFunc(r.view.Configuration().Servers, func(s raft.Server) bool {
 		if s.ID != r.self && (lease.IsStored(s.ID) || !r.reachable(s.ID)) {
 			return false
 		}
-		if s.ID != r.self && (ask || marks.isBehind(s.ID, g)) {
-			_, _ = marks.exchange(ctx, s) // otherwise its last report counts
+		if s.ID != r.self && (ask || r.marks.isBehind(s.ID, g)) {
+			_, _ = r.marks.exchange(ctx, s) // otherwise its last report counts
 		}
-		return marks.isBehind(s.ID, g)
+		return r.marks.isBehind(s.ID, g)
 	})
 }
 
 // leaderConfirms reports whether the leader of a group has settled on the members of the cluster. This host's log
 // of the group may be stale.
 func (r *roster) leaderConfirms(ctx context.Context, group *raftGroup) bool {
-	if group.leader() == "" {
+	its, running := r.groupPeers.Load(group)
+	if !running || group.leader() == "" {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, 3*briefTimeout)
 	defer cancel()
-	servers, err := apiServers.callLeader(ctx, group.leaderPeers, none{})
+	servers, err := apiServers.callLeader(ctx, its.(*peers), none{})
 	return err == nil && sameServers(r.view.Configuration().Servers, servers)
 }
 
@@ -130,16 +130,6 @@ func (r *roster) laggingGroup() string {
 	return ""
 }
 
-// isReplicated reports whether the reachable members have this host's log, and
-// thus its configuration. It is always true on a follower, whose log came from
-// another host.
-func (m *raftGroup) isReplicated() bool {
-	last := m.raft.LastIndex()
-	return !m.leading() || !slices.ContainsFunc(m.candidates(), func(id raft.ServerID) bool {
-		return m.reachable(id) && m.guard.Matched(id) < last
-	})
-}
-
 // sameMembers reports whether a group's Raft configuration matches the
 // cluster's.
 func (r *roster) sameMembers(group *raftGroup) bool {
@@ -150,14 +140,6 @@ func sameServers(own, its []raft.Server) bool {
 	return len(own) == len(its) && !slices.ContainsFunc(own, func(s raft.Server) bool { return !slices.Contains(its, s) })
 }
 
-func ids(servers []raft.Server) []raft.ServerID {
-	all := make([]raft.ServerID, len(servers))
-	for i, s := range servers {
-		all[i] = s.ID
-	}
-	return all
-}
-
 // dropFromGroups removes a member from all groups before it is removed from the
 // cluster. Afterwards it could not acknowledge the change, and going from two
 // voters to one needs both.
@@ -165,7 +147,7 @@ func (r *roster) dropFromGroups(ctx context.Context, id raft.ServerID) error {
 	if len(r.machine.State().Groups) == 0 {
 		return nil
 	}
-	if err := r.checkHasVotesOf(id); err != nil {
+	if err := r.pair.checkHasVotesOf(id); err != nil {
 		return err
 	}
 	leaving := string(id)
@@ -202,13 +184,6 @@ func (r *roster) groupOf(id raft.ServerID) string {
 		}
 	}
 	return ""
-}
-
-// knows reports whether id is a member or its removal is not complete yet: the
-// replicated record is deleted after the configuration change.
-func (m *raftGroup) knows(id raft.ServerID) bool {
-	_, recorded := m.machine.State().Member(string(id))
-	return recorded || m.inConfiguration(id)
 }
 
 // cancelRemoval clears State.Leaving, so that the leaders of the groups add the member again.

@@ -15,17 +15,41 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 )
 
-// Mover performs switchovers: it moves the lease from the leader to another
+// mover performs switchovers: it moves the lease from the leader to another
 // member. Its methods run on the leader, except that Move and Preempt run on
-// any member, and answerReady and [Mover.chosen] on the successor.
-type Mover struct {
+// any member, and answerReady and [mover.chosen] on the successor.
+type mover struct {
 	*raftGroup
 	replicator *replicator
-	reporter   *reporter
+	reporter   ownRecord
+	orders     haltSource
 	peers      *peers
 	// unhealthyTerm is the term in which this member last agreed to take over while
 	// unhealthy; 0 if it was healthy then.
 	unhealthyTerm atomic.Uint64
+}
+
+// newMover returns the mover of a group.
+func newMover(g *raftGroup, replicator *replicator, peers *peers, reporter ownRecord, orders haltSource) *mover {
+	return &mover{
+		raftGroup:  g,
+		replicator: replicator,
+		peers:      peers,
+		reporter:   reporter,
+		orders:     orders,
+	}
+}
+
+// ownRecord knows this host's state in the group.
+type ownRecord interface {
+	// reported returns this host's current member record.
+	reported() cluster.Member
+}
+
+// haltSource knows what an operator has ordered for the group.
+type haltSource interface {
+	// Halt returns who has stopped the service on all hosts, or nil.
+	Halt() *cluster.Freeze
 }
 
 // Move is a switchover request.
@@ -44,7 +68,7 @@ type Moved struct {
 
 // Prepare makes the successor warm up the service before this member stops it,
 // and waits for that.
-func (v *Mover) Prepare(ctx context.Context, to cluster.Member) error {
+func (v *mover) Prepare(ctx context.Context, to cluster.Member) error {
 	err := apiPrepare.call(ctx, v.peers, to.Address, none{})
 	if err == nil {
 		return nil
@@ -67,7 +91,7 @@ type Rhythm struct {
 // Timing asks the successor how long to delay the switchover so that the load
 // balancer notices it immediately. mine is this host's probe schedule. It
 // blocks for one RPC, at most a second.
-func (v *Mover) Timing(ctx context.Context, to cluster.Member, mine Rhythm) (wait time.Duration, err error) {
+func (v *mover) Timing(ctx context.Context, to cluster.Member, mine Rhythm) (wait time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, briefTimeout)
 	defer cancel()
 	if wait, err = apiTiming.call(ctx, v.peers, to.Address, mine); err != nil {
@@ -81,7 +105,7 @@ const maxConnections = 500
 
 // Bequeath sends this host's list of client connections to the new holder. It
 // blocks for one RPC per 500 connections.
-func (v *Mover) Bequeath(ctx context.Context, to cluster.Member, connections []cluster.Connection) error {
+func (v *mover) Bequeath(ctx context.Context, to cluster.Member, connections []cluster.Connection) error {
 	for some := range slices.Chunk(connections, maxConnections) {
 		if err := apiInherit.call(ctx, v.peers, to.Address, some); err != nil {
 			return fmt.Errorf("tell %s of %d connections: %w", to.Name, len(connections), err)
@@ -94,7 +118,7 @@ func (v *Mover) Bequeath(ctx context.Context, to cluster.Member, connections []c
 // affecting the lease. It blocks for one commit, at most a second, and fails
 // only if this member is no longer the leader. If a hung or full disk prevents
 // the record, it logs that and returns nil so that the switchover proceeds.
-func (v *Mover) Intend(reason string, cause cluster.Cause) error {
+func (v *mover) Intend(reason string, cause cluster.Cause) error {
 	reason = cluster.Brief(diag.WithoutHints(reason)) // a hint would be stale in the history
 	err := v.replicator.commitBriefly(cluster.Command{Intent: &cluster.Intent{Term: v.raft.CurrentTerm(), Reason: reason, Cause: cause}})
 	if err == nil || errors.Is(err, cluster.ErrNoLeader) && !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
@@ -112,7 +136,7 @@ func (v *Mover) Intend(reason string, cause cluster.Cause) error {
 // transfer the leadership or nobody takes over within 2 T; this member then
 // stops sending heartbeats, which forces an election. Either way, this member
 // no longer holds the lease.
-func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) error {
+func (v *mover) HandOver(ctx context.Context, to cluster.Member, term uint64) error {
 	switch now := v.raft.CurrentTerm(); {
 	case term == 0:
 		term = now
@@ -120,7 +144,7 @@ func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) er
 		return fmt.Errorf("hand over to %s: the lease was of term %d, and this is term %d", to.Name, term, now)
 	}
 	v.protocol.Abdicate(term)
-	failed := outcome(v.raft.LeadershipTransferToServer(raft.ServerID(to.ID), raft.ServerAddress(to.Address)), v.replicator.ended)
+	failed := v.replicator.outcome(v.raft.LeadershipTransferToServer(raft.ServerID(to.ID), raft.ServerAddress(to.Address)))
 	ctx, cancel := context.WithTimeout(ctx, 2*v.detect())
 	defer cancel()
 	for {
@@ -144,7 +168,7 @@ func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) er
 // Move asks the leader for a switchover and blocks until another member leads.
 // That member may not hold the VIPs yet. A leader that has failed leaves its
 // connection open, so the wait for an answer is limited from the next election on.
-func (v *Mover) Move(ctx context.Context, m Move) (Moved, error) {
+func (v *mover) Move(ctx context.Context, m Move) (Moved, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	term := v.view.Term()
@@ -164,7 +188,7 @@ var errLeaving = errors.New("this host is leaving the cluster")
 
 // Preempt asks the leader to hand over to this host. It blocks until the leader has handed over or
 // refuses. A host that is leaving the cluster does not ask: it has just handed over.
-func (v *Mover) Preempt(ctx context.Context, reason string) error {
+func (v *mover) Preempt(ctx context.Context, reason string) error {
 	if v.local.isLeaving() {
 		return errLeaving
 	}

@@ -178,7 +178,7 @@ func TestAHolderWhoseDiskHangsIsReplaced(t *testing.T) {
 				old.drive.repair()
 				await(t, "it follows", func() bool { return old.node.Status().Leader.Name == now.cfg.Name })
 				time.Sleep(calmTime / 2)
-				if m := old.node.reported(); m.Healthy || !m.Able {
+				if m := old.node.reporter.reported(); m.Healthy || !m.Able {
 					t.Errorf("soon after, it says of itself %+v", m)
 				}
 				time.Sleep(calmTime)

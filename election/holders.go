@@ -10,17 +10,28 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/downtime"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/outage"
 	"github.com/vipd/vipd/internal/report/event"
 )
 
-// Holders maintains the history of holders. Its exported methods and
-// [Holders.record] add to the history, and run on the leader that has the
+// The peer calls of this package. Paths and bodies are the wire format, which must stay compatible with earlier releases.
+//
+//nolint:gochecknoglobals // never changed
+var (
+	apiUnstopped = command[cluster.Holder]{path: "/unstopped", scope: perGroup, leader: true}
+)
+
+// holderLog maintains the history of holders. Its exported methods and
+// [holderLog.record] add to the history, and run on the leader that has the
 // lease. Changes and the remaining methods read it on any host.
-type Holders struct {
+type holderLog struct {
 	*raftGroup
 	replicator *replicator
+	peers      *peers
+	pair       takeoverSource
 	releases   releases
 	logged     uint64 // last term whose change of holder was logged or predates startup
 
@@ -29,13 +40,35 @@ type Holders struct {
 	changes cluster.Changes // since startup
 }
 
+// newHolderLog returns the history of a group's holders.
+func newHolderLog(g *raftGroup, replicator *replicator, peers *peers, pair takeoverSource) *holderLog {
+	return &holderLog{
+		raftGroup:  g,
+		replicator: replicator,
+		peers:      peers,
+		pair:       pair,
+	}
+}
+
+// takeoverSource is this host's part in a pair.
+type takeoverSource interface {
+	// ground returns why this host has taken over from its peer between the terms last and term, or "" if it has not.
+	ground(last, term uint64) string
+}
+
+// route registers the peer call that the leader answers.
+func (h *holderLog) route(r *router) { apiUnstopped.handle(r, h.recordUnstopped) }
+
+// logChangesAfter keeps the changes up to a term out of the log messages and the counts. Call it when Raft starts.
+func (h *holderLog) logChangesAfter(term uint64) { h.logged = term }
+
 // takeoverReason explains, from local knowledge, why this host became the holder in
 // term after the change last. A reason that the previous holder recorded takes
 // precedence.
-func (h *Holders) takeoverReason(last cluster.Change, term uint64) (code, reason string) {
+func (h *holderLog) takeoverReason(last cluster.Change, term uint64) (code, reason string) {
 	heard := h.protocol.HeardIn(last.Term)
 	previous, _, known := h.find(last.To)
-	switch ground := h.casting.pairing.ground(last.Term, term); {
+	switch ground := h.pair.ground(last.Term, term); {
 	case ground != "" && last.To == h.name:
 		return diag.ReasonQuorumRegained, ground
 	case ground != "":
@@ -54,22 +87,11 @@ func (h *Holders) takeoverReason(last cluster.Change, term uint64) (code, reason
 	return diag.ReasonUnknown, "reason unknown"
 }
 
-// recordMeasured adds a member's measurement to the history.
-func (h *Holders) recordMeasured(ctx context.Context, m cluster.Measurement) error {
-	switch history := h.machine.State().History; {
-	case history.Last().Term < m.Term:
-		return errors.New("the holder of that term is not in the history yet")
-	case !history.Lacks(m):
-		return nil
-	}
-	return h.replicator.commit(ctx, cluster.Command{Measurement: &m})
-}
-
 // Review returns the availability record since the given time.
-func (h *Holders) Review(since time.Time) cluster.Record { return h.machine.State().Review(since) }
+func (h *holderLog) Review(since time.Time) cluster.Record { return h.machine.State().Review(since) }
 
 // Unheld returns the total downtime since the cluster was bootstrapped.
-func (h *Holders) Unheld() time.Duration { return h.machine.State().Unheld }
+func (h *holderLog) Unheld() time.Duration { return h.machine.State().Unheld }
 
 // Claim is a new holder's fencing plan: what it must do before it binds the
 // VIPs.
@@ -81,7 +103,7 @@ type Claim struct {
 }
 
 // record records this member as the holder of term.
-func (h *Holders) record(ctx context.Context, term uint64) error {
+func (h *holderLog) record(ctx context.Context, term uint64) error {
 	if err := h.replicator.barrier(ctx); err != nil {
 		return err // this member is no longer the leader
 	}
@@ -105,7 +127,7 @@ func (h *Holders) record(ctx context.Context, term uint64) error {
 }
 
 // markRaisedTerm describes c as no change for the clients if it continues the lease of last.
-func (h *Holders) markRaisedTerm(c *cluster.Change, last cluster.Change) {
+func (h *holderLog) markRaisedTerm(c *cluster.Change, last cluster.Change) {
 	if h.protocol.RaisedFrom(c.Term) != last.Term {
 		return
 	}
@@ -116,11 +138,19 @@ func (h *Holders) markRaisedTerm(c *cluster.Change, last cluster.Change) {
 	c.Measured = cluster.Exact
 }
 
+// markRestart describes c as a restart if the last holder is the process that this one has replaced.
+func (h *holderLog) markRestart(c *cluster.Change, last cluster.Change) {
+	if r := h.resumed.record; r != nil && r.Lease.Until != 0 && last.Term == r.Lease.Term && c.Term == last.Term+1 {
+		c.ReasonCode, c.Reason, c.Again, c.Asked = diag.ReasonRestart, "vipd was restarted", true, true
+		c.Unheld, c.Measured = max(0, h.protocol.LedSince().Sub(r.Lease.Until)), cluster.Exact
+	}
+}
+
 // Claim records this member as the holder of its lease's term, and returns the
 // members that it must fence before binding the VIPs. If a holder calls Claim
 // before binding, all later holders know of it, whatever happens to it. Claim
 // blocks for two commits.
-func (h *Holders) Claim(ctx context.Context) (Claim, error) {
+func (h *holderLog) Claim(ctx context.Context) (Claim, error) {
 	term, until := h.protocol.Current()
 	if until == 0 {
 		return Claim{}, cluster.ErrNoLeader
@@ -148,11 +178,11 @@ func (h *Holders) Claim(ctx context.Context) (Claim, error) {
 
 // RequestFencing asks the leader to record that the group's next holder has to fence this host, which may still run
 // the service of a group that this one replaces.
-func (n *Node) RequestFencing(ctx context.Context) error {
+func (n *holderLog) RequestFencing(ctx context.Context) error {
 	return apiUnstopped.callLeader(ctx, n.peers, cluster.Holder{ID: string(n.self), Name: n.name, Address: n.address.String()})
 }
 
-func (h *Holders) recordUnstopped(ctx context.Context, host cluster.Holder) error {
+func (h *holderLog) recordUnstopped(ctx context.Context, host cluster.Holder) error {
 	if host.ID != callerOf(ctx).ID {
 		return errors.New("a host can request only its own fencing")
 	}
@@ -161,7 +191,7 @@ func (h *Holders) recordUnstopped(ctx context.Context, host cluster.Holder) erro
 
 // Fenced records that a member from the fencing plan of term has been fenced,
 // or is to be treated as fenced. It blocks for one commit.
-func (h *Holders) Fenced(ctx context.Context, m cluster.Member, term uint64) error {
+func (h *holderLog) Fenced(ctx context.Context, m cluster.Member, term uint64) error {
 	if err := h.replicator.commit(ctx, cluster.Command{Fenced: &cluster.Holder{ID: m.ID, Name: m.Name, Address: m.Address}, Term: term}); err != nil {
 		return fmt.Errorf("record that %s is fenced: %w", m.Name, err)
 	}
@@ -172,7 +202,7 @@ func (h *Holders) Fenced(ctx context.Context, m cluster.Member, term uint64) err
 // VIPs that it held in term. Without that record, the next holder fences this
 // host. It blocks for one commit, or two after a regained lease, at most a
 // second each. It does nothing if fencing has been disabled throughout the term.
-func (h *Holders) Released(term uint64) error {
+func (h *holderLog) Released(term uint64) error {
 	if !h.settings.Load().Fences && h.machine.State().Holder == nil && h.releases.revoked.Load() != term {
 		return nil
 	}
@@ -197,7 +227,7 @@ type seenChange struct {
 }
 
 // sinceChange returns how long ago this host saw the last change of holder.
-func (h *Holders) sinceChange() time.Duration {
+func (h *holderLog) sinceChange() time.Duration {
 	now, term := h.now(), h.machine.State().History.Last().Term
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -209,13 +239,13 @@ func (h *Holders) sinceChange() time.Duration {
 
 // holdDown returns how much longer a member must not preempt, see
 // [cluster.History.HoldDown].
-func (h *Holders) holdDown(name string) time.Duration {
+func (h *holderLog) holdDown(name string) time.Duration {
 	since := h.sinceChange()
 	return h.machine.State().History.HoldDown(name, since)
 }
 
 // Changes counts the changes of holder since startup.
-func (h *Holders) Changes() cluster.Changes {
+func (h *holderLog) Changes() cluster.Changes {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.changes
@@ -224,7 +254,7 @@ func (h *Holders) Changes() cluster.Changes {
 // logChange logs the newest change of holder, on every member, and counts all
 // new ones. It skips changes that are replayed after a restart, see
 // [Node.start].
-func (h *Holders) logChange() {
+func (h *holderLog) logChange() {
 	history := h.machine.State().History
 	last := history.Last()
 	old := h.logged == 0 && last.To != h.name // this host has just joined
@@ -244,3 +274,6 @@ func (h *Holders) logChange() {
 	event.HolderChanged.Info(h.log, zap.String("from", last.From), zap.String("to", last.To),
 		zap.Uint64("term", last.Term), zap.String("reason", last.Why()), zap.Bool("asked", last.Asked))
 }
+
+// Outages returns the periods in which the group's service had failed, oldest first. It does not block.
+func (h *holderLog) Outages() []outage.Outage { return downtime.Outages(h.machine.State()) }

@@ -20,30 +20,30 @@ import (
 type localHost struct {
 	*hostState
 	peers    *peers // of the default group, like the next two
-	voter    *Witness
+	voter    *storeVote
 	handlers *atomic.Pointer[Handlers]
 
-	pki       *PKI
-	joiner    *joiner
-	claims    *claims
-	dirty     *dirtyLog
-	port      *link.Port
-	dial      link.Dialer // without a handshake
-	beat      *beat.Beat
-	roster    *roster
-	bootstrap *bootstrap
-	timing    *timing
-	marks     *marks
-	pairing   *pairing
-
-	background *sync.WaitGroup // of the default group
+	pki           *certKeeper
+	access        *access
+	detectChanger *detectChanger
+	joiner        *joiner
+	claims        *claims
+	dirty         *dirtyLog
+	port          *link.Port
+	dial          link.Dialer // without a handshake
+	beat          *beat.Beat
+	roster        *roster
+	bootstrap     *bootstrap
+	timing        *timing
+	marks         *marks
+	pairing       *pairing
 }
 
-func (h *localHost) load() { h.pki.access.removedAtStart = h.identity.store.Removed() }
+func (h *localHost) load() { h.access.loadRemoved() }
 
 func (h *localHost) run(ctx context.Context, g *errgroup.Group, background *sync.WaitGroup, routes *router) {
 	g.Go(func() error { h.roster.keepPromoting(ctx); return nil })
-	g.Go(func() error { h.roster.completeDetectChanges(ctx); return nil })
+	g.Go(func() error { h.detectChanger.completeDetectChanges(ctx); return nil })
 	g.Go(func() error { return serve(ctx, h.peers.port.Unauthenticated(), routes.uncertified) })
 	g.Go(func() error { return h.marks.awaitDivergence(ctx) })
 	g.Go(func() error { return h.pairing.awaitRewind(ctx) })
@@ -98,4 +98,18 @@ func (h *localHost) setPaused(id *datadir.Identity, paused bool) {
 // reportedGroups never returns nil, which would stand for a version without groups.
 func (h *localHost) reportedGroups() []string {
 	return append([]string{}, h.cluster.settings.Load().Groups...)
+}
+
+// serveBeats serves batched heartbeats from other members until the port is
+// closed.
+func (h *localHost) serveBeats() {
+	var serving sync.WaitGroup
+	defer serving.Wait()
+	for {
+		conn, err := h.peers.port.Beats().Accept()
+		if err != nil {
+			return
+		}
+		serving.Go(func() { h.beat.Serve(conn, link.PeerOf(conn).ID) })
+	}
 }

@@ -4,11 +4,11 @@ import (
 	"sync/atomic"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/store"
 )
 
-// hostState is all that the parts of a group know of their host. It does not lead to the [localHost], which only a
-// [Node] and the host's own parts can reach.
+// hostState is all that the parts of a group know of their host. It leads to no component of the host.
 type hostState struct {
 	cluster  *raftGroup // the default group, whose log carries the cluster-wide state
 	groups   *groups
@@ -21,6 +21,17 @@ type hostState struct {
 	leaving atomic.Bool  // see [joiner.Leave]
 
 	turns chan struct{} // semaphore, see [raftGroup.awaitTurn]
+}
+
+// newHostState returns the state of a host with an identity. The caller sets the default group, the identity's
+// store and the source of the restore state before any group starts.
+func newHostState(id datadir.Identity, openStore func(url string) (store.Register, error)) *hostState {
+	return &hostState{
+		groups:    new(groups),
+		identity:  &ownIdentity{id: id},
+		openStore: openStore,
+		turns:     make(chan struct{}, maxTurns),
+	}
 }
 
 // logs returns the default group and the named groups that are running.

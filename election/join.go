@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -23,14 +24,51 @@ type joiner struct {
 	*raftGroup
 	identity   *ownIdentity
 	replicator *replicator
-	membership *membership
-	reporter   *reporter
+	membership membershipLock
+	reporter   joinReporter
 	peers      *peers
-	claims     *claims
+	claims     joinClaims
 	joinMu     lease.Mutex   // held while this host creates or joins a cluster
 	left       chan struct{} // closed by [joiner.forget]
 	forget     func()        // makes [Node.Run] return and [Node.Close] delete this host's data
 }
+
+// membershipLock orders the changes of the cluster's members.
+type membershipLock interface {
+	// change runs f exclusively of other changes.
+	change(ctx context.Context, f func() error) error
+}
+
+// joinReporter knows this host's state.
+type joinReporter interface {
+	// reported returns this host's current member record.
+	reported() cluster.Member
+}
+
+// joinClaims knows which VIPs this host claims.
+type joinClaims interface {
+	// get returns them by the name of the group.
+	get() map[string][]string
+}
+
+// newJoiner returns the joiner of this host. g is the default group.
+func newJoiner(g *raftGroup, replicator *replicator, peers *peers, membership membershipLock, reporter joinReporter, claims joinClaims) *joiner {
+	left := make(chan struct{})
+	return &joiner{
+		raftGroup:  g,
+		identity:   g.local.identity,
+		replicator: replicator,
+		membership: membership,
+		reporter:   reporter,
+		peers:      peers,
+		claims:     claims,
+		left:       left,
+		forget:     sync.OnceFunc(func() { close(left) }),
+	}
+}
+
+// hasLeft returns a channel that is closed when this host has left its cluster.
+func (j *joiner) hasLeft() <-chan struct{} { return j.left }
 
 // Init bootstraps a cluster with this host as its only member. On a member it
 // does nothing and returns true.
@@ -71,20 +109,6 @@ func (j *joiner) createCluster(ctx context.Context) error {
 	}
 	j.protocol.Acknowledged(j.raft.CurrentTerm(), j.self, began)
 	return j.membership.change(ctx, func() error { return j.establish(ctx, id, authority) })
-}
-
-// newAuthority creates a cluster's CA and its first member's credentials.
-func newAuthority(cluster, member string) (trust.Authority, *trust.Credentials, error) {
-	now := time.Now()
-	authority, err := trust.NewAuthority(cluster, now)
-	if err != nil {
-		return authority, nil, fmt.Errorf("make a CA: %w", err)
-	}
-	credentials, err := trust.Issue(authority, cluster, member, now)
-	if err != nil {
-		return authority, nil, fmt.Errorf("make a certificate: %w", err)
-	}
-	return authority, credentials, nil
 }
 
 // establish commits the initial state of a new cluster. This host's claim comes
@@ -317,4 +341,13 @@ func (j *joiner) askToLeave(ctx context.Context) error {
 		}
 		return err
 	})
+}
+
+// checkDetectUnchanged is checkDetectCurrent on the joining host, since the leader may have forgotten the change.
+func (j *joiner) checkDetectUnchanged(ctx context.Context, peer string) error {
+	info, err := apiCluster.call(ctx, j.peers, peer, none{})
+	if err == nil && info.Detect != j.detect() {
+		return detectChangedSinceEnrolment(info.Detect)
+	}
+	return nil // the request for admission reports an unreachable peer
 }

@@ -38,11 +38,3 @@ func (p *peers) askLegacyLeader(ctx context.Context) (cluster.LeaderView, error)
 	}
 	return l, nil
 }
-
-// answerContacts serves followers that run release 0.1.0.
-func (n *Node) answerContacts(context.Context, none) (map[string]time.Duration, error) {
-	if !n.leading() {
-		return nil, cluster.ErrNoLeader
-	}
-	return n.contacts(), nil
-}

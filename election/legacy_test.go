@@ -37,7 +37,7 @@ func (h *host) restartAsFirstRelease() {
 	var g errgroup.Group
 	g.Go(func() error { return n.protocol.Run(ctx, n.raft, n.log) })
 	g.Go(func() error { return serve(ctx, n.peers.port.Members(), mux) })
-	for _, loop := range []func(context.Context){n.watchLease, n.reportLoop, n.watch, n.keepConnected} {
+	for _, loop := range []func(context.Context){n.watchLease, n.reporter.reportLoop, n.watch, n.keepConnected} {
 		g.Go(func() error { loop(ctx); return nil })
 	}
 	n.background.Go(n.host.serveBeats)

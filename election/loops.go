@@ -13,18 +13,13 @@ import (
 
 // The methods in this file run on every host.
 
-// nearEnd returns how long before expiry a lease counts as ending. That is
-// enough to reset all connections, yet less than a lease ever has left while
-// peers respond: 0.2 T at 5 % packet loss (TestSteady).
-func (m *raftGroup) nearEnd() time.Duration { return min(m.detect()/25, 20*time.Millisecond) }
-
 // Lease returns this member's current lease.
 func (n *Node) Lease() cluster.Lease {
 	term, until := n.protocol.Current()
 	left := max(0, until.Sub(n.now()))
 	ending := left > 0 && left <= n.nearEnd()
 	return cluster.Lease{
-		Held: left > 0, Term: term, Left: left, Ending: ending, Chosen: n.Mover.chosen(), Superseded: n.protocol.Superseded(),
+		Held: left > 0, Term: term, Left: left, Ending: ending, Chosen: n.mover.chosen(), Superseded: n.protocol.Superseded(),
 		Replaced: left == 0 && n.machine.State().History.Last().Term > term, RaisedFrom: n.protocol.RaisedFrom(term),
 	}
 }
@@ -43,14 +38,10 @@ func (n *Node) watchLease(ctx context.Context) {
 		applied := n.applied.wait()
 		if changed {
 			signal(n.watched)
-			n.Holders.sinceChange() // records when the change was seen
-			n.Holders.logChange()
-			if n.raftGroup == n.host.cluster {
-				signal(n.PKI.due)
-			} else {
-				signal(n.PKI.groupDue)
-			}
-			signal(n.downtimeTracker.due)
+			n.holders.sinceChange() // records when the change was seen
+			n.holders.logChange()
+			n.host.pki.noteChange(n.raftGroup)
+			n.tenures.wake()
 		}
 		lease := n.Lease()
 		if lease.Held != was.Held || lease.Ending != was.Ending || lease.Term != was.Term || lease.Superseded != was.Superseded {
@@ -63,9 +54,9 @@ func (n *Node) watchLease(ctx context.Context) {
 			recorded = lease.Term
 			term := lease.Term
 			n.background.Go(func() {
-				_ = n.membership.inheritFreeze(ctx) // before anybody preempts; syncMembersLoop retries
+				_ = n.orders.inheritFreeze(ctx) // before anybody preempts; syncMembersLoop retries
 				n.afterElections(ctx, func() {
-					if err := n.Holders.record(ctx, term); err != nil && !errors.Is(err, cluster.ErrNoLeader) {
+					if err := n.holders.record(ctx, term); err != nil && !errors.Is(err, cluster.ErrNoLeader) {
 						n.log.Warn("the change of holder is not in the history", zap.Uint64("term", term), zap.Error(err))
 					}
 				})
@@ -94,10 +85,8 @@ func (n *Node) watchLease(ctx context.Context) {
 	}
 }
 
-// signal does a non-blocking send on a channel of capacity one.
-func signal(tokens chan struct{}) {
-	select {
-	case tokens <- struct{}{}:
-	default:
-	}
+// YieldToOtherGroups blocks while other groups on this host are electing a leader or binding their VIPs after the same failure
+// as this one, for at most T/5 and 100 ms. Call it before starting a service, which would compete with them for the CPU.
+func (n *Node) YieldToOtherGroups(ctx context.Context) {
+	n.yield(ctx, min(n.detect()/5, 100*time.Millisecond))
 }

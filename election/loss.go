@@ -29,7 +29,7 @@ func (r *reporter) LostCode() string {
 }
 
 func (r *reporter) lost() (code, text string) {
-	released := r.casting.whyReleased()
+	released := r.vote.whyReleased()
 	switch l := r.protocol.LastLoss(); {
 	case released != "":
 		return diag.LostNoQuorum, released

@@ -21,32 +21,54 @@ const (
 	keyUnmanaged = "vipd/unmanaged"
 )
 
+// The peer calls of this package. Paths and bodies are the wire format, which must stay compatible with earlier releases.
+//
 //nolint:gochecknoglobals // never changed
-var apiHalt = command[*cluster.Freeze]{path: "/halt", scope: perGroup, leader: true}
+var (
+	apiHalt    = command[*cluster.Freeze]{path: "/halt", scope: perGroup, leader: true}
+	apiFreeze  = command[cluster.Freeze]{path: "/freeze", scope: perGroup, leader: true}
+	apiThaw    = command[none]{path: "/thaw", scope: perGroup, leader: true}
+	apiAppoint = command[cluster.Appointment]{path: "/appoint", scope: perGroup, leader: true}
+)
 
-// Maintenance holds what an operator has decided about a group's service.
-type Maintenance struct {
+// orders holds what an operator has decided about a group: a stop of its service, a freeze, and a scheduled switchover.
+type orders struct {
 	*raftGroup
 	replicator *replicator
 	peers      *peers
 	version    string // of this host
 }
 
-// Maintenance returns that of this node's group.
-func (n *Node) Maintenance() Maintenance {
-	return Maintenance{n.raftGroup, n.replicator, n.peers, n.reporter.member.Version}
+// newOrders returns the orders of a group. version is that of this host's vipd.
+func newOrders(g *raftGroup, replicator *replicator, peers *peers, version string) *orders {
+	return &orders{
+		raftGroup:  g,
+		replicator: replicator,
+		peers:      peers,
+		version:    version,
+	}
+}
+
+// route registers the peer calls that the leader answers.
+func (m *orders) route(r *router) {
+	apiHalt.handle(r, m.commitHalt)
+	apiFreeze.handle(r, func(ctx context.Context, f cluster.Freeze) error { return m.commitFreeze(ctx, &f) })
+	apiThaw.handle(r, func(ctx context.Context, _ none) error { return m.commitFreeze(ctx, nil) })
+	apiAppoint.handle(r, func(ctx context.Context, a cluster.Appointment) error {
+		return m.replicator.commit(ctx, cluster.Command{Appoint: &a})
+	})
 }
 
 // Halt returns who has stopped the service and when, or nil, as far as this host has applied the log. An order that a later
 // entry ends does not count, so the replay after a restart stops nothing. It does not block.
-func (m Maintenance) Halt() *cluster.Freeze {
+func (m *orders) Halt() *cluster.Freeze {
 	if m.appliedHalt() == nil || !m.Halted() {
 		return nil
 	}
 	return m.appliedHalt()
 }
 
-func (m Maintenance) appliedHalt() *cluster.Freeze {
+func (m *orders) appliedHalt() *cluster.Freeze {
 	c, _ := m.machine.State().ClaimOf(haltID)
 	return haltIn(c)
 }
@@ -60,7 +82,7 @@ func haltIn(c cluster.Claim) (halt *cluster.Freeze) {
 
 // Halted is for a new leader, which is sure to have the order in its log, but may not have applied it yet. It needs no
 // commit, so the service also starts while the disks are full.
-func (m Maintenance) Halted() bool {
+func (m *orders) Halted() bool {
 	for index, applied := m.raft.LastIndex(), m.machine.Applied(); index > applied; index-- {
 		var entry raft.Log
 		var c cluster.Command
@@ -75,7 +97,7 @@ func (m Maintenance) Halted() bool {
 }
 
 // SetHalted asks the leader to keep the service stopped on all hosts, or to end that.
-func (m Maintenance) SetHalted(ctx context.Context, halted bool) error {
+func (m *orders) SetHalted(ctx context.Context, halted bool) error {
 	if !halted {
 		return apiHalt.callLeader(ctx, m.peers, nil)
 	}
@@ -88,7 +110,7 @@ func (m Maintenance) SetHalted(ctx context.Context, halted bool) error {
 }
 
 // commitHalt runs on the leader.
-func (m Maintenance) commitHalt(ctx context.Context, halt *cluster.Freeze) error {
+func (m *orders) commitHalt(ctx context.Context, halt *cluster.Freeze) error {
 	if err := m.replicator.barrier(ctx); err != nil {
 		return err
 	}
@@ -101,13 +123,13 @@ func (m Maintenance) commitHalt(ctx context.Context, halt *cluster.Freeze) error
 }
 
 // Unmanaged returns what SetUnmanaged has last stored.
-func (m Maintenance) Unmanaged() bool {
+func (m *orders) Unmanaged() bool {
 	value, _ := m.data.Get([]byte(keyUnmanaged)) // a missing key says no
 	return string(value) == "yes"
 }
 
 // SetUnmanaged stores whether vipd leaves the service alone on this host.
-func (m Maintenance) SetUnmanaged(unmanaged bool) error {
+func (m *orders) SetUnmanaged(unmanaged bool) error {
 	if m.Unmanaged() == unmanaged {
 		return nil
 	}

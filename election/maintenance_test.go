@@ -24,10 +24,10 @@ func TestHaltThatALaterEntryEndsDoesNotCountInAReplay(t *testing.T) {
 			if err := m.SetHalted(t.Context(), want); err != nil {
 				t.Fatal(err)
 			}
-			replay := Maintenance{raftGroup: &raftGroup{raft: m.raft, data: m.data, machine: cluster.NewMachine(nil)}}
-			for index := uint64(1); index <= m.raft.LastIndex(); index++ {
+			replay := &orders{raftGroup: &raftGroup{raft: m.group.raft, data: m.group.data, machine: cluster.NewMachine(nil)}}
+			for index := uint64(1); index <= m.group.raft.LastIndex(); index++ {
 				var entry raft.Log
-				if m.data.GetLog(index, &entry) == nil && json.Valid(entry.Data) {
+				if m.group.data.GetLog(index, &entry) == nil && json.Valid(entry.Data) {
 					replay.machine.Apply(&entry)
 				}
 				if !want && replay.Halt() != nil {

@@ -17,16 +17,26 @@ import (
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/internal/lineage"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/trust"
+)
+
+// The peer calls of this package. Paths and bodies are the wire format, which must stay compatible with earlier releases.
+//
+//nolint:gochecknoglobals // never changed
+var (
+	apiMarks = endpoint[markCall, markReport]{path: "/marks", callers: certified, timeout: retryTimeout, survivesElection: true}
 )
 
 // marks keeps this host's lineage and the last mark of each peer, see package lineage. The server of each
 // connection shows both to the client, so no vote passes between a restored host and a peer that knows
 // better (Rule "restore"). Its methods run on every host.
 type marks struct {
-	host *localHost
-	run  string
-	due  chan struct{} // wakes [marks.keep]
+	host   *hostState
+	client *peers
+	pair   pairGreeter
+	run    string
+	due    chan struct{} // wakes [marks.keep]
 
 	mu       sync.Mutex
 	own      lineage.Lineage // as on disk
@@ -40,6 +50,14 @@ type marks struct {
 
 	restoreChanged broadcast
 	diverged       chan struct{} // closed once the disk says that the logs must be discarded
+}
+
+// pairGreeter is this host's part in a pair, which adds to the greeting of each connection.
+type pairGreeter interface {
+	// greeting returns what this host says about its pair; the zero value outside one.
+	greeting() pairGreeting
+	// checkGreeting returns an error if the two hosts must not exchange Raft's messages.
+	checkGreeting(theirs pairGreeting) error
 }
 
 // markContact is the state of the exchanges with one peer.
@@ -66,6 +84,13 @@ type markReport struct {
 	Pair  pairGreeting          `json:"pair,omitzero"`  // only in a greeting
 	// Behind has the IDs of the named groups in which the host has not caught up. A greeting has none.
 	Behind []string `json:"behind,omitempty"`
+}
+
+// pairGreeting is a pair's part of the welcome message.
+type pairGreeting struct {
+	Voter    string        `json:"voter"`
+	Takeover pair.Takeover `json:"takeover"`
+	Discard  bool          `json:"discard,omitempty"`
 }
 
 // markCall names its recipient, because another member may have taken over the address.
@@ -95,7 +120,7 @@ func saveMarks(st *datadir.Store, m storedMarks) error {
 	return st.Set([]byte(keyMarks), b)
 }
 
-func newMarks(h *localHost, stored storedMarks) *marks {
+func newMarks(h *hostState, stored storedMarks) *marks {
 	m := &marks{
 		host: h, run: datadir.NewID(), due: make(chan struct{}, 1), diverged: make(chan struct{}),
 		own: stored.Own, peers: make(map[raft.ServerID]lineage.Mark), restore: stored.Restore, contacts: make(map[raft.ServerID]markContact),
@@ -104,6 +129,15 @@ func newMarks(h *localHost, stored storedMarks) *marks {
 	maps.Copy(m.peers, stored.Peers)
 	return m
 }
+
+// connect gives the marks the parts that are built after them. Call it before the port opens.
+func (m *marks) connect(client *peers, pair pairGreeter) {
+	m.client = client
+	m.pair = pair
+}
+
+// route registers the peer call with which hosts exchange their marks.
+func (m *marks) route(r *router) { apiMarks.handle(r, m.answer) }
 
 // keep renews this host's mark after progress in any log, stores it, and then tells the peers. It may
 // block on a hung disk.
@@ -219,7 +253,7 @@ func (m *marks) sendMark(ctx context.Context, peer raft.Server) {
 
 // exchange swaps reports with a peer, and returns the peer's.
 func (m *marks) exchange(ctx context.Context, peer raft.Server) (markReport, error) {
-	theirs, err := apiMarks.call(ctx, m.host.peers, string(peer.Address), markCall{peer.ID, m.fullReport(peer.ID)})
+	theirs, err := apiMarks.call(ctx, m.client, string(peer.Address), markCall{peer.ID, m.fullReport(peer.ID)})
 	if err == nil {
 		m.learn(peer.ID, theirs)
 	}
@@ -243,7 +277,7 @@ func (m *marks) answer(ctx context.Context, call markCall) (markReport, error) {
 // fullReport adds to a report what a greeting has no room for.
 func (m *marks) fullReport(to raft.ServerID) markReport {
 	r := m.report(to)
-	r.Logs, r.Behind = m.host.summarizeLogs(), m.restoreState().Groups
+	r.Logs, r.Behind = m.summarizeLogs(), m.restoreState().Groups
 	return r
 }
 
@@ -298,7 +332,7 @@ func (m *marks) greeting(client trust.Peer) string {
 		return ""
 	}
 	r := m.report(raft.ServerID(client.ID))
-	r.Pair = m.host.pairing.greeting()
+	r.Pair = m.pair.greeting()
 	b, _ := json.Marshal(r) // has only strings and numbers
 	return string(b)
 }
@@ -312,7 +346,7 @@ func (m *marks) checkGreeting(server trust.Peer, greeting string) error {
 	if json.Unmarshal([]byte(greeting), &theirs) != nil || leftOut(ruleRestore) {
 		return nil
 	}
-	if err := m.host.pairing.checkGreeting(theirs.Pair); err != nil {
+	if err := m.pair.checkGreeting(theirs.Pair); err != nil {
 		return err
 	}
 	id := raft.ServerID(server.ID)

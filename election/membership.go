@@ -3,7 +3,7 @@ package election
 import (
 	"context"
 	"fmt"
-	"reflect"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -14,22 +14,80 @@ import (
 )
 
 // membership changes the members and voters of one log, one step at a time. Its methods run on the leader.
-// [roster] decides on these changes for the cluster, and [namedGroup] repeats them in each named group.
+// [roster] decides on these changes for the cluster, and [memberSync] repeats them in each named group.
 type membership struct {
 	*raftGroup
 	replicator *replicator
 	peers      *peers
-	witness    *Witness
+	witness    *storeVote
 	changing   chan struct{} // semaphore held during a membership change
 	last       lease.Instant // when the last step ended; guarded by [membership.changing]
 }
 
-// roster decides which hosts are members of the cluster (admit.go, remove.go) and which groups exist
-// (founding.go, group_membership.go). Its methods run on the leader of the cluster.
-type roster struct {
-	*membership
-	groups *groups
+// newMembership returns the membership of a group.
+func newMembership(g *raftGroup, replicator *replicator, peers *peers, witness *storeVote) *membership {
+	return &membership{
+		raftGroup:  g,
+		replicator: replicator,
+		peers:      peers,
+		witness:    witness,
+		changing:   make(chan struct{}, 1),
+	}
 }
+
+// roster decides which hosts are members of the cluster (admit.go, remove.go) and which groups exist
+// (founding.go, groups.go). Its methods run on the leader of the cluster.
+type roster struct {
+	*raftGroup
+	*membership
+	replicator *replicator
+	peers      *peers
+	witness    *storeVote
+	groups     *groups
+	marks      restoreReports
+	pair       pairVotes
+
+	groupPeers sync.Map // the *peers of each named group that runs, by its *raftGroup
+}
+
+// restoreReports knows which members have not caught up after a restore.
+type restoreReports interface {
+	// isBehind reports whether a member has last said so about a group.
+	isBehind(member raft.ServerID, g cluster.Group) bool
+	// exchange asks a member again.
+	exchange(ctx context.Context, peer raft.Server) (markReport, error)
+}
+
+// pairVotes is this host's part in a pair.
+type pairVotes interface {
+	// checkHasVotesOf fails if a member cannot be removed because it is silent and has a casting vote.
+	checkHasVotesOf(id raft.ServerID) error
+	// canUseOwnVotes reports whether this host can use the votes of all groups that it leads.
+	canUseOwnVotes() bool
+}
+
+// newRoster returns the roster of the cluster. m is the membership of the default group.
+func newRoster(m *membership, marks restoreReports, pair pairVotes) *roster {
+	return &roster{
+		raftGroup:  m.raftGroup,
+		membership: m,
+		replicator: m.replicator,
+		peers:      m.peers,
+		witness:    m.witness,
+		groups:     m.local.groups,
+		marks:      marks,
+		pair:       pair,
+	}
+}
+
+// addGroup lets the roster call the leader of a named group. Call it before the host lists the group as running.
+func (r *roster) addGroup(g *raftGroup, peers *peers) { r.groupPeers.Store(g, peers) }
+
+// removeGroup undoes [roster.addGroup]. Call it after the host has stopped listing the group.
+func (r *roster) removeGroup(g *raftGroup) { r.groupPeers.Delete(g) }
+
+// finishRemovals completes or cancels the removals that an earlier leader of the cluster has begun.
+func (r *roster) finishRemovals(ctx context.Context) error { return r.membership.finishRemovals(ctx) }
 
 // change runs f exclusively of other membership changes. f may call
 // [membership.step] and [membership.awaitStepInterval].
@@ -86,22 +144,4 @@ func (r *membership) await(ctx context.Context, condition func() bool) error {
 		return cluster.ErrNoLeader
 	}
 	return nil
-}
-
-// recordReport commits a member's report about itself.
-func (r *membership) recordReport(ctx context.Context, m cluster.Member) error {
-	if s, _, known := r.find(m.ID); !known || string(s.ID) != m.ID {
-		return cluster.UnknownMember(m.ID)
-	}
-	if err := m.Check(); err != nil {
-		return err
-	}
-	st := r.machine.State()
-	known, _ := st.Member(m.ID)
-	if _, taken := st.Namesake(m); taken && known.Name != "" { // the history and hold-down are keyed by name
-		if m.Name = known.Name; reflect.DeepEqual(known, m) {
-			return nil
-		}
-	}
-	return r.replicator.commit(ctx, cluster.Command{Member: &m})
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,7 +15,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/vipd/vipd/election/beat"
-	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/inspect"
 	"github.com/vipd/vipd/election/internal/rejoin"
@@ -61,25 +59,6 @@ type Config struct {
 	Settings
 }
 
-// Settings may change while a member runs, see [Node.Set].
-type Settings struct {
-	Addresses []string      // VIPs with prefix lengths, in any order; none on a witness
-	Pair      bool          // as the leader, allow two hosts to be the only voters, without a witness
-	Grace     time.Duration // how long this host keeps its VIPs and service while trying to regain a lost lease
-	Fences    bool          // fence holders that did not release gracefully; must be the same on all members
-	Idle      bool          // the group's hooks are not in effect on this host, which so cannot tell whether the group fences
-	Forms     *Formation    // nil disables automatic bootstrap
-	Groups    []string      // names of the groups in this host's configuration
-	NoAddress bool          // the group is configured without an address
-}
-
-// sorted returns a copy with sorted addresses, so that all hosts report them
-// alike.
-func (s Settings) sorted() *Settings {
-	s.Addresses = slices.Sorted(slices.Values(s.Addresses))
-	return &s
-}
-
 // closeTimeout is how long [Node.Close] waits for the disk.
 const closeTimeout = 5 * time.Second
 
@@ -92,23 +71,31 @@ var ErrLeft = errors.New("this host has left the cluster")
 // group, whose log also carries the state of the cluster; [Node.OpenGroup] returns that of a named group.
 // Methods that concern the host, such as Join, do the same on every node.
 type Node struct {
-	*raftGroup
-	*reporter // embedded for its exported methods, like the next three
-	*joiner
-	*downtimeTracker
-	*claims
-
 	Mover   *Mover   // must not be reassigned, like the next three
 	Holders *Holders // the history of holders
 	PKI     *PKI
 	Witness *Witness // the object-store witness
 
+	*raftGroup
 	host       *localHost
+	role       role
+	version    string // of this host's vipd
 	store      *datadir.Store
 	identity   *ownIdentity
 	peers      *peers
 	replicator *replicator
-	membership *membership
+
+	reporter     *reporter
+	orders       *orders
+	tenures      *downtimeTracker
+	casting      *casting
+	checker      *logChecker
+	witness      *storeVote
+	membership   *membership
+	mover        *mover
+	holders      *holderLog
+	dirtyMembers *dirtyMembers
+
 	handlers   atomic.Pointer[Handlers]
 	applied    broadcast      // sent after each change of the replicated state
 	watched    chan struct{}  // see Changed
@@ -161,13 +148,8 @@ func Open(cfg Config) (*Node, error) {
 
 // Set replaces the settings and reports them to the cluster. It does not block.
 func (n *Node) Set(s Settings) {
-	n.settings.Store(s.sorted())
-	signal(n.reporter.due)
-}
-
-func detectDiffers(here, there time.Duration) error {
-	return cluster.Mistake(fmt.Sprintf("detect is %s in the configuration of this host, but %s in the cluster", here, there),
-		fmt.Sprintf("write `detect: %s` and restart vipd; `vipd detect %s` changes it for the whole cluster", there, here))
+	n.setSettings(s)
+	n.reporter.wake()
 }
 
 // start creates the transport and starts Raft on top of it.
@@ -177,15 +159,14 @@ func (n *Node) start() error {
 	calls := transport.New(inspect.Layer{StreamLayer: n.peers.port.Raft(), Patience: timeout}, timeout, n.log)
 	n.background.Go(calls.Serve)
 	n.calls = calls
-	wire := castingWire{witness.Wire{Network: calls, Voter: n.Witness.voter}, n.casting}
-	ranking := lease.Ranking{Order: n.order, Handicap: n.campaignDelay, Grace: n.grace}
+	wire := n.casting.wire(witness.Wire{Network: calls, Voter: n.witness.voter})
+	ranking := lease.Ranking{Order: n.order, Handicap: n.reporter.campaignDelay, Grace: n.grace}
 	n.guard = lease.NewGuard(wire, n.protocol, n.view, ranking, n.host.beat, n.log)
 	var r *raft.Raft
 	err := inspect.Contain(func() (err error) { // Raft panics if entries are missing
 		n.role.load()
-		entries := yieldingLog{overwriteGuard{changeGuard{n.store, n.view}, n.raftGroup}, n.raftGroup}
-		machine := rewindable{n.machine, n.casting}
-		r, err = raft.NewRaft(n.raftConfig(), machine, &lease.Journal{LogStore: entries, Guard: n.guard}, &lease.Ballot{StableStore: n.store}, n.store, n.guard)
+		journal := &lease.Journal{LogStore: n.logStore(), Guard: n.guard}
+		r, err = raft.NewRaft(n.raftConfig(), n.casting.stateMachine(), journal, &lease.Ballot{StableStore: n.store}, n.store, n.guard)
 		return err
 	})
 	if err != nil {
@@ -204,15 +185,13 @@ func (n *Node) start() error {
 		return false
 	}))
 	n.view.Attach(r)
-	n.Holders.logged = r.CurrentTerm()
+	n.holders.logChangesAfter(r.CurrentTerm())
 	if err := checkAddress(n.view.Configuration(), n.self, n.name, n.guard.LocalAddr()); err != nil {
 		return errors.Join(err, r.Shutdown().Error())
 	}
 	n.host.beat.Join(n.group.ID, n.guard, n.peers.port.IsMute)
 	return nil
 }
-
-func rpcTimeout(detect time.Duration) time.Duration { return max(2*detect, 500*time.Millisecond) }
 
 func (n *Node) raftConfig() *raft.Config {
 	c := raft.DefaultConfig()
@@ -238,23 +217,23 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 	g.Go(func() error { return n.protocol.Run(ctx, n.raft, n.log) })
 	g.Go(func() error { n.resume(ctx); return nil })
 	g.Go(func() error { n.watchLease(ctx); return nil })
-	g.Go(func() error { n.reportLoop(ctx); return nil })
+	g.Go(func() error { n.reporter.reportLoop(ctx); return nil })
 	g.Go(func() error { n.watch(ctx); return nil })
-	g.Go(func() error { n.downtimeTracker.run(ctx); return nil })
-	g.Go(func() error { n.Witness.run(ctx); return nil })
+	g.Go(func() error { n.tenures.run(ctx); return nil })
+	g.Go(func() error { n.witness.run(ctx); return nil })
 	// Some of the following goroutines write to the disk, which may hang.
-	n.background.Go(func() { n.downtimeTracker.stamp(ctx) })
-	n.background.Go(func() { n.downtimeTracker.noteServedAlone(ctx) })
-	n.background.Go(func() { n.keepServiceFailed(ctx) })
+	n.background.Go(func() { n.tenures.stamp(ctx) })
+	n.background.Go(func() { n.tenures.noteServedAlone(ctx) })
+	n.background.Go(func() { n.reporter.keepServiceFailed(ctx) })
 	n.background.Go(func() { n.keepConnected(ctx) })
-	n.background.Go(func() { n.catchUp(ctx) })
+	n.background.Go(func() { n.checker.catchUp(ctx) })
 	n.background.Go(func() { n.compactAtStart(ctx) })
-	n.background.Go(func() { n.compareLogs(ctx) })
+	n.background.Go(func() { n.checker.compareLogs(ctx) })
 	n.background.Go(func() { n.casting.run(ctx) })
 	if n.raftGroup != n.host.cluster {
 		n.background.Go(func() { n.stepDownIfCutOff(ctx) })
 	} else {
-		n.background.Go(func() { n.followHolder(ctx) })
+		n.background.Go(func() { n.host.pairing.followHolder(ctx, n.mover) })
 	}
 	routes := n.routes()
 	n.role.run(ctx, g, &n.background, routes)
@@ -263,7 +242,7 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-n.left:
+		case <-n.host.joiner.hasLeft():
 			return ErrLeft
 		case err := <-n.store.Lost():
 			return err
@@ -278,7 +257,7 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 // whichever is shorter, and in a pair for the move of the casting vote.
 func (n *Node) Part(ctx context.Context) {
 	n.reporter.reportStopped(ctx)
-	n.downtimeTracker.finalReport(ctx)
+	n.tenures.finalReport(ctx)
 	n.casting.part(ctx)
 }
 
@@ -312,7 +291,7 @@ func (n *Node) shutDown() error {
 	n.background.Wait()
 	err = errors.Join(err, n.store.Close())
 	select {
-	case <-n.left:
+	case <-n.host.joiner.hasLeft():
 		err = errors.Join(err, n.role.removeData())
 	default:
 	}

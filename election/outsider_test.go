@@ -133,7 +133,7 @@ func (h *host) enrol(t *testing.T, peer *host) trust.Token {
 	t.Helper()
 	token, _ := trust.ParseToken(peer.token())
 	as := h.node.peers.as(trust.Join, trust.Keys{Root: token.Authority})
-	if err := h.node.enrol(t.Context(), as, peer.cfg.Address.String(), enrolRequest{TokenID: token.ID, Secret: []byte(token.Secret)}); err != nil {
+	if err := h.node.host.joiner.enrol(t.Context(), as, peer.cfg.Address.String(), enrolRequest{TokenID: token.ID, Secret: []byte(token.Secret)}); err != nil {
 		t.Fatal(err)
 	}
 	return token

@@ -14,6 +14,7 @@ import (
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/internal/rejoin"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/link"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/pair"
@@ -37,7 +38,14 @@ const (
 // pairing keeps this host's ledger, and implements [pair.Votes]. pairing_meet.go exchanges the ledger with the peer, and
 // each group's [casting] votes by it. Its methods run on every host.
 type pairing struct {
-	host      *localHost
+	host        *hostState
+	marks       *marks
+	clusterVote *casting // that of the default group
+	namedVotes  sync.Map // the *casting of each named group that runs, by its *raftGroup
+	port        *link.Port
+	records     recordSource
+	background  *sync.WaitGroup // for goroutines that may hang with the disk
+
 	started   lease.Instant
 	timeOfDay func() time.Time
 	boot      string
@@ -130,17 +138,75 @@ func savePair(st *datadir.Store, p storedPair) error {
 	return nil
 }
 
-func newPairing(h *localHost, stored storedPair, cfg Config) *pairing {
-	p := &pairing{host: h, started: cfg.Now(), timeOfDay: cfg.TimeOfDay, boot: cfg.Boot, due: make(chan struct{}, 1), rewinding: make(chan struct{}, 1)}
+// recordSource is the cluster's record of the hosts on which a service may run.
+type recordSource interface {
+	// Records returns the newest record of each host.
+	Records() []dirty.Record
+}
+
+// newPairing returns this host's part in a pair, as it is on disk.
+// The caller must call [pairing.connect] before the default group starts.
+func newPairing(h *hostState, marks *marks, stored storedPair, cfg pairConfig) *pairing {
+	p := &pairing{
+		host:      h,
+		marks:     marks,
+		started:   cfg.Started,
+		timeOfDay: cfg.TimeOfDay,
+		boot:      cfg.Boot,
+		due:       make(chan struct{}, 1),
+		rewinding: make(chan struct{}, 1),
+	}
 	if p.timeOfDay == nil {
 		p.timeOfDay = time.Now
 	}
-	p.state.Store(&pairState{storedPair: stored, nonce: datadir.NewID(), active: cfg.Resume != nil && cfg.Resume.Paired})
+	p.state.Store(&pairState{storedPair: stored, nonce: datadir.NewID(), active: cfg.Active})
 	return p
 }
 
-// Pair returns this host's part in its pair.
-func (n *Node) Pair() pair.Votes { return n.host.pairing }
+// pairConfig describes the process in which a [pairing] runs.
+type pairConfig struct {
+	Started   lease.Instant    // when the process started
+	TimeOfDay func() time.Time // the clock from which a takeover takes its term; nil means [time.Now]
+	Boot      string           // identifies the present boot of this host; may be empty
+	Active    bool             // the process that this one has replaced could use its votes
+}
+
+// connect gives p the parts that are built after it, and reads the record that this host carries. clusterVote is the
+// default group's vote, and background takes the goroutines that may hang with the disk.
+func (p *pairing) connect(clusterVote *casting, port *link.Port, records recordSource, background *sync.WaitGroup) {
+	p.clusterVote = clusterVote
+	p.port = port
+	p.records = records
+	p.background = background
+	p.update(func(s *pairState) { s.carried = loadCarried(p.host.cluster.data) })
+}
+
+// route registers the peer call with which the two hosts exchange their ledgers.
+func (p *pairing) route(r *router) { apiPair.handle(r, p.answer) }
+
+// addVote registers the vote of a named group. Call it before the host lists the group as running.
+func (p *pairing) addVote(c *casting) { p.namedVotes.Store(c.raftGroup, c) }
+
+// removeVote undoes [pairing.addVote]. Call it after the host has stopped listing the group.
+func (p *pairing) removeVote(g *raftGroup) { p.namedVotes.Delete(g) }
+
+// votes returns the votes of the named groups that are running, and then that of the default group.
+func (p *pairing) votes() []*casting {
+	named := p.host.groups.all()
+	votes := make([]*casting, 0, len(named)+1)
+	for _, g := range named {
+		if c, running := p.namedVotes.Load(g); running {
+			votes = append(votes, c.(*casting))
+		}
+	}
+	return append(votes, p.clusterVote)
+}
+
+// isActive reports whether this host may use the votes that it keeps.
+func (p *pairing) isActive() bool { return p.state.Load().active }
+
+// wasRewound reports whether the cluster's log has lost entries at this start.
+func (p *pairing) wasRewound() bool { return p.state.Load().rewound }
 
 // update replaces the state in memory.
 func (p *pairing) update(change func(*pairState)) {
@@ -192,10 +258,4 @@ func (p *pairing) begin() error {
 // peer returns the other host of a ledger.
 func (p *pairing) peer(l pair.Ledger) raft.ServerID {
 	return raft.ServerID(l.Other(string(p.host.cluster.self)))
-}
-
-// position returns the last entry of the log.
-func (m *raftGroup) position() (p pair.Position) {
-	p.Index, p.Term = m.view.LastEntry()
-	return p
 }

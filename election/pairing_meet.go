@@ -92,7 +92,7 @@ func (p *pairing) talk(ctx context.Context) {
 		p.update(func(s *pairState) { s.calling = 0 })
 	}
 	p.noteCall()
-	_ = p.exchange(context.WithValue(ctx, reachedKey{}, reached)) // [pairing.run] repeats it
+	_ = p.exchange(whenConnected(ctx, reached)) // [pairing.run] repeats it
 	count()
 	p.talking.Add(-1)
 }
@@ -117,8 +117,8 @@ func (p *pairing) isSettled(s *pairState) bool {
 	mayFence := pair.ModeOf(s.Ledger.Voter) == pair.Fence && p.keepsNone(s)
 	agreed := s.active && s.Ledger.Agrees(s.theirs) && s.told.Equal(s.sight) && s.isRankKnown()
 	bothWays := s.calling == 0 && !s.standing.Unanswered && !s.mute
-	hasQuietGroup := slices.ContainsFunc(p.host.logs(), func(g *raftGroup) bool {
-		return g.casting.hasVIPs() && n.now().Sub(max(p.lastContactIn(g, s), s.heard)) > n.detect()
+	hasQuietGroup := slices.ContainsFunc(p.votes(), func(g *casting) bool {
+		return g.hasVIPs() && n.now().Sub(max(p.lastContactIn(g, s), s.heard)) > n.detect()
 	})
 	return agreed && bothWays && !hasQuietGroup && (!mayFence || p.isPeerWhole(s))
 }
@@ -144,7 +144,7 @@ func (p *pairing) exchange(ctx context.Context) error {
 	peer, _, _ := n.find(string(p.peer(p.state.Load().Ledger)))
 	sent := n.now()
 	call := func() pairCall { return pairCall{peer.ID, p.report(peer.ID)} } // its tenures count back from now
-	theirs, err := apiPair.callFresh(ctx, p.host.peers, string(peer.Address), call)
+	theirs, err := apiPair.callFresh(ctx, p.clusterVote.peers, string(peer.Address), call)
 	if errors.Is(err, errLegacyPeer) {
 		p.update(func(s *pairState) { s.heard, s.earlier = n.now(), true })
 	}
@@ -236,15 +236,15 @@ func (p *pairing) answer(ctx context.Context, call pairCall) (pairReport, error)
 
 func (p *pairing) report(to raft.ServerID) pairReport {
 	s := p.state.Load()
-	r := pairReport{Ledger: s.Ledger, Marks: p.host.marks.fullReport(to), Nonce: s.nonce, Echo: s.echo, Standing: new(p.standing(s))}
+	r := pairReport{Ledger: s.Ledger, Marks: p.marks.fullReport(to), Nonce: s.nonce, Echo: s.echo, Standing: new(p.standing(s))}
 	r.Carried = s.carried
 	r.Parts = s.parts
 	r.Unable = p.unavailableLogs()
-	r.Whole = !slices.ContainsFunc(p.host.logs(), func(g *raftGroup) bool { return g.casting.lacks() || g.leader() == to })
+	r.Whole = !slices.ContainsFunc(p.votes(), func(g *casting) bool { return g.lacks() || g.leader() == to })
 	if r.Ledger.Forks != nil {
 		r.Tenures = make(map[string]pastTenure)
-		for _, g := range p.host.logs() {
-			r.Tenures[g.group.ID] = g.casting.tenures.lastTenure()
+		for _, g := range p.votes() {
+			r.Tenures[g.group.ID] = g.tenures.lastTenure()
 		}
 	}
 	return r
@@ -256,7 +256,7 @@ func (p *pairing) learn(from raft.ServerID, theirs pairReport) error {
 	if s.Ledger.Voter == "" || from != p.peer(s.Ledger) {
 		return nil
 	}
-	p.host.marks.learn(from, theirs.Marks)
+	p.marks.learn(from, theirs.Marks)
 	standing := p.standingOf(theirs)
 	p.update(func(s *pairState) {
 		s.heard = p.host.cluster.now()
@@ -301,13 +301,6 @@ func (p *pairing) merge(theirs pairReport) error {
 		return nil
 	}
 	return p.store(s.with(merged), func(*pairState) {})
-}
-
-// pairGreeting is a pair's part of the welcome message.
-type pairGreeting struct {
-	Voter    string        `json:"voter"`
-	Takeover pair.Takeover `json:"takeover"`
-	Discard  bool          `json:"discard,omitempty"`
 }
 
 func (p *pairing) greeting() pairGreeting {

@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/wait"
 )
@@ -31,7 +32,7 @@ func (c *casting) part(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, briefTimeout+2*c.detect())
 	defer cancel()
 	done := make(chan struct{})
-	p.host.background.Go(func() { // the disk may hang
+	p.background.Go(func() { // the disk may hang
 		defer close(done)
 		c.giveAtEnd(ctx)
 	})
@@ -88,7 +89,7 @@ func (p *pairing) takeLeave() error {
 // hasPeerParted is [pair.Status.Parted]. A late report of an earlier process does no harm: its ledger agrees only while
 // the peer has had no vote since.
 func (p *pairing) hasPeerParted(s *pairState) bool {
-	for _, g := range p.host.logs() {
+	for _, g := range p.votes() {
 		if s.Ledger.Vote(g.group.ID).Keeper != string(g.self) {
 			return false
 		}
@@ -96,14 +97,20 @@ func (p *pairing) hasPeerParted(s *pairState) bool {
 	return s.peerParts && s.Ledger.Agrees(s.theirs)
 }
 
+// leaderMover moves the leadership of the default group.
+type leaderMover interface {
+	// HandOver blocks until another member leads. A term of 0 means the current one.
+	HandOver(ctx context.Context, to cluster.Member, term uint64) error
+}
+
 // followHolder hands a cluster's log without VIPs over to the host that leads all groups, until ctx is done.
-func (n *Node) followHolder(ctx context.Context) {
-	p := n.host.pairing
+func (p *pairing) followHolder(ctx context.Context, mover leaderMover) {
+	n := p.host.cluster
 	for wasDue := false; wait.Sleep(ctx, coalesce.Wait(time.Second)); {
 		isDue := p.isLogLeftBehind()
 		if isDue && wasDue { // the groups' own writes come first
 			_, peer, _ := n.find(string(p.peer(p.state.Load().Ledger)))
-			if err := n.Mover.HandOver(ctx, peer, 0); err != nil {
+			if err := mover.HandOver(ctx, peer, 0); err != nil {
 				n.log.Debug("the cluster's log has not followed the holder", zap.Error(err))
 			}
 		}
@@ -113,16 +120,16 @@ func (n *Node) followHolder(ctx context.Context) {
 
 func (p *pairing) isLogLeftBehind() (isLeft bool) {
 	n := p.host.cluster
-	if n.casting.hasVIPs() || !n.leading() {
+	if p.clusterVote.hasVIPs() || !n.leading() {
 		return false
 	}
 	s, isPair := p.current()
 	peer := p.peer(s.Ledger)
-	if !isPair || n.casting.restsOnProbes() || n.now().Sub(n.protocol.LastAcked(peer)) > n.detect()/4 {
+	if !isPair || p.clusterVote.restsOnProbes() || n.now().Sub(n.protocol.LastAcked(peer)) > n.detect()/4 {
 		return false
 	}
-	for _, g := range p.host.logs() {
-		if !g.casting.hasVIPs() {
+	for _, g := range p.votes() {
+		if !g.hasVIPs() {
 			continue
 		}
 		holder, _ := g.machine.State().Member(string(peer))

@@ -41,7 +41,7 @@ func (p *pairing) ownRecord(records []dirty.Record) (newest dirty.Record) {
 // lastRecord returns this host's newest record, also if the log is not applied.
 func (p *pairing) lastRecord() dirty.Record {
 	logged := dirtylog.Written(slices.Collect(p.host.cluster.data.Logged()))
-	return p.ownRecord(append(p.host.dirty.Records(), logged...))
+	return p.ownRecord(append(p.records.Records(), logged...))
 }
 
 // carry stores this host's record if the cluster's log loses it with the entries after an index.

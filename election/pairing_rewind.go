@@ -11,7 +11,6 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/internal/downtime"
 	"github.com/vipd/vipd/internal/pair"
 )
 
@@ -104,16 +103,6 @@ func termAt(st *datadir.Store, index uint64) uint64 {
 	return entry.Term
 }
 
-func forgetRunAfter(st *datadir.Store, term uint64) error {
-	var r downtime.Run
-	text, _ := st.Get([]byte(keyLastRun))
-	_ = json.Unmarshal(text, &r) // usually there is none
-	if r.Term <= term {
-		return nil
-	}
-	return st.Set([]byte(keyLastRun), nil)
-}
-
 // commandsAfter returns the commands in a log after an index.
 func commandsAfter(st *datadir.Store, index uint64) (commands []cluster.Command) {
 	first, _ := st.FirstIndex() // Raft itself reports log errors
@@ -136,6 +125,9 @@ type rewindable struct {
 	*cluster.Machine
 	vote *casting
 }
+
+// stateMachine returns the group's state machine as Raft must see it, so that the log can be rewound.
+func (c *casting) stateMachine() raft.FSM { return rewindable{c.machine, c} }
 
 // Snapshot implements [raft.FSM]. Raft tries again after a few minutes.
 func (r rewindable) Snapshot() (raft.FSMSnapshot, error) {

@@ -13,13 +13,13 @@ import (
 // lastContact returns the time of the last sign of the peer, in any group, or else of the start.
 func (p *pairing) lastContact(s *pairState) lease.Instant {
 	last := max(p.started, s.heard)
-	for _, g := range p.host.logs() {
+	for _, g := range p.votes() {
 		last = max(last, p.lastContactIn(g, s))
 	}
 	return last
 }
 
-func (p *pairing) lastContactIn(g *raftGroup, s *pairState) lease.Instant {
+func (p *pairing) lastContactIn(g *casting, s *pairState) lease.Instant {
 	heard, _ := g.protocol.LastHeard()
 	if s.mute { // acknowledging a heartbeat needs no disk
 		return heard
@@ -46,13 +46,13 @@ func (p *pairing) isOneWay(s *pairState) bool {
 }
 
 func (p *pairing) diskHangs() bool {
-	return slices.ContainsFunc(p.host.logs(), func(g *raftGroup) bool { return g.data.Condition().Hangs })
+	return slices.ContainsFunc(p.votes(), func(g *casting) bool { return g.data.Condition().Hangs })
 }
 
 // heldGroups is [pair.Standing.Holds].
 func (p *pairing) heldGroups() (names []string) {
-	for _, g := range p.host.logs() {
-		if g.casting.hasVIPs() && g.casting.holds() {
+	for _, g := range p.votes() {
+		if g.hasVIPs() && g.holds() {
 			names = append(names, g.group.Name)
 		}
 	}
@@ -69,11 +69,11 @@ func (p *pairing) isMute() bool {
 // standing returns this host's own.
 func (p *pairing) standing(s *pairState) pair.Standing {
 	own := pair.Standing{Holds: p.heldGroups(), Outbid: s.outbid, Unanswered: p.isUnanswered(s), PeerRank: s.standing.Rank, Sight: s.sight}
-	for _, g := range p.host.logs() {
-		if me := g.casting.reporter.reported(); g.casting.hasVIPs() && me.Able && me.Healthy {
+	for _, g := range p.votes() {
+		if me := g.reporter.reported(); g.hasVIPs() && me.Able && me.Healthy {
 			own.Healthy = append(own.Healthy, g.group.Name)
 		}
-		if t := g.casting.tenures.lastTenure(); t.lasts() && slices.Contains(own.Holds, g.group.Name) {
+		if t := g.tenures.lastTenure(); t.lasts() && slices.Contains(own.Holds, g.group.Name) {
 			own.Tenure = max(own.Tenure, t.Began)
 		}
 	}
@@ -85,8 +85,8 @@ func (p *pairing) standingOf(theirs pairReport) (peer pair.Standing) {
 	if theirs.Standing != nil {
 		return *theirs.Standing
 	}
-	for _, g := range p.host.logs() {
-		if t := theirs.Tenures[g.group.ID]; t.lasts() && g.casting.hasVIPs() {
+	for _, g := range p.votes() {
+		if t := theirs.Tenures[g.group.ID]; t.lasts() && g.hasVIPs() {
 			peer.Holds = append(peer.Holds, g.group.Name)
 			peer.Tenure = max(peer.Tenure, t.Began)
 		}
@@ -105,7 +105,7 @@ func (p *pairing) Tell(sight pair.Sight) {
 
 // keepsNone reports whether the ledger has all votes with the peer.
 func (p *pairing) keepsNone(s *pairState) bool {
-	return !slices.ContainsFunc(p.host.logs(), func(g *raftGroup) bool { return s.Ledger.Vote(g.group.ID).Keeper == string(g.self) })
+	return !slices.ContainsFunc(p.votes(), func(g *casting) bool { return s.Ledger.Vote(g.group.ID).Keeper == string(g.self) })
 }
 
 // isPeerWhole is [pair.Status.PeerIsWhole]. The own ledger does not show that the peer lacks no vote, since a move may be
@@ -113,7 +113,7 @@ func (p *pairing) keepsNone(s *pairState) bool {
 func (p *pairing) isPeerWhole(s *pairState) bool {
 	peer := p.peer(s.Ledger)
 	return s.whole != 0 && s.Ledger.Agrees(s.theirs) && p.keepsNone(s) &&
-		!slices.ContainsFunc(p.host.logs(), func(g *raftGroup) bool { return g.protocol.LastAcked(peer) > s.whole })
+		!slices.ContainsFunc(p.votes(), func(g *casting) bool { return g.protocol.LastAcked(peer) > s.whole })
 }
 
 // isRankKnown reports whether the peer has this host's rank, or does not go by ranks.
@@ -157,15 +157,15 @@ func (p *pairing) Status() pair.Status {
 		Rank:        s.sight.Rank,
 		RankIsKnown: s.heard != 0 && s.isRankKnown(),
 	}
-	needsLog := n.casting.lacks() && !n.casting.hasVIPs()
-	for _, g := range p.host.logs() {
+	needsLog := p.clusterVote.lacks() && !p.clusterVote.hasVIPs()
+	for _, g := range p.votes() {
 		status.Restarts = status.Restarts || g.protocol.AwaitsLeader()
-		status.PeerMACs = append(status.PeerMACs, g.casting.macsOf(peer)...)
+		status.PeerMACs = append(status.PeerMACs, g.macsOf(peer)...)
 		own := p.groupStatus(g, s, needsLog)
 		if own.Lacks {
 			status.Lacks = append(status.Lacks, own.Name)
 		}
-		if g.casting.hasVIPs() {
+		if g.hasVIPs() {
 			status.Groups = append(status.Groups, own)
 		}
 	}
@@ -173,13 +173,13 @@ func (p *pairing) Status() pair.Status {
 	return status
 }
 
-func (p *pairing) groupStatus(g *raftGroup, s *pairState, needsLog bool) pair.Group {
-	lacks := g.casting.lacks()
-	me := g.casting.reporter.reported()
+func (p *pairing) groupStatus(g *casting, s *pairState, needsLog bool) pair.Group {
+	lacks := g.lacks()
+	me := g.reporter.reported()
 	fork := s.Ledger.Forks[g.group.ID]
 	return pair.Group{
 		Name:       g.group.Name,
-		Holds:      g.casting.holds(),
+		Holds:      g.holds(),
 		Keeps:      s.Ledger.Vote(g.group.ID).Keeper == string(g.self),
 		Lacks:      lacks,
 		Gains:      me.Able && (lacks || needsLog),

@@ -1,10 +1,13 @@
 package election
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 
+	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/datadir"
@@ -66,10 +69,10 @@ func (p *pairing) TakeOver(contact int64, reason string, except ...string) error
 	if err != nil {
 		return err
 	}
-	p.host.port.DropAll() // new connections compare the takeovers
-	for _, g := range p.host.logs() {
-		if !slices.Contains(except, g.group.Name) || !g.casting.hasVIPs() {
-			g.casting.allowLease()
+	p.port.DropAll() // new connections compare the takeovers
+	for _, g := range p.votes() {
+		if !slices.Contains(except, g.group.Name) || !g.hasVIPs() {
+			g.allowLease()
 		}
 	}
 	p.campaign()
@@ -83,8 +86,8 @@ func (p *pairing) TakeOver(contact int64, reason string, except ...string) error
 func (p *pairing) takeVotes(above pair.Ledger, change func(*pairState)) error {
 	n := p.host.cluster
 	logs := make(map[string]pair.Log)
-	for _, g := range p.host.logs() {
-		logs[g.group.ID] = pair.Log{Last: g.position(), Term: g.raft.CurrentTerm(), Leading: g.casting.keepsTerm()}
+	for _, g := range p.votes() {
+		logs[g.group.ID] = pair.Log{Last: g.position(), Term: g.raft.CurrentTerm(), Leading: g.keepsTerm()}
 	}
 	next := p.state.Load().with(above.TakeOver(string(n.self), logs, p.timeOfDay()))
 	return p.store(next, func(s *pairState) {
@@ -98,12 +101,12 @@ func (p *pairing) takeVotes(above pair.Ledger, change func(*pairState)) error {
 func (p *pairing) campaign() {
 	var campaigns sync.WaitGroup
 	defer campaigns.Wait()
-	for _, g := range p.host.logs() {
-		vote, kept := g.casting.kept()
+	for _, g := range p.votes() {
+		vote, kept := g.kept()
 		_, last := g.protocol.Lost()
 		hasLed := g.leading() || last == g.self // Raft would wait for T after the vote has deposed it
 		if kept && hasLed && g.raft.CurrentTerm() < vote.Term {
-			campaigns.Go(func() { g.casting.raiseTerm(vote.Term) })
+			campaigns.Go(func() { g.raiseTerm(vote.Term) })
 		} else {
 			g.protocol.StandAlone(g.raft, g.log)
 		}
@@ -137,7 +140,7 @@ func (p *pairing) passTerms(loser pairReport) {
 	l := p.state.Load().Ledger
 	var campaigns sync.WaitGroup
 	defer campaigns.Wait()
-	for _, g := range p.host.logs() {
+	for _, g := range p.votes() {
 		reached := loser.Marks.Logs[g.group.ID].Term
 		if loser.Ledger.Takeover != l.Takeover {
 			reached = max(reached, loser.Ledger.Vote(g.group.ID).Term) // it may be campaigning
@@ -145,10 +148,10 @@ func (p *pairing) passTerms(loser pairReport) {
 		if reached <= g.raft.CurrentTerm() {
 			continue
 		}
-		if _, kept := g.casting.kept(); kept && g.leading() {
-			campaigns.Go(func() { g.casting.raiseTerm(max(reached, l.Takeover.Term)) })
+		if _, kept := g.kept(); kept && g.leading() {
+			campaigns.Go(func() { g.raiseTerm(max(reached, l.Takeover.Term)) })
 		} else {
-			g.casting.peerTerm.Store(reached)
+			g.peerTerm.Store(reached)
 		}
 	}
 }
@@ -161,15 +164,15 @@ func (p *pairing) deactivate() {
 		}
 		s.active = false
 	})
-	for _, g := range p.host.logs() {
-		g.casting.cut()
+	for _, g := range p.votes() {
+		g.cut()
 	}
 }
 
 // Suspend implements [pair.Votes].
 func (p *pairing) Suspend() {
 	p.deactivate()
-	for _, g := range p.host.logs() {
+	for _, g := range p.votes() {
 		if g.leader() == g.self {
 			g.protocol.StepAside(g.raft.CurrentTerm())
 		}
@@ -178,9 +181,9 @@ func (p *pairing) Suspend() {
 
 // Release implements [pair.Votes].
 func (p *pairing) Release(group, reason string) {
-	for _, g := range p.host.logs() {
+	for _, g := range p.votes() {
 		if g.group.Name == group {
-			g.casting.release(reason)
+			g.release(reason)
 		}
 	}
 }
@@ -191,4 +194,35 @@ func (p *pairing) ground(last, term uint64) string {
 		return s.reason
 	}
 	return ""
+}
+
+// checkHasVotesOf fails if a member is the silent host of a pair, and a group cannot remove it without its vote.
+func (p *pairing) checkHasVotesOf(id raft.ServerID) error {
+	s := p.Status()
+	if s.Peer.ID != string(id) || s.Silent < p.host.cluster.detect() {
+		return nil
+	}
+	if slices.ContainsFunc(p.host.logs(), (*raftGroup).Restored) {
+		return errBehind
+	}
+	lacks := p.lackedDormant(p.state.Load())
+	for _, g := range p.votes() {
+		if _, kept := g.kept(); !kept && g.lacks() { // a lapsed vote starts no lease, but commits
+			lacks = append(lacks, g.group.Name)
+		}
+	}
+	if len(lacks) == 0 {
+		return nil
+	}
+	peer, group := s.Peer.Name, cmp.Or(lacks[0], "default")
+	return hint.New(fmt.Sprintf("%s is silent, and has the casting vote of group %s", peer, group),
+		fmt.Sprintf("make sure that %s is off, run `vipd confirm-stopped %[1]s` on %s, and try again", peer, p.host.cluster.name))
+}
+
+// canUseOwnVotes reports whether this host can use the votes of all groups that it leads.
+func (p *pairing) canUseOwnVotes() bool {
+	return !slices.ContainsFunc(p.votes(), func(g *casting) bool {
+		_, kept := g.kept()
+		return g.leading() && !kept
+	})
 }

@@ -36,7 +36,7 @@ func awaitSameLog(t *testing.T, holder, standby *host) {
 	}
 	await(t, "both hosts have the same log", func() bool {
 		synctest.Wait()
-		return isReported(holder) && isReported(standby) && holder.node.position() == standby.node.position()
+		return isReported(holder) && isReported(standby) && holder.node.casting.position() == standby.node.casting.position()
 	})
 }
 
@@ -44,7 +44,7 @@ func awaitMeeting(t *testing.T, holder, standby *host) {
 	t.Helper()
 	await(t, "the holder has the vote, and the hosts agree", func() bool {
 		own, theirs := holder.node.host.pairing.state.Load(), standby.node.host.pairing.state.Load()
-		return holder.node.Lease().Held && !holder.node.Witness.fails() && theirs.active && own.Ledger.Agrees(theirs.Ledger) &&
+		return holder.node.Lease().Held && !holder.node.witness.fails() && theirs.active && own.Ledger.Agrees(theirs.Ledger) &&
 			standby.node.leader() == holder.node.self && !standby.node.Restored()
 	})
 }
@@ -101,7 +101,7 @@ func (h *host) handOverTo(to *host) {
 
 func (h *host) freeze() {
 	h.t.Helper()
-	if err := h.node.membership.commitFreeze(h.t.Context(), &cluster.Freeze{By: h.cfg.Name}); err != nil {
+	if err := h.node.orders.commitFreeze(h.t.Context(), &cluster.Freeze{By: h.cfg.Name}); err != nil {
 		h.t.Fatal(err)
 	}
 }

@@ -26,8 +26,8 @@ const groupsOpenTime = 2 * time.Second
 
 // yield adopts the winner's ledger, and has the logs rewound that have diverged. The caller must hold p.writing.
 func (p *pairing) yield(winner pairReport) error {
-	for _, g := range p.host.logs() {
-		g.casting.noteRelease("the other host has taken over")
+	for _, g := range p.votes() {
+		g.noteRelease("the other host has taken over")
 	}
 	p.deactivate()
 	if p.awaitsGroups() {
@@ -44,10 +44,10 @@ func (p *pairing) yield(winner pairReport) error {
 	maps.Copy(next.Splits, s.Splits)
 	maps.Copy(next.Rewind, s.Rewind)
 	discardsAll := s.Discard && len(s.Rewind) == 0
-	for _, g := range p.host.logs() {
+	for _, g := range p.votes() {
 		id := g.group.ID
 		theirs := winner.Tenures[id]
-		split := cluster.Split{Host: g.name, Term: theirs.Term, Overlap: theirs.overlap(g.casting.tenures.lastTenure())}
+		split := cluster.Split{Host: g.name, Term: theirs.Term, Overlap: theirs.overlap(g.tenures.lastTenure())}
 		if after, differs := s.Ledger.Diverged(winner.Ledger, id, g.position()); differs && !slices.Contains(winner.Unable, id) {
 			split.Undone = commandNames(commandsAfter(g.data, after))
 			next.Discard = true
@@ -101,7 +101,7 @@ func (p *pairing) unavailableLogs() []string {
 // awaitsGroups reports whether a group in this host's file has a log that is about to be opened.
 func (p *pairing) awaitsGroups() bool {
 	return p.host.cluster.now().Sub(p.started) < groupsOpenTime && slices.ContainsFunc(p.host.identity.get().Begun, func(g cluster.Group) bool {
-		return !p.host.groups.isOpen(g) && slices.Contains(p.host.reportedGroups(), g.Name)
+		return !p.host.groups.isOpen(g) && slices.Contains(p.host.cluster.role.reportedGroups(), g.Name)
 	})
 }
 
@@ -136,37 +136,6 @@ func commandName(c cluster.Command) string {
 	return ""
 }
 
-// pastTenure is a host's last tenure in a group. Hosts exchange durations, since their clocks differ.
-type pastTenure struct {
-	Term  uint64        `json:"term"`
-	Began time.Duration `json:"began"` // how long ago, like Ended
-	Ended time.Duration `json:"ended"` // 0 while it lasts
-}
-
-func (t pastTenure) lasts() bool { return t.Term != 0 && t.Ended == 0 }
-
-func (t pastTenure) overlap(o pastTenure) time.Duration {
-	return max(0, min(t.Began, o.Began)-max(t.Ended, o.Ended))
-}
-
-// lastTenure returns the zero value if this process has never held.
-func (w *downtimeTracker) lastTenure() pastTenure {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if len(w.tenures) == 0 {
-		return pastTenure{}
-	}
-	now, last := w.now(), *w.last()
-	if expired := w.protocol.LastLoss().Ended; last.ended == 0 && expired > last.began { // the agent may be stalled
-		last.ended = expired
-	}
-	t := pastTenure{Term: last.term, Began: now.Sub(last.began) + last.carried}
-	if last.ended != 0 {
-		t.Ended = now.Sub(last.ended)
-	}
-	return t
-}
-
 // reportSplit passes what this host has lost in a group to its leader. Only a failed write is an error.
 func (c *casting) reportSplit(ctx context.Context) error {
 	p := c.pairing
@@ -183,7 +152,7 @@ func (c *casting) reportSplit(ctx context.Context) error {
 }
 
 // recordSplit runs on the leader.
-func (h *Holders) recordSplit(ctx context.Context, s cluster.Split) error {
+func (h *casting) recordSplit(ctx context.Context, s cluster.Split) error {
 	if h.machine.State().History.Last().Term < s.Term {
 		return errors.New("the holder of that term is not in the history yet")
 	}

@@ -3,6 +3,9 @@ package election
 import (
 	"context"
 	"errors"
+	"net"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/link"
@@ -16,6 +19,18 @@ type peers struct {
 	port   *link.Lane
 	ofHost *peers // those of the default group
 	secret func() *trust.Credentials
+}
+
+// newPeers returns the peers of the default group. The caller sets the port and the secret before the first call.
+func newPeers(g *raftGroup) *peers {
+	p := &peers{raftGroup: g}
+	p.ofHost = p
+	return p
+}
+
+// forGroup returns the peers of a named group that uses port. p must be those of the default group.
+func (p *peers) forGroup(g *raftGroup, port *link.Lane) *peers {
+	return &peers{raftGroup: g, port: port, ofHost: p, secret: p.secret}
 }
 
 // in returns the peers to use for RPCs of scope s.
@@ -77,4 +92,14 @@ func (p *peers) retryWithoutLeader(ctx context.Context, f func() error) error {
 			return err
 		}
 	}
+}
+
+// connectBeats opens a connection for batched heartbeats to the member at
+// address.
+func (p *peers) connectBeats(ctx context.Context, address string) (net.Conn, raft.ServerID, error) {
+	conn, err := p.port.ConnectBeats(ctx, address)
+	if err != nil {
+		return nil, "", err
+	}
+	return conn, raft.ServerID(link.PeerOf(conn).ID), nil
 }

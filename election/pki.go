@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -18,29 +19,58 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
-// PKI is this host's view of the cluster's public key infrastructure: its
+// certKeeper is this host's view of the cluster's public key infrastructure: its
 // certificate, the CA and the join tokens. Its methods run on any member and
 // forward leader-only operations.
-type PKI struct {
+type certKeeper struct {
 	*raftGroup
 	identity  *ownIdentity
 	access    *access
 	registrar *registrar
 	peers     *peers
-	reporter  *reporter
+	reporter  credentialsReporter
 	due       chan struct{} // signalled when the replicated state may have changed
 	groupDue  chan struct{} // signalled when a named group has changed, which concerns no certificate
 }
 
+// credentialsReporter tells the cluster which CA has signed this host's certificate.
+type credentialsReporter interface {
+	// wake says that the certificate has changed. It does not block.
+	wake()
+}
+
+// newCertKeeper returns the keeper of this host's certificate. g is the default group.
+func newCertKeeper(g *raftGroup, peers *peers, access *access, registrar *registrar, reporter credentialsReporter) *certKeeper {
+	return &certKeeper{
+		raftGroup: g,
+		identity:  g.local.identity,
+		access:    access,
+		registrar: registrar,
+		peers:     peers,
+		reporter:  reporter,
+		due:       make(chan struct{}, 1),
+		groupDue:  make(chan struct{}, 1),
+	}
+}
+
+// noteChange tells [certKeeper.maintain] that the replicated state of a group may have changed. It does not block.
+func (p *certKeeper) noteChange(g *raftGroup) {
+	if g == p.raftGroup {
+		signal(p.due)
+	} else {
+		signal(p.groupDue)
+	}
+}
+
 const (
 	rotateBeforeExpiry = 365 * 24 * time.Hour // the CA is rotated this long before it expires
-	trustInterval      = 10 * time.Second     // how often [PKI.maintain] runs without a signal
+	trustInterval      = 10 * time.Second     // how often [certKeeper.maintain] runs without a signal
 )
 
 // maintain renews this host's certificate as needed and closes connections to hosts
 // that are no longer trusted. On the leader, it also completes pending removals
 // and CA rotations.
-func (p *PKI) maintain(ctx context.Context) {
+func (p *certKeeper) maintain(ctx context.Context) {
 	periodic := time.NewTicker(trustInterval)
 	defer periodic.Stop()
 	for all := true; ; {
@@ -72,7 +102,7 @@ func (p *PKI) maintain(ctx context.Context) {
 // reporting it to the cluster. The CA is persisted too, so that a host can
 // renew an expired certificate: without a valid one it cannot reach a leader,
 // and so cannot know which of its log entries are committed.
-func (p *PKI) renew() error {
+func (p *certKeeper) renew() error {
 	me, authority := p.identity.get(), p.machine.State().Authority
 	own := me.Credentials
 	if own == nil {
@@ -98,14 +128,14 @@ func (p *PKI) renew() error {
 		return err
 	}
 	p.log.Info("this host has new credentials", zap.String("authority", renewed.Authority()), zap.Time("until", renewed.Ends()))
-	signal(p.reporter.due)
+	p.reporter.wake()
 	return nil
 }
 
 // stillTrusted reports whether a connection may stay open. Member RPC
 // connections always may: they are short-lived, and may be telling a member of
 // its removal.
-func (p *PKI) stillTrusted(peer trust.Peer) bool {
+func (p *certKeeper) stillTrusted(peer trust.Peer) bool {
 	if !trust.IsRaft(peer.Protocol) {
 		return true
 	}
@@ -118,7 +148,7 @@ func (p *PKI) stillTrusted(peer trust.Peer) bool {
 // case, the rotation continues until every member has a new certificate. If a
 // rotation is already in progress, Rotate waits for it and starts another,
 // since a key may have been compromised in the meantime.
-func (p *PKI) Rotate(ctx context.Context) error {
+func (p *certKeeper) Rotate(ctx context.Context) error {
 	for {
 		before := p.machine.State().Authority
 		if err := p.rotateFrom(ctx, before); err != nil || !before.Changing() {
@@ -127,7 +157,7 @@ func (p *PKI) Rotate(ctx context.Context) error {
 	}
 }
 
-func (p *PKI) rotateFrom(ctx context.Context, before trust.Authority) error {
+func (p *certKeeper) rotateFrom(ctx context.Context, before trust.Authority) error {
 	if err := p.peers.retryWithoutLeader(ctx, func() error { return apiRotate.callLeader(ctx, p.peers, before.Fingerprint()) }); err != nil {
 		return err
 	}
@@ -147,7 +177,7 @@ type Trust struct {
 }
 
 // Trust returns the state of this host's certificate and the cluster's CA.
-func (p *PKI) Trust() Trust {
+func (p *certKeeper) Trust() Trust {
 	st := p.machine.State()
 	t := Trust{Rotating: st.Authority.Changing(), Waiting: outdated(st, p.view.Configuration())}
 	if own := p.identity.get().Credentials; own != nil && !own.Joins() {
@@ -177,7 +207,7 @@ func outdated(st cluster.State, c raft.Configuration) []string {
 
 // CreateToken creates a join token. text is what the joining host must present;
 // it cannot be retrieved later.
-func (p *PKI) CreateToken(ctx context.Context, u cluster.Use) (text string, t cluster.Token, err error) {
+func (p *certKeeper) CreateToken(ctx context.Context, u cluster.Use) (text string, t cluster.Token, err error) {
 	if err := u.Check(); err != nil {
 		return "", t, err
 	}
@@ -191,7 +221,7 @@ func (p *PKI) CreateToken(ctx context.Context, u cluster.Use) (text string, t cl
 
 // Tokens returns the tokens that this member knows, the newest first. Tokens that are used up,
 // revoked or expired stay in the list for a week.
-func (p *PKI) Tokens() []cluster.Token {
+func (p *certKeeper) Tokens() []cluster.Token {
 	tokens := slices.Clone(p.machine.State().Tokens)
 	slices.Reverse(tokens)
 	return tokens
@@ -199,6 +229,20 @@ func (p *PKI) Tokens() []cluster.Token {
 
 // RevokeToken revokes a token. It returns a [cluster.UnknownError] if there is
 // no such token.
-func (p *PKI) RevokeToken(ctx context.Context, id string) error {
+func (p *certKeeper) RevokeToken(ctx context.Context, id string) error {
 	return apiRevoke.callLeader(ctx, p.peers, id)
+}
+
+// newAuthority creates a cluster's CA and its first member's credentials.
+func newAuthority(cluster, member string) (trust.Authority, *trust.Credentials, error) {
+	now := time.Now()
+	authority, err := trust.NewAuthority(cluster, now)
+	if err != nil {
+		return authority, nil, fmt.Errorf("make a CA: %w", err)
+	}
+	credentials, err := trust.Issue(authority, cluster, member, now)
+	if err != nil {
+		return authority, nil, fmt.Errorf("make a certificate: %w", err)
+	}
+	return authority, credentials, nil
 }

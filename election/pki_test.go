@@ -255,7 +255,7 @@ func TestAHostWithACertificateThatDoesNotJoinInTimeIsAnOutsiderAgain(t *testing.
 		late.start()
 		token, _ := trust.ParseToken(hosts[0].token())
 		as := late.node.peers.as(trust.Join, trust.Keys{Root: token.Authority})
-		if err := late.node.enrol(t.Context(), as, "10.11.12.4", enrolRequest{TokenID: token.ID, Secret: []byte(token.Secret)}); err != nil {
+		if err := late.node.host.joiner.enrol(t.Context(), as, "10.11.12.4", enrolRequest{TokenID: token.ID, Secret: []byte(token.Secret)}); err != nil {
 			t.Fatal(err)
 		}
 		if err := late.calls(hosts[0], trust.Members); err != nil {
@@ -385,7 +385,7 @@ func TestAFounderThatDiedBeforeItsCAWasOnRecordMakesAnother(t *testing.T) {
 			t.Fatal(err)
 		}
 		only := raft.Configuration{Servers: []raft.Server{{ID: first.node.self, Address: "10.11.12.4:7600"}}}
-		if err := errors.Join(first.node.saveMembership("c", credentials, cluster.Claim{}),
+		if err := errors.Join(first.node.host.joiner.saveMembership("c", credentials, cluster.Claim{}),
 			first.node.raft.BootstrapCluster(only).Error(), first.halt()); err != nil {
 			t.Fatal(err)
 		}
@@ -507,9 +507,9 @@ func TestTheCAIsReplacedByItselfLongBeforeItEnds(t *testing.T) {
 			t.Fatal(err)
 		}
 		only := raft.Configuration{Servers: []raft.Server{{ID: h.node.self, Address: "10.11.12.4:7600"}}}
-		err = errors.Join(h.node.saveMembership("c", credentials, cluster.Claim{}), h.node.raft.BootstrapCluster(only).Error(), h.node.awaitLeader(t.Context()))
+		err = errors.Join(h.node.host.joiner.saveMembership("c", credentials, cluster.Claim{}), h.node.raft.BootstrapCluster(only).Error(), h.node.host.joiner.awaitLeader(t.Context()))
 		if err == nil {
-			err = h.node.establish(t.Context(), "c", aged)
+			err = h.node.host.joiner.establish(t.Context(), "c", aged)
 		}
 		if err != nil {
 			t.Fatal(err)

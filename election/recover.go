@@ -4,20 +4,24 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/inspect"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/link"
 	"github.com/vipd/vipd/election/raftlog"
 	"github.com/vipd/vipd/election/witness"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/store"
 )
 
 // Recovery turns a stopped member into the only member of a new cluster after a
@@ -37,7 +41,7 @@ type Recovery struct {
 	// Veto, if set, is the last check of [Recovery.Perform] before it changes anything.
 	Veto func() error
 
-	cfg     Config
+	cfg     recoveryConfig
 	group   func(name string) (datadir.Disk, error)
 	store   *datadir.Store
 	machine *cluster.Machine
@@ -51,11 +55,20 @@ const (
 	storeTimeout  = 10 * time.Second // for an object-store witness
 )
 
-// OpenRecovery reads a member's disk. It uses the fields Address, Detect, Disk,
-// Machine, Dial and Log of cfg, and Store if the cluster has an object-store
-// witness. group opens a named group's disk. It fails on a host that belongs to
-// no cluster. It closes the disk on error; otherwise [Recovery.Close] does.
-func OpenRecovery(cfg Config, group func(name string) (datadir.Disk, error)) (*Recovery, error) {
+// recoveryConfig describes the host that recovers a cluster.
+type recoveryConfig struct {
+	Address netip.AddrPort                           // this host's node IP and peer port
+	Detect  time.Duration                            // from the configuration file
+	Disk    datadir.Disk                             // of the default group
+	Machine string                                   // see [datadir.MachineID]; may be empty
+	Dial    link.Dialer                              // tests whether the other members are lost
+	Store   func(url string) (store.Register, error) // opens the object of a witness; may be nil
+	Log     *zap.Logger
+}
+
+// openRecovery reads a member's disk. group opens a named group's disk. It fails on a host that belongs to no cluster.
+// It closes the disk on error; otherwise [Recovery.Close] does.
+func openRecovery(cfg recoveryConfig, group func(name string) (datadir.Disk, error)) (*Recovery, error) {
 	r := &Recovery{cfg: cfg, group: group, store: &datadir.Store{Disk: cfg.Disk}, machine: cluster.NewMachine(nil)}
 	err := inspect.Contain(r.read)
 	if err != nil && hint.Of(err) == "" {

@@ -18,13 +18,3 @@ const missedTerms = 1_000_000
 func termAfterRecovery(known uint64, now time.Time) uint64 {
 	return max(known+missedTerms, uint64(min(max(now.Unix(), 0), math.MaxUint32)))
 }
-
-// inheritTerm starts a group's new log at the cluster's term if the cluster was recovered: the lost members may have run
-// the group without this host. Only a sole founder may call it, since a late founder's term would depose the holder.
-func (n *Node) inheritTerm() error {
-	term := n.host.cluster.raft.CurrentTerm()
-	if term < missedTerms {
-		return nil
-	}
-	return n.store.SetUint64([]byte(keyTerm), term)
-}

@@ -19,9 +19,38 @@ type registrar struct {
 	*raftGroup
 	port        *link.Port
 	replicator  *replicator
-	roster      *roster
-	joiner      *joiner // completes an interrupted bootstrap
+	roster      clusterRoster
+	joiner      clusterCreator
 	joinLimiter joinLimiter
+}
+
+// newRegistrar returns the registrar of the cluster. g is the default group.
+func newRegistrar(g *raftGroup, replicator *replicator, port *link.Port, roster clusterRoster, joiner clusterCreator) *registrar {
+	return &registrar{
+		raftGroup:  g,
+		replicator: replicator,
+		port:       port,
+		roster:     roster,
+		joiner:     joiner,
+	}
+}
+
+// clusterRoster changes the members and the groups of the cluster.
+type clusterRoster interface {
+	// change runs f exclusively of changes of the members.
+	change(ctx context.Context, f func() error) error
+	// finishRemovals completes or cancels the removals that an earlier leader has begun.
+	finishRemovals(ctx context.Context) error
+	// bootstrapGroups creates the configured groups that have no log yet.
+	bootstrapGroups(ctx context.Context) error
+	// markDormantGroups marks the groups that no member configures any more.
+	markDormantGroups(ctx context.Context) error
+}
+
+// clusterCreator creates clusters.
+type clusterCreator interface {
+	// resumeBootstrap completes a bootstrap that was killed before the CA was committed.
+	resumeBootstrap(ctx context.Context) error
 }
 
 // tokenRequest asks for a token.

@@ -21,7 +21,7 @@ var errTermReleased = errors.New("this host has released the VIPs in this term, 
 // that all releases of vipd know takes a release back, so the member gives up the term. The only voter can't be
 // elected again; it enters itself among the hosts to fence. So does a holder that enables fencing during its term,
 // whose switchover would otherwise count as a clean release.
-func (h *Holders) holdAgain(ctx context.Context, term uint64) error {
+func (h *holderLog) holdAgain(ctx context.Context, term uint64) error {
 	released := h.releases.attempted.Load() == term
 	if st := h.machine.State(); !released && (st.Holder != nil || slices.Contains(st.Unfenced, *h.own())) {
 		return nil
@@ -34,8 +34,8 @@ func (h *Holders) holdAgain(ctx context.Context, term uint64) error {
 	return h.replicator.commit(ctx, cluster.Command{Unstopped: h.own()})
 }
 
-// commitRelease records the release of term, and undoes the entry of [Holders.holdAgain].
-func (h *Holders) commitRelease(term uint64) error {
+// commitRelease records the release of term, and undoes the entry of [holderLog.holdAgain].
+func (h *holderLog) commitRelease(term uint64) error {
 	h.releases.attempted.Store(term)
 	if h.releases.revoked.Load() == term {
 		if err := h.replicator.commitBriefly(cluster.Command{Fenced: h.own(), Term: term}); err != nil {
@@ -45,6 +45,6 @@ func (h *Holders) commitRelease(term uint64) error {
 	return h.replicator.commitBriefly(cluster.Command{Released: true, Term: term})
 }
 
-func (h *Holders) own() *cluster.Holder {
+func (h *holderLog) own() *cluster.Holder {
 	return &cluster.Holder{ID: string(h.self), Name: h.name, Address: h.address.String()}
 }

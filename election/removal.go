@@ -16,7 +16,7 @@ import (
 
 // handleRemoved handles another member's notice that id was removed from the
 // cluster.
-func (h *localHost) handleRemoved(id raft.ServerID) error {
+func (h *hostState) handleRemoved(id raft.ServerID) error {
 	if id != h.cluster.self {
 		return errors.New("this host is not that member")
 	}
@@ -28,7 +28,7 @@ func (h *localHost) handleRemoved(id raft.ServerID) error {
 // is then idle, since no member talks to it. If that member was wrong, the
 // leader's next RPC will show it, so no data is erased without an explicit
 // command, see [Node.Leave].
-func (h *localHost) noteRemoved() {
+func (h *hostState) noteRemoved() {
 	if !h.isRemoved() && !h.isLeaving() {
 		event.SelfRemoved.Warn(h.cluster.log, zap.String("hint", hint.Of(cluster.ErrWasRemoved)))
 	}

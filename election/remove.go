@@ -45,12 +45,6 @@ func (r *roster) ledBy(id raft.ServerID) *raftGroup {
 	return nil
 }
 
-// isWitness reports whether a member only votes.
-func (m *raftGroup) isWitness(id raft.ServerID) bool {
-	member, _ := m.machine.State().Member(string(id))
-	return member.Witness
-}
-
 // remove removes a member, given by name or ID. It refuses to remove the
 // leader, which must hand over first, and fails if the remaining reachable
 // voters would not form a quorum.
@@ -98,7 +92,7 @@ func (r *roster) removable(who string) (raft.Server, cluster.Member, error) {
 	if s.ID == r.self {
 		return s, m, hint.New(m.Name+" holds the VIPs now", "run `vipd transfer` first, or `vipd leave` on it")
 	}
-	if g := r.ledBy(s.ID); g != nil && !g.isWitness(s.ID) { // a witness only leads where nobody can hold, and steps down, see [namedGroup.syncMembers]
+	if g := r.ledBy(s.ID); g != nil && !g.isWitness(s.ID) { // a witness only leads where nobody can hold, and steps down, see [memberSync.syncMembers]
 		return s, m, hint.New(m.Name+" leads group "+g.group.Name+" now", "run `vipd transfer -g "+g.group.Name+"` first, or `vipd leave` on it")
 	}
 	return s, m, r.checkQuorumWithout(s.ID, m.Name)

@@ -15,12 +15,9 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// commitTimeout limits the wait for one log entry to commit.
-const commitTimeout = 10 * time.Second
-
 // maxEntry is the maximum size of a log entry in bytes. Raft batches several
 // entries, and the whole batch must fit into one RPC.
-const maxEntry = maxBody
+const maxEntry = 64 << 10
 
 var errCommitTimeout = errors.New("not confirmed by a majority within " + briefTimeout.String())
 
@@ -32,6 +29,11 @@ type replicator struct {
 	ended   chan struct{}  // closed when Raft has shut down
 	late    sync.WaitGroup // commits that may outlive commitBriefly
 	applied atomic.Uint64  // the term of the last barrier that has succeeded
+}
+
+// newReplicator returns the replicator of a group.
+func newReplicator(g *raftGroup) *replicator {
+	return &replicator{raftGroup: g, ended: make(chan struct{})}
 }
 
 // commit replicates c and blocks until it is committed.
@@ -104,6 +106,9 @@ func (r *replicator) awaitFuture(ctx context.Context, f raft.Future) error {
 			"it may still take effect; `vipd status` shows which members are unreachable or unhealthy")
 	}
 }
+
+// outcome returns a channel that receives the result of f, at the latest when Raft has shut down.
+func (r *replicator) outcome(f raft.Future) <-chan error { return outcome(f, r.ended) }
 
 // end wakes all callers that are still waiting for Raft. Call it after Raft has
 // shut down.

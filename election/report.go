@@ -16,45 +16,24 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 )
 
-// Condition is the health and priority that a host reports to its cluster.
-type Condition struct {
-	Fitness  lease.Fitness
-	Reason   string // why Fitness is not Ready
-	Priority int    // 1 to 254, including the check weights; higher is preferred
-	Base     int    // the priority without the check weights
-	Preempt  bool   // this host takes over from a holder of lower priority
-	Paused   bool   // an operator has excluded this host from holding
-	Checks   []cluster.Check
-
-	// See [cluster.Member].
-	StopFailure   string
-	Excluded      bool
-	ServiceFailed bool
-	SlowHook      string
-	RetryAt       int64
-}
-
-// Of returns m updated with c.
-func (c Condition) Of(m cluster.Member) cluster.Member {
-	m.Able, m.Healthy, m.Reason = c.Fitness != lease.Unable, c.Fitness == lease.Ready, c.Reason
-	m.Priority, m.Base, m.Preempt, m.Paused, m.Checks = c.Priority, c.Base, c.Preempt, c.Paused, c.Checks
-	m.StopFailure, m.Excluded, m.ServiceFailed, m.SlowHook = c.StopFailure, c.Excluded, c.ServiceFailed, c.SlowHook
-	m.RetryAt = c.RetryAt
-	return m
-}
-
-// Equal reports whether c and o are identical.
-func (c Condition) Equal(o Condition) bool { return reflect.DeepEqual(c, o) }
+// The peer calls of this package. Paths and bodies are the wire format, which must stay compatible with earlier releases.
+//
+//nolint:gochecknoglobals // never changed
+var (
+	apiReport = command[cluster.Member]{path: "/report", scope: perGroup, leader: true, timeout: retryTimeout}
+)
 
 // reporter reports this host's state to the cluster. Its methods run on every
 // host.
 type reporter struct {
 	*raftGroup
-	member   cluster.Member // the static part of this host's record
-	store    *datadir.Store
-	identity *ownIdentity
-	peers    *peers
-	due      chan struct{} // signalled when the report has changed
+	member     cluster.Member // the static part of this host's record
+	store      *datadir.Store
+	identity   *ownIdentity
+	peers      *peers
+	replicator *replicator
+	vote       voteOfReporter
+	due        chan struct{} // signalled when the report has changed
 
 	failureChanged chan struct{} // see service_failed.go
 
@@ -70,6 +49,50 @@ type reporter struct {
 	successor string // see SetSpread, like coldStart
 	coldStart bool
 	cloud     *cluster.Cloud // nil until SetCloud or [reporter.restoreCloud] is called
+}
+
+// voteOfReporter is the casting vote of a pair in the reporter's group.
+type voteOfReporter interface {
+	// setEligible is called before this host's eligibility takes effect in the lease.
+	setEligible(eligible bool)
+	// whyReleased returns why this host has given up its last lease to its peer, or "" if it has not.
+	whyReleased() string
+}
+
+// newReporter returns a reporter whose host is ineligible until the first call of SetCondition. member has the fields of the
+// host's record that never change. The caller must call [reporter.connect] before any other method.
+func newReporter(g *raftGroup, replicator *replicator, peers *peers, member cluster.Member) *reporter {
+	return &reporter{
+		raftGroup:      g,
+		member:         member,
+		store:          g.data,
+		identity:       g.local.identity,
+		peers:          peers,
+		replicator:     replicator,
+		due:            make(chan struct{}, 1),
+		failureChanged: make(chan struct{}, 1),
+		condition:      Condition{Fitness: lease.Unable, Reason: "just started", Priority: cluster.DefaultPriority},
+	}
+}
+
+// connect gives the reporter the casting vote, which is built later because it reads the reports.
+func (r *reporter) connect(vote voteOfReporter) { r.vote = vote }
+
+// route registers the peer call that the leader answers.
+func (r *reporter) route(router *router) { apiReport.handle(router, r.recordReport) }
+
+// wake makes [reporter.reportLoop] compare this host's record with the cluster's now. It does not block.
+func (r *reporter) wake() { signal(r.due) }
+
+// send asks the leader to replace a member's record. It blocks for one commit.
+func (r *reporter) send(ctx context.Context, m cluster.Member) error {
+	return apiReport.callLeader(ctx, r.peers, m)
+}
+
+// setUnmanaged tells the cluster whether vipd leaves the service alone on this host.
+func (r *reporter) setUnmanaged(unmanaged bool) {
+	r.unmanaged.Store(unmanaged)
+	signal(r.due)
 }
 
 // SetCondition sets this member's eligibility and health, and reports them to
@@ -104,7 +127,7 @@ func (r *reporter) applyFitness() {
 	if cutOff || r.store.Full() {
 		fitness = lease.Unable
 	}
-	r.casting.setEligible(eligible)
+	r.vote.setEligible(eligible)
 	r.protocol.SetFitness(fitness)
 	signal(r.due)
 }
@@ -231,53 +254,6 @@ func (r *reporter) diskFitness() lease.Fitness {
 	return lease.Ready
 }
 
-// campaignDelay returns this member's extra campaign delay. The first choice has none, or the second would overtake it.
-func (r *reporter) campaignDelay() time.Duration {
-	if delay := r.conditionDelay(); delay > 0 && !r.isFirstChoice() {
-		return delay
-	}
-	return 0
-}
-
-// isFirstChoice reports whether [raftGroup.order] prefers this member to another eligible one, by a record that is no
-// better than its present condition. The status has then named it as the successor.
-func (r *reporter) isFirstChoice() bool {
-	heard, _ := r.protocol.LastHeard()
-	order, st := r.order(), r.machine.State()
-	if heard == 0 || len(order) < 2 || order[0] != r.self || r.diskFitness() != lease.Ready {
-		return false
-	}
-	recorded, _ := st.Member(string(r.self))
-	second, _ := st.Member(string(order[1]))
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return second.Able && !r.cutOff && cluster.Compare(r.condition.Of(recorded), recorded) <= 0
-}
-
-// conditionDelay returns a delay if this member is not healthy or is stuck in a
-// hook, which the others may not know yet. The delay exceeds both the members'
-// clock drift and the spread of the leader's last heartbeats.
-func (r *reporter) conditionDelay() time.Duration {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.cutOff && r.hasStoredVoter() { // longer than a campaign: the witness would vote for this host again
-		return 4 * lease.StoredDetect(r.detect())
-	} else if r.cutOff {
-		return r.detect() / 2
-	}
-	switch min(r.condition.Fitness, r.diskFitness()) {
-	case lease.Ready:
-		if r.condition.SlowHook != "" {
-			return r.detect() / 6
-		}
-		return 0
-	case lease.Unable:
-		return r.detect() / 2
-	default:
-		return r.detect() / 4
-	}
-}
-
 // reportStopped reports a graceful shutdown to the cluster. It blocks for at most T or
 // one second, whichever is shorter.
 func (r *reporter) reportStopped(ctx context.Context) {
@@ -343,4 +319,33 @@ func (r report) needsSending(last report) bool {
 		return false
 	}
 	return !reflect.DeepEqual(r.me, last.me) || !reflect.DeepEqual(r.known, last.known) || r.at.Sub(last.at) >= reportRetryInterval
+}
+
+// SetSpread tells the cluster [cluster.Member.Successor] and [cluster.Member.ColdStart] of this member.
+func (r *reporter) SetSpread(successor string, coldStart bool) {
+	r.mu.Lock()
+	changed := r.successor != successor || r.coldStart != coldStart
+	r.successor, r.coldStart = successor, coldStart
+	r.mu.Unlock()
+	if changed {
+		signal(r.due)
+	}
+}
+
+// recordReport commits a member's report about itself. It runs on the leader.
+func (r *reporter) recordReport(ctx context.Context, m cluster.Member) error {
+	if s, _, known := r.find(m.ID); !known || string(s.ID) != m.ID {
+		return cluster.UnknownMember(m.ID)
+	}
+	if err := m.Check(); err != nil {
+		return err
+	}
+	st := r.machine.State()
+	known, _ := st.Member(m.ID)
+	if _, taken := st.Namesake(m); taken && known.Name != "" { // the history and hold-down are keyed by name
+		if m.Name = known.Name; reflect.DeepEqual(known, m) {
+			return nil
+		}
+	}
+	return r.replicator.commit(ctx, cluster.Command{Member: &m})
 }

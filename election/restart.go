@@ -4,15 +4,12 @@ import (
 	"context"
 	"errors"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/wait"
 )
 
@@ -21,21 +18,7 @@ import (
 // RestartTimeout is how long the members wait for a leader that has announced its restart.
 const RestartTimeout = 3 * time.Second
 
-// Record is what a node passes on to the process that replaces its own; see [lease.Record].
-type Record struct {
-	Lease   lease.Record `json:"lease"`
-	Leading bool         `json:"leading"`
-	Applied uint64       `json:"applied"`          // the index of the last applied entry
-	Paired  bool         `json:"paired,omitempty"` // the host may use its casting votes
-}
-
 var errForeignRecord = errors.New("the previous process was another member than the one in the data directory")
-
-// resumption is the state of a node that was opened with a [Record].
-type resumption struct {
-	record    *Record     // nil after any other start
-	replaying atomic.Bool // the replicated state is older than what the previous process knew
-}
 
 // newProtocol returns the lease state of a node that is opened.
 func newProtocol(cfg Config, self raft.ServerID, bound time.Duration, view *lease.View) *lease.Protocol {
@@ -57,7 +40,7 @@ func (n *Node) inherit(r *Record) {
 	n.resumed.record = r
 	n.resumed.replaying.Store(r != nil)
 	if r != nil && r.Lease.Until != 0 {
-		n.downtimeTracker.tenures = []tenure{{term: r.Lease.Term, began: n.now(), started: true, measuredBefore: true}}
+		n.tenures.continueTenure(r.Lease.Term)
 	}
 }
 
@@ -91,7 +74,7 @@ func (n *Node) handleRestart(ctx context.Context, _ none) error {
 // Suspend stops the node from promising, voting and moving the gate until the process ends or calls abandon. Most of
 // its methods block meanwhile.
 func (n *Node) Suspend() (r Record, abandon func()) {
-	r.Leading, r.Applied, r.Paired = n.leading(), n.raft.AppliedIndex(), n.host.pairing.state.Load().active
+	r.Leading, r.Applied, r.Paired = n.leading(), n.raft.AppliedIndex(), n.host.pairing.isActive()
 	r.Lease, abandon = n.protocol.Suspend()
 	return r, abandon
 }
@@ -130,11 +113,3 @@ func (n *Node) resume(ctx context.Context) {
 
 // applyDelay is how long the state machine may take for the entries that Raft counts as applied.
 const applyDelay = 100 * time.Millisecond
-
-// markRestart describes c as a restart if the last holder is the process that this one has replaced.
-func (h *Holders) markRestart(c *cluster.Change, last cluster.Change) {
-	if r := h.resumed.record; r != nil && r.Lease.Until != 0 && last.Term == r.Lease.Term && c.Term == last.Term+1 {
-		c.ReasonCode, c.Reason, c.Again, c.Asked = diag.ReasonRestart, "vipd was restarted", true, true
-		c.Unheld, c.Measured = max(0, h.protocol.LedSince().Sub(r.Lease.Until)), cluster.Exact
-	}
-}

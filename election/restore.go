@@ -22,27 +22,6 @@ import (
 // ruleRestore is the name of a rule, see mutants.go.
 const ruleRestore = "restore"
 
-// restoreState says which logs have not caught up after a restore.
-type restoreState struct {
-	All      bool           `json:"all,omitempty"`      // the cluster's log, which lists the groups, has not
-	Groups   []string       `json:"groups,omitempty"`   // by ID; replaced, never modified
-	Shared   bool           `json:"shared,omitempty"`   // a peer has listed other voters than this host
-	Diverged bool           `json:"diverged,omitempty"` // all logs must be discarded, see [ErrDiverged]
-	Discard  []string       `json:"discard,omitempty"`  // the groups whose logs must be, by ID
-	Voters   []voterAddress `json:"voters,omitempty"`   // of the cluster, according to the peer that has revealed the restore
-	Yielded  bool           `json:"yielded,omitempty"`  // the cause is the takeover of a pair's other host, not a backup
-	Count    int            `json:"-"`                  // restores noticed since the start
-}
-
-type voterAddress struct {
-	ID      string `json:"id"`
-	Address string `json:"address"`
-}
-
-func (r restoreState) pending() bool { return r.All || len(r.Groups) > 0 }
-
-func (r restoreState) discards() bool { return r.Diverged || len(r.Discard) > 0 }
-
 // ErrDiverged is returned by [Node.Run] on a host whose log contradicts the leader's, see divergence.go, or that was
 // restored from a backup with other voters, which may have elected it. The next [Open] discards the log.
 var ErrDiverged = errors.New("after a restore from a backup, this host's log differs from the cluster's; it discards its log and gets the leader's")
@@ -60,16 +39,16 @@ type logSummary struct {
 	NoWitness bool `json:"no_witness,omitempty"`
 }
 
-func (m *raftGroup) summarize() logSummary {
+func summarize(m *raftGroup) logSummary {
 	s := logSummary{Term: m.raft.CurrentTerm(), Voters: slices.Sorted(slices.Values(m.view.Voters())), Restored: m.Restored()}
 	s.LastIndex, s.LastTerm = m.view.LastEntry()
-	s.Leads, s.Expected, s.NoWitness = m.view.Leading(s.Term), m.expectedVoters(), m.witnessFails()
+	s.Leads, s.Expected, s.NoWitness = m.view.Leading(s.Term), expectedVoters(m), m.witnessFails()
 	return s
 }
 
-func (m *raftGroup) expectedVoters() (voters []voterAddress) {
+func expectedVoters(m *raftGroup) (voters []voterAddress) {
 	if reported := m.local.restore().Voters; m.Restored() && m != m.local.cluster {
-		return m.local.cluster.expectedVoters()
+		return expectedVoters(m.local.cluster)
 	} else if m.Restored() && len(reported) > 0 {
 		return reported
 	}
@@ -81,19 +60,12 @@ func (m *raftGroup) expectedVoters() (voters []voterAddress) {
 	return voters
 }
 
-func (h *localHost) summarizeLogs() map[string]logSummary {
+func (m *marks) summarizeLogs() map[string]logSummary {
 	all := make(map[string]logSummary)
-	for _, g := range h.logs() {
-		all[g.group.ID] = g.summarize()
+	for _, g := range m.host.logs() {
+		all[g.group.ID] = summarize(g)
 	}
 	return all
-}
-
-// Restored reports whether this host's data directory was restored from a backup, and this group's log has
-// not caught up.
-func (m *raftGroup) Restored() bool {
-	r := m.local.restore()
-	return r.All || slices.Contains(r.Groups, m.group.ID)
 }
 
 func (m *marks) restoreState() restoreState {
@@ -104,7 +76,7 @@ func (m *marks) restoreState() restoreState {
 
 // noteRestored takes this host out of all elections, because a peer has a mark that it lacks.
 func (m *marks) noteRestored(theirs markReport) {
-	diverged := slices.ContainsFunc(m.host.logs(), func(g *raftGroup) bool { return g.mayHaveDiverged(theirs.Logs[g.group.ID]) })
+	diverged := slices.ContainsFunc(m.host.logs(), func(g *raftGroup) bool { return mayHaveDiverged(g, theirs.Logs[g.group.ID]) })
 	m.mu.Lock()
 	if m.own.Has(theirs.Yours) { // recorded in the meantime
 		m.mu.Unlock()
@@ -136,14 +108,14 @@ func (m *marks) withdraw(groups []*raftGroup, isNew bool) {
 
 // mayHaveDiverged reports whether this restored member may have had a quorum that the peer's voters do not
 // share. If it is the peer's only voter, there is no other log to get.
-func (m *raftGroup) mayHaveDiverged(peer logSummary) bool {
-	own := m.summarize().Voters
+func mayHaveDiverged(m *raftGroup, peer logSummary) bool {
+	own := summarize(m).Voters
 	return len(own) > 0 && len(peer.Voters) > 0 && !slices.Equal(own, peer.Voters) && !slices.Equal(peer.Voters, []raft.ServerID{m.self})
 }
 
 // noteDiverged makes this host discard a log. The cluster's lists the groups, so their logs go with it.
 func (m *marks) noteDiverged(g *raftGroup) {
-	voters, groups, isNew := m.host.cluster.expectedVoters(), []*raftGroup{g}, !g.Restored()
+	voters, groups, isNew := expectedVoters(m.host.cluster), []*raftGroup{g}, !g.Restored()
 	if g == m.host.cluster {
 		groups = m.host.logs()
 	}
@@ -161,13 +133,13 @@ func (m *marks) noteDiverged(g *raftGroup) {
 
 // noteCaughtUp records that a log has caught up, unless another restore was noticed after the state before.
 // Once the cluster's log has, this host knows all groups in which it may have voted.
-func (m *marks) noteCaughtUp(n *Node, before restoreState) {
+func (m *marks) noteCaughtUp(n *raftGroup, before restoreState) {
 	groups := slices.DeleteFunc(slices.Clone(before.Groups), func(id string) bool { return id == n.group.ID })
 	if before.All {
-		for _, g := range n.Groups() {
+		for _, g := range n.local.knownGroups() {
 			groups = append(groups, g.ID)
 		}
-		for c := range n.store.Logged() { // the state may lag behind the log
+		for c := range n.data.Logged() { // the state may lag behind the log
 			if c.Group != nil && !slices.Contains(groups, c.Group.ID) {
 				groups = append(groups, c.Group.ID)
 			}

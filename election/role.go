@@ -4,10 +4,8 @@ import (
 	"context"
 	"sync"
 
-	"github.com/hashicorp/raft"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 )
 
@@ -15,6 +13,8 @@ import (
 // the state of the cluster, and its role is the [localHost]. A named group copies that state, and its role is a [namedGroup].
 // The constructors choose the role; no other code asks which kind of group it serves.
 type role interface {
+	groupRole
+
 	// load reads what is needed from the log before Raft starts. It may panic on a damaged log.
 	load()
 	// route registers the peer calls that only this role serves.
@@ -26,14 +26,7 @@ type role interface {
 	// removeData is called after close, if the host has left its cluster.
 	removeData() error
 
-	// mayVote returns the waiting members that may become voters.
-	mayVote(waiting []raft.ServerID) []raft.ServerID
-	// witness returns the group's object in the witness's store; the zero value if there is none.
-	witness() cluster.Witness
-
 	// paused and setPaused read and write the group's pause in the stored identity.
 	paused(id datadir.Identity) bool
 	setPaused(id *datadir.Identity, paused bool)
-	// reportedGroups returns [cluster.Member.Groups] for this host's reports to the group.
-	reportedGroups() []string
 }

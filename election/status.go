@@ -36,7 +36,7 @@ func (n *Node) Outline() cluster.Status {
 		ID: string(n.self), Cluster: n.identity.get().Cluster,
 		Member: n.isMember(), Removed: n.host.isRemoved(), Term: n.raft.CurrentTerm(), Lease: n.Lease(),
 		Leading: n.Leading(), Length: n.protocol.Length(), Detect: n.detect(), Reachable: -1,
-		Unheld: n.currentDowntime(), Frozen: st.Frozen, Appointment: st.Appointment,
+		Unheld: n.tenures.currentDowntime(), Frozen: st.Frozen, Appointment: st.Appointment,
 	}
 	// For a moment, a new leader has only the acknowledgements of an earlier term.
 	heard, _ := n.protocol.LastHeard()
@@ -46,13 +46,13 @@ func (n *Node) Outline() cluster.Status {
 	for _, server := range servers {
 		_, m, _ := n.find(string(server.ID))
 		if server.ID == n.self { // the local record is newer than the replicated one
-			m = n.reported()
+			m = n.reporter.reported()
 		}
 		seen := cluster.MemberStatus{Member: m, Voter: server.Suffrage == raft.Voter, Contact: n.contact(server.ID, leader)}
 		if elected {
 			seen.Contact = 0
 		}
-		if wait := n.Holders.holdDown(m.Name); wait > 0 {
+		if wait := n.holders.holdDown(m.Name); wait > 0 {
 			seen.HoldDown = time.Now().Add(wait)
 		}
 		s.Members = append(s.Members, seen)
@@ -140,7 +140,7 @@ func (n *Node) completeStatus(ctx context.Context, wait func(context.Context, cl
 func (n *Node) ownHolding() cluster.Holding {
 	h, l := n.handlers.Load().Holding(), n.Lease()
 	if h.Held = h.Held && l.Held && h.Term == l.Term; !h.Held {
-		h.Unheld = n.currentDowntime()
+		h.Unheld = n.tenures.currentDowntime()
 	}
 	return h
 }
@@ -189,3 +189,19 @@ func (n *Node) DiskFails() bool { return len(n.store.Trouble()) > 0 }
 // Leading reports whether this member is the leader, with or without a lease. A leader that waits
 // for its successor does not count.
 func (n *Node) Leading() bool { return n.leading() && !n.Resuming() }
+
+// CommittedStatus is Status once this leader has applied all that earlier leaders have committed. It blocks for one commit.
+func (n *Node) CommittedStatus(ctx context.Context) (cluster.Status, error) {
+	if err := n.replicator.barrier(ctx); err != nil {
+		return cluster.Status{}, err
+	}
+	return n.Status(), nil
+}
+
+// answerContacts serves followers that run release 0.1.0.
+func (n *Node) answerContacts(context.Context, none) (map[string]time.Duration, error) {
+	if !n.leading() {
+		return nil, cluster.ErrNoLeader
+	}
+	return n.contacts(), nil
+}

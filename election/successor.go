@@ -33,7 +33,7 @@ const (
 // On slow links it is at least the time to ask each member once.
 // If least is [lease.Ready], a healthy leader goes on waiting for a member that has just started: until its
 // quarantine is over and it has the log, at most 1.2 T or 12 s, whichever is longer.
-func (v *Mover) Successor(ctx context.Context, target string, least lease.Fitness) (cluster.Member, error) {
+func (v *mover) Successor(ctx context.Context, target string, least lease.Fitness) (cluster.Member, error) {
 	if target == "" {
 		v.awaitPreferred(ctx)
 	}
@@ -55,7 +55,7 @@ func searchTimeout(target string) time.Duration {
 }
 
 // searchBriefly is Successor without the wait for a member that has just started.
-func (v *Mover) searchBriefly(ctx context.Context, target string, least lease.Fitness) (cluster.Member, error) {
+func (v *mover) searchBriefly(ctx context.Context, target string, least lease.Fitness) (cluster.Member, error) {
 	ctx, cancel := context.WithTimeout(ctx, max(min(v.detect()*6/5, searchTimeout(target)), v.callTime(v.candidates()...)))
 	defer cancel()
 	began := v.now()
@@ -70,7 +70,7 @@ func (v *Mover) searchBriefly(ctx context.Context, target string, least lease.Fi
 			m, err = v.successorNow(ctx, target, lease.Unwell)
 		}
 		if ctx.Err() != nil && earlier != nil {
-			return cluster.Member{}, earlier // the attempt was cut short, and [Mover.ready] may take that for consent
+			return cluster.Member{}, earlier // the attempt was cut short, and [mover.ready] may take that for consent
 		}
 		if err == nil || v.now() >= late || !wait.Sleep(ctx, wait.Backoff(n, 5*time.Millisecond, 40*time.Millisecond)) {
 			return m, err
@@ -82,7 +82,7 @@ func (v *Mover) searchBriefly(ctx context.Context, target string, least lease.Fi
 // expectsSuccessor reports whether target, or any voter if that is empty, needs only time to become a successor. It asks
 // them, since the record of a member that has just started is outdated. An unhealthy leader does not wait: it must be
 // free to hand over to any member.
-func (v *Mover) expectsSuccessor(ctx context.Context, target string) bool {
+func (v *mover) expectsSuccessor(ctx context.Context, target string) bool {
 	names := []raft.ServerID{raft.ServerID(target)}
 	if target == "" {
 		names = v.candidates()
@@ -102,7 +102,7 @@ func (v *Mover) expectsSuccessor(ctx context.Context, target string) bool {
 
 // callTime returns how long it may take to call those of the members that are reachable, one after the other. A call
 // takes three round trips with its handshakes, and gets twice that, but at most T.
-func (v *Mover) callTime(members ...raft.ServerID) (total time.Duration) {
+func (v *mover) callTime(members ...raft.ServerID) (total time.Duration) {
 	roundTrips := v.protocol.Figures().RoundTrips
 	for _, id := range members {
 		if v.reachable(id) {
@@ -115,7 +115,7 @@ func (v *Mover) callTime(members ...raft.ServerID) (total time.Duration) {
 // awaitBest gives the best member T/4, but at most 250 ms, to catch up with the log. A quicker member may have
 // just completed an entry's majority, and would be chosen in its place. Without a lease nobody serves, and speed
 // comes first.
-func (v *Mover) awaitBest(ctx context.Context, least lease.Fitness) {
+func (v *mover) awaitBest(ctx context.Context, least lease.Fitness) {
 	if _, until := v.protocol.Current(); until == 0 {
 		return
 	}
@@ -131,7 +131,7 @@ func (v *Mover) awaitBest(ctx context.Context, least lease.Fitness) {
 
 // bestLags reports whether only its log keeps the best member from taking over. A leader that is new may not have had
 // its first answer yet.
-func (v *Mover) bestLags(least lease.Fitness, newLeader bool) bool {
+func (v *mover) bestLags(least lease.Fitness, newLeader bool) bool {
 	me, ids := v.reporter.reported(), v.candidates()
 	slices.SortStableFunc(ids, v.successorOrder(v.self))
 	for _, id := range ids {
@@ -144,7 +144,7 @@ func (v *Mover) bestLags(least lease.Fitness, newLeader bool) bool {
 
 // hasHealthy reports whether another member is reachable and healthy, even if
 // its log lags.
-func (v *Mover) hasHealthy() bool {
+func (v *mover) hasHealthy() bool {
 	me := v.reporter.reported()
 	return slices.ContainsFunc(v.candidates(), func(id raft.ServerID) bool {
 		_, m, ok := v.find(string(id))
@@ -154,7 +154,7 @@ func (v *Mover) hasHealthy() bool {
 
 // successorNow is a single attempt of Successor. It blocks only on the members
 // that it queries.
-func (v *Mover) successorNow(ctx context.Context, target string, least lease.Fitness) (cluster.Member, error) {
+func (v *mover) successorNow(ctx context.Context, target string, least lease.Fitness) (cluster.Member, error) {
 	if !v.leading() {
 		return cluster.Member{}, cluster.ErrNoLeader
 	}
@@ -194,7 +194,7 @@ func NoSuccessor(name, what, advice string) error {
 
 // namedSuccessor returns the member with a name or id, or an error if that member would not take
 // over.
-func (v *Mover) namedSuccessor(ctx context.Context, name string, least lease.Fitness) (cluster.Member, error) {
+func (v *mover) namedSuccessor(ctx context.Context, name string, least lease.Fitness) (cluster.Member, error) {
 	s, m, ok := v.find(name)
 	if !ok {
 		return cluster.Member{}, cluster.UnknownMember(name)
@@ -225,8 +225,8 @@ func (v *Mover) namedSuccessor(ctx context.Context, name string, least lease.Fit
 // eligible but unhealthy, it waits T instead of T/4 for the response. Otherwise
 // two unhealthy members with stale records of each other would pass the
 // leadership back and forth.
-func (v *Mover) ready(ctx context.Context, m cluster.Member, least lease.Fitness) (cluster.Member, error) {
-	if (Maintenance{raftGroup: v.raftGroup}).Halt() != nil { // m may not have applied that yet
+func (v *mover) ready(ctx context.Context, m cluster.Member, least lease.Fitness) (cluster.Member, error) {
+	if v.orders.Halt() != nil { // m may not have applied that yet
 		return m, NoSuccessor(m.Name, diag.HaltReason, "run `vipd service start`")
 	}
 	timeout := max(v.detect()/4, v.callTime(raft.ServerID(m.ID)))
@@ -257,7 +257,7 @@ func (v *Mover) ready(ctx context.Context, m cluster.Member, least lease.Fitness
 // answerReady answers the leader's readiness check before a switchover. If this
 // member is unhealthy and is told to take over anyway, it knows that there was
 // no better one.
-func (v *Mover) answerReady(context.Context, none) (cluster.Member, error) {
+func (v *mover) answerReady(context.Context, none) (cluster.Member, error) {
 	me := v.reporter.reported()
 	me.Checks = nil
 	unhealthyTerm := uint64(0)
@@ -270,11 +270,11 @@ func (v *Mover) answerReady(context.Context, none) (cluster.Member, error) {
 
 // chosen reports whether the last leader handed over to this member although it
 // was unhealthy.
-func (v *Mover) chosen() bool {
+func (v *mover) chosen() bool {
 	term := v.raft.CurrentTerm()
 	return v.unhealthyTerm.Load()+1 == term && v.protocol.HasObeyed(term-1)
 }
 
-func (v *Mover) canSucceed(s raft.Server) bool {
+func (v *mover) canSucceed(s raft.Server) bool {
 	return s.Suffrage == raft.Voter && v.reachable(s.ID) && v.guard.Matched(s.ID) >= v.raft.CommitIndex()
 }

@@ -2,11 +2,13 @@ package election
 
 import (
 	"context"
+	"fmt"
 	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
 
+	"github.com/vipd/vipd/election/beat"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/lease"
@@ -18,7 +20,9 @@ const ruleDetectOrder = "detect"
 
 // timing applies the steps of a change of detect to all groups on this host. detect.go has the leader's side.
 type timing struct {
-	host *localHost
+	host  *hostState
+	peers *peers // of the default group
+	beat  *beat.Beat
 
 	mu     lease.Mutex // guards detect and bound; also held while a group is opened
 	detect time.Duration
@@ -29,7 +33,7 @@ type timing struct {
 }
 
 // newTiming starts with the last step on the disk or, if there is none, with the configured detect.
-func newTiming(h *localHost, configured time.Duration) *timing {
+func newTiming(h *hostState, configured time.Duration) *timing {
 	t := &timing{host: h, raftDetect: make(chan time.Duration, 1)}
 	step := h.identity.get().Timing
 	if step.Number == 0 {
@@ -39,6 +43,21 @@ func newTiming(h *localHost, configured time.Duration) *timing {
 	t.applied.Store(&step)
 	return t
 }
+
+// connect gives t the parts that are built after it. Call it before the default group starts.
+func (t *timing) connect(peers *peers, beat *beat.Beat) {
+	t.peers = peers
+	t.beat = beat
+}
+
+// hold keeps detect from changing until release is called, so that a group that is being opened misses no change.
+func (t *timing) hold() (release func()) {
+	t.mu.Lock()
+	return t.mu.Unlock
+}
+
+// current returns this host's detect and bound. Once the default group runs, call it only under [timing.hold].
+func (t *timing) current() (detect, bound time.Duration) { return t.detect, t.bound }
 
 // durations returns a host's detect and bound in a step (Rule "detect").
 func durations(step cluster.Timing) (detect, bound time.Duration) {
@@ -77,7 +96,7 @@ func (t *timing) store(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, briefTimeout+2*h.cluster.protocol.RaftDetect())
 	defer cancel()
-	step, err := apiDetect.callLeader(ctx, h.peers, none{})
+	step, err := apiDetect.callLeader(ctx, t.peers, none{})
 	if err != nil || step.Number <= h.identity.get().Timing.Number {
 		return err
 	}
@@ -102,7 +121,7 @@ func (t *timing) approach() {
 	defer t.mu.Unlock()
 	t.detect = min(max(target, t.detect*4/5), t.detect*6/5)
 	t.bound = max(bound, t.detect) // a restored host may have missed the step that lowers its detect
-	h.beat.SetDetect(t.detect)
+	t.beat.SetDetect(t.detect)
 	for _, g := range append(h.groups.all(), h.cluster) {
 		g.protocol.SetDetect(t.detect, t.bound)
 		g.data.SetDetect(t.bound)
@@ -114,16 +133,7 @@ func (t *timing) approach() {
 	h.cluster.changed.send()
 }
 
-// applyTimeouts passes new timeouts on to Raft and its transport.
-func (m *raftGroup) applyTimeouts() {
-	m.calls.SetTimeout(rpcTimeout(m.protocol.RaftDetect()))
-	if err := m.protocol.SetRaftTimers(m.raft); err != nil {
-		m.log.Error("cannot change Raft's timeouts; restart vipd", zap.Error(err))
-	}
+func detectDiffers(here, there time.Duration) error {
+	return cluster.Mistake(fmt.Sprintf("detect is %s in the configuration of this host, but %s in the cluster", here, there),
+		fmt.Sprintf("write `detect: %s` and restart vipd; `vipd detect %s` changes it for the whole cluster", there, here))
 }
-
-// Detect returns the detect that this host uses now. During a change it lies between the old and the new value.
-func (n *Node) Detect() time.Duration { return n.detect() }
-
-// Timing returns the cluster's detect as far as this host knows. It is zero on a host without a cluster.
-func (n *Node) Timing() cluster.Timing { return n.host.latestTiming() }

@@ -19,16 +19,43 @@ import (
 	"github.com/vipd/vipd/store"
 )
 
-// Witness is the tiebreaker for two hosts: an object in an object store that
+// The peer calls of this package. Paths and bodies are the wire format, which must stay compatible with earlier releases.
+//
+//nolint:gochecknoglobals // never changed
+var (
+	apiWitness     = endpoint[none, cluster.WitnessStatus]{path: "/witness"}
+	apiTryStore    = command[string]{path: "/witness/try", timeout: noTimeout} // the store's URL
+	apiReadWitness = command[cluster.Witness]{path: "/witness/read"}
+)
+
+// storeVote is the tiebreaker for two hosts: an object in an object store that
 // all members can reach. Its exported methods may be called on any host.
-type Witness struct {
+type storeVote struct {
 	*raftGroup
-	replicator *replicator
-	peers      *peers
-	store      *datadir.Store
-	membership *membership
+	peers    *peers
+	store    *datadir.Store
+	casting  keptVote
+	tryStore func(ctx context.Context, url string) error // tests a store from this host
 
 	present atomic.Pointer[currentWitness]
+}
+
+// newStoreVote returns the witness of a group. tryStore tests from this host whether a store is suitable.
+func newStoreVote(g *raftGroup, peers *peers, casting keptVote, tryStore func(ctx context.Context, url string) error) *storeVote {
+	return &storeVote{raftGroup: g, peers: peers, store: g.data, casting: casting, tryStore: tryStore}
+}
+
+// keptVote is the casting vote of a pair, which takes the place of a witness.
+type keptVote interface {
+	// isKept reports whether this host may use the vote.
+	isKept() bool
+}
+
+// route registers the peer calls of the host. Call it only for the default group.
+func (w *storeVote) route(r *router) {
+	apiWitness.handle(r, func(context.Context, none) (cluster.WitnessStatus, error) { return w.Status(), nil })
+	apiTryStore.handle(r, w.tryStore)
+	apiReadWitness.handle(r, w.answerRead)
 }
 
 // currentWitness is the cluster's current witness.
@@ -41,7 +68,7 @@ type currentWitness struct {
 
 // voter returns the witness's Raft peer, or nil if there is no witness or this
 // host cannot open its object.
-func (w *Witness) voter() *witness.Voter {
+func (w *storeVote) voter() *witness.Voter {
 	if p := w.present.Load(); p != nil {
 		return p.voter
 	}
@@ -50,7 +77,7 @@ func (w *Witness) voter() *witness.Voter {
 
 // isReachable reports whether the object is readable. It blocks for at most a few
 // seconds.
-func (w *Witness) isReachable() bool {
+func (w *storeVote) isReachable() bool {
 	if w.isCasting() {
 		return !w.fails()
 	}
@@ -58,22 +85,21 @@ func (w *Witness) isReachable() bool {
 	return v != nil && v.Answers()
 }
 
-// isCasting reports whether the witness is the casting vote of a pair, which has no object; see [casting].
-func (w *Witness) isCasting() bool {
+// isCasting reports whether the witness is the casting vote of a pair, which has no object.
+func (w *storeVote) isCasting() bool {
 	return slices.ContainsFunc(ids(w.view.Configuration().Servers), pair.IsVoter)
 }
 
 // fails reports whether this host cannot use the witness now.
-func (w *Witness) fails() bool {
+func (w *storeVote) fails() bool {
 	if w.isCasting() {
-		_, kept := w.casting.kept()
-		return !kept
+		return !w.casting.isKept()
 	}
 	return w.Status().Trouble != ""
 }
 
 // run maintains a voter for the current witness until ctx is done.
-func (w *Witness) run(ctx context.Context) {
+func (w *storeVote) run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	for {
@@ -89,7 +115,7 @@ func (w *Witness) run(ctx context.Context) {
 
 // refresh switches to the current witness if it has changed or could not be
 // opened.
-func (w *Witness) refresh(ctx context.Context, running *sync.WaitGroup) {
+func (w *storeVote) refresh(ctx context.Context, running *sync.WaitGroup) {
 	was, now := w.present.Load(), w.role.witness()
 	if was == nil && now.ID == "" || was != nil && was.ID == now.ID && was.err == nil {
 		return
@@ -127,7 +153,7 @@ func (w *Witness) refresh(ctx context.Context, running *sync.WaitGroup) {
 // has just started needs it to elect a leader, but only applies its log after
 // that, so it searches the log. The witness's entry always precedes the
 // configuration that names it.
-func (w *Witness) configured() cluster.Witness {
+func (w *storeVote) configured() cluster.Witness {
 	now := w.machine.State().Witness
 	for _, s := range w.view.Configuration().Servers {
 		if !lease.IsStored(s.ID) || string(s.ID) == now.ID {
@@ -142,7 +168,7 @@ func (w *Witness) configured() cluster.Witness {
 }
 
 // findInLog searches this host's log for a witness.
-func (w *Witness) findInLog(id string) (found cluster.Witness) {
+func (w *storeVote) findInLog(id string) (found cluster.Witness) {
 	for c := range w.store.Logged() {
 		if c.Witness != nil && c.Witness.ID == id {
 			found = *c.Witness
@@ -153,7 +179,7 @@ func (w *Witness) findInLog(id string) (found cluster.Witness) {
 
 var errNoStore = hint.New("this host was built to reach no store", "give witness.credentials_file, or an identity that may read and write the object")
 
-func (w *Witness) register(at string) (store.Register, error) {
+func (w *storeVote) register(at string) (store.Register, error) {
 	if w.local.openStore == nil {
 		return nil, errNoStore
 	}
@@ -161,32 +187,14 @@ func (w *Witness) register(at string) (store.Register, error) {
 }
 
 // caughtUp reports whether all other voting hosts have all committed entries.
-func (w *Witness) caughtUp() bool {
+func (w *storeVote) caughtUp() bool {
 	return !slices.ContainsFunc(w.candidates(), func(id raft.ServerID) bool {
 		return !lease.IsStored(id) && w.guard.Matched(id) < w.raft.CommitIndex()
 	})
 }
 
-// Add asks the leader to create a witness object in the store at a URL and make
-// it a voter. The leader first has each member read the object. Add blocks
-// until the witness and the second host are voters in all groups, which takes a
-// few T and a few round trips to the store.
-func (w *Witness) Add(ctx context.Context, at string) error {
-	add := func() error { return apiAddWitness.callLeader(ctx, w.peers, at) }
-	if pair.IsURL(at) { // a change of mode that stops halfway leaves two voters and no pair
-		return w.peers.retryWithoutLeader(ctx, add)
-	}
-	return add()
-}
-
-// Remove asks the leader to remove the witness and empty its object. It blocks
-// for a few round trips to the store.
-func (w *Witness) Remove(ctx context.Context) error {
-	return apiRemoveWitness.callLeader(ctx, w.peers, none{})
-}
-
 // Probe reads the object, unless that was just done, so that [Witness.Status] is current. It may block for 2 s.
-func (w *Witness) Probe(ctx context.Context) {
+func (w *storeVote) Probe(ctx context.Context) {
 	if p := w.present.Load(); p != nil && p.voter != nil {
 		p.voter.Refresh(ctx)
 	}
@@ -194,7 +202,7 @@ func (w *Witness) Probe(ctx context.Context) {
 
 // Status returns this host's local view of the witness. The ID is empty if
 // there is none.
-func (w *Witness) Status() cluster.WitnessStatus {
+func (w *storeVote) Status() cluster.WitnessStatus {
 	p := w.present.Load()
 	if p == nil {
 		return cluster.WitnessStatus{}
@@ -217,7 +225,7 @@ func (w *Witness) Status() cluster.WitnessStatus {
 
 // prepare creates this group's object unless an earlier leader has. Call it
 // before adding the witness to the group.
-func (w *Witness) prepare(ctx context.Context) error {
+func (w *storeVote) prepare(ctx context.Context) error {
 	now := w.role.witness()
 	if pair.IsVoter(now.ID) {
 		return nil
@@ -236,7 +244,7 @@ func (w *Witness) prepare(ctx context.Context) error {
 
 // createInitialObject creates the object for a group that is about to be bootstrapped
 // with the witness.
-func (w *Witness) createInitialObject(ctx context.Context, g cluster.Group) error {
+func (w *storeVote) createInitialObject(ctx context.Context, g cluster.Group) error {
 	now := w.role.witness().For(g.ID)
 	if pair.IsVoter(now.ID) {
 		return nil
@@ -249,7 +257,7 @@ func (w *Witness) createInitialObject(ctx context.Context, g cluster.Group) erro
 }
 
 // answerRead tells the leader whether this host can read an object.
-func (w *Witness) answerRead(ctx context.Context, made cluster.Witness) error {
+func (w *storeVote) answerRead(ctx context.Context, made cluster.Witness) error {
 	r, err := w.register(made.URL)
 	if err != nil {
 		return err

@@ -20,8 +20,15 @@ import (
 // witnessAdmin adds and removes the object-store witness. Its methods run on
 // the cluster's leader.
 type witnessAdmin struct {
-	*Witness
-	roster *roster
+	*raftGroup
+	replicator *replicator
+	peers      *peers
+	vote       *storeVote
+	roster     *roster
+}
+
+func (r *roster) witnessAdmin() witnessAdmin {
+	return witnessAdmin{raftGroup: r.raftGroup, replicator: r.replicator, peers: r.peers, vote: r.witness, roster: r}
 }
 
 // addWitness creates a witness and promotes it once it has caught up. It replaces a casting vote.
@@ -43,7 +50,7 @@ func (w witnessAdmin) addWitness(ctx context.Context, at string) error {
 			return err
 		}
 		// Commit both before the configuration change. The configuration must not
-		// name a witness that the log lacks, see [Witness.configured], and without its
+		// name a witness that the log lacks, see [storeVote.configured], and without its
 		// member record a witness would be mistaken for a host.
 		for _, c := range []cluster.Command{{Witness: &made}, {Member: w.asMember(made)}} {
 			if err := w.replicator.commit(ctx, c); err != nil {
@@ -96,7 +103,7 @@ func (w witnessAdmin) create(ctx context.Context, at string) (made cluster.Witne
 	}
 	made.ID = lease.StoredPrefix + datadir.NewID()
 	made.URL, made.Key = u.JoinPath(made.ID).String(), witness.NewKey()
-	r, err := w.register(made.URL)
+	r, err := w.vote.register(made.URL)
 	if err != nil {
 		return made, err
 	}
@@ -179,8 +186,45 @@ func (w witnessAdmin) empty(ctx context.Context, gone cluster.Witness) {
 		objects = append(objects, gone.For(g.ID))
 	}
 	for _, o := range objects {
-		if r, err := w.register(o.URL); err != nil || witness.Empty(ctx, r) != nil {
+		if r, err := w.vote.register(o.URL); err != nil || witness.Empty(ctx, r) != nil {
 			w.log.Warn("an object of the witness could not be emptied: delete it manually", zap.String("url", o.URL))
 		}
 	}
+}
+
+// addWitness asks the leader to create a witness object in the store at a URL and make
+// it a voter. The leader first has each member read the object. It blocks
+// until the witness and the second host are voters in all groups, which takes a
+// few T and a few round trips to the store.
+func (w *membership) addWitness(ctx context.Context, at string) error {
+	add := func() error { return apiAddWitness.callLeader(ctx, w.peers, at) }
+	if pair.IsURL(at) { // a change of mode that stops halfway leaves two voters and no pair
+		return w.peers.retryWithoutLeader(ctx, add)
+	}
+	return add()
+}
+
+// removeWitness asks the leader to remove the witness and empty its object. It blocks
+// for a few round trips to the store.
+func (w *membership) removeWitness(ctx context.Context) error {
+	return apiRemoveWitness.callLeader(ctx, w.peers, none{})
+}
+
+// isWitnessDue reports whether the witness or the pair that a file names has yet to be added: the cluster has never had one, or a
+// change of leader has interrupted the forming of this very pair. It may wait for a change of members.
+func (w *membership) isWitnessDue(ctx context.Context, at string) bool {
+	n := w.local.cluster
+	isUnfinished := func() bool {
+		now := n.machine.State().Witness
+		return pair.IsVoter(now.ID) && now.URL == at && !n.inConfiguration(raft.ServerID(now.ID))
+	}
+	if !isUnfinished() {
+		return !w.witness.HadOne()
+	}
+	due := false
+	_ = w.change(ctx, func() error { // a pair that ends or changes its mode looks the same for a moment
+		due = isUnfinished()
+		return nil
+	})
+	return due
 }

@@ -32,12 +32,6 @@ func (l yieldingLog) StoreLogs(logs []*raft.Log) error {
 	return l.LogStore.StoreLogs(logs)
 }
 
-// YieldToOtherGroups blocks while other groups on this host are electing a leader or binding their VIPs after the same failure
-// as this one, for at most T/5 and 100 ms. Call it before starting a service, which would compete with them for the CPU.
-func (n *Node) YieldToOtherGroups(ctx context.Context) {
-	n.yield(ctx, min(n.detect()/5, 100*time.Millisecond))
-}
-
 func (m *raftGroup) yield(ctx context.Context, limit time.Duration) {
 	if !m.hasJustLostLeader() {
 		return

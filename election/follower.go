@@ -1,0 +1,139 @@
+package election
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/lease"
+)
+
+// memberSync makes the members of the cluster members of a named group, one step at a time. It acts only on the group's leader.
+type memberSync struct {
+	*raftGroup
+	*membership
+	replicator *replicator
+	cluster    *raftGroup // the default group
+	orders     freezeHeir
+}
+
+// freezeHeir keeps the freeze of a named group.
+type freezeHeir interface {
+	// inheritFreeze copies a freeze or thaw of the cluster that the group has missed.
+	inheritFreeze(ctx context.Context) error
+}
+
+// newMemberSync returns the synchronization of the named group whose membership is m.
+func newMemberSync(m *membership, orders freezeHeir) *memberSync {
+	return &memberSync{raftGroup: m.raftGroup, membership: m, replicator: m.replicator, cluster: m.local.cluster, orders: orders}
+}
+
+// syncMembersLoop keeps the group's membership in sync with the cluster's while
+// this host leads the group.
+func (r *memberSync) syncMembersLoop(ctx context.Context) {
+	for {
+		changed := r.cluster.changed.wait()
+		if r.leading() {
+			err := errors.Join(r.orders.inheritFreeze(ctx), r.change(ctx, func() error { return r.syncMembers(ctx) }))
+			if err == nil {
+				err = r.finishRemovals(ctx)
+			}
+			if err != nil && !errors.Is(err, cluster.ErrNoLeader) {
+				r.log.Debug("the group does not have the members of the cluster yet", zap.Error(err))
+			}
+		}
+		select {
+		case <-changed:
+		case <-time.After(coalesce.Wait(time.Second)):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// syncMembers reconciles the group's membership with the cluster's, one step at a
+// time. It goes by the cluster's committed state, in which a member is recorded
+// after the step that added it, and recorded as removed after the step that
+// removed it. A leader that is about to be removed steps down.
+//
+// That state may be stale, and show a removal that has been cancelled: after a restart it is
+// that of the last snapshot. So a removal waits for a leader of the cluster, and never costs the quorum.
+func (r *memberSync) syncMembers(ctx context.Context) error {
+	st := r.cluster.machine.State()
+	if st.Leaving != "" && r.cluster.leader() == "" {
+		return cluster.ErrNoLeader
+	}
+	if st.Leaving == string(r.self) {
+		r.protocol.Abdicate(r.raft.CurrentTerm())
+		return nil
+	}
+	for _, s := range r.view.Configuration().Servers {
+		if gone := slices.Contains(st.Removed, string(s.ID)) || string(s.ID) == st.Leaving; !gone || s.ID == r.self {
+			continue
+		}
+		if err := r.ensureRecord(ctx, s.ID); err != nil { // see [raftGroup.knows]
+			return err
+		}
+		if err := r.checkQuorumWithout(s.ID, string(s.Address)); err != nil {
+			return err
+		}
+		if err := r.drop(ctx, s.ID); err != nil {
+			return fmt.Errorf("drop %s: %w", s.Address, err)
+		}
+	}
+	for _, m := range st.Members {
+		id, address := raft.ServerID(m.ID), raft.ServerAddress(m.Address)
+		if !r.cluster.inConfiguration(id) || m.ID == st.Leaving {
+			continue
+		}
+		if lease.IsStored(id) {
+			if err := r.followWitness(ctx, id); err != nil {
+				return err
+			}
+		}
+		if r.inConfiguration(id) {
+			continue
+		}
+		r.admitted.Store(id, r.now())
+		if err := r.step(ctx, func() raft.IndexFuture { return r.raft.AddNonvoter(id, address, 0, commitTimeout) }); err != nil {
+			return fmt.Errorf("add %s: %w", m.Name, err)
+		}
+	}
+	if err := r.demote(ctx, ""); err != nil {
+		return err
+	}
+	if len(r.role.mayVote(r.waiting(0))) > 0 {
+		return r.promote(ctx)
+	}
+	return nil
+}
+
+// followWitness creates the object for a witness that is not in the group yet,
+// and commits its member record, since no host reports for it.
+func (r *memberSync) followWitness(ctx context.Context, id raft.ServerID) error {
+	if !r.inConfiguration(id) {
+		if err := r.membership.witness.prepare(ctx); err != nil {
+			return fmt.Errorf("make the object of the witness for this group: %w", err)
+		}
+	}
+	return r.ensureRecord(ctx, id)
+}
+
+// ensureRecord records a member that has never reported to the group, from the cluster's record.
+func (r *memberSync) ensureRecord(ctx context.Context, id raft.ServerID) error {
+	m, known := r.cluster.machine.State().Member(string(id))
+	if _, recorded := r.machine.State().Member(string(id)); recorded || !known {
+		return nil
+	}
+	if !lease.IsStored(id) { // the rest of the record is about the default group
+		m = cluster.Member{ID: m.ID, Name: m.Name, Address: m.Address, Version: m.Version, Reason: "is being removed"}
+	}
+	return r.replicator.commit(ctx, cluster.Command{Member: &m})
+}

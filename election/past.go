@@ -1,0 +1,34 @@
+package election
+
+import "time"
+
+// pastTenure is a host's last tenure in a group. Hosts exchange durations, since their clocks differ.
+type pastTenure struct {
+	Term  uint64        `json:"term"`
+	Began time.Duration `json:"began"` // how long ago, like Ended
+	Ended time.Duration `json:"ended"` // 0 while it lasts
+}
+
+func (t pastTenure) lasts() bool { return t.Term != 0 && t.Ended == 0 }
+
+func (t pastTenure) overlap(o pastTenure) time.Duration {
+	return max(0, min(t.Began, o.Began)-max(t.Ended, o.Ended))
+}
+
+// lastTenure returns the zero value if this process has never held.
+func (w *downtimeTracker) lastTenure() pastTenure {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.tenures) == 0 {
+		return pastTenure{}
+	}
+	now, last := w.now(), *w.last()
+	if expired := w.protocol.LastLoss().Ended; last.ended == 0 && expired > last.began { // the agent may be stalled
+		last.ended = expired
+	}
+	t := pastTenure{Term: last.term, Began: now.Sub(last.began) + last.carried}
+	if last.ended != 0 {
+		t.Ended = now.Sub(last.ended)
+	}
+	return t
+}
