@@ -15,15 +15,15 @@ import (
 // access authorizes incoming and outgoing peer connections. Its methods run on
 // any host.
 type access struct {
-	*raftGroup
+	group          *raftGroup
 	removedAtStart []string // IDs that the log listed as removed at startup
 }
 
 // newAccess returns the rules for the connections of a group.
-func newAccess(g *raftGroup) *access { return &access{raftGroup: g} }
+func newAccess(g *raftGroup) *access { return &access{group: g} }
 
 // loadRemoved reads from the log which members were removed. Call it before the port opens. It may panic on a damaged log.
-func (a *access) loadRemoved() { a.removedAtStart = a.data.Removed() }
+func (a *access) loadRemoved() { a.removedAtStart = a.group.data.Removed() }
 
 // admits authorizes an authenticated client, or returns why not.
 //
@@ -34,17 +34,17 @@ func (a *access) loadRemoved() { a.removedAtStart = a.data.Removed() }
 // see ifMember, the rule "votes" and model/lag.pml. A leader may have been
 // restored from a backup, so it lets such a host call [marks.answer].
 func (a *access) admits(peer trust.Peer) error {
-	st := a.machine.State()
+	st := a.group.machine.State()
 	switch {
 	case peer.ID == "":
 		return nil
 	case peer.Joins && trust.IsRaft(peer.Protocol):
 		return errNoMember
-	case a.inConfiguration(raft.ServerID(peer.ID)):
+	case a.group.inConfiguration(raft.ServerID(peer.ID)):
 		return nil
 	case slices.Contains(st.Removed, peer.ID), slices.Contains(a.removedAtStart, peer.ID):
 		return cluster.ErrRemoved
-	case !a.leading(), peer.Protocol == trust.Members && !peer.Joins:
+	case !a.group.leading(), peer.Protocol == trust.Members && !peer.Joins:
 		return nil
 	case peer.Protocol == trust.Members &&
 		slices.ContainsFunc(st.Enrolled, func(e cluster.Enrolment) bool { return e.ID == peer.ID && time.Now().Before(e.Expires) }):
@@ -59,12 +59,12 @@ var errNeverJoined = errors.New("that host has a certificate of this cluster and
 // the member configured at address. The host there may not have joined yet, or
 // may have been removed.
 func (a *access) expects(peer trust.Peer, address string) error {
-	if slices.ContainsFunc(a.view.Configuration().Servers, func(s raft.Server) bool {
+	if slices.ContainsFunc(a.group.view.Configuration().Servers, func(s raft.Server) bool {
 		return s.ID == raft.ServerID(peer.ID) && s.Address == raft.ServerAddress(address)
 	}) {
 		return nil
 	}
-	if slices.Contains(a.machine.State().Removed, peer.ID) {
+	if slices.Contains(a.group.machine.State().Removed, peer.ID) {
 		return cluster.ErrRemoved
 	}
 	return errUnexpectedPeer
@@ -74,10 +74,10 @@ var errUnexpectedPeer = errors.New("the host at that address is not the expected
 
 // isPeerIP reports whether ip is the address of a member, or of a host that is expected to join.
 func (a *access) isPeerIP(ip netip.Addr) bool {
-	if forms := a.settings.Load().Forms; forms != nil && slices.ContainsFunc(forms.Expect, func(e netip.AddrPort) bool { return e.Addr() == ip }) {
+	if forms := a.group.settings.Load().Forms; forms != nil && slices.ContainsFunc(forms.Expect, func(e netip.AddrPort) bool { return e.Addr() == ip }) {
 		return true
 	}
-	return slices.ContainsFunc(a.view.Configuration().Servers, func(s raft.Server) bool {
+	return slices.ContainsFunc(a.group.view.Configuration().Servers, func(s raft.Server) bool {
 		at, err := netip.ParseAddrPort(string(s.Address))
 		return err == nil && at.Addr() == ip
 	})

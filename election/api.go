@@ -25,7 +25,7 @@ var (
 // route registers the cluster-wide RPCs.
 func (h *localHost) route(r *router) {
 	apiCluster.handle(r, func(context.Context, none) (clusterInfo, error) {
-		return clusterInfo{Cluster: h.identity.get().Cluster, Detect: h.cluster.detect(), Voters: h.cluster.view.Voters()}, nil
+		return clusterInfo{Cluster: h.shared.identity.get().Cluster, Detect: h.shared.cluster.detect(), Voters: h.shared.cluster.view.Voters()}, nil
 	})
 	apiReadiness.handle(r, h.answerReadiness)
 	apiConnect.handle(r, h.answerConnect)
@@ -44,7 +44,7 @@ func (h *localHost) route(r *router) {
 
 // routes returns the handlers of this node.
 func (n *Node) routes() *router {
-	r := newRouter(n.raftGroup)
+	r := newRouter(n.group)
 	apiRestart.handle(r, n.handleRestart)
 	apiPause.handle(r, n.handlePause)
 	apiDrill.handle(r, func(ctx context.Context, c DrillCall) (DrillAnswer, error) { return n.handlers.Load().Drill(ctx, c) })

@@ -16,20 +16,20 @@ import (
 // newNode returns a node with only its Raft group. The caller gives it its peers, and calls [Node.assemble].
 func (h *localHost) newNode(cfg Config) *Node {
 	detect, bound := h.timing.current()
-	n := &Node{host: h, version: cfg.Version, identity: h.identity, watched: make(chan struct{}, 1)}
+	n := &Node{host: h, version: cfg.Version, identity: h.shared.identity, watched: make(chan struct{}, 1)}
 	n.store = datadir.NewStore(cfg.Disk, bound, cfg.Log, func(hangs bool) { // called inside a write
-		n.protocol.SetHanging(hangs)
+		n.group.protocol.SetHanging(hangs)
 		signal(n.watched)
 		n.reporter.wake()
 	})
-	self := raft.ServerID(h.identity.get().ID)
+	self := raft.ServerID(h.shared.identity.get().ID)
 	view := lease.NewView(n.store)
 	machine := cluster.NewMachine(func() {
 		n.applied.send()
-		n.changed.send()
+		n.group.changed.send()
 	})
-	n.raftGroup = &raftGroup{
-		local:        h.hostState,
+	n.group = &raftGroup{
+		local:        h.shared,
 		self:         self,
 		name:         cfg.Name,
 		address:      cfg.Address,
@@ -41,15 +41,15 @@ func (h *localHost) newNode(cfg Config) *Node {
 		view:         view,
 		protocol:     newProtocol(cfg, self, bound, view),
 	}
-	n.protocol.SetDetect(detect, bound)
-	n.setSettings(cfg.Settings)
+	n.group.protocol.SetDetect(detect, bound)
+	n.group.setSettings(cfg.Settings)
 	return n
 }
 
 // assemble builds the components that every group has.
 func (n *Node) assemble(cfg Config) {
 	h := n.host
-	g := n.raftGroup
+	g := n.group
 	n.replicator = newReplicator(g)
 	n.reporter = newReporter(g, n.replicator, n.peers, cluster.Member{
 		ID: string(g.self), Name: cfg.Name, Address: cfg.Address.String(), Version: cfg.Version, Witness: cfg.Witness,
@@ -59,7 +59,7 @@ func (n *Node) assemble(cfg Config) {
 	n.checker = newLogChecker(g, n.peers, h.marks, n.reporter)
 
 	n.tenures = newDowntimeTracker(g, n.replicator, n.peers, cfg.Disk, n.reporter, h.marks, h.pairing)
-	if h.restore().pending() || h.pairing.wasRewound() { // the timestamp may be of a holder in entries that this host has discarded
+	if h.shared.restore().pending() || h.pairing.wasRewound() { // the timestamp may be of a holder in entries that this host has discarded
 		n.tenures.ignoreStamp()
 	}
 	n.casting = h.pairing.newVote(g, n.replicator, n.peers, n.reporter, n.tenures)
@@ -83,20 +83,20 @@ func (n *Node) assemble(cfg Config) {
 func (n *Node) attach(r role) {
 	h := n.host
 	n.role = r
-	n.raftGroup.role = r
-	n.dirtyMembers = newDirtyMembers(n.raftGroup, n.replicator, n.peers, h.claims, n.reporter, h.voter, n.dirtyHandler)
-	n.PKI = &PKI{group: h.cluster, certs: h.pki}
+	n.group.role = r
+	n.dirtyMembers = newDirtyMembers(n.group, n.replicator, n.peers, h.claims, n.reporter, h.voter, n.dirtyHandler)
+	n.PKI = &PKI{group: h.shared.cluster, certs: h.pki}
 }
 
 // newDefaultGroup creates the default group's node along with the host. The
 // port does not accept connections yet, because the node must read its log to
 // know which hosts to admit.
 func newDefaultGroup(cfg Config, id datadir.Identity, stored storedMarks, votes storedPair) *Node {
-	h := &localHost{hostState: newHostState(id, cfg.Store), dial: cfg.Dial}
-	h.timing = newTiming(h.hostState, cfg.Detect)
-	h.marks = newMarks(h.hostState, stored)
-	h.restore = h.marks.restoreState
-	h.pairing = newPairing(h.hostState, h.marks, votes, pairConfig{
+	h := &localHost{shared: newHostState(id, cfg.Store), dial: cfg.Dial}
+	h.timing = newTiming(h.shared, cfg.Detect)
+	h.marks = newMarks(h.shared, stored)
+	h.shared.restore = h.marks.restoreState
+	h.pairing = newPairing(h.shared, h.marks, votes, pairConfig{
 		Started:   cfg.Now(),
 		TimeOfDay: cfg.TimeOfDay,
 		Boot:      cfg.Boot,
@@ -104,7 +104,7 @@ func newDefaultGroup(cfg Config, id datadir.Identity, stored storedMarks, votes 
 	})
 
 	n := h.newNode(cfg)
-	n.peers = newPeers(n.raftGroup)
+	n.peers = newPeers(n.group)
 	n.assemble(cfg)
 	h.assemble(n, cfg)
 	n.attach(h)
@@ -113,9 +113,9 @@ func newDefaultGroup(cfg Config, id datadir.Identity, stored storedMarks, votes 
 
 // assemble builds the components that a host has once, on the node n of the default group.
 func (h *localHost) assemble(n *Node, cfg Config) {
-	g := n.raftGroup
-	h.cluster = g
-	h.identity.store = n.store
+	g := n.group
+	h.shared.cluster = g
+	h.shared.identity.store = n.store
 	h.peers = n.peers
 	h.voter = n.witness
 	h.handlers = &n.handlers
@@ -131,7 +131,7 @@ func (h *localHost) assemble(n *Node, cfg Config) {
 	h.marks.connect(n.peers, h.pairing)
 	h.port = link.New(link.Config{
 		Listener: cfg.Listener, Dial: n.peers.dialer(cfg.Dial), Wire: cfg.Wire, Keys: n.peers.keys,
-		Admits: h.access.admits, Removed: h.noteRemoved, IsMember: h.access.isPeerIP, Log: cfg.Log,
+		Admits: h.access.admits, Removed: h.shared.noteRemoved, IsMember: h.access.isPeerIP, Log: cfg.Log,
 		Greet: h.marks.greeting, Greeted: h.marks.checkGreeting,
 	})
 	n.peers.port = h.port.Lane("", h.access.expects)
@@ -147,9 +147,9 @@ func (h *localHost) assemble(n *Node, cfg Config) {
 // newNamedGroup creates the node of a named group.
 func (h *localHost) newNamedGroup(g cluster.Group, cfg Config) *Node {
 	n := h.newNode(cfg)
-	n.peers = h.peers.forGroup(n.raftGroup, h.port.Lane(g.ID, newAccess(n.raftGroup).expects))
+	n.peers = h.peers.forGroup(n.group, h.port.Lane(g.ID, newAccess(n.group).expects))
 	n.assemble(cfg)
-	n.raftGroup.group = g
-	n.attach(&namedGroup{raftGroup: n.raftGroup, host: h, memberSync: newMemberSync(n.membership, n.orders)})
+	n.group.info = g
+	n.attach(&namedGroup{group: n.group, host: h, memberSync: newMemberSync(n.membership, n.orders)})
 	return n
 }

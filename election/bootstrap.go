@@ -45,7 +45,7 @@ type bootstrapState struct {
 // bootstrap joins the expected hosts' cluster or creates it. Its methods run on
 // any host. On a member they only reload the secret and answer other hosts.
 type bootstrap struct {
-	*raftGroup
+	group    *raftGroup
 	identity *ownIdentity
 	peers    *peers
 	joiner   *joiner
@@ -60,7 +60,7 @@ type bootstrap struct {
 
 // newBootstrap returns the automatic bootstrap of the host that j belongs to.
 func newBootstrap(j *joiner) *bootstrap {
-	return &bootstrap{raftGroup: j.raftGroup, identity: j.identity, peers: j.peers, joiner: j}
+	return &bootstrap{group: j.group, identity: j.identity, peers: j.peers, joiner: j}
 }
 
 // route registers the peer call that hosts with the secret make.
@@ -76,7 +76,7 @@ func (b *bootstrap) currentWaitReason() string {
 // is none or it was unreadable. It uses a cached copy, so that a hung disk
 // cannot block Raft's connections.
 func (b *bootstrap) secretKeys() *trust.Credentials {
-	if b.settings.Load().Forms == nil {
+	if b.group.settings.Load().Forms == nil {
 		return nil
 	}
 	b.mu.Lock()
@@ -94,7 +94,7 @@ func (b *bootstrap) readSecret(forms *Formation) error {
 	}
 	b.keys, b.sum = nil, sum
 	if err == nil {
-		b.keys, err = trust.FromSecret(secret, string(b.self))
+		b.keys, err = trust.FromSecret(secret, string(b.group.self))
 	}
 	return err
 }
@@ -116,14 +116,14 @@ func (b *bootstrap) setWaitReason(what string) {
 	b.waitReason = what
 	b.mu.Unlock()
 	if changed && what != "" {
-		b.log.Info("this host is in no cluster yet", zap.String("reason", what))
+		b.group.log.Info("this host is in no cluster yet", zap.String("reason", what))
 	}
 }
 
 // attempt tries once to join or create the cluster, if automatic bootstrap is
 // configured. It returns the reason for waiting, or "".
 func (b *bootstrap) attempt(ctx context.Context) string {
-	forms := b.settings.Load().Forms
+	forms := b.group.settings.Load().Forms
 	if forms == nil {
 		return ""
 	}
@@ -132,7 +132,7 @@ func (b *bootstrap) attempt(ctx context.Context) string {
 	unread := b.readSecret(forms)
 	b.joiner.joinMu.Lock()
 	defer b.joiner.joinMu.Unlock()
-	if b.identity.get().Left || b.isMember() {
+	if b.identity.get().Left || b.group.isMember() {
 		return ""
 	}
 	if unread != nil {
@@ -151,7 +151,7 @@ func (b *bootstrap) attempt(ctx context.Context) string {
 	if len(silent) > 0 {
 		return "it waits for " + strings.Join(silent, ", ")
 	}
-	if b.address != creatorOf(forms) {
+	if b.group.address != creatorOf(forms) {
 		return fmt.Sprintf("it waits for %s to bootstrap the cluster", creatorOf(forms))
 	}
 	if forms.MayCreate != nil {
@@ -162,7 +162,7 @@ func (b *bootstrap) attempt(ctx context.Context) string {
 	if err := b.joiner.createCluster(ctx); err != nil {
 		return err.Error()
 	}
-	b.log.Info("this host has bootstrapped the cluster of the expected hosts", zap.String("cluster", b.identity.get().Cluster))
+	b.group.log.Info("this host has bootstrapped the cluster of the expected hosts", zap.String("cluster", b.identity.get().Cluster))
 	return ""
 }
 
@@ -180,7 +180,7 @@ func (b *bootstrap) queryExpected(ctx context.Context, forms *Formation) (others
 	var mu sync.Mutex
 	var asking sync.WaitGroup
 	for _, address := range forms.Expect {
-		if address == b.address {
+		if address == b.group.address {
 			continue
 		}
 		asking.Go(func() {
@@ -253,20 +253,20 @@ func (b *bootstrap) join(ctx context.Context, o expectedHost) string {
 		}
 		return fmt.Sprintf("it can't join cluster %s: %s", o.Cluster, hint.Text(err))
 	}
-	b.log.Info("this host has joined the cluster of the expected hosts", zap.String("cluster", o.Cluster))
+	b.group.log.Info("this host has joined the cluster of the expected hosts", zap.String("cluster", o.Cluster))
 	return ""
 }
 
 // answer tells a host that knows the secret which cluster this host belongs to, and which hosts it
 // expects.
 func (b *bootstrap) answer(ctx context.Context, _ none) (bootstrapState, error) {
-	forms := b.settings.Load().Forms
+	forms := b.group.settings.Load().Forms
 	if callerOf(ctx).Protocol != trust.Form || forms == nil {
 		return bootstrapState{}, errUnsupported
 	}
 	me := b.identity.get()
 	own := bootstrapState{Cluster: me.Cluster, Left: me.Left, Expect: forms.Expect}
-	if !b.isMember() {
+	if !b.group.isMember() {
 		own.Cluster = ""
 	}
 	return own, nil

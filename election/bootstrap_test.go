@@ -49,7 +49,7 @@ func formed(t *testing.T, hosts []*host) string {
 		return slices.Compact(all)
 	}
 	await(t, "all are in one cluster", func() bool {
-		return len(clusters()) == 1 && !slices.ContainsFunc(hosts, func(h *host) bool { return len(h.node.view.Voters()) != len(hosts) })
+		return len(clusters()) == 1 && !slices.ContainsFunc(hosts, func(h *host) bool { return len(h.node.group.view.Voters()) != len(hosts) })
 	})
 	return clusters()[0]
 }
@@ -115,7 +115,7 @@ func TestAWipedHostOfALivingClusterJoinsItInPlaceOfItsOldSelf(t *testing.T) {
 					hosts[i].start()
 					if away >= 0 {
 						time.Sleep(30 * time.Second)
-						if c := hosts[i].node.identity.get().Cluster; hosts[i].node.isMember() && c != id {
+						if c := hosts[i].node.identity.get().Cluster; hosts[i].node.group.isMember() && c != id {
 							t.Errorf("it has founded cluster %s", c)
 						}
 						hosts[away].start()
@@ -151,7 +151,7 @@ func TestTwoWipedHostsDoNotFoundASecondClusterBesideTheThird(t *testing.T) {
 			w.isolate(hosts[2].cfg.Address.String(), cut)
 			time.Sleep(time.Minute)
 			for _, h := range hosts[:2] {
-				if h.node.isMember() && len(h.node.view.Voters()) > 0 && h.node.identity.get().Cluster != hosts[2].node.identity.get().Cluster {
+				if h.node.group.isMember() && len(h.node.group.view.Voters()) > 0 && h.node.identity.get().Cluster != hosts[2].node.identity.get().Cluster {
 					t.Errorf("%s is in another cluster", h.cfg.Name)
 				}
 				if h.node.Lease().Held {
@@ -199,7 +199,7 @@ func TestWhatKeepsHostsFromFormingIsSaid(t *testing.T) {
 					t.Errorf("got %q, want %q", got, c.want)
 				}
 				for _, h := range hosts {
-					if h.node != nil && h.node.isMember() {
+					if h.node != nil && h.node.group.isMember() {
 						t.Errorf("%s is in a cluster", h.cfg.Name)
 					}
 				}

@@ -18,12 +18,12 @@ func (r *reporter) campaignDelay() time.Duration {
 // isFirstChoice reports whether [raftGroup.order] prefers this member to another eligible one, by a record that is no
 // better than its present condition. The status has then named it as the successor.
 func (r *reporter) isFirstChoice() bool {
-	heard, _ := r.protocol.LastHeard()
-	order, st := r.order(), r.machine.State()
-	if heard == 0 || len(order) < 2 || order[0] != r.self || r.diskFitness() != lease.Ready {
+	heard, _ := r.group.protocol.LastHeard()
+	order, st := r.group.order(), r.group.machine.State()
+	if heard == 0 || len(order) < 2 || order[0] != r.group.self || r.diskFitness() != lease.Ready {
 		return false
 	}
-	recorded, _ := st.Member(string(r.self))
+	recorded, _ := st.Member(string(r.group.self))
 	second, _ := st.Member(string(order[1]))
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -36,20 +36,20 @@ func (r *reporter) isFirstChoice() bool {
 func (r *reporter) conditionDelay() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.cutOff && r.hasStoredVoter() { // longer than a campaign: the witness would vote for this host again
-		return 4 * lease.StoredDetect(r.detect())
+	if r.cutOff && r.group.hasStoredVoter() { // longer than a campaign: the witness would vote for this host again
+		return 4 * lease.StoredDetect(r.group.detect())
 	} else if r.cutOff {
-		return r.detect() / 2
+		return r.group.detect() / 2
 	}
 	switch min(r.condition.Fitness, r.diskFitness()) {
 	case lease.Ready:
 		if r.condition.SlowHook != "" {
-			return r.detect() / 6
+			return r.group.detect() / 6
 		}
 		return 0
 	case lease.Unable:
-		return r.detect() / 2
+		return r.group.detect() / 2
 	default:
-		return r.detect() / 4
+		return r.group.detect() / 4
 	}
 }

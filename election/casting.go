@@ -21,7 +21,7 @@ import (
 // casting is one group's casting vote on this host: it decides whether the vote counts here, and gives it away.
 // casting_wire.go answers Raft for it. Its methods run on every host, and do nothing outside a pair.
 type casting struct {
-	*raftGroup
+	group      *raftGroup
 	pairing    *pairing
 	peers      *peers
 	replicator *replicator
@@ -56,8 +56,8 @@ type tenureSource interface {
 
 // newVote returns the casting vote of a group that is being opened.
 func (p *pairing) newVote(g *raftGroup, replicator *replicator, peers *peers, reporter recordReporter, tenures tenureSource) *casting {
-	p.ended.Delete(g.group.ID)
-	return &casting{raftGroup: g, pairing: p, peers: peers, replicator: replicator, reporter: reporter, tenures: tenures}
+	p.ended.Delete(g.info.ID)
+	return &casting{group: g, pairing: p, peers: peers, replicator: replicator, reporter: reporter, tenures: tenures}
 }
 
 // route registers the peer call that the leader answers.
@@ -78,13 +78,13 @@ type voteRelease struct {
 // kept returns the vote, and whether this host may use it from the vote's term on (Rules "meet" and "receive"). Beside a
 // single host, as during the removal of the other, it always counts.
 func (c *casting) kept() (pair.Vote, bool) {
-	voters, s := c.view.Voters(), c.pairing.state.Load()
-	if len(voters) == 2 && slices.Contains(voters, c.self) && slices.ContainsFunc(voters, pair.IsVoter) {
+	voters, s := c.group.view.Voters(), c.pairing.state.Load()
+	if len(voters) == 2 && slices.Contains(voters, c.group.self) && slices.ContainsFunc(voters, pair.IsVoter) {
 		return pair.Vote{}, true
 	}
 	own, _ := pair.New(voters)
-	v := s.Ledger.Vote(c.group.ID)
-	if !s.Ledger.SamePair(own) || v.Keeper != string(c.self) || c.giving.Load() || !s.active && !leftOut(ruleMeet) {
+	v := s.Ledger.Vote(c.group.info.ID)
+	if !s.Ledger.SamePair(own) || v.Keeper != string(c.group.self) || c.giving.Load() || !s.active && !leftOut(ruleMeet) {
 		return v, false
 	}
 	if r := c.reached.Load(); r == nil || *r != v {
@@ -106,10 +106,10 @@ func (c *casting) counts(term uint64) bool {
 // below it if it was founded later, was dormant, or had other voters. A group of just the two hosts may get the vote back.
 func (c *casting) firstTerm() uint64 {
 	l := c.pairing.state.Load().Ledger
-	if l.Takeover.Term == 0 || l.Vote(c.group.ID).Term < l.Takeover.Term {
+	if l.Takeover.Term == 0 || l.Vote(c.group.info.ID).Term < l.Takeover.Term {
 		return 0
 	}
-	voters := c.view.Voters()
+	voters := c.group.view.Voters()
 	if !c.isConfigured() {
 		voters = append(slices.Clip(voters), raft.ServerID(l.Voter))
 	}
@@ -120,11 +120,13 @@ func (c *casting) firstTerm() uint64 {
 }
 
 // isConfigured reports whether the group has a casting vote among its voters. It has none during a change of the mode.
-func (c *casting) isConfigured() bool { return slices.ContainsFunc(c.view.Voters(), pair.IsVoter) }
+func (c *casting) isConfigured() bool {
+	return slices.ContainsFunc(c.group.view.Voters(), pair.IsVoter)
+}
 
 // restsOnProbes reports whether only this host's answers for the VIPs keep a silent peer from taking over.
 func (c *casting) restsOnProbes() bool {
-	return pair.ModeOf(c.pairing.state.Load().Ledger.Voter) == pair.Available && len(c.view.Voters()) >= 3
+	return pair.ModeOf(c.pairing.state.Load().Ledger.Voter) == pair.Available && len(c.group.view.Voters()) >= 3
 }
 
 // setEligible ends the vote's part of the lease before an ineligible host removes the VIPs (Rule "release"). Otherwise
@@ -134,7 +136,7 @@ func (c *casting) setEligible(eligible bool) {
 	defer c.mu.Unlock()
 	was := c.mayHold
 	if c.mayHold = eligible; was && c.hasReleased() && c.isConfigured() {
-		c.protocol.Stored.Cut()
+		c.group.protocol.Stored.Cut()
 	}
 }
 
@@ -142,40 +144,40 @@ func (c *casting) setEligible(eligible bool) {
 func (c *casting) hasReleased() bool { return !c.mayHold && c.restsOnProbes() && !leftOut(ruleRelease) }
 
 func (c *casting) holds() bool {
-	_, until := c.protocol.Current()
+	_, until := c.group.protocol.Current()
 	return until != 0
 }
 
 // allowLease lets the vote start one lease, since a takeover has found the VIPs free.
-func (c *casting) allowLease() { c.allowed.Store(int64(c.now())) }
+func (c *casting) allowLease() { c.allowed.Store(int64(c.group.now())) }
 
 // isAllowedWithin reports whether a takeover less than some time ago has allowed a lease that has not begun yet.
 func (c *casting) isAllowedWithin(limit time.Duration) bool {
 	at := lease.Instant(c.allowed.Load())
-	used := c.protocol.ExtendedSince(at) && !leftOut(ruleOneLease) // the probes came before that lease
-	return at != 0 && !used && c.now().Sub(at) <= limit
+	used := c.group.protocol.ExtendedSince(at) && !leftOut(ruleOneLease) // the probes came before that lease
+	return at != 0 && !used && c.group.now().Sub(at) <= limit
 }
 
 // hasLapsed reports whether the vote may start no lease, because the peer may have taken over unnoticed (Rule "lapse").
 func (c *casting) hasLapsed() bool {
-	return c.restsOnProbes() && !leftOut(ruleLapse) && !c.holds() && !c.isAllowedWithin(2*c.detect())
+	return c.restsOnProbes() && !leftOut(ruleLapse) && !c.holds() && !c.isAllowedWithin(2*c.group.detect())
 }
 
 // keepsTerm reports whether this host stays the leader of its term through a takeover. It does not if the peer may have
 // held since, unless it only repeats a takeover that it could not use in time.
 func (c *casting) keepsTerm() bool {
-	mayBeReplaced := c.hasVIPs() && c.hasLapsed() && !c.isAllowedWithin(3*c.detect()+time.Second)
-	return c.leading() && !mayBeReplaced
+	mayBeReplaced := c.hasVIPs() && c.hasLapsed() && !c.isAllowedWithin(3*c.group.detect()+time.Second)
+	return c.group.leading() && !mayBeReplaced
 }
 
 // raiseTerm elects this host above a term. A running lease continues.
 func (c *casting) raiseTerm(floor uint64) {
-	err := inspect.Term(floor, c.raft.CurrentTerm())
+	err := inspect.Term(floor, c.group.raft.CurrentTerm())
 	if err == nil {
-		err = c.guard.RaiseTerm(floor)
+		err = c.group.guard.RaiseTerm(floor)
 	}
 	if err != nil {
-		c.log.Debug("the term is not raised", zap.Error(err))
+		c.group.log.Debug("the term is not raised", zap.Error(err))
 	}
 }
 
@@ -189,13 +191,13 @@ func (c *casting) release(reason string) {
 func (c *casting) noteRelease(reason string) {
 	c.allowed.Store(0)
 	if c.holds() {
-		c.released.Store(&voteRelease{c.now(), reason})
+		c.released.Store(&voteRelease{c.group.now(), reason})
 	}
 }
 
 // whyReleased returns why this host has given up its last lease to its peer, or "" if it has not.
 func (c *casting) whyReleased() string {
-	if r := c.released.Load(); r != nil && r.at > c.protocol.LedSince() && !c.protocol.ExtendedSince(r.at.Add(c.nearEnd())) {
+	if r := c.released.Load(); r != nil && r.at > c.group.protocol.LedSince() && !c.group.protocol.ExtendedSince(r.at.Add(c.group.nearEnd())) {
 		return r.reason
 	}
 	return ""
@@ -203,7 +205,7 @@ func (c *casting) whyReleased() string {
 
 // macsOf returns the hardware addresses of the peer.
 func (c *casting) macsOf(peer raft.ServerID) []string {
-	if m, _ := c.machine.State().Member(string(peer)); len(m.Reach.MACs) > 0 {
+	if m, _ := c.group.machine.State().Member(string(peer)); len(m.Reach.MACs) > 0 {
 		return m.Reach.MACs
 	}
 	if logged := c.peerMACs.Load(); logged != nil {
@@ -217,8 +219,8 @@ func (c *casting) loadPeerMACs() {
 	if !c.isConfigured() {
 		return
 	}
-	for command := range c.data.Logged() {
-		if m := command.Member; m != nil && m.ID != string(c.self) && len(m.Reach.MACs) > 0 {
+	for command := range c.group.data.Logged() {
+		if m := command.Member; m != nil && m.ID != string(c.group.self) && len(m.Reach.MACs) > 0 {
 			c.peerMACs.Store(&m.Reach.MACs)
 		}
 	}
@@ -228,19 +230,19 @@ func (c *casting) loadPeerMACs() {
 // through the takeover, and that may be below one in which the peer has held. A peer in contact rules a takeover out,
 // and may need a leader to get its log back.
 func (c *casting) awaitsTakeover() bool {
-	silent := c.pairing.silentFor(c.pairing.state.Load()) > c.detect()*3/4
+	silent := c.pairing.silentFor(c.pairing.state.Load()) > c.group.detect()*3/4
 	return silent && c.hasLapsed() && c.hasVIPs() && c.reporter.reported().Able
 }
 
 // lacks reports whether the group has the voters of the pair, and this host cannot hold it alone.
 func (c *casting) lacks() bool {
-	own, _ := pair.New(c.view.Voters())
+	own, _ := pair.New(c.group.view.Voters())
 	_, kept := c.kept()
 	return c.pairing.state.Load().Ledger.SamePair(own) && (!kept || c.hasLapsed())
 }
 
 func (c *casting) hasVIPs() bool {
-	s := c.settings.Load()
+	s := c.group.settings.Load()
 	return len(s.Addresses) > 0 || s.NoAddress
 }
 
@@ -248,22 +250,24 @@ func (c *casting) hasVIPs() bool {
 func (c *casting) cut() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.protocol.Stored.Cut()
+	c.group.protocol.Stored.Cut()
 }
 
 // run lets the vote follow the group's leader until ctx is done. It may block on a hung disk.
 func (c *casting) run(ctx context.Context) {
 	c.loadPeerMACs()
 	for {
-		changed := c.changed.wait()
-		if c.raft.State() == raft.Follower && c.skipped.Swap(false) {
-			c.protocol.StandAlone(c.raft, c.log)
+		changed := c.group.changed.wait()
+		if c.group.raft.State() == raft.Follower && c.skipped.Swap(false) {
+			c.group.protocol.StandAlone(c.group.raft, c.group.log)
 		}
 		// A leader that stops gives the vote away in its own term, and must not get it back.
-		err := c.give(func(v pair.Vote, peer raft.ServerID) bool { return c.leader() == peer && c.raft.CurrentTerm() > v.Term })
+		err := c.give(func(v pair.Vote, peer raft.ServerID) bool {
+			return c.group.leader() == peer && c.group.raft.CurrentTerm() > v.Term
+		})
 		if err = errors.Join(err, c.reportSplit(ctx)); err != nil {
-			c.log.Debug("the ledger of the pair is not updated yet", zap.Error(err))
-			wait.Sleep(ctx, min(c.detect()/2, time.Second)) // the attempt itself has woken this loop
+			c.group.log.Debug("the ledger of the pair is not updated yet", zap.Error(err))
+			wait.Sleep(ctx, min(c.group.detect()/2, time.Second)) // the attempt itself has woken this loop
 		}
 		pause := time.Hour
 		if c.pairing.state.Load().Ledger.Voter != "" {
@@ -283,9 +287,9 @@ func (c *casting) run(ctx context.Context) {
 func (c *casting) give(due func(v pair.Vote, peer raft.ServerID) bool) error {
 	p := c.pairing
 	gives := func(s *pairState) bool {
-		own, _ := pair.New(c.view.Voters())
-		v := s.Ledger.Vote(c.group.ID)
-		return s.Ledger.SamePair(own) && v.Keeper == string(c.self) && due(v, p.peer(s.Ledger))
+		own, _ := pair.New(c.group.view.Voters())
+		v := s.Ledger.Vote(c.group.info.ID)
+		return s.Ledger.SamePair(own) && v.Keeper == string(c.group.self) && due(v, p.peer(s.Ledger))
 	}
 	if !gives(p.state.Load()) {
 		return nil
@@ -299,7 +303,7 @@ func (c *casting) give(due func(v pair.Vote, peer raft.ServerID) bool) error {
 	c.giving.Store(true)
 	defer c.giving.Store(false)
 	c.cut()
-	next := s.with(s.Ledger.Give(c.group.ID, c.raft.CurrentTerm(), c.position()))
+	next := s.with(s.Ledger.Give(c.group.info.ID, c.group.raft.CurrentTerm(), c.position()))
 	if leftOut(ruleGive) {
 		p.update(func(s *pairState) { s.storedPair = next })
 	} else if err := p.store(next, func(*pairState) {}); err != nil {
@@ -311,6 +315,6 @@ func (c *casting) give(due func(v pair.Vote, peer raft.ServerID) bool) error {
 
 // position returns the last entry of the log.
 func (c *casting) position() (p pair.Position) {
-	p.Index, p.Term = c.view.LastEntry()
+	p.Index, p.Term = c.group.view.LastEntry()
 	return p
 }

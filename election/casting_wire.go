@@ -46,7 +46,7 @@ func (w castingWire) AppendEntries(id raft.ServerID, target raft.ServerAddress, 
 		return nil
 	}
 	if len(args.Entries) == 0 {
-		if err := w.vote.acknowledge(id, args.Term, w.vote.detect()/4); err != nil {
+		if err := w.vote.acknowledge(id, args.Term, w.vote.group.detect()/4); err != nil {
 			return err
 		}
 	} else if err := w.vote.accept(id, args); err != nil {
@@ -101,14 +101,14 @@ func (w castingWire) RequestVote(id raft.ServerID, target raft.ServerAddress, ar
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	granted := c.counts(args.Term - 1) // the giver may have won its own term with the vote
-	*resp = raft.RequestVoteResponse{RPCHeader: castingHeader(id), Term: args.Term, Granted: granted, Peers: lease.EncodeBound(c.protocol.Bound())}
+	*resp = raft.RequestVoteResponse{RPCHeader: castingHeader(id), Term: args.Term, Granted: granted, Peers: lease.EncodeBound(c.group.protocol.Bound())}
 	return nil
 }
 
 // acknowledge answers the leader of term, and extends its lease. It waits for a vote that is on its way, since Raft
 // backs off after an error.
 func (c *casting) acknowledge(id raft.ServerID, term uint64, wait time.Duration) error {
-	if !c.isVoter(id) {
+	if !c.group.isVoter(id) {
 		return nil
 	}
 	if !c.counts(term) {
@@ -119,12 +119,12 @@ func (c *casting) acknowledge(id raft.ServerID, term uint64, wait time.Duration)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	sent := c.now() // before the checks, so that a stall after them extends nothing
+	sent := c.group.now() // before the checks, so that a stall after them extends nothing
 	if !c.counts(term) {
 		return errNotKept
 	}
 	if !c.hasLapsed() && !c.hasReleased() {
-		c.protocol.Stored.Cast(id, term, sent)
+		c.group.protocol.Stored.Cast(id, term, sent)
 	}
 	return nil
 }
@@ -132,23 +132,25 @@ func (c *casting) acknowledge(id raft.ServerID, term uint64, wait time.Duration)
 // accept acknowledges entries (Rule "members"). It gives a peer that is up the time to get them first, or a takeover
 // would lose the latest commands.
 func (c *casting) accept(id raft.ServerID, args *raft.AppendEntriesRequest) error {
-	voters, last := c.view.Voters(), args.PrevLogEntry+uint64(len(args.Entries))
+	voters, last := c.group.view.Voters(), args.PrevLogEntry+uint64(len(args.Entries))
 	for _, e := range args.Entries {
 		if e.Type == raft.LogConfiguration { // Raft may not have applied it yet
 			voters = lease.Voters(raft.DecodeConfiguration(e.Data))
 		}
 	}
-	lags := func(host raft.ServerID) bool { return host != c.self && host != id && c.guard.Matched(host) < last }
+	lags := func(host raft.ServerID) bool {
+		return host != c.group.self && host != id && c.group.guard.Matched(host) < last
+	}
 	if !slices.Contains(voters, id) && !leftOut(ruleMembers) {
 		if !c.await(args.Term, time.Hour, func() bool { return !slices.ContainsFunc(voters, lags) }) {
 			return errNotKept
 		}
 		return nil
 	}
-	c.await(args.Term, min(c.detect(), briefTimeout)/2, func() bool {
-		return leftOut(ruleMembers) || !slices.ContainsFunc(voters, func(host raft.ServerID) bool { return lags(host) && c.reachable(host) })
+	c.await(args.Term, min(c.group.detect(), briefTimeout)/2, func() bool {
+		return leftOut(ruleMembers) || !slices.ContainsFunc(voters, func(host raft.ServerID) bool { return lags(host) && c.group.reachable(host) })
 	})
-	if c.await(args.Term, time.Hour, func() bool { return c.counts(args.Term) || !c.isVoter(id) }); !c.isVoter(id) && !leftOut(ruleMembers) {
+	if c.await(args.Term, time.Hour, func() bool { return c.counts(args.Term) || !c.group.isVoter(id) }); !c.group.isVoter(id) && !leftOut(ruleMembers) {
 		return errNotKept // Raft repeats the call
 	}
 	return c.acknowledge(id, args.Term, 0)
@@ -158,9 +160,9 @@ func (c *casting) accept(id raft.ServerID, args *raft.AppendEntriesRequest) erro
 func (c *casting) await(term uint64, limit time.Duration, condition func() bool) (holds bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	c.changed.until(ctx, func() bool {
+	c.group.changed.until(ctx, func() bool {
 		holds = condition()
-		return holds || !c.view.Leading(term)
+		return holds || !c.group.view.Leading(term)
 	})
 	return holds
 }

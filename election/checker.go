@@ -3,7 +3,7 @@ package election
 // logChecker compares one group's log with those of the other members. It finds a log that has diverged (divergence.go),
 // and notices when a restored one has caught up (catch_up.go). Its methods run on every host.
 type logChecker struct {
-	*raftGroup
+	group    *raftGroup
 	peers    *peers
 	marks    *marks
 	reporter waker
@@ -12,10 +12,10 @@ type logChecker struct {
 // newLogChecker returns the checker of a group's log.
 func newLogChecker(g *raftGroup, peers *peers, marks *marks, reporter waker) *logChecker {
 	return &logChecker{
-		raftGroup: g,
-		peers:     peers,
-		marks:     marks,
-		reporter:  reporter,
+		group:    g,
+		peers:    peers,
+		marks:    marks,
+		reporter: reporter,
 	}
 }
 
@@ -26,4 +26,4 @@ type waker interface {
 }
 
 // route registers the peer call that the leader answers.
-func (n *logChecker) route(r *router) { apiLog.handle(r, n.answerLog) }
+func (c *logChecker) route(r *router) { apiLog.handle(r, c.answerLog) }

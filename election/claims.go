@@ -42,7 +42,7 @@ var (
 // The methods run on every host, except [claims.record], which runs on the
 // leader. The default group's node handles the claims of all groups.
 type claims struct {
-	*raftGroup
+	group      *raftGroup
 	identity   *ownIdentity
 	replicator *replicator
 	peers      *peers
@@ -60,7 +60,7 @@ type claims struct {
 func newClaims(g *raftGroup, replicator *replicator, peers *peers) *claims {
 	id := g.local.identity.get()
 	return &claims{
-		raftGroup:   g,
+		group:       g,
 		identity:    g.local.identity,
 		replicator:  replicator,
 		peers:       peers,
@@ -86,7 +86,7 @@ func (c *claims) Claim(group string, addresses []string) {
 	}
 	if !maps.EqualFunc(c.own, own, slices.Equal) {
 		c.own, c.disputes = own, nil
-		c.changed.send()
+		c.group.changed.send()
 	}
 }
 
@@ -102,7 +102,7 @@ func (c *claims) get() map[string][]string {
 // since that claim may have given them up. outdated is then that claim's
 // number, and 0 otherwise.
 func (c *claims) loadStored() (last cluster.Claim, granted map[string][]string, outdated uint64) {
-	known, recorded := c.machine.State().ClaimOf(string(c.self)) // read first: the next claim may be written to disk meanwhile
+	known, recorded := c.group.machine.State().ClaimOf(string(c.group.self)) // read first: the next claim may be written to disk meanwhile
 	id := c.identity.get()
 	if recorded && known.Number >= id.Claim.Number && !known.Equal(id.Claim) {
 		return id.Claim, nil, known.Number
@@ -118,12 +118,12 @@ func (c *claims) next() cluster.Claim {
 	c.asked = c.own
 	last, _, outdated := c.loadStored()
 	if outdated != 0 {
-		return cluster.Claim{ID: string(c.self), Number: outdated + 1, Addresses: c.own}
+		return cluster.Claim{ID: string(c.group.self), Number: outdated + 1, Addresses: c.own}
 	}
 	if last.Number > 0 && maps.EqualFunc(last.Addresses, c.own, slices.Equal) {
 		return last
 	}
-	return cluster.Claim{ID: string(c.self), Number: last.Number + 1, Addresses: c.own}
+	return cluster.Claim{ID: string(c.group.self), Number: last.Number + 1, Addresses: c.own}
 }
 
 // Granted returns nil if this host may bind the addresses for a group.
@@ -136,7 +136,7 @@ func (c *claims) Granted(group string, addresses []string) error {
 	lacking := slices.DeleteFunc(slices.Clone(addresses), func(a string) bool {
 		return containsSorted(granted[group], a) && (c.asked == nil || containsSorted(c.asked[group], a))
 	})
-	if len(lacking) == 0 || group == "" && (!c.isMember() || last.Number == 0 && c.hasLegacyPeer()) { // there are no groups
+	if len(lacking) == 0 || group == "" && (!c.group.isMember() || last.Number == 0 && c.hasLegacyPeer()) { // there are no groups
 		return nil
 	}
 	for _, d := range c.disputes {
@@ -154,7 +154,7 @@ func (c *claims) AwaitGrant(ctx context.Context, group string, addresses []strin
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	var err error
-	c.changed.until(ctx, func() bool {
+	c.group.changed.until(ctx, func() bool {
 		err = c.Granted(group, addresses)
 		_, disputed := errors.AsType[cluster.Dispute](err)
 		return err == nil || disputed
@@ -173,19 +173,19 @@ func (c *claims) AwaitsFirstGrant() bool {
 }
 
 // Disputes returns the addresses that are claimed in more than one group.
-func (c *claims) Disputes() []cluster.Dispute { return c.machine.State().Disputes() }
+func (c *claims) Disputes() []cluster.Dispute { return c.group.machine.State().Disputes() }
 
 // Foresee is a dry run of a claim: it returns the conflicts that would exist if
 // this host claimed these addresses, by group.
 func (c *claims) Foresee(addresses map[string][]string) []cluster.Dispute {
-	claim := cluster.Claim{ID: string(c.self), Number: math.MaxUint64, Addresses: addresses}
-	return c.machine.State().Apply(cluster.Command{Claim: &claim}).Disputes()
+	claim := cluster.Claim{ID: string(c.group.self), Number: math.MaxUint64, Addresses: addresses}
+	return c.group.machine.State().Apply(cluster.Command{Claim: &claim}).Disputes()
 }
 
 // hasLegacyPeer reports whether any member predates groups, in which case there
 // are none.
 func (c *claims) hasLegacyPeer() bool {
-	return slices.ContainsFunc(c.machine.State().Members, func(m cluster.Member) bool { return m.Groups == nil })
+	return slices.ContainsFunc(c.group.machine.State().Members, func(m cluster.Member) bool { return m.Groups == nil })
 }
 
 // containsSorted reports whether a sorted list contains address.
@@ -198,14 +198,14 @@ func containsSorted(sorted []string, address string) bool {
 // ctx is done. It first waits T, because addresses from before the restart may
 // still be behind an open gate. It may block on a hung disk.
 func (c *claims) syncLoop(ctx context.Context) {
-	if !wait.Sleep(ctx, c.protocol.Bound()) {
+	if !wait.Sleep(ctx, c.group.protocol.Bound()) {
 		return
 	}
 	for ctx.Err() == nil {
-		changed := c.changed.wait()
-		if c.isMember() && !c.hasLegacyPeer() {
+		changed := c.group.changed.wait()
+		if c.group.isMember() && !c.hasLegacyPeer() {
 			if err := errors.Join(c.saveEstablished(), c.submit(ctx, c.next())); err != nil {
-				c.log.Debug("the cluster does not know yet which addresses this host has", zap.Error(err))
+				c.group.log.Debug("the cluster does not know yet which addresses this host has", zap.Error(err))
 			}
 		}
 		select {
@@ -221,7 +221,7 @@ func (c *claims) syncLoop(ctx context.Context) {
 // already has the claim and nothing more can be granted.
 func (c *claims) submit(ctx context.Context, own cluster.Claim) error {
 	last, before, _ := c.loadStored()
-	known, _ := c.machine.State().ClaimOf(own.ID)
+	known, _ := c.group.machine.State().ClaimOf(own.ID)
 	if known.Equal(own) && last.Equal(own) && maps.EqualFunc(before, own.Addresses, slices.Equal) {
 		return nil
 	}
@@ -265,9 +265,9 @@ func (c *claims) setDisputes(own cluster.Claim, all []cluster.Dispute) {
 	if !isNew {
 		return
 	}
-	c.changed.send()
+	c.group.changed.send()
 	for _, d := range about {
-		c.log.Warn("an address is in two groups", zap.String("where", d.Error()), zap.String("hint", d.Hint()))
+		c.group.log.Warn("an address is in two groups", zap.String("where", d.Error()), zap.String("hint", d.Hint()))
 	}
 }
 
@@ -289,7 +289,7 @@ func (c *claims) persist(own cluster.Claim, granted map[string][]string) error {
 	if id := c.identity.get(); id.Claim.Equal(own) && maps.EqualFunc(id.Granted, granted, slices.Equal) {
 		return nil
 	}
-	defer c.changed.send()
+	defer c.group.changed.send()
 	return c.identity.change(func(id *datadir.Identity) error {
 		id.Claim, id.Granted = own, maps.Clone(granted)
 		return nil
@@ -302,11 +302,11 @@ func (c *claims) record(ctx context.Context, claim cluster.Claim) (map[string][]
 	if claim.ID != callerOf(ctx).ID {
 		return nil, errors.New("a host claims for itself")
 	}
-	if _, known := c.machine.State().Member(claim.ID); !known {
+	if _, known := c.group.machine.State().Member(claim.ID); !known {
 		return nil, errors.New("the cluster has just admitted that host") // its claim would not be checked against the others
 	}
 	var err error
-	if known, _ := c.machine.State().ClaimOf(claim.ID); known.Equal(claim) {
+	if known, _ := c.group.machine.State().ClaimOf(claim.ID); known.Equal(claim) {
 		err = c.replicator.barrier(ctx) // confirm that this host is still the leader
 	} else {
 		err = c.replicator.commit(ctx, cluster.Command{Claim: &claim})
@@ -314,7 +314,7 @@ func (c *claims) record(ctx context.Context, claim cluster.Claim) (map[string][]
 	if err != nil {
 		return nil, err
 	}
-	st := c.machine.State()
+	st := c.group.machine.State()
 	if known, _ := st.ClaimOf(claim.ID); !known.Equal(claim) {
 		return nil, errors.New("a later claim of that host was faster")
 	}
@@ -328,6 +328,6 @@ func (c *claims) record(ctx context.Context, claim cluster.Claim) (map[string][]
 // Claimed returns a member's claimed addresses by group, as far as this host
 // has applied the log. The caller must not modify them.
 func (c *claims) Claimed(id string) map[string][]string {
-	claim, _ := c.machine.State().ClaimOf(id)
+	claim, _ := c.group.machine.State().ClaimOf(id)
 	return claim.Addresses
 }

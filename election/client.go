@@ -30,7 +30,7 @@ const (
 // client sends RPCs with a given set of credentials. Its methods run on every
 // host.
 type client struct {
-	*raftGroup
+	group    *raftGroup
 	port     *link.Lane
 	protocol string
 	keys     trust.Keys
@@ -124,7 +124,7 @@ func (c client) callContext(ctx context.Context, address string, r route) (conte
 	if r.timeout != noTimeout {
 		timeout := callTimeout
 		if r.timeout == retryTimeout {
-			timeout = briefTimeout + 2*c.detect()
+			timeout = briefTimeout + 2*c.group.detect()
 		}
 		limit := time.AfterFunc(timeout, func() { cancel(context.DeadlineExceeded) })
 		end = func() { limit.Stop(); cancel(nil) }
@@ -138,8 +138,8 @@ func (c client) callContext(ctx context.Context, address string, r route) (conte
 // watchLeader cancels an RPC when the leader changes, unless the new leader is
 // the host at address.
 func (c client) watchLeader(ctx context.Context, cancel context.CancelCauseFunc, address string) {
-	was := c.view.Leader()
-	if c.changed.until(ctx, func() bool { now := c.view.Leader(); return now != "" && now != was && now != address }) {
+	was := c.group.view.Leader()
+	if c.group.changed.until(ctx, func() bool { now := c.group.view.Leader(); return now != "" && now != was && now != address }) {
 		cancel(cluster.ErrNoLeader)
 	}
 }
@@ -174,8 +174,8 @@ func (e *unreachable) Hint() string {
 }
 
 func (c client) dial(ctx context.Context, address string) (net.Conn, error) {
-	if c.protocol == trust.Members && address == c.address.String() {
-		return c.port.Inside(string(c.self))
+	if c.protocol == trust.Members && address == c.group.address.String() {
+		return c.port.Inside(string(c.group.self))
 	}
 	ctx, cancel := context.WithTimeout(ctx, link.HandshakeTimeout)
 	defer cancel()

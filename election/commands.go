@@ -45,7 +45,7 @@ func (n *Node) PauseMember(ctx context.Context, who string, paused bool) error {
 	if err := n.peers.checkMember(); err != nil {
 		return err
 	}
-	s, m, ok := n.find(who)
+	s, m, ok := n.group.find(who)
 	if !ok {
 		return cluster.UnknownMember(who)
 	}
@@ -61,22 +61,22 @@ func (n *Node) PauseMember(ctx context.Context, who string, paused bool) error {
 // handlePause executes a pause or resume that an operator requested on another
 // member.
 func (n *Node) handlePause(ctx context.Context, paused bool) error {
-	_, by, _ := n.find(callerOf(ctx).ID)
-	n.log.Info("an operator ran a command on another member", zap.Bool("paused", paused), zap.String("member", by.Name))
+	_, by, _ := n.group.find(callerOf(ctx).ID)
+	n.group.log.Info("an operator ran a command on another member", zap.Bool("paused", paused), zap.String("member", by.Name))
 	return n.handlers.Load().Pause(ctx, paused)
 }
 
 // Preferred says why this host should preempt the current holder, or returns ""
 // if it should not; see [cluster.Member.Preempts].
 func (n *Node) Preferred() string {
-	st := n.machine.State()
-	holder, known := st.Member(string(n.leader()))
-	if !known || holder.ID == string(n.self) || n.Resuming() {
+	st := n.group.machine.State()
+	holder, known := st.Member(string(n.group.leader()))
+	if !known || holder.ID == string(n.group.self) || n.Resuming() {
 		return ""
 	}
 	me := n.reporter.reported()
 	me = me.Beside(holder)
-	if !n.reporter.knowsCloud() || st.Frozen != nil || !n.isVoter(n.self) || !me.Preempts(holder, n.HeldDown()) {
+	if !n.reporter.knowsCloud() || st.Frozen != nil || !n.group.isVoter(n.group.self) || !me.Preempts(holder, n.HeldDown()) {
 		return ""
 	}
 	return cluster.Ranks(me, holder)

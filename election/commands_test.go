@@ -127,8 +127,8 @@ func TestASecondHostWaitsForItsVoteUntilAThirdJoins(t *testing.T) {
 		if _, err := hosts[1].join(hosts[0]); err != nil {
 			t.Fatal(err)
 		}
-		if got := len(hosts[0].node.view.Voters()); got != 1 || !hosts[1].node.isMember() {
-			t.Errorf("%d hosts vote, and the second is a member: %v", got, hosts[1].node.isMember())
+		if got := len(hosts[0].node.group.view.Voters()); got != 1 || !hosts[1].node.group.isMember() {
+			t.Errorf("%d hosts vote, and the second is a member: %v", got, hosts[1].node.group.isMember())
 		}
 		if leader := hosts[1].node.Status().Leader.Name; leader != "vm1" {
 			t.Errorf("when it has joined it names the leader %q", leader)
@@ -139,7 +139,7 @@ func TestASecondHostWaitsForItsVoteUntilAThirdJoins(t *testing.T) {
 		if _, err := hosts[2].join(hosts[0]); err != nil {
 			t.Fatal(err)
 		}
-		await(t, "all three vote", func() bool { return len(hosts[1].node.view.Voters()) == 3 })
+		await(t, "all three vote", func() bool { return len(hosts[1].node.group.view.Voters()) == 3 })
 		haltAll(t, hosts)
 	})
 }
@@ -277,7 +277,7 @@ func TestARestartedHostNeverForgetsThatItsCloudInterruptsIt(t *testing.T) {
 		settle(t, hosts, 100, 100, 150)
 		better := hosts[2]
 		interrupted := func() bool {
-			m, _ := hosts[0].node.machine.State().Member(string(better.node.self))
+			m, _ := hosts[0].node.group.machine.State().Member(string(better.node.group.self))
 			return m.Cloud.Interrupts
 		}
 		better.node.SetCloud(cluster.Cloud{VM: "vm3", Interrupts: true})

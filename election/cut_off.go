@@ -22,36 +22,36 @@ import (
 // stepDownIfCutOff runs on every host until ctx is done. A successor that answers is used soon. Otherwise the other
 // host may have failed, and this one gets the time to win the cluster's election too.
 func (n *Node) stepDownIfCutOff(ctx context.Context) {
-	for lastOK := n.now(); wait.Sleep(ctx, max(n.detect()/2, time.Second)); {
-		if !n.leading() || !strings.Contains(n.handlers.Load().Holding().Failure, diag.CutOff) {
-			lastOK = n.now()
+	for lastOK := n.group.now(); wait.Sleep(ctx, max(n.group.detect()/2, time.Second)); {
+		if !n.group.leading() || !strings.Contains(n.handlers.Load().Holding().Failure, diag.CutOff) {
+			lastOK = n.group.now()
 			continue
 		}
-		lasted := n.now().Sub(lastOK)
-		if lasted < briefTimeout+2*n.detect() {
+		lasted := n.group.now().Sub(lastOK)
+		if lasted < briefTimeout+2*n.group.detect() {
 			continue
 		}
 		_, err := n.mover.successorNow(ctx, "", lease.Ready)
-		if err == nil || n.hasStoredVoter() && lasted > 2*lease.StoredDetect(n.detect()) {
+		if err == nil || n.group.hasStoredVoter() && lasted > 2*lease.StoredDetect(n.group.detect()) {
 			n.stayIneligible(ctx)
-			lastOK = n.now()
+			lastOK = n.group.now()
 		}
 	}
 }
 
 // stayIneligible keeps this host from holding until it reaches the cluster's leader.
 func (n *Node) stayIneligible(ctx context.Context) {
-	n.log.Warn("this host makes way, because " + diag.CutOff)
+	n.group.log.Warn("this host makes way, because " + diag.CutOff)
 	n.reporter.setCutOff(true)
 	defer n.reporter.setCutOff(false)
 	for ctx.Err() == nil {
-		if n.leading() {
+		if n.group.leading() {
 			n.stepDown(ctx)
 		}
 		if _, err := n.host.dirty.Write(ctx, nil); err == nil || errors.Is(err, dirty.ErrEarlierRelease) {
 			return
 		}
-		wait.Sleep(ctx, max(n.detect()/2, time.Second))
+		wait.Sleep(ctx, max(n.group.detect()/2, time.Second))
 	}
 }
 
@@ -60,20 +60,20 @@ func (n *Node) stayIneligible(ctx context.Context) {
 //
 //nolint:contextcheck // each commit takes a second at most
 func (n *Node) stepDown(ctx context.Context) {
-	term := n.raft.CurrentTerm()
-	lapsing, cancel := context.WithTimeout(ctx, briefTimeout+2*n.detect())
+	term := n.group.raft.CurrentTerm()
+	lapsing, cancel := context.WithTimeout(ctx, briefTimeout+2*n.group.detect())
 	defer cancel()
-	clean := n.changed.until(lapsing, func() bool { return !n.Lease().Held && n.runsNothing() })
-	if clean && n.machine.State().History.Last().Term == term {
+	clean := n.group.changed.until(lapsing, func() bool { return !n.Lease().Held && n.runsNothing() })
+	if clean && n.group.machine.State().History.Last().Term == term {
 		if err := n.holders.Released(term); err != nil {
-			n.log.Debug("the next holder may fence this host", zap.Error(err))
+			n.group.log.Debug("the next holder may fence this host", zap.Error(err))
 		}
 	}
 	to, err := n.mover.Successor(ctx, "", lease.Unwell)
 	if err == nil && n.mover.Intend(diag.CutOff, cluster.ByItself) == nil {
 		_ = n.mover.HandOver(ctx, to, term) // a failure forces an election
 	}
-	n.protocol.Abdicate(term)
+	n.group.protocol.Abdicate(term)
 }
 
 // runsNothing reports whether this host would tell the group's next holder that it is clean.
@@ -84,6 +84,6 @@ func (n *Node) runsNothing() bool {
 	}
 	a := h.Answer(dirty.Question{})
 	return !slices.ContainsFunc(slices.Concat(a.Runs, a.Unprobed), func(r dirty.Run) bool {
-		return r.Group == n.group.Name || r.Left
+		return r.Group == n.group.info.Name || r.Left
 	})
 }

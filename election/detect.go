@@ -56,7 +56,7 @@ func (t *timing) SetDetect(ctx context.Context, detect time.Duration) error {
 
 // detectChanger commits the steps of a change of detect. Its methods run on the leader of the cluster.
 type detectChanger struct {
-	*raftGroup
+	group      *raftGroup
 	replicator *replicator
 	peers      *peers
 	roster     changeLock
@@ -65,7 +65,7 @@ type detectChanger struct {
 // newDetectChanger returns the leader's side of a change. g is the default group.
 func newDetectChanger(g *raftGroup, replicator *replicator, peers *peers, roster changeLock) *detectChanger {
 	return &detectChanger{
-		raftGroup:  g,
+		group:      g,
 		replicator: replicator,
 		peers:      peers,
 		roster:     roster,
@@ -80,18 +80,18 @@ type changeLock interface {
 
 // settledTiming returns the current step after a barrier. Like all methods of
 // the [detectChanger], it runs on the leader.
-func (r *detectChanger) settledTiming(ctx context.Context) (cluster.Timing, error) {
-	err := r.replicator.barrier(ctx)
-	return r.local.latestTiming(), err
+func (c *detectChanger) settledTiming(ctx context.Context) (cluster.Timing, error) {
+	err := c.replicator.barrier(ctx)
+	return c.group.local.latestTiming(), err
 }
 
 // changeDetect begins or cancels a change.
-func (r *detectChanger) changeDetect(ctx context.Context, detect time.Duration) error {
+func (c *detectChanger) changeDetect(ctx context.Context, detect time.Duration) error {
 	if detect < minDetect || detect > maxDetect {
 		return cluster.Unknown(fmt.Sprintf("detect cannot be %s", detect), "give a duration from 50ms to 1m")
 	}
-	return r.roster.change(ctx, func() error {
-		now, err := r.agreedTiming(ctx)
+	return c.roster.change(ctx, func() error {
+		now, err := c.agreedTiming(ctx)
 		var next time.Duration
 		switch {
 		case err != nil:
@@ -102,15 +102,15 @@ func (r *detectChanger) changeDetect(ctx context.Context, detect time.Duration) 
 		case now.Next != 0:
 			return hint.New(fmt.Sprintf("detect is being changed to %s", now.Next), fmt.Sprintf("wait for that, or cancel it with `vipd detect %s`", now.Detect))
 		default:
-			if err := r.awaitApplied(ctx, now); err != nil {
+			if err := c.awaitApplied(ctx, now); err != nil {
 				return err
 			}
-			if err := r.checkLowering(ctx, now.Detect, detect); err != nil {
+			if err := c.checkLowering(ctx, now.Detect, detect); err != nil {
 				return err
 			}
 			next = detect
 		}
-		_, err = r.commitStep(ctx, now.Number, now.Detect, next)
+		_, err = c.commitStep(ctx, now.Number, now.Detect, next)
 		return err
 	})
 }
@@ -118,48 +118,48 @@ func (r *detectChanger) changeDetect(ctx context.Context, detect time.Duration) 
 const minDetect, maxDetect = 50 * time.Millisecond, time.Minute
 
 // completeDetectChanges takes the second step of each change while this host leads, until ctx ends.
-func (r *detectChanger) completeDetectChanges(ctx context.Context) {
+func (c *detectChanger) completeDetectChanges(ctx context.Context) {
 	for ctx.Err() == nil {
-		changed := r.changed.wait()
-		step := r.local.latestTiming()
-		if step.Next == 0 || !r.leading() {
+		changed := c.group.changed.wait()
+		step := c.group.local.latestTiming()
+		if step.Next == 0 || !c.group.leading() {
 			select {
 			case <-changed:
 			case <-ctx.Done():
 			}
 			continue
 		}
-		if err := r.completeDetectChange(ctx, step); err != nil {
-			r.log.Debug("the change of detect is not complete yet", zap.Error(err))
-			wait.Sleep(ctx, r.detect())
+		if err := c.completeDetectChange(ctx, step); err != nil {
+			c.group.log.Debug("the change of detect is not complete yet", zap.Error(err))
+			wait.Sleep(ctx, c.group.detect())
 		}
 	}
 }
 
-func (r *detectChanger) completeDetectChange(ctx context.Context, step cluster.Timing) error {
-	if err := r.appliedEverywhere(ctx, step); err != nil {
+func (c *detectChanger) completeDetectChange(ctx context.Context, step cluster.Timing) error {
+	if err := c.appliedEverywhere(ctx, step); err != nil {
 		return err
 	}
 	settling := step.Longer()
-	if r.machine.State().Witness.ID != "" {
+	if c.group.machine.State().Witness.ID != "" {
 		settling = lease.StoredDetect(settling)
 	}
 	if !wait.Sleep(ctx, settling) {
 		return context.Cause(ctx)
 	}
-	return r.roster.change(ctx, func() error {
-		if now, err := r.settledTiming(ctx); err != nil || now != step {
+	return c.roster.change(ctx, func() error {
+		if now, err := c.settledTiming(ctx); err != nil || now != step {
 			return err
 		}
 		detect := step.Next
-		err := r.checkLowering(ctx, step.Detect, detect)
+		err := c.checkLowering(ctx, step.Detect, detect)
 		if d, slow := diag.Of(err); slow {
-			r.log.Warn("cancelling the change of detect", zap.String("reason", d.Text), zap.String("hint", d.Hint))
+			c.group.log.Warn("cancelling the change of detect", zap.String("reason", d.Text), zap.String("hint", d.Hint))
 			detect = step.Detect
 		} else if err != nil {
 			return err
 		}
-		_, err = r.commitStep(ctx, step.Number, detect, 0)
+		_, err = c.commitStep(ctx, step.Number, detect, 0)
 		return err
 	})
 }

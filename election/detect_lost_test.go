@@ -18,14 +18,14 @@ import (
 // no steps.
 func (h *host) setBack(step cluster.Timing) {
 	h.t.Helper()
-	st := h.node.machine.State()
+	st := h.node.group.machine.State()
 	st.Timing = cluster.Timing{}
 	body, err := json.Marshal(st)
 	if err == nil {
-		err = h.node.machine.Restore(io.NopCloser(bytes.NewReader(body)))
+		err = h.node.group.machine.Restore(io.NopCloser(bytes.NewReader(body)))
 	}
 	if err == nil {
-		err = h.node.raft.Snapshot().Error()
+		err = h.node.group.raft.Snapshot().Error()
 	}
 	if err == nil {
 		err = h.halt()

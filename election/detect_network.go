@@ -23,15 +23,15 @@ const roundTripsPerDetect = 5
 
 // checkLowering returns an error if detect is below the old value, and the network between the leader and some host cannot
 // carry it. One fast sample per host is enough, since a slow one may be due to a handshake or a write.
-func (r *detectChanger) checkLowering(ctx context.Context, old, detect time.Duration) error {
+func (c *detectChanger) checkLowering(ctx context.Context, old, detect time.Duration) error {
 	if detect > old {
 		return nil
 	}
 	const samples = 5
-	slow := r.protocol.Figures().RoundTrips
+	slow := c.group.protocol.Figures().RoundTrips
 	for n := 1; ; n++ {
 		maps.DeleteFunc(slow, func(id raft.ServerID, took time.Duration) bool {
-			return id == r.self || lease.IsStored(id) || !r.inConfiguration(id) || took*roundTripsPerDetect <= detect
+			return id == c.group.self || lease.IsStored(id) || !c.group.inConfiguration(id) || took*roundTripsPerDetect <= detect
 		})
 		if len(slow) == 0 {
 			return nil
@@ -39,19 +39,19 @@ func (r *detectChanger) checkLowering(ctx context.Context, old, detect time.Dura
 		if n == samples {
 			break
 		}
-		if err := r.replicator.barrier(ctx); err != nil { // heartbeats may be seconds apart
+		if err := c.replicator.barrier(ctx); err != nil { // heartbeats may be seconds apart
 			return err
 		}
-		if !wait.Sleep(ctx, min(r.detect()/4, time.Second)) {
+		if !wait.Sleep(ctx, min(c.group.detect()/4, time.Second)) {
 			return context.Cause(ctx)
 		}
-		latest := r.protocol.Figures().RoundTrips
+		latest := c.group.protocol.Figures().RoundTrips
 		for id := range slow {
 			slow[id] = min(slow[id], latest[id])
 		}
 	}
 	worst := slices.MaxFunc(slices.Collect(maps.Keys(slow)), func(a, b raft.ServerID) int { return int(slow[a] - slow[b]) })
-	_, m, _ := r.find(string(worst))
+	_, m, _ := c.group.find(string(worst))
 	took := slow[worst].Truncate(time.Millisecond) + time.Millisecond
 	return diag.DetectTooShort(detect, m.Name, took, took*roundTripsPerDetect).Err()
 }

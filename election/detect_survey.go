@@ -30,19 +30,19 @@ type hostTiming struct {
 }
 
 // survey asks all hosts, including non-voters, for their steps. own is this host's.
-func (r *detectChanger) survey(ctx context.Context, own cluster.Timing) []hostTiming {
-	servers := slices.DeleteFunc(slices.Clone(r.view.Configuration().Servers), isStored)
+func (c *detectChanger) survey(ctx context.Context, own cluster.Timing) []hostTiming {
+	servers := slices.DeleteFunc(slices.Clone(c.group.view.Configuration().Servers), isStored)
 	hosts := make([]hostTiming, len(servers))
 	var asking sync.WaitGroup
 	for i, s := range servers {
 		asking.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, briefTimeout+2*r.protocol.RaftDetect())
+			ctx, cancel := context.WithTimeout(ctx, briefTimeout+2*c.group.protocol.RaftDetect())
 			defer cancel()
-			h, err := apiDetectStep.call(ctx, r.peers, string(s.Address), none{})
+			h, err := apiDetectStep.call(ctx, c.peers, string(s.Address), none{})
 			if errors.Is(err, errLegacyPeer) {
-				h, err = r.askEarlierRelease(ctx, s, own)
+				h, err = c.askEarlierRelease(ctx, s, own)
 			}
-			_, m, _ := r.find(string(s.ID))
+			_, m, _ := c.group.find(string(s.ID))
 			h.name, h.err = m.Name, err
 			hosts[i] = h
 		})
@@ -52,13 +52,13 @@ func (r *detectChanger) survey(ctx context.Context, own cluster.Timing) []hostTi
 }
 
 // askEarlierRelease infers the step of a host that reports only its present detect and, at most, a number.
-func (r *detectChanger) askEarlierRelease(ctx context.Context, s raft.Server, own cluster.Timing) (hostTiming, error) {
-	number, err := apiDetectApplied.call(ctx, r.peers, string(s.Address), none{})
+func (c *detectChanger) askEarlierRelease(ctx context.Context, s raft.Server, own cluster.Timing) (hostTiming, error) {
+	number, err := apiDetectApplied.call(ctx, c.peers, string(s.Address), none{})
 	fixed := errors.Is(err, errLegacyPeer)
 	if err != nil && !fixed {
 		return hostTiming{}, err
 	}
-	info, err := apiCluster.call(ctx, r.peers, string(s.Address), none{})
+	info, err := apiCluster.call(ctx, c.peers, string(s.Address), none{})
 	step := cluster.Timing{Number: number, Detect: info.Detect}
 	if number == own.Number && info.Detect == own.Shorter() {
 		step = own
@@ -80,18 +80,18 @@ func (t *timing) answerEarlierLeader(ctx context.Context, _ none) (uint64, error
 var errDetectLags = errors.New("has not applied the last change of detect yet")
 
 // awaitApplied is appliedEverywhere, but gives hosts that are finishing a step a moment.
-func (r *detectChanger) awaitApplied(ctx context.Context, step cluster.Timing) error {
-	for began := r.now(); ; {
-		err := r.appliedEverywhere(ctx, step)
-		if !errors.Is(err, errDetectLags) || r.now().Sub(began) > commitTimeout+2*r.detect() || !wait.Sleep(ctx, r.detect()/2) {
+func (c *detectChanger) awaitApplied(ctx context.Context, step cluster.Timing) error {
+	for began := c.group.now(); ; {
+		err := c.appliedEverywhere(ctx, step)
+		if !errors.Is(err, errDetectLags) || c.group.now().Sub(began) > commitTimeout+2*c.group.detect() || !wait.Sleep(ctx, c.group.detect()/2) {
 			return err
 		}
 	}
 }
 
 // appliedEverywhere returns nil if all hosts have applied exactly this step.
-func (r *detectChanger) appliedEverywhere(ctx context.Context, step cluster.Timing) error {
-	for _, h := range r.survey(ctx, step) {
+func (c *detectChanger) appliedEverywhere(ctx context.Context, step cluster.Timing) error {
+	for _, h := range c.survey(ctx, step) {
 		switch {
 		case h.err != nil:
 			return hint.New(fmt.Sprintf("a change of detect needs all hosts, and %s does not answer: %v", h.name, h.err),
@@ -110,13 +110,13 @@ func (r *detectChanger) appliedEverywhere(ctx context.Context, step cluster.Timi
 //
 // No change completes before this host has stored its first step, and releases that would forget that one refuse to start
 // on it. So this host always knows the value in force, but may have missed how a change has ended.
-func (r *detectChanger) agreedTiming(ctx context.Context) (cluster.Timing, error) {
-	own, err := r.settledTiming(ctx)
+func (c *detectChanger) agreedTiming(ctx context.Context) (cluster.Timing, error) {
+	own, err := c.settledTiming(ctx)
 	if err != nil {
 		return own, err
 	}
 	step, highest, agreed := own, own.Number, true
-	for _, h := range r.survey(ctx, own) {
+	for _, h := range c.survey(ctx, own) {
 		if h.err != nil || h.Latest == own {
 			continue
 		}
@@ -129,12 +129,12 @@ func (r *detectChanger) agreedTiming(ctx context.Context) (cluster.Timing, error
 	if agreed {
 		return own, nil
 	}
-	return r.commitStep(ctx, highest, step.Detect, step.Next)
+	return c.commitStep(ctx, highest, step.Detect, step.Next)
 }
 
 // commitStep commits a step whose number exceeds after. It also exceeds the last index of the log, which survives a
 // downgrade, and which the earlier steps' numbers have not passed.
-func (r *detectChanger) commitStep(ctx context.Context, after uint64, detect, next time.Duration) (cluster.Timing, error) {
-	step := cluster.Timing{Number: max(after, r.raft.LastIndex()) + 1, Detect: detect, Next: next}
-	return step, r.replicator.commit(ctx, cluster.Command{Timing: &step})
+func (c *detectChanger) commitStep(ctx context.Context, after uint64, detect, next time.Duration) (cluster.Timing, error) {
+	step := cluster.Timing{Number: max(after, c.group.raft.LastIndex()) + 1, Detect: detect, Next: next}
+	return step, c.replicator.commit(ctx, cluster.Command{Timing: &step})
 }

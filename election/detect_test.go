@@ -22,7 +22,7 @@ func watchHolder(t *testing.T, n *Node) (end func()) {
 		defer close(done)
 		for wait.Sleep(ctx, time.Millisecond) {
 			if l := n.Lease(); !l.Held || l.Term != term {
-				t.Errorf("the lease of group %q has ended at detect %s", n.group.Name, n.Detect())
+				t.Errorf("the lease of group %q has ended at detect %s", n.group.info.Name, n.Detect())
 				return
 			}
 		}
@@ -33,8 +33,8 @@ func watchHolder(t *testing.T, n *Node) (end func()) {
 func awaitDetect(t *testing.T, want time.Duration, nodes ...*Node) {
 	t.Helper()
 	for _, n := range nodes {
-		await(t, fmt.Sprintf("%s uses %s in %q", n.name, want, n.group.Name), func() bool {
-			return n.Detect() == want && n.protocol.Bound() == want && n.raft.ReloadableConfig().HeartbeatTimeout == want*95/100
+		await(t, fmt.Sprintf("%s uses %s in %q", n.group.name, want, n.group.info.Name), func() bool {
+			return n.Detect() == want && n.group.protocol.Bound() == want && n.group.raft.ReloadableConfig().HeartbeatTimeout == want*95/100
 		})
 	}
 }
@@ -125,8 +125,8 @@ func TestARestartDuringAChangeKeepsTheLongerBound(t *testing.T) {
 					t.Fatal(err)
 				}
 				h.start()
-				if n := h.node; n.Detect() != min(half, to) || n.protocol.Bound() != max(half, to) || n.identity.get().Detect != 0 {
-					t.Errorf("to %s: %s starts with detect %s and bound %s; earlier versions read %s", to, n.name, n.Detect(), n.protocol.Bound(), n.identity.get().Detect)
+				if n := h.node; n.Detect() != min(half, to) || n.group.protocol.Bound() != max(half, to) || n.identity.get().Detect != 0 {
+					t.Errorf("to %s: %s starts with detect %s and bound %s; earlier versions read %s", to, n.group.name, n.Detect(), n.group.protocol.Bound(), n.identity.get().Detect)
 				}
 				if warnings := strings.Join(h.node.Status().Trouble, "\n"); !strings.Contains(warnings, "detect is being changed") {
 					t.Errorf("warnings: %q", warnings)

@@ -37,14 +37,14 @@ func (e endpoint[Request, Response]) callByDetour(ctx context.Context, p *peers,
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	lost, servers := p.view.Leader(), p.view.Configuration().Servers
+	lost, servers := p.group.view.Leader(), p.group.view.Configuration().Servers
 	go func() {
-		p.changed.until(ctx, func() bool { now := p.view.Leader(); return now != "" && now != lost })
+		p.group.changed.until(ctx, func() bool { now := p.group.view.Leader(); return now != "" && now != lost })
 		cancel()
 	}()
 	results, calls := make(chan result, len(servers)), 0
 	for _, s := range servers {
-		if s.ID == p.self || lease.IsStored(s.ID) || string(s.Address) == lost {
+		if s.ID == p.group.self || lease.IsStored(s.ID) || string(s.Address) == lost {
 			continue
 		}
 		calls++
@@ -134,7 +134,7 @@ func (p *peers) routeDetour(r *router, dial link.Dialer) {
 // serveDetour connects a member to the leader, and to no other address, for the time of one call.
 func (p *peers) serveDetour(dial link.Dialer) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		to := p.view.Leader()
+		to := p.group.view.Leader()
 		if to == "" || to != r.URL.Query().Get("to") {
 			answer(w, nil, cluster.ErrNoLeader)
 			return
@@ -150,7 +150,7 @@ func (p *peers) serveDetour(dial link.Dialer) http.HandlerFunc {
 			return
 		}
 		end := sync.OnceFunc(func() { _, _ = leader.Close(), caller.Close() })
-		ctx, cancel := context.WithTimeout(r.Context(), briefTimeout+2*p.detect())
+		ctx, cancel := context.WithTimeout(r.Context(), briefTimeout+2*p.group.detect())
 		defer cancel()
 		context.AfterFunc(ctx, end)
 		_ = caller.SetDeadline(time.Time{})

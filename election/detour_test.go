@@ -43,7 +43,7 @@ func TestDetourKeepsTheCallerOfAReservation(t *testing.T) {
 	withCutLink(t, 5, func(t *testing.T, hosts []*host) {
 		reserve := func(by, of *host) bool {
 			t.Helper()
-			x := reservation{string(of.node.self), "db", time.Minute}
+			x := reservation{string(of.node.group.self), "db", time.Minute}
 			granted, err := apiReserve.callLeader(t.Context(), by.node.peers, x)
 			if err != nil {
 				t.Fatal(err)

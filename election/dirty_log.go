@@ -37,7 +37,7 @@ type reservation struct {
 
 // dirtyLog implements [dirty.Log] with the default group.
 type dirtyLog struct {
-	*raftGroup
+	group        *raftGroup
 	version      string // of this host
 	pair         carrier
 	replicator   *replicator
@@ -62,7 +62,7 @@ func newDirtyLog(
 	background *sync.WaitGroup,
 ) *dirtyLog {
 	return &dirtyLog{
-		raftGroup:  g,
+		group:      g,
 		replicator: replicator,
 		peers:      peers,
 		version:    version,
@@ -89,14 +89,14 @@ type cutOffWatcher interface {
 }
 
 func (l *dirtyLog) Self() dirty.Writer {
-	return dirty.Writer{ID: string(l.self), Name: l.name, Address: l.address.String(), Machine: l.local.identity.get().Machine, Version: l.version}
+	return dirty.Writer{ID: string(l.group.self), Name: l.group.name, Address: l.group.address.String(), Machine: l.group.local.identity.get().Machine, Version: l.version}
 }
 
-func (l *dirtyLog) Changed() <-chan struct{} { return l.changed.wait() }
+func (l *dirtyLog) Changed() <-chan struct{} { return l.group.changed.wait() }
 
 func (l *dirtyLog) Fences() fence.Board { return l.board }
 
-func (l *dirtyLog) logged() []dirty.Record { return dirtylog.Records(l.machine.State()) }
+func (l *dirtyLog) logged() []dirty.Record { return dirtylog.Records(l.group.machine.State()) }
 
 func (l *dirtyLog) Records() []dirty.Record {
 	logged := l.logged()
@@ -129,14 +129,14 @@ func translateLegacy(err error) error {
 }
 
 func (l *dirtyLog) EndedClean() string {
-	process, _ := l.data.Get([]byte(keyEndedClean)) // a missing note says nothing
+	process, _ := l.group.data.Get([]byte(keyEndedClean)) // a missing note says nothing
 	return string(process)
 }
 
 func (l *dirtyLog) SetEndedClean(process string) {
 	l.background.Go(func() { // the disk may hang
-		if err := l.data.Set([]byte(keyEndedClean), []byte(process)); err != nil {
-			l.log.Debug("cannot note that the services have stopped", zap.Error(err))
+		if err := l.group.data.Set([]byte(keyEndedClean), []byte(process)); err != nil {
+			l.group.log.Debug("cannot note that the services have stopped", zap.Error(err))
 		}
 	})
 }
@@ -145,7 +145,7 @@ func (l *dirtyLog) route(r *router) {
 	l.board.route(r)
 	apiWriteDirty.handle(r, l.commit)
 	apiReserve.handle(r, func(ctx context.Context, x reservation) (bool, error) {
-		hasQuorum := func(without []string) bool { return l.hasQuorumWithout(append(without, l.board.targets()...)) }
+		hasQuorum := func(without []string) bool { return l.group.hasQuorumWithout(append(without, l.board.targets()...)) }
 		return l.reservations.Reserve(callerOf(ctx).ID, x.Host, x.Group, x.During, hasQuorum), nil
 	})
 	apiAskDirty.handle(r, func(_ context.Context, q dirty.Question) (dirty.Answer, error) {
@@ -158,7 +158,7 @@ func (l *dirtyLog) route(r *router) {
 
 // commit runs on the leader. Its response leaves out the clean hosts that are no members, since they never go.
 func (l *dirtyLog) commit(ctx context.Context, r *dirty.Record) ([]dirty.Record, error) {
-	if l.hasLostQuorum() {
+	if l.group.hasLostQuorum() {
 		return nil, cluster.ErrNoLeader
 	}
 	var err error
@@ -171,6 +171,6 @@ func (l *dirtyLog) commit(ctx context.Context, r *dirty.Record) ([]dirty.Record,
 		return nil, err
 	}
 	return slices.DeleteFunc(l.Records(), func(o dirty.Record) bool {
-		return len(o.Runs) == 0 && !l.inConfiguration(raft.ServerID(o.ID)) && (r == nil || o.Key != r.Key)
+		return len(o.Runs) == 0 && !l.group.inConfiguration(raft.ServerID(o.ID)) && (r == nil || o.Key != r.Key)
 	}), nil
 }

@@ -32,7 +32,7 @@ type clearRequest struct {
 
 // dirtyMembers implements [dirty.Members].
 type dirtyMembers struct {
-	*raftGroup
+	group      *raftGroup
 	replicator *replicator
 	peers      *peers
 	claims     claimSource
@@ -52,7 +52,7 @@ func newDirtyMembers(
 	handler func() dirty.Handler,
 ) *dirtyMembers {
 	return &dirtyMembers{
-		raftGroup:  g,
+		group:      g,
 		replicator: replicator,
 		peers:      peers,
 		claims:     claims,
@@ -79,16 +79,16 @@ type recordSender interface {
 }
 
 func (d *dirtyMembers) Peers() (all []dirty.Peer) {
-	for _, s := range d.view.Configuration().Servers {
-		if s.ID != d.self && !lease.IsStored(s.ID) {
-			_, m, _ := d.find(string(s.ID))
-			if known, ok := d.local.cluster.machine.State().Member(m.ID); ok { // a new group has no record of a silent host
+	for _, s := range d.group.view.Configuration().Servers {
+		if s.ID != d.group.self && !lease.IsStored(s.ID) {
+			_, m, _ := d.group.find(string(s.ID))
+			if known, ok := d.group.local.cluster.machine.State().Member(m.ID); ok { // a new group has no record of a silent host
 				m.Name, m.Version = known.Name, known.Version
 			}
 			all = append(all, dirty.Peer{
 				Identity: dirty.Identity{ID: m.ID, Name: m.Name, Address: m.Address}, Version: m.Version, StopFailure: m.StopFailure,
-				Held: dirtylog.LastTermOf(d.machine.State().History, m.Name), Candidate: !m.Witness, Paused: m.Paused, Unmanaged: m.Unmanaged,
-				Heard: d.reachable(s.ID), Absent: m.Stopped || d.contact(s.ID, d.leader()) > d.detect(),
+				Held: dirtylog.LastTermOf(d.group.machine.State().History, m.Name), Candidate: !m.Witness, Paused: m.Paused, Unmanaged: m.Unmanaged,
+				Heard: d.group.reachable(s.ID), Absent: m.Stopped || d.group.contact(s.ID, d.group.leader()) > d.group.detect(),
 			})
 		}
 	}
@@ -96,18 +96,18 @@ func (d *dirtyMembers) Peers() (all []dirty.Peer) {
 }
 
 func (d *dirtyMembers) Scope() dirty.Scope {
-	st := d.machine.State()
-	s := dirty.Scope{Claimed: d.claims.get()[d.group.Name], Hosts: []string{d.name}, Leader: string(d.leader()), Term: d.raft.CurrentTerm(), Detect: d.detect()}
-	for _, prefix := range d.settings.Load().Addresses {
+	st := d.group.machine.State()
+	s := dirty.Scope{Claimed: d.claims.get()[d.group.info.Name], Hosts: []string{d.group.name}, Leader: string(d.group.leader()), Term: d.group.raft.CurrentTerm(), Detect: d.group.detect()}
+	for _, prefix := range d.group.settings.Load().Addresses {
 		address, _, _ := strings.Cut(prefix, "/")
 		s.Bound = append(s.Bound, address)
 	}
 	for _, m := range st.Members {
-		if m.ID != string(d.self) && (len(m.Addresses) > 0 || m.NoAddress) {
+		if m.ID != string(d.group.self) && (len(m.Addresses) > 0 || m.NoAddress) {
 			s.Hosts = append(s.Hosts, m.Name)
 		}
 	}
-	for _, id := range d.view.Voters() {
+	for _, id := range d.group.view.Voters() {
 		s.Voters = append(s.Voters, string(id))
 	}
 	for _, h := range dirtylog.Unreleased(st) {
@@ -119,12 +119,12 @@ func (d *dirtyMembers) Scope() dirty.Scope {
 }
 
 func (d *dirtyMembers) Outage() (lasted, led time.Duration) {
-	heard, _ := d.protocol.LastHeard()
-	elected := d.protocol.LedSince()
-	if lasted = elected.Sub(heard) - d.detect() - d.settings.Load().Grace; heard == 0 {
+	heard, _ := d.group.protocol.LastHeard()
+	elected := d.group.protocol.LedSince()
+	if lasted = elected.Sub(heard) - d.group.detect() - d.group.settings.Load().Grace; heard == 0 {
 		lasted = time.Hour // it has only just started
 	}
-	return lasted, d.now().Sub(elected)
+	return lasted, d.group.now().Sub(elected)
 }
 
 func (d *dirtyMembers) AwaitState(ctx context.Context) error {
@@ -132,7 +132,7 @@ func (d *dirtyMembers) AwaitState(ctx context.Context) error {
 }
 
 func (d *dirtyMembers) addressOf(id string) string {
-	s, _, _ := d.find(id)
+	s, _, _ := d.group.find(id)
 	return string(s.Address)
 }
 
@@ -143,10 +143,10 @@ func (d *dirtyMembers) Ask(ctx context.Context, id string, q dirty.Question) (di
 
 // Reserve asks this group first, whose contacts may differ from those of the cluster's leader.
 func (d *dirtyMembers) Reserve(ctx context.Context, id string, during time.Duration) error {
-	if !d.hasQuorumWithout([]string{id}) {
+	if !d.group.hasQuorumWithout([]string{id}) {
 		return dirty.ErrNeeded
 	}
-	switch granted, err := apiReserve.callLeader(ctx, d.peers, reservation{id, d.group.Name, during}); {
+	switch granted, err := apiReserve.callLeader(ctx, d.peers, reservation{id, d.group.info.Name, during}); {
 	case granted, errors.Is(err, errLegacyPeer):
 		return nil
 	case err != nil:
@@ -169,7 +169,7 @@ func (d *dirtyMembers) Acquit(ctx context.Context, id string, term uint64) error
 	if !errors.Is(err, errLegacyPeer) {
 		return err
 	}
-	st := d.machine.State()
+	st := d.group.machine.State()
 	if m, _ := st.Member(id); dirty.Untag(m.StopFailure) != "" {
 		m.StopFailure = ""
 		if err := d.reporter.send(ctx, m); err != nil {
@@ -199,7 +199,7 @@ func (d *dirtyMembers) serveForget(ctx context.Context, id string) error {
 	if err := d.AwaitState(ctx); err != nil {
 		return err
 	}
-	m, _ := d.machine.State().Member(id)
+	m, _ := d.group.machine.State().Member(id)
 	if !m.Unmanaged {
 		return nil
 	}
@@ -225,15 +225,15 @@ func (d *dirtyMembers) route(r *router) {
 }
 
 // clearHost runs on the leader.
-func (h *dirtyMembers) clearHost(ctx context.Context, a clearRequest) error {
-	if err := h.replicator.awaitState(ctx); err != nil {
+func (d *dirtyMembers) clearHost(ctx context.Context, a clearRequest) error {
+	if err := d.replicator.awaitState(ctx); err != nil {
 		return err
 	}
-	if raft.ServerID(a.ID) == h.self {
+	if raft.ServerID(a.ID) == d.group.self {
 		return nil
 	}
-	for _, c := range dirtylog.ClearCommands(h.machine.State(), a.ID, a.Term) {
-		if err := h.replicator.commit(ctx, c); err != nil {
+	for _, c := range dirtylog.ClearCommands(d.group.machine.State(), a.ID, a.Term) {
+		if err := d.replicator.commit(ctx, c); err != nil {
 			return err
 		}
 	}

@@ -37,10 +37,10 @@ const (
 )
 
 // compareLogs runs on every host until ctx is done.
-func (n *logChecker) compareLogs(ctx context.Context) {
+func (c *logChecker) compareLogs(ctx context.Context) {
 	for !leftOut(ruleOneHistory) {
-		changed := n.changed.wait()
-		if n.leader() == "" || n.compared.Load() == n.raft.CurrentTerm() && !n.overwritten.Load() {
+		changed := c.group.changed.wait()
+		if c.group.leader() == "" || c.group.compared.Load() == c.group.raft.CurrentTerm() && !c.group.overwritten.Load() {
 			select {
 			case <-changed:
 				continue
@@ -51,51 +51,51 @@ func (n *logChecker) compareLogs(ctx context.Context) {
 		if !wait.Sleep(ctx, coalesce.Wait(compareDelay)) {
 			return
 		}
-		if n.hasDiverged(ctx) {
-			n.marks.noteDiverged(n.raftGroup)
+		if c.hasDiverged(ctx) {
+			c.marks.noteDiverged(c.group)
 			return
 		}
 	}
 }
 
 // hasDiverged compares this member's log with the leader's. It returns false if it cannot tell yet.
-func (n *logChecker) hasDiverged(ctx context.Context) bool {
-	defer n.awaitTurn(ctx)()
-	own, snapshot := n.describeLog()
-	if !n.leading() {
-		leader, err := apiLog.callLeader(ctx, n.peers, none{})
+func (c *logChecker) hasDiverged(ctx context.Context) bool {
+	defer c.group.awaitTurn(ctx)()
+	own, snapshot := c.describeLog()
+	if !c.group.leading() {
+		leader, err := apiLog.callLeader(ctx, c.peers, none{})
 		switch {
 		case errors.Is(err, errLegacyPeer):
-		case err != nil, leader.Term != own.Term, n.raft.CurrentTerm() != own.Term:
+		case err != nil, leader.Term != own.Term, c.group.raft.CurrentTerm() != own.Term:
 			return false
 		case own.Contradicts(leader, snapshot):
 			return true
 		}
 	}
-	n.compared.Store(own.Term)
-	return n.overwritten.Load()
+	c.group.compared.Store(own.Term)
+	return c.group.overwritten.Load()
 }
 
 // answerLog runs on the leader. A named group's waits until it knows that it keeps its own logs: if it discarded them
 // with the cluster's log, and its followers theirs, nobody would have the group's.
-func (n *logChecker) answerLog(context.Context, none) (lineage.Log, error) {
-	if c := n.local.cluster; n.raftGroup != c && (c.compared.Load() != c.raft.CurrentTerm() || c.Restored()) {
+func (c *logChecker) answerLog(context.Context, none) (lineage.Log, error) {
+	if d := c.group.local.cluster; c.group != d && (d.compared.Load() != d.raft.CurrentTerm() || d.Restored()) {
 		return lineage.Log{}, cluster.ErrNoLeader
 	}
-	l, _ := n.describeLog()
-	if !n.view.Leading(l.Term) || n.overwritten.Load() {
+	l, _ := c.describeLog()
+	if !c.group.view.Leading(l.Term) || c.group.overwritten.Load() {
 		return lineage.Log{}, cluster.ErrNoLeader
 	}
 	return l, nil
 }
 
 // describeLog leaves out the entries that a snapshot from the leader has made obsolete.
-func (m *logChecker) describeLog() (l lineage.Log, snapshot lineage.Position) {
-	l.Term, l.Last = m.raft.CurrentTerm(), m.view.LastIndex()
-	snapshot.Index, snapshot.Term = m.view.Snapshot() // afterwards, so that it covers all obsolete entries
+func (c *logChecker) describeLog() (l lineage.Log, snapshot lineage.Position) {
+	l.Term, l.Last = c.group.raft.CurrentTerm(), c.group.view.LastIndex()
+	snapshot.Index, snapshot.Term = c.group.view.Snapshot() // afterwards, so that it covers all obsolete entries
 	l.Last = max(l.Last, snapshot.Index)
 	var e raft.Log
-	for index := l.Last; len(l.Entries) < maxCompared && m.data.GetLog(index, &e) == nil && (index != snapshot.Index || e.Term == snapshot.Term); index-- {
+	for index := l.Last; len(l.Entries) < maxCompared && c.group.data.GetLog(index, &e) == nil && (index != snapshot.Index || e.Term == snapshot.Term); index-- {
 		l.Entries = append(l.Entries, lineage.Entry{Term: e.Term, Sum: crc32.Update(uint32(e.Type), crc32.IEEETable, e.Data)})
 	}
 	slices.Reverse(l.Entries)

@@ -29,7 +29,7 @@ import (
 // down, only the last timestamp on disk remains, and only that case uses a wall
 // clock.
 type downtimeTracker struct {
-	*raftGroup
+	group      *raftGroup
 	reporter   lossReporter
 	replicator *replicator
 	peers      *peers
@@ -64,7 +64,7 @@ func newDowntimeTracker(
 	pair silenceWatcher,
 ) *downtimeTracker {
 	return &downtimeTracker{
-		raftGroup:  g,
+		group:      g,
 		replicator: replicator,
 		peers:      peers,
 		disk:       disk,
@@ -83,7 +83,7 @@ func (w *downtimeTracker) ignoreStamp() { w.stamped = time.Time{} }
 
 // continueTenure takes over the tenure of the process that this one has replaced. Call it before [downtimeTracker.run].
 func (w *downtimeTracker) continueTenure(term uint64) {
-	w.tenures = []tenure{{term: term, began: w.now(), started: true, measuredBefore: true}}
+	w.tenures = []tenure{{term: term, began: w.group.now(), started: true, measuredBefore: true}}
 }
 
 // wake makes [downtimeTracker.run] look for something to measure now. It does not block.
@@ -128,7 +128,7 @@ const maxKept = 10
 func (w *downtimeTracker) SetTenure(t cluster.Tenure) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	expired, now := w.protocol.LastLoss().Ended, w.now()
+	expired, now := w.group.protocol.LastLoss().Ended, w.group.now()
 	if last := w.last(); last.ended == 0 && (!t.Held || t.Term != last.term) {
 		last.ended = now
 		if expired > last.began { // the gate expired while this process was stalled
@@ -138,7 +138,7 @@ func (w *downtimeTracker) SetTenure(t cluster.Tenure) {
 	if !t.Held {
 		w.why = cmp.Or(t.Why, w.why)
 	} else {
-		w.boundIn.Store(t.Term)
+		w.group.boundIn.Store(t.Term)
 		w.hold(t, now)
 	}
 	w.queueSighting(t)
@@ -162,12 +162,12 @@ func (w *downtimeTracker) hold(t cluster.Tenure, now lease.Instant) {
 		if !begun.first {
 			w.add(cluster.Measurement{Term: t.Term, Again: true, Time: time.Now(), Unheld: now.Sub(last.ended), Lost: cmp.Or(w.why, w.reporter.WhyLost())})
 		}
-		if last.ended == now && w.protocol.RaisedFrom(t.Term) == last.term {
+		if last.ended == now && w.group.protocol.RaisedFrom(t.Term) == last.term {
 			begun.carried = last.carried + now.Sub(last.began)
 			begun.started = last.started
 			begun.measuredBefore = true
 		} else {
-			w.guard.LogSlowFailover(t.Term)
+			w.group.guard.LogSlowFailover(t.Term)
 		}
 		last.measuredAfter, w.why = true, ""
 		w.tenures = append(w.tenures[max(0, len(w.tenures)+1-maxKept):], begun)
@@ -219,7 +219,7 @@ const measureDelay = time.Second
 
 // measureBefore measures the downtime before this host's tenures.
 func (w *downtimeTracker) measureBefore(ctx context.Context) {
-	history := w.machine.State().History
+	history := w.group.machine.State().History
 	for {
 		t, found := w.nextUnmeasured(history)
 		if !found {
@@ -243,7 +243,7 @@ func (w *downtimeTracker) nextUnmeasured(history cluster.History) (_ tenure, fou
 	for i := range w.tenures {
 		t := &w.tenures[i]
 		at := slices.IndexFunc(history, func(c cluster.Change) bool { return c.Term == t.term })
-		if t.measuredBefore || !t.first || at < 1 || history[at].Planned && w.now().Sub(t.began) < measureDelay {
+		if t.measuredBefore || !t.first || at < 1 || history[at].Planned && w.group.now().Sub(t.began) < measureDelay {
 			continue
 		}
 		t.measuredBefore = true
@@ -259,28 +259,28 @@ func (w *downtimeTracker) heldUntil(history cluster.History) (lease.Instant, clu
 	for _, c := range slices.Backward(history) {
 		for _, t := range slices.Backward(w.tenures) {
 			if t.term == c.Term {
-				return cmp.Or(t.ended, w.now()), cluster.Exact
+				return cmp.Or(t.ended, w.group.now()), cluster.Exact
 			}
 		}
-		if at := w.protocol.HeardIn(c.Term); at != 0 && !w.marks.hadRestoredLeader(w.group, c.Term) {
+		if at := w.group.protocol.HeardIn(c.Term); at != 0 && !w.marks.hadRestoredLeader(w.group.info, c.Term) {
 			return at, cluster.AtMost
 		}
-		if c.To != w.name {
+		if c.To != w.group.name {
 			break
 		}
 		// This host had a lease in that term but never held, or has restarted
 		// since.
 	}
 	if off := time.Since(w.stamped); !w.stamped.IsZero() && off > 0 {
-		return w.now().Add(-off), cluster.About
+		return w.group.now().Add(-off), cluster.About
 	}
 	return w.started, cluster.AtLeast
 }
 
 // currentDowntime returns the current downtime, as far as this host knows.
 func (w *downtimeTracker) currentDowntime() time.Duration {
-	until, _ := w.heldUntil(w.machine.State().History)
-	return max(0, w.now().Sub(until))
+	until, _ := w.heldUntil(w.group.machine.State().History)
+	return max(0, w.group.now().Sub(until))
 }
 
 // lastHeld is a member's estimate of when there last was a holder before a
@@ -299,21 +299,21 @@ func (l lastHeld) fits(h cluster.History) bool {
 // answerLastHeld answers a new holder that does not know when its predecessor
 // last held.
 func (w *downtimeTracker) answerLastHeld(_ context.Context, term uint64) (lastHeld, error) {
-	before := slices.DeleteFunc(slices.Clone(w.machine.State().History), func(c cluster.Change) bool { return c.Term >= term })
+	before := slices.DeleteFunc(slices.Clone(w.group.machine.State().History), func(c cluster.Change) bool { return c.Term >= term })
 	until, accuracy := w.heldUntil(before)
-	return lastHeld{w.now().Sub(until), accuracy, before.Last().Time}, nil
+	return lastHeld{w.group.now().Sub(until), accuracy, before.Last().Time}, nil
 }
 
 // findLastHeld returns the most accurate estimate of when the VIPs were last held before term. It asks the peers unless
 // this host has heard that holder.
 func (w *downtimeTracker) findLastHeld(ctx context.Context, term uint64) (until lease.Instant, accuracy cluster.Accuracy) {
-	st, next := w.machine.State(), time.Now()
+	st, next := w.group.machine.State(), time.Now()
 	if i := slices.IndexFunc(st.History, func(c cluster.Change) bool { return c.Term >= term }); i >= 0 {
 		next = st.History[i].Time
 	}
 	until, accuracy = w.started, cluster.AtLeast
 	consider := func(l lastHeld) {
-		at := w.now().Add(-l.Ago)
+		at := w.group.now().Add(-l.Ago)
 		if l.Measured == cluster.About && l.Ago <= time.Since(next) { // a timestamp from the time of a later holder
 			return
 		}
@@ -326,7 +326,7 @@ func (w *downtimeTracker) findLastHeld(ctx context.Context, term uint64) (until 
 		return until, accuracy
 	}
 	for _, m := range st.Members {
-		if m.ID == string(w.self) || m.Address == cluster.StoredAddress {
+		if m.ID == string(w.group.self) || m.Address == cluster.StoredAddress {
 			continue
 		}
 		if l, err := w.ask(ctx, m, term); err == nil && l.fits(st.History) {
@@ -350,11 +350,11 @@ const stampInterval = time.Minute
 func (w *downtimeTracker) stamp(ctx context.Context) {
 	for running := true; running; {
 		running = wait.Sleep(ctx, stampInterval)
-		if len(w.machine.State().History) == 0 || w.currentDowntime() > w.detect() {
+		if len(w.group.machine.State().History) == 0 || w.currentDowntime() > w.group.detect() {
 			continue
 		}
 		if err := w.disk.Stamp(); err != nil {
-			w.log.Debug("cannot record the time on disk", zap.Error(err))
+			w.group.log.Debug("cannot record the time on disk", zap.Error(err))
 		}
 	}
 }
@@ -373,14 +373,14 @@ func (w *downtimeTracker) measureAfter(ctx context.Context) bool {
 	if last.measuredAfter || last.ended == 0 {
 		return true
 	}
-	if w.leader() == w.self {
+	if w.group.leader() == w.group.self {
 		return false
 	}
 	l, err := apiLead.callLeader(ctx, w.peers, none{})
 	if err != nil || !l.Holding.Held || l.Term <= last.term {
 		return errors.Is(err, errLegacyPeer) // release 0.1.0 does not report how long it has held
 	}
-	if l.Term > last.term+1 && w.raft.AppliedIndex() < l.Commit {
+	if l.Term > last.term+1 && w.group.raft.AppliedIndex() < l.Commit {
 		return false // another host may have held in between
 	}
 	m := cluster.Measurement{Term: l.Term, After: last.term}
@@ -388,10 +388,10 @@ func (w *downtimeTracker) measureAfter(ctx context.Context) bool {
 	if last.stopping != 0 {
 		m.Stopping = last.ended.Sub(last.stopping)
 	}
-	if next := w.machine.State().History.Successor(last.term); next.Term != 0 && next.Term < l.Term {
+	if next := w.group.machine.State().History.Successor(last.term); next.Term != 0 && next.Term < l.Term {
 		m.Term = next.Term // that host no longer holds, so only the reason can be reported
 	} else if l.Holding.For < maxExactTenure {
-		m.Unheld, m.Measured = w.now().Add(-l.Holding.For).Sub(last.ended), cluster.Exact
+		m.Unheld, m.Measured = w.group.now().Add(-l.Holding.For).Sub(last.ended), cluster.Exact
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -413,7 +413,7 @@ func (w *downtimeTracker) flush(ctx context.Context) bool {
 			return true
 		}
 		if err := apiMeasured.callLeader(ctx, w.peers, queue[0]); err != nil {
-			w.log.Debug("the downtime is not recorded in the cluster yet", zap.Error(err))
+			w.group.log.Debug("the downtime is not recorded in the cluster yet", zap.Error(err))
 			return errors.Is(err, errLegacyPeer)
 		}
 		w.mu.Lock()
@@ -426,10 +426,10 @@ func (w *downtimeTracker) flush(ctx context.Context) bool {
 // most T or one second, whichever is shorter, and as long again for a hung disk.
 func (w *downtimeTracker) finalReport(ctx context.Context) {
 	defer w.saveLastRun()
-	ctx, cancel := context.WithTimeout(ctx, min(w.detect(), briefTimeout))
+	ctx, cancel := context.WithTimeout(ctx, min(w.group.detect(), briefTimeout))
 	defer cancel()
 	defer w.reportRuns(ctx, false)
-	for w.leader() != w.self && w.leader() != "" && !(w.measureAfter(ctx) && w.flush(ctx)) {
+	for w.group.leader() != w.group.self && w.group.leader() != "" && !(w.measureAfter(ctx) && w.flush(ctx)) {
 		if !wait.Sleep(ctx, 5*time.Millisecond) {
 			return
 		}

@@ -24,15 +24,17 @@ type runReport struct {
 }
 
 // storedLedger returns the ledger as it is in the log.
-func (w *downtimeTracker) storedLedger() downtime.Ledger { return w.ledger.Ledger(w.machine.State()) }
+func (w *downtimeTracker) storedLedger() downtime.Ledger {
+	return w.ledger.Ledger(w.group.machine.State())
+}
 
 // Ledger returns when the group was served. It does not block.
 func (w *downtimeTracker) Ledger() downtime.Ledger {
-	return w.storedLedger().WithLegacy(w.machine.State().Review(time.Time{}))
+	return w.storedLedger().WithLegacy(w.group.machine.State().Review(time.Time{}))
 }
 
 func (w *downtimeTracker) answerClock(context.Context, none) (leaderClock, error) {
-	return leaderClock{time.Now(), w.raft.CurrentTerm()}, nil
+	return leaderClock{time.Now(), w.group.raft.CurrentTerm()}, nil
 }
 
 // recordRun runs on the leader.
@@ -42,23 +44,23 @@ func (w *downtimeTracker) recordRun(ctx context.Context, report runReport) error
 	if r.Term > report.Clock {
 		return cluster.ErrNoLeader
 	}
-	if c := w.machine.State().History.Successor(r.Term); c.Drill != "" && r.Over() {
-		r.Planned = r.Planned || r.Ended.After(c.Time.Add(-c.Unheld-w.detect()))
+	if c := w.group.machine.State().History.Successor(r.Term); c.Drill != "" && r.Over() {
+		r.Planned = r.Planned || r.Ended.After(c.Time.Add(-c.Unheld-w.group.detect()))
 	}
 	return w.changeLedger(ctx, report.Clock, func(l downtime.Ledger) (downtime.Ledger, bool) { return l.With(r, report.Clock) })
 }
 
 // endLapsedRun lets a leader that does not serve yet record that its predecessor does not either.
 func (w *downtimeTracker) endLapsedRun(ctx context.Context) {
-	term := w.raft.CurrentTerm()
-	if w.leader() != w.self || w.now().Sub(w.protocol.LedSince()) < measureDelay {
+	term := w.group.raft.CurrentTerm()
+	if w.group.leader() != w.group.self || w.group.now().Sub(w.group.protocol.LedSince()) < measureDelay {
 		return
 	}
 	if _, lapsed := w.storedLedger().Lapsed(term); !lapsed {
 		return
 	}
 	if err := w.changeLedger(ctx, term, func(l downtime.Ledger) (downtime.Ledger, bool) { return l, false }); err != nil {
-		w.log.Debug("the downtime is not in the history yet", zap.Error(err))
+		w.group.log.Debug("the downtime is not in the history yet", zap.Error(err))
 	}
 }
 
@@ -70,29 +72,29 @@ func (w *downtimeTracker) changeLedger(ctx context.Context, term uint64, change 
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	if w.hasLostQuorum() {
+	if w.group.hasLostQuorum() {
 		return cluster.ErrNoLeader
 	}
 	if err := w.replicator.awaitState(ctx); err != nil {
 		return err
 	}
-	stored, _ := w.machine.State().ClaimOf(downtime.LedgerID)
+	stored, _ := w.group.machine.State().ClaimOf(downtime.LedgerID)
 	l, changed := change(w.Ledger())
 	for r, lapsed := l.Lapsed(term); lapsed; r, lapsed = l.Lapsed(term) {
 		l, changed = l.WithEstimate(r, w.estimateEnd(ctx, r)), true
 	}
-	if w.raft.CurrentTerm() != term {
+	if w.group.raft.CurrentTerm() != term {
 		return cluster.ErrNoLeader
 	}
 	if !changed {
 		return nil
 	}
-	failures := downtime.Outages(w.machine.State())
+	failures := downtime.Outages(w.group.machine.State())
 	command := record.Command(downtime.LedgerID, stored.Number+1, l.Encode(failures))
 	if err := w.replicator.commit(ctx, command); err != nil {
 		return err
 	}
-	now, _ := w.machine.State().ClaimOf(downtime.LedgerID)
+	now, _ := w.group.machine.State().ClaimOf(downtime.LedgerID)
 	if !now.Equal(*command.Claim) { // a write that had timed out came first
 		return errCommitTimeout
 	}

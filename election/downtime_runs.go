@@ -36,7 +36,7 @@ type ownRun struct {
 // noteRun begins or ends a run. expired is when a lease last ran out, which ends a run whatever t says.
 // The caller must hold w.mu.
 func (w *downtimeTracker) noteRun(t cluster.Tenure, expired, now lease.Instant) {
-	up, next := t.Held && t.Up, downtime.Run{Host: w.name, Term: t.Term, ID: time.Now().UnixMilli(), Began: time.Now()}
+	up, next := t.Held && t.Up, downtime.Run{Host: w.group.name, Term: t.Term, ID: time.Now().UnixMilli(), Began: time.Now()}
 	if n := len(w.runs); n > 0 {
 		last := &w.runs[n-1]
 		if !last.Over() && up && last.Term == t.Term && expired <= last.since {
@@ -48,7 +48,7 @@ func (w *downtimeTracker) noteRun(t cluster.Tenure, expired, now lease.Instant) 
 				late = now.Sub(expired)
 			}
 			last.reportedIn, last.End = 0, w.endOf(t, time.Now().Add(-min(late, time.Since(last.Began))))
-			if up && late == 0 && w.protocol.RaisedFrom(t.Term) == last.Term {
+			if up && late == 0 && w.group.protocol.RaisedFrom(t.Term) == last.Term {
 				last.Planned = true
 				last.Reason = "the holder raised its term"
 				last.Ended = next.Began.Add(reportError) // so that no gap appears
@@ -71,9 +71,9 @@ func (w *downtimeTracker) noteMissedExpiry() {
 	if n == 0 || w.runs[n-1].Over() {
 		return
 	}
-	expired := w.protocol.LastLoss().Ended
-	if term, until := w.protocol.Current(); until != 0 && term == w.runs[n-1].Term {
-		w.noteRun(cluster.Tenure{Held: true, Up: true, Term: term}, expired, w.now())
+	expired := w.group.protocol.LastLoss().Ended
+	if term, until := w.group.protocol.Current(); until != 0 && term == w.runs[n-1].Term {
+		w.noteRun(cluster.Tenure{Held: true, Up: true, Term: term}, expired, w.group.now())
 	}
 }
 
@@ -89,20 +89,20 @@ func (w *downtimeTracker) explainLoss(e *downtime.End) {
 	case w.quorumIsStopped():
 		e.Planned, e.Reason = true, "vipd was stopped on the hosts that the quorum needs"
 	case code == diag.LostNoQuorum:
-		e.Reason = w.name + " had no quorum"
+		e.Reason = w.group.name + " had no quorum"
 	case text != "":
-		e.Reason = cluster.Brief(w.name + " lost the lease: " + diag.WithoutHints(text))
+		e.Reason = cluster.Brief(w.group.name + " lost the lease: " + diag.WithoutHints(text))
 	default:
-		e.Reason = "the service was interrupted on " + w.name
+		e.Reason = "the service was interrupted on " + w.group.name
 	}
 }
 
 // quorumIsStopped reports whether so many voters were stopped gracefully that the rest is no majority.
 func (w *downtimeTracker) quorumIsStopped() bool {
-	voters, state := w.view.Voters(), w.machine.State()
+	voters, state := w.group.view.Voters(), w.group.machine.State()
 	running := slices.DeleteFunc(slices.Clone(voters), func(id raft.ServerID) bool {
 		m, _ := state.Member(string(id))
-		return m.Stopped && id != w.self
+		return m.Stopped && id != w.group.self
 	})
 	return 2*len(running) <= len(voters)
 }
@@ -116,7 +116,7 @@ func (w *downtimeTracker) unreportedRuns(term uint64, mayWait bool) (unreported 
 	w.mu.Unlock()
 	for _, r := range runs {
 		if r.Over() && r.Reason == "" {
-			if mayWait && time.Since(r.Ended) <= 2*w.nearEnd() {
+			if mayWait && time.Since(r.Ended) <= 2*w.group.nearEnd() {
 				break
 			}
 			w.explainLoss(&r.End)
@@ -144,9 +144,9 @@ func (w *downtimeTracker) changeRun(r downtime.Run, change func(*ownRun)) {
 // that no write delays the switchover or the next holder's start.
 func (w *downtimeTracker) reportRuns(ctx context.Context, mayWait bool) {
 	w.dropDiscardedRuns()
-	term := w.raft.CurrentTerm()
+	term := w.group.raft.CurrentTerm()
 	unreported := w.unreportedRuns(term, mayWait)
-	if len(unreported) == 0 || w.leader() == "" {
+	if len(unreported) == 0 || w.group.leader() == "" {
 		return
 	}
 	last := unreported[len(unreported)-1]
@@ -154,12 +154,12 @@ func (w *downtimeTracker) reportRuns(ctx context.Context, mayWait bool) {
 		known.Term == last.Term && known.Number == last.Number {
 		return
 	}
-	if mayWait && time.Since(last.Began) < measureDelay && w.machine.State().History.Last().Term < last.Term {
+	if mayWait && time.Since(last.Began) < measureDelay && w.group.machine.State().History.Last().Term < last.Term {
 		return // the change of holder comes first, and says why the previous run has ended
 	}
 	for _, r := range unreported {
 		if err := w.reportRun(ctx, r); err != nil && !errors.Is(err, errLegacyPeer) {
-			w.log.Debug("the downtime is not in the history yet", zap.Error(err))
+			w.group.log.Debug("the downtime is not in the history yet", zap.Error(err))
 			return
 		}
 		w.changeRun(r, func(own *ownRun) { own.reportedIn = term })
@@ -169,11 +169,11 @@ func (w *downtimeTracker) reportRuns(ctx context.Context, mayWait bool) {
 // dropDiscardedRuns forgets the runs of a later term than the leader's, which belong to a log that this host has discarded.
 // No leader takes them now, and a later one would sort them after runs that they precede.
 func (w *downtimeTracker) dropDiscardedRuns() {
-	if w.leader() == "" {
+	if w.group.leader() == "" {
 		return
 	}
 	w.mu.Lock()
-	term := w.raft.CurrentTerm()
+	term := w.group.raft.CurrentTerm()
 	w.runs = slices.DeleteFunc(w.runs, func(r ownRun) bool { return r.Term > term })
 	saved := w.saved
 	w.mu.Unlock()
@@ -210,14 +210,14 @@ func (w *downtimeTracker) saveOverdueRun() {
 	}
 	w.mu.Unlock()
 	if last.Over() && last.reportedIn == 0 &&
-		(last.Reason == "" || time.Since(last.Ended) >= 2*measureDelay+w.detect()) {
+		(last.Reason == "" || time.Since(last.Ended) >= 2*measureDelay+w.group.detect()) {
 		w.saveRun(last.Run)
 	}
 }
 
 // saveLastRun keeps the end of the last run for the next start, if the log lacks it.
 func (w *downtimeTracker) saveLastRun() {
-	unreported := w.unreportedRuns(w.raft.CurrentTerm(), false)
+	unreported := w.unreportedRuns(w.group.raft.CurrentTerm(), false)
 	if len(unreported) > 0 && unreported[len(unreported)-1].Over() {
 		w.saveRun(unreported[len(unreported)-1])
 	}
@@ -239,18 +239,18 @@ func (w *downtimeTracker) saveRun(r downtime.Run) {
 	saved := make(chan struct{})
 	go func() {
 		defer close(saved)
-		_ = w.data.Set([]byte(keyLastRun), text) // otherwise the next leader estimates the end
+		_ = w.group.data.Set([]byte(keyLastRun), text) // otherwise the next leader estimates the end
 	}()
 	select {
 	case <-saved:
-	case <-time.After(min(w.detect(), briefTimeout)):
+	case <-time.After(min(w.group.detect(), briefTimeout)):
 	}
 }
 
 // loadLastRun is the inverse of saveRun.
 func (w *downtimeTracker) loadLastRun() {
 	var r downtime.Run
-	text, _ := w.data.Get([]byte(keyLastRun)) // usually there is none
+	text, _ := w.group.data.Get([]byte(keyLastRun)) // usually there is none
 	if json.Unmarshal(text, &r) != nil || r.Ended.After(time.Now()) {
 		return
 	}
@@ -261,11 +261,11 @@ func (w *downtimeTracker) loadLastRun() {
 
 // estimateEnd returns when and why a run has ended whose host has not said so.
 func (w *downtimeTracker) estimateEnd(ctx context.Context, r downtime.Run) downtime.End {
-	at := func(i lease.Instant) time.Time { return time.Now().Add(min(0, i.Sub(w.now()))).UTC() }
-	if old := w.resumed.record; old != nil && old.Lease.Until != 0 && old.Lease.Term == r.Term {
+	at := func(i lease.Instant) time.Time { return time.Now().Add(min(0, i.Sub(w.group.now()))).UTC() }
+	if old := w.group.resumed.record; old != nil && old.Lease.Until != 0 && old.Lease.Term == r.Term {
 		return downtime.End{Ended: at(old.Lease.Until), Measured: cluster.Exact, Planned: true, Reason: "vipd was restarted"}
 	}
-	history := w.machine.State().History
+	history := w.group.machine.State().History
 	next := slices.IndexFunc(history, func(c cluster.Change) bool { return c.Term > r.Term })
 	change := cluster.Change{Reason: r.Host + " stopped serving without a report"}
 	if next >= 0 {

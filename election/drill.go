@@ -39,7 +39,7 @@ type DrillAnswer struct {
 
 // CallDrill sends a drill request to a member, given by name or ID.
 func (n *Node) CallDrill(ctx context.Context, who string, c DrillCall) (answer DrillAnswer, err error) {
-	s, _, ok := n.find(who)
+	s, _, ok := n.group.find(who)
 	if !ok {
 		return answer, cluster.UnknownMember(who)
 	}
@@ -54,12 +54,12 @@ func (n *Node) RecordDrill(ctx context.Context, d cluster.Drill) error {
 
 // Drills returns the recent drills, newest last. The caller must not modify the
 // slice.
-func (n *Node) Drills() []cluster.Drill { return n.machine.State().Drills }
+func (n *Node) Drills() []cluster.Drill { return n.group.machine.State().Drills }
 
 // Vanish simulates a crash of this host: it closes the gate, gives up the lease
 // permanently and drops the group's peer traffic for d, see [link.Lane.Mute].
 // That is safe, because it never opens the gate and only loses messages.
 func (n *Node) Vanish(d time.Duration) {
 	n.peers.port.Mute(d)
-	n.protocol.Abdicate(n.raft.CurrentTerm())
+	n.group.protocol.Abdicate(n.group.raft.CurrentTerm())
 }

@@ -95,10 +95,10 @@ func (e endpoint[Request, Response]) callAs(ctx context.Context, c client, addre
 func (e endpoint[Request, Response]) callLeader(ctx context.Context, p *peers, in Request) (out Response, err error) {
 	p = p.in(e.scope)
 	if e.deferrable {
-		defer p.awaitTurn(ctx)()
+		defer p.group.awaitTurn(ctx)()
 	}
 	err = p.callLeader(ctx, route(e), in, &out)
-	if e.detour && errors.Is(err, cluster.ErrNoLeader) && p.missesLeader() {
+	if e.detour && errors.Is(err, cluster.ErrNoLeader) && p.group.missesLeader() {
 		return e.callByDetour(ctx, p, in)
 	}
 	return out, err

@@ -44,7 +44,7 @@ func (r *registrar) enrol(ctx context.Context, a enrolRequest) (enrolResponse, e
 	if err := r.checkRequest(from, a); err != nil {
 		return enrolResponse{}, err
 	}
-	log := r.log.With(zap.String("peer", from.host), zap.String("member", a.Name), zap.String("token", a.TokenID))
+	log := r.group.log.With(zap.String("peer", from.host), zap.String("member", a.Name), zap.String("token", a.TokenID))
 	answer, err := r.certify(ctx, from, a)
 	if err != nil {
 		if reason := r.port.News(from.host, err); reason != "" {
@@ -70,8 +70,8 @@ func (r *registrar) checkRequest(from caller, a enrolRequest) error {
 }
 
 func (r *registrar) certify(ctx context.Context, from caller, a enrolRequest) (enrolResponse, error) {
-	now, st := time.Now(), r.machine.State()
-	t := r.local.latestTiming()
+	now, st := time.Now(), r.group.machine.State()
+	t := r.group.local.latestTiming()
 	e := cluster.Enrolment{ID: a.ID, Timing: t.Number, Time: now, Expires: now.Add(cluster.EnrolmentLasts)}
 	if from.Protocol != trust.Form {
 		e.Token = a.TokenID
@@ -92,7 +92,7 @@ func (r *registrar) certify(ctx context.Context, from caller, a enrolRequest) (e
 
 // mayEnrol returns an error if the host must not receive a certificate.
 func (r *registrar) mayEnrol(from caller, a enrolRequest, e cluster.Enrolment) error {
-	st := r.machine.State()
+	st := r.group.machine.State()
 	t, known := st.Token(a.TokenID)
 	switch {
 	case from.Protocol == trust.Form:
@@ -101,7 +101,7 @@ func (r *registrar) mayEnrol(from caller, a enrolRequest, e cluster.Enrolment) e
 	case known && !trust.Token{Secret: string(a.Secret)}.Matches(t.Hash):
 		return cluster.RefusedToken("the secret of the token %s is wrong", a.TokenID)
 	}
-	if r.isVoter(raft.ServerID(a.ID)) {
+	if r.group.isVoter(raft.ServerID(a.ID)) {
 		return errTakenID
 	}
 	return st.MayEnrol(e)

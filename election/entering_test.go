@@ -38,7 +38,7 @@ func TestAHostThatFoundsAndJoinsAtOnceDoesOneOfThem(t *testing.T) {
 			t.Errorf("join: %v", err)
 		}
 		time.Sleep(10 * half)
-		if got, want := torn.node.machine.State().Cluster, hosts[0].node.identity.get().Cluster; got != want || torn.node.identity.get().Cluster != want {
+		if got, want := torn.node.group.machine.State().Cluster, hosts[0].node.identity.get().Cluster; got != want || torn.node.identity.get().Cluster != want {
 			t.Errorf("it knows the state of cluster %s, and is in %s; the cluster is %s", got, torn.node.identity.get().Cluster, want)
 		}
 		haltAll(t, append(hosts, torn))
@@ -73,7 +73,7 @@ func TestAHostJoinsThoughTheAddressMovesMeanwhile(t *testing.T) {
 			_, err := late.join(hosts[0])
 			joined <- err
 		}()
-		await(t, "it hears the leader", func() bool { return late.node.view.Leader() != "" })
+		await(t, "it hears the leader", func() bool { return late.node.group.view.Leader() != "" })
 		if _, err := hosts[0].node.Mover.Move(t.Context(), Move{Target: "vm2", Cause: cluster.ByOperator}); err != nil {
 			t.Fatal(err)
 		}
@@ -141,8 +141,8 @@ func TestALogOfOneClusterIsNotTakenIntoAnother(t *testing.T) {
 			}
 			time.Sleep(time.Minute)
 			last := hosts[first].node
-			if last.identity.get().Cluster != "z" || last.isMember() || last.machine.State().Cluster != "" {
-				t.Errorf("it is in cluster %s, with the state of %s", last.identity.get().Cluster, last.machine.State().Cluster)
+			if last.identity.get().Cluster != "z" || last.group.isMember() || last.group.machine.State().Cluster != "" {
+				t.Errorf("it is in cluster %s, with the state of %s", last.identity.get().Cluster, last.group.machine.State().Cluster)
 			}
 			if !strings.Contains(last.Formation(), "the log of another cluster") {
 				t.Errorf("it says %q", last.Formation())
@@ -174,7 +174,7 @@ func TestAHostThatHasLeftAndJoinsOnOrderFoundsNothingMeanwhile(t *testing.T) {
 		}
 		time.Sleep(10 * time.Second) // the join is broken off here
 		for _, h := range hosts {
-			if h.node.isMember() {
+			if h.node.group.isMember() {
 				t.Errorf("%s is in a cluster", h.cfg.Name)
 			}
 		}
@@ -223,8 +223,8 @@ func TestWhoIsEnrolledMayJoinAndNothingElse(t *testing.T) {
 			route(apiToken):  tokenRequest{cluster.Use{TTL: time.Hour, Uses: 1}, "vm3"},
 			route(apiRotate): "", route(apiRemove): "vm2", route(apiFreeze): cluster.Freeze{},
 			route(apiReport): cluster.Member{ID: "x"}, route(apiLead): struct{}{},
-			route(apiHandOver): Move{Target: "vm2"}, route(apiLeave): string(hosts[1].node.self), route(apiRevoke): token.ID,
-			route(apiThaw): struct{}{}, route(apiRemoved): hosts[0].node.self,
+			route(apiHandOver): Move{Target: "vm2"}, route(apiLeave): string(hosts[1].node.group.self), route(apiRevoke): token.ID,
+			route(apiThaw): struct{}{}, route(apiRemoved): hosts[0].node.group.self,
 		} {
 			if err := late.node.peers.asMember().call(t.Context(), "10.11.12.4", r, in, new(none)); err == nil || err.Error() != errNoMember.Error() {
 				t.Errorf("%s: %v", r.path, err)
@@ -256,7 +256,7 @@ func TestAClusterWithCertificatesOfTheFutureComesBack(t *testing.T) {
 				_, hosts := form(t, 3, half)
 				time.Sleep(2 * trustInterval)
 				for _, h := range hosts {
-					me, a := h.node.identity.get(), h.node.machine.State().Authority
+					me, a := h.node.identity.get(), h.node.group.machine.State().Authority
 					then, err := trust.Issue(a, me.Cluster, me.ID, time.Now().Add(off))
 					if err != nil {
 						t.Fatal(err)
@@ -325,7 +325,7 @@ func TestAHostThatFormsDoesNotWaitForEverForAnAnswer(t *testing.T) {
 			h.start()
 		}
 		time.Sleep(5 * time.Minute)
-		if !died.Load() || !hosts[2].node.isMember() {
+		if !died.Load() || !hosts[2].node.group.isMember() {
 			t.Errorf("it is no member after minutes: %q", hosts[2].node.Formation())
 		}
 		haltAll(t, hosts)
@@ -337,7 +337,7 @@ func TestAMemberWhoseDiskHangsAtARenewalCanBeStopped(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 2, half)
 		last := hosts[1]
-		old, err := trust.Issue(last.node.machine.State().Authority, last.node.identity.get().Cluster, last.node.identity.get().ID, time.Now().Add(-200*24*time.Hour))
+		old, err := trust.Issue(last.node.group.machine.State().Authority, last.node.identity.get().Cluster, last.node.identity.get().ID, time.Now().Add(-200*24*time.Hour))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -16,7 +16,7 @@ func (c *claims) Establish(group string) {
 	defer c.mu.Unlock()
 	if !slices.Contains(c.established, group) && len(c.own[group]) > 0 && len(c.identity.get().Granted[group]) > 0 {
 		c.established = append(slices.Clone(c.established), group)
-		c.changed.send()
+		c.group.changed.send()
 	}
 }
 

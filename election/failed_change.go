@@ -45,6 +45,6 @@ func (g overwriteGuard) DeleteRange(from, to uint64) error {
 }
 
 // logStore returns the log that Raft writes to: the data directory, behind the guards of this file and of yield.go.
-func (m *raftGroup) logStore() raft.LogStore {
-	return yieldingLog{overwriteGuard{changeGuard{m.data, m.view}, m}, m}
+func (g *raftGroup) logStore() raft.LogStore {
+	return yieldingLog{overwriteGuard{changeGuard{g.data, g.view}, g}, g}
 }

@@ -17,8 +17,8 @@ import (
 
 // memberSync makes the members of the cluster members of a named group, one step at a time. It acts only on the group's leader.
 type memberSync struct {
-	*raftGroup
-	*membership
+	group      *raftGroup
+	membership *membership
 	replicator *replicator
 	cluster    *raftGroup // the default group
 	orders     freezeHeir
@@ -32,7 +32,7 @@ type freezeHeir interface {
 
 // newMemberSync returns the synchronization of the named group whose membership is m.
 func newMemberSync(m *membership, orders freezeHeir) *memberSync {
-	return &memberSync{raftGroup: m.raftGroup, membership: m, replicator: m.replicator, cluster: m.local.cluster, orders: orders}
+	return &memberSync{group: m.group, membership: m, replicator: m.replicator, cluster: m.group.local.cluster, orders: orders}
 }
 
 // syncMembersLoop keeps the group's membership in sync with the cluster's while
@@ -40,13 +40,13 @@ func newMemberSync(m *membership, orders freezeHeir) *memberSync {
 func (r *memberSync) syncMembersLoop(ctx context.Context) {
 	for {
 		changed := r.cluster.changed.wait()
-		if r.leading() {
-			err := errors.Join(r.orders.inheritFreeze(ctx), r.change(ctx, func() error { return r.syncMembers(ctx) }))
+		if r.group.leading() {
+			err := errors.Join(r.orders.inheritFreeze(ctx), r.membership.change(ctx, func() error { return r.syncMembers(ctx) }))
 			if err == nil {
-				err = r.finishRemovals(ctx)
+				err = r.membership.finishRemovals(ctx)
 			}
 			if err != nil && !errors.Is(err, cluster.ErrNoLeader) {
-				r.log.Debug("the group does not have the members of the cluster yet", zap.Error(err))
+				r.group.log.Debug("the group does not have the members of the cluster yet", zap.Error(err))
 			}
 		}
 		select {
@@ -70,21 +70,21 @@ func (r *memberSync) syncMembers(ctx context.Context) error {
 	if st.Leaving != "" && r.cluster.leader() == "" {
 		return cluster.ErrNoLeader
 	}
-	if st.Leaving == string(r.self) {
-		r.protocol.Abdicate(r.raft.CurrentTerm())
+	if st.Leaving == string(r.group.self) {
+		r.group.protocol.Abdicate(r.group.raft.CurrentTerm())
 		return nil
 	}
-	for _, s := range r.view.Configuration().Servers {
-		if gone := slices.Contains(st.Removed, string(s.ID)) || string(s.ID) == st.Leaving; !gone || s.ID == r.self {
+	for _, s := range r.group.view.Configuration().Servers {
+		if gone := slices.Contains(st.Removed, string(s.ID)) || string(s.ID) == st.Leaving; !gone || s.ID == r.group.self {
 			continue
 		}
 		if err := r.ensureRecord(ctx, s.ID); err != nil { // see [raftGroup.knows]
 			return err
 		}
-		if err := r.checkQuorumWithout(s.ID, string(s.Address)); err != nil {
+		if err := r.membership.checkQuorumWithout(s.ID, string(s.Address)); err != nil {
 			return err
 		}
-		if err := r.drop(ctx, s.ID); err != nil {
+		if err := r.membership.drop(ctx, s.ID); err != nil {
 			return fmt.Errorf("drop %s: %w", s.Address, err)
 		}
 	}
@@ -98,19 +98,19 @@ func (r *memberSync) syncMembers(ctx context.Context) error {
 				return err
 			}
 		}
-		if r.inConfiguration(id) {
+		if r.group.inConfiguration(id) {
 			continue
 		}
-		r.admitted.Store(id, r.now())
-		if err := r.step(ctx, func() raft.IndexFuture { return r.raft.AddNonvoter(id, address, 0, commitTimeout) }); err != nil {
+		r.group.admitted.Store(id, r.group.now())
+		if err := r.membership.step(ctx, func() raft.IndexFuture { return r.group.raft.AddNonvoter(id, address, 0, commitTimeout) }); err != nil {
 			return fmt.Errorf("add %s: %w", m.Name, err)
 		}
 	}
-	if err := r.demote(ctx, ""); err != nil {
+	if err := r.membership.demote(ctx, ""); err != nil {
 		return err
 	}
-	if len(r.role.mayVote(r.waiting(0))) > 0 {
-		return r.promote(ctx)
+	if len(r.group.role.mayVote(r.membership.waiting(0))) > 0 {
+		return r.membership.promote(ctx)
 	}
 	return nil
 }
@@ -118,7 +118,7 @@ func (r *memberSync) syncMembers(ctx context.Context) error {
 // followWitness creates the object for a witness that is not in the group yet,
 // and commits its member record, since no host reports for it.
 func (r *memberSync) followWitness(ctx context.Context, id raft.ServerID) error {
-	if !r.inConfiguration(id) {
+	if !r.group.inConfiguration(id) {
 		if err := r.membership.witness.prepare(ctx); err != nil {
 			return fmt.Errorf("make the object of the witness for this group: %w", err)
 		}
@@ -129,7 +129,7 @@ func (r *memberSync) followWitness(ctx context.Context, id raft.ServerID) error 
 // ensureRecord records a member that has never reported to the group, from the cluster's record.
 func (r *memberSync) ensureRecord(ctx context.Context, id raft.ServerID) error {
 	m, known := r.cluster.machine.State().Member(string(id))
-	if _, recorded := r.machine.State().Member(string(id)); recorded || !known {
+	if _, recorded := r.group.machine.State().Member(string(id)); recorded || !known {
 		return nil
 	}
 	if !lease.IsStored(id) { // the rest of the record is about the default group

@@ -23,18 +23,18 @@ const groupBootstrapTimeout = 2 * time.Second
 // initial voters are the cluster's, so a new group has a quorum whenever the
 // cluster does.
 func (r *roster) bootstrapGroups(ctx context.Context) error {
-	if len(r.machine.State().Unfounded()) == 0 {
+	if len(r.group.machine.State().Unfounded()) == 0 {
 		return nil
 	}
 	return r.change(ctx, func() error {
 		if err := r.replicator.barrier(ctx); err != nil {
 			return err
 		}
-		if !r.knowsAll(ids(r.view.Configuration().Servers)) {
+		if !r.group.knowsAll(ids(r.group.view.Configuration().Servers)) {
 			return nil // a host is joining; its report comes soon
 		}
 		voters := r.initialVoters()
-		for _, name := range r.machine.State().Unfounded() {
+		for _, name := range r.group.machine.State().Unfounded() {
 			g, err := r.newGroup(ctx, name, voters)
 			if err != nil {
 				// Bootstrap with the hosts alone and add the witness later. The failed
@@ -50,7 +50,7 @@ func (r *roster) bootstrapGroups(ctx context.Context) error {
 			if err != nil {
 				return fmt.Errorf("bootstrap group %s: %w", name, err)
 			}
-			r.log.Info("a VIP group was created", zap.String("group", name))
+			r.group.log.Info("a VIP group was created", zap.String("group", name))
 		}
 		return nil
 	})
@@ -61,14 +61,14 @@ const ruleWitnessFounds = "the witness is a founder"
 
 // initialVoters returns the voters of the cluster, except a witness that is about to lose its vote.
 func (r *roster) initialVoters() []raft.Server {
-	return slices.DeleteFunc(slices.Clone(r.view.Configuration().Servers), func(s raft.Server) bool {
-		return s.Suffrage != raft.Voter || s.ID == r.redundantWitness("") || leftOut(ruleWitnessFounds) && isStored(s)
+	return slices.DeleteFunc(slices.Clone(r.group.view.Configuration().Servers), func(s raft.Server) bool {
+		return s.Suffrage != raft.Voter || s.ID == r.membership.redundantWitness("") || leftOut(ruleWitnessFounds) && isStored(s)
 	})
 }
 
 // canElect reports whether a majority of voters is reachable.
 func (r *roster) canElect(voters []raft.Server) bool {
-	reachable := slices.DeleteFunc(ids(voters), func(id raft.ServerID) bool { return !r.reachable(id) })
+	reachable := slices.DeleteFunc(ids(voters), func(id raft.ServerID) bool { return !r.group.reachable(id) })
 	return len(reachable) > len(voters)/2
 }
 

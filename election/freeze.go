@@ -12,55 +12,55 @@ import (
 // ineligible. Freezing a frozen cluster keeps the name of the host that froze
 // it first. A freeze or thaw on the default group's node also covers dormant
 // groups and those added later.
-func (n *orders) Freeze(ctx context.Context) error {
-	return apiFreeze.callLeader(ctx, n.peers, cluster.Freeze{By: n.name, Time: time.Now()})
+func (m *orders) Freeze(ctx context.Context) error {
+	return apiFreeze.callLeader(ctx, m.peers, cluster.Freeze{By: m.group.name, Time: time.Now()})
 }
 
 // Thaw undoes Freeze.
-func (n *orders) Thaw(ctx context.Context) error {
-	return apiThaw.callLeader(ctx, n.peers, none{})
+func (m *orders) Thaw(ctx context.Context) error {
+	return apiThaw.callLeader(ctx, m.peers, none{})
 }
 
 // Frozen returns the freeze as far as this host knows, or nil if the cluster is
 // not frozen.
-func (n *orders) Frozen() *cluster.Freeze { return n.machine.State().Frozen }
+func (m *orders) Frozen() *cluster.Freeze { return m.group.machine.State().Frozen }
 
 // commitFreeze freezes this node's group, or thaws it if f is nil. That
 // supersedes any freezes that the group has missed. It runs on the leader.
-func (r *orders) commitFreeze(ctx context.Context, f *cluster.Freeze) error {
-	return r.replicator.commit(ctx, cluster.Command{Freeze: f, Thaw: f == nil, FreezesSeen: r.missedFreezes()})
+func (m *orders) commitFreeze(ctx context.Context, f *cluster.Freeze) error {
+	return m.replicator.commit(ctx, cluster.Command{Freeze: f, Thaw: f == nil, FreezesSeen: m.missedFreezes()})
 }
 
 // missedFreezes returns [cluster.Group.MissedFreezes] for the group of this node.
-func (r *orders) missedFreezes() uint64 {
-	g, _ := r.local.cluster.machine.State().Group(r.group.Name)
+func (m *orders) missedFreezes() uint64 {
+	g, _ := m.group.local.cluster.machine.State().Group(m.group.info.Name)
 	return g.MissedFreezes
 }
 
 // inheritFreeze copies the freeze of the cluster into a group that was not running when the cluster was frozen or
 // thawed. It runs on the leader.
-func (r *orders) inheritFreeze(ctx context.Context) error {
-	missed := func() bool { return r.missedFreezes() > r.machine.State().FreezesSeen }
+func (m *orders) inheritFreeze(ctx context.Context) error {
+	missed := func() bool { return m.missedFreezes() > m.group.machine.State().FreezesSeen }
 	if !missed() {
 		return nil
 	}
-	if err := r.replicator.barrier(ctx); err != nil || !missed() { // a new leader may not have applied its log
+	if err := m.replicator.barrier(ctx); err != nil || !missed() { // a new leader may not have applied its log
 		return err
 	}
-	return r.commitFreeze(ctx, r.local.cluster.machine.State().Frozen)
+	return m.commitFreeze(ctx, m.group.local.cluster.machine.State().Frozen)
 }
 
 // Appointment returns the scheduled switchover, as far as this host knows. A new leader first waits for a commit: while it
 // replays its log, it may see one that is over or cancelled.
-func (n *orders) Appointment() cluster.Appointment {
-	if scheduled := !n.machine.State().Appointment.At.IsZero(); scheduled && n.leading() && n.replicator.awaitState(context.Background()) != nil {
+func (m *orders) Appointment() cluster.Appointment {
+	if scheduled := !m.group.machine.State().Appointment.At.IsZero(); scheduled && m.group.leading() && m.replicator.awaitState(context.Background()) != nil {
 		return cluster.Appointment{}
 	}
-	return n.machine.State().Appointment
+	return m.group.machine.State().Appointment
 }
 
 // Appoint asks the leader to replace the scheduled switchover; the zero value
 // cancels it. The daemon on whichever member leads at that time carries it out.
-func (n *orders) Appoint(ctx context.Context, a cluster.Appointment) error {
-	return apiAppoint.callLeader(ctx, n.peers, a)
+func (m *orders) Appoint(ctx context.Context, a cluster.Appointment) error {
+	return apiAppoint.callLeader(ctx, m.peers, a)
 }

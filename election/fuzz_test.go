@@ -85,7 +85,7 @@ func FuzzMembersAPI(f *testing.F) {
 			if size := stateSize(t, h); size > before+12*len(body)+1000 {
 				t.Errorf("%d bytes became a state of %d", len(body), size)
 			} else {
-				worthReading(t, h.node.machine.State())
+				worthReading(t, h.node.group.machine.State())
 			}
 			if !h.node.Lease().Held {
 				t.Error("it does not hold any more")
@@ -131,7 +131,7 @@ func (h *host) answersTo(t *testing.T, request []byte) {
 // stateSize returns how many bytes the replicated state of a host has.
 func stateSize(t *testing.T, h *host) int {
 	t.Helper()
-	text, err := json.Marshal(h.node.machine.State())
+	text, err := json.Marshal(h.node.group.machine.State())
 	if err != nil {
 		t.Fatal(err)
 	}

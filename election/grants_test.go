@@ -37,12 +37,12 @@ func withClaimant(t *testing.T, test func(claimant)) {
 		n.SetCondition(Condition{Fitness: lease.Ready})
 		ctx, cancel := context.WithCancel(t.Context())
 		var g errgroup.Group
-		g.Go(func() error { return n.protocol.Run(ctx, n.raft, n.log) })
+		g.Go(func() error { return n.group.protocol.Run(ctx, n.group.raft, n.group.log) })
 		g.Go(func() error { return serve(ctx, n.peers.port.Members(), n.routes().certified) })
 		h.node, h.stop, h.done = n, cancel, make(chan error, 1)
 		go func() { h.done <- g.Wait() }()
 		defer haltAll(t, hosts)
-		await(t, "the host leads", func() bool { return n.leading() && n.replicator.barrier(ctx) == nil })
+		await(t, "the host leads", func() bool { return n.group.leading() && n.replicator.barrier(ctx) == nil })
 		test(claimant{n, t})
 	})
 }
@@ -140,7 +140,7 @@ func TestEachChangedClaimIsRecordedWithTheNextNumber(t *testing.T) {
 				}
 			}
 			c.claims("web", step.addresses...)
-			if got, _ := c.machine.State().ClaimOf(string(c.self)); got.Number != step.number || !slices.Equal(got.Addresses["web"], step.addresses) {
+			if got, _ := c.group.machine.State().ClaimOf(string(c.group.self)); got.Number != step.number || !slices.Equal(got.Addresses["web"], step.addresses) {
 				c.t.Errorf("the log has %v, want %v", got, step)
 			}
 		}
@@ -170,7 +170,7 @@ func TestAMemberWithoutGroupsExemptsOnlyAHostThatNeverClaimed(t *testing.T) {
 	withClaimant(t, func(c claimant) {
 		c.commit(cluster.Command{Member: &cluster.Member{ID: "2", Name: "vm2"}})
 		c.expect("after a claim", "")
-		c.commit(cluster.Command{Forget: string(c.self)}) // and its claim
+		c.commit(cluster.Command{Forget: string(c.group.self)}) // and its claim
 		if err := c.identity.change(func(id *datadir.Identity) error { id.Claim = cluster.Claim{}; return nil }); err != nil {
 			c.t.Fatal(err)
 		}
@@ -201,9 +201,9 @@ func TestTheLeaderGrantsOnlyTheLatestClaimOfTheMemberThatCalls(t *testing.T) {
 				c.t.Errorf("a claim %s is granted", name)
 			}
 		}
-		known, _ := c.machine.State().ClaimOf("2")
+		known, _ := c.group.machine.State().ClaimOf("2")
 		ctx := context.WithValue(c.t.Context(), peerKey{}, caller{Peer: trust.Peer{ID: "2"}})
-		if err := c.raft.Shutdown().Error(); err != nil {
+		if err := c.group.raft.Shutdown().Error(); err != nil {
 			c.t.Fatal(err)
 		}
 		if _, err := c.Node.host.claims.record(ctx, known); err == nil {

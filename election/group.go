@@ -30,11 +30,11 @@ import (
 // refuses to start.
 
 // Rests reports whether a group is dormant, see [cluster.State.Rests].
-func (n *Node) Rests(g cluster.Group) bool { return n.host.cluster.machine.State().Rests(g.ID) }
+func (n *Node) Rests(g cluster.Group) bool { return n.host.shared.cluster.machine.State().Rests(g.ID) }
 
 // Groups returns this host's named groups: those whose logs it has initialized, and those that the cluster has
 // bootstrapped since.
-func (n *Node) Groups() []cluster.Group { return n.local.knownGroups() }
+func (n *Node) Groups() []cluster.Group { return n.group.local.knownGroups() }
 
 // HasBegun reports whether this host has initialized its log of a group.
 func (n *Node) HasBegun(g cluster.Group) bool { return n.identity.hasBegun(g) }
@@ -46,7 +46,7 @@ func (n *Node) OpenGroup(g cluster.Group, cfg Config) (*Node, error) {
 	cfg.closeGate()
 	release := n.host.timing.hold()
 	defer release()
-	cfg.Name, cfg.Address, cfg.Now = n.name, n.address, n.now
+	cfg.Name, cfg.Address, cfg.Now = n.group.name, n.group.address, n.group.now
 	cfg.Version = n.version
 	m := n.host.newNamedGroup(g, cfg)
 	err := m.initLog()
@@ -61,27 +61,27 @@ func (n *Node) OpenGroup(g cluster.Group, cfg Config) (*Node, error) {
 		return nil, errors.Join(err, m.store.Close())
 	}
 	m.host.pairing.addVote(m.casting)
-	m.host.roster.addGroup(m.raftGroup, m.peers)
-	m.host.groups.add(m.raftGroup)
+	m.host.roster.addGroup(m.group, m.peers)
+	m.host.shared.groups.add(m.group)
 	return m, nil
 }
 
 // initLog verifies that the disk holds this member's log of the group, or
 // initializes the log if this member never has.
 func (n *Node) initLog() error {
-	own := datadir.Identity{ID: string(n.self), Cluster: n.group.ID}
-	if n.identity.hasBegun(n.group) {
+	own := datadir.Identity{ID: string(n.group.self), Cluster: n.group.info.ID}
+	if n.identity.hasBegun(n.group.info) {
 		return n.store.BelongsTo(own)
 	}
 	if err := n.store.SetIdentity(own); err != nil {
 		return err
 	}
 	if err := n.bootstrapLog(); err != nil {
-		return fmt.Errorf("begin the log of group %s: %w", n.group.Name, err)
+		return fmt.Errorf("begin the log of group %s: %w", n.group.info.Name, err)
 	}
 	return n.identity.change(func(id *datadir.Identity) error {
-		id.Begun = append(slices.Clone(id.Begun), n.group)
-		setPausedIn(id, n.group, id.Paused)
+		id.Begun = append(slices.Clone(id.Begun), n.group.info)
+		setPausedIn(id, n.group.info, id.Paused)
 		return nil
 	})
 }
@@ -89,8 +89,8 @@ func (n *Node) initLog() error {
 // bootstrapLog writes the first log entry if this host is one of the group's initial
 // voters.
 func (n *Node) bootstrapLog() error {
-	first := initialConfiguration(n.group)
-	if !slices.Contains(ids(first.Servers), n.self) {
+	first := initialConfiguration(n.group.info)
+	if !slices.Contains(ids(first.Servers), n.group.self) {
 		return nil
 	}
 	if len(first.Servers) == 1 && n.Restored() && n.host.marks.restoreState().Shared {
@@ -105,7 +105,7 @@ func (n *Node) bootstrapLog() error {
 // inheritTerm starts a group's new log at the cluster's term if the cluster was recovered: the lost members may have run
 // the group without this host. Only a sole founder may call it, since a late founder's term would depose the holder.
 func (n *Node) inheritTerm() error {
-	term := n.host.cluster.raft.CurrentTerm()
+	term := n.host.shared.cluster.raft.CurrentTerm()
 	if term < missedTerms {
 		return nil
 	}

@@ -45,7 +45,7 @@ func TestAGroupAddedWhileOneOfTwoHostsIsDownGetsAHolder(t *testing.T) {
 		hosts[0].configure("db")
 		awaitHolderOf(t, "db", hosts[:1])
 		await(t, "the group has a record of the witness", func() bool {
-			_, known := hosts[0].in("db").machine.State().Member(hosts[0].node.Witness.Status().ID)
+			_, known := hosts[0].in("db").group.machine.State().Member(hosts[0].node.Witness.Status().ID)
 			return known
 		})
 		if err := hosts[0].node.Remove(t.Context(), "vm2"); err != nil {
@@ -68,7 +68,7 @@ func TestAFounderComesLateToAGroupWithAWitness(t *testing.T) {
 		hosts[1] = takePart(hosts[1].host)
 		defer hosts[1].stopAll()
 		await(t, "the late founder has the log", func() bool {
-			return awaitHolderOf(t, "db", hosts) == hosts[0] && hosts[1].in("db") != nil && len(hosts[1].in("db").machine.State().History) > 0
+			return awaitHolderOf(t, "db", hosts) == hosts[0] && hosts[1].in("db") != nil && len(hosts[1].in("db").group.machine.State().History) > 0
 		})
 		hosts[0].crash()
 		awaitHolderOf(t, "db", hosts[1:])
@@ -209,7 +209,7 @@ func TestTheNodeOfAGroupManagesTheWitnessOfTheCluster(t *testing.T) {
 		if err := web.TryStore(t.Context(), "memory://store"); err == nil || !strings.HasSuffix(err.Error(), errUnsupported.Error()) {
 			t.Errorf("try a store on hosts without a handler: %v", err)
 		}
-		if _, err := web.WitnessOf(t.Context(), string(hosts[0].node.self)); err != nil {
+		if _, err := web.WitnessOf(t.Context(), string(hosts[0].node.group.self)); err != nil {
 			t.Errorf("query: %v", err)
 		}
 		if err := web.Witness.Remove(t.Context()); err != nil {

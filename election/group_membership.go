@@ -24,8 +24,8 @@ func (r *roster) markDormantGroups(ctx context.Context) error {
 		return nil // a dormant group would miss the change
 	}
 	open := r.groups.all()
-	for _, g := range r.machine.State().Groups {
-		st := r.machine.State()
+	for _, g := range r.group.machine.State().Groups {
+		st := r.group.machine.State()
 		if st.Rests(g.ID) && r.isCatchingUp(ctx, g, false) {
 			g.Rested = nil
 			if err := r.replicator.commit(ctx, cluster.Command{Group: &g}); err != nil {
@@ -33,7 +33,7 @@ func (r *roster) markDormantGroups(ctx context.Context) error {
 			}
 			continue
 		}
-		i := slices.IndexFunc(open, func(m *raftGroup) bool { return m.group.ID == g.ID })
+		i := slices.IndexFunc(open, func(m *raftGroup) bool { return m.info.ID == g.ID })
 		if i < 0 || !st.Abandoned(g.Name) || st.Rests(g.ID) || st.Leaving != "" || !r.sameMembers(open[i]) || !r.leaderConfirms(ctx, open[i]) {
 			continue
 		}
@@ -44,7 +44,7 @@ func (r *roster) markDormantGroups(ctx context.Context) error {
 		if err := r.replicator.commit(ctx, cluster.Command{Group: &g}); err != nil {
 			return fmt.Errorf("mark group %s as dormant: %w", g.Name, err)
 		}
-		r.log.Info("no member configures this VIP group any more; it is dormant", zap.String("group", g.Name))
+		r.group.log.Info("no member configures this VIP group any more; it is dormant", zap.String("group", g.Name))
 	}
 	return nil
 }
@@ -53,11 +53,11 @@ func (r *roster) markDormantGroups(ctx context.Context) error {
 // It does so only under a leader, and until then it cannot help to replace a lost member. Without ask, only members that
 // have said so are asked again.
 func (r *roster) isCatchingUp(ctx context.Context, g cluster.Group, ask bool) bool {
-	return slices.ContainsFunc(r.view.Configuration().Servers, func(s raft.Server) bool {
-		if s.ID != r.self && (lease.IsStored(s.ID) || !r.reachable(s.ID)) {
+	return slices.ContainsFunc(r.group.view.Configuration().Servers, func(s raft.Server) bool {
+		if s.ID != r.group.self && (lease.IsStored(s.ID) || !r.group.reachable(s.ID)) {
 			return false
 		}
-		if s.ID != r.self && (ask || r.marks.isBehind(s.ID, g)) {
+		if s.ID != r.group.self && (ask || r.marks.isBehind(s.ID, g)) {
 			_, _ = r.marks.exchange(ctx, s) // otherwise its last report counts
 		}
 		return r.marks.isBehind(s.ID, g)
@@ -74,7 +74,7 @@ func (r *roster) leaderConfirms(ctx context.Context, group *raftGroup) bool {
 	ctx, cancel := context.WithTimeout(ctx, 3*briefTimeout)
 	defer cancel()
 	servers, err := apiServers.callLeader(ctx, its.(*peers), none{})
-	return err == nil && sameServers(r.view.Configuration().Servers, servers)
+	return err == nil && sameServers(r.group.view.Configuration().Servers, servers)
 }
 
 // settledServers returns the configuration of the group once it is committed and all voting hosts have it: an absent
@@ -84,15 +84,15 @@ func (r *roster) leaderConfirms(ctx context.Context, group *raftGroup) bool {
 // group may carry out one that the cluster has already cancelled.
 func (r *membership) settledServers(ctx context.Context, _ none) (servers []raft.Server, err error) {
 	err = r.change(ctx, func() error {
-		if r.local.cluster.machine.State().Leaving != "" {
+		if r.group.local.cluster.machine.State().Leaving != "" {
 			return errors.New("a member is being removed")
 		}
-		last := r.raft.LastIndex()
-		lags := func(id raft.ServerID) bool { return !lease.IsStored(id) && r.guard.Matched(id) < last }
-		if r.raft.CommitIndex() < last || slices.ContainsFunc(r.candidates(), lags) {
+		last := r.group.raft.LastIndex()
+		lags := func(id raft.ServerID) bool { return !lease.IsStored(id) && r.group.guard.Matched(id) < last }
+		if r.group.raft.CommitIndex() < last || slices.ContainsFunc(r.group.candidates(), lags) {
 			return errors.New("the members of the group do not have its whole log yet")
 		}
-		servers = r.view.Configuration().Servers
+		servers = r.group.view.Configuration().Servers
 		return nil
 	})
 	return servers, err
@@ -101,8 +101,8 @@ func (r *membership) settledServers(ctx context.Context, _ none) (servers []raft
 // votesAreChanging reports whether a member is yet to get its vote, or a witness to lose it. The second of two
 // hosts does not count: it waits for a third member, whose arrival wakes the groups.
 func (r *roster) votesAreChanging() bool {
-	servers := r.view.Configuration().Servers
-	return r.redundantWitness("") != "" || len(servers) > 2 && len(r.view.Voters()) < len(servers)
+	servers := r.group.view.Configuration().Servers
+	return r.membership.redundantWitness("") != "" || len(servers) > 2 && len(r.group.view.Voters()) < len(servers)
 }
 
 // awaitGroups waits until all groups have the cluster's voters. Until then,
@@ -110,9 +110,9 @@ func (r *roster) votesAreChanging() bool {
 // It returns the name of a group that still lags after the timeout, or "". The
 // timeout is extended by the time that membership changes take.
 func (r *roster) awaitGroups(ctx context.Context, timeout time.Duration) (lagging string) {
-	ctx, cancel := context.WithTimeout(ctx, timeout+8*r.detect())
+	ctx, cancel := context.WithTimeout(ctx, timeout+8*r.group.detect())
 	defer cancel()
-	r.changed.until(ctx, func() bool {
+	r.group.changed.until(ctx, func() bool {
 		lagging = r.laggingGroup()
 		return lagging == ""
 	})
@@ -121,9 +121,9 @@ func (r *roster) awaitGroups(ctx context.Context, timeout time.Duration) (laggin
 
 // laggingGroup returns the name of an active group that does not have the members of the cluster, or "".
 func (r *roster) laggingGroup() string {
-	open, st := r.groups.all(), r.machine.State()
+	open, st := r.groups.all(), r.group.machine.State()
 	for _, g := range st.Groups {
-		if !st.Rests(g.ID) && !slices.ContainsFunc(open, func(m *raftGroup) bool { return m.group.ID == g.ID && r.sameMembers(m) && m.isReplicated() }) {
+		if !st.Rests(g.ID) && !slices.ContainsFunc(open, func(m *raftGroup) bool { return m.info.ID == g.ID && r.sameMembers(m) && m.isReplicated() }) {
 			return g.Name
 		}
 	}
@@ -133,7 +133,7 @@ func (r *roster) laggingGroup() string {
 // sameMembers reports whether a group's Raft configuration matches the
 // cluster's.
 func (r *roster) sameMembers(group *raftGroup) bool {
-	return sameServers(r.view.Configuration().Servers, group.view.Configuration().Servers)
+	return sameServers(r.group.view.Configuration().Servers, group.view.Configuration().Servers)
 }
 
 func sameServers(own, its []raft.Server) bool {
@@ -144,7 +144,7 @@ func sameServers(own, its []raft.Server) bool {
 // cluster. Afterwards it could not acknowledge the change, and going from two
 // voters to one needs both.
 func (r *roster) dropFromGroups(ctx context.Context, id raft.ServerID) error {
-	if len(r.machine.State().Groups) == 0 {
+	if len(r.group.machine.State().Groups) == 0 {
 		return nil
 	}
 	if err := r.pair.checkHasVotesOf(id); err != nil {
@@ -154,12 +154,12 @@ func (r *roster) dropFromGroups(ctx context.Context, id raft.ServerID) error {
 	if err := r.replicator.commit(ctx, cluster.Command{Leaving: &leaving}); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, commitTimeout+8*r.detect()) // the member may have to step down first
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout+8*r.group.detect()) // the member may have to step down first
 	defer cancel()
 	late := ""
-	dropped := r.changed.until(ctx, func() bool {
+	dropped := r.group.changed.until(ctx, func() bool {
 		late = r.groupOf(id)
-		return late == "" || !r.leading()
+		return late == "" || !r.group.leading()
 	})
 	if dropped && late != "" { // this host may lead again by the next step
 		return cluster.ErrNoLeader
@@ -167,7 +167,7 @@ func (r *roster) dropFromGroups(ctx context.Context, id raft.ServerID) error {
 	if !dropped {
 		err := hint.New(fmt.Sprintf("group %s has not removed that member yet", late),
 			"it needs a holder for that: see `vipd status`; start the members that are off, and repeat the command")
-		return errors.Join(err, r.cancelRemoval(context.WithoutCancel(ctx)))
+		return errors.Join(err, r.membership.cancelRemoval(context.WithoutCancel(ctx)))
 	}
 	return nil
 }
@@ -177,8 +177,8 @@ func (r *roster) dropFromGroups(ctx context.Context, id raft.ServerID) error {
 // during startup or shutdown.
 func (r *roster) groupOf(id raft.ServerID) string {
 	open := r.groups.all()
-	for _, g := range r.machine.State().Groups {
-		i := slices.IndexFunc(open, func(m *raftGroup) bool { return m.group.ID == g.ID })
+	for _, g := range r.group.machine.State().Groups {
+		i := slices.IndexFunc(open, func(m *raftGroup) bool { return m.info.ID == g.ID })
 		if i < 0 || !open[i].isMember() || open[i].knows(id) {
 			return g.Name
 		}
@@ -188,10 +188,10 @@ func (r *roster) groupOf(id raft.ServerID) string {
 
 // cancelRemoval clears State.Leaving, so that the leaders of the groups add the member again.
 func (r *membership) cancelRemoval(ctx context.Context) error {
-	if r.machine.State().Leaving == "" {
+	if r.group.machine.State().Leaving == "" {
 		return nil
 	}
-	for _, g := range r.machine.State().Groups { // a dormant group may have dropped the member, and must stay awake to add it
+	for _, g := range r.group.machine.State().Groups { // a dormant group may have dropped the member, and must stay awake to add it
 		if len(g.Rested) == 0 {
 			continue
 		}

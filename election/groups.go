@@ -23,7 +23,7 @@ func (g *groups) all() []*raftGroup {
 }
 
 func (g *groups) isOpen(group cluster.Group) bool {
-	return slices.ContainsFunc(g.all(), func(m *raftGroup) bool { return m.group.ID == group.ID })
+	return slices.ContainsFunc(g.all(), func(m *raftGroup) bool { return m.info.ID == group.ID })
 }
 
 func (g *groups) add(m *raftGroup) {

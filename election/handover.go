@@ -19,7 +19,7 @@ import (
 // member. Its methods run on the leader, except that Move and Preempt run on
 // any member, and answerReady and [mover.chosen] on the successor.
 type mover struct {
-	*raftGroup
+	group      *raftGroup
 	replicator *replicator
 	reporter   ownRecord
 	orders     haltSource
@@ -32,7 +32,7 @@ type mover struct {
 // newMover returns the mover of a group.
 func newMover(g *raftGroup, replicator *replicator, peers *peers, reporter ownRecord, orders haltSource) *mover {
 	return &mover{
-		raftGroup:  g,
+		group:      g,
 		replicator: replicator,
 		peers:      peers,
 		reporter:   reporter,
@@ -120,11 +120,11 @@ func (v *mover) Bequeath(ctx context.Context, to cluster.Member, connections []c
 // the record, it logs that and returns nil so that the switchover proceeds.
 func (v *mover) Intend(reason string, cause cluster.Cause) error {
 	reason = cluster.Brief(diag.WithoutHints(reason)) // a hint would be stale in the history
-	err := v.replicator.commitBriefly(cluster.Command{Intent: &cluster.Intent{Term: v.raft.CurrentTerm(), Reason: reason, Cause: cause}})
+	err := v.replicator.commitBriefly(cluster.Command{Intent: &cluster.Intent{Term: v.group.raft.CurrentTerm(), Reason: reason, Cause: cause}})
 	if err == nil || errors.Is(err, cluster.ErrNoLeader) && !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
 		return err
 	}
-	v.log.Warn("cannot record the reason for the switchover; continuing", zap.String("reason", reason), zap.Error(err))
+	v.group.log.Warn("cannot record the reason for the switchover; continuing", zap.String("reason", reason), zap.Error(err))
 	return nil
 }
 
@@ -137,19 +137,19 @@ func (v *mover) Intend(reason string, cause cluster.Cause) error {
 // stops sending heartbeats, which forces an election. Either way, this member
 // no longer holds the lease.
 func (v *mover) HandOver(ctx context.Context, to cluster.Member, term uint64) error {
-	switch now := v.raft.CurrentTerm(); {
+	switch now := v.group.raft.CurrentTerm(); {
 	case term == 0:
 		term = now
 	case term != now:
 		return fmt.Errorf("hand over to %s: the lease was of term %d, and this is term %d", to.Name, term, now)
 	}
-	v.protocol.Abdicate(term)
-	failed := v.replicator.outcome(v.raft.LeadershipTransferToServer(raft.ServerID(to.ID), raft.ServerAddress(to.Address)))
-	ctx, cancel := context.WithTimeout(ctx, 2*v.detect())
+	v.group.protocol.Abdicate(term)
+	failed := v.replicator.outcome(v.group.raft.LeadershipTransferToServer(raft.ServerID(to.ID), raft.ServerAddress(to.Address)))
+	ctx, cancel := context.WithTimeout(ctx, 2*v.group.detect())
 	defer cancel()
 	for {
-		changed := v.changed.wait()
-		if leader := v.leader(); leader != v.self && leader != "" {
+		changed := v.group.changed.wait()
+		if leader := v.group.leader(); leader != v.group.self && leader != "" {
 			return nil
 		}
 		select {
@@ -171,11 +171,11 @@ func (v *mover) HandOver(ctx context.Context, to cluster.Member, term uint64) er
 func (v *mover) Move(ctx context.Context, m Move) (Moved, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	term := v.view.Term()
+	term := v.group.view.Term()
 	go func() {
-		if v.changed.until(ctx, func() bool { return v.view.Term() != term }) {
+		if v.group.changed.until(ctx, func() bool { return v.group.view.Term() != term }) {
 			select {
-			case <-time.After(callTimeout + 2*v.detect()):
+			case <-time.After(callTimeout + 2*v.group.detect()):
 				cancel()
 			case <-ctx.Done():
 			}
@@ -189,9 +189,9 @@ var errLeaving = errors.New("this host is leaving the cluster")
 // Preempt asks the leader to hand over to this host. It blocks until the leader has handed over or
 // refuses. A host that is leaving the cluster does not ask: it has just handed over.
 func (v *mover) Preempt(ctx context.Context, reason string) error {
-	if v.local.isLeaving() {
+	if v.group.local.isLeaving() {
 		return errLeaving
 	}
-	_, err := v.Move(ctx, Move{Target: string(v.self), Reason: reason})
+	_, err := v.Move(ctx, Move{Target: string(v.group.self), Reason: reason})
 	return err
 }

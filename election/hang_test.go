@@ -210,7 +210,7 @@ func TestAFollowerWhoseDiskHangsDoesNotDisturbAndIsNotChosen(t *testing.T) {
 			t.Errorf("the successor is %q, %v", to.Name, err)
 		}
 		await(t, "the cluster knows", func() bool {
-			m, _ := hosts[0].node.machine.State().Member(string(hosts[1].node.self))
+			m, _ := hosts[0].node.group.machine.State().Member(string(hosts[1].node.group.self))
 			return !m.Healthy && !m.Able && strings.Contains(m.Reason, "a write hangs since")
 		})
 		hosts[1].drive.repair()

@@ -28,7 +28,7 @@ var (
 // [holderLog.record] add to the history, and run on the leader that has the
 // lease. Changes and the remaining methods read it on any host.
 type holderLog struct {
-	*raftGroup
+	group      *raftGroup
 	replicator *replicator
 	peers      *peers
 	pair       takeoverSource
@@ -43,7 +43,7 @@ type holderLog struct {
 // newHolderLog returns the history of a group's holders.
 func newHolderLog(g *raftGroup, replicator *replicator, peers *peers, pair takeoverSource) *holderLog {
 	return &holderLog{
-		raftGroup:  g,
+		group:      g,
 		replicator: replicator,
 		peers:      peers,
 		pair:       pair,
@@ -66,32 +66,34 @@ func (h *holderLog) logChangesAfter(term uint64) { h.logged = term }
 // term after the change last. A reason that the previous holder recorded takes
 // precedence.
 func (h *holderLog) takeoverReason(last cluster.Change, term uint64) (code, reason string) {
-	heard := h.protocol.HeardIn(last.Term)
-	previous, _, known := h.find(last.To)
+	heard := h.group.protocol.HeardIn(last.Term)
+	previous, _, known := h.group.find(last.To)
 	switch ground := h.pair.ground(last.Term, term); {
-	case ground != "" && last.To == h.name:
+	case ground != "" && last.To == h.group.name:
 		return diag.ReasonQuorumRegained, ground
 	case ground != "":
 		return diag.ReasonHolderUnreachable, ground
-	case last.To == h.name:
+	case last.To == h.group.name:
 		return diag.ReasonQuorumRegained, "a majority is in contact again"
-	case last.Term == term-1 && h.protocol.HasObeyed(last.Term):
+	case last.Term == term-1 && h.group.protocol.HasObeyed(last.Term):
 		return diag.ReasonUnknown, last.To + " handed over for an unknown reason"
-	case heard == 0 && known && h.reachable(previous.ID):
-		return diag.ReasonQuorumRegained, fmt.Sprintf("vipd had been restarted, and %s was elected first", h.name)
+	case heard == 0 && known && h.group.reachable(previous.ID):
+		return diag.ReasonQuorumRegained, fmt.Sprintf("vipd had been restarted, and %s was elected first", h.group.name)
 	case heard == 0:
-		return diag.ReasonHolderUnreachable, fmt.Sprintf("%s has been unreachable since vipd was started on %s", last.To, h.name)
-	case h.now().Sub(heard) >= h.detect():
-		return diag.ReasonHolderUnreachable, fmt.Sprintf("%s was unreachable for %s", last.To, h.detect())
+		return diag.ReasonHolderUnreachable, fmt.Sprintf("%s has been unreachable since vipd was started on %s", last.To, h.group.name)
+	case h.group.now().Sub(heard) >= h.group.detect():
+		return diag.ReasonHolderUnreachable, fmt.Sprintf("%s was unreachable for %s", last.To, h.group.detect())
 	}
 	return diag.ReasonUnknown, "reason unknown"
 }
 
 // Review returns the availability record since the given time.
-func (h *holderLog) Review(since time.Time) cluster.Record { return h.machine.State().Review(since) }
+func (h *holderLog) Review(since time.Time) cluster.Record {
+	return h.group.machine.State().Review(since)
+}
 
 // Unheld returns the total downtime since the cluster was bootstrapped.
-func (h *holderLog) Unheld() time.Duration { return h.machine.State().Unheld }
+func (h *holderLog) Unheld() time.Duration { return h.group.machine.State().Unheld }
 
 // Claim is a new holder's fencing plan: what it must do before it binds the
 // VIPs.
@@ -107,8 +109,8 @@ func (h *holderLog) record(ctx context.Context, term uint64) error {
 	if err := h.replicator.barrier(ctx); err != nil {
 		return err // this member is no longer the leader
 	}
-	holder := cluster.Change{Time: time.Now(), To: h.name, Term: term, Reason: "the first holder", ReasonCode: diag.ReasonFirstHolder, Tracked: true}
-	last := h.machine.State().History.Last()
+	holder := cluster.Change{Time: time.Now(), To: h.group.name, Term: term, Reason: "the first holder", ReasonCode: diag.ReasonFirstHolder, Tracked: true}
+	last := h.group.machine.State().History.Last()
 	if last.Term >= term {
 		return nil
 	}
@@ -118,7 +120,7 @@ func (h *holderLog) record(ctx context.Context, term uint64) error {
 		h.markRestart(&holder, last)
 		h.markRaisedTerm(&holder, last)
 	}
-	settings := h.settings.Load()
+	settings := h.group.settings.Load()
 	c := cluster.Command{Holder: &holder, Idle: settings.Idle}
 	if settings.Fences {
 		c.By = h.own()
@@ -128,7 +130,7 @@ func (h *holderLog) record(ctx context.Context, term uint64) error {
 
 // markRaisedTerm describes c as no change for the clients if it continues the lease of last.
 func (h *holderLog) markRaisedTerm(c *cluster.Change, last cluster.Change) {
-	if h.protocol.RaisedFrom(c.Term) != last.Term {
+	if h.group.protocol.RaisedFrom(c.Term) != last.Term {
 		return
 	}
 	c.ReasonCode = diag.ReasonQuorumRegained
@@ -140,9 +142,9 @@ func (h *holderLog) markRaisedTerm(c *cluster.Change, last cluster.Change) {
 
 // markRestart describes c as a restart if the last holder is the process that this one has replaced.
 func (h *holderLog) markRestart(c *cluster.Change, last cluster.Change) {
-	if r := h.resumed.record; r != nil && r.Lease.Until != 0 && last.Term == r.Lease.Term && c.Term == last.Term+1 {
+	if r := h.group.resumed.record; r != nil && r.Lease.Until != 0 && last.Term == r.Lease.Term && c.Term == last.Term+1 {
 		c.ReasonCode, c.Reason, c.Again, c.Asked = diag.ReasonRestart, "vipd was restarted", true, true
-		c.Unheld, c.Measured = max(0, h.protocol.LedSince().Sub(r.Lease.Until)), cluster.Exact
+		c.Unheld, c.Measured = max(0, h.group.protocol.LedSince().Sub(r.Lease.Until)), cluster.Exact
 	}
 }
 
@@ -151,21 +153,21 @@ func (h *holderLog) markRestart(c *cluster.Change, last cluster.Change) {
 // before binding, all later holders know of it, whatever happens to it. Claim
 // blocks for two commits.
 func (h *holderLog) Claim(ctx context.Context) (Claim, error) {
-	term, until := h.protocol.Current()
+	term, until := h.group.protocol.Current()
 	if until == 0 {
 		return Claim{}, cluster.ErrNoLeader
 	}
 	if err := h.record(ctx, term); err != nil {
 		return Claim{}, fmt.Errorf("claim the VIPs: %w", err)
 	}
-	st := h.machine.State()
+	st := h.group.machine.State()
 	if st.History.Last().Term != term {
 		return Claim{}, fmt.Errorf("claim the VIPs: %w", cluster.ErrNoLeader)
 	}
 	var c Claim
 	for _, p := range st.Unfenced {
 		m := cluster.Member{ID: p.ID, Name: p.Name, Address: p.Address}
-		if p.ID != string(h.self) {
+		if p.ID != string(h.group.self) {
 			c.Unfenced = append(c.Unfenced, m)
 		} else if h.releases.revoked.Load() != term { // this host takes over its own service, see RequestFencing
 			if err := h.Fenced(ctx, m, term); err != nil {
@@ -178,8 +180,8 @@ func (h *holderLog) Claim(ctx context.Context) (Claim, error) {
 
 // RequestFencing asks the leader to record that the group's next holder has to fence this host, which may still run
 // the service of a group that this one replaces.
-func (n *holderLog) RequestFencing(ctx context.Context) error {
-	return apiUnstopped.callLeader(ctx, n.peers, cluster.Holder{ID: string(n.self), Name: n.name, Address: n.address.String()})
+func (h *holderLog) RequestFencing(ctx context.Context) error {
+	return apiUnstopped.callLeader(ctx, h.peers, cluster.Holder{ID: string(h.group.self), Name: h.group.name, Address: h.group.address.String()})
 }
 
 func (h *holderLog) recordUnstopped(ctx context.Context, host cluster.Holder) error {
@@ -203,10 +205,10 @@ func (h *holderLog) Fenced(ctx context.Context, m cluster.Member, term uint64) e
 // host. It blocks for one commit, or two after a regained lease, at most a
 // second each. It does nothing if fencing has been disabled throughout the term.
 func (h *holderLog) Released(term uint64) error {
-	if !h.settings.Load().Fences && h.machine.State().Holder == nil && h.releases.revoked.Load() != term {
+	if !h.group.settings.Load().Fences && h.group.machine.State().Holder == nil && h.releases.revoked.Load() != term {
 		return nil
 	}
-	if h.machine.State().History.Last().Term < term { // a lease that was regained is recorded in the background
+	if h.group.machine.State().History.Last().Term < term { // a lease that was regained is recorded in the background
 		ctx, cancel := context.WithTimeout(context.Background(), briefTimeout)
 		defer cancel()
 		if err := h.record(ctx, term); err != nil {
@@ -228,7 +230,7 @@ type seenChange struct {
 
 // sinceChange returns how long ago this host saw the last change of holder.
 func (h *holderLog) sinceChange() time.Duration {
-	now, term := h.now(), h.machine.State().History.Last().Term
+	now, term := h.group.now(), h.group.machine.State().History.Last().Term
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if term > h.seen.term {
@@ -241,7 +243,7 @@ func (h *holderLog) sinceChange() time.Duration {
 // [cluster.History.HoldDown].
 func (h *holderLog) holdDown(name string) time.Duration {
 	since := h.sinceChange()
-	return h.machine.State().History.HoldDown(name, since)
+	return h.group.machine.State().History.HoldDown(name, since)
 }
 
 // Changes counts the changes of holder since startup.
@@ -255,9 +257,9 @@ func (h *holderLog) Changes() cluster.Changes {
 // new ones. It skips changes that are replayed after a restart, see
 // [Node.start].
 func (h *holderLog) logChange() {
-	history := h.machine.State().History
+	history := h.group.machine.State().History
 	last := history.Last()
-	old := h.logged == 0 && last.To != h.name // this host has just joined
+	old := h.logged == 0 && last.To != h.group.name // this host has just joined
 	if last.Term <= h.logged {
 		return
 	}
@@ -268,12 +270,12 @@ func (h *holderLog) logChange() {
 	h.mu.Lock()
 	h.changes = h.changes.Plus(history.Since(before))
 	h.mu.Unlock()
-	if s := h.settings.Load(); len(s.Addresses) == 0 && !s.NoAddress && len(s.Groups) > 0 {
+	if s := h.group.settings.Load(); len(s.Addresses) == 0 && !s.NoAddress && len(s.Groups) > 0 {
 		return // the default group has no VIPs
 	}
-	event.HolderChanged.Info(h.log, zap.String("from", last.From), zap.String("to", last.To),
+	event.HolderChanged.Info(h.group.log, zap.String("from", last.From), zap.String("to", last.To),
 		zap.Uint64("term", last.Term), zap.String("reason", last.Why()), zap.Bool("asked", last.Asked))
 }
 
 // Outages returns the periods in which the group's service had failed, oldest first. It does not block.
-func (h *holderLog) Outages() []outage.Outage { return downtime.Outages(h.machine.State()) }
+func (h *holderLog) Outages() []outage.Outage { return downtime.Outages(h.group.machine.State()) }

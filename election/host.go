@@ -18,7 +18,7 @@ import (
 // localHost is what all nodes on this host share: identity, port, heartbeats and membership of the cluster. It is also
 // the [role] of the default group, with which it starts and stops.
 type localHost struct {
-	*hostState
+	shared   *hostState
 	peers    *peers // of the default group, like the next two
 	voter    *storeVote
 	handlers *atomic.Pointer[Handlers]
@@ -65,16 +65,16 @@ func (h *localHost) close() {
 // removeData removes the identity first, because a host with an identity
 // refuses to start without its groups' logs.
 func (h *localHost) removeData() error {
-	if err := h.identity.store.Remove(); err != nil {
+	if err := h.shared.identity.store.Remove(); err != nil {
 		return err
 	}
-	return h.groups.removeLogs()
+	return h.shared.groups.removeLogs()
 }
 
 // mayVote keeps a second host a non-voter until there is a third voter, unless
 // the operator allows two voters. Nobody gets a vote beside a casting vote that has to go.
 func (h *localHost) mayVote(waiting []raft.ServerID) []raft.ServerID {
-	if n := h.cluster; n.hasOutgrownPair() || !n.settings.Load().Pair && n.isPair(append(n.view.Voters(), waiting...)) {
+	if n := h.shared.cluster; n.hasOutgrownPair() || !n.settings.Load().Pair && n.isPair(append(n.view.Voters(), waiting...)) {
 		return nil
 	}
 	return waiting
@@ -89,7 +89,7 @@ func (*localHost) paused(id datadir.Identity) bool { return id.Paused }
 func (h *localHost) setPaused(id *datadir.Identity, paused bool) {
 	id.Paused = paused
 	for _, g := range id.Begun {
-		if !h.groups.isOpen(g) && !slices.Contains(h.reportedGroups(), g.Name) {
+		if !h.shared.groups.isOpen(g) && !slices.Contains(h.reportedGroups(), g.Name) {
 			setPausedIn(id, g, paused)
 		}
 	}
@@ -97,7 +97,7 @@ func (h *localHost) setPaused(id *datadir.Identity, paused bool) {
 
 // reportedGroups never returns nil, which would stand for a version without groups.
 func (h *localHost) reportedGroups() []string {
-	return append([]string{}, h.cluster.settings.Load().Groups...)
+	return append([]string{}, h.shared.cluster.settings.Load().Groups...)
 }
 
 // serveBeats serves batched heartbeats from other members until the port is

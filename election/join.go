@@ -21,7 +21,7 @@ import (
 // joiner makes this host create, join or leave a cluster. Its methods run on
 // that host, except resumeBootstrap, which runs on the leader.
 type joiner struct {
-	*raftGroup
+	group      *raftGroup
 	identity   *ownIdentity
 	replicator *replicator
 	membership membershipLock
@@ -55,7 +55,7 @@ type joinClaims interface {
 func newJoiner(g *raftGroup, replicator *replicator, peers *peers, membership membershipLock, reporter joinReporter, claims joinClaims) *joiner {
 	left := make(chan struct{})
 	return &joiner{
-		raftGroup:  g,
+		group:      g,
 		identity:   g.local.identity,
 		replicator: replicator,
 		membership: membership,
@@ -75,10 +75,10 @@ func (j *joiner) hasLeft() <-chan struct{} { return j.left }
 func (j *joiner) Init(ctx context.Context) (already bool, err error) {
 	j.joinMu.Lock()
 	defer j.joinMu.Unlock()
-	if j.isMember() {
+	if j.group.isMember() {
 		return true, nil
 	}
-	if j.settings.Load().Forms != nil {
+	if j.group.settings.Load().Forms != nil {
 		return false, hint.New("this host has cluster.expect, so the hosts bootstrap a cluster automatically",
 			"`vipd status` says what they wait for; to bootstrap manually, remove `cluster` from the configuration and run `vipd reload`")
 	}
@@ -91,23 +91,23 @@ func (j *joiner) Init(ctx context.Context) (already bool, err error) {
 // createCluster bootstraps a single-member cluster.
 func (j *joiner) createCluster(ctx context.Context) error {
 	id := datadir.NewID()
-	authority, credentials, err := newAuthority(id, string(j.self))
+	authority, credentials, err := newAuthority(id, string(j.group.self))
 	if err != nil {
 		return err
 	}
-	if err := j.saveMembership(id, credentials, cluster.Claim{ID: string(j.self), Number: 1, Addresses: j.claims.get()}); err != nil {
+	if err := j.saveMembership(id, credentials, cluster.Claim{ID: string(j.group.self), Number: 1, Addresses: j.claims.get()}); err != nil {
 		return err
 	}
-	only := raft.Configuration{Servers: []raft.Server{{ID: j.self, Address: raft.ServerAddress(j.address.String())}}}
-	if err := j.raft.BootstrapCluster(only).Error(); err != nil {
+	only := raft.Configuration{Servers: []raft.Server{{ID: j.group.self, Address: raft.ServerAddress(j.group.address.String())}}}
+	if err := j.group.raft.BootstrapCluster(only).Error(); err != nil {
 		return fmt.Errorf("bootstrap the cluster: %w", err)
 	}
-	began := j.now()
-	j.protocol.StandAlone(j.raft, j.log)
+	began := j.group.now()
+	j.group.protocol.StandAlone(j.group.raft, j.group.log)
 	if err := j.awaitLeader(ctx); err != nil {
 		return err
 	}
-	j.protocol.Acknowledged(j.raft.CurrentTerm(), j.self, began)
+	j.group.protocol.Acknowledged(j.group.raft.CurrentTerm(), j.group.self, began)
 	return j.membership.change(ctx, func() error { return j.establish(ctx, id, authority) })
 }
 
@@ -115,7 +115,7 @@ func (j *joiner) createCluster(ctx context.Context) error {
 // first: it is already granted, so it must precede any other member's.
 func (j *joiner) establish(ctx context.Context, id string, a trust.Authority) error {
 	claim, me := j.identity.get().Claim, j.reporter.reported()
-	for _, c := range []cluster.Command{{Claim: &claim}, {Found: &cluster.State{Cluster: id, Detect: j.detect(), Authority: a}}, {Member: &me}} {
+	for _, c := range []cluster.Command{{Claim: &claim}, {Found: &cluster.State{Cluster: id, Detect: j.group.detect(), Authority: a}}, {Member: &me}} {
 		if err := j.replicator.commit(ctx, c); err != nil {
 			return err
 		}
@@ -127,11 +127,11 @@ func (j *joiner) establish(ctx context.Context, id string, a trust.Authority) er
 // committed.
 func (j *joiner) resumeBootstrap(ctx context.Context) error {
 	return j.membership.change(ctx, func() error {
-		if err := j.replicator.barrier(ctx); err != nil || j.machine.State().Cluster != "" {
+		if err := j.replicator.barrier(ctx); err != nil || j.group.machine.State().Cluster != "" {
 			return err
 		}
 		id := j.identity.get().Cluster
-		authority, credentials, err := newAuthority(id, string(j.self))
+		authority, credentials, err := newAuthority(id, string(j.group.self))
 		if err != nil {
 			return err
 		}
@@ -144,7 +144,7 @@ func (j *joiner) resumeBootstrap(ctx context.Context) error {
 
 // awaitLeader blocks until this host leads.
 func (j *joiner) awaitLeader(ctx context.Context) error {
-	if !j.changed.until(ctx, func() bool { return j.raft.State() == raft.Leader && j.raft.CommitIndex() > 0 }) {
+	if !j.group.changed.until(ctx, func() bool { return j.group.raft.State() == raft.Leader && j.group.raft.CommitIndex() > 0 }) {
 		return fmt.Errorf("wait for the first election: %w", context.Cause(ctx))
 	}
 	return nil
@@ -158,15 +158,15 @@ func (j *joiner) awaitLeader(ctx context.Context) error {
 // On a member, Join returns true. If that member is not a voter yet or was
 // removed, it first asks the leader again to admit it.
 func (j *joiner) Join(ctx context.Context, peer, token string) (already bool, err error) {
-	if own, _ := withPort(peer); own == j.address.String() {
+	if own, _ := withPort(peer); own == j.group.address.String() {
 		return false, hint.New(peer+" is this host itself", "name another host, one that is a member")
 	}
 	j.joinMu.Lock()
 	defer j.joinMu.Unlock()
-	if j.isMember() {
+	if j.group.isMember() {
 		return j.joinAgain(ctx, peer)
 	}
-	if j.settings.Load().Forms != nil && !j.identity.get().Left {
+	if j.group.settings.Load().Forms != nil && !j.identity.get().Left {
 		return false, hint.New("this host has cluster.expect, so it joins automatically",
 			"`vipd status` says what it waits for; to join manually, remove `cluster` from the configuration and run `vipd reload`")
 	}
@@ -204,7 +204,7 @@ func (j *joiner) joinAgain(ctx context.Context, peer string) (already bool, err 
 		}
 		return false, err
 	}
-	if j.isVoter(j.self) && slices.Contains(info.Voters, j.self) {
+	if j.group.isVoter(j.group.self) && slices.Contains(info.Voters, j.group.self) {
 		return true, nil
 	}
 	return true, j.requestAdmission(ctx, peer) // this host is not a voter yet, or was removed
@@ -219,8 +219,8 @@ func (j *joiner) enrol(ctx context.Context, as client, peer string, a enrolReque
 	if info.Cluster == "" {
 		return hint.New(peer+" belongs to no cluster itself", "name a host that is a member")
 	}
-	if info.Detect != j.detect() {
-		return detectDiffers(j.detect(), info.Detect)
+	if info.Detect != j.group.detect() {
+		return detectDiffers(j.group.detect(), info.Detect)
 	}
 	request, err := trust.NewRequest()
 	if err != nil {
@@ -229,7 +229,7 @@ func (j *joiner) enrol(ctx context.Context, as client, peer string, a enrolReque
 	if a.Key, err = request.Public(); err != nil {
 		return err
 	}
-	a.ID, a.Name, a.Detect = string(j.self), j.name, j.detect()
+	a.ID, a.Name, a.Detect = string(j.group.self), j.group.name, j.group.detect()
 	var answer enrolResponse
 	if err := j.peers.retryWithoutLeader(ctx, func() (err error) { answer, err = apiEnrol.callAs(ctx, as, peer, a); return err }); err != nil {
 		return err
@@ -248,14 +248,14 @@ func (j *joiner) requestAdmission(ctx context.Context, peer string) error {
 	if err := j.peers.retryWithoutLeader(ctx, func() (err error) { answer, err = apiJoin.call(ctx, j.peers, peer, me); return err }); err != nil {
 		return err
 	}
-	if !j.changed.until(ctx, func() bool { return j.isVoter(j.self) || answer.Waiting && j.isMember() }) {
+	if !j.group.changed.until(ctx, func() bool { return j.group.isVoter(j.group.self) || answer.Waiting && j.group.isMember() }) {
 		return fmt.Errorf("wait to be told of the vote: %w", context.Cause(ctx))
 	}
 	// Raft knows the members before the replicated state has their names, which
 	// the operator should see.
-	naming, cancel := context.WithTimeout(ctx, max(j.detect(), time.Second))
+	naming, cancel := context.WithTimeout(ctx, max(j.group.detect(), time.Second))
 	defer cancel()
-	j.changed.until(naming, func() bool { _, known := j.machine.State().Member(string(j.self)); return known })
+	j.group.changed.until(naming, func() bool { _, known := j.group.machine.State().Member(string(j.group.self)); return known })
 	return nil
 }
 
@@ -264,11 +264,11 @@ func (j *joiner) requestAdmission(ctx context.Context, peer string) error {
 // the new cluster's where the terms match.
 func (j *joiner) saveMembership(cluster string, credentials *trust.Credentials, granted cluster.Claim) error {
 	return j.identity.change(func(id *datadir.Identity) error {
-		if id.Cluster != cluster && len(j.view.Configuration().Servers) > 0 {
+		if id.Cluster != cluster && len(j.group.view.Configuration().Servers) > 0 {
 			return hint.New("the data directory has the log of another cluster",
 				"if a `vipd recover` was interrupted, repeat it; if not, stop vipd, empty the data directory and start vipd")
 		}
-		id.Cluster, id.Detect, id.Credentials, id.Authority = cluster, j.detect(), credentials, trust.Authority{}
+		id.Cluster, id.Detect, id.Credentials, id.Authority = cluster, j.group.detect(), credentials, trust.Authority{}
 		id.Claim, id.Granted = granted, granted.Addresses
 		return nil
 	})
@@ -289,17 +289,17 @@ func (j *joiner) Removable(ctx context.Context, name string) error {
 // leads. Until Leave returns, this host does not preempt, or it would take back
 // what it just handed over.
 func (j *joiner) Leave(ctx context.Context, handOverAll func(context.Context) error) error {
-	if !j.isMember() && j.identity.get().Cluster == "" {
+	if !j.group.isMember() && j.identity.get().Cluster == "" {
 		return cluster.ErrNotMember
 	}
-	j.local.leaving.Store(true)
-	defer j.local.leaving.Store(false)
+	j.group.local.leaving.Store(true)
+	defer j.group.local.leaving.Store(false)
 	if err := handOverAll(ctx); err != nil {
 		return err
 	}
 	// Ask even if this host is no longer in the configuration, since that may not
 	// be committed.
-	if len(j.view.Configuration().Servers) > 0 {
+	if len(j.group.view.Configuration().Servers) > 0 {
 		if err := j.askToLeave(ctx); err != nil {
 			return err
 		}
@@ -311,22 +311,22 @@ func (j *joiner) Leave(ctx context.Context, handOverAll func(context.Context) er
 // askToLeave tries every member, because a host that was removed while
 // partitioned knows no leader.
 func (j *joiner) askToLeave(ctx context.Context) error {
-	if servers := j.view.Configuration().Servers; len(servers) == 1 && servers[0].ID == j.self {
+	if servers := j.group.view.Configuration().Servers; len(servers) == 1 && servers[0].ID == j.group.self {
 		return hint.New("this host is the last member", "to dissolve the cluster, stop vipd and empty the data directory")
 	}
 	return j.peers.retryWithoutLeader(ctx, func() error {
 		credentials := j.identity.get().Credentials
-		err := apiLeave.callLeader(ctx, j.peers, string(j.self))
+		err := apiLeave.callLeader(ctx, j.peers, string(j.group.self))
 		// allForeign means that all other members seem to be in another cluster,
 		// because this host was removed and the CA rotated afterwards. An
 		// object-store witness answers no RPCs.
 		allForeign := true
-		for _, s := range j.view.Configuration().Servers {
+		for _, s := range j.group.view.Configuration().Servers {
 			if err == nil || errors.Is(err, cluster.ErrRemoved) {
 				return nil
 			}
-			if s.ID != j.self && !lease.IsStored(s.ID) {
-				err = apiLeave.call(ctx, j.peers, string(s.Address), string(j.self))
+			if s.ID != j.group.self && !lease.IsStored(s.ID) {
+				err = apiLeave.call(ctx, j.peers, string(s.Address), string(j.group.self))
 				allForeign = allForeign && errors.Is(err, trust.ErrNotOfCluster)
 			}
 		}
@@ -335,8 +335,8 @@ func (j *joiner) askToLeave(ctx context.Context) error {
 		if errors.Is(err, trust.ErrNotOfCluster) && j.identity.get().Credentials != credentials {
 			return cluster.ErrNoLeader // try again
 		}
-		heard, _ := j.protocol.LastHeard()
-		if allForeign && j.now().Sub(heard) > j.detect() || errors.Is(err, cluster.ErrRemoved) {
+		heard, _ := j.group.protocol.LastHeard()
+		if allForeign && j.group.now().Sub(heard) > j.group.detect() || errors.Is(err, cluster.ErrRemoved) {
 			return nil
 		}
 		return err
@@ -346,7 +346,7 @@ func (j *joiner) askToLeave(ctx context.Context) error {
 // checkDetectUnchanged is checkDetectCurrent on the joining host, since the leader may have forgotten the change.
 func (j *joiner) checkDetectUnchanged(ctx context.Context, peer string) error {
 	info, err := apiCluster.call(ctx, j.peers, peer, none{})
-	if err == nil && info.Detect != j.detect() {
+	if err == nil && info.Detect != j.group.detect() {
 		return detectChangedSinceEnrolment(info.Detect)
 	}
 	return nil // the request for admission reports an unreachable peer

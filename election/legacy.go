@@ -23,16 +23,16 @@ func (p *peers) askLeader(ctx context.Context) (l cluster.LeaderView, err error)
 // askLegacyLeader builds the view of a leader without /lead. Such a leader does not say whether it holds
 // the addresses. It counts as the holder once it has recorded itself as the holder of its term.
 func (p *peers) askLegacyLeader(ctx context.Context) (cluster.LeaderView, error) {
-	l := cluster.LeaderView{Term: p.raft.CurrentTerm(), ID: p.leader()}
+	l := cluster.LeaderView{Term: p.group.raft.CurrentTerm(), ID: p.group.leader()}
 	var err error
 	if l.Contacts, err = apiContacts.callLeader(ctx, p, none{}); err != nil {
 		return cluster.LeaderView{}, err
 	}
-	if p.leader() != l.ID || p.raft.CurrentTerm() != l.Term {
+	if p.group.leader() != l.ID || p.group.raft.CurrentTerm() != l.Term {
 		return cluster.LeaderView{}, cluster.ErrNoLeader
 	}
-	st := p.machine.State()
-	l.Caller, _ = st.Member(string(p.self))
+	st := p.group.machine.State()
+	l.Caller, _ = st.Member(string(p.group.self))
 	if last := st.History.Last(); last.Term == l.Term {
 		l.Holding = cluster.Holding{Held: true, Term: l.Term, For: max(0, time.Since(last.Time))}
 	}

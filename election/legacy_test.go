@@ -31,13 +31,13 @@ func (h *host) restartAsFirstRelease() {
 	} {
 		mux.Handle(path, all)
 	}
-	handle(mux, "/ready", func(context.Context, none) (none, error) { return none{}, n.protocol.MayObey() })
+	handle(mux, "/ready", func(context.Context, none) (none, error) { return none{}, n.group.protocol.MayObey() })
 	n.SetCondition(Condition{Fitness: lease.Ready})
 	ctx, cancel := context.WithCancel(context.Background())
 	var g errgroup.Group
-	g.Go(func() error { return n.protocol.Run(ctx, n.raft, n.log) })
+	g.Go(func() error { return n.group.protocol.Run(ctx, n.group.raft, n.group.log) })
 	g.Go(func() error { return serve(ctx, n.peers.port.Members(), mux) })
-	for _, loop := range []func(context.Context){n.watchLease, n.reporter.reportLoop, n.watch, n.keepConnected} {
+	for _, loop := range []func(context.Context){n.watchLease, n.reporter.reportLoop, n.group.watch, n.keepConnected} {
 		g.Go(func() error { loop(ctx); return nil })
 	}
 	n.background.Go(n.host.serveBeats)
@@ -84,7 +84,7 @@ func TestAFollowerReportsToALeaderOfTheFirstRelease(t *testing.T) {
 		hosts[2].cfg.Version = "upgraded"
 		hosts[2].start()
 		await(t, "the leader knows the new version", func() bool {
-			m, _ := hosts[1].node.machine.State().Member(string(hosts[2].node.self))
+			m, _ := hosts[1].node.group.machine.State().Member(string(hosts[2].node.group.self))
 			return m.Version == "upgraded"
 		})
 	})

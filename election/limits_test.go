@@ -23,7 +23,7 @@ func TestWhatAMemberSaysReachesTheNextLeaderWhenTheOneThatWasToldIsLost(t *testi
 		})
 		began := time.Now()
 		await(t, "the next leader has heard of it", func() bool {
-			_, m, _ := hosts[2].node.find("vm2")
+			_, m, _ := hosts[2].node.group.find("vm2")
 			return m.Reason == "A"
 		})
 		if took := time.Since(began); took > 5*time.Second {

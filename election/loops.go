@@ -15,12 +15,12 @@ import (
 
 // Lease returns this member's current lease.
 func (n *Node) Lease() cluster.Lease {
-	term, until := n.protocol.Current()
-	left := max(0, until.Sub(n.now()))
-	ending := left > 0 && left <= n.nearEnd()
+	term, until := n.group.protocol.Current()
+	left := max(0, until.Sub(n.group.now()))
+	ending := left > 0 && left <= n.group.nearEnd()
 	return cluster.Lease{
-		Held: left > 0, Term: term, Left: left, Ending: ending, Chosen: n.mover.chosen(), Superseded: n.protocol.Superseded(),
-		Replaced: left == 0 && n.machine.State().History.Last().Term > term, RaisedFrom: n.protocol.RaisedFrom(term),
+		Held: left > 0, Term: term, Left: left, Ending: ending, Chosen: n.mover.chosen(), Superseded: n.group.protocol.Superseded(),
+		Replaced: left == 0 && n.group.machine.State().History.Last().Term > term, RaisedFrom: n.group.protocol.RaisedFrom(term),
 	}
 }
 
@@ -40,7 +40,7 @@ func (n *Node) watchLease(ctx context.Context) {
 			signal(n.watched)
 			n.holders.sinceChange() // records when the change was seen
 			n.holders.logChange()
-			n.host.pki.noteChange(n.raftGroup)
+			n.host.pki.noteChange(n.group)
 			n.tenures.wake()
 		}
 		lease := n.Lease()
@@ -48,21 +48,21 @@ func (n *Node) watchLease(ctx context.Context) {
 			signal(n.watched)
 		}
 		if was.Ending && !lease.Ending && lease.Held && lease.Term == was.Term {
-			event.LateRenewal.Debug(n.log, zap.Uint64("term", lease.Term))
+			event.LateRenewal.Debug(n.group.log, zap.Uint64("term", lease.Term))
 		}
 		if was = lease; lease.Held && recorded != lease.Term {
 			recorded = lease.Term
 			term := lease.Term
 			n.background.Go(func() {
 				_ = n.orders.inheritFreeze(ctx) // before anybody preempts; syncMembersLoop retries
-				n.afterElections(ctx, func() {
+				n.group.afterElections(ctx, func() {
 					if err := n.holders.record(ctx, term); err != nil && !errors.Is(err, cluster.ErrNoLeader) {
-						n.log.Warn("the change of holder is not in the history", zap.Uint64("term", term), zap.Error(err))
+						n.group.log.Warn("the change of holder is not in the history", zap.Uint64("term", term), zap.Error(err))
 					}
 				})
 			})
 		}
-		wait := lease.Left - n.nearEnd()
+		wait := lease.Left - n.group.nearEnd()
 		switch {
 		case !lease.Held:
 			wait = time.Hour
@@ -73,8 +73,8 @@ func (n *Node) watchLease(ctx context.Context) {
 		changed = false
 		select {
 		case <-timer.C:
-		case <-n.protocol.Changed():
-			n.changed.send()
+		case <-n.group.protocol.Changed():
+			n.group.changed.send()
 		case <-applied:
 			changed = true
 		case <-ctx.Done():
@@ -88,5 +88,5 @@ func (n *Node) watchLease(ctx context.Context) {
 // YieldToOtherGroups blocks while other groups on this host are electing a leader or binding their VIPs after the same failure
 // as this one, for at most T/5 and 100 ms. Call it before starting a service, which would compete with them for the CPU.
 func (n *Node) YieldToOtherGroups(ctx context.Context) {
-	n.yield(ctx, min(n.detect()/5, 100*time.Millisecond))
+	n.group.yield(ctx, min(n.group.detect()/5, 100*time.Millisecond))
 }

@@ -30,7 +30,7 @@ func (r *reporter) LostCode() string {
 
 func (r *reporter) lost() (code, text string) {
 	released := r.vote.whyReleased()
-	switch l := r.protocol.LastLoss(); {
+	switch l := r.group.protocol.LastLoss(); {
 	case released != "":
 		return diag.LostNoQuorum, released
 	case l.Ended == 0:
@@ -43,7 +43,7 @@ func (r *reporter) lost() (code, text string) {
 			"the others continued without this host: this host was probably suspended, and its clock stood still; did the hypervisor suspend or move it?"
 	case l.Unable:
 		return diag.LostIneligible, "this host can't hold the VIPs: " + r.reported().Reason
-	case l.Looked < l.Ended.Add(-r.nearEnd()):
+	case l.Looked < l.Ended.Add(-r.group.nearEnd()):
 		// watchLease checks just before a lease expires. It did not, so this
 		// process was stalled.
 		pause := l.Noticed.Sub(slices.Max(append(slices.Collect(maps.Values(l.Acked)), l.Looked)))
@@ -60,12 +60,12 @@ func (r *reporter) lost() (code, text string) {
 // lease, or returns "" if there are none.
 func (r *reporter) describeUnreachable(l lease.Loss) string {
 	var silent []string
-	for _, id := range r.view.Voters() {
+	for _, id := range r.group.view.Voters() {
 		// A member with no acknowledgement in this term has been unreachable at
 		// least since it began.
-		heard := max(l.Acked[id], r.protocol.LedSince())
-		if id != r.self && !pair.IsVoter(id) && heard.Add(r.protocol.Length()) <= l.Ended {
-			_, m, _ := r.find(string(id))
+		heard := max(l.Acked[id], r.group.protocol.LedSince())
+		if id != r.group.self && !pair.IsVoter(id) && heard.Add(r.group.protocol.Length()) <= l.Ended {
+			_, m, _ := r.group.find(string(id))
 			silent = append(silent, fmt.Sprintf("%s since %s", m.Name, r.formatInstant(heard)))
 		}
 	}
@@ -78,7 +78,7 @@ func (r *reporter) describeUnreachable(l lease.Loss) string {
 // formatInstant formats an instant as local wall-clock time, with the date if it was
 // long ago.
 func (r *reporter) formatInstant(at lease.Instant) string {
-	ago := r.now().Sub(at)
+	ago := r.group.now().Sub(at)
 	if layout := "15:04:05.000"; ago < 12*time.Hour {
 		return time.Now().Add(-ago).Format(layout)
 	}

@@ -51,7 +51,7 @@ func TestACandidateThatCannotWriteItsTermEndsAndAnotherIsElected(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		best := hosts[1]
-		if best.node.order()[0] != best.node.self {
+		if best.node.group.order()[0] != best.node.group.self {
 			best = hosts[2]
 		}
 		best.drive.fail(syscall.EIO)
@@ -148,7 +148,7 @@ func TestAFollowerWithoutRoomForWhatReplacesItsEntriesEndsAndCatchesUp(t *testin
 		w, hosts := form(t, 3, half)
 		old := hosts[0]
 		w.isolate(old.cfg.Address.String(), true)
-		old.node.raft.Apply([]byte(`{"intent":{"term":1,"reason":"nobody else has this"}}`), 0)
+		old.node.group.raft.Apply([]byte(`{"intent":{"term":1,"reason":"nobody else has this"}}`), 0)
 		now := awaitHolder(t, hosts, hosts[1:])
 		time.Sleep(4 * half)
 		old.drive.fail(noRoom)
@@ -156,7 +156,7 @@ func TestAFollowerWithoutRoomForWhatReplacesItsEntriesEndsAndCatchesUp(t *testin
 		wantEnd(t, old)
 		old.drive.fail(nil)
 		old.start()
-		await(t, "it has caught up", func() bool { return old.node.raft.LastIndex() == now.node.raft.LastIndex() })
+		await(t, "it has caught up", func() bool { return old.node.group.raft.LastIndex() == now.node.group.raft.LastIndex() })
 		haltAll(t, hosts)
 	})
 }
@@ -170,10 +170,10 @@ func TestEntriesThatAreUnderWayDoNotDelayTheEnd(t *testing.T) {
 		h.stop()
 		<-h.done
 		h.node.applied.mu.Lock() // nothing is applied
-		for last := h.node.raft.AppliedIndex() + 8; h.node.raft.AppliedIndex() < last; {
-			before := h.node.raft.AppliedIndex()
+		for last := h.node.group.raft.AppliedIndex() + 8; h.node.group.raft.AppliedIndex() < last; {
+			before := h.node.group.raft.AppliedIndex()
 			go write(h)
-			for h.node.raft.AppliedIndex() == before {
+			for h.node.group.raft.AppliedIndex() == before {
 				runtime.Gosched()
 			}
 		}

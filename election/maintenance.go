@@ -33,7 +33,7 @@ var (
 
 // orders holds what an operator has decided about a group: a stop of its service, a freeze, and a scheduled switchover.
 type orders struct {
-	*raftGroup
+	group      *raftGroup
 	replicator *replicator
 	peers      *peers
 	version    string // of this host
@@ -42,7 +42,7 @@ type orders struct {
 // newOrders returns the orders of a group. version is that of this host's vipd.
 func newOrders(g *raftGroup, replicator *replicator, peers *peers, version string) *orders {
 	return &orders{
-		raftGroup:  g,
+		group:      g,
 		replicator: replicator,
 		peers:      peers,
 		version:    version,
@@ -69,7 +69,7 @@ func (m *orders) Halt() *cluster.Freeze {
 }
 
 func (m *orders) appliedHalt() *cluster.Freeze {
-	c, _ := m.machine.State().ClaimOf(haltID)
+	c, _ := m.group.machine.State().ClaimOf(haltID)
 	return haltIn(c)
 }
 
@@ -83,10 +83,10 @@ func haltIn(c cluster.Claim) (halt *cluster.Freeze) {
 // Halted is for a new leader, which is sure to have the order in its log, but may not have applied it yet. It needs no
 // commit, so the service also starts while the disks are full.
 func (m *orders) Halted() bool {
-	for index, applied := m.raft.LastIndex(), m.machine.Applied(); index > applied; index-- {
+	for index, applied := m.group.raft.LastIndex(), m.group.machine.Applied(); index > applied; index-- {
 		var entry raft.Log
 		var c cluster.Command
-		if m.data.GetLog(index, &entry) != nil { // the rest is in a snapshot, which is applied
+		if m.group.data.GetLog(index, &entry) != nil { // the rest is in a snapshot, which is applied
 			break
 		}
 		if bytes.Contains(entry.Data, []byte(haltID)) && json.Unmarshal(entry.Data, &c) == nil && c.Claim != nil && c.Claim.ID == haltID {
@@ -101,12 +101,12 @@ func (m *orders) SetHalted(ctx context.Context, halted bool) error {
 	if !halted {
 		return apiHalt.callLeader(ctx, m.peers, nil)
 	}
-	for _, o := range m.local.cluster.machine.State().Members {
+	for _, o := range m.group.local.cluster.machine.State().Members {
 		if own := m.version; o.Version != own && o.Address != cluster.StoredAddress {
 			return hint.New(o.Name+" runs another version of vipd, and might start the service", "install the same version on all hosts")
 		}
 	}
-	return apiHalt.callLeader(ctx, m.peers, &cluster.Freeze{By: m.name, Time: time.Now()})
+	return apiHalt.callLeader(ctx, m.peers, &cluster.Freeze{By: m.group.name, Time: time.Now()})
 }
 
 // commitHalt runs on the leader.
@@ -114,7 +114,7 @@ func (m *orders) commitHalt(ctx context.Context, halt *cluster.Freeze) error {
 	if err := m.replicator.barrier(ctx); err != nil {
 		return err
 	}
-	c, _ := m.machine.State().ClaimOf(haltID)
+	c, _ := m.group.machine.State().ClaimOf(haltID)
 	if (haltIn(c) != nil) == (halt != nil) {
 		return nil
 	}
@@ -124,7 +124,7 @@ func (m *orders) commitHalt(ctx context.Context, halt *cluster.Freeze) error {
 
 // Unmanaged returns what SetUnmanaged has last stored.
 func (m *orders) Unmanaged() bool {
-	value, _ := m.data.Get([]byte(keyUnmanaged)) // a missing key says no
+	value, _ := m.group.data.Get([]byte(keyUnmanaged)) // a missing key says no
 	return string(value) == "yes"
 }
 
@@ -133,7 +133,7 @@ func (m *orders) SetUnmanaged(unmanaged bool) error {
 	if m.Unmanaged() == unmanaged {
 		return nil
 	}
-	if err := m.data.Set([]byte(keyUnmanaged), []byte(map[bool]string{true: "yes", false: "no"}[unmanaged])); err != nil {
+	if err := m.group.data.Set([]byte(keyUnmanaged), []byte(map[bool]string{true: "yes", false: "no"}[unmanaged])); err != nil {
 		return fmt.Errorf("record whether the service is managed: %w", err)
 	}
 	return nil

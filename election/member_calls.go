@@ -36,7 +36,7 @@ func (r *roster) route(router *router) {
 		return err
 	})
 	apiLeave.handle(router, r.leave)
-	apiRemoved.handle(router, func(_ context.Context, id raft.ServerID) error { return r.local.handleRemoved(id) })
+	apiRemoved.handle(router, func(_ context.Context, id raft.ServerID) error { return r.group.local.handleRemoved(id) })
 	apiAddWitness.handle(router, r.witnessAdmin().addWitness)
 	apiRemoveWitness.handle(router, r.witnessAdmin().removeWitness)
 }

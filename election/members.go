@@ -11,25 +11,25 @@ import (
 )
 
 // inConfiguration reports whether id is in this host's latest Raft configuration.
-func (m *raftGroup) inConfiguration(id raft.ServerID) bool {
-	return slices.ContainsFunc(m.view.Configuration().Servers, func(s raft.Server) bool { return s.ID == id })
+func (g *raftGroup) inConfiguration(id raft.ServerID) bool {
+	return slices.ContainsFunc(g.view.Configuration().Servers, func(s raft.Server) bool { return s.ID == id })
 }
 
 // isMember reports whether this host is in its own latest Raft configuration.
-func (m *raftGroup) isMember() bool { return m.inConfiguration(m.self) }
+func (g *raftGroup) isMember() bool { return g.inConfiguration(g.self) }
 
 // isVoter reports whether id is a voter in this host's latest Raft
 // configuration.
-func (m *raftGroup) isVoter(id raft.ServerID) bool { return slices.Contains(m.view.Voters(), id) }
+func (g *raftGroup) isVoter(id raft.ServerID) bool { return slices.Contains(g.view.Voters(), id) }
 
 // find looks up a member by name or ID.
-func (m *raftGroup) find(who string) (raft.Server, cluster.Member, bool) {
-	st := m.machine.State()
-	for _, s := range m.view.Configuration().Servers {
+func (g *raftGroup) find(who string) (raft.Server, cluster.Member, bool) {
+	st := g.machine.State()
+	for _, s := range g.view.Configuration().Servers {
 		found, ok := st.Member(string(s.ID))
 		if !ok {
 			found = cluster.Member{ID: string(s.ID), Name: string(s.Address), Address: string(s.Address), Able: true, Healthy: true} // nothing is known yet
-			if name := m.namesAtStart()[found.ID]; name != "" {
+			if name := g.namesAtStart()[found.ID]; name != "" {
 				found.Name = name
 			}
 			if lease.IsStored(s.ID) {
@@ -44,8 +44,8 @@ func (m *raftGroup) find(who string) (raft.Server, cluster.Member, bool) {
 }
 
 // knowsAll reports whether the replicated state has all members in ids.
-func (m *raftGroup) knowsAll(ids []raft.ServerID) bool {
-	st := m.machine.State()
+func (g *raftGroup) knowsAll(ids []raft.ServerID) bool {
+	st := g.machine.State()
 	return !slices.ContainsFunc(ids, func(id raft.ServerID) bool {
 		_, known := st.Member(string(id))
 		return !known
@@ -55,18 +55,18 @@ func (m *raftGroup) knowsAll(ids []raft.ServerID) bool {
 // isPair reports whether voters are exactly two hosts that can both hold. That
 // is worse than a single voter, because losing either loses the quorum. A
 // member without a record is assumed to be able to hold.
-func (m *raftGroup) isPair(voters []raft.ServerID) bool {
+func (g *raftGroup) isPair(voters []raft.ServerID) bool {
 	return len(voters) == 2 && !slices.ContainsFunc(voters, func(id raft.ServerID) bool {
-		_, known, _ := m.find(string(id))
+		_, known, _ := g.find(string(id))
 		return known.Witness
 	})
 }
 
 // knows reports whether id is a member or its removal is not complete yet: the
 // replicated record is deleted after the configuration change.
-func (m *raftGroup) knows(id raft.ServerID) bool {
-	_, recorded := m.machine.State().Member(string(id))
-	return recorded || m.inConfiguration(id)
+func (g *raftGroup) knows(id raft.ServerID) bool {
+	_, recorded := g.machine.State().Member(string(id))
+	return recorded || g.inConfiguration(id)
 }
 
 func ids(servers []raft.Server) []raft.ServerID {
@@ -78,24 +78,24 @@ func ids(servers []raft.Server) []raft.ServerID {
 }
 
 // isWitness reports whether a member only votes.
-func (m *raftGroup) isWitness(id raft.ServerID) bool {
-	member, _ := m.machine.State().Member(string(id))
+func (g *raftGroup) isWitness(id raft.ServerID) bool {
+	member, _ := g.machine.State().Member(string(id))
 	return member.Witness
 }
 
 // hosts returns the members that are machines.
-func (m *raftGroup) hosts() []raft.ServerID {
-	return slices.DeleteFunc(ids(m.view.Configuration().Servers), lease.IsStored)
+func (g *raftGroup) hosts() []raft.ServerID {
+	return slices.DeleteFunc(ids(g.view.Configuration().Servers), lease.IsStored)
 }
 
 // hasOutgrownPair reports whether the cluster has a casting vote, and a member that needs none.
-func (m *raftGroup) hasOutgrownPair() bool {
-	hosts := m.hosts()
-	return slices.ContainsFunc(ids(m.view.Configuration().Servers), pair.IsVoter) && (len(hosts) > 2 || slices.ContainsFunc(hosts, m.isWitness))
+func (g *raftGroup) hasOutgrownPair() bool {
+	hosts := g.hosts()
+	return slices.ContainsFunc(ids(g.view.Configuration().Servers), pair.IsVoter) && (len(hosts) > 2 || slices.ContainsFunc(hosts, g.isWitness))
 }
 
-func (m *raftGroup) hasStoredVoter() bool {
-	return slices.ContainsFunc(m.view.Voters(), lease.IsStored)
+func (g *raftGroup) hasStoredVoter() bool {
+	return slices.ContainsFunc(g.view.Voters(), lease.IsStored)
 }
 
 func isStored(s raft.Server) bool { return lease.IsStored(s.ID) }

@@ -16,7 +16,7 @@ import (
 // membership changes the members and voters of one log, one step at a time. Its methods run on the leader.
 // [roster] decides on these changes for the cluster, and [memberSync] repeats them in each named group.
 type membership struct {
-	*raftGroup
+	group      *raftGroup
 	replicator *replicator
 	peers      *peers
 	witness    *storeVote
@@ -27,7 +27,7 @@ type membership struct {
 // newMembership returns the membership of a group.
 func newMembership(g *raftGroup, replicator *replicator, peers *peers, witness *storeVote) *membership {
 	return &membership{
-		raftGroup:  g,
+		group:      g,
 		replicator: replicator,
 		peers:      peers,
 		witness:    witness,
@@ -38,8 +38,8 @@ func newMembership(g *raftGroup, replicator *replicator, peers *peers, witness *
 // roster decides which hosts are members of the cluster (admit.go, remove.go) and which groups exist
 // (founding.go, groups.go). Its methods run on the leader of the cluster.
 type roster struct {
-	*raftGroup
-	*membership
+	group      *raftGroup
+	membership *membership
 	replicator *replicator
 	peers      *peers
 	witness    *storeVote
@@ -69,12 +69,12 @@ type pairVotes interface {
 // newRoster returns the roster of the cluster. m is the membership of the default group.
 func newRoster(m *membership, marks restoreReports, pair pairVotes) *roster {
 	return &roster{
-		raftGroup:  m.raftGroup,
+		group:      m.group,
 		membership: m,
 		replicator: m.replicator,
 		peers:      m.peers,
 		witness:    m.witness,
-		groups:     m.local.groups,
+		groups:     m.group.local.groups,
 		marks:      marks,
 		pair:       pair,
 	}
@@ -116,18 +116,18 @@ func (r *roster) change(ctx context.Context, f func() error) error {
 // current one, whose majorities need not overlap with the next one's. Any other
 // leader's lease has expired too.
 func (r *membership) step(ctx context.Context, f func() raft.IndexFuture) error {
-	defer r.guard.Attend()()
+	defer r.group.guard.Attend()()
 	if err := r.awaitStepInterval(ctx); err != nil {
 		return err
 	}
-	defer func() { r.last = r.now() }()
+	defer func() { r.last = r.group.now() }()
 	return r.replicator.awaitFuture(ctx, f())
 }
 
 // awaitStepInterval waits until T after this member's last step, and at least for the moment
 // that Raft needs after Attend. It fails if ctx is done.
 func (r *membership) awaitStepInterval(ctx context.Context) error {
-	wait.Sleep(ctx, max(r.last.Add(r.protocol.Bound()).Sub(r.now()), time.Millisecond))
+	wait.Sleep(ctx, max(r.last.Add(r.group.protocol.Bound()).Sub(r.group.now()), time.Millisecond))
 	return context.Cause(ctx) // do not start a step that nobody waits for
 }
 
@@ -138,7 +138,7 @@ func (r *membership) await(ctx context.Context, condition func() bool) error {
 	defer cancel()
 	holds := false
 	switch {
-	case !r.changed.until(ctx, func() bool { holds = condition(); return holds || !r.leading() }):
+	case !r.group.changed.until(ctx, func() bool { holds = condition(); return holds || !r.group.leading() }):
 		return context.Cause(ctx)
 	case !holds:
 		return cluster.ErrNoLeader

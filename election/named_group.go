@@ -14,7 +14,7 @@ import (
 
 // namedGroup is the [role] of a named group.
 type namedGroup struct {
-	*raftGroup
+	group      *raftGroup
 	host       *localHost
 	memberSync *memberSync
 }
@@ -28,28 +28,30 @@ func (r *namedGroup) run(ctx context.Context, g *errgroup.Group, _ *sync.WaitGro
 }
 
 func (r *namedGroup) close() {
-	r.local.groups.remove(r.raftGroup)
-	r.host.roster.removeGroup(r.raftGroup)
-	r.host.pairing.removeVote(r.raftGroup)
+	r.group.local.groups.remove(r.group)
+	r.host.roster.removeGroup(r.group)
+	r.host.pairing.removeVote(r.group)
 }
 
 // removeData leaves the log to [localHost.removeData].
 func (r *namedGroup) removeData() error {
-	r.local.groups.leave(r.data)
+	r.group.local.groups.leave(r.group.data)
 	return nil
 }
 
 // mayVote allows only the cluster's voters.
 func (r *namedGroup) mayVote(waiting []raft.ServerID) []raft.ServerID {
-	return slices.DeleteFunc(waiting, func(id raft.ServerID) bool { return !r.local.cluster.isVoter(id) })
+	return slices.DeleteFunc(waiting, func(id raft.ServerID) bool { return !r.group.local.cluster.isVoter(id) })
 }
 
-func (r *namedGroup) witness() cluster.Witness { return r.host.witness().For(r.group.ID) }
+func (r *namedGroup) witness() cluster.Witness { return r.host.witness().For(r.group.info.ID) }
 
 func (r *namedGroup) paused(id datadir.Identity) bool {
-	return slices.Contains(id.PausedIn, r.group.ID)
+	return slices.Contains(id.PausedIn, r.group.info.ID)
 }
 
-func (r *namedGroup) setPaused(id *datadir.Identity, paused bool) { setPausedIn(id, r.group, paused) }
+func (r *namedGroup) setPaused(id *datadir.Identity, paused bool) {
+	setPausedIn(id, r.group.info, paused)
+}
 
 func (*namedGroup) reportedGroups() []string { return nil }

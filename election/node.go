@@ -76,7 +76,7 @@ type Node struct {
 	PKI     *PKI
 	Witness *Witness // the object-store witness
 
-	*raftGroup
+	group      *raftGroup
 	host       *localHost
 	role       role
 	version    string // of this host's vipd
@@ -148,25 +148,25 @@ func Open(cfg Config) (*Node, error) {
 
 // Set replaces the settings and reports them to the cluster. It does not block.
 func (n *Node) Set(s Settings) {
-	n.setSettings(s)
+	n.group.setSettings(s)
 	n.reporter.wake()
 }
 
 // start creates the transport and starts Raft on top of it.
 func (n *Node) start() error {
-	n.protocol.SetRestored(n.Restored(), "")
-	timeout := rpcTimeout(n.detect())
-	calls := transport.New(inspect.Layer{StreamLayer: n.peers.port.Raft(), Patience: timeout}, timeout, n.log)
+	n.group.protocol.SetRestored(n.Restored(), "")
+	timeout := rpcTimeout(n.group.detect())
+	calls := transport.New(inspect.Layer{StreamLayer: n.peers.port.Raft(), Patience: timeout}, timeout, n.group.log)
 	n.background.Go(calls.Serve)
-	n.calls = calls
+	n.group.calls = calls
 	wire := n.casting.wire(witness.Wire{Network: calls, Voter: n.witness.voter})
-	ranking := lease.Ranking{Order: n.order, Handicap: n.reporter.campaignDelay, Grace: n.grace}
-	n.guard = lease.NewGuard(wire, n.protocol, n.view, ranking, n.host.beat, n.log)
+	ranking := lease.Ranking{Order: n.group.order, Handicap: n.reporter.campaignDelay, Grace: n.group.grace}
+	n.group.guard = lease.NewGuard(wire, n.group.protocol, n.group.view, ranking, n.host.beat, n.group.log)
 	var r *raft.Raft
 	err := inspect.Contain(func() (err error) { // Raft panics if entries are missing
 		n.role.load()
-		journal := &lease.Journal{LogStore: n.logStore(), Guard: n.guard}
-		r, err = raft.NewRaft(n.raftConfig(), n.casting.stateMachine(), journal, &lease.Ballot{StableStore: n.store}, n.store, n.guard)
+		journal := &lease.Journal{LogStore: n.group.logStore(), Guard: n.group.guard}
+		r, err = raft.NewRaft(n.raftConfig(), n.casting.stateMachine(), journal, &lease.Ballot{StableStore: n.store}, n.store, n.group.guard)
 		return err
 	})
 	if err != nil {
@@ -175,32 +175,32 @@ func (n *Node) start() error {
 		case err = <-n.store.Lost():
 		default:
 		}
-		return errors.Join(err, n.guard.Close())
+		return errors.Join(err, n.group.guard.Close())
 	}
 	n.store.Started()
-	n.raft = r
+	n.group.raft = r
 	// Raft calls the filter synchronously, so no observation is dropped.
 	r.RegisterObserver(raft.NewObserver(nil, false, func(*raft.Observation) bool {
-		n.changed.send()
+		n.group.changed.send()
 		return false
 	}))
-	n.view.Attach(r)
+	n.group.view.Attach(r)
 	n.holders.logChangesAfter(r.CurrentTerm())
-	if err := checkAddress(n.view.Configuration(), n.self, n.name, n.guard.LocalAddr()); err != nil {
+	if err := checkAddress(n.group.view.Configuration(), n.group.self, n.group.name, n.group.guard.LocalAddr()); err != nil {
 		return errors.Join(err, r.Shutdown().Error())
 	}
-	n.host.beat.Join(n.group.ID, n.guard, n.peers.port.IsMute)
+	n.host.beat.Join(n.group.info.ID, n.group.guard, n.peers.port.IsMute)
 	return nil
 }
 
 func (n *Node) raftConfig() *raft.Config {
 	c := raft.DefaultConfig()
-	c.LocalID = n.self
-	n.protocol.Timers(c)
+	c.LocalID = n.group.self
+	n.group.protocol.Timers(c)
 	c.SnapshotThreshold, c.TrailingLogs = snapshotThreshold, trailingEntries
 	c.ShutdownOnRemove = false
 	c.NoLegacyTelemetry = true
-	c.Logger = raftlog.New(n.log)
+	c.Logger = raftlog.New(n.group.log)
 	return c
 }
 
@@ -210,15 +210,15 @@ func (n *Node) raftConfig() *raft.Config {
 func (n *Node) Run(ctx context.Context, h Handlers) error {
 	n.handleWith(h)
 	g, ctx := errgroup.WithContext(ctx)
-	if n.resumed.record == nil && n.isMember() && len(n.candidates()) > 0 {
+	if n.group.resumed.record == nil && n.group.isMember() && len(n.group.candidates()) > 0 {
 		n.reporter.setHeldBack(true)
 		n.background.Go(func() { n.honourPriority(ctx) })
 	}
-	g.Go(func() error { return n.protocol.Run(ctx, n.raft, n.log) })
+	g.Go(func() error { return n.group.protocol.Run(ctx, n.group.raft, n.group.log) })
 	g.Go(func() error { n.resume(ctx); return nil })
 	g.Go(func() error { n.watchLease(ctx); return nil })
 	g.Go(func() error { n.reporter.reportLoop(ctx); return nil })
-	g.Go(func() error { n.watch(ctx); return nil })
+	g.Go(func() error { n.group.watch(ctx); return nil })
 	g.Go(func() error { n.tenures.run(ctx); return nil })
 	g.Go(func() error { n.witness.run(ctx); return nil })
 	// Some of the following goroutines write to the disk, which may hang.
@@ -230,7 +230,7 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 	n.background.Go(func() { n.compactAtStart(ctx) })
 	n.background.Go(func() { n.checker.compareLogs(ctx) })
 	n.background.Go(func() { n.casting.run(ctx) })
-	if n.raftGroup != n.host.cluster {
+	if n.group != n.host.shared.cluster {
 		n.background.Go(func() { n.stepDownIfCutOff(ctx) })
 	} else {
 		n.background.Go(func() { n.host.pairing.followHolder(ctx, n.mover) })
@@ -267,7 +267,7 @@ func (n *Node) Part(ctx context.Context) {
 // exit.
 func (n *Node) Close() error {
 	n.reporter.SetCondition(Condition{Fitness: lease.Unable, Reason: "stopping"})
-	n.protocol.Abdicate(n.raft.CurrentTerm())
+	n.group.protocol.Abdicate(n.group.raft.CurrentTerm())
 	closed := make(chan error, 1)
 	go func() { closed <- n.shutDown() }()
 	select {
@@ -280,14 +280,14 @@ func (n *Node) Close() error {
 }
 
 func (n *Node) shutDown() error {
-	n.host.beat.Leave(n.group.ID)
-	n.guard.End()
-	end := n.raft.Shutdown()
+	n.host.beat.Leave(n.group.info.ID)
+	n.group.guard.End()
+	end := n.group.raft.Shutdown()
 	n.peers.port.Close() // aborts the outgoing RPCs that Raft waits for
 	err := end.Error()   // closes the transport as well
 	n.replicator.end()
 	n.role.close()
-	n.guard.Drain()
+	n.group.guard.Drain()
 	n.background.Wait()
 	err = errors.Join(err, n.store.Close())
 	select {

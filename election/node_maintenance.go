@@ -13,7 +13,7 @@ type Maintenance struct {
 }
 
 // Maintenance returns that of this node's group.
-func (n *Node) Maintenance() Maintenance { return Maintenance{group: n.raftGroup, orders: n.orders} }
+func (n *Node) Maintenance() Maintenance { return Maintenance{group: n.group, orders: n.orders} }
 
 // Halt returns who has stopped the service and when, or nil, as far as this host has applied the log. An order that a later
 // entry ends does not count, so the replay after a restart stops nothing. It does not block.

@@ -56,4 +56,4 @@ func (n *Node) Responds(ctx context.Context, id string) bool {
 
 // Restored reports whether this host's data directory was restored from a backup, and this group's log has
 // not caught up.
-func (n *Node) Restored() bool { return n.raftGroup.Restored() }
+func (n *Node) Restored() bool { return n.group.Restored() }

@@ -41,14 +41,14 @@ func (n *Node) WhyLost() string { return n.reporter.WhyLost() }
 func (n *Node) LostCode() string { return n.reporter.LostCode() }
 
 // StartedCold reports whether this member leads, and has heard no other leader since its host started.
-func (n *Node) StartedCold() bool { return n.startedCold() }
+func (n *Node) StartedCold() bool { return n.group.startedCold() }
 
 // HeldDown reports whether this member is in its hold-down, see [cluster.History.HoldDown].
-func (n *Node) HeldDown() bool { return n.holders.holdDown(n.name) > 0 }
+func (n *Node) HeldDown() bool { return n.holders.holdDown(n.group.name) > 0 }
 
 // RecordedStopFailure returns the StopFailure that the cluster has recorded for this member.
 func (n *Node) RecordedStopFailure() string {
-	me, _ := n.machine.State().Member(string(n.self))
+	me, _ := n.group.machine.State().Member(string(n.group.self))
 	return me.StopFailure
 }
 

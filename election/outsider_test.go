@@ -75,8 +75,8 @@ func welcomed(conn net.Conn) error {
 func (o outsider) says(t *testing.T, target *host, as string) {
 	t.Helper()
 	for r, in := range map[route]any{
-		route(apiRemoved): target.node.self, route(apiPrepare): struct{}{}, route(apiInherit): []cluster.Connection{},
-		route(apiReady): struct{}{}, route(apiRemove): "vm2", route(apiLeave): string(target.node.self),
+		route(apiRemoved): target.node.group.self, route(apiPrepare): struct{}{}, route(apiInherit): []cluster.Connection{},
+		route(apiReady): struct{}{}, route(apiRemove): "vm2", route(apiLeave): string(target.node.group.self),
 		route(apiHandOver): Move{}, route(apiFreeze): cluster.Freeze{}, route(apiThaw): struct{}{}, route(apiReport): cluster.Member{},
 		route(apiToken): tokenRequest{}, route(apiRevoke): "", route(apiRotate): "",
 	} {
@@ -85,8 +85,8 @@ func (o outsider) says(t *testing.T, target *host, as string) {
 		}
 	}
 	header := raft.RPCHeader{ProtocolVersion: 3, ID: []byte(as), Addr: []byte(o.cfg.Address.String())}
-	term := target.node.raft.CurrentTerm() + 1
-	id, address := target.node.self, raft.ServerAddress(target.cfg.Address.String())
+	term := target.node.group.raft.CurrentTerm() + 1
+	id, address := target.node.group.self, raft.ServerAddress(target.cfg.Address.String())
 	calls := map[string]func() error{
 		"append": func() error {
 			return o.raft.AppendEntries(id, address, &raft.AppendEntriesRequest{RPCHeader: header, Term: term}, &raft.AppendEntriesResponse{})
@@ -119,8 +119,8 @@ func unharmed(t *testing.T, hosts []*host, term uint64) {
 			t.Fatalf("%s has ended: %v", h.cfg.Name, err)
 		default:
 		}
-		if now := h.node.raft.CurrentTerm(); now != term || h.node.host.isRemoved() {
-			t.Errorf("%s is in term %d, was %d; removed: %v", h.cfg.Name, now, term, h.node.host.isRemoved())
+		if now := h.node.group.raft.CurrentTerm(); now != term || h.node.host.shared.isRemoved() {
+			t.Errorf("%s is in term %d, was %d; removed: %v", h.cfg.Name, now, term, h.node.host.shared.isRemoved())
 		}
 	}
 	if !hosts[0].node.Lease().Held {
@@ -150,16 +150,16 @@ func TestACertificateForJoiningIsGoodForNothingElseAtAnyMember(t *testing.T) {
 	overTLS(thief)
 	thief.start()
 	token := thief.enrol(t, hosts[0])
-	term := hosts[0].node.raft.CurrentTerm()
+	term := hosts[0].node.group.raft.CurrentTerm()
 	as := thief.asOutsider()
 	for _, h := range hosts {
-		as.says(t, h, string(thief.node.self))
+		as.says(t, h, string(thief.node.group.self))
 	}
 	if err := hosts[0].node.PKI.RevokeToken(t.Context(), token.ID); err != nil {
 		t.Fatal(err)
 	}
 	for _, h := range hosts {
-		as.says(t, h, string(hosts[0].node.self))
+		as.says(t, h, string(hosts[0].node.group.self))
 	}
 	if _, err := thief.node.Join(t.Context(), "10.11.12.5", ""); err == nil {
 		t.Error("it joins with a token that was revoked")
@@ -179,7 +179,7 @@ func TestARemovedMemberIsObeyedByNoFollowerEvenOneThatHasJustStarted(t *testing.
 			t.Fatal(err)
 		}
 		await(t, "all know", func() bool {
-			return len(hosts[1].node.machine.State().Removed) == 1 && len(hosts[2].node.machine.State().Removed) == 1
+			return len(hosts[1].node.group.machine.State().Removed) == 1 && len(hosts[2].node.group.machine.State().Removed) == 1
 		})
 		w.isolate(removed.cfg.Address.String(), false)
 		if err := hosts[2].halt(); err != nil {
@@ -188,11 +188,11 @@ func TestARemovedMemberIsObeyedByNoFollowerEvenOneThatHasJustStarted(t *testing.
 		w.part(hosts[0].cfg.Address.String(), hosts[2].cfg.Address.String(), true)
 		w.part(hosts[1].cfg.Address.String(), hosts[2].cfg.Address.String(), true)
 		hosts[2].start() // and hears from nobody what of its log is final
-		term := hosts[0].node.raft.CurrentTerm()
+		term := hosts[0].node.group.raft.CurrentTerm()
 		as := removed.asOutsider()
 		for _, h := range hosts[1:3] {
-			as.says(t, h, string(removed.node.self))
-			as.says(t, h, string(hosts[0].node.self))
+			as.says(t, h, string(removed.node.group.self))
+			as.says(t, h, string(hosts[0].node.group.self))
 		}
 		w.part(hosts[0].cfg.Address.String(), hosts[2].cfg.Address.String(), false)
 		w.part(hosts[1].cfg.Address.String(), hosts[2].cfg.Address.String(), false)
@@ -207,9 +207,9 @@ func TestAMemberCallsUnderItsOwnIDOnly(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
-		term := hosts[0].node.raft.CurrentTerm()
+		term := hosts[0].node.group.raft.CurrentTerm()
 		as := hosts[2].asOutsider()
-		for _, id := range []string{string(hosts[0].node.self), "00000000deadbeef", ""} {
+		for _, id := range []string{string(hosts[0].node.group.self), "00000000deadbeef", ""} {
 			header := raft.RPCHeader{ProtocolVersion: 3, ID: []byte(id), Addr: []byte("10.11.12.4:7600")}
 			for name, call := range map[string]func(raft.ServerID, raft.ServerAddress) error{
 				"append": func(to raft.ServerID, at raft.ServerAddress) error {
@@ -221,7 +221,7 @@ func TestAMemberCallsUnderItsOwnIDOnly(t *testing.T) {
 						&raft.InstallSnapshotResponse{}, nothing{})
 				},
 			} {
-				if err := call(hosts[1].node.self, "10.11.12.5:7600"); err == nil {
+				if err := call(hosts[1].node.group.self, "10.11.12.5:7600"); err == nil {
 					t.Errorf("%s as %q was answered", name, id)
 				}
 			}

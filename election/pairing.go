@@ -185,7 +185,7 @@ func (p *pairing) connect(clusterVote *casting, port *link.Port, records recordS
 func (p *pairing) route(r *router) { apiPair.handle(r, p.answer) }
 
 // addVote registers the vote of a named group. Call it before the host lists the group as running.
-func (p *pairing) addVote(c *casting) { p.namedVotes.Store(c.raftGroup, c) }
+func (p *pairing) addVote(c *casting) { p.namedVotes.Store(c.group, c) }
 
 // removeVote undoes [pairing.addVote]. Call it after the host has stopped listing the group.
 func (p *pairing) removeVote(g *raftGroup) { p.namedVotes.Delete(g) }

@@ -117,8 +117,8 @@ func (p *pairing) isSettled(s *pairState) bool {
 	mayFence := pair.ModeOf(s.Ledger.Voter) == pair.Fence && p.keepsNone(s)
 	agreed := s.active && s.Ledger.Agrees(s.theirs) && s.told.Equal(s.sight) && s.isRankKnown()
 	bothWays := s.calling == 0 && !s.standing.Unanswered && !s.mute
-	hasQuietGroup := slices.ContainsFunc(p.votes(), func(g *casting) bool {
-		return g.hasVIPs() && n.now().Sub(max(p.lastContactIn(g, s), s.heard)) > n.detect()
+	hasQuietGroup := slices.ContainsFunc(p.votes(), func(c *casting) bool {
+		return c.hasVIPs() && n.now().Sub(max(p.lastContactIn(c, s), s.heard)) > n.detect()
 	})
 	return agreed && bothWays && !hasQuietGroup && (!mayFence || p.isPeerWhole(s))
 }
@@ -240,11 +240,11 @@ func (p *pairing) report(to raft.ServerID) pairReport {
 	r.Carried = s.carried
 	r.Parts = s.parts
 	r.Unable = p.unavailableLogs()
-	r.Whole = !slices.ContainsFunc(p.votes(), func(g *casting) bool { return g.lacks() || g.leader() == to })
+	r.Whole = !slices.ContainsFunc(p.votes(), func(c *casting) bool { return c.lacks() || c.group.leader() == to })
 	if r.Ledger.Forks != nil {
 		r.Tenures = make(map[string]pastTenure)
-		for _, g := range p.votes() {
-			r.Tenures[g.group.ID] = g.tenures.lastTenure()
+		for _, c := range p.votes() {
+			r.Tenures[c.group.info.ID] = c.tenures.lastTenure()
 		}
 	}
 	return r

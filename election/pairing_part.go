@@ -23,13 +23,13 @@ func (c *casting) part(ctx context.Context) {
 	if !isPair {
 		return
 	}
-	if p.silentFor(s) > c.detect() {
+	if p.silentFor(s) > c.group.detect() {
 		c.giving.Store(true)
 		c.cut()
-		p.ended.Store(c.group.ID, pair.Log{Last: c.position(), Term: c.raft.CurrentTerm()})
+		p.ended.Store(c.group.info.ID, pair.Log{Last: c.position(), Term: c.group.raft.CurrentTerm()})
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, briefTimeout+2*c.detect())
+	ctx, cancel := context.WithTimeout(ctx, briefTimeout+2*c.group.detect())
 	defer cancel()
 	done := make(chan struct{})
 	p.background.Go(func() { // the disk may hang
@@ -42,7 +42,7 @@ func (c *casting) part(ctx context.Context) {
 			return
 		case <-ctx.Done():
 			return
-		case <-time.After(c.detect() / 10):
+		case <-time.After(c.group.detect() / 10):
 		}
 	}
 }
@@ -50,11 +50,11 @@ func (c *casting) part(ctx context.Context) {
 func (c *casting) giveAtEnd(ctx context.Context) {
 	p := c.pairing
 	err := c.give(func(pair.Vote, raft.ServerID) bool { return true })
-	if err == nil && c.raftGroup == p.host.cluster && !c.restsOnProbes() {
+	if err == nil && c.group == p.host.cluster && !c.restsOnProbes() {
 		err = p.takeLeave()
 	}
 	if err != nil {
-		c.log.Warn("the casting vote stays on this host", zap.Error(err))
+		c.group.log.Warn("the casting vote stays on this host", zap.Error(err))
 	}
 	s := p.state.Load()
 	isNews := !s.Ledger.Agrees(s.theirs)
@@ -62,7 +62,7 @@ func (c *casting) giveAtEnd(ctx context.Context) {
 		return
 	}
 	if err := p.exchange(ctx); err != nil && isNews {
-		c.log.Warn("the other host may not have got the casting vote", zap.Error(err))
+		c.group.log.Warn("the other host may not have got the casting vote", zap.Error(err))
 	}
 }
 
@@ -89,8 +89,8 @@ func (p *pairing) takeLeave() error {
 // hasPeerParted is [pair.Status.Parted]. A late report of an earlier process does no harm: its ledger agrees only while
 // the peer has had no vote since.
 func (p *pairing) hasPeerParted(s *pairState) bool {
-	for _, g := range p.votes() {
-		if s.Ledger.Vote(g.group.ID).Keeper != string(g.self) {
+	for _, c := range p.votes() {
+		if s.Ledger.Vote(c.group.info.ID).Keeper != string(c.group.self) {
 			return false
 		}
 	}
@@ -128,12 +128,12 @@ func (p *pairing) isLogLeftBehind() (isLeft bool) {
 	if !isPair || p.clusterVote.restsOnProbes() || n.now().Sub(n.protocol.LastAcked(peer)) > n.detect()/4 {
 		return false
 	}
-	for _, g := range p.votes() {
-		if !g.hasVIPs() {
+	for _, c := range p.votes() {
+		if !c.hasVIPs() {
 			continue
 		}
-		holder, _ := g.machine.State().Member(string(peer))
-		if g.leader() != peer || !holder.Healthy {
+		holder, _ := c.group.machine.State().Member(string(peer))
+		if c.group.leader() != peer || !holder.Healthy {
 			return false
 		}
 		isLeft = true

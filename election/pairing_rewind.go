@@ -127,15 +127,15 @@ type rewindable struct {
 }
 
 // stateMachine returns the group's state machine as Raft must see it, so that the log can be rewound.
-func (c *casting) stateMachine() raft.FSM { return rewindable{c.machine, c} }
+func (c *casting) stateMachine() raft.FSM { return rewindable{c.group.machine, c} }
 
 // Snapshot implements [raft.FSM]. Raft tries again after a few minutes.
 func (r rewindable) Snapshot() (raft.FSMSnapshot, error) {
 	c := r.vote
-	own, isPair := pair.New(c.view.Voters())
+	own, isPair := pair.New(c.group.view.Voters())
 	peer := c.pairing.peer(own)
-	covered, _ := c.view.Snapshot()
-	shared := c.leader() == peer || c.reachable(peer)
+	covered, _ := c.group.view.Snapshot()
+	shared := c.group.leader() == peer || c.group.reachable(peer)
 	if isPair && !shared && r.Applied() < covered+maxRewind {
 		return nil, raft.ErrNothingNewToSnapshot
 	}

@@ -13,18 +13,18 @@ import (
 // lastContact returns the time of the last sign of the peer, in any group, or else of the start.
 func (p *pairing) lastContact(s *pairState) lease.Instant {
 	last := max(p.started, s.heard)
-	for _, g := range p.votes() {
-		last = max(last, p.lastContactIn(g, s))
+	for _, c := range p.votes() {
+		last = max(last, p.lastContactIn(c, s))
 	}
 	return last
 }
 
-func (p *pairing) lastContactIn(g *casting, s *pairState) lease.Instant {
-	heard, _ := g.protocol.LastHeard()
+func (p *pairing) lastContactIn(c *casting, s *pairState) lease.Instant {
+	heard, _ := c.group.protocol.LastHeard()
 	if s.mute { // acknowledging a heartbeat needs no disk
 		return heard
 	}
-	return max(heard, g.protocol.LastAcked(p.peer(s.Ledger)))
+	return max(heard, c.group.protocol.LastAcked(p.peer(s.Ledger)))
 }
 
 func (p *pairing) silentFor(s *pairState) time.Duration {
@@ -46,14 +46,14 @@ func (p *pairing) isOneWay(s *pairState) bool {
 }
 
 func (p *pairing) diskHangs() bool {
-	return slices.ContainsFunc(p.votes(), func(g *casting) bool { return g.data.Condition().Hangs })
+	return slices.ContainsFunc(p.votes(), func(c *casting) bool { return c.group.data.Condition().Hangs })
 }
 
 // heldGroups is [pair.Standing.Holds].
 func (p *pairing) heldGroups() (names []string) {
-	for _, g := range p.votes() {
-		if g.hasVIPs() && g.holds() {
-			names = append(names, g.group.Name)
+	for _, c := range p.votes() {
+		if c.hasVIPs() && c.holds() {
+			names = append(names, c.group.info.Name)
 		}
 	}
 	return names
@@ -69,11 +69,11 @@ func (p *pairing) isMute() bool {
 // standing returns this host's own.
 func (p *pairing) standing(s *pairState) pair.Standing {
 	own := pair.Standing{Holds: p.heldGroups(), Outbid: s.outbid, Unanswered: p.isUnanswered(s), PeerRank: s.standing.Rank, Sight: s.sight}
-	for _, g := range p.votes() {
-		if me := g.reporter.reported(); g.hasVIPs() && me.Able && me.Healthy {
-			own.Healthy = append(own.Healthy, g.group.Name)
+	for _, c := range p.votes() {
+		if me := c.reporter.reported(); c.hasVIPs() && me.Able && me.Healthy {
+			own.Healthy = append(own.Healthy, c.group.info.Name)
 		}
-		if t := g.tenures.lastTenure(); t.lasts() && slices.Contains(own.Holds, g.group.Name) {
+		if t := c.tenures.lastTenure(); t.lasts() && slices.Contains(own.Holds, c.group.info.Name) {
 			own.Tenure = max(own.Tenure, t.Began)
 		}
 	}
@@ -85,9 +85,9 @@ func (p *pairing) standingOf(theirs pairReport) (peer pair.Standing) {
 	if theirs.Standing != nil {
 		return *theirs.Standing
 	}
-	for _, g := range p.votes() {
-		if t := theirs.Tenures[g.group.ID]; t.lasts() && g.hasVIPs() {
-			peer.Holds = append(peer.Holds, g.group.Name)
+	for _, c := range p.votes() {
+		if t := theirs.Tenures[c.group.info.ID]; t.lasts() && c.hasVIPs() {
+			peer.Holds = append(peer.Holds, c.group.info.Name)
 			peer.Tenure = max(peer.Tenure, t.Began)
 		}
 	}
@@ -105,7 +105,7 @@ func (p *pairing) Tell(sight pair.Sight) {
 
 // keepsNone reports whether the ledger has all votes with the peer.
 func (p *pairing) keepsNone(s *pairState) bool {
-	return !slices.ContainsFunc(p.votes(), func(g *casting) bool { return s.Ledger.Vote(g.group.ID).Keeper == string(g.self) })
+	return !slices.ContainsFunc(p.votes(), func(c *casting) bool { return s.Ledger.Vote(c.group.info.ID).Keeper == string(c.group.self) })
 }
 
 // isPeerWhole is [pair.Status.PeerIsWhole]. The own ledger does not show that the peer lacks no vote, since a move may be
@@ -113,7 +113,7 @@ func (p *pairing) keepsNone(s *pairState) bool {
 func (p *pairing) isPeerWhole(s *pairState) bool {
 	peer := p.peer(s.Ledger)
 	return s.whole != 0 && s.Ledger.Agrees(s.theirs) && p.keepsNone(s) &&
-		!slices.ContainsFunc(p.votes(), func(g *casting) bool { return g.protocol.LastAcked(peer) > s.whole })
+		!slices.ContainsFunc(p.votes(), func(c *casting) bool { return c.group.protocol.LastAcked(peer) > s.whole })
 }
 
 // isRankKnown reports whether the peer has this host's rank, or does not go by ranks.
@@ -158,14 +158,14 @@ func (p *pairing) Status() pair.Status {
 		RankIsKnown: s.heard != 0 && s.isRankKnown(),
 	}
 	needsLog := p.clusterVote.lacks() && !p.clusterVote.hasVIPs()
-	for _, g := range p.votes() {
-		status.Restarts = status.Restarts || g.protocol.AwaitsLeader()
-		status.PeerMACs = append(status.PeerMACs, g.macsOf(peer)...)
-		own := p.groupStatus(g, s, needsLog)
+	for _, c := range p.votes() {
+		status.Restarts = status.Restarts || c.group.protocol.AwaitsLeader()
+		status.PeerMACs = append(status.PeerMACs, c.macsOf(peer)...)
+		own := p.groupStatus(c, s, needsLog)
 		if own.Lacks {
 			status.Lacks = append(status.Lacks, own.Name)
 		}
-		if g.hasVIPs() {
+		if c.hasVIPs() {
 			status.Groups = append(status.Groups, own)
 		}
 	}
@@ -173,19 +173,19 @@ func (p *pairing) Status() pair.Status {
 	return status
 }
 
-func (p *pairing) groupStatus(g *casting, s *pairState, needsLog bool) pair.Group {
-	lacks := g.lacks()
-	me := g.reporter.reported()
-	fork := s.Ledger.Forks[g.group.ID]
+func (p *pairing) groupStatus(c *casting, s *pairState, needsLog bool) pair.Group {
+	lacks := c.lacks()
+	me := c.reporter.reported()
+	fork := s.Ledger.Forks[c.group.info.ID]
 	return pair.Group{
-		Name:       g.group.Name,
-		Holds:      g.holds(),
-		Keeps:      s.Ledger.Vote(g.group.ID).Keeper == string(g.self),
+		Name:       c.group.info.Name,
+		Holds:      c.holds(),
+		Keeps:      s.Ledger.Vote(c.group.info.ID).Keeper == string(c.group.self),
 		Lacks:      lacks,
 		Gains:      me.Able && (lacks || needsLog),
-		PeerLeads:  g.leader() == p.peer(s.Ledger),
+		PeerLeads:  c.group.leader() == p.peer(s.Ledger),
 		Healthy:    me.Healthy,
-		Frozen:     g.machine.State().Frozen != nil,
+		Frozen:     c.group.machine.State().Frozen != nil,
 		Challenger: fork.Term > fork.Log.Term,
 	}
 }

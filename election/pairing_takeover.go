@@ -70,9 +70,9 @@ func (p *pairing) TakeOver(contact int64, reason string, except ...string) error
 		return err
 	}
 	p.port.DropAll() // new connections compare the takeovers
-	for _, g := range p.votes() {
-		if !slices.Contains(except, g.group.Name) || !g.hasVIPs() {
-			g.allowLease()
+	for _, c := range p.votes() {
+		if !slices.Contains(except, c.group.info.Name) || !c.hasVIPs() {
+			c.allowLease()
 		}
 	}
 	p.campaign()
@@ -86,8 +86,8 @@ func (p *pairing) TakeOver(contact int64, reason string, except ...string) error
 func (p *pairing) takeVotes(above pair.Ledger, change func(*pairState)) error {
 	n := p.host.cluster
 	logs := make(map[string]pair.Log)
-	for _, g := range p.votes() {
-		logs[g.group.ID] = pair.Log{Last: g.position(), Term: g.raft.CurrentTerm(), Leading: g.keepsTerm()}
+	for _, c := range p.votes() {
+		logs[c.group.info.ID] = pair.Log{Last: c.position(), Term: c.group.raft.CurrentTerm(), Leading: c.keepsTerm()}
 	}
 	next := p.state.Load().with(above.TakeOver(string(n.self), logs, p.timeOfDay()))
 	return p.store(next, func(s *pairState) {
@@ -101,14 +101,14 @@ func (p *pairing) takeVotes(above pair.Ledger, change func(*pairState)) error {
 func (p *pairing) campaign() {
 	var campaigns sync.WaitGroup
 	defer campaigns.Wait()
-	for _, g := range p.votes() {
-		vote, kept := g.kept()
-		_, last := g.protocol.Lost()
-		hasLed := g.leading() || last == g.self // Raft would wait for T after the vote has deposed it
-		if kept && hasLed && g.raft.CurrentTerm() < vote.Term {
-			campaigns.Go(func() { g.raiseTerm(vote.Term) })
+	for _, c := range p.votes() {
+		vote, kept := c.kept()
+		_, last := c.group.protocol.Lost()
+		hasLed := c.group.leading() || last == c.group.self // Raft would wait for T after the vote has deposed it
+		if kept && hasLed && c.group.raft.CurrentTerm() < vote.Term {
+			campaigns.Go(func() { c.raiseTerm(vote.Term) })
 		} else {
-			g.protocol.StandAlone(g.raft, g.log)
+			c.group.protocol.StandAlone(c.group.raft, c.group.log)
 		}
 	}
 }
@@ -140,18 +140,18 @@ func (p *pairing) passTerms(loser pairReport) {
 	l := p.state.Load().Ledger
 	var campaigns sync.WaitGroup
 	defer campaigns.Wait()
-	for _, g := range p.votes() {
-		reached := loser.Marks.Logs[g.group.ID].Term
+	for _, c := range p.votes() {
+		reached := loser.Marks.Logs[c.group.info.ID].Term
 		if loser.Ledger.Takeover != l.Takeover {
-			reached = max(reached, loser.Ledger.Vote(g.group.ID).Term) // it may be campaigning
+			reached = max(reached, loser.Ledger.Vote(c.group.info.ID).Term) // it may be campaigning
 		}
-		if reached <= g.raft.CurrentTerm() {
+		if reached <= c.group.raft.CurrentTerm() {
 			continue
 		}
-		if _, kept := g.kept(); kept && g.leading() {
-			campaigns.Go(func() { g.raiseTerm(max(reached, l.Takeover.Term)) })
+		if _, kept := c.kept(); kept && c.group.leading() {
+			campaigns.Go(func() { c.raiseTerm(max(reached, l.Takeover.Term)) })
 		} else {
-			g.peerTerm.Store(reached)
+			c.peerTerm.Store(reached)
 		}
 	}
 }
@@ -164,26 +164,26 @@ func (p *pairing) deactivate() {
 		}
 		s.active = false
 	})
-	for _, g := range p.votes() {
-		g.cut()
+	for _, c := range p.votes() {
+		c.cut()
 	}
 }
 
 // Suspend implements [pair.Votes].
 func (p *pairing) Suspend() {
 	p.deactivate()
-	for _, g := range p.votes() {
-		if g.leader() == g.self {
-			g.protocol.StepAside(g.raft.CurrentTerm())
+	for _, c := range p.votes() {
+		if c.group.leader() == c.group.self {
+			c.group.protocol.StepAside(c.group.raft.CurrentTerm())
 		}
 	}
 }
 
 // Release implements [pair.Votes].
 func (p *pairing) Release(group, reason string) {
-	for _, g := range p.votes() {
-		if g.group.Name == group {
-			g.release(reason)
+	for _, c := range p.votes() {
+		if c.group.info.Name == group {
+			c.release(reason)
 		}
 	}
 }
@@ -206,9 +206,9 @@ func (p *pairing) checkHasVotesOf(id raft.ServerID) error {
 		return errBehind
 	}
 	lacks := p.lackedDormant(p.state.Load())
-	for _, g := range p.votes() {
-		if _, kept := g.kept(); !kept && g.lacks() { // a lapsed vote starts no lease, but commits
-			lacks = append(lacks, g.group.Name)
+	for _, c := range p.votes() {
+		if _, kept := c.kept(); !kept && c.lacks() { // a lapsed vote starts no lease, but commits
+			lacks = append(lacks, c.group.info.Name)
 		}
 	}
 	if len(lacks) == 0 {
@@ -221,8 +221,8 @@ func (p *pairing) checkHasVotesOf(id raft.ServerID) error {
 
 // canUseOwnVotes reports whether this host can use the votes of all groups that it leads.
 func (p *pairing) canUseOwnVotes() bool {
-	return !slices.ContainsFunc(p.votes(), func(g *casting) bool {
-		_, kept := g.kept()
-		return g.leading() && !kept
+	return !slices.ContainsFunc(p.votes(), func(c *casting) bool {
+		_, kept := c.kept()
+		return c.group.leading() && !kept
 	})
 }

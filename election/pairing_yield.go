@@ -26,8 +26,8 @@ const groupsOpenTime = 2 * time.Second
 
 // yield adopts the winner's ledger, and has the logs rewound that have diverged. The caller must hold p.writing.
 func (p *pairing) yield(winner pairReport) error {
-	for _, g := range p.votes() {
-		g.noteRelease("the other host has taken over")
+	for _, c := range p.votes() {
+		c.noteRelease("the other host has taken over")
 	}
 	p.deactivate()
 	if p.awaitsGroups() {
@@ -44,15 +44,15 @@ func (p *pairing) yield(winner pairReport) error {
 	maps.Copy(next.Splits, s.Splits)
 	maps.Copy(next.Rewind, s.Rewind)
 	discardsAll := s.Discard && len(s.Rewind) == 0
-	for _, g := range p.votes() {
-		id := g.group.ID
+	for _, c := range p.votes() {
+		id := c.group.info.ID
 		theirs := winner.Tenures[id]
-		split := cluster.Split{Host: g.name, Term: theirs.Term, Overlap: theirs.overlap(g.tenures.lastTenure())}
-		if after, differs := s.Ledger.Diverged(winner.Ledger, id, g.position()); differs && !slices.Contains(winner.Unable, id) {
-			split.Undone = commandNames(commandsAfter(g.data, after))
+		split := cluster.Split{Host: c.group.name, Term: theirs.Term, Overlap: theirs.overlap(c.tenures.lastTenure())}
+		if after, differs := s.Ledger.Diverged(winner.Ledger, id, c.position()); differs && !slices.Contains(winner.Unable, id) {
+			split.Undone = commandNames(commandsAfter(c.group.data, after))
 			next.Discard = true
 			next.Rewind[id] = min(after, cmp.Or(next.Rewind[id], after))
-			discardsAll = discardsAll || !canRewind(g.data, after)
+			discardsAll = discardsAll || !canRewind(c.group.data, after)
 		}
 		if split.Overlap > 0 || len(split.Undone) > 0 {
 			next.Splits[id] = split
@@ -139,28 +139,28 @@ func commandName(c cluster.Command) string {
 // reportSplit passes what this host has lost in a group to its leader. Only a failed write is an error.
 func (c *casting) reportSplit(ctx context.Context) error {
 	p := c.pairing
-	split, due := p.state.Load().Splits[c.group.ID]
-	if !due || c.leader() == "" || c.local.restore().discards() || p.state.Load().Discard || apiSplit.callLeader(ctx, c.peers, split) != nil {
+	split, due := p.state.Load().Splits[c.group.info.ID]
+	if !due || c.group.leader() == "" || c.group.local.restore().discards() || p.state.Load().Discard || apiSplit.callLeader(ctx, c.peers, split) != nil {
 		return nil // the next round tries again
 	}
 	p.writing.Lock()
 	defer p.writing.Unlock()
 	next := p.state.Load().storedPair
 	next.Splits = maps.Clone(next.Splits)
-	delete(next.Splits, c.group.ID)
+	delete(next.Splits, c.group.info.ID)
 	return p.store(next, func(*pairState) {}) // the history takes it only once
 }
 
 // recordSplit runs on the leader.
-func (h *casting) recordSplit(ctx context.Context, s cluster.Split) error {
-	if h.machine.State().History.Last().Term < s.Term {
+func (c *casting) recordSplit(ctx context.Context, s cluster.Split) error {
+	if c.group.machine.State().History.Last().Term < s.Term {
 		return errors.New("the holder of that term is not in the history yet")
 	}
 	s.Time = time.Now()
-	if err := h.replicator.commit(ctx, cluster.Command{Split: &s}); err != nil {
+	if err := c.replicator.commit(ctx, cluster.Command{Split: &s}); err != nil {
 		return err
 	}
-	h.log.Warn("the hosts have met again after a takeover", zap.String("member", s.Host), zap.Duration("two_holders_for", s.Overlap),
+	c.group.log.Warn("the hosts have met again after a takeover", zap.String("member", s.Host), zap.Duration("two_holders_for", s.Overlap),
 		zap.String("undone", strings.Join(s.Undone, ", ")))
 	return nil
 }

@@ -22,8 +22,8 @@ func (w *downtimeTracker) lastTenure() pastTenure {
 	if len(w.tenures) == 0 {
 		return pastTenure{}
 	}
-	now, last := w.now(), *w.last()
-	if expired := w.protocol.LastLoss().Ended; last.ended == 0 && expired > last.began { // the agent may be stalled
+	now, last := w.group.now(), *w.last()
+	if expired := w.group.protocol.LastLoss().Ended; last.ended == 0 && expired > last.began { // the agent may be stalled
 		last.ended = expired
 	}
 	t := pastTenure{Term: last.term, Began: now.Sub(last.began) + last.carried}

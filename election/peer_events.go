@@ -32,7 +32,7 @@ type Account struct {
 // EventsOf fetches a member's events between two times. It blocks until the
 // member responds or ctx is done. It runs on every host.
 func (n *Node) EventsOf(ctx context.Context, id string, from, to time.Time) (Account, error) {
-	server, _, _ := n.find(id)
+	server, _, _ := n.group.find(id)
 	q, account := eventquery.Query{Oldest: time.Since(from), Newest: time.Since(to)}, Account{Within: time.Hour}
 	for more := true; more; {
 		a, ahead, within, err := n.askEvents(ctx, server, q)
@@ -60,7 +60,7 @@ func (n *Node) EventsOf(ctx context.Context, id string, from, to time.Time) (Acc
 func (n *Node) askEvents(
 	ctx context.Context, of raft.Server, q eventquery.Query,
 ) (a eventquery.Response, ahead, within time.Duration, err error) {
-	if of.ID == n.self {
+	if of.ID == n.group.self {
 		return n.localEvents(q), 0, 0, nil
 	}
 	var sent, heard time.Time

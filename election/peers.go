@@ -15,7 +15,7 @@ import (
 
 // peers calls the other members on behalf of one group. Its methods run on every host.
 type peers struct {
-	*raftGroup
+	group  *raftGroup
 	port   *link.Lane
 	ofHost *peers // those of the default group
 	secret func() *trust.Credentials
@@ -23,14 +23,14 @@ type peers struct {
 
 // newPeers returns the peers of the default group. The caller sets the port and the secret before the first call.
 func newPeers(g *raftGroup) *peers {
-	p := &peers{raftGroup: g}
+	p := &peers{group: g}
 	p.ofHost = p
 	return p
 }
 
 // forGroup returns the peers of a named group that uses port. p must be those of the default group.
 func (p *peers) forGroup(g *raftGroup, port *link.Lane) *peers {
-	return &peers{raftGroup: g, port: port, ofHost: p, secret: p.secret}
+	return &peers{group: g, port: port, ofHost: p, secret: p.secret}
 }
 
 // in returns the peers to use for RPCs of scope s.
@@ -43,11 +43,11 @@ func (p *peers) in(s scope) *peers {
 
 // keys returns this host's handshake credentials.
 func (p *peers) keys() trust.Keys {
-	return trust.Keys{Member: p.local.identity.get().Credentials, Secret: p.secret()}
+	return trust.Keys{Member: p.group.local.identity.get().Credentials, Secret: p.secret()}
 }
 
 func (p *peers) as(protocol string, keys trust.Keys) client {
-	return client{raftGroup: p.raftGroup, port: p.port, protocol: protocol, keys: keys}
+	return client{group: p.group, port: p.port, protocol: protocol, keys: keys}
 }
 
 func (p *peers) asMember() client { return p.as(trust.Members, p.keys()) }
@@ -57,7 +57,7 @@ func (p *peers) callLeader(ctx context.Context, r route, in, out any) error {
 	if err := p.checkMember(); err != nil {
 		return err
 	}
-	address := p.view.Leader()
+	address := p.group.view.Leader()
 	if address == "" {
 		return cluster.ErrNoLeader
 	}
@@ -71,9 +71,9 @@ func (p *peers) callLeader(ctx context.Context, r route, in, out any) error {
 // checkMember returns an error if this host is not in a cluster.
 func (p *peers) checkMember() error {
 	switch {
-	case p.local.identity.get().Cluster == "":
+	case p.group.local.identity.get().Cluster == "":
 		return cluster.ErrNotMember
-	case p.local.isRemoved():
+	case p.group.local.isRemoved():
 		return cluster.ErrWasRemoved
 	}
 	return nil
@@ -88,7 +88,7 @@ func (p *peers) retryWithoutLeader(ctx context.Context, f func() error) error {
 	for {
 		err := f()
 		_, leaderDown := errors.AsType[*leaderUnreachableError](err)
-		if !leaderDown && !errors.Is(err, cluster.ErrNoLeader) || !wait.Sleep(trying, p.detect()/5) {
+		if !leaderDown && !errors.Is(err, cluster.ErrNoLeader) || !wait.Sleep(trying, p.group.detect()/5) {
 			return err
 		}
 	}

@@ -23,7 +23,7 @@ import (
 // certificate, the CA and the join tokens. Its methods run on any member and
 // forward leader-only operations.
 type certKeeper struct {
-	*raftGroup
+	group     *raftGroup
 	identity  *ownIdentity
 	access    *access
 	registrar *registrar
@@ -42,7 +42,7 @@ type credentialsReporter interface {
 // newCertKeeper returns the keeper of this host's certificate. g is the default group.
 func newCertKeeper(g *raftGroup, peers *peers, access *access, registrar *registrar, reporter credentialsReporter) *certKeeper {
 	return &certKeeper{
-		raftGroup: g,
+		group:     g,
 		identity:  g.local.identity,
 		access:    access,
 		registrar: registrar,
@@ -55,7 +55,7 @@ func newCertKeeper(g *raftGroup, peers *peers, access *access, registrar *regist
 
 // noteChange tells [certKeeper.maintain] that the replicated state of a group may have changed. It does not block.
 func (p *certKeeper) noteChange(g *raftGroup) {
-	if g == p.raftGroup {
+	if g == p.group {
 		signal(p.due)
 	} else {
 		signal(p.groupDue)
@@ -76,13 +76,13 @@ func (p *certKeeper) maintain(ctx context.Context) {
 	for all := true; ; {
 		if all {
 			if err := p.renew(); err != nil {
-				p.log.Warn("the certificate of this host can't be renewed", zap.Error(err))
+				p.group.log.Warn("the certificate of this host can't be renewed", zap.Error(err))
 			}
 			p.peers.port.Drop(p.stillTrusted)
 		}
-		if p.leading() {
+		if p.group.leading() {
 			if err := p.registrar.complete(ctx); err != nil && !errors.Is(err, cluster.ErrNoLeader) {
-				p.log.Warn("a removal or the replacement of the CA can't be completed", zap.Error(err))
+				p.group.log.Warn("a removal or the replacement of the CA can't be completed", zap.Error(err))
 			}
 		}
 		select {
@@ -103,7 +103,7 @@ func (p *certKeeper) maintain(ctx context.Context) {
 // renew an expired certificate: without a valid one it cannot reach a leader,
 // and so cannot know which of its log entries are committed.
 func (p *certKeeper) renew() error {
-	me, authority := p.identity.get(), p.machine.State().Authority
+	me, authority := p.identity.get(), p.group.machine.State().Authority
 	own := me.Credentials
 	if own == nil {
 		return nil
@@ -127,7 +127,7 @@ func (p *certKeeper) renew() error {
 	if err != nil || renewed == nil {
 		return err
 	}
-	p.log.Info("this host has new credentials", zap.String("authority", renewed.Authority()), zap.Time("until", renewed.Ends()))
+	p.group.log.Info("this host has new credentials", zap.String("authority", renewed.Authority()), zap.Time("until", renewed.Ends()))
 	p.reporter.wake()
 	return nil
 }
@@ -150,7 +150,7 @@ func (p *certKeeper) stillTrusted(peer trust.Peer) bool {
 // since a key may have been compromised in the meantime.
 func (p *certKeeper) Rotate(ctx context.Context) error {
 	for {
-		before := p.machine.State().Authority
+		before := p.group.machine.State().Authority
 		if err := p.rotateFrom(ctx, before); err != nil || !before.Changing() {
 			return err
 		}
@@ -161,7 +161,7 @@ func (p *certKeeper) rotateFrom(ctx context.Context, before trust.Authority) err
 	if err := p.peers.retryWithoutLeader(ctx, func() error { return apiRotate.callLeader(ctx, p.peers, before.Fingerprint()) }); err != nil {
 		return err
 	}
-	if !p.changed.until(ctx, func() bool { a := p.machine.State().Authority; return !a.Changing() && !a.Equal(before) }) {
+	if !p.group.changed.until(ctx, func() bool { a := p.group.machine.State().Authority; return !a.Changing() && !a.Equal(before) }) {
 		return hint.New("the CA is being replaced, and this waits for "+strings.Join(p.Trust().Waiting, ", "),
 			"start these hosts, or `vipd remove` those that are lost, and the rotation continues automatically; no other can start until then; see `vipd status`")
 	}
@@ -178,8 +178,8 @@ type Trust struct {
 
 // Trust returns the state of this host's certificate and the cluster's CA.
 func (p *certKeeper) Trust() Trust {
-	st := p.machine.State()
-	t := Trust{Rotating: st.Authority.Changing(), Waiting: outdated(st, p.view.Configuration())}
+	st := p.group.machine.State()
+	t := Trust{Rotating: st.Authority.Changing(), Waiting: outdated(st, p.group.view.Configuration())}
 	if own := p.identity.get().Credentials; own != nil && !own.Joins() {
 		t.Authority, t.Ends = own.Authority(), own.Ends()
 	}
@@ -213,7 +213,7 @@ func (p *certKeeper) CreateToken(ctx context.Context, u cluster.Use) (text strin
 	}
 	var made newToken
 	err = p.peers.retryWithoutLeader(ctx, func() (err error) {
-		made, err = apiToken.callLeader(ctx, p.peers, tokenRequest{u, p.name})
+		made, err = apiToken.callLeader(ctx, p.peers, tokenRequest{u, p.group.name})
 		return err
 	})
 	return made.Text, made.Token, err
@@ -222,7 +222,7 @@ func (p *certKeeper) CreateToken(ctx context.Context, u cluster.Use) (text strin
 // Tokens returns the tokens that this member knows, the newest first. Tokens that are used up,
 // revoked or expired stay in the list for a week.
 func (p *certKeeper) Tokens() []cluster.Token {
-	tokens := slices.Clone(p.machine.State().Tokens)
+	tokens := slices.Clone(p.group.machine.State().Tokens)
 	slices.Reverse(tokens)
 	return tokens
 }

@@ -40,7 +40,7 @@ func TestARemovedMemberIsRefusedByAllWithItsOldCertificate(t *testing.T) {
 		if err := hosts[0].node.Remove(t.Context(), "vm3"); err != nil {
 			t.Fatal(err)
 		}
-		await(t, "the follower knows", func() bool { return len(hosts[1].node.machine.State().Removed) == 1 })
+		await(t, "the follower knows", func() bool { return len(hosts[1].node.group.machine.State().Removed) == 1 })
 		w.isolate(hosts[2].cfg.Address.String(), false)
 		for _, other := range hosts[:2] {
 			for _, protocol := range []string{trust.Raft, trust.Members} {
@@ -115,7 +115,7 @@ func TestATokenLetsInAsManyHostsAsItSays(t *testing.T) {
 				time.Sleep(time.Minute)
 				return text
 			}},
-			{"unknown", "the cluster knows no token", func() string { return trust.NewToken(hosts[0].node.machine.State().Authority).Text() }},
+			{"unknown", "the cluster knows no token", func() string { return trust.NewToken(hosts[0].node.group.machine.State().Authority).Text() }},
 		} {
 			if _, err := fourth.node.Join(t.Context(), "10.11.12.4", c.prepare()); err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("%s: %v", c.name, err)
@@ -154,7 +154,7 @@ func TestAHostThatIsNoMemberMayOnlyAskHowToJoin(t *testing.T) {
 			t.Error("it is told who forms a cluster, without the secret")
 		}
 		if err := as.call(t.Context(), "10.11.12.4", route(apiEnrol),
-			enrolRequest{ID: string(outsider.node.self)}, new(none)); err == nil ||
+			enrolRequest{ID: string(outsider.node.group.self)}, new(none)); err == nil ||
 			err.Error() != errNoToken.Error() {
 			t.Errorf("without a token: %v", err)
 		}
@@ -207,7 +207,7 @@ func TestATokenGivesNobodyTheCertificateOfAMember(t *testing.T) {
 			t.Fatal(err)
 		}
 		as := hosts[2].node.peers.as(trust.Join, trust.Keys{Root: token.Authority})
-		a := enrolRequest{ID: string(hosts[1].node.self), Name: "vm9", Key: key, TokenID: token.ID, Secret: []byte(token.Secret)}
+		a := enrolRequest{ID: string(hosts[1].node.group.self), Name: "vm9", Key: key, TokenID: token.ID, Secret: []byte(token.Secret)}
 		if err := as.callLeader(t.Context(), "10.11.12.4", route(apiEnrol), a, new(none)); err == nil ||
 			!strings.Contains(err.Error(), "a member has the id of the host that wants to join") {
 			t.Errorf("got %v", err)
@@ -380,17 +380,17 @@ func TestAFounderThatDiedBeforeItsCAWasOnRecordMakesAnother(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		credentials, err := trust.Issue(authority, "c", string(first.node.self), time.Now())
+		credentials, err := trust.Issue(authority, "c", string(first.node.group.self), time.Now())
 		if err != nil {
 			t.Fatal(err)
 		}
-		only := raft.Configuration{Servers: []raft.Server{{ID: first.node.self, Address: "10.11.12.4:7600"}}}
+		only := raft.Configuration{Servers: []raft.Server{{ID: first.node.group.self, Address: "10.11.12.4:7600"}}}
 		if err := errors.Join(first.node.host.joiner.saveMembership("c", credentials, cluster.Claim{}),
-			first.node.raft.BootstrapCluster(only).Error(), first.halt()); err != nil {
+			first.node.group.raft.BootstrapCluster(only).Error(), first.halt()); err != nil {
 			t.Fatal(err)
 		}
 		first.start()
-		await(t, "the cluster is on record", func() bool { return first.node.machine.State().Cluster != "" })
+		await(t, "the cluster is on record", func() bool { return first.node.group.machine.State().Cluster != "" })
 		second.start()
 		if _, err := second.join(first); err != nil {
 			t.Error(err)
@@ -473,7 +473,7 @@ func TestACertificateIsRenewedByItselfLongBeforeItEnds(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		aged := hosts[2]
-		old, err := trust.Issue(aged.node.machine.State().Authority, aged.node.identity.get().Cluster, string(aged.node.self), time.Now().Add(-130*24*time.Hour))
+		old, err := trust.Issue(aged.node.group.machine.State().Authority, aged.node.identity.get().Cluster, string(aged.node.group.self), time.Now().Add(-130*24*time.Hour))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -502,12 +502,12 @@ func TestTheCAIsReplacedByItselfLongBeforeItEnds(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		credentials, err := trust.Issue(aged, "c", string(h.node.self), time.Now())
+		credentials, err := trust.Issue(aged, "c", string(h.node.group.self), time.Now())
 		if err != nil {
 			t.Fatal(err)
 		}
-		only := raft.Configuration{Servers: []raft.Server{{ID: h.node.self, Address: "10.11.12.4:7600"}}}
-		err = errors.Join(h.node.host.joiner.saveMembership("c", credentials, cluster.Claim{}), h.node.raft.BootstrapCluster(only).Error(), h.node.host.joiner.awaitLeader(t.Context()))
+		only := raft.Configuration{Servers: []raft.Server{{ID: h.node.group.self, Address: "10.11.12.4:7600"}}}
+		err = errors.Join(h.node.host.joiner.saveMembership("c", credentials, cluster.Claim{}), h.node.group.raft.BootstrapCluster(only).Error(), h.node.host.joiner.awaitLeader(t.Context()))
 		if err == nil {
 			err = h.node.host.joiner.establish(t.Context(), "c", aged)
 		}
@@ -516,7 +516,7 @@ func TestTheCAIsReplacedByItselfLongBeforeItEnds(t *testing.T) {
 		}
 		await(t, "there is another CA", func() bool {
 			tr := h.node.PKI.Trust()
-			return !tr.Rotating && tr.Authority != aged.Fingerprint() && time.Until(h.node.machine.State().Authority.Ends()) > rotateBeforeExpiry
+			return !tr.Rotating && tr.Authority != aged.Fingerprint() && time.Until(h.node.group.machine.State().Authority.Ends()) > rotateBeforeExpiry
 		})
 		haltAll(t, []*host{h})
 	})

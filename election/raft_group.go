@@ -22,7 +22,7 @@ import (
 type raftGroup struct {
 	local   *hostState
 	role    groupRole
-	group   cluster.Group // the zero value for the default group
+	info    cluster.Group // the zero value for the default group
 	self    raft.ServerID
 	name    string         // this host's name
 	address netip.AddrPort // this host's address
@@ -58,39 +58,39 @@ type groupRole interface {
 }
 
 // detect returns this host's current T.
-func (m *raftGroup) detect() time.Duration { return m.protocol.Detect() }
+func (g *raftGroup) detect() time.Duration { return g.protocol.Detect() }
 
 // leading reports whether this member is the leader, with or without a lease. A
 // leader that has abdicated or stopped sending heartbeats does not count, since
 // it is only waiting for its successor.
-func (m *raftGroup) leading() bool {
-	if m.raft.State() != raft.Leader {
+func (g *raftGroup) leading() bool {
+	if g.raft.State() != raft.Leader {
 		return false
 	}
-	term := m.raft.CurrentTerm()
-	return !m.protocol.HasAbdicated(term) && !m.protocol.IsSilent(term)
+	term := g.raft.CurrentTerm()
+	return !g.protocol.HasAbdicated(term) && !g.protocol.IsSilent(term)
 }
 
 // leader returns the leader as raft knows it; empty without a leader.
-func (m *raftGroup) leader() raft.ServerID {
-	_, id := m.raft.LeaderWithID()
+func (g *raftGroup) leader() raft.ServerID {
+	_, id := g.raft.LeaderWithID()
 	return id
 }
 
 // candidates returns the other voters, most recent contact first.
-func (m *raftGroup) candidates() []raft.ServerID {
-	ids := slices.DeleteFunc(m.view.Voters(), func(id raft.ServerID) bool { return id == m.self })
+func (g *raftGroup) candidates() []raft.ServerID {
+	ids := slices.DeleteFunc(g.view.Voters(), func(id raft.ServerID) bool { return id == g.self })
 	slices.SortFunc(ids, func(a, b raft.ServerID) int {
-		return int(m.protocol.LastAcked(b) - m.protocol.LastAcked(a))
+		return int(g.protocol.LastAcked(b) - g.protocol.LastAcked(a))
 	})
 	return ids
 }
 
 // grace returns how long the previous leader waits to regain its lease, or 0 if
 // it does not.
-func (m *raftGroup) grace() time.Duration {
-	_, lost := m.protocol.Lost()
-	if leader, _ := m.machine.State().Member(string(lost)); leader.Healthy {
+func (g *raftGroup) grace() time.Duration {
+	_, lost := g.protocol.Lost()
+	if leader, _ := g.machine.State().Member(string(lost)); leader.Healthy {
 		return leader.Grace
 	}
 	return 0
@@ -98,17 +98,17 @@ func (m *raftGroup) grace() time.Duration {
 
 // order returns the voters except the failed leader, best candidate first. All
 // members compute the same order.
-func (m *raftGroup) order() []raft.ServerID {
-	_, lost := m.protocol.LastHeard()
-	ids := slices.DeleteFunc(m.view.Voters(), func(id raft.ServerID) bool { return id == lost })
-	slices.SortFunc(ids, m.successorOrder(lost))
+func (g *raftGroup) order() []raft.ServerID {
+	_, lost := g.protocol.LastHeard()
+	ids := slices.DeleteFunc(g.view.Voters(), func(id raft.ServerID) bool { return id == lost })
+	slices.SortFunc(ids, g.successorOrder(lost))
 	return ids
 }
 
 // successorOrder returns a comparator that ranks members as successors of holder,
 // see [cluster.Compare].
-func (m *raftGroup) successorOrder(holder raft.ServerID) func(a, b raft.ServerID) int {
-	st := m.machine.State()
+func (g *raftGroup) successorOrder(holder raft.ServerID) func(a, b raft.ServerID) int {
+	st := g.machine.State()
 	known := func(id raft.ServerID) cluster.Member {
 		found, _ := st.Member(string(id))
 		return found

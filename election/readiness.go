@@ -29,7 +29,7 @@ type Verifier interface {
 // ExchangeReadiness sends a message to a member over a new connection. The answer is nil if the member's release
 // does not know the call.
 func (n *Node) ExchangeReadiness(ctx context.Context, id string, m readiness.Message) (*readiness.Message, error) {
-	server, _, _ := n.find(id)
+	server, _, _ := n.group.find(id)
 	answer, err := apiReadiness.call(ctx, n.peers, string(server.Address), m)
 	if errors.Is(err, errLegacyPeer) {
 		return nil, nil //nolint:nilnil // the connection works
@@ -42,7 +42,7 @@ func (n *Node) ExchangeReadiness(ctx context.Context, id string, m readiness.Mes
 
 // ConnectFrom makes a member try TCP connections to this host's node IP or to VIPs.
 func (n *Node) ConnectFrom(ctx context.Context, id string, to []netip.AddrPort) ([]readiness.Outcome, error) {
-	server, _, _ := n.find(id)
+	server, _, _ := n.group.find(id)
 	return apiConnect.call(ctx, n.peers, string(server.Address), to)
 }
 
@@ -60,7 +60,7 @@ func (h *localHost) answerConnect(ctx context.Context, to []netip.AddrPort) ([]r
 	if verifier == nil {
 		return nil, errUnsupported
 	}
-	server, _, _ := h.cluster.find(callerOf(ctx).ID)
+	server, _, _ := h.shared.cluster.find(callerOf(ctx).ID)
 	caller, err := netip.ParseAddrPort(string(server.Address))
 	if err != nil || len(to) > readiness.MaxTargets ||
 		slices.ContainsFunc(to, func(t netip.AddrPort) bool { return t.Addr() != caller.Addr() && !verifier.IsVIP(t.Addr()) }) {

@@ -16,7 +16,7 @@ import (
 // registrar issues certificates and join tokens, and rotates the CA. Its
 // methods run on the leader.
 type registrar struct {
-	*raftGroup
+	group       *raftGroup
 	port        *link.Port
 	replicator  *replicator
 	roster      clusterRoster
@@ -27,7 +27,7 @@ type registrar struct {
 // newRegistrar returns the registrar of the cluster. g is the default group.
 func newRegistrar(g *raftGroup, replicator *replicator, port *link.Port, roster clusterRoster, joiner clusterCreator) *registrar {
 	return &registrar{
-		raftGroup:  g,
+		group:      g,
 		replicator: replicator,
 		port:       port,
 		roster:     roster,
@@ -72,13 +72,13 @@ func (r *registrar) makeToken(ctx context.Context, q tokenRequest) (newToken, er
 	if err := r.replicator.awaitState(ctx); err != nil {
 		return newToken{}, err
 	}
-	secret := trust.NewToken(r.machine.State().Authority)
+	secret := trust.NewToken(r.group.machine.State().Authority)
 	now := time.Now()
 	t := cluster.Token{ID: secret.ID, Hash: secret.Hash(), Created: now, Expires: now.Add(q.TTL), By: q.By, Uses: q.Uses, Left: q.Uses}
 	if err := r.replicator.commit(ctx, cluster.Command{Token: &t}); err != nil {
 		return newToken{}, err
 	}
-	r.log.Info("a join token was made", zap.String("token", t.ID), zap.String("by", t.By), zap.Time("expires", t.Expires), zap.Int("uses", t.Uses))
+	r.group.log.Info("a join token was made", zap.String("token", t.ID), zap.String("by", t.By), zap.Time("expires", t.Expires), zap.Int("uses", t.Uses))
 	return newToken{secret.Text(), t}, nil
 }
 
@@ -86,13 +86,13 @@ func (r *registrar) revoke(ctx context.Context, id string) error {
 	if err := r.replicator.awaitState(ctx); err != nil {
 		return err
 	}
-	if _, ok := r.machine.State().Token(id); !ok {
+	if _, ok := r.group.machine.State().Token(id); !ok {
 		return cluster.Unknown(fmt.Sprintf("there is no token %q", id), "`vipd token list` lists them")
 	}
 	if err := r.replicator.commit(ctx, cluster.Command{Revoke: id}); err != nil {
 		return err
 	}
-	r.log.Info("a join token was revoked", zap.String("token", id))
+	r.group.log.Info("a join token was revoked", zap.String("token", id))
 	return nil
 }
 
@@ -109,7 +109,7 @@ func (r *registrar) beginRotation(ctx context.Context, before string) error {
 	if err := r.replicator.awaitState(ctx); err != nil {
 		return err
 	}
-	st := r.machine.State()
+	st := r.group.machine.State()
 	if st.Authority.Changing() || st.Authority.Fingerprint() != before {
 		return nil
 	}
@@ -117,7 +117,7 @@ func (r *registrar) beginRotation(ctx context.Context, before string) error {
 	if err != nil {
 		return fmt.Errorf("make a new CA: %w", err)
 	}
-	r.log.Info("the CA of the cluster is being replaced", zap.String("from", before), zap.String("to", next.Fingerprint()))
+	r.group.log.Info("the CA of the cluster is being replaced", zap.String("from", before), zap.String("to", next.Fingerprint()))
 	return r.replicator.commit(ctx, cluster.Command{Authority: &next})
 }
 
@@ -125,7 +125,7 @@ func (r *registrar) beginRotation(ctx context.Context, before string) error {
 // new one. It also starts a rotation long before the CA expires. If there is no
 // CA, the bootstrap was interrupted, and it completes that.
 func (r *registrar) endRotation(ctx context.Context) error {
-	a := r.machine.State().Authority
+	a := r.group.machine.State().Authority
 	switch {
 	case a.IsZero():
 		return r.joiner.resumeBootstrap(ctx)
@@ -135,16 +135,18 @@ func (r *registrar) endRotation(ctx context.Context) error {
 		return nil
 	}
 	return r.roster.change(ctx, func() error { // keeps hosts that lack the new CA from joining meanwhile
-		if a = r.machine.State().Authority; !a.Changing() || len(r.outdated()) > 0 {
+		if a = r.group.machine.State().Authority; !a.Changing() || len(r.outdated()) > 0 {
 			return nil
 		}
 		retired := a.Retired()
 		if err := r.replicator.commit(ctx, cluster.Command{Authority: &retired}); err != nil {
 			return err
 		}
-		r.log.Info("the CA of the cluster was replaced", zap.String("authority", a.Fingerprint()))
+		r.group.log.Info("the CA of the cluster was replaced", zap.String("authority", a.Fingerprint()))
 		return nil
 	})
 }
 
-func (r *registrar) outdated() []string { return outdated(r.machine.State(), r.view.Configuration()) }
+func (r *registrar) outdated() []string {
+	return outdated(r.group.machine.State(), r.group.view.Configuration())
+}

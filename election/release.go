@@ -23,11 +23,11 @@ var errTermReleased = errors.New("this host has released the VIPs in this term, 
 // whose switchover would otherwise count as a clean release.
 func (h *holderLog) holdAgain(ctx context.Context, term uint64) error {
 	released := h.releases.attempted.Load() == term
-	if st := h.machine.State(); !released && (st.Holder != nil || slices.Contains(st.Unfenced, *h.own())) {
+	if st := h.group.machine.State(); !released && (st.Holder != nil || slices.Contains(st.Unfenced, *h.own())) {
 		return nil
 	}
-	if released && len(h.view.Voters()) > 1 {
-		h.protocol.Abdicate(term)
+	if released && len(h.group.view.Voters()) > 1 {
+		h.group.protocol.Abdicate(term)
 		return errTermReleased
 	}
 	h.releases.revoked.Store(term)
@@ -46,5 +46,5 @@ func (h *holderLog) commitRelease(term uint64) error {
 }
 
 func (h *holderLog) own() *cluster.Holder {
-	return &cluster.Holder{ID: string(h.self), Name: h.name, Address: h.address.String()}
+	return &cluster.Holder{ID: string(h.group.self), Name: h.group.name, Address: h.group.address.String()}
 }

@@ -25,12 +25,12 @@ const noticeTimeout = time.Second
 // leave removes a member at its own request. It also succeeds if the host is no
 // longer a member.
 func (r *roster) leave(ctx context.Context, id string) error {
-	if _, _, ok := r.find(id); !ok {
+	if _, _, ok := r.group.find(id); !ok {
 		return r.replicator.barrier(ctx)
 	}
-	settling, cancel := context.WithTimeout(ctx, 2*r.detect()) // it has just handed its groups over
+	settling, cancel := context.WithTimeout(ctx, 2*r.group.detect()) // it has just handed its groups over
 	defer cancel()
-	r.changed.until(settling, func() bool { return r.ledBy(raft.ServerID(id)) == nil })
+	r.group.changed.until(settling, func() bool { return r.ledBy(raft.ServerID(id)) == nil })
 	return r.remove(ctx, id)
 }
 
@@ -38,7 +38,7 @@ func (r *roster) leave(ctx context.Context, id string) error {
 // Abandoned groups do not count, since nobody could take them over.
 func (r *roster) ledBy(id raft.ServerID) *raftGroup {
 	for _, g := range r.groups.all() {
-		if g.leader() == id && r.reachable(id) && !r.machine.State().Abandoned(g.group.Name) {
+		if g.leader() == id && r.group.reachable(id) && !r.group.machine.State().Abandoned(g.info.Name) {
 			return g
 		}
 	}
@@ -58,7 +58,7 @@ func (r *roster) remove(ctx context.Context, who string) error {
 		if err := r.removeServer(ctx, s); err != nil {
 			return fmt.Errorf("remove %s: %w", m.Name, err)
 		}
-		event.MemberRemoved.Info(r.log, zap.String("member", m.Name), zap.String("address", string(s.Address)))
+		event.MemberRemoved.Info(r.group.log, zap.String("member", m.Name), zap.String("address", string(s.Address)))
 		return nil
 	})
 }
@@ -67,10 +67,10 @@ func (r *roster) remove(ctx context.Context, who string) error {
 // remain without who. It blocks for at most T or one second, whichever is
 // shorter.
 func (r *roster) awaitContact(ctx context.Context, who string) {
-	ctx, cancel := context.WithTimeout(ctx, min(r.detect(), briefTimeout))
+	ctx, cancel := context.WithTimeout(ctx, min(r.group.detect(), briefTimeout))
 	defer cancel()
-	for s, _, ok := r.find(who); ok && r.leading(); {
-		if rest := r.quorumWithout(s.ID); rest.reachable >= rest.needed || !wait.Sleep(ctx, 10*time.Millisecond) {
+	for s, _, ok := r.group.find(who); ok && r.group.leading(); {
+		if rest := r.group.quorumWithout(s.ID); rest.reachable >= rest.needed || !wait.Sleep(ctx, 10*time.Millisecond) {
 			return
 		}
 	}
@@ -79,7 +79,7 @@ func (r *roster) awaitContact(ctx context.Context, who string) {
 // removable returns the member with a name or id, or an error that says why that member can't be
 // removed now.
 func (r *roster) removable(who string) (raft.Server, cluster.Member, error) {
-	s, m, ok := r.find(who)
+	s, m, ok := r.group.find(who)
 	if !ok {
 		return s, m, cluster.UnknownMember(who)
 	}
@@ -89,19 +89,19 @@ func (r *roster) removable(who string) (raft.Server, cluster.Member, error) {
 	if lease.IsStored(s.ID) {
 		return s, m, hint.New(m.Name+" is an object in a store", "run `vipd witness remove`")
 	}
-	if s.ID == r.self {
+	if s.ID == r.group.self {
 		return s, m, hint.New(m.Name+" holds the VIPs now", "run `vipd transfer` first, or `vipd leave` on it")
 	}
 	if g := r.ledBy(s.ID); g != nil && !g.isWitness(s.ID) { // a witness only leads where nobody can hold, and steps down, see [memberSync.syncMembers]
-		return s, m, hint.New(m.Name+" leads group "+g.group.Name+" now", "run `vipd transfer -g "+g.group.Name+"` first, or `vipd leave` on it")
+		return s, m, hint.New(m.Name+" leads group "+g.info.Name+" now", "run `vipd transfer -g "+g.info.Name+"` first, or `vipd leave` on it")
 	}
-	return s, m, r.checkQuorumWithout(s.ID, m.Name)
+	return s, m, r.membership.checkQuorumWithout(s.ID, m.Name)
 }
 
 // checkQuorumWithout returns an error if removing a member would leave too few reachable voters.
 func (r *membership) checkQuorumWithout(id raft.ServerID, name string) error {
-	alone := r.reachable(id) && r.redundantWitness(id) != "" // the remaining host is a quorum on its own, see [membership.drop]
-	if rest := r.quorumWithout(id); rest.reachable < rest.needed && !alone {
+	alone := r.group.reachable(id) && r.redundantWitness(id) != "" // the remaining host is a quorum on its own, see [membership.drop]
+	if rest := r.group.quorumWithout(id); rest.reachable < rest.needed && !alone {
 		return hint.New(fmt.Sprintf("without %s only %d of the remaining members can be reached, and %d are needed", name, rest.reachable, rest.needed),
 			"bring back the members that are down, or remove those first")
 	}
@@ -114,19 +114,19 @@ func (r *roster) removeServer(ctx context.Context, s raft.Server) error {
 	if err := r.dropFromGroups(ctx, s.ID); err != nil {
 		return err
 	}
-	if err := r.drop(ctx, s.ID); err != nil {
+	if err := r.membership.drop(ctx, s.ID); err != nil {
 		return err
 	}
 	if err := r.replicator.commit(ctx, cluster.Command{Forget: string(s.ID)}); err != nil {
 		return err
 	}
-	if err := r.demote(ctx, ""); err != nil { // keepPromoting tries again
-		r.log.Debug("the witness still has a vote beside a single host", zap.Error(err))
+	if err := r.membership.demote(ctx, ""); err != nil { // keepPromoting tries again
+		r.group.log.Debug("the witness still has a vote beside a single host", zap.Error(err))
 	}
 	ctx, cancel := context.WithTimeout(ctx, noticeTimeout)
 	defer cancel()
 	if err := apiRemoved.call(ctx, r.peers, string(s.Address), s.ID); err != nil {
-		r.log.Info("the removed member could not be told", zap.String("address", string(s.Address)), zap.Error(err))
+		r.group.log.Info("the removed member could not be told", zap.String("address", string(s.Address)), zap.Error(err))
 	}
 	return nil
 }
@@ -144,15 +144,15 @@ func (r *membership) drop(ctx context.Context, id raft.ServerID) error {
 			return fmt.Errorf("take the vote from the witness: %w", err)
 		}
 	}
-	return r.step(ctx, func() raft.IndexFuture { return r.raft.RemoveServer(id, 0, commitTimeout) })
+	return r.step(ctx, func() raft.IndexFuture { return r.group.raft.RemoveServer(id, 0, commitTimeout) })
 }
 
 // confirmReachable reports whether a member acknowledges a request sent from now on. It
 // blocks for at most T.
 func (r *membership) confirmReachable(ctx context.Context, id raft.ServerID) bool {
-	began := r.now()
-	for r.protocol.LastAcked(id) < began {
-		if r.now().Sub(began) > r.detect() || !wait.Sleep(ctx, r.detect()/50) {
+	began := r.group.now()
+	for r.group.protocol.LastAcked(id) < began {
+		if r.group.now().Sub(began) > r.group.detect() || !wait.Sleep(ctx, r.group.detect()/50) {
 			return false
 		}
 	}
@@ -164,9 +164,9 @@ func (r *membership) confirmReachable(ctx context.Context, id raft.ServerID) boo
 // cancelled.
 func (r *membership) finishRemovals(ctx context.Context) error {
 	gone := func() []cluster.Member {
-		return slices.DeleteFunc(slices.Clone(r.machine.State().Members), func(m cluster.Member) bool { return r.inConfiguration(raft.ServerID(m.ID)) })
+		return slices.DeleteFunc(slices.Clone(r.group.machine.State().Members), func(m cluster.Member) bool { return r.group.inConfiguration(raft.ServerID(m.ID)) })
 	}
-	if len(gone()) == 0 && r.machine.State().Leaving == "" {
+	if len(gone()) == 0 && r.group.machine.State().Leaving == "" {
 		return nil
 	}
 	// Outside [membership.change], gone may return a member whose removal is

@@ -25,7 +25,7 @@ var errCommitTimeout = errors.New("not confirmed by a majority within " + briefT
 // [cluster.ErrNoLeader] on any member but the leader, except [replicator.end],
 // which runs on every host.
 type replicator struct {
-	*raftGroup
+	group   *raftGroup
 	ended   chan struct{}  // closed when Raft has shut down
 	late    sync.WaitGroup // commits that may outlive commitBriefly
 	applied atomic.Uint64  // the term of the last barrier that has succeeded
@@ -33,7 +33,7 @@ type replicator struct {
 
 // newReplicator returns the replicator of a group.
 func newReplicator(g *raftGroup) *replicator {
-	return &replicator{raftGroup: g, ended: make(chan struct{})}
+	return &replicator{group: g, ended: make(chan struct{})}
 }
 
 // commit replicates c and blocks until it is committed.
@@ -45,7 +45,7 @@ func (r *replicator) commit(ctx context.Context, c cluster.Command) error {
 	if len(body) > maxEntry {
 		return fmt.Errorf("the log entry has %d bytes; the limit is %d", len(body), maxEntry)
 	}
-	f := r.raft.Apply(body, commitTimeout)
+	f := r.group.raft.Apply(body, commitTimeout)
 	if err := r.awaitFuture(ctx, f); err != nil {
 		return fmt.Errorf("replicate: %w", err)
 	}
@@ -71,8 +71,8 @@ func (r *replicator) commitBriefly(c cluster.Command) error {
 // barrier is a Raft barrier: it blocks until all of this leader's entries,
 // including its configuration, are committed and applied locally.
 func (r *replicator) barrier(ctx context.Context) error {
-	term := r.raft.CurrentTerm()
-	err := r.awaitFuture(ctx, r.raft.Barrier(commitTimeout))
+	term := r.group.raft.CurrentTerm()
+	err := r.awaitFuture(ctx, r.group.raft.Barrier(commitTimeout))
 	if err == nil {
 		r.applied.Store(term)
 	}
@@ -82,7 +82,7 @@ func (r *replicator) barrier(ctx context.Context) error {
 // awaitState blocks until this leader has applied the entries of earlier terms. Before that, its state is
 // stale, and empty after a restart. It needs a commit at most once in a term.
 func (r *replicator) awaitState(ctx context.Context) error {
-	if r.applied.Load() == r.raft.CurrentTerm() {
+	if r.applied.Load() == r.group.raft.CurrentTerm() {
 		return nil
 	}
 	return r.barrier(ctx)

@@ -26,7 +26,7 @@ var (
 // reporter reports this host's state to the cluster. Its methods run on every
 // host.
 type reporter struct {
-	*raftGroup
+	group      *raftGroup
 	member     cluster.Member // the static part of this host's record
 	store      *datadir.Store
 	identity   *ownIdentity
@@ -63,7 +63,7 @@ type voteOfReporter interface {
 // host's record that never change. The caller must call [reporter.connect] before any other method.
 func newReporter(g *raftGroup, replicator *replicator, peers *peers, member cluster.Member) *reporter {
 	return &reporter{
-		raftGroup:      g,
+		group:          g,
 		member:         member,
 		store:          g.data,
 		identity:       g.local.identity,
@@ -128,7 +128,7 @@ func (r *reporter) applyFitness() {
 		fitness = lease.Unable
 	}
 	r.vote.setEligible(eligible)
-	r.protocol.SetFitness(fitness)
+	r.group.protocol.SetFitness(fitness)
 	signal(r.due)
 }
 
@@ -203,28 +203,28 @@ func (r *reporter) knowsCloud() bool {
 // HasTurn reports whether this host has the maintenance lock, see
 // [cluster.Cloud].
 func (r *reporter) HasTurn() bool {
-	me, _ := r.machine.State().Member(string(r.self))
+	me, _ := r.group.machine.State().Member(string(r.group.self))
 	return me.Cloud.Turn
 }
 
 // reported returns this host's current member record.
 func (r *reporter) reported() cluster.Member {
 	disk, trouble, id := r.diskFitness(), r.store.Trouble(), r.identity.get()
-	restored := r.Restored()
+	restored := r.group.Restored()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	m, s := r.condition.Of(r.member), r.settings.Load()
+	m, s := r.condition.Of(r.member), r.group.settings.Load()
 	m.Addresses, m.Grace, m.Reach, m.NoService = s.Addresses, s.Grace, r.reach, r.noService
 	m.NoAddress, m.Successor, m.ColdStart = s.NoAddress, r.successor, r.coldStart
 	m.Unmanaged = r.unmanaged.Load()
 	if r.cloud != nil {
 		m.Cloud = *r.cloud
 	} else {
-		known, _ := r.machine.State().Member(string(r.self))
+		known, _ := r.group.machine.State().Member(string(r.group.self))
 		m.Cloud = known.Cloud
 	}
 	m.Able = m.Able && disk != lease.Unable
-	m.Groups = r.role.reportedGroups()
+	m.Groups = r.group.role.reportedGroups()
 	if id.Credentials != nil {
 		m.Authority = id.Credentials.Authority()
 	}
@@ -234,7 +234,7 @@ func (r *reporter) reported() cluster.Member {
 	if restored {
 		m.Able, m.Healthy, m.Excluded, m.Reason = false, false, false, "was restored from a backup and has not caught up"
 	}
-	if restored && r.local.restore().Yielded {
+	if restored && r.group.local.restore().Yielded {
 		m.Reason = "has not caught up since the takeover"
 	}
 	if len(trouble) > 0 {
@@ -257,15 +257,15 @@ func (r *reporter) diskFitness() lease.Fitness {
 // reportStopped reports a graceful shutdown to the cluster. It blocks for at most T or
 // one second, whichever is shorter.
 func (r *reporter) reportStopped(ctx context.Context) {
-	if r.leader() == r.self || !r.isMember() {
+	if r.group.leader() == r.group.self || !r.group.isMember() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, min(r.detect(), briefTimeout))
+	ctx, cancel := context.WithTimeout(ctx, min(r.group.detect(), briefTimeout))
 	defer cancel()
 	me := r.reported()
 	me.Able, me.Healthy, me.Stopped, me.Reason = false, false, true, "vipd was stopped there"
 	if err := apiReport.callLeader(ctx, r.peers, me); err != nil {
-		r.log.Debug("the others are not told that this host was stopped", zap.Error(err))
+		r.group.log.Debug("the others are not told that this host was stopped", zap.Error(err))
 	}
 }
 
@@ -284,14 +284,14 @@ func (r *reporter) reportLoop(ctx context.Context) {
 			continue // there is nobody to report to
 		}
 		me := r.reported()
-		st := r.machine.State()
+		st := r.group.machine.State()
 		known, _ := st.Member(me.ID)
-		next := report{me, known, st.Versions(), r.now()}
-		if !next.needsSending(last) || !r.isMember() {
+		next := report{me, known, st.Versions(), r.group.now()}
+		if !next.needsSending(last) || !r.group.isMember() {
 			continue
 		}
 		if err := apiReport.callLeader(ctx, r.peers, me); err != nil {
-			r.log.Debug("the cluster does not know this host's state yet", zap.Error(err))
+			r.group.log.Debug("the cluster does not know this host's state yet", zap.Error(err))
 			continue
 		}
 		last = next
@@ -334,13 +334,13 @@ func (r *reporter) SetSpread(successor string, coldStart bool) {
 
 // recordReport commits a member's report about itself. It runs on the leader.
 func (r *reporter) recordReport(ctx context.Context, m cluster.Member) error {
-	if s, _, known := r.find(m.ID); !known || string(s.ID) != m.ID {
+	if s, _, known := r.group.find(m.ID); !known || string(s.ID) != m.ID {
 		return cluster.UnknownMember(m.ID)
 	}
 	if err := m.Check(); err != nil {
 		return err
 	}
-	st := r.machine.State()
+	st := r.group.machine.State()
 	known, _ := st.Member(m.ID)
 	if _, taken := st.Namesake(m); taken && known.Name != "" { // the history and hold-down are keyed by name
 		if m.Name = known.Name; reflect.DeepEqual(known, m) {

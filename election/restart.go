@@ -37,8 +37,8 @@ func (cfg Config) closeGate() {
 
 // inherit prepares an assembled node for r, which may be nil.
 func (n *Node) inherit(r *Record) {
-	n.resumed.record = r
-	n.resumed.replaying.Store(r != nil)
+	n.group.resumed.record = r
+	n.group.resumed.replaying.Store(r != nil)
 	if r != nil && r.Lease.Until != 0 {
 		n.tenures.continueTenure(r.Lease.Term)
 	}
@@ -47,67 +47,67 @@ func (n *Node) inherit(r *Record) {
 // AnnounceRestart asks the members to wait for this host if it leads. A member that does not hear that, or is of an
 // earlier release, waits for detect as usual.
 func (n *Node) AnnounceRestart(ctx context.Context) {
-	if !n.leading() {
+	if !n.group.leading() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, briefTimeout)
 	defer cancel()
 	var calls sync.WaitGroup
 	defer calls.Wait()
-	for _, s := range n.view.Configuration().Servers {
-		if s.ID == n.self || lease.IsStored(s.ID) || !n.reachable(s.ID) {
+	for _, s := range n.group.view.Configuration().Servers {
+		if s.ID == n.group.self || lease.IsStored(s.ID) || !n.group.reachable(s.ID) {
 			continue
 		}
 		calls.Go(func() {
 			if err := apiRestart.call(ctx, n.peers, string(s.Address), none{}); err != nil {
-				n.log.Debug("cannot announce the restart", zap.String("address", string(s.Address)), zap.Error(err))
+				n.group.log.Debug("cannot announce the restart", zap.String("address", string(s.Address)), zap.Error(err))
 			}
 		})
 	}
 }
 
 func (n *Node) handleRestart(ctx context.Context, _ none) error {
-	n.protocol.AwaitRestart(raft.ServerID(callerOf(ctx).ID), RestartTimeout)
+	n.group.protocol.AwaitRestart(raft.ServerID(callerOf(ctx).ID), RestartTimeout)
 	return nil
 }
 
 // Suspend stops the node from promising, voting and moving the gate until the process ends or calls abandon. Most of
 // its methods block meanwhile.
 func (n *Node) Suspend() (r Record, abandon func()) {
-	r.Leading, r.Applied, r.Paired = n.leading(), n.raft.AppliedIndex(), n.host.pairing.isActive()
-	r.Lease, abandon = n.protocol.Suspend()
+	r.Leading, r.Applied, r.Paired = n.group.leading(), n.group.raft.AppliedIndex(), n.host.pairing.isActive()
+	r.Lease, abandon = n.group.protocol.Suspend()
 	return r, abandon
 }
 
 // Resuming reports whether the node was opened with a [Record], and has not caught up with the cluster since.
-func (n *Node) Resuming() bool { return n.resumed.replaying.Load() }
+func (n *Node) Resuming() bool { return n.group.resumed.replaying.Load() }
 
 // resume has a previous leader elected again, and waits for the replicated state. Raft restores that from its last
 // snapshot, where the cluster may not be frozen yet, or another host may be preferred.
 func (n *Node) resume(ctx context.Context) {
-	r := n.resumed.record
+	r := n.group.resumed.record
 	if r == nil {
 		return
 	}
 	if r.Leading {
-		n.protocol.StandAlone(n.raft, n.log)
-		for _, s := range n.view.Configuration().Servers { // or each group would need a second connection for its first heartbeat
-			if s.ID != n.self && !lease.IsStored(s.ID) {
+		n.group.protocol.StandAlone(n.group.raft, n.group.log)
+		for _, s := range n.group.view.Configuration().Servers { // or each group would need a second connection for its first heartbeat
+			if s.ID != n.group.self && !lease.IsStored(s.ID) {
 				n.host.beat.Warm(s.ID, s.Address) //nolint:contextcheck // the connection belongs to the beat
 			}
 		}
 	}
-	n.changed.until(ctx, func() bool {
-		return !n.isMember() || n.leading() || n.leader() != "" && n.raft.AppliedIndex() >= r.Applied
+	n.group.changed.until(ctx, func() bool {
+		return !n.group.isMember() || n.group.leading() || n.group.leader() != "" && n.group.raft.AppliedIndex() >= r.Applied
 	})
 	applied := false
-	if n.leading() {
-		n.afterElections(ctx, func() { applied = n.replicator.barrier(ctx) == nil })
+	if n.group.leading() {
+		n.group.afterElections(ctx, func() { applied = n.replicator.barrier(ctx) == nil })
 	}
 	if !applied {
 		wait.Sleep(ctx, applyDelay)
 	}
-	n.resumed.replaying.Store(false)
+	n.group.resumed.replaying.Store(false)
 	signal(n.watched)
 }
 

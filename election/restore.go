@@ -63,7 +63,7 @@ func expectedVoters(m *raftGroup) (voters []voterAddress) {
 func (m *marks) summarizeLogs() map[string]logSummary {
 	all := make(map[string]logSummary)
 	for _, g := range m.host.logs() {
-		all[g.group.ID] = summarize(g)
+		all[g.info.ID] = summarize(g)
 	}
 	return all
 }
@@ -76,7 +76,7 @@ func (m *marks) restoreState() restoreState {
 
 // noteRestored takes this host out of all elections, because a peer has a mark that it lacks.
 func (m *marks) noteRestored(theirs markReport) {
-	diverged := slices.ContainsFunc(m.host.logs(), func(g *raftGroup) bool { return mayHaveDiverged(g, theirs.Logs[g.group.ID]) })
+	diverged := slices.ContainsFunc(m.host.logs(), func(g *raftGroup) bool { return mayHaveDiverged(g, theirs.Logs[g.info.ID]) })
 	m.mu.Lock()
 	if m.own.Has(theirs.Yours) { // recorded in the meantime
 		m.mu.Unlock()
@@ -124,7 +124,7 @@ func (m *marks) noteDiverged(g *raftGroup) {
 	if g == m.host.cluster {
 		r.All, r.Diverged, r.Voters = true, true, voters
 	} else {
-		r.Groups, r.Discard = append(slices.Clone(r.Groups), g.group.ID), append(slices.Clone(r.Discard), g.group.ID)
+		r.Groups, r.Discard = append(slices.Clone(r.Groups), g.info.ID), append(slices.Clone(r.Discard), g.info.ID)
 	}
 	r.Shared, r.Count, m.unsaved = true, r.Count+1, true
 	m.mu.Unlock()
@@ -134,7 +134,7 @@ func (m *marks) noteDiverged(g *raftGroup) {
 // noteCaughtUp records that a log has caught up, unless another restore was noticed after the state before.
 // Once the cluster's log has, this host knows all groups in which it may have voted.
 func (m *marks) noteCaughtUp(n *raftGroup, before restoreState) {
-	groups := slices.DeleteFunc(slices.Clone(before.Groups), func(id string) bool { return id == n.group.ID })
+	groups := slices.DeleteFunc(slices.Clone(before.Groups), func(id string) bool { return id == n.info.ID })
 	if before.All {
 		for _, g := range n.local.knownGroups() {
 			groups = append(groups, g.ID)

@@ -46,7 +46,10 @@ func TestARestoredDiskHasNoGrants(t *testing.T) {
 		p.moveAll("web")
 		restore()
 		p.moves(h, "")
-		await(t, "the host has the log", func() bool { c, _ := h.node.machine.State().ClaimOf(string(h.node.self)); return c.Number > 1 })
+		await(t, "the host has the log", func() bool {
+			c, _ := h.node.group.machine.State().ClaimOf(string(h.node.group.self))
+			return c.Number > 1
+		})
 		for range 50 {
 			p.binds(h, "") // fails the test if granted
 			time.Sleep(100 * time.Millisecond)

@@ -25,7 +25,7 @@ func (r restoreState) discards() bool { return r.Diverged || len(r.Discard) > 0 
 
 // Restored reports whether this host's data directory was restored from a backup, and this group's log has
 // not caught up.
-func (m *raftGroup) Restored() bool {
-	r := m.local.restore()
-	return r.All || slices.Contains(r.Groups, m.group.ID)
+func (g *raftGroup) Restored() bool {
+	r := g.local.restore()
+	return r.All || slices.Contains(r.Groups, g.info.ID)
 }

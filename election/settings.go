@@ -22,9 +22,9 @@ type Settings struct {
 }
 
 // setSettings stores a copy of s with sorted addresses, so that all hosts report them alike.
-func (m *raftGroup) setSettings(s Settings) {
+func (g *raftGroup) setSettings(s Settings) {
 	s.Addresses = slices.Sorted(slices.Values(s.Addresses))
-	m.settings.Store(&s)
+	g.settings.Store(&s)
 }
 
 // Formation configures automatic bootstrap: hosts join or create a cluster
@@ -52,7 +52,7 @@ type resumption struct {
 }
 
 // startedCold reports whether this member leads, and has heard no other leader since its host started.
-func (m *raftGroup) startedCold() bool {
-	heard, _ := m.protocol.LastHeard()
-	return heard == 0 && m.resumed.record == nil && m.leading()
+func (g *raftGroup) startedCold() bool {
+	heard, _ := g.protocol.LastHeard()
+	return heard == 0 && g.resumed.record == nil && g.leading()
 }

@@ -93,7 +93,7 @@ func TestTwoHostsWithTheOnlyVotesAreWorthAWordOnceTheyHaveThemForLong(t *testing
 		if err := hosts[0].node.Remove(t.Context(), "vm3"); err != nil {
 			t.Fatal(err)
 		}
-		await(t, "two voters", func() bool { return len(hosts[0].node.view.Voters()) == 2 })
+		await(t, "two voters", func() bool { return len(hosts[0].node.group.view.Voters()) == 2 })
 		time.Sleep(2 * pairWarningDelay)
 		if warned() != 1 {
 			t.Errorf("warned %d times of two voters that stay", warned())

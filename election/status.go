@@ -19,7 +19,7 @@ import (
 
 // Status returns this host's local view of the cluster. It does not block.
 func (n *Node) Status() cluster.Status {
-	st, s := n.machine.State(), n.Outline()
+	st, s := n.group.machine.State(), n.Outline()
 	s.History = slices.Clone(st.History)
 	if s.Diagnostics = n.diagnose(s, st); len(s.Diagnostics) > 0 {
 		s.Trouble = diag.Lines(s.Diagnostics)
@@ -30,25 +30,25 @@ func (n *Node) Status() cluster.Status {
 
 // Outline is Status without the history, the diagnostics and the explanations, for callers that look often.
 func (n *Node) Outline() cluster.Status {
-	st := n.machine.State()
-	leader := n.leader()
+	st := n.group.machine.State()
+	leader := n.group.leader()
 	s := cluster.Status{
-		ID: string(n.self), Cluster: n.identity.get().Cluster,
-		Member: n.isMember(), Removed: n.host.isRemoved(), Term: n.raft.CurrentTerm(), Lease: n.Lease(),
-		Leading: n.Leading(), Length: n.protocol.Length(), Detect: n.detect(), Reachable: -1,
+		ID: string(n.group.self), Cluster: n.identity.get().Cluster,
+		Member: n.group.isMember(), Removed: n.host.shared.isRemoved(), Term: n.group.raft.CurrentTerm(), Lease: n.Lease(),
+		Leading: n.Leading(), Length: n.group.protocol.Length(), Detect: n.group.detect(), Reachable: -1,
 		Unheld: n.tenures.currentDowntime(), Frozen: st.Frozen, Appointment: st.Appointment,
 	}
 	// For a moment, a new leader has only the acknowledgements of an earlier term.
-	heard, _ := n.protocol.LastHeard()
-	elected := s.Leading && !s.Lease.Held && n.protocol.LedSince() < heard
-	servers := n.view.Configuration().Servers
+	heard, _ := n.group.protocol.LastHeard()
+	elected := s.Leading && !s.Lease.Held && n.group.protocol.LedSince() < heard
+	servers := n.group.view.Configuration().Servers
 	s.Members = slices.Grow(s.Members, len(servers))
 	for _, server := range servers {
-		_, m, _ := n.find(string(server.ID))
-		if server.ID == n.self { // the local record is newer than the replicated one
+		_, m, _ := n.group.find(string(server.ID))
+		if server.ID == n.group.self { // the local record is newer than the replicated one
 			m = n.reporter.reported()
 		}
-		seen := cluster.MemberStatus{Member: m, Voter: server.Suffrage == raft.Voter, Contact: n.contact(server.ID, leader)}
+		seen := cluster.MemberStatus{Member: m, Voter: server.Suffrage == raft.Voter, Contact: n.group.contact(server.ID, leader)}
 		if elected {
 			seen.Contact = 0
 		}
@@ -57,12 +57,12 @@ func (n *Node) Outline() cluster.Status {
 		}
 		s.Members = append(s.Members, seen)
 		// Raft does not know that this host has abdicated.
-		if server.ID == leader && (leader != n.self || s.Leading || s.Lease.Held) {
+		if server.ID == leader && (leader != n.group.self || s.Leading || s.Lease.Held) {
 			s.Leader = m
 		}
 	}
 	slices.SortFunc(s.Members, func(a, b cluster.MemberStatus) int { return cluster.CompareNames(a.Name, b.Name) })
-	q := n.quorumWithout("")
+	q := n.group.quorumWithout("")
 	s.Needed = q.needed
 	if s.Leading {
 		h := n.ownHolding()
@@ -74,14 +74,14 @@ func (n *Node) Outline() cluster.Status {
 // diagnose returns the problems of this host's disk and membership.
 func (n *Node) diagnose(s cluster.Status, st cluster.State) []diag.Diagnostic {
 	return diagnose.Host{
-		Name:          n.name,
+		Name:          n.group.name,
 		DiskTrouble:   n.store.Trouble(),
-		Timing:        n.host.latestTiming(),
-		AutoBootstrap: n.settings.Load().Forms != nil,
+		Timing:        n.host.shared.latestTiming(),
+		AutoBootstrap: n.group.settings.Load().Forms != nil,
 		Foreign:       n.peers.port.Foreign,
 		LastRefusal:   n.peers.port.LastRefusal,
 		Bootstrapping: func() bool { return n.Formation() != "" },
-		LogDiscarded:  func() bool { return n.Restored() && n.view.LastIndex() == 0 },
+		LogDiscarded:  func() bool { return n.Restored() && n.group.view.LastIndex() == 0 },
 	}.Problems(s, st)
 }
 
@@ -95,7 +95,7 @@ const maxQueries = 3
 // connection by a second. A leader that was elected meanwhile is asked too.
 func (n *Node) StatusOfAll(ctx context.Context) cluster.Status {
 	applied := func(ctx context.Context, l cluster.LeaderView) {
-		n.changed.until(ctx, func() bool { return n.raft.AppliedIndex() >= l.Commit })
+		n.group.changed.until(ctx, func() bool { return n.group.raft.AppliedIndex() >= l.Commit })
 	}
 	s, asked := n.Status(), make(map[string]int) // by leader
 	for range maxQueries {
@@ -120,7 +120,7 @@ func (n *Node) completeStatus(ctx context.Context, wait func(context.Context, cl
 	if s.Leading || s.Leader.ID == "" {
 		return s
 	}
-	ctx, cancel := context.WithTimeout(ctx, min(n.detect(), briefTimeout))
+	ctx, cancel := context.WithTimeout(ctx, min(n.group.detect(), briefTimeout))
 	defer cancel()
 	l, err := n.peers.askLeader(ctx)
 	if err != nil {
@@ -147,10 +147,10 @@ func (n *Node) ownHolding() cluster.Holding {
 
 // answerLead serves a member's query for the leader-only state.
 func (n *Node) answerLead(ctx context.Context, _ none) (cluster.LeaderView, error) {
-	caller, _ := n.machine.State().Member(callerOf(ctx).ID)
+	caller, _ := n.group.machine.State().Member(callerOf(ctx).ID)
 	return cluster.LeaderView{
 		Caller: caller,
-		ID:     n.self, Term: n.raft.CurrentTerm(), Holding: n.ownHolding(), Contacts: n.contacts(), Commit: n.raft.CommitIndex(),
+		ID:     n.group.self, Term: n.group.raft.CurrentTerm(), Holding: n.ownHolding(), Contacts: n.contacts(), Commit: n.group.raft.CommitIndex(),
 	}, nil
 }
 
@@ -158,8 +158,8 @@ func (n *Node) answerLead(ctx context.Context, _ none) (cluster.LeaderView, erro
 // by ID.
 func (n *Node) contacts() map[string]time.Duration {
 	contacts := make(map[string]time.Duration)
-	for _, s := range n.view.Configuration().Servers {
-		contacts[string(s.ID)] = n.contact(s.ID, n.self)
+	for _, s := range n.group.view.Configuration().Servers {
+		contacts[string(s.ID)] = n.group.contact(s.ID, n.group.self)
 	}
 	return contacts
 }
@@ -173,9 +173,9 @@ type Figures struct {
 
 // Figures returns the current metrics. It does not block.
 func (n *Node) Figures() Figures {
-	f := Figures{Figures: n.protocol.Figures(), Writes: n.store.Writes(), RoundTrips: make(map[string]time.Duration)}
+	f := Figures{Figures: n.group.protocol.Figures(), Writes: n.store.Writes(), RoundTrips: make(map[string]time.Duration)}
 	for id, took := range f.Figures.RoundTrips {
-		if n.Leading() && id != n.self && !lease.IsStored(id) {
+		if n.Leading() && id != n.group.self && !lease.IsStored(id) {
 			f.RoundTrips[string(id)] = took
 		}
 	}
@@ -188,7 +188,7 @@ func (n *Node) DiskFails() bool { return len(n.store.Trouble()) > 0 }
 
 // Leading reports whether this member is the leader, with or without a lease. A leader that waits
 // for its successor does not count.
-func (n *Node) Leading() bool { return n.leading() && !n.Resuming() }
+func (n *Node) Leading() bool { return n.group.leading() && !n.Resuming() }
 
 // CommittedStatus is Status once this leader has applied all that earlier leaders have committed. It blocks for one commit.
 func (n *Node) CommittedStatus(ctx context.Context) (cluster.Status, error) {
@@ -200,7 +200,7 @@ func (n *Node) CommittedStatus(ctx context.Context) (cluster.Status, error) {
 
 // answerContacts serves followers that run release 0.1.0.
 func (n *Node) answerContacts(context.Context, none) (map[string]time.Duration, error) {
-	if !n.leading() {
+	if !n.group.leading() {
 		return nil, cluster.ErrNoLeader
 	}
 	return n.contacts(), nil

@@ -175,7 +175,7 @@ func TestAMemberThatWasRemovedWhileItWasCutOffIsToldToLeaveAndCanThenJoinAgain(t
 		if already, err := hosts[2].join(hosts[0]); already || err != nil {
 			t.Errorf("join: already %v, %v", already, err)
 		}
-		if n := len(hosts[0].node.view.Voters()); n != 3 {
+		if n := len(hosts[0].node.group.view.Voters()); n != 3 {
 			t.Errorf("%d voters", n)
 		}
 		haltAll(t, hosts)

@@ -37,10 +37,10 @@ func (v *mover) Successor(ctx context.Context, target string, least lease.Fitnes
 	if target == "" {
 		v.awaitPreferred(ctx)
 	}
-	end := v.now().Add(max(v.protocol.Bound()*6/5, catchUpTimeout))
+	end := v.group.now().Add(max(v.group.protocol.Bound()*6/5, catchUpTimeout))
 	for {
 		m, err := v.searchBriefly(ctx, target, least)
-		if err == nil || least != lease.Ready || v.now() >= end || !v.expectsSuccessor(ctx, target) {
+		if err == nil || least != lease.Ready || v.group.now() >= end || !v.expectsSuccessor(ctx, target) {
 			return m, err
 		}
 	}
@@ -56,23 +56,23 @@ func searchTimeout(target string) time.Duration {
 
 // searchBriefly is Successor without the wait for a member that has just started.
 func (v *mover) searchBriefly(ctx context.Context, target string, least lease.Fitness) (cluster.Member, error) {
-	ctx, cancel := context.WithTimeout(ctx, max(min(v.detect()*6/5, searchTimeout(target)), v.callTime(v.candidates()...)))
+	ctx, cancel := context.WithTimeout(ctx, max(min(v.group.detect()*6/5, searchTimeout(target)), v.callTime(v.group.candidates()...)))
 	defer cancel()
-	began := v.now()
+	began := v.group.now()
 	if target == "" {
 		v.awaitBest(ctx, least)
 	}
-	settle, late := began.Add(v.detect()/4), began.Add(successorTimeout)
+	settle, late := began.Add(v.group.detect()/4), began.Add(successorTimeout)
 	var earlier error
 	for n := 0; ; n++ {
 		m, err := v.successorNow(ctx, target, lease.Ready)
-		if err != nil && least == lease.Unwell && (target != "" || !v.hasHealthy() || v.now() >= settle) {
+		if err != nil && least == lease.Unwell && (target != "" || !v.hasHealthy() || v.group.now() >= settle) {
 			m, err = v.successorNow(ctx, target, lease.Unwell)
 		}
 		if ctx.Err() != nil && earlier != nil {
 			return cluster.Member{}, earlier // the attempt was cut short, and [mover.ready] may take that for consent
 		}
-		if err == nil || v.now() >= late || !wait.Sleep(ctx, wait.Backoff(n, 5*time.Millisecond, 40*time.Millisecond)) {
+		if err == nil || v.group.now() >= late || !wait.Sleep(ctx, wait.Backoff(n, 5*time.Millisecond, 40*time.Millisecond)) {
 			return m, err
 		}
 		earlier = err
@@ -85,15 +85,15 @@ func (v *mover) searchBriefly(ctx context.Context, target string, least lease.Fi
 func (v *mover) expectsSuccessor(ctx context.Context, target string) bool {
 	names := []raft.ServerID{raft.ServerID(target)}
 	if target == "" {
-		names = v.candidates()
+		names = v.group.candidates()
 	}
 	return slices.ContainsFunc(names, func(name raft.ServerID) bool {
 		me := v.reporter.reported()
-		s, m, ok := v.find(string(name))
-		if !v.leading() || !me.Healthy || !ok || s.ID == v.self || s.Suffrage != raft.Voter || m.Witness {
+		s, m, ok := v.group.find(string(name))
+		if !v.group.leading() || !me.Healthy || !ok || s.ID == v.group.self || s.Suffrage != raft.Voter || m.Witness {
 			return false
 		}
-		ctx, cancel := context.WithTimeout(ctx, max(min(v.detect(), searchTimeout(target)), v.callTime(s.ID)))
+		ctx, cancel := context.WithTimeout(ctx, max(min(v.group.detect(), searchTimeout(target)), v.callTime(s.ID)))
 		defer cancel()
 		now, err := apiReady.call(ctx, v.peers, m.Address, none{})
 		return errors.Is(err, lease.ErrQuarantine) || err == nil && now.Beside(me).Healthy
@@ -103,10 +103,10 @@ func (v *mover) expectsSuccessor(ctx context.Context, target string) bool {
 // callTime returns how long it may take to call those of the members that are reachable, one after the other. A call
 // takes three round trips with its handshakes, and gets twice that, but at most T.
 func (v *mover) callTime(members ...raft.ServerID) (total time.Duration) {
-	roundTrips := v.protocol.Figures().RoundTrips
+	roundTrips := v.group.protocol.Figures().RoundTrips
 	for _, id := range members {
-		if v.reachable(id) {
-			total += min(6*roundTrips[id], v.detect())
+		if v.group.reachable(id) {
+			total += min(6*roundTrips[id], v.group.detect())
 		}
 	}
 	return total
@@ -116,13 +116,13 @@ func (v *mover) callTime(members ...raft.ServerID) (total time.Duration) {
 // just completed an entry's majority, and would be chosen in its place. Without a lease nobody serves, and speed
 // comes first.
 func (v *mover) awaitBest(ctx context.Context, least lease.Fitness) {
-	if _, until := v.protocol.Current(); until == 0 {
+	if _, until := v.group.protocol.Current(); until == 0 {
 		return
 	}
-	timeout := min(v.detect(), successorTimeout) / 4
+	timeout := min(v.group.detect(), successorTimeout) / 4
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	for v.bestLags(least, v.now().Sub(v.protocol.LedSince()) < timeout) {
+	for v.bestLags(least, v.group.now().Sub(v.group.protocol.LedSince()) < timeout) {
 		if !wait.Sleep(ctx, 2*time.Millisecond) {
 			return
 		}
@@ -132,10 +132,10 @@ func (v *mover) awaitBest(ctx context.Context, least lease.Fitness) {
 // bestLags reports whether only its log keeps the best member from taking over. A leader that is new may not have had
 // its first answer yet.
 func (v *mover) bestLags(least lease.Fitness, newLeader bool) bool {
-	me, ids := v.reporter.reported(), v.candidates()
-	slices.SortStableFunc(ids, v.successorOrder(v.self))
+	me, ids := v.reporter.reported(), v.group.candidates()
+	slices.SortStableFunc(ids, v.group.successorOrder(v.group.self))
 	for _, id := range ids {
-		if s, m, ok := v.find(string(id)); ok && Suffices(m.Beside(me), least) && s.Suffrage == raft.Voter && (newLeader || v.reachable(id)) {
+		if s, m, ok := v.group.find(string(id)); ok && Suffices(m.Beside(me), least) && s.Suffrage == raft.Voter && (newLeader || v.group.reachable(id)) {
 			return !v.canSucceed(s)
 		}
 	}
@@ -146,28 +146,28 @@ func (v *mover) bestLags(least lease.Fitness, newLeader bool) bool {
 // its log lags.
 func (v *mover) hasHealthy() bool {
 	me := v.reporter.reported()
-	return slices.ContainsFunc(v.candidates(), func(id raft.ServerID) bool {
-		_, m, ok := v.find(string(id))
-		return ok && m.Beside(me).Healthy && v.reachable(id)
+	return slices.ContainsFunc(v.group.candidates(), func(id raft.ServerID) bool {
+		_, m, ok := v.group.find(string(id))
+		return ok && m.Beside(me).Healthy && v.group.reachable(id)
 	})
 }
 
 // successorNow is a single attempt of Successor. It blocks only on the members
 // that it queries.
 func (v *mover) successorNow(ctx context.Context, target string, least lease.Fitness) (cluster.Member, error) {
-	if !v.leading() {
+	if !v.group.leading() {
 		return cluster.Member{}, cluster.ErrNoLeader
 	}
-	if v.Restored() { // it might not vote for the successor, and it catches up only while it leads
+	if v.group.Restored() { // it might not vote for the successor, and it catches up only while it leads
 		return cluster.Member{}, hint.New("the leader was restored from a backup and has not caught up", "try again in a few seconds")
 	}
 	if target != "" {
 		return v.namedSuccessor(ctx, target, least)
 	}
-	me, ids := v.reporter.reported(), v.candidates()
-	slices.SortStableFunc(ids, v.successorOrder(v.self))
+	me, ids := v.reporter.reported(), v.group.candidates()
+	slices.SortStableFunc(ids, v.group.successorOrder(v.group.self))
 	for _, id := range ids {
-		s, m, ok := v.find(string(id))
+		s, m, ok := v.group.find(string(id))
 		if m = m.Beside(me); !ok || !Suffices(m, least) || !v.canSucceed(s) {
 			continue
 		}
@@ -195,17 +195,17 @@ func NoSuccessor(name, what, advice string) error {
 // namedSuccessor returns the member with a name or id, or an error if that member would not take
 // over.
 func (v *mover) namedSuccessor(ctx context.Context, name string, least lease.Fitness) (cluster.Member, error) {
-	s, m, ok := v.find(name)
+	s, m, ok := v.group.find(name)
 	if !ok {
 		return cluster.Member{}, cluster.UnknownMember(name)
 	}
-	if s.ID == v.self {
+	if s.ID == v.group.self {
 		return cluster.Member{}, hint.New(name+" leads already", "name another member, or none")
 	}
 	m = m.Beside(v.reporter.reported())
-	seen := cluster.MemberStatus{Member: m, Voter: s.Suffrage == raft.Voter, Contact: v.contact(s.ID, v.self)}
+	seen := cluster.MemberStatus{Member: m, Voter: s.Suffrage == raft.Voter, Contact: v.group.contact(s.ID, v.group.self)}
 	seen.Healthy = Suffices(m, least)
-	what, advice := seen.Obstacle(v.detect())
+	what, advice := seen.Obstacle(v.group.detect())
 	if what == "" && !v.canSucceed(s) {
 		what, advice = "has not caught up with the log", "try again in a few seconds"
 	}
@@ -229,14 +229,14 @@ func (v *mover) ready(ctx context.Context, m cluster.Member, least lease.Fitness
 	if v.orders.Halt() != nil { // m may not have applied that yet
 		return m, NoSuccessor(m.Name, diag.HaltReason, "run `vipd service start`")
 	}
-	timeout := max(v.detect()/4, v.callTime(raft.ServerID(m.ID)))
-	if _, until := v.protocol.Current(); until == 0 && v.reporter.reported().Able {
-		timeout = v.detect()
+	timeout := max(v.group.detect()/4, v.callTime(raft.ServerID(m.ID)))
+	if _, until := v.group.protocol.Current(); until == 0 && v.reporter.reported().Able {
+		timeout = v.group.detect()
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	now, err := apiReady.call(ctx, v.peers, m.Address, none{})
-	if _, until := v.protocol.Current(); until == 0 && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+	if _, until := v.group.protocol.Current(); until == 0 && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return m, nil
 	}
 	if isOutOfSockets(err) {
@@ -262,19 +262,19 @@ func (v *mover) answerReady(context.Context, none) (cluster.Member, error) {
 	me.Checks = nil
 	unhealthyTerm := uint64(0)
 	if !me.Healthy {
-		unhealthyTerm = v.raft.CurrentTerm()
+		unhealthyTerm = v.group.raft.CurrentTerm()
 	}
 	v.unhealthyTerm.Store(unhealthyTerm)
-	return me, v.protocol.MayObey()
+	return me, v.group.protocol.MayObey()
 }
 
 // chosen reports whether the last leader handed over to this member although it
 // was unhealthy.
 func (v *mover) chosen() bool {
-	term := v.raft.CurrentTerm()
-	return v.unhealthyTerm.Load()+1 == term && v.protocol.HasObeyed(term-1)
+	term := v.group.raft.CurrentTerm()
+	return v.unhealthyTerm.Load()+1 == term && v.group.protocol.HasObeyed(term-1)
 }
 
 func (v *mover) canSucceed(s raft.Server) bool {
-	return s.Suffrage == raft.Voter && v.reachable(s.ID) && v.guard.Matched(s.ID) >= v.raft.CommitIndex()
+	return s.Suffrage == raft.Voter && v.group.reachable(s.ID) && v.group.guard.Matched(s.ID) >= v.group.raft.CommitIndex()
 }

@@ -26,12 +26,12 @@ func (w *downtimeTracker) route(r *router) {
 }
 
 // recordMeasured adds a member's measurement to the history.
-func (h *downtimeTracker) recordMeasured(ctx context.Context, m cluster.Measurement) error {
-	switch history := h.machine.State().History; {
+func (w *downtimeTracker) recordMeasured(ctx context.Context, m cluster.Measurement) error {
+	switch history := w.group.machine.State().History; {
 	case history.Last().Term < m.Term:
 		return errors.New("the holder of that term is not in the history yet")
 	case !history.Lacks(m):
 		return nil
 	}
-	return h.replicator.commit(ctx, cluster.Command{Measurement: &m})
+	return w.replicator.commit(ctx, cluster.Command{Measurement: &m})
 }

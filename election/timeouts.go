@@ -15,14 +15,14 @@ const commitTimeout = 10 * time.Second
 // nearEnd returns how long before expiry a lease counts as ending. That is
 // enough to reset all connections, yet less than a lease ever has left while
 // peers respond: 0.2 T at 5 % packet loss (TestSteady).
-func (m *raftGroup) nearEnd() time.Duration { return min(m.detect()/25, 20*time.Millisecond) }
+func (g *raftGroup) nearEnd() time.Duration { return min(g.detect()/25, 20*time.Millisecond) }
 
 func rpcTimeout(detect time.Duration) time.Duration { return max(2*detect, 500*time.Millisecond) }
 
 // applyTimeouts passes new timeouts on to Raft and its transport.
-func (m *raftGroup) applyTimeouts() {
-	m.calls.SetTimeout(rpcTimeout(m.protocol.RaftDetect()))
-	if err := m.protocol.SetRaftTimers(m.raft); err != nil {
-		m.log.Error("cannot change Raft's timeouts; restart vipd", zap.Error(err))
+func (g *raftGroup) applyTimeouts() {
+	g.calls.SetTimeout(rpcTimeout(g.protocol.RaftDetect()))
+	if err := g.protocol.SetRaftTimers(g.raft); err != nil {
+		g.log.Error("cannot change Raft's timeouts; restart vipd", zap.Error(err))
 	}
 }

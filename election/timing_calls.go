@@ -28,7 +28,7 @@ func (t *timing) route(r *router) {
 }
 
 // route registers the peer calls that the leader answers.
-func (r *detectChanger) route(router *router) {
-	apiSetDetect.handle(router, r.changeDetect)
-	apiDetect.handle(router, func(ctx context.Context, _ none) (cluster.Timing, error) { return r.settledTiming(ctx) })
+func (c *detectChanger) route(router *router) {
+	apiSetDetect.handle(router, c.changeDetect)
+	apiDetect.handle(router, func(ctx context.Context, _ none) (cluster.Timing, error) { return c.settledTiming(ctx) })
 }

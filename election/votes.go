@@ -24,12 +24,12 @@ import (
 // votes alongside two voting hosts; with a single host, it would just be
 // another point of failure (Rule "identity").
 func (r *membership) promote(ctx context.Context) error {
-	caughtUp := r.raft.CommitIndex()
-	settling, cancel := context.WithTimeout(ctx, r.detect())
+	caughtUp := r.group.raft.CommitIndex()
+	settling, cancel := context.WithTimeout(ctx, r.group.detect())
 	_ = r.awaitReplicated(settling) // a member with a full disk never catches up, and must not block the others
 	cancel()
-	for _, id := range r.role.mayVote(r.waiting(caughtUp)) {
-		_, m, member := r.find(string(id))
+	for _, id := range r.group.role.mayVote(r.waiting(caughtUp)) {
+		_, m, member := r.group.find(string(id))
 		if !member || lease.IsStored(id) && r.hostsWithout("") < 2 {
 			continue
 		}
@@ -41,7 +41,9 @@ func (r *membership) promote(ctx context.Context) error {
 			// quorum.
 			continue
 		}
-		if err := r.step(ctx, func() raft.IndexFuture { return r.raft.AddVoter(id, raft.ServerAddress(m.Address), 0, commitTimeout) }); err != nil {
+		if err := r.step(ctx, func() raft.IndexFuture {
+			return r.group.raft.AddVoter(id, raft.ServerAddress(m.Address), 0, commitTimeout)
+		}); err != nil {
 			return fmt.Errorf("give %s its vote: %w", m.Name, err)
 		}
 		if err := r.awaitReplicated(ctx); err != nil {
@@ -53,13 +55,13 @@ func (r *membership) promote(ctx context.Context) error {
 
 // hostsWithout returns the number of voting hosts, not counting gone.
 func (r *membership) hostsWithout(gone raft.ServerID) int {
-	return len(slices.DeleteFunc(r.view.Voters(), func(id raft.ServerID) bool { return id == gone || lease.IsStored(id) }))
+	return len(slices.DeleteFunc(r.group.view.Voters(), func(id raft.ServerID) bool { return id == gone || lease.IsStored(id) }))
 }
 
 // redundantWitness returns the voting object-store witness if, without gone, it would be
 // left with a single voting host. Otherwise it returns "".
 func (r *membership) redundantWitness(gone raft.ServerID) raft.ServerID {
-	voters := r.view.Voters()
+	voters := r.group.view.Voters()
 	i := slices.IndexFunc(voters, lease.IsStored)
 	if i < 0 || r.hostsWithout(gone) > 1 {
 		return ""
@@ -74,22 +76,22 @@ func (r *membership) demote(ctx context.Context, gone raft.ServerID) error {
 	if id == "" {
 		return nil
 	}
-	return r.step(ctx, func() raft.IndexFuture { return r.raft.DemoteVoter(id, 0, commitTimeout) })
+	return r.step(ctx, func() raft.IndexFuture { return r.group.raft.DemoteVoter(id, 0, commitTimeout) })
 }
 
 // electable reports whether id is reachable, and a quorum would be reachable if
 // it were a voter.
 func (r *membership) electable(id raft.ServerID) bool {
-	voters := append(r.view.Voters(), id)
-	in := slices.DeleteFunc(slices.Clone(voters), func(id raft.ServerID) bool { return !r.reachable(id) })
-	return r.reachable(id) && len(in) > len(voters)/2
+	voters := append(r.group.view.Voters(), id)
+	in := slices.DeleteFunc(slices.Clone(voters), func(id raft.ServerID) bool { return !r.group.reachable(id) })
+	return r.group.reachable(id) && len(in) > len(voters)/2
 }
 
 // waiting returns the reachable non-voters whose logs have reached index.
 func (r *membership) waiting(index uint64) []raft.ServerID {
 	var ids []raft.ServerID
-	for _, s := range r.view.Configuration().Servers {
-		if s.Suffrage == raft.Nonvoter && r.reachable(s.ID) && r.guard.Matched(s.ID) >= index {
+	for _, s := range r.group.view.Configuration().Servers {
+		if s.Suffrage == raft.Nonvoter && r.group.reachable(s.ID) && r.group.guard.Matched(s.ID) >= index {
 			ids = append(ids, s.ID)
 		}
 	}
@@ -103,11 +105,13 @@ func (r *membership) waiting(index uint64) []raft.ServerID {
 // runs on every member.
 func (r *roster) keepPromoting(ctx context.Context) {
 	for wait.Sleep(ctx, coalesce.Wait(time.Second)) {
-		if !r.leading() || len(r.waiting(0)) == 0 && r.redundantWitness("") == "" {
+		if !r.group.leading() || len(r.membership.waiting(0)) == 0 && r.membership.redundantWitness("") == "" {
 			continue
 		}
-		if err := r.change(ctx, func() error { return errors.Join(r.demote(ctx, ""), r.endOutgrownPair(ctx), r.promote(ctx)) }); err != nil {
-			r.log.Debug("a vote can't be given yet", zap.Error(err))
+		if err := r.change(ctx, func() error {
+			return errors.Join(r.membership.demote(ctx, ""), r.endOutgrownPair(ctx), r.membership.promote(ctx))
+		}); err != nil {
+			r.group.log.Debug("a vote can't be given yet", zap.Error(err))
 		}
 	}
 }
@@ -117,10 +121,10 @@ func (r *roster) keepPromoting(ctx context.Context) {
 // If the leader failed before all members learned of a new voter, that voter
 // and an uninformed member could not elect a leader.
 func (r *membership) awaitReplicated(ctx context.Context) error {
-	target := r.raft.CommitIndex()
+	target := r.group.raft.CommitIndex()
 	return r.await(ctx, func() bool {
-		return !slices.ContainsFunc(r.view.Configuration().Servers, func(s raft.Server) bool {
-			return s.ID != r.self && r.reachable(s.ID) && r.guard.Matched(s.ID) < target
+		return !slices.ContainsFunc(r.group.view.Configuration().Servers, func(s raft.Server) bool {
+			return s.ID != r.group.self && r.group.reachable(s.ID) && r.group.guard.Matched(s.ID) < target
 		})
 	})
 }

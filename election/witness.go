@@ -31,7 +31,7 @@ var (
 // storeVote is the tiebreaker for two hosts: an object in an object store that
 // all members can reach. Its exported methods may be called on any host.
 type storeVote struct {
-	*raftGroup
+	group    *raftGroup
 	peers    *peers
 	store    *datadir.Store
 	casting  keptVote
@@ -42,7 +42,7 @@ type storeVote struct {
 
 // newStoreVote returns the witness of a group. tryStore tests from this host whether a store is suitable.
 func newStoreVote(g *raftGroup, peers *peers, casting keptVote, tryStore func(ctx context.Context, url string) error) *storeVote {
-	return &storeVote{raftGroup: g, peers: peers, store: g.data, casting: casting, tryStore: tryStore}
+	return &storeVote{group: g, peers: peers, store: g.data, casting: casting, tryStore: tryStore}
 }
 
 // keptVote is the casting vote of a pair, which takes the place of a witness.
@@ -87,7 +87,7 @@ func (w *storeVote) isReachable() bool {
 
 // isCasting reports whether the witness is the casting vote of a pair, which has no object.
 func (w *storeVote) isCasting() bool {
-	return slices.ContainsFunc(ids(w.view.Configuration().Servers), pair.IsVoter)
+	return slices.ContainsFunc(ids(w.group.view.Configuration().Servers), pair.IsVoter)
 }
 
 // fails reports whether this host cannot use the witness now.
@@ -103,7 +103,7 @@ func (w *storeVote) run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	for {
-		changed := w.local.cluster.changed.wait()
+		changed := w.group.local.cluster.changed.wait()
 		w.refresh(ctx, &running)
 		select {
 		case <-changed:
@@ -116,7 +116,7 @@ func (w *storeVote) run(ctx context.Context) {
 // refresh switches to the current witness if it has changed or could not be
 // opened.
 func (w *storeVote) refresh(ctx context.Context, running *sync.WaitGroup) {
-	was, now := w.present.Load(), w.role.witness()
+	was, now := w.present.Load(), w.group.role.witness()
 	if was == nil && now.ID == "" || was != nil && was.ID == now.ID && was.err == nil {
 		return
 	}
@@ -132,19 +132,19 @@ func (w *storeVote) refresh(ctx context.Context, running *sync.WaitGroup) {
 		w.present.Store(p)
 		return
 	}
-	if err := w.protocol.Stored.Timers(w.raft); err != nil {
-		w.log.Error("cannot raise the election timeout for the witness", zap.Error(err))
+	if err := w.group.protocol.Stored.Timers(w.group.raft); err != nil {
+		w.group.log.Error("cannot raise the election timeout for the witness", zap.Error(err))
 	}
 	ctx, p.end = context.WithCancel(ctx)
 	var r store.Register
 	if r, p.err = w.register(now.URL); p.err == nil {
 		p.voter = witness.New(witness.Config{
-			ID: raft.ServerID(now.ID), Key: now.Key, Register: r, Self: w.self, Now: w.now,
-			Protocol: w.protocol, Raft: w.view, Receive: w.guard.Receive, Leading: w.leading, CaughtUp: w.caughtUp, Log: w.log,
+			ID: raft.ServerID(now.ID), Key: now.Key, Register: r, Self: w.group.self, Now: w.group.now,
+			Protocol: w.group.protocol, Raft: w.group.view, Receive: w.group.guard.Receive, Leading: w.group.leading, CaughtUp: w.caughtUp, Log: w.group.log,
 		})
 		running.Go(func() { p.voter.Run(ctx) })
 	} else if was == nil || was.err == nil {
-		w.log.Warn("this host can't use the witness", zap.Error(p.err))
+		w.group.log.Warn("this host can't use the witness", zap.Error(p.err))
 	}
 	w.present.Store(p)
 }
@@ -154,8 +154,8 @@ func (w *storeVote) refresh(ctx context.Context, running *sync.WaitGroup) {
 // that, so it searches the log. The witness's entry always precedes the
 // configuration that names it.
 func (w *storeVote) configured() cluster.Witness {
-	now := w.machine.State().Witness
-	for _, s := range w.view.Configuration().Servers {
+	now := w.group.machine.State().Witness
+	for _, s := range w.group.view.Configuration().Servers {
 		if !lease.IsStored(s.ID) || string(s.ID) == now.ID {
 			continue
 		}
@@ -180,16 +180,16 @@ func (w *storeVote) findInLog(id string) (found cluster.Witness) {
 var errNoStore = hint.New("this host was built to reach no store", "give witness.credentials_file, or an identity that may read and write the object")
 
 func (w *storeVote) register(at string) (store.Register, error) {
-	if w.local.openStore == nil {
+	if w.group.local.openStore == nil {
 		return nil, errNoStore
 	}
-	return w.local.openStore(at)
+	return w.group.local.openStore(at)
 }
 
 // caughtUp reports whether all other voting hosts have all committed entries.
 func (w *storeVote) caughtUp() bool {
-	return !slices.ContainsFunc(w.candidates(), func(id raft.ServerID) bool {
-		return !lease.IsStored(id) && w.guard.Matched(id) < w.raft.CommitIndex()
+	return !slices.ContainsFunc(w.group.candidates(), func(id raft.ServerID) bool {
+		return !lease.IsStored(id) && w.group.guard.Matched(id) < w.group.raft.CommitIndex()
 	})
 }
 
@@ -213,11 +213,11 @@ func (w *storeVote) Status() cluster.WitnessStatus {
 	} else if p.err != nil {
 		s.Trouble = hint.Text(p.err)
 	}
-	s.ID, s.URL, s.Voter = p.ID, p.URL, w.isVoter(raft.ServerID(p.ID))
-	if _, m, ok := w.find(s.Promised); ok {
+	s.ID, s.URL, s.Voter = p.ID, p.URL, w.group.isVoter(raft.ServerID(p.ID))
+	if _, m, ok := w.group.find(s.Promised); ok {
 		s.Promised = m.Name
 	}
-	if last, has := w.raft.LastIndex(), w.guard.Matched(raft.ServerID(p.ID)); w.leading() && last > has {
+	if last, has := w.group.raft.LastIndex(), w.group.guard.Matched(raft.ServerID(p.ID)); w.group.leading() && last > has {
 		s.Behind = last - has
 	}
 	return s
@@ -226,7 +226,7 @@ func (w *storeVote) Status() cluster.WitnessStatus {
 // prepare creates this group's object unless an earlier leader has. Call it
 // before adding the witness to the group.
 func (w *storeVote) prepare(ctx context.Context) error {
-	now := w.role.witness()
+	now := w.group.role.witness()
 	if pair.IsVoter(now.ID) {
 		return nil
 	}
@@ -245,7 +245,7 @@ func (w *storeVote) prepare(ctx context.Context) error {
 // createInitialObject creates the object for a group that is about to be bootstrapped
 // with the witness.
 func (w *storeVote) createInitialObject(ctx context.Context, g cluster.Group) error {
-	now := w.role.witness().For(g.ID)
+	now := w.group.role.witness().For(g.ID)
 	if pair.IsVoter(now.ID) {
 		return nil
 	}

@@ -20,7 +20,7 @@ import (
 // witnessAdmin adds and removes the object-store witness. Its methods run on
 // the cluster's leader.
 type witnessAdmin struct {
-	*raftGroup
+	group      *raftGroup
 	replicator *replicator
 	peers      *peers
 	vote       *storeVote
@@ -28,14 +28,14 @@ type witnessAdmin struct {
 }
 
 func (r *roster) witnessAdmin() witnessAdmin {
-	return witnessAdmin{raftGroup: r.raftGroup, replicator: r.replicator, peers: r.peers, vote: r.witness, roster: r}
+	return witnessAdmin{group: r.group, replicator: r.replicator, peers: r.peers, vote: r.witness, roster: r}
 }
 
 // addWitness creates a witness and promotes it once it has caught up. It replaces a casting vote.
 func (w witnessAdmin) addWitness(ctx context.Context, at string) error {
 	return w.roster.change(ctx, func() error {
-		now := w.machine.State().Witness
-		present := w.inConfiguration(raft.ServerID(now.ID))
+		now := w.group.machine.State().Witness
+		present := w.group.inConfiguration(raft.ServerID(now.ID))
 		if present && !pair.IsVoter(now.ID) {
 			return hint.New("there is a witness already, at "+now.URL, "`vipd witness remove` removes it")
 		}
@@ -61,7 +61,7 @@ func (w witnessAdmin) addWitness(ctx context.Context, at string) error {
 			w.empty(ctx, now)
 		}
 		id := raft.ServerID(made.ID)
-		if err := w.roster.step(ctx, func() raft.IndexFuture { return w.raft.AddNonvoter(id, witness.Address, 0, commitTimeout) }); err != nil {
+		if err := w.roster.membership.step(ctx, func() raft.IndexFuture { return w.group.raft.AddNonvoter(id, witness.Address, 0, commitTimeout) }); err != nil {
 			return fmt.Errorf("add the witness: %w", err)
 		}
 		return w.promoteWitness(ctx, made)
@@ -74,19 +74,19 @@ func (w witnessAdmin) promoteWitness(ctx context.Context, made cluster.Witness) 
 	if err := w.roster.awaitCaughtUp(ctx, id); err != nil {
 		return fmt.Errorf("the witness has not received the log yet: %w", err)
 	}
-	if err := w.roster.promote(ctx); err != nil {
+	if err := w.roster.membership.promote(ctx); err != nil {
 		return err
 	}
 	if mode := pair.ModeOf(id); mode != "" {
-		w.log.Info("the cluster is a pair", zap.String("mode", string(mode)), zap.Bool("votes", w.isVoter(id)))
+		w.group.log.Info("the cluster is a pair", zap.String("mode", string(mode)), zap.Bool("votes", w.group.isVoter(id)))
 	} else {
-		w.log.Info("the cluster has a witness in a store", zap.String("url", made.URL), zap.Bool("votes", w.isVoter(id)))
+		w.group.log.Info("the cluster has a witness in a store", zap.String("url", made.URL), zap.Bool("votes", w.group.isVoter(id)))
 	}
 	if lagging := w.roster.awaitGroups(ctx, commitTimeout); lagging != "" {
 		return hint.New(fmt.Sprintf("the witness was added, but group %s does not have it yet", lagging),
 			"vipd keeps trying; stop no host until `vipd status -g "+lagging+"` lists the witness")
 	}
-	if pair.IsVoter(id) && len(w.hosts()) > 1 {
+	if pair.IsVoter(id) && len(w.group.hosts()) > 1 {
 		return w.roster.awaitCastingVotes(ctx)
 	}
 	return nil
@@ -110,12 +110,12 @@ func (w witnessAdmin) create(ctx context.Context, at string) (made cluster.Witne
 	if err := witness.Create(ctx, r, raft.ServerID(made.ID), made.Key); err != nil {
 		return made, fmt.Errorf("make the object %s: %w", made.URL, err)
 	}
-	for _, s := range w.view.Configuration().Servers {
-		if s.ID == w.self || pair.IsVoter(s.ID) {
+	for _, s := range w.group.view.Configuration().Servers {
+		if s.ID == w.group.self || pair.IsVoter(s.ID) {
 			continue
 		}
 		if err := apiReadWitness.call(ctx, w.peers, string(s.Address), made); err != nil {
-			_, m, _ := w.find(string(s.ID))
+			_, m, _ := w.group.find(string(s.ID))
 			return made, fmt.Errorf("%s can't use the object: %w", m.Name, err)
 		}
 	}
@@ -131,7 +131,7 @@ func (w witnessAdmin) asMember(made cluster.Witness) *cluster.Member {
 	if pair.IsVoter(made.ID) {
 		m.Reason = "the casting vote of a pair"
 	}
-	if _, taken := w.machine.State().Namesake(*m); taken {
+	if _, taken := w.group.machine.State().Namesake(*m); taken {
 		m.Name = made.ID
 	}
 	return m
@@ -144,12 +144,12 @@ func (w witnessAdmin) removeWitness(ctx context.Context, _ none) error {
 // drop removes the witness from the groups and then from the cluster, and
 // empties its objects.
 func (w witnessAdmin) drop(ctx context.Context) error {
-	now := w.machine.State().Witness
+	now := w.group.machine.State().Witness
 	if now.ID == "" {
 		return cluster.Unknown("there is no witness in a store", "`vipd status` lists the members")
 	}
 	id := raft.ServerID(now.ID)
-	if rest := w.quorumWithout(id); rest.reachable < rest.needed && pair.IsVoter(id) {
+	if rest := w.group.quorumWithout(id); rest.reachable < rest.needed && pair.IsVoter(id) {
 		return hint.New("the other host can't be reached, and a pair ends only with both",
 			"bring it back first; a lost host is replaced by one that joins with its name")
 	} else if rest.reachable < rest.needed {
@@ -158,7 +158,7 @@ func (w witnessAdmin) drop(ctx context.Context) error {
 	if err := w.roster.dropFromGroups(ctx, id); err != nil {
 		return err
 	}
-	if err := w.roster.step(ctx, func() raft.IndexFuture { return w.raft.RemoveServer(id, 0, commitTimeout) }); err != nil {
+	if err := w.roster.membership.step(ctx, func() raft.IndexFuture { return w.group.raft.RemoveServer(id, 0, commitTimeout) }); err != nil {
 		return fmt.Errorf("remove the witness: %w", err)
 	}
 	if err := errors.Join(w.replicator.commit(ctx, cluster.Command{Witness: &cluster.Witness{Removed: true}}),
@@ -166,10 +166,10 @@ func (w witnessAdmin) drop(ctx context.Context) error {
 		return err
 	}
 	if pair.IsVoter(id) {
-		w.log.Info("the two hosts are no pair any more")
+		w.group.log.Info("the two hosts are no pair any more")
 		return nil
 	}
-	w.log.Info("the cluster has no witness in a store any more", zap.String("url", now.URL))
+	w.group.log.Info("the cluster has no witness in a store any more", zap.String("url", now.URL))
 	w.empty(ctx, now)
 	return nil
 }
@@ -182,12 +182,12 @@ func (w witnessAdmin) empty(ctx context.Context, gone cluster.Witness) {
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
 	objects := []cluster.Witness{gone}
-	for _, g := range w.machine.State().Groups {
+	for _, g := range w.group.machine.State().Groups {
 		objects = append(objects, gone.For(g.ID))
 	}
 	for _, o := range objects {
 		if r, err := w.vote.register(o.URL); err != nil || witness.Empty(ctx, r) != nil {
-			w.log.Warn("an object of the witness could not be emptied: delete it manually", zap.String("url", o.URL))
+			w.group.log.Warn("an object of the witness could not be emptied: delete it manually", zap.String("url", o.URL))
 		}
 	}
 }
@@ -196,33 +196,33 @@ func (w witnessAdmin) empty(ctx context.Context, gone cluster.Witness) {
 // it a voter. The leader first has each member read the object. It blocks
 // until the witness and the second host are voters in all groups, which takes a
 // few T and a few round trips to the store.
-func (w *membership) addWitness(ctx context.Context, at string) error {
-	add := func() error { return apiAddWitness.callLeader(ctx, w.peers, at) }
+func (r *membership) addWitness(ctx context.Context, at string) error {
+	add := func() error { return apiAddWitness.callLeader(ctx, r.peers, at) }
 	if pair.IsURL(at) { // a change of mode that stops halfway leaves two voters and no pair
-		return w.peers.retryWithoutLeader(ctx, add)
+		return r.peers.retryWithoutLeader(ctx, add)
 	}
 	return add()
 }
 
 // removeWitness asks the leader to remove the witness and empty its object. It blocks
 // for a few round trips to the store.
-func (w *membership) removeWitness(ctx context.Context) error {
-	return apiRemoveWitness.callLeader(ctx, w.peers, none{})
+func (r *membership) removeWitness(ctx context.Context) error {
+	return apiRemoveWitness.callLeader(ctx, r.peers, none{})
 }
 
 // isWitnessDue reports whether the witness or the pair that a file names has yet to be added: the cluster has never had one, or a
 // change of leader has interrupted the forming of this very pair. It may wait for a change of members.
-func (w *membership) isWitnessDue(ctx context.Context, at string) bool {
-	n := w.local.cluster
+func (r *membership) isWitnessDue(ctx context.Context, at string) bool {
+	n := r.group.local.cluster
 	isUnfinished := func() bool {
 		now := n.machine.State().Witness
 		return pair.IsVoter(now.ID) && now.URL == at && !n.inConfiguration(raft.ServerID(now.ID))
 	}
 	if !isUnfinished() {
-		return !w.witness.HadOne()
+		return !r.witness.HadOne()
 	}
 	due := false
-	_ = w.change(ctx, func() error { // a pair that ends or changes its mode looks the same for a moment
+	_ = r.change(ctx, func() error { // a pair that ends or changes its mode looks the same for a moment
 		due = isUnfinished()
 		return nil
 	})

@@ -17,26 +17,26 @@ import (
 
 // WitnessOf returns a member's view of the object-store witness. It blocks
 // until the member responds or ctx is done. It runs on every host.
-func (n *storeVote) WitnessOf(ctx context.Context, id string) (s cluster.WitnessStatus, err error) {
-	server, _, _ := n.find(id)
-	if server.ID == n.self {
-		return n.Status(), nil
+func (w *storeVote) WitnessOf(ctx context.Context, id string) (s cluster.WitnessStatus, err error) {
+	server, _, _ := w.group.find(id)
+	if server.ID == w.group.self {
+		return w.Status(), nil
 	}
-	return apiWitness.call(ctx, n.peers, string(server.Address), none{})
+	return apiWitness.call(ctx, w.peers, string(server.Address), none{})
 }
 
 // TryStore makes all hosts test concurrently whether an object store is
 // suitable for a witness. The first failure is returned and cancels the other
 // tests.
-func (n *storeVote) TryStore(ctx context.Context, at string) error {
+func (w *storeVote) TryStore(ctx context.Context, at string) error {
 	trying, ctx := errgroup.WithContext(ctx)
-	for _, s := range n.view.Configuration().Servers {
+	for _, s := range w.group.view.Configuration().Servers {
 		if lease.IsStored(s.ID) {
 			continue
 		}
 		trying.Go(func() error {
-			err := n.tryStoreOn(ctx, s, at)
-			_, m, _ := n.find(string(s.ID))
+			err := w.tryStoreOn(ctx, s, at)
+			_, m, _ := w.group.find(string(s.ID))
 			if err != nil && pair.IsURL(at) {
 				if strings.Contains(err.Error(), "is not the URL of a store") { // the words of all earlier releases
 					return hint.New(m.Name+" runs a release of vipd that has no pairs", "upgrade vipd there, and repeat the command")
@@ -55,23 +55,23 @@ func (n *storeVote) TryStore(ctx context.Context, at string) error {
 	return trying.Wait()
 }
 
-func (n *storeVote) tryStoreOn(ctx context.Context, s raft.Server, at string) error {
-	if s.ID == n.self {
-		return n.tryStore(ctx, at)
+func (w *storeVote) tryStoreOn(ctx context.Context, s raft.Server, at string) error {
+	if s.ID == w.group.self {
+		return w.tryStore(ctx, at)
 	}
-	return n.peers.retryWithoutLeader(ctx, func() error { return apiTryStore.call(ctx, n.peers, string(s.Address), at) })
+	return w.peers.retryWithoutLeader(ctx, func() error { return apiTryStore.call(ctx, w.peers, string(s.Address), at) })
 }
 
 // HadOne reports whether the cluster has ever had an object-store witness.
 func (w *storeVote) HadOne() bool {
-	now := w.local.cluster.machine.State().Witness
+	now := w.group.local.cluster.machine.State().Witness
 	return now.ID != "" || now.Removed
 }
 
 // noteCutOff returns errCutOff in place of [cluster.ErrNoLeader] if another host leads with the witness's vote.
 func (w *storeVote) noteCutOff(err error) error {
-	if v := w.voter(); v != nil && errors.Is(err, cluster.ErrNoLeader) && w.missesLeader() {
-		if to := v.Status().Promised; to != "" && to != string(w.self) {
+	if v := w.voter(); v != nil && errors.Is(err, cluster.ErrNoLeader) && w.group.missesLeader() {
+		if to := v.Status().Promised; to != "" && to != string(w.group.self) {
 			return errCutOff
 		}
 	}

@@ -32,14 +32,14 @@ func (l yieldingLog) StoreLogs(logs []*raft.Log) error {
 	return l.LogStore.StoreLogs(logs)
 }
 
-func (m *raftGroup) yield(ctx context.Context, limit time.Duration) {
-	if !m.hasJustLostLeader() {
+func (g *raftGroup) yield(ctx context.Context, limit time.Duration) {
+	if !g.hasJustLostLeader() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	for ctx.Err() == nil && m.othersFailOver() {
-		wait.Sleep(ctx, min(electionPoll, m.detect()/25))
+	for ctx.Err() == nil && g.othersFailOver() {
+		wait.Sleep(ctx, min(electionPoll, g.detect()/25))
 	}
 }
 
@@ -52,58 +52,58 @@ const (
 )
 
 // awaitTurn blocks until this group may do work that no VIP waits for, or ctx is done. Call end after the work.
-func (m *raftGroup) awaitTurn(ctx context.Context) (end func()) {
+func (g *raftGroup) awaitTurn(ctx context.Context) (end func()) {
 	select {
-	case m.local.turns <- struct{}{}:
+	case g.local.turns <- struct{}{}:
 	case <-ctx.Done():
 		return func() {}
 	}
-	expiry := time.AfterFunc(turnTime, func() { <-m.local.turns })
+	expiry := time.AfterFunc(turnTime, func() { <-g.local.turns })
 	return func() {
 		if expiry.Stop() {
-			<-m.local.turns
+			<-g.local.turns
 		}
 	}
 }
 
 // afterElections calls commit when the other groups have had the time to bind their VIPs, and this one has a turn. It
 // waits for at most 3 T, and 1.5 s.
-func (m *raftGroup) afterElections(ctx context.Context, commit func()) {
-	step := min(m.detect()/5, 100*time.Millisecond)
+func (g *raftGroup) afterElections(ctx context.Context, commit func()) {
+	step := min(g.detect()/5, 100*time.Millisecond)
 	ctx, cancel := context.WithTimeout(ctx, 15*step)
 	defer cancel()
-	for m.othersFailOver() && ctx.Err() == nil {
+	for g.othersFailOver() && ctx.Err() == nil {
 		wait.Sleep(ctx, step)
 	}
-	defer m.awaitTurn(ctx)()
+	defer g.awaitTurn(ctx)()
 	commit()
 }
 
 // othersFailOver asks the candidates first. Each question takes the lock of a lease, and many groups ask at once.
-func (m *raftGroup) othersFailOver() bool {
-	others := slices.DeleteFunc(m.local.logs(), func(other *raftGroup) bool { return other == m })
+func (g *raftGroup) othersFailOver() bool {
+	others := slices.DeleteFunc(g.local.logs(), func(other *raftGroup) bool { return other == g })
 	return slices.ContainsFunc(others, func(o *raftGroup) bool { return o.raft.State() == raft.Candidate && o.isElecting() }) ||
 		slices.ContainsFunc(others, (*raftGroup).isBinding) || slices.ContainsFunc(others, (*raftGroup).isElecting)
 }
 
 // isBinding reports whether this member has won a failover and can bind its VIPs at once, but has not done so yet.
-func (m *raftGroup) isBinding() bool {
-	return m.raft.State() == raft.Leader && m.boundIn.Load() != m.raft.CurrentTerm() && !m.settings.Load().Fences && m.hasJustLostLeader()
+func (g *raftGroup) isBinding() bool {
+	return g.raft.State() == raft.Leader && g.boundIn.Load() != g.raft.CurrentTerm() && !g.settings.Load().Fences && g.hasJustLostLeader()
 }
 
 // hasJustLostLeader reports whether the last contact with another leader is as old as it is during a failover.
-func (m *raftGroup) hasJustLostLeader() bool {
-	heard, _ := m.protocol.LastHeard()
-	silence := m.now().Sub(heard)
-	return heard != 0 && silence > m.detect()*9/10 && silence < 2*m.detect()
+func (g *raftGroup) hasJustLostLeader() bool {
+	heard, _ := g.protocol.LastHeard()
+	silence := g.now().Sub(heard)
+	return heard != 0 && silence > g.detect()*9/10 && silence < 2*g.detect()
 }
 
 // isElecting reports whether a failover has begun, and this member has neither acknowledged a new leader nor been
 // acknowledged as one. So does a leader after `vipd restart`, while its inherited lease lasts.
-func (m *raftGroup) isElecting() bool {
-	if r := m.resumed.record; r != nil && m.now() < r.Lease.Until {
-		return m.protocol.LedSince() == 0
+func (g *raftGroup) isElecting() bool {
+	if r := g.resumed.record; r != nil && g.now() < r.Lease.Until {
+		return g.protocol.LedSince() == 0
 	}
-	heard, _ := m.protocol.LastHeard()
-	return m.hasJustLostLeader() && m.protocol.LedSince() < heard
+	heard, _ := g.protocol.LastHeard()
+	return g.hasJustLostLeader() && g.protocol.LedSince() < heard
 }

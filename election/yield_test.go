@@ -14,7 +14,7 @@ func holderOfBoth(t *testing.T, hosts []*inGroups) *inGroups {
 	t.Helper()
 	both := hosts[slices.IndexFunc(hosts, func(h *inGroups) bool { return h.node.Lease().Held })]
 	if web := awaitHolderOf(t, "web", hosts); web != both {
-		to := cluster.Member{ID: string(both.node.self), Address: both.cfg.Address.String()}
+		to := cluster.Member{ID: string(both.node.group.self), Address: both.cfg.Address.String()}
 		if err := web.in("web").Mover.HandOver(t.Context(), to, 0); err != nil {
 			t.Fatal(err)
 		}
@@ -32,12 +32,12 @@ func TestLeaseBeginsBeforeTheFirstEntryIsWritten(t *testing.T) {
 		for _, h := range others {
 			h.drive.slow(10 * time.Millisecond)
 		}
-		last := old.node.raft.LastIndex()
+		last := old.node.group.raft.LastIndex()
 		w.isolate(old.cfg.Address.String(), true)
 		for holder(others) == nil {
 			time.Sleep(time.Millisecond)
 		}
-		if holder(others).node.raft.LastIndex() != last {
+		if holder(others).node.group.raft.LastIndex() != last {
 			t.Error("the lease has waited for the leader's first entry")
 		}
 		haltAll(t, hosts)
@@ -58,15 +58,15 @@ func TestFirstEntryWaitsForTheElectionsOfOtherGroups(t *testing.T) {
 		for _, h := range others {
 			h.drive.slow(30 * time.Millisecond) // only the default group's disk
 		}
-		last := old.in("web").raft.LastIndex()
+		last := old.in("web").group.raft.LastIndex()
 		w.isolate(old.cfg.Address.String(), true)
 		next := awaitHolderOf(t, "web", others)
 		time.Sleep(30 * time.Millisecond)
-		if holder([]*host{others[0].host, others[1].host}) != nil || next.in("web").raft.LastIndex() != last {
+		if holder([]*host{others[0].host, others[1].host}) != nil || next.in("web").group.raft.LastIndex() != last {
 			t.Error("web has written to its log during the election of the default group")
 		}
 		time.Sleep(half / 2)
-		if next.in("web").raft.CommitIndex() <= last {
+		if next.in("web").group.raft.CommitIndex() <= last {
 			t.Error("web has committed nothing after that election")
 		}
 		for _, h := range hosts {
@@ -91,7 +91,7 @@ func TestHistoryWaitsForTheElectionsOfOtherGroups(t *testing.T) {
 		}
 		w.isolate(old.cfg.Address.String(), true)
 		web := awaitHolderOf(t, "web", others).in("web")
-		recorded := func() bool { return web.machine.State().History.Last().Term == web.Lease().Term }
+		recorded := func() bool { return web.group.machine.State().History.Last().Term == web.Lease().Term }
 		for holder([]*host{others[0].host, others[1].host}) == nil {
 			time.Sleep(time.Millisecond)
 		}
@@ -119,15 +119,15 @@ func TestFirstEntryWaitsUntilOtherGroupsHaveBoundTheirVIPs(t *testing.T) {
 		old := holderOfBoth(t, hosts)
 		time.Sleep(time.Minute)
 		others := slices.DeleteFunc(slices.Clone(hosts), func(h *inGroups) bool { return h == old })
-		last := old.in("web").raft.LastIndex()
+		last := old.in("web").group.raft.LastIndex()
 		w.isolate(old.cfg.Address.String(), true)
 		next := awaitHolderOf(t, "web", others)
 		await(t, "the same host has the default group's lease", func() bool { return next.node.Lease().Held })
-		if time.Sleep(half / 5); next.in("web").raft.LastIndex() != last {
+		if time.Sleep(half / 5); next.in("web").group.raft.LastIndex() != last {
 			t.Error("web has written to its log before the default group has bound its VIPs")
 		}
 		next.node.SetTenure(cluster.Tenure{Held: true, Term: next.node.Lease().Term})
-		if time.Sleep(half / 10); next.in("web").raft.CommitIndex() <= last {
+		if time.Sleep(half / 10); next.in("web").group.raft.CommitIndex() <= last {
 			t.Error("web still waits after that")
 		}
 		for _, h := range hosts {
