@@ -267,7 +267,7 @@ model:
 
 # The build tags are listed in .golangci.yml. The tag "mutants" replaces files, so its packages are checked with and without it.
 TAGS    := $(shell sed -n 's/^  build-tags: \[\(.*\)\]/\1/p' .golangci.yml | tr -d ' ')
-MUTATED := ./daemon/internal/reload ./election ./election/lease ./election/witness ./internal/test/simulate
+MUTATED := ./daemon/internal/reload ./election/internal/group ./election/lease ./election/witness ./internal/test/simulate
 
 check: ## static checks: formatting, vet, lint, API compatibility, vulnerabilities
 	@echo '== gofumpt'; files=$$($(TOOL) gofumpt -l .); test -z "$$files" || { echo "$$files: not formatted, run: $(TOOL) gofumpt -w ."; exit 1; }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/internal/eventquery"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/events"
 	"github.com/vipd/vipd/internal/dirty"
 )
@@ -15,20 +16,20 @@ import (
 //
 //nolint:gochecknoglobals // never changed
 var (
-	apiRestart = command[none]{path: "/restart", scope: perGroup}
-	apiPause   = command[bool]{path: "/pause", scope: perGroup, survivesElection: true} // false resumes
-	apiDrill   = endpoint[DrillCall, DrillAnswer]{path: "/drill", scope: perGroup, survivesElection: true}
-	apiDrilled = command[cluster.Drill]{path: "/drilled", scope: perGroup, leader: true}
-	apiEvents  = endpoint[eventquery.Query, eventquery.Response]{path: "/events", scope: perGroup, survivesElection: true}
+	apiRestart = rpc.Command[rpc.None]{Path: "/restart", Scope: rpc.PerGroup}
+	apiPause   = rpc.Command[bool]{Path: "/pause", Scope: rpc.PerGroup, SurvivesElection: true} // false resumes
+	apiDrill   = rpc.Endpoint[DrillCall, DrillAnswer]{Path: "/drill", Scope: rpc.PerGroup, SurvivesElection: true}
+	apiDrilled = rpc.Command[cluster.Drill]{Path: "/drilled", Scope: rpc.PerGroup, Leader: true}
+	apiEvents  = rpc.Endpoint[eventquery.Query, eventquery.Response]{Path: "/events", Scope: rpc.PerGroup, SurvivesElection: true}
 )
 
 // route registers the cluster-wide RPCs.
-func (h *localHost) route(r *router) {
-	apiCluster.handle(r, func(context.Context, none) (clusterInfo, error) {
-		return clusterInfo{Cluster: h.shared.identity.get().Cluster, Detect: h.shared.cluster.detect(), Voters: h.shared.cluster.view.Voters()}, nil
+func (h *localHost) route(r *rpc.Router) {
+	rpc.ClusterCall.Handle(r, func(context.Context, rpc.None) (rpc.ClusterInfo, error) {
+		return rpc.ClusterInfo{Cluster: h.shared.Identity.Get().Cluster, Detect: h.shared.Cluster.Detect(), Voters: h.shared.Cluster.View.Voters()}, nil
 	})
-	apiReadiness.handle(r, h.answerReadiness)
-	apiConnect.handle(r, h.answerConnect)
+	apiReadiness.Handle(r, h.answerReadiness)
+	apiConnect.Handle(r, h.answerConnect)
 	h.bootstrap.route(r)
 	h.pki.route(r)
 	h.roster.route(r)
@@ -39,21 +40,21 @@ func (h *localHost) route(r *router) {
 	h.detectChanger.route(r)
 	h.dirty.route(r)
 	h.voter.route(r)
-	h.peers.routeDetour(r, h.dial)
+	h.peers.RouteDetour(r, h.dial)
 }
 
 // routes returns the handlers of this node.
-func (n *Node) routes() *router {
-	r := newRouter(n.group)
-	apiRestart.handle(r, n.handleRestart)
-	apiPause.handle(r, n.handlePause)
-	apiDrill.handle(r, func(ctx context.Context, c DrillCall) (DrillAnswer, error) { return n.handlers.Load().Drill(ctx, c) })
-	apiDrilled.handle(r, func(ctx context.Context, d cluster.Drill) error {
-		return n.replicator.commit(ctx, cluster.Command{Drill: &d})
+func (n *Node) routes() *rpc.Router {
+	r := rpc.NewRouter(n.group)
+	apiRestart.Handle(r, n.handleRestart)
+	apiPause.Handle(r, n.handlePause)
+	apiDrill.Handle(r, func(ctx context.Context, c DrillCall) (DrillAnswer, error) { return n.handlers.Load().Drill(ctx, c) })
+	apiDrilled.Handle(r, func(ctx context.Context, d cluster.Drill) error {
+		return n.replicator.Commit(ctx, cluster.Command{Drill: &d})
 	})
-	apiLead.handle(r, n.answerLead)
-	apiContacts.handle(r, n.answerContacts)
-	apiEvents.handle(r, func(_ context.Context, q eventquery.Query) (eventquery.Response, error) {
+	rpc.LeadCall.Handle(r, n.answerLead)
+	rpc.ContactsCall.Handle(r, n.answerContacts)
+	apiEvents.Handle(r, func(_ context.Context, q eventquery.Query) (eventquery.Response, error) {
 		return n.localEvents(q), nil
 	})
 	n.role.route(r)
@@ -114,7 +115,7 @@ type Handlers struct {
 // functions. It runs on every host.
 func (n *Node) handleWith(h Handlers) {
 	if h.Move == nil {
-		h.Move = func(context.Context, Move) (Moved, error) { return Moved{}, errUnsupported }
+		h.Move = func(context.Context, Move) (Moved, error) { return Moved{}, rpc.ErrUnsupported }
 	}
 	if h.Prepare == nil {
 		h.Prepare = func(context.Context) error { return nil }
@@ -126,13 +127,13 @@ func (n *Node) handleWith(h Handlers) {
 		h.Inherit = func([]cluster.Connection) {}
 	}
 	if h.Pause == nil {
-		h.Pause = func(context.Context, bool) error { return errUnsupported }
+		h.Pause = func(context.Context, bool) error { return rpc.ErrUnsupported }
 	}
 	if h.Drill == nil {
-		h.Drill = func(context.Context, DrillCall) (DrillAnswer, error) { return DrillAnswer{}, errUnsupported }
+		h.Drill = func(context.Context, DrillCall) (DrillAnswer, error) { return DrillAnswer{}, rpc.ErrUnsupported }
 	}
 	if h.TryStore == nil {
-		h.TryStore = func(context.Context, string) error { return errUnsupported }
+		h.TryStore = func(context.Context, string) error { return rpc.ErrUnsupported }
 	}
 	if h.Holding == nil {
 		h.Holding = func() cluster.Holding { l := n.Lease(); return cluster.Holding{Held: l.Held, Term: l.Term} }

@@ -24,11 +24,11 @@ func TestEachCallIsServedAtItsReleasedPathToItsCallers(t *testing.T) {
 			mux  *http.ServeMux
 			want string
 		}{
-			"members":             {host.members, ofGroups + " " + ofHosts},
-			"certified":           {host.certified, "/cluster /join"},
-			"uncertified":         {host.uncertified, "/cluster /enrol /forming"},
-			"members of a group":  {group.members, ofGroups},
-			"certified, in group": {group.certified, ""},
+			"members":             {host.Members, ofGroups + " " + ofHosts},
+			"certified":           {host.Certified, "/cluster /join"},
+			"uncertified":         {host.Uncertified, "/cluster /enrol /forming"},
+			"members of a group":  {group.Members, ofGroups},
+			"certified, in group": {group.Certified, ""},
 		} {
 			for _, path := range all {
 				_, pattern := c.mux.Handler(httptest.NewRequestWithContext(t.Context(), http.MethodPost, path, nil))

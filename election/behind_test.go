@@ -88,7 +88,7 @@ func TestWhoIsOffWhileTheLogGoesOnHoldsNobodyUp(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range 400 {
-			if err := hosts[0].node.replicator.commit(t.Context(), cluster.Command{Thaw: true}); err != nil {
+			if err := hosts[0].node.replicator.Commit(t.Context(), cluster.Command{Thaw: true}); err != nil {
 				t.Fatal(err)
 			}
 		}

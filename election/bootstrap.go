@@ -15,6 +15,8 @@ import (
 
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/link"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/wait"
@@ -25,7 +27,7 @@ import (
 //
 //nolint:gochecknoglobals // never changed
 var (
-	apiBootstrapState = endpoint[none, bootstrapState]{path: "/forming", callers: uncertified}
+	apiBootstrapState = rpc.Endpoint[rpc.None, bootstrapState]{Path: "/forming", Callers: rpc.Uncertified}
 )
 
 // bootstrapInterval is how often a host without a cluster polls the expected hosts.
@@ -45,9 +47,9 @@ type bootstrapState struct {
 // bootstrap joins the expected hosts' cluster or creates it. Its methods run on
 // any host. On a member they only reload the secret and answer other hosts.
 type bootstrap struct {
-	group    *raftGroup
-	identity *ownIdentity
-	peers    *peers
+	group    *group.Group
+	identity *group.Identity
+	peers    *rpc.Peers
 	joiner   *joiner
 
 	mu         sync.Mutex // guards the next three fields
@@ -64,7 +66,7 @@ func newBootstrap(j *joiner) *bootstrap {
 }
 
 // route registers the peer call that hosts with the secret make.
-func (b *bootstrap) route(r *router) { apiBootstrapState.handle(r, b.answer) }
+func (b *bootstrap) route(r *rpc.Router) { apiBootstrapState.Handle(r, b.answer) }
 
 func (b *bootstrap) currentWaitReason() string {
 	b.mu.Lock()
@@ -76,7 +78,7 @@ func (b *bootstrap) currentWaitReason() string {
 // is none or it was unreadable. It uses a cached copy, so that a hung disk
 // cannot block Raft's connections.
 func (b *bootstrap) secretKeys() *trust.Credentials {
-	if b.group.settings.Load().Forms == nil {
+	if b.group.Settings.Load().Forms == nil {
 		return nil
 	}
 	b.mu.Lock()
@@ -84,7 +86,7 @@ func (b *bootstrap) secretKeys() *trust.Credentials {
 	return b.keys
 }
 
-func (b *bootstrap) readSecret(forms *Formation) error {
+func (b *bootstrap) readSecret(forms *group.Formation) error {
 	secret, err := forms.Secret()
 	sum := sha256.Sum256(secret)
 	b.mu.Lock()
@@ -94,7 +96,7 @@ func (b *bootstrap) readSecret(forms *Formation) error {
 	}
 	b.keys, b.sum = nil, sum
 	if err == nil {
-		b.keys, err = trust.FromSecret(secret, string(b.group.self))
+		b.keys, err = trust.FromSecret(secret, string(b.group.Self))
 	}
 	return err
 }
@@ -116,14 +118,14 @@ func (b *bootstrap) setWaitReason(what string) {
 	b.waitReason = what
 	b.mu.Unlock()
 	if changed && what != "" {
-		b.group.log.Info("this host is in no cluster yet", zap.String("reason", what))
+		b.group.Log.Info("this host is in no cluster yet", zap.String("reason", what))
 	}
 }
 
 // attempt tries once to join or create the cluster, if automatic bootstrap is
 // configured. It returns the reason for waiting, or "".
 func (b *bootstrap) attempt(ctx context.Context) string {
-	forms := b.group.settings.Load().Forms
+	forms := b.group.Settings.Load().Forms
 	if forms == nil {
 		return ""
 	}
@@ -132,7 +134,7 @@ func (b *bootstrap) attempt(ctx context.Context) string {
 	unread := b.readSecret(forms)
 	b.joiner.joinMu.Lock()
 	defer b.joiner.joinMu.Unlock()
-	if b.identity.get().Left || b.group.isMember() {
+	if b.identity.Get().Left || b.group.IsMember() {
 		return ""
 	}
 	if unread != nil {
@@ -151,7 +153,7 @@ func (b *bootstrap) attempt(ctx context.Context) string {
 	if len(silent) > 0 {
 		return "it waits for " + strings.Join(silent, ", ")
 	}
-	if b.group.address != creatorOf(forms) {
+	if b.group.Address != creatorOf(forms) {
 		return fmt.Sprintf("it waits for %s to bootstrap the cluster", creatorOf(forms))
 	}
 	if forms.MayCreate != nil {
@@ -162,7 +164,7 @@ func (b *bootstrap) attempt(ctx context.Context) string {
 	if err := b.joiner.createCluster(ctx); err != nil {
 		return err.Error()
 	}
-	b.group.log.Info("this host has bootstrapped the cluster of the expected hosts", zap.String("cluster", b.identity.get().Cluster))
+	b.group.Log.Info("this host has bootstrapped the cluster of the expected hosts", zap.String("cluster", b.identity.Get().Cluster))
 	return ""
 }
 
@@ -174,13 +176,13 @@ type expectedHost struct {
 
 // queryExpected queries all other expected hosts in parallel. others holds their
 // responses, and silent says why each remaining host does not count.
-func (b *bootstrap) queryExpected(ctx context.Context, forms *Formation) (others []expectedHost, silent []string) {
+func (b *bootstrap) queryExpected(ctx context.Context, forms *group.Formation) (others []expectedHost, silent []string) {
 	ctx, cancel := context.WithTimeout(ctx, link.HandshakeTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	var asking sync.WaitGroup
 	for _, address := range forms.Expect {
-		if address == b.group.address {
+		if address == b.group.Address {
 			continue
 		}
 		asking.Go(func() {
@@ -200,10 +202,10 @@ func (b *bootstrap) queryExpected(ctx context.Context, forms *Formation) (others
 	return others, silent
 }
 
-func (b *bootstrap) queryHost(ctx context.Context, forms *Formation, address string) (o expectedHost, why string) {
+func (b *bootstrap) queryHost(ctx context.Context, forms *group.Formation, address string) (o expectedHost, why string) {
 	o.address = address
 	var err error
-	if o.bootstrapState, err = apiBootstrapState.callAs(ctx, b.withSecret(), address, none{}); err != nil {
+	if o.bootstrapState, err = apiBootstrapState.CallAs(ctx, b.withSecret(), address, rpc.None{}); err != nil {
 		return o, shortCause(err)
 	}
 	switch {
@@ -219,8 +221,8 @@ func (b *bootstrap) queryHost(ctx context.Context, forms *Formation, address str
 
 // shortCause returns the cause of a failed RPC without the peer's address.
 func shortCause(err error) string {
-	if silent, ok := errors.AsType[*unreachable](err); ok {
-		return silent.cause().Error()
+	if silent, ok := errors.AsType[*rpc.UnreachableError](err); ok {
+		return silent.Cause().Error()
 	}
 	if refused, ok := errors.AsType[*link.RefusedError](err); ok && refused.Why() != nil {
 		return refused.Why().Error()
@@ -229,14 +231,14 @@ func shortCause(err error) string {
 }
 
 // withSecret returns a client that authenticates with the bootstrap secret.
-func (b *bootstrap) withSecret() client {
-	return b.peers.as(trust.Form, trust.Keys{Secret: b.secretKeys()})
+func (b *bootstrap) withSecret() rpc.Client {
+	return b.peers.As(trust.Form, trust.Keys{Secret: b.secretKeys()})
 }
 
 // join joins the cluster of host o. The certificate from a failed attempt is
 // reused, unless a peer rejected it.
 func (b *bootstrap) join(ctx context.Context, o expectedHost) string {
-	if b.certified != o.Cluster || b.identity.get().Cluster != o.Cluster {
+	if b.certified != o.Cluster || b.identity.Get().Cluster != o.Cluster {
 		err := b.joiner.enrol(ctx, b.withSecret(), o.address, enrolRequest{})
 		if errors.Is(err, cluster.ErrNoLeader) {
 			return fmt.Sprintf("cluster %s, of the host at %s, has no leader: start the members that are off; "+
@@ -253,20 +255,20 @@ func (b *bootstrap) join(ctx context.Context, o expectedHost) string {
 		}
 		return fmt.Sprintf("it can't join cluster %s: %s", o.Cluster, hint.Text(err))
 	}
-	b.group.log.Info("this host has joined the cluster of the expected hosts", zap.String("cluster", o.Cluster))
+	b.group.Log.Info("this host has joined the cluster of the expected hosts", zap.String("cluster", o.Cluster))
 	return ""
 }
 
 // answer tells a host that knows the secret which cluster this host belongs to, and which hosts it
 // expects.
-func (b *bootstrap) answer(ctx context.Context, _ none) (bootstrapState, error) {
-	forms := b.group.settings.Load().Forms
-	if callerOf(ctx).Protocol != trust.Form || forms == nil {
-		return bootstrapState{}, errUnsupported
+func (b *bootstrap) answer(ctx context.Context, _ rpc.None) (bootstrapState, error) {
+	forms := b.group.Settings.Load().Forms
+	if rpc.CallerOf(ctx).Protocol != trust.Form || forms == nil {
+		return bootstrapState{}, rpc.ErrUnsupported
 	}
-	me := b.identity.get()
+	me := b.identity.Get()
 	own := bootstrapState{Cluster: me.Cluster, Left: me.Left, Expect: forms.Expect}
-	if !b.group.isMember() {
+	if !b.group.IsMember() {
 		own.Cluster = ""
 	}
 	return own, nil
@@ -274,10 +276,12 @@ func (b *bootstrap) answer(ctx context.Context, _ none) (bootstrapState, error) 
 
 // creatorOf returns the address of the host that creates the cluster: the lowest
 // one.
-func creatorOf(f *Formation) netip.AddrPort { return slices.MinFunc(f.Expect, netip.AddrPort.Compare) }
+func creatorOf(f *group.Formation) netip.AddrPort {
+	return slices.MinFunc(f.Expect, netip.AddrPort.Compare)
+}
 
 // expectsSame reports whether expect lists the same hosts as f.
-func expectsSame(f *Formation, expect []netip.AddrPort) bool {
+func expectsSame(f *group.Formation, expect []netip.AddrPort) bool {
 	a, b := slices.Clone(f.Expect), slices.Clone(expect)
 	slices.SortFunc(a, netip.AddrPort.Compare)
 	slices.SortFunc(b, netip.AddrPort.Compare)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/internal/test/tier"
 )
 
@@ -24,7 +25,7 @@ func formers(t *testing.T, n int) (*network, []*host) {
 		hosts[i] = newHost(t, w, i+1, half)
 	}
 	for _, h := range hosts {
-		h.cfg.Forms = &Formation{Expect: addressesOf(hosts), Secret: func() ([]byte, error) { return []byte(secret), nil }}
+		h.cfg.Forms = &group.Formation{Expect: addressesOf(hosts), Secret: func() ([]byte, error) { return []byte(secret), nil }}
 	}
 	return w, hosts
 }
@@ -43,13 +44,13 @@ func formed(t *testing.T, hosts []*host) string {
 	clusters := func() []string {
 		var all []string
 		for _, h := range hosts {
-			all = append(all, h.node.identity.get().Cluster)
+			all = append(all, h.node.identity.Get().Cluster)
 		}
 		slices.Sort(all)
 		return slices.Compact(all)
 	}
 	await(t, "all are in one cluster", func() bool {
-		return len(clusters()) == 1 && !slices.ContainsFunc(hosts, func(h *host) bool { return len(h.node.group.view.Voters()) != len(hosts) })
+		return len(clusters()) == 1 && !slices.ContainsFunc(hosts, func(h *host) bool { return len(h.node.group.View.Voters()) != len(hosts) })
 	})
 	return clusters()[0]
 }
@@ -83,7 +84,7 @@ func TestHostsFormOneClusterInWhateverOrderAndHoweverLateTheyStart(t *testing.T)
 					hosts[which].start()
 				}
 				for _, h := range hosts {
-					if i < n-1 && h.node != nil && h.node.identity.get().Cluster != "" {
+					if i < n-1 && h.node != nil && h.node.identity.Get().Cluster != "" {
 						t.Errorf("seed %d: %s has founded a cluster before all were there", seed, h.cfg.Name)
 					}
 				}
@@ -115,7 +116,7 @@ func TestAWipedHostOfALivingClusterJoinsItInPlaceOfItsOldSelf(t *testing.T) {
 					hosts[i].start()
 					if away >= 0 {
 						time.Sleep(30 * time.Second)
-						if c := hosts[i].node.identity.get().Cluster; hosts[i].node.group.isMember() && c != id {
+						if c := hosts[i].node.identity.Get().Cluster; hosts[i].node.group.IsMember() && c != id {
 							t.Errorf("it has founded cluster %s", c)
 						}
 						hosts[away].start()
@@ -151,7 +152,7 @@ func TestTwoWipedHostsDoNotFoundASecondClusterBesideTheThird(t *testing.T) {
 			w.isolate(hosts[2].cfg.Address.String(), cut)
 			time.Sleep(time.Minute)
 			for _, h := range hosts[:2] {
-				if h.node.group.isMember() && len(h.node.group.view.Voters()) > 0 && h.node.identity.get().Cluster != hosts[2].node.identity.get().Cluster {
+				if h.node.group.IsMember() && len(h.node.group.View.Voters()) > 0 && h.node.identity.Get().Cluster != hosts[2].node.identity.Get().Cluster {
 					t.Errorf("%s is in another cluster", h.cfg.Name)
 				}
 				if h.node.Lease().Held {
@@ -199,7 +200,7 @@ func TestWhatKeepsHostsFromFormingIsSaid(t *testing.T) {
 					t.Errorf("got %q, want %q", got, c.want)
 				}
 				for _, h := range hosts {
-					if h.node != nil && h.node.group.isMember() {
+					if h.node != nil && h.node.group.IsMember() {
 						t.Errorf("%s is in a cluster", h.cfg.Name)
 					}
 				}
@@ -236,7 +237,7 @@ func TestAHostThatHasLeftDoesNotJoinByItself(t *testing.T) {
 		leaver.cfg.Left = false // another daemon
 		leaver.start()
 		time.Sleep(time.Minute)
-		if leaver.node.identity.get().Cluster != "" {
+		if leaver.node.identity.Get().Cluster != "" {
 			t.Error("it has joined again by itself")
 		}
 		if _, err := leaver.join(hosts[0]); err != nil {

@@ -24,14 +24,14 @@ func TestAHostWithManyFailingChecksIsHeardAndHandsOver(t *testing.T) {
 		}
 		hosts[0].node.SetCondition(sick)
 		await(t, "the others know", func() bool {
-			_, m, _ := hosts[1].node.group.find("vm1")
+			_, m, _ := hosts[1].node.group.Find("vm1")
 			return !m.Healthy && len(m.Checks) > 100 && strings.HasPrefix(m.Reason, "<p>")
 		})
 		if err := hosts[0].node.Mover.Intend(page, cluster.ByItself); err != nil {
 			t.Errorf("intend: %v", err)
 		}
 		time.Sleep(time.Second)
-		if got := hosts[1].node.group.machine.State().Intents; len(got) == 0 || !strings.HasPrefix(got[len(got)-1].Reason, "<p>") {
+		if got := hosts[1].node.group.Machine.State().Intents; len(got) == 0 || !strings.HasPrefix(got[len(got)-1].Reason, "<p>") {
 			t.Errorf("recorded is %.300v", got)
 		}
 		haltAll(t, hosts)

@@ -15,15 +15,15 @@ func (r *reporter) campaignDelay() time.Duration {
 	return 0
 }
 
-// isFirstChoice reports whether [raftGroup.order] prefers this member to another eligible one, by a record that is no
+// isFirstChoice reports whether [group.Group.Order] prefers this member to another eligible one, by a record that is no
 // better than its present condition. The status has then named it as the successor.
 func (r *reporter) isFirstChoice() bool {
-	heard, _ := r.group.protocol.LastHeard()
-	order, st := r.group.order(), r.group.machine.State()
-	if heard == 0 || len(order) < 2 || order[0] != r.group.self || r.diskFitness() != lease.Ready {
+	heard, _ := r.group.Protocol.LastHeard()
+	order, st := r.group.Order(), r.group.Machine.State()
+	if heard == 0 || len(order) < 2 || order[0] != r.group.Self || r.diskFitness() != lease.Ready {
 		return false
 	}
-	recorded, _ := st.Member(string(r.group.self))
+	recorded, _ := st.Member(string(r.group.Self))
 	second, _ := st.Member(string(order[1]))
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -36,20 +36,20 @@ func (r *reporter) isFirstChoice() bool {
 func (r *reporter) conditionDelay() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.cutOff && r.group.hasStoredVoter() { // longer than a campaign: the witness would vote for this host again
-		return 4 * lease.StoredDetect(r.group.detect())
+	if r.cutOff && r.group.HasStoredVoter() { // longer than a campaign: the witness would vote for this host again
+		return 4 * lease.StoredDetect(r.group.Detect())
 	} else if r.cutOff {
-		return r.group.detect() / 2
+		return r.group.Detect() / 2
 	}
 	switch min(r.condition.Fitness, r.diskFitness()) {
 	case lease.Ready:
 		if r.condition.SlowHook != "" {
-			return r.group.detect() / 6
+			return r.group.Detect() / 6
 		}
 		return 0
 	case lease.Unable:
-		return r.group.detect() / 2
+		return r.group.Detect() / 2
 	default:
-		return r.group.detect() / 4
+		return r.group.Detect() / 4
 	}
 }

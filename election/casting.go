@@ -13,6 +13,8 @@ import (
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/inspect"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/wait"
@@ -21,15 +23,15 @@ import (
 // casting is one group's casting vote on this host: it decides whether the vote counts here, and gives it away.
 // casting_wire.go answers Raft for it. Its methods run on every host, and do nothing outside a pair.
 type casting struct {
-	group      *raftGroup
+	group      *group.Group
 	pairing    *pairing
-	peers      *peers
-	replicator *replicator
+	peers      *rpc.Peers
+	replicator *group.Replicator
 	reporter   recordReporter
 	tenures    tenureSource
 
 	mu      lease.Mutex // held while the vote is cast
-	mayHold bool        // see [casting.setEligible]; guarded by mu
+	mayHold bool        // see [casting.SetEligible]; guarded by mu
 	giving  atomic.Bool
 	reached atomic.Pointer[pair.Vote] // the last vote whose log this host has matched
 	skipped atomic.Bool               // the vote has sent Raft to a later term
@@ -44,27 +46,27 @@ type casting struct {
 
 // recordReporter knows this host's state in a group.
 type recordReporter interface {
-	// reported returns this host's current member record.
-	reported() cluster.Member
+	// Reported returns this host's current member record.
+	Reported() cluster.Member
 }
 
 // tenureSource knows when this host has held the VIPs of a group.
 type tenureSource interface {
-	// lastTenure returns the zero value if this process has never held.
-	lastTenure() pastTenure
+	// LastTenure returns the zero value if this process has never held.
+	LastTenure() pastTenure
 }
 
 // newVote returns the casting vote of a group that is being opened.
-func (p *pairing) newVote(g *raftGroup, replicator *replicator, peers *peers, reporter recordReporter, tenures tenureSource) *casting {
-	p.ended.Delete(g.info.ID)
+func (p *pairing) newVote(g *group.Group, replicator *group.Replicator, peers *rpc.Peers, reporter recordReporter, tenures tenureSource) *casting {
+	p.ended.Delete(g.Info.ID)
 	return &casting{group: g, pairing: p, peers: peers, replicator: replicator, reporter: reporter, tenures: tenures}
 }
 
 // route registers the peer call that the leader answers.
-func (c *casting) route(r *router) { apiSplit.handle(r, c.recordSplit) }
+func (c *casting) route(r *rpc.Router) { apiSplit.Handle(r, c.recordSplit) }
 
-// isKept reports whether this host may use the vote, at least from some term on.
-func (c *casting) isKept() bool {
+// IsKept reports whether this host may use the vote, at least from some term on.
+func (c *casting) IsKept() bool {
 	_, kept := c.kept()
 	return kept
 }
@@ -78,17 +80,17 @@ type voteRelease struct {
 // kept returns the vote, and whether this host may use it from the vote's term on (Rules "meet" and "receive"). Beside a
 // single host, as during the removal of the other, it always counts.
 func (c *casting) kept() (pair.Vote, bool) {
-	voters, s := c.group.view.Voters(), c.pairing.state.Load()
-	if len(voters) == 2 && slices.Contains(voters, c.group.self) && slices.ContainsFunc(voters, pair.IsVoter) {
+	voters, s := c.group.View.Voters(), c.pairing.state.Load()
+	if len(voters) == 2 && slices.Contains(voters, c.group.Self) && slices.ContainsFunc(voters, pair.IsVoter) {
 		return pair.Vote{}, true
 	}
 	own, _ := pair.New(voters)
-	v := s.Ledger.Vote(c.group.info.ID)
-	if !s.Ledger.SamePair(own) || v.Keeper != string(c.group.self) || c.giving.Load() || !s.active && !leftOut(ruleMeet) {
+	v := s.Ledger.Vote(c.group.Info.ID)
+	if !s.Ledger.SamePair(own) || v.Keeper != string(c.group.Self) || c.giving.Load() || !s.active && !group.LeftOut(ruleMeet) {
 		return v, false
 	}
 	if r := c.reached.Load(); r == nil || *r != v {
-		if v.Log.After(c.position()) && !leftOut(ruleReceive) {
+		if v.Log.After(c.position()) && !group.LeftOut(ruleReceive) {
 			return v, false
 		}
 		c.reached.Store(&v)
@@ -99,17 +101,17 @@ func (c *casting) kept() (pair.Vote, bool) {
 // counts reports whether this host may use the vote in a term.
 func (c *casting) counts(term uint64) bool {
 	v, kept := c.kept()
-	return kept && (term >= v.Term || leftOut(ruleReceive))
+	return kept && (term >= v.Term || group.LeftOut(ruleReceive))
 }
 
 // firstTerm returns the term of the last takeover if the vote counts in no earlier one, and else 0. A group can be
 // below it if it was founded later, was dormant, or had other voters. A group of just the two hosts may get the vote back.
 func (c *casting) firstTerm() uint64 {
 	l := c.pairing.state.Load().Ledger
-	if l.Takeover.Term == 0 || l.Vote(c.group.info.ID).Term < l.Takeover.Term {
+	if l.Takeover.Term == 0 || l.Vote(c.group.Info.ID).Term < l.Takeover.Term {
 		return 0
 	}
-	voters := c.group.view.Voters()
+	voters := c.group.View.Voters()
 	if !c.isConfigured() {
 		voters = append(slices.Clip(voters), raft.ServerID(l.Voter))
 	}
@@ -121,63 +123,65 @@ func (c *casting) firstTerm() uint64 {
 
 // isConfigured reports whether the group has a casting vote among its voters. It has none during a change of the mode.
 func (c *casting) isConfigured() bool {
-	return slices.ContainsFunc(c.group.view.Voters(), pair.IsVoter)
+	return slices.ContainsFunc(c.group.View.Voters(), pair.IsVoter)
 }
 
-// restsOnProbes reports whether only this host's answers for the VIPs keep a silent peer from taking over.
-func (c *casting) restsOnProbes() bool {
-	return pair.ModeOf(c.pairing.state.Load().Ledger.Voter) == pair.Available && len(c.group.view.Voters()) >= 3
+// reliesOnProbes reports whether only this host's answers for the VIPs keep a silent peer from taking over.
+func (c *casting) reliesOnProbes() bool {
+	return pair.ModeOf(c.pairing.state.Load().Ledger.Voter) == pair.Available && len(c.group.View.Voters()) >= 3
 }
 
-// setEligible ends the vote's part of the lease before an ineligible host removes the VIPs (Rule "release"). Otherwise
+// SetEligible ends the vote's part of the lease before an ineligible host removes the VIPs (Rule "release"). Otherwise
 // the peer could take over during the rest of the lease, and this host hold again without a probe.
-func (c *casting) setEligible(eligible bool) {
+func (c *casting) SetEligible(eligible bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	was := c.mayHold
 	if c.mayHold = eligible; was && c.hasReleased() && c.isConfigured() {
-		c.group.protocol.Stored.Cut()
+		c.group.Protocol.Stored.Cut()
 	}
 }
 
 // hasReleased reports whether Rule "release" keeps the vote out of the lease. The caller must hold c.mu.
-func (c *casting) hasReleased() bool { return !c.mayHold && c.restsOnProbes() && !leftOut(ruleRelease) }
+func (c *casting) hasReleased() bool {
+	return !c.mayHold && c.reliesOnProbes() && !group.LeftOut(ruleRelease)
+}
 
 func (c *casting) holds() bool {
-	_, until := c.group.protocol.Current()
+	_, until := c.group.Protocol.Current()
 	return until != 0
 }
 
 // allowLease lets the vote start one lease, since a takeover has found the VIPs free.
-func (c *casting) allowLease() { c.allowed.Store(int64(c.group.now())) }
+func (c *casting) allowLease() { c.allowed.Store(int64(c.group.Now())) }
 
 // isAllowedWithin reports whether a takeover less than some time ago has allowed a lease that has not begun yet.
 func (c *casting) isAllowedWithin(limit time.Duration) bool {
 	at := lease.Instant(c.allowed.Load())
-	used := c.group.protocol.ExtendedSince(at) && !leftOut(ruleOneLease) // the probes came before that lease
-	return at != 0 && !used && c.group.now().Sub(at) <= limit
+	used := c.group.Protocol.ExtendedSince(at) && !group.LeftOut(ruleOneLease) // the probes came before that lease
+	return at != 0 && !used && c.group.Now().Sub(at) <= limit
 }
 
 // hasLapsed reports whether the vote may start no lease, because the peer may have taken over unnoticed (Rule "lapse").
 func (c *casting) hasLapsed() bool {
-	return c.restsOnProbes() && !leftOut(ruleLapse) && !c.holds() && !c.isAllowedWithin(2*c.group.detect())
+	return c.reliesOnProbes() && !group.LeftOut(ruleLapse) && !c.holds() && !c.isAllowedWithin(2*c.group.Detect())
 }
 
 // keepsTerm reports whether this host stays the leader of its term through a takeover. It does not if the peer may have
 // held since, unless it only repeats a takeover that it could not use in time.
 func (c *casting) keepsTerm() bool {
-	mayBeReplaced := c.hasVIPs() && c.hasLapsed() && !c.isAllowedWithin(3*c.group.detect()+time.Second)
-	return c.group.leading() && !mayBeReplaced
+	mayBeReplaced := c.hasVIPs() && c.hasLapsed() && !c.isAllowedWithin(3*c.group.Detect()+time.Second)
+	return c.group.Leading() && !mayBeReplaced
 }
 
 // raiseTerm elects this host above a term. A running lease continues.
 func (c *casting) raiseTerm(floor uint64) {
-	err := inspect.Term(floor, c.group.raft.CurrentTerm())
+	err := inspect.Term(floor, c.group.Raft.CurrentTerm())
 	if err == nil {
-		err = c.group.guard.RaiseTerm(floor)
+		err = c.group.Guard.RaiseTerm(floor)
 	}
 	if err != nil {
-		c.group.log.Debug("the term is not raised", zap.Error(err))
+		c.group.Log.Debug("the term is not raised", zap.Error(err))
 	}
 }
 
@@ -191,13 +195,13 @@ func (c *casting) release(reason string) {
 func (c *casting) noteRelease(reason string) {
 	c.allowed.Store(0)
 	if c.holds() {
-		c.released.Store(&voteRelease{c.group.now(), reason})
+		c.released.Store(&voteRelease{c.group.Now(), reason})
 	}
 }
 
-// whyReleased returns why this host has given up its last lease to its peer, or "" if it has not.
-func (c *casting) whyReleased() string {
-	if r := c.released.Load(); r != nil && r.at > c.group.protocol.LedSince() && !c.group.protocol.ExtendedSince(r.at.Add(c.group.nearEnd())) {
+// WhyReleased returns why this host has given up its last lease to its peer, or "" if it has not.
+func (c *casting) WhyReleased() string {
+	if r := c.released.Load(); r != nil && r.at > c.group.Protocol.LedSince() && !c.group.Protocol.ExtendedSince(r.at.Add(c.group.NearEnd())) {
 		return r.reason
 	}
 	return ""
@@ -205,7 +209,7 @@ func (c *casting) whyReleased() string {
 
 // macsOf returns the hardware addresses of the peer.
 func (c *casting) macsOf(peer raft.ServerID) []string {
-	if m, _ := c.group.machine.State().Member(string(peer)); len(m.Reach.MACs) > 0 {
+	if m, _ := c.group.Machine.State().Member(string(peer)); len(m.Reach.MACs) > 0 {
 		return m.Reach.MACs
 	}
 	if logged := c.peerMACs.Load(); logged != nil {
@@ -219,8 +223,8 @@ func (c *casting) loadPeerMACs() {
 	if !c.isConfigured() {
 		return
 	}
-	for command := range c.group.data.Logged() {
-		if m := command.Member; m != nil && m.ID != string(c.group.self) && len(m.Reach.MACs) > 0 {
+	for command := range c.group.Data.Logged() {
+		if m := command.Member; m != nil && m.ID != string(c.group.Self) && len(m.Reach.MACs) > 0 {
 			c.peerMACs.Store(&m.Reach.MACs)
 		}
 	}
@@ -230,19 +234,19 @@ func (c *casting) loadPeerMACs() {
 // through the takeover, and that may be below one in which the peer has held. A peer in contact rules a takeover out,
 // and may need a leader to get its log back.
 func (c *casting) awaitsTakeover() bool {
-	silent := c.pairing.silentFor(c.pairing.state.Load()) > c.group.detect()*3/4
-	return silent && c.hasLapsed() && c.hasVIPs() && c.reporter.reported().Able
+	silent := c.pairing.silentFor(c.pairing.state.Load()) > c.group.Detect()*3/4
+	return silent && c.hasLapsed() && c.hasVIPs() && c.reporter.Reported().Able
 }
 
 // lacks reports whether the group has the voters of the pair, and this host cannot hold it alone.
 func (c *casting) lacks() bool {
-	own, _ := pair.New(c.group.view.Voters())
+	own, _ := pair.New(c.group.View.Voters())
 	_, kept := c.kept()
 	return c.pairing.state.Load().Ledger.SamePair(own) && (!kept || c.hasLapsed())
 }
 
 func (c *casting) hasVIPs() bool {
-	s := c.group.settings.Load()
+	s := c.group.Settings.Load()
 	return len(s.Addresses) > 0 || s.NoAddress
 }
 
@@ -250,24 +254,24 @@ func (c *casting) hasVIPs() bool {
 func (c *casting) cut() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.group.protocol.Stored.Cut()
+	c.group.Protocol.Stored.Cut()
 }
 
 // run lets the vote follow the group's leader until ctx is done. It may block on a hung disk.
 func (c *casting) run(ctx context.Context) {
 	c.loadPeerMACs()
 	for {
-		changed := c.group.changed.wait()
-		if c.group.raft.State() == raft.Follower && c.skipped.Swap(false) {
-			c.group.protocol.StandAlone(c.group.raft, c.group.log)
+		changed := c.group.Changed.Wait()
+		if c.group.Raft.State() == raft.Follower && c.skipped.Swap(false) {
+			c.group.Protocol.StandAlone(c.group.Raft, c.group.Log)
 		}
 		// A leader that stops gives the vote away in its own term, and must not get it back.
 		err := c.give(func(v pair.Vote, peer raft.ServerID) bool {
-			return c.group.leader() == peer && c.group.raft.CurrentTerm() > v.Term
+			return c.group.Leader() == peer && c.group.Raft.CurrentTerm() > v.Term
 		})
 		if err = errors.Join(err, c.reportSplit(ctx)); err != nil {
-			c.group.log.Debug("the ledger of the pair is not updated yet", zap.Error(err))
-			wait.Sleep(ctx, min(c.group.detect()/2, time.Second)) // the attempt itself has woken this loop
+			c.group.Log.Debug("the ledger of the pair is not updated yet", zap.Error(err))
+			wait.Sleep(ctx, min(c.group.Detect()/2, time.Second)) // the attempt itself has woken this loop
 		}
 		pause := time.Hour
 		if c.pairing.state.Load().Ledger.Voter != "" {
@@ -287,9 +291,9 @@ func (c *casting) run(ctx context.Context) {
 func (c *casting) give(due func(v pair.Vote, peer raft.ServerID) bool) error {
 	p := c.pairing
 	gives := func(s *pairState) bool {
-		own, _ := pair.New(c.group.view.Voters())
-		v := s.Ledger.Vote(c.group.info.ID)
-		return s.Ledger.SamePair(own) && v.Keeper == string(c.group.self) && due(v, p.peer(s.Ledger))
+		own, _ := pair.New(c.group.View.Voters())
+		v := s.Ledger.Vote(c.group.Info.ID)
+		return s.Ledger.SamePair(own) && v.Keeper == string(c.group.Self) && due(v, p.peer(s.Ledger))
 	}
 	if !gives(p.state.Load()) {
 		return nil
@@ -303,18 +307,18 @@ func (c *casting) give(due func(v pair.Vote, peer raft.ServerID) bool) error {
 	c.giving.Store(true)
 	defer c.giving.Store(false)
 	c.cut()
-	next := s.with(s.Ledger.Give(c.group.info.ID, c.group.raft.CurrentTerm(), c.position()))
-	if leftOut(ruleGive) {
+	next := s.with(s.Ledger.Give(c.group.Info.ID, c.group.Raft.CurrentTerm(), c.position()))
+	if group.LeftOut(ruleGive) {
 		p.update(func(s *pairState) { s.storedPair = next })
 	} else if err := p.store(next, func(*pairState) {}); err != nil {
 		return err
 	}
-	signal(p.due)
+	group.Signal(p.due)
 	return nil
 }
 
 // position returns the last entry of the log.
 func (c *casting) position() (p pair.Position) {
-	p.Index, p.Term = c.group.view.LastEntry()
+	p.Index, p.Term = c.group.View.LastEntry()
 	return p
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/inspect"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/witness"
 	"github.com/vipd/vipd/internal/pair"
@@ -46,7 +47,7 @@ func (w castingWire) AppendEntries(id raft.ServerID, target raft.ServerAddress, 
 		return nil
 	}
 	if len(args.Entries) == 0 {
-		if err := w.vote.acknowledge(id, args.Term, w.vote.group.detect()/4); err != nil {
+		if err := w.vote.acknowledge(id, args.Term, w.vote.group.Detect()/4); err != nil {
 			return err
 		}
 	} else if err := w.vote.accept(id, args); err != nil {
@@ -101,30 +102,30 @@ func (w castingWire) RequestVote(id raft.ServerID, target raft.ServerAddress, ar
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	granted := c.counts(args.Term - 1) // the giver may have won its own term with the vote
-	*resp = raft.RequestVoteResponse{RPCHeader: castingHeader(id), Term: args.Term, Granted: granted, Peers: lease.EncodeBound(c.group.protocol.Bound())}
+	*resp = raft.RequestVoteResponse{RPCHeader: castingHeader(id), Term: args.Term, Granted: granted, Peers: lease.EncodeBound(c.group.Protocol.Bound())}
 	return nil
 }
 
 // acknowledge answers the leader of term, and extends its lease. It waits for a vote that is on its way, since Raft
 // backs off after an error.
 func (c *casting) acknowledge(id raft.ServerID, term uint64, wait time.Duration) error {
-	if !c.group.isVoter(id) {
+	if !c.group.IsVoter(id) {
 		return nil
 	}
 	if !c.counts(term) {
 		if _, isPair := c.pairing.current(); !isPair {
-			signal(c.pairing.due)
+			group.Signal(c.pairing.due)
 		}
 		c.await(term, wait, func() bool { return c.counts(term) })
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	sent := c.group.now() // before the checks, so that a stall after them extends nothing
+	sent := c.group.Now() // before the checks, so that a stall after them extends nothing
 	if !c.counts(term) {
 		return errNotKept
 	}
 	if !c.hasLapsed() && !c.hasReleased() {
-		c.group.protocol.Stored.Cast(id, term, sent)
+		c.group.Protocol.Stored.Cast(id, term, sent)
 	}
 	return nil
 }
@@ -132,25 +133,25 @@ func (c *casting) acknowledge(id raft.ServerID, term uint64, wait time.Duration)
 // accept acknowledges entries (Rule "members"). It gives a peer that is up the time to get them first, or a takeover
 // would lose the latest commands.
 func (c *casting) accept(id raft.ServerID, args *raft.AppendEntriesRequest) error {
-	voters, last := c.group.view.Voters(), args.PrevLogEntry+uint64(len(args.Entries))
+	voters, last := c.group.View.Voters(), args.PrevLogEntry+uint64(len(args.Entries))
 	for _, e := range args.Entries {
 		if e.Type == raft.LogConfiguration { // Raft may not have applied it yet
 			voters = lease.Voters(raft.DecodeConfiguration(e.Data))
 		}
 	}
 	lags := func(host raft.ServerID) bool {
-		return host != c.group.self && host != id && c.group.guard.Matched(host) < last
+		return host != c.group.Self && host != id && c.group.Guard.Matched(host) < last
 	}
-	if !slices.Contains(voters, id) && !leftOut(ruleMembers) {
+	if !slices.Contains(voters, id) && !group.LeftOut(ruleMembers) {
 		if !c.await(args.Term, time.Hour, func() bool { return !slices.ContainsFunc(voters, lags) }) {
 			return errNotKept
 		}
 		return nil
 	}
-	c.await(args.Term, min(c.group.detect(), briefTimeout)/2, func() bool {
-		return leftOut(ruleMembers) || !slices.ContainsFunc(voters, func(host raft.ServerID) bool { return lags(host) && c.group.reachable(host) })
+	c.await(args.Term, min(c.group.Detect(), group.BriefTimeout)/2, func() bool {
+		return group.LeftOut(ruleMembers) || !slices.ContainsFunc(voters, func(host raft.ServerID) bool { return lags(host) && c.group.Reachable(host) })
 	})
-	if c.await(args.Term, time.Hour, func() bool { return c.counts(args.Term) || !c.group.isVoter(id) }); !c.group.isVoter(id) && !leftOut(ruleMembers) {
+	if c.await(args.Term, time.Hour, func() bool { return c.counts(args.Term) || !c.group.IsVoter(id) }); !c.group.IsVoter(id) && !group.LeftOut(ruleMembers) {
 		return errNotKept // Raft repeats the call
 	}
 	return c.acknowledge(id, args.Term, 0)
@@ -160,9 +161,9 @@ func (c *casting) accept(id raft.ServerID, args *raft.AppendEntriesRequest) erro
 func (c *casting) await(term uint64, limit time.Duration, condition func() bool) (holds bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	c.group.changed.until(ctx, func() bool {
+	c.group.Changed.Until(ctx, func() bool {
 		holds = condition()
-		return holds || !c.group.view.Leading(term)
+		return holds || !c.group.View.Leading(term)
 	})
 	return holds
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/pair"
 )
@@ -18,23 +19,23 @@ import (
 func (c *logChecker) catchUp(ctx context.Context) {
 	var plan catchUpElection
 	for was := false; ; {
-		changed, state := c.marks.restoreChanged.wait(), c.marks.restoreState()
+		changed, state := c.marks.restoreChanged.Wait(), c.marks.restoreState()
 		if state.Count != plan.count {
 			plan = catchUpElection{count: state.Count}
 		}
 		restored := c.group.Restored()
 		if restored || was {
-			c.group.protocol.SetRestored(restored, plan.sponsor)
-			c.reporter.wake()
+			c.group.Protocol.SetRestored(restored, plan.sponsor)
+			c.reporter.Wake()
 		}
 		if was && !restored {
-			c.group.log.Info("this host has caught up with the cluster's log")
+			c.group.Log.Info("this host has caught up with the cluster's log")
 		}
 		var retry <-chan time.Time
-		if was = restored; restored && !state.discards() && (!state.All || c.group == c.group.local.cluster) {
-			switch alone := state.Shared && slices.Equal(c.group.view.Voters(), []raft.ServerID{c.group.self}); {
-			case alone && c.group.raft.State() == raft.Leader: // elected under a configuration that the cluster has left behind
-				c.marks.noteDiverged(c.group.local.cluster)
+		if was = restored; restored && !state.Discards() && (!state.All || c.group == c.group.Host.Cluster) {
+			switch alone := state.Shared && slices.Equal(c.group.View.Voters(), []raft.ServerID{c.group.Self}); {
+			case alone && c.group.Raft.State() == raft.Leader: // elected under a configuration that the cluster has left behind
+				c.marks.noteDiverged(c.group.Host.Cluster)
 			case alone:
 			case c.hasCaughtUp(ctx, plan):
 				c.marks.noteCaughtUp(c.group, state)
@@ -42,7 +43,7 @@ func (c *logChecker) catchUp(ctx context.Context) {
 			default:
 				c.chooseSponsor(ctx, &plan)
 			}
-			retry = time.After(min(max(c.group.detect()/2, 100*time.Millisecond), time.Second))
+			retry = time.After(min(max(c.group.Detect()/2, 100*time.Millisecond), time.Second))
 		}
 		select {
 		case <-changed:
@@ -55,7 +56,7 @@ func (c *logChecker) catchUp(ctx context.Context) {
 
 // catchUpElection is a restored member's part in an election that cannot do without it.
 type catchUpElection struct {
-	count   int           // see [restoreState]
+	count   int           // see [group.RestoreState]
 	sponsor raft.ServerID // the voter with the best log; empty until all have answered
 	term    uint64        // above all terms in which this member may have voted; 0 until then
 	waiting lease.Instant // since when all hosts have answered, and have elected nobody with the witness; else 0
@@ -64,15 +65,15 @@ type catchUpElection struct {
 // hasCaughtUp reports whether this member has all that a leader has committed, and an entry of that
 // leader's term. It may be the leader itself if all voters have confirmed that it has the best log.
 func (c *logChecker) hasCaughtUp(ctx context.Context, plan catchUpElection) bool {
-	ctx, cancel := context.WithTimeout(ctx, briefTimeout+2*c.group.detect())
+	ctx, cancel := context.WithTimeout(ctx, group.BriefTimeout+2*c.group.Detect())
 	defer cancel()
-	l, err := c.peers.askLeader(ctx)
-	if err != nil || l.ID == c.group.self && (plan.term == 0 || l.Term <= plan.term) {
+	l, err := c.peers.AskLeader(ctx)
+	if err != nil || l.ID == c.group.Self && (plan.term == 0 || l.Term <= plan.term) {
 		return false
 	}
-	return c.group.changed.until(ctx, func() bool {
-		_, term := c.group.view.LastEntry()
-		return term == l.Term && c.group.raft.AppliedIndex() >= max(l.Commit, 1)
+	return c.group.Changed.Until(ctx, func() bool {
+		_, term := c.group.View.LastEntry()
+		return term == l.Term && c.group.Raft.AppliedIndex() >= max(l.Commit, 1)
 	})
 }
 
@@ -81,8 +82,8 @@ func (c *logChecker) hasCaughtUp(ctx context.Context, plan catchUpElection) bool
 func (c *logChecker) chooseSponsor(ctx context.Context, plan *catchUpElection) {
 	logs, complete := c.surveyLogs(ctx)
 	sponsor := bestLog(logs)
-	voters, term, intact, waiting := logs[sponsor].Voters, uint64(0), 0, cmp.Or(plan.waiting, c.group.now())
-	if plan.waiting = 0; !complete || !slices.Contains(voters, c.group.self) {
+	voters, term, intact, waiting := logs[sponsor].Voters, uint64(0), 0, cmp.Or(plan.waiting, c.group.Now())
+	if plan.waiting = 0; !complete || !slices.Contains(voters, c.group.Self) {
 		return
 	}
 	for _, id := range voters {
@@ -90,39 +91,39 @@ func (c *logChecker) chooseSponsor(ctx context.Context, plan *catchUpElection) {
 		if !answered && !lease.IsStored(id) {
 			return
 		}
-		if answered && !log.Restored || !answered && c.group.now().Sub(waiting) < c.witnessTimeout(logs) {
+		if answered && !log.Restored || !answered && c.group.Now().Sub(waiting) < c.witnessTimeout(logs) {
 			intact++
 		}
 		term = max(term, log.Term)
 	}
-	if c.group.leader() == "" {
+	if c.group.Leader() == "" {
 		plan.waiting = waiting
 	}
 	if intact > len(voters)/2 {
 		return
 	}
 	if plan.term == 0 {
-		if term = termAfterRecovery(term, time.Now()); c.group.guard.SkipTo(term) != nil {
+		if term = group.TermAfterRecovery(term, time.Now()); c.group.Guard.SkipTo(term) != nil {
 			return
 		}
 		plan.term = term
 	}
 	plan.sponsor = sponsor
-	c.group.protocol.SetRestored(true, sponsor)
+	c.group.Protocol.SetRestored(true, sponsor)
 }
 
 // witnessTimeout returns how long a witness in a store counts as an intact voter. It may have entries that this member
 // has lost, so it comes first; but it may be gone, and only a leader can replace it. One that the intact hosts can read
 // gets the time for its promise to expire and for several elections.
 func (c *logChecker) witnessTimeout(logs map[raft.ServerID]logSummary) time.Duration {
-	timeout := lease.StoredDetect(c.group.protocol.Bound())
+	timeout := lease.StoredDetect(c.group.Protocol.Bound())
 	for _, log := range logs {
 		if !log.Restored && !log.NoWitness {
 			return 6 * timeout
 		}
 	}
-	if slices.ContainsFunc(c.group.view.Voters(), pair.IsVoter) { // a casting vote has no log of its own
-		return c.group.protocol.Bound()
+	if slices.ContainsFunc(c.group.View.Voters(), pair.IsVoter) { // a casting vote has no log of its own
+		return c.group.Protocol.Bound()
 	}
 	return timeout
 }
@@ -131,15 +132,15 @@ func (c *logChecker) witnessTimeout(logs map[raft.ServerID]logSummary) time.Dura
 // restored member expects.
 func (c *logChecker) surveyLogs(ctx context.Context) (logs map[raft.ServerID]logSummary, complete bool) {
 	own := summarize(c.group)
-	logs, asked := map[raft.ServerID]logSummary{c.group.self: own}, map[raft.ServerID]bool{c.group.self: true}
+	logs, asked := map[raft.ServerID]logSummary{c.group.Self: own}, map[raft.ServerID]bool{c.group.Self: true}
 	for due := slices.Clone(own.Expected); len(due) > 0; due = due[1:] {
 		s := raft.Server{ID: raft.ServerID(due[0].ID), Address: raft.ServerAddress(due[0].Address)}
 		if asked[s.ID] || lease.IsStored(s.ID) {
 			continue
 		}
 		asked[s.ID] = true
-		if report, err := c.marks.exchange(ctx, s); err == nil {
-			if log, runs := report.Logs[c.group.info.ID]; runs {
+		if report, err := c.marks.Exchange(ctx, s); err == nil {
+			if log, runs := report.Logs[c.group.Info.ID]; runs {
 				logs[s.ID], due = log, append(due, log.Expected...)
 			}
 		}

@@ -14,6 +14,8 @@ import (
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/wait"
 )
@@ -23,8 +25,8 @@ import (
 //nolint:gochecknoglobals // never changed
 var (
 	// The response has the disputed addresses by [cluster.Dispute.Places].
-	apiClaim = endpoint[cluster.Claim, map[string][]string]{
-		path: "/claim", leader: true, timeout: retryTimeout, detour: true,
+	apiClaim = rpc.Endpoint[cluster.Claim, map[string][]string]{
+		Path: "/claim", Leader: true, Timeout: rpc.RetryTimeout, Detour: true,
 	}
 )
 
@@ -42,10 +44,10 @@ var (
 // The methods run on every host, except [claims.record], which runs on the
 // leader. The default group's node handles the claims of all groups.
 type claims struct {
-	group      *raftGroup
-	identity   *ownIdentity
-	replicator *replicator
-	peers      *peers
+	group      *group.Group
+	identity   *group.Identity
+	replicator *group.Replicator
+	peers      *rpc.Peers
 	unclaimed  bool // this host had never made a claim when it started
 
 	mu       sync.RWMutex        // every group reads after each change of the cluster, and before it binds
@@ -57,11 +59,11 @@ type claims struct {
 }
 
 // newClaims returns the claims of this host, as its identity has them. g is the default group.
-func newClaims(g *raftGroup, replicator *replicator, peers *peers) *claims {
-	id := g.local.identity.get()
+func newClaims(g *group.Group, replicator *group.Replicator, peers *rpc.Peers) *claims {
+	id := g.Host.Identity.Get()
 	return &claims{
 		group:       g,
-		identity:    g.local.identity,
+		identity:    g.Host.Identity,
 		replicator:  replicator,
 		peers:       peers,
 		unclaimed:   id.Claim.Number == 0,
@@ -70,7 +72,7 @@ func newClaims(g *raftGroup, replicator *replicator, peers *peers) *claims {
 }
 
 // route registers the peer call that the leader answers.
-func (c *claims) route(r *router) { apiClaim.handle(r, c.record) }
+func (c *claims) route(r *rpc.Router) { apiClaim.Handle(r, c.record) }
 
 // Claim declares the VIPs, without prefix lengths, that this host may bind for
 // a group; "" is the default group. Call it before binding new VIPs and after
@@ -86,11 +88,11 @@ func (c *claims) Claim(group string, addresses []string) {
 	}
 	if !maps.EqualFunc(c.own, own, slices.Equal) {
 		c.own, c.disputes = own, nil
-		c.group.changed.send()
+		c.group.Changed.Send()
 	}
 }
 
-func (c *claims) get() map[string][]string {
+func (c *claims) Addresses() map[string][]string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.own
@@ -102,8 +104,8 @@ func (c *claims) get() map[string][]string {
 // since that claim may have given them up. outdated is then that claim's
 // number, and 0 otherwise.
 func (c *claims) loadStored() (last cluster.Claim, granted map[string][]string, outdated uint64) {
-	known, recorded := c.group.machine.State().ClaimOf(string(c.group.self)) // read first: the next claim may be written to disk meanwhile
-	id := c.identity.get()
+	known, recorded := c.group.Machine.State().ClaimOf(string(c.group.Self)) // read first: the next claim may be written to disk meanwhile
+	id := c.identity.Get()
 	if recorded && known.Number >= id.Claim.Number && !known.Equal(id.Claim) {
 		return id.Claim, nil, known.Number
 	}
@@ -118,12 +120,12 @@ func (c *claims) next() cluster.Claim {
 	c.asked = c.own
 	last, _, outdated := c.loadStored()
 	if outdated != 0 {
-		return cluster.Claim{ID: string(c.group.self), Number: outdated + 1, Addresses: c.own}
+		return cluster.Claim{ID: string(c.group.Self), Number: outdated + 1, Addresses: c.own}
 	}
 	if last.Number > 0 && maps.EqualFunc(last.Addresses, c.own, slices.Equal) {
 		return last
 	}
-	return cluster.Claim{ID: string(c.group.self), Number: last.Number + 1, Addresses: c.own}
+	return cluster.Claim{ID: string(c.group.Self), Number: last.Number + 1, Addresses: c.own}
 }
 
 // Granted returns nil if this host may bind the addresses for a group.
@@ -136,7 +138,7 @@ func (c *claims) Granted(group string, addresses []string) error {
 	lacking := slices.DeleteFunc(slices.Clone(addresses), func(a string) bool {
 		return containsSorted(granted[group], a) && (c.asked == nil || containsSorted(c.asked[group], a))
 	})
-	if len(lacking) == 0 || group == "" && (!c.group.isMember() || last.Number == 0 && c.hasLegacyPeer()) { // there are no groups
+	if len(lacking) == 0 || group == "" && (!c.group.IsMember() || last.Number == 0 && c.hasLegacyPeer()) { // there are no groups
 		return nil
 	}
 	for _, d := range c.disputes {
@@ -154,7 +156,7 @@ func (c *claims) AwaitGrant(ctx context.Context, group string, addresses []strin
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	var err error
-	c.group.changed.until(ctx, func() bool {
+	c.group.Changed.Until(ctx, func() bool {
 		err = c.Granted(group, addresses)
 		_, disputed := errors.AsType[cluster.Dispute](err)
 		return err == nil || disputed
@@ -169,23 +171,23 @@ func (c *claims) AwaitGrant(ctx context.Context, group string, addresses []strin
 func (c *claims) AwaitsFirstGrant() bool {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	return c.unclaimed && len(c.identity.get().Granted) == 0 && len(c.disputes) == 0
+	return c.unclaimed && len(c.identity.Get().Granted) == 0 && len(c.disputes) == 0
 }
 
 // Disputes returns the addresses that are claimed in more than one group.
-func (c *claims) Disputes() []cluster.Dispute { return c.group.machine.State().Disputes() }
+func (c *claims) Disputes() []cluster.Dispute { return c.group.Machine.State().Disputes() }
 
-// Foresee is a dry run of a claim: it returns the conflicts that would exist if
+// Preview is a dry run of a claim: it returns the conflicts that would exist if
 // this host claimed these addresses, by group.
-func (c *claims) Foresee(addresses map[string][]string) []cluster.Dispute {
-	claim := cluster.Claim{ID: string(c.group.self), Number: math.MaxUint64, Addresses: addresses}
-	return c.group.machine.State().Apply(cluster.Command{Claim: &claim}).Disputes()
+func (c *claims) Preview(addresses map[string][]string) []cluster.Dispute {
+	claim := cluster.Claim{ID: string(c.group.Self), Number: math.MaxUint64, Addresses: addresses}
+	return c.group.Machine.State().Apply(cluster.Command{Claim: &claim}).Disputes()
 }
 
 // hasLegacyPeer reports whether any member predates groups, in which case there
 // are none.
 func (c *claims) hasLegacyPeer() bool {
-	return slices.ContainsFunc(c.group.machine.State().Members, func(m cluster.Member) bool { return m.Groups == nil })
+	return slices.ContainsFunc(c.group.Machine.State().Members, func(m cluster.Member) bool { return m.Groups == nil })
 }
 
 // containsSorted reports whether a sorted list contains address.
@@ -198,14 +200,14 @@ func containsSorted(sorted []string, address string) bool {
 // ctx is done. It first waits T, because addresses from before the restart may
 // still be behind an open gate. It may block on a hung disk.
 func (c *claims) syncLoop(ctx context.Context) {
-	if !wait.Sleep(ctx, c.group.protocol.Bound()) {
+	if !wait.Sleep(ctx, c.group.Protocol.Bound()) {
 		return
 	}
 	for ctx.Err() == nil {
-		changed := c.group.changed.wait()
-		if c.group.isMember() && !c.hasLegacyPeer() {
+		changed := c.group.Changed.Wait()
+		if c.group.IsMember() && !c.hasLegacyPeer() {
 			if err := errors.Join(c.saveEstablished(), c.submit(ctx, c.next())); err != nil {
-				c.group.log.Debug("the cluster does not know yet which addresses this host has", zap.Error(err))
+				c.group.Log.Debug("the cluster does not know yet which addresses this host has", zap.Error(err))
 			}
 		}
 		select {
@@ -221,7 +223,7 @@ func (c *claims) syncLoop(ctx context.Context) {
 // already has the claim and nothing more can be granted.
 func (c *claims) submit(ctx context.Context, own cluster.Claim) error {
 	last, before, _ := c.loadStored()
-	known, _ := c.group.machine.State().ClaimOf(own.ID)
+	known, _ := c.group.Machine.State().ClaimOf(own.ID)
 	if known.Equal(own) && last.Equal(own) && maps.EqualFunc(before, own.Addresses, slices.Equal) {
 		return nil
 	}
@@ -236,7 +238,7 @@ func (c *claims) submit(ctx context.Context, own cluster.Claim) error {
 	}
 	disputes := c.Disputes()
 	if !known.Equal(own) || !maps.EqualFunc(granted(disputes), kept, slices.Equal) {
-		found, err := apiClaim.callLeader(ctx, c.peers, own)
+		found, err := apiClaim.CallLeader(ctx, c.peers, own)
 		if err != nil {
 			return err
 		}
@@ -265,9 +267,9 @@ func (c *claims) setDisputes(own cluster.Claim, all []cluster.Dispute) {
 	if !isNew {
 		return
 	}
-	c.group.changed.send()
+	c.group.Changed.Send()
 	for _, d := range about {
-		c.group.log.Warn("an address is in two groups", zap.String("where", d.Error()), zap.String("hint", d.Hint()))
+		c.group.Log.Warn("an address is in two groups", zap.String("where", d.Error()), zap.String("hint", d.Hint()))
 	}
 }
 
@@ -286,11 +288,11 @@ func filterClaim(c cluster.Claim, wanted func(group, address string) bool) map[s
 
 // persist persists this host's claim and grants if they have changed.
 func (c *claims) persist(own cluster.Claim, granted map[string][]string) error {
-	if id := c.identity.get(); id.Claim.Equal(own) && maps.EqualFunc(id.Granted, granted, slices.Equal) {
+	if id := c.identity.Get(); id.Claim.Equal(own) && maps.EqualFunc(id.Granted, granted, slices.Equal) {
 		return nil
 	}
-	defer c.group.changed.send()
-	return c.identity.change(func(id *datadir.Identity) error {
+	defer c.group.Changed.Send()
+	return c.identity.Change(func(id *datadir.Identity) error {
 		id.Claim, id.Granted = own, maps.Clone(granted)
 		return nil
 	})
@@ -299,22 +301,22 @@ func (c *claims) persist(own cluster.Claim, granted map[string][]string) error {
 // record commits a member's claim and returns the disputed addresses, keyed by
 // [cluster.Dispute.Places]. All its other addresses are granted.
 func (c *claims) record(ctx context.Context, claim cluster.Claim) (map[string][]string, error) {
-	if claim.ID != callerOf(ctx).ID {
+	if claim.ID != rpc.CallerOf(ctx).ID {
 		return nil, errors.New("a host claims for itself")
 	}
-	if _, known := c.group.machine.State().Member(claim.ID); !known {
+	if _, known := c.group.Machine.State().Member(claim.ID); !known {
 		return nil, errors.New("the cluster has just admitted that host") // its claim would not be checked against the others
 	}
 	var err error
-	if known, _ := c.group.machine.State().ClaimOf(claim.ID); known.Equal(claim) {
-		err = c.replicator.barrier(ctx) // confirm that this host is still the leader
+	if known, _ := c.group.Machine.State().ClaimOf(claim.ID); known.Equal(claim) {
+		err = c.replicator.Barrier(ctx) // confirm that this host is still the leader
 	} else {
-		err = c.replicator.commit(ctx, cluster.Command{Claim: &claim})
+		err = c.replicator.Commit(ctx, cluster.Command{Claim: &claim})
 	}
 	if err != nil {
 		return nil, err
 	}
-	st := c.group.machine.State()
+	st := c.group.Machine.State()
 	if known, _ := st.ClaimOf(claim.ID); !known.Equal(claim) {
 		return nil, errors.New("a later claim of that host was faster")
 	}
@@ -328,6 +330,6 @@ func (c *claims) record(ctx context.Context, claim cluster.Claim) (map[string][]
 // Claimed returns a member's claimed addresses by group, as far as this host
 // has applied the log. The caller must not modify them.
 func (c *claims) Claimed(id string) map[string][]string {
-	claim, _ := c.group.machine.State().ClaimOf(id)
+	claim, _ := c.group.Machine.State().ClaimOf(id)
 	return claim.Addresses
 }

@@ -124,7 +124,7 @@ func TestTheFirstEntryOfAClusterIsTheClaimOfItsFounder(t *testing.T) {
 		if _, err := h.node.Init(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		claim, _ := h.node.group.machine.State().ClaimOf(string(h.node.group.self))
+		claim, _ := h.node.group.Machine.State().ClaimOf(string(h.node.group.Self))
 		if h.node.Granted("web", []string{disputed}) != nil || len(claim.Addresses["web"]) != 1 {
 			t.Errorf("the log has %v", claim)
 		}
@@ -199,9 +199,9 @@ func TestNothingIsWrittenDuringADispute(t *testing.T) {
 		defer haltAll(t, p.hosts)
 		p.moves(p.hosts[1], "web")
 		time.Sleep(time.Minute)
-		before := p.hosts[0].node.group.raft.LastIndex()
+		before := p.hosts[0].node.group.Raft.LastIndex()
 		time.Sleep(time.Minute)
-		if n := p.hosts[0].node.group.raft.LastIndex() - before; n > 0 {
+		if n := p.hosts[0].node.group.Raft.LastIndex() - before; n > 0 {
 			t.Errorf("%d entries of the log", n)
 		}
 	})

@@ -66,7 +66,7 @@ func TestAJoinerThatTheLeaderCanNotReachIsToldSo(t *testing.T) {
 			t.Errorf("%s counts as silent for %s", m.Name, m.Contact)
 		}
 		open.Store(true) // as the hint says
-		await(t, "it has its vote by itself", func() bool { return len(joiner.node.group.view.Voters()) == 2 })
+		await(t, "it has its vote by itself", func() bool { return len(joiner.node.group.View.Voters()) == 2 })
 		haltAll(t, []*host{leader, joiner})
 	})
 }

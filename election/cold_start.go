@@ -17,24 +17,24 @@ import (
 // where the service has outlasted the daemon. This member acquires no lease before it returns.
 func (n *Node) honourPriority(ctx context.Context) {
 	defer n.reporter.setHeldBack(false)
-	elected := n.group.changed.until(ctx, func() bool { return n.group.leader() != "" })
-	if !elected || !n.group.startedCold() || n.runsService() {
+	elected := n.group.Changed.Until(ctx, func() bool { return n.group.Leader() != "" })
+	if !elected || !n.group.StartedCold() || n.runsService() {
 		return
 	}
-	term := n.group.raft.CurrentTerm()
-	to, me := n.mover.awaitPreferred(ctx), n.reporter.reported()
-	if !me.Healthy || !to.Outranks(me) || n.Lease().Held || n.group.machine.State().Frozen != nil {
+	term := n.group.Raft.CurrentTerm()
+	to, me := n.mover.awaitPreferred(ctx), n.reporter.Reported()
+	if !me.Healthy || !to.Outranks(me) || n.Lease().Held || n.group.Machine.State().Frozen != nil {
 		return // the agent of an unhealthy leader hands over by itself
 	}
-	n.group.log.Info("handing over after the start", zap.String("to", to.Name), zap.String("reason", cluster.Ranks(to, me)))
+	n.group.Log.Info("handing over after the start", zap.String("to", to.Name), zap.String("reason", cluster.Ranks(to, me)))
 	if err := n.mover.HandOver(ctx, to, term); err != nil {
-		n.group.log.Warn("the handover has failed, so there is another election", zap.Error(err))
+		n.group.Log.Warn("the handover has failed, so there is another election", zap.Error(err))
 	}
 }
 
 func (n *Node) runsService() bool {
 	h := n.handlers.Load().Dirty
 	return h != nil && slices.ContainsFunc(h.Answer(dirty.Question{}).Runs, func(r dirty.Run) bool {
-		return r.Group == n.group.info.Name && !r.Left
+		return r.Group == n.group.Info.Name && !r.Left
 	})
 }

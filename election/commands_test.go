@@ -47,7 +47,7 @@ func TestTheHighestPriorityTakesOverFirst(t *testing.T) {
 						settle(t, hosts, priorities...)
 						w.isolate(hosts[0].cfg.Address.String(), true)
 						await(t, "another holds", func() bool { return holder(hosts[1:]) != nil })
-						if got := holder(hosts[1:]).node.reporter.reported().Priority; got != 150 {
+						if got := holder(hosts[1:]).node.reporter.Reported().Priority; got != 150 {
 							t.Errorf("priority %d took over, and 150 did not", got)
 						}
 						haltAll(t, hosts)
@@ -127,8 +127,8 @@ func TestASecondHostWaitsForItsVoteUntilAThirdJoins(t *testing.T) {
 		if _, err := hosts[1].join(hosts[0]); err != nil {
 			t.Fatal(err)
 		}
-		if got := len(hosts[0].node.group.view.Voters()); got != 1 || !hosts[1].node.group.isMember() {
-			t.Errorf("%d hosts vote, and the second is a member: %v", got, hosts[1].node.group.isMember())
+		if got := len(hosts[0].node.group.View.Voters()); got != 1 || !hosts[1].node.group.IsMember() {
+			t.Errorf("%d hosts vote, and the second is a member: %v", got, hosts[1].node.group.IsMember())
 		}
 		if leader := hosts[1].node.Status().Leader.Name; leader != "vm1" {
 			t.Errorf("when it has joined it names the leader %q", leader)
@@ -139,7 +139,7 @@ func TestASecondHostWaitsForItsVoteUntilAThirdJoins(t *testing.T) {
 		if _, err := hosts[2].join(hosts[0]); err != nil {
 			t.Fatal(err)
 		}
-		await(t, "all three vote", func() bool { return len(hosts[1].node.group.view.Voters()) == 3 })
+		await(t, "all three vote", func() bool { return len(hosts[1].node.group.View.Voters()) == 3 })
 		haltAll(t, hosts)
 	})
 }
@@ -277,7 +277,7 @@ func TestARestartedHostNeverForgetsThatItsCloudInterruptsIt(t *testing.T) {
 		settle(t, hosts, 100, 100, 150)
 		better := hosts[2]
 		interrupted := func() bool {
-			m, _ := hosts[0].node.group.machine.State().Member(string(better.node.group.self))
+			m, _ := hosts[0].node.group.Machine.State().Member(string(better.node.group.Self))
 			return m.Cloud.Interrupts
 		}
 		better.node.SetCloud(cluster.Cloud{VM: "vm3", Interrupts: true})

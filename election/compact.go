@@ -20,17 +20,17 @@ const (
 // compactAtStart takes the snapshot that is due when the node starts. Raft itself looks at the log only after it has run for
 // two to four minutes. The log of a daemon that restarts more often would grow without limit, and each start reads all of it.
 func (n *Node) compactAtStart(ctx context.Context) {
-	covered, _ := n.group.view.Snapshot()
+	covered, _ := n.group.View.Snapshot()
 	due := covered + snapshotThreshold
-	if n.group.view.LastIndex() < due || !n.group.changed.until(ctx, func() bool { return n.group.raft.AppliedIndex() >= due }) {
+	if n.group.View.LastIndex() < due || !n.group.Changed.Until(ctx, func() bool { return n.group.Raft.AppliedIndex() >= due }) {
 		return
 	}
-	if !wait.Sleep(ctx, max(n.group.detect(), applyDelay)) { // the leases of all groups come first
+	if !wait.Sleep(ctx, max(n.group.Detect(), applyDelay)) { // the leases of all groups come first
 		return
 	}
-	n.group.afterElections(ctx, func() {
-		if err := n.group.raft.Snapshot().Error(); err != nil && !errors.Is(err, raft.ErrRaftShutdown) {
-			n.group.log.Debug("the log is not shortened yet", zap.Error(err))
+	n.group.AfterElections(ctx, func() {
+		if err := n.group.Raft.Snapshot().Error(); err != nil && !errors.Is(err, raft.ErrRaftShutdown) {
+			n.group.Log.Debug("the log is not shortened yet", zap.Error(err))
 		}
 	})
 }

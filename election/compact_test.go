@@ -27,7 +27,7 @@ func TestLogStaysShortOnAHostThatRestartsEveryFewSeconds(t *testing.T) {
 		}
 		time.Sleep(3 * time.Second)
 		first, _ := h.node.store.FirstIndex()
-		if last := h.node.group.view.LastIndex(); last < rounds*perRound || last-first > snapshotThreshold+trailingEntries+perRound {
+		if last := h.node.group.View.LastIndex(); last < rounds*perRound || last-first > snapshotThreshold+trailingEntries+perRound {
 			t.Errorf("the log has the entries %d to %d", first, last)
 		}
 		haltAll(t, hosts)

@@ -34,11 +34,11 @@ func member(t *testing.T) (cfg Config, dir string, st cluster.State) {
 		for range 100 {
 			write(h)
 		}
-		if err := h.node.group.raft.Snapshot().Error(); err != nil {
+		if err := h.node.group.Raft.Snapshot().Error(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	st = h.node.group.machine.State()
+	st = h.node.group.Machine.State()
 	if err := h.halt(); err != nil {
 		t.Fatal(err)
 	}
@@ -59,10 +59,10 @@ func opened(t *testing.T, cfg Config, dir string) (cluster.State, error) {
 	if err != nil {
 		return cluster.State{}, err
 	}
-	if err := n.group.raft.Barrier(0).Error(); err != nil && !errors.Is(err, raft.ErrNotLeader) {
+	if err := n.group.Raft.Barrier(0).Error(); err != nil && !errors.Is(err, raft.ErrNotLeader) {
 		t.Error(err)
 	}
-	st := n.group.machine.State()
+	st := n.group.Machine.State()
 	return st, n.Close()
 }
 

@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/dirty"
@@ -22,36 +23,36 @@ import (
 // stepDownIfCutOff runs on every host until ctx is done. A successor that answers is used soon. Otherwise the other
 // host may have failed, and this one gets the time to win the cluster's election too.
 func (n *Node) stepDownIfCutOff(ctx context.Context) {
-	for lastOK := n.group.now(); wait.Sleep(ctx, max(n.group.detect()/2, time.Second)); {
-		if !n.group.leading() || !strings.Contains(n.handlers.Load().Holding().Failure, diag.CutOff) {
-			lastOK = n.group.now()
+	for lastOK := n.group.Now(); wait.Sleep(ctx, max(n.group.Detect()/2, time.Second)); {
+		if !n.group.Leading() || !strings.Contains(n.handlers.Load().Holding().Failure, diag.CutOff) {
+			lastOK = n.group.Now()
 			continue
 		}
-		lasted := n.group.now().Sub(lastOK)
-		if lasted < briefTimeout+2*n.group.detect() {
+		lasted := n.group.Now().Sub(lastOK)
+		if lasted < group.BriefTimeout+2*n.group.Detect() {
 			continue
 		}
 		_, err := n.mover.successorNow(ctx, "", lease.Ready)
-		if err == nil || n.group.hasStoredVoter() && lasted > 2*lease.StoredDetect(n.group.detect()) {
+		if err == nil || n.group.HasStoredVoter() && lasted > 2*lease.StoredDetect(n.group.Detect()) {
 			n.stayIneligible(ctx)
-			lastOK = n.group.now()
+			lastOK = n.group.Now()
 		}
 	}
 }
 
 // stayIneligible keeps this host from holding until it reaches the cluster's leader.
 func (n *Node) stayIneligible(ctx context.Context) {
-	n.group.log.Warn("this host makes way, because " + diag.CutOff)
+	n.group.Log.Warn("this host makes way, because " + diag.CutOff)
 	n.reporter.setCutOff(true)
 	defer n.reporter.setCutOff(false)
 	for ctx.Err() == nil {
-		if n.group.leading() {
+		if n.group.Leading() {
 			n.stepDown(ctx)
 		}
 		if _, err := n.host.dirty.Write(ctx, nil); err == nil || errors.Is(err, dirty.ErrEarlierRelease) {
 			return
 		}
-		wait.Sleep(ctx, max(n.group.detect()/2, time.Second))
+		wait.Sleep(ctx, max(n.group.Detect()/2, time.Second))
 	}
 }
 
@@ -60,20 +61,20 @@ func (n *Node) stayIneligible(ctx context.Context) {
 //
 //nolint:contextcheck // each commit takes a second at most
 func (n *Node) stepDown(ctx context.Context) {
-	term := n.group.raft.CurrentTerm()
-	lapsing, cancel := context.WithTimeout(ctx, briefTimeout+2*n.group.detect())
+	term := n.group.Raft.CurrentTerm()
+	lapsing, cancel := context.WithTimeout(ctx, group.BriefTimeout+2*n.group.Detect())
 	defer cancel()
-	clean := n.group.changed.until(lapsing, func() bool { return !n.Lease().Held && n.runsNothing() })
-	if clean && n.group.machine.State().History.Last().Term == term {
+	clean := n.group.Changed.Until(lapsing, func() bool { return !n.Lease().Held && n.runsNothing() })
+	if clean && n.group.Machine.State().History.Last().Term == term {
 		if err := n.holders.Released(term); err != nil {
-			n.group.log.Debug("the next holder may fence this host", zap.Error(err))
+			n.group.Log.Debug("the next holder may fence this host", zap.Error(err))
 		}
 	}
 	to, err := n.mover.Successor(ctx, "", lease.Unwell)
 	if err == nil && n.mover.Intend(diag.CutOff, cluster.ByItself) == nil {
 		_ = n.mover.HandOver(ctx, to, term) // a failure forces an election
 	}
-	n.group.protocol.Abdicate(term)
+	n.group.Protocol.Abdicate(term)
 }
 
 // runsNothing reports whether this host would tell the group's next holder that it is clean.
@@ -84,6 +85,6 @@ func (n *Node) runsNothing() bool {
 	}
 	a := h.Answer(dirty.Question{})
 	return !slices.ContainsFunc(slices.Concat(a.Runs, a.Unprobed), func(r dirty.Run) bool {
-		return r.Group == n.group.info.Name || r.Left
+		return r.Group == n.group.Info.Name || r.Left
 	})
 }

@@ -241,7 +241,7 @@ func (n *Node) Move(ctx context.Context, m Move) error {
 // Deprecated: Use [Mover.Successor].
 func (n *Node) Successor(ctx context.Context, target string) (Member, error) {
 	least := lease.Ready
-	if target == "" && !n.reporter.reported().Able { // an unhealthy member succeeds only one that can't hold at all
+	if target == "" && !n.reporter.Reported().Able { // an unhealthy member succeeds only one that can't hold at all
 		least = lease.Unwell
 	}
 	return n.Mover.Successor(ctx, target, least)

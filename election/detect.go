@@ -10,6 +10,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
@@ -25,23 +27,23 @@ import (
 // new value. If ctx ends first, the change continues. The old value cancels a change that is in progress.
 func (t *timing) SetDetect(ctx context.Context, detect time.Duration) error {
 	h := t.host
-	if detect > h.cluster.detect() {
+	if detect > h.Cluster.Detect() {
 		asking, cancel := context.WithCancel(ctx)
 		defer cancel()
 		go t.askForLongerTimeouts(asking, detect)
 	}
 	var first cluster.Timing
-	if err := t.peers.retryWithoutLeader(ctx, func() (err error) {
-		if err = apiSetDetect.callLeader(ctx, t.peers, detect); err == nil {
-			first, err = apiDetect.callLeader(ctx, t.peers, none{})
+	if err := t.peers.RetryWithoutLeader(ctx, func() (err error) {
+		if err = apiSetDetect.CallLeader(ctx, t.peers, detect); err == nil {
+			first, err = apiDetect.CallLeader(ctx, t.peers, rpc.None{})
 		}
 		return err
 	}); err != nil {
 		return err
 	}
 	var step cluster.Timing
-	if !h.cluster.changed.until(ctx, func() bool {
-		step = h.latestTiming()
+	if !h.Cluster.Changed.Until(ctx, func() bool {
+		step = h.LatestTiming()
 		return step.Number >= first.Number && step.Next == 0 && step == *t.applied.Load()
 	}) {
 		return hint.New(fmt.Sprintf("the change to %s is not complete yet", detect),
@@ -56,14 +58,14 @@ func (t *timing) SetDetect(ctx context.Context, detect time.Duration) error {
 
 // detectChanger commits the steps of a change of detect. Its methods run on the leader of the cluster.
 type detectChanger struct {
-	group      *raftGroup
-	replicator *replicator
-	peers      *peers
+	group      *group.Group
+	replicator *group.Replicator
+	peers      *rpc.Peers
 	roster     changeLock
 }
 
 // newDetectChanger returns the leader's side of a change. g is the default group.
-func newDetectChanger(g *raftGroup, replicator *replicator, peers *peers, roster changeLock) *detectChanger {
+func newDetectChanger(g *group.Group, replicator *group.Replicator, peers *rpc.Peers, roster changeLock) *detectChanger {
 	return &detectChanger{
 		group:      g,
 		replicator: replicator,
@@ -74,15 +76,15 @@ func newDetectChanger(g *raftGroup, replicator *replicator, peers *peers, roster
 
 // changeLock keeps a change of detect apart from changes of the members.
 type changeLock interface {
-	// change runs f exclusively of other changes, once this leader has applied the entries of earlier terms.
-	change(ctx context.Context, f func() error) error
+	// Change runs f exclusively of other changes, once this leader has applied the entries of earlier terms.
+	Change(ctx context.Context, f func() error) error
 }
 
 // settledTiming returns the current step after a barrier. Like all methods of
 // the [detectChanger], it runs on the leader.
 func (c *detectChanger) settledTiming(ctx context.Context) (cluster.Timing, error) {
-	err := c.replicator.barrier(ctx)
-	return c.group.local.latestTiming(), err
+	err := c.replicator.Barrier(ctx)
+	return c.group.Host.LatestTiming(), err
 }
 
 // changeDetect begins or cancels a change.
@@ -90,7 +92,7 @@ func (c *detectChanger) changeDetect(ctx context.Context, detect time.Duration) 
 	if detect < minDetect || detect > maxDetect {
 		return cluster.Unknown(fmt.Sprintf("detect cannot be %s", detect), "give a duration from 50ms to 1m")
 	}
-	return c.roster.change(ctx, func() error {
+	return c.roster.Change(ctx, func() error {
 		now, err := c.agreedTiming(ctx)
 		var next time.Duration
 		switch {
@@ -120,9 +122,9 @@ const minDetect, maxDetect = 50 * time.Millisecond, time.Minute
 // completeDetectChanges takes the second step of each change while this host leads, until ctx ends.
 func (c *detectChanger) completeDetectChanges(ctx context.Context) {
 	for ctx.Err() == nil {
-		changed := c.group.changed.wait()
-		step := c.group.local.latestTiming()
-		if step.Next == 0 || !c.group.leading() {
+		changed := c.group.Changed.Wait()
+		step := c.group.Host.LatestTiming()
+		if step.Next == 0 || !c.group.Leading() {
 			select {
 			case <-changed:
 			case <-ctx.Done():
@@ -130,8 +132,8 @@ func (c *detectChanger) completeDetectChanges(ctx context.Context) {
 			continue
 		}
 		if err := c.completeDetectChange(ctx, step); err != nil {
-			c.group.log.Debug("the change of detect is not complete yet", zap.Error(err))
-			wait.Sleep(ctx, c.group.detect())
+			c.group.Log.Debug("the change of detect is not complete yet", zap.Error(err))
+			wait.Sleep(ctx, c.group.Detect())
 		}
 	}
 }
@@ -141,20 +143,20 @@ func (c *detectChanger) completeDetectChange(ctx context.Context, step cluster.T
 		return err
 	}
 	settling := step.Longer()
-	if c.group.machine.State().Witness.ID != "" {
+	if c.group.Machine.State().Witness.ID != "" {
 		settling = lease.StoredDetect(settling)
 	}
 	if !wait.Sleep(ctx, settling) {
 		return context.Cause(ctx)
 	}
-	return c.roster.change(ctx, func() error {
+	return c.roster.Change(ctx, func() error {
 		if now, err := c.settledTiming(ctx); err != nil || now != step {
 			return err
 		}
 		detect := step.Next
 		err := c.checkLowering(ctx, step.Detect, detect)
 		if d, slow := diag.Of(err); slow {
-			c.group.log.Warn("cancelling the change of detect", zap.String("reason", d.Text), zap.String("hint", d.Hint))
+			c.group.Log.Warn("cancelling the change of detect", zap.String("reason", d.Text), zap.String("hint", d.Hint))
 			detect = step.Detect
 		} else if err != nil {
 			return err
@@ -184,13 +186,13 @@ func allowsEnrolment(now cluster.Timing, detect time.Duration) error {
 
 // checkDetectCurrent returns an error if a joining host got its certificate before the last change of detect: the host
 // would keep promises of the old length.
-func checkDetectCurrent(r *raftGroup, m cluster.Member) error {
-	switch now := r.local.latestTiming(); {
-	case now.Number == 0, r.inConfiguration(raft.ServerID(m.ID)):
+func checkDetectCurrent(r *group.Group, m cluster.Member) error {
+	switch now := r.Host.LatestTiming(); {
+	case now.Number == 0, r.InConfiguration(raft.ServerID(m.ID)):
 		return nil
 	case now.Next != 0:
 		return errDetectChanging
-	case !slices.ContainsFunc(r.machine.State().Enrolled, func(e cluster.Enrolment) bool { return e.ID == m.ID && e.Timing == now.Number }):
+	case !slices.ContainsFunc(r.Machine.State().Enrolled, func(e cluster.Enrolment) bool { return e.ID == m.ID && e.Timing == now.Number }):
 		return detectChangedSinceEnrolment(now.Detect)
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/test/tier"
@@ -18,14 +19,14 @@ import (
 // no steps.
 func (h *host) setBack(step cluster.Timing) {
 	h.t.Helper()
-	st := h.node.group.machine.State()
+	st := h.node.group.Machine.State()
 	st.Timing = cluster.Timing{}
 	body, err := json.Marshal(st)
 	if err == nil {
-		err = h.node.group.machine.Restore(io.NopCloser(bytes.NewReader(body)))
+		err = h.node.group.Machine.Restore(io.NopCloser(bytes.NewReader(body)))
 	}
 	if err == nil {
-		err = h.node.group.raft.Snapshot().Error()
+		err = h.node.group.Raft.Snapshot().Error()
 	}
 	if err == nil {
 		err = h.halt()
@@ -95,12 +96,12 @@ func TestAHostConfirmsNothingToAnEarlierReleaseThatHasLostSteps(t *testing.T) {
 		defer haltAll(t, hosts)
 		setDetect(t, hosts[0], time.Second, hosts)
 		timing := hosts[1].node.host.timing
-		if number, err := timing.answerEarlierLeader(t.Context(), none{}); err != nil || number != hosts[0].node.Timing().Number {
+		if number, err := timing.answerEarlierLeader(t.Context(), rpc.None{}); err != nil || number != hosts[0].node.Timing().Number {
 			t.Errorf("under a leader that has all steps: %d, %v", number, err)
 		}
 		hosts[2].setBack(cluster.Timing{Detect: time.Second})
 		moveLease(t, hosts, hosts[2])
-		_, err := timing.answerEarlierLeader(t.Context(), none{})
+		_, err := timing.answerEarlierLeader(t.Context(), rpc.None{})
 		if d, _ := diag.Of(err); d.Code != diag.CodeDetectForgotten {
 			t.Errorf("under a leader that has lost them: %v", err)
 		}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/wait"
@@ -28,10 +30,10 @@ func (c *detectChanger) checkLowering(ctx context.Context, old, detect time.Dura
 		return nil
 	}
 	const samples = 5
-	slow := c.group.protocol.Figures().RoundTrips
+	slow := c.group.Protocol.Figures().RoundTrips
 	for n := 1; ; n++ {
 		maps.DeleteFunc(slow, func(id raft.ServerID, took time.Duration) bool {
-			return id == c.group.self || lease.IsStored(id) || !c.group.inConfiguration(id) || took*roundTripsPerDetect <= detect
+			return id == c.group.Self || lease.IsStored(id) || !c.group.InConfiguration(id) || took*roundTripsPerDetect <= detect
 		})
 		if len(slow) == 0 {
 			return nil
@@ -39,45 +41,45 @@ func (c *detectChanger) checkLowering(ctx context.Context, old, detect time.Dura
 		if n == samples {
 			break
 		}
-		if err := c.replicator.barrier(ctx); err != nil { // heartbeats may be seconds apart
+		if err := c.replicator.Barrier(ctx); err != nil { // heartbeats may be seconds apart
 			return err
 		}
-		if !wait.Sleep(ctx, min(c.group.detect()/4, time.Second)) {
+		if !wait.Sleep(ctx, min(c.group.Detect()/4, time.Second)) {
 			return context.Cause(ctx)
 		}
-		latest := c.group.protocol.Figures().RoundTrips
+		latest := c.group.Protocol.Figures().RoundTrips
 		for id := range slow {
 			slow[id] = min(slow[id], latest[id])
 		}
 	}
 	worst := slices.MaxFunc(slices.Collect(maps.Keys(slow)), func(a, b raft.ServerID) int { return int(slow[a] - slow[b]) })
-	_, m, _ := c.group.find(string(worst))
+	_, m, _ := c.group.Find(string(worst))
 	took := slow[worst].Truncate(time.Millisecond) + time.Millisecond
 	return diag.DetectTooShort(detect, m.Name, took, took*roundTripsPerDetect).Err()
 }
 
 // longerTimeoutsLast is how long a host keeps longer Raft timeouts after the last request for them.
-const longerTimeoutsLast = 2 * commitTimeout
+const longerTimeoutsLast = 2 * group.CommitTimeout
 
 // askForLongerTimeouts runs while an operator raises detect, until ctx ends. Whenever there is no leader, it times a call to each
 // host. If that is slow, it asks all hosts to lengthen Raft's timeouts, to limit at most, so that they can elect one.
 func (t *timing) askForLongerTimeouts(ctx context.Context, limit time.Duration) {
-	n := t.host.cluster
-	for n.changed.until(ctx, func() bool { return n.leader() == "" }) {
+	n := t.host.Cluster
+	for n.Changed.Until(ctx, func() bool { return n.Leader() == "" }) {
 		var mu sync.Mutex
 		var raftDetect time.Duration
 		t.callAll(ctx, func(ctx context.Context, address string) {
-			began := n.now()
-			if _, err := apiCluster.call(ctx, t.peers, address, none{}); err == nil {
-				took := n.now().Sub(began) // three round trips, with the handshakes
+			began := n.Now()
+			if _, err := rpc.ClusterCall.Call(ctx, t.peers, address, rpc.None{}); err == nil {
+				took := n.Now().Sub(began) // three round trips, with the handshakes
 				mu.Lock()
 				defer mu.Unlock()
 				raftDetect = max(raftDetect, min(2*took, limit))
 			}
 		})
-		if raftDetect > n.detect() {
+		if raftDetect > n.Detect() {
 			t.callAll(ctx, func(ctx context.Context, address string) {
-				_ = apiRaftDetect.call(ctx, t.peers, address, raftDetect) // a majority is enough
+				_ = apiRaftDetect.Call(ctx, t.peers, address, raftDetect) // a majority is enough
 			})
 		}
 		if !wait.Sleep(ctx, time.Second) {
@@ -88,11 +90,11 @@ func (t *timing) askForLongerTimeouts(ctx context.Context, limit time.Duration) 
 
 // callAll calls all hosts at once, including this one.
 func (t *timing) callAll(ctx context.Context, call func(ctx context.Context, address string)) {
-	ctx, cancel := context.WithTimeout(ctx, commitTimeout/3) // the command waits commitTimeout for a leader
+	ctx, cancel := context.WithTimeout(ctx, group.CommitTimeout/3) // the command waits CommitTimeout for a leader
 	defer cancel()
 	var calls sync.WaitGroup
-	for _, s := range t.host.cluster.view.Configuration().Servers {
-		if !isStored(s) {
+	for _, s := range t.host.Cluster.View.Configuration().Servers {
+		if !group.IsStored(s) {
 			calls.Go(func() { call(ctx, string(s.Address)) })
 		}
 	}
@@ -120,14 +122,14 @@ func (t *timing) keepLongerTimeouts(ctx context.Context) {
 		case raftDetect = <-t.raftDetect:
 			expired = time.After(longerTimeoutsLast)
 		case <-expired:
-			if step := t.host.latestTiming(); step.Next != 0 || step != *t.applied.Load() {
+			if step := t.host.LatestTiming(); step.Next != 0 || step != *t.applied.Load() {
 				expired = time.After(longerTimeoutsLast)
 				continue
 			}
 		}
 		t.mu.Lock()
-		t.host.cluster.protocol.SetRaftDetect(raftDetect)
-		t.host.cluster.applyTimeouts()
+		t.host.Cluster.Protocol.SetRaftDetect(raftDetect)
+		t.host.Cluster.ApplyTimeouts()
 		t.mu.Unlock()
 	}
 }

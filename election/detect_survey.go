@@ -11,6 +11,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/wait"
@@ -31,18 +33,18 @@ type hostTiming struct {
 
 // survey asks all hosts, including non-voters, for their steps. own is this host's.
 func (c *detectChanger) survey(ctx context.Context, own cluster.Timing) []hostTiming {
-	servers := slices.DeleteFunc(slices.Clone(c.group.view.Configuration().Servers), isStored)
+	servers := slices.DeleteFunc(slices.Clone(c.group.View.Configuration().Servers), group.IsStored)
 	hosts := make([]hostTiming, len(servers))
 	var asking sync.WaitGroup
 	for i, s := range servers {
 		asking.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, briefTimeout+2*c.group.protocol.RaftDetect())
+			ctx, cancel := context.WithTimeout(ctx, group.BriefTimeout+2*c.group.Protocol.RaftDetect())
 			defer cancel()
-			h, err := apiDetectStep.call(ctx, c.peers, string(s.Address), none{})
-			if errors.Is(err, errLegacyPeer) {
+			h, err := apiDetectStep.Call(ctx, c.peers, string(s.Address), rpc.None{})
+			if errors.Is(err, rpc.ErrLegacyPeer) {
 				h, err = c.askEarlierRelease(ctx, s, own)
 			}
-			_, m, _ := c.group.find(string(s.ID))
+			_, m, _ := c.group.Find(string(s.ID))
 			h.name, h.err = m.Name, err
 			hosts[i] = h
 		})
@@ -53,12 +55,12 @@ func (c *detectChanger) survey(ctx context.Context, own cluster.Timing) []hostTi
 
 // askEarlierRelease infers the step of a host that reports only its present detect and, at most, a number.
 func (c *detectChanger) askEarlierRelease(ctx context.Context, s raft.Server, own cluster.Timing) (hostTiming, error) {
-	number, err := apiDetectApplied.call(ctx, c.peers, string(s.Address), none{})
-	fixed := errors.Is(err, errLegacyPeer)
+	number, err := apiDetectApplied.Call(ctx, c.peers, string(s.Address), rpc.None{})
+	fixed := errors.Is(err, rpc.ErrLegacyPeer)
 	if err != nil && !fixed {
 		return hostTiming{}, err
 	}
-	info, err := apiCluster.call(ctx, c.peers, string(s.Address), none{})
+	info, err := rpc.ClusterCall.Call(ctx, c.peers, string(s.Address), rpc.None{})
 	step := cluster.Timing{Number: number, Detect: info.Detect}
 	if number == own.Number && info.Detect == own.Shorter() {
 		step = own
@@ -68,9 +70,9 @@ func (c *detectChanger) askEarlierRelease(ctx context.Context, s raft.Server, ow
 
 // answerEarlierLeader returns the number of the applied step to a leader that compares nothing else, unless that leader
 // would take it for one of its own steps.
-func (t *timing) answerEarlierLeader(ctx context.Context, _ none) (uint64, error) {
+func (t *timing) answerEarlierLeader(ctx context.Context, _ rpc.None) (uint64, error) {
 	applied := *t.applied.Load()
-	step, err := apiDetect.callLeader(ctx, t.peers, none{})
+	step, err := apiDetect.CallLeader(ctx, t.peers, rpc.None{})
 	if err == nil && applied.Number >= step.Number && applied != step {
 		err = diag.DetectForgotten().Err()
 	}
@@ -81,9 +83,9 @@ var errDetectLags = errors.New("has not applied the last change of detect yet")
 
 // awaitApplied is appliedEverywhere, but gives hosts that are finishing a step a moment.
 func (c *detectChanger) awaitApplied(ctx context.Context, step cluster.Timing) error {
-	for began := c.group.now(); ; {
+	for began := c.group.Now(); ; {
 		err := c.appliedEverywhere(ctx, step)
-		if !errors.Is(err, errDetectLags) || c.group.now().Sub(began) > commitTimeout+2*c.group.detect() || !wait.Sleep(ctx, c.group.detect()/2) {
+		if !errors.Is(err, errDetectLags) || c.group.Now().Sub(began) > group.CommitTimeout+2*c.group.Detect() || !wait.Sleep(ctx, c.group.Detect()/2) {
 			return err
 		}
 	}
@@ -135,6 +137,6 @@ func (c *detectChanger) agreedTiming(ctx context.Context) (cluster.Timing, error
 // commitStep commits a step whose number exceeds after. It also exceeds the last index of the log, which survives a
 // downgrade, and which the earlier steps' numbers have not passed.
 func (c *detectChanger) commitStep(ctx context.Context, after uint64, detect, next time.Duration) (cluster.Timing, error) {
-	step := cluster.Timing{Number: max(after, c.group.raft.LastIndex()) + 1, Detect: detect, Next: next}
-	return step, c.replicator.commit(ctx, cluster.Command{Timing: &step})
+	step := cluster.Timing{Number: max(after, c.group.Raft.LastIndex()) + 1, Detect: detect, Next: next}
+	return step, c.replicator.Commit(ctx, cluster.Command{Timing: &step})
 }

@@ -22,7 +22,7 @@ func watchHolder(t *testing.T, n *Node) (end func()) {
 		defer close(done)
 		for wait.Sleep(ctx, time.Millisecond) {
 			if l := n.Lease(); !l.Held || l.Term != term {
-				t.Errorf("the lease of group %q has ended at detect %s", n.group.info.Name, n.Detect())
+				t.Errorf("the lease of group %q has ended at detect %s", n.group.Info.Name, n.Detect())
 				return
 			}
 		}
@@ -33,8 +33,8 @@ func watchHolder(t *testing.T, n *Node) (end func()) {
 func awaitDetect(t *testing.T, want time.Duration, nodes ...*Node) {
 	t.Helper()
 	for _, n := range nodes {
-		await(t, fmt.Sprintf("%s uses %s in %q", n.group.name, want, n.group.info.Name), func() bool {
-			return n.Detect() == want && n.group.protocol.Bound() == want && n.group.raft.ReloadableConfig().HeartbeatTimeout == want*95/100
+		await(t, fmt.Sprintf("%s uses %s in %q", n.group.Name, want, n.group.Info.Name), func() bool {
+			return n.Detect() == want && n.group.Protocol.Bound() == want && n.group.Raft.ReloadableConfig().HeartbeatTimeout == want*95/100
 		})
 	}
 }
@@ -105,7 +105,7 @@ func TestAFailoverTakesTheNewDetect(t *testing.T) {
 // stall begins a change that cannot complete, because the third host is cut off once the change is in the log.
 func stall(t *testing.T, w *network, hosts []*host, to time.Duration) {
 	t.Helper()
-	if err := apiSetDetect.callLeader(t.Context(), hosts[0].node.peers, to); err != nil {
+	if err := apiSetDetect.CallLeader(t.Context(), hosts[0].node.peers, to); err != nil {
 		t.Fatal(err)
 	}
 	w.isolate(hosts[2].cfg.Address.String(), true)
@@ -125,8 +125,8 @@ func TestARestartDuringAChangeKeepsTheLongerBound(t *testing.T) {
 					t.Fatal(err)
 				}
 				h.start()
-				if n := h.node; n.Detect() != min(half, to) || n.group.protocol.Bound() != max(half, to) || n.identity.get().Detect != 0 {
-					t.Errorf("to %s: %s starts with detect %s and bound %s; earlier versions read %s", to, n.group.name, n.Detect(), n.group.protocol.Bound(), n.identity.get().Detect)
+				if n := h.node; n.Detect() != min(half, to) || n.group.Protocol.Bound() != max(half, to) || n.identity.Get().Detect != 0 {
+					t.Errorf("to %s: %s starts with detect %s and bound %s; earlier versions read %s", to, n.group.Name, n.Detect(), n.group.Protocol.Bound(), n.identity.Get().Detect)
 				}
 				if warnings := strings.Join(h.node.Status().Trouble, "\n"); !strings.Contains(warnings, "detect is being changed") {
 					t.Errorf("warnings: %q", warnings)
@@ -233,7 +233,7 @@ func (h *host) enrolOnly(peer *host) error {
 	if err != nil {
 		return err
 	}
-	as := h.node.peers.as(trust.Join, trust.Keys{Root: token.Authority})
+	as := h.node.peers.As(trust.Join, trust.Keys{Root: token.Authority})
 	return h.node.host.joiner.enrol(h.t.Context(), as, peer.cfg.Address.String(), enrolRequest{TokenID: token.ID, Secret: []byte(token.Secret)})
 }
 

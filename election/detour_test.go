@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/internal/test/tier"
 )
 
@@ -43,8 +44,8 @@ func TestDetourKeepsTheCallerOfAReservation(t *testing.T) {
 	withCutLink(t, 5, func(t *testing.T, hosts []*host) {
 		reserve := func(by, of *host) bool {
 			t.Helper()
-			x := reservation{string(of.node.group.self), "db", time.Minute}
-			granted, err := apiReserve.callLeader(t.Context(), by.node.peers, x)
+			x := reservation{string(of.node.group.Self), "db", time.Minute}
+			granted, err := apiReserve.CallLeader(t.Context(), by.node.peers, x)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -58,10 +59,10 @@ func TestDetourKeepsTheCallerOfAReservation(t *testing.T) {
 
 func TestDetourLeadsOnlyToTheLeader(t *testing.T) {
 	withCutLink(t, 4, func(t *testing.T, hosts []*host) {
-		c := hosts[1].node.peers.asMember()
-		c.via = hosts[2].cfg.Address.String()
-		for i, want := range map[int]error{0: nil, 3: errNoDetour} {
-			conn, err := c.dial(t.Context(), hosts[i].cfg.Address.String())
+		c := hosts[1].node.peers.AsMember()
+		c.Via = hosts[2].cfg.Address.String()
+		for i, want := range map[int]error{0: nil, 3: rpc.ErrNoDetour} {
+			conn, err := c.Dial(t.Context(), hosts[i].cfg.Address.String())
 			if !errors.Is(err, want) {
 				t.Errorf("to vm%d: got %v, want %v", i+1, err, want)
 			} else if err == nil {
@@ -99,15 +100,15 @@ func TestGroupLeaderWithoutADetourMakesWayUntilItReachesTheClustersLeader(t *tes
 			moveGroup(t, from, far)
 		}
 		n := far.in("web")
-		n.handleWith(Handlers{Holding: func() cluster.Holding { return cluster.Holding{Failure: errCutOff.Error()} }})
+		n.handleWith(Handlers{Holding: func() cluster.Holding { return cluster.Holding{Failure: rpc.ErrCutOff.Error()} }})
 		refuses.Store(true)
 		far.net.part(leader.cfg.Address.String(), far.cfg.Address.String(), true)
 		await(t, "vm3 holds", func() bool { return third.holds("web") })
 		log, _ := n.Dirty()
-		if _, err := log.Write(t.Context(), nil); !errors.Is(err, errCutOff) || n.reporter.reported().Able {
-			t.Errorf("vm2 gets %v, and reports %+v", err, n.reporter.reported())
+		if _, err := log.Write(t.Context(), nil); !errors.Is(err, rpc.ErrCutOff) || n.reporter.Reported().Able {
+			t.Errorf("vm2 gets %v, and reports %+v", err, n.reporter.Reported())
 		}
 		refuses.Store(false)
-		await(t, "vm2 is eligible", func() bool { return n.reporter.reported().Able })
+		await(t, "vm2 is eligible", func() bool { return n.reporter.Reported().Able })
 	})
 }

@@ -12,6 +12,8 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/internal/dirtylog"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/fence"
 )
@@ -21,11 +23,11 @@ const keyEndedClean = "vipd/ended-clean"
 
 //nolint:gochecknoglobals // never changed
 var (
-	apiWriteDirty = endpoint[*dirty.Record, []dirty.Record]{
-		path: "/dirty/write", leader: true, timeout: retryTimeout, detour: true,
+	apiWriteDirty = rpc.Endpoint[*dirty.Record, []dirty.Record]{
+		Path: "/dirty/write", Leader: true, Timeout: rpc.RetryTimeout, Detour: true,
 	}
-	apiReserve  = endpoint[reservation, bool]{path: "/dirty/reserve", leader: true, timeout: retryTimeout, detour: true}
-	apiAskDirty = endpoint[dirty.Question, dirty.Answer]{path: "/dirty/ask", survivesElection: true}
+	apiReserve  = rpc.Endpoint[reservation, bool]{Path: "/dirty/reserve", Leader: true, Timeout: rpc.RetryTimeout, Detour: true}
+	apiAskDirty = rpc.Endpoint[dirty.Question, dirty.Answer]{Path: "/dirty/ask", SurvivesElection: true}
 )
 
 // reservation announces a fence, see [dirty.Reservations].
@@ -37,11 +39,11 @@ type reservation struct {
 
 // dirtyLog implements [dirty.Log] with the default group.
 type dirtyLog struct {
-	group        *raftGroup
+	group        *group.Group
 	version      string // of this host
 	pair         carrier
-	replicator   *replicator
-	peers        *peers
+	replicator   *group.Replicator
+	peers        *rpc.Peers
 	witness      cutOffWatcher
 	handler      func() dirty.Handler // returns nil if the host has none
 	background   *sync.WaitGroup
@@ -52,9 +54,9 @@ type dirtyLog struct {
 // newDirtyLog returns the records in the log of the default group g. version is that of this host's vipd, handler returns
 // nil if the host has none, and background takes the goroutines that may hang with the disk.
 func newDirtyLog(
-	g *raftGroup,
-	replicator *replicator,
-	peers *peers,
+	g *group.Group,
+	replicator *group.Replicator,
+	peers *rpc.Peers,
 	version string,
 	pair carrier,
 	witness cutOffWatcher,
@@ -76,38 +78,38 @@ func newDirtyLog(
 
 // carrier is this host's part in a pair, whose hosts carry their records past a takeover.
 type carrier interface {
-	// carriedBeyond returns the carried records that are newer than those of the log.
-	carriedBeyond(logged []dirty.Record) []dirty.Record
-	// awaitCarried returns an error unless this host knows what its peer carries.
-	awaitCarried(ctx context.Context) error
+	// CarriedBeyond returns the carried records that are newer than those of the log.
+	CarriedBeyond(logged []dirty.Record) []dirty.Record
+	// AwaitCarried returns an error unless this host knows what its peer carries.
+	AwaitCarried(ctx context.Context) error
 }
 
 // cutOffWatcher is the witness of the default group, which knows of a leader that this host cannot reach.
 type cutOffWatcher interface {
-	// noteCutOff returns err, or a more specific error if there is such a leader.
-	noteCutOff(err error) error
+	// NoteCutOff returns err, or a more specific error if there is such a leader.
+	NoteCutOff(err error) error
 }
 
 func (l *dirtyLog) Self() dirty.Writer {
-	return dirty.Writer{ID: string(l.group.self), Name: l.group.name, Address: l.group.address.String(), Machine: l.group.local.identity.get().Machine, Version: l.version}
+	return dirty.Writer{ID: string(l.group.Self), Name: l.group.Name, Address: l.group.Address.String(), Machine: l.group.Host.Identity.Get().Machine, Version: l.version}
 }
 
-func (l *dirtyLog) Changed() <-chan struct{} { return l.group.changed.wait() }
+func (l *dirtyLog) Changed() <-chan struct{} { return l.group.Changed.Wait() }
 
 func (l *dirtyLog) Fences() fence.Board { return l.board }
 
-func (l *dirtyLog) logged() []dirty.Record { return dirtylog.Records(l.group.machine.State()) }
+func (l *dirtyLog) logged() []dirty.Record { return dirtylog.Records(l.group.Machine.State()) }
 
 func (l *dirtyLog) Records() []dirty.Record {
 	logged := l.logged()
-	return dirty.Newest(logged, l.pair.carriedBeyond(logged)...)
+	return dirty.Newest(logged, l.pair.CarriedBeyond(logged)...)
 }
 
 func (l *dirtyLog) Write(ctx context.Context, r *dirty.Record) ([]dirty.Record, error) {
-	if err := l.pair.awaitCarried(ctx); err != nil {
+	if err := l.pair.AwaitCarried(ctx); err != nil {
 		return nil, err
 	}
-	for _, carried := range l.pair.carriedBeyond(l.logged()) {
+	for _, carried := range l.pair.CarriedBeyond(l.logged()) {
 		if _, err := l.send(ctx, &carried); err != nil {
 			return nil, err
 		}
@@ -116,61 +118,61 @@ func (l *dirtyLog) Write(ctx context.Context, r *dirty.Record) ([]dirty.Record, 
 }
 
 func (l *dirtyLog) send(ctx context.Context, r *dirty.Record) ([]dirty.Record, error) {
-	all, err := apiWriteDirty.callLeader(ctx, l.peers, r)
-	return all, translateLegacy(l.witness.noteCutOff(err))
+	all, err := apiWriteDirty.CallLeader(ctx, l.peers, r)
+	return all, translateLegacy(l.witness.NoteCutOff(err))
 }
 
 // translateLegacy translates the error of a call that the other host does not know.
 func translateLegacy(err error) error {
-	if errors.Is(err, errLegacyPeer) {
+	if errors.Is(err, rpc.ErrLegacyPeer) {
 		return dirty.ErrEarlierRelease
 	}
 	return err
 }
 
 func (l *dirtyLog) EndedClean() string {
-	process, _ := l.group.data.Get([]byte(keyEndedClean)) // a missing note says nothing
+	process, _ := l.group.Data.Get([]byte(keyEndedClean)) // a missing note says nothing
 	return string(process)
 }
 
 func (l *dirtyLog) SetEndedClean(process string) {
 	l.background.Go(func() { // the disk may hang
-		if err := l.group.data.Set([]byte(keyEndedClean), []byte(process)); err != nil {
-			l.group.log.Debug("cannot note that the services have stopped", zap.Error(err))
+		if err := l.group.Data.Set([]byte(keyEndedClean), []byte(process)); err != nil {
+			l.group.Log.Debug("cannot note that the services have stopped", zap.Error(err))
 		}
 	})
 }
 
-func (l *dirtyLog) route(r *router) {
+func (l *dirtyLog) route(r *rpc.Router) {
 	l.board.route(r)
-	apiWriteDirty.handle(r, l.commit)
-	apiReserve.handle(r, func(ctx context.Context, x reservation) (bool, error) {
-		hasQuorum := func(without []string) bool { return l.group.hasQuorumWithout(append(without, l.board.targets()...)) }
-		return l.reservations.Reserve(callerOf(ctx).ID, x.Host, x.Group, x.During, hasQuorum), nil
+	apiWriteDirty.Handle(r, l.commit)
+	apiReserve.Handle(r, func(ctx context.Context, x reservation) (bool, error) {
+		hasQuorum := func(without []string) bool { return l.group.HasQuorumWithout(append(without, l.board.targets()...)) }
+		return l.reservations.Reserve(rpc.CallerOf(ctx).ID, x.Host, x.Group, x.During, hasQuorum), nil
 	})
-	apiAskDirty.handle(r, func(_ context.Context, q dirty.Question) (dirty.Answer, error) {
+	apiAskDirty.Handle(r, func(_ context.Context, q dirty.Question) (dirty.Answer, error) {
 		if h := l.handler(); h != nil {
 			return h.Answer(q), nil
 		}
-		return dirty.Answer{}, errUnsupported
+		return dirty.Answer{}, rpc.ErrUnsupported
 	})
 }
 
 // commit runs on the leader. Its response leaves out the clean hosts that are no members, since they never go.
 func (l *dirtyLog) commit(ctx context.Context, r *dirty.Record) ([]dirty.Record, error) {
-	if l.group.hasLostQuorum() {
+	if l.group.HasLostQuorum() {
 		return nil, cluster.ErrNoLeader
 	}
 	var err error
 	if r == nil {
-		err = l.replicator.barrier(ctx)
+		err = l.replicator.Barrier(ctx)
 	} else {
-		err = l.replicator.commit(ctx, dirtylog.WriteCommand(r))
+		err = l.replicator.Commit(ctx, dirtylog.WriteCommand(r))
 	}
 	if err != nil {
 		return nil, err
 	}
 	return slices.DeleteFunc(l.Records(), func(o dirty.Record) bool {
-		return len(o.Runs) == 0 && !l.group.inConfiguration(raft.ServerID(o.ID)) && (r == nil || o.Key != r.Key)
+		return len(o.Runs) == 0 && !l.group.InConfiguration(raft.ServerID(o.ID)) && (r == nil || o.Key != r.Key)
 	}), nil
 }

@@ -71,7 +71,7 @@ func TestReservationsLeaveTheQuorum(t *testing.T) {
 		_, members := hosts[0].node.Dirty()
 		reserve := func(h *host, want error) {
 			t.Helper()
-			if err := members.Reserve(t.Context(), string(h.node.group.self), time.Second); !errors.Is(err, want) {
+			if err := members.Reserve(t.Context(), string(h.node.group.Self), time.Second); !errors.Is(err, want) {
 				t.Errorf("to fence %s: got %v, want %v", h.cfg.Name, err, want)
 			}
 		}
@@ -95,7 +95,7 @@ func TestClearingAHostCoversOnlyEarlierTerms(t *testing.T) {
 		next := holder(hosts[1:]).node
 		_, members := next.Dirty()
 		for _, term := range []uint64{held, next.Lease().Term} {
-			err := members.Acquit(t.Context(), string(old.group.self), term)
+			err := members.Acquit(t.Context(), string(old.group.Self), term)
 			c, failure := next.Holders.Claim(t.Context())
 			listed := slices.ContainsFunc(members.Scope().Unreleased, func(id dirty.Identity) bool { return id.Name == "vm1" })
 			if err = errors.Join(err, failure); err != nil || listed != (term == held) || listed != (len(c.Unfenced) == 1) {

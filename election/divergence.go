@@ -11,7 +11,9 @@ import (
 
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/internal/lineage"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/internal/wait"
 )
 
@@ -19,7 +21,7 @@ import (
 //
 //nolint:gochecknoglobals // never changed
 var (
-	apiLog = endpoint[none, lineage.Log]{path: "/log", scope: perGroup, leader: true}
+	apiLog = rpc.Endpoint[rpc.None, lineage.Log]{Path: "/log", Scope: rpc.PerGroup, Leader: true}
 )
 
 // After a restore, detected or not, two members can have different entries with the same index and term, and a leader
@@ -38,9 +40,9 @@ const (
 
 // compareLogs runs on every host until ctx is done.
 func (c *logChecker) compareLogs(ctx context.Context) {
-	for !leftOut(ruleOneHistory) {
-		changed := c.group.changed.wait()
-		if c.group.leader() == "" || c.group.compared.Load() == c.group.raft.CurrentTerm() && !c.group.overwritten.Load() {
+	for !group.LeftOut(ruleOneHistory) {
+		changed := c.group.Changed.Wait()
+		if c.group.Leader() == "" || c.group.Compared.Load() == c.group.Raft.CurrentTerm() && !c.group.Overwritten.Load() {
 			select {
 			case <-changed:
 				continue
@@ -60,30 +62,30 @@ func (c *logChecker) compareLogs(ctx context.Context) {
 
 // hasDiverged compares this member's log with the leader's. It returns false if it cannot tell yet.
 func (c *logChecker) hasDiverged(ctx context.Context) bool {
-	defer c.group.awaitTurn(ctx)()
+	defer c.group.AwaitTurn(ctx)()
 	own, snapshot := c.describeLog()
-	if !c.group.leading() {
-		leader, err := apiLog.callLeader(ctx, c.peers, none{})
+	if !c.group.Leading() {
+		leader, err := apiLog.CallLeader(ctx, c.peers, rpc.None{})
 		switch {
-		case errors.Is(err, errLegacyPeer):
-		case err != nil, leader.Term != own.Term, c.group.raft.CurrentTerm() != own.Term:
+		case errors.Is(err, rpc.ErrLegacyPeer):
+		case err != nil, leader.Term != own.Term, c.group.Raft.CurrentTerm() != own.Term:
 			return false
 		case own.Contradicts(leader, snapshot):
 			return true
 		}
 	}
-	c.group.compared.Store(own.Term)
-	return c.group.overwritten.Load()
+	c.group.Compared.Store(own.Term)
+	return c.group.Overwritten.Load()
 }
 
 // answerLog runs on the leader. A named group's waits until it knows that it keeps its own logs: if it discarded them
 // with the cluster's log, and its followers theirs, nobody would have the group's.
-func (c *logChecker) answerLog(context.Context, none) (lineage.Log, error) {
-	if d := c.group.local.cluster; c.group != d && (d.compared.Load() != d.raft.CurrentTerm() || d.Restored()) {
+func (c *logChecker) answerLog(context.Context, rpc.None) (lineage.Log, error) {
+	if d := c.group.Host.Cluster; c.group != d && (d.Compared.Load() != d.Raft.CurrentTerm() || d.Restored()) {
 		return lineage.Log{}, cluster.ErrNoLeader
 	}
 	l, _ := c.describeLog()
-	if !c.group.view.Leading(l.Term) || c.group.overwritten.Load() {
+	if !c.group.View.Leading(l.Term) || c.group.Overwritten.Load() {
 		return lineage.Log{}, cluster.ErrNoLeader
 	}
 	return l, nil
@@ -91,11 +93,11 @@ func (c *logChecker) answerLog(context.Context, none) (lineage.Log, error) {
 
 // describeLog leaves out the entries that a snapshot from the leader has made obsolete.
 func (c *logChecker) describeLog() (l lineage.Log, snapshot lineage.Position) {
-	l.Term, l.Last = c.group.raft.CurrentTerm(), c.group.view.LastIndex()
-	snapshot.Index, snapshot.Term = c.group.view.Snapshot() // afterwards, so that it covers all obsolete entries
+	l.Term, l.Last = c.group.Raft.CurrentTerm(), c.group.View.LastIndex()
+	snapshot.Index, snapshot.Term = c.group.View.Snapshot() // afterwards, so that it covers all obsolete entries
 	l.Last = max(l.Last, snapshot.Index)
 	var e raft.Log
-	for index := l.Last; len(l.Entries) < maxCompared && c.group.data.GetLog(index, &e) == nil && (index != snapshot.Index || e.Term == snapshot.Term); index-- {
+	for index := l.Last; len(l.Entries) < maxCompared && c.group.Data.GetLog(index, &e) == nil && (index != snapshot.Index || e.Term == snapshot.Term); index-- {
 		l.Entries = append(l.Entries, lineage.Entry{Term: e.Term, Sum: crc32.Update(uint32(e.Type), crc32.IEEETable, e.Data)})
 	}
 	slices.Reverse(l.Entries)

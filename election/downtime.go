@@ -13,6 +13,8 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/internal/downtime"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/outage"
 	"github.com/vipd/vipd/internal/wait"
@@ -29,10 +31,10 @@ import (
 // down, only the last timestamp on disk remains, and only that case uses a wall
 // clock.
 type downtimeTracker struct {
-	group      *raftGroup
+	group      *group.Group
 	reporter   lossReporter
-	replicator *replicator
-	peers      *peers
+	replicator *group.Replicator
+	peers      *rpc.Peers
 	marks      restoreWatcher
 	pair       silenceWatcher
 	ledger     downtime.Cache
@@ -55,9 +57,9 @@ type downtimeTracker struct {
 
 // newDowntimeTracker returns the tracker of a group. It reads the last timestamp from the group's disk.
 func newDowntimeTracker(
-	g *raftGroup,
-	replicator *replicator,
-	peers *peers,
+	g *group.Group,
+	replicator *group.Replicator,
+	peers *rpc.Peers,
 	disk datadir.Disk,
 	reporter lossReporter,
 	marks restoreWatcher,
@@ -71,7 +73,7 @@ func newDowntimeTracker(
 		reporter:   reporter,
 		marks:      marks,
 		pair:       pair,
-		started:    g.now(),
+		started:    g.Now(),
 		stamped:    disk.Stamped(),
 		due:        make(chan struct{}, 1),
 		writing:    make(chan struct{}, 1),
@@ -83,24 +85,24 @@ func (w *downtimeTracker) ignoreStamp() { w.stamped = time.Time{} }
 
 // continueTenure takes over the tenure of the process that this one has replaced. Call it before [downtimeTracker.run].
 func (w *downtimeTracker) continueTenure(term uint64) {
-	w.tenures = []tenure{{term: term, began: w.group.now(), started: true, measuredBefore: true}}
+	w.tenures = []tenure{{term: term, began: w.group.Now(), started: true, measuredBefore: true}}
 }
 
-// wake makes [downtimeTracker.run] look for something to measure now. It does not block.
-func (w *downtimeTracker) wake() { signal(w.due) }
+// Wake makes [downtimeTracker.run] look for something to measure now. It does not block.
+func (w *downtimeTracker) Wake() { group.Signal(w.due) }
 
 // lossReporter knows why this host has lost its last lease.
 type lossReporter interface {
-	// lost returns the code and the text of the reason; both are empty if it is unknown.
-	lost() (code, text string)
+	// LossReason returns the code and the text of the reason; both are empty if it is unknown.
+	LossReason() (code, text string)
 	// WhyLost returns only the text.
 	WhyLost() string
 }
 
 // restoreWatcher knows which peers were restored from a backup.
 type restoreWatcher interface {
-	// hadRestoredLeader reports whether the leader of a term in a group was such a peer.
-	hadRestoredLeader(g cluster.Group, term uint64) bool
+	// HadRestoredLeader reports whether the leader of a term in a group was such a peer.
+	HadRestoredLeader(g cluster.Group, term uint64) bool
 }
 
 // silenceWatcher is this host's part in a pair.
@@ -128,7 +130,7 @@ const maxKept = 10
 func (w *downtimeTracker) SetTenure(t cluster.Tenure) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	expired, now := w.group.protocol.LastLoss().Ended, w.group.now()
+	expired, now := w.group.Protocol.LastLoss().Ended, w.group.Now()
 	if last := w.last(); last.ended == 0 && (!t.Held || t.Term != last.term) {
 		last.ended = now
 		if expired > last.began { // the gate expired while this process was stalled
@@ -138,12 +140,12 @@ func (w *downtimeTracker) SetTenure(t cluster.Tenure) {
 	if !t.Held {
 		w.why = cmp.Or(t.Why, w.why)
 	} else {
-		w.group.boundIn.Store(t.Term)
+		w.group.BoundIn.Store(t.Term)
 		w.hold(t, now)
 	}
 	w.queueSighting(t)
 	w.noteRun(t, expired, now)
-	signal(w.due)
+	group.Signal(w.due)
 }
 
 // last returns the last tenure, or an ended placeholder if there is none. The
@@ -162,12 +164,12 @@ func (w *downtimeTracker) hold(t cluster.Tenure, now lease.Instant) {
 		if !begun.first {
 			w.add(cluster.Measurement{Term: t.Term, Again: true, Time: time.Now(), Unheld: now.Sub(last.ended), Lost: cmp.Or(w.why, w.reporter.WhyLost())})
 		}
-		if last.ended == now && w.group.protocol.RaisedFrom(t.Term) == last.term {
+		if last.ended == now && w.group.Protocol.RaisedFrom(t.Term) == last.term {
 			begun.carried = last.carried + now.Sub(last.began)
 			begun.started = last.started
 			begun.measuredBefore = true
 		} else {
-			w.group.guard.LogSlowFailover(t.Term)
+			w.group.Guard.LogSlowFailover(t.Term)
 		}
 		last.measuredAfter, w.why = true, ""
 		w.tenures = append(w.tenures[max(0, len(w.tenures)+1-maxKept):], begun)
@@ -219,7 +221,7 @@ const measureDelay = time.Second
 
 // measureBefore measures the downtime before this host's tenures.
 func (w *downtimeTracker) measureBefore(ctx context.Context) {
-	history := w.group.machine.State().History
+	history := w.group.Machine.State().History
 	for {
 		t, found := w.nextUnmeasured(history)
 		if !found {
@@ -228,7 +230,7 @@ func (w *downtimeTracker) measureBefore(ctx context.Context) {
 		until, accuracy := w.findLastHeld(ctx, t.term)
 		m := cluster.Measurement{Term: t.term, Unheld: t.began.Sub(until), Measured: accuracy}
 		if accuracy == cluster.Exact {
-			m.LostCode, m.Lost = w.reporter.lost()
+			m.LostCode, m.Lost = w.reporter.LossReason()
 		}
 		w.mu.Lock()
 		w.add(m)
@@ -243,7 +245,7 @@ func (w *downtimeTracker) nextUnmeasured(history cluster.History) (_ tenure, fou
 	for i := range w.tenures {
 		t := &w.tenures[i]
 		at := slices.IndexFunc(history, func(c cluster.Change) bool { return c.Term == t.term })
-		if t.measuredBefore || !t.first || at < 1 || history[at].Planned && w.group.now().Sub(t.began) < measureDelay {
+		if t.measuredBefore || !t.first || at < 1 || history[at].Planned && w.group.Now().Sub(t.began) < measureDelay {
 			continue
 		}
 		t.measuredBefore = true
@@ -259,28 +261,28 @@ func (w *downtimeTracker) heldUntil(history cluster.History) (lease.Instant, clu
 	for _, c := range slices.Backward(history) {
 		for _, t := range slices.Backward(w.tenures) {
 			if t.term == c.Term {
-				return cmp.Or(t.ended, w.group.now()), cluster.Exact
+				return cmp.Or(t.ended, w.group.Now()), cluster.Exact
 			}
 		}
-		if at := w.group.protocol.HeardIn(c.Term); at != 0 && !w.marks.hadRestoredLeader(w.group.info, c.Term) {
+		if at := w.group.Protocol.HeardIn(c.Term); at != 0 && !w.marks.HadRestoredLeader(w.group.Info, c.Term) {
 			return at, cluster.AtMost
 		}
-		if c.To != w.group.name {
+		if c.To != w.group.Name {
 			break
 		}
 		// This host had a lease in that term but never held, or has restarted
 		// since.
 	}
 	if off := time.Since(w.stamped); !w.stamped.IsZero() && off > 0 {
-		return w.group.now().Add(-off), cluster.About
+		return w.group.Now().Add(-off), cluster.About
 	}
 	return w.started, cluster.AtLeast
 }
 
 // currentDowntime returns the current downtime, as far as this host knows.
 func (w *downtimeTracker) currentDowntime() time.Duration {
-	until, _ := w.heldUntil(w.group.machine.State().History)
-	return max(0, w.group.now().Sub(until))
+	until, _ := w.heldUntil(w.group.Machine.State().History)
+	return max(0, w.group.Now().Sub(until))
 }
 
 // lastHeld is a member's estimate of when there last was a holder before a
@@ -299,21 +301,21 @@ func (l lastHeld) fits(h cluster.History) bool {
 // answerLastHeld answers a new holder that does not know when its predecessor
 // last held.
 func (w *downtimeTracker) answerLastHeld(_ context.Context, term uint64) (lastHeld, error) {
-	before := slices.DeleteFunc(slices.Clone(w.group.machine.State().History), func(c cluster.Change) bool { return c.Term >= term })
+	before := slices.DeleteFunc(slices.Clone(w.group.Machine.State().History), func(c cluster.Change) bool { return c.Term >= term })
 	until, accuracy := w.heldUntil(before)
-	return lastHeld{w.group.now().Sub(until), accuracy, before.Last().Time}, nil
+	return lastHeld{w.group.Now().Sub(until), accuracy, before.Last().Time}, nil
 }
 
 // findLastHeld returns the most accurate estimate of when the VIPs were last held before term. It asks the peers unless
 // this host has heard that holder.
 func (w *downtimeTracker) findLastHeld(ctx context.Context, term uint64) (until lease.Instant, accuracy cluster.Accuracy) {
-	st, next := w.group.machine.State(), time.Now()
+	st, next := w.group.Machine.State(), time.Now()
 	if i := slices.IndexFunc(st.History, func(c cluster.Change) bool { return c.Term >= term }); i >= 0 {
 		next = st.History[i].Time
 	}
 	until, accuracy = w.started, cluster.AtLeast
 	consider := func(l lastHeld) {
-		at := w.group.now().Add(-l.Ago)
+		at := w.group.Now().Add(-l.Ago)
 		if l.Measured == cluster.About && l.Ago <= time.Since(next) { // a timestamp from the time of a later holder
 			return
 		}
@@ -326,7 +328,7 @@ func (w *downtimeTracker) findLastHeld(ctx context.Context, term uint64) (until 
 		return until, accuracy
 	}
 	for _, m := range st.Members {
-		if m.ID == string(w.group.self) || m.Address == cluster.StoredAddress {
+		if m.ID == string(w.group.Self) || m.Address == cluster.StoredAddress {
 			continue
 		}
 		if l, err := w.ask(ctx, m, term); err == nil && l.fits(st.History) {
@@ -337,9 +339,9 @@ func (w *downtimeTracker) findLastHeld(ctx context.Context, term uint64) (until 
 }
 
 func (w *downtimeTracker) ask(ctx context.Context, m cluster.Member, term uint64) (lastHeld, error) {
-	ctx, cancel := context.WithTimeout(ctx, briefTimeout)
+	ctx, cancel := context.WithTimeout(ctx, group.BriefTimeout)
 	defer cancel()
-	return apiLastHeld.call(ctx, w.peers, m.Address, term)
+	return apiLastHeld.Call(ctx, w.peers, m.Address, term)
 }
 
 // stampInterval is how often a member records on disk that there is a holder.
@@ -350,11 +352,11 @@ const stampInterval = time.Minute
 func (w *downtimeTracker) stamp(ctx context.Context) {
 	for running := true; running; {
 		running = wait.Sleep(ctx, stampInterval)
-		if len(w.group.machine.State().History) == 0 || w.currentDowntime() > w.group.detect() {
+		if len(w.group.Machine.State().History) == 0 || w.currentDowntime() > w.group.Detect() {
 			continue
 		}
 		if err := w.disk.Stamp(); err != nil {
-			w.group.log.Debug("cannot record the time on disk", zap.Error(err))
+			w.group.Log.Debug("cannot record the time on disk", zap.Error(err))
 		}
 	}
 }
@@ -373,25 +375,25 @@ func (w *downtimeTracker) measureAfter(ctx context.Context) bool {
 	if last.measuredAfter || last.ended == 0 {
 		return true
 	}
-	if w.group.leader() == w.group.self {
+	if w.group.Leader() == w.group.Self {
 		return false
 	}
-	l, err := apiLead.callLeader(ctx, w.peers, none{})
+	l, err := rpc.LeadCall.CallLeader(ctx, w.peers, rpc.None{})
 	if err != nil || !l.Holding.Held || l.Term <= last.term {
-		return errors.Is(err, errLegacyPeer) // release 0.1.0 does not report how long it has held
+		return errors.Is(err, rpc.ErrLegacyPeer) // release 0.1.0 does not report how long it has held
 	}
-	if l.Term > last.term+1 && w.group.raft.AppliedIndex() < l.Commit {
+	if l.Term > last.term+1 && w.group.Raft.AppliedIndex() < l.Commit {
 		return false // another host may have held in between
 	}
 	m := cluster.Measurement{Term: l.Term, After: last.term}
-	m.LostCode, m.Lost = w.reporter.lost()
+	m.LostCode, m.Lost = w.reporter.LossReason()
 	if last.stopping != 0 {
 		m.Stopping = last.ended.Sub(last.stopping)
 	}
-	if next := w.group.machine.State().History.Successor(last.term); next.Term != 0 && next.Term < l.Term {
+	if next := w.group.Machine.State().History.Successor(last.term); next.Term != 0 && next.Term < l.Term {
 		m.Term = next.Term // that host no longer holds, so only the reason can be reported
 	} else if l.Holding.For < maxExactTenure {
-		m.Unheld, m.Measured = w.group.now().Add(-l.Holding.For).Sub(last.ended), cluster.Exact
+		m.Unheld, m.Measured = w.group.Now().Add(-l.Holding.For).Sub(last.ended), cluster.Exact
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -412,9 +414,9 @@ func (w *downtimeTracker) flush(ctx context.Context) bool {
 		if len(queue) == 0 {
 			return true
 		}
-		if err := apiMeasured.callLeader(ctx, w.peers, queue[0]); err != nil {
-			w.group.log.Debug("the downtime is not recorded in the cluster yet", zap.Error(err))
-			return errors.Is(err, errLegacyPeer)
+		if err := apiMeasured.CallLeader(ctx, w.peers, queue[0]); err != nil {
+			w.group.Log.Debug("the downtime is not recorded in the cluster yet", zap.Error(err))
+			return errors.Is(err, rpc.ErrLegacyPeer)
 		}
 		w.mu.Lock()
 		w.unsent = slices.DeleteFunc(w.unsent, func(m cluster.Measurement) bool { return m == queue[0] })
@@ -426,10 +428,10 @@ func (w *downtimeTracker) flush(ctx context.Context) bool {
 // most T or one second, whichever is shorter, and as long again for a hung disk.
 func (w *downtimeTracker) finalReport(ctx context.Context) {
 	defer w.saveLastRun()
-	ctx, cancel := context.WithTimeout(ctx, min(w.group.detect(), briefTimeout))
+	ctx, cancel := context.WithTimeout(ctx, min(w.group.Detect(), group.BriefTimeout))
 	defer cancel()
 	defer w.reportRuns(ctx, false)
-	for w.group.leader() != w.group.self && w.group.leader() != "" && !(w.measureAfter(ctx) && w.flush(ctx)) {
+	for w.group.Leader() != w.group.Self && w.group.Leader() != "" && !(w.measureAfter(ctx) && w.flush(ctx)) {
 		if !wait.Sleep(ctx, 5*time.Millisecond) {
 			return
 		}

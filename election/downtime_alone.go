@@ -21,7 +21,7 @@ const (
 )
 
 func (w *downtimeTracker) loadServedAlone() (at time.Time) {
-	text, _ := w.group.data.Get([]byte(keyServedAlone))
+	text, _ := w.group.Data.Get([]byte(keyServedAlone))
 	_ = at.UnmarshalText(text) // usually there is none
 	return at
 }
@@ -30,12 +30,12 @@ func (w *downtimeTracker) loadServedAlone() (at time.Time) {
 func (w *downtimeTracker) noteServedAlone(ctx context.Context) {
 	for wait.Sleep(ctx, coalesce.Wait(aloneInterval)) {
 		silent, isPair := w.pair.Silence()
-		if !isPair || silent < w.group.detect() || !w.isServing() {
+		if !isPair || silent < w.group.Detect() || !w.isServing() {
 			continue
 		}
 		text, _ := time.Now().MarshalText() // the year has four digits
-		if err := w.group.data.Set([]byte(keyServedAlone), text); err != nil {
-			w.group.log.Debug("cannot record the time on disk", zap.Error(err))
+		if err := w.group.Data.Set([]byte(keyServedAlone), text); err != nil {
+			w.group.Log.Debug("cannot record the time on disk", zap.Error(err))
 		}
 	}
 }
@@ -53,8 +53,8 @@ func (w *downtimeTracker) correctEstimate(ctx context.Context, served time.Time)
 		if r.Began.After(served) {
 			continue
 		}
-		isEarly := r.Host == w.group.name && r.Over() && r.Measured != cluster.Exact && r.Ended.Before(served)
-		if !isEarly || w.group.leader() == "" {
+		isEarly := r.Host == w.group.Name && r.Over() && r.Measured != cluster.Exact && r.Ended.Before(served)
+		if !isEarly || w.group.Leader() == "" {
 			return false
 		}
 		r.Ended = served

@@ -8,7 +8,9 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/internal/downtime"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/internal/record"
+	"github.com/vipd/vipd/election/internal/rpc"
 )
 
 // leaderClock is the time of the leader of a term.
@@ -25,16 +27,16 @@ type runReport struct {
 
 // storedLedger returns the ledger as it is in the log.
 func (w *downtimeTracker) storedLedger() downtime.Ledger {
-	return w.ledger.Ledger(w.group.machine.State())
+	return w.ledger.Ledger(w.group.Machine.State())
 }
 
 // Ledger returns when the group was served. It does not block.
 func (w *downtimeTracker) Ledger() downtime.Ledger {
-	return w.storedLedger().WithLegacy(w.group.machine.State().Review(time.Time{}))
+	return w.storedLedger().WithLegacy(w.group.Machine.State().Review(time.Time{}))
 }
 
-func (w *downtimeTracker) answerClock(context.Context, none) (leaderClock, error) {
-	return leaderClock{time.Now(), w.group.raft.CurrentTerm()}, nil
+func (w *downtimeTracker) answerClock(context.Context, rpc.None) (leaderClock, error) {
+	return leaderClock{time.Now(), w.group.Raft.CurrentTerm()}, nil
 }
 
 // recordRun runs on the leader.
@@ -44,23 +46,23 @@ func (w *downtimeTracker) recordRun(ctx context.Context, report runReport) error
 	if r.Term > report.Clock {
 		return cluster.ErrNoLeader
 	}
-	if c := w.group.machine.State().History.Successor(r.Term); c.Drill != "" && r.Over() {
-		r.Planned = r.Planned || r.Ended.After(c.Time.Add(-c.Unheld-w.group.detect()))
+	if c := w.group.Machine.State().History.Successor(r.Term); c.Drill != "" && r.Over() {
+		r.Planned = r.Planned || r.Ended.After(c.Time.Add(-c.Unheld-w.group.Detect()))
 	}
 	return w.changeLedger(ctx, report.Clock, func(l downtime.Ledger) (downtime.Ledger, bool) { return l.With(r, report.Clock) })
 }
 
 // endLapsedRun lets a leader that does not serve yet record that its predecessor does not either.
 func (w *downtimeTracker) endLapsedRun(ctx context.Context) {
-	term := w.group.raft.CurrentTerm()
-	if w.group.leader() != w.group.self || w.group.now().Sub(w.group.protocol.LedSince()) < measureDelay {
+	term := w.group.Raft.CurrentTerm()
+	if w.group.Leader() != w.group.Self || w.group.Now().Sub(w.group.Protocol.LedSince()) < measureDelay {
 		return
 	}
 	if _, lapsed := w.storedLedger().Lapsed(term); !lapsed {
 		return
 	}
 	if err := w.changeLedger(ctx, term, func(l downtime.Ledger) (downtime.Ledger, bool) { return l, false }); err != nil {
-		w.group.log.Debug("the downtime is not in the history yet", zap.Error(err))
+		w.group.Log.Debug("the downtime is not in the history yet", zap.Error(err))
 	}
 }
 
@@ -72,31 +74,31 @@ func (w *downtimeTracker) changeLedger(ctx context.Context, term uint64, change 
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	if w.group.hasLostQuorum() {
+	if w.group.HasLostQuorum() {
 		return cluster.ErrNoLeader
 	}
-	if err := w.replicator.awaitState(ctx); err != nil {
+	if err := w.replicator.AwaitState(ctx); err != nil {
 		return err
 	}
-	stored, _ := w.group.machine.State().ClaimOf(downtime.LedgerID)
+	stored, _ := w.group.Machine.State().ClaimOf(downtime.LedgerID)
 	l, changed := change(w.Ledger())
 	for r, lapsed := l.Lapsed(term); lapsed; r, lapsed = l.Lapsed(term) {
 		l, changed = l.WithEstimate(r, w.estimateEnd(ctx, r)), true
 	}
-	if w.group.raft.CurrentTerm() != term {
+	if w.group.Raft.CurrentTerm() != term {
 		return cluster.ErrNoLeader
 	}
 	if !changed {
 		return nil
 	}
-	failures := downtime.Outages(w.group.machine.State())
+	failures := downtime.Outages(w.group.Machine.State())
 	command := record.Command(downtime.LedgerID, stored.Number+1, l.Encode(failures))
-	if err := w.replicator.commit(ctx, command); err != nil {
+	if err := w.replicator.Commit(ctx, command); err != nil {
 		return err
 	}
-	now, _ := w.group.machine.State().ClaimOf(downtime.LedgerID)
+	now, _ := w.group.Machine.State().ClaimOf(downtime.LedgerID)
 	if !now.Equal(*command.Claim) { // a write that had timed out came first
-		return errCommitTimeout
+		return group.ErrCommitTimeout
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ import (
 
 // queueSighting queues what a holder knows about its service, if that is new. The caller must hold w.mu.
 func (w *downtimeTracker) queueSighting(t cluster.Tenure) {
-	s := outage.Sighting{Outage: outage.Outage{Began: time.Now(), Host: w.group.name, Reason: cluster.Brief(diag.WithoutHints(t.Failure)), Term: t.Term}, Up: t.Up}
+	s := outage.Sighting{Outage: outage.Outage{Began: time.Now(), Host: w.group.Name, Reason: cluster.Brief(diag.WithoutHints(t.Failure)), Term: t.Term}, Up: t.Up}
 	if !t.Up && t.Failure == "" || s.Up == w.sighted.Up && s.Term == w.sighted.Term {
 		return
 	}
@@ -32,7 +32,7 @@ func (w *downtimeTracker) recordSightings(ctx context.Context) {
 			return
 		}
 		if err := w.recordSighting(ctx, queue[0]); err != nil {
-			w.group.log.Debug("the state of the service is not in the history yet", zap.Error(err))
+			w.group.Log.Debug("the state of the service is not in the history yet", zap.Error(err))
 			return
 		}
 		w.mu.Lock()
@@ -42,15 +42,15 @@ func (w *downtimeTracker) recordSightings(ctx context.Context) {
 }
 
 func (w *downtimeTracker) recordSighting(ctx context.Context, s outage.Sighting) error {
-	if w.group.leader() != w.group.self || w.group.raft.CurrentTerm() != s.Term {
+	if w.group.Leader() != w.group.Self || w.group.Raft.CurrentTerm() != s.Term {
 		return nil
 	}
-	if err := w.replicator.awaitState(ctx); err != nil {
+	if err := w.replicator.AwaitState(ctx); err != nil {
 		return err
 	}
-	command, changed := downtime.SightingCommand(w.group.machine.State(), s)
+	command, changed := downtime.SightingCommand(w.group.Machine.State(), s)
 	if !changed {
 		return nil
 	}
-	return w.replicator.commit(ctx, command)
+	return w.replicator.Commit(ctx, command)
 }

@@ -14,6 +14,8 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/internal/downtime"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/diag"
 )
@@ -36,7 +38,7 @@ type ownRun struct {
 // noteRun begins or ends a run. expired is when a lease last ran out, which ends a run whatever t says.
 // The caller must hold w.mu.
 func (w *downtimeTracker) noteRun(t cluster.Tenure, expired, now lease.Instant) {
-	up, next := t.Held && t.Up, downtime.Run{Host: w.group.name, Term: t.Term, ID: time.Now().UnixMilli(), Began: time.Now()}
+	up, next := t.Held && t.Up, downtime.Run{Host: w.group.Name, Term: t.Term, ID: time.Now().UnixMilli(), Began: time.Now()}
 	if n := len(w.runs); n > 0 {
 		last := &w.runs[n-1]
 		if !last.Over() && up && last.Term == t.Term && expired <= last.since {
@@ -48,7 +50,7 @@ func (w *downtimeTracker) noteRun(t cluster.Tenure, expired, now lease.Instant) 
 				late = now.Sub(expired)
 			}
 			last.reportedIn, last.End = 0, w.endOf(t, time.Now().Add(-min(late, time.Since(last.Began))))
-			if up && late == 0 && w.group.protocol.RaisedFrom(t.Term) == last.Term {
+			if up && late == 0 && w.group.Protocol.RaisedFrom(t.Term) == last.Term {
 				last.Planned = true
 				last.Reason = "the holder raised its term"
 				last.Ended = next.Began.Add(reportError) // so that no gap appears
@@ -71,9 +73,9 @@ func (w *downtimeTracker) noteMissedExpiry() {
 	if n == 0 || w.runs[n-1].Over() {
 		return
 	}
-	expired := w.group.protocol.LastLoss().Ended
-	if term, until := w.group.protocol.Current(); until != 0 && term == w.runs[n-1].Term {
-		w.noteRun(cluster.Tenure{Held: true, Up: true, Term: term}, expired, w.group.now())
+	expired := w.group.Protocol.LastLoss().Ended
+	if term, until := w.group.Protocol.Current(); until != 0 && term == w.runs[n-1].Term {
+		w.noteRun(cluster.Tenure{Held: true, Up: true, Term: term}, expired, w.group.Now())
 	}
 }
 
@@ -85,24 +87,24 @@ func (w *downtimeTracker) endOf(t cluster.Tenure, at time.Time) downtime.End {
 
 // explainLoss gives a reason to a run that has ended with its lease.
 func (w *downtimeTracker) explainLoss(e *downtime.End) {
-	switch code, text := w.reporter.lost(); {
+	switch code, text := w.reporter.LossReason(); {
 	case w.quorumIsStopped():
 		e.Planned, e.Reason = true, "vipd was stopped on the hosts that the quorum needs"
 	case code == diag.LostNoQuorum:
-		e.Reason = w.group.name + " had no quorum"
+		e.Reason = w.group.Name + " had no quorum"
 	case text != "":
-		e.Reason = cluster.Brief(w.group.name + " lost the lease: " + diag.WithoutHints(text))
+		e.Reason = cluster.Brief(w.group.Name + " lost the lease: " + diag.WithoutHints(text))
 	default:
-		e.Reason = "the service was interrupted on " + w.group.name
+		e.Reason = "the service was interrupted on " + w.group.Name
 	}
 }
 
 // quorumIsStopped reports whether so many voters were stopped gracefully that the rest is no majority.
 func (w *downtimeTracker) quorumIsStopped() bool {
-	voters, state := w.group.view.Voters(), w.group.machine.State()
+	voters, state := w.group.View.Voters(), w.group.Machine.State()
 	running := slices.DeleteFunc(slices.Clone(voters), func(id raft.ServerID) bool {
 		m, _ := state.Member(string(id))
-		return m.Stopped && id != w.group.self
+		return m.Stopped && id != w.group.Self
 	})
 	return 2*len(running) <= len(voters)
 }
@@ -116,7 +118,7 @@ func (w *downtimeTracker) unreportedRuns(term uint64, mayWait bool) (unreported 
 	w.mu.Unlock()
 	for _, r := range runs {
 		if r.Over() && r.Reason == "" {
-			if mayWait && time.Since(r.Ended) <= 2*w.group.nearEnd() {
+			if mayWait && time.Since(r.Ended) <= 2*w.group.NearEnd() {
 				break
 			}
 			w.explainLoss(&r.End)
@@ -144,9 +146,9 @@ func (w *downtimeTracker) changeRun(r downtime.Run, change func(*ownRun)) {
 // that no write delays the switchover or the next holder's start.
 func (w *downtimeTracker) reportRuns(ctx context.Context, mayWait bool) {
 	w.dropDiscardedRuns()
-	term := w.group.raft.CurrentTerm()
+	term := w.group.Raft.CurrentTerm()
 	unreported := w.unreportedRuns(term, mayWait)
-	if len(unreported) == 0 || w.group.leader() == "" {
+	if len(unreported) == 0 || w.group.Leader() == "" {
 		return
 	}
 	last := unreported[len(unreported)-1]
@@ -154,12 +156,12 @@ func (w *downtimeTracker) reportRuns(ctx context.Context, mayWait bool) {
 		known.Term == last.Term && known.Number == last.Number {
 		return
 	}
-	if mayWait && time.Since(last.Began) < measureDelay && w.group.machine.State().History.Last().Term < last.Term {
+	if mayWait && time.Since(last.Began) < measureDelay && w.group.Machine.State().History.Last().Term < last.Term {
 		return // the change of holder comes first, and says why the previous run has ended
 	}
 	for _, r := range unreported {
-		if err := w.reportRun(ctx, r); err != nil && !errors.Is(err, errLegacyPeer) {
-			w.group.log.Debug("the downtime is not in the history yet", zap.Error(err))
+		if err := w.reportRun(ctx, r); err != nil && !errors.Is(err, rpc.ErrLegacyPeer) {
+			w.group.Log.Debug("the downtime is not in the history yet", zap.Error(err))
 			return
 		}
 		w.changeRun(r, func(own *ownRun) { own.reportedIn = term })
@@ -169,11 +171,11 @@ func (w *downtimeTracker) reportRuns(ctx context.Context, mayWait bool) {
 // dropDiscardedRuns forgets the runs of a later term than the leader's, which belong to a log that this host has discarded.
 // No leader takes them now, and a later one would sort them after runs that they precede.
 func (w *downtimeTracker) dropDiscardedRuns() {
-	if w.group.leader() == "" {
+	if w.group.Leader() == "" {
 		return
 	}
 	w.mu.Lock()
-	term := w.group.raft.CurrentTerm()
+	term := w.group.Raft.CurrentTerm()
 	w.runs = slices.DeleteFunc(w.runs, func(r ownRun) bool { return r.Term > term })
 	saved := w.saved
 	w.mu.Unlock()
@@ -185,19 +187,19 @@ func (w *downtimeTracker) dropDiscardedRuns() {
 // reportRun converts the times of r to the leader's clock, and sends it.
 func (w *downtimeTracker) reportRun(ctx context.Context, r downtime.Run) error {
 	asked := time.Now()
-	clock, err := apiClock.callLeader(ctx, w.peers, none{})
+	clock, err := apiClock.CallLeader(ctx, w.peers, rpc.None{})
 	took := time.Since(asked)
 	if err != nil {
 		return err
 	}
-	if took > 2*briefTimeout {
+	if took > 2*group.BriefTimeout {
 		return errors.New("the leader has told its time too late")
 	}
 	convert := func(t time.Time) time.Time { return clock.Time.Add(t.Sub(asked) - took/2).UTC() }
 	if r.Began = convert(r.Began); r.Over() {
 		r.Ended = convert(r.Ended)
 	}
-	return apiRun.callLeader(ctx, w.peers, runReport{r, clock.Term})
+	return apiRun.CallLeader(ctx, w.peers, runReport{r, clock.Term})
 }
 
 // saveOverdueRun keeps the end of the last run on disk once its report is overdue, which after a lost lease is at once.
@@ -210,14 +212,14 @@ func (w *downtimeTracker) saveOverdueRun() {
 	}
 	w.mu.Unlock()
 	if last.Over() && last.reportedIn == 0 &&
-		(last.Reason == "" || time.Since(last.Ended) >= 2*measureDelay+w.group.detect()) {
+		(last.Reason == "" || time.Since(last.Ended) >= 2*measureDelay+w.group.Detect()) {
 		w.saveRun(last.Run)
 	}
 }
 
 // saveLastRun keeps the end of the last run for the next start, if the log lacks it.
 func (w *downtimeTracker) saveLastRun() {
-	unreported := w.unreportedRuns(w.group.raft.CurrentTerm(), false)
+	unreported := w.unreportedRuns(w.group.Raft.CurrentTerm(), false)
 	if len(unreported) > 0 && unreported[len(unreported)-1].Over() {
 		w.saveRun(unreported[len(unreported)-1])
 	}
@@ -239,18 +241,18 @@ func (w *downtimeTracker) saveRun(r downtime.Run) {
 	saved := make(chan struct{})
 	go func() {
 		defer close(saved)
-		_ = w.group.data.Set([]byte(keyLastRun), text) // otherwise the next leader estimates the end
+		_ = w.group.Data.Set([]byte(keyLastRun), text) // otherwise the next leader estimates the end
 	}()
 	select {
 	case <-saved:
-	case <-time.After(min(w.group.detect(), briefTimeout)):
+	case <-time.After(min(w.group.Detect(), group.BriefTimeout)):
 	}
 }
 
 // loadLastRun is the inverse of saveRun.
 func (w *downtimeTracker) loadLastRun() {
 	var r downtime.Run
-	text, _ := w.group.data.Get([]byte(keyLastRun)) // usually there is none
+	text, _ := w.group.Data.Get([]byte(keyLastRun)) // usually there is none
 	if json.Unmarshal(text, &r) != nil || r.Ended.After(time.Now()) {
 		return
 	}
@@ -261,11 +263,11 @@ func (w *downtimeTracker) loadLastRun() {
 
 // estimateEnd returns when and why a run has ended whose host has not said so.
 func (w *downtimeTracker) estimateEnd(ctx context.Context, r downtime.Run) downtime.End {
-	at := func(i lease.Instant) time.Time { return time.Now().Add(min(0, i.Sub(w.group.now()))).UTC() }
-	if old := w.group.resumed.record; old != nil && old.Lease.Until != 0 && old.Lease.Term == r.Term {
+	at := func(i lease.Instant) time.Time { return time.Now().Add(min(0, i.Sub(w.group.Now()))).UTC() }
+	if old := w.group.Resumed.Record; old != nil && old.Lease.Until != 0 && old.Lease.Term == r.Term {
 		return downtime.End{Ended: at(old.Lease.Until), Measured: cluster.Exact, Planned: true, Reason: "vipd was restarted"}
 	}
-	history := w.group.machine.State().History
+	history := w.group.Machine.State().History
 	next := slices.IndexFunc(history, func(c cluster.Change) bool { return c.Term > r.Term })
 	change := cluster.Change{Reason: r.Host + " stopped serving without a report"}
 	if next >= 0 {

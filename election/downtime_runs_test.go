@@ -17,7 +17,7 @@ func TestRunOfADiscardedTermNeitherBlocksNorEntersTheHistory(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		n := hosts[0].node
 		term := n.Lease().Term
-		n.tenures.saveRun(downtime.Run{Host: n.group.name, Term: term + 20, Began: time.Now(), End: downtime.End{Ended: time.Now(), Reason: "split"}})
+		n.tenures.saveRun(downtime.Run{Host: n.group.Name, Term: term + 20, Began: time.Now(), End: downtime.End{Ended: time.Now(), Reason: "split"}})
 		n.tenures.loadLastRun()
 		n.SetTenure(cluster.Tenure{Held: true, Up: true, Term: term})
 		time.Sleep(5 * time.Second)
@@ -63,11 +63,11 @@ func TestRunIsInterruptedByAnExpiryThatTheAgentMisses(t *testing.T) {
 		n := hosts[0].node
 		n.SetTenure(cluster.Tenure{Held: true, Up: true, Term: n.Lease().Term})
 		time.Sleep(5 * time.Second)
-		n.group.protocol.SetFitness(lease.Unable)
+		n.group.Protocol.SetFitness(lease.Unable)
 		await(t, "the lease expires", func() bool { return !n.Lease().Held })
 		expired := time.Now()
 		time.Sleep(half / 5)
-		n.group.protocol.SetFitness(lease.Ready)
+		n.group.Protocol.SetFitness(lease.Ready)
 		time.Sleep(5 * time.Second)
 		if runs := n.Ledger().Runs; len(runs) != 2 || runs[0].Ended.Sub(expired).Abs() > half/10 || runs[1].Over() {
 			t.Errorf("after an expiry at %s, the runs are %+v", expired, runs)

@@ -39,27 +39,27 @@ type DrillAnswer struct {
 
 // CallDrill sends a drill request to a member, given by name or ID.
 func (n *Node) CallDrill(ctx context.Context, who string, c DrillCall) (answer DrillAnswer, err error) {
-	s, _, ok := n.group.find(who)
+	s, _, ok := n.group.Find(who)
 	if !ok {
 		return answer, cluster.UnknownMember(who)
 	}
-	return apiDrill.call(ctx, n.peers, string(s.Address), c)
+	return apiDrill.Call(ctx, n.peers, string(s.Address), c)
 }
 
 // RecordDrill adds or updates a drill in the replicated state. It blocks for
 // one commit.
 func (n *Node) RecordDrill(ctx context.Context, d cluster.Drill) error {
-	return n.peers.retryWithoutLeader(ctx, func() error { return apiDrilled.callLeader(ctx, n.peers, d) })
+	return n.peers.RetryWithoutLeader(ctx, func() error { return apiDrilled.CallLeader(ctx, n.peers, d) })
 }
 
 // Drills returns the recent drills, newest last. The caller must not modify the
 // slice.
-func (n *Node) Drills() []cluster.Drill { return n.group.machine.State().Drills }
+func (n *Node) Drills() []cluster.Drill { return n.group.Machine.State().Drills }
 
 // Vanish simulates a crash of this host: it closes the gate, gives up the lease
 // permanently and drops the group's peer traffic for d, see [link.Lane.Mute].
 // That is safe, because it never opens the gate and only loses messages.
 func (n *Node) Vanish(d time.Duration) {
-	n.peers.port.Mute(d)
-	n.group.protocol.Abdicate(n.group.raft.CurrentTerm())
+	n.peers.Port.Mute(d)
+	n.group.Protocol.Abdicate(n.group.Raft.CurrentTerm())
 }

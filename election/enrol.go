@@ -11,6 +11,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/trust"
 )
@@ -40,14 +41,14 @@ type enrolResponse struct {
 // enrol issues a join certificate, with which the host may join within the next
 // hour.
 func (r *registrar) enrol(ctx context.Context, a enrolRequest) (enrolResponse, error) {
-	from := callerOf(ctx)
+	from := rpc.CallerOf(ctx)
 	if err := r.checkRequest(from, a); err != nil {
 		return enrolResponse{}, err
 	}
-	log := r.group.log.With(zap.String("peer", from.host), zap.String("member", a.Name), zap.String("token", a.TokenID))
+	log := r.group.Log.With(zap.String("peer", from.Host), zap.String("member", a.Name), zap.String("token", a.TokenID))
 	answer, err := r.certify(ctx, from, a)
 	if err != nil {
-		if reason := r.port.News(from.host, err); reason != "" {
+		if reason := r.port.News(from.Host, err); reason != "" {
 			log.Warn("refused a certificate to a joining host", zap.String("error", reason))
 		}
 		return enrolResponse{}, err
@@ -58,7 +59,7 @@ func (r *registrar) enrol(ctx context.Context, a enrolRequest) (enrolResponse, e
 
 // checkRequest rejects rate-limited and malformed requests, which are not worth
 // logging.
-func (r *registrar) checkRequest(from caller, a enrolRequest) error {
+func (r *registrar) checkRequest(from rpc.Caller, a enrolRequest) error {
 	if err := r.joinLimiter.allowed(from); err != nil {
 		return err
 	}
@@ -69,9 +70,9 @@ func (r *registrar) checkRequest(from caller, a enrolRequest) error {
 	return nil
 }
 
-func (r *registrar) certify(ctx context.Context, from caller, a enrolRequest) (enrolResponse, error) {
-	now, st := time.Now(), r.group.machine.State()
-	t := r.group.local.latestTiming()
+func (r *registrar) certify(ctx context.Context, from rpc.Caller, a enrolRequest) (enrolResponse, error) {
+	now, st := time.Now(), r.group.Machine.State()
+	t := r.group.Host.LatestTiming()
 	e := cluster.Enrolment{ID: a.ID, Timing: t.Number, Time: now, Expires: now.Add(cluster.EnrolmentLasts)}
 	if from.Protocol != trust.Form {
 		e.Token = a.TokenID
@@ -87,12 +88,12 @@ func (r *registrar) certify(ctx context.Context, from caller, a enrolRequest) (e
 	if err != nil {
 		return enrolResponse{}, err
 	}
-	return enrolResponse{st.Cluster, certificate}, r.replicator.commit(ctx, cluster.Command{Enrol: &e})
+	return enrolResponse{st.Cluster, certificate}, r.replicator.Commit(ctx, cluster.Command{Enrol: &e})
 }
 
 // mayEnrol returns an error if the host must not receive a certificate.
-func (r *registrar) mayEnrol(from caller, a enrolRequest, e cluster.Enrolment) error {
-	st := r.group.machine.State()
+func (r *registrar) mayEnrol(from rpc.Caller, a enrolRequest, e cluster.Enrolment) error {
+	st := r.group.Machine.State()
 	t, known := st.Token(a.TokenID)
 	switch {
 	case from.Protocol == trust.Form:
@@ -101,7 +102,7 @@ func (r *registrar) mayEnrol(from caller, a enrolRequest, e cluster.Enrolment) e
 	case known && !trust.Token{Secret: string(a.Secret)}.Matches(t.Hash):
 		return cluster.RefusedToken("the secret of the token %s is wrong", a.TokenID)
 	}
-	if r.group.isVoter(raft.ServerID(a.ID)) {
+	if r.group.IsVoter(raft.ServerID(a.ID)) {
 		return errTakenID
 	}
 	return st.MayEnrol(e)
@@ -129,20 +130,20 @@ const (
 	maxFailedJoins  = 10 // per host and minute
 )
 
-func (g *joinLimiter) allowed(from caller) error {
+func (g *joinLimiter) allowed(from rpc.Caller) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if now := time.Now(); now.Sub(g.since) >= joinLimitWindow {
 		g.since, g.failures = now, make(map[string]int)
 	}
-	if from.Protocol != trust.Form && g.failures[from.host] >= maxFailedJoins {
+	if from.Protocol != trust.Form && g.failures[from.Host] >= maxFailedJoins {
 		return hint.New("too many attempts with invalid tokens", "wait a minute, and make a new one: vipd token create")
 	}
 	return nil
 }
 
-func (g *joinLimiter) failed(from caller) {
+func (g *joinLimiter) failed(from rpc.Caller) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.failures[from.host]++
+	g.failures[from.Host]++
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/trust"
 )
@@ -38,8 +40,8 @@ func TestAHostThatFoundsAndJoinsAtOnceDoesOneOfThem(t *testing.T) {
 			t.Errorf("join: %v", err)
 		}
 		time.Sleep(10 * half)
-		if got, want := torn.node.group.machine.State().Cluster, hosts[0].node.identity.get().Cluster; got != want || torn.node.identity.get().Cluster != want {
-			t.Errorf("it knows the state of cluster %s, and is in %s; the cluster is %s", got, torn.node.identity.get().Cluster, want)
+		if got, want := torn.node.group.Machine.State().Cluster, hosts[0].node.identity.Get().Cluster; got != want || torn.node.identity.Get().Cluster != want {
+			t.Errorf("it knows the state of cluster %s, and is in %s; the cluster is %s", got, torn.node.identity.Get().Cluster, want)
 		}
 		haltAll(t, append(hosts, torn))
 	})
@@ -73,7 +75,7 @@ func TestAHostJoinsThoughTheAddressMovesMeanwhile(t *testing.T) {
 			_, err := late.join(hosts[0])
 			joined <- err
 		}()
-		await(t, "it hears the leader", func() bool { return late.node.group.view.Leader() != "" })
+		await(t, "it hears the leader", func() bool { return late.node.group.View.Leader() != "" })
 		if _, err := hosts[0].node.Mover.Move(t.Context(), Move{Target: "vm2", Cause: cluster.ByOperator}); err != nil {
 			t.Fatal(err)
 		}
@@ -141,8 +143,8 @@ func TestALogOfOneClusterIsNotTakenIntoAnother(t *testing.T) {
 			}
 			time.Sleep(time.Minute)
 			last := hosts[first].node
-			if last.identity.get().Cluster != "z" || last.group.isMember() || last.group.machine.State().Cluster != "" {
-				t.Errorf("it is in cluster %s, with the state of %s", last.identity.get().Cluster, last.group.machine.State().Cluster)
+			if last.identity.Get().Cluster != "z" || last.group.IsMember() || last.group.Machine.State().Cluster != "" {
+				t.Errorf("it is in cluster %s, with the state of %s", last.identity.Get().Cluster, last.group.Machine.State().Cluster)
 			}
 			if !strings.Contains(last.Formation(), "the log of another cluster") {
 				t.Errorf("it says %q", last.Formation())
@@ -161,20 +163,20 @@ func TestAHostThatHasLeftAndJoinsOnOrderFoundsNothingMeanwhile(t *testing.T) {
 			hosts[i] = newHost(t, w, i+2, half)
 		}
 		for _, h := range hosts {
-			h.cfg.Forms = &Formation{Expect: addressesOf(hosts), Secret: func() ([]byte, error) { return []byte(secret), nil }}
+			h.cfg.Forms = &group.Formation{Expect: addressesOf(hosts), Secret: func() ([]byte, error) { return []byte(secret), nil }}
 		}
 		hosts[0].cfg.Left = true
 		for _, h := range hosts {
 			h.start()
 		}
 		token, _ := trust.ParseToken(old[0].token())
-		as := hosts[0].node.peers.as(trust.Join, trust.Keys{Root: token.Authority})
+		as := hosts[0].node.peers.As(trust.Join, trust.Keys{Root: token.Authority})
 		if err := hosts[0].node.host.joiner.enrol(t.Context(), as, "10.11.12.4", enrolRequest{TokenID: token.ID, Secret: []byte(token.Secret)}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(10 * time.Second) // the join is broken off here
 		for _, h := range hosts {
-			if h.node.group.isMember() {
+			if h.node.group.IsMember() {
 				t.Errorf("%s is in a cluster", h.cfg.Name)
 			}
 		}
@@ -212,34 +214,34 @@ func TestWhoIsEnrolledMayJoinAndNothingElse(t *testing.T) {
 		late := newHost(t, w, 3, half)
 		late.start()
 		token, _ := trust.ParseToken(hosts[0].token())
-		as := late.node.peers.as(trust.Join, trust.Keys{Root: token.Authority})
+		as := late.node.peers.As(trust.Join, trust.Keys{Root: token.Authority})
 		if err := late.node.host.joiner.enrol(t.Context(), as, "10.11.12.4", enrolRequest{TokenID: token.ID, Secret: []byte(token.Secret)}); err != nil {
 			t.Fatal(err)
 		}
-		if left := time.Until(late.node.identity.get().Credentials.Ends()); left > 49*time.Hour {
+		if left := time.Until(late.node.identity.Get().Credentials.Ends()); left > 49*time.Hour {
 			t.Errorf("its certificate is good for %s with those who do not know that it never joined", left)
 		}
-		for r, in := range map[route]any{
-			route(apiToken):  tokenRequest{cluster.Use{TTL: time.Hour, Uses: 1}, "vm3"},
-			route(apiRotate): "", route(apiRemove): "vm2", route(apiFreeze): cluster.Freeze{},
-			route(apiReport): cluster.Member{ID: "x"}, route(apiLead): struct{}{},
-			route(apiHandOver): Move{Target: "vm2"}, route(apiLeave): string(hosts[1].node.group.self), route(apiRevoke): token.ID,
-			route(apiThaw): struct{}{}, route(apiRemoved): hosts[0].node.group.self,
+		for r, in := range map[rpc.Route]any{
+			rpc.Route(apiToken):  tokenRequest{cluster.Use{TTL: time.Hour, Uses: 1}, "vm3"},
+			rpc.Route(apiRotate): "", rpc.Route(apiRemove): "vm2", rpc.Route(apiFreeze): cluster.Freeze{},
+			rpc.Route(apiReport): cluster.Member{ID: "x"}, rpc.Route(rpc.LeadCall): struct{}{},
+			rpc.Route(apiHandOver): Move{Target: "vm2"}, rpc.Route(apiLeave): string(hosts[1].node.group.Self), rpc.Route(apiRevoke): token.ID,
+			rpc.Route(apiThaw): struct{}{}, rpc.Route(apiRemoved): hosts[0].node.group.Self,
 		} {
-			if err := late.node.peers.asMember().call(t.Context(), "10.11.12.4", r, in, new(none)); err == nil || err.Error() != errNoMember.Error() {
-				t.Errorf("%s: %v", r.path, err)
+			if err := late.node.peers.AsMember().Call(t.Context(), "10.11.12.4", r, in, new(rpc.None)); err == nil || err.Error() != rpc.ErrNoMember.Error() {
+				t.Errorf("%s: %v", r.Path, err)
 			}
 		}
-		other := late.node.reporter.reported()
+		other := late.node.reporter.Reported()
 		other.ID = datadir.NewID()
-		if err := late.node.peers.asMember().call(t.Context(), "10.11.12.4", route(apiJoin), other, new(none)); err == nil {
+		if err := late.node.peers.AsMember().Call(t.Context(), "10.11.12.4", rpc.Route(apiJoin), other, new(rpc.None)); err == nil {
 			t.Error("it joins under an id that it has no certificate for")
 		}
 		if _, err := late.node.Join(t.Context(), "10.11.12.4", ""); err != nil {
 			t.Error(err)
 		}
 		await(t, "as a member it makes itself another", func() bool {
-			return time.Until(late.node.identity.get().Credentials.Ends()) > 300*24*time.Hour
+			return time.Until(late.node.identity.Get().Credentials.Ends()) > 300*24*time.Hour
 		})
 		haltAll(t, append(hosts, late))
 	})
@@ -256,7 +258,7 @@ func TestAClusterWithCertificatesOfTheFutureComesBack(t *testing.T) {
 				_, hosts := form(t, 3, half)
 				time.Sleep(2 * trustInterval)
 				for _, h := range hosts {
-					me, a := h.node.identity.get(), h.node.group.machine.State().Authority
+					me, a := h.node.identity.Get(), h.node.group.Machine.State().Authority
 					then, err := trust.Issue(a, me.Cluster, me.ID, time.Now().Add(off))
 					if err != nil {
 						t.Fatal(err)
@@ -287,7 +289,7 @@ type dying struct {
 }
 
 func (c *dying) Write(b []byte) (int, error) {
-	if strings.Contains(string(b), apiEnrol.path) && !c.died.Swap(true) {
+	if strings.Contains(string(b), apiEnrol.Path) && !c.died.Swap(true) {
 		c.dead.Store(true)
 		return len(b), nil
 	}
@@ -325,7 +327,7 @@ func TestAHostThatFormsDoesNotWaitForEverForAnAnswer(t *testing.T) {
 			h.start()
 		}
 		time.Sleep(5 * time.Minute)
-		if !died.Load() || !hosts[2].node.group.isMember() {
+		if !died.Load() || !hosts[2].node.group.IsMember() {
 			t.Errorf("it is no member after minutes: %q", hosts[2].node.Formation())
 		}
 		haltAll(t, hosts)
@@ -337,12 +339,12 @@ func TestAMemberWhoseDiskHangsAtARenewalCanBeStopped(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 2, half)
 		last := hosts[1]
-		old, err := trust.Issue(last.node.group.machine.State().Authority, last.node.identity.get().Cluster, last.node.identity.get().ID, time.Now().Add(-200*24*time.Hour))
+		old, err := trust.Issue(last.node.group.Machine.State().Authority, last.node.identity.Get().Cluster, last.node.identity.Get().ID, time.Now().Add(-200*24*time.Hour))
 		if err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(2 * trustInterval)
-		if err := last.node.identity.change(func(id *datadir.Identity) error { id.Credentials = old; return nil }); err != nil {
+		if err := last.node.identity.Change(func(id *datadir.Identity) error { id.Credentials = old; return nil }); err != nil {
 			t.Fatal(err)
 		}
 		last.drive.hang(identityKey)

@@ -14,9 +14,9 @@ func (c *claims) Establish(group string) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !slices.Contains(c.established, group) && len(c.own[group]) > 0 && len(c.identity.get().Granted[group]) > 0 {
+	if !slices.Contains(c.established, group) && len(c.own[group]) > 0 && len(c.identity.Get().Granted[group]) > 0 {
 		c.established = append(slices.Clone(c.established), group)
-		c.group.changed.send()
+		c.group.Changed.Send()
 	}
 }
 
@@ -38,10 +38,10 @@ func (c *claims) saveEstablished() error {
 	c.pruneEstablished(func(group string) bool { return len(c.own[group]) == 0 }) // removed while the daemon was down
 	groups := c.established
 	c.mu.Unlock()
-	if slices.Equal(groups, c.identity.get().Established) {
+	if slices.Equal(groups, c.identity.Get().Established) {
 		return nil
 	}
-	return c.identity.change(func(id *datadir.Identity) error {
+	return c.identity.Change(func(id *datadir.Identity) error {
 		id.Established = groups
 		return nil
 	})

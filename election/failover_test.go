@@ -55,9 +55,9 @@ func TestFailoverEndsBeforeDetectOnAFastNetwork(t *testing.T) {
 		time.Sleep(20 * time.Second) // until all members have connected to each other
 		w.isolate(hosts[0].cfg.Address.String(), true)
 		time.Sleep(half / 2)
-		heard, _ := hosts[1].node.group.protocol.LastHeard()
+		heard, _ := hosts[1].node.group.Protocol.LastHeard()
 		await(t, "another holder", func() bool { return holder(hosts[1:]) != nil })
-		silence := holder(hosts[1:]).node.group.protocol.LedSince().Sub(heard)
+		silence := holder(hosts[1:]).node.group.Protocol.LedSince().Sub(heard)
 		if silence < half*95/100 || silence >= half {
 			t.Errorf("the successor leads %s after the last heartbeat", silence)
 		}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/internal/dirtylog"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/fence"
 )
@@ -20,8 +22,8 @@ const keyFences = "vipd/fences"
 
 //nolint:gochecknoglobals // never changed
 var (
-	apiPostFences = endpoint[postedFences, fence.Requests]{path: "/fences/post", leader: true, timeout: retryTimeout, detour: true}
-	apiAskFences  = endpoint[none, []fence.Request]{path: "/fences/ask", survivesElection: true}
+	apiPostFences = rpc.Endpoint[postedFences, fence.Requests]{Path: "/fences/post", Leader: true, Timeout: rpc.RetryTimeout, Detour: true}
+	apiAskFences  = rpc.Endpoint[rpc.None, []fence.Request]{Path: "/fences/ask", SurvivesElection: true}
 )
 
 type postedFences struct {
@@ -36,9 +38,9 @@ type keptFences struct {
 
 // fenceBoard implements [fence.Board] with the default group.
 type fenceBoard struct {
-	cluster    *raftGroup
-	replicator *replicator
-	peers      *peers
+	cluster    *group.Group
+	replicator *group.Replicator
+	peers      *rpc.Peers
 	background *sync.WaitGroup
 
 	committing lease.Mutex // so that of two members that post, only the second sees the other
@@ -46,12 +48,12 @@ type fenceBoard struct {
 	kept       atomic.Pointer[keptFences]
 }
 
-func (b *fenceBoard) Posted() fence.Requests { return dirtylog.Fences(b.cluster.machine.State()) }
+func (b *fenceBoard) Posted() fence.Requests { return dirtylog.Fences(b.cluster.Machine.State()) }
 
-func (b *fenceBoard) Changed() <-chan struct{} { return b.cluster.changed.wait() }
+func (b *fenceBoard) Changed() <-chan struct{} { return b.cluster.Changed.Wait() }
 
 func (b *fenceBoard) Post(ctx context.Context, by string, requests []fence.Request) (fence.Requests, error) {
-	all, err := apiPostFences.callLeader(ctx, b.peers, postedFences{by, requests})
+	all, err := apiPostFences.CallLeader(ctx, b.peers, postedFences{by, requests})
 	return all, translateLegacy(err)
 }
 
@@ -63,8 +65,8 @@ func (b *fenceBoard) Keep(requests []fence.Request) <-chan struct{} {
 		b.saving.Lock()
 		defer b.saving.Unlock()
 		text, _ := json.Marshal(b.kept.Load()) // it has nothing that could fail
-		if err := b.cluster.data.Set([]byte(keyFences), text); err != nil {
-			b.cluster.log.Debug("cannot note the requested fences", zap.Error(err))
+		if err := b.cluster.Data.Set([]byte(keyFences), text); err != nil {
+			b.cluster.Log.Debug("cannot note the requested fences", zap.Error(err))
 		}
 	})
 	return onDisk
@@ -72,20 +74,20 @@ func (b *fenceBoard) Keep(requests []fence.Request) <-chan struct{} {
 
 func (b *fenceBoard) Kept() ([]fence.Request, time.Duration) {
 	var kept keptFences
-	text, _ := b.cluster.data.Get([]byte(keyFences))
+	text, _ := b.cluster.Data.Get([]byte(keyFences))
 	_ = json.Unmarshal(text, &kept) // usually there is none
 	b.kept.CompareAndSwap(nil, &kept)
 	return kept.Requests, max(time.Since(kept.Time), 0)
 }
 
 func (b *fenceBoard) Ask(ctx context.Context, id string) ([]fence.Request, error) {
-	server, _, _ := b.cluster.find(id)
-	return apiAskFences.call(ctx, b.peers, string(server.Address), none{})
+	server, _, _ := b.cluster.Find(id)
+	return apiAskFences.Call(ctx, b.peers, string(server.Address), rpc.None{})
 }
 
-func (b *fenceBoard) route(r *router) {
-	apiPostFences.handle(r, b.commit)
-	apiAskFences.handle(r, func(context.Context, none) ([]fence.Request, error) {
+func (b *fenceBoard) route(r *rpc.Router) {
+	apiPostFences.Handle(r, b.commit)
+	apiAskFences.Handle(r, func(context.Context, rpc.None) ([]fence.Request, error) {
 		if kept := b.kept.Load(); kept != nil {
 			return kept.Requests, nil
 		}
@@ -97,13 +99,13 @@ func (b *fenceBoard) route(r *router) {
 func (b *fenceBoard) commit(ctx context.Context, p postedFences) (fence.Requests, error) {
 	b.committing.Lock()
 	defer b.committing.Unlock()
-	if b.cluster.hasLostQuorum() {
+	if b.cluster.HasLostQuorum() {
 		return nil, cluster.ErrNoLeader
 	}
-	if err := b.replicator.awaitState(ctx); err != nil {
+	if err := b.replicator.AwaitState(ctx); err != nil {
 		return nil, err
 	}
-	err := b.replicator.commit(ctx, dirtylog.FencesCommand(b.cluster.machine.State(), p.By, p.Requests))
+	err := b.replicator.Commit(ctx, dirtylog.FencesCommand(b.cluster.Machine.State(), p.By, p.Requests))
 	return b.Posted(), err
 }
 

@@ -12,41 +12,42 @@ import (
 
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/lease"
 )
 
 // memberSync makes the members of the cluster members of a named group, one step at a time. It acts only on the group's leader.
 type memberSync struct {
-	group      *raftGroup
+	group      *group.Group
 	membership *membership
-	replicator *replicator
-	cluster    *raftGroup // the default group
+	replicator *group.Replicator
+	cluster    *group.Group // the default group
 	orders     freezeHeir
 }
 
 // freezeHeir keeps the freeze of a named group.
 type freezeHeir interface {
-	// inheritFreeze copies a freeze or thaw of the cluster that the group has missed.
-	inheritFreeze(ctx context.Context) error
+	// InheritFreeze copies a freeze or thaw of the cluster that the group has missed.
+	InheritFreeze(ctx context.Context) error
 }
 
 // newMemberSync returns the synchronization of the named group whose membership is m.
 func newMemberSync(m *membership, orders freezeHeir) *memberSync {
-	return &memberSync{group: m.group, membership: m, replicator: m.replicator, cluster: m.group.local.cluster, orders: orders}
+	return &memberSync{group: m.group, membership: m, replicator: m.replicator, cluster: m.group.Host.Cluster, orders: orders}
 }
 
 // syncMembersLoop keeps the group's membership in sync with the cluster's while
 // this host leads the group.
 func (r *memberSync) syncMembersLoop(ctx context.Context) {
 	for {
-		changed := r.cluster.changed.wait()
-		if r.group.leading() {
-			err := errors.Join(r.orders.inheritFreeze(ctx), r.membership.change(ctx, func() error { return r.syncMembers(ctx) }))
+		changed := r.cluster.Changed.Wait()
+		if r.group.Leading() {
+			err := errors.Join(r.orders.InheritFreeze(ctx), r.membership.Change(ctx, func() error { return r.syncMembers(ctx) }))
 			if err == nil {
 				err = r.membership.finishRemovals(ctx)
 			}
 			if err != nil && !errors.Is(err, cluster.ErrNoLeader) {
-				r.group.log.Debug("the group does not have the members of the cluster yet", zap.Error(err))
+				r.group.Log.Debug("the group does not have the members of the cluster yet", zap.Error(err))
 			}
 		}
 		select {
@@ -66,19 +67,19 @@ func (r *memberSync) syncMembersLoop(ctx context.Context) {
 // That state may be stale, and show a removal that has been cancelled: after a restart it is
 // that of the last snapshot. So a removal waits for a leader of the cluster, and never costs the quorum.
 func (r *memberSync) syncMembers(ctx context.Context) error {
-	st := r.cluster.machine.State()
-	if st.Leaving != "" && r.cluster.leader() == "" {
+	st := r.cluster.Machine.State()
+	if st.Leaving != "" && r.cluster.Leader() == "" {
 		return cluster.ErrNoLeader
 	}
-	if st.Leaving == string(r.group.self) {
-		r.group.protocol.Abdicate(r.group.raft.CurrentTerm())
+	if st.Leaving == string(r.group.Self) {
+		r.group.Protocol.Abdicate(r.group.Raft.CurrentTerm())
 		return nil
 	}
-	for _, s := range r.group.view.Configuration().Servers {
-		if gone := slices.Contains(st.Removed, string(s.ID)) || string(s.ID) == st.Leaving; !gone || s.ID == r.group.self {
+	for _, s := range r.group.View.Configuration().Servers {
+		if gone := slices.Contains(st.Removed, string(s.ID)) || string(s.ID) == st.Leaving; !gone || s.ID == r.group.Self {
 			continue
 		}
-		if err := r.ensureRecord(ctx, s.ID); err != nil { // see [raftGroup.knows]
+		if err := r.ensureRecord(ctx, s.ID); err != nil { // see [group.Group.Knows]
 			return err
 		}
 		if err := r.membership.checkQuorumWithout(s.ID, string(s.Address)); err != nil {
@@ -90,7 +91,7 @@ func (r *memberSync) syncMembers(ctx context.Context) error {
 	}
 	for _, m := range st.Members {
 		id, address := raft.ServerID(m.ID), raft.ServerAddress(m.Address)
-		if !r.cluster.inConfiguration(id) || m.ID == st.Leaving {
+		if !r.cluster.InConfiguration(id) || m.ID == st.Leaving {
 			continue
 		}
 		if lease.IsStored(id) {
@@ -98,18 +99,18 @@ func (r *memberSync) syncMembers(ctx context.Context) error {
 				return err
 			}
 		}
-		if r.group.inConfiguration(id) {
+		if r.group.InConfiguration(id) {
 			continue
 		}
-		r.group.admitted.Store(id, r.group.now())
-		if err := r.membership.step(ctx, func() raft.IndexFuture { return r.group.raft.AddNonvoter(id, address, 0, commitTimeout) }); err != nil {
+		r.group.Admitted.Store(id, r.group.Now())
+		if err := r.membership.step(ctx, func() raft.IndexFuture { return r.group.Raft.AddNonvoter(id, address, 0, group.CommitTimeout) }); err != nil {
 			return fmt.Errorf("add %s: %w", m.Name, err)
 		}
 	}
 	if err := r.membership.demote(ctx, ""); err != nil {
 		return err
 	}
-	if len(r.group.role.mayVote(r.membership.waiting(0))) > 0 {
+	if len(r.group.Role.MayVote(r.membership.waiting(0))) > 0 {
 		return r.membership.promote(ctx)
 	}
 	return nil
@@ -118,7 +119,7 @@ func (r *memberSync) syncMembers(ctx context.Context) error {
 // followWitness creates the object for a witness that is not in the group yet,
 // and commits its member record, since no host reports for it.
 func (r *memberSync) followWitness(ctx context.Context, id raft.ServerID) error {
-	if !r.group.inConfiguration(id) {
+	if !r.group.InConfiguration(id) {
 		if err := r.membership.witness.prepare(ctx); err != nil {
 			return fmt.Errorf("make the object of the witness for this group: %w", err)
 		}
@@ -128,12 +129,12 @@ func (r *memberSync) followWitness(ctx context.Context, id raft.ServerID) error 
 
 // ensureRecord records a member that has never reported to the group, from the cluster's record.
 func (r *memberSync) ensureRecord(ctx context.Context, id raft.ServerID) error {
-	m, known := r.cluster.machine.State().Member(string(id))
-	if _, recorded := r.group.machine.State().Member(string(id)); recorded || !known {
+	m, known := r.cluster.Machine.State().Member(string(id))
+	if _, recorded := r.group.Machine.State().Member(string(id)); recorded || !known {
 		return nil
 	}
 	if !lease.IsStored(id) { // the rest of the record is about the default group
 		m = cluster.Member{ID: m.ID, Name: m.Name, Address: m.Address, Version: m.Version, Reason: "is being removed"}
 	}
-	return r.replicator.commit(ctx, cluster.Command{Member: &m})
+	return r.replicator.Commit(ctx, cluster.Command{Member: &m})
 }

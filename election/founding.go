@@ -11,6 +11,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/group"
 )
 
 // The methods in this file run on the cluster's leader and bootstrap named
@@ -19,38 +20,38 @@ import (
 // groupBootstrapTimeout limits the write that creates the witness's object for a new group.
 const groupBootstrapTimeout = 2 * time.Second
 
-// bootstrapGroups bootstraps the configured groups that have no log yet. Their
+// BootstrapGroups bootstraps the configured groups that have no log yet. Their
 // initial voters are the cluster's, so a new group has a quorum whenever the
 // cluster does.
-func (r *roster) bootstrapGroups(ctx context.Context) error {
-	if len(r.group.machine.State().Unfounded()) == 0 {
+func (r *roster) BootstrapGroups(ctx context.Context) error {
+	if len(r.group.Machine.State().Unfounded()) == 0 {
 		return nil
 	}
-	return r.change(ctx, func() error {
-		if err := r.replicator.barrier(ctx); err != nil {
+	return r.Change(ctx, func() error {
+		if err := r.replicator.Barrier(ctx); err != nil {
 			return err
 		}
-		if !r.group.knowsAll(ids(r.group.view.Configuration().Servers)) {
+		if !r.group.KnowsAll(group.IDs(r.group.View.Configuration().Servers)) {
 			return nil // a host is joining; its report comes soon
 		}
 		voters := r.initialVoters()
-		for _, name := range r.group.machine.State().Unfounded() {
+		for _, name := range r.group.Machine.State().Unfounded() {
 			g, err := r.newGroup(ctx, name, voters)
 			if err != nil {
 				// Bootstrap with the hosts alone and add the witness later. The failed
 				// write may have created an object that names other initial voters, so
 				// the group gets a new ID.
-				if voters = slices.DeleteFunc(voters, isStored); r.canElect(voters) {
+				if voters = slices.DeleteFunc(voters, group.IsStored); r.canElect(voters) {
 					g, err = r.newGroup(ctx, name, voters)
 				}
 			}
 			if err == nil {
-				err = r.replicator.commit(ctx, cluster.Command{Group: &g})
+				err = r.replicator.Commit(ctx, cluster.Command{Group: &g})
 			}
 			if err != nil {
 				return fmt.Errorf("bootstrap group %s: %w", name, err)
 			}
-			r.group.log.Info("a VIP group was created", zap.String("group", name))
+			r.group.Log.Info("a VIP group was created", zap.String("group", name))
 		}
 		return nil
 	})
@@ -61,14 +62,14 @@ const ruleWitnessFounds = "the witness is a founder"
 
 // initialVoters returns the voters of the cluster, except a witness that is about to lose its vote.
 func (r *roster) initialVoters() []raft.Server {
-	return slices.DeleteFunc(slices.Clone(r.group.view.Configuration().Servers), func(s raft.Server) bool {
-		return s.Suffrage != raft.Voter || s.ID == r.membership.redundantWitness("") || leftOut(ruleWitnessFounds) && isStored(s)
+	return slices.DeleteFunc(slices.Clone(r.group.View.Configuration().Servers), func(s raft.Server) bool {
+		return s.Suffrage != raft.Voter || s.ID == r.membership.redundantWitness("") || group.LeftOut(ruleWitnessFounds) && group.IsStored(s)
 	})
 }
 
 // canElect reports whether a majority of voters is reachable.
 func (r *roster) canElect(voters []raft.Server) bool {
-	reachable := slices.DeleteFunc(ids(voters), func(id raft.ServerID) bool { return !r.group.reachable(id) })
+	reachable := slices.DeleteFunc(group.IDs(voters), func(id raft.ServerID) bool { return !r.group.Reachable(id) })
 	return len(reachable) > len(voters)/2
 }
 
@@ -81,7 +82,7 @@ func (r *roster) newGroup(ctx context.Context, name string, voters []raft.Server
 	for _, s := range voters {
 		g.Founders = append(g.Founders, cluster.Founder{ID: string(s.ID), Address: string(s.Address)})
 	}
-	if !slices.ContainsFunc(voters, isStored) {
+	if !slices.ContainsFunc(voters, group.IsStored) {
 		return g, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, groupBootstrapTimeout)

@@ -23,6 +23,8 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/link"
 	"github.com/vipd/vipd/hint"
@@ -50,9 +52,9 @@ func founder(t *testing.T) *host {
 func FuzzMembersAPI(f *testing.F) {
 	tier.CI(f)
 	paths := []string{
-		apiCluster.path, apiJoin.path, apiRemove.path, apiLeave.path, apiToken.path, apiRevoke.path, apiRotate.path,
-		apiHandOver.path, apiPrepare.path, apiInherit.path, apiFreeze.path, apiThaw.path, apiReady.path,
-		apiReport.path, apiLead.path, apiRemoved.path,
+		rpc.ClusterCall.Path, apiJoin.Path, apiRemove.Path, apiLeave.Path, apiToken.Path, apiRevoke.Path, apiRotate.Path,
+		apiHandOver.Path, apiPrepare.Path, apiInherit.Path, apiFreeze.Path, apiThaw.Path, apiReady.Path,
+		apiReport.Path, rpc.LeadCall.Path, apiRemoved.Path,
 	}
 	joiner := `{"id":"2","name":"vm2","address":"10.11.12.5:7600","version":"1"}`
 	for i := range paths {
@@ -85,7 +87,7 @@ func FuzzMembersAPI(f *testing.F) {
 			if size := stateSize(t, h); size > before+12*len(body)+1000 {
 				t.Errorf("%d bytes became a state of %d", len(body), size)
 			} else {
-				worthReading(t, h.node.group.machine.State())
+				worthReading(t, h.node.group.Machine.State())
 			}
 			if !h.node.Lease().Held {
 				t.Error("it does not hold any more")
@@ -98,7 +100,7 @@ func FuzzMembersAPI(f *testing.F) {
 // answersTo sends a request to h and checks the answers.
 func (h *host) answersTo(t *testing.T, request []byte) {
 	t.Helper()
-	conn, err := h.node.peers.asMember().dial(t.Context(), h.cfg.Address.String())
+	conn, err := h.node.peers.AsMember().Dial(t.Context(), h.cfg.Address.String())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -106,7 +108,7 @@ func (h *host) answersTo(t *testing.T, request []byte) {
 		_, _ = conn.Write(request)
 		time.Sleep(2 * link.HandshakeTimeout)
 		// The deadline ends the wait for an answer that does not come.
-		_ = conn.SetReadDeadline(time.Now().Add(commitTimeout))
+		_ = conn.SetReadDeadline(time.Now().Add(group.CommitTimeout))
 	}()
 	defer conn.Close()
 	r := bufio.NewReader(conn)
@@ -117,7 +119,7 @@ func (h *host) answersTo(t *testing.T, request []byte) {
 		}
 		body, err := io.ReadAll(response.Body)
 		_ = response.Body.Close()
-		if err != nil || len(body) > maxBody {
+		if err != nil || len(body) > rpc.MaxBody {
 			t.Errorf("an answer of %d bytes: %v", len(body), err)
 		}
 		if s := response.StatusCode; (s == http.StatusOK || s == http.StatusConflict) && !json.Valid(body) {
@@ -131,7 +133,7 @@ func (h *host) answersTo(t *testing.T, request []byte) {
 // stateSize returns how many bytes the replicated state of a host has.
 func stateSize(t *testing.T, h *host) int {
 	t.Helper()
-	text, err := json.Marshal(h.node.group.machine.State())
+	text, err := json.Marshal(h.node.group.Machine.State())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -146,7 +148,7 @@ func worthReading(t *testing.T, s cluster.State) {
 			strings.ContainsFunc(m.Name+m.Address+m.ID+m.Version, func(r rune) bool { return r < ' ' || r == 0x7f }) {
 			t.Errorf("a member %q called %q at %q", m.ID, m.Name, m.Address)
 		}
-		if _, err := withPort(m.Address); err != nil {
+		if _, err := rpc.WithPort(m.Address); err != nil {
 			t.Errorf("a member at %q", m.Address)
 		}
 	}
@@ -166,8 +168,8 @@ func FuzzAnswer(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, status int, body []byte) {
 		answer := &http.Response{StatusCode: status, Status: fmt.Sprint(status), Body: io.NopCloser(bytes.NewReader(body))}
-		var info clusterInfo
-		err := decode(answer, &info)
+		var info rpc.ClusterInfo
+		err := rpc.Decode(answer, &info)
 		switch {
 		case err == nil && (status != http.StatusOK || !json.Valid(body)):
 			t.Errorf("%d %q was taken for %+v", status, body, info)
@@ -176,14 +178,14 @@ func FuzzAnswer(f *testing.F) {
 		case len(err.Error()) > 3*len(body)+1000: // a byte that is no UTF-8 becomes three bytes
 			t.Errorf("an error of %d bytes from an answer of %d", len(err.Error()), len(body))
 		}
-		var next redirect
+		var next rpc.Redirect
 		if errors.As(err, &next) {
-			if _, err := withPort(string(next)); err == nil && strings.ContainsAny(string(next), "/@# \n") {
+			if _, err := rpc.WithPort(string(next)); err == nil && strings.ContainsAny(string(next), "/@# \n") {
 				t.Errorf("the leader is said to be at %q", next)
 			}
 			return
 		}
-		if again := toRefusal(err).err(); again.Error() != err.Error() {
+		if again := rpc.ToRefusal(err).Err(); again.Error() != err.Error() {
 			t.Errorf("%v is passed on as %v", err, again)
 		}
 	})
@@ -294,7 +296,7 @@ func startedOn(t *testing.T, dir string) (led bool) {
 		h := newHost(t, newNetwork(), 1, half)
 		h.cfg.Listener = h.net.listen(h.cfg.Address.String())
 		if h.usesDisk(dir, func() (err error) { h.node, err = Open(h.cfg); return err }) {
-			if h.node.identity.get().ID == "" {
+			if h.node.identity.Get().ID == "" {
 				t.Error("a member without an id")
 			}
 			time.Sleep(4 * half)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/trust"
 )
@@ -37,19 +38,19 @@ func withClaimant(t *testing.T, test func(claimant)) {
 		n.SetCondition(Condition{Fitness: lease.Ready})
 		ctx, cancel := context.WithCancel(t.Context())
 		var g errgroup.Group
-		g.Go(func() error { return n.group.protocol.Run(ctx, n.group.raft, n.group.log) })
-		g.Go(func() error { return serve(ctx, n.peers.port.Members(), n.routes().certified) })
+		g.Go(func() error { return n.group.Protocol.Run(ctx, n.group.Raft, n.group.Log) })
+		g.Go(func() error { return rpc.Serve(ctx, n.peers.Port.Members(), n.routes().Certified) })
 		h.node, h.stop, h.done = n, cancel, make(chan error, 1)
 		go func() { h.done <- g.Wait() }()
 		defer haltAll(t, hosts)
-		await(t, "the host leads", func() bool { return n.group.leading() && n.replicator.barrier(ctx) == nil })
+		await(t, "the host leads", func() bool { return n.group.Leading() && n.replicator.Barrier(ctx) == nil })
 		test(claimant{n, t})
 	})
 }
 
 func (c claimant) commit(command cluster.Command) {
 	c.t.Helper()
-	if err := c.replicator.commit(c.t.Context(), command); err != nil {
+	if err := c.replicator.Commit(c.t.Context(), command); err != nil {
 		c.t.Fatal(err)
 	}
 }
@@ -135,12 +136,12 @@ func TestEachChangedClaimIsRecordedWithTheNextNumber(t *testing.T) {
 			changed   bool
 		}{{[]string{disputed}, 2, true}, {[]string{disputed}, 2, false}, {nil, 3, true}, {[]string{undisputed}, 4, true}} {
 			if step.changed {
-				if c.claimsUnanswered("web", step.addresses...); c.identity.get().Claim.Number != step.number {
+				if c.claimsUnanswered("web", step.addresses...); c.identity.Get().Claim.Number != step.number {
 					c.t.Errorf("claim %d may have reached the leader, and is not on the disk", step.number)
 				}
 			}
 			c.claims("web", step.addresses...)
-			if got, _ := c.group.machine.State().ClaimOf(string(c.group.self)); got.Number != step.number || !slices.Equal(got.Addresses["web"], step.addresses) {
+			if got, _ := c.group.Machine.State().ClaimOf(string(c.group.Self)); got.Number != step.number || !slices.Equal(got.Addresses["web"], step.addresses) {
 				c.t.Errorf("the log has %v, want %v", got, step)
 			}
 		}
@@ -151,11 +152,11 @@ func TestAClaimThatTheDiskLacksVoidsItsGrants(t *testing.T) {
 	for ahead := range uint64(2) {
 		withClaimant(t, func(c claimant) {
 			c.claims("web", disputed, undisputed)
-			backup := c.identity.get()
+			backup := c.identity.Get()
 			c.claims("web")
 			c.otherClaims(1, disputed)
 			backup.Claim.Number += 1 - ahead // with 0 ahead, the restored host has made a claim of its own
-			if err := c.identity.change(func(id *datadir.Identity) error { *id = backup; return nil }); err != nil {
+			if err := c.identity.Change(func(id *datadir.Identity) error { *id = backup; return nil }); err != nil {
 				c.t.Fatal(err)
 			}
 			c.host.claims.asked = nil
@@ -170,8 +171,8 @@ func TestAMemberWithoutGroupsExemptsOnlyAHostThatNeverClaimed(t *testing.T) {
 	withClaimant(t, func(c claimant) {
 		c.commit(cluster.Command{Member: &cluster.Member{ID: "2", Name: "vm2"}})
 		c.expect("after a claim", "")
-		c.commit(cluster.Command{Forget: string(c.group.self)}) // and its claim
-		if err := c.identity.change(func(id *datadir.Identity) error { id.Claim = cluster.Claim{}; return nil }); err != nil {
+		c.commit(cluster.Command{Forget: string(c.group.Self)}) // and its claim
+		if err := c.identity.Change(func(id *datadir.Identity) error { id.Claim = cluster.Claim{}; return nil }); err != nil {
 			c.t.Fatal(err)
 		}
 		c.expect("without a claim", "", disputed, undisputed)
@@ -196,14 +197,14 @@ func TestTheLeaderGrantsOnlyTheLatestClaimOfTheMemberThatCalls(t *testing.T) {
 			"of no member":       {"3", cluster.Claim{ID: "3", Number: 1}},
 			"that is late":       {"2", cluster.Claim{ID: "2", Number: 1}},
 		} {
-			ctx := context.WithValue(c.t.Context(), peerKey{}, caller{Peer: trust.Peer{ID: call.by}})
+			ctx := context.WithValue(c.t.Context(), rpc.PeerKey{}, rpc.Caller{Peer: trust.Peer{ID: call.by}})
 			if _, err := c.Node.host.claims.record(ctx, call.claim); err == nil {
 				c.t.Errorf("a claim %s is granted", name)
 			}
 		}
-		known, _ := c.group.machine.State().ClaimOf("2")
-		ctx := context.WithValue(c.t.Context(), peerKey{}, caller{Peer: trust.Peer{ID: "2"}})
-		if err := c.group.raft.Shutdown().Error(); err != nil {
+		known, _ := c.group.Machine.State().ClaimOf("2")
+		ctx := context.WithValue(c.t.Context(), rpc.PeerKey{}, rpc.Caller{Peer: trust.Peer{ID: "2"}})
+		if err := c.group.Raft.Shutdown().Error(); err != nil {
 			c.t.Fatal(err)
 		}
 		if _, err := c.Node.host.claims.record(ctx, known); err == nil {

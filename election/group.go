@@ -9,6 +9,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/group"
 )
 
 // Each named group has its own node on every member of the cluster, with its
@@ -30,14 +31,14 @@ import (
 // refuses to start.
 
 // Rests reports whether a group is dormant, see [cluster.State.Rests].
-func (n *Node) Rests(g cluster.Group) bool { return n.host.shared.cluster.machine.State().Rests(g.ID) }
+func (n *Node) Rests(g cluster.Group) bool { return n.host.shared.Cluster.Machine.State().Rests(g.ID) }
 
 // Groups returns this host's named groups: those whose logs it has initialized, and those that the cluster has
 // bootstrapped since.
-func (n *Node) Groups() []cluster.Group { return n.group.local.knownGroups() }
+func (n *Node) Groups() []cluster.Group { return n.group.Host.KnownGroups() }
 
 // HasBegun reports whether this host has initialized its log of a group.
-func (n *Node) HasBegun(g cluster.Group) bool { return n.identity.hasBegun(g) }
+func (n *Node) HasBegun(g cluster.Group) bool { return n.identity.HasBegun(g) }
 
 // OpenGroup is like [Open] for a named group. It uses only the fields Witness,
 // Disk, Gate, Log, Resume and Settings of cfg. The disk must come from
@@ -46,7 +47,7 @@ func (n *Node) OpenGroup(g cluster.Group, cfg Config) (*Node, error) {
 	cfg.closeGate()
 	release := n.host.timing.hold()
 	defer release()
-	cfg.Name, cfg.Address, cfg.Now = n.group.name, n.group.address, n.group.now
+	cfg.Name, cfg.Address, cfg.Now = n.group.Name, n.group.Address, n.group.Now
 	cfg.Version = n.version
 	m := n.host.newNamedGroup(g, cfg)
 	err := m.initLog()
@@ -57,31 +58,31 @@ func (n *Node) OpenGroup(g cluster.Group, cfg Config) (*Node, error) {
 		err = m.start()
 	}
 	if err != nil {
-		m.peers.port.Close()
+		m.peers.Port.Close()
 		return nil, errors.Join(err, m.store.Close())
 	}
 	m.host.pairing.addVote(m.casting)
 	m.host.roster.addGroup(m.group, m.peers)
-	m.host.shared.groups.add(m.group)
+	m.host.shared.Groups.Add(m.group)
 	return m, nil
 }
 
 // initLog verifies that the disk holds this member's log of the group, or
 // initializes the log if this member never has.
 func (n *Node) initLog() error {
-	own := datadir.Identity{ID: string(n.group.self), Cluster: n.group.info.ID}
-	if n.identity.hasBegun(n.group.info) {
+	own := datadir.Identity{ID: string(n.group.Self), Cluster: n.group.Info.ID}
+	if n.identity.HasBegun(n.group.Info) {
 		return n.store.BelongsTo(own)
 	}
 	if err := n.store.SetIdentity(own); err != nil {
 		return err
 	}
 	if err := n.bootstrapLog(); err != nil {
-		return fmt.Errorf("begin the log of group %s: %w", n.group.info.Name, err)
+		return fmt.Errorf("begin the log of group %s: %w", n.group.Info.Name, err)
 	}
-	return n.identity.change(func(id *datadir.Identity) error {
-		id.Begun = append(slices.Clone(id.Begun), n.group.info)
-		setPausedIn(id, n.group.info, id.Paused)
+	return n.identity.Change(func(id *datadir.Identity) error {
+		id.Begun = append(slices.Clone(id.Begun), n.group.Info)
+		setPausedIn(id, n.group.Info, id.Paused)
 		return nil
 	})
 }
@@ -89,8 +90,8 @@ func (n *Node) initLog() error {
 // bootstrapLog writes the first log entry if this host is one of the group's initial
 // voters.
 func (n *Node) bootstrapLog() error {
-	first := initialConfiguration(n.group.info)
-	if !slices.Contains(ids(first.Servers), n.group.self) {
+	first := group.InitialConfiguration(n.group.Info)
+	if !slices.Contains(group.IDs(first.Servers), n.group.Self) {
 		return nil
 	}
 	if len(first.Servers) == 1 && n.Restored() && n.host.marks.restoreState().Shared {
@@ -105,9 +106,9 @@ func (n *Node) bootstrapLog() error {
 // inheritTerm starts a group's new log at the cluster's term if the cluster was recovered: the lost members may have run
 // the group without this host. Only a sole founder may call it, since a late founder's term would depose the holder.
 func (n *Node) inheritTerm() error {
-	term := n.host.shared.cluster.raft.CurrentTerm()
-	if term < missedTerms {
+	term := n.host.shared.Cluster.Raft.CurrentTerm()
+	if term < group.MissedTerms {
 		return nil
 	}
-	return n.store.SetUint64([]byte(keyTerm), term)
+	return n.store.SetUint64([]byte(group.KeyTerm), term)
 }

@@ -92,7 +92,7 @@ func TestAGroupDoesNotBecomeDormantDuringAChangeOfItsMembers(t *testing.T) {
 		h := hosts[0]
 		defer h.stopAll()
 		dormant := func() bool { return h.node.Rests(h.node.Groups()[0]) }
-		_ = h.in("db").membership.change(t.Context(), func() error {
+		_ = h.in("db").membership.Change(t.Context(), func() error {
 			h.configure()
 			if time.Sleep(30 * time.Second); dormant() {
 				t.Error("the group is dormant")
@@ -117,7 +117,7 @@ func TestAGroupDoesNotBecomeDormantWhileAHostLacksItsLog(t *testing.T) {
 		dormant := func() bool { return hosts[0].node.Rests(hosts[0].node.Groups()[0]) }
 		hosts[2].end()
 		hosts[2].ended.Wait()
-		if err := awaitHolderOf(t, "db", hosts[:2]).in("db").replicator.barrier(t.Context()); err != nil {
+		if err := awaitHolderOf(t, "db", hosts[:2]).in("db").replicator.Barrier(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		for _, h := range hosts {

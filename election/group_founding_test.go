@@ -8,6 +8,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/rpc"
 )
 
 // formWitnessed makes a cluster of two hosts and a witness in a store. The first host leads.
@@ -45,7 +46,7 @@ func TestAGroupAddedWhileOneOfTwoHostsIsDownGetsAHolder(t *testing.T) {
 		hosts[0].configure("db")
 		awaitHolderOf(t, "db", hosts[:1])
 		await(t, "the group has a record of the witness", func() bool {
-			_, known := hosts[0].in("db").group.machine.State().Member(hosts[0].node.Witness.Status().ID)
+			_, known := hosts[0].in("db").group.Machine.State().Member(hosts[0].node.Witness.Status().ID)
 			return known
 		})
 		if err := hosts[0].node.Remove(t.Context(), "vm2"); err != nil {
@@ -68,7 +69,7 @@ func TestAFounderComesLateToAGroupWithAWitness(t *testing.T) {
 		hosts[1] = takePart(hosts[1].host)
 		defer hosts[1].stopAll()
 		await(t, "the late founder has the log", func() bool {
-			return awaitHolderOf(t, "db", hosts) == hosts[0] && hosts[1].in("db") != nil && len(hosts[1].in("db").group.machine.State().History) > 0
+			return awaitHolderOf(t, "db", hosts) == hosts[0] && hosts[1].in("db") != nil && len(hosts[1].in("db").group.Machine.State().History) > 0
 		})
 		hosts[0].crash()
 		awaitHolderOf(t, "db", hosts[1:])
@@ -206,10 +207,10 @@ func TestTheNodeOfAGroupManagesTheWitnessOfTheCluster(t *testing.T) {
 		if !web.Witness.HadOne() {
 			t.Error("the group does not know that the cluster has a witness")
 		}
-		if err := web.TryStore(t.Context(), "memory://store"); err == nil || !strings.HasSuffix(err.Error(), errUnsupported.Error()) {
+		if err := web.TryStore(t.Context(), "memory://store"); err == nil || !strings.HasSuffix(err.Error(), rpc.ErrUnsupported.Error()) {
 			t.Errorf("try a store on hosts without a handler: %v", err)
 		}
-		if _, err := web.WitnessOf(t.Context(), string(hosts[0].node.group.self)); err != nil {
+		if _, err := web.WitnessOf(t.Context(), string(hosts[0].node.group.Self)); err != nil {
 			t.Errorf("query: %v", err)
 		}
 		if err := web.Witness.Remove(t.Context()); err != nil {
@@ -232,8 +233,8 @@ func TestAGroupKeepsAMemberThatItsQuorumNeeds(t *testing.T) {
 		hosts[1].crash()
 		time.Sleep(10 * time.Second)
 		awaitHolderOf(t, "db", hosts[:1])
-		err := h.node.membership.change(t.Context(), func() error { // keeps the leader from cancelling the removal
-			err := h.node.replicator.commit(t.Context(), cluster.Command{Leaving: new(h.node.Witness.Status().ID)})
+		err := h.node.membership.Change(t.Context(), func() error { // keeps the leader from cancelling the removal
+			err := h.node.replicator.Commit(t.Context(), cluster.Command{Leaving: new(h.node.Witness.Status().ID)})
 			time.Sleep(5 * time.Second)
 			return err
 		})

@@ -11,29 +11,31 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
 )
 
 // The methods in this file run on the leader of the cluster, which tracks the groups and removes members from them.
 
-// markDormantGroups marks the groups that no member configures any more as
+// MarkDormantGroups marks the groups that no member configures any more as
 // dormant. Their logs are kept, and resumed if they are configured again, or while a member catches up.
-func (r *roster) markDormantGroups(ctx context.Context) error {
+func (r *roster) MarkDormantGroups(ctx context.Context) error {
 	if r.votesAreChanging() {
 		return nil // a dormant group would miss the change
 	}
-	open := r.groups.all()
-	for _, g := range r.group.machine.State().Groups {
-		st := r.group.machine.State()
+	open := r.groups.All()
+	for _, g := range r.group.Machine.State().Groups {
+		st := r.group.Machine.State()
 		if st.Rests(g.ID) && r.isCatchingUp(ctx, g, false) {
 			g.Rested = nil
-			if err := r.replicator.commit(ctx, cluster.Command{Group: &g}); err != nil {
+			if err := r.replicator.Commit(ctx, cluster.Command{Group: &g}); err != nil {
 				return fmt.Errorf("wake group %s: %w", g.Name, err)
 			}
 			continue
 		}
-		i := slices.IndexFunc(open, func(m *raftGroup) bool { return m.info.ID == g.ID })
+		i := slices.IndexFunc(open, func(m *group.Group) bool { return m.Info.ID == g.ID })
 		if i < 0 || !st.Abandoned(g.Name) || st.Rests(g.ID) || st.Leaving != "" || !r.sameMembers(open[i]) || !r.leaderConfirms(ctx, open[i]) {
 			continue
 		}
@@ -41,10 +43,10 @@ func (r *roster) markDormantGroups(ctx context.Context) error {
 			continue
 		}
 		g = st.AtRest(g)
-		if err := r.replicator.commit(ctx, cluster.Command{Group: &g}); err != nil {
+		if err := r.replicator.Commit(ctx, cluster.Command{Group: &g}); err != nil {
 			return fmt.Errorf("mark group %s as dormant: %w", g.Name, err)
 		}
-		r.group.log.Info("no member configures this VIP group any more; it is dormant", zap.String("group", g.Name))
+		r.group.Log.Info("no member configures this VIP group any more; it is dormant", zap.String("group", g.Name))
 	}
 	return nil
 }
@@ -53,28 +55,28 @@ func (r *roster) markDormantGroups(ctx context.Context) error {
 // It does so only under a leader, and until then it cannot help to replace a lost member. Without ask, only members that
 // have said so are asked again.
 func (r *roster) isCatchingUp(ctx context.Context, g cluster.Group, ask bool) bool {
-	return slices.ContainsFunc(r.group.view.Configuration().Servers, func(s raft.Server) bool {
-		if s.ID != r.group.self && (lease.IsStored(s.ID) || !r.group.reachable(s.ID)) {
+	return slices.ContainsFunc(r.group.View.Configuration().Servers, func(s raft.Server) bool {
+		if s.ID != r.group.Self && (lease.IsStored(s.ID) || !r.group.Reachable(s.ID)) {
 			return false
 		}
-		if s.ID != r.group.self && (ask || r.marks.isBehind(s.ID, g)) {
-			_, _ = r.marks.exchange(ctx, s) // otherwise its last report counts
+		if s.ID != r.group.Self && (ask || r.marks.IsBehind(s.ID, g)) {
+			_, _ = r.marks.Exchange(ctx, s) // otherwise its last report counts
 		}
-		return r.marks.isBehind(s.ID, g)
+		return r.marks.IsBehind(s.ID, g)
 	})
 }
 
 // leaderConfirms reports whether the leader of a group has settled on the members of the cluster. This host's log
 // of the group may be stale.
-func (r *roster) leaderConfirms(ctx context.Context, group *raftGroup) bool {
-	its, running := r.groupPeers.Load(group)
-	if !running || group.leader() == "" {
+func (r *roster) leaderConfirms(ctx context.Context, g *group.Group) bool {
+	its, running := r.groupPeers.Load(g)
+	if !running || g.Leader() == "" {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, 3*briefTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 3*group.BriefTimeout)
 	defer cancel()
-	servers, err := apiServers.callLeader(ctx, its.(*peers), none{})
-	return err == nil && sameServers(r.group.view.Configuration().Servers, servers)
+	servers, err := apiServers.CallLeader(ctx, its.(*rpc.Peers), rpc.None{})
+	return err == nil && sameServers(r.group.View.Configuration().Servers, servers)
 }
 
 // settledServers returns the configuration of the group once it is committed and all voting hosts have it: an absent
@@ -82,17 +84,17 @@ func (r *roster) leaderConfirms(ctx context.Context, group *raftGroup) bool {
 //
 // It runs on the group's leader. It waits for a change in progress, and fails while this host knows of a removal: the
 // group may carry out one that the cluster has already cancelled.
-func (r *membership) settledServers(ctx context.Context, _ none) (servers []raft.Server, err error) {
-	err = r.change(ctx, func() error {
-		if r.group.local.cluster.machine.State().Leaving != "" {
+func (r *membership) settledServers(ctx context.Context, _ rpc.None) (servers []raft.Server, err error) {
+	err = r.Change(ctx, func() error {
+		if r.group.Host.Cluster.Machine.State().Leaving != "" {
 			return errors.New("a member is being removed")
 		}
-		last := r.group.raft.LastIndex()
-		lags := func(id raft.ServerID) bool { return !lease.IsStored(id) && r.group.guard.Matched(id) < last }
-		if r.group.raft.CommitIndex() < last || slices.ContainsFunc(r.group.candidates(), lags) {
+		last := r.group.Raft.LastIndex()
+		lags := func(id raft.ServerID) bool { return !lease.IsStored(id) && r.group.Guard.Matched(id) < last }
+		if r.group.Raft.CommitIndex() < last || slices.ContainsFunc(r.group.Candidates(), lags) {
 			return errors.New("the members of the group do not have its whole log yet")
 		}
-		servers = r.group.view.Configuration().Servers
+		servers = r.group.View.Configuration().Servers
 		return nil
 	})
 	return servers, err
@@ -101,8 +103,8 @@ func (r *membership) settledServers(ctx context.Context, _ none) (servers []raft
 // votesAreChanging reports whether a member is yet to get its vote, or a witness to lose it. The second of two
 // hosts does not count: it waits for a third member, whose arrival wakes the groups.
 func (r *roster) votesAreChanging() bool {
-	servers := r.group.view.Configuration().Servers
-	return r.membership.redundantWitness("") != "" || len(servers) > 2 && len(r.group.view.Voters()) < len(servers)
+	servers := r.group.View.Configuration().Servers
+	return r.membership.redundantWitness("") != "" || len(servers) > 2 && len(r.group.View.Voters()) < len(servers)
 }
 
 // awaitGroups waits until all groups have the cluster's voters. Until then,
@@ -110,9 +112,9 @@ func (r *roster) votesAreChanging() bool {
 // It returns the name of a group that still lags after the timeout, or "". The
 // timeout is extended by the time that membership changes take.
 func (r *roster) awaitGroups(ctx context.Context, timeout time.Duration) (lagging string) {
-	ctx, cancel := context.WithTimeout(ctx, timeout+8*r.group.detect())
+	ctx, cancel := context.WithTimeout(ctx, timeout+8*r.group.Detect())
 	defer cancel()
-	r.group.changed.until(ctx, func() bool {
+	r.group.Changed.Until(ctx, func() bool {
 		lagging = r.laggingGroup()
 		return lagging == ""
 	})
@@ -121,9 +123,9 @@ func (r *roster) awaitGroups(ctx context.Context, timeout time.Duration) (laggin
 
 // laggingGroup returns the name of an active group that does not have the members of the cluster, or "".
 func (r *roster) laggingGroup() string {
-	open, st := r.groups.all(), r.group.machine.State()
+	open, st := r.groups.All(), r.group.Machine.State()
 	for _, g := range st.Groups {
-		if !st.Rests(g.ID) && !slices.ContainsFunc(open, func(m *raftGroup) bool { return m.info.ID == g.ID && r.sameMembers(m) && m.isReplicated() }) {
+		if !st.Rests(g.ID) && !slices.ContainsFunc(open, func(m *group.Group) bool { return m.Info.ID == g.ID && r.sameMembers(m) && m.IsReplicated() }) {
 			return g.Name
 		}
 	}
@@ -132,8 +134,8 @@ func (r *roster) laggingGroup() string {
 
 // sameMembers reports whether a group's Raft configuration matches the
 // cluster's.
-func (r *roster) sameMembers(group *raftGroup) bool {
-	return sameServers(r.group.view.Configuration().Servers, group.view.Configuration().Servers)
+func (r *roster) sameMembers(group *group.Group) bool {
+	return sameServers(r.group.View.Configuration().Servers, group.View.Configuration().Servers)
 }
 
 func sameServers(own, its []raft.Server) bool {
@@ -144,22 +146,22 @@ func sameServers(own, its []raft.Server) bool {
 // cluster. Afterwards it could not acknowledge the change, and going from two
 // voters to one needs both.
 func (r *roster) dropFromGroups(ctx context.Context, id raft.ServerID) error {
-	if len(r.group.machine.State().Groups) == 0 {
+	if len(r.group.Machine.State().Groups) == 0 {
 		return nil
 	}
-	if err := r.pair.checkHasVotesOf(id); err != nil {
+	if err := r.pair.CheckHasVotesOf(id); err != nil {
 		return err
 	}
 	leaving := string(id)
-	if err := r.replicator.commit(ctx, cluster.Command{Leaving: &leaving}); err != nil {
+	if err := r.replicator.Commit(ctx, cluster.Command{Leaving: &leaving}); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, commitTimeout+8*r.group.detect()) // the member may have to step down first
+	ctx, cancel := context.WithTimeout(ctx, group.CommitTimeout+8*r.group.Detect()) // the member may have to step down first
 	defer cancel()
 	late := ""
-	dropped := r.group.changed.until(ctx, func() bool {
+	dropped := r.group.Changed.Until(ctx, func() bool {
 		late = r.groupOf(id)
-		return late == "" || !r.group.leading()
+		return late == "" || !r.group.Leading()
 	})
 	if dropped && late != "" { // this host may lead again by the next step
 		return cluster.ErrNoLeader
@@ -176,10 +178,10 @@ func (r *roster) dropFromGroups(ctx context.Context, id raft.ServerID) error {
 // there is none. This host cannot tell for a group that it is not running, as
 // during startup or shutdown.
 func (r *roster) groupOf(id raft.ServerID) string {
-	open := r.groups.all()
-	for _, g := range r.group.machine.State().Groups {
-		i := slices.IndexFunc(open, func(m *raftGroup) bool { return m.info.ID == g.ID })
-		if i < 0 || !open[i].isMember() || open[i].knows(id) {
+	open := r.groups.All()
+	for _, g := range r.group.Machine.State().Groups {
+		i := slices.IndexFunc(open, func(m *group.Group) bool { return m.Info.ID == g.ID })
+		if i < 0 || !open[i].IsMember() || open[i].Knows(id) {
 			return g.Name
 		}
 	}
@@ -188,17 +190,17 @@ func (r *roster) groupOf(id raft.ServerID) string {
 
 // cancelRemoval clears State.Leaving, so that the leaders of the groups add the member again.
 func (r *membership) cancelRemoval(ctx context.Context) error {
-	if r.group.machine.State().Leaving == "" {
+	if r.group.Machine.State().Leaving == "" {
 		return nil
 	}
-	for _, g := range r.group.machine.State().Groups { // a dormant group may have dropped the member, and must stay awake to add it
+	for _, g := range r.group.Machine.State().Groups { // a dormant group may have dropped the member, and must stay awake to add it
 		if len(g.Rested) == 0 {
 			continue
 		}
 		g.Rested = nil
-		if err := r.replicator.commit(ctx, cluster.Command{Group: &g}); err != nil {
+		if err := r.replicator.Commit(ctx, cluster.Command{Group: &g}); err != nil {
 			return err
 		}
 	}
-	return r.replicator.commit(ctx, cluster.Command{Leaving: new(string)})
+	return r.replicator.Commit(ctx, cluster.Command{Leaving: new(string)})
 }

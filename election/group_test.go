@@ -14,6 +14,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/test/tier"
@@ -96,7 +97,7 @@ func (g *inGroups) holds(group string) bool { n := g.in(group); return n != nil 
 
 func (g *inGroups) voters(group string) int {
 	if n := g.in(group); n != nil {
-		return len(n.group.view.Voters())
+		return len(n.group.View.Voters())
 	}
 	return 0
 }
@@ -275,9 +276,9 @@ func TestRemovalFailsIfTheLeaderStepsDownBeforeTheGroupsHaveDroppedTheMember(t *
 		time.Sleep(4 * half)
 		removal := make(chan error)
 		go func() { removal <- leader.Remove(t.Context(), hosts[1].cfg.Name) }()
-		await(t, "the removal begins", func() bool { return leader.group.machine.State().Leaving != "" })
-		leader.group.protocol.Abdicate(leader.group.raft.CurrentTerm())
-		if err := <-removal; err == nil || !leader.group.inConfiguration(leaver.group.self) {
+		await(t, "the removal begins", func() bool { return leader.group.Machine.State().Leaving != "" })
+		leader.group.Protocol.Abdicate(leader.group.Raft.CurrentTerm())
+		if err := <-removal; err == nil || !leader.group.InConfiguration(leaver.group.Self) {
 			t.Errorf("the member is removed from the cluster and not from the group: %v", err)
 		}
 		hosts[1].stopAll()
@@ -318,9 +319,9 @@ func TestTheLeaderOfAGroupThatNobodyHasIsRemoved(t *testing.T) {
 			web = hosts[1]
 		}
 		for _, h := range hosts {
-			h.node.Set(Settings{})
+			h.node.Set(group.Settings{})
 		}
-		await(t, "the group is in no configuration", func() bool { return hosts[0].node.group.machine.State().Abandoned("web") })
+		await(t, "the group is in no configuration", func() bool { return hosts[0].node.group.Machine.State().Abandoned("web") })
 		if err := hosts[0].node.Remove(t.Context(), web.cfg.Name); err != nil {
 			t.Error(err)
 		}
@@ -354,7 +355,7 @@ func TestAWitnessLeavesThatLeadsAGroup(t *testing.T) {
 		w.isolate(hosts[2].cfg.Address.String(), true)
 		var leaver *inGroups
 		await(t, "another member leads", func() bool {
-			i := slices.IndexFunc(hosts[:2], func(g *inGroups) bool { return g.in("web").group.leading() })
+			i := slices.IndexFunc(hosts[:2], func(g *inGroups) bool { return g.in("web").group.Leading() })
 			if i >= 0 {
 				leaver = hosts[i]
 			}
@@ -363,7 +364,7 @@ func TestAWitnessLeavesThatLeadsAGroup(t *testing.T) {
 		w.isolate(hosts[2].cfg.Address.String(), false)
 		time.Sleep(20 * half) // until it is in contact again
 		err := leaver.node.Leave(t.Context(), func(ctx context.Context) error {
-			if !leaver.node.group.leading() {
+			if !leaver.node.group.Leading() {
 				return nil
 			}
 			to, err := leaver.node.Mover.Successor(ctx, "", lease.Ready)
@@ -432,7 +433,7 @@ func TestAHostThatComesBackAsAnotherMemberFoundsNoGroup(t *testing.T) {
 				if after := again.node.Groups(); !reflect.DeepEqual(after, before) {
 					t.Errorf("the groups were %v, and are %v", before, after)
 				}
-				if again.in("web").group.machine.State().History.Last().Term != hosts[0].in("web").group.machine.State().History.Last().Term {
+				if again.in("web").group.Machine.State().History.Last().Term != hosts[0].in("web").group.Machine.State().History.Last().Term {
 					t.Error("the host has another log than the others")
 				}
 				for _, h := range []*inGroups{hosts[0], hosts[1], again} {
@@ -463,7 +464,7 @@ func TestAFounderMayComeLate(t *testing.T) {
 		hosts = append(hosts, takePart(plain[2]))
 		await(t, "the late founder has the log", func() bool {
 			n := hosts[2].in("web")
-			return n != nil && len(n.group.machine.State().History) > 0
+			return n != nil && len(n.group.Machine.State().History) > 0
 		})
 		time.Sleep(4 * half)
 		lost := awaitHolderOf(t, "web", hosts)

@@ -12,6 +12,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/internal/diag"
 )
 
@@ -19,18 +21,18 @@ import (
 // member. Its methods run on the leader, except that Move and Preempt run on
 // any member, and answerReady and [mover.chosen] on the successor.
 type mover struct {
-	group      *raftGroup
-	replicator *replicator
+	group      *group.Group
+	replicator *group.Replicator
 	reporter   ownRecord
 	orders     haltSource
-	peers      *peers
+	peers      *rpc.Peers
 	// unhealthyTerm is the term in which this member last agreed to take over while
 	// unhealthy; 0 if it was healthy then.
 	unhealthyTerm atomic.Uint64
 }
 
 // newMover returns the mover of a group.
-func newMover(g *raftGroup, replicator *replicator, peers *peers, reporter ownRecord, orders haltSource) *mover {
+func newMover(g *group.Group, replicator *group.Replicator, peers *rpc.Peers, reporter ownRecord, orders haltSource) *mover {
 	return &mover{
 		group:      g,
 		replicator: replicator,
@@ -42,8 +44,8 @@ func newMover(g *raftGroup, replicator *replicator, peers *peers, reporter ownRe
 
 // ownRecord knows this host's state in the group.
 type ownRecord interface {
-	// reported returns this host's current member record.
-	reported() cluster.Member
+	// Reported returns this host's current member record.
+	Reported() cluster.Member
 }
 
 // haltSource knows what an operator has ordered for the group.
@@ -69,7 +71,7 @@ type Moved struct {
 // Prepare makes the successor warm up the service before this member stops it,
 // and waits for that.
 func (v *mover) Prepare(ctx context.Context, to cluster.Member) error {
-	err := apiPrepare.call(ctx, v.peers, to.Address, none{})
+	err := apiPrepare.Call(ctx, v.peers, to.Address, rpc.None{})
 	if err == nil {
 		return nil
 	}
@@ -92,9 +94,9 @@ type Rhythm struct {
 // balancer notices it immediately. mine is this host's probe schedule. It
 // blocks for one RPC, at most a second.
 func (v *mover) Timing(ctx context.Context, to cluster.Member, mine Rhythm) (wait time.Duration, err error) {
-	ctx, cancel := context.WithTimeout(ctx, briefTimeout)
+	ctx, cancel := context.WithTimeout(ctx, group.BriefTimeout)
 	defer cancel()
-	if wait, err = apiTiming.call(ctx, v.peers, to.Address, mine); err != nil {
+	if wait, err = apiTiming.Call(ctx, v.peers, to.Address, mine); err != nil {
 		return 0, fmt.Errorf("ask %s when to hand over: %w", to.Name, err)
 	}
 	return wait, nil
@@ -103,11 +105,11 @@ func (v *mover) Timing(ctx context.Context, to cluster.Member, mine Rhythm) (wai
 // maxConnections is how many connections fit into one RPC.
 const maxConnections = 500
 
-// Bequeath sends this host's list of client connections to the new holder. It
+// SendConnections sends this host's list of client connections to the new holder. It
 // blocks for one RPC per 500 connections.
-func (v *mover) Bequeath(ctx context.Context, to cluster.Member, connections []cluster.Connection) error {
+func (v *mover) SendConnections(ctx context.Context, to cluster.Member, connections []cluster.Connection) error {
 	for some := range slices.Chunk(connections, maxConnections) {
-		if err := apiInherit.call(ctx, v.peers, to.Address, some); err != nil {
+		if err := apiInherit.Call(ctx, v.peers, to.Address, some); err != nil {
 			return fmt.Errorf("tell %s of %d connections: %w", to.Name, len(connections), err)
 		}
 	}
@@ -120,11 +122,11 @@ func (v *mover) Bequeath(ctx context.Context, to cluster.Member, connections []c
 // the record, it logs that and returns nil so that the switchover proceeds.
 func (v *mover) Intend(reason string, cause cluster.Cause) error {
 	reason = cluster.Brief(diag.WithoutHints(reason)) // a hint would be stale in the history
-	err := v.replicator.commitBriefly(cluster.Command{Intent: &cluster.Intent{Term: v.group.raft.CurrentTerm(), Reason: reason, Cause: cause}})
+	err := v.replicator.CommitBriefly(cluster.Command{Intent: &cluster.Intent{Term: v.group.Raft.CurrentTerm(), Reason: reason, Cause: cause}})
 	if err == nil || errors.Is(err, cluster.ErrNoLeader) && !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
 		return err
 	}
-	v.group.log.Warn("cannot record the reason for the switchover; continuing", zap.String("reason", reason), zap.Error(err))
+	v.group.Log.Warn("cannot record the reason for the switchover; continuing", zap.String("reason", reason), zap.Error(err))
 	return nil
 }
 
@@ -137,19 +139,19 @@ func (v *mover) Intend(reason string, cause cluster.Cause) error {
 // stops sending heartbeats, which forces an election. Either way, this member
 // no longer holds the lease.
 func (v *mover) HandOver(ctx context.Context, to cluster.Member, term uint64) error {
-	switch now := v.group.raft.CurrentTerm(); {
+	switch now := v.group.Raft.CurrentTerm(); {
 	case term == 0:
 		term = now
 	case term != now:
 		return fmt.Errorf("hand over to %s: the lease was of term %d, and this is term %d", to.Name, term, now)
 	}
-	v.group.protocol.Abdicate(term)
-	failed := v.replicator.outcome(v.group.raft.LeadershipTransferToServer(raft.ServerID(to.ID), raft.ServerAddress(to.Address)))
-	ctx, cancel := context.WithTimeout(ctx, 2*v.group.detect())
+	v.group.Protocol.Abdicate(term)
+	failed := v.replicator.Outcome(v.group.Raft.LeadershipTransferToServer(raft.ServerID(to.ID), raft.ServerAddress(to.Address)))
+	ctx, cancel := context.WithTimeout(ctx, 2*v.group.Detect())
 	defer cancel()
 	for {
-		changed := v.group.changed.wait()
-		if leader := v.group.leader(); leader != v.group.self && leader != "" {
+		changed := v.group.Changed.Wait()
+		if leader := v.group.Leader(); leader != v.group.Self && leader != "" {
 			return nil
 		}
 		select {
@@ -171,17 +173,17 @@ func (v *mover) HandOver(ctx context.Context, to cluster.Member, term uint64) er
 func (v *mover) Move(ctx context.Context, m Move) (Moved, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	term := v.group.view.Term()
+	term := v.group.View.Term()
 	go func() {
-		if v.group.changed.until(ctx, func() bool { return v.group.view.Term() != term }) {
+		if v.group.Changed.Until(ctx, func() bool { return v.group.View.Term() != term }) {
 			select {
-			case <-time.After(callTimeout + 2*v.group.detect()):
+			case <-time.After(rpc.CallTimeout + 2*v.group.Detect()):
 				cancel()
 			case <-ctx.Done():
 			}
 		}
 	}()
-	return apiHandOver.callLeader(ctx, v.peers, m)
+	return apiHandOver.CallLeader(ctx, v.peers, m)
 }
 
 var errLeaving = errors.New("this host is leaving the cluster")
@@ -189,9 +191,9 @@ var errLeaving = errors.New("this host is leaving the cluster")
 // Preempt asks the leader to hand over to this host. It blocks until the leader has handed over or
 // refuses. A host that is leaving the cluster does not ask: it has just handed over.
 func (v *mover) Preempt(ctx context.Context, reason string) error {
-	if v.group.local.isLeaving() {
+	if v.group.Host.IsLeaving() {
 		return errLeaving
 	}
-	_, err := v.Move(ctx, Move{Target: string(v.group.self), Reason: reason})
+	_, err := v.Move(ctx, Move{Target: string(v.group.Self), Reason: reason})
 	return err
 }

@@ -36,11 +36,11 @@ func TestAJoinWaitsForALeadershipTransfer(t *testing.T) {
 		fourth.start()
 		token := hosts[0].token()
 		leader, target := hosts[0].node, hosts[2].node
-		w.isolate(target.group.address.String(), true) // so that the transfer lasts until it times out
-		if err := leader.replicator.barrier(t.Context()); err != nil {
+		w.isolate(target.group.Address.String(), true) // so that the transfer lasts until it times out
+		if err := leader.replicator.Barrier(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		leader.group.raft.LeadershipTransferToServer(target.group.self, raft.ServerAddress(target.group.address.String()))
+		leader.group.Raft.LeadershipTransferToServer(target.group.Self, raft.ServerAddress(target.group.Address.String()))
 		time.Sleep(time.Millisecond)
 		if _, err := fourth.node.Join(t.Context(), "10.11.12.4", token); err != nil {
 			t.Error(err)

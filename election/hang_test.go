@@ -11,6 +11,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/test/tier"
 )
@@ -178,7 +179,7 @@ func TestAHolderWhoseDiskHangsIsReplaced(t *testing.T) {
 				old.drive.repair()
 				await(t, "it follows", func() bool { return old.node.Status().Leader.Name == now.cfg.Name })
 				time.Sleep(calmTime / 2)
-				if m := old.node.reporter.reported(); m.Healthy || !m.Able {
+				if m := old.node.reporter.Reported(); m.Healthy || !m.Able {
 					t.Errorf("soon after, it says of itself %+v", m)
 				}
 				time.Sleep(calmTime)
@@ -210,7 +211,7 @@ func TestAFollowerWhoseDiskHangsDoesNotDisturbAndIsNotChosen(t *testing.T) {
 			t.Errorf("the successor is %q, %v", to.Name, err)
 		}
 		await(t, "the cluster knows", func() bool {
-			m, _ := hosts[0].node.group.machine.State().Member(string(hosts[1].node.group.self))
+			m, _ := hosts[0].node.group.Machine.State().Member(string(hosts[1].node.group.Self))
 			return !m.Healthy && !m.Able && strings.Contains(m.Reason, "a write hangs since")
 		})
 		hosts[1].drive.repair()
@@ -399,7 +400,7 @@ func TestAHandOverDoesNotWaitForADiskThatHangs(t *testing.T) {
 		if err := old.node.Mover.HandOver(t.Context(), to, 0); err == nil && old.node.Status().Leader.Name == "vm1" {
 			t.Error("handed over to nobody")
 		}
-		if took, bound := time.Since(began), briefTimeout+2*half+time.Second; took > bound {
+		if took, bound := time.Since(began), group.BriefTimeout+2*half+time.Second; took > bound {
 			t.Errorf("it took %s, want %s at most", took, bound)
 		}
 		awaitHolder(t, hosts, hosts[1:])

@@ -11,6 +11,8 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/internal/downtime"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/outage"
@@ -21,16 +23,16 @@ import (
 //
 //nolint:gochecknoglobals // never changed
 var (
-	apiUnstopped = command[cluster.Holder]{path: "/unstopped", scope: perGroup, leader: true}
+	apiUnstopped = rpc.Command[cluster.Holder]{Path: "/unstopped", Scope: rpc.PerGroup, Leader: true}
 )
 
 // holderLog maintains the history of holders. Its exported methods and
 // [holderLog.record] add to the history, and run on the leader that has the
 // lease. Changes and the remaining methods read it on any host.
 type holderLog struct {
-	group      *raftGroup
-	replicator *replicator
-	peers      *peers
+	group      *group.Group
+	replicator *group.Replicator
+	peers      *rpc.Peers
 	pair       takeoverSource
 	releases   releases
 	logged     uint64 // last term whose change of holder was logged or predates startup
@@ -41,7 +43,7 @@ type holderLog struct {
 }
 
 // newHolderLog returns the history of a group's holders.
-func newHolderLog(g *raftGroup, replicator *replicator, peers *peers, pair takeoverSource) *holderLog {
+func newHolderLog(g *group.Group, replicator *group.Replicator, peers *rpc.Peers, pair takeoverSource) *holderLog {
 	return &holderLog{
 		group:      g,
 		replicator: replicator,
@@ -52,48 +54,48 @@ func newHolderLog(g *raftGroup, replicator *replicator, peers *peers, pair takeo
 
 // takeoverSource is this host's part in a pair.
 type takeoverSource interface {
-	// ground returns why this host has taken over from its peer between the terms last and term, or "" if it has not.
-	ground(last, term uint64) string
+	// TakeoverReason returns why this host has taken over from its peer between the terms last and term, or "" if it has not.
+	TakeoverReason(last, term uint64) string
 }
 
 // route registers the peer call that the leader answers.
-func (h *holderLog) route(r *router) { apiUnstopped.handle(r, h.recordUnstopped) }
+func (h *holderLog) route(r *rpc.Router) { apiUnstopped.Handle(r, h.recordUnstopped) }
 
 // logChangesAfter keeps the changes up to a term out of the log messages and the counts. Call it when Raft starts.
 func (h *holderLog) logChangesAfter(term uint64) { h.logged = term }
 
-// takeoverReason explains, from local knowledge, why this host became the holder in
+// TakeoverReason explains, from local knowledge, why this host became the holder in
 // term after the change last. A reason that the previous holder recorded takes
 // precedence.
 func (h *holderLog) takeoverReason(last cluster.Change, term uint64) (code, reason string) {
-	heard := h.group.protocol.HeardIn(last.Term)
-	previous, _, known := h.group.find(last.To)
-	switch ground := h.pair.ground(last.Term, term); {
-	case ground != "" && last.To == h.group.name:
+	heard := h.group.Protocol.HeardIn(last.Term)
+	previous, _, known := h.group.Find(last.To)
+	switch ground := h.pair.TakeoverReason(last.Term, term); {
+	case ground != "" && last.To == h.group.Name:
 		return diag.ReasonQuorumRegained, ground
 	case ground != "":
 		return diag.ReasonHolderUnreachable, ground
-	case last.To == h.group.name:
+	case last.To == h.group.Name:
 		return diag.ReasonQuorumRegained, "a majority is in contact again"
-	case last.Term == term-1 && h.group.protocol.HasObeyed(last.Term):
+	case last.Term == term-1 && h.group.Protocol.HasObeyed(last.Term):
 		return diag.ReasonUnknown, last.To + " handed over for an unknown reason"
-	case heard == 0 && known && h.group.reachable(previous.ID):
-		return diag.ReasonQuorumRegained, fmt.Sprintf("vipd had been restarted, and %s was elected first", h.group.name)
+	case heard == 0 && known && h.group.Reachable(previous.ID):
+		return diag.ReasonQuorumRegained, fmt.Sprintf("vipd had been restarted, and %s was elected first", h.group.Name)
 	case heard == 0:
-		return diag.ReasonHolderUnreachable, fmt.Sprintf("%s has been unreachable since vipd was started on %s", last.To, h.group.name)
-	case h.group.now().Sub(heard) >= h.group.detect():
-		return diag.ReasonHolderUnreachable, fmt.Sprintf("%s was unreachable for %s", last.To, h.group.detect())
+		return diag.ReasonHolderUnreachable, fmt.Sprintf("%s has been unreachable since vipd was started on %s", last.To, h.group.Name)
+	case h.group.Now().Sub(heard) >= h.group.Detect():
+		return diag.ReasonHolderUnreachable, fmt.Sprintf("%s was unreachable for %s", last.To, h.group.Detect())
 	}
 	return diag.ReasonUnknown, "reason unknown"
 }
 
 // Review returns the availability record since the given time.
 func (h *holderLog) Review(since time.Time) cluster.Record {
-	return h.group.machine.State().Review(since)
+	return h.group.Machine.State().Review(since)
 }
 
 // Unheld returns the total downtime since the cluster was bootstrapped.
-func (h *holderLog) Unheld() time.Duration { return h.group.machine.State().Unheld }
+func (h *holderLog) Unheld() time.Duration { return h.group.Machine.State().Unheld }
 
 // Claim is a new holder's fencing plan: what it must do before it binds the
 // VIPs.
@@ -106,11 +108,11 @@ type Claim struct {
 
 // record records this member as the holder of term.
 func (h *holderLog) record(ctx context.Context, term uint64) error {
-	if err := h.replicator.barrier(ctx); err != nil {
+	if err := h.replicator.Barrier(ctx); err != nil {
 		return err // this member is no longer the leader
 	}
-	holder := cluster.Change{Time: time.Now(), To: h.group.name, Term: term, Reason: "the first holder", ReasonCode: diag.ReasonFirstHolder, Tracked: true}
-	last := h.group.machine.State().History.Last()
+	holder := cluster.Change{Time: time.Now(), To: h.group.Name, Term: term, Reason: "the first holder", ReasonCode: diag.ReasonFirstHolder, Tracked: true}
+	last := h.group.Machine.State().History.Last()
 	if last.Term >= term {
 		return nil
 	}
@@ -120,17 +122,17 @@ func (h *holderLog) record(ctx context.Context, term uint64) error {
 		h.markRestart(&holder, last)
 		h.markRaisedTerm(&holder, last)
 	}
-	settings := h.group.settings.Load()
+	settings := h.group.Settings.Load()
 	c := cluster.Command{Holder: &holder, Idle: settings.Idle}
 	if settings.Fences {
 		c.By = h.own()
 	}
-	return h.replicator.commit(ctx, c)
+	return h.replicator.Commit(ctx, c)
 }
 
 // markRaisedTerm describes c as no change for the clients if it continues the lease of last.
 func (h *holderLog) markRaisedTerm(c *cluster.Change, last cluster.Change) {
-	if h.group.protocol.RaisedFrom(c.Term) != last.Term {
+	if h.group.Protocol.RaisedFrom(c.Term) != last.Term {
 		return
 	}
 	c.ReasonCode = diag.ReasonQuorumRegained
@@ -142,9 +144,9 @@ func (h *holderLog) markRaisedTerm(c *cluster.Change, last cluster.Change) {
 
 // markRestart describes c as a restart if the last holder is the process that this one has replaced.
 func (h *holderLog) markRestart(c *cluster.Change, last cluster.Change) {
-	if r := h.group.resumed.record; r != nil && r.Lease.Until != 0 && last.Term == r.Lease.Term && c.Term == last.Term+1 {
+	if r := h.group.Resumed.Record; r != nil && r.Lease.Until != 0 && last.Term == r.Lease.Term && c.Term == last.Term+1 {
 		c.ReasonCode, c.Reason, c.Again, c.Asked = diag.ReasonRestart, "vipd was restarted", true, true
-		c.Unheld, c.Measured = max(0, h.group.protocol.LedSince().Sub(r.Lease.Until)), cluster.Exact
+		c.Unheld, c.Measured = max(0, h.group.Protocol.LedSince().Sub(r.Lease.Until)), cluster.Exact
 	}
 }
 
@@ -153,21 +155,21 @@ func (h *holderLog) markRestart(c *cluster.Change, last cluster.Change) {
 // before binding, all later holders know of it, whatever happens to it. Claim
 // blocks for two commits.
 func (h *holderLog) Claim(ctx context.Context) (Claim, error) {
-	term, until := h.group.protocol.Current()
+	term, until := h.group.Protocol.Current()
 	if until == 0 {
 		return Claim{}, cluster.ErrNoLeader
 	}
 	if err := h.record(ctx, term); err != nil {
 		return Claim{}, fmt.Errorf("claim the VIPs: %w", err)
 	}
-	st := h.group.machine.State()
+	st := h.group.Machine.State()
 	if st.History.Last().Term != term {
 		return Claim{}, fmt.Errorf("claim the VIPs: %w", cluster.ErrNoLeader)
 	}
 	var c Claim
 	for _, p := range st.Unfenced {
 		m := cluster.Member{ID: p.ID, Name: p.Name, Address: p.Address}
-		if p.ID != string(h.group.self) {
+		if p.ID != string(h.group.Self) {
 			c.Unfenced = append(c.Unfenced, m)
 		} else if h.releases.revoked.Load() != term { // this host takes over its own service, see RequestFencing
 			if err := h.Fenced(ctx, m, term); err != nil {
@@ -181,20 +183,20 @@ func (h *holderLog) Claim(ctx context.Context) (Claim, error) {
 // RequestFencing asks the leader to record that the group's next holder has to fence this host, which may still run
 // the service of a group that this one replaces.
 func (h *holderLog) RequestFencing(ctx context.Context) error {
-	return apiUnstopped.callLeader(ctx, h.peers, cluster.Holder{ID: string(h.group.self), Name: h.group.name, Address: h.group.address.String()})
+	return apiUnstopped.CallLeader(ctx, h.peers, cluster.Holder{ID: string(h.group.Self), Name: h.group.Name, Address: h.group.Address.String()})
 }
 
 func (h *holderLog) recordUnstopped(ctx context.Context, host cluster.Holder) error {
-	if host.ID != callerOf(ctx).ID {
+	if host.ID != rpc.CallerOf(ctx).ID {
 		return errors.New("a host can request only its own fencing")
 	}
-	return h.replicator.commit(ctx, cluster.Command{Unstopped: &host})
+	return h.replicator.Commit(ctx, cluster.Command{Unstopped: &host})
 }
 
 // Fenced records that a member from the fencing plan of term has been fenced,
 // or is to be treated as fenced. It blocks for one commit.
 func (h *holderLog) Fenced(ctx context.Context, m cluster.Member, term uint64) error {
-	if err := h.replicator.commit(ctx, cluster.Command{Fenced: &cluster.Holder{ID: m.ID, Name: m.Name, Address: m.Address}, Term: term}); err != nil {
+	if err := h.replicator.Commit(ctx, cluster.Command{Fenced: &cluster.Holder{ID: m.ID, Name: m.Name, Address: m.Address}, Term: term}); err != nil {
 		return fmt.Errorf("record that %s is fenced: %w", m.Name, err)
 	}
 	return nil
@@ -205,11 +207,11 @@ func (h *holderLog) Fenced(ctx context.Context, m cluster.Member, term uint64) e
 // host. It blocks for one commit, or two after a regained lease, at most a
 // second each. It does nothing if fencing has been disabled throughout the term.
 func (h *holderLog) Released(term uint64) error {
-	if !h.group.settings.Load().Fences && h.group.machine.State().Holder == nil && h.releases.revoked.Load() != term {
+	if !h.group.Settings.Load().Fences && h.group.Machine.State().Holder == nil && h.releases.revoked.Load() != term {
 		return nil
 	}
-	if h.group.machine.State().History.Last().Term < term { // a lease that was regained is recorded in the background
-		ctx, cancel := context.WithTimeout(context.Background(), briefTimeout)
+	if h.group.Machine.State().History.Last().Term < term { // a lease that was regained is recorded in the background
+		ctx, cancel := context.WithTimeout(context.Background(), group.BriefTimeout)
 		defer cancel()
 		if err := h.record(ctx, term); err != nil {
 			return fmt.Errorf("record the VIPs before they are released: %w", err)
@@ -230,7 +232,7 @@ type seenChange struct {
 
 // sinceChange returns how long ago this host saw the last change of holder.
 func (h *holderLog) sinceChange() time.Duration {
-	now, term := h.group.now(), h.group.machine.State().History.Last().Term
+	now, term := h.group.Now(), h.group.Machine.State().History.Last().Term
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if term > h.seen.term {
@@ -243,7 +245,7 @@ func (h *holderLog) sinceChange() time.Duration {
 // [cluster.History.HoldDown].
 func (h *holderLog) holdDown(name string) time.Duration {
 	since := h.sinceChange()
-	return h.group.machine.State().History.HoldDown(name, since)
+	return h.group.Machine.State().History.HoldDown(name, since)
 }
 
 // Changes counts the changes of holder since startup.
@@ -257,9 +259,9 @@ func (h *holderLog) Changes() cluster.Changes {
 // new ones. It skips changes that are replayed after a restart, see
 // [Node.start].
 func (h *holderLog) logChange() {
-	history := h.group.machine.State().History
+	history := h.group.Machine.State().History
 	last := history.Last()
-	old := h.logged == 0 && last.To != h.group.name // this host has just joined
+	old := h.logged == 0 && last.To != h.group.Name // this host has just joined
 	if last.Term <= h.logged {
 		return
 	}
@@ -270,12 +272,12 @@ func (h *holderLog) logChange() {
 	h.mu.Lock()
 	h.changes = h.changes.Plus(history.Since(before))
 	h.mu.Unlock()
-	if s := h.group.settings.Load(); len(s.Addresses) == 0 && !s.NoAddress && len(s.Groups) > 0 {
+	if s := h.group.Settings.Load(); len(s.Addresses) == 0 && !s.NoAddress && len(s.Groups) > 0 {
 		return // the default group has no VIPs
 	}
-	event.HolderChanged.Info(h.group.log, zap.String("from", last.From), zap.String("to", last.To),
+	event.HolderChanged.Info(h.group.Log, zap.String("from", last.From), zap.String("to", last.To),
 		zap.Uint64("term", last.Term), zap.String("reason", last.Why()), zap.Bool("asked", last.Asked))
 }
 
 // Outages returns the periods in which the group's service had failed, oldest first. It does not block.
-func (h *holderLog) Outages() []outage.Outage { return downtime.Outages(h.group.machine.State()) }
+func (h *holderLog) Outages() []outage.Outage { return downtime.Outages(h.group.Machine.State()) }

@@ -12,19 +12,21 @@ import (
 	"github.com/vipd/vipd/election/beat"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/link"
 )
 
 // localHost is what all nodes on this host share: identity, port, heartbeats and membership of the cluster. It is also
 // the [role] of the default group, with which it starts and stops.
 type localHost struct {
-	shared   *hostState
-	peers    *peers // of the default group, like the next two
+	shared   *group.Host
+	peers    *rpc.Peers // of the default group, like the next two
 	voter    *storeVote
 	handlers *atomic.Pointer[Handlers]
 
 	pki           *certKeeper
-	access        *access
+	access        *rpc.Access
 	detectChanger *detectChanger
 	joiner        *joiner
 	claims        *claims
@@ -39,12 +41,12 @@ type localHost struct {
 	pairing       *pairing
 }
 
-func (h *localHost) load() { h.access.loadRemoved() }
+func (h *localHost) load() { h.access.LoadRemoved() }
 
-func (h *localHost) run(ctx context.Context, g *errgroup.Group, background *sync.WaitGroup, routes *router) {
+func (h *localHost) run(ctx context.Context, g *errgroup.Group, background *sync.WaitGroup, routes *rpc.Router) {
 	g.Go(func() error { h.roster.keepPromoting(ctx); return nil })
 	g.Go(func() error { h.detectChanger.completeDetectChanges(ctx); return nil })
-	g.Go(func() error { return serve(ctx, h.peers.port.Unauthenticated(), routes.uncertified) })
+	g.Go(func() error { return rpc.Serve(ctx, h.peers.Port.Unauthenticated(), routes.Uncertified) })
 	g.Go(func() error { return h.marks.awaitDivergence(ctx) })
 	g.Go(func() error { return h.pairing.awaitRewind(ctx) })
 	background.Go(func() { h.marks.keep(ctx) })
@@ -65,22 +67,22 @@ func (h *localHost) close() {
 // removeData removes the identity first, because a host with an identity
 // refuses to start without its groups' logs.
 func (h *localHost) removeData() error {
-	if err := h.shared.identity.store.Remove(); err != nil {
+	if err := h.shared.Identity.Store.Remove(); err != nil {
 		return err
 	}
-	return h.shared.groups.removeLogs()
+	return h.shared.Groups.RemoveLogs()
 }
 
-// mayVote keeps a second host a non-voter until there is a third voter, unless
+// MayVote keeps a second host a non-voter until there is a third voter, unless
 // the operator allows two voters. Nobody gets a vote beside a casting vote that has to go.
-func (h *localHost) mayVote(waiting []raft.ServerID) []raft.ServerID {
-	if n := h.shared.cluster; n.hasOutgrownPair() || !n.settings.Load().Pair && n.isPair(append(n.view.Voters(), waiting...)) {
+func (h *localHost) MayVote(waiting []raft.ServerID) []raft.ServerID {
+	if n := h.shared.Cluster; n.HasOutgrownPair() || !n.Settings.Load().Pair && n.IsPair(append(n.View.Voters(), waiting...)) {
 		return nil
 	}
 	return waiting
 }
 
-func (h *localHost) witness() cluster.Witness { return h.voter.configured() }
+func (h *localHost) Witness() cluster.Witness { return h.voter.configured() }
 
 func (*localHost) paused(id datadir.Identity) bool { return id.Paused }
 
@@ -89,15 +91,15 @@ func (*localHost) paused(id datadir.Identity) bool { return id.Paused }
 func (h *localHost) setPaused(id *datadir.Identity, paused bool) {
 	id.Paused = paused
 	for _, g := range id.Begun {
-		if !h.shared.groups.isOpen(g) && !slices.Contains(h.reportedGroups(), g.Name) {
+		if !h.shared.Groups.IsOpen(g) && !slices.Contains(h.ReportedGroups(), g.Name) {
 			setPausedIn(id, g, paused)
 		}
 	}
 }
 
-// reportedGroups never returns nil, which would stand for a version without groups.
-func (h *localHost) reportedGroups() []string {
-	return append([]string{}, h.shared.cluster.settings.Load().Groups...)
+// ReportedGroups never returns nil, which would stand for a version without groups.
+func (h *localHost) ReportedGroups() []string {
+	return append([]string{}, h.shared.Cluster.Settings.Load().Groups...)
 }
 
 // serveBeats serves batched heartbeats from other members until the port is
@@ -106,7 +108,7 @@ func (h *localHost) serveBeats() {
 	var serving sync.WaitGroup
 	defer serving.Wait()
 	for {
-		conn, err := h.peers.port.Beats().Accept()
+		conn, err := h.peers.Port.Beats().Accept()
 		if err != nil {
 			return
 		}

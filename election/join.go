@@ -12,6 +12,8 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/link"
 	"github.com/vipd/vipd/hint"
@@ -19,14 +21,14 @@ import (
 )
 
 // joiner makes this host create, join or leave a cluster. Its methods run on
-// that host, except resumeBootstrap, which runs on the leader.
+// that host, except ResumeBootstrap, which runs on the leader.
 type joiner struct {
-	group      *raftGroup
-	identity   *ownIdentity
-	replicator *replicator
+	group      *group.Group
+	identity   *group.Identity
+	replicator *group.Replicator
 	membership membershipLock
 	reporter   joinReporter
-	peers      *peers
+	peers      *rpc.Peers
 	claims     joinClaims
 	joinMu     lease.Mutex   // held while this host creates or joins a cluster
 	left       chan struct{} // closed by [joiner.forget]
@@ -35,28 +37,28 @@ type joiner struct {
 
 // membershipLock orders the changes of the cluster's members.
 type membershipLock interface {
-	// change runs f exclusively of other changes.
-	change(ctx context.Context, f func() error) error
+	// Change runs f exclusively of other changes.
+	Change(ctx context.Context, f func() error) error
 }
 
 // joinReporter knows this host's state.
 type joinReporter interface {
-	// reported returns this host's current member record.
-	reported() cluster.Member
+	// Reported returns this host's current member record.
+	Reported() cluster.Member
 }
 
 // joinClaims knows which VIPs this host claims.
 type joinClaims interface {
-	// get returns them by the name of the group.
-	get() map[string][]string
+	// Addresses returns them by the name of the group.
+	Addresses() map[string][]string
 }
 
 // newJoiner returns the joiner of this host. g is the default group.
-func newJoiner(g *raftGroup, replicator *replicator, peers *peers, membership membershipLock, reporter joinReporter, claims joinClaims) *joiner {
+func newJoiner(g *group.Group, replicator *group.Replicator, peers *rpc.Peers, membership membershipLock, reporter joinReporter, claims joinClaims) *joiner {
 	left := make(chan struct{})
 	return &joiner{
 		group:      g,
-		identity:   g.local.identity,
+		identity:   g.Host.Identity,
 		replicator: replicator,
 		membership: membership,
 		reporter:   reporter,
@@ -75,14 +77,14 @@ func (j *joiner) hasLeft() <-chan struct{} { return j.left }
 func (j *joiner) Init(ctx context.Context) (already bool, err error) {
 	j.joinMu.Lock()
 	defer j.joinMu.Unlock()
-	if j.group.isMember() {
+	if j.group.IsMember() {
 		return true, nil
 	}
-	if j.group.settings.Load().Forms != nil {
+	if j.group.Settings.Load().Forms != nil {
 		return false, hint.New("this host has cluster.expect, so the hosts bootstrap a cluster automatically",
 			"`vipd status` says what they wait for; to bootstrap manually, remove `cluster` from the configuration and run `vipd reload`")
 	}
-	if begun := j.identity.get().Cluster; begun != "" {
+	if begun := j.identity.Get().Cluster; begun != "" {
 		return false, hint.New("this host has begun to join cluster "+begun, "run the `vipd join` command again, or `vipd leave` to abandon the join")
 	}
 	return false, j.createCluster(ctx)
@@ -91,51 +93,51 @@ func (j *joiner) Init(ctx context.Context) (already bool, err error) {
 // createCluster bootstraps a single-member cluster.
 func (j *joiner) createCluster(ctx context.Context) error {
 	id := datadir.NewID()
-	authority, credentials, err := newAuthority(id, string(j.group.self))
+	authority, credentials, err := newAuthority(id, string(j.group.Self))
 	if err != nil {
 		return err
 	}
-	if err := j.saveMembership(id, credentials, cluster.Claim{ID: string(j.group.self), Number: 1, Addresses: j.claims.get()}); err != nil {
+	if err := j.saveMembership(id, credentials, cluster.Claim{ID: string(j.group.Self), Number: 1, Addresses: j.claims.Addresses()}); err != nil {
 		return err
 	}
-	only := raft.Configuration{Servers: []raft.Server{{ID: j.group.self, Address: raft.ServerAddress(j.group.address.String())}}}
-	if err := j.group.raft.BootstrapCluster(only).Error(); err != nil {
+	only := raft.Configuration{Servers: []raft.Server{{ID: j.group.Self, Address: raft.ServerAddress(j.group.Address.String())}}}
+	if err := j.group.Raft.BootstrapCluster(only).Error(); err != nil {
 		return fmt.Errorf("bootstrap the cluster: %w", err)
 	}
-	began := j.group.now()
-	j.group.protocol.StandAlone(j.group.raft, j.group.log)
+	began := j.group.Now()
+	j.group.Protocol.StandAlone(j.group.Raft, j.group.Log)
 	if err := j.awaitLeader(ctx); err != nil {
 		return err
 	}
-	j.group.protocol.Acknowledged(j.group.raft.CurrentTerm(), j.group.self, began)
-	return j.membership.change(ctx, func() error { return j.establish(ctx, id, authority) })
+	j.group.Protocol.Acknowledged(j.group.Raft.CurrentTerm(), j.group.Self, began)
+	return j.membership.Change(ctx, func() error { return j.establish(ctx, id, authority) })
 }
 
 // establish commits the initial state of a new cluster. This host's claim comes
 // first: it is already granted, so it must precede any other member's.
 func (j *joiner) establish(ctx context.Context, id string, a trust.Authority) error {
-	claim, me := j.identity.get().Claim, j.reporter.reported()
-	for _, c := range []cluster.Command{{Claim: &claim}, {Found: &cluster.State{Cluster: id, Detect: j.group.detect(), Authority: a}}, {Member: &me}} {
-		if err := j.replicator.commit(ctx, c); err != nil {
+	claim, me := j.identity.Get().Claim, j.reporter.Reported()
+	for _, c := range []cluster.Command{{Claim: &claim}, {Found: &cluster.State{Cluster: id, Detect: j.group.Detect(), Authority: a}}, {Member: &me}} {
+		if err := j.replicator.Commit(ctx, c); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// resumeBootstrap completes a bootstrap that was killed before the CA was
+// ResumeBootstrap completes a bootstrap that was killed before the CA was
 // committed.
-func (j *joiner) resumeBootstrap(ctx context.Context) error {
-	return j.membership.change(ctx, func() error {
-		if err := j.replicator.barrier(ctx); err != nil || j.group.machine.State().Cluster != "" {
+func (j *joiner) ResumeBootstrap(ctx context.Context) error {
+	return j.membership.Change(ctx, func() error {
+		if err := j.replicator.Barrier(ctx); err != nil || j.group.Machine.State().Cluster != "" {
 			return err
 		}
-		id := j.identity.get().Cluster
-		authority, credentials, err := newAuthority(id, string(j.group.self))
+		id := j.identity.Get().Cluster
+		authority, credentials, err := newAuthority(id, string(j.group.Self))
 		if err != nil {
 			return err
 		}
-		if err := j.identity.change(func(me *datadir.Identity) error { me.Credentials, me.Authority = credentials, authority; return nil }); err != nil {
+		if err := j.identity.Change(func(me *datadir.Identity) error { me.Credentials, me.Authority = credentials, authority; return nil }); err != nil {
 			return err
 		}
 		return j.establish(ctx, id, authority)
@@ -144,7 +146,7 @@ func (j *joiner) resumeBootstrap(ctx context.Context) error {
 
 // awaitLeader blocks until this host leads.
 func (j *joiner) awaitLeader(ctx context.Context) error {
-	if !j.group.changed.until(ctx, func() bool { return j.group.raft.State() == raft.Leader && j.group.raft.CommitIndex() > 0 }) {
+	if !j.group.Changed.Until(ctx, func() bool { return j.group.Raft.State() == raft.Leader && j.group.Raft.CommitIndex() > 0 }) {
 		return fmt.Errorf("wait for the first election: %w", context.Cause(ctx))
 	}
 	return nil
@@ -158,15 +160,15 @@ func (j *joiner) awaitLeader(ctx context.Context) error {
 // On a member, Join returns true. If that member is not a voter yet or was
 // removed, it first asks the leader again to admit it.
 func (j *joiner) Join(ctx context.Context, peer, token string) (already bool, err error) {
-	if own, _ := withPort(peer); own == j.group.address.String() {
+	if own, _ := rpc.WithPort(peer); own == j.group.Address.String() {
 		return false, hint.New(peer+" is this host itself", "name another host, one that is a member")
 	}
 	j.joinMu.Lock()
 	defer j.joinMu.Unlock()
-	if j.group.isMember() {
+	if j.group.IsMember() {
 		return j.joinAgain(ctx, peer)
 	}
-	if j.group.settings.Load().Forms != nil && !j.identity.get().Left {
+	if j.group.Settings.Load().Forms != nil && !j.identity.Get().Left {
 		return false, hint.New("this host has cluster.expect, so it joins automatically",
 			"`vipd status` says what it waits for; to join manually, remove `cluster` from the configuration and run `vipd reload`")
 	}
@@ -175,12 +177,12 @@ func (j *joiner) Join(ctx context.Context, peer, token string) (already bool, er
 		if err != nil {
 			return false, cluster.Unknown(err.Error(), "copy the whole token that `vipd token create` printed on a member")
 		}
-		as := j.peers.as(trust.Join, trust.Keys{Root: t.Authority})
+		as := j.peers.As(trust.Join, trust.Keys{Root: t.Authority})
 		if err := j.enrol(ctx, as, peer, enrolRequest{TokenID: t.ID, Secret: []byte(t.Secret)}); err != nil {
 			return false, err
 		}
 	}
-	if j.identity.get().Credentials == nil {
+	if j.identity.Get().Credentials == nil {
 		return false, errNoToken
 	}
 	if token == "" {
@@ -193,34 +195,34 @@ func (j *joiner) Join(ctx context.Context, peer, token string) (already bool, er
 
 // joinAgain is Join on a host that is a member of a cluster.
 func (j *joiner) joinAgain(ctx context.Context, peer string) (already bool, err error) {
-	info, err := apiCluster.call(ctx, j.peers, peer, none{})
+	info, err := rpc.ClusterCall.Call(ctx, j.peers, peer, rpc.None{})
 	if err != nil {
 		// No other error may advise wiping the data directory.
 		if errors.Is(err, trust.ErrNotOfCluster) {
 			return false, link.Refuse(err,
-				fmt.Sprintf("this host belongs to cluster %s, and the host at %s does not: %v", j.identity.get().Cluster, peer, err),
+				fmt.Sprintf("this host belongs to cluster %s, and the host at %s does not: %v", j.identity.Get().Cluster, peer, err),
 				"if they are two clusters, each has a holder; on the host that should join the other: stop vipd, empty the data directory, "+
 					"start vipd and join; if this one was removed, `vipd leave` resets it")
 		}
 		return false, err
 	}
-	if j.group.isVoter(j.group.self) && slices.Contains(info.Voters, j.group.self) {
+	if j.group.IsVoter(j.group.Self) && slices.Contains(info.Voters, j.group.Self) {
 		return true, nil
 	}
 	return true, j.requestAdmission(ctx, peer) // this host is not a voter yet, or was removed
 }
 
 // enrol obtains a join certificate from the cluster of peer.
-func (j *joiner) enrol(ctx context.Context, as client, peer string, a enrolRequest) error {
-	info, err := apiCluster.callAs(ctx, as, peer, none{})
+func (j *joiner) enrol(ctx context.Context, as rpc.Client, peer string, a enrolRequest) error {
+	info, err := rpc.ClusterCall.CallAs(ctx, as, peer, rpc.None{})
 	if err != nil {
 		return err
 	}
 	if info.Cluster == "" {
 		return hint.New(peer+" belongs to no cluster itself", "name a host that is a member")
 	}
-	if info.Detect != j.group.detect() {
-		return detectDiffers(j.group.detect(), info.Detect)
+	if info.Detect != j.group.Detect() {
+		return detectDiffers(j.group.Detect(), info.Detect)
 	}
 	request, err := trust.NewRequest()
 	if err != nil {
@@ -229,9 +231,9 @@ func (j *joiner) enrol(ctx context.Context, as client, peer string, a enrolReque
 	if a.Key, err = request.Public(); err != nil {
 		return err
 	}
-	a.ID, a.Name, a.Detect = string(j.group.self), j.group.name, j.group.detect()
+	a.ID, a.Name, a.Detect = string(j.group.Self), j.group.Name, j.group.Detect()
 	var answer enrolResponse
-	if err := j.peers.retryWithoutLeader(ctx, func() (err error) { answer, err = apiEnrol.callAs(ctx, as, peer, a); return err }); err != nil {
+	if err := j.peers.RetryWithoutLeader(ctx, func() (err error) { answer, err = apiEnrol.CallAs(ctx, as, peer, a); return err }); err != nil {
 		return err
 	}
 	credentials, err := request.Credentials(answer.Certificate)
@@ -243,19 +245,19 @@ func (j *joiner) enrol(ctx context.Context, as client, peer string, a enrolReque
 
 // requestAdmission asks the leader to admit this host, which must have a certificate.
 func (j *joiner) requestAdmission(ctx context.Context, peer string) error {
-	me := j.reporter.reported()
+	me := j.reporter.Reported()
 	var answer joinResponse
-	if err := j.peers.retryWithoutLeader(ctx, func() (err error) { answer, err = apiJoin.call(ctx, j.peers, peer, me); return err }); err != nil {
+	if err := j.peers.RetryWithoutLeader(ctx, func() (err error) { answer, err = apiJoin.Call(ctx, j.peers, peer, me); return err }); err != nil {
 		return err
 	}
-	if !j.group.changed.until(ctx, func() bool { return j.group.isVoter(j.group.self) || answer.Waiting && j.group.isMember() }) {
+	if !j.group.Changed.Until(ctx, func() bool { return j.group.IsVoter(j.group.Self) || answer.Waiting && j.group.IsMember() }) {
 		return fmt.Errorf("wait to be told of the vote: %w", context.Cause(ctx))
 	}
 	// Raft knows the members before the replicated state has their names, which
 	// the operator should see.
-	naming, cancel := context.WithTimeout(ctx, max(j.group.detect(), time.Second))
+	naming, cancel := context.WithTimeout(ctx, max(j.group.Detect(), time.Second))
 	defer cancel()
-	j.group.changed.until(naming, func() bool { _, known := j.group.machine.State().Member(string(j.group.self)); return known })
+	j.group.Changed.Until(naming, func() bool { _, known := j.group.Machine.State().Member(string(j.group.Self)); return known })
 	return nil
 }
 
@@ -263,12 +265,12 @@ func (j *joiner) requestAdmission(ctx context.Context, peer string) error {
 // if the host has another cluster's log, whose entries could be mistaken for
 // the new cluster's where the terms match.
 func (j *joiner) saveMembership(cluster string, credentials *trust.Credentials, granted cluster.Claim) error {
-	return j.identity.change(func(id *datadir.Identity) error {
-		if id.Cluster != cluster && len(j.group.view.Configuration().Servers) > 0 {
+	return j.identity.Change(func(id *datadir.Identity) error {
+		if id.Cluster != cluster && len(j.group.View.Configuration().Servers) > 0 {
 			return hint.New("the data directory has the log of another cluster",
 				"if a `vipd recover` was interrupted, repeat it; if not, stop vipd, empty the data directory and start vipd")
 		}
-		id.Cluster, id.Detect, id.Credentials, id.Authority = cluster, j.group.detect(), credentials, trust.Authority{}
+		id.Cluster, id.Detect, id.Credentials, id.Authority = cluster, j.group.Detect(), credentials, trust.Authority{}
 		id.Claim, id.Granted = granted, granted.Addresses
 		return nil
 	})
@@ -276,12 +278,12 @@ func (j *joiner) saveMembership(cluster string, credentials *trust.Credentials, 
 
 // Remove removes a member, given by name or ID, from the cluster.
 func (j *joiner) Remove(ctx context.Context, name string) error {
-	return apiRemove.callLeader(ctx, j.peers, name)
+	return apiRemove.CallLeader(ctx, j.peers, name)
 }
 
 // Removable is a dry run of Remove.
 func (j *joiner) Removable(ctx context.Context, name string) error {
-	return apiRemovable.callLeader(ctx, j.peers, name)
+	return apiRemovable.CallLeader(ctx, j.peers, name)
 }
 
 // Leave removes this host from its cluster; [Node.Run] then returns [ErrLeft].
@@ -289,17 +291,17 @@ func (j *joiner) Removable(ctx context.Context, name string) error {
 // leads. Until Leave returns, this host does not preempt, or it would take back
 // what it just handed over.
 func (j *joiner) Leave(ctx context.Context, handOverAll func(context.Context) error) error {
-	if !j.group.isMember() && j.identity.get().Cluster == "" {
+	if !j.group.IsMember() && j.identity.Get().Cluster == "" {
 		return cluster.ErrNotMember
 	}
-	j.group.local.leaving.Store(true)
-	defer j.group.local.leaving.Store(false)
+	j.group.Host.Leaving.Store(true)
+	defer j.group.Host.Leaving.Store(false)
 	if err := handOverAll(ctx); err != nil {
 		return err
 	}
 	// Ask even if this host is no longer in the configuration, since that may not
 	// be committed.
-	if len(j.group.view.Configuration().Servers) > 0 {
+	if len(j.group.View.Configuration().Servers) > 0 {
 		if err := j.askToLeave(ctx); err != nil {
 			return err
 		}
@@ -311,32 +313,32 @@ func (j *joiner) Leave(ctx context.Context, handOverAll func(context.Context) er
 // askToLeave tries every member, because a host that was removed while
 // partitioned knows no leader.
 func (j *joiner) askToLeave(ctx context.Context) error {
-	if servers := j.group.view.Configuration().Servers; len(servers) == 1 && servers[0].ID == j.group.self {
+	if servers := j.group.View.Configuration().Servers; len(servers) == 1 && servers[0].ID == j.group.Self {
 		return hint.New("this host is the last member", "to dissolve the cluster, stop vipd and empty the data directory")
 	}
-	return j.peers.retryWithoutLeader(ctx, func() error {
-		credentials := j.identity.get().Credentials
-		err := apiLeave.callLeader(ctx, j.peers, string(j.group.self))
+	return j.peers.RetryWithoutLeader(ctx, func() error {
+		credentials := j.identity.Get().Credentials
+		err := apiLeave.CallLeader(ctx, j.peers, string(j.group.Self))
 		// allForeign means that all other members seem to be in another cluster,
 		// because this host was removed and the CA rotated afterwards. An
 		// object-store witness answers no RPCs.
 		allForeign := true
-		for _, s := range j.group.view.Configuration().Servers {
+		for _, s := range j.group.View.Configuration().Servers {
 			if err == nil || errors.Is(err, cluster.ErrRemoved) {
 				return nil
 			}
-			if s.ID != j.group.self && !lease.IsStored(s.ID) {
-				err = apiLeave.call(ctx, j.peers, string(s.Address), string(j.group.self))
+			if s.ID != j.group.Self && !lease.IsStored(s.ID) {
+				err = apiLeave.Call(ctx, j.peers, string(s.Address), string(j.group.Self))
 				allForeign = allForeign && errors.Is(err, trust.ErrNotOfCluster)
 			}
 		}
 		// A host that has new credentials, or still hears from a leader, was not
 		// removed; the RPC just raced with a CA rotation.
-		if errors.Is(err, trust.ErrNotOfCluster) && j.identity.get().Credentials != credentials {
+		if errors.Is(err, trust.ErrNotOfCluster) && j.identity.Get().Credentials != credentials {
 			return cluster.ErrNoLeader // try again
 		}
-		heard, _ := j.group.protocol.LastHeard()
-		if allForeign && j.group.now().Sub(heard) > j.group.detect() || errors.Is(err, cluster.ErrRemoved) {
+		heard, _ := j.group.Protocol.LastHeard()
+		if allForeign && j.group.Now().Sub(heard) > j.group.Detect() || errors.Is(err, cluster.ErrRemoved) {
 			return nil
 		}
 		return err
@@ -345,8 +347,8 @@ func (j *joiner) askToLeave(ctx context.Context) error {
 
 // checkDetectUnchanged is checkDetectCurrent on the joining host, since the leader may have forgotten the change.
 func (j *joiner) checkDetectUnchanged(ctx context.Context, peer string) error {
-	info, err := apiCluster.call(ctx, j.peers, peer, none{})
-	if err == nil && info.Detect != j.group.detect() {
+	info, err := rpc.ClusterCall.Call(ctx, j.peers, peer, rpc.None{})
+	if err == nil && info.Detect != j.group.Detect() {
 		return detectChangedSinceEnrolment(info.Detect)
 	}
 	return nil // the request for admission reports an unreachable peer

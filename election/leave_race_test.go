@@ -47,7 +47,7 @@ func TestLeaveThatOverlapsARotationIsNotTakenForARemoval(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		if hosts[0].node.group.inConfiguration(leaver.node.group.self) {
+		if hosts[0].node.group.InConfiguration(leaver.node.group.Self) {
 			t.Error("the host has erased its data, and is still a voter")
 		}
 		if err := leaver.halt(); err != nil && !errors.Is(err, ErrLeft) {
@@ -71,13 +71,13 @@ func TestRemovalByALeaderThatHasNotAppliedItsLogReachesTheGroups(t *testing.T) {
 			hosts[i] = takePart(h.host)
 		}
 		leader, leaver := hosts[0], hosts[1]
-		await(t, "a leader without state", func() bool { return leader.node.group.leading() && len(leader.node.group.machine.State().Groups) == 0 })
+		await(t, "a leader without state", func() bool { return leader.node.group.Leading() && len(leader.node.group.Machine.State().Groups) == 0 })
 		time.AfterFunc(half/2, func() { leaver.drive.logFull.Store(false) })
 		await(t, "the member is removed", func() bool {
 			if leaver.holds("web") {
 				moveGroup(t, leaver, leader)
 			}
-			return leader.node.Remove(t.Context(), string(leaver.node.group.self)) == nil
+			return leader.node.Remove(t.Context(), string(leaver.node.group.Self)) == nil
 		})
 		leaver.stopAll()
 		if time.Sleep(20 * half); !leader.holds("web") {

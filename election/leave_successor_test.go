@@ -19,7 +19,7 @@ func TestAHolderLeavesBeforeItsSuccessorHasHeardFromTheThirdMember(t *testing.T)
 		leaver := hosts[0].node
 		successor, third := hosts[1].cfg.Address.String(), hosts[2].cfg.Address.String()
 		err := leaver.Leave(t.Context(), func(ctx context.Context) error {
-			if !leaver.group.leading() {
+			if !leaver.group.Leading() {
 				return nil
 			}
 			to, err := leaver.Mover.Successor(ctx, "vm2", lease.Ready)

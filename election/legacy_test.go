@@ -10,6 +10,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 )
 
@@ -25,19 +27,19 @@ func (h *host) restartAsFirstRelease() {
 	if err != nil {
 		h.t.Fatal(err)
 	}
-	mux, all := http.NewServeMux(), n.routes().certified
+	mux, all := http.NewServeMux(), n.routes().Certified
 	for _, path := range []string{
 		"/cluster", "/join", "/remove", "/leave", "/handover", "/prepare", "/freeze", "/thaw", "/report", "/contacts", "/removed", "/token", "/revoke", "/rotate",
 	} {
 		mux.Handle(path, all)
 	}
-	handle(mux, "/ready", func(context.Context, none) (none, error) { return none{}, n.group.protocol.MayObey() })
+	rpc.Handle(mux, "/ready", func(context.Context, rpc.None) (rpc.None, error) { return rpc.None{}, n.group.Protocol.MayObey() })
 	n.SetCondition(Condition{Fitness: lease.Ready})
 	ctx, cancel := context.WithCancel(context.Background())
 	var g errgroup.Group
-	g.Go(func() error { return n.group.protocol.Run(ctx, n.group.raft, n.group.log) })
-	g.Go(func() error { return serve(ctx, n.peers.port.Members(), mux) })
-	for _, loop := range []func(context.Context){n.watchLease, n.reporter.reportLoop, n.group.watch, n.keepConnected} {
+	g.Go(func() error { return n.group.Protocol.Run(ctx, n.group.Raft, n.group.Log) })
+	g.Go(func() error { return rpc.Serve(ctx, n.peers.Port.Members(), mux) })
+	for _, loop := range []func(context.Context){n.watchLease, n.reporter.reportLoop, n.group.Watch, n.keepConnected} {
 		g.Go(func() error { loop(ctx); return nil })
 	}
 	n.background.Go(n.host.serveBeats)
@@ -84,7 +86,7 @@ func TestAFollowerReportsToALeaderOfTheFirstRelease(t *testing.T) {
 		hosts[2].cfg.Version = "upgraded"
 		hosts[2].start()
 		await(t, "the leader knows the new version", func() bool {
-			m, _ := hosts[1].node.group.machine.State().Member(string(hosts[2].node.group.self))
+			m, _ := hosts[1].node.group.Machine.State().Member(string(hosts[2].node.group.Self))
 			return m.Version == "upgraded"
 		})
 	})
@@ -99,7 +101,7 @@ func TestAHostThatStopsDoesNotWaitForALeaderOfTheFirstRelease(t *testing.T) {
 		hosts[0].node.SetTenure(cluster.Tenure{Held: true, Term: term, Started: true})
 		hosts[0].node.SetTenure(cluster.Tenure{})
 		began := time.Now()
-		if hosts[0].node.Part(t.Context()); time.Since(began) >= briefTimeout {
+		if hosts[0].node.Part(t.Context()); time.Since(began) >= group.BriefTimeout {
 			t.Errorf("Part waited %s, until its timeout", time.Since(began))
 		}
 	})
@@ -112,7 +114,7 @@ func TestOnlyTheLeaderAnswersForContacts(t *testing.T) {
 		defer haltAll(t, hosts)
 		var contacts map[string]time.Duration
 		ask := func(h *host) error {
-			return hosts[2].node.peers.asMember().call(t.Context(), h.cfg.Address.String(), route{path: "/contacts"}, struct{}{}, &contacts)
+			return hosts[2].node.peers.AsMember().Call(t.Context(), h.cfg.Address.String(), rpc.Route{Path: "/contacts"}, struct{}{}, &contacts)
 		}
 		if err := ask(hosts[0]); err != nil || len(contacts) != 3 {
 			t.Errorf("the leader answers %v, %v; want three contacts", contacts, err)

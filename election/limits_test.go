@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 )
 
@@ -23,7 +24,7 @@ func TestWhatAMemberSaysReachesTheNextLeaderWhenTheOneThatWasToldIsLost(t *testi
 		})
 		began := time.Now()
 		await(t, "the next leader has heard of it", func() bool {
-			_, m, _ := hosts[2].node.group.find("vm2")
+			_, m, _ := hosts[2].node.group.Find("vm2")
 			return m.Reason == "A"
 		})
 		if took := time.Since(began); took > 5*time.Second {
@@ -40,12 +41,12 @@ func TestACallToAMemberEndsWithoutAnAnswer(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 2, half)
-		for r, want := range map[route]time.Duration{route(apiReport): 2 * time.Second, route(apiClaim): 2 * time.Second, route(apiLead): callTimeout} {
-			ctx, cancel := hosts[1].node.peers.asMember().callContext(t.Context(), hosts[0].cfg.Address.String(), r)
+		for r, want := range map[rpc.Route]time.Duration{rpc.Route(apiReport): 2 * time.Second, rpc.Route(apiClaim): 2 * time.Second, rpc.Route(rpc.LeadCall): rpc.CallTimeout} {
+			ctx, cancel := hosts[1].node.peers.AsMember().CallContext(t.Context(), hosts[0].cfg.Address.String(), r)
 			began := time.Now()
 			<-ctx.Done()
 			if took := time.Since(began); took != want {
-				t.Errorf("%s ends after %s, want %s", r.path, took, want)
+				t.Errorf("%s ends after %s, want %s", r.Path, took, want)
 			}
 			cancel()
 		}

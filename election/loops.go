@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/internal/report/event"
 )
 
@@ -15,12 +16,12 @@ import (
 
 // Lease returns this member's current lease.
 func (n *Node) Lease() cluster.Lease {
-	term, until := n.group.protocol.Current()
-	left := max(0, until.Sub(n.group.now()))
-	ending := left > 0 && left <= n.group.nearEnd()
+	term, until := n.group.Protocol.Current()
+	left := max(0, until.Sub(n.group.Now()))
+	ending := left > 0 && left <= n.group.NearEnd()
 	return cluster.Lease{
-		Held: left > 0, Term: term, Left: left, Ending: ending, Chosen: n.mover.chosen(), Superseded: n.group.protocol.Superseded(),
-		Replaced: left == 0 && n.group.machine.State().History.Last().Term > term, RaisedFrom: n.group.protocol.RaisedFrom(term),
+		Held: left > 0, Term: term, Left: left, Ending: ending, Chosen: n.mover.chosen(), Superseded: n.group.Protocol.Superseded(),
+		Replaced: left == 0 && n.group.Machine.State().History.Last().Term > term, RaisedFrom: n.group.Protocol.RaisedFrom(term),
 	}
 }
 
@@ -35,34 +36,34 @@ func (n *Node) watchLease(ctx context.Context) {
 	var was cluster.Lease
 	var recorded uint64
 	for changed := true; ; {
-		applied := n.applied.wait()
+		applied := n.applied.Wait()
 		if changed {
-			signal(n.watched)
+			group.Signal(n.watched)
 			n.holders.sinceChange() // records when the change was seen
 			n.holders.logChange()
 			n.host.pki.noteChange(n.group)
-			n.tenures.wake()
+			n.tenures.Wake()
 		}
 		lease := n.Lease()
 		if lease.Held != was.Held || lease.Ending != was.Ending || lease.Term != was.Term || lease.Superseded != was.Superseded {
-			signal(n.watched)
+			group.Signal(n.watched)
 		}
 		if was.Ending && !lease.Ending && lease.Held && lease.Term == was.Term {
-			event.LateRenewal.Debug(n.group.log, zap.Uint64("term", lease.Term))
+			event.LateRenewal.Debug(n.group.Log, zap.Uint64("term", lease.Term))
 		}
 		if was = lease; lease.Held && recorded != lease.Term {
 			recorded = lease.Term
 			term := lease.Term
 			n.background.Go(func() {
-				_ = n.orders.inheritFreeze(ctx) // before anybody preempts; syncMembersLoop retries
-				n.group.afterElections(ctx, func() {
+				_ = n.orders.InheritFreeze(ctx) // before anybody preempts; syncMembersLoop retries
+				n.group.AfterElections(ctx, func() {
 					if err := n.holders.record(ctx, term); err != nil && !errors.Is(err, cluster.ErrNoLeader) {
-						n.group.log.Warn("the change of holder is not in the history", zap.Uint64("term", term), zap.Error(err))
+						n.group.Log.Warn("the change of holder is not in the history", zap.Uint64("term", term), zap.Error(err))
 					}
 				})
 			})
 		}
-		wait := lease.Left - n.group.nearEnd()
+		wait := lease.Left - n.group.NearEnd()
 		switch {
 		case !lease.Held:
 			wait = time.Hour
@@ -73,8 +74,8 @@ func (n *Node) watchLease(ctx context.Context) {
 		changed = false
 		select {
 		case <-timer.C:
-		case <-n.group.protocol.Changed():
-			n.group.changed.send()
+		case <-n.group.Protocol.Changed():
+			n.group.Changed.Send()
 		case <-applied:
 			changed = true
 		case <-ctx.Done():
@@ -88,5 +89,5 @@ func (n *Node) watchLease(ctx context.Context) {
 // YieldToOtherGroups blocks while other groups on this host are electing a leader or binding their VIPs after the same failure
 // as this one, for at most T/5 and 100 ms. Call it before starting a service, which would compete with them for the CPU.
 func (n *Node) YieldToOtherGroups(ctx context.Context) {
-	n.group.yield(ctx, min(n.group.detect()/5, 100*time.Millisecond))
+	n.group.Yield(ctx, min(n.group.Detect()/5, 100*time.Millisecond))
 }

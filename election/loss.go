@@ -18,19 +18,19 @@ import (
 // returns "" if that is unknown or the lease was given up. It runs on every
 // host.
 func (r *reporter) WhyLost() string {
-	_, text := r.lost()
+	_, text := r.LossReason()
 	return text
 }
 
 // LostCode returns the code of [reporter.WhyLost], or "".
 func (r *reporter) LostCode() string {
-	code, _ := r.lost()
+	code, _ := r.LossReason()
 	return code
 }
 
-func (r *reporter) lost() (code, text string) {
-	released := r.vote.whyReleased()
-	switch l := r.group.protocol.LastLoss(); {
+func (r *reporter) LossReason() (code, text string) {
+	released := r.vote.WhyReleased()
+	switch l := r.group.Protocol.LastLoss(); {
 	case released != "":
 		return diag.LostNoQuorum, released
 	case l.Ended == 0:
@@ -42,8 +42,8 @@ func (r *reporter) lost() (code, text string) {
 		return diag.LostClockStopped,
 			"the others continued without this host: this host was probably suspended, and its clock stood still; did the hypervisor suspend or move it?"
 	case l.Unable:
-		return diag.LostIneligible, "this host can't hold the VIPs: " + r.reported().Reason
-	case l.Looked < l.Ended.Add(-r.group.nearEnd()):
+		return diag.LostIneligible, "this host can't hold the VIPs: " + r.Reported().Reason
+	case l.Looked < l.Ended.Add(-r.group.NearEnd()):
 		// watchLease checks just before a lease expires. It did not, so this
 		// process was stalled.
 		pause := l.Noticed.Sub(slices.Max(append(slices.Collect(maps.Values(l.Acked)), l.Looked)))
@@ -60,12 +60,12 @@ func (r *reporter) lost() (code, text string) {
 // lease, or returns "" if there are none.
 func (r *reporter) describeUnreachable(l lease.Loss) string {
 	var silent []string
-	for _, id := range r.group.view.Voters() {
+	for _, id := range r.group.View.Voters() {
 		// A member with no acknowledgement in this term has been unreachable at
 		// least since it began.
-		heard := max(l.Acked[id], r.group.protocol.LedSince())
-		if id != r.group.self && !pair.IsVoter(id) && heard.Add(r.group.protocol.Length()) <= l.Ended {
-			_, m, _ := r.group.find(string(id))
+		heard := max(l.Acked[id], r.group.Protocol.LedSince())
+		if id != r.group.Self && !pair.IsVoter(id) && heard.Add(r.group.Protocol.Length()) <= l.Ended {
+			_, m, _ := r.group.Find(string(id))
 			silent = append(silent, fmt.Sprintf("%s since %s", m.Name, r.formatInstant(heard)))
 		}
 	}
@@ -78,7 +78,7 @@ func (r *reporter) describeUnreachable(l lease.Loss) string {
 // formatInstant formats an instant as local wall-clock time, with the date if it was
 // long ago.
 func (r *reporter) formatInstant(at lease.Instant) string {
-	ago := r.group.now().Sub(at)
+	ago := r.group.Now().Sub(at)
 	if layout := "15:04:05.000"; ago < 12*time.Hour {
 		return time.Now().Add(-ago).Format(layout)
 	}

@@ -51,7 +51,7 @@ func TestACandidateThatCannotWriteItsTermEndsAndAnotherIsElected(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
 		best := hosts[1]
-		if best.node.group.order()[0] != best.node.group.self {
+		if best.node.group.Order()[0] != best.node.group.Self {
 			best = hosts[2]
 		}
 		best.drive.fail(syscall.EIO)
@@ -148,7 +148,7 @@ func TestAFollowerWithoutRoomForWhatReplacesItsEntriesEndsAndCatchesUp(t *testin
 		w, hosts := form(t, 3, half)
 		old := hosts[0]
 		w.isolate(old.cfg.Address.String(), true)
-		old.node.group.raft.Apply([]byte(`{"intent":{"term":1,"reason":"nobody else has this"}}`), 0)
+		old.node.group.Raft.Apply([]byte(`{"intent":{"term":1,"reason":"nobody else has this"}}`), 0)
 		now := awaitHolder(t, hosts, hosts[1:])
 		time.Sleep(4 * half)
 		old.drive.fail(noRoom)
@@ -156,7 +156,7 @@ func TestAFollowerWithoutRoomForWhatReplacesItsEntriesEndsAndCatchesUp(t *testin
 		wantEnd(t, old)
 		old.drive.fail(nil)
 		old.start()
-		await(t, "it has caught up", func() bool { return old.node.group.raft.LastIndex() == now.node.group.raft.LastIndex() })
+		await(t, "it has caught up", func() bool { return old.node.group.Raft.LastIndex() == now.node.group.Raft.LastIndex() })
 		haltAll(t, hosts)
 	})
 }
@@ -169,11 +169,11 @@ func TestEntriesThatAreUnderWayDoNotDelayTheEnd(t *testing.T) {
 		h := hosts[0]
 		h.stop()
 		<-h.done
-		h.node.applied.mu.Lock() // nothing is applied
-		for last := h.node.group.raft.AppliedIndex() + 8; h.node.group.raft.AppliedIndex() < last; {
-			before := h.node.group.raft.AppliedIndex()
+		h.node.applied.Mu.Lock() // nothing is applied
+		for last := h.node.group.Raft.AppliedIndex() + 8; h.node.group.Raft.AppliedIndex() < last; {
+			before := h.node.group.Raft.AppliedIndex()
 			go write(h)
-			for h.node.group.raft.AppliedIndex() == before {
+			for h.node.group.Raft.AppliedIndex() == before {
 				runtime.Gosched()
 			}
 		}
@@ -182,7 +182,7 @@ func TestEntriesThatAreUnderWayDoNotDelayTheEnd(t *testing.T) {
 		for range 1000 { // long enough for Close to end raft, if Close does not wait
 			runtime.Gosched()
 		}
-		h.node.applied.mu.Unlock()
+		h.node.applied.Mu.Unlock()
 		if err := <-closed; err != nil {
 			t.Error(err)
 		}

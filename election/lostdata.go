@@ -19,10 +19,10 @@ import (
 // is none.
 func (j *joiner) TakenForMember() string {
 	// Some members may not know yet that this host has left.
-	if me := j.identity.get(); me.Cluster != "" || me.Left {
+	if me := j.identity.Get(); me.Cluster != "" || me.Left {
 		return ""
 	}
-	return j.peers.port.TakenForMemberBy()
+	return j.peers.Port.TakenForMemberBy()
 }
 
 // MayFound returns an error if bootstrapping here would duplicate an existing

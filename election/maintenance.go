@@ -10,7 +10,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/internal/record"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/hint"
 )
 
@@ -25,22 +27,22 @@ const (
 //
 //nolint:gochecknoglobals // never changed
 var (
-	apiHalt    = command[*cluster.Freeze]{path: "/halt", scope: perGroup, leader: true}
-	apiFreeze  = command[cluster.Freeze]{path: "/freeze", scope: perGroup, leader: true}
-	apiThaw    = command[none]{path: "/thaw", scope: perGroup, leader: true}
-	apiAppoint = command[cluster.Appointment]{path: "/appoint", scope: perGroup, leader: true}
+	apiHalt    = rpc.Command[*cluster.Freeze]{Path: "/halt", Scope: rpc.PerGroup, Leader: true}
+	apiFreeze  = rpc.Command[cluster.Freeze]{Path: "/freeze", Scope: rpc.PerGroup, Leader: true}
+	apiThaw    = rpc.Command[rpc.None]{Path: "/thaw", Scope: rpc.PerGroup, Leader: true}
+	apiAppoint = rpc.Command[cluster.Appointment]{Path: "/appoint", Scope: rpc.PerGroup, Leader: true}
 )
 
 // orders holds what an operator has decided about a group: a stop of its service, a freeze, and a scheduled switchover.
 type orders struct {
-	group      *raftGroup
-	replicator *replicator
-	peers      *peers
+	group      *group.Group
+	replicator *group.Replicator
+	peers      *rpc.Peers
 	version    string // of this host
 }
 
 // newOrders returns the orders of a group. version is that of this host's vipd.
-func newOrders(g *raftGroup, replicator *replicator, peers *peers, version string) *orders {
+func newOrders(g *group.Group, replicator *group.Replicator, peers *rpc.Peers, version string) *orders {
 	return &orders{
 		group:      g,
 		replicator: replicator,
@@ -50,12 +52,12 @@ func newOrders(g *raftGroup, replicator *replicator, peers *peers, version strin
 }
 
 // route registers the peer calls that the leader answers.
-func (m *orders) route(r *router) {
-	apiHalt.handle(r, m.commitHalt)
-	apiFreeze.handle(r, func(ctx context.Context, f cluster.Freeze) error { return m.commitFreeze(ctx, &f) })
-	apiThaw.handle(r, func(ctx context.Context, _ none) error { return m.commitFreeze(ctx, nil) })
-	apiAppoint.handle(r, func(ctx context.Context, a cluster.Appointment) error {
-		return m.replicator.commit(ctx, cluster.Command{Appoint: &a})
+func (m *orders) route(r *rpc.Router) {
+	apiHalt.Handle(r, m.commitHalt)
+	apiFreeze.Handle(r, func(ctx context.Context, f cluster.Freeze) error { return m.commitFreeze(ctx, &f) })
+	apiThaw.Handle(r, func(ctx context.Context, _ rpc.None) error { return m.commitFreeze(ctx, nil) })
+	apiAppoint.Handle(r, func(ctx context.Context, a cluster.Appointment) error {
+		return m.replicator.Commit(ctx, cluster.Command{Appoint: &a})
 	})
 }
 
@@ -69,7 +71,7 @@ func (m *orders) Halt() *cluster.Freeze {
 }
 
 func (m *orders) appliedHalt() *cluster.Freeze {
-	c, _ := m.group.machine.State().ClaimOf(haltID)
+	c, _ := m.group.Machine.State().ClaimOf(haltID)
 	return haltIn(c)
 }
 
@@ -83,10 +85,10 @@ func haltIn(c cluster.Claim) (halt *cluster.Freeze) {
 // Halted is for a new leader, which is sure to have the order in its log, but may not have applied it yet. It needs no
 // commit, so the service also starts while the disks are full.
 func (m *orders) Halted() bool {
-	for index, applied := m.group.raft.LastIndex(), m.group.machine.Applied(); index > applied; index-- {
+	for index, applied := m.group.Raft.LastIndex(), m.group.Machine.Applied(); index > applied; index-- {
 		var entry raft.Log
 		var c cluster.Command
-		if m.group.data.GetLog(index, &entry) != nil { // the rest is in a snapshot, which is applied
+		if m.group.Data.GetLog(index, &entry) != nil { // the rest is in a snapshot, which is applied
 			break
 		}
 		if bytes.Contains(entry.Data, []byte(haltID)) && json.Unmarshal(entry.Data, &c) == nil && c.Claim != nil && c.Claim.ID == haltID {
@@ -99,32 +101,32 @@ func (m *orders) Halted() bool {
 // SetHalted asks the leader to keep the service stopped on all hosts, or to end that.
 func (m *orders) SetHalted(ctx context.Context, halted bool) error {
 	if !halted {
-		return apiHalt.callLeader(ctx, m.peers, nil)
+		return apiHalt.CallLeader(ctx, m.peers, nil)
 	}
-	for _, o := range m.group.local.cluster.machine.State().Members {
+	for _, o := range m.group.Host.Cluster.Machine.State().Members {
 		if own := m.version; o.Version != own && o.Address != cluster.StoredAddress {
 			return hint.New(o.Name+" runs another version of vipd, and might start the service", "install the same version on all hosts")
 		}
 	}
-	return apiHalt.callLeader(ctx, m.peers, &cluster.Freeze{By: m.group.name, Time: time.Now()})
+	return apiHalt.CallLeader(ctx, m.peers, &cluster.Freeze{By: m.group.Name, Time: time.Now()})
 }
 
 // commitHalt runs on the leader.
 func (m *orders) commitHalt(ctx context.Context, halt *cluster.Freeze) error {
-	if err := m.replicator.barrier(ctx); err != nil {
+	if err := m.replicator.Barrier(ctx); err != nil {
 		return err
 	}
-	c, _ := m.group.machine.State().ClaimOf(haltID)
+	c, _ := m.group.Machine.State().ClaimOf(haltID)
 	if (haltIn(c) != nil) == (halt != nil) {
 		return nil
 	}
 	text, _ := json.Marshal(halt) // it has nothing that could fail
-	return m.replicator.commit(ctx, record.Command(haltID, c.Number+1, text))
+	return m.replicator.Commit(ctx, record.Command(haltID, c.Number+1, text))
 }
 
 // Unmanaged returns what SetUnmanaged has last stored.
 func (m *orders) Unmanaged() bool {
-	value, _ := m.group.data.Get([]byte(keyUnmanaged)) // a missing key says no
+	value, _ := m.group.Data.Get([]byte(keyUnmanaged)) // a missing key says no
 	return string(value) == "yes"
 }
 
@@ -133,7 +135,7 @@ func (m *orders) SetUnmanaged(unmanaged bool) error {
 	if m.Unmanaged() == unmanaged {
 		return nil
 	}
-	if err := m.group.data.Set([]byte(keyUnmanaged), []byte(map[bool]string{true: "yes", false: "no"}[unmanaged])); err != nil {
+	if err := m.group.Data.Set([]byte(keyUnmanaged), []byte(map[bool]string{true: "yes", false: "no"}[unmanaged])); err != nil {
 		return fmt.Errorf("record whether the service is managed: %w", err)
 	}
 	return nil

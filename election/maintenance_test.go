@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
 )
 
 // A holder replays its log after `vipd restart`, while its service runs.
@@ -24,11 +25,11 @@ func TestHaltThatALaterEntryEndsDoesNotCountInAReplay(t *testing.T) {
 			if err := m.SetHalted(t.Context(), want); err != nil {
 				t.Fatal(err)
 			}
-			replay := &orders{group: &raftGroup{raft: m.group.raft, data: m.group.data, machine: cluster.NewMachine(nil)}}
-			for index := uint64(1); index <= m.group.raft.LastIndex(); index++ {
+			replay := &orders{group: &group.Group{Raft: m.group.Raft, Data: m.group.Data, Machine: cluster.NewMachine(nil)}}
+			for index := uint64(1); index <= m.group.Raft.LastIndex(); index++ {
 				var entry raft.Log
-				if m.group.data.GetLog(index, &entry) == nil && json.Valid(entry.Data) {
-					replay.group.machine.Apply(&entry)
+				if m.group.Data.GetLog(index, &entry) == nil && json.Valid(entry.Data) {
+					replay.group.Machine.Apply(&entry)
 				}
 				if !want && replay.Halt() != nil {
 					t.Errorf("the service counts as stopped after entry %d", index)
@@ -51,7 +52,7 @@ func TestAppointmentThatWasCancelledDoesNotReturnInAReplay(t *testing.T) {
 		if err := h.node.Appoint(t.Context(), planned); err != nil || h.node.Appointment().Node != "vm2" {
 			t.Fatalf("got %+v, %v", h.node.Appointment(), err)
 		}
-		if err := errors.Join(h.node.group.raft.Snapshot().Error(), h.node.Appoint(t.Context(), cluster.Appointment{}), h.halt()); err != nil {
+		if err := errors.Join(h.node.group.Raft.Snapshot().Error(), h.node.Appoint(t.Context(), cluster.Appointment{}), h.halt()); err != nil {
 			t.Fatal(err)
 		}
 		h.drive.slow(20 * time.Millisecond)

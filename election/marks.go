@@ -15,7 +15,9 @@ import (
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/internal/lineage"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/trust"
@@ -25,15 +27,15 @@ import (
 //
 //nolint:gochecknoglobals // never changed
 var (
-	apiMarks = endpoint[markCall, markReport]{path: "/marks", callers: certified, timeout: retryTimeout, survivesElection: true}
+	apiMarks = rpc.Endpoint[markCall, markReport]{Path: "/marks", Callers: rpc.Certified, Timeout: rpc.RetryTimeout, SurvivesElection: true}
 )
 
 // marks keeps this host's lineage and the last mark of each peer, see package lineage. The server of each
 // connection shows both to the client, so no vote passes between a restored host and a peer that knows
 // better (Rule "restore"). Its methods run on every host.
 type marks struct {
-	host   *hostState
-	client *peers
+	host   *group.Host
+	client *rpc.Peers
 	pair   pairGreeter
 	run    string
 	due    chan struct{} // wakes [marks.keep]
@@ -42,22 +44,22 @@ type marks struct {
 	own      lineage.Lineage // as on disk
 	peers    map[raft.ServerID]lineage.Mark
 	lost     lineage.Mark // has revealed a restore that is not on disk yet; else zero
-	restore  restoreState
+	restore  group.RestoreState
 	unsaved  bool
 	contacts map[raft.ServerID]markContact
 	behind   map[raft.ServerID][]string // each peer's last [markReport.Behind]
-	suspect  map[string]uint64          // by the ID of the group, see [marks.hadRestoredLeader]
+	suspect  map[string]uint64          // by the ID of the group, see [marks.HadRestoredLeader]
 
-	restoreChanged broadcast
+	restoreChanged group.Broadcast
 	diverged       chan struct{} // closed once the disk says that the logs must be discarded
 }
 
 // pairGreeter is this host's part in a pair, which adds to the greeting of each connection.
 type pairGreeter interface {
-	// greeting returns what this host says about its pair; the zero value outside one.
-	greeting() pairGreeting
-	// checkGreeting returns an error if the two hosts must not exchange Raft's messages.
-	checkGreeting(theirs pairGreeting) error
+	// Greeting returns what this host says about its pair; the zero value outside one.
+	Greeting() pairGreeting
+	// CheckGreeting returns an error if the two hosts must not exchange Raft's messages.
+	CheckGreeting(theirs pairGreeting) error
 }
 
 // markContact is the state of the exchanges with one peer.
@@ -71,7 +73,7 @@ type markContact struct {
 type storedMarks struct {
 	Own     lineage.Lineage                `json:"own"`
 	Peers   map[raft.ServerID]lineage.Mark `json:"peers,omitempty"`
-	Restore restoreState                   `json:"restore,omitzero"`
+	Restore group.RestoreState             `json:"restore,omitzero"`
 }
 
 const keyMarks = "vipd/marks"
@@ -120,7 +122,7 @@ func saveMarks(st *datadir.Store, m storedMarks) error {
 	return st.Set([]byte(keyMarks), b)
 }
 
-func newMarks(h *hostState, stored storedMarks) *marks {
+func newMarks(h *group.Host, stored storedMarks) *marks {
 	m := &marks{
 		host: h, run: datadir.NewID(), due: make(chan struct{}, 1), diverged: make(chan struct{}),
 		own: stored.Own, peers: make(map[raft.ServerID]lineage.Mark), restore: stored.Restore, contacts: make(map[raft.ServerID]markContact),
@@ -131,13 +133,13 @@ func newMarks(h *hostState, stored storedMarks) *marks {
 }
 
 // connect gives the marks the parts that are built after them. Call it before the port opens.
-func (m *marks) connect(client *peers, pair pairGreeter) {
+func (m *marks) connect(client *rpc.Peers, pair pairGreeter) {
 	m.client = client
 	m.pair = pair
 }
 
 // route registers the peer call with which hosts exchange their marks.
-func (m *marks) route(r *router) { apiMarks.handle(r, m.answer) }
+func (m *marks) route(r *rpc.Router) { apiMarks.Handle(r, m.answer) }
 
 // keep renews this host's mark after progress in any log, stores it, and then tells the peers. It may
 // block on a hung disk.
@@ -145,17 +147,17 @@ func (m *marks) keep(ctx context.Context) {
 	var calls sync.WaitGroup
 	defer calls.Wait()
 	var marked uint64
-	for next := m.host.cluster.now().Add(markInterval); ; {
+	for next := m.host.Cluster.Now().Add(markInterval); ; {
 		select {
 		case <-m.due:
 		case <-time.After(coalesce.Wait(markInterval)):
 		case <-ctx.Done():
 			return
 		}
-		progress, now := m.progress(), m.host.cluster.now()
-		renew := progress != marked && now >= next && m.host.cluster.isMember()
+		progress, now := m.progress(), m.host.Cluster.Now()
+		renew := progress != marked && now >= next && m.host.Cluster.IsMember()
 		if err := m.save(renew); err != nil {
-			m.host.cluster.log.Debug("cannot store the marks", zap.Error(err))
+			m.host.Cluster.Log.Debug("cannot store the marks", zap.Error(err))
 		} else if renew {
 			marked, next = progress, now.Add(markInterval/2)
 		}
@@ -167,18 +169,18 @@ func (m *marks) keep(ctx context.Context) {
 
 // progress changes whenever a log grows or enters a term.
 func (m *marks) progress() (sum uint64) {
-	for _, g := range m.host.logs() {
-		sum += g.raft.CurrentTerm() + g.raft.LastIndex()
+	for _, g := range m.host.Logs() {
+		sum += g.Raft.CurrentTerm() + g.Raft.LastIndex()
 	}
 	return sum
 }
 
 // save writes what has changed. Peers must not see a mark before it is on disk.
 func (m *marks) save(renew bool) error {
-	n := m.host.cluster
+	n := m.host.Cluster
 	m.mu.Lock()
-	if len(m.peers) > len(n.view.Configuration().Servers) && n.isMember() {
-		maps.DeleteFunc(m.peers, func(id raft.ServerID, _ lineage.Mark) bool { return !n.inConfiguration(id) })
+	if len(m.peers) > len(n.View.Configuration().Servers) && n.IsMember() {
+		maps.DeleteFunc(m.peers, func(id raft.ServerID, _ lineage.Mark) bool { return !n.InConfiguration(id) })
 	}
 	next, lost, unsaved := storedMarks{m.own, maps.Clone(m.peers), m.restore}, m.lost, m.unsaved
 	m.unsaved = false
@@ -191,7 +193,7 @@ func (m *marks) save(renew bool) error {
 	case !unsaved:
 		return nil
 	}
-	err := saveMarks(n.data, next)
+	err := saveMarks(n.Data, next)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if err != nil {
@@ -204,7 +206,7 @@ func (m *marks) save(renew bool) error {
 	select {
 	case <-m.diverged:
 	default:
-		if next.Restore.discards() {
+		if next.Restore.Discards() {
 			close(m.diverged)
 		}
 	}
@@ -213,12 +215,12 @@ func (m *marks) save(renew bool) error {
 
 // duePeers returns the peers to call now.
 func (m *marks) duePeers(now lease.Instant) (peers []raft.Server) {
-	n := m.host.cluster
+	n := m.host.Cluster
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, s := range n.view.Configuration().Servers {
+	for _, s := range n.View.Configuration().Servers {
 		c := m.contacts[s.ID]
-		if s.ID == n.self || lease.IsStored(s.ID) || c.busy {
+		if s.ID == n.Self || lease.IsStored(s.ID) || c.busy {
 			continue
 		}
 		if c.urgent || c.sent != m.own.Last() && now >= c.retry {
@@ -231,7 +233,7 @@ func (m *marks) duePeers(now lease.Instant) (peers []raft.Server) {
 
 // resendToAll makes this host send its report to all peers. The caller must hold m.mu.
 func (m *marks) resendToAll() {
-	for _, s := range m.host.cluster.view.Configuration().Servers {
+	for _, s := range m.host.Cluster.View.Configuration().Servers {
 		c := m.contacts[s.ID]
 		c.urgent = true
 		m.contacts[s.ID] = c
@@ -241,34 +243,34 @@ func (m *marks) resendToAll() {
 // sendMark sends this host's mark to a peer.
 func (m *marks) sendMark(ctx context.Context, peer raft.Server) {
 	mark := m.report(peer.ID).Own.Last()
-	_, err := m.exchange(ctx, peer)
+	_, err := m.Exchange(ctx, peer)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	c := m.contacts[peer.ID]
-	if c.busy = false; err == nil || errors.Is(err, errLegacyPeer) {
+	if c.busy = false; err == nil || errors.Is(err, rpc.ErrLegacyPeer) {
 		c.sent, c.retry = mark, 0
 	}
 	m.contacts[peer.ID] = c
 }
 
-// exchange swaps reports with a peer, and returns the peer's.
-func (m *marks) exchange(ctx context.Context, peer raft.Server) (markReport, error) {
-	theirs, err := apiMarks.call(ctx, m.client, string(peer.Address), markCall{peer.ID, m.fullReport(peer.ID)})
+// Exchange swaps reports with a peer, and returns the peer's.
+func (m *marks) Exchange(ctx context.Context, peer raft.Server) (markReport, error) {
+	theirs, err := apiMarks.Call(ctx, m.client, string(peer.Address), markCall{peer.ID, m.fullReport(peer.ID)})
 	if err == nil {
 		m.learn(peer.ID, theirs)
 	}
 	return theirs, err
 }
 
-// answer serves [marks.exchange], also for a caller that a restored leader does not know yet.
+// answer serves [marks.Exchange], also for a caller that a restored leader does not know yet.
 func (m *marks) answer(ctx context.Context, call markCall) (markReport, error) {
-	from, n := callerOf(ctx), m.host.cluster
+	from, n := rpc.CallerOf(ctx), m.host.Cluster
 	id := raft.ServerID(from.ID)
 	switch {
-	case call.To != n.self:
-		return markReport{}, errUnexpectedPeer
-	case from.Joins && !n.inConfiguration(id):
-		return markReport{}, errNoMember
+	case call.To != n.Self:
+		return markReport{}, rpc.ErrUnexpectedPeer
+	case from.Joins && !n.InConfiguration(id):
+		return markReport{}, rpc.ErrNoMember
 	}
 	m.learn(id, call.Report)
 	return m.fullReport(id), nil
@@ -281,19 +283,19 @@ func (m *marks) fullReport(to raft.ServerID) markReport {
 	return r
 }
 
-// isBehind reports whether a member has last said that it has not caught up in a group.
-func (m *marks) isBehind(member raft.ServerID, g cluster.Group) bool {
+// IsBehind reports whether a member has last said that it has not caught up in a group.
+func (m *marks) IsBehind(member raft.ServerID, g cluster.Group) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if member == m.host.cluster.self {
+	if member == m.host.Cluster.Self {
 		return slices.Contains(m.restore.Groups, g.ID)
 	}
 	return slices.Contains(m.behind[member], g.ID)
 }
 
-// hadRestoredLeader reports whether this host has revealed a restore to the leader of a term. Its own log may have
+// HadRestoredLeader reports whether this host has revealed a restore to the leader of a term. Its own log may have
 // another tenure in that term.
-func (m *marks) hadRestoredLeader(g cluster.Group, term uint64) bool {
+func (m *marks) HadRestoredLeader(g cluster.Group, term uint64) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.suspect[g.ID] == term
@@ -315,10 +317,10 @@ func (m *marks) learn(peer raft.ServerID, theirs markReport) {
 			m.suspect[group] = log.Term
 		}
 	}
-	restored := !m.own.Has(theirs.Yours) && !leftOut(ruleRestore)
+	restored := !m.own.Has(theirs.Yours) && !group.LeftOut(ruleRestore)
 	if last := theirs.Own.Last(); theirs.Own.Has(m.peers[peer]) && m.peers[peer] != last {
 		m.peers[peer], m.unsaved = last, true
-		signal(m.due)
+		group.Signal(m.due)
 	}
 	m.mu.Unlock()
 	if restored {
@@ -332,21 +334,21 @@ func (m *marks) greeting(client trust.Peer) string {
 		return ""
 	}
 	r := m.report(raft.ServerID(client.ID))
-	r.Pair = m.pair.greeting()
+	r.Pair = m.pair.Greeting()
 	b, _ := json.Marshal(r) // has only strings and numbers
 	return string(b)
 }
 
 var errRestoreUnsettled = errors.New("one of the two hosts was restored from a backup and has not recorded that yet")
 
-// checkGreeting returns an error if either end of a new connection lacks the mark that the other has for
+// CheckGreeting returns an error if either end of a new connection lacks the mark that the other has for
 // it, and then has the two exchange their reports. Earlier releases send no greeting.
 func (m *marks) checkGreeting(server trust.Peer, greeting string) error {
 	var theirs markReport
-	if json.Unmarshal([]byte(greeting), &theirs) != nil || leftOut(ruleRestore) {
+	if json.Unmarshal([]byte(greeting), &theirs) != nil || group.LeftOut(ruleRestore) {
 		return nil
 	}
-	if err := m.pair.checkGreeting(theirs.Pair); err != nil {
+	if err := m.pair.CheckGreeting(theirs.Pair); err != nil {
 		return err
 	}
 	id := raft.ServerID(server.ID)
@@ -358,7 +360,7 @@ func (m *marks) checkGreeting(server trust.Peer, greeting string) error {
 	if c := m.contacts[id]; !c.busy {
 		c.urgent = true
 		m.contacts[id] = c
-		signal(m.due)
+		group.Signal(m.due)
 	}
 	return errRestoreUnsettled
 }

@@ -264,7 +264,7 @@ func TestARemovedMemberSaysSoAndForgetsItsClusterOnlyOnOrder(t *testing.T) {
 		if err := hosts[1].node.Remove(t.Context(), "vm3"); err != nil {
 			t.Fatal(err)
 		}
-		await(t, "the removed member says so", func() bool { return hosts[2].node.host.shared.isRemoved() })
+		await(t, "the removed member says so", func() bool { return hosts[2].node.host.shared.IsRemoved() })
 		time.Sleep(time.Minute)
 		trouble := hosts[2].node.Status().Trouble
 		if len(trouble) != 1 || !strings.Contains(trouble[0], "this host was removed from its cluster (hint: `vipd leave`") {
@@ -381,11 +381,11 @@ func TestThePairThatLostItsFounderWhileJoiningElectsAgain(t *testing.T) {
 		go func() { _, err := second.node.Join(ctx, "10.11.12.4", token); joined <- err }()
 		// The founder dies when it has written that vm2 has a vote, before vm2 knows.
 		await(t, "the founder gives vm2 its vote", func() bool {
-			if n := len(hosts[0].node.group.view.Voters()); n == 2 {
+			if n := len(hosts[0].node.group.View.Voters()); n == 2 {
 				return true
 			}
-			if len(hosts[0].node.group.view.Configuration().Servers) == 2 {
-				w.isolate(second.cfg.Address.String(), len(hosts[0].node.group.view.Voters()) == 2)
+			if len(hosts[0].node.group.View.Configuration().Servers) == 2 {
+				w.isolate(second.cfg.Address.String(), len(hosts[0].node.group.View.Voters()) == 2)
 			}
 			return false
 		})
@@ -415,7 +415,7 @@ func TestALeaveIsAcknowledgedOnlyWhenItIsCommitted(t *testing.T) {
 		first, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer cancel()
 		_ = vm5.node.Leave(first, holdsNothing)
-		if vm5.node.group.isMember() {
+		if vm5.node.group.IsMember() {
 			t.Fatal("vm5 has not got the entry that takes it out")
 		}
 		if err := vm5.node.Leave(t.Context(), holdsNothing); err == nil {
@@ -425,7 +425,7 @@ func TestALeaveIsAcknowledgedOnlyWhenItIsCommitted(t *testing.T) {
 		for _, h := range rest {
 			w.isolate(h.cfg.Address.String(), false)
 		}
-		await(t, "vm5 is back", func() bool { return vm5.node.group.isMember() && vm5.node.Status().Leader.Name == now.cfg.Name })
+		await(t, "vm5 is back", func() bool { return vm5.node.group.IsMember() && vm5.node.Status().Leader.Name == now.cfg.Name })
 		haltAll(t, hosts)
 	})
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/wait"
 )
@@ -16,16 +18,16 @@ import (
 // membership changes the members and voters of one log, one step at a time. Its methods run on the leader.
 // [roster] decides on these changes for the cluster, and [memberSync] repeats them in each named group.
 type membership struct {
-	group      *raftGroup
-	replicator *replicator
-	peers      *peers
+	group      *group.Group
+	replicator *group.Replicator
+	peers      *rpc.Peers
 	witness    *storeVote
 	changing   chan struct{} // semaphore held during a membership change
 	last       lease.Instant // when the last step ended; guarded by [membership.changing]
 }
 
 // newMembership returns the membership of a group.
-func newMembership(g *raftGroup, replicator *replicator, peers *peers, witness *storeVote) *membership {
+func newMembership(g *group.Group, replicator *group.Replicator, peers *rpc.Peers, witness *storeVote) *membership {
 	return &membership{
 		group:      g,
 		replicator: replicator,
@@ -38,12 +40,12 @@ func newMembership(g *raftGroup, replicator *replicator, peers *peers, witness *
 // roster decides which hosts are members of the cluster (admit.go, remove.go) and which groups exist
 // (founding.go, groups.go). Its methods run on the leader of the cluster.
 type roster struct {
-	group      *raftGroup
+	group      *group.Group
 	membership *membership
-	replicator *replicator
-	peers      *peers
+	replicator *group.Replicator
+	peers      *rpc.Peers
 	witness    *storeVote
-	groups     *groups
+	groups     *group.Set
 	marks      restoreReports
 	pair       pairVotes
 
@@ -52,18 +54,18 @@ type roster struct {
 
 // restoreReports knows which members have not caught up after a restore.
 type restoreReports interface {
-	// isBehind reports whether a member has last said so about a group.
-	isBehind(member raft.ServerID, g cluster.Group) bool
-	// exchange asks a member again.
-	exchange(ctx context.Context, peer raft.Server) (markReport, error)
+	// IsBehind reports whether a member has last said so about a group.
+	IsBehind(member raft.ServerID, g cluster.Group) bool
+	// Exchange asks a member again.
+	Exchange(ctx context.Context, peer raft.Server) (markReport, error)
 }
 
 // pairVotes is this host's part in a pair.
 type pairVotes interface {
-	// checkHasVotesOf fails if a member cannot be removed because it is silent and has a casting vote.
-	checkHasVotesOf(id raft.ServerID) error
-	// canUseOwnVotes reports whether this host can use the votes of all groups that it leads.
-	canUseOwnVotes() bool
+	// CheckHasVotesOf fails if a member cannot be removed because it is silent and has a casting vote.
+	CheckHasVotesOf(id raft.ServerID) error
+	// CanUseOwnVotes reports whether this host can use the votes of all groups that it leads.
+	CanUseOwnVotes() bool
 }
 
 // newRoster returns the roster of the cluster. m is the membership of the default group.
@@ -74,24 +76,24 @@ func newRoster(m *membership, marks restoreReports, pair pairVotes) *roster {
 		replicator: m.replicator,
 		peers:      m.peers,
 		witness:    m.witness,
-		groups:     m.group.local.groups,
+		groups:     m.group.Host.Groups,
 		marks:      marks,
 		pair:       pair,
 	}
 }
 
 // addGroup lets the roster call the leader of a named group. Call it before the host lists the group as running.
-func (r *roster) addGroup(g *raftGroup, peers *peers) { r.groupPeers.Store(g, peers) }
+func (r *roster) addGroup(g *group.Group, peers *rpc.Peers) { r.groupPeers.Store(g, peers) }
 
 // removeGroup undoes [roster.addGroup]. Call it after the host has stopped listing the group.
-func (r *roster) removeGroup(g *raftGroup) { r.groupPeers.Delete(g) }
+func (r *roster) removeGroup(g *group.Group) { r.groupPeers.Delete(g) }
 
-// finishRemovals completes or cancels the removals that an earlier leader of the cluster has begun.
-func (r *roster) finishRemovals(ctx context.Context) error { return r.membership.finishRemovals(ctx) }
+// FinishRemovals completes or cancels the removals that an earlier leader of the cluster has begun.
+func (r *roster) FinishRemovals(ctx context.Context) error { return r.membership.finishRemovals(ctx) }
 
-// change runs f exclusively of other membership changes. f may call
+// Change runs f exclusively of other membership changes. f may call
 // [membership.step] and [membership.awaitStepInterval].
-func (r *membership) change(ctx context.Context, f func() error) error {
+func (r *membership) Change(ctx context.Context, f func() error) error {
 	select {
 	case r.changing <- struct{}{}:
 	case <-ctx.Done():
@@ -101,10 +103,10 @@ func (r *membership) change(ctx context.Context, f func() error) error {
 	return f()
 }
 
-// change is [membership.change] with a state that f can decide on, see [replicator.awaitState].
-func (r *roster) change(ctx context.Context, f func() error) error {
-	return r.membership.change(ctx, func() error {
-		if err := r.replicator.awaitState(ctx); err != nil {
+// Change is [membership.Change] with a state that f can decide on, see [group.Replicator.AwaitState].
+func (r *roster) Change(ctx context.Context, f func() error) error {
+	return r.membership.Change(ctx, func() error {
+		if err := r.replicator.AwaitState(ctx); err != nil {
 			return err
 		}
 		return f()
@@ -116,29 +118,29 @@ func (r *roster) change(ctx context.Context, f func() error) error {
 // current one, whose majorities need not overlap with the next one's. Any other
 // leader's lease has expired too.
 func (r *membership) step(ctx context.Context, f func() raft.IndexFuture) error {
-	defer r.group.guard.Attend()()
+	defer r.group.Guard.Attend()()
 	if err := r.awaitStepInterval(ctx); err != nil {
 		return err
 	}
-	defer func() { r.last = r.group.now() }()
-	return r.replicator.awaitFuture(ctx, f())
+	defer func() { r.last = r.group.Now() }()
+	return r.replicator.AwaitFuture(ctx, f())
 }
 
 // awaitStepInterval waits until T after this member's last step, and at least for the moment
 // that Raft needs after Attend. It fails if ctx is done.
 func (r *membership) awaitStepInterval(ctx context.Context) error {
-	wait.Sleep(ctx, max(r.last.Add(r.group.protocol.Bound()).Sub(r.group.now()), time.Millisecond))
+	wait.Sleep(ctx, max(r.last.Add(r.group.Protocol.Bound()).Sub(r.group.Now()), time.Millisecond))
 	return context.Cause(ctx) // do not start a step that nobody waits for
 }
 
-// await blocks until condition is true, for at most commitTimeout. It fails if
+// await blocks until condition is true, for at most CommitTimeout. It fails if
 // this host is not the leader.
 func (r *membership) await(ctx context.Context, condition func() bool) error {
-	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+	ctx, cancel := context.WithTimeout(ctx, group.CommitTimeout)
 	defer cancel()
 	holds := false
 	switch {
-	case !r.group.changed.until(ctx, func() bool { holds = condition(); return holds || !r.group.leading() }):
+	case !r.group.Changed.Until(ctx, func() bool { holds = condition(); return holds || !r.group.Leading() }):
 		return context.Cause(ctx)
 	case !holds:
 		return cluster.ErrNoLeader

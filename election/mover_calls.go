@@ -5,17 +5,18 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/rpc"
 )
 
 // The peer calls of this package. Paths and bodies are the wire format, which must stay compatible with earlier releases.
 //
 //nolint:gochecknoglobals // never changed
 var (
-	apiHandOver = endpoint[Move, Moved]{path: "/handover", scope: perGroup, leader: true, timeout: noTimeout, survivesElection: true}
-	apiReady    = endpoint[none, cluster.Member]{path: "/ready", scope: perGroup} // release 0.1.0 answers {}
-	apiPrepare  = command[none]{path: "/prepare", scope: perGroup, timeout: noTimeout}
-	apiTiming   = endpoint[Rhythm, time.Duration]{path: "/timing", scope: perGroup}
-	apiInherit  = command[[]cluster.Connection]{path: "/inherit", scope: perGroup}
+	apiHandOver = rpc.Endpoint[Move, Moved]{Path: "/handover", Scope: rpc.PerGroup, Leader: true, Timeout: rpc.NoTimeout, SurvivesElection: true}
+	apiReady    = rpc.Endpoint[rpc.None, cluster.Member]{Path: "/ready", Scope: rpc.PerGroup} // release 0.1.0 answers {}
+	apiPrepare  = rpc.Command[rpc.None]{Path: "/prepare", Scope: rpc.PerGroup, Timeout: rpc.NoTimeout}
+	apiTiming   = rpc.Endpoint[Rhythm, time.Duration]{Path: "/timing", Scope: rpc.PerGroup}
+	apiInherit  = rpc.Command[[]cluster.Connection]{Path: "/inherit", Scope: rpc.PerGroup}
 )
 
 // moveHandlers are the callbacks with which a host does its part in a switchover.
@@ -27,12 +28,12 @@ type moveHandlers struct {
 }
 
 // route registers the peer calls of the group.
-func (v *mover) route(r *router, h moveHandlers) {
-	apiHandOver.handle(r, h.Move)
-	apiReady.handle(r, v.answerReady)
-	apiPrepare.handle(r, func(ctx context.Context, _ none) error { return h.Prepare(ctx) })
-	apiTiming.handle(r, func(_ context.Context, of Rhythm) (time.Duration, error) { return h.Timing(of), nil })
-	apiInherit.handle(r, func(_ context.Context, c []cluster.Connection) error {
+func (v *mover) route(r *rpc.Router, h moveHandlers) {
+	apiHandOver.Handle(r, h.Move)
+	apiReady.Handle(r, v.answerReady)
+	apiPrepare.Handle(r, func(ctx context.Context, _ rpc.None) error { return h.Prepare(ctx) })
+	apiTiming.Handle(r, func(_ context.Context, of Rhythm) (time.Duration, error) { return h.Timing(of), nil })
+	apiInherit.Handle(r, func(_ context.Context, c []cluster.Connection) error {
 		h.Inherit(c)
 		return nil
 	})

@@ -10,48 +10,50 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 )
 
 // namedGroup is the [role] of a named group.
 type namedGroup struct {
-	group      *raftGroup
+	group      *group.Group
 	host       *localHost
 	memberSync *memberSync
 }
 
 func (*namedGroup) load() {}
 
-func (*namedGroup) route(*router) {}
+func (*namedGroup) route(*rpc.Router) {}
 
-func (r *namedGroup) run(ctx context.Context, g *errgroup.Group, _ *sync.WaitGroup, _ *router) {
+func (r *namedGroup) run(ctx context.Context, g *errgroup.Group, _ *sync.WaitGroup, _ *rpc.Router) {
 	g.Go(func() error { r.memberSync.syncMembersLoop(ctx); return nil })
 }
 
 func (r *namedGroup) close() {
-	r.group.local.groups.remove(r.group)
+	r.group.Host.Groups.Remove(r.group)
 	r.host.roster.removeGroup(r.group)
 	r.host.pairing.removeVote(r.group)
 }
 
 // removeData leaves the log to [localHost.removeData].
 func (r *namedGroup) removeData() error {
-	r.group.local.groups.leave(r.group.data)
+	r.group.Host.Groups.Leave(r.group.Data)
 	return nil
 }
 
-// mayVote allows only the cluster's voters.
-func (r *namedGroup) mayVote(waiting []raft.ServerID) []raft.ServerID {
-	return slices.DeleteFunc(waiting, func(id raft.ServerID) bool { return !r.group.local.cluster.isVoter(id) })
+// MayVote allows only the cluster's voters.
+func (r *namedGroup) MayVote(waiting []raft.ServerID) []raft.ServerID {
+	return slices.DeleteFunc(waiting, func(id raft.ServerID) bool { return !r.group.Host.Cluster.IsVoter(id) })
 }
 
-func (r *namedGroup) witness() cluster.Witness { return r.host.witness().For(r.group.info.ID) }
+func (r *namedGroup) Witness() cluster.Witness { return r.host.Witness().For(r.group.Info.ID) }
 
 func (r *namedGroup) paused(id datadir.Identity) bool {
-	return slices.Contains(id.PausedIn, r.group.info.ID)
+	return slices.Contains(id.PausedIn, r.group.Info.ID)
 }
 
 func (r *namedGroup) setPaused(id *datadir.Identity, paused bool) {
-	setPausedIn(id, r.group.info, paused)
+	setPausedIn(id, r.group.Info, paused)
 }
 
-func (*namedGroup) reportedGroups() []string { return nil }
+func (*namedGroup) ReportedGroups() []string { return nil }

@@ -70,7 +70,7 @@ func TestAMemberThatTakesTheNameOfAnotherKeepsItsOwnUntilItHasANewOne(t *testing
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		names := func() (all string) {
-			for _, m := range hosts[0].node.group.machine.State().Members {
+			for _, m := range hosts[0].node.group.Machine.State().Members {
 				all += m.Name + " "
 			}
 			return all
@@ -111,9 +111,9 @@ func TestTwoExpectedHostsOfOneNameDoNotFillTheLog(t *testing.T) {
 			return strings.Contains(double.node.Formation()+hosts[1].node.Formation(), "the name vm2 is taken by a running member")
 		})
 		time.Sleep(10 * time.Second)
-		before := hosts[0].node.group.raft.LastIndex()
+		before := hosts[0].node.group.Raft.LastIndex()
 		time.Sleep(5 * time.Minute)
-		if grown := hosts[0].node.group.raft.LastIndex() - before; grown > 0 {
+		if grown := hosts[0].node.group.Raft.LastIndex() - before; grown > 0 {
 			t.Errorf("%d entries in five minutes", grown)
 		}
 		haltAll(t, hosts)

@@ -17,7 +17,9 @@ import (
 	"github.com/vipd/vipd/election/beat"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/inspect"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/internal/rejoin"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/link"
 	"github.com/vipd/vipd/election/raftlog"
@@ -51,12 +53,12 @@ type Config struct {
 	// [store.Open]. If it is nil, this host cannot use an object store.
 	Store func(url string) (store.Register, error)
 	// Resume is the record of the process that this one has replaced; nil after any other start.
-	Resume *Record
+	Resume *group.Record
 	// TimeOfDay is the clock from which a pair takes its terms; nil means [time.Now].
 	TimeOfDay func() time.Time
 	// Boot identifies the present boot of this host, and may be empty.
 	Boot string
-	Settings
+	group.Settings
 }
 
 // closeTimeout is how long [Node.Close] waits for the disk.
@@ -76,14 +78,14 @@ type Node struct {
 	PKI     *PKI
 	Witness *Witness // the object-store witness
 
-	group      *raftGroup
+	group      *group.Group
 	host       *localHost
 	role       role
 	version    string // of this host's vipd
 	store      *datadir.Store
-	identity   *ownIdentity
-	peers      *peers
-	replicator *replicator
+	identity   *group.Identity
+	peers      *rpc.Peers
+	replicator *group.Replicator
 
 	reporter     *reporter
 	orders       *orders
@@ -97,9 +99,9 @@ type Node struct {
 	dirtyMembers *dirtyMembers
 
 	handlers   atomic.Pointer[Handlers]
-	applied    broadcast      // sent after each change of the replicated state
-	watched    chan struct{}  // see Changed
-	background sync.WaitGroup // goroutines that end soon after Raft does
+	applied    group.Broadcast // sent after each change of the replicated state
+	watched    chan struct{}   // see Changed
+	background sync.WaitGroup  // goroutines that end soon after Raft does
 }
 
 // Open closes the gate, reads the disk and starts Raft. It fails on a cloned
@@ -127,7 +129,7 @@ func Open(cfg Config) (*Node, error) {
 	if r := &stored.Restore; votes.Discard { // the marks may not say so yet
 		r.All, r.Shared, r.Diverged, r.Yielded = true, true, true, true
 	}
-	if err == nil && stored.Restore.discards() {
+	if err == nil && stored.Restore.Discards() {
 		err = discardLogs(st, &id, &stored, votes.kept())
 	}
 	if err == nil && votes.Discard {
@@ -147,26 +149,26 @@ func Open(cfg Config) (*Node, error) {
 }
 
 // Set replaces the settings and reports them to the cluster. It does not block.
-func (n *Node) Set(s Settings) {
-	n.group.setSettings(s)
-	n.reporter.wake()
+func (n *Node) Set(s group.Settings) {
+	n.group.SetSettings(s)
+	n.reporter.Wake()
 }
 
 // start creates the transport and starts Raft on top of it.
 func (n *Node) start() error {
-	n.group.protocol.SetRestored(n.Restored(), "")
-	timeout := rpcTimeout(n.group.detect())
-	calls := transport.New(inspect.Layer{StreamLayer: n.peers.port.Raft(), Patience: timeout}, timeout, n.group.log)
+	n.group.Protocol.SetRestored(n.Restored(), "")
+	timeout := group.RpcTimeout(n.group.Detect())
+	calls := transport.New(inspect.Layer{StreamLayer: n.peers.Port.Raft(), Patience: timeout}, timeout, n.group.Log)
 	n.background.Go(calls.Serve)
-	n.group.calls = calls
+	n.group.Calls = calls
 	wire := n.casting.wire(witness.Wire{Network: calls, Voter: n.witness.voter})
-	ranking := lease.Ranking{Order: n.group.order, Handicap: n.reporter.campaignDelay, Grace: n.group.grace}
-	n.group.guard = lease.NewGuard(wire, n.group.protocol, n.group.view, ranking, n.host.beat, n.group.log)
+	ranking := lease.Ranking{Order: n.group.Order, Handicap: n.reporter.campaignDelay, Grace: n.group.Grace}
+	n.group.Guard = lease.NewGuard(wire, n.group.Protocol, n.group.View, ranking, n.host.beat, n.group.Log)
 	var r *raft.Raft
 	err := inspect.Contain(func() (err error) { // Raft panics if entries are missing
 		n.role.load()
-		journal := &lease.Journal{LogStore: n.group.logStore(), Guard: n.group.guard}
-		r, err = raft.NewRaft(n.raftConfig(), n.casting.stateMachine(), journal, &lease.Ballot{StableStore: n.store}, n.store, n.group.guard)
+		journal := &lease.Journal{LogStore: n.group.LogStore(), Guard: n.group.Guard}
+		r, err = raft.NewRaft(n.raftConfig(), n.casting.stateMachine(), journal, &lease.Ballot{StableStore: n.store}, n.store, n.group.Guard)
 		return err
 	})
 	if err != nil {
@@ -175,32 +177,32 @@ func (n *Node) start() error {
 		case err = <-n.store.Lost():
 		default:
 		}
-		return errors.Join(err, n.group.guard.Close())
+		return errors.Join(err, n.group.Guard.Close())
 	}
 	n.store.Started()
-	n.group.raft = r
+	n.group.Raft = r
 	// Raft calls the filter synchronously, so no observation is dropped.
 	r.RegisterObserver(raft.NewObserver(nil, false, func(*raft.Observation) bool {
-		n.group.changed.send()
+		n.group.Changed.Send()
 		return false
 	}))
-	n.group.view.Attach(r)
+	n.group.View.Attach(r)
 	n.holders.logChangesAfter(r.CurrentTerm())
-	if err := checkAddress(n.group.view.Configuration(), n.group.self, n.group.name, n.group.guard.LocalAddr()); err != nil {
+	if err := checkAddress(n.group.View.Configuration(), n.group.Self, n.group.Name, n.group.Guard.LocalAddr()); err != nil {
 		return errors.Join(err, r.Shutdown().Error())
 	}
-	n.host.beat.Join(n.group.info.ID, n.group.guard, n.peers.port.IsMute)
+	n.host.beat.Join(n.group.Info.ID, n.group.Guard, n.peers.Port.IsMute)
 	return nil
 }
 
 func (n *Node) raftConfig() *raft.Config {
 	c := raft.DefaultConfig()
-	c.LocalID = n.group.self
-	n.group.protocol.Timers(c)
+	c.LocalID = n.group.Self
+	n.group.Protocol.Timers(c)
 	c.SnapshotThreshold, c.TrailingLogs = snapshotThreshold, trailingEntries
 	c.ShutdownOnRemove = false
 	c.NoLegacyTelemetry = true
-	c.Logger = raftlog.New(n.group.log)
+	c.Logger = raftlog.New(n.group.Log)
 	return c
 }
 
@@ -210,15 +212,15 @@ func (n *Node) raftConfig() *raft.Config {
 func (n *Node) Run(ctx context.Context, h Handlers) error {
 	n.handleWith(h)
 	g, ctx := errgroup.WithContext(ctx)
-	if n.group.resumed.record == nil && n.group.isMember() && len(n.group.candidates()) > 0 {
+	if n.group.Resumed.Record == nil && n.group.IsMember() && len(n.group.Candidates()) > 0 {
 		n.reporter.setHeldBack(true)
 		n.background.Go(func() { n.honourPriority(ctx) })
 	}
-	g.Go(func() error { return n.group.protocol.Run(ctx, n.group.raft, n.group.log) })
+	g.Go(func() error { return n.group.Protocol.Run(ctx, n.group.Raft, n.group.Log) })
 	g.Go(func() error { n.resume(ctx); return nil })
 	g.Go(func() error { n.watchLease(ctx); return nil })
 	g.Go(func() error { n.reporter.reportLoop(ctx); return nil })
-	g.Go(func() error { n.group.watch(ctx); return nil })
+	g.Go(func() error { n.group.Watch(ctx); return nil })
 	g.Go(func() error { n.tenures.run(ctx); return nil })
 	g.Go(func() error { n.witness.run(ctx); return nil })
 	// Some of the following goroutines write to the disk, which may hang.
@@ -230,14 +232,14 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 	n.background.Go(func() { n.compactAtStart(ctx) })
 	n.background.Go(func() { n.checker.compareLogs(ctx) })
 	n.background.Go(func() { n.casting.run(ctx) })
-	if n.group != n.host.shared.cluster {
+	if n.group != n.host.shared.Cluster {
 		n.background.Go(func() { n.stepDownIfCutOff(ctx) })
 	} else {
 		n.background.Go(func() { n.host.pairing.followHolder(ctx, n.mover) })
 	}
 	routes := n.routes()
 	n.role.run(ctx, g, &n.background, routes)
-	g.Go(func() error { return serve(ctx, n.peers.port.Members(), routes.certified) })
+	g.Go(func() error { return rpc.Serve(ctx, n.peers.Port.Members(), routes.Certified) })
 	g.Go(func() error {
 		select {
 		case <-ctx.Done():
@@ -267,7 +269,7 @@ func (n *Node) Part(ctx context.Context) {
 // exit.
 func (n *Node) Close() error {
 	n.reporter.SetCondition(Condition{Fitness: lease.Unable, Reason: "stopping"})
-	n.group.protocol.Abdicate(n.group.raft.CurrentTerm())
+	n.group.Protocol.Abdicate(n.group.Raft.CurrentTerm())
 	closed := make(chan error, 1)
 	go func() { closed <- n.shutDown() }()
 	select {
@@ -280,14 +282,14 @@ func (n *Node) Close() error {
 }
 
 func (n *Node) shutDown() error {
-	n.host.beat.Leave(n.group.info.ID)
-	n.group.guard.End()
-	end := n.group.raft.Shutdown()
-	n.peers.port.Close() // aborts the outgoing RPCs that Raft waits for
+	n.host.beat.Leave(n.group.Info.ID)
+	n.group.Guard.End()
+	end := n.group.Raft.Shutdown()
+	n.peers.Port.Close() // aborts the outgoing RPCs that Raft waits for
 	err := end.Error()   // closes the transport as well
-	n.replicator.end()
+	n.replicator.End()
 	n.role.close()
-	n.group.guard.Drain()
+	n.group.Guard.Drain()
 	n.background.Wait()
 	err = errors.Join(err, n.store.Close())
 	select {

@@ -41,7 +41,7 @@ func (n *Node) Disputes() []cluster.Dispute { return n.host.claims.Disputes() }
 // Foresee is a dry run of a claim: it returns the conflicts that would exist if
 // this host claimed these addresses, by group.
 func (n *Node) Foresee(addresses map[string][]string) []cluster.Dispute {
-	return n.host.claims.Foresee(addresses)
+	return n.host.claims.Preview(addresses)
 }
 
 // Establish records that a group has had all its addresses granted on this host. The record survives a

@@ -14,7 +14,7 @@ func (n *Node) SetDetect(ctx context.Context, detect time.Duration) error {
 }
 
 // Detect returns the detect that this host uses now. During a change it lies between the old and the new value.
-func (n *Node) Detect() time.Duration { return n.group.detect() }
+func (n *Node) Detect() time.Duration { return n.group.Detect() }
 
 // Timing returns the cluster's detect as far as this host knows. It is zero on a host without a cluster.
-func (n *Node) Timing() cluster.Timing { return n.host.shared.latestTiming() }
+func (n *Node) Timing() cluster.Timing { return n.host.shared.LatestTiming() }

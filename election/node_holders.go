@@ -6,6 +6,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/internal/downtime"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/outage"
 )
@@ -13,7 +14,7 @@ import (
 // Holders maintains the history of holders. Claim, Fenced and Released add to it, and run on the leader that has the
 // lease. The other methods read it on any host.
 type Holders struct {
-	group   *raftGroup
+	group   *group.Group
 	holders *holderLog
 }
 

@@ -4,11 +4,12 @@ import (
 	"context"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
 )
 
 // Maintenance holds what an operator has decided about a group's service.
 type Maintenance struct {
-	group  *raftGroup
+	group  *group.Group
 	orders *orders
 }
 

@@ -1,6 +1,10 @@
 package election
 
-import "context"
+import (
+	"context"
+
+	"github.com/vipd/vipd/election/internal/group"
+)
 
 // Init bootstraps a cluster with this host as its only member. On a member it
 // does nothing and returns true.
@@ -48,7 +52,7 @@ func (n *Node) Formation() string { return n.host.bootstrap.currentWaitReason() 
 
 // Responds reports whether a member answers a call now. It blocks for a few seconds at most.
 func (n *Node) Responds(ctx context.Context, id string) bool {
-	ctx, cancel := context.WithTimeout(ctx, 3*briefTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 3*group.BriefTimeout)
 	defer cancel()
 	_, err := n.WitnessOf(ctx, id) // any call without an effect will do
 	return err == nil

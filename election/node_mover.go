@@ -5,13 +5,14 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/lease"
 )
 
 // Mover performs switchovers: it moves the lease from the leader to another member. Its methods run on the leader,
 // except that Move and Preempt run on any member.
 type Mover struct {
-	group *raftGroup
+	group *group.Group
 	mover *mover
 }
 
@@ -65,7 +66,7 @@ func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) er
 // Bequeath sends this host's list of client connections to the new holder. It
 // blocks for one RPC per 500 connections.
 func (v *Mover) Bequeath(ctx context.Context, to cluster.Member, connections []cluster.Connection) error {
-	return v.mover.Bequeath(ctx, to, connections)
+	return v.mover.SendConnections(ctx, to, connections)
 }
 
 // Move asks the leader for a switchover and blocks until another member leads.

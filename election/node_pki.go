@@ -4,13 +4,14 @@ import (
 	"context"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
 )
 
 // PKI is this host's view of the cluster's public key infrastructure: its
 // certificate, the CA and the join tokens. Its methods run on any member and
 // forward leader-only operations.
 type PKI struct {
-	group *raftGroup
+	group *group.Group
 	certs *certKeeper
 }
 

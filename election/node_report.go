@@ -41,19 +41,19 @@ func (n *Node) WhyLost() string { return n.reporter.WhyLost() }
 func (n *Node) LostCode() string { return n.reporter.LostCode() }
 
 // StartedCold reports whether this member leads, and has heard no other leader since its host started.
-func (n *Node) StartedCold() bool { return n.group.startedCold() }
+func (n *Node) StartedCold() bool { return n.group.StartedCold() }
 
 // HeldDown reports whether this member is in its hold-down, see [cluster.History.HoldDown].
-func (n *Node) HeldDown() bool { return n.holders.holdDown(n.group.name) > 0 }
+func (n *Node) HeldDown() bool { return n.holders.holdDown(n.group.Name) > 0 }
 
 // RecordedStopFailure returns the StopFailure that the cluster has recorded for this member.
 func (n *Node) RecordedStopFailure() string {
-	me, _ := n.group.machine.State().Member(string(n.group.self))
+	me, _ := n.group.Machine.State().Member(string(n.group.Self))
 	return me.StopFailure
 }
 
 // ForgetStopFailure removes the StopFailure from the record of a member that is down. A member that runs reports it again.
 func (n *Node) ForgetStopFailure(ctx context.Context, m cluster.Member) error {
 	m.StopFailure = ""
-	return n.reporter.send(ctx, m)
+	return n.reporter.Send(ctx, m)
 }

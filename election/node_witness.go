@@ -4,13 +4,14 @@ import (
 	"context"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/internal/pair"
 )
 
 // Witness is the tiebreaker for two hosts: an object in an object store that
 // all members can reach. Its methods may be called on any host.
 type Witness struct {
-	group      *raftGroup
+	group      *group.Group
 	vote       *storeVote
 	membership *membership
 }

@@ -138,7 +138,7 @@ func TestAMemberThatCannotLeaveForgetsNothing(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
-		last, id := hosts[2], hosts[2].node.identity.get().Cluster
+		last, id := hosts[2], hosts[2].node.identity.Get().Cluster
 		haltAll(t, hosts[:2])
 		time.Sleep(time.Minute)
 		wants(t, last.node.Leave(t.Context(), holdsNothing), "cannot reach")

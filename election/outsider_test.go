@@ -15,6 +15,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/raftlog"
 	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/trust"
@@ -28,7 +29,7 @@ type outsider struct {
 
 func (h *host) asOutsider() outsider {
 	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: unscrupulous{h.node.peers.port.Raft(), h}, MaxPool: 1, Timeout: time.Second, Logger: raftlog.New(zap.NewNop()),
+		Stream: unscrupulous{h.node.peers.Port.Raft(), h}, MaxPool: 1, Timeout: time.Second, Logger: raftlog.New(zap.NewNop()),
 	})
 	return outsider{h, network}
 }
@@ -46,7 +47,7 @@ func (l unscrupulous) Dial(address raft.ServerAddress, timeout time.Duration) (n
 	if err != nil {
 		return nil, err
 	}
-	conn, _, err := l.host.cfg.Wire.Client(ctx, plain, trust.Raft, l.host.node.peers.keys())
+	conn, _, err := l.host.cfg.Wire.Client(ctx, plain, trust.Raft, l.host.node.peers.Keys())
 	if err == nil {
 		err = welcomed(conn)
 	}
@@ -74,19 +75,19 @@ func welcomed(conn net.Conn) error {
 // call.
 func (o outsider) says(t *testing.T, target *host, as string) {
 	t.Helper()
-	for r, in := range map[route]any{
-		route(apiRemoved): target.node.group.self, route(apiPrepare): struct{}{}, route(apiInherit): []cluster.Connection{},
-		route(apiReady): struct{}{}, route(apiRemove): "vm2", route(apiLeave): string(target.node.group.self),
-		route(apiHandOver): Move{}, route(apiFreeze): cluster.Freeze{}, route(apiThaw): struct{}{}, route(apiReport): cluster.Member{},
-		route(apiToken): tokenRequest{}, route(apiRevoke): "", route(apiRotate): "",
+	for r, in := range map[rpc.Route]any{
+		rpc.Route(apiRemoved): target.node.group.Self, rpc.Route(apiPrepare): struct{}{}, rpc.Route(apiInherit): []cluster.Connection{},
+		rpc.Route(apiReady): struct{}{}, rpc.Route(apiRemove): "vm2", rpc.Route(apiLeave): string(target.node.group.Self),
+		rpc.Route(apiHandOver): Move{}, rpc.Route(apiFreeze): cluster.Freeze{}, rpc.Route(apiThaw): struct{}{}, rpc.Route(apiReport): cluster.Member{},
+		rpc.Route(apiToken): tokenRequest{}, rpc.Route(apiRevoke): "", rpc.Route(apiRotate): "",
 	} {
-		if err := o.node.peers.asMember().call(t.Context(), target.cfg.Address.String(), r, in, new(none)); err == nil {
-			t.Errorf("%s: %s was obeyed", target.cfg.Name, r.path)
+		if err := o.node.peers.AsMember().Call(t.Context(), target.cfg.Address.String(), r, in, new(rpc.None)); err == nil {
+			t.Errorf("%s: %s was obeyed", target.cfg.Name, r.Path)
 		}
 	}
 	header := raft.RPCHeader{ProtocolVersion: 3, ID: []byte(as), Addr: []byte(o.cfg.Address.String())}
-	term := target.node.group.raft.CurrentTerm() + 1
-	id, address := target.node.group.self, raft.ServerAddress(target.cfg.Address.String())
+	term := target.node.group.Raft.CurrentTerm() + 1
+	id, address := target.node.group.Self, raft.ServerAddress(target.cfg.Address.String())
 	calls := map[string]func() error{
 		"append": func() error {
 			return o.raft.AppendEntries(id, address, &raft.AppendEntriesRequest{RPCHeader: header, Term: term}, &raft.AppendEntriesResponse{})
@@ -119,8 +120,8 @@ func unharmed(t *testing.T, hosts []*host, term uint64) {
 			t.Fatalf("%s has ended: %v", h.cfg.Name, err)
 		default:
 		}
-		if now := h.node.group.raft.CurrentTerm(); now != term || h.node.host.shared.isRemoved() {
-			t.Errorf("%s is in term %d, was %d; removed: %v", h.cfg.Name, now, term, h.node.host.shared.isRemoved())
+		if now := h.node.group.Raft.CurrentTerm(); now != term || h.node.host.shared.IsRemoved() {
+			t.Errorf("%s is in term %d, was %d; removed: %v", h.cfg.Name, now, term, h.node.host.shared.IsRemoved())
 		}
 	}
 	if !hosts[0].node.Lease().Held {
@@ -132,7 +133,7 @@ func unharmed(t *testing.T, hosts []*host, term uint64) {
 func (h *host) enrol(t *testing.T, peer *host) trust.Token {
 	t.Helper()
 	token, _ := trust.ParseToken(peer.token())
-	as := h.node.peers.as(trust.Join, trust.Keys{Root: token.Authority})
+	as := h.node.peers.As(trust.Join, trust.Keys{Root: token.Authority})
 	if err := h.node.host.joiner.enrol(t.Context(), as, peer.cfg.Address.String(), enrolRequest{TokenID: token.ID, Secret: []byte(token.Secret)}); err != nil {
 		t.Fatal(err)
 	}
@@ -150,16 +151,16 @@ func TestACertificateForJoiningIsGoodForNothingElseAtAnyMember(t *testing.T) {
 	overTLS(thief)
 	thief.start()
 	token := thief.enrol(t, hosts[0])
-	term := hosts[0].node.group.raft.CurrentTerm()
+	term := hosts[0].node.group.Raft.CurrentTerm()
 	as := thief.asOutsider()
 	for _, h := range hosts {
-		as.says(t, h, string(thief.node.group.self))
+		as.says(t, h, string(thief.node.group.Self))
 	}
 	if err := hosts[0].node.PKI.RevokeToken(t.Context(), token.ID); err != nil {
 		t.Fatal(err)
 	}
 	for _, h := range hosts {
-		as.says(t, h, string(hosts[0].node.group.self))
+		as.says(t, h, string(hosts[0].node.group.Self))
 	}
 	if _, err := thief.node.Join(t.Context(), "10.11.12.5", ""); err == nil {
 		t.Error("it joins with a token that was revoked")
@@ -179,7 +180,7 @@ func TestARemovedMemberIsObeyedByNoFollowerEvenOneThatHasJustStarted(t *testing.
 			t.Fatal(err)
 		}
 		await(t, "all know", func() bool {
-			return len(hosts[1].node.group.machine.State().Removed) == 1 && len(hosts[2].node.group.machine.State().Removed) == 1
+			return len(hosts[1].node.group.Machine.State().Removed) == 1 && len(hosts[2].node.group.Machine.State().Removed) == 1
 		})
 		w.isolate(removed.cfg.Address.String(), false)
 		if err := hosts[2].halt(); err != nil {
@@ -188,11 +189,11 @@ func TestARemovedMemberIsObeyedByNoFollowerEvenOneThatHasJustStarted(t *testing.
 		w.part(hosts[0].cfg.Address.String(), hosts[2].cfg.Address.String(), true)
 		w.part(hosts[1].cfg.Address.String(), hosts[2].cfg.Address.String(), true)
 		hosts[2].start() // and hears from nobody what of its log is final
-		term := hosts[0].node.group.raft.CurrentTerm()
+		term := hosts[0].node.group.Raft.CurrentTerm()
 		as := removed.asOutsider()
 		for _, h := range hosts[1:3] {
-			as.says(t, h, string(removed.node.group.self))
-			as.says(t, h, string(hosts[0].node.group.self))
+			as.says(t, h, string(removed.node.group.Self))
+			as.says(t, h, string(hosts[0].node.group.Self))
 		}
 		w.part(hosts[0].cfg.Address.String(), hosts[2].cfg.Address.String(), false)
 		w.part(hosts[1].cfg.Address.String(), hosts[2].cfg.Address.String(), false)
@@ -207,9 +208,9 @@ func TestAMemberCallsUnderItsOwnIDOnly(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
-		term := hosts[0].node.group.raft.CurrentTerm()
+		term := hosts[0].node.group.Raft.CurrentTerm()
 		as := hosts[2].asOutsider()
-		for _, id := range []string{string(hosts[0].node.group.self), "00000000deadbeef", ""} {
+		for _, id := range []string{string(hosts[0].node.group.Self), "00000000deadbeef", ""} {
 			header := raft.RPCHeader{ProtocolVersion: 3, ID: []byte(id), Addr: []byte("10.11.12.4:7600")}
 			for name, call := range map[string]func(raft.ServerID, raft.ServerAddress) error{
 				"append": func(to raft.ServerID, at raft.ServerAddress) error {
@@ -221,7 +222,7 @@ func TestAMemberCallsUnderItsOwnIDOnly(t *testing.T) {
 						&raft.InstallSnapshotResponse{}, nothing{})
 				},
 			} {
-				if err := call(hosts[1].node.group.self, "10.11.12.5:7600"); err == nil {
+				if err := call(hosts[1].node.group.Self, "10.11.12.5:7600"); err == nil {
 					t.Errorf("%s as %q was answered", name, id)
 				}
 			}
@@ -265,7 +266,7 @@ func TestWhoAnswersAtTheAddressOfAMemberIsNotTakenForIt(t *testing.T) {
 		w.mu.Lock()
 		w.listeners["10.11.12.6:7600"] = w.listeners["10.11.12.7:7600"]
 		w.mu.Unlock()
-		if err := hosts[0].calls(hosts[2], trust.Raft); !errors.Is(err, errUnexpectedPeer) {
+		if err := hosts[0].calls(hosts[2], trust.Raft); !errors.Is(err, rpc.ErrUnexpectedPeer) {
 			t.Errorf("got %v", err)
 		}
 		haltAll(t, append(hosts[:2], thief))

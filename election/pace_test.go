@@ -12,8 +12,8 @@ func changes(h *host, f func()) []time.Time {
 	var at []time.Time
 	done := make(chan struct{})
 	go func() { defer close(done); f() }()
-	for was := h.node.group.view.Configuration().Servers; ; time.Sleep(time.Millisecond) {
-		if now := h.node.group.view.Configuration().Servers; !slices.Equal(now, was) {
+	for was := h.node.group.View.Configuration().Servers; ; time.Sleep(time.Millisecond) {
+		if now := h.node.group.View.Configuration().Servers; !slices.Equal(now, was) {
 			was, at = now, append(at, time.Now())
 		}
 		select {

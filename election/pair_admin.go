@@ -18,9 +18,9 @@ import (
 // vote with the second.
 func (r *roster) newCastingVote(at string) (cluster.Witness, error) {
 	mode, err := pair.ParseURL(at)
-	switch hosts := r.group.hosts(); {
+	switch hosts := r.group.Hosts(); {
 	case err != nil:
-	case len(hosts) > 2 || slices.ContainsFunc(hosts, r.group.isWitness):
+	case len(hosts) > 2 || slices.ContainsFunc(hosts, r.group.IsWitness):
 		err = hint.New("a pair is two hosts that can hold, and no other member", "with a third vote, the cluster fails over without a mode")
 	}
 	return cluster.Witness{ID: mode.VoterID(datadir.NewID()), URL: at}, err
@@ -28,7 +28,7 @@ func (r *roster) newCastingVote(at string) (cluster.Witness, error) {
 
 // endOutgrownPair removes a casting vote that keeps a third member from voting.
 func (r *roster) endOutgrownPair(ctx context.Context) error {
-	if !r.group.hasOutgrownPair() {
+	if !r.group.HasOutgrownPair() {
 		return nil
 	}
 	if err := r.witnessAdmin().drop(ctx); err != nil {
@@ -39,7 +39,7 @@ func (r *roster) endOutgrownPair(ctx context.Context) error {
 
 // awaitCastingVotes waits until this host can use the votes of the groups that it leads.
 func (r *roster) awaitCastingVotes(ctx context.Context) error {
-	err := r.membership.await(ctx, r.pair.canUseOwnVotes)
+	err := r.membership.await(ctx, r.pair.CanUseOwnVotes)
 	if err != nil {
 		return hint.New("the pair was formed, but its hosts have not agreed on their votes yet",
 			"vipd keeps trying; stop no host until `vipd status` says that all is well")

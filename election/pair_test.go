@@ -21,7 +21,7 @@ func TestTwoHostsThatFormTheirClusterSurviveTheLossOfTheFounder(t *testing.T) {
 				h.start()
 			}
 			await(t, "both are members", func() bool {
-				return second.node.group.isMember() && second.node.Status().Leader.ID != "" && (len(second.node.group.view.Voters()) == 2) == pair
+				return second.node.group.IsMember() && second.node.Status().Leader.ID != "" && (len(second.node.group.View.Voters()) == 2) == pair
 			})
 			founder.wipe()
 			founder.start()
@@ -47,8 +47,8 @@ func TestTwoHostsThatFormTheirClusterSurviveTheLossOfTheFounder(t *testing.T) {
 				second.start()
 			}
 			await(t, "both are members again, and one holds", func() bool {
-				return founder.node.group.isMember() && second.node.group.isMember() && holder(hosts) != nil &&
-					founder.node.identity.get().Cluster == second.node.identity.get().Cluster
+				return founder.node.group.IsMember() && second.node.group.IsMember() && holder(hosts) != nil &&
+					founder.node.identity.Get().Cluster == second.node.identity.Get().Cluster
 			})
 			haltAll(t, hosts)
 		})
@@ -63,7 +63,7 @@ func TestTheThirdHostBringsTheSecondItsVote(t *testing.T) {
 	for range 10 {
 		bubble(t, func(t *testing.T) {
 			_, hosts := form(t, 3, half, func(h *host) { h.cfg.Pair = false })
-			if voters := hosts[0].node.group.view.Voters(); len(voters) != 3 {
+			if voters := hosts[0].node.group.View.Voters(); len(voters) != 3 {
 				t.Errorf("%d hosts have a vote when the third has joined, want 3", len(voters))
 			}
 			haltAll(t, hosts)
@@ -82,7 +82,7 @@ func TestAFullDiskHoldsUpNoVote(t *testing.T) {
 		fifth := newHost(t, w, 5, half)
 		fifth.start()
 		_, _ = fifth.join(hosts[0]) // may say that the others do not know of the vote yet
-		await(t, "the fifth host has a vote", func() bool { return len(hosts[0].node.group.view.Voters()) == 5 })
+		await(t, "the fifth host has a vote", func() bool { return len(hosts[0].node.group.View.Voters()) == 5 })
 		hosts[2].drive.fail(nil)
 		time.Sleep(20 * time.Second)
 		haltAll(t, append(hosts, fifth))

@@ -12,7 +12,9 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/internal/rejoin"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/link"
 	"github.com/vipd/vipd/hint"
@@ -38,7 +40,7 @@ const (
 // pairing keeps this host's ledger, and implements [pair.Votes]. pairing_meet.go exchanges the ledger with the peer, and
 // each group's [casting] votes by it. Its methods run on every host.
 type pairing struct {
-	host        *hostState
+	host        *group.Host
 	marks       *marks
 	clusterVote *casting // that of the default group
 	namedVotes  sync.Map // the *casting of each named group that runs, by its *raftGroup
@@ -146,7 +148,7 @@ type recordSource interface {
 
 // newPairing returns this host's part in a pair, as it is on disk.
 // The caller must call [pairing.connect] before the default group starts.
-func newPairing(h *hostState, marks *marks, stored storedPair, cfg pairConfig) *pairing {
+func newPairing(h *group.Host, marks *marks, stored storedPair, cfg pairConfig) *pairing {
 	p := &pairing{
 		host:      h,
 		marks:     marks,
@@ -178,21 +180,21 @@ func (p *pairing) connect(clusterVote *casting, port *link.Port, records recordS
 	p.port = port
 	p.records = records
 	p.background = background
-	p.update(func(s *pairState) { s.carried = loadCarried(p.host.cluster.data) })
+	p.update(func(s *pairState) { s.carried = loadCarried(p.host.Cluster.Data) })
 }
 
 // route registers the peer call with which the two hosts exchange their ledgers.
-func (p *pairing) route(r *router) { apiPair.handle(r, p.answer) }
+func (p *pairing) route(r *rpc.Router) { apiPair.Handle(r, p.answer) }
 
 // addVote registers the vote of a named group. Call it before the host lists the group as running.
 func (p *pairing) addVote(c *casting) { p.namedVotes.Store(c.group, c) }
 
 // removeVote undoes [pairing.addVote]. Call it after the host has stopped listing the group.
-func (p *pairing) removeVote(g *raftGroup) { p.namedVotes.Delete(g) }
+func (p *pairing) removeVote(g *group.Group) { p.namedVotes.Delete(g) }
 
 // votes returns the votes of the named groups that are running, and then that of the default group.
 func (p *pairing) votes() []*casting {
-	named := p.host.groups.all()
+	named := p.host.Groups.All()
 	votes := make([]*casting, 0, len(named)+1)
 	for _, g := range named {
 		if c, running := p.namedVotes.Load(g); running {
@@ -219,7 +221,7 @@ func (p *pairing) update(change func(*pairState)) {
 
 // store writes to the disk, and only then updates the state. The caller must hold p.writing.
 func (p *pairing) store(stored storedPair, change func(*pairState)) error {
-	if err := savePair(p.host.cluster.data, stored); err != nil {
+	if err := savePair(p.host.Cluster.Data, stored); err != nil {
 		return err
 	}
 	p.update(func(s *pairState) {
@@ -232,30 +234,30 @@ func (p *pairing) store(stored storedPair, change func(*pairState)) error {
 
 // announce wakes all that wait for a vote.
 func (p *pairing) announce() {
-	for _, g := range p.host.logs() {
-		g.changed.send()
+	for _, g := range p.host.Logs() {
+		g.Changed.Send()
 	}
 }
 
 // current returns the state, and whether its ledger is that of the cluster's present voters.
 func (p *pairing) current() (*pairState, bool) {
 	s := p.state.Load()
-	voters, _ := pair.New(p.host.cluster.view.Voters())
+	voters, _ := pair.New(p.host.Cluster.View.Voters())
 	return s, s.Ledger.SamePair(voters)
 }
 
 // begin starts a ledger if the cluster's voters are a new pair. The caller must hold p.writing.
 func (p *pairing) begin() error {
-	first, isPair := pair.New(p.host.cluster.view.Voters())
-	if !isPair || p.state.Load().Ledger.SamePair(first) || !slices.Contains(first.Hosts[:], string(p.host.cluster.self)) {
+	first, isPair := pair.New(p.host.Cluster.View.Voters())
+	if !isPair || p.state.Load().Ledger.SamePair(first) || !slices.Contains(first.Hosts[:], string(p.host.Cluster.Self)) {
 		return nil
 	}
 	return p.store(storedPair{Ledger: first}, func(s *pairState) {
-		*s = pairState{storedPair: s.storedPair, nonce: s.nonce, sight: s.sight, carried: s.carried, heard: p.host.cluster.now()}
+		*s = pairState{storedPair: s.storedPair, nonce: s.nonce, sight: s.sight, carried: s.carried, heard: p.host.Cluster.Now()}
 	})
 }
 
 // peer returns the other host of a ledger.
 func (p *pairing) peer(l pair.Ledger) raft.ServerID {
-	return raft.ServerID(l.Other(string(p.host.cluster.self)))
+	return raft.ServerID(l.Other(string(p.host.Cluster.Self)))
 }

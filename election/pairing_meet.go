@@ -11,6 +11,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/pair"
@@ -19,7 +21,7 @@ import (
 // The hosts of a pair exchange their ledgers after a start, after a change, and while Raft is quiet.
 
 //nolint:gochecknoglobals // never changed
-var apiPair = endpoint[pairCall, pairReport]{path: "/pair", callers: certified, timeout: retryTimeout, survivesElection: true}
+var apiPair = rpc.Endpoint[pairCall, pairReport]{Path: "/pair", Callers: rpc.Certified, Timeout: rpc.RetryTimeout, SurvivesElection: true}
 
 // pairCall names its recipient, because another member may have taken over the address.
 type pairCall struct {
@@ -49,27 +51,27 @@ type pairReport struct {
 func (p *pairing) run(ctx context.Context) {
 	var calls sync.WaitGroup
 	defer calls.Wait()
-	n := p.host.cluster
-	for urgent, next := false, n.now(); ; {
+	n := p.host.Cluster
+	for urgent, next := false, n.Now(); ; {
 		p.writing.Lock()
 		if err := p.begin(); err != nil {
-			n.log.Debug("this host cannot use the votes of the pair", zap.Error(err))
+			n.Log.Debug("this host cannot use the votes of the pair", zap.Error(err))
 		}
 		p.writing.Unlock()
 		pause := coalesce.Wait(time.Second)
 		if s, isPair := p.current(); isPair {
-			quiet := n.detect()/2 - p.silentFor(s)
+			quiet := n.Detect()/2 - p.silentFor(s)
 			switch pause = quiet; {
 			case quiet > 0 && p.isSettled(s) && !urgent:
-			case urgent || n.now() >= next:
+			case urgent || n.Now() >= next:
 				// A lost SYN must not delay the next call, but more handshakes would only starve a slow peer.
 				if urgent || p.talking.Load() == 0 {
-					calls.Go(func() { p.talk(ctx) })
+					calls.Go(func() { p.countedExchange(ctx) })
 				}
 				pause = p.callInterval(s)
-				next = n.now().Add(pause)
+				next = n.Now().Add(pause)
 			default:
-				pause = next.Sub(n.now())
+				pause = next.Sub(n.Now())
 			}
 		}
 		select {
@@ -83,8 +85,8 @@ func (p *pairing) run(ctx context.Context) {
 	}
 }
 
-// talk makes an exchange, and counts it in p.talking while it has a connection.
-func (p *pairing) talk(ctx context.Context) {
+// countedExchange makes an exchange, and counts it in p.talking while it has a connection.
+func (p *pairing) countedExchange(ctx context.Context) {
 	var once sync.Once
 	count := func() { once.Do(func() { p.talking.Add(1) }) }
 	reached := func() {
@@ -92,16 +94,16 @@ func (p *pairing) talk(ctx context.Context) {
 		p.update(func(s *pairState) { s.calling = 0 })
 	}
 	p.noteCall()
-	_ = p.exchange(whenConnected(ctx, reached)) // [pairing.run] repeats it
+	_ = p.exchange(rpc.WhenConnected(ctx, reached)) // [pairing.run] repeats it
 	count()
 	p.talking.Add(-1)
 }
 
 // noteCall keeps [pairState.calling]. Calls to a silent peer say nothing about the way to it.
 func (p *pairing) noteCall() {
-	n := p.host.cluster
-	now := n.now()
-	counts := p.silentFor(p.state.Load()) < n.detect() && !p.isMute()
+	n := p.host.Cluster
+	now := n.Now()
+	counts := p.silentFor(p.state.Load()) < n.Detect() && !p.isMute()
 	p.update(func(s *pairState) {
 		if !counts {
 			s.calling = 0
@@ -113,19 +115,19 @@ func (p *pairing) noteCall() {
 
 // isSettled reports whether an exchange would tell neither host anything.
 func (p *pairing) isSettled(s *pairState) bool {
-	n := p.host.cluster
+	n := p.host.Cluster
 	mayFence := pair.ModeOf(s.Ledger.Voter) == pair.Fence && p.keepsNone(s)
 	agreed := s.active && s.Ledger.Agrees(s.theirs) && s.told.Equal(s.sight) && s.isRankKnown()
 	bothWays := s.calling == 0 && !s.standing.Unanswered && !s.mute
 	hasQuietGroup := slices.ContainsFunc(p.votes(), func(c *casting) bool {
-		return c.hasVIPs() && n.now().Sub(max(p.lastContactIn(c, s), s.heard)) > n.detect()
+		return c.hasVIPs() && n.Now().Sub(max(p.lastContactIn(c, s), s.heard)) > n.Detect()
 	})
 	return agreed && bothWays && !hasQuietGroup && (!mayFence || p.isPeerWhole(s))
 }
 
 // callInterval is short where two holders may be waiting to meet.
 func (p *pairing) callInterval(s *pairState) time.Duration {
-	detect := p.host.cluster.detect()
+	detect := p.host.Cluster.Detect()
 	if s.earlier && p.silentFor(s) < detect/2 || pair.ModeOf(s.Ledger.Voter) != pair.Available && p.silentFor(s) > 4*detect {
 		return max(detect/4, time.Second)
 	}
@@ -139,14 +141,14 @@ func (p *pairing) exchange(ctx context.Context) error {
 	if p.isMute() {
 		return errCannotVote
 	}
-	n := p.host.cluster
+	n := p.host.Cluster
 	before := p.state.Load()
-	peer, _, _ := n.find(string(p.peer(p.state.Load().Ledger)))
-	sent := n.now()
+	peer, _, _ := n.Find(string(p.peer(p.state.Load().Ledger)))
+	sent := n.Now()
 	call := func() pairCall { return pairCall{peer.ID, p.report(peer.ID)} } // its tenures count back from now
-	theirs, err := apiPair.callFresh(ctx, p.clusterVote.peers, string(peer.Address), call)
-	if errors.Is(err, errLegacyPeer) {
-		p.update(func(s *pairState) { s.heard, s.earlier = n.now(), true })
+	theirs, err := apiPair.CallFresh(ctx, p.clusterVote.peers, string(peer.Address), call)
+	if errors.Is(err, rpc.ErrLegacyPeer) {
+		p.update(func(s *pairState) { s.heard, s.earlier = n.Now(), true })
 	}
 	if err != nil {
 		return err
@@ -165,7 +167,7 @@ func (p *pairing) exchange(ctx context.Context) error {
 		return err
 	}
 	if p.state.Load().nonce != before.nonce || p.state.Load().echo != before.echo { // one of the two may need another call to meet
-		signal(p.due)
+		group.Signal(p.due)
 	}
 	if p.meet(theirs.Ledger, before.nonce) {
 		p.update(func(s *pairState) {
@@ -210,9 +212,9 @@ func (p *pairing) meet(theirs pair.Ledger, heard string) (met bool) {
 
 // answer serves [pairing.exchange], also on a host that has discarded its log and so knows no members.
 func (p *pairing) answer(ctx context.Context, call pairCall) (pairReport, error) {
-	from := raft.ServerID(callerOf(ctx).ID)
-	if call.To != p.host.cluster.self {
-		return pairReport{}, errUnexpectedPeer
+	from := raft.ServerID(rpc.CallerOf(ctx).ID)
+	if call.To != p.host.Cluster.Self {
+		return pairReport{}, rpc.ErrUnexpectedPeer
 	}
 	switch mute := p.isMute(); {
 	case mute && call.Report.Standing == nil:
@@ -224,12 +226,12 @@ func (p *pairing) answer(ctx context.Context, call pairCall) (pairReport, error)
 	defer p.writing.Unlock()
 	before := p.state.Load()
 	if err := errors.Join(p.begin(), p.learn(from, call.Report)); err != nil {
-		p.host.cluster.log.Debug("cannot take the votes that the other host reports", zap.Error(err))
+		p.host.Cluster.Log.Debug("cannot take the votes that the other host reports", zap.Error(err))
 	} else if from == p.peer(before.Ledger) {
 		p.meet(call.Report.Ledger, call.Report.Echo)
 	}
 	if s := p.state.Load(); !s.active && (before.theirs.Voter == "" || before.Ledger.Takeover != s.Ledger.Takeover) {
-		signal(p.due)
+		group.Signal(p.due)
 	}
 	return p.report(from), nil
 }
@@ -240,11 +242,11 @@ func (p *pairing) report(to raft.ServerID) pairReport {
 	r.Carried = s.carried
 	r.Parts = s.parts
 	r.Unable = p.unavailableLogs()
-	r.Whole = !slices.ContainsFunc(p.votes(), func(c *casting) bool { return c.lacks() || c.group.leader() == to })
+	r.Whole = !slices.ContainsFunc(p.votes(), func(c *casting) bool { return c.lacks() || c.group.Leader() == to })
 	if r.Ledger.Forks != nil {
 		r.Tenures = make(map[string]pastTenure)
 		for _, c := range p.votes() {
-			r.Tenures[c.group.info.ID] = c.tenures.lastTenure()
+			r.Tenures[c.group.Info.ID] = c.tenures.LastTenure()
 		}
 	}
 	return r
@@ -259,7 +261,7 @@ func (p *pairing) learn(from raft.ServerID, theirs pairReport) error {
 	p.marks.learn(from, theirs.Marks)
 	standing := p.standingOf(theirs)
 	p.update(func(s *pairState) {
-		s.heard = p.host.cluster.now()
+		s.heard = p.host.Cluster.Now()
 		s.theirs = theirs.Ledger
 		s.standing = standing
 		s.echo = theirs.Nonce
@@ -272,7 +274,7 @@ func (p *pairing) learn(from raft.ServerID, theirs pairReport) error {
 		}
 	})
 	if standing.Rank != s.standing.Rank { // the report may be a late one
-		signal(p.due)
+		group.Signal(p.due)
 	}
 	_, isPair := p.current() // a restored peer may be in a pair that has ended
 	switch {
@@ -280,9 +282,9 @@ func (p *pairing) learn(from raft.ServerID, theirs pairReport) error {
 		return nil
 	case !s.Ledger.LosesTo(theirs.Ledger):
 		return p.merge(theirs)
-	case leftOut(ruleYield):
+	case group.LeftOut(ruleYield):
 		return nil
-	case s.active && !p.diskHangs() && s.Ledger.Outbids(p.standing(s), standing) && !leftOut(ruleOutbid):
+	case s.active && !p.diskHangs() && s.Ledger.Outbids(p.standing(s), standing) && !group.LeftOut(ruleOutbid):
 		if p.outbid(theirs) == nil { // with a full disk, the gates must still close
 			return nil
 		}
@@ -303,7 +305,7 @@ func (p *pairing) merge(theirs pairReport) error {
 	return p.store(s.with(merged), func(*pairState) {})
 }
 
-func (p *pairing) greeting() pairGreeting {
+func (p *pairing) Greeting() pairGreeting {
 	if s, isPair := p.current(); isPair {
 		return pairGreeting{s.Ledger.Voter, s.Ledger.Takeover, s.Discard}
 	}
@@ -312,9 +314,9 @@ func (p *pairing) greeting() pairGreeting {
 
 var errNotYielded = errors.New("one of the two hosts has taken over, and the other has not recorded that yet")
 
-// checkGreeting keeps Raft from mixing the logs of two takeovers (Rule "yield").
-func (p *pairing) checkGreeting(theirs pairGreeting) error {
-	if own := p.greeting(); own.Voter == theirs.Voter && (own != theirs || own.Discard) && !leftOut(ruleYield) {
+// CheckGreeting keeps Raft from mixing the logs of two takeovers (Rule "yield").
+func (p *pairing) CheckGreeting(theirs pairGreeting) error {
+	if own := p.Greeting(); own.Voter == theirs.Voter && (own != theirs || own.Discard) && !group.LeftOut(ruleYield) {
 		return errNotYielded
 	}
 	return nil

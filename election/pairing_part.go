@@ -9,6 +9,7 @@ import (
 
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/wait"
 )
@@ -23,13 +24,13 @@ func (c *casting) part(ctx context.Context) {
 	if !isPair {
 		return
 	}
-	if p.silentFor(s) > c.group.detect() {
+	if p.silentFor(s) > c.group.Detect() {
 		c.giving.Store(true)
 		c.cut()
-		p.ended.Store(c.group.info.ID, pair.Log{Last: c.position(), Term: c.group.raft.CurrentTerm()})
+		p.ended.Store(c.group.Info.ID, pair.Log{Last: c.position(), Term: c.group.Raft.CurrentTerm()})
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, briefTimeout+2*c.group.detect())
+	ctx, cancel := context.WithTimeout(ctx, group.BriefTimeout+2*c.group.Detect())
 	defer cancel()
 	done := make(chan struct{})
 	p.background.Go(func() { // the disk may hang
@@ -42,7 +43,7 @@ func (c *casting) part(ctx context.Context) {
 			return
 		case <-ctx.Done():
 			return
-		case <-time.After(c.group.detect() / 10):
+		case <-time.After(c.group.Detect() / 10):
 		}
 	}
 }
@@ -50,11 +51,11 @@ func (c *casting) part(ctx context.Context) {
 func (c *casting) giveAtEnd(ctx context.Context) {
 	p := c.pairing
 	err := c.give(func(pair.Vote, raft.ServerID) bool { return true })
-	if err == nil && c.group == p.host.cluster && !c.restsOnProbes() {
-		err = p.takeLeave()
+	if err == nil && c.group == p.host.Cluster && !c.reliesOnProbes() {
+		err = p.prepareLastReport()
 	}
 	if err != nil {
-		c.group.log.Warn("the casting vote stays on this host", zap.Error(err))
+		c.group.Log.Warn("the casting vote stays on this host", zap.Error(err))
 	}
 	s := p.state.Load()
 	isNews := !s.Ledger.Agrees(s.theirs)
@@ -62,19 +63,19 @@ func (c *casting) giveAtEnd(ctx context.Context) {
 		return
 	}
 	if err := p.exchange(ctx); err != nil && isNews {
-		c.group.log.Warn("the other host may not have got the casting vote", zap.Error(err))
+		c.group.Log.Warn("the other host may not have got the casting vote", zap.Error(err))
 	}
 }
 
-// takeLeave prepares this process's last report (Rule "part").
-func (p *pairing) takeLeave() error {
+// prepareLastReport prepares this process's last report (Rule "part").
+func (p *pairing) prepareLastReport() error {
 	p.writing.Lock()
 	defer p.writing.Unlock()
 	s := p.state.Load()
 	ledger := s.Ledger
-	for _, g := range p.host.identity.get().Begun {
+	for _, g := range p.host.Identity.Get().Begun {
 		ended, hasEnded := p.ended.Load(g.ID)
-		if hasEnded && ledger.Vote(g.ID).Keeper == string(p.host.cluster.self) {
+		if hasEnded && ledger.Vote(g.ID).Keeper == string(p.host.Cluster.Self) {
 			log := ended.(pair.Log)
 			ledger = ledger.Give(g.ID, log.Term, log.Last)
 		}
@@ -90,7 +91,7 @@ func (p *pairing) takeLeave() error {
 // the peer has had no vote since.
 func (p *pairing) hasPeerParted(s *pairState) bool {
 	for _, c := range p.votes() {
-		if s.Ledger.Vote(c.group.info.ID).Keeper != string(c.group.self) {
+		if s.Ledger.Vote(c.group.Info.ID).Keeper != string(c.group.Self) {
 			return false
 		}
 	}
@@ -105,13 +106,13 @@ type leaderMover interface {
 
 // followHolder hands a cluster's log without VIPs over to the host that leads all groups, until ctx is done.
 func (p *pairing) followHolder(ctx context.Context, mover leaderMover) {
-	n := p.host.cluster
+	n := p.host.Cluster
 	for wasDue := false; wait.Sleep(ctx, coalesce.Wait(time.Second)); {
 		isDue := p.isLogLeftBehind()
 		if isDue && wasDue { // the groups' own writes come first
-			_, peer, _ := n.find(string(p.peer(p.state.Load().Ledger)))
+			_, peer, _ := n.Find(string(p.peer(p.state.Load().Ledger)))
 			if err := mover.HandOver(ctx, peer, 0); err != nil {
-				n.log.Debug("the cluster's log has not followed the holder", zap.Error(err))
+				n.Log.Debug("the cluster's log has not followed the holder", zap.Error(err))
 			}
 		}
 		wasDue = isDue
@@ -119,21 +120,21 @@ func (p *pairing) followHolder(ctx context.Context, mover leaderMover) {
 }
 
 func (p *pairing) isLogLeftBehind() (isLeft bool) {
-	n := p.host.cluster
-	if p.clusterVote.hasVIPs() || !n.leading() {
+	n := p.host.Cluster
+	if p.clusterVote.hasVIPs() || !n.Leading() {
 		return false
 	}
 	s, isPair := p.current()
 	peer := p.peer(s.Ledger)
-	if !isPair || p.clusterVote.restsOnProbes() || n.now().Sub(n.protocol.LastAcked(peer)) > n.detect()/4 {
+	if !isPair || p.clusterVote.reliesOnProbes() || n.Now().Sub(n.Protocol.LastAcked(peer)) > n.Detect()/4 {
 		return false
 	}
 	for _, c := range p.votes() {
 		if !c.hasVIPs() {
 			continue
 		}
-		holder, _ := c.group.machine.State().Member(string(peer))
-		if c.group.leader() != peer || !holder.Healthy {
+		holder, _ := c.group.Machine.State().Member(string(peer))
+		if c.group.Leader() != peer || !holder.Healthy {
 			return false
 		}
 		isLeft = true

@@ -10,6 +10,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/internal/dirtylog"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/internal/dirty"
 )
 
@@ -31,7 +32,7 @@ func loadCarried(st *datadir.Store) (r dirty.Record) {
 // ownRecord returns this host's newest record among some; the zero value if there is none.
 func (p *pairing) ownRecord(records []dirty.Record) (newest dirty.Record) {
 	for _, r := range records {
-		if r.ID == string(p.host.cluster.self) && r.Number > newest.Number {
+		if r.ID == string(p.host.Cluster.Self) && r.Number > newest.Number {
 			newest = r
 		}
 	}
@@ -40,16 +41,16 @@ func (p *pairing) ownRecord(records []dirty.Record) (newest dirty.Record) {
 
 // lastRecord returns this host's newest record, also if the log is not applied.
 func (p *pairing) lastRecord() dirty.Record {
-	logged := dirtylog.Written(slices.Collect(p.host.cluster.data.Logged()))
+	logged := dirtylog.Written(slices.Collect(p.host.Cluster.Data.Logged()))
 	return p.ownRecord(append(p.records.Records(), logged...))
 }
 
 // carry stores this host's record if the cluster's log loses it with the entries after an index.
 func (p *pairing) carry(after uint64) error {
-	data := p.host.cluster.data
+	data := p.host.Cluster.Data
 	isLost := !canRewind(data, after) || p.ownRecord(dirtylog.Written(commandsAfter(data, after))).Number > 0
 	r := p.lastRecord()
-	if !isLost || r.Number == 0 || leftOut(ruleCarry) {
+	if !isLost || r.Number == 0 || group.LeftOut(ruleCarry) {
 		return nil
 	}
 	r.Number += carriedLead
@@ -66,8 +67,8 @@ func (p *pairing) carry(after uint64) error {
 	return nil
 }
 
-// carriedBeyond returns the carried records that are newer than those of the log.
-func (p *pairing) carriedBeyond(logged []dirty.Record) (newer []dirty.Record) {
+// CarriedBeyond returns the carried records that are newer than those of the log.
+func (p *pairing) CarriedBeyond(logged []dirty.Record) (newer []dirty.Record) {
 	s := p.state.Load()
 	for _, r := range []dirty.Record{s.carried, s.peerCarried} {
 		isLogged := slices.ContainsFunc(logged, func(o dirty.Record) bool { return o.Key == r.Key && o.Number >= r.Number })
@@ -78,9 +79,9 @@ func (p *pairing) carriedBeyond(logged []dirty.Record) (newer []dirty.Record) {
 	return newer
 }
 
-// awaitCarried returns an error unless this host knows what its peer carries. The hosts' own votes can elect it before
+// AwaitCarried returns an error unless this host knows what its peer carries. The hosts' own votes can elect it before
 // they have met.
-func (p *pairing) awaitCarried(ctx context.Context) error {
+func (p *pairing) AwaitCarried(ctx context.Context) error {
 	knows := func() bool {
 		s, isPair := p.current()
 		return !isPair || s.active || s.earlier || s.Ledger.Takeover == s.theirs.Takeover
@@ -88,9 +89,9 @@ func (p *pairing) awaitCarried(ctx context.Context) error {
 	if knows() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, briefTimeout)
+	ctx, cancel := context.WithTimeout(ctx, group.BriefTimeout)
 	defer cancel()
-	if !p.host.cluster.changed.until(ctx, knows) {
+	if !p.host.Cluster.Changed.Until(ctx, knows) {
 		return errors.Join(cluster.ErrNoLeader, errNotYielded)
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/internal/pair"
 )
 
@@ -84,7 +85,7 @@ func rewind(st *datadir.Store, after uint64) error {
 	}
 	term := termAt(st, after)
 	if err == nil && term != 0 {
-		err = errors.Join(st.SetUint64([]byte(keyTerm), term), forgetRunAfter(st, term))
+		err = errors.Join(st.SetUint64([]byte(group.KeyTerm), term), forgetRunAfter(st, term))
 	}
 	if err != nil {
 		return fmt.Errorf("remove the entries that the other host lacks: %w", err)
@@ -127,15 +128,15 @@ type rewindable struct {
 }
 
 // stateMachine returns the group's state machine as Raft must see it, so that the log can be rewound.
-func (c *casting) stateMachine() raft.FSM { return rewindable{c.group.machine, c} }
+func (c *casting) stateMachine() raft.FSM { return rewindable{c.group.Machine, c} }
 
 // Snapshot implements [raft.FSM]. Raft tries again after a few minutes.
 func (r rewindable) Snapshot() (raft.FSMSnapshot, error) {
 	c := r.vote
-	own, isPair := pair.New(c.group.view.Voters())
+	own, isPair := pair.New(c.group.View.Voters())
 	peer := c.pairing.peer(own)
-	covered, _ := c.group.view.Snapshot()
-	shared := c.group.leader() == peer || c.group.reachable(peer)
+	covered, _ := c.group.View.Snapshot()
+	shared := c.group.Leader() == peer || c.group.Reachable(peer)
 	if isPair && !shared && r.Applied() < covered+maxRewind {
 		return nil, raft.ErrNothingNewToSnapshot
 	}

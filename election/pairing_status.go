@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/pair"
 )
@@ -20,40 +21,40 @@ func (p *pairing) lastContact(s *pairState) lease.Instant {
 }
 
 func (p *pairing) lastContactIn(c *casting, s *pairState) lease.Instant {
-	heard, _ := c.group.protocol.LastHeard()
+	heard, _ := c.group.Protocol.LastHeard()
 	if s.mute { // acknowledging a heartbeat needs no disk
 		return heard
 	}
-	return max(heard, c.group.protocol.LastAcked(p.peer(s.Ledger)))
+	return max(heard, c.group.Protocol.LastAcked(p.peer(s.Ledger)))
 }
 
 func (p *pairing) silentFor(s *pairState) time.Duration {
 	last := p.lastContact(s)
-	return p.host.cluster.now().Sub(last)
+	return p.host.Cluster.Now().Sub(last)
 }
 
 // isUnanswered reports whether this host's calls have failed for T although it has heard of its peer.
 func (p *pairing) isUnanswered(s *pairState) bool {
-	return s.calling != 0 && p.lastContact(s).Sub(s.calling) > p.host.cluster.detect()
+	return s.calling != 0 && p.lastContact(s).Sub(s.calling) > p.host.Cluster.Detect()
 }
 
 // isOneWay is [pair.Status.OneWay]. After a takeover, its winner first gets the time to serve.
 func (p *pairing) isOneWay(s *pairState) bool {
-	n := p.host.cluster
-	current := s.consents && n.now().Sub(s.heard) < n.detect()
-	justDecided := s.decided != 0 && n.now().Sub(s.decided) < 2*n.detect()
+	n := p.host.Cluster
+	current := s.consents && n.Now().Sub(s.heard) < n.Detect()
+	justDecided := s.decided != 0 && n.Now().Sub(s.decided) < 2*n.Detect()
 	return current && !justDecided && (s.standing.Unanswered || p.isUnanswered(s))
 }
 
 func (p *pairing) diskHangs() bool {
-	return slices.ContainsFunc(p.votes(), func(c *casting) bool { return c.group.data.Condition().Hangs })
+	return slices.ContainsFunc(p.votes(), func(c *casting) bool { return c.group.Data.Condition().Hangs })
 }
 
 // heldGroups is [pair.Standing.Holds].
 func (p *pairing) heldGroups() (names []string) {
 	for _, c := range p.votes() {
 		if c.hasVIPs() && c.holds() {
-			names = append(names, c.group.info.Name)
+			names = append(names, c.group.Info.Name)
 		}
 	}
 	return names
@@ -70,10 +71,10 @@ func (p *pairing) isMute() bool {
 func (p *pairing) standing(s *pairState) pair.Standing {
 	own := pair.Standing{Holds: p.heldGroups(), Outbid: s.outbid, Unanswered: p.isUnanswered(s), PeerRank: s.standing.Rank, Sight: s.sight}
 	for _, c := range p.votes() {
-		if me := c.reporter.reported(); c.hasVIPs() && me.Able && me.Healthy {
-			own.Healthy = append(own.Healthy, c.group.info.Name)
+		if me := c.reporter.Reported(); c.hasVIPs() && me.Able && me.Healthy {
+			own.Healthy = append(own.Healthy, c.group.Info.Name)
 		}
-		if t := c.tenures.lastTenure(); t.lasts() && slices.Contains(own.Holds, c.group.info.Name) {
+		if t := c.tenures.LastTenure(); t.lasts() && slices.Contains(own.Holds, c.group.Info.Name) {
 			own.Tenure = max(own.Tenure, t.Began)
 		}
 	}
@@ -86,8 +87,8 @@ func (p *pairing) standingOf(theirs pairReport) (peer pair.Standing) {
 		return *theirs.Standing
 	}
 	for _, c := range p.votes() {
-		if t := theirs.Tenures[c.group.info.ID]; t.lasts() && c.hasVIPs() {
-			peer.Holds = append(peer.Holds, c.group.info.Name)
+		if t := theirs.Tenures[c.group.Info.ID]; t.lasts() && c.hasVIPs() {
+			peer.Holds = append(peer.Holds, c.group.Info.Name)
 			peer.Tenure = max(peer.Tenure, t.Began)
 		}
 	}
@@ -99,13 +100,13 @@ func (p *pairing) standingOf(theirs pairReport) (peer pair.Standing) {
 func (p *pairing) Tell(sight pair.Sight) {
 	if !p.state.Load().sight.Equal(sight) {
 		p.update(func(s *pairState) { s.sight = sight })
-		signal(p.due)
+		group.Signal(p.due)
 	}
 }
 
 // keepsNone reports whether the ledger has all votes with the peer.
 func (p *pairing) keepsNone(s *pairState) bool {
-	return !slices.ContainsFunc(p.votes(), func(c *casting) bool { return s.Ledger.Vote(c.group.info.ID).Keeper == string(c.group.self) })
+	return !slices.ContainsFunc(p.votes(), func(c *casting) bool { return s.Ledger.Vote(c.group.Info.ID).Keeper == string(c.group.Self) })
 }
 
 // isPeerWhole is [pair.Status.PeerIsWhole]. The own ledger does not show that the peer lacks no vote, since a move may be
@@ -113,7 +114,7 @@ func (p *pairing) keepsNone(s *pairState) bool {
 func (p *pairing) isPeerWhole(s *pairState) bool {
 	peer := p.peer(s.Ledger)
 	return s.whole != 0 && s.Ledger.Agrees(s.theirs) && p.keepsNone(s) &&
-		!slices.ContainsFunc(p.votes(), func(c *casting) bool { return c.group.protocol.LastAcked(peer) > s.whole })
+		!slices.ContainsFunc(p.votes(), func(c *casting) bool { return c.group.Protocol.LastAcked(peer) > s.whole })
 }
 
 // isRankKnown reports whether the peer has this host's rank, or does not go by ranks.
@@ -123,7 +124,7 @@ func (s *pairState) isRankKnown() bool {
 
 // Silence implements [pair.Votes].
 func (p *pairing) Silence() (time.Duration, bool) {
-	if s, isPair := p.current(); isPair && !p.host.isRemoved() {
+	if s, isPair := p.current(); isPair && !p.host.IsRemoved() {
 		return p.silentFor(s), true
 	}
 	return 0, false
@@ -132,23 +133,23 @@ func (p *pairing) Silence() (time.Duration, bool) {
 // Status implements [pair.Votes].
 func (p *pairing) Status() pair.Status {
 	s, isPair := p.current()
-	if !isPair || p.host.isRemoved() {
-		return pair.Status{Yielded: p.host.restore().Yielded}
+	if !isPair || p.host.IsRemoved() {
+		return pair.Status{Yielded: p.host.Restore().Yielded}
 	}
-	n := p.host.cluster
+	n := p.host.Cluster
 	peer := p.peer(s.Ledger)
-	_, m, _ := n.find(string(peer))
+	_, m, _ := n.Find(string(peer))
 	last := p.lastContact(s)
 	status := pair.Status{
 		Mode:      pair.ModeOf(s.Ledger.Voter),
 		Peer:      pair.Host{ID: m.ID, Name: m.Name, Address: m.Address},
-		Silent:    n.now().Sub(last),
+		Silent:    n.Now().Sub(last),
 		Contact:   int64(last),
 		OneWay:    p.isOneWay(s),
 		Theirs:    s.standing,
-		Lower:     n.self < peer,
+		Lower:     n.Self < peer,
 		Active:    s.active,
-		Yielded:   p.host.restore().Yielded,
+		Yielded:   p.host.Restore().Yielded,
 		DiskHangs: p.diskHangs(),
 		Unable:    p.checkAble(s),
 
@@ -159,7 +160,7 @@ func (p *pairing) Status() pair.Status {
 	}
 	needsLog := p.clusterVote.lacks() && !p.clusterVote.hasVIPs()
 	for _, c := range p.votes() {
-		status.Restarts = status.Restarts || c.group.protocol.AwaitsLeader()
+		status.Restarts = status.Restarts || c.group.Protocol.AwaitsLeader()
 		status.PeerMACs = append(status.PeerMACs, c.macsOf(peer)...)
 		own := p.groupStatus(c, s, needsLog)
 		if own.Lacks {
@@ -175,27 +176,27 @@ func (p *pairing) Status() pair.Status {
 
 func (p *pairing) groupStatus(c *casting, s *pairState, needsLog bool) pair.Group {
 	lacks := c.lacks()
-	me := c.reporter.reported()
-	fork := s.Ledger.Forks[c.group.info.ID]
+	me := c.reporter.Reported()
+	fork := s.Ledger.Forks[c.group.Info.ID]
 	return pair.Group{
-		Name:       c.group.info.Name,
+		Name:       c.group.Info.Name,
 		Holds:      c.holds(),
-		Keeps:      s.Ledger.Vote(c.group.info.ID).Keeper == string(c.group.self),
+		Keeps:      s.Ledger.Vote(c.group.Info.ID).Keeper == string(c.group.Self),
 		Lacks:      lacks,
 		Gains:      me.Able && (lacks || needsLog),
-		PeerLeads:  c.group.leader() == p.peer(s.Ledger),
+		PeerLeads:  c.group.Leader() == p.peer(s.Ledger),
 		Healthy:    me.Healthy,
-		Frozen:     c.group.machine.State().Frozen != nil,
+		Frozen:     c.group.Machine.State().Frozen != nil,
 		Challenger: fork.Term > fork.Log.Term,
 	}
 }
 
 // lackedDormant names the dormant groups whose vote is with the peer. A change of members wakes them.
 func (p *pairing) lackedDormant(s *pairState) (names []string) {
-	n := p.host.cluster
-	st := n.machine.State()
+	n := p.host.Cluster
+	st := n.Machine.State()
 	for _, g := range st.Groups {
-		if st.Rests(g.ID) && s.Ledger.Vote(g.ID).Keeper != string(n.self) {
+		if st.Rests(g.ID) && s.Ledger.Vote(g.ID).Keeper != string(n.Self) {
 			names = append(names, g.Name)
 		}
 	}

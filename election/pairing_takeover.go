@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/report/event"
@@ -32,7 +33,7 @@ func (p *pairing) checkAble(s *pairState) error {
 	switch {
 	case s.Discard:
 		return errRewinding
-	case p.host.cluster.Restored():
+	case p.host.Cluster.Restored():
 		return errBehind
 	case p.diskHangs():
 		return errDiskHangs
@@ -44,13 +45,13 @@ func (p *pairing) checkAble(s *pairState) error {
 func (p *pairing) TakeOver(contact int64, reason string, except ...string) error {
 	p.writing.Lock()
 	defer p.writing.Unlock()
-	n := p.host.cluster
+	n := p.host.Cluster
 	s, isPair := p.current()
-	if !isPair || p.host.isRemoved() {
+	if !isPair || p.host.IsRemoved() {
 		return errors.New("this host is not in a pair")
 	}
-	heard := int64(p.lastContact(s)) > contact || p.silentFor(s) < n.detect()
-	needsConsent := heard && !leftOut(ruleTakeOver)
+	heard := int64(p.lastContact(s)) > contact || p.silentFor(s) < n.Detect()
+	needsConsent := heard && !group.LeftOut(ruleTakeOver)
 	if needsConsent && !p.isOneWay(s) {
 		return errPeerAnswers
 	}
@@ -71,27 +72,27 @@ func (p *pairing) TakeOver(contact int64, reason string, except ...string) error
 	}
 	p.port.DropAll() // new connections compare the takeovers
 	for _, c := range p.votes() {
-		if !slices.Contains(except, c.group.info.Name) || !c.hasVIPs() {
+		if !slices.Contains(except, c.group.Info.Name) || !c.hasVIPs() {
 			c.allowLease()
 		}
 	}
 	p.campaign()
-	signal(p.due)
-	_, m, _ := n.find(string(p.peer(s.Ledger)))
-	event.PairTookOver.Warn(n.log, zap.String("member", m.Name), zap.String("reason", reason))
+	group.Signal(p.due)
+	_, m, _ := n.Find(string(p.peer(s.Ledger)))
+	event.PairTookOver.Warn(n.Log, zap.String("member", m.Name), zap.String("reason", reason))
 	return nil
 }
 
 // takeVotes stores a takeover above that of a ledger. The caller must hold p.writing.
 func (p *pairing) takeVotes(above pair.Ledger, change func(*pairState)) error {
-	n := p.host.cluster
+	n := p.host.Cluster
 	logs := make(map[string]pair.Log)
 	for _, c := range p.votes() {
-		logs[c.group.info.ID] = pair.Log{Last: c.position(), Term: c.group.raft.CurrentTerm(), Leading: c.keepsTerm()}
+		logs[c.group.Info.ID] = pair.Log{Last: c.position(), Term: c.group.Raft.CurrentTerm(), Leading: c.keepsTerm()}
 	}
-	next := p.state.Load().with(above.TakeOver(string(n.self), logs, p.timeOfDay()))
+	next := p.state.Load().with(above.TakeOver(string(n.Self), logs, p.timeOfDay()))
 	return p.store(next, func(s *pairState) {
-		s.tookOver = n.now()
+		s.tookOver = n.Now()
 		s.decided = s.tookOver
 		change(s)
 	})
@@ -103,12 +104,12 @@ func (p *pairing) campaign() {
 	defer campaigns.Wait()
 	for _, c := range p.votes() {
 		vote, kept := c.kept()
-		_, last := c.group.protocol.Lost()
-		hasLed := c.group.leading() || last == c.group.self // Raft would wait for T after the vote has deposed it
-		if kept && hasLed && c.group.raft.CurrentTerm() < vote.Term {
+		_, last := c.group.Protocol.Lost()
+		hasLed := c.group.Leading() || last == c.group.Self // Raft would wait for T after the vote has deposed it
+		if kept && hasLed && c.group.Raft.CurrentTerm() < vote.Term {
 			campaigns.Go(func() { c.raiseTerm(vote.Term) })
 		} else {
-			c.group.protocol.StandAlone(c.group.raft, c.group.log)
+			c.group.Protocol.StandAlone(c.group.Raft, c.group.Log)
 		}
 	}
 }
@@ -120,7 +121,7 @@ func (p *pairing) outbid(theirs pairReport) error {
 	for _, log := range theirs.Marks.Logs {
 		above.Takeover.Term = max(above.Takeover.Term, log.Term)
 	}
-	_, m, _ := p.host.cluster.find(string(p.peer(above)))
+	_, m, _ := p.host.Cluster.Find(string(p.peer(above)))
 	err := p.takeVotes(above, func(s *pairState) {
 		s.outbid = theirs.Ledger.Takeover.Term
 		s.reason = m.Name + " had taken over, but had not served the clients as this host had"
@@ -128,10 +129,10 @@ func (p *pairing) outbid(theirs pairReport) error {
 	if err != nil {
 		return err
 	}
-	p.host.cluster.log.Warn("the other host has taken over meanwhile; this host has served, and stays the holder", zap.String("member", m.Name))
+	p.host.Cluster.Log.Warn("the other host has taken over meanwhile; this host has served, and stays the holder", zap.String("member", m.Name))
 	p.passTerms(theirs)
 	p.campaign()
-	signal(p.due)
+	group.Signal(p.due)
 	return nil
 }
 
@@ -141,14 +142,14 @@ func (p *pairing) passTerms(loser pairReport) {
 	var campaigns sync.WaitGroup
 	defer campaigns.Wait()
 	for _, c := range p.votes() {
-		reached := loser.Marks.Logs[c.group.info.ID].Term
+		reached := loser.Marks.Logs[c.group.Info.ID].Term
 		if loser.Ledger.Takeover != l.Takeover {
-			reached = max(reached, loser.Ledger.Vote(c.group.info.ID).Term) // it may be campaigning
+			reached = max(reached, loser.Ledger.Vote(c.group.Info.ID).Term) // it may be campaigning
 		}
-		if reached <= c.group.raft.CurrentTerm() {
+		if reached <= c.group.Raft.CurrentTerm() {
 			continue
 		}
-		if _, kept := c.kept(); kept && c.group.leading() {
+		if _, kept := c.kept(); kept && c.group.Leading() {
 			campaigns.Go(func() { c.raiseTerm(max(reached, l.Takeover.Term)) })
 		} else {
 			c.peerTerm.Store(reached)
@@ -173,8 +174,8 @@ func (p *pairing) deactivate() {
 func (p *pairing) Suspend() {
 	p.deactivate()
 	for _, c := range p.votes() {
-		if c.group.leader() == c.group.self {
-			c.group.protocol.StepAside(c.group.raft.CurrentTerm())
+		if c.group.Leader() == c.group.Self {
+			c.group.Protocol.StepAside(c.group.Raft.CurrentTerm())
 		}
 	}
 }
@@ -182,33 +183,33 @@ func (p *pairing) Suspend() {
 // Release implements [pair.Votes].
 func (p *pairing) Release(group, reason string) {
 	for _, c := range p.votes() {
-		if c.group.info.Name == group {
+		if c.group.Info.Name == group {
 			c.release(reason)
 		}
 	}
 }
 
-// ground returns why this host took over, if term is the first that a group has held since its last holder.
-func (p *pairing) ground(last, term uint64) string {
-	if s := p.state.Load(); s.Ledger.Takeover.By == string(p.host.cluster.self) && last < s.Ledger.Takeover.Term && term > s.Ledger.Takeover.Term {
+// TakeoverReason returns why this host took over, if term is the first that a group has held since its last holder.
+func (p *pairing) TakeoverReason(last, term uint64) string {
+	if s := p.state.Load(); s.Ledger.Takeover.By == string(p.host.Cluster.Self) && last < s.Ledger.Takeover.Term && term > s.Ledger.Takeover.Term {
 		return s.reason
 	}
 	return ""
 }
 
-// checkHasVotesOf fails if a member is the silent host of a pair, and a group cannot remove it without its vote.
-func (p *pairing) checkHasVotesOf(id raft.ServerID) error {
+// CheckHasVotesOf fails if a member is the silent host of a pair, and a group cannot remove it without its vote.
+func (p *pairing) CheckHasVotesOf(id raft.ServerID) error {
 	s := p.Status()
-	if s.Peer.ID != string(id) || s.Silent < p.host.cluster.detect() {
+	if s.Peer.ID != string(id) || s.Silent < p.host.Cluster.Detect() {
 		return nil
 	}
-	if slices.ContainsFunc(p.host.logs(), (*raftGroup).Restored) {
+	if slices.ContainsFunc(p.host.Logs(), (*group.Group).Restored) {
 		return errBehind
 	}
 	lacks := p.lackedDormant(p.state.Load())
 	for _, c := range p.votes() {
 		if _, kept := c.kept(); !kept && c.lacks() { // a lapsed vote starts no lease, but commits
-			lacks = append(lacks, c.group.info.Name)
+			lacks = append(lacks, c.group.Info.Name)
 		}
 	}
 	if len(lacks) == 0 {
@@ -216,13 +217,13 @@ func (p *pairing) checkHasVotesOf(id raft.ServerID) error {
 	}
 	peer, group := s.Peer.Name, cmp.Or(lacks[0], "default")
 	return hint.New(fmt.Sprintf("%s is silent, and has the casting vote of group %s", peer, group),
-		fmt.Sprintf("make sure that %s is off, run `vipd confirm-stopped %[1]s` on %s, and try again", peer, p.host.cluster.name))
+		fmt.Sprintf("make sure that %s is off, run `vipd confirm-stopped %[1]s` on %s, and try again", peer, p.host.Cluster.Name))
 }
 
-// canUseOwnVotes reports whether this host can use the votes of all groups that it leads.
-func (p *pairing) canUseOwnVotes() bool {
+// CanUseOwnVotes reports whether this host can use the votes of all groups that it leads.
+func (p *pairing) CanUseOwnVotes() bool {
 	return !slices.ContainsFunc(p.votes(), func(c *casting) bool {
 		_, kept := c.kept()
-		return c.group.leading() && !kept
+		return c.group.Leading() && !kept
 	})
 }

@@ -56,7 +56,7 @@ func TestPairLoserTakesOverWithTheRestOfItsLog(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		heal, a, b := splitPair(t)
-		if err := b.node.group.raft.Snapshot().Error(); !errors.Is(err, raft.ErrNothingNewToSnapshot) {
+		if err := b.node.group.Raft.Snapshot().Error(); !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 			t.Errorf("a snapshot of entries that the peer lacks: %v", err)
 		}
 		heal()
@@ -76,7 +76,7 @@ func TestPairLoserDiscardsALogThatItCannotRewind(t *testing.T) {
 		for range maxRewind {
 			b.freeze()
 		}
-		if err := b.node.group.raft.Snapshot().Error(); err != nil {
+		if err := b.node.group.Raft.Snapshot().Error(); err != nil {
 			t.Fatal(err)
 		}
 		heal()

@@ -31,8 +31,8 @@ func formPair(t *testing.T, mode pair.Mode) (w *network, a, b *host) {
 func awaitSameLog(t *testing.T, holder, standby *host) {
 	t.Helper()
 	isReported := func(h *host) bool {
-		known, _ := h.node.group.machine.State().Member(string(h.node.group.self))
-		return reflect.DeepEqual(known, h.node.reporter.reported())
+		known, _ := h.node.group.Machine.State().Member(string(h.node.group.Self))
+		return reflect.DeepEqual(known, h.node.reporter.Reported())
 	}
 	await(t, "both hosts have the same log", func() bool {
 		synctest.Wait()
@@ -45,7 +45,7 @@ func awaitMeeting(t *testing.T, holder, standby *host) {
 	await(t, "the holder has the vote, and the hosts agree", func() bool {
 		own, theirs := holder.node.host.pairing.state.Load(), standby.node.host.pairing.state.Load()
 		return holder.node.Lease().Held && !holder.node.witness.fails() && theirs.active && own.Ledger.Agrees(theirs.Ledger) &&
-			standby.node.group.leader() == holder.node.group.self && !standby.node.Restored()
+			standby.node.group.Leader() == holder.node.group.Self && !standby.node.Restored()
 	})
 }
 
@@ -327,7 +327,7 @@ func TestPairChangesItsModeAndGrowsWithoutAnOutage(t *testing.T) {
 		if err := <-done; err != nil {
 			t.Fatal(err)
 		}
-		if s := a.node.Status(); len(s.Members) != 3 || len(a.node.group.view.Voters()) != 3 || a.node.Pair().Status().Mode != "" {
+		if s := a.node.Status(); len(s.Members) != 3 || len(a.node.group.View.Voters()) != 3 || a.node.Pair().Status().Mode != "" {
 			t.Errorf("the members are %+v", s.Members)
 		}
 		if err := a.node.Witness.Add(t.Context(), pair.Confirm.URL()); err == nil || !strings.Contains(err.Error(), "a pair is two hosts") {

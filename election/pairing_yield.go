@@ -12,13 +12,15 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/hint"
 )
 
 // The loser of a takeover gives up its votes and what it has committed alone, and tells the history (Rule "yield").
 
 //nolint:gochecknoglobals // never changed
-var apiSplit = command[cluster.Split]{path: "/split", scope: perGroup, leader: true, timeout: retryTimeout}
+var apiSplit = rpc.Command[cluster.Split]{Path: "/split", Scope: rpc.PerGroup, Leader: true, Timeout: rpc.RetryTimeout}
 
 // groupsOpenTime is how long after the start a yield waits for the named groups, whose logs it examines. Rule
 // "one history" covers the others.
@@ -45,14 +47,14 @@ func (p *pairing) yield(winner pairReport) error {
 	maps.Copy(next.Rewind, s.Rewind)
 	discardsAll := s.Discard && len(s.Rewind) == 0
 	for _, c := range p.votes() {
-		id := c.group.info.ID
+		id := c.group.Info.ID
 		theirs := winner.Tenures[id]
-		split := cluster.Split{Host: c.group.name, Term: theirs.Term, Overlap: theirs.overlap(c.tenures.lastTenure())}
+		split := cluster.Split{Host: c.group.Name, Term: theirs.Term, Overlap: theirs.overlap(c.tenures.LastTenure())}
 		if after, differs := s.Ledger.Diverged(winner.Ledger, id, c.position()); differs && !slices.Contains(winner.Unable, id) {
-			split.Undone = commandNames(commandsAfter(c.group.data, after))
+			split.Undone = commandNames(commandsAfter(c.group.Data, after))
 			next.Discard = true
 			next.Rewind[id] = min(after, cmp.Or(next.Rewind[id], after))
-			discardsAll = discardsAll || !canRewind(c.group.data, after)
+			discardsAll = discardsAll || !canRewind(c.group.Data, after)
 		}
 		if split.Overlap > 0 || len(split.Undone) > 0 {
 			next.Splits[id] = split
@@ -69,9 +71,9 @@ func (p *pairing) yield(winner pairReport) error {
 	if next.Discard {
 		p.Suspend()
 	}
-	err := p.store(next, func(s *pairState) { s.decided = p.host.cluster.now() })
+	err := p.store(next, func(s *pairState) { s.decided = p.host.Cluster.Now() })
 	if err == nil && next.Discard {
-		signal(p.rewinding)
+		group.Signal(p.rewinding)
 	}
 	return err
 }
@@ -88,9 +90,9 @@ func (p *pairing) awaitRewind(ctx context.Context) error {
 
 // unavailableLogs returns [pairReport.Unable].
 func (p *pairing) unavailableLogs() []string {
-	ids := slices.Clone(p.host.restore().Groups)
-	for _, g := range slices.Concat(p.host.identity.get().Begun, p.host.cluster.machine.State().Groups) {
-		if !p.host.groups.isOpen(g) || p.host.restore().All {
+	ids := slices.Clone(p.host.Restore().Groups)
+	for _, g := range slices.Concat(p.host.Identity.Get().Begun, p.host.Cluster.Machine.State().Groups) {
+		if !p.host.Groups.IsOpen(g) || p.host.Restore().All {
 			ids = append(ids, g.ID)
 		}
 	}
@@ -100,8 +102,8 @@ func (p *pairing) unavailableLogs() []string {
 
 // awaitsGroups reports whether a group in this host's file has a log that is about to be opened.
 func (p *pairing) awaitsGroups() bool {
-	return p.host.cluster.now().Sub(p.started) < groupsOpenTime && slices.ContainsFunc(p.host.identity.get().Begun, func(g cluster.Group) bool {
-		return !p.host.groups.isOpen(g) && slices.Contains(p.host.cluster.role.reportedGroups(), g.Name)
+	return p.host.Cluster.Now().Sub(p.started) < groupsOpenTime && slices.ContainsFunc(p.host.Identity.Get().Begun, func(g cluster.Group) bool {
+		return !p.host.Groups.IsOpen(g) && slices.Contains(p.host.Cluster.Role.ReportedGroups(), g.Name)
 	})
 }
 
@@ -139,28 +141,28 @@ func commandName(c cluster.Command) string {
 // reportSplit passes what this host has lost in a group to its leader. Only a failed write is an error.
 func (c *casting) reportSplit(ctx context.Context) error {
 	p := c.pairing
-	split, due := p.state.Load().Splits[c.group.info.ID]
-	if !due || c.group.leader() == "" || c.group.local.restore().discards() || p.state.Load().Discard || apiSplit.callLeader(ctx, c.peers, split) != nil {
+	split, due := p.state.Load().Splits[c.group.Info.ID]
+	if !due || c.group.Leader() == "" || c.group.Host.Restore().Discards() || p.state.Load().Discard || apiSplit.CallLeader(ctx, c.peers, split) != nil {
 		return nil // the next round tries again
 	}
 	p.writing.Lock()
 	defer p.writing.Unlock()
 	next := p.state.Load().storedPair
 	next.Splits = maps.Clone(next.Splits)
-	delete(next.Splits, c.group.info.ID)
+	delete(next.Splits, c.group.Info.ID)
 	return p.store(next, func(*pairState) {}) // the history takes it only once
 }
 
 // recordSplit runs on the leader.
 func (c *casting) recordSplit(ctx context.Context, s cluster.Split) error {
-	if c.group.machine.State().History.Last().Term < s.Term {
+	if c.group.Machine.State().History.Last().Term < s.Term {
 		return errors.New("the holder of that term is not in the history yet")
 	}
 	s.Time = time.Now()
-	if err := c.replicator.commit(ctx, cluster.Command{Split: &s}); err != nil {
+	if err := c.replicator.Commit(ctx, cluster.Command{Split: &s}); err != nil {
 		return err
 	}
-	c.group.log.Warn("the hosts have met again after a takeover", zap.String("member", s.Host), zap.Duration("two_holders_for", s.Overlap),
+	c.group.Log.Warn("the hosts have met again after a takeover", zap.String("member", s.Host), zap.Duration("two_holders_for", s.Overlap),
 		zap.String("undone", strings.Join(s.Undone, ", ")))
 	return nil
 }

@@ -15,15 +15,15 @@ func (t pastTenure) overlap(o pastTenure) time.Duration {
 	return max(0, min(t.Began, o.Began)-max(t.Ended, o.Ended))
 }
 
-// lastTenure returns the zero value if this process has never held.
-func (w *downtimeTracker) lastTenure() pastTenure {
+// LastTenure returns the zero value if this process has never held.
+func (w *downtimeTracker) LastTenure() pastTenure {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(w.tenures) == 0 {
 		return pastTenure{}
 	}
-	now, last := w.group.now(), *w.last()
-	if expired := w.group.protocol.LastLoss().Ended; last.ended == 0 && expired > last.began { // the agent may be stalled
+	now, last := w.group.Now(), *w.last()
+	if expired := w.group.Protocol.LastLoss().Ended; last.ended == 0 && expired > last.began { // the agent may be stalled
 		last.ended = expired
 	}
 	t := pastTenure{Term: last.term, Began: now.Sub(last.began) + last.carried}

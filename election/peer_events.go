@@ -8,11 +8,12 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/internal/eventquery"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/events"
 )
 
 // eventBytes limits the size of the events in one response.
-const eventBytes = maxBody * 3 / 4
+const eventBytes = rpc.MaxBody * 3 / 4
 
 // localEvents answers a query from this host's recorder.
 func (n *Node) localEvents(q eventquery.Query) eventquery.Response {
@@ -32,7 +33,7 @@ type Account struct {
 // EventsOf fetches a member's events between two times. It blocks until the
 // member responds or ctx is done. It runs on every host.
 func (n *Node) EventsOf(ctx context.Context, id string, from, to time.Time) (Account, error) {
-	server, _, _ := n.group.find(id)
+	server, _, _ := n.group.Find(id)
 	q, account := eventquery.Query{Oldest: time.Since(from), Newest: time.Since(to)}, Account{Within: time.Hour}
 	for more := true; more; {
 		a, ahead, within, err := n.askEvents(ctx, server, q)
@@ -60,7 +61,7 @@ func (n *Node) EventsOf(ctx context.Context, id string, from, to time.Time) (Acc
 func (n *Node) askEvents(
 	ctx context.Context, of raft.Server, q eventquery.Query,
 ) (a eventquery.Response, ahead, within time.Duration, err error) {
-	if of.ID == n.group.self {
+	if of.ID == n.group.Self {
 		return n.localEvents(q), 0, 0, nil
 	}
 	var sent, heard time.Time
@@ -68,7 +69,7 @@ func (n *Node) askEvents(
 		GotConn:              func(httptrace.GotConnInfo) { sent = time.Now() },
 		GotFirstResponseByte: func() { heard = time.Now() },
 	})
-	if a, err = apiEvents.call(ctx, n.peers, string(of.Address), q); err != nil {
+	if a, err = apiEvents.Call(ctx, n.peers, string(of.Address), q); err != nil {
 		return a, 0, 0, err
 	}
 	ahead, within = eventquery.ClockOffset(sent, a.Received, a.Answered, heard)

@@ -30,7 +30,7 @@ func TestAMemberTellsWhatItHasNoticed(t *testing.T) {
 		time.Sleep(time.Minute)
 		log.Info("too late")
 		for _, querier := range hosts[:2] {
-			account, err := querier.node.EventsOf(t.Context(), string(hosts[1].node.group.self), from, to)
+			account, err := querier.node.EventsOf(t.Context(), string(hosts[1].node.group.Self), from, to)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -44,7 +44,7 @@ func TestAMemberTellsWhatItHasNoticed(t *testing.T) {
 		hosts[1].net.isolate(hosts[1].cfg.Address.String(), true)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, err := hosts[0].node.EventsOf(ctx, string(hosts[1].node.group.self), from, to); err == nil {
+		if _, err := hosts[0].node.EventsOf(ctx, string(hosts[1].node.group.Self), from, to); err == nil {
 			t.Error("a host that can't be reached has answered")
 		}
 		hosts[1].net.isolate(hosts[1].cfg.Address.String(), false)

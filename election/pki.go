@@ -14,6 +14,8 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/trust"
@@ -23,11 +25,11 @@ import (
 // certificate, the CA and the join tokens. Its methods run on any member and
 // forward leader-only operations.
 type certKeeper struct {
-	group     *raftGroup
-	identity  *ownIdentity
-	access    *access
+	group     *group.Group
+	identity  *group.Identity
+	access    *rpc.Access
 	registrar *registrar
-	peers     *peers
+	peers     *rpc.Peers
 	reporter  credentialsReporter
 	due       chan struct{} // signalled when the replicated state may have changed
 	groupDue  chan struct{} // signalled when a named group has changed, which concerns no certificate
@@ -35,15 +37,15 @@ type certKeeper struct {
 
 // credentialsReporter tells the cluster which CA has signed this host's certificate.
 type credentialsReporter interface {
-	// wake says that the certificate has changed. It does not block.
-	wake()
+	// Wake says that the certificate has changed. It does not block.
+	Wake()
 }
 
 // newCertKeeper returns the keeper of this host's certificate. g is the default group.
-func newCertKeeper(g *raftGroup, peers *peers, access *access, registrar *registrar, reporter credentialsReporter) *certKeeper {
+func newCertKeeper(g *group.Group, peers *rpc.Peers, access *rpc.Access, registrar *registrar, reporter credentialsReporter) *certKeeper {
 	return &certKeeper{
 		group:     g,
-		identity:  g.local.identity,
+		identity:  g.Host.Identity,
 		access:    access,
 		registrar: registrar,
 		peers:     peers,
@@ -54,11 +56,11 @@ func newCertKeeper(g *raftGroup, peers *peers, access *access, registrar *regist
 }
 
 // noteChange tells [certKeeper.maintain] that the replicated state of a group may have changed. It does not block.
-func (p *certKeeper) noteChange(g *raftGroup) {
+func (p *certKeeper) noteChange(g *group.Group) {
 	if g == p.group {
-		signal(p.due)
+		group.Signal(p.due)
 	} else {
-		signal(p.groupDue)
+		group.Signal(p.groupDue)
 	}
 }
 
@@ -76,13 +78,13 @@ func (p *certKeeper) maintain(ctx context.Context) {
 	for all := true; ; {
 		if all {
 			if err := p.renew(); err != nil {
-				p.group.log.Warn("the certificate of this host can't be renewed", zap.Error(err))
+				p.group.Log.Warn("the certificate of this host can't be renewed", zap.Error(err))
 			}
-			p.peers.port.Drop(p.stillTrusted)
+			p.peers.Port.Drop(p.stillTrusted)
 		}
-		if p.group.leading() {
+		if p.group.Leading() {
 			if err := p.registrar.complete(ctx); err != nil && !errors.Is(err, cluster.ErrNoLeader) {
-				p.group.log.Warn("a removal or the replacement of the CA can't be completed", zap.Error(err))
+				p.group.Log.Warn("a removal or the replacement of the CA can't be completed", zap.Error(err))
 			}
 		}
 		select {
@@ -103,7 +105,7 @@ func (p *certKeeper) maintain(ctx context.Context) {
 // renew an expired certificate: without a valid one it cannot reach a leader,
 // and so cannot know which of its log entries are committed.
 func (p *certKeeper) renew() error {
-	me, authority := p.identity.get(), p.group.machine.State().Authority
+	me, authority := p.identity.Get(), p.group.Machine.State().Authority
 	own := me.Credentials
 	if own == nil {
 		return nil
@@ -118,7 +120,7 @@ func (p *certKeeper) renew() error {
 	if renewed == nil && (me.Authority.Fingerprint() == own.Authority() || authority.Fingerprint() != own.Authority()) {
 		return nil
 	}
-	err = p.identity.change(func(id *datadir.Identity) error {
+	err = p.identity.Change(func(id *datadir.Identity) error {
 		if id.Credentials == own { // otherwise this host has joined another cluster in the meantime
 			id.Credentials, id.Authority = cmp.Or(renewed, own), authority
 		}
@@ -127,8 +129,8 @@ func (p *certKeeper) renew() error {
 	if err != nil || renewed == nil {
 		return err
 	}
-	p.group.log.Info("this host has new credentials", zap.String("authority", renewed.Authority()), zap.Time("until", renewed.Ends()))
-	p.reporter.wake()
+	p.group.Log.Info("this host has new credentials", zap.String("authority", renewed.Authority()), zap.Time("until", renewed.Ends()))
+	p.reporter.Wake()
 	return nil
 }
 
@@ -139,8 +141,8 @@ func (p *certKeeper) stillTrusted(peer trust.Peer) bool {
 	if !trust.IsRaft(peer.Protocol) {
 		return true
 	}
-	own := p.identity.get().Credentials
-	return own != nil && own.Trusts(peer.Roots) && p.access.admits(peer) == nil
+	own := p.identity.Get().Credentials
+	return own != nil && own.Trusts(peer.Roots) && p.access.Admits(peer) == nil
 }
 
 // Rotate replaces the cluster's CA and all member certificates, and revokes all
@@ -150,7 +152,7 @@ func (p *certKeeper) stillTrusted(peer trust.Peer) bool {
 // since a key may have been compromised in the meantime.
 func (p *certKeeper) Rotate(ctx context.Context) error {
 	for {
-		before := p.group.machine.State().Authority
+		before := p.group.Machine.State().Authority
 		if err := p.rotateFrom(ctx, before); err != nil || !before.Changing() {
 			return err
 		}
@@ -158,10 +160,10 @@ func (p *certKeeper) Rotate(ctx context.Context) error {
 }
 
 func (p *certKeeper) rotateFrom(ctx context.Context, before trust.Authority) error {
-	if err := p.peers.retryWithoutLeader(ctx, func() error { return apiRotate.callLeader(ctx, p.peers, before.Fingerprint()) }); err != nil {
+	if err := p.peers.RetryWithoutLeader(ctx, func() error { return apiRotate.CallLeader(ctx, p.peers, before.Fingerprint()) }); err != nil {
 		return err
 	}
-	if !p.group.changed.until(ctx, func() bool { a := p.group.machine.State().Authority; return !a.Changing() && !a.Equal(before) }) {
+	if !p.group.Changed.Until(ctx, func() bool { a := p.group.Machine.State().Authority; return !a.Changing() && !a.Equal(before) }) {
 		return hint.New("the CA is being replaced, and this waits for "+strings.Join(p.Trust().Waiting, ", "),
 			"start these hosts, or `vipd remove` those that are lost, and the rotation continues automatically; no other can start until then; see `vipd status`")
 	}
@@ -178,9 +180,9 @@ type Trust struct {
 
 // Trust returns the state of this host's certificate and the cluster's CA.
 func (p *certKeeper) Trust() Trust {
-	st := p.group.machine.State()
-	t := Trust{Rotating: st.Authority.Changing(), Waiting: outdated(st, p.group.view.Configuration())}
-	if own := p.identity.get().Credentials; own != nil && !own.Joins() {
+	st := p.group.Machine.State()
+	t := Trust{Rotating: st.Authority.Changing(), Waiting: outdated(st, p.group.View.Configuration())}
+	if own := p.identity.Get().Credentials; own != nil && !own.Joins() {
 		t.Authority, t.Ends = own.Authority(), own.Ends()
 	}
 	return t
@@ -212,8 +214,8 @@ func (p *certKeeper) CreateToken(ctx context.Context, u cluster.Use) (text strin
 		return "", t, err
 	}
 	var made newToken
-	err = p.peers.retryWithoutLeader(ctx, func() (err error) {
-		made, err = apiToken.callLeader(ctx, p.peers, tokenRequest{u, p.group.name})
+	err = p.peers.RetryWithoutLeader(ctx, func() (err error) {
+		made, err = apiToken.CallLeader(ctx, p.peers, tokenRequest{u, p.group.Name})
 		return err
 	})
 	return made.Text, made.Token, err
@@ -222,7 +224,7 @@ func (p *certKeeper) CreateToken(ctx context.Context, u cluster.Use) (text strin
 // Tokens returns the tokens that this member knows, the newest first. Tokens that are used up,
 // revoked or expired stay in the list for a week.
 func (p *certKeeper) Tokens() []cluster.Token {
-	tokens := slices.Clone(p.group.machine.State().Tokens)
+	tokens := slices.Clone(p.group.Machine.State().Tokens)
 	slices.Reverse(tokens)
 	return tokens
 }
@@ -230,7 +232,7 @@ func (p *certKeeper) Tokens() []cluster.Token {
 // RevokeToken revokes a token. It returns a [cluster.UnknownError] if there is
 // no such token.
 func (p *certKeeper) RevokeToken(ctx context.Context, id string) error {
-	return apiRevoke.callLeader(ctx, p.peers, id)
+	return apiRevoke.CallLeader(ctx, p.peers, id)
 }
 
 // newAuthority creates a cluster's CA and its first member's credentials.

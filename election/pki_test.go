@@ -15,6 +15,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/trust"
@@ -25,7 +26,7 @@ import (
 func (h *host) calls(other *host, protocol string) error {
 	ctx, cancel := context.WithTimeout(h.t.Context(), time.Second)
 	defer cancel()
-	conn, err := h.node.peers.port.Connect(ctx, other.cfg.Address.String(), protocol, h.node.peers.keys())
+	conn, err := h.node.peers.Port.Connect(ctx, other.cfg.Address.String(), protocol, h.node.peers.Keys())
 	if err == nil {
 		_ = conn.Close()
 	}
@@ -40,7 +41,7 @@ func TestARemovedMemberIsRefusedByAllWithItsOldCertificate(t *testing.T) {
 		if err := hosts[0].node.Remove(t.Context(), "vm3"); err != nil {
 			t.Fatal(err)
 		}
-		await(t, "the follower knows", func() bool { return len(hosts[1].node.group.machine.State().Removed) == 1 })
+		await(t, "the follower knows", func() bool { return len(hosts[1].node.group.Machine.State().Removed) == 1 })
 		w.isolate(hosts[2].cfg.Address.String(), false)
 		for _, other := range hosts[:2] {
 			for _, protocol := range []string{trust.Raft, trust.Members} {
@@ -60,7 +61,7 @@ func TestTheConnectionsOfARemovedMemberAreClosed(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, half)
-		conn, err := hosts[2].node.peers.port.Connect(t.Context(), "10.11.12.5:7600", trust.Raft, hosts[2].node.peers.keys())
+		conn, err := hosts[2].node.peers.Port.Connect(t.Context(), "10.11.12.5:7600", trust.Raft, hosts[2].node.peers.Keys())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -115,7 +116,7 @@ func TestATokenLetsInAsManyHostsAsItSays(t *testing.T) {
 				time.Sleep(time.Minute)
 				return text
 			}},
-			{"unknown", "the cluster knows no token", func() string { return trust.NewToken(hosts[0].node.group.machine.State().Authority).Text() }},
+			{"unknown", "the cluster knows no token", func() string { return trust.NewToken(hosts[0].node.group.Machine.State().Authority).Text() }},
 		} {
 			if _, err := fourth.node.Join(t.Context(), "10.11.12.4", c.prepare()); err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("%s: %v", c.name, err)
@@ -140,21 +141,21 @@ func TestAHostThatIsNoMemberMayOnlyAskHowToJoin(t *testing.T) {
 		outsider := newHost(t, w, 2, half)
 		outsider.start()
 		root := hosts[0].node.PKI.Trust().Authority // any host may see the fingerprint
-		as := outsider.node.peers.as(trust.Join, trust.Keys{Root: root})
-		for _, r := range []route{
-			route(apiJoin), route(apiRemove), route(apiLeave), route(apiHandOver), route(apiPrepare), route(apiInherit),
-			route(apiFreeze), route(apiThaw), route(apiReady), route(apiReport), route(apiLead), route(apiRemoved),
-			route(apiToken), route(apiRevoke), route(apiRotate),
+		as := outsider.node.peers.As(trust.Join, trust.Keys{Root: root})
+		for _, r := range []rpc.Route{
+			rpc.Route(apiJoin), rpc.Route(apiRemove), rpc.Route(apiLeave), rpc.Route(apiHandOver), rpc.Route(apiPrepare), rpc.Route(apiInherit),
+			rpc.Route(apiFreeze), rpc.Route(apiThaw), rpc.Route(apiReady), rpc.Route(apiReport), rpc.Route(rpc.LeadCall), rpc.Route(apiRemoved),
+			rpc.Route(apiToken), rpc.Route(apiRevoke), rpc.Route(apiRotate),
 		} {
-			if err := as.call(t.Context(), "10.11.12.4", r, struct{}{}, new(none)); !errors.Is(err, errLegacyPeer) {
-				t.Errorf("%s: %v", r.path, err)
+			if err := as.Call(t.Context(), "10.11.12.4", r, struct{}{}, new(rpc.None)); !errors.Is(err, rpc.ErrLegacyPeer) {
+				t.Errorf("%s: %v", r.Path, err)
 			}
 		}
-		if err := as.call(t.Context(), "10.11.12.4", route(apiBootstrapState), struct{}{}, new(none)); err == nil {
+		if err := as.Call(t.Context(), "10.11.12.4", rpc.Route(apiBootstrapState), struct{}{}, new(rpc.None)); err == nil {
 			t.Error("it is told who forms a cluster, without the secret")
 		}
-		if err := as.call(t.Context(), "10.11.12.4", route(apiEnrol),
-			enrolRequest{ID: string(outsider.node.group.self)}, new(none)); err == nil ||
+		if err := as.Call(t.Context(), "10.11.12.4", rpc.Route(apiEnrol),
+			enrolRequest{ID: string(outsider.node.group.Self)}, new(rpc.None)); err == nil ||
 			err.Error() != errNoToken.Error() {
 			t.Errorf("without a token: %v", err)
 		}
@@ -206,9 +207,9 @@ func TestATokenGivesNobodyTheCertificateOfAMember(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		as := hosts[2].node.peers.as(trust.Join, trust.Keys{Root: token.Authority})
-		a := enrolRequest{ID: string(hosts[1].node.group.self), Name: "vm9", Key: key, TokenID: token.ID, Secret: []byte(token.Secret)}
-		if err := as.callLeader(t.Context(), "10.11.12.4", route(apiEnrol), a, new(none)); err == nil ||
+		as := hosts[2].node.peers.As(trust.Join, trust.Keys{Root: token.Authority})
+		a := enrolRequest{ID: string(hosts[1].node.group.Self), Name: "vm9", Key: key, TokenID: token.ID, Secret: []byte(token.Secret)}
+		if err := as.CallLeader(t.Context(), "10.11.12.4", rpc.Route(apiEnrol), a, new(rpc.None)); err == nil ||
 			!strings.Contains(err.Error(), "a member has the id of the host that wants to join") {
 			t.Errorf("got %v", err)
 		}
@@ -229,10 +230,10 @@ func TestWhatNoHostWouldSayIsNotToldToTheLog(t *testing.T) {
 				core, logs := observer.New(zapcore.InfoLevel)
 				_, hosts := form(t, 2, half, func(h *host) { h.cfg.Log = zap.New(core) })
 				token, _ := trust.ParseToken(hosts[0].token())
-				as := hosts[1].node.peers.as(trust.Join, trust.Keys{Root: token.Authority})
+				as := hosts[1].node.peers.As(trust.Join, trust.Keys{Root: token.Authority})
 				before := logs.Len()
 				for i := range maxFailedJoins + 1 {
-					err := as.callLeader(t.Context(), "10.11.12.4", route(apiEnrol), a, new(none))
+					err := as.CallLeader(t.Context(), "10.11.12.4", rpc.Route(apiEnrol), a, new(rpc.None))
 					if limited := err != nil && strings.Contains(err.Error(), "too many attempts"); err == nil || limited != (i == maxFailedJoins) {
 						t.Errorf("attempt %d: %v", i+1, err)
 					}
@@ -254,7 +255,7 @@ func TestAHostWithACertificateThatDoesNotJoinInTimeIsAnOutsiderAgain(t *testing.
 		late := newHost(t, w, 2, half)
 		late.start()
 		token, _ := trust.ParseToken(hosts[0].token())
-		as := late.node.peers.as(trust.Join, trust.Keys{Root: token.Authority})
+		as := late.node.peers.As(trust.Join, trust.Keys{Root: token.Authority})
 		if err := late.node.host.joiner.enrol(t.Context(), as, "10.11.12.4", enrolRequest{TokenID: token.ID, Secret: []byte(token.Secret)}); err != nil {
 			t.Fatal(err)
 		}
@@ -357,12 +358,12 @@ func TestAHostOfARetiredCAIsNotTrusted(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 2, half)
-		old := hosts[1].node.peers.keys()
+		old := hosts[1].node.peers.Keys()
 		if err := hosts[0].node.PKI.Rotate(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		await(t, "it is over", func() bool { return !hosts[0].node.PKI.Trust().Rotating && !hosts[1].node.PKI.Trust().Rotating })
-		_, err := hosts[1].node.peers.port.Connect(t.Context(), "10.11.12.4:7600", trust.Raft, old)
+		_, err := hosts[1].node.peers.Port.Connect(t.Context(), "10.11.12.4:7600", trust.Raft, old)
 		if err == nil || !strings.Contains(err.Error(), "not in this cluster") {
 			t.Errorf("got %v", err)
 		}
@@ -380,17 +381,17 @@ func TestAFounderThatDiedBeforeItsCAWasOnRecordMakesAnother(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		credentials, err := trust.Issue(authority, "c", string(first.node.group.self), time.Now())
+		credentials, err := trust.Issue(authority, "c", string(first.node.group.Self), time.Now())
 		if err != nil {
 			t.Fatal(err)
 		}
-		only := raft.Configuration{Servers: []raft.Server{{ID: first.node.group.self, Address: "10.11.12.4:7600"}}}
+		only := raft.Configuration{Servers: []raft.Server{{ID: first.node.group.Self, Address: "10.11.12.4:7600"}}}
 		if err := errors.Join(first.node.host.joiner.saveMembership("c", credentials, cluster.Claim{}),
-			first.node.group.raft.BootstrapCluster(only).Error(), first.halt()); err != nil {
+			first.node.group.Raft.BootstrapCluster(only).Error(), first.halt()); err != nil {
 			t.Fatal(err)
 		}
 		first.start()
-		await(t, "the cluster is on record", func() bool { return first.node.group.machine.State().Cluster != "" })
+		await(t, "the cluster is on record", func() bool { return first.node.group.Machine.State().Cluster != "" })
 		second.start()
 		if _, err := second.join(first); err != nil {
 			t.Error(err)
@@ -473,11 +474,11 @@ func TestACertificateIsRenewedByItselfLongBeforeItEnds(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		aged := hosts[2]
-		old, err := trust.Issue(aged.node.group.machine.State().Authority, aged.node.identity.get().Cluster, string(aged.node.group.self), time.Now().Add(-130*24*time.Hour))
+		old, err := trust.Issue(aged.node.group.Machine.State().Authority, aged.node.identity.Get().Cluster, string(aged.node.group.Self), time.Now().Add(-130*24*time.Hour))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := aged.node.identity.change(func(id *datadir.Identity) error { id.Credentials = old; return nil }); err != nil {
+		if err := aged.node.identity.Change(func(id *datadir.Identity) error { id.Credentials = old; return nil }); err != nil {
 			t.Fatal(err)
 		}
 		await(t, "it has another certificate", func() bool { return time.Until(aged.node.PKI.Trust().Ends) > 364*24*time.Hour })
@@ -502,12 +503,12 @@ func TestTheCAIsReplacedByItselfLongBeforeItEnds(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		credentials, err := trust.Issue(aged, "c", string(h.node.group.self), time.Now())
+		credentials, err := trust.Issue(aged, "c", string(h.node.group.Self), time.Now())
 		if err != nil {
 			t.Fatal(err)
 		}
-		only := raft.Configuration{Servers: []raft.Server{{ID: h.node.group.self, Address: "10.11.12.4:7600"}}}
-		err = errors.Join(h.node.host.joiner.saveMembership("c", credentials, cluster.Claim{}), h.node.group.raft.BootstrapCluster(only).Error(), h.node.host.joiner.awaitLeader(t.Context()))
+		only := raft.Configuration{Servers: []raft.Server{{ID: h.node.group.Self, Address: "10.11.12.4:7600"}}}
+		err = errors.Join(h.node.host.joiner.saveMembership("c", credentials, cluster.Claim{}), h.node.group.Raft.BootstrapCluster(only).Error(), h.node.host.joiner.awaitLeader(t.Context()))
 		if err == nil {
 			err = h.node.host.joiner.establish(t.Context(), "c", aged)
 		}
@@ -516,7 +517,7 @@ func TestTheCAIsReplacedByItselfLongBeforeItEnds(t *testing.T) {
 		}
 		await(t, "there is another CA", func() bool {
 			tr := h.node.PKI.Trust()
-			return !tr.Rotating && tr.Authority != aged.Fingerprint() && time.Until(h.node.group.machine.State().Authority.Ends()) > rotateBeforeExpiry
+			return !tr.Rotating && tr.Authority != aged.Fingerprint() && time.Until(h.node.group.Machine.State().Authority.Ends()) > rotateBeforeExpiry
 		})
 		haltAll(t, []*host{h})
 	})

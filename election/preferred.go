@@ -15,21 +15,21 @@ import (
 // higher priority than those that are ready. One that runs at the election is out of quarantine 1.2 T later, which ends
 // the wait. It returns the best successor, or nothing if the priorities call for none.
 func (v *mover) awaitPreferred(ctx context.Context) (best cluster.Member) {
-	limit := v.group.protocol.Bound() * 6 / 5
-	if led := v.group.protocol.LedSince(); led != 0 {
-		limit -= v.group.now().Sub(led)
+	limit := v.group.Protocol.Bound() * 6 / 5
+	if led := v.group.Protocol.LedSince(); led != 0 {
+		limit -= v.group.Now().Sub(led)
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	if _, until := v.group.protocol.Current(); until != 0 || limit <= 0 || !v.group.startedCold() || v.replicator.awaitState(ctx) != nil {
+	if _, until := v.group.Protocol.Current(); until != 0 || limit <= 0 || !v.group.StartedCold() || v.replicator.AwaitState(ctx) != nil {
 		return best
 	}
-	for v.group.leading() && v.hasPreferred(best) && ctx.Err() == nil {
+	for v.group.Leading() && v.hasPreferred(best) && ctx.Err() == nil {
 		if m, err := v.successorNow(ctx, "", lease.Ready); err == nil && ctx.Err() == nil {
 			best = m
 		}
 		if v.hasPreferred(best) {
-			wait.Sleep(ctx, v.group.detect()/50)
+			wait.Sleep(ctx, v.group.Detect()/50)
 		}
 	}
 	return best
@@ -39,8 +39,8 @@ func (v *mover) awaitPreferred(ctx context.Context) (best cluster.Member) {
 // is healthy. A record from before the start says that its member is healthy, or that it has stopped.
 func (v *mover) hasPreferred(best cluster.Member) bool {
 	var others []cluster.Member
-	for _, id := range v.group.candidates() {
-		if _, m, ok := v.group.find(string(id)); ok && !m.Witness {
+	for _, id := range v.group.Candidates() {
+		if _, m, ok := v.group.Find(string(id)); ok && !m.Witness {
 			others = append(others, m)
 		}
 	}
@@ -48,15 +48,15 @@ func (v *mover) hasPreferred(best cluster.Member) bool {
 		return false
 	}
 	floor := slices.MinFunc(others, func(a, b cluster.Member) int { return a.EffectivePriority() - b.EffectivePriority() })
-	if me := v.reporter.reported(); me.Healthy {
+	if me := v.reporter.Reported(); me.Healthy {
 		floor = me
 	}
 	if best.ID != "" && best.EffectivePriority() > floor.EffectivePriority() {
 		floor = best
 	}
-	mayAnswer := v.group.now().Sub(v.group.protocol.LedSince()) < v.group.detect()/4
+	mayAnswer := v.group.Now().Sub(v.group.Protocol.LedSince()) < v.group.Detect()/4
 	return slices.ContainsFunc(others, func(m cluster.Member) bool {
 		starting := m.Healthy || !m.Able && !m.Paused && !m.Excluded
-		return m.EffectivePriority() > floor.EffectivePriority() && starting && (mayAnswer || v.group.reachable(raft.ServerID(m.ID)))
+		return m.EffectivePriority() > floor.EffectivePriority() && starting && (mayAnswer || v.group.Reachable(raft.ServerID(m.ID)))
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/internal/readiness"
 )
 
@@ -14,8 +15,8 @@ import (
 //
 //nolint:gochecknoglobals // never changed
 var (
-	apiReadiness = endpoint[readiness.Message, readiness.Message]{path: "/readiness", survivesElection: true}
-	apiConnect   = endpoint[[]netip.AddrPort, []readiness.Outcome]{path: "/connect", survivesElection: true}
+	apiReadiness = rpc.Endpoint[readiness.Message, readiness.Message]{Path: "/readiness", SurvivesElection: true}
+	apiConnect   = rpc.Endpoint[[]netip.AddrPort, []readiness.Outcome]{Path: "/connect", SurvivesElection: true}
 )
 
 // Verifier is a host's end of the calls of [Node.ExchangeReadiness] and [Node.ConnectFrom].
@@ -29,38 +30,38 @@ type Verifier interface {
 // ExchangeReadiness sends a message to a member over a new connection. The answer is nil if the member's release
 // does not know the call.
 func (n *Node) ExchangeReadiness(ctx context.Context, id string, m readiness.Message) (*readiness.Message, error) {
-	server, _, _ := n.group.find(id)
-	answer, err := apiReadiness.call(ctx, n.peers, string(server.Address), m)
-	if errors.Is(err, errLegacyPeer) {
+	server, _, _ := n.group.Find(id)
+	answer, err := apiReadiness.Call(ctx, n.peers, string(server.Address), m)
+	if errors.Is(err, rpc.ErrLegacyPeer) {
 		return nil, nil //nolint:nilnil // the connection works
 	}
-	if silent, ok := errors.AsType[*unreachable](err); ok {
-		err = silent.cause()
+	if silent, ok := errors.AsType[*rpc.UnreachableError](err); ok {
+		err = silent.Cause()
 	}
 	return &answer, err
 }
 
 // ConnectFrom makes a member try TCP connections to this host's node IP or to VIPs.
 func (n *Node) ConnectFrom(ctx context.Context, id string, to []netip.AddrPort) ([]readiness.Outcome, error) {
-	server, _, _ := n.group.find(id)
-	return apiConnect.call(ctx, n.peers, string(server.Address), to)
+	server, _, _ := n.group.Find(id)
+	return apiConnect.Call(ctx, n.peers, string(server.Address), to)
 }
 
 func (h *localHost) answerReadiness(ctx context.Context, m readiness.Message) (readiness.Message, error) {
 	verifier := h.handlers.Load().Verifier
 	if verifier == nil {
-		return readiness.Message{}, errUnsupported
+		return readiness.Message{}, rpc.ErrUnsupported
 	}
-	return verifier.Answer(callerOf(ctx).ID, m), nil
+	return verifier.Answer(rpc.CallerOf(ctx).ID, m), nil
 }
 
 // answerConnect connects only to the caller and to VIPs, so that a member cannot scan the network through another.
 func (h *localHost) answerConnect(ctx context.Context, to []netip.AddrPort) ([]readiness.Outcome, error) {
 	verifier := h.handlers.Load().Verifier
 	if verifier == nil {
-		return nil, errUnsupported
+		return nil, rpc.ErrUnsupported
 	}
-	server, _, _ := h.shared.cluster.find(callerOf(ctx).ID)
+	server, _, _ := h.shared.Cluster.Find(rpc.CallerOf(ctx).ID)
 	caller, err := netip.ParseAddrPort(string(server.Address))
 	if err != nil || len(to) > readiness.MaxTargets ||
 		slices.ContainsFunc(to, func(t netip.AddrPort) bool { return t.Addr() != caller.Addr() && !verifier.IsVIP(t.Addr()) }) {

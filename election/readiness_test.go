@@ -38,12 +38,12 @@ func TestConnectFromIsLimitedToTheCallerAndTheVIPs(t *testing.T) {
 			to      []netip.AddrPort
 			allowed bool
 		}{
-			"the caller and a VIP": {[]netip.AddrPort{caller.group.address, vip}, true},
-			"a third member":       {[]netip.AddrPort{vip, third.group.address}, false},
-			"the asked member":     {[]netip.AddrPort{asked.group.address}, false},
+			"the caller and a VIP": {[]netip.AddrPort{caller.group.Address, vip}, true},
+			"a third member":       {[]netip.AddrPort{vip, third.group.Address}, false},
+			"the asked member":     {[]netip.AddrPort{asked.group.Address}, false},
 			"too many ports":       {slices.Repeat([]netip.AddrPort{vip}, readiness.MaxTargets+1), false},
 		} {
-			if got, err := caller.ConnectFrom(t.Context(), string(asked.group.self), c.to); (err == nil) != c.allowed || c.allowed && len(got) != len(c.to) {
+			if got, err := caller.ConnectFrom(t.Context(), string(asked.group.Self), c.to); (err == nil) != c.allowed || c.allowed && len(got) != len(c.to) {
 				t.Errorf("%s: %q, %v", name, got, err)
 			}
 		}

@@ -107,7 +107,7 @@ func (r *Recovery) read() error {
 		return err
 	}
 	r.splitMembers(members.Servers, id.ID)
-	r.stored = witnessSuffices(members) && !loadMarks(r.store).Restore.pending() // a restored host does not vote
+	r.stored = witnessSuffices(members) && !loadMarks(r.store).Restore.Pending() // a restored host does not vote
 	if r.Self.ID == "" {
 		return hint.New("this host is no voting member of its cluster, so it may lack what the others agreed on",
 			"recover on a host that is one; if none is left, stop vipd here, empty the data directory, start vipd, and create a new cluster")

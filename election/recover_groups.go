@@ -11,6 +11,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/inspect"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/internal/record"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/trust"
@@ -89,11 +90,11 @@ func (r *Recovery) createCluster(self datadir.Identity, authority trust.Authorit
 // rewriteLog makes this host, under a new ID, the only member in a log. change
 // applies any further changes to the replicated state.
 func (r *Recovery) rewriteLog(log *datadir.Store, self string, change func(*cluster.State)) error {
-	term, err := log.GetUint64([]byte(keyTerm))
+	term, err := log.GetUint64([]byte(group.KeyTerm))
 	if err != nil {
 		return fmt.Errorf("read the term: %w", err)
 	}
-	if err := log.SetUint64([]byte(keyTerm), termAfterRecovery(term, time.Now())); err != nil {
+	if err := log.SetUint64([]byte(group.KeyTerm), group.TermAfterRecovery(term, time.Now())); err != nil {
 		return fmt.Errorf("write the term: %w", err)
 	}
 	address := raft.ServerAddress(r.cfg.Address.String())

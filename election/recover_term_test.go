@@ -4,6 +4,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"github.com/vipd/vipd/election/internal/group"
 )
 
 func TestTheTermDoesNotFallWhenALaggingHostRecovers(t *testing.T) {
@@ -51,7 +53,7 @@ func TestTheTermOfAGroupDoesNotFallInARecovery(t *testing.T) {
 		last := takePart(h)
 		defer last.stopAll()
 		for _, name := range []string{"web", "db"} {
-			if term := awaitHolderOf(t, name, []*inGroups{last}).in(name).Lease().Term; term <= missedTerms {
+			if term := awaitHolderOf(t, name, []*inGroups{last}).in(name).Lease().Term; term <= group.MissedTerms {
 				t.Errorf("group %s has term %d", name, term)
 			}
 		}
@@ -61,8 +63,8 @@ func TestTheTermOfAGroupDoesNotFallInARecovery(t *testing.T) {
 func TestTheTermAfterARecoveryRisesWithAnyClock(t *testing.T) {
 	for _, year := range []int{1960, 2026, 200_000} {
 		for _, known := range []uint64{3, 1 << 33} {
-			term := termAfterRecovery(known, time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC))
-			if term < known+missedTerms || term > known+1<<32 {
+			term := group.TermAfterRecovery(known, time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC))
+			if term < known+group.MissedTerms || term > known+1<<32 {
 				t.Errorf("in %d, term %d is followed by %d", year, known, term)
 			}
 		}

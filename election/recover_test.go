@@ -115,11 +115,11 @@ func TestAGroupHasItsHistoryAndItsFencesAfterARecovery(t *testing.T) {
 				_, hosts := formGroups(t, 3, "web")
 				lost := awaitHolderOf(t, "web", hosts)
 				last := hosts[(slices.Index(hosts, lost)+1)%3]
-				await(t, "the holder is on record", func() bool { return last.in("web").group.machine.State().History.Last().To == lost.cfg.Name })
-				before := last.in("web").group.machine.State()
+				await(t, "the holder is on record", func() bool { return last.in("web").group.Machine.State().History.Last().To == lost.cfg.Name })
+				before := last.in("web").group.Machine.State()
 				await(t, "a snapshot has the group", func() bool { // else the next start does not know the group
-					err := hosts[0].node.replicator.commit(t.Context(), cluster.Command{Thaw: true}) // raft wants an entry after the last configuration
-					return err == nil && last.node.group.raft.Snapshot().Error() == nil
+					err := hosts[0].node.replicator.Commit(t.Context(), cluster.Command{Thaw: true}) // raft wants an entry after the last configuration
+					return err == nil && last.node.group.Raft.Snapshot().Error() == nil
 				})
 				time.Sleep(time.Second) // the name of a snapshot has the time
 				last.stopAll()
@@ -151,7 +151,7 @@ func TestAGroupHasItsHistoryAndItsFencesAfterARecovery(t *testing.T) {
 				if err != nil || len(claim.Unfenced) != 2 || claim.Unfenced[0].Name != without[0] || claim.Unfenced[1].Name != without[1] {
 					t.Errorf("%s are to be fenced, and not %+v: %v", without, claim.Unfenced, err)
 				}
-				after := again.in("web").group.machine.State()
+				after := again.in("web").group.Machine.State()
 				if len(after.History) != len(before.History)+1 || after.History[0] != before.History[0] ||
 					!strings.HasPrefix(after.History.Last().Reason, "recovered without vm") {
 					t.Errorf("the history was %+v, and is %+v", before.History, after.History)
@@ -238,7 +238,7 @@ func TestARecoveryThatWasBrokenOffIsRepeated(t *testing.T) {
 		}
 		last.start()
 		time.Sleep(10 * time.Second)
-		if last.node.Lease().Held || last.node.group.isMember() {
+		if last.node.Lease().Held || last.node.group.IsMember() {
 			t.Error("half of a recovery is a member")
 		}
 		if err := last.halt(); err != nil {

@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/link"
 	"github.com/vipd/vipd/trust"
 )
@@ -16,16 +17,16 @@ import (
 // registrar issues certificates and join tokens, and rotates the CA. Its
 // methods run on the leader.
 type registrar struct {
-	group       *raftGroup
+	group       *group.Group
 	port        *link.Port
-	replicator  *replicator
+	replicator  *group.Replicator
 	roster      clusterRoster
 	joiner      clusterCreator
 	joinLimiter joinLimiter
 }
 
 // newRegistrar returns the registrar of the cluster. g is the default group.
-func newRegistrar(g *raftGroup, replicator *replicator, port *link.Port, roster clusterRoster, joiner clusterCreator) *registrar {
+func newRegistrar(g *group.Group, replicator *group.Replicator, port *link.Port, roster clusterRoster, joiner clusterCreator) *registrar {
 	return &registrar{
 		group:      g,
 		replicator: replicator,
@@ -37,20 +38,20 @@ func newRegistrar(g *raftGroup, replicator *replicator, port *link.Port, roster 
 
 // clusterRoster changes the members and the groups of the cluster.
 type clusterRoster interface {
-	// change runs f exclusively of changes of the members.
-	change(ctx context.Context, f func() error) error
-	// finishRemovals completes or cancels the removals that an earlier leader has begun.
-	finishRemovals(ctx context.Context) error
-	// bootstrapGroups creates the configured groups that have no log yet.
-	bootstrapGroups(ctx context.Context) error
-	// markDormantGroups marks the groups that no member configures any more.
-	markDormantGroups(ctx context.Context) error
+	// Change runs f exclusively of changes of the members.
+	Change(ctx context.Context, f func() error) error
+	// FinishRemovals completes or cancels the removals that an earlier leader has begun.
+	FinishRemovals(ctx context.Context) error
+	// BootstrapGroups creates the configured groups that have no log yet.
+	BootstrapGroups(ctx context.Context) error
+	// MarkDormantGroups marks the groups that no member configures any more.
+	MarkDormantGroups(ctx context.Context) error
 }
 
 // clusterCreator creates clusters.
 type clusterCreator interface {
-	// resumeBootstrap completes a bootstrap that was killed before the CA was committed.
-	resumeBootstrap(ctx context.Context) error
+	// ResumeBootstrap completes a bootstrap that was killed before the CA was committed.
+	ResumeBootstrap(ctx context.Context) error
 }
 
 // tokenRequest asks for a token.
@@ -69,47 +70,47 @@ func (r *registrar) makeToken(ctx context.Context, q tokenRequest) (newToken, er
 	if err := q.Check(); err != nil {
 		return newToken{}, err
 	}
-	if err := r.replicator.awaitState(ctx); err != nil {
+	if err := r.replicator.AwaitState(ctx); err != nil {
 		return newToken{}, err
 	}
-	secret := trust.NewToken(r.group.machine.State().Authority)
+	secret := trust.NewToken(r.group.Machine.State().Authority)
 	now := time.Now()
 	t := cluster.Token{ID: secret.ID, Hash: secret.Hash(), Created: now, Expires: now.Add(q.TTL), By: q.By, Uses: q.Uses, Left: q.Uses}
-	if err := r.replicator.commit(ctx, cluster.Command{Token: &t}); err != nil {
+	if err := r.replicator.Commit(ctx, cluster.Command{Token: &t}); err != nil {
 		return newToken{}, err
 	}
-	r.group.log.Info("a join token was made", zap.String("token", t.ID), zap.String("by", t.By), zap.Time("expires", t.Expires), zap.Int("uses", t.Uses))
+	r.group.Log.Info("a join token was made", zap.String("token", t.ID), zap.String("by", t.By), zap.Time("expires", t.Expires), zap.Int("uses", t.Uses))
 	return newToken{secret.Text(), t}, nil
 }
 
 func (r *registrar) revoke(ctx context.Context, id string) error {
-	if err := r.replicator.awaitState(ctx); err != nil {
+	if err := r.replicator.AwaitState(ctx); err != nil {
 		return err
 	}
-	if _, ok := r.group.machine.State().Token(id); !ok {
+	if _, ok := r.group.Machine.State().Token(id); !ok {
 		return cluster.Unknown(fmt.Sprintf("there is no token %q", id), "`vipd token list` lists them")
 	}
-	if err := r.replicator.commit(ctx, cluster.Command{Revoke: id}); err != nil {
+	if err := r.replicator.Commit(ctx, cluster.Command{Revoke: id}); err != nil {
 		return err
 	}
-	r.group.log.Info("a join token was revoked", zap.String("token", id))
+	r.group.Log.Info("a join token was revoked", zap.String("token", id))
 	return nil
 }
 
 // complete finishes pending removals and CA rotations, including an earlier
 // leader's. It also bootstraps new groups and marks unused ones dormant.
 func (r *registrar) complete(ctx context.Context) error {
-	return errors.Join(r.roster.finishRemovals(ctx), r.endRotation(ctx), r.roster.bootstrapGroups(ctx), r.roster.markDormantGroups(ctx))
+	return errors.Join(r.roster.FinishRemovals(ctx), r.endRotation(ctx), r.roster.BootstrapGroups(ctx), r.roster.MarkDormantGroups(ctx))
 }
 
 // beginRotation adds a new CA next to the current one. It is idempotent: it
 // does nothing if a rotation is in progress or before is no longer the current
 // CA's fingerprint.
 func (r *registrar) beginRotation(ctx context.Context, before string) error {
-	if err := r.replicator.awaitState(ctx); err != nil {
+	if err := r.replicator.AwaitState(ctx); err != nil {
 		return err
 	}
-	st := r.group.machine.State()
+	st := r.group.Machine.State()
 	if st.Authority.Changing() || st.Authority.Fingerprint() != before {
 		return nil
 	}
@@ -117,36 +118,36 @@ func (r *registrar) beginRotation(ctx context.Context, before string) error {
 	if err != nil {
 		return fmt.Errorf("make a new CA: %w", err)
 	}
-	r.group.log.Info("the CA of the cluster is being replaced", zap.String("from", before), zap.String("to", next.Fingerprint()))
-	return r.replicator.commit(ctx, cluster.Command{Authority: &next})
+	r.group.Log.Info("the CA of the cluster is being replaced", zap.String("from", before), zap.String("to", next.Fingerprint()))
+	return r.replicator.Commit(ctx, cluster.Command{Authority: &next})
 }
 
 // endRotation retires the old CA once all members have certificates from the
 // new one. It also starts a rotation long before the CA expires. If there is no
 // CA, the bootstrap was interrupted, and it completes that.
 func (r *registrar) endRotation(ctx context.Context) error {
-	a := r.group.machine.State().Authority
+	a := r.group.Machine.State().Authority
 	switch {
 	case a.IsZero():
-		return r.joiner.resumeBootstrap(ctx)
+		return r.joiner.ResumeBootstrap(ctx)
 	case !a.Changing() && time.Until(a.Ends()) < rotateBeforeExpiry:
 		return r.beginRotation(ctx, a.Fingerprint())
 	case !a.Changing() || len(r.outdated()) > 0:
 		return nil
 	}
-	return r.roster.change(ctx, func() error { // keeps hosts that lack the new CA from joining meanwhile
-		if a = r.group.machine.State().Authority; !a.Changing() || len(r.outdated()) > 0 {
+	return r.roster.Change(ctx, func() error { // keeps hosts that lack the new CA from joining meanwhile
+		if a = r.group.Machine.State().Authority; !a.Changing() || len(r.outdated()) > 0 {
 			return nil
 		}
 		retired := a.Retired()
-		if err := r.replicator.commit(ctx, cluster.Command{Authority: &retired}); err != nil {
+		if err := r.replicator.Commit(ctx, cluster.Command{Authority: &retired}); err != nil {
 			return err
 		}
-		r.group.log.Info("the CA of the cluster was replaced", zap.String("authority", a.Fingerprint()))
+		r.group.Log.Info("the CA of the cluster was replaced", zap.String("authority", a.Fingerprint()))
 		return nil
 	})
 }
 
 func (r *registrar) outdated() []string {
-	return outdated(r.group.machine.State(), r.group.view.Configuration())
+	return outdated(r.group.Machine.State(), r.group.View.Configuration())
 }

@@ -23,28 +23,28 @@ var errTermReleased = errors.New("this host has released the VIPs in this term, 
 // whose switchover would otherwise count as a clean release.
 func (h *holderLog) holdAgain(ctx context.Context, term uint64) error {
 	released := h.releases.attempted.Load() == term
-	if st := h.group.machine.State(); !released && (st.Holder != nil || slices.Contains(st.Unfenced, *h.own())) {
+	if st := h.group.Machine.State(); !released && (st.Holder != nil || slices.Contains(st.Unfenced, *h.own())) {
 		return nil
 	}
-	if released && len(h.group.view.Voters()) > 1 {
-		h.group.protocol.Abdicate(term)
+	if released && len(h.group.View.Voters()) > 1 {
+		h.group.Protocol.Abdicate(term)
 		return errTermReleased
 	}
 	h.releases.revoked.Store(term)
-	return h.replicator.commit(ctx, cluster.Command{Unstopped: h.own()})
+	return h.replicator.Commit(ctx, cluster.Command{Unstopped: h.own()})
 }
 
 // commitRelease records the release of term, and undoes the entry of [holderLog.holdAgain].
 func (h *holderLog) commitRelease(term uint64) error {
 	h.releases.attempted.Store(term)
 	if h.releases.revoked.Load() == term {
-		if err := h.replicator.commitBriefly(cluster.Command{Fenced: h.own(), Term: term}); err != nil {
+		if err := h.replicator.CommitBriefly(cluster.Command{Fenced: h.own(), Term: term}); err != nil {
 			return err
 		}
 	}
-	return h.replicator.commitBriefly(cluster.Command{Released: true, Term: term})
+	return h.replicator.CommitBriefly(cluster.Command{Released: true, Term: term})
 }
 
 func (h *holderLog) own() *cluster.Holder {
-	return &cluster.Holder{ID: string(h.group.self), Name: h.group.name, Address: h.group.address.String()}
+	return &cluster.Holder{ID: string(h.group.Self), Name: h.group.Name, Address: h.group.Address.String()}
 }

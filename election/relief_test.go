@@ -14,7 +14,7 @@ func TestASuccessorIsAskedHowItIsNow(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
-		_, recorded, _ := hosts[0].node.group.find("vm2")
+		_, recorded, _ := hosts[0].node.group.Find("vm2")
 		hosts[1].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"})
 		if m, err := hosts[0].node.mover.ready(t.Context(), recorded, lease.Ready); err == nil {
 			t.Errorf("the holder goes by what it was told before: %+v", m)
@@ -79,7 +79,7 @@ func TestALeaderThatCouldHoldWaitsForTheWordOfASuccessor(t *testing.T) {
 				return dial(ctx, address)
 			}
 		})
-		_, recorded, _ := hosts[0].node.group.find("vm2")
+		_, recorded, _ := hosts[0].node.group.Find("vm2")
 		hosts[1].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"})
 		hosts[0].node.SetCondition(Condition{Fitness: lease.Unable, Reason: "just started"})
 		await(t, "the lease ends", func() bool { return !hosts[0].node.Lease().Held })
@@ -111,7 +111,7 @@ func TestSuccessorIsNotAMemberThatHasJustRefused(t *testing.T) {
 			}
 		})
 		for _, h := range hosts[1:] {
-			h.node.group.protocol.SetFitness(lease.Unable) // and its record still says that it is healthy
+			h.node.group.Protocol.SetFitness(lease.Unable) // and its record still says that it is healthy
 		}
 		hosts[0].node.SetCondition(Condition{Fitness: lease.Unable, Reason: "just started"})
 		await(t, "the lease ends", func() bool { return !hosts[0].node.Lease().Held })

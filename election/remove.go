@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/pair"
@@ -25,20 +26,20 @@ const noticeTimeout = time.Second
 // leave removes a member at its own request. It also succeeds if the host is no
 // longer a member.
 func (r *roster) leave(ctx context.Context, id string) error {
-	if _, _, ok := r.group.find(id); !ok {
-		return r.replicator.barrier(ctx)
+	if _, _, ok := r.group.Find(id); !ok {
+		return r.replicator.Barrier(ctx)
 	}
-	settling, cancel := context.WithTimeout(ctx, 2*r.group.detect()) // it has just handed its groups over
+	settling, cancel := context.WithTimeout(ctx, 2*r.group.Detect()) // it has just handed its groups over
 	defer cancel()
-	r.group.changed.until(settling, func() bool { return r.ledBy(raft.ServerID(id)) == nil })
+	r.group.Changed.Until(settling, func() bool { return r.ledBy(raft.ServerID(id)) == nil })
 	return r.remove(ctx, id)
 }
 
 // ledBy returns a group that the member leads, if it is reachable, or nil.
 // Abandoned groups do not count, since nobody could take them over.
-func (r *roster) ledBy(id raft.ServerID) *raftGroup {
-	for _, g := range r.groups.all() {
-		if g.leader() == id && r.group.reachable(id) && !r.group.machine.State().Abandoned(g.info.Name) {
+func (r *roster) ledBy(id raft.ServerID) *group.Group {
+	for _, g := range r.groups.All() {
+		if g.Leader() == id && r.group.Reachable(id) && !r.group.Machine.State().Abandoned(g.Info.Name) {
 			return g
 		}
 	}
@@ -50,7 +51,7 @@ func (r *roster) ledBy(id raft.ServerID) *raftGroup {
 // voters would not form a quorum.
 func (r *roster) remove(ctx context.Context, who string) error {
 	r.awaitContact(ctx, who)
-	return r.change(ctx, func() error {
+	return r.Change(ctx, func() error {
 		s, m, err := r.removable(who)
 		if err != nil {
 			return err
@@ -58,7 +59,7 @@ func (r *roster) remove(ctx context.Context, who string) error {
 		if err := r.removeServer(ctx, s); err != nil {
 			return fmt.Errorf("remove %s: %w", m.Name, err)
 		}
-		event.MemberRemoved.Info(r.group.log, zap.String("member", m.Name), zap.String("address", string(s.Address)))
+		event.MemberRemoved.Info(r.group.Log, zap.String("member", m.Name), zap.String("address", string(s.Address)))
 		return nil
 	})
 }
@@ -67,10 +68,10 @@ func (r *roster) remove(ctx context.Context, who string) error {
 // remain without who. It blocks for at most T or one second, whichever is
 // shorter.
 func (r *roster) awaitContact(ctx context.Context, who string) {
-	ctx, cancel := context.WithTimeout(ctx, min(r.group.detect(), briefTimeout))
+	ctx, cancel := context.WithTimeout(ctx, min(r.group.Detect(), group.BriefTimeout))
 	defer cancel()
-	for s, _, ok := r.group.find(who); ok && r.group.leading(); {
-		if rest := r.group.quorumWithout(s.ID); rest.reachable >= rest.needed || !wait.Sleep(ctx, 10*time.Millisecond) {
+	for s, _, ok := r.group.Find(who); ok && r.group.Leading(); {
+		if rest := r.group.QuorumWithout(s.ID); rest.Reachable >= rest.Needed || !wait.Sleep(ctx, 10*time.Millisecond) {
 			return
 		}
 	}
@@ -79,7 +80,7 @@ func (r *roster) awaitContact(ctx context.Context, who string) {
 // removable returns the member with a name or id, or an error that says why that member can't be
 // removed now.
 func (r *roster) removable(who string) (raft.Server, cluster.Member, error) {
-	s, m, ok := r.group.find(who)
+	s, m, ok := r.group.Find(who)
 	if !ok {
 		return s, m, cluster.UnknownMember(who)
 	}
@@ -89,20 +90,20 @@ func (r *roster) removable(who string) (raft.Server, cluster.Member, error) {
 	if lease.IsStored(s.ID) {
 		return s, m, hint.New(m.Name+" is an object in a store", "run `vipd witness remove`")
 	}
-	if s.ID == r.group.self {
+	if s.ID == r.group.Self {
 		return s, m, hint.New(m.Name+" holds the VIPs now", "run `vipd transfer` first, or `vipd leave` on it")
 	}
-	if g := r.ledBy(s.ID); g != nil && !g.isWitness(s.ID) { // a witness only leads where nobody can hold, and steps down, see [memberSync.syncMembers]
-		return s, m, hint.New(m.Name+" leads group "+g.info.Name+" now", "run `vipd transfer -g "+g.info.Name+"` first, or `vipd leave` on it")
+	if g := r.ledBy(s.ID); g != nil && !g.IsWitness(s.ID) { // a witness only leads where nobody can hold, and steps down, see [memberSync.syncMembers]
+		return s, m, hint.New(m.Name+" leads group "+g.Info.Name+" now", "run `vipd transfer -g "+g.Info.Name+"` first, or `vipd leave` on it")
 	}
 	return s, m, r.membership.checkQuorumWithout(s.ID, m.Name)
 }
 
 // checkQuorumWithout returns an error if removing a member would leave too few reachable voters.
 func (r *membership) checkQuorumWithout(id raft.ServerID, name string) error {
-	alone := r.group.reachable(id) && r.redundantWitness(id) != "" // the remaining host is a quorum on its own, see [membership.drop]
-	if rest := r.group.quorumWithout(id); rest.reachable < rest.needed && !alone {
-		return hint.New(fmt.Sprintf("without %s only %d of the remaining members can be reached, and %d are needed", name, rest.reachable, rest.needed),
+	alone := r.group.Reachable(id) && r.redundantWitness(id) != "" // the remaining host is a quorum on its own, see [membership.drop]
+	if rest := r.group.QuorumWithout(id); rest.Reachable < rest.Needed && !alone {
+		return hint.New(fmt.Sprintf("without %s only %d of the remaining members can be reached, and %d are needed", name, rest.Reachable, rest.Needed),
 			"bring back the members that are down, or remove those first")
 	}
 	return nil
@@ -117,16 +118,16 @@ func (r *roster) removeServer(ctx context.Context, s raft.Server) error {
 	if err := r.membership.drop(ctx, s.ID); err != nil {
 		return err
 	}
-	if err := r.replicator.commit(ctx, cluster.Command{Forget: string(s.ID)}); err != nil {
+	if err := r.replicator.Commit(ctx, cluster.Command{Forget: string(s.ID)}); err != nil {
 		return err
 	}
 	if err := r.membership.demote(ctx, ""); err != nil { // keepPromoting tries again
-		r.group.log.Debug("the witness still has a vote beside a single host", zap.Error(err))
+		r.group.Log.Debug("the witness still has a vote beside a single host", zap.Error(err))
 	}
 	ctx, cancel := context.WithTimeout(ctx, noticeTimeout)
 	defer cancel()
-	if err := apiRemoved.call(ctx, r.peers, string(s.Address), s.ID); err != nil {
-		r.group.log.Info("the removed member could not be told", zap.String("address", string(s.Address)), zap.Error(err))
+	if err := apiRemoved.Call(ctx, r.peers, string(s.Address), s.ID); err != nil {
+		r.group.Log.Info("the removed member could not be told", zap.String("address", string(s.Address)), zap.Error(err))
 	}
 	return nil
 }
@@ -144,39 +145,39 @@ func (r *membership) drop(ctx context.Context, id raft.ServerID) error {
 			return fmt.Errorf("take the vote from the witness: %w", err)
 		}
 	}
-	return r.step(ctx, func() raft.IndexFuture { return r.group.raft.RemoveServer(id, 0, commitTimeout) })
+	return r.step(ctx, func() raft.IndexFuture { return r.group.Raft.RemoveServer(id, 0, group.CommitTimeout) })
 }
 
 // confirmReachable reports whether a member acknowledges a request sent from now on. It
 // blocks for at most T.
 func (r *membership) confirmReachable(ctx context.Context, id raft.ServerID) bool {
-	began := r.group.now()
-	for r.group.protocol.LastAcked(id) < began {
-		if r.group.now().Sub(began) > r.group.detect() || !wait.Sleep(ctx, r.group.detect()/50) {
+	began := r.group.Now()
+	for r.group.Protocol.LastAcked(id) < began {
+		if r.group.Now().Sub(began) > r.group.Detect() || !wait.Sleep(ctx, r.group.Detect()/50) {
 			return false
 		}
 	}
 	return true
 }
 
-// finishRemovals records the removal of members that an earlier leader only
+// FinishRemovals records the removal of members that an earlier leader only
 // removed from the Raft configuration. A removal that had not got that far is
 // cancelled.
 func (r *membership) finishRemovals(ctx context.Context) error {
 	gone := func() []cluster.Member {
-		return slices.DeleteFunc(slices.Clone(r.group.machine.State().Members), func(m cluster.Member) bool { return r.group.inConfiguration(raft.ServerID(m.ID)) })
+		return slices.DeleteFunc(slices.Clone(r.group.Machine.State().Members), func(m cluster.Member) bool { return r.group.InConfiguration(raft.ServerID(m.ID)) })
 	}
-	if len(gone()) == 0 && r.group.machine.State().Leaving == "" {
+	if len(gone()) == 0 && r.group.Machine.State().Leaving == "" {
 		return nil
 	}
-	// Outside [membership.change], gone may return a member whose removal is
+	// Outside [membership.Change], gone may return a member whose removal is
 	// still in progress.
-	return r.change(ctx, func() error {
-		if err := r.replicator.barrier(ctx); err != nil {
+	return r.Change(ctx, func() error {
+		if err := r.replicator.Barrier(ctx); err != nil {
 			return err
 		}
 		for _, m := range gone() {
-			if err := r.replicator.commit(ctx, cluster.Command{Forget: m.ID}); err != nil {
+			if err := r.replicator.Commit(ctx, cluster.Command{Forget: m.ID}); err != nil {
 				return err
 			}
 		}

@@ -12,6 +12,8 @@ import (
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/diag"
 )
@@ -20,18 +22,18 @@ import (
 //
 //nolint:gochecknoglobals // never changed
 var (
-	apiReport = command[cluster.Member]{path: "/report", scope: perGroup, leader: true, timeout: retryTimeout}
+	apiReport = rpc.Command[cluster.Member]{Path: "/report", Scope: rpc.PerGroup, Leader: true, Timeout: rpc.RetryTimeout}
 )
 
 // reporter reports this host's state to the cluster. Its methods run on every
 // host.
 type reporter struct {
-	group      *raftGroup
+	group      *group.Group
 	member     cluster.Member // the static part of this host's record
 	store      *datadir.Store
-	identity   *ownIdentity
-	peers      *peers
-	replicator *replicator
+	identity   *group.Identity
+	peers      *rpc.Peers
+	replicator *group.Replicator
 	vote       voteOfReporter
 	due        chan struct{} // signalled when the report has changed
 
@@ -53,20 +55,20 @@ type reporter struct {
 
 // voteOfReporter is the casting vote of a pair in the reporter's group.
 type voteOfReporter interface {
-	// setEligible is called before this host's eligibility takes effect in the lease.
-	setEligible(eligible bool)
-	// whyReleased returns why this host has given up its last lease to its peer, or "" if it has not.
-	whyReleased() string
+	// SetEligible is called before this host's eligibility takes effect in the lease.
+	SetEligible(eligible bool)
+	// WhyReleased returns why this host has given up its last lease to its peer, or "" if it has not.
+	WhyReleased() string
 }
 
 // newReporter returns a reporter whose host is ineligible until the first call of SetCondition. member has the fields of the
 // host's record that never change. The caller must call [reporter.connect] before any other method.
-func newReporter(g *raftGroup, replicator *replicator, peers *peers, member cluster.Member) *reporter {
+func newReporter(g *group.Group, replicator *group.Replicator, peers *rpc.Peers, member cluster.Member) *reporter {
 	return &reporter{
 		group:          g,
 		member:         member,
-		store:          g.data,
-		identity:       g.local.identity,
+		store:          g.Data,
+		identity:       g.Host.Identity,
 		peers:          peers,
 		replicator:     replicator,
 		due:            make(chan struct{}, 1),
@@ -79,20 +81,20 @@ func newReporter(g *raftGroup, replicator *replicator, peers *peers, member clus
 func (r *reporter) connect(vote voteOfReporter) { r.vote = vote }
 
 // route registers the peer call that the leader answers.
-func (r *reporter) route(router *router) { apiReport.handle(router, r.recordReport) }
+func (r *reporter) route(router *rpc.Router) { apiReport.Handle(router, r.recordReport) }
 
-// wake makes [reporter.reportLoop] compare this host's record with the cluster's now. It does not block.
-func (r *reporter) wake() { signal(r.due) }
+// Wake makes [reporter.reportLoop] compare this host's record with the cluster's now. It does not block.
+func (r *reporter) Wake() { group.Signal(r.due) }
 
-// send asks the leader to replace a member's record. It blocks for one commit.
-func (r *reporter) send(ctx context.Context, m cluster.Member) error {
-	return apiReport.callLeader(ctx, r.peers, m)
+// Send asks the leader to replace a member's record. It blocks for one commit.
+func (r *reporter) Send(ctx context.Context, m cluster.Member) error {
+	return apiReport.CallLeader(ctx, r.peers, m)
 }
 
-// setUnmanaged tells the cluster whether vipd leaves the service alone on this host.
-func (r *reporter) setUnmanaged(unmanaged bool) {
+// SetUnmanaged tells the cluster whether vipd leaves the service alone on this host.
+func (r *reporter) SetUnmanaged(unmanaged bool) {
 	r.unmanaged.Store(unmanaged)
-	signal(r.due)
+	group.Signal(r.due)
 }
 
 // SetCondition sets this member's eligibility and health, and reports them to
@@ -105,7 +107,7 @@ func (r *reporter) SetCondition(c Condition) {
 	c.StopFailure = cluster.Brief(c.StopFailure)
 	r.mu.Lock()
 	if c.ServiceFailed != r.condition.ServiceFailed {
-		signal(r.failureChanged)
+		group.Signal(r.failureChanged)
 	}
 	r.condition = c
 	r.mu.Unlock()
@@ -127,9 +129,9 @@ func (r *reporter) applyFitness() {
 	if cutOff || r.store.Full() {
 		fitness = lease.Unable
 	}
-	r.vote.setEligible(eligible)
-	r.group.protocol.SetFitness(fitness)
-	signal(r.due)
+	r.vote.SetEligible(eligible)
+	r.group.Protocol.SetFitness(fitness)
+	group.Signal(r.due)
 }
 
 func (r *reporter) setCutOff(cutOff bool) {
@@ -153,7 +155,7 @@ func (r *reporter) SetReach(reach cluster.Reach) {
 	r.reach = reach
 	r.mu.Unlock()
 	if changed {
-		signal(r.due)
+		group.Signal(r.due)
 	}
 }
 
@@ -163,7 +165,7 @@ func (r *reporter) SetNoService(why string) {
 	defer r.mu.Unlock()
 	if why = cluster.Brief(why); why != r.noService {
 		r.noService = why
-		signal(r.due)
+		group.Signal(r.due)
 	}
 }
 
@@ -173,7 +175,7 @@ func (r *reporter) SetCloud(c cluster.Cloud) {
 	r.mu.Lock()
 	r.cloud = &c
 	r.mu.Unlock()
-	signal(r.due)
+	group.Signal(r.due)
 }
 
 // restoreCloud fetches from the leader the cloud state that this host reported before
@@ -182,7 +184,7 @@ func (r *reporter) restoreCloud(ctx context.Context) error {
 	if r.knowsCloud() {
 		return nil
 	}
-	l, err := r.peers.askLeader(ctx)
+	l, err := r.peers.AskLeader(ctx)
 	if err != nil {
 		return err
 	}
@@ -203,28 +205,28 @@ func (r *reporter) knowsCloud() bool {
 // HasTurn reports whether this host has the maintenance lock, see
 // [cluster.Cloud].
 func (r *reporter) HasTurn() bool {
-	me, _ := r.group.machine.State().Member(string(r.group.self))
+	me, _ := r.group.Machine.State().Member(string(r.group.Self))
 	return me.Cloud.Turn
 }
 
-// reported returns this host's current member record.
-func (r *reporter) reported() cluster.Member {
-	disk, trouble, id := r.diskFitness(), r.store.Trouble(), r.identity.get()
+// Reported returns this host's current member record.
+func (r *reporter) Reported() cluster.Member {
+	disk, trouble, id := r.diskFitness(), r.store.Trouble(), r.identity.Get()
 	restored := r.group.Restored()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	m, s := r.condition.Of(r.member), r.group.settings.Load()
+	m, s := r.condition.Of(r.member), r.group.Settings.Load()
 	m.Addresses, m.Grace, m.Reach, m.NoService = s.Addresses, s.Grace, r.reach, r.noService
 	m.NoAddress, m.Successor, m.ColdStart = s.NoAddress, r.successor, r.coldStart
 	m.Unmanaged = r.unmanaged.Load()
 	if r.cloud != nil {
 		m.Cloud = *r.cloud
 	} else {
-		known, _ := r.group.machine.State().Member(string(r.group.self))
+		known, _ := r.group.Machine.State().Member(string(r.group.Self))
 		m.Cloud = known.Cloud
 	}
 	m.Able = m.Able && disk != lease.Unable
-	m.Groups = r.group.role.reportedGroups()
+	m.Groups = r.group.Role.ReportedGroups()
 	if id.Credentials != nil {
 		m.Authority = id.Credentials.Authority()
 	}
@@ -234,7 +236,7 @@ func (r *reporter) reported() cluster.Member {
 	if restored {
 		m.Able, m.Healthy, m.Excluded, m.Reason = false, false, false, "was restored from a backup and has not caught up"
 	}
-	if restored && r.group.local.restore().Yielded {
+	if restored && r.group.Host.Restore().Yielded {
 		m.Reason = "has not caught up since the takeover"
 	}
 	if len(trouble) > 0 {
@@ -257,15 +259,15 @@ func (r *reporter) diskFitness() lease.Fitness {
 // reportStopped reports a graceful shutdown to the cluster. It blocks for at most T or
 // one second, whichever is shorter.
 func (r *reporter) reportStopped(ctx context.Context) {
-	if r.group.leader() == r.group.self || !r.group.isMember() {
+	if r.group.Leader() == r.group.Self || !r.group.IsMember() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, min(r.group.detect(), briefTimeout))
+	ctx, cancel := context.WithTimeout(ctx, min(r.group.Detect(), group.BriefTimeout))
 	defer cancel()
-	me := r.reported()
+	me := r.Reported()
 	me.Able, me.Healthy, me.Stopped, me.Reason = false, false, true, "vipd was stopped there"
-	if err := apiReport.callLeader(ctx, r.peers, me); err != nil {
-		r.group.log.Debug("the others are not told that this host was stopped", zap.Error(err))
+	if err := apiReport.CallLeader(ctx, r.peers, me); err != nil {
+		r.group.Log.Debug("the others are not told that this host was stopped", zap.Error(err))
 	}
 }
 
@@ -283,15 +285,15 @@ func (r *reporter) reportLoop(ctx context.Context) {
 		if r.restoreCloud(ctx) != nil {
 			continue // there is nobody to report to
 		}
-		me := r.reported()
-		st := r.group.machine.State()
+		me := r.Reported()
+		st := r.group.Machine.State()
 		known, _ := st.Member(me.ID)
-		next := report{me, known, st.Versions(), r.group.now()}
-		if !next.needsSending(last) || !r.group.isMember() {
+		next := report{me, known, st.Versions(), r.group.Now()}
+		if !next.needsSending(last) || !r.group.IsMember() {
 			continue
 		}
-		if err := apiReport.callLeader(ctx, r.peers, me); err != nil {
-			r.group.log.Debug("the cluster does not know this host's state yet", zap.Error(err))
+		if err := apiReport.CallLeader(ctx, r.peers, me); err != nil {
+			r.group.Log.Debug("the cluster does not know this host's state yet", zap.Error(err))
 			continue
 		}
 		last = next
@@ -328,24 +330,24 @@ func (r *reporter) SetSpread(successor string, coldStart bool) {
 	r.successor, r.coldStart = successor, coldStart
 	r.mu.Unlock()
 	if changed {
-		signal(r.due)
+		group.Signal(r.due)
 	}
 }
 
 // recordReport commits a member's report about itself. It runs on the leader.
 func (r *reporter) recordReport(ctx context.Context, m cluster.Member) error {
-	if s, _, known := r.group.find(m.ID); !known || string(s.ID) != m.ID {
+	if s, _, known := r.group.Find(m.ID); !known || string(s.ID) != m.ID {
 		return cluster.UnknownMember(m.ID)
 	}
 	if err := m.Check(); err != nil {
 		return err
 	}
-	st := r.group.machine.State()
+	st := r.group.Machine.State()
 	known, _ := st.Member(m.ID)
 	if _, taken := st.Namesake(m); taken && known.Name != "" { // the history and hold-down are keyed by name
 		if m.Name = known.Name; reflect.DeepEqual(known, m) {
 			return nil
 		}
 	}
-	return r.replicator.commit(ctx, cluster.Command{Member: &m})
+	return r.replicator.Commit(ctx, cluster.Command{Member: &m})
 }

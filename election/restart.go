@@ -9,6 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/wait"
 )
@@ -36,9 +38,9 @@ func (cfg Config) closeGate() {
 }
 
 // inherit prepares an assembled node for r, which may be nil.
-func (n *Node) inherit(r *Record) {
-	n.group.resumed.record = r
-	n.group.resumed.replaying.Store(r != nil)
+func (n *Node) inherit(r *group.Record) {
+	n.group.Resumed.Record = r
+	n.group.Resumed.Replaying.Store(r != nil)
 	if r != nil && r.Lease.Until != 0 {
 		n.tenures.continueTenure(r.Lease.Term)
 	}
@@ -47,68 +49,68 @@ func (n *Node) inherit(r *Record) {
 // AnnounceRestart asks the members to wait for this host if it leads. A member that does not hear that, or is of an
 // earlier release, waits for detect as usual.
 func (n *Node) AnnounceRestart(ctx context.Context) {
-	if !n.group.leading() {
+	if !n.group.Leading() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, briefTimeout)
+	ctx, cancel := context.WithTimeout(ctx, group.BriefTimeout)
 	defer cancel()
 	var calls sync.WaitGroup
 	defer calls.Wait()
-	for _, s := range n.group.view.Configuration().Servers {
-		if s.ID == n.group.self || lease.IsStored(s.ID) || !n.group.reachable(s.ID) {
+	for _, s := range n.group.View.Configuration().Servers {
+		if s.ID == n.group.Self || lease.IsStored(s.ID) || !n.group.Reachable(s.ID) {
 			continue
 		}
 		calls.Go(func() {
-			if err := apiRestart.call(ctx, n.peers, string(s.Address), none{}); err != nil {
-				n.group.log.Debug("cannot announce the restart", zap.String("address", string(s.Address)), zap.Error(err))
+			if err := apiRestart.Call(ctx, n.peers, string(s.Address), rpc.None{}); err != nil {
+				n.group.Log.Debug("cannot announce the restart", zap.String("address", string(s.Address)), zap.Error(err))
 			}
 		})
 	}
 }
 
-func (n *Node) handleRestart(ctx context.Context, _ none) error {
-	n.group.protocol.AwaitRestart(raft.ServerID(callerOf(ctx).ID), RestartTimeout)
+func (n *Node) handleRestart(ctx context.Context, _ rpc.None) error {
+	n.group.Protocol.AwaitRestart(raft.ServerID(rpc.CallerOf(ctx).ID), RestartTimeout)
 	return nil
 }
 
 // Suspend stops the node from promising, voting and moving the gate until the process ends or calls abandon. Most of
 // its methods block meanwhile.
-func (n *Node) Suspend() (r Record, abandon func()) {
-	r.Leading, r.Applied, r.Paired = n.group.leading(), n.group.raft.AppliedIndex(), n.host.pairing.isActive()
-	r.Lease, abandon = n.group.protocol.Suspend()
+func (n *Node) Suspend() (r group.Record, abandon func()) {
+	r.Leading, r.Applied, r.Paired = n.group.Leading(), n.group.Raft.AppliedIndex(), n.host.pairing.isActive()
+	r.Lease, abandon = n.group.Protocol.Suspend()
 	return r, abandon
 }
 
-// Resuming reports whether the node was opened with a [Record], and has not caught up with the cluster since.
-func (n *Node) Resuming() bool { return n.group.resumed.replaying.Load() }
+// Resuming reports whether the node was opened with a [group.Record], and has not caught up with the cluster since.
+func (n *Node) Resuming() bool { return n.group.Resumed.Replaying.Load() }
 
 // resume has a previous leader elected again, and waits for the replicated state. Raft restores that from its last
 // snapshot, where the cluster may not be frozen yet, or another host may be preferred.
 func (n *Node) resume(ctx context.Context) {
-	r := n.group.resumed.record
+	r := n.group.Resumed.Record
 	if r == nil {
 		return
 	}
 	if r.Leading {
-		n.group.protocol.StandAlone(n.group.raft, n.group.log)
-		for _, s := range n.group.view.Configuration().Servers { // or each group would need a second connection for its first heartbeat
-			if s.ID != n.group.self && !lease.IsStored(s.ID) {
+		n.group.Protocol.StandAlone(n.group.Raft, n.group.Log)
+		for _, s := range n.group.View.Configuration().Servers { // or each group would need a second connection for its first heartbeat
+			if s.ID != n.group.Self && !lease.IsStored(s.ID) {
 				n.host.beat.Warm(s.ID, s.Address) //nolint:contextcheck // the connection belongs to the beat
 			}
 		}
 	}
-	n.group.changed.until(ctx, func() bool {
-		return !n.group.isMember() || n.group.leading() || n.group.leader() != "" && n.group.raft.AppliedIndex() >= r.Applied
+	n.group.Changed.Until(ctx, func() bool {
+		return !n.group.IsMember() || n.group.Leading() || n.group.Leader() != "" && n.group.Raft.AppliedIndex() >= r.Applied
 	})
 	applied := false
-	if n.group.leading() {
-		n.group.afterElections(ctx, func() { applied = n.replicator.barrier(ctx) == nil })
+	if n.group.Leading() {
+		n.group.AfterElections(ctx, func() { applied = n.replicator.Barrier(ctx) == nil })
 	}
 	if !applied {
 		wait.Sleep(ctx, applyDelay)
 	}
-	n.group.resumed.replaying.Store(false)
-	signal(n.watched)
+	n.group.Resumed.Replaying.Store(false)
+	group.Signal(n.watched)
 }
 
 // applyDelay is how long the state machine may take for the entries that Raft counts as applied.

@@ -47,7 +47,7 @@ func TestARestoredDiskHasNoGrants(t *testing.T) {
 		restore()
 		p.moves(h, "")
 		await(t, "the host has the log", func() bool {
-			c, _ := h.node.group.machine.State().ClaimOf(string(h.node.group.self))
+			c, _ := h.node.group.Machine.State().ClaimOf(string(h.node.group.Self))
 			return c.Number > 1
 		})
 		for range 50 {

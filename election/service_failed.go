@@ -28,7 +28,7 @@ func (r *reporter) keepServiceFailed(ctx context.Context) {
 		failed := r.condition.ServiceFailed
 		r.mu.Unlock()
 		if err := r.store.Set([]byte(keyServiceFailed), []byte(strconv.FormatBool(failed))); err != nil {
-			r.group.log.Debug("cannot note whether the service has failed", zap.Error(err))
+			r.group.Log.Debug("cannot note whether the service has failed", zap.Error(err))
 		}
 	}
 }

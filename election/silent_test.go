@@ -10,6 +10,8 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/trust"
 )
@@ -55,12 +57,12 @@ func TestANewMemberIsNotSilentForLongerThanItIsOne(t *testing.T) {
 		_, hosts := form(t, 1, half)
 		time.Sleep(2 * time.Minute)
 		m := cluster.Member{ID: "x", Name: "vm2", Address: "10.11.12.5:7600", Version: "test", Groups: []string{}}
-		asked := context.WithValue(t.Context(), peerKey{}, caller{Peer: trust.Peer{ID: m.ID}})
+		asked := context.WithValue(t.Context(), rpc.PeerKey{}, rpc.Caller{Peer: trust.Peer{ID: m.ID}})
 		if _, err := hosts[0].node.host.roster.admit(asked, m); err == nil {
 			t.Fatal("it has caught up, and is not there")
 		}
 		members := hosts[0].node.Status().Members
-		if len(members) != 2 || members[1].Contact <= half || members[1].Contact > commitTimeout+2*time.Second {
+		if len(members) != 2 || members[1].Contact <= half || members[1].Contact > group.CommitTimeout+2*time.Second {
 			t.Errorf("members %+v", members)
 		}
 		haltAll(t, hosts)
@@ -93,8 +95,8 @@ func TestTwoHostsWithTheOnlyVotesAreWorthAWordOnceTheyHaveThemForLong(t *testing
 		if err := hosts[0].node.Remove(t.Context(), "vm3"); err != nil {
 			t.Fatal(err)
 		}
-		await(t, "two voters", func() bool { return len(hosts[0].node.group.view.Voters()) == 2 })
-		time.Sleep(2 * pairWarningDelay)
+		await(t, "two voters", func() bool { return len(hosts[0].node.group.View.Voters()) == 2 })
+		time.Sleep(2 * group.PairWarningDelay)
 		if warned() != 1 {
 			t.Errorf("warned %d times of two voters that stay", warned())
 		}

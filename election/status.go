@@ -10,6 +10,8 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/internal/diagnose"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/diag"
 )
@@ -19,7 +21,7 @@ import (
 
 // Status returns this host's local view of the cluster. It does not block.
 func (n *Node) Status() cluster.Status {
-	st, s := n.group.machine.State(), n.Outline()
+	st, s := n.group.Machine.State(), n.Outline()
 	s.History = slices.Clone(st.History)
 	if s.Diagnostics = n.diagnose(s, st); len(s.Diagnostics) > 0 {
 		s.Trouble = diag.Lines(s.Diagnostics)
@@ -30,25 +32,25 @@ func (n *Node) Status() cluster.Status {
 
 // Outline is Status without the history, the diagnostics and the explanations, for callers that look often.
 func (n *Node) Outline() cluster.Status {
-	st := n.group.machine.State()
-	leader := n.group.leader()
+	st := n.group.Machine.State()
+	leader := n.group.Leader()
 	s := cluster.Status{
-		ID: string(n.group.self), Cluster: n.identity.get().Cluster,
-		Member: n.group.isMember(), Removed: n.host.shared.isRemoved(), Term: n.group.raft.CurrentTerm(), Lease: n.Lease(),
-		Leading: n.Leading(), Length: n.group.protocol.Length(), Detect: n.group.detect(), Reachable: -1,
+		ID: string(n.group.Self), Cluster: n.identity.Get().Cluster,
+		Member: n.group.IsMember(), Removed: n.host.shared.IsRemoved(), Term: n.group.Raft.CurrentTerm(), Lease: n.Lease(),
+		Leading: n.Leading(), Length: n.group.Protocol.Length(), Detect: n.group.Detect(), Reachable: -1,
 		Unheld: n.tenures.currentDowntime(), Frozen: st.Frozen, Appointment: st.Appointment,
 	}
 	// For a moment, a new leader has only the acknowledgements of an earlier term.
-	heard, _ := n.group.protocol.LastHeard()
-	elected := s.Leading && !s.Lease.Held && n.group.protocol.LedSince() < heard
-	servers := n.group.view.Configuration().Servers
+	heard, _ := n.group.Protocol.LastHeard()
+	elected := s.Leading && !s.Lease.Held && n.group.Protocol.LedSince() < heard
+	servers := n.group.View.Configuration().Servers
 	s.Members = slices.Grow(s.Members, len(servers))
 	for _, server := range servers {
-		_, m, _ := n.group.find(string(server.ID))
-		if server.ID == n.group.self { // the local record is newer than the replicated one
-			m = n.reporter.reported()
+		_, m, _ := n.group.Find(string(server.ID))
+		if server.ID == n.group.Self { // the local record is newer than the replicated one
+			m = n.reporter.Reported()
 		}
-		seen := cluster.MemberStatus{Member: m, Voter: server.Suffrage == raft.Voter, Contact: n.group.contact(server.ID, leader)}
+		seen := cluster.MemberStatus{Member: m, Voter: server.Suffrage == raft.Voter, Contact: n.group.Contact(server.ID, leader)}
 		if elected {
 			seen.Contact = 0
 		}
@@ -57,16 +59,16 @@ func (n *Node) Outline() cluster.Status {
 		}
 		s.Members = append(s.Members, seen)
 		// Raft does not know that this host has abdicated.
-		if server.ID == leader && (leader != n.group.self || s.Leading || s.Lease.Held) {
+		if server.ID == leader && (leader != n.group.Self || s.Leading || s.Lease.Held) {
 			s.Leader = m
 		}
 	}
 	slices.SortFunc(s.Members, func(a, b cluster.MemberStatus) int { return cluster.CompareNames(a.Name, b.Name) })
-	q := n.group.quorumWithout("")
-	s.Needed = q.needed
+	q := n.group.QuorumWithout("")
+	s.Needed = q.Needed
 	if s.Leading {
 		h := n.ownHolding()
-		s.Reachable, s.Holding = q.reachable, &h
+		s.Reachable, s.Holding = q.Reachable, &h
 	}
 	return s
 }
@@ -74,14 +76,14 @@ func (n *Node) Outline() cluster.Status {
 // diagnose returns the problems of this host's disk and membership.
 func (n *Node) diagnose(s cluster.Status, st cluster.State) []diag.Diagnostic {
 	return diagnose.Host{
-		Name:          n.group.name,
+		Name:          n.group.Name,
 		DiskTrouble:   n.store.Trouble(),
-		Timing:        n.host.shared.latestTiming(),
-		AutoBootstrap: n.group.settings.Load().Forms != nil,
-		Foreign:       n.peers.port.Foreign,
-		LastRefusal:   n.peers.port.LastRefusal,
+		Timing:        n.host.shared.LatestTiming(),
+		AutoBootstrap: n.group.Settings.Load().Forms != nil,
+		Foreign:       n.peers.Port.Foreign,
+		LastRefusal:   n.peers.Port.LastRefusal,
 		Bootstrapping: func() bool { return n.Formation() != "" },
-		LogDiscarded:  func() bool { return n.Restored() && n.group.view.LastIndex() == 0 },
+		LogDiscarded:  func() bool { return n.Restored() && n.group.View.LastIndex() == 0 },
 	}.Problems(s, st)
 }
 
@@ -95,7 +97,7 @@ const maxQueries = 3
 // connection by a second. A leader that was elected meanwhile is asked too.
 func (n *Node) StatusOfAll(ctx context.Context) cluster.Status {
 	applied := func(ctx context.Context, l cluster.LeaderView) {
-		n.group.changed.until(ctx, func() bool { return n.group.raft.AppliedIndex() >= l.Commit })
+		n.group.Changed.Until(ctx, func() bool { return n.group.Raft.AppliedIndex() >= l.Commit })
 	}
 	s, asked := n.Status(), make(map[string]int) // by leader
 	for range maxQueries {
@@ -120,9 +122,9 @@ func (n *Node) completeStatus(ctx context.Context, wait func(context.Context, cl
 	if s.Leading || s.Leader.ID == "" {
 		return s
 	}
-	ctx, cancel := context.WithTimeout(ctx, min(n.group.detect(), briefTimeout))
+	ctx, cancel := context.WithTimeout(ctx, min(n.group.Detect(), group.BriefTimeout))
 	defer cancel()
-	l, err := n.peers.askLeader(ctx)
+	l, err := n.peers.AskLeader(ctx)
 	if err != nil {
 		return n.Status() // the leader may have been lost meanwhile
 	}
@@ -146,11 +148,11 @@ func (n *Node) ownHolding() cluster.Holding {
 }
 
 // answerLead serves a member's query for the leader-only state.
-func (n *Node) answerLead(ctx context.Context, _ none) (cluster.LeaderView, error) {
-	caller, _ := n.group.machine.State().Member(callerOf(ctx).ID)
+func (n *Node) answerLead(ctx context.Context, _ rpc.None) (cluster.LeaderView, error) {
+	caller, _ := n.group.Machine.State().Member(rpc.CallerOf(ctx).ID)
 	return cluster.LeaderView{
 		Caller: caller,
-		ID:     n.group.self, Term: n.group.raft.CurrentTerm(), Holding: n.ownHolding(), Contacts: n.contacts(), Commit: n.group.raft.CommitIndex(),
+		ID:     n.group.Self, Term: n.group.Raft.CurrentTerm(), Holding: n.ownHolding(), Contacts: n.contacts(), Commit: n.group.Raft.CommitIndex(),
 	}, nil
 }
 
@@ -158,8 +160,8 @@ func (n *Node) answerLead(ctx context.Context, _ none) (cluster.LeaderView, erro
 // by ID.
 func (n *Node) contacts() map[string]time.Duration {
 	contacts := make(map[string]time.Duration)
-	for _, s := range n.group.view.Configuration().Servers {
-		contacts[string(s.ID)] = n.group.contact(s.ID, n.group.self)
+	for _, s := range n.group.View.Configuration().Servers {
+		contacts[string(s.ID)] = n.group.Contact(s.ID, n.group.Self)
 	}
 	return contacts
 }
@@ -173,9 +175,9 @@ type Figures struct {
 
 // Figures returns the current metrics. It does not block.
 func (n *Node) Figures() Figures {
-	f := Figures{Figures: n.group.protocol.Figures(), Writes: n.store.Writes(), RoundTrips: make(map[string]time.Duration)}
+	f := Figures{Figures: n.group.Protocol.Figures(), Writes: n.store.Writes(), RoundTrips: make(map[string]time.Duration)}
 	for id, took := range f.Figures.RoundTrips {
-		if n.Leading() && id != n.group.self && !lease.IsStored(id) {
+		if n.Leading() && id != n.group.Self && !lease.IsStored(id) {
 			f.RoundTrips[string(id)] = took
 		}
 	}
@@ -188,19 +190,19 @@ func (n *Node) DiskFails() bool { return len(n.store.Trouble()) > 0 }
 
 // Leading reports whether this member is the leader, with or without a lease. A leader that waits
 // for its successor does not count.
-func (n *Node) Leading() bool { return n.group.leading() && !n.Resuming() }
+func (n *Node) Leading() bool { return n.group.Leading() && !n.Resuming() }
 
 // CommittedStatus is Status once this leader has applied all that earlier leaders have committed. It blocks for one commit.
 func (n *Node) CommittedStatus(ctx context.Context) (cluster.Status, error) {
-	if err := n.replicator.barrier(ctx); err != nil {
+	if err := n.replicator.Barrier(ctx); err != nil {
 		return cluster.Status{}, err
 	}
 	return n.Status(), nil
 }
 
 // answerContacts serves followers that run release 0.1.0.
-func (n *Node) answerContacts(context.Context, none) (map[string]time.Duration, error) {
-	if !n.group.leading() {
+func (n *Node) answerContacts(context.Context, rpc.None) (map[string]time.Duration, error) {
+	if !n.group.Leading() {
 		return nil, cluster.ErrNoLeader
 	}
 	return n.contacts(), nil

@@ -129,7 +129,7 @@ func TestFoundingAndJoiningExcludeEachOther(t *testing.T) {
 		defer cancel()
 		token := hosts[0].token()
 		go func() { _, err := second.node.Join(ctx, "10.11.12.4", token); joined <- err }()
-		await(t, "the join has begun", func() bool { return second.node.identity.get().Cluster != "" })
+		await(t, "the join has begun", func() bool { return second.node.identity.Get().Cluster != "" })
 		if already, err := second.node.Init(t.Context()); err == nil && !already {
 			t.Error("a host that was joining has founded a cluster of its own")
 		}
@@ -175,7 +175,7 @@ func TestAMemberThatWasRemovedWhileItWasCutOffIsToldToLeaveAndCanThenJoinAgain(t
 		if already, err := hosts[2].join(hosts[0]); already || err != nil {
 			t.Errorf("join: already %v, %v", already, err)
 		}
-		if n := len(hosts[0].node.group.view.Voters()); n != 3 {
+		if n := len(hosts[0].node.group.View.Voters()); n != 3 {
 			t.Errorf("%d voters", n)
 		}
 		haltAll(t, hosts)

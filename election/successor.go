@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
@@ -37,10 +38,10 @@ func (v *mover) Successor(ctx context.Context, target string, least lease.Fitnes
 	if target == "" {
 		v.awaitPreferred(ctx)
 	}
-	end := v.group.now().Add(max(v.group.protocol.Bound()*6/5, catchUpTimeout))
+	end := v.group.Now().Add(max(v.group.Protocol.Bound()*6/5, catchUpTimeout))
 	for {
 		m, err := v.searchBriefly(ctx, target, least)
-		if err == nil || least != lease.Ready || v.group.now() >= end || !v.expectsSuccessor(ctx, target) {
+		if err == nil || least != lease.Ready || v.group.Now() >= end || !v.expectsSuccessor(ctx, target) {
 			return m, err
 		}
 	}
@@ -56,23 +57,23 @@ func searchTimeout(target string) time.Duration {
 
 // searchBriefly is Successor without the wait for a member that has just started.
 func (v *mover) searchBriefly(ctx context.Context, target string, least lease.Fitness) (cluster.Member, error) {
-	ctx, cancel := context.WithTimeout(ctx, max(min(v.group.detect()*6/5, searchTimeout(target)), v.callTime(v.group.candidates()...)))
+	ctx, cancel := context.WithTimeout(ctx, max(min(v.group.Detect()*6/5, searchTimeout(target)), v.callTime(v.group.Candidates()...)))
 	defer cancel()
-	began := v.group.now()
+	began := v.group.Now()
 	if target == "" {
 		v.awaitBest(ctx, least)
 	}
-	settle, late := began.Add(v.group.detect()/4), began.Add(successorTimeout)
+	settle, late := began.Add(v.group.Detect()/4), began.Add(successorTimeout)
 	var earlier error
 	for n := 0; ; n++ {
 		m, err := v.successorNow(ctx, target, lease.Ready)
-		if err != nil && least == lease.Unwell && (target != "" || !v.hasHealthy() || v.group.now() >= settle) {
+		if err != nil && least == lease.Unwell && (target != "" || !v.hasHealthy() || v.group.Now() >= settle) {
 			m, err = v.successorNow(ctx, target, lease.Unwell)
 		}
 		if ctx.Err() != nil && earlier != nil {
 			return cluster.Member{}, earlier // the attempt was cut short, and [mover.ready] may take that for consent
 		}
-		if err == nil || v.group.now() >= late || !wait.Sleep(ctx, wait.Backoff(n, 5*time.Millisecond, 40*time.Millisecond)) {
+		if err == nil || v.group.Now() >= late || !wait.Sleep(ctx, wait.Backoff(n, 5*time.Millisecond, 40*time.Millisecond)) {
 			return m, err
 		}
 		earlier = err
@@ -85,17 +86,17 @@ func (v *mover) searchBriefly(ctx context.Context, target string, least lease.Fi
 func (v *mover) expectsSuccessor(ctx context.Context, target string) bool {
 	names := []raft.ServerID{raft.ServerID(target)}
 	if target == "" {
-		names = v.group.candidates()
+		names = v.group.Candidates()
 	}
 	return slices.ContainsFunc(names, func(name raft.ServerID) bool {
-		me := v.reporter.reported()
-		s, m, ok := v.group.find(string(name))
-		if !v.group.leading() || !me.Healthy || !ok || s.ID == v.group.self || s.Suffrage != raft.Voter || m.Witness {
+		me := v.reporter.Reported()
+		s, m, ok := v.group.Find(string(name))
+		if !v.group.Leading() || !me.Healthy || !ok || s.ID == v.group.Self || s.Suffrage != raft.Voter || m.Witness {
 			return false
 		}
-		ctx, cancel := context.WithTimeout(ctx, max(min(v.group.detect(), searchTimeout(target)), v.callTime(s.ID)))
+		ctx, cancel := context.WithTimeout(ctx, max(min(v.group.Detect(), searchTimeout(target)), v.callTime(s.ID)))
 		defer cancel()
-		now, err := apiReady.call(ctx, v.peers, m.Address, none{})
+		now, err := apiReady.Call(ctx, v.peers, m.Address, rpc.None{})
 		return errors.Is(err, lease.ErrQuarantine) || err == nil && now.Beside(me).Healthy
 	})
 }
@@ -103,10 +104,10 @@ func (v *mover) expectsSuccessor(ctx context.Context, target string) bool {
 // callTime returns how long it may take to call those of the members that are reachable, one after the other. A call
 // takes three round trips with its handshakes, and gets twice that, but at most T.
 func (v *mover) callTime(members ...raft.ServerID) (total time.Duration) {
-	roundTrips := v.group.protocol.Figures().RoundTrips
+	roundTrips := v.group.Protocol.Figures().RoundTrips
 	for _, id := range members {
-		if v.group.reachable(id) {
-			total += min(6*roundTrips[id], v.group.detect())
+		if v.group.Reachable(id) {
+			total += min(6*roundTrips[id], v.group.Detect())
 		}
 	}
 	return total
@@ -116,13 +117,13 @@ func (v *mover) callTime(members ...raft.ServerID) (total time.Duration) {
 // just completed an entry's majority, and would be chosen in its place. Without a lease nobody serves, and speed
 // comes first.
 func (v *mover) awaitBest(ctx context.Context, least lease.Fitness) {
-	if _, until := v.group.protocol.Current(); until == 0 {
+	if _, until := v.group.Protocol.Current(); until == 0 {
 		return
 	}
-	timeout := min(v.group.detect(), successorTimeout) / 4
+	timeout := min(v.group.Detect(), successorTimeout) / 4
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	for v.bestLags(least, v.group.now().Sub(v.group.protocol.LedSince()) < timeout) {
+	for v.bestLags(least, v.group.Now().Sub(v.group.Protocol.LedSince()) < timeout) {
 		if !wait.Sleep(ctx, 2*time.Millisecond) {
 			return
 		}
@@ -132,10 +133,10 @@ func (v *mover) awaitBest(ctx context.Context, least lease.Fitness) {
 // bestLags reports whether only its log keeps the best member from taking over. A leader that is new may not have had
 // its first answer yet.
 func (v *mover) bestLags(least lease.Fitness, newLeader bool) bool {
-	me, ids := v.reporter.reported(), v.group.candidates()
-	slices.SortStableFunc(ids, v.group.successorOrder(v.group.self))
+	me, ids := v.reporter.Reported(), v.group.Candidates()
+	slices.SortStableFunc(ids, v.group.SuccessorOrder(v.group.Self))
 	for _, id := range ids {
-		if s, m, ok := v.group.find(string(id)); ok && Suffices(m.Beside(me), least) && s.Suffrage == raft.Voter && (newLeader || v.group.reachable(id)) {
+		if s, m, ok := v.group.Find(string(id)); ok && Suffices(m.Beside(me), least) && s.Suffrage == raft.Voter && (newLeader || v.group.Reachable(id)) {
 			return !v.canSucceed(s)
 		}
 	}
@@ -145,17 +146,17 @@ func (v *mover) bestLags(least lease.Fitness, newLeader bool) bool {
 // hasHealthy reports whether another member is reachable and healthy, even if
 // its log lags.
 func (v *mover) hasHealthy() bool {
-	me := v.reporter.reported()
-	return slices.ContainsFunc(v.group.candidates(), func(id raft.ServerID) bool {
-		_, m, ok := v.group.find(string(id))
-		return ok && m.Beside(me).Healthy && v.group.reachable(id)
+	me := v.reporter.Reported()
+	return slices.ContainsFunc(v.group.Candidates(), func(id raft.ServerID) bool {
+		_, m, ok := v.group.Find(string(id))
+		return ok && m.Beside(me).Healthy && v.group.Reachable(id)
 	})
 }
 
 // successorNow is a single attempt of Successor. It blocks only on the members
 // that it queries.
 func (v *mover) successorNow(ctx context.Context, target string, least lease.Fitness) (cluster.Member, error) {
-	if !v.group.leading() {
+	if !v.group.Leading() {
 		return cluster.Member{}, cluster.ErrNoLeader
 	}
 	if v.group.Restored() { // it might not vote for the successor, and it catches up only while it leads
@@ -164,10 +165,10 @@ func (v *mover) successorNow(ctx context.Context, target string, least lease.Fit
 	if target != "" {
 		return v.namedSuccessor(ctx, target, least)
 	}
-	me, ids := v.reporter.reported(), v.group.candidates()
-	slices.SortStableFunc(ids, v.group.successorOrder(v.group.self))
+	me, ids := v.reporter.Reported(), v.group.Candidates()
+	slices.SortStableFunc(ids, v.group.SuccessorOrder(v.group.Self))
 	for _, id := range ids {
-		s, m, ok := v.group.find(string(id))
+		s, m, ok := v.group.Find(string(id))
 		if m = m.Beside(me); !ok || !Suffices(m, least) || !v.canSucceed(s) {
 			continue
 		}
@@ -195,17 +196,17 @@ func NoSuccessor(name, what, advice string) error {
 // namedSuccessor returns the member with a name or id, or an error if that member would not take
 // over.
 func (v *mover) namedSuccessor(ctx context.Context, name string, least lease.Fitness) (cluster.Member, error) {
-	s, m, ok := v.group.find(name)
+	s, m, ok := v.group.Find(name)
 	if !ok {
 		return cluster.Member{}, cluster.UnknownMember(name)
 	}
-	if s.ID == v.group.self {
+	if s.ID == v.group.Self {
 		return cluster.Member{}, hint.New(name+" leads already", "name another member, or none")
 	}
-	m = m.Beside(v.reporter.reported())
-	seen := cluster.MemberStatus{Member: m, Voter: s.Suffrage == raft.Voter, Contact: v.group.contact(s.ID, v.group.self)}
+	m = m.Beside(v.reporter.Reported())
+	seen := cluster.MemberStatus{Member: m, Voter: s.Suffrage == raft.Voter, Contact: v.group.Contact(s.ID, v.group.Self)}
 	seen.Healthy = Suffices(m, least)
-	what, advice := seen.Obstacle(v.group.detect())
+	what, advice := seen.Obstacle(v.group.Detect())
 	if what == "" && !v.canSucceed(s) {
 		what, advice = "has not caught up with the log", "try again in a few seconds"
 	}
@@ -229,23 +230,23 @@ func (v *mover) ready(ctx context.Context, m cluster.Member, least lease.Fitness
 	if v.orders.Halt() != nil { // m may not have applied that yet
 		return m, NoSuccessor(m.Name, diag.HaltReason, "run `vipd service start`")
 	}
-	timeout := max(v.group.detect()/4, v.callTime(raft.ServerID(m.ID)))
-	if _, until := v.group.protocol.Current(); until == 0 && v.reporter.reported().Able {
-		timeout = v.group.detect()
+	timeout := max(v.group.Detect()/4, v.callTime(raft.ServerID(m.ID)))
+	if _, until := v.group.Protocol.Current(); until == 0 && v.reporter.Reported().Able {
+		timeout = v.group.Detect()
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	now, err := apiReady.call(ctx, v.peers, m.Address, none{})
-	if _, until := v.group.protocol.Current(); until == 0 && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+	now, err := apiReady.Call(ctx, v.peers, m.Address, rpc.None{})
+	if _, until := v.group.Protocol.Current(); until == 0 && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return m, nil
 	}
-	if isOutOfSockets(err) {
+	if rpc.IsOutOfSockets(err) {
 		return m, nil // this host can't ask, and should hand over all the more
 	}
 	if now.ID == "" { // release 0.1.0 sends no record
 		now = m
 	}
-	if now = now.Beside(v.reporter.reported()); err == nil && !Suffices(now, least) {
+	if now = now.Beside(v.reporter.Reported()); err == nil && !Suffices(now, least) {
 		err = errors.New("unhealthy: " + now.Reason)
 	}
 	if err != nil {
@@ -257,24 +258,24 @@ func (v *mover) ready(ctx context.Context, m cluster.Member, least lease.Fitness
 // answerReady answers the leader's readiness check before a switchover. If this
 // member is unhealthy and is told to take over anyway, it knows that there was
 // no better one.
-func (v *mover) answerReady(context.Context, none) (cluster.Member, error) {
-	me := v.reporter.reported()
+func (v *mover) answerReady(context.Context, rpc.None) (cluster.Member, error) {
+	me := v.reporter.Reported()
 	me.Checks = nil
 	unhealthyTerm := uint64(0)
 	if !me.Healthy {
-		unhealthyTerm = v.group.raft.CurrentTerm()
+		unhealthyTerm = v.group.Raft.CurrentTerm()
 	}
 	v.unhealthyTerm.Store(unhealthyTerm)
-	return me, v.group.protocol.MayObey()
+	return me, v.group.Protocol.MayObey()
 }
 
 // chosen reports whether the last leader handed over to this member although it
 // was unhealthy.
 func (v *mover) chosen() bool {
-	term := v.group.raft.CurrentTerm()
-	return v.unhealthyTerm.Load()+1 == term && v.group.protocol.HasObeyed(term-1)
+	term := v.group.Raft.CurrentTerm()
+	return v.unhealthyTerm.Load()+1 == term && v.group.Protocol.HasObeyed(term-1)
 }
 
 func (v *mover) canSucceed(s raft.Server) bool {
-	return s.Suffrage == raft.Voter && v.group.reachable(s.ID) && v.group.guard.Matched(s.ID) >= v.group.raft.CommitIndex()
+	return s.Suffrage == raft.Voter && v.group.Reachable(s.ID) && v.group.Guard.Matched(s.ID) >= v.group.Raft.CommitIndex()
 }

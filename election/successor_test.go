@@ -59,7 +59,7 @@ func TestSuccessorWaitsForAMemberThatHasJustStarted(t *testing.T) {
 			bubble(t, func(t *testing.T) {
 				hosts := restartThird(t, test.detect, test.absence)
 				started := time.Now()
-				await(t, "it follows", func() bool { return hosts[0].node.group.reachable(hosts[2].node.group.self) })
+				await(t, "it follows", func() bool { return hosts[0].node.group.Reachable(hosts[2].node.group.Self) })
 				to, err := hosts[0].node.Mover.Successor(t.Context(), test.target, lease.Ready)
 				if err != nil {
 					t.Fatal(err)

@@ -11,6 +11,8 @@ import (
 	"github.com/vipd/vipd/election/beat"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/wait"
 )
@@ -20,8 +22,8 @@ const ruleDetectOrder = "detect"
 
 // timing applies the steps of a change of detect to all groups on this host. detect.go has the leader's side.
 type timing struct {
-	host  *hostState
-	peers *peers // of the default group
+	host  *group.Host
+	peers *rpc.Peers // of the default group
 	beat  *beat.Beat
 
 	mu     lease.Mutex // guards detect and bound; also held while a group is opened
@@ -33,9 +35,9 @@ type timing struct {
 }
 
 // newTiming starts with the last step on the disk or, if there is none, with the configured detect.
-func newTiming(h *hostState, configured time.Duration) *timing {
+func newTiming(h *group.Host, configured time.Duration) *timing {
 	t := &timing{host: h, raftDetect: make(chan time.Duration, 1)}
-	step := h.identity.get().Timing
+	step := h.Identity.Get().Timing
 	if step.Number == 0 {
 		step.Detect = configured
 	}
@@ -45,7 +47,7 @@ func newTiming(h *hostState, configured time.Duration) *timing {
 }
 
 // connect gives t the parts that are built after it. Call it before the default group starts.
-func (t *timing) connect(peers *peers, beat *beat.Beat) {
+func (t *timing) connect(peers *rpc.Peers, beat *beat.Beat) {
 	t.peers = peers
 	t.beat = beat
 }
@@ -61,7 +63,7 @@ func (t *timing) current() (detect, bound time.Duration) { return t.detect, t.bo
 
 // durations returns a host's detect and bound in a step (Rule "detect").
 func durations(step cluster.Timing) (detect, bound time.Duration) {
-	if leftOut(ruleDetectOrder) && step.Next != 0 {
+	if group.LeftOut(ruleDetectOrder) && step.Next != 0 {
 		return step.Next, step.Next
 	}
 	return step.Shorter(), step.Longer()
@@ -69,10 +71,10 @@ func durations(step cluster.Timing) (detect, bound time.Duration) {
 
 // follow applies each new step until ctx ends. The disk may hang.
 func (t *timing) follow(ctx context.Context) {
-	n := t.host.cluster
+	n := t.host.Cluster
 	for ctx.Err() == nil {
-		changed := n.changed.wait()
-		if t.host.latestTiming().Number == t.applied.Load().Number {
+		changed := n.Changed.Wait()
+		if t.host.LatestTiming().Number == t.applied.Load().Number {
 			select {
 			case <-changed:
 			case <-ctx.Done():
@@ -80,10 +82,10 @@ func (t *timing) follow(ctx context.Context) {
 			continue
 		}
 		if err := t.store(ctx); err != nil {
-			n.log.Debug("the change of detect is not stored yet", zap.Error(err))
+			n.Log.Debug("the change of detect is not stored yet", zap.Error(err))
 		}
 		t.approach()
-		wait.Sleep(ctx, n.detect())
+		wait.Sleep(ctx, n.Detect())
 	}
 }
 
@@ -91,16 +93,16 @@ func (t *timing) follow(ctx context.Context) {
 // has joined later finds outdated steps in its log.
 func (t *timing) store(ctx context.Context) error {
 	h := t.host
-	if t.host.latestTiming().Number == h.identity.get().Timing.Number {
+	if t.host.LatestTiming().Number == h.Identity.Get().Timing.Number {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, briefTimeout+2*h.cluster.protocol.RaftDetect())
+	ctx, cancel := context.WithTimeout(ctx, group.BriefTimeout+2*h.Cluster.Protocol.RaftDetect())
 	defer cancel()
-	step, err := apiDetect.callLeader(ctx, t.peers, none{})
-	if err != nil || step.Number <= h.identity.get().Timing.Number {
+	step, err := apiDetect.CallLeader(ctx, t.peers, rpc.None{})
+	if err != nil || step.Number <= h.Identity.Get().Timing.Number {
 		return err
 	}
-	return h.identity.change(func(id *datadir.Identity) error {
+	return h.Identity.Change(func(id *datadir.Identity) error {
 		if id.Timing, id.Detect = step, step.Detect; step.Next != 0 {
 			id.Detect = 0
 		}
@@ -112,7 +114,7 @@ func (t *timing) store(ctx context.Context) error {
 // heartbeat must stay within the new detect, also on hosts that are a moment ahead.
 func (t *timing) approach() {
 	h := t.host
-	step := h.identity.get().Timing
+	step := h.Identity.Get().Timing
 	if step.Number == 0 {
 		return
 	}
@@ -122,15 +124,15 @@ func (t *timing) approach() {
 	t.detect = min(max(target, t.detect*4/5), t.detect*6/5)
 	t.bound = max(bound, t.detect) // a restored host may have missed the step that lowers its detect
 	t.beat.SetDetect(t.detect)
-	for _, g := range append(h.groups.all(), h.cluster) {
-		g.protocol.SetDetect(t.detect, t.bound)
-		g.data.SetDetect(t.bound)
-		g.applyTimeouts()
+	for _, g := range append(h.Groups.All(), h.Cluster) {
+		g.Protocol.SetDetect(t.detect, t.bound)
+		g.Data.SetDetect(t.bound)
+		g.ApplyTimeouts()
 	}
 	if t.detect == target && *t.applied.Swap(&step) != step && step.Next == 0 {
-		h.cluster.log.Info("detect has changed", zap.Duration("detect", target))
+		h.Cluster.Log.Info("detect has changed", zap.Duration("detect", target))
 	}
-	h.cluster.changed.send()
+	h.Cluster.Changed.Send()
 }
 
 func detectDiffers(here, there time.Duration) error {

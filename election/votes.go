@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/wait"
 )
@@ -24,12 +25,12 @@ import (
 // votes alongside two voting hosts; with a single host, it would just be
 // another point of failure (Rule "identity").
 func (r *membership) promote(ctx context.Context) error {
-	caughtUp := r.group.raft.CommitIndex()
-	settling, cancel := context.WithTimeout(ctx, r.group.detect())
+	caughtUp := r.group.Raft.CommitIndex()
+	settling, cancel := context.WithTimeout(ctx, r.group.Detect())
 	_ = r.awaitReplicated(settling) // a member with a full disk never catches up, and must not block the others
 	cancel()
-	for _, id := range r.group.role.mayVote(r.waiting(caughtUp)) {
-		_, m, member := r.group.find(string(id))
+	for _, id := range r.group.Role.MayVote(r.waiting(caughtUp)) {
+		_, m, member := r.group.Find(string(id))
 		if !member || lease.IsStored(id) && r.hostsWithout("") < 2 {
 			continue
 		}
@@ -42,7 +43,7 @@ func (r *membership) promote(ctx context.Context) error {
 			continue
 		}
 		if err := r.step(ctx, func() raft.IndexFuture {
-			return r.group.raft.AddVoter(id, raft.ServerAddress(m.Address), 0, commitTimeout)
+			return r.group.Raft.AddVoter(id, raft.ServerAddress(m.Address), 0, group.CommitTimeout)
 		}); err != nil {
 			return fmt.Errorf("give %s its vote: %w", m.Name, err)
 		}
@@ -55,13 +56,13 @@ func (r *membership) promote(ctx context.Context) error {
 
 // hostsWithout returns the number of voting hosts, not counting gone.
 func (r *membership) hostsWithout(gone raft.ServerID) int {
-	return len(slices.DeleteFunc(r.group.view.Voters(), func(id raft.ServerID) bool { return id == gone || lease.IsStored(id) }))
+	return len(slices.DeleteFunc(r.group.View.Voters(), func(id raft.ServerID) bool { return id == gone || lease.IsStored(id) }))
 }
 
 // redundantWitness returns the voting object-store witness if, without gone, it would be
 // left with a single voting host. Otherwise it returns "".
 func (r *membership) redundantWitness(gone raft.ServerID) raft.ServerID {
-	voters := r.group.view.Voters()
+	voters := r.group.View.Voters()
 	i := slices.IndexFunc(voters, lease.IsStored)
 	if i < 0 || r.hostsWithout(gone) > 1 {
 		return ""
@@ -76,22 +77,22 @@ func (r *membership) demote(ctx context.Context, gone raft.ServerID) error {
 	if id == "" {
 		return nil
 	}
-	return r.step(ctx, func() raft.IndexFuture { return r.group.raft.DemoteVoter(id, 0, commitTimeout) })
+	return r.step(ctx, func() raft.IndexFuture { return r.group.Raft.DemoteVoter(id, 0, group.CommitTimeout) })
 }
 
 // electable reports whether id is reachable, and a quorum would be reachable if
 // it were a voter.
 func (r *membership) electable(id raft.ServerID) bool {
-	voters := append(r.group.view.Voters(), id)
-	in := slices.DeleteFunc(slices.Clone(voters), func(id raft.ServerID) bool { return !r.group.reachable(id) })
-	return r.group.reachable(id) && len(in) > len(voters)/2
+	voters := append(r.group.View.Voters(), id)
+	in := slices.DeleteFunc(slices.Clone(voters), func(id raft.ServerID) bool { return !r.group.Reachable(id) })
+	return r.group.Reachable(id) && len(in) > len(voters)/2
 }
 
 // waiting returns the reachable non-voters whose logs have reached index.
 func (r *membership) waiting(index uint64) []raft.ServerID {
 	var ids []raft.ServerID
-	for _, s := range r.group.view.Configuration().Servers {
-		if s.Suffrage == raft.Nonvoter && r.group.reachable(s.ID) && r.group.guard.Matched(s.ID) >= index {
+	for _, s := range r.group.View.Configuration().Servers {
+		if s.Suffrage == raft.Nonvoter && r.group.Reachable(s.ID) && r.group.Guard.Matched(s.ID) >= index {
 			ids = append(ids, s.ID)
 		}
 	}
@@ -105,13 +106,13 @@ func (r *membership) waiting(index uint64) []raft.ServerID {
 // runs on every member.
 func (r *roster) keepPromoting(ctx context.Context) {
 	for wait.Sleep(ctx, coalesce.Wait(time.Second)) {
-		if !r.group.leading() || len(r.membership.waiting(0)) == 0 && r.membership.redundantWitness("") == "" {
+		if !r.group.Leading() || len(r.membership.waiting(0)) == 0 && r.membership.redundantWitness("") == "" {
 			continue
 		}
-		if err := r.change(ctx, func() error {
+		if err := r.Change(ctx, func() error {
 			return errors.Join(r.membership.demote(ctx, ""), r.endOutgrownPair(ctx), r.membership.promote(ctx))
 		}); err != nil {
-			r.group.log.Debug("a vote can't be given yet", zap.Error(err))
+			r.group.Log.Debug("a vote can't be given yet", zap.Error(err))
 		}
 	}
 }
@@ -121,10 +122,10 @@ func (r *roster) keepPromoting(ctx context.Context) {
 // If the leader failed before all members learned of a new voter, that voter
 // and an uninformed member could not elect a leader.
 func (r *membership) awaitReplicated(ctx context.Context) error {
-	target := r.group.raft.CommitIndex()
+	target := r.group.Raft.CommitIndex()
 	return r.await(ctx, func() bool {
-		return !slices.ContainsFunc(r.group.view.Configuration().Servers, func(s raft.Server) bool {
-			return s.ID != r.group.self && r.group.reachable(s.ID) && r.group.guard.Matched(s.ID) < target
+		return !slices.ContainsFunc(r.group.View.Configuration().Servers, func(s raft.Server) bool {
+			return s.ID != r.group.Self && r.group.Reachable(s.ID) && r.group.Guard.Matched(s.ID) < target
 		})
 	})
 }

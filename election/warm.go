@@ -20,14 +20,14 @@ const eagerRounds = 5
 func (n *Node) keepConnected(ctx context.Context) {
 	between := func(least, most time.Duration) time.Duration { return least + rand.N(most-least) } //nolint:gosec // no secret
 	pause := between(time.Second/2, 3*time.Second/2)
-	if n.group.resumed.record != nil { // after `vipd restart`, the leases come first
+	if n.group.Resumed.Record != nil { // after `vipd restart`, the leases come first
 		pause += time.Second
 	}
 	for again := eagerRounds; wait.Sleep(ctx, pause); {
-		returned, servers := n.host.port.NextReturn(), n.group.view.Configuration().Servers
+		returned, servers := n.host.port.NextReturn(), n.group.View.Configuration().Servers
 		for _, s := range servers {
-			if s.ID != n.group.self && !lease.IsStored(s.ID) {
-				n.group.calls.Warm(s.Address)
+			if s.ID != n.group.Self && !lease.IsStored(s.ID) {
+				n.group.Calls.Warm(s.Address)
 				n.host.beat.Warm(s.ID, s.Address) //nolint:contextcheck // the connection belongs to the beat
 			}
 		}
@@ -46,7 +46,7 @@ func (n *Node) keepConnected(ctx context.Context) {
 func (n *Node) awaitNewPeer(ctx context.Context, limit time.Duration, servers []raft.Server, returned <-chan struct{}) bool {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	for applied := n.applied.wait(); slices.Equal(servers, n.group.view.Configuration().Servers); applied = n.applied.wait() {
+	for applied := n.applied.Wait(); slices.Equal(servers, n.group.View.Configuration().Servers); applied = n.applied.Wait() {
 		select {
 		case <-applied:
 		case <-returned:

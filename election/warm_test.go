@@ -23,5 +23,5 @@ func TestStandbysConnectSoonAfterAJoin(t *testing.T) {
 
 // hasBatchLine reports whether h has a connection for heartbeats, which follows one for Raft.
 func (h *host) hasBatchLine(to *host) bool {
-	return h.node.host.beat.Line(to.node.group.self, to.node.group.guard.LocalAddr()) != 0
+	return h.node.host.beat.Line(to.node.group.Self, to.node.group.Guard.LocalAddr()) != 0
 }

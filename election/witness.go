@@ -12,6 +12,8 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/witness"
 	"github.com/vipd/vipd/hint"
@@ -23,16 +25,16 @@ import (
 //
 //nolint:gochecknoglobals // never changed
 var (
-	apiWitness     = endpoint[none, cluster.WitnessStatus]{path: "/witness"}
-	apiTryStore    = command[string]{path: "/witness/try", timeout: noTimeout} // the store's URL
-	apiReadWitness = command[cluster.Witness]{path: "/witness/read"}
+	apiWitness     = rpc.Endpoint[rpc.None, cluster.WitnessStatus]{Path: "/witness"}
+	apiTryStore    = rpc.Command[string]{Path: "/witness/try", Timeout: rpc.NoTimeout} // the store's URL
+	apiReadWitness = rpc.Command[cluster.Witness]{Path: "/witness/read"}
 )
 
 // storeVote is the tiebreaker for two hosts: an object in an object store that
 // all members can reach. Its exported methods may be called on any host.
 type storeVote struct {
-	group    *raftGroup
-	peers    *peers
+	group    *group.Group
+	peers    *rpc.Peers
 	store    *datadir.Store
 	casting  keptVote
 	tryStore func(ctx context.Context, url string) error // tests a store from this host
@@ -41,21 +43,21 @@ type storeVote struct {
 }
 
 // newStoreVote returns the witness of a group. tryStore tests from this host whether a store is suitable.
-func newStoreVote(g *raftGroup, peers *peers, casting keptVote, tryStore func(ctx context.Context, url string) error) *storeVote {
-	return &storeVote{group: g, peers: peers, store: g.data, casting: casting, tryStore: tryStore}
+func newStoreVote(g *group.Group, peers *rpc.Peers, casting keptVote, tryStore func(ctx context.Context, url string) error) *storeVote {
+	return &storeVote{group: g, peers: peers, store: g.Data, casting: casting, tryStore: tryStore}
 }
 
 // keptVote is the casting vote of a pair, which takes the place of a witness.
 type keptVote interface {
-	// isKept reports whether this host may use the vote.
-	isKept() bool
+	// IsKept reports whether this host may use the vote.
+	IsKept() bool
 }
 
 // route registers the peer calls of the host. Call it only for the default group.
-func (w *storeVote) route(r *router) {
-	apiWitness.handle(r, func(context.Context, none) (cluster.WitnessStatus, error) { return w.Status(), nil })
-	apiTryStore.handle(r, w.tryStore)
-	apiReadWitness.handle(r, w.answerRead)
+func (w *storeVote) route(r *rpc.Router) {
+	apiWitness.Handle(r, func(context.Context, rpc.None) (cluster.WitnessStatus, error) { return w.Status(), nil })
+	apiTryStore.Handle(r, w.tryStore)
+	apiReadWitness.Handle(r, w.answerRead)
 }
 
 // currentWitness is the cluster's current witness.
@@ -87,13 +89,13 @@ func (w *storeVote) isReachable() bool {
 
 // isCasting reports whether the witness is the casting vote of a pair, which has no object.
 func (w *storeVote) isCasting() bool {
-	return slices.ContainsFunc(ids(w.group.view.Configuration().Servers), pair.IsVoter)
+	return slices.ContainsFunc(group.IDs(w.group.View.Configuration().Servers), pair.IsVoter)
 }
 
 // fails reports whether this host cannot use the witness now.
 func (w *storeVote) fails() bool {
 	if w.isCasting() {
-		return !w.casting.isKept()
+		return !w.casting.IsKept()
 	}
 	return w.Status().Trouble != ""
 }
@@ -103,7 +105,7 @@ func (w *storeVote) run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	for {
-		changed := w.group.local.cluster.changed.wait()
+		changed := w.group.Host.Cluster.Changed.Wait()
 		w.refresh(ctx, &running)
 		select {
 		case <-changed:
@@ -116,7 +118,7 @@ func (w *storeVote) run(ctx context.Context) {
 // refresh switches to the current witness if it has changed or could not be
 // opened.
 func (w *storeVote) refresh(ctx context.Context, running *sync.WaitGroup) {
-	was, now := w.present.Load(), w.group.role.witness()
+	was, now := w.present.Load(), w.group.Role.Witness()
 	if was == nil && now.ID == "" || was != nil && was.ID == now.ID && was.err == nil {
 		return
 	}
@@ -132,19 +134,19 @@ func (w *storeVote) refresh(ctx context.Context, running *sync.WaitGroup) {
 		w.present.Store(p)
 		return
 	}
-	if err := w.group.protocol.Stored.Timers(w.group.raft); err != nil {
-		w.group.log.Error("cannot raise the election timeout for the witness", zap.Error(err))
+	if err := w.group.Protocol.Stored.Timers(w.group.Raft); err != nil {
+		w.group.Log.Error("cannot raise the election timeout for the witness", zap.Error(err))
 	}
 	ctx, p.end = context.WithCancel(ctx)
 	var r store.Register
 	if r, p.err = w.register(now.URL); p.err == nil {
 		p.voter = witness.New(witness.Config{
-			ID: raft.ServerID(now.ID), Key: now.Key, Register: r, Self: w.group.self, Now: w.group.now,
-			Protocol: w.group.protocol, Raft: w.group.view, Receive: w.group.guard.Receive, Leading: w.group.leading, CaughtUp: w.caughtUp, Log: w.group.log,
+			ID: raft.ServerID(now.ID), Key: now.Key, Register: r, Self: w.group.Self, Now: w.group.Now,
+			Protocol: w.group.Protocol, Raft: w.group.View, Receive: w.group.Guard.Receive, Leading: w.group.Leading, CaughtUp: w.caughtUp, Log: w.group.Log,
 		})
 		running.Go(func() { p.voter.Run(ctx) })
 	} else if was == nil || was.err == nil {
-		w.group.log.Warn("this host can't use the witness", zap.Error(p.err))
+		w.group.Log.Warn("this host can't use the witness", zap.Error(p.err))
 	}
 	w.present.Store(p)
 }
@@ -154,8 +156,8 @@ func (w *storeVote) refresh(ctx context.Context, running *sync.WaitGroup) {
 // that, so it searches the log. The witness's entry always precedes the
 // configuration that names it.
 func (w *storeVote) configured() cluster.Witness {
-	now := w.group.machine.State().Witness
-	for _, s := range w.group.view.Configuration().Servers {
+	now := w.group.Machine.State().Witness
+	for _, s := range w.group.View.Configuration().Servers {
 		if !lease.IsStored(s.ID) || string(s.ID) == now.ID {
 			continue
 		}
@@ -180,16 +182,16 @@ func (w *storeVote) findInLog(id string) (found cluster.Witness) {
 var errNoStore = hint.New("this host was built to reach no store", "give witness.credentials_file, or an identity that may read and write the object")
 
 func (w *storeVote) register(at string) (store.Register, error) {
-	if w.group.local.openStore == nil {
+	if w.group.Host.OpenStore == nil {
 		return nil, errNoStore
 	}
-	return w.group.local.openStore(at)
+	return w.group.Host.OpenStore(at)
 }
 
 // caughtUp reports whether all other voting hosts have all committed entries.
 func (w *storeVote) caughtUp() bool {
-	return !slices.ContainsFunc(w.group.candidates(), func(id raft.ServerID) bool {
-		return !lease.IsStored(id) && w.group.guard.Matched(id) < w.group.raft.CommitIndex()
+	return !slices.ContainsFunc(w.group.Candidates(), func(id raft.ServerID) bool {
+		return !lease.IsStored(id) && w.group.Guard.Matched(id) < w.group.Raft.CommitIndex()
 	})
 }
 
@@ -213,11 +215,11 @@ func (w *storeVote) Status() cluster.WitnessStatus {
 	} else if p.err != nil {
 		s.Trouble = hint.Text(p.err)
 	}
-	s.ID, s.URL, s.Voter = p.ID, p.URL, w.group.isVoter(raft.ServerID(p.ID))
-	if _, m, ok := w.group.find(s.Promised); ok {
+	s.ID, s.URL, s.Voter = p.ID, p.URL, w.group.IsVoter(raft.ServerID(p.ID))
+	if _, m, ok := w.group.Find(s.Promised); ok {
 		s.Promised = m.Name
 	}
-	if last, has := w.group.raft.LastIndex(), w.group.guard.Matched(raft.ServerID(p.ID)); w.group.leading() && last > has {
+	if last, has := w.group.Raft.LastIndex(), w.group.Guard.Matched(raft.ServerID(p.ID)); w.group.Leading() && last > has {
 		s.Behind = last - has
 	}
 	return s
@@ -226,7 +228,7 @@ func (w *storeVote) Status() cluster.WitnessStatus {
 // prepare creates this group's object unless an earlier leader has. Call it
 // before adding the witness to the group.
 func (w *storeVote) prepare(ctx context.Context) error {
-	now := w.group.role.witness()
+	now := w.group.Role.Witness()
 	if pair.IsVoter(now.ID) {
 		return nil
 	}
@@ -234,7 +236,7 @@ func (w *storeVote) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, commitTimeout) // no other change of members goes on meanwhile
+	ctx, cancel := context.WithTimeout(ctx, group.CommitTimeout) // no other change of members goes on meanwhile
 	defer cancel()
 	if err := witness.Create(ctx, r, raft.ServerID(now.ID), now.Key); !errors.Is(err, store.ErrConflict) {
 		return err
@@ -245,7 +247,7 @@ func (w *storeVote) prepare(ctx context.Context) error {
 // createInitialObject creates the object for a group that is about to be bootstrapped
 // with the witness.
 func (w *storeVote) createInitialObject(ctx context.Context, g cluster.Group) error {
-	now := w.group.role.witness().For(g.ID)
+	now := w.group.Role.Witness().For(g.ID)
 	if pair.IsVoter(now.ID) {
 		return nil
 	}
@@ -253,7 +255,7 @@ func (w *storeVote) createInitialObject(ctx context.Context, g cluster.Group) er
 	if err != nil {
 		return err
 	}
-	return witness.CreateFounder(ctx, r, raft.ServerID(now.ID), now.Key, initialConfiguration(g))
+	return witness.CreateFounder(ctx, r, raft.ServerID(now.ID), now.Key, group.InitialConfiguration(g))
 }
 
 // answerRead tells the leader whether this host can read an object.

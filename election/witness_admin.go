@@ -11,6 +11,8 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/witness"
 	"github.com/vipd/vipd/hint"
@@ -20,9 +22,9 @@ import (
 // witnessAdmin adds and removes the object-store witness. Its methods run on
 // the cluster's leader.
 type witnessAdmin struct {
-	group      *raftGroup
-	replicator *replicator
-	peers      *peers
+	group      *group.Group
+	replicator *group.Replicator
+	peers      *rpc.Peers
 	vote       *storeVote
 	roster     *roster
 }
@@ -33,9 +35,9 @@ func (r *roster) witnessAdmin() witnessAdmin {
 
 // addWitness creates a witness and promotes it once it has caught up. It replaces a casting vote.
 func (w witnessAdmin) addWitness(ctx context.Context, at string) error {
-	return w.roster.change(ctx, func() error {
-		now := w.group.machine.State().Witness
-		present := w.group.inConfiguration(raft.ServerID(now.ID))
+	return w.roster.Change(ctx, func() error {
+		now := w.group.Machine.State().Witness
+		present := w.group.InConfiguration(raft.ServerID(now.ID))
 		if present && !pair.IsVoter(now.ID) {
 			return hint.New("there is a witness already, at "+now.URL, "`vipd witness remove` removes it")
 		}
@@ -53,7 +55,7 @@ func (w witnessAdmin) addWitness(ctx context.Context, at string) error {
 		// name a witness that the log lacks, see [storeVote.configured], and without its
 		// member record a witness would be mistaken for a host.
 		for _, c := range []cluster.Command{{Witness: &made}, {Member: w.asMember(made)}} {
-			if err := w.replicator.commit(ctx, c); err != nil {
+			if err := w.replicator.Commit(ctx, c); err != nil {
 				return err
 			}
 		}
@@ -61,7 +63,7 @@ func (w witnessAdmin) addWitness(ctx context.Context, at string) error {
 			w.empty(ctx, now)
 		}
 		id := raft.ServerID(made.ID)
-		if err := w.roster.membership.step(ctx, func() raft.IndexFuture { return w.group.raft.AddNonvoter(id, witness.Address, 0, commitTimeout) }); err != nil {
+		if err := w.roster.membership.step(ctx, func() raft.IndexFuture { return w.group.Raft.AddNonvoter(id, witness.Address, 0, group.CommitTimeout) }); err != nil {
 			return fmt.Errorf("add the witness: %w", err)
 		}
 		return w.promoteWitness(ctx, made)
@@ -78,15 +80,15 @@ func (w witnessAdmin) promoteWitness(ctx context.Context, made cluster.Witness) 
 		return err
 	}
 	if mode := pair.ModeOf(id); mode != "" {
-		w.group.log.Info("the cluster is a pair", zap.String("mode", string(mode)), zap.Bool("votes", w.group.isVoter(id)))
+		w.group.Log.Info("the cluster is a pair", zap.String("mode", string(mode)), zap.Bool("votes", w.group.IsVoter(id)))
 	} else {
-		w.group.log.Info("the cluster has a witness in a store", zap.String("url", made.URL), zap.Bool("votes", w.group.isVoter(id)))
+		w.group.Log.Info("the cluster has a witness in a store", zap.String("url", made.URL), zap.Bool("votes", w.group.IsVoter(id)))
 	}
-	if lagging := w.roster.awaitGroups(ctx, commitTimeout); lagging != "" {
+	if lagging := w.roster.awaitGroups(ctx, group.CommitTimeout); lagging != "" {
 		return hint.New(fmt.Sprintf("the witness was added, but group %s does not have it yet", lagging),
 			"vipd keeps trying; stop no host until `vipd status -g "+lagging+"` lists the witness")
 	}
-	if pair.IsVoter(id) && len(w.group.hosts()) > 1 {
+	if pair.IsVoter(id) && len(w.group.Hosts()) > 1 {
 		return w.roster.awaitCastingVotes(ctx)
 	}
 	return nil
@@ -110,19 +112,19 @@ func (w witnessAdmin) create(ctx context.Context, at string) (made cluster.Witne
 	if err := witness.Create(ctx, r, raft.ServerID(made.ID), made.Key); err != nil {
 		return made, fmt.Errorf("make the object %s: %w", made.URL, err)
 	}
-	for _, s := range w.group.view.Configuration().Servers {
-		if s.ID == w.group.self || pair.IsVoter(s.ID) {
+	for _, s := range w.group.View.Configuration().Servers {
+		if s.ID == w.group.Self || pair.IsVoter(s.ID) {
 			continue
 		}
-		if err := apiReadWitness.call(ctx, w.peers, string(s.Address), made); err != nil {
-			_, m, _ := w.group.find(string(s.ID))
+		if err := apiReadWitness.Call(ctx, w.peers, string(s.Address), made); err != nil {
+			_, m, _ := w.group.Find(string(s.ID))
 			return made, fmt.Errorf("%s can't use the object: %w", m.Name, err)
 		}
 	}
 	return made, nil
 }
 
-// asMember returns the witness's member record.
+// AsMember returns the witness's member record.
 func (w witnessAdmin) asMember(made cluster.Witness) *cluster.Member {
 	m := &cluster.Member{
 		ID: made.ID, Name: "witness", Address: string(witness.Address), Version: "-", Witness: true,
@@ -131,45 +133,45 @@ func (w witnessAdmin) asMember(made cluster.Witness) *cluster.Member {
 	if pair.IsVoter(made.ID) {
 		m.Reason = "the casting vote of a pair"
 	}
-	if _, taken := w.group.machine.State().Namesake(*m); taken {
+	if _, taken := w.group.Machine.State().Namesake(*m); taken {
 		m.Name = made.ID
 	}
 	return m
 }
 
-func (w witnessAdmin) removeWitness(ctx context.Context, _ none) error {
-	return w.roster.change(ctx, func() error { return w.drop(ctx) })
+func (w witnessAdmin) removeWitness(ctx context.Context, _ rpc.None) error {
+	return w.roster.Change(ctx, func() error { return w.drop(ctx) })
 }
 
 // drop removes the witness from the groups and then from the cluster, and
 // empties its objects.
 func (w witnessAdmin) drop(ctx context.Context) error {
-	now := w.group.machine.State().Witness
+	now := w.group.Machine.State().Witness
 	if now.ID == "" {
 		return cluster.Unknown("there is no witness in a store", "`vipd status` lists the members")
 	}
 	id := raft.ServerID(now.ID)
-	if rest := w.group.quorumWithout(id); rest.reachable < rest.needed && pair.IsVoter(id) {
+	if rest := w.group.QuorumWithout(id); rest.Reachable < rest.Needed && pair.IsVoter(id) {
 		return hint.New("the other host can't be reached, and a pair ends only with both",
 			"bring it back first; a lost host is replaced by one that joins with its name")
-	} else if rest.reachable < rest.needed {
+	} else if rest.Reachable < rest.Needed {
 		return hint.New("the other host can't be reached, so the witness is needed", "bring the other host back first")
 	}
 	if err := w.roster.dropFromGroups(ctx, id); err != nil {
 		return err
 	}
-	if err := w.roster.membership.step(ctx, func() raft.IndexFuture { return w.group.raft.RemoveServer(id, 0, commitTimeout) }); err != nil {
+	if err := w.roster.membership.step(ctx, func() raft.IndexFuture { return w.group.Raft.RemoveServer(id, 0, group.CommitTimeout) }); err != nil {
 		return fmt.Errorf("remove the witness: %w", err)
 	}
-	if err := errors.Join(w.replicator.commit(ctx, cluster.Command{Witness: &cluster.Witness{Removed: true}}),
-		w.replicator.commit(ctx, cluster.Command{Forget: now.ID})); err != nil {
+	if err := errors.Join(w.replicator.Commit(ctx, cluster.Command{Witness: &cluster.Witness{Removed: true}}),
+		w.replicator.Commit(ctx, cluster.Command{Forget: now.ID})); err != nil {
 		return err
 	}
 	if pair.IsVoter(id) {
-		w.group.log.Info("the two hosts are no pair any more")
+		w.group.Log.Info("the two hosts are no pair any more")
 		return nil
 	}
-	w.group.log.Info("the cluster has no witness in a store any more", zap.String("url", now.URL))
+	w.group.Log.Info("the cluster has no witness in a store any more", zap.String("url", now.URL))
 	w.empty(ctx, now)
 	return nil
 }
@@ -179,15 +181,15 @@ func (w witnessAdmin) empty(ctx context.Context, gone cluster.Witness) {
 	if pair.IsVoter(gone.ID) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+	ctx, cancel := context.WithTimeout(ctx, group.CommitTimeout)
 	defer cancel()
 	objects := []cluster.Witness{gone}
-	for _, g := range w.group.machine.State().Groups {
+	for _, g := range w.group.Machine.State().Groups {
 		objects = append(objects, gone.For(g.ID))
 	}
 	for _, o := range objects {
 		if r, err := w.vote.register(o.URL); err != nil || witness.Empty(ctx, r) != nil {
-			w.group.log.Warn("an object of the witness could not be emptied: delete it manually", zap.String("url", o.URL))
+			w.group.Log.Warn("an object of the witness could not be emptied: delete it manually", zap.String("url", o.URL))
 		}
 	}
 }
@@ -197,9 +199,9 @@ func (w witnessAdmin) empty(ctx context.Context, gone cluster.Witness) {
 // until the witness and the second host are voters in all groups, which takes a
 // few T and a few round trips to the store.
 func (r *membership) addWitness(ctx context.Context, at string) error {
-	add := func() error { return apiAddWitness.callLeader(ctx, r.peers, at) }
+	add := func() error { return apiAddWitness.CallLeader(ctx, r.peers, at) }
 	if pair.IsURL(at) { // a change of mode that stops halfway leaves two voters and no pair
-		return r.peers.retryWithoutLeader(ctx, add)
+		return r.peers.RetryWithoutLeader(ctx, add)
 	}
 	return add()
 }
@@ -207,22 +209,22 @@ func (r *membership) addWitness(ctx context.Context, at string) error {
 // removeWitness asks the leader to remove the witness and empty its object. It blocks
 // for a few round trips to the store.
 func (r *membership) removeWitness(ctx context.Context) error {
-	return apiRemoveWitness.callLeader(ctx, r.peers, none{})
+	return apiRemoveWitness.CallLeader(ctx, r.peers, rpc.None{})
 }
 
 // isWitnessDue reports whether the witness or the pair that a file names has yet to be added: the cluster has never had one, or a
 // change of leader has interrupted the forming of this very pair. It may wait for a change of members.
 func (r *membership) isWitnessDue(ctx context.Context, at string) bool {
-	n := r.group.local.cluster
+	n := r.group.Host.Cluster
 	isUnfinished := func() bool {
-		now := n.machine.State().Witness
-		return pair.IsVoter(now.ID) && now.URL == at && !n.inConfiguration(raft.ServerID(now.ID))
+		now := n.Machine.State().Witness
+		return pair.IsVoter(now.ID) && now.URL == at && !n.InConfiguration(raft.ServerID(now.ID))
 	}
 	if !isUnfinished() {
 		return !r.witness.HadOne()
 	}
 	due := false
-	_ = r.change(ctx, func() error { // a pair that ends or changes its mode looks the same for a moment
+	_ = r.Change(ctx, func() error { // a pair that ends or changes its mode looks the same for a moment
 		due = isUnfinished()
 		return nil
 	})

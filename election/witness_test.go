@@ -198,7 +198,7 @@ func TestAWitnessThatNeverBecameAMemberIsReplaced(t *testing.T) {
 		defer haltAll(t, hosts)
 		leader := awaitHolder(t, hosts, hosts)
 		unfinished := cluster.Witness{ID: "store-1", URL: "memory://store/store-1", Key: make([]byte, 32)}
-		if err := leader.node.replicator.commit(t.Context(), cluster.Command{Witness: &unfinished}); err != nil {
+		if err := leader.node.replicator.Commit(t.Context(), cluster.Command{Witness: &unfinished}); err != nil {
 			t.Fatal(err)
 		}
 		if err := leader.node.Witness.Add(t.Context(), "memory://store"); err != nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/internal/test/tier"
 )
 
@@ -14,7 +15,7 @@ func holderOfBoth(t *testing.T, hosts []*inGroups) *inGroups {
 	t.Helper()
 	both := hosts[slices.IndexFunc(hosts, func(h *inGroups) bool { return h.node.Lease().Held })]
 	if web := awaitHolderOf(t, "web", hosts); web != both {
-		to := cluster.Member{ID: string(both.node.group.self), Address: both.cfg.Address.String()}
+		to := cluster.Member{ID: string(both.node.group.Self), Address: both.cfg.Address.String()}
 		if err := web.in("web").Mover.HandOver(t.Context(), to, 0); err != nil {
 			t.Fatal(err)
 		}
@@ -32,12 +33,12 @@ func TestLeaseBeginsBeforeTheFirstEntryIsWritten(t *testing.T) {
 		for _, h := range others {
 			h.drive.slow(10 * time.Millisecond)
 		}
-		last := old.node.group.raft.LastIndex()
+		last := old.node.group.Raft.LastIndex()
 		w.isolate(old.cfg.Address.String(), true)
 		for holder(others) == nil {
 			time.Sleep(time.Millisecond)
 		}
-		if holder(others).node.group.raft.LastIndex() != last {
+		if holder(others).node.group.Raft.LastIndex() != last {
 			t.Error("the lease has waited for the leader's first entry")
 		}
 		haltAll(t, hosts)
@@ -50,7 +51,7 @@ func TestFirstEntryWaitsForTheElectionsOfOtherGroups(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		w, hosts := formGroups(t, 3, "web")
 		for _, h := range hosts {
-			h.in("web").Set(Settings{})
+			h.in("web").Set(group.Settings{})
 		}
 		old := holderOfBoth(t, hosts)
 		time.Sleep(time.Minute)
@@ -58,15 +59,15 @@ func TestFirstEntryWaitsForTheElectionsOfOtherGroups(t *testing.T) {
 		for _, h := range others {
 			h.drive.slow(30 * time.Millisecond) // only the default group's disk
 		}
-		last := old.in("web").group.raft.LastIndex()
+		last := old.in("web").group.Raft.LastIndex()
 		w.isolate(old.cfg.Address.String(), true)
 		next := awaitHolderOf(t, "web", others)
 		time.Sleep(30 * time.Millisecond)
-		if holder([]*host{others[0].host, others[1].host}) != nil || next.in("web").group.raft.LastIndex() != last {
+		if holder([]*host{others[0].host, others[1].host}) != nil || next.in("web").group.Raft.LastIndex() != last {
 			t.Error("web has written to its log during the election of the default group")
 		}
 		time.Sleep(half / 2)
-		if next.in("web").group.raft.CommitIndex() <= last {
+		if next.in("web").group.Raft.CommitIndex() <= last {
 			t.Error("web has committed nothing after that election")
 		}
 		for _, h := range hosts {
@@ -81,7 +82,7 @@ func TestHistoryWaitsForTheElectionsOfOtherGroups(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		w, hosts := formGroups(t, 3, "web")
 		for _, h := range hosts {
-			h.in("web").Set(Settings{})
+			h.in("web").Set(group.Settings{})
 		}
 		old := holderOfBoth(t, hosts)
 		time.Sleep(time.Minute)
@@ -91,7 +92,7 @@ func TestHistoryWaitsForTheElectionsOfOtherGroups(t *testing.T) {
 		}
 		w.isolate(old.cfg.Address.String(), true)
 		web := awaitHolderOf(t, "web", others).in("web")
-		recorded := func() bool { return web.group.machine.State().History.Last().Term == web.Lease().Term }
+		recorded := func() bool { return web.group.Machine.State().History.Last().Term == web.Lease().Term }
 		for holder([]*host{others[0].host, others[1].host}) == nil {
 			time.Sleep(time.Millisecond)
 		}
@@ -113,21 +114,21 @@ func TestFirstEntryWaitsUntilOtherGroupsHaveBoundTheirVIPs(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		w, hosts := formGroups(t, 3, "web")
 		for _, h := range hosts {
-			h.node.Set(Settings{Groups: []string{"web"}})
-			h.in("web").Set(Settings{})
+			h.node.Set(group.Settings{Groups: []string{"web"}})
+			h.in("web").Set(group.Settings{})
 		}
 		old := holderOfBoth(t, hosts)
 		time.Sleep(time.Minute)
 		others := slices.DeleteFunc(slices.Clone(hosts), func(h *inGroups) bool { return h == old })
-		last := old.in("web").group.raft.LastIndex()
+		last := old.in("web").group.Raft.LastIndex()
 		w.isolate(old.cfg.Address.String(), true)
 		next := awaitHolderOf(t, "web", others)
 		await(t, "the same host has the default group's lease", func() bool { return next.node.Lease().Held })
-		if time.Sleep(half / 5); next.in("web").group.raft.LastIndex() != last {
+		if time.Sleep(half / 5); next.in("web").group.Raft.LastIndex() != last {
 			t.Error("web has written to its log before the default group has bound its VIPs")
 		}
 		next.node.SetTenure(cluster.Tenure{Held: true, Term: next.node.Lease().Term})
-		if time.Sleep(half / 10); next.in("web").group.raft.CommitIndex() <= last {
+		if time.Sleep(half / 10); next.in("web").group.Raft.CommitIndex() <= last {
 			t.Error("web still waits after that")
 		}
 		for _, h := range hosts {
@@ -142,7 +143,7 @@ func TestServiceWaitsBrieflyForTheVIPsOfOtherGroups(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		w, hosts := formGroups(t, 3, "web")
 		for _, h := range hosts {
-			h.node.Set(Settings{Groups: []string{"web"}})
+			h.node.Set(group.Settings{Groups: []string{"web"}})
 		}
 		waits := func(n *Node) time.Duration {
 			began := time.Now()
@@ -171,24 +172,24 @@ func TestServiceWaitsBrieflyForTheVIPsOfOtherGroups(t *testing.T) {
 func TestTurnsLimitDeferrableWorkAndOutliveNoHungCall(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		m, began := &raftGroup{local: &hostState{turns: make(chan struct{}, maxTurns)}}, time.Now()
-		m.awaitTurn(t.Context())()
+		m, began := &group.Group{Host: &group.Host{Turns: make(chan struct{}, group.MaxTurns)}}, time.Now()
+		m.AwaitTurn(t.Context())()
 		var hung []func()
-		for range maxTurns {
-			hung = append(hung, m.awaitTurn(t.Context()))
+		for range group.MaxTurns {
+			hung = append(hung, m.AwaitTurn(t.Context()))
 		}
 		if waited := time.Since(began); waited != 0 {
 			t.Errorf("the free turns took %s", waited)
 		}
-		defer m.awaitTurn(t.Context())()
-		if waited := time.Since(began); waited != turnTime {
+		defer m.AwaitTurn(t.Context())()
+		if waited := time.Since(began); waited != group.TurnTime {
 			t.Errorf("the next turn came after %s", waited)
 		}
 		time.Sleep(time.Millisecond)
 		for _, end := range hung {
 			end()
 		}
-		if taken := len(m.local.turns); taken != 1 {
+		if taken := len(m.Host.Turns); taken != 1 {
 			t.Errorf("%d turns are taken after the expired ones have ended, want 1", taken)
 		}
 	})

@@ -27,6 +27,7 @@ func Declared(t testing.TB, root string) []string {
 		{"metric", "control", `.`, row(`^vipd_`, 2)},
 		{"route admin", "control", `^Admin\.`, literal(`^[A-Z]+ /.*`)},
 		{"peer call", "election", `^api[A-Z]`, literal(`^/.*`)},
+		{"peer call", "election/internal/*", `^api[A-Z]|Call$`, literal(`^/.*`)},
 		{"peer protocol", "trust", `.`, literal(`^vipd-[a-z]+/\d+$`)},
 		{"reason code", "internal/diag", `^Reason[A-Z]`, literal(`.+`)},
 		{"lost code", "internal/diag", `^Lost[A-Z]`, literal(`.+`)},
@@ -108,7 +109,7 @@ type declaration struct {
 	file *ast.File
 }
 
-// declarations parses a package without its tests.
+// declarations parses the packages that match a pattern, without their tests.
 func declarations(t testing.TB, root, pkg string) []declaration {
 	t.Helper()
 	names, err := filepath.Glob(filepath.Join(root, pkg, "*.go"))

@@ -1,0 +1,50 @@
+package group
+
+import (
+	"slices"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/lease"
+)
+
+// changeGuard ends the group if its leader can't write a change of members, even on a disk that is merely full. Raft
+// adopts the new configuration regardless, and would go on with members that are in no log and return at the next start.
+// A follower adopts a configuration only after it has written it.
+type changeGuard struct {
+	*datadir.Store
+	view *lease.View
+}
+
+// StoreLogs writes entries to the log.
+func (g changeGuard) StoreLogs(logs []*raft.Log) error {
+	own := slices.ContainsFunc(logs, func(l *raft.Log) bool { return l.Type == raft.LogConfiguration && g.view.Leading(l.Term) })
+	err := g.Store.StoreLogs(logs)
+	if err != nil && own {
+		g.DisableWrites(err)
+	}
+	return err
+}
+
+// overwriteGuard notes that Raft replaces entries which this member has applied.
+type overwriteGuard struct {
+	raft.LogStore
+	group *Group
+}
+
+// DeleteRange deletes the oldest entries after a snapshot, or the newest after a conflict.
+func (g overwriteGuard) DeleteRange(from, to uint64) error {
+	if m := g.group; from <= m.Machine.Applied() && to == m.View.LastIndex() {
+		if snapshot, _ := m.View.Snapshot(); to > snapshot {
+			m.Overwritten.Store(true)
+			m.Changed.Send()
+		}
+	}
+	return g.LogStore.DeleteRange(from, to)
+}
+
+// LogStore returns the log that Raft writes to: the data directory, behind the guards of this file and of yield.go.
+func (g *Group) LogStore() raft.LogStore {
+	return yieldingLog{overwriteGuard{changeGuard{g.Data, g.View}, g}, g}
+}

@@ -1,0 +1,109 @@
+package group
+
+import (
+	"slices"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/pair"
+)
+
+// InConfiguration reports whether id is in this host's latest Raft configuration.
+func (g *Group) InConfiguration(id raft.ServerID) bool {
+	return slices.ContainsFunc(g.View.Configuration().Servers, func(s raft.Server) bool { return s.ID == id })
+}
+
+// IsMember reports whether this host is in its own latest Raft configuration.
+func (g *Group) IsMember() bool { return g.InConfiguration(g.Self) }
+
+// IsVoter reports whether id is a voter in this host's latest Raft
+// configuration.
+func (g *Group) IsVoter(id raft.ServerID) bool { return slices.Contains(g.View.Voters(), id) }
+
+// Find looks up a member by name or ID.
+func (g *Group) Find(who string) (raft.Server, cluster.Member, bool) {
+	st := g.Machine.State()
+	for _, s := range g.View.Configuration().Servers {
+		found, ok := st.Member(string(s.ID))
+		if !ok {
+			found = cluster.Member{ID: string(s.ID), Name: string(s.Address), Address: string(s.Address), Able: true, Healthy: true} // nothing is known yet
+			if name := g.NamesAtStart()[found.ID]; name != "" {
+				found.Name = name
+			}
+			if lease.IsStored(s.ID) {
+				found.Name, found.Witness = "witness", true
+			}
+		}
+		if found.Name == who || found.ID == who {
+			return s, found, true
+		}
+	}
+	return raft.Server{}, cluster.Member{}, false
+}
+
+// KnowsAll reports whether the replicated state has all members in ids.
+func (g *Group) KnowsAll(ids []raft.ServerID) bool {
+	st := g.Machine.State()
+	return !slices.ContainsFunc(ids, func(id raft.ServerID) bool {
+		_, known := st.Member(string(id))
+		return !known
+	})
+}
+
+// IsPair reports whether voters are exactly two hosts that can both hold. That
+// is worse than a single voter, because losing either loses the quorum. A
+// member without a record is assumed to be able to hold.
+func (g *Group) IsPair(voters []raft.ServerID) bool {
+	return len(voters) == 2 && !slices.ContainsFunc(voters, func(id raft.ServerID) bool {
+		_, known, _ := g.Find(string(id))
+		return known.Witness
+	})
+}
+
+// Knows reports whether id is a member or its removal is not complete yet: the
+// replicated record is deleted after the configuration change.
+func (g *Group) Knows(id raft.ServerID) bool {
+	_, recorded := g.Machine.State().Member(string(id))
+	return recorded || g.InConfiguration(id)
+}
+
+func IDs(servers []raft.Server) []raft.ServerID {
+	all := make([]raft.ServerID, len(servers))
+	for i, s := range servers {
+		all[i] = s.ID
+	}
+	return all
+}
+
+// IsWitness reports whether a member only votes.
+func (g *Group) IsWitness(id raft.ServerID) bool {
+	member, _ := g.Machine.State().Member(string(id))
+	return member.Witness
+}
+
+// Hosts returns the members that are machines.
+func (g *Group) Hosts() []raft.ServerID {
+	return slices.DeleteFunc(IDs(g.View.Configuration().Servers), lease.IsStored)
+}
+
+// HasOutgrownPair reports whether the cluster has a casting vote, and a member that needs none.
+func (g *Group) HasOutgrownPair() bool {
+	hosts := g.Hosts()
+	return slices.ContainsFunc(IDs(g.View.Configuration().Servers), pair.IsVoter) && (len(hosts) > 2 || slices.ContainsFunc(hosts, g.IsWitness))
+}
+
+func (g *Group) HasStoredVoter() bool {
+	return slices.ContainsFunc(g.View.Voters(), lease.IsStored)
+}
+
+func IsStored(s raft.Server) bool { return lease.IsStored(s.ID) }
+
+// InitialConfiguration returns the configuration in the first entry of a group's log.
+func InitialConfiguration(g cluster.Group) (c raft.Configuration) {
+	for _, f := range g.Founders {
+		c.Servers = append(c.Servers, raft.Server{ID: raft.ServerID(f.ID), Address: raft.ServerAddress(f.Address)})
+	}
+	return c
+}

@@ -1,0 +1,63 @@
+package group
+
+import (
+	"context"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/report/event"
+	"github.com/vipd/vipd/internal/wait"
+)
+
+// PairWarningDelay is how long two hosts may be the only voters before a warning is
+// logged. That state is briefly normal during bootstrap.
+const PairWarningDelay = time.Minute
+
+// Watch warns if two hosts are the only voters. On the leader, it also logs
+// when members become unreachable and when they return.
+func (g *Group) Watch(ctx context.Context) {
+	// more is the last time at which the voters were not such a pair.
+	silent, warned, more := make(map[raft.ServerID]bool), false, g.Now()
+	for g.sleepDetectingStall(ctx, coalesce.Wait(max(g.Detect(), time.Second))) {
+		if voters := g.View.Voters(); !g.KnowsAll(voters) || !g.IsPair(voters) {
+			warned, more = false, g.Now()
+		} else if !warned && g.Now().Sub(more) > PairWarningDelay {
+			warned = true
+			g.Log.Warn("two hosts have the only votes: the loss of either stops the service; add a third host, or a witness")
+		}
+		if !g.Leading() {
+			clear(silent)
+			continue
+		}
+		for _, id := range g.Candidates() {
+			_, other, known := g.Find(string(id))
+			gone := !g.Reachable(id)
+			if !known || gone == silent[id] || lease.IsStored(id) { // the daemon logs the state of the object store
+				continue
+			}
+			switch silent[id] = gone; {
+			case gone && other.Stopped:
+				event.MemberStopped.Info(g.Log, zap.String("member", other.Name), zap.String("address", other.Address))
+			case gone:
+				event.MemberSilent.Warn(g.Log, zap.String("member", other.Name), zap.String("address", other.Address))
+			default:
+				event.MemberBack.Info(g.Log, zap.String("member", other.Name), zap.String("address", other.Address))
+			}
+		}
+	}
+}
+
+// sleepDetectingStall is like [sleep], and logs a stall of this process if the sleep took much
+// too long.
+func (g *Group) sleepDetectingStall(ctx context.Context, d time.Duration) bool {
+	began := g.Now()
+	running := wait.Sleep(ctx, d)
+	if late := g.Now().Sub(began) - d; late > g.Detect()/2 {
+		event.Stalled.Debug(g.Log, zap.Duration("for", late))
+	}
+	return running
+}

@@ -1,7 +1,0 @@
-//go:build mutants
-
-package election
-
-import "github.com/vipd/vipd/election/lease"
-
-func leftOut(rule string) bool { return lease.LeaveOut == rule }

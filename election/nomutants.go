@@ -1,6 +1,0 @@
-//go:build !mutants
-
-package election
-
-// leftOut always returns false in production builds, see package lease.
-func leftOut(string) bool { return false }
