@@ -7,6 +7,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/internal/eventquery"
 	"github.com/vipd/vipd/election/internal/rpc"
+	"github.com/vipd/vipd/election/internal/switchover"
 	"github.com/vipd/vipd/events"
 	"github.com/vipd/vipd/internal/dirty"
 )
@@ -30,16 +31,16 @@ func (h *localHost) route(r *rpc.Router) {
 	})
 	apiReadiness.Handle(r, h.answerReadiness)
 	apiConnect.Handle(r, h.answerConnect)
-	h.bootstrap.route(r)
-	h.pki.route(r)
-	h.roster.route(r)
-	h.marks.route(r)
-	h.pairing.route(r)
-	h.claims.route(r)
-	h.timing.route(r)
-	h.detectChanger.route(r)
-	h.dirty.route(r)
-	h.voter.route(r)
+	h.bootstrap.Route(r)
+	h.pki.Route(r)
+	h.roster.Route(r)
+	h.marks.Route(r)
+	h.pairing.Route(r)
+	h.claims.Route(r)
+	h.timing.Route(r)
+	h.detectChanger.Route(r)
+	h.dirty.Route(r)
+	h.voter.Route(r)
 	h.peers.RouteDetour(r, h.dial)
 }
 
@@ -58,20 +59,23 @@ func (n *Node) routes() *rpc.Router {
 		return n.localEvents(q), nil
 	})
 	n.role.route(r)
-	n.mover.route(r, moveHandlers{
-		Move:    func(ctx context.Context, m Move) (Moved, error) { return n.handlers.Load().Move(ctx, m) },
+	n.mover.Route(r, switchover.Handlers{
+		Move: func(ctx context.Context, m switchover.Move) (switchover.Moved, error) {
+			moved, err := n.handlers.Load().Move(ctx, Move(m))
+			return switchover.Moved(moved), err
+		},
 		Prepare: func(ctx context.Context) error { return n.handlers.Load().Prepare(ctx) },
-		Timing:  func(of Rhythm) time.Duration { return n.handlers.Load().Timing(of) },
+		Timing:  func(of switchover.Rhythm) time.Duration { return n.handlers.Load().Timing(Rhythm(of)) },
 		Inherit: func(c []cluster.Connection) { n.handlers.Load().Inherit(c) },
 	})
-	n.orders.route(r)
-	n.membership.route(r)
-	n.checker.route(r)
-	n.holders.route(r)
-	n.dirtyMembers.route(r)
-	n.reporter.route(r)
-	n.casting.route(r)
-	n.tenures.route(r)
+	n.orders.Route(r)
+	n.membership.Route(r)
+	n.checker.Route(r)
+	n.holders.Route(r)
+	n.dirtyMembers.Route(r)
+	n.reporter.Route(r)
+	n.casting.Route(r)
+	n.tenures.Route(r)
 	return r
 }
 
@@ -115,7 +119,9 @@ type Handlers struct {
 // functions. It runs on every host.
 func (n *Node) handleWith(h Handlers) {
 	if h.Move == nil {
-		h.Move = func(context.Context, Move) (Moved, error) { return Moved{}, rpc.ErrUnsupported }
+		h.Move = func(context.Context, Move) (Moved, error) {
+			return Moved{}, rpc.ErrUnsupported
+		}
 	}
 	if h.Prepare == nil {
 		h.Prepare = func(context.Context) error { return nil }

@@ -9,15 +9,29 @@ import (
 	"github.com/vipd/vipd/election/beat"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/claims"
 	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/holders"
+	"github.com/vipd/vipd/election/internal/join"
+	"github.com/vipd/vipd/election/internal/maintenance"
+	"github.com/vipd/vipd/election/internal/member"
+	"github.com/vipd/vipd/election/internal/pairing"
+	"github.com/vipd/vipd/election/internal/pki"
+	"github.com/vipd/vipd/election/internal/records"
+	"github.com/vipd/vipd/election/internal/report"
+	"github.com/vipd/vipd/election/internal/restore"
 	"github.com/vipd/vipd/election/internal/rpc"
+	"github.com/vipd/vipd/election/internal/storevote"
+	"github.com/vipd/vipd/election/internal/switchover"
+	"github.com/vipd/vipd/election/internal/tenure"
+	"github.com/vipd/vipd/election/internal/timing"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/link"
 )
 
 // newNode returns a node with only its Raft group. The caller gives it its peers, and calls [Node.assemble].
 func (h *localHost) newNode(cfg Config) *Node {
-	detect, bound := h.timing.current()
+	detect, bound := h.timing.Current()
 	n := &Node{host: h, version: cfg.Version, identity: h.shared.Identity, watched: make(chan struct{}, 1)}
 	n.store = datadir.NewStore(cfg.Disk, bound, cfg.Log, func(hangs bool) { // called inside a write
 		n.group.Protocol.SetHanging(hangs)
@@ -44,7 +58,7 @@ func (h *localHost) newNode(cfg Config) *Node {
 		Protocol:     newProtocol(cfg, self, bound, view),
 	}
 	n.group.Protocol.SetDetect(detect, bound)
-	n.group.SetSettings(cfg.Settings)
+	n.group.SetSettings(cfg.Settings.internal())
 	return n
 }
 
@@ -53,26 +67,26 @@ func (n *Node) assemble(cfg Config) {
 	h := n.host
 	g := n.group
 	n.replicator = group.NewReplicator(g)
-	n.reporter = newReporter(g, n.replicator, n.peers, cluster.Member{
+	n.reporter = report.New(g, n.replicator, n.peers, cluster.Member{
 		ID: string(g.Self), Name: cfg.Name, Address: cfg.Address.String(), Version: cfg.Version, Witness: cfg.Witness,
 	})
-	n.store.OnFull(n.reporter.applyFitness)
-	n.orders = newOrders(g, n.replicator, n.peers, cfg.Version)
-	n.checker = newLogChecker(g, n.peers, h.marks, n.reporter)
+	n.store.OnFull(n.reporter.ApplyFitness)
+	n.orders = maintenance.New(g, n.replicator, n.peers, cfg.Version)
+	n.checker = restore.NewChecker(g, n.peers, h.marks, n.reporter)
 
-	n.tenures = newDowntimeTracker(g, n.replicator, n.peers, cfg.Disk, n.reporter, h.marks, h.pairing)
-	if h.shared.Restore().Pending() || h.pairing.wasRewound() { // the timestamp may be of a holder in entries that this host has discarded
-		n.tenures.ignoreStamp()
+	n.tenures = tenure.New(g, n.replicator, n.peers, cfg.Disk, n.reporter, h.marks, h.pairing)
+	if h.shared.Restore().Pending() || h.pairing.WasRewound() { // the timestamp may be of a holder in entries that this host has discarded
+		n.tenures.IgnoreStamp()
 	}
-	n.casting = h.pairing.newVote(g, n.replicator, n.peers, n.reporter, n.tenures)
-	n.reporter.connect(n.casting)
+	n.casting = h.pairing.NewVote(g, n.replicator, n.peers, n.reporter, n.tenures)
+	n.reporter.Connect(n.casting)
 
 	tryStore := func(ctx context.Context, at string) error { return n.handlers.Load().TryStore(ctx, at) }
-	n.witness = newStoreVote(g, n.peers, n.casting, tryStore)
-	g.WitnessFails = n.witness.fails
-	n.membership = newMembership(g, n.replicator, n.peers, n.witness)
-	n.mover = newMover(g, n.replicator, n.peers, n.reporter, n.orders)
-	n.holders = newHolderLog(g, n.replicator, n.peers, h.pairing)
+	n.witness = storevote.New(g, n.peers, n.casting, tryStore)
+	g.WitnessFails = n.witness.Fails
+	n.membership = member.NewMembership(g, n.replicator, n.peers, n.witness)
+	n.mover = switchover.New(g, n.replicator, n.peers, n.reporter, n.orders)
+	n.holders = holders.New(g, n.replicator, n.peers, h.pairing)
 
 	n.Mover = &Mover{group: g, mover: n.mover}
 	n.Holders = &Holders{group: g, holders: n.holders}
@@ -86,19 +100,19 @@ func (n *Node) attach(r role) {
 	h := n.host
 	n.role = r
 	n.group.Role = r
-	n.dirtyMembers = newDirtyMembers(n.group, n.replicator, n.peers, h.claims, n.reporter, h.voter, n.dirtyHandler)
+	n.dirtyMembers = records.NewMembers(n.group, n.replicator, n.peers, h.claims, n.reporter, h.voter, n.dirtyHandler)
 	n.PKI = &PKI{group: h.shared.Cluster, certs: h.pki}
 }
 
 // newDefaultGroup creates the default group's node along with the host. The
 // port does not accept connections yet, because the node must read its log to
 // know which hosts to admit.
-func newDefaultGroup(cfg Config, id datadir.Identity, stored storedMarks, votes storedPair) *Node {
+func newDefaultGroup(cfg Config, id datadir.Identity, stored restore.StoredMarks, votes pairing.Stored) *Node {
 	h := &localHost{shared: group.NewHost(id, cfg.Store), dial: cfg.Dial}
-	h.timing = newTiming(h.shared, cfg.Detect)
-	h.marks = newMarks(h.shared, stored)
-	h.shared.Restore = h.marks.restoreState
-	h.pairing = newPairing(h.shared, h.marks, votes, pairConfig{
+	h.timing = timing.NewHost(h.shared, cfg.Detect)
+	h.marks = restore.NewMarks(h.shared, stored)
+	h.shared.Restore = h.marks.RestoreState
+	h.pairing = pairing.New(h.shared, h.marks, votes, pairing.Config{
 		Started:   cfg.Now(),
 		TimeOfDay: cfg.TimeOfDay,
 		Boot:      cfg.Boot,
@@ -122,28 +136,28 @@ func (h *localHost) assemble(n *Node, cfg Config) {
 	h.voter = n.witness
 	h.handlers = &n.handlers
 
-	h.roster = newRoster(n.membership, h.marks, h.pairing)
-	h.detectChanger = newDetectChanger(g, n.replicator, n.peers, h.roster)
-	h.claims = newClaims(g, n.replicator, n.peers)
-	h.joiner = newJoiner(g, n.replicator, n.peers, n.membership, n.reporter, h.claims)
-	h.bootstrap = newBootstrap(h.joiner)
-	n.peers.Secret = h.bootstrap.secretKeys
+	h.roster = member.NewRoster(n.membership, h.marks, h.pairing)
+	h.detectChanger = timing.NewChanger(g, n.replicator, n.peers, h.roster)
+	h.claims = claims.New(g, n.replicator, n.peers)
+	h.joiner = join.New(g, n.replicator, n.peers, n.membership, n.reporter, h.claims)
+	h.bootstrap = join.NewBootstrap(h.joiner)
+	n.peers.Secret = h.bootstrap.SecretKeys
 
 	h.access = rpc.NewAccess(g)
-	h.marks.connect(n.peers, h.pairing)
+	h.marks.Connect(n.peers, h.pairing)
 	h.port = link.New(link.Config{
 		Listener: cfg.Listener, Dial: n.peers.Dialer(cfg.Dial), Wire: cfg.Wire, Keys: n.peers.Keys,
 		Admits: h.access.Admits, Removed: h.shared.NoteRemoved, IsMember: h.access.IsPeerIP, Log: cfg.Log,
-		Greet: h.marks.greeting, Greeted: h.marks.checkGreeting,
+		Greet: h.marks.Greeting, Greeted: h.marks.CheckGreeting,
 	})
 	n.peers.Port = h.port.Lane("", h.access.Expects)
 	h.beat = beat.New(beat.Config{Detect: g.Detect(), Address: cfg.Address.String(), Now: cfg.Now, Dial: n.peers.ConnectBeats, Alarm: cfg.Alarm})
-	h.timing.connect(n.peers, h.beat)
+	h.timing.Connect(n.peers, h.beat)
 
-	issuer := newRegistrar(g, n.replicator, h.port, h.roster, h.joiner)
-	h.pki = newCertKeeper(g, n.peers, h.access, issuer, n.reporter)
-	h.dirty = newDirtyLog(g, n.replicator, n.peers, cfg.Version, h.pairing, n.witness, n.dirtyHandler, &n.background)
-	h.pairing.connect(n.casting, h.port, h.dirty, &n.background)
+	issuer := pki.NewRegistrar(g, n.replicator, h.port, h.roster, h.joiner)
+	h.pki = pki.NewKeeper(g, n.peers, h.access, issuer, n.reporter)
+	h.dirty = records.NewLog(g, n.replicator, n.peers, cfg.Version, h.pairing, n.witness, n.dirtyHandler, &n.background)
+	h.pairing.Connect(n.casting, h.port, h.dirty, &n.background)
 }
 
 // newNamedGroup creates the node of a named group.
@@ -152,6 +166,6 @@ func (h *localHost) newNamedGroup(g cluster.Group, cfg Config) *Node {
 	n.peers = h.peers.ForGroup(n.group, h.port.Lane(g.ID, rpc.NewAccess(n.group).Expects))
 	n.assemble(cfg)
 	n.group.Info = g
-	n.attach(&namedGroup{group: n.group, host: h, memberSync: newMemberSync(n.membership, n.orders)})
+	n.attach(&namedGroup{group: n.group, host: h, memberSync: member.NewSync(n.membership, n.orders)})
 	return n
 }

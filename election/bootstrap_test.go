@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/internal/test/tier"
 )
 
@@ -25,7 +24,7 @@ func formers(t *testing.T, n int) (*network, []*host) {
 		hosts[i] = newHost(t, w, i+1, half)
 	}
 	for _, h := range hosts {
-		h.cfg.Forms = &group.Formation{Expect: addressesOf(hosts), Secret: func() ([]byte, error) { return []byte(secret), nil }}
+		h.cfg.Forms = &Formation{Expect: addressesOf(hosts), Secret: func() ([]byte, error) { return []byte(secret), nil }}
 	}
 	return w, hosts
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/inspect"
+	"github.com/vipd/vipd/election/internal/pairing"
+	"github.com/vipd/vipd/election/internal/timing"
 	"github.com/vipd/vipd/election/raftlog"
 )
 
@@ -25,7 +27,7 @@ func checkStore(st *datadir.Store, cfg Config) error {
 	if err != nil || id.Cluster == "" {
 		return err
 	}
-	if _, err := loadPair(st); err != nil {
+	if _, err := pairing.Load(st); err != nil {
 		return err
 	}
 	address := raft.ServerAddress(cfg.Address.String())
@@ -44,7 +46,7 @@ func checkStore(st *datadir.Store, cfg Config) error {
 func identify(st *datadir.Store, cfg Config) (datadir.Identity, error) {
 	id, err := st.Identify(cfg.Machine)
 	if err == nil && id.Cluster != "" && id.Timing.Number == 0 && id.Detect != cfg.Detect {
-		err = detectDiffers(cfg.Detect, id.Detect)
+		err = timing.DetectDiffers(cfg.Detect, id.Detect)
 	}
 	return id, err
 }

@@ -106,7 +106,7 @@ func TestAnAddressThatComesBackNeedsAnotherGrant(t *testing.T) {
 			t.Error("the grant has not outlasted a restart")
 		}
 		h.node.Claim("web", nil)
-		h.node.host.claims.next() // asks
+		h.node.host.claims.Next() // asks
 		if h.node.Claim("web", []string{disputed}); h.node.Granted("web", []string{disputed}) == nil {
 			t.Error("the host binds an address that it is about to give up")
 		}

@@ -16,13 +16,13 @@ import (
 // honourPriority hands over to a member with a higher priority, if this one wins the first election. It stays
 // where the service has outlasted the daemon. This member acquires no lease before it returns.
 func (n *Node) honourPriority(ctx context.Context) {
-	defer n.reporter.setHeldBack(false)
+	defer n.reporter.SetHeldBack(false)
 	elected := n.group.Changed.Until(ctx, func() bool { return n.group.Leader() != "" })
 	if !elected || !n.group.StartedCold() || n.runsService() {
 		return
 	}
 	term := n.group.Raft.CurrentTerm()
-	to, me := n.mover.awaitPreferred(ctx), n.reporter.Reported()
+	to, me := n.mover.AwaitPreferred(ctx), n.reporter.Reported()
 	if !me.Healthy || !to.Outranks(me) || n.Lease().Held || n.group.Machine.State().Frozen != nil {
 		return // the agent of an unhealthy leader hands over by itself
 	}

@@ -77,7 +77,7 @@ func (n *Node) Preferred() string {
 	}
 	me := n.reporter.Reported()
 	me = me.Beside(holder)
-	if !n.reporter.knowsCloud() || st.Frozen != nil || !n.group.IsVoter(n.group.Self) || !me.Preempts(holder, n.HeldDown()) {
+	if !n.reporter.KnowsCloud() || st.Frozen != nil || !n.group.IsVoter(n.group.Self) || !me.Preempts(holder, n.HeldDown()) {
 		return ""
 	}
 	return cluster.Ranks(me, holder)

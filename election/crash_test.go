@@ -20,9 +20,9 @@ import (
 	"github.com/vipd/vipd/internal/test/tier"
 )
 
-// member makes the files of a member with several snapshots. The log begins after the older
+// stoppedMember makes the files of a member with several snapshots. The log begins after the older
 // snapshots.
-func member(t *testing.T) (cfg Config, dir string, st cluster.State) {
+func stoppedMember(t *testing.T) (cfg Config, dir string, st cluster.State) {
 	t.Helper()
 	w := newNetwork()
 	h := newHost(t, w, 1, half)
@@ -77,7 +77,7 @@ func wellPut(t *testing.T, err error) {
 func TestWhatALossOfPowerLeavesOfASnapshotDoesNoHarm(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		cfg, from, want := member(t)
+		cfg, from, want := stoppedMember(t)
 		newest, oldest := snapshotsOf(t, from)
 		meta := contentOf(t, filepath.Join(from, snapshotsName, newest, "meta.json"))
 		content := contentOf(t, filepath.Join(from, snapshotsName, newest, "state.bin"))
@@ -116,7 +116,7 @@ func TestWhatALossOfPowerLeavesOfASnapshotDoesNoHarm(t *testing.T) {
 func TestADamagedSnapshotIsRefused(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		cfg, from, _ := member(t)
+		cfg, from, _ := stoppedMember(t)
 		newest, _ := snapshotsOf(t, from)
 		for name, damage := range map[string]func(path string) error{
 			"no meta.json":    func(path string) error { return os.Remove(filepath.Join(path, "meta.json")) },
@@ -152,7 +152,7 @@ func TestADamagedSnapshotIsRefused(t *testing.T) {
 // panics or hangs.
 func TestADamagedDatabaseIsRefused(t *testing.T) {
 	tier.CI(t)
-	cfg, from, _ := member(t)
+	cfg, from, _ := stoppedMember(t)
 	image := contentOf(t, filepath.Join(from, dbName))
 	r := rand.New(rand.NewPCG(3, 4))
 	refused, tries := 0, 0

@@ -32,7 +32,7 @@ func (n *Node) stepDownIfCutOff(ctx context.Context) {
 		if lasted < group.BriefTimeout+2*n.group.Detect() {
 			continue
 		}
-		_, err := n.mover.successorNow(ctx, "", lease.Ready)
+		_, err := n.mover.SuccessorNow(ctx, "", lease.Ready)
 		if err == nil || n.group.HasStoredVoter() && lasted > 2*lease.StoredDetect(n.group.Detect()) {
 			n.stayIneligible(ctx)
 			lastOK = n.group.Now()
@@ -43,8 +43,8 @@ func (n *Node) stepDownIfCutOff(ctx context.Context) {
 // stayIneligible keeps this host from holding until it reaches the cluster's leader.
 func (n *Node) stayIneligible(ctx context.Context) {
 	n.group.Log.Warn("this host makes way, because " + diag.CutOff)
-	n.reporter.setCutOff(true)
-	defer n.reporter.setCutOff(false)
+	n.reporter.SetCutOff(true)
+	defer n.reporter.SetCutOff(false)
 	for ctx.Err() == nil {
 		if n.group.Leading() {
 			n.stepDown(ctx)

@@ -96,12 +96,12 @@ func TestAHostConfirmsNothingToAnEarlierReleaseThatHasLostSteps(t *testing.T) {
 		defer haltAll(t, hosts)
 		setDetect(t, hosts[0], time.Second, hosts)
 		timing := hosts[1].node.host.timing
-		if number, err := timing.answerEarlierLeader(t.Context(), rpc.None{}); err != nil || number != hosts[0].node.Timing().Number {
+		if number, err := timing.AnswerEarlierLeader(t.Context(), rpc.None{}); err != nil || number != hosts[0].node.Timing().Number {
 			t.Errorf("under a leader that has all steps: %d, %v", number, err)
 		}
 		hosts[2].setBack(cluster.Timing{Detect: time.Second})
 		moveLease(t, hosts, hosts[2])
-		_, err := timing.answerEarlierLeader(t.Context(), rpc.None{})
+		_, err := timing.AnswerEarlierLeader(t.Context(), rpc.None{})
 		if d, _ := diag.Of(err); d.Code != diag.CodeDetectForgotten {
 			t.Errorf("under a leader that has lost them: %v", err)
 		}

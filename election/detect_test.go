@@ -5,10 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/pki"
+	"github.com/vipd/vipd/election/internal/timing"
 	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/trust"
@@ -105,7 +108,7 @@ func TestAFailoverTakesTheNewDetect(t *testing.T) {
 // stall begins a change that cannot complete, because the third host is cut off once the change is in the log.
 func stall(t *testing.T, w *network, hosts []*host, to time.Duration) {
 	t.Helper()
-	if err := apiSetDetect.CallLeader(t.Context(), hosts[0].node.peers, to); err != nil {
+	if err := timing.SetDetectCall.CallLeader(t.Context(), hosts[0].node.peers, to); err != nil {
 		t.Fatal(err)
 	}
 	w.isolate(hosts[2].cfg.Address.String(), true)
@@ -214,7 +217,7 @@ func TestOnlyAHostWithThePresentDetectJoins(t *testing.T) {
 		if _, err := early.join(hosts[0]); err != nil {
 			t.Errorf("after following the hint: %v", err)
 		}
-		wantError(t, "an earlier version", allowsEnrolment(hosts[0].node.Timing(), 0), "does not support")
+		wantError(t, "an earlier version", timing.AllowsEnrolment(hosts[0].node.Timing(), 0), "does not support")
 		if _, err := late.join(hosts[0]); err != nil {
 			t.Fatal(err)
 		}
@@ -222,7 +225,7 @@ func TestOnlyAHostWithThePresentDetectJoins(t *testing.T) {
 			if got := late.node.Detect(); got != time.Second {
 				t.Fatalf("the new host has applied an outdated step: detect %s", got)
 			}
-			return late.node.host.timing.applied.Load().Number == hosts[0].node.Timing().Number
+			return private[atomic.Pointer[cluster.Timing]](late.node.host.timing, "applied").Load().Number == hosts[0].node.Timing().Number
 		})
 	})
 }
@@ -234,7 +237,7 @@ func (h *host) enrolOnly(peer *host) error {
 		return err
 	}
 	as := h.node.peers.As(trust.Join, trust.Keys{Root: token.Authority})
-	return h.node.host.joiner.enrol(h.t.Context(), as, peer.cfg.Address.String(), enrolRequest{TokenID: token.ID, Secret: []byte(token.Secret)})
+	return h.node.host.joiner.Enrol(h.t.Context(), as, peer.cfg.Address.String(), pki.EnrolRequest{TokenID: token.ID, Secret: []byte(token.Secret)})
 }
 
 func TestARecoveryKeepsTheChangedDetect(t *testing.T) {

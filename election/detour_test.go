@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/records"
 	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/internal/test/tier"
 )
@@ -44,8 +45,8 @@ func TestDetourKeepsTheCallerOfAReservation(t *testing.T) {
 	withCutLink(t, 5, func(t *testing.T, hosts []*host) {
 		reserve := func(by, of *host) bool {
 			t.Helper()
-			x := reservation{string(of.node.group.Self), "db", time.Minute}
-			granted, err := apiReserve.CallLeader(t.Context(), by.node.peers, x)
+			x := records.Reservation{Host: string(of.node.group.Self), Group: "db", During: time.Minute}
+			granted, err := records.ReserveCall.CallLeader(t.Context(), by.node.peers, x)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -8,45 +8,53 @@
 // Throughout the package, T is the failure detection timeout, [Config.Detect].
 // All methods of [Node] are safe for concurrent use.
 //
+// # Layout
+//
+// This package is a facade. A [Node] is this host's part in one group: node.go starts and stops it, and assemble.go builds
+// it from the packages in internal. Those import only lower layers, and register their own peer calls. From the top:
+//
+//   - join: creating, joining and leaving a cluster, on the host concerned.
+//   - recovery: permanent quorum loss.
+//
+// These build on the subjects below them:
+//
+//   - member: members, votes and groups, on the leader.
+//   - pairing: a pair and its casting votes.
+//   - pki: certificates and join tokens.
+//
+// These subjects do not import one another:
+//
+//   - claims: which group may have a VIP.
+//   - holders: the history of holders, and whom to fence.
+//   - maintenance: stopped services, freezes and scheduled switchovers.
+//   - records: on which hosts a service may run, and requests for fences.
+//   - report: this host's health and priority.
+//   - restore: a host that was restored from a backup.
+//   - storevote: the witness in an object store.
+//   - switchover: choosing a successor, and handing over.
+//   - tenure: measuring downtime.
+//   - timing: changing T.
+//
+// All of them use the two lowest layers:
+//
+//   - rpc: peer calls, and who may connect.
+//   - group: one Raft group with its state, members and commits, and what the groups know of their host.
+//
+// The remaining packages there hold data and pure functions (diagnose, dirtylog, downtime, eventquery, lineage, record,
+// rejoin), or serve the tests (grouptest).
+//
 // # Files
 //
-// Start with node.go. A [Node] is this host's part in one group, and assemble.go builds it from its components.
+// The files named node_*.go forward the exported methods to those packages, types.go has the exported types of those, and
+// deprecated.go the names of earlier releases. The other files hold what needs several parts of a node:
 //
-//   - A node and its host: raft_group.go, role.go, host.go, host_state.go, identity.go.
+//   - The default group and the named ones: role.go, host.go, group.go, named_group.go.
 //   - The lease: loops.go watches it, and restart.go carries it across a restart.
-//   - Who is elected: report.go (health and priority), cold_start.go, cut_off.go, spread.go.
-//   - Switchover: handover.go, successor.go.
-//   - The log: replicator.go, compact.go, yield.go.
-//   - Peer calls: api.go, endpoint.go, client.go, server.go, peers.go, detour.go.
-//   - Connections: access.go, beats.go, warm.go, sockets.go.
-//   - Joining and leaving, on the host concerned: bootstrap.go, join.go, removal.go, lostdata.go.
-//   - Membership, on the leader: membership.go, admit.go, votes.go, remove.go, failed_change.go.
-//   - Certificates and join tokens: pki.go, registrar.go, enrol.go.
-//   - Named groups: group.go, named_group.go, founding.go, group_membership.go.
-//   - Which group may have a VIP: claims.go, claimed.go, established.go.
-//   - Changing T: detect.go, detect_network.go, detect_survey.go, timing.go.
-//   - The witness in an object store: witness.go, witness_admin.go, witness_view.go.
-//   - A pair and its casting vote: pairing.go, pairing_status.go, pairing_meet.go, pairing_takeover.go,
-//     pairing_yield.go, pairing_rewind.go, pair_admin.go, casting.go, casting_wire.go.
-//   - A restored host: marks.go, restore.go, catch_up.go, divergence.go, internal/lineage.
-//   - Permanent quorum loss: recover.go, recover_groups.go, recover_term.go.
+//   - Making way for another leader: cold_start.go, cut_off.go.
+//   - The peer calls of the node, and the callbacks into the daemon: api.go.
+//   - Status and diagnostics: status.go, readiness.go, peer_events.go.
+//   - Operators' commands: commands.go, drill.go, check_disk.go.
+//   - Upkeep: compact.go (the log), warm.go (connections), tunnel.go (the relay's members).
 //
-// These subjects use the log and the peer calls, but do not decide the lease:
-//
-//   - The history of holders, and whom to fence: holders.go, release.go, stop_failure.go.
-//   - Dirty records: dirty_log.go, dirty_members.go, internal/dirtylog.
-//   - Downtime: downtime.go, downtime_runs.go, downtime_ledger.go, downtime_outages.go, internal/downtime.
-//   - Status and diagnostics: status.go, loss.go, readiness.go, internal/diagnose, internal/rejoin.
-//   - The events of other members: peer_events.go, internal/eventquery.
-//   - Operators' commands: commands.go, maintenance.go, drill.go.
-//   - The relay's members: tunnel.go.
-//
-// The rest supports all subjects:
-//
-//   - Earlier releases: deprecated.go (Go names), legacy.go (peer calls), internal/record (state that they must
-//     keep).
-//   - Waiting: broadcast.go, future.go.
-//   - Mutation tests: mutants.go, nomutants.go.
-//
-// Put a new subject in a package below internal, and only its peer calls here.
+// Put a new subject in a package of its own below internal, and into a layer in internal/test/rules.
 package election

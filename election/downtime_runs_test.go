@@ -17,15 +17,15 @@ func TestRunOfADiscardedTermNeitherBlocksNorEntersTheHistory(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		n := hosts[0].node
 		term := n.Lease().Term
-		n.tenures.saveRun(downtime.Run{Host: n.group.Name, Term: term + 20, Began: time.Now(), End: downtime.End{Ended: time.Now(), Reason: "split"}})
-		n.tenures.loadLastRun()
+		n.tenures.SaveRun(downtime.Run{Host: n.group.Name, Term: term + 20, Began: time.Now(), End: downtime.End{Ended: time.Now(), Reason: "split"}})
+		n.tenures.LoadLastRun()
 		n.SetTenure(cluster.Tenure{Held: true, Up: true, Term: term})
 		time.Sleep(5 * time.Second)
 		if runs := n.Ledger().Runs; len(runs) != 1 || runs[0].Term != term {
 			t.Errorf("the history has the runs %+v", runs)
 		}
-		n.tenures.loadLastRun() // as the next start does
-		if left := n.tenures.unreportedRuns(term+30, false); len(left) > 0 {
+		n.tenures.LoadLastRun() // as the next start does
+		if left := n.tenures.UnreportedRuns(term+30, false); len(left) > 0 {
 			t.Errorf("a later leader would get %+v", left)
 		}
 		haltAll(t, hosts)
@@ -47,7 +47,7 @@ func TestRunEndsWithItsLeaseWhateverTheAgentNoticesFirst(t *testing.T) {
 			cut := time.Now()
 			time.Sleep(time.Minute)
 			n.SetTenure(cluster.Tenure{Held: held, Term: term})
-			if runs := n.tenures.unreportedRuns(term+1, false); len(runs) != 1 || runs[0].Ended.Sub(cut).Abs() > half {
+			if runs := n.tenures.UnreportedRuns(term+1, false); len(runs) != 1 || runs[0].Ended.Sub(cut).Abs() > half {
 				t.Errorf("held %t: after a cut at %s, the runs are %+v", held, cut, runs)
 			}
 			haltAll(t, hosts)

@@ -10,8 +10,13 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/join"
+	"github.com/vipd/vipd/election/internal/maintenance"
+	"github.com/vipd/vipd/election/internal/member"
+	"github.com/vipd/vipd/election/internal/pki"
+	"github.com/vipd/vipd/election/internal/report"
 	"github.com/vipd/vipd/election/internal/rpc"
+	"github.com/vipd/vipd/election/internal/switchover"
 	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/trust"
 )
@@ -163,7 +168,7 @@ func TestAHostThatHasLeftAndJoinsOnOrderFoundsNothingMeanwhile(t *testing.T) {
 			hosts[i] = newHost(t, w, i+2, half)
 		}
 		for _, h := range hosts {
-			h.cfg.Forms = &group.Formation{Expect: addressesOf(hosts), Secret: func() ([]byte, error) { return []byte(secret), nil }}
+			h.cfg.Forms = &Formation{Expect: addressesOf(hosts), Secret: func() ([]byte, error) { return []byte(secret), nil }}
 		}
 		hosts[0].cfg.Left = true
 		for _, h := range hosts {
@@ -171,7 +176,7 @@ func TestAHostThatHasLeftAndJoinsOnOrderFoundsNothingMeanwhile(t *testing.T) {
 		}
 		token, _ := trust.ParseToken(old[0].token())
 		as := hosts[0].node.peers.As(trust.Join, trust.Keys{Root: token.Authority})
-		if err := hosts[0].node.host.joiner.enrol(t.Context(), as, "10.11.12.4", enrolRequest{TokenID: token.ID, Secret: []byte(token.Secret)}); err != nil {
+		if err := hosts[0].node.host.joiner.Enrol(t.Context(), as, "10.11.12.4", pki.EnrolRequest{TokenID: token.ID, Secret: []byte(token.Secret)}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(10 * time.Second) // the join is broken off here
@@ -215,18 +220,18 @@ func TestWhoIsEnrolledMayJoinAndNothingElse(t *testing.T) {
 		late.start()
 		token, _ := trust.ParseToken(hosts[0].token())
 		as := late.node.peers.As(trust.Join, trust.Keys{Root: token.Authority})
-		if err := late.node.host.joiner.enrol(t.Context(), as, "10.11.12.4", enrolRequest{TokenID: token.ID, Secret: []byte(token.Secret)}); err != nil {
+		if err := late.node.host.joiner.Enrol(t.Context(), as, "10.11.12.4", pki.EnrolRequest{TokenID: token.ID, Secret: []byte(token.Secret)}); err != nil {
 			t.Fatal(err)
 		}
 		if left := time.Until(late.node.identity.Get().Credentials.Ends()); left > 49*time.Hour {
 			t.Errorf("its certificate is good for %s with those who do not know that it never joined", left)
 		}
 		for r, in := range map[rpc.Route]any{
-			rpc.Route(apiToken):  tokenRequest{cluster.Use{TTL: time.Hour, Uses: 1}, "vm3"},
-			rpc.Route(apiRotate): "", rpc.Route(apiRemove): "vm2", rpc.Route(apiFreeze): cluster.Freeze{},
-			rpc.Route(apiReport): cluster.Member{ID: "x"}, rpc.Route(rpc.LeadCall): struct{}{},
-			rpc.Route(apiHandOver): Move{Target: "vm2"}, rpc.Route(apiLeave): string(hosts[1].node.group.Self), rpc.Route(apiRevoke): token.ID,
-			rpc.Route(apiThaw): struct{}{}, rpc.Route(apiRemoved): hosts[0].node.group.Self,
+			rpc.Route(pki.TokenCall):  pki.TokenRequest{Use: cluster.Use{TTL: time.Hour, Uses: 1}, By: "vm3"},
+			rpc.Route(pki.RotateCall): "", rpc.Route(member.RemoveCall): "vm2", rpc.Route(maintenance.FreezeCall): cluster.Freeze{},
+			rpc.Route(report.ReportCall): cluster.Member{ID: "x"}, rpc.Route(rpc.LeadCall): struct{}{},
+			rpc.Route(switchover.HandOverCall): Move{Target: "vm2"}, rpc.Route(member.LeaveCall): string(hosts[1].node.group.Self), rpc.Route(pki.RevokeCall): token.ID,
+			rpc.Route(maintenance.ThawCall): struct{}{}, rpc.Route(member.RemovedCall): hosts[0].node.group.Self,
 		} {
 			if err := late.node.peers.AsMember().Call(t.Context(), "10.11.12.4", r, in, new(rpc.None)); err == nil || err.Error() != rpc.ErrNoMember.Error() {
 				t.Errorf("%s: %v", r.Path, err)
@@ -234,7 +239,7 @@ func TestWhoIsEnrolledMayJoinAndNothingElse(t *testing.T) {
 		}
 		other := late.node.reporter.Reported()
 		other.ID = datadir.NewID()
-		if err := late.node.peers.AsMember().Call(t.Context(), "10.11.12.4", rpc.Route(apiJoin), other, new(rpc.None)); err == nil {
+		if err := late.node.peers.AsMember().Call(t.Context(), "10.11.12.4", rpc.Route(member.JoinCall), other, new(rpc.None)); err == nil {
 			t.Error("it joins under an id that it has no certificate for")
 		}
 		if _, err := late.node.Join(t.Context(), "10.11.12.4", ""); err != nil {
@@ -256,7 +261,7 @@ func TestAClusterWithCertificatesOfTheFutureComesBack(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
 				_, hosts := form(t, 3, half)
-				time.Sleep(2 * trustInterval)
+				time.Sleep(2 * pki.TrustInterval)
 				for _, h := range hosts {
 					me, a := h.node.identity.Get(), h.node.group.Machine.State().Authority
 					then, err := trust.Issue(a, me.Cluster, me.ID, time.Now().Add(off))
@@ -289,7 +294,7 @@ type dying struct {
 }
 
 func (c *dying) Write(b []byte) (int, error) {
-	if strings.Contains(string(b), apiEnrol.Path) && !c.died.Swap(true) {
+	if strings.Contains(string(b), pki.EnrolCall.Path) && !c.died.Swap(true) {
 		c.dead.Store(true)
 		return len(b), nil
 	}
@@ -343,7 +348,7 @@ func TestAMemberWhoseDiskHangsAtARenewalCanBeStopped(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(2 * trustInterval)
+		time.Sleep(2 * pki.TrustInterval)
 		if err := last.node.identity.Change(func(id *datadir.Identity) error { id.Credentials = old; return nil }); err != nil {
 			t.Fatal(err)
 		}
@@ -379,7 +384,7 @@ func TestASecretThatCannotBeReadKeepsMembersFromNothing(t *testing.T) {
 		}
 		formed(t, hosts)
 		hung.Store(true)
-		time.Sleep(2 * bootstrapInterval)
+		time.Sleep(2 * join.BootstrapInterval)
 		for _, protocol := range []string{trust.Raft, trust.Members} {
 			done := make(chan error, 1)
 			go func() { done <- hosts[0].calls(hosts[1], protocol) }()

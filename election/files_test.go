@@ -5,6 +5,7 @@ import (
 	"errors"
 	"hash/fnv"
 	"os"
+	"reflect"
 	"testing"
 	"time"
 
@@ -50,4 +51,14 @@ func sealed(meta []byte) {
 	h := fnv.New64a()
 	_, _ = h.Write(meta[16:][:56])
 	binary.NativeEndian.PutUint64(meta[16+56:], h.Sum64())
+}
+
+// private returns the address of an unexported field of the struct that owner points to. It is for tests that need whole
+// nodes, and must stall or inspect one of their parts.
+func private[T, Owner any](owner *Owner, name string) *T {
+	field := reflect.ValueOf(owner).Elem().FieldByName(name)
+	if field.Type() != reflect.TypeFor[T]() {
+		panic(name + " is a " + field.Type().String())
+	}
+	return (*T)(field.Addr().UnsafePointer())
 }

@@ -24,7 +24,12 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/maintenance"
+	"github.com/vipd/vipd/election/internal/member"
+	"github.com/vipd/vipd/election/internal/pki"
+	"github.com/vipd/vipd/election/internal/report"
 	"github.com/vipd/vipd/election/internal/rpc"
+	"github.com/vipd/vipd/election/internal/switchover"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/link"
 	"github.com/vipd/vipd/hint"
@@ -52,9 +57,9 @@ func founder(t *testing.T) *host {
 func FuzzMembersAPI(f *testing.F) {
 	tier.CI(f)
 	paths := []string{
-		rpc.ClusterCall.Path, apiJoin.Path, apiRemove.Path, apiLeave.Path, apiToken.Path, apiRevoke.Path, apiRotate.Path,
-		apiHandOver.Path, apiPrepare.Path, apiInherit.Path, apiFreeze.Path, apiThaw.Path, apiReady.Path,
-		apiReport.Path, rpc.LeadCall.Path, apiRemoved.Path,
+		rpc.ClusterCall.Path, member.JoinCall.Path, member.RemoveCall.Path, member.LeaveCall.Path, pki.TokenCall.Path, pki.RevokeCall.Path, pki.RotateCall.Path,
+		switchover.HandOverCall.Path, switchover.PrepareCall.Path, switchover.InheritCall.Path, maintenance.FreezeCall.Path, maintenance.ThawCall.Path, switchover.ReadyCall.Path,
+		report.ReportCall.Path, rpc.LeadCall.Path, member.RemovedCall.Path,
 	}
 	joiner := `{"id":"2","name":"vm2","address":"10.11.12.5:7600","version":"1"}`
 	for i := range paths {
@@ -152,43 +157,6 @@ func worthReading(t *testing.T, s cluster.State) {
 			t.Errorf("a member at %q", m.Address)
 		}
 	}
-}
-
-// FuzzAnswer lets a host give any answer to a call. decode must return an error or what was asked
-// for.
-func FuzzAnswer(f *testing.F) {
-	for _, seed := range []string{
-		`{"cluster":"c","detect":500000000,"voters":["1"]}`, `{"error":"no","hint":"do"}`, `{"error":"no","leader":"10.11.12.4:7600"}`,
-		`{"no_leader":true}`, `{"unknown":true,"error":"who"}`, `{}`, `null`, ``, `[`, `{"detect":1e99}`, "\xff",
-		strings.Repeat("[", 10_001), `{"leader":"http://x/"}`,
-	} {
-		for _, status := range []int{http.StatusOK, http.StatusConflict, http.StatusNotFound, http.StatusBadRequest} {
-			f.Add(status, []byte(seed))
-		}
-	}
-	f.Fuzz(func(t *testing.T, status int, body []byte) {
-		answer := &http.Response{StatusCode: status, Status: fmt.Sprint(status), Body: io.NopCloser(bytes.NewReader(body))}
-		var info rpc.ClusterInfo
-		err := rpc.Decode(answer, &info)
-		switch {
-		case err == nil && (status != http.StatusOK || !json.Valid(body)):
-			t.Errorf("%d %q was taken for %+v", status, body, info)
-		case err == nil:
-			return
-		case len(err.Error()) > 3*len(body)+1000: // a byte that is no UTF-8 becomes three bytes
-			t.Errorf("an error of %d bytes from an answer of %d", len(err.Error()), len(body))
-		}
-		var next rpc.Redirect
-		if errors.As(err, &next) {
-			if _, err := rpc.WithPort(string(next)); err == nil && strings.ContainsAny(string(next), "/@# \n") {
-				t.Errorf("the leader is said to be at %q", next)
-			}
-			return
-		}
-		if again := rpc.ToRefusal(err).Err(); again.Error() != err.Error() {
-			t.Errorf("%v is passed on as %v", err, again)
-		}
-	})
 }
 
 // FuzzStored opens the disk of a member after another value was written under a key of that disk.

@@ -16,13 +16,13 @@ import (
 // own log, lease and votes. A host that does not configure the group acts as a
 // witness in it. The node shares the identity, certificate and port with the
 // default group's node, and its membership follows the cluster's, see
-// [memberSync.syncMembers].
+// [member.Sync.syncMembers].
 //
 // A group must never have two logs, since each could elect a holder. A log is
 // therefore initialized in only two ways:
 //   - The cluster's log names the group's initial voters. Each of them,
 //     including an object-store witness, starts with an entry that names the
-//     same voters, see founding.go.
+//     same voters, see internal/member/founding.go.
 //   - Every other member starts with an empty log and receives the entries from
 //     the group's leader.
 //
@@ -45,14 +45,14 @@ func (n *Node) HasBegun(g cluster.Group) bool { return n.identity.HasBegun(g) }
 // [datadir.OpenGroup].
 func (n *Node) OpenGroup(g cluster.Group, cfg Config) (*Node, error) {
 	cfg.closeGate()
-	release := n.host.timing.hold()
+	release := n.host.timing.Hold()
 	defer release()
 	cfg.Name, cfg.Address, cfg.Now = n.group.Name, n.group.Address, n.group.Now
 	cfg.Version = n.version
 	m := n.host.newNamedGroup(g, cfg)
 	err := m.initLog()
 	if err == nil {
-		err = n.host.pairing.rewindGroup(g, m.store)
+		err = n.host.pairing.RewindGroup(g, m.store)
 	}
 	if err == nil {
 		err = m.start()
@@ -61,8 +61,8 @@ func (n *Node) OpenGroup(g cluster.Group, cfg Config) (*Node, error) {
 		m.peers.Port.Close()
 		return nil, errors.Join(err, m.store.Close())
 	}
-	m.host.pairing.addVote(m.casting)
-	m.host.roster.addGroup(m.group, m.peers)
+	m.host.pairing.AddVote(m.casting)
+	m.host.roster.AddGroup(m.group, m.peers)
 	m.host.shared.Groups.Add(m.group)
 	return m, nil
 }
@@ -94,7 +94,7 @@ func (n *Node) bootstrapLog() error {
 	if !slices.Contains(group.IDs(first.Servers), n.group.Self) {
 		return nil
 	}
-	if len(first.Servers) == 1 && n.Restored() && n.host.marks.restoreState().Shared {
+	if len(first.Servers) == 1 && n.Restored() && n.host.marks.RestoreState().Shared {
 		return nil // this host may have done so before, and would elect itself
 	}
 	if err := raft.BootstrapCluster(n.raftConfig(), n.store, n.store, n.store, nil, first); err != nil || len(first.Servers) > 1 {

@@ -14,7 +14,6 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/test/tier"
@@ -319,7 +318,7 @@ func TestTheLeaderOfAGroupThatNobodyHasIsRemoved(t *testing.T) {
 			web = hosts[1]
 		}
 		for _, h := range hosts {
-			h.node.Set(group.Settings{})
+			h.node.Set(Settings{})
 		}
 		await(t, "the group is in no configuration", func() bool { return hosts[0].node.group.Machine.State().Abandoned("web") })
 		if err := hosts[0].node.Remove(t.Context(), web.cfg.Name); err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/pairing"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/test/tier"
 )
@@ -102,7 +103,7 @@ func (d *drivenDisk) StoreLogs(logs []*raft.Log) error {
 
 func (d *drivenDisk) Set(key, value []byte) error {
 	d.drive.wait(string(key))
-	if string(key) == keyPair && d.drive.ledgerFull.Load() {
+	if string(key) == pairing.KeyPair && d.drive.ledgerFull.Load() {
 		d.drive.refused.Add(1)
 		return noRoom
 	}

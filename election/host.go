@@ -12,8 +12,17 @@ import (
 	"github.com/vipd/vipd/election/beat"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/claims"
 	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/join"
+	"github.com/vipd/vipd/election/internal/member"
+	"github.com/vipd/vipd/election/internal/pairing"
+	"github.com/vipd/vipd/election/internal/pki"
+	"github.com/vipd/vipd/election/internal/records"
+	"github.com/vipd/vipd/election/internal/restore"
 	"github.com/vipd/vipd/election/internal/rpc"
+	"github.com/vipd/vipd/election/internal/storevote"
+	"github.com/vipd/vipd/election/internal/timing"
 	"github.com/vipd/vipd/election/link"
 )
 
@@ -22,41 +31,41 @@ import (
 type localHost struct {
 	shared   *group.Host
 	peers    *rpc.Peers // of the default group, like the next two
-	voter    *storeVote
+	voter    *storevote.Vote
 	handlers *atomic.Pointer[Handlers]
 
-	pki           *certKeeper
+	pki           *pki.Keeper
 	access        *rpc.Access
-	detectChanger *detectChanger
-	joiner        *joiner
-	claims        *claims
-	dirty         *dirtyLog
+	detectChanger *timing.Changer
+	joiner        *join.Joiner
+	claims        *claims.Claims
+	dirty         *records.Log
 	port          *link.Port
 	dial          link.Dialer // without a handshake
 	beat          *beat.Beat
-	roster        *roster
-	bootstrap     *bootstrap
-	timing        *timing
-	marks         *marks
-	pairing       *pairing
+	roster        *member.Roster
+	bootstrap     *join.Bootstrap
+	timing        *timing.Host
+	marks         *restore.Marks
+	pairing       *pairing.Pairing
 }
 
 func (h *localHost) load() { h.access.LoadRemoved() }
 
 func (h *localHost) run(ctx context.Context, g *errgroup.Group, background *sync.WaitGroup, routes *rpc.Router) {
-	g.Go(func() error { h.roster.keepPromoting(ctx); return nil })
-	g.Go(func() error { h.detectChanger.completeDetectChanges(ctx); return nil })
+	g.Go(func() error { h.roster.KeepPromoting(ctx); return nil })
+	g.Go(func() error { h.detectChanger.CompleteDetectChanges(ctx); return nil })
 	g.Go(func() error { return rpc.Serve(ctx, h.peers.Port.Unauthenticated(), routes.Uncertified) })
-	g.Go(func() error { return h.marks.awaitDivergence(ctx) })
-	g.Go(func() error { return h.pairing.awaitRewind(ctx) })
-	background.Go(func() { h.marks.keep(ctx) })
-	background.Go(func() { h.pairing.run(ctx) })
+	g.Go(func() error { return h.marks.AwaitDivergence(ctx) })
+	g.Go(func() error { return h.pairing.AwaitRewind(ctx) })
+	background.Go(func() { h.marks.Keep(ctx) })
+	background.Go(func() { h.pairing.Run(ctx) })
 	background.Go(h.serveBeats)
-	background.Go(func() { h.pki.maintain(ctx) })
-	background.Go(func() { h.bootstrap.run(ctx) })
-	background.Go(func() { h.claims.syncLoop(ctx) })
-	background.Go(func() { h.timing.follow(ctx) })
-	background.Go(func() { h.timing.keepLongerTimeouts(ctx) })
+	background.Go(func() { h.pki.Maintain(ctx) })
+	background.Go(func() { h.bootstrap.Run(ctx) })
+	background.Go(func() { h.claims.SyncLoop(ctx) })
+	background.Go(func() { h.timing.Follow(ctx) })
+	background.Go(func() { h.timing.KeepLongerTimeouts(ctx) })
 }
 
 func (h *localHost) close() {
@@ -82,7 +91,7 @@ func (h *localHost) MayVote(waiting []raft.ServerID) []raft.ServerID {
 	return waiting
 }
 
-func (h *localHost) Witness() cluster.Witness { return h.voter.configured() }
+func (h *localHost) Witness() cluster.Witness { return h.voter.Configured() }
 
 func (*localHost) paused(id datadir.Identity) bool { return id.Paused }
 

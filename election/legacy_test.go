@@ -39,7 +39,7 @@ func (h *host) restartAsFirstRelease() {
 	var g errgroup.Group
 	g.Go(func() error { return n.group.Protocol.Run(ctx, n.group.Raft, n.group.Log) })
 	g.Go(func() error { return rpc.Serve(ctx, n.peers.Port.Members(), mux) })
-	for _, loop := range []func(context.Context){n.watchLease, n.reporter.reportLoop, n.group.Watch, n.keepConnected} {
+	for _, loop := range []func(context.Context){n.watchLease, n.reporter.ReportLoop, n.group.Watch, n.keepConnected} {
 		g.Go(func() error { loop(ctx); return nil })
 	}
 	n.background.Go(n.host.serveBeats)

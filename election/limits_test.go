@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/vipd/vipd/election/internal/claims"
+	"github.com/vipd/vipd/election/internal/report"
 	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 )
@@ -41,7 +43,7 @@ func TestACallToAMemberEndsWithoutAnAnswer(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 2, half)
-		for r, want := range map[rpc.Route]time.Duration{rpc.Route(apiReport): 2 * time.Second, rpc.Route(apiClaim): 2 * time.Second, rpc.Route(rpc.LeadCall): rpc.CallTimeout} {
+		for r, want := range map[rpc.Route]time.Duration{rpc.Route(report.ReportCall): 2 * time.Second, rpc.Route(claims.ClaimCall): 2 * time.Second, rpc.Route(rpc.LeadCall): rpc.CallTimeout} {
 			ctx, cancel := hosts[1].node.peers.AsMember().CallContext(t.Context(), hosts[0].cfg.Address.String(), r)
 			began := time.Now()
 			<-ctx.Done()

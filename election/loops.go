@@ -20,7 +20,7 @@ func (n *Node) Lease() cluster.Lease {
 	left := max(0, until.Sub(n.group.Now()))
 	ending := left > 0 && left <= n.group.NearEnd()
 	return cluster.Lease{
-		Held: left > 0, Term: term, Left: left, Ending: ending, Chosen: n.mover.chosen(), Superseded: n.group.Protocol.Superseded(),
+		Held: left > 0, Term: term, Left: left, Ending: ending, Chosen: n.mover.Chosen(), Superseded: n.group.Protocol.Superseded(),
 		Replaced: left == 0 && n.group.Machine.State().History.Last().Term > term, RaisedFrom: n.group.Protocol.RaisedFrom(term),
 	}
 }
@@ -39,9 +39,9 @@ func (n *Node) watchLease(ctx context.Context) {
 		applied := n.applied.Wait()
 		if changed {
 			group.Signal(n.watched)
-			n.holders.sinceChange() // records when the change was seen
-			n.holders.logChange()
-			n.host.pki.noteChange(n.group)
+			n.holders.SinceChange() // records when the change was seen
+			n.holders.LogChange()
+			n.host.pki.NoteChange(n.group)
 			n.tenures.Wake()
 		}
 		lease := n.Lease()
@@ -55,9 +55,9 @@ func (n *Node) watchLease(ctx context.Context) {
 			recorded = lease.Term
 			term := lease.Term
 			n.background.Go(func() {
-				_ = n.orders.InheritFreeze(ctx) // before anybody preempts; syncMembersLoop retries
+				_ = n.orders.InheritFreeze(ctx) // before anybody preempts; SyncMembersLoop retries
 				n.group.AfterElections(ctx, func() {
-					if err := n.holders.record(ctx, term); err != nil && !errors.Is(err, cluster.ErrNoLeader) {
+					if err := n.holders.Record(ctx, term); err != nil && !errors.Is(err, cluster.ErrNoLeader) {
 						n.group.Log.Warn("the change of holder is not in the history", zap.Uint64("term", term), zap.Error(err))
 					}
 				})

@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -169,7 +170,8 @@ func TestEntriesThatAreUnderWayDoNotDelayTheEnd(t *testing.T) {
 		h := hosts[0]
 		h.stop()
 		<-h.done
-		h.node.applied.Mu.Lock() // nothing is applied
+		applying := private[sync.Mutex](&h.node.applied, "mu")
+		applying.Lock() // nothing is applied
 		for last := h.node.group.Raft.AppliedIndex() + 8; h.node.group.Raft.AppliedIndex() < last; {
 			before := h.node.group.Raft.AppliedIndex()
 			go write(h)
@@ -182,7 +184,7 @@ func TestEntriesThatAreUnderWayDoNotDelayTheEnd(t *testing.T) {
 		for range 1000 { // long enough for Close to end raft, if Close does not wait
 			runtime.Gosched()
 		}
-		h.node.applied.Mu.Unlock()
+		applying.Unlock()
 		if err := <-closed; err != nil {
 			t.Error(err)
 		}

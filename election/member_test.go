@@ -85,16 +85,16 @@ func TestASuccessorIsHealthy(t *testing.T) {
 		hosts[1].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"})
 		hosts[2].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"})
 		await(t, "the leader knows", func() bool {
-			_, err := hosts[0].node.mover.successorNow(t.Context(), "vm3", lease.Ready)
+			_, err := hosts[0].node.mover.SuccessorNow(t.Context(), "vm3", lease.Ready)
 			return err != nil && strings.Contains(err.Error(), "vm3 can't take over: unhealthy: its check fails")
 		})
 		await(t, "there is nobody", func() bool {
-			_, err := hosts[0].node.mover.successorNow(t.Context(), "", lease.Ready)
+			_, err := hosts[0].node.mover.SuccessorNow(t.Context(), "", lease.Ready)
 			return err != nil
 		})
 		hosts[2].node.SetCondition(Condition{Fitness: lease.Ready})
 		await(t, "vm3 is chosen", func() bool {
-			m, err := hosts[0].node.mover.successorNow(t.Context(), "", lease.Ready)
+			m, err := hosts[0].node.mover.SuccessorNow(t.Context(), "", lease.Ready)
 			return err == nil && m.Name == "vm3"
 		})
 		haltAll(t, hosts)

@@ -11,6 +11,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/member"
 	"github.com/vipd/vipd/election/internal/rpc"
 )
 
@@ -18,7 +19,7 @@ import (
 type namedGroup struct {
 	group      *group.Group
 	host       *localHost
-	memberSync *memberSync
+	memberSync *member.Sync
 }
 
 func (*namedGroup) load() {}
@@ -26,13 +27,13 @@ func (*namedGroup) load() {}
 func (*namedGroup) route(*rpc.Router) {}
 
 func (r *namedGroup) run(ctx context.Context, g *errgroup.Group, _ *sync.WaitGroup, _ *rpc.Router) {
-	g.Go(func() error { r.memberSync.syncMembersLoop(ctx); return nil })
+	g.Go(func() error { r.memberSync.SyncMembersLoop(ctx); return nil })
 }
 
 func (r *namedGroup) close() {
 	r.group.Host.Groups.Remove(r.group)
-	r.host.roster.removeGroup(r.group)
-	r.host.pairing.removeVote(r.group)
+	r.host.roster.RemoveGroup(r.group)
+	r.host.pairing.RemoveVote(r.group)
 }
 
 // removeData leaves the log to [localHost.removeData].

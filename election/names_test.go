@@ -41,7 +41,7 @@ func TestTheLeaderIsNotReplacedByAHostWithItsAddress(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 1, half)
-		err := hosts[0].node.host.roster.replace(t.Context(), cluster.Member{ID: "new", Name: "vm9", Address: hosts[0].cfg.Address.String()})
+		err := hosts[0].node.host.roster.Replace(t.Context(), cluster.Member{ID: "new", Name: "vm9", Address: hosts[0].cfg.Address.String()})
 		if err == nil || !strings.Contains(err.Error(), "is that of vm1, which leads") {
 			t.Errorf("got %v", err)
 		}
@@ -54,7 +54,7 @@ func TestALivingMemberIsNotReplacedByAHostWithItsAddress(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
-		err := hosts[0].node.host.roster.replace(t.Context(), cluster.Member{ID: "new", Name: "vm9", Address: hosts[2].cfg.Address.String()})
+		err := hosts[0].node.host.roster.Replace(t.Context(), cluster.Member{ID: "new", Name: "vm9", Address: hosts[2].cfg.Address.String()})
 		if err == nil || !strings.Contains(err.Error(), "is that of vm3, which is alive") {
 			t.Errorf("got %v", err)
 		}

@@ -18,8 +18,18 @@ import (
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/inspect"
 	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/holders"
+	"github.com/vipd/vipd/election/internal/maintenance"
+	"github.com/vipd/vipd/election/internal/member"
+	"github.com/vipd/vipd/election/internal/pairing"
+	"github.com/vipd/vipd/election/internal/records"
 	"github.com/vipd/vipd/election/internal/rejoin"
+	"github.com/vipd/vipd/election/internal/report"
+	"github.com/vipd/vipd/election/internal/restore"
 	"github.com/vipd/vipd/election/internal/rpc"
+	"github.com/vipd/vipd/election/internal/storevote"
+	"github.com/vipd/vipd/election/internal/switchover"
+	"github.com/vipd/vipd/election/internal/tenure"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/link"
 	"github.com/vipd/vipd/election/raftlog"
@@ -53,12 +63,12 @@ type Config struct {
 	// [store.Open]. If it is nil, this host cannot use an object store.
 	Store func(url string) (store.Register, error)
 	// Resume is the record of the process that this one has replaced; nil after any other start.
-	Resume *group.Record
+	Resume *Record
 	// TimeOfDay is the clock from which a pair takes its terms; nil means [time.Now].
 	TimeOfDay func() time.Time
 	// Boot identifies the present boot of this host, and may be empty.
 	Boot string
-	group.Settings
+	Settings
 }
 
 // closeTimeout is how long [Node.Close] waits for the disk.
@@ -87,16 +97,16 @@ type Node struct {
 	peers      *rpc.Peers
 	replicator *group.Replicator
 
-	reporter     *reporter
-	orders       *orders
-	tenures      *downtimeTracker
-	casting      *casting
-	checker      *logChecker
-	witness      *storeVote
-	membership   *membership
-	mover        *mover
-	holders      *holderLog
-	dirtyMembers *dirtyMembers
+	reporter     *report.Reporter
+	orders       *maintenance.Orders
+	tenures      *tenure.Tracker
+	casting      *pairing.Casting
+	checker      *restore.Checker
+	witness      *storevote.Vote
+	membership   *member.Membership
+	mover        *switchover.Mover
+	holders      *holders.History
+	dirtyMembers *records.Members
 
 	handlers   atomic.Pointer[Handlers]
 	applied    group.Broadcast // sent after each change of the replicated state
@@ -118,23 +128,23 @@ func Open(cfg Config) (*Node, error) {
 		id.Left = true
 		err = st.SetIdentity(id)
 	}
-	stored := loadMarks(st)
-	var votes storedPair
+	stored := restore.LoadMarks(st)
+	var votes pairing.Stored
 	if err == nil {
-		votes, err = loadPair(st)
+		votes, err = pairing.Load(st)
 	}
 	if err == nil {
-		err = rewindCluster(st, &id, &votes)
+		err = pairing.RewindCluster(st, &id, &votes)
 	}
 	if r := &stored.Restore; votes.Discard { // the marks may not say so yet
 		r.All, r.Shared, r.Diverged, r.Yielded = true, true, true, true
 	}
 	if err == nil && stored.Restore.Discards() {
-		err = discardLogs(st, &id, &stored, votes.kept())
+		err = restore.DiscardLogs(st, &id, &stored, votes.Kept())
 	}
 	if err == nil && votes.Discard {
 		votes.Discard = false
-		err = savePair(st, votes)
+		err = pairing.Save(st, votes)
 	}
 	if err != nil {
 		return nil, errors.Join(err, st.Close())
@@ -149,26 +159,26 @@ func Open(cfg Config) (*Node, error) {
 }
 
 // Set replaces the settings and reports them to the cluster. It does not block.
-func (n *Node) Set(s group.Settings) {
-	n.group.SetSettings(s)
+func (n *Node) Set(s Settings) {
+	n.group.SetSettings(s.internal())
 	n.reporter.Wake()
 }
 
 // start creates the transport and starts Raft on top of it.
 func (n *Node) start() error {
 	n.group.Protocol.SetRestored(n.Restored(), "")
-	timeout := group.RpcTimeout(n.group.Detect())
+	timeout := group.RaftCallTimeout(n.group.Detect())
 	calls := transport.New(inspect.Layer{StreamLayer: n.peers.Port.Raft(), Patience: timeout}, timeout, n.group.Log)
 	n.background.Go(calls.Serve)
 	n.group.Calls = calls
-	wire := n.casting.wire(witness.Wire{Network: calls, Voter: n.witness.voter})
-	ranking := lease.Ranking{Order: n.group.Order, Handicap: n.reporter.campaignDelay, Grace: n.group.Grace}
+	wire := n.casting.Wire(witness.Wire{Network: calls, Voter: n.witness.Voter})
+	ranking := lease.Ranking{Order: n.group.Order, Handicap: n.reporter.CampaignDelay, Grace: n.group.Grace}
 	n.group.Guard = lease.NewGuard(wire, n.group.Protocol, n.group.View, ranking, n.host.beat, n.group.Log)
 	var r *raft.Raft
 	err := inspect.Contain(func() (err error) { // Raft panics if entries are missing
 		n.role.load()
 		journal := &lease.Journal{LogStore: n.group.LogStore(), Guard: n.group.Guard}
-		r, err = raft.NewRaft(n.raftConfig(), n.casting.stateMachine(), journal, &lease.Ballot{StableStore: n.store}, n.store, n.group.Guard)
+		r, err = raft.NewRaft(n.raftConfig(), n.casting.StateMachine(), journal, &lease.Ballot{StableStore: n.store}, n.store, n.group.Guard)
 		return err
 	})
 	if err != nil {
@@ -187,7 +197,7 @@ func (n *Node) start() error {
 		return false
 	}))
 	n.group.View.Attach(r)
-	n.holders.logChangesAfter(r.CurrentTerm())
+	n.holders.LogChangesAfter(r.CurrentTerm())
 	if err := checkAddress(n.group.View.Configuration(), n.group.Self, n.group.Name, n.group.Guard.LocalAddr()); err != nil {
 		return errors.Join(err, r.Shutdown().Error())
 	}
@@ -213,29 +223,29 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 	n.handleWith(h)
 	g, ctx := errgroup.WithContext(ctx)
 	if n.group.Resumed.Record == nil && n.group.IsMember() && len(n.group.Candidates()) > 0 {
-		n.reporter.setHeldBack(true)
+		n.reporter.SetHeldBack(true)
 		n.background.Go(func() { n.honourPriority(ctx) })
 	}
 	g.Go(func() error { return n.group.Protocol.Run(ctx, n.group.Raft, n.group.Log) })
 	g.Go(func() error { n.resume(ctx); return nil })
 	g.Go(func() error { n.watchLease(ctx); return nil })
-	g.Go(func() error { n.reporter.reportLoop(ctx); return nil })
+	g.Go(func() error { n.reporter.ReportLoop(ctx); return nil })
 	g.Go(func() error { n.group.Watch(ctx); return nil })
-	g.Go(func() error { n.tenures.run(ctx); return nil })
-	g.Go(func() error { n.witness.run(ctx); return nil })
+	g.Go(func() error { n.tenures.Run(ctx); return nil })
+	g.Go(func() error { n.witness.Run(ctx); return nil })
 	// Some of the following goroutines write to the disk, which may hang.
-	n.background.Go(func() { n.tenures.stamp(ctx) })
-	n.background.Go(func() { n.tenures.noteServedAlone(ctx) })
-	n.background.Go(func() { n.reporter.keepServiceFailed(ctx) })
+	n.background.Go(func() { n.tenures.Stamp(ctx) })
+	n.background.Go(func() { n.tenures.NoteServedAlone(ctx) })
+	n.background.Go(func() { n.reporter.KeepServiceFailed(ctx) })
 	n.background.Go(func() { n.keepConnected(ctx) })
-	n.background.Go(func() { n.checker.catchUp(ctx) })
+	n.background.Go(func() { n.checker.CatchUp(ctx) })
 	n.background.Go(func() { n.compactAtStart(ctx) })
-	n.background.Go(func() { n.checker.compareLogs(ctx) })
-	n.background.Go(func() { n.casting.run(ctx) })
+	n.background.Go(func() { n.checker.CompareLogs(ctx) })
+	n.background.Go(func() { n.casting.Run(ctx) })
 	if n.group != n.host.shared.Cluster {
 		n.background.Go(func() { n.stepDownIfCutOff(ctx) })
 	} else {
-		n.background.Go(func() { n.host.pairing.followHolder(ctx, n.mover) })
+		n.background.Go(func() { n.host.pairing.FollowHolder(ctx, n.mover) })
 	}
 	routes := n.routes()
 	n.role.run(ctx, g, &n.background, routes)
@@ -244,7 +254,7 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-n.host.joiner.hasLeft():
+		case <-n.host.joiner.HasLeft():
 			return ErrLeft
 		case err := <-n.store.Lost():
 			return err
@@ -258,9 +268,9 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 // [Node.Run] and [Node.Close]. It blocks for at most 3 T or three seconds,
 // whichever is shorter, and in a pair for the move of the casting vote.
 func (n *Node) Part(ctx context.Context) {
-	n.reporter.reportStopped(ctx)
-	n.tenures.finalReport(ctx)
-	n.casting.part(ctx)
+	n.reporter.ReportStopped(ctx)
+	n.tenures.FinalReport(ctx)
+	n.casting.Part(ctx)
 }
 
 // Close gives up the lease, stops Raft and closes all files. If this host has
@@ -268,7 +278,7 @@ func (n *Node) Part(ctx context.Context) {
 // closeTimeout for a hung disk and then fails, after which the process must
 // exit.
 func (n *Node) Close() error {
-	n.reporter.SetCondition(Condition{Fitness: lease.Unable, Reason: "stopping"})
+	n.reporter.SetCondition(report.Condition{Fitness: lease.Unable, Reason: "stopping"})
 	n.group.Protocol.Abdicate(n.group.Raft.CurrentTerm())
 	closed := make(chan error, 1)
 	go func() { closed <- n.shutDown() }()
@@ -293,7 +303,7 @@ func (n *Node) shutDown() error {
 	n.background.Wait()
 	err = errors.Join(err, n.store.Close())
 	select {
-	case <-n.host.joiner.hasLeft():
+	case <-n.host.joiner.HasLeft():
 		err = errors.Join(err, n.role.removeData())
 	default:
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/internal/downtime"
 	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/holders"
 	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/outage"
 )
@@ -15,14 +16,17 @@ import (
 // lease. The other methods read it on any host.
 type Holders struct {
 	group   *group.Group
-	holders *holderLog
+	holders *holders.History
 }
 
 // Claim records this member as the holder of its lease's term, and returns the
 // members that it must fence before binding the VIPs. If a holder calls Claim
 // before binding, all later holders know of it, whatever happens to it. Claim
 // blocks for two commits.
-func (h *Holders) Claim(ctx context.Context) (Claim, error) { return h.holders.Claim(ctx) }
+func (h *Holders) Claim(ctx context.Context) (Claim, error) {
+	c, err := h.holders.Claim(ctx)
+	return Claim(c), err
+}
 
 // Fenced records that a member from the fencing plan of term has been fenced,
 // or is to be treated as fenced. It blocks for one commit.

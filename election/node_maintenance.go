@@ -5,12 +5,13 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/maintenance"
 )
 
 // Maintenance holds what an operator has decided about a group's service.
 type Maintenance struct {
 	group  *group.Group
-	orders *orders
+	orders *maintenance.Orders
 }
 
 // Maintenance returns that of this node's group.

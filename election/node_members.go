@@ -48,7 +48,7 @@ func (n *Node) MayFound() error { return n.host.joiner.MayFound() }
 
 // Formation says what automatic bootstrap is waiting for. It is empty if this
 // host is a member or bootstrap is not configured. It runs on any host.
-func (n *Node) Formation() string { return n.host.bootstrap.currentWaitReason() }
+func (n *Node) Formation() string { return n.host.bootstrap.CurrentWaitReason() }
 
 // Responds reports whether a member answers a call now. It blocks for a few seconds at most.
 func (n *Node) Responds(ctx context.Context, id string) bool {

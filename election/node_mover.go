@@ -6,6 +6,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/switchover"
 	"github.com/vipd/vipd/election/lease"
 )
 
@@ -13,7 +14,7 @@ import (
 // except that Move and Preempt run on any member.
 type Mover struct {
 	group *group.Group
-	mover *mover
+	mover *switchover.Mover
 }
 
 // Successor returns the member that would take over: target or, if that is
@@ -40,7 +41,7 @@ func (v *Mover) Prepare(ctx context.Context, to cluster.Member) error {
 // balancer notices it immediately. mine is this host's probe schedule. It
 // blocks for one RPC, at most a second.
 func (v *Mover) Timing(ctx context.Context, to cluster.Member, mine Rhythm) (wait time.Duration, err error) {
-	return v.mover.Timing(ctx, to, mine)
+	return v.mover.Timing(ctx, to, switchover.Rhythm(mine))
 }
 
 // Intend records the reason and the initiator of the coming switchover, without
@@ -72,10 +73,20 @@ func (v *Mover) Bequeath(ctx context.Context, to cluster.Member, connections []c
 // Move asks the leader for a switchover and blocks until another member leads.
 // That member may not hold the VIPs yet. A leader that has failed leaves its
 // connection open, so the wait for an answer is limited from the next election on.
-func (v *Mover) Move(ctx context.Context, m Move) (Moved, error) { return v.mover.Move(ctx, m) }
+func (v *Mover) Move(ctx context.Context, m Move) (Moved, error) {
+	moved, err := v.mover.Move(ctx, switchover.Move(m))
+	return Moved(moved), err
+}
 
 // Preempt asks the leader to hand over to this host. It blocks until the leader has handed over or
 // refuses. A host that is leaving the cluster does not ask: it has just handed over.
 func (v *Mover) Preempt(ctx context.Context, reason string) error {
 	return v.mover.Preempt(ctx, reason)
 }
+
+// NoSuccessor returns the error for a requested successor that cannot take
+// over. what and advice come from [cluster.MemberStatus.Obstacle].
+func NoSuccessor(name, what, advice string) error { return switchover.NoSuccessor(name, what, advice) }
+
+// Suffices reports whether m is at least as fit as least, which is [lease.Ready] or [lease.Unwell].
+func Suffices(m cluster.Member, least lease.Fitness) bool { return switchover.Suffices(m, least) }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/pki"
 )
 
 // PKI is this host's view of the cluster's public key infrastructure: its
@@ -12,11 +13,11 @@ import (
 // forward leader-only operations.
 type PKI struct {
 	group *group.Group
-	certs *certKeeper
+	certs *pki.Keeper
 }
 
 // Trust returns the state of this host's certificate and the cluster's CA.
-func (p *PKI) Trust() Trust { return p.certs.Trust() }
+func (p *PKI) Trust() Trust { return Trust(p.certs.Trust()) }
 
 // Rotate replaces the cluster's CA and all member certificates, and revokes all
 // tokens. It blocks until the old CA is retired or ctx is done. In the latter

@@ -4,11 +4,12 @@ import (
 	"context"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/report"
 )
 
 // SetCondition sets this member's eligibility and health, and reports them to
 // the cluster. Long reasons are truncated.
-func (n *Node) SetCondition(c Condition) { n.reporter.SetCondition(c) }
+func (n *Node) SetCondition(c Condition) { n.reporter.SetCondition(report.Condition(c)) }
 
 // SetReach tells the cluster this host's part in the end-to-end check. The caller must not change it afterwards.
 func (n *Node) SetReach(reach cluster.Reach) { n.reporter.SetReach(reach) }
@@ -44,7 +45,7 @@ func (n *Node) LostCode() string { return n.reporter.LostCode() }
 func (n *Node) StartedCold() bool { return n.group.StartedCold() }
 
 // HeldDown reports whether this member is in its hold-down, see [cluster.History.HoldDown].
-func (n *Node) HeldDown() bool { return n.holders.holdDown(n.group.Name) > 0 }
+func (n *Node) HeldDown() bool { return n.holders.HoldDown(n.group.Name) > 0 }
 
 // RecordedStopFailure returns the StopFailure that the cluster has recorded for this member.
 func (n *Node) RecordedStopFailure() string {

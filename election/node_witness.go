@@ -5,6 +5,8 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/member"
+	"github.com/vipd/vipd/election/internal/storevote"
 	"github.com/vipd/vipd/internal/pair"
 )
 
@@ -12,24 +14,24 @@ import (
 // all members can reach. Its methods may be called on any host.
 type Witness struct {
 	group      *group.Group
-	vote       *storeVote
-	membership *membership
+	vote       *storevote.Vote
+	membership *member.Membership
 }
 
 // Add asks the leader to create a witness object in the store at a URL and make
 // it a voter. The leader first has each member read the object. Add blocks
 // until the witness and the second host are voters in all groups, which takes a
 // few T and a few round trips to the store.
-func (w *Witness) Add(ctx context.Context, at string) error { return w.membership.addWitness(ctx, at) }
+func (w *Witness) Add(ctx context.Context, at string) error { return w.membership.AddWitness(ctx, at) }
 
 // Remove asks the leader to remove the witness and empty its object. It blocks
 // for a few round trips to the store.
-func (w *Witness) Remove(ctx context.Context) error { return w.membership.removeWitness(ctx) }
+func (w *Witness) Remove(ctx context.Context) error { return w.membership.RemoveWitness(ctx) }
 
 // IsDue reports whether the witness or the pair that a file names has yet to be added: the cluster has never had one, or a
 // change of leader has interrupted the forming of this very pair. It may wait for a change of members.
 func (w *Witness) IsDue(ctx context.Context, at string) bool {
-	return w.membership.isWitnessDue(ctx, at)
+	return w.membership.IsWitnessDue(ctx, at)
 }
 
 // HadOne reports whether the cluster has ever had an object-store witness.

@@ -15,7 +15,12 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/maintenance"
+	"github.com/vipd/vipd/election/internal/member"
+	"github.com/vipd/vipd/election/internal/pki"
+	"github.com/vipd/vipd/election/internal/report"
 	"github.com/vipd/vipd/election/internal/rpc"
+	"github.com/vipd/vipd/election/internal/switchover"
 	"github.com/vipd/vipd/election/raftlog"
 	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/trust"
@@ -76,10 +81,10 @@ func welcomed(conn net.Conn) error {
 func (o outsider) says(t *testing.T, target *host, as string) {
 	t.Helper()
 	for r, in := range map[rpc.Route]any{
-		rpc.Route(apiRemoved): target.node.group.Self, rpc.Route(apiPrepare): struct{}{}, rpc.Route(apiInherit): []cluster.Connection{},
-		rpc.Route(apiReady): struct{}{}, rpc.Route(apiRemove): "vm2", rpc.Route(apiLeave): string(target.node.group.Self),
-		rpc.Route(apiHandOver): Move{}, rpc.Route(apiFreeze): cluster.Freeze{}, rpc.Route(apiThaw): struct{}{}, rpc.Route(apiReport): cluster.Member{},
-		rpc.Route(apiToken): tokenRequest{}, rpc.Route(apiRevoke): "", rpc.Route(apiRotate): "",
+		rpc.Route(member.RemovedCall): target.node.group.Self, rpc.Route(switchover.PrepareCall): struct{}{}, rpc.Route(switchover.InheritCall): []cluster.Connection{},
+		rpc.Route(switchover.ReadyCall): struct{}{}, rpc.Route(member.RemoveCall): "vm2", rpc.Route(member.LeaveCall): string(target.node.group.Self),
+		rpc.Route(switchover.HandOverCall): Move{}, rpc.Route(maintenance.FreezeCall): cluster.Freeze{}, rpc.Route(maintenance.ThawCall): struct{}{}, rpc.Route(report.ReportCall): cluster.Member{},
+		rpc.Route(pki.TokenCall): pki.TokenRequest{}, rpc.Route(pki.RevokeCall): "", rpc.Route(pki.RotateCall): "",
 	} {
 		if err := o.node.peers.AsMember().Call(t.Context(), target.cfg.Address.String(), r, in, new(rpc.None)); err == nil {
 			t.Errorf("%s: %s was obeyed", target.cfg.Name, r.Path)
@@ -134,7 +139,7 @@ func (h *host) enrol(t *testing.T, peer *host) trust.Token {
 	t.Helper()
 	token, _ := trust.ParseToken(peer.token())
 	as := h.node.peers.As(trust.Join, trust.Keys{Root: token.Authority})
-	if err := h.node.host.joiner.enrol(t.Context(), as, peer.cfg.Address.String(), enrolRequest{TokenID: token.ID, Secret: []byte(token.Secret)}); err != nil {
+	if err := h.node.host.joiner.Enrol(t.Context(), as, peer.cfg.Address.String(), pki.EnrolRequest{TokenID: token.ID, Secret: []byte(token.Secret)}); err != nil {
 		t.Fatal(err)
 	}
 	return token

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/pairing"
 	"github.com/vipd/vipd/internal/pair"
 )
 
@@ -73,7 +74,7 @@ func TestPairLoserDiscardsALogThatItCannotRewind(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		heal, a, b := splitPair(t)
-		for range maxRewind {
+		for range pairing.MaxRewind {
 			b.freeze()
 		}
 		if err := b.node.group.Raft.Snapshot().Error(); err != nil {

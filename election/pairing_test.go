@@ -4,11 +4,13 @@ import (
 	"errors"
 	"reflect"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/pairing"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/test/tier"
@@ -36,15 +38,15 @@ func awaitSameLog(t *testing.T, holder, standby *host) {
 	}
 	await(t, "both hosts have the same log", func() bool {
 		synctest.Wait()
-		return isReported(holder) && isReported(standby) && holder.node.casting.position() == standby.node.casting.position()
+		return isReported(holder) && isReported(standby) && holder.node.casting.Position() == standby.node.casting.Position()
 	})
 }
 
 func awaitMeeting(t *testing.T, holder, standby *host) {
 	t.Helper()
 	await(t, "the holder has the vote, and the hosts agree", func() bool {
-		own, theirs := holder.node.host.pairing.state.Load(), standby.node.host.pairing.state.Load()
-		return holder.node.Lease().Held && !holder.node.witness.fails() && theirs.active && own.Ledger.Agrees(theirs.Ledger) &&
+		own, theirs := holder.node.host.pairing, standby.node.host.pairing
+		return holder.node.Lease().Held && !holder.node.witness.Fails() && theirs.IsActive() && own.Ledger().Agrees(theirs.Ledger()) &&
 			standby.node.group.Leader() == holder.node.group.Self && !standby.node.Restored()
 	})
 }
@@ -101,7 +103,7 @@ func (h *host) handOverTo(to *host) {
 
 func (h *host) freeze() {
 	h.t.Helper()
-	if err := h.node.orders.commitFreeze(h.t.Context(), &cluster.Freeze{By: h.cfg.Name}); err != nil {
+	if err := h.node.orders.CommitFreeze(h.t.Context(), &cluster.Freeze{By: h.cfg.Name}); err != nil {
 		h.t.Fatal(err)
 	}
 }
@@ -177,14 +179,14 @@ func TestPairHostCallsASlowPeerOnceAtATime(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, a, b := formPair(t, pair.Available)
-		slow, most := a.node.host.pairing, int32(0)
-		slow.writing.Lock()
+		slow, most := private[lease.Mutex](a.node.host.pairing, "writing"), int32(0)
+		slow.Lock()
 		b.node.Pair().Suspend()
 		for range 100 {
 			time.Sleep(half / 10)
-			most = max(most, b.node.host.pairing.talking.Load())
+			most = max(most, private[atomic.Int32](b.node.host.pairing, "talking").Load())
 		}
-		slow.writing.Unlock()
+		slow.Unlock()
 		if most != 1 {
 			t.Errorf("%d calls waited for the peer at once", most)
 		}
@@ -197,7 +199,7 @@ func TestPairTakeoverIsVoidAfterAContact(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, a, b := formPair(t, pair.Confirm)
-		if err := b.node.Pair().TakeOver(b.node.Pair().Status().Contact, "none"); !errors.Is(err, errPeerAnswers) {
+		if err := b.node.Pair().TakeOver(b.node.Pair().Status().Contact, "none"); !errors.Is(err, pairing.ErrPeerAnswers) {
 			t.Errorf("a takeover beside a leader that is heard: %v", err)
 		}
 		a.mustHalt()
@@ -207,7 +209,7 @@ func TestPairTakeoverIsVoidAfterAContact(t *testing.T) {
 		await(t, "the hosts meet", func() bool { return a.node.Pair().Status().Active })
 		w.isolate(a.cfg.Address.String(), true)
 		time.Sleep(2 * half)
-		if err := b.node.Pair().TakeOver(before, "outdated"); !errors.Is(err, errPeerAnswers) {
+		if err := b.node.Pair().TakeOver(before, "outdated"); !errors.Is(err, pairing.ErrPeerAnswers) {
 			t.Errorf("a takeover on a ground from before the meeting: %v", err)
 		}
 		haltAll(t, []*host{a, b})
@@ -345,7 +347,7 @@ func TestPairReplacesALostHost(t *testing.T) {
 		w, a, b := formPair(t, pair.Confirm)
 		a.mustHalt()
 		b.takeOver()
-		if _, _, err := b.node.host.roster.removable("witness"); err == nil || err.Error() != "a pair has no witness" {
+		if _, _, err := b.node.host.roster.Removable("witness"); err == nil || err.Error() != "a pair has no witness" {
 			t.Errorf("removing the casting vote as a member: %v", err)
 		}
 		if err := b.node.Witness.Remove(t.Context()); err == nil {

@@ -15,7 +15,13 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/join"
+	"github.com/vipd/vipd/election/internal/maintenance"
+	"github.com/vipd/vipd/election/internal/member"
+	"github.com/vipd/vipd/election/internal/pki"
+	"github.com/vipd/vipd/election/internal/report"
 	"github.com/vipd/vipd/election/internal/rpc"
+	"github.com/vipd/vipd/election/internal/switchover"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/trust"
@@ -143,20 +149,20 @@ func TestAHostThatIsNoMemberMayOnlyAskHowToJoin(t *testing.T) {
 		root := hosts[0].node.PKI.Trust().Authority // any host may see the fingerprint
 		as := outsider.node.peers.As(trust.Join, trust.Keys{Root: root})
 		for _, r := range []rpc.Route{
-			rpc.Route(apiJoin), rpc.Route(apiRemove), rpc.Route(apiLeave), rpc.Route(apiHandOver), rpc.Route(apiPrepare), rpc.Route(apiInherit),
-			rpc.Route(apiFreeze), rpc.Route(apiThaw), rpc.Route(apiReady), rpc.Route(apiReport), rpc.Route(rpc.LeadCall), rpc.Route(apiRemoved),
-			rpc.Route(apiToken), rpc.Route(apiRevoke), rpc.Route(apiRotate),
+			rpc.Route(member.JoinCall), rpc.Route(member.RemoveCall), rpc.Route(member.LeaveCall), rpc.Route(switchover.HandOverCall), rpc.Route(switchover.PrepareCall), rpc.Route(switchover.InheritCall),
+			rpc.Route(maintenance.FreezeCall), rpc.Route(maintenance.ThawCall), rpc.Route(switchover.ReadyCall), rpc.Route(report.ReportCall), rpc.Route(rpc.LeadCall), rpc.Route(member.RemovedCall),
+			rpc.Route(pki.TokenCall), rpc.Route(pki.RevokeCall), rpc.Route(pki.RotateCall),
 		} {
 			if err := as.Call(t.Context(), "10.11.12.4", r, struct{}{}, new(rpc.None)); !errors.Is(err, rpc.ErrLegacyPeer) {
 				t.Errorf("%s: %v", r.Path, err)
 			}
 		}
-		if err := as.Call(t.Context(), "10.11.12.4", rpc.Route(apiBootstrapState), struct{}{}, new(rpc.None)); err == nil {
+		if err := as.Call(t.Context(), "10.11.12.4", rpc.Route(join.BootstrapStateCall), struct{}{}, new(rpc.None)); err == nil {
 			t.Error("it is told who forms a cluster, without the secret")
 		}
-		if err := as.Call(t.Context(), "10.11.12.4", rpc.Route(apiEnrol),
-			enrolRequest{ID: string(outsider.node.group.Self)}, new(rpc.None)); err == nil ||
-			err.Error() != errNoToken.Error() {
+		if err := as.Call(t.Context(), "10.11.12.4", rpc.Route(pki.EnrolCall),
+			pki.EnrolRequest{ID: string(outsider.node.group.Self)}, new(rpc.None)); err == nil ||
+			err.Error() != pki.ErrNoToken.Error() {
 			t.Errorf("without a token: %v", err)
 		}
 		for _, protocol := range []string{trust.Raft, trust.Members} {
@@ -177,16 +183,16 @@ func TestWhoGuessesTokensHasToWait(t *testing.T) {
 		honest.start()
 		wrong, _ := trust.ParseToken(hosts[0].token())
 		wrong.Secret = strings.Repeat("x", len(wrong.Secret))
-		for i := range maxFailedJoins + 1 {
+		for i := range pki.MaxFailedJoins + 1 {
 			_, err := guesser.node.Join(t.Context(), "10.11.12.4", wrong.Text())
-			if limited := err != nil && strings.Contains(err.Error(), "too many attempts"); limited != (i == maxFailedJoins) {
+			if limited := err != nil && strings.Contains(err.Error(), "too many attempts"); limited != (i == pki.MaxFailedJoins) {
 				t.Errorf("attempt %d: %v", i+1, err)
 			}
 		}
 		if _, err := honest.join(hosts[0]); err != nil {
 			t.Errorf("another host: %v", err)
 		}
-		time.Sleep(joinLimitWindow)
+		time.Sleep(pki.JoinLimitWindow)
 		if _, err := guesser.join(hosts[0]); err != nil {
 			t.Errorf("a minute later: %v", err)
 		}
@@ -208,8 +214,8 @@ func TestATokenGivesNobodyTheCertificateOfAMember(t *testing.T) {
 			t.Fatal(err)
 		}
 		as := hosts[2].node.peers.As(trust.Join, trust.Keys{Root: token.Authority})
-		a := enrolRequest{ID: string(hosts[1].node.group.Self), Name: "vm9", Key: key, TokenID: token.ID, Secret: []byte(token.Secret)}
-		if err := as.CallLeader(t.Context(), "10.11.12.4", rpc.Route(apiEnrol), a, new(rpc.None)); err == nil ||
+		a := pki.EnrolRequest{ID: string(hosts[1].node.group.Self), Name: "vm9", Key: key, TokenID: token.ID, Secret: []byte(token.Secret)}
+		if err := as.CallLeader(t.Context(), "10.11.12.4", rpc.Route(pki.EnrolCall), a, new(rpc.None)); err == nil ||
 			!strings.Contains(err.Error(), "a member has the id of the host that wants to join") {
 			t.Errorf("got %v", err)
 		}
@@ -219,11 +225,11 @@ func TestATokenGivesNobodyTheCertificateOfAMember(t *testing.T) {
 
 func TestWhatNoHostWouldSayIsNotToldToTheLog(t *testing.T) {
 	t.Parallel()
-	for name, a := range map[string]enrolRequest{
+	for name, a := range map[string]pki.EnrolRequest{
 		"an id of another size": {ID: "ab", Name: "vm9"},
 		"no id":                 {ID: strings.Repeat("x", 16), Name: "vm9"},
-		"a long name":           {ID: strings.Repeat("a", 16), Name: strings.Repeat("x", maxNameSize+1)},
-		"a long token":          {ID: strings.Repeat("a", 16), TokenID: strings.Repeat("x", maxNameSize+1)},
+		"a long name":           {ID: strings.Repeat("a", 16), Name: strings.Repeat("x", pki.MaxNameSize+1)},
+		"a long token":          {ID: strings.Repeat("a", 16), TokenID: strings.Repeat("x", pki.MaxNameSize+1)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
@@ -232,9 +238,9 @@ func TestWhatNoHostWouldSayIsNotToldToTheLog(t *testing.T) {
 				token, _ := trust.ParseToken(hosts[0].token())
 				as := hosts[1].node.peers.As(trust.Join, trust.Keys{Root: token.Authority})
 				before := logs.Len()
-				for i := range maxFailedJoins + 1 {
-					err := as.CallLeader(t.Context(), "10.11.12.4", rpc.Route(apiEnrol), a, new(rpc.None))
-					if limited := err != nil && strings.Contains(err.Error(), "too many attempts"); err == nil || limited != (i == maxFailedJoins) {
+				for i := range pki.MaxFailedJoins + 1 {
+					err := as.CallLeader(t.Context(), "10.11.12.4", rpc.Route(pki.EnrolCall), a, new(rpc.None))
+					if limited := err != nil && strings.Contains(err.Error(), "too many attempts"); err == nil || limited != (i == pki.MaxFailedJoins) {
 						t.Errorf("attempt %d: %v", i+1, err)
 					}
 				}
@@ -256,7 +262,7 @@ func TestAHostWithACertificateThatDoesNotJoinInTimeIsAnOutsiderAgain(t *testing.
 		late.start()
 		token, _ := trust.ParseToken(hosts[0].token())
 		as := late.node.peers.As(trust.Join, trust.Keys{Root: token.Authority})
-		if err := late.node.host.joiner.enrol(t.Context(), as, "10.11.12.4", enrolRequest{TokenID: token.ID, Secret: []byte(token.Secret)}); err != nil {
+		if err := late.node.host.joiner.Enrol(t.Context(), as, "10.11.12.4", pki.EnrolRequest{TokenID: token.ID, Secret: []byte(token.Secret)}); err != nil {
 			t.Fatal(err)
 		}
 		if err := late.calls(hosts[0], trust.Members); err != nil {
@@ -386,7 +392,7 @@ func TestAFounderThatDiedBeforeItsCAWasOnRecordMakesAnother(t *testing.T) {
 			t.Fatal(err)
 		}
 		only := raft.Configuration{Servers: []raft.Server{{ID: first.node.group.Self, Address: "10.11.12.4:7600"}}}
-		if err := errors.Join(first.node.host.joiner.saveMembership("c", credentials, cluster.Claim{}),
+		if err := errors.Join(first.node.host.joiner.SaveMembership("c", credentials, cluster.Claim{}),
 			first.node.group.Raft.BootstrapCluster(only).Error(), first.halt()); err != nil {
 			t.Fatal(err)
 		}
@@ -508,16 +514,16 @@ func TestTheCAIsReplacedByItselfLongBeforeItEnds(t *testing.T) {
 			t.Fatal(err)
 		}
 		only := raft.Configuration{Servers: []raft.Server{{ID: h.node.group.Self, Address: "10.11.12.4:7600"}}}
-		err = errors.Join(h.node.host.joiner.saveMembership("c", credentials, cluster.Claim{}), h.node.group.Raft.BootstrapCluster(only).Error(), h.node.host.joiner.awaitLeader(t.Context()))
+		err = errors.Join(h.node.host.joiner.SaveMembership("c", credentials, cluster.Claim{}), h.node.group.Raft.BootstrapCluster(only).Error(), h.node.host.joiner.AwaitLeader(t.Context()))
 		if err == nil {
-			err = h.node.host.joiner.establish(t.Context(), "c", aged)
+			err = h.node.host.joiner.Establish(t.Context(), "c", aged)
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
 		await(t, "there is another CA", func() bool {
 			tr := h.node.PKI.Trust()
-			return !tr.Rotating && tr.Authority != aged.Fingerprint() && time.Until(h.node.group.Machine.State().Authority.Ends()) > rotateBeforeExpiry
+			return !tr.Rotating && tr.Authority != aged.Fingerprint() && time.Until(h.node.group.Machine.State().Authority.Ends()) > pki.RotateBeforeExpiry
 		})
 		haltAll(t, []*host{h})
 	})

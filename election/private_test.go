@@ -9,7 +9,7 @@ import (
 func TestNothingInTheDataDirectoryIsForOthers(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, dir, _ := member(t)
+		_, dir, _ := stoppedMember(t)
 		files := 0
 		err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 			if err != nil || path == dir {

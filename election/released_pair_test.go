@@ -11,6 +11,7 @@ import (
 
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/internal/downtime"
+	"github.com/vipd/vipd/election/internal/pairing"
 	"github.com/vipd/vipd/election/internal/record"
 	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/test/compat"
@@ -35,11 +36,11 @@ func (r *released) storedLedger(t *testing.T, host string) pair.Ledger {
 	if err != nil {
 		t.Fatal(err)
 	}
-	stored, err := disk.Get([]byte(keyPair))
+	stored, err := disk.Get([]byte(pairing.KeyPair))
 	if err := errors.Join(err, disk.Close()); err != nil {
 		t.Fatalf("%s: %v", host, err)
 	}
-	return compat.Survives[storedPair](t, host, stored).Ledger
+	return compat.Survives[pairing.Stored](t, host, stored).Ledger
 }
 
 func TestPairLedgerOfEachReleaseIsReadWhole(t *testing.T) {

@@ -17,6 +17,7 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/restore"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/test/compat"
@@ -199,11 +200,11 @@ func TestRestoreMarksOfEachReleaseAreReadWhole(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			stored, err := disk.Get([]byte(keyMarks))
+			stored, err := disk.Get([]byte(restore.KeyMarks))
 			if err := errors.Join(err, disk.Close()); err != nil {
 				t.Fatalf("%s, %s: %v", release, s.Node.Name, err)
 			}
-			m := compat.Survives[storedMarks](t, release+", "+s.Node.Name, stored)
+			m := compat.Survives[restore.StoredMarks](t, release+", "+s.Node.Name, stored)
 			if len(m.Own.Runs) == 0 || len(m.Peers) == 0 {
 				t.Errorf("%s, %s: the marks %s are read as %+v", release, s.Node.Name, stored, m)
 			}

@@ -3,10 +3,12 @@ package election
 import (
 	"context"
 	"net"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/lease"
 )
 
@@ -16,10 +18,10 @@ func TestASuccessorIsAskedHowItIsNow(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		_, recorded, _ := hosts[0].node.group.Find("vm2")
 		hosts[1].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"})
-		if m, err := hosts[0].node.mover.ready(t.Context(), recorded, lease.Ready); err == nil {
+		if m, err := hosts[0].node.mover.Ready(t.Context(), recorded, lease.Ready); err == nil {
 			t.Errorf("the holder goes by what it was told before: %+v", m)
 		}
-		if m, err := hosts[0].node.mover.ready(t.Context(), recorded, lease.Unwell); err != nil || m.Healthy {
+		if m, err := hosts[0].node.mover.Ready(t.Context(), recorded, lease.Unwell); err != nil || m.Healthy {
 			t.Errorf("as the last resort: %+v, %v", m, err)
 		}
 		haltAll(t, hosts)
@@ -84,11 +86,11 @@ func TestALeaderThatCouldHoldWaitsForTheWordOfASuccessor(t *testing.T) {
 		hosts[0].node.SetCondition(Condition{Fitness: lease.Unable, Reason: "just started"})
 		await(t, "the lease ends", func() bool { return !hosts[0].node.Lease().Held })
 		slow.Store(true)
-		if _, err := hosts[0].node.mover.ready(t.Context(), recorded, lease.Ready); err != nil {
+		if _, err := hosts[0].node.mover.Ready(t.Context(), recorded, lease.Ready); err != nil {
 			t.Errorf("one that can't hold keeps the lead: %v", err)
 		}
 		hosts[0].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"})
-		if m, err := hosts[0].node.mover.ready(t.Context(), recorded, lease.Ready); err == nil {
+		if m, err := hosts[0].node.mover.Ready(t.Context(), recorded, lease.Ready); err == nil {
 			t.Errorf("it hands over to %+v", m)
 		}
 		slow.Store(false)
@@ -147,9 +149,10 @@ func TestSuccessorIsNobodyUntilARestoredLeaderHasCaughtUp(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, half)
 		leader := hosts[0].node
-		leader.host.marks.mu.Lock()
-		leader.host.marks.restore.All = true
-		leader.host.marks.mu.Unlock()
+		mu := private[sync.Mutex](leader.host.marks, "mu")
+		mu.Lock()
+		private[group.RestoreState](leader.host.marks, "restore").All = true
+		mu.Unlock()
 		if m, err := leader.Mover.Successor(t.Context(), "", lease.Unwell); err == nil {
 			t.Errorf("it hands over to %s", m.Name)
 		}

@@ -38,11 +38,11 @@ func (cfg Config) closeGate() {
 }
 
 // inherit prepares an assembled node for r, which may be nil.
-func (n *Node) inherit(r *group.Record) {
-	n.group.Resumed.Record = r
+func (n *Node) inherit(r *Record) {
+	n.group.Resumed.Record = (*group.Record)(r)
 	n.group.Resumed.Replaying.Store(r != nil)
 	if r != nil && r.Lease.Until != 0 {
-		n.tenures.continueTenure(r.Lease.Term)
+		n.tenures.ContinueTenure(r.Lease.Term)
 	}
 }
 
@@ -75,13 +75,13 @@ func (n *Node) handleRestart(ctx context.Context, _ rpc.None) error {
 
 // Suspend stops the node from promising, voting and moving the gate until the process ends or calls abandon. Most of
 // its methods block meanwhile.
-func (n *Node) Suspend() (r group.Record, abandon func()) {
-	r.Leading, r.Applied, r.Paired = n.group.Leading(), n.group.Raft.AppliedIndex(), n.host.pairing.isActive()
+func (n *Node) Suspend() (r Record, abandon func()) {
+	r.Leading, r.Applied, r.Paired = n.group.Leading(), n.group.Raft.AppliedIndex(), n.host.pairing.IsActive()
 	r.Lease, abandon = n.group.Protocol.Suspend()
 	return r, abandon
 }
 
-// Resuming reports whether the node was opened with a [group.Record], and has not caught up with the cluster since.
+// Resuming reports whether the node was opened with a [Record], and has not caught up with the cluster since.
 func (n *Node) Resuming() bool { return n.group.Resumed.Replaying.Load() }
 
 // resume has a previous leader elected again, and waits for the replicated state. Raft restores that from its last

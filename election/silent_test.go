@@ -1,7 +1,6 @@
 package election
 
 import (
-	"context"
 	"strings"
 	"testing"
 	"time"
@@ -11,9 +10,8 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/internal/group"
-	"github.com/vipd/vipd/election/internal/rpc"
+	"github.com/vipd/vipd/election/internal/grouptest"
 	"github.com/vipd/vipd/internal/test/tier"
-	"github.com/vipd/vipd/trust"
 )
 
 func TestAHostThatWasStoppedInOrderDoesNotPassForLost(t *testing.T) {
@@ -57,8 +55,8 @@ func TestANewMemberIsNotSilentForLongerThanItIsOne(t *testing.T) {
 		_, hosts := form(t, 1, half)
 		time.Sleep(2 * time.Minute)
 		m := cluster.Member{ID: "x", Name: "vm2", Address: "10.11.12.5:7600", Version: "test", Groups: []string{}}
-		asked := context.WithValue(t.Context(), rpc.PeerKey{}, rpc.Caller{Peer: trust.Peer{ID: m.ID}})
-		if _, err := hosts[0].node.host.roster.admit(asked, m); err == nil {
+		asked := grouptest.CalledBy(t.Context(), m.ID)
+		if _, err := hosts[0].node.host.roster.Admit(asked, m); err == nil {
 			t.Fatal("it has caught up, and is not there")
 		}
 		members := hosts[0].node.Status().Members

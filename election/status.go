@@ -38,7 +38,7 @@ func (n *Node) Outline() cluster.Status {
 		ID: string(n.group.Self), Cluster: n.identity.Get().Cluster,
 		Member: n.group.IsMember(), Removed: n.host.shared.IsRemoved(), Term: n.group.Raft.CurrentTerm(), Lease: n.Lease(),
 		Leading: n.Leading(), Length: n.group.Protocol.Length(), Detect: n.group.Detect(), Reachable: -1,
-		Unheld: n.tenures.currentDowntime(), Frozen: st.Frozen, Appointment: st.Appointment,
+		Unheld: n.tenures.CurrentDowntime(), Frozen: st.Frozen, Appointment: st.Appointment,
 	}
 	// For a moment, a new leader has only the acknowledgements of an earlier term.
 	heard, _ := n.group.Protocol.LastHeard()
@@ -54,7 +54,7 @@ func (n *Node) Outline() cluster.Status {
 		if elected {
 			seen.Contact = 0
 		}
-		if wait := n.holders.holdDown(m.Name); wait > 0 {
+		if wait := n.holders.HoldDown(m.Name); wait > 0 {
 			seen.HoldDown = time.Now().Add(wait)
 		}
 		s.Members = append(s.Members, seen)
@@ -142,7 +142,7 @@ func (n *Node) completeStatus(ctx context.Context, wait func(context.Context, cl
 func (n *Node) ownHolding() cluster.Holding {
 	h, l := n.handlers.Load().Holding(), n.Lease()
 	if h.Held = h.Held && l.Held && h.Term == l.Term; !h.Held {
-		h.Unheld = n.tenures.currentDowntime()
+		h.Unheld = n.tenures.CurrentDowntime()
 	}
 	return h
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/vipd/vipd/election/internal/switchover"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/test/tier"
 )
@@ -87,7 +88,7 @@ func TestSuccessorStopsWaitingWhenTheHolderBecomesUnhealthy(t *testing.T) {
 		started := time.Now()
 		time.AfterFunc(failure, func() { hosts[0].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"}) })
 		_, err := hosts[0].node.Mover.Successor(t.Context(), "vm3", lease.Ready)
-		if took := time.Since(started); err == nil || took < failure || took > failure+successorTimeout {
+		if took := time.Since(started); err == nil || took < failure || took > failure+switchover.SuccessorTimeout {
 			t.Errorf("got %v after %s, want a refusal after %s", err, took, failure)
 		}
 		haltAll(t, hosts)
@@ -101,7 +102,7 @@ func TestSuccessorWaitsOutAStallOfANamedMember(t *testing.T) {
 		w, hosts := form(t, 3, detect)
 		time.Sleep(2 * detect)
 		w.mu.Lock()
-		w.stallEnds = time.Now().Add(3 * successorTimeout)
+		w.stallEnds = time.Now().Add(3 * switchover.SuccessorTimeout)
 		w.mu.Unlock()
 		if _, err := hosts[0].node.Mover.Successor(t.Context(), "vm3", lease.Ready); err != nil {
 			t.Error(err)
@@ -124,7 +125,7 @@ func TestSuccessorDoesNotWaitForAMemberThatIsDown(t *testing.T) {
 			}
 			began := time.Now()
 			_, err := hosts[0].node.Mover.Successor(t.Context(), "vm3", lease.Ready)
-			if took := time.Since(began); err == nil || took > 2*successorTimeout {
+			if took := time.Since(began); err == nil || took > 2*switchover.SuccessorTimeout {
 				t.Errorf("with a lagging log: %t: got %v after %s, want a prompt refusal", lags, err, took)
 			}
 		}

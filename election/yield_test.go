@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/internal/test/tier"
 )
 
@@ -51,7 +50,7 @@ func TestFirstEntryWaitsForTheElectionsOfOtherGroups(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		w, hosts := formGroups(t, 3, "web")
 		for _, h := range hosts {
-			h.in("web").Set(group.Settings{})
+			h.in("web").Set(Settings{})
 		}
 		old := holderOfBoth(t, hosts)
 		time.Sleep(time.Minute)
@@ -82,7 +81,7 @@ func TestHistoryWaitsForTheElectionsOfOtherGroups(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		w, hosts := formGroups(t, 3, "web")
 		for _, h := range hosts {
-			h.in("web").Set(group.Settings{})
+			h.in("web").Set(Settings{})
 		}
 		old := holderOfBoth(t, hosts)
 		time.Sleep(time.Minute)
@@ -114,8 +113,8 @@ func TestFirstEntryWaitsUntilOtherGroupsHaveBoundTheirVIPs(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		w, hosts := formGroups(t, 3, "web")
 		for _, h := range hosts {
-			h.node.Set(group.Settings{Groups: []string{"web"}})
-			h.in("web").Set(group.Settings{})
+			h.node.Set(Settings{Groups: []string{"web"}})
+			h.in("web").Set(Settings{})
 		}
 		old := holderOfBoth(t, hosts)
 		time.Sleep(time.Minute)
@@ -143,7 +142,7 @@ func TestServiceWaitsBrieflyForTheVIPsOfOtherGroups(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		w, hosts := formGroups(t, 3, "web")
 		for _, h := range hosts {
-			h.node.Set(group.Settings{Groups: []string{"web"}})
+			h.node.Set(Settings{Groups: []string{"web"}})
 		}
 		waits := func(n *Node) time.Duration {
 			began := time.Now()
@@ -165,32 +164,6 @@ func TestServiceWaitsBrieflyForTheVIPsOfOtherGroups(t *testing.T) {
 		}
 		for _, h := range hosts {
 			h.stopAll()
-		}
-	})
-}
-
-func TestTurnsLimitDeferrableWorkAndOutliveNoHungCall(t *testing.T) {
-	t.Parallel()
-	bubble(t, func(t *testing.T) {
-		m, began := &group.Group{Host: &group.Host{Turns: make(chan struct{}, group.MaxTurns)}}, time.Now()
-		m.AwaitTurn(t.Context())()
-		var hung []func()
-		for range group.MaxTurns {
-			hung = append(hung, m.AwaitTurn(t.Context()))
-		}
-		if waited := time.Since(began); waited != 0 {
-			t.Errorf("the free turns took %s", waited)
-		}
-		defer m.AwaitTurn(t.Context())()
-		if waited := time.Since(began); waited != group.TurnTime {
-			t.Errorf("the next turn came after %s", waited)
-		}
-		time.Sleep(time.Millisecond)
-		for _, end := range hung {
-			end()
-		}
-		if taken := len(m.Host.Turns); taken != 1 {
-			t.Errorf("%d turns are taken after the expired ones have ended, want 1", taken)
 		}
 	})
 }

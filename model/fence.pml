@@ -3,7 +3,7 @@
  *
  *   (none)   The vote and the service's records together. service.pml assumes one log, but a
  *            takeover forks it, and either branch may win, whatever the clocks say. Property:
- *            the resource never runs on both hosts. The code is in election/pairing_record.go
+ *            the resource never runs on both hosts. The code is in election/internal/pairing/record.go
  *            and internal/dirty/off.go.
  *   -DTURNS  Each host may want to fence the other, and its network and device return at any
  *            time. A device carries a request out even if the agent or its host has ended.

@@ -5,7 +5,7 @@
  * The cluster's leader records the group's ID and its initial voters, the founders.
  * Each founder starts its log with an entry that lists them. The founders then hold
  * their first election; witness.pml with -DFOUNDED continues from there. The code
- * is in election/founding.go and election/group.go.
+ * is in election/internal/member/founding.go and election/group.go.
  *
  * A write to the store may be applied without a response, and an object may be
  * deleted. A host may fail permanently, and may lag behind the cluster's

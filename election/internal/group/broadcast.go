@@ -8,15 +8,15 @@ import (
 
 // Broadcast wakes all goroutines that wait for a change. The zero value is ready for use.
 type Broadcast struct {
-	Mu   sync.Mutex
+	mu   sync.Mutex
 	next chan struct{} // closed by send; nil if no goroutine waits
 }
 
 // Wait returns a channel that the next send closes. Call it before reading the
 // state that may change.
 func (b *Broadcast) Wait() <-chan struct{} {
-	b.Mu.Lock()
-	defer b.Mu.Unlock()
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	if b.next == nil {
 		b.next = make(chan struct{})
 	}
@@ -49,8 +49,8 @@ func (b *Broadcast) Until(ctx context.Context, holds func() bool) bool {
 
 // Send wakes all waiters. It never blocks, so Raft may call it.
 func (b *Broadcast) Send() {
-	b.Mu.Lock()
-	defer b.Mu.Unlock()
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	if b.next != nil {
 		close(b.next)
 		b.next = nil

@@ -43,6 +43,7 @@ func (g *Group) Contact(id, leader raft.ServerID) time.Duration {
 // quorum says how many voters an election needs and how many can be reached.
 type quorum struct{ Needed, Reachable int }
 
+// QuorumWithout returns the quorum of the voters other than gone, which may be empty.
 func (g *Group) QuorumWithout(gone raft.ServerID) quorum {
 	voters := slices.DeleteFunc(g.View.Voters(), func(id raft.ServerID) bool { return id == gone })
 	q := quorum{Needed: len(voters)/2 + 1}

@@ -15,12 +15,12 @@ type Host struct {
 	Identity *Identity
 	Restore  func() RestoreState
 
-	OpenStore func(url string) (store.Register, error) // see Config.Store
+	OpenStore func(url string) (store.Register, error) // see [election.Config.Store]
 
 	removed atomic.Int64 // the [lease.Instant] of the last call of NoteRemoved; 0 if none
-	Leaving atomic.Bool  // see [joiner.Leave]
+	Leaving atomic.Bool  // see [join.Joiner.Leave]
 
-	Turns chan struct{} // semaphore, see [Group.AwaitTurn]
+	turns chan struct{} // semaphore, see [Group.AwaitTurn]
 }
 
 // NewHost returns the state of a host with an identity. The caller sets the default group, the identity's
@@ -30,7 +30,7 @@ func NewHost(id datadir.Identity, openStore func(url string) (store.Register, er
 		Groups:    new(Set),
 		Identity:  &Identity{id: id},
 		OpenStore: openStore,
-		Turns:     make(chan struct{}, MaxTurns),
+		turns:     make(chan struct{}, maxTurns),
 	}
 }
 

@@ -20,13 +20,14 @@ type Identity struct {
 	id datadir.Identity
 }
 
+// Get returns the identity as it was last written. It does not wait for the disk.
 func (o *Identity) Get() datadir.Identity {
 	o.mu.RLock()
 	defer o.mu.RUnlock()
 	return o.id
 }
 
-// ruleOneLog is the name of a rule, see mutants.go.
+// ruleOneLog is the name of a rule, see [LeftOut].
 const ruleOneLog = "one log"
 
 // HasBegun reports whether this host has initialized its log of a group. It

@@ -69,6 +69,7 @@ func (g *Group) Knows(id raft.ServerID) bool {
 	return recorded || g.InConfiguration(id)
 }
 
+// IDs returns the IDs of servers in a new slice.
 func IDs(servers []raft.Server) []raft.ServerID {
 	all := make([]raft.ServerID, len(servers))
 	for i, s := range servers {
@@ -94,10 +95,12 @@ func (g *Group) HasOutgrownPair() bool {
 	return slices.ContainsFunc(IDs(g.View.Configuration().Servers), pair.IsVoter) && (len(hosts) > 2 || slices.ContainsFunc(hosts, g.IsWitness))
 }
 
+// HasStoredVoter reports whether a witness in a store, or the casting vote of a pair, is among the voters.
 func (g *Group) HasStoredVoter() bool {
 	return slices.ContainsFunc(g.View.Voters(), lease.IsStored)
 }
 
+// IsStored reports whether s is a witness in a store or the casting vote of a pair, and so no host.
 func IsStored(s raft.Server) bool { return lease.IsStored(s.ID) }
 
 // InitialConfiguration returns the configuration in the first entry of a group's log.

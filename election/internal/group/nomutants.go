@@ -2,5 +2,5 @@
 
 package group
 
-// LeftOut always returns false in production builds, see package lease.
+// LeftOut reports whether this build omits the rule with that name. Only builds with the tag mutants do, see package lease.
 func LeftOut(string) bool { return false }

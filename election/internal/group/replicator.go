@@ -19,6 +19,7 @@ import (
 // entries, and the whole batch must fit into one RPC.
 const maxEntry = 64 << 10
 
+// ErrCommitTimeout says that an entry was not committed in time. It may still take effect.
 var ErrCommitTimeout = errors.New("not confirmed by a majority within " + BriefTimeout.String())
 
 // Replicator commits entries to the replicated log. Its methods fail with

@@ -14,13 +14,16 @@ type RestoreState struct {
 	Count    int            `json:"-"`                  // restores noticed since the start
 }
 
+// VoterAddress is a voter and the address at which it answers.
 type VoterAddress struct {
 	ID      string `json:"id"`
 	Address string `json:"address"`
 }
 
+// Pending reports whether any log has not caught up.
 func (r RestoreState) Pending() bool { return r.All || len(r.Groups) > 0 }
 
+// Discards reports whether any log must be discarded at the next start.
 func (r RestoreState) Discards() bool { return r.Diverged || len(r.Discard) > 0 }
 
 // Restored reports whether this host's data directory was restored from a backup, and this group's log has

@@ -9,7 +9,7 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// Settings may change while a member runs, see [Node.Set].
+// Settings are the fields of [election.Settings], which may change while a member runs.
 type Settings struct {
 	Addresses []string      // VIPs with prefix lengths, in any order; none on a witness
 	Pair      bool          // as the leader, allow two hosts to be the only voters, without a witness

@@ -17,11 +17,12 @@ const CommitTimeout = 10 * time.Second
 // peers respond: 0.2 T at 5 % packet loss (TestSteady).
 func (g *Group) NearEnd() time.Duration { return min(g.Detect()/25, 20*time.Millisecond) }
 
-func RpcTimeout(detect time.Duration) time.Duration { return max(2*detect, 500*time.Millisecond) }
+// RaftCallTimeout returns how long one of Raft's own calls may take.
+func RaftCallTimeout(detect time.Duration) time.Duration { return max(2*detect, 500*time.Millisecond) }
 
 // ApplyTimeouts passes new timeouts on to Raft and its transport.
 func (g *Group) ApplyTimeouts() {
-	g.Calls.SetTimeout(RpcTimeout(g.Protocol.RaftDetect()))
+	g.Calls.SetTimeout(RaftCallTimeout(g.Protocol.RaftDetect()))
 	if err := g.Protocol.SetRaftTimers(g.Raft); err != nil {
 		g.Log.Error("cannot change Raft's timeouts; restart vipd", zap.Error(err))
 	}

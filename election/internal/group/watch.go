@@ -51,7 +51,7 @@ func (g *Group) Watch(ctx context.Context) {
 	}
 }
 
-// sleepDetectingStall is like [sleep], and logs a stall of this process if the sleep took much
+// sleepDetectingStall is like [wait.Sleep], and logs a stall of this process if the sleep took much
 // too long.
 func (g *Group) sleepDetectingStall(ctx context.Context, d time.Duration) bool {
 	began := g.Now()

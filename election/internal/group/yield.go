@@ -32,6 +32,7 @@ func (l yieldingLog) StoreLogs(logs []*raft.Log) error {
 	return l.LogStore.StoreLogs(logs)
 }
 
+// Yield blocks for at most limit while other groups on this host fail over after the same failure as this one.
 func (g *Group) Yield(ctx context.Context, limit time.Duration) {
 	if !g.hasJustLostLeader() {
 		return
@@ -44,24 +45,24 @@ func (g *Group) Yield(ctx context.Context, limit time.Duration) {
 }
 
 const (
-	// MaxTurns is how many groups on a host may do deferrable work at once. Go's scheduler has no priorities, so the
+	// maxTurns is how many groups on a host may do deferrable work at once. Go's scheduler has no priorities, so the
 	// heartbeats wait for all work that has begun.
-	MaxTurns = 2
-	// TurnTime is how long a group that waits for a silent member or a hung disk keeps the others waiting.
-	TurnTime = 250 * time.Millisecond
+	maxTurns = 2
+	// turnTime is how long a group that waits for a silent member or a hung disk keeps the others waiting.
+	turnTime = 250 * time.Millisecond
 )
 
 // AwaitTurn blocks until this group may do work that no VIP waits for, or ctx is done. Call end after the work.
 func (g *Group) AwaitTurn(ctx context.Context) (end func()) {
 	select {
-	case g.Host.Turns <- struct{}{}:
+	case g.Host.turns <- struct{}{}:
 	case <-ctx.Done():
 		return func() {}
 	}
-	expiry := time.AfterFunc(TurnTime, func() { <-g.Host.Turns })
+	expiry := time.AfterFunc(turnTime, func() { <-g.Host.turns })
 	return func() {
 		if expiry.Stop() {
-			<-g.Host.Turns
+			<-g.Host.turns
 		}
 	}
 }

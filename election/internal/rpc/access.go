@@ -33,7 +33,7 @@ func (a *Access) LoadRemoved() { a.removedAtStart = a.group.Data.Removed() }
 // host with a member certificate, unless it knows that the member was removed.
 // The Raft configuration decides what an admitted host may do other than lead,
 // see ifMember, the rule "votes" and model/lag.pml. A leader may have been
-// restored from a backup, so it lets such a host call [marks.answer].
+// restored from a backup, so it lets such a host call [restore.Marks.answer].
 func (a *Access) Admits(peer trust.Peer) error {
 	st := a.group.Machine.State()
 	switch {
@@ -71,6 +71,7 @@ func (a *Access) Expects(peer trust.Peer, address string) error {
 	return ErrUnexpectedPeer
 }
 
+// ErrUnexpectedPeer says that a call has reached another member than the one it was meant for.
 var ErrUnexpectedPeer = errors.New("the host at that address is not the expected member")
 
 // IsPeerIP reports whether ip is the address of a member, or of a host that is expected to join.

@@ -25,4 +25,5 @@ type ClusterInfo struct {
 	Voters  []raft.ServerID `json:"voters"`
 }
 
+// ErrUnsupported is the answer of a host that has no handler for what a call asks.
 var ErrUnsupported = errors.New("this host does not do that")

@@ -63,7 +63,7 @@ func (c Client) CallLeader(ctx context.Context, from string, r Route, in, out an
 		if _, silent := errors.AsType[*UnreachableError](err); silent && address != from {
 			return &leaderUnreachableError{err}
 		}
-		var next Redirect
+		var next redirect
 		if !errors.As(err, &next) {
 			return err
 		}
@@ -72,6 +72,7 @@ func (c Client) CallLeader(ctx context.Context, from string, r Route, in, out an
 	return cluster.ErrNoLeader
 }
 
+// Call makes one request to the host at address, and decodes the response into out. It follows no redirect.
 func (c Client) Call(ctx context.Context, address string, r Route, in, out any) error {
 	address, err := WithPort(address)
 	if err != nil {
@@ -107,7 +108,7 @@ func post(ctx context.Context, address string, r Route, connect func() (net.Conn
 		return &UnreachableError{address, errors.Unwrap(err)}
 	}
 	defer response.Body.Close()
-	return Decode(response, out)
+	return decode(response, out)
 }
 
 // CallTimeout limits an RPC that needs at most a few commits.
@@ -151,6 +152,7 @@ type UnreachableError struct {
 	err     error
 }
 
+// Error names the address and the cause.
 func (e *UnreachableError) Error() string {
 	return fmt.Sprintf("cannot reach %s: %v", e.address, e.Cause())
 }
@@ -176,6 +178,7 @@ func (e *UnreachableError) Hint() string {
 	return "is vipd running there, and is the port open between the hosts?"
 }
 
+// Dial opens an authenticated connection for one request. A member's connection to itself stays in the process.
 func (c Client) Dial(ctx context.Context, address string) (net.Conn, error) {
 	if c.protocol == trust.Members && address == c.group.Address.String() {
 		return c.port.Inside(string(c.group.Self))
@@ -188,9 +191,10 @@ func (c Client) Dial(ctx context.Context, address string) (net.Conn, error) {
 	return c.port.Connect(ctx, address, c.protocol, c.keys)
 }
 
+// ErrLegacyPeer says that the other host does not know the path of a call.
 var ErrLegacyPeer = hint.New("that host runs an earlier version of vipd, which does not support this request", "install the same version on all hosts")
 
-func Decode(response *http.Response, out any) error {
+func decode(response *http.Response, out any) error {
 	body, err := io.ReadAll(io.LimitReader(response.Body, MaxBody))
 	if err != nil {
 		return err
@@ -203,7 +207,7 @@ func Decode(response *http.Response, out any) error {
 		if json.Unmarshal(body, &r) != nil {
 			return fmt.Errorf("unexpected answer %s", response.Status)
 		}
-		return r.Err()
+		return r.err()
 	}
 	if _, empty := out.(*None); empty {
 		return nil

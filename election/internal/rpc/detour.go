@@ -102,6 +102,7 @@ func (p *Peers) Dialer(direct link.Dialer) link.Dialer {
 	}
 }
 
+// ErrNoDetour says that a member has refused to connect this host to the leader.
 var ErrNoDetour = errors.New("the other member does not pass calls on, or does not reach the leader")
 
 // requestDetour asks the member at the other end of conn to connect it to an address.

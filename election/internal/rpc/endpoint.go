@@ -10,8 +10,8 @@ import (
 	"github.com/vipd/vipd/election/internal/group"
 )
 
-// Hosts call each other over HTTP on the shared port, with JSON bodies and one request per connection. api.go
-// declares each call once. The types in this file derive the caller's side and the handler from that declaration.
+// Hosts call each other over HTTP on the shared port, with JSON bodies and one request per connection. A package
+// declares each of its calls once. The types in this file derive the caller's side and the handler from that declaration.
 
 // Route is the part of a call's declaration that does not depend on its types.
 type Route struct {
@@ -124,16 +124,19 @@ func (e Endpoint[Request, Response]) Handle(r *Router, f func(context.Context, R
 // Command is an [Endpoint] whose response has no content.
 type Command[Request any] Route
 
+// Call is like [Endpoint.Call].
 func (c Command[Request]) Call(ctx context.Context, p *Peers, address string, in Request) error {
 	_, err := Endpoint[Request, None](c).Call(ctx, p, address, in)
 	return err
 }
 
+// CallLeader is like [Endpoint.CallLeader].
 func (c Command[Request]) CallLeader(ctx context.Context, p *Peers, in Request) error {
 	_, err := Endpoint[Request, None](c).CallLeader(ctx, p, in)
 	return err
 }
 
+// Handle is like [Endpoint.Handle].
 func (c Command[Request]) Handle(r *Router, f func(context.Context, Request) error) {
 	Endpoint[Request, None](c).Handle(r, func(ctx context.Context, in Request) (None, error) { return None{}, f(ctx, in) })
 }
@@ -146,6 +149,7 @@ type Router struct {
 	Uncertified *http.ServeMux
 }
 
+// NewRouter returns a router for a group, without any handlers.
 func NewRouter(node *group.Group) *Router {
 	r := &Router{node: node, Members: http.NewServeMux(), Certified: http.NewServeMux(), Uncertified: http.NewServeMux()}
 	r.Certified.Handle("/", ifMember(node, r.Members))

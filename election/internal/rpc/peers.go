@@ -47,10 +47,12 @@ func (p *Peers) Keys() trust.Keys {
 	return trust.Keys{Member: p.group.Host.Identity.Get().Credentials, Secret: p.Secret()}
 }
 
+// As returns a client that speaks a protocol of package trust with other keys than a member's.
 func (p *Peers) As(protocol string, keys trust.Keys) Client {
 	return Client{group: p.group, port: p.Port, protocol: protocol, keys: keys}
 }
 
+// AsMember returns a client with this host's own credentials.
 func (p *Peers) AsMember() Client { return p.As(trust.Members, p.Keys()) }
 
 // CallLeader calls the leader that this host knows.

@@ -36,7 +36,7 @@ func Serve(ctx context.Context, from net.Listener, handler http.Handler) error {
 	return nil
 }
 
-type PeerKey struct{}
+type peerKey struct{}
 
 // Caller is the host that sent a request.
 type Caller struct {
@@ -45,11 +45,17 @@ type Caller struct {
 }
 
 func withPeer(ctx context.Context, conn net.Conn) context.Context {
-	return context.WithValue(ctx, PeerKey{}, Caller{link.PeerOf(conn), link.HostOf(conn.RemoteAddr())})
+	return WithCaller(ctx, Caller{link.PeerOf(conn), link.HostOf(conn.RemoteAddr())})
 }
 
+// WithCaller returns the context for a handler that serves a request of c.
+func WithCaller(ctx context.Context, c Caller) context.Context {
+	return context.WithValue(ctx, peerKey{}, c)
+}
+
+// CallerOf returns the host whose request a handler serves with ctx; the zero value outside a handler.
 func CallerOf(ctx context.Context) Caller {
-	c, _ := ctx.Value(PeerKey{}).(Caller)
+	c, _ := ctx.Value(peerKey{}).(Caller)
 	return c
 }
 
@@ -69,7 +75,7 @@ func Handle[In, Out any](mux *http.ServeMux, path string, f func(context.Context
 func answer(w http.ResponseWriter, out any, err error) {
 	if err != nil {
 		w.WriteHeader(http.StatusConflict)
-		out = ToRefusal(err)
+		out = toRefusal(err)
 	}
 	_ = json.NewEncoder(w).Encode(out)
 }
@@ -82,17 +88,17 @@ func onLeader[In, Out any](m *group.Group, f func(context.Context, In) (Out, err
 			return f(ctx, in)
 		}
 		if leader, id := m.Raft.LeaderWithID(); leader != "" && id != m.Self {
-			return out, Redirect(leader)
+			return out, redirect(leader)
 		}
 		return out, cluster.ErrNoLeader
 	}
 }
 
-// Redirect is the error that a follower returns to point to the leader's
+// redirect is the error that a follower returns to point to the leader's
 // address.
-type Redirect raft.ServerAddress
+type redirect raft.ServerAddress
 
-func (e Redirect) Error() string { return "the leader is " + string(e) }
+func (e redirect) Error() string { return "the leader is " + string(e) }
 
 // refusal is the wire format of an error. Leader is the address of the host to
 // ask instead.
@@ -105,20 +111,20 @@ type refusal struct {
 	Removed bool   `json:"removed,omitempty"` // the caller was removed from the cluster
 }
 
-func ToRefusal(err error) refusal {
+func toRefusal(err error) refusal {
 	r := refusal{Message: err.Error(), Hint: hint.Of(err), None: errors.Is(err, cluster.ErrNoLeader), Removed: errors.Is(err, cluster.ErrRemoved)}
 	_, r.Unknown = errors.AsType[*cluster.UnknownError](err)
-	var leader Redirect
+	var leader redirect
 	if errors.As(err, &leader) {
 		r.Leader = string(leader)
 	}
 	return r
 }
 
-func (r refusal) Err() error {
+func (r refusal) err() error {
 	switch {
 	case r.Leader != "":
-		return Redirect(r.Leader)
+		return redirect(r.Leader)
 	case r.None:
 		return cluster.ErrNoLeader
 	case r.Unknown:
@@ -149,4 +155,5 @@ func ifMember(m *group.Group, next http.Handler) http.Handler {
 	})
 }
 
+// ErrNoMember is the answer to a host that has a certificate and has not joined yet.
 var ErrNoMember = errors.New("that host is not a member of this cluster yet")

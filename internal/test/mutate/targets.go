@@ -53,8 +53,8 @@ var leaseTargets = []target{
 		},
 	},
 	{
-		dir: "election", plain: true, files: []string{"claims.go"}, tests: []string{"grants_test.go"},
-		functions: []string{"loadStored", "next", "Granted", "submit", "filterClaim", "persist", "record"},
+		dir: "election/internal/claims", plain: true, files: []string{"claims.go"}, tests: []string{"grants_test.go"},
+		functions: []string{"loadStored", "Next", "Granted", "submit", "filterClaim", "persist", "record"},
 	},
 	{
 		dir: "election/cluster", plain: true, files: []string{"claim.go"}, tests: []string{"claim_test.go"},

@@ -56,6 +56,25 @@ func TestNoPartOfANodePointsBackToTheNode(t *testing.T) {
 	}
 }
 
+// TestNoPartOfANodeEmbedsItsGroup keeps it visible which fields and methods of a part are its own.
+func TestNoPartOfANodeEmbedsItsGroup(t *testing.T) {
+	walk(t, func(name string) {
+		if !strings.Contains(filepath.ToSlash(name), "election/") {
+			return
+		}
+		ast.Inspect(parsed(t, name), func(n ast.Node) bool {
+			if s, ok := n.(*ast.StructType); ok {
+				for _, field := range s.Fields.List {
+					if len(field.Names) == 0 && types.ExprString(field.Type) == "*group.Group" {
+						t.Errorf("%s: a struct embeds *group.Group: give the field a name", name)
+					}
+				}
+			}
+			return true
+		})
+	})
+}
+
 func parsed(t *testing.T, name string) *ast.File {
 	t.Helper()
 	file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.SkipObjectResolution)

@@ -32,8 +32,26 @@ var daemonLayers = [][]string{
 	{"api", "cloudclaim", "reload"},
 }
 
-func layerOf(part string) int {
-	return slices.IndexFunc(daemonLayers, func(layer []string) bool { return slices.Contains(layer, part) })
+// electionLayers lists the packages in election/internal that use one another, the lowest layer first.
+var electionLayers = [][]string{
+	{"diagnose", "eventquery", "group", "lineage", "record", "rejoin"},
+	{"dirtylog", "downtime", "rpc"},
+	{"claims", "holders", "maintenance", "records", "report", "restore", "storevote", "switchover", "tenure", "timing"},
+	{"member", "pairing", "pki"},
+	{"join", "recovery"},
+	{"grouptest"},
+}
+
+// importsUpwards returns a check that a package in dir imports only packages of dir that are in lower layers.
+func importsUpwards(dir string, layers [][]string) func(importer, imported string) bool {
+	layerOf := func(part string) int {
+		return slices.IndexFunc(layers, func(layer []string) bool { return slices.Contains(layer, part) })
+	}
+	return func(importer, imported string) bool {
+		from, inside := strings.CutPrefix(importer, dir)
+		to, ours := strings.CutPrefix(imported, module+dir)
+		return inside && ours && (layerOf(to) < 0 || layerOf(to) >= layerOf(from))
+	}
 }
 
 // A rule says which packages a package may not import. The test tools in internal/test are free.
@@ -131,18 +149,19 @@ var rules = []rule{
 		},
 	},
 	{
-		reason: "a part of the daemon may import only parts of lower layers: it gets what it needs, and cannot reach the rest",
-		forbids: func(importer, imported string) bool {
-			from, inside := strings.CutPrefix(importer, "daemon/internal/")
-			to, ours := strings.CutPrefix(imported, module+"daemon/internal/")
-			return inside && ours && (layerOf(to) < 0 || layerOf(to) >= layerOf(from))
-		},
+		reason:    "a part of the daemon may import only parts of lower layers: it gets what it needs, and cannot reach the rest",
+		forbids:   importsUpwards("daemon/internal/", daemonLayers),
+		testsFree: true,
+	},
+	{
+		reason:    "a part of election may import only the parts below it: it declares a small interface for any other neighbour",
+		forbids:   importsUpwards("election/internal/", electionLayers),
 		testsFree: true,
 	},
 	{
 		reason: "internal/test is for tests, demo, bench, chaos and attack: the program may not depend on it",
 		forbids: func(_, imported string) bool {
-			return within(imported, module+"internal/test")
+			return within(imported, module+"internal/test", module+"election/internal/grouptest")
 		},
 		testsFree: true,
 	},
@@ -199,6 +218,10 @@ func TestEachRuleForbidsSomething(t *testing.T) {
 		{"daemon/internal/service", module + "daemon/internal/placement", "lower layers"},
 		{"daemon/internal/reload", module + "daemon/internal/api", "lower layers"},
 		{"daemon/internal/pace", module + "daemon/internal/conf", "lower layers"},
+		{"election/internal/group", module + "election/internal/rpc", "parts below it"},
+		{"election/internal/report", module + "election/internal/tenure", "parts below it"},
+		{"election/internal/unlisted", module + "election/internal/group", "parts below it"},
+		{"election", module + "election/internal/grouptest", "internal/test is"},
 		{"cmd/vipd", module + "internal/test/lab", "internal/test is"},
 	}
 	for _, test := range tests {

@@ -20,7 +20,7 @@ type named struct{ pkg, name string }
 var storedTypes = map[string]named{
 	"identity":       {"election/datadir", "Identity"},
 	"vote":           {"election/lease", "vote"},
-	"marks":          {"election", "storedMarks"},
+	"marks":          {"election/internal/restore", "StoredMarks"},
 	"log entry":      {"election/cluster", "Command"},
 	"snapshot":       {"election/cluster", "State"},
 	"witness object": {"election/witness", "stored"},

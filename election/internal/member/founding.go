@@ -1,0 +1,94 @@
+package member
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/group"
+)
+
+// The methods in this file run on the cluster's leader and bootstrap named
+// groups. model/founding.pml has the same rules.
+
+// groupBootstrapTimeout limits the write that creates the witness's object for a new group.
+const groupBootstrapTimeout = 2 * time.Second
+
+// BootstrapGroups bootstraps the configured groups that have no log yet. Their
+// initial voters are the cluster's, so a new group has a quorum whenever the
+// cluster does.
+func (r *Roster) BootstrapGroups(ctx context.Context) error {
+	if len(r.group.Machine.State().Unfounded()) == 0 {
+		return nil
+	}
+	return r.Change(ctx, func() error {
+		if err := r.replicator.Barrier(ctx); err != nil {
+			return err
+		}
+		if !r.group.KnowsAll(group.IDs(r.group.View.Configuration().Servers)) {
+			return nil // a host is joining; its report comes soon
+		}
+		voters := r.initialVoters()
+		for _, name := range r.group.Machine.State().Unfounded() {
+			g, err := r.newGroup(ctx, name, voters)
+			if err != nil {
+				// Bootstrap with the hosts alone and add the witness later. The failed
+				// write may have created an object that names other initial voters, so
+				// the group gets a new ID.
+				if voters = slices.DeleteFunc(voters, group.IsStored); r.canElect(voters) {
+					g, err = r.newGroup(ctx, name, voters)
+				}
+			}
+			if err == nil {
+				err = r.replicator.Commit(ctx, cluster.Command{Group: &g})
+			}
+			if err != nil {
+				return fmt.Errorf("bootstrap group %s: %w", name, err)
+			}
+			r.group.Log.Info("a VIP group was created", zap.String("group", name))
+		}
+		return nil
+	})
+}
+
+// ruleWitnessFounds is the name of a rule, see [group.LeftOut].
+const ruleWitnessFounds = "the witness is a founder"
+
+// initialVoters returns the voters of the cluster, except a witness that is about to lose its vote.
+func (r *Roster) initialVoters() []raft.Server {
+	return slices.DeleteFunc(slices.Clone(r.group.View.Configuration().Servers), func(s raft.Server) bool {
+		return s.Suffrage != raft.Voter || s.ID == r.membership.redundantWitness("") || group.LeftOut(ruleWitnessFounds) && group.IsStored(s)
+	})
+}
+
+// canElect reports whether a majority of voters is reachable.
+func (r *Roster) canElect(voters []raft.Server) bool {
+	reachable := slices.DeleteFunc(group.IDs(voters), func(id raft.ServerID) bool { return !r.group.Reachable(id) })
+	return len(reachable) > len(voters)/2
+}
+
+// newGroup returns the record of a group with a new ID. If the voters include
+// an object-store witness, it creates the witness's object. That must happen
+// before the group is committed: afterwards, a missing object could be one that
+// was deleted after it voted.
+func (r *Roster) newGroup(ctx context.Context, name string, voters []raft.Server) (cluster.Group, error) {
+	g := cluster.Group{ID: datadir.NewID(), Name: name}
+	for _, s := range voters {
+		g.Founders = append(g.Founders, cluster.Founder{ID: string(s.ID), Address: string(s.Address)})
+	}
+	if !slices.ContainsFunc(voters, group.IsStored) {
+		return g, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, groupBootstrapTimeout)
+	defer cancel()
+	if err := r.witness.CreateInitialObject(ctx, g); err != nil {
+		return g, fmt.Errorf("create the witness's object: %w", err)
+	}
+	return g, nil
+}

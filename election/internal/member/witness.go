@@ -1,0 +1,233 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
+	"github.com/vipd/vipd/election/internal/storevote"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/witness"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/pair"
+)
+
+// witnessAdmin adds and removes the object-store witness. Its methods run on
+// the cluster's leader.
+type witnessAdmin struct {
+	group      *group.Group
+	replicator *group.Replicator
+	peers      *rpc.Peers
+	vote       *storevote.Vote
+	roster     *Roster
+}
+
+func (r *Roster) witnessAdmin() witnessAdmin {
+	return witnessAdmin{group: r.group, replicator: r.replicator, peers: r.peers, vote: r.witness, roster: r}
+}
+
+// AddWitness creates a witness and promotes it once it has caught up. It replaces a casting vote.
+func (w witnessAdmin) addWitness(ctx context.Context, at string) error {
+	return w.roster.Change(ctx, func() error {
+		now := w.group.Machine.State().Witness
+		present := w.group.InConfiguration(raft.ServerID(now.ID))
+		if present && !pair.IsVoter(now.ID) {
+			return hint.New("there is a witness already, at "+now.URL, "`vipd witness remove` removes it")
+		}
+		if present && now.URL == at { // a switchover has interrupted this call, and the pair must not end for its repetition
+			return w.promoteWitness(ctx, now)
+		}
+		made, err := w.create(ctx, at)
+		if err == nil && present {
+			err = w.drop(ctx)
+		}
+		if err != nil {
+			return err
+		}
+		// Commit both before the configuration change. The configuration must not
+		// name a witness that the log lacks, see [storevote.Vote.Configured], and without its
+		// member record a witness would be mistaken for a host.
+		for _, c := range []cluster.Command{{Witness: &made}, {Member: w.asMember(made)}} {
+			if err := w.replicator.Commit(ctx, c); err != nil {
+				return err
+			}
+		}
+		if now.ID != "" { // it never became a member, or its removal was interrupted
+			w.empty(ctx, now)
+		}
+		id := raft.ServerID(made.ID)
+		if err := w.roster.membership.step(ctx, func() raft.IndexFuture { return w.group.Raft.AddNonvoter(id, witness.Address, 0, group.CommitTimeout) }); err != nil {
+			return fmt.Errorf("add the witness: %w", err)
+		}
+		return w.promoteWitness(ctx, made)
+	})
+}
+
+// promoteWitness makes a witness that is a member a voter in all groups.
+func (w witnessAdmin) promoteWitness(ctx context.Context, made cluster.Witness) error {
+	id := raft.ServerID(made.ID)
+	if err := w.roster.awaitCaughtUp(ctx, id); err != nil {
+		return fmt.Errorf("the witness has not received the log yet: %w", err)
+	}
+	if err := w.roster.membership.promote(ctx); err != nil {
+		return err
+	}
+	if mode := pair.ModeOf(id); mode != "" {
+		w.group.Log.Info("the cluster is a pair", zap.String("mode", string(mode)), zap.Bool("votes", w.group.IsVoter(id)))
+	} else {
+		w.group.Log.Info("the cluster has a witness in a store", zap.String("url", made.URL), zap.Bool("votes", w.group.IsVoter(id)))
+	}
+	if lagging := w.roster.awaitGroups(ctx, group.CommitTimeout); lagging != "" {
+		return hint.New(fmt.Sprintf("the witness was added, but group %s does not have it yet", lagging),
+			"vipd keeps trying; stop no host until `vipd status -g "+lagging+"` lists the witness")
+	}
+	if pair.IsVoter(id) && len(w.group.Hosts()) > 1 {
+		return w.roster.awaitCastingVotes(ctx)
+	}
+	return nil
+}
+
+// create creates the object and verifies that all members can read it.
+func (w witnessAdmin) create(ctx context.Context, at string) (made cluster.Witness, err error) {
+	if pair.IsURL(at) {
+		return w.roster.newCastingVote(at)
+	}
+	u, err := url.Parse(at)
+	if err != nil {
+		return made, fmt.Errorf("%q is not a valid store URL: %w", at, err)
+	}
+	made.ID = lease.StoredPrefix + datadir.NewID()
+	made.URL, made.Key = u.JoinPath(made.ID).String(), witness.NewKey()
+	r, err := w.vote.Register(made.URL)
+	if err != nil {
+		return made, err
+	}
+	if err := witness.Create(ctx, r, raft.ServerID(made.ID), made.Key); err != nil {
+		return made, fmt.Errorf("make the object %s: %w", made.URL, err)
+	}
+	for _, s := range w.group.View.Configuration().Servers {
+		if s.ID == w.group.Self || pair.IsVoter(s.ID) {
+			continue
+		}
+		if err := storevote.ReadWitnessCall.Call(ctx, w.peers, string(s.Address), made); err != nil {
+			_, m, _ := w.group.Find(string(s.ID))
+			return made, fmt.Errorf("%s can't use the object: %w", m.Name, err)
+		}
+	}
+	return made, nil
+}
+
+// AsMember returns the witness's member record.
+func (w witnessAdmin) asMember(made cluster.Witness) *cluster.Member {
+	m := &cluster.Member{
+		ID: made.ID, Name: "witness", Address: string(witness.Address), Version: "-", Witness: true,
+		Groups: []string{}, Reason: "an object in a store",
+	}
+	if pair.IsVoter(made.ID) {
+		m.Reason = "the casting vote of a pair"
+	}
+	if _, taken := w.group.Machine.State().Namesake(*m); taken {
+		m.Name = made.ID
+	}
+	return m
+}
+
+func (w witnessAdmin) removeWitness(ctx context.Context, _ rpc.None) error {
+	return w.roster.Change(ctx, func() error { return w.drop(ctx) })
+}
+
+// drop removes the witness from the groups and then from the cluster, and
+// empties its objects.
+func (w witnessAdmin) drop(ctx context.Context) error {
+	now := w.group.Machine.State().Witness
+	if now.ID == "" {
+		return cluster.Unknown("there is no witness in a store", "`vipd status` lists the members")
+	}
+	id := raft.ServerID(now.ID)
+	if rest := w.group.QuorumWithout(id); rest.Reachable < rest.Needed && pair.IsVoter(id) {
+		return hint.New("the other host can't be reached, and a pair ends only with both",
+			"bring it back first; a lost host is replaced by one that joins with its name")
+	} else if rest.Reachable < rest.Needed {
+		return hint.New("the other host can't be reached, so the witness is needed", "bring the other host back first")
+	}
+	if err := w.roster.dropFromGroups(ctx, id); err != nil {
+		return err
+	}
+	if err := w.roster.membership.step(ctx, func() raft.IndexFuture { return w.group.Raft.RemoveServer(id, 0, group.CommitTimeout) }); err != nil {
+		return fmt.Errorf("remove the witness: %w", err)
+	}
+	if err := errors.Join(w.replicator.Commit(ctx, cluster.Command{Witness: &cluster.Witness{Removed: true}}),
+		w.replicator.Commit(ctx, cluster.Command{Forget: now.ID})); err != nil {
+		return err
+	}
+	if pair.IsVoter(id) {
+		w.group.Log.Info("the two hosts are no pair any more")
+		return nil
+	}
+	w.group.Log.Info("the cluster has no witness in a store any more", zap.String("url", now.URL))
+	w.empty(ctx, now)
+	return nil
+}
+
+// empty empties a former witness's objects: the cluster's and each group's.
+func (w witnessAdmin) empty(ctx context.Context, gone cluster.Witness) {
+	if pair.IsVoter(gone.ID) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, group.CommitTimeout)
+	defer cancel()
+	objects := []cluster.Witness{gone}
+	for _, g := range w.group.Machine.State().Groups {
+		objects = append(objects, gone.For(g.ID))
+	}
+	for _, o := range objects {
+		if r, err := w.vote.Register(o.URL); err != nil || witness.Empty(ctx, r) != nil {
+			w.group.Log.Warn("an object of the witness could not be emptied: delete it manually", zap.String("url", o.URL))
+		}
+	}
+}
+
+// AddWitness asks the leader to create a witness object in the store at a URL and make
+// it a voter. The leader first has each member read the object. It blocks
+// until the witness and the second host are voters in all groups, which takes a
+// few T and a few round trips to the store.
+func (r *Membership) AddWitness(ctx context.Context, at string) error {
+	add := func() error { return apiAddWitness.CallLeader(ctx, r.peers, at) }
+	if pair.IsURL(at) { // a change of mode that stops halfway leaves two voters and no pair
+		return r.peers.RetryWithoutLeader(ctx, add)
+	}
+	return add()
+}
+
+// RemoveWitness asks the leader to remove the witness and empty its object. It blocks
+// for a few round trips to the store.
+func (r *Membership) RemoveWitness(ctx context.Context) error {
+	return apiRemoveWitness.CallLeader(ctx, r.peers, rpc.None{})
+}
+
+// IsWitnessDue reports whether the witness or the pair that a file names has yet to be added: the cluster has never had one, or a
+// change of leader has interrupted the forming of this very pair. It may wait for a change of members.
+func (r *Membership) IsWitnessDue(ctx context.Context, at string) bool {
+	n := r.group.Host.Cluster
+	isUnfinished := func() bool {
+		now := n.Machine.State().Witness
+		return pair.IsVoter(now.ID) && now.URL == at && !n.InConfiguration(raft.ServerID(now.ID))
+	}
+	if !isUnfinished() {
+		return !r.witness.HadOne()
+	}
+	due := false
+	_ = r.Change(ctx, func() error { // a pair that ends or changes its mode looks the same for a moment
+		due = isUnfinished()
+		return nil
+	})
+	return due
+}

@@ -1,0 +1,325 @@
+package pairing
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/inspect"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
+	"github.com/vipd/vipd/election/internal/tenure"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/wait"
+)
+
+// Casting is one group's casting vote on this host: it decides whether the vote counts here, and gives it away.
+// casting_wire.go answers Raft for it. Its methods run on every host, and do nothing outside a pair.
+type Casting struct {
+	group      *group.Group
+	pairing    *Pairing
+	peers      *rpc.Peers
+	replicator *group.Replicator
+	reporter   recordReporter
+	tenures    tenureSource
+
+	mu      lease.Mutex // held while the vote is cast
+	mayHold bool        // see [Casting.SetEligible]; guarded by mu
+	giving  atomic.Bool
+	reached atomic.Pointer[pair.Vote] // the last vote whose log this host has matched
+	skipped atomic.Bool               // the vote has sent Raft to a later term
+	// peerTerm is the term with which the peer has last deposed this host. Raft does not enter it, and the next election
+	// does not wait for the peer's answer.
+	peerTerm atomic.Uint64
+
+	allowed  atomic.Int64                // the [lease.Instant] of the last takeover that lets the vote start a lease; else 0
+	released atomic.Pointer[voteRelease] // nil if this process has never given a lease up to its peer
+	peerMACs atomic.Pointer[[]string]    // see [Casting.loadPeerMACs]
+}
+
+// recordReporter knows this host's state in a group.
+type recordReporter interface {
+	// Reported returns this host's current member record.
+	Reported() cluster.Member
+}
+
+// tenureSource knows when this host has held the VIPs of a group.
+type tenureSource interface {
+	// LastTenure returns the zero value if this process has never held.
+	LastTenure() tenure.Past
+}
+
+// NewVote returns the casting vote of a group that is being opened.
+func (p *Pairing) NewVote(g *group.Group, replicator *group.Replicator, peers *rpc.Peers, reporter recordReporter, tenures tenureSource) *Casting {
+	p.ended.Delete(g.Info.ID)
+	return &Casting{group: g, pairing: p, peers: peers, replicator: replicator, reporter: reporter, tenures: tenures}
+}
+
+// Route registers the peer call that the leader answers.
+func (c *Casting) Route(r *rpc.Router) { apiSplit.Handle(r, c.recordSplit) }
+
+// IsKept reports whether this host may use the vote, at least from some term on.
+func (c *Casting) IsKept() bool {
+	_, kept := c.kept()
+	return kept
+}
+
+// voteRelease says when and why this host gave up a lease that rested on the vote.
+type voteRelease struct {
+	at     lease.Instant
+	reason string
+}
+
+// kept returns the vote, and whether this host may use it from the vote's term on (Rules "meet" and "receive"). Beside a
+// single host, as during the removal of the other, it always counts.
+func (c *Casting) kept() (pair.Vote, bool) {
+	voters, s := c.group.View.Voters(), c.pairing.state.Load()
+	if len(voters) == 2 && slices.Contains(voters, c.group.Self) && slices.ContainsFunc(voters, pair.IsVoter) {
+		return pair.Vote{}, true
+	}
+	own, _ := pair.New(voters)
+	v := s.Ledger.Vote(c.group.Info.ID)
+	if !s.Ledger.SamePair(own) || v.Keeper != string(c.group.Self) || c.giving.Load() || !s.active && !group.LeftOut(ruleMeet) {
+		return v, false
+	}
+	if r := c.reached.Load(); r == nil || *r != v {
+		if v.Log.After(c.Position()) && !group.LeftOut(ruleReceive) {
+			return v, false
+		}
+		c.reached.Store(&v)
+	}
+	return v, true
+}
+
+// counts reports whether this host may use the vote in a term.
+func (c *Casting) counts(term uint64) bool {
+	v, kept := c.kept()
+	return kept && (term >= v.Term || group.LeftOut(ruleReceive))
+}
+
+// firstTerm returns the term of the last takeover if the vote counts in no earlier one, and else 0. A group can be
+// below it if it was founded later, was dormant, or had other voters. A group of just the two hosts may get the vote back.
+func (c *Casting) firstTerm() uint64 {
+	l := c.pairing.state.Load().Ledger
+	if l.Takeover.Term == 0 || l.Vote(c.group.Info.ID).Term < l.Takeover.Term {
+		return 0
+	}
+	voters := c.group.View.Voters()
+	if !c.isConfigured() {
+		voters = append(slices.Clip(voters), raft.ServerID(l.Voter))
+	}
+	if own, _ := pair.New(voters); !l.SamePair(own) {
+		return 0
+	}
+	return l.Takeover.Term
+}
+
+// isConfigured reports whether the group has a casting vote among its voters. It has none during a change of the mode.
+func (c *Casting) isConfigured() bool {
+	return slices.ContainsFunc(c.group.View.Voters(), pair.IsVoter)
+}
+
+// reliesOnProbes reports whether only this host's answers for the VIPs keep a silent peer from taking over.
+func (c *Casting) reliesOnProbes() bool {
+	return pair.ModeOf(c.pairing.state.Load().Ledger.Voter) == pair.Available && len(c.group.View.Voters()) >= 3
+}
+
+// SetEligible ends the vote's part of the lease before an ineligible host removes the VIPs (Rule "release"). Otherwise
+// the peer could take over during the rest of the lease, and this host hold again without a probe.
+func (c *Casting) SetEligible(eligible bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	was := c.mayHold
+	if c.mayHold = eligible; was && c.hasReleased() && c.isConfigured() {
+		c.group.Protocol.Stored.Cut()
+	}
+}
+
+// hasReleased reports whether Rule "release" keeps the vote out of the lease. The caller must hold c.mu.
+func (c *Casting) hasReleased() bool {
+	return !c.mayHold && c.reliesOnProbes() && !group.LeftOut(ruleRelease)
+}
+
+func (c *Casting) holds() bool {
+	_, until := c.group.Protocol.Current()
+	return until != 0
+}
+
+// allowLease lets the vote start one lease, since a takeover has found the VIPs free.
+func (c *Casting) allowLease() { c.allowed.Store(int64(c.group.Now())) }
+
+// isAllowedWithin reports whether a takeover less than some time ago has allowed a lease that has not begun yet.
+func (c *Casting) isAllowedWithin(limit time.Duration) bool {
+	at := lease.Instant(c.allowed.Load())
+	used := c.group.Protocol.ExtendedSince(at) && !group.LeftOut(ruleOneLease) // the probes came before that lease
+	return at != 0 && !used && c.group.Now().Sub(at) <= limit
+}
+
+// hasLapsed reports whether the vote may start no lease, because the peer may have taken over unnoticed (Rule "lapse").
+func (c *Casting) hasLapsed() bool {
+	return c.reliesOnProbes() && !group.LeftOut(ruleLapse) && !c.holds() && !c.isAllowedWithin(2*c.group.Detect())
+}
+
+// keepsTerm reports whether this host stays the leader of its term through a takeover. It does not if the peer may have
+// held since, unless it only repeats a takeover that it could not use in time.
+func (c *Casting) keepsTerm() bool {
+	mayBeReplaced := c.hasVIPs() && c.hasLapsed() && !c.isAllowedWithin(3*c.group.Detect()+time.Second)
+	return c.group.Leading() && !mayBeReplaced
+}
+
+// raiseTerm elects this host above a term. A running lease continues.
+func (c *Casting) raiseTerm(floor uint64) {
+	err := inspect.Term(floor, c.group.Raft.CurrentTerm())
+	if err == nil {
+		err = c.group.Guard.RaiseTerm(floor)
+	}
+	if err != nil {
+		c.group.Log.Debug("the term is not raised", zap.Error(err))
+	}
+}
+
+// release lets the vote lapse at once.
+func (c *Casting) release(reason string) {
+	c.noteRelease(reason)
+	c.cut()
+}
+
+// noteRelease keeps the reason for the end of a running lease, and allows no further one.
+func (c *Casting) noteRelease(reason string) {
+	c.allowed.Store(0)
+	if c.holds() {
+		c.released.Store(&voteRelease{c.group.Now(), reason})
+	}
+}
+
+// WhyReleased returns why this host has given up its last lease to its peer, or "" if it has not.
+func (c *Casting) WhyReleased() string {
+	if r := c.released.Load(); r != nil && r.at > c.group.Protocol.LedSince() && !c.group.Protocol.ExtendedSince(r.at.Add(c.group.NearEnd())) {
+		return r.reason
+	}
+	return ""
+}
+
+// macsOf returns the hardware addresses of the peer.
+func (c *Casting) macsOf(peer raft.ServerID) []string {
+	if m, _ := c.group.Machine.State().Member(string(peer)); len(m.Reach.MACs) > 0 {
+		return m.Reach.MACs
+	}
+	if logged := c.peerMACs.Load(); logged != nil {
+		return *logged
+	}
+	return nil
+}
+
+// loadPeerMACs reads them from the log, which a host that starts alone cannot apply.
+func (c *Casting) loadPeerMACs() {
+	if !c.isConfigured() {
+		return
+	}
+	for command := range c.group.Data.Logged() {
+		if m := command.Member; m != nil && m.ID != string(c.group.Self) && len(m.Reach.MACs) > 0 {
+			c.peerMACs.Store(&m.Reach.MACs)
+		}
+	}
+}
+
+// awaitsTakeover reports whether this host could hold, but not on its lapsed vote. As the leader it would keep its term
+// through the takeover, and that may be below one in which the peer has held. A peer in contact rules a takeover out,
+// and may need a leader to get its log back.
+func (c *Casting) awaitsTakeover() bool {
+	silent := c.pairing.silentFor(c.pairing.state.Load()) > c.group.Detect()*3/4
+	return silent && c.hasLapsed() && c.hasVIPs() && c.reporter.Reported().Able
+}
+
+// lacks reports whether the group has the voters of the pair, and this host cannot hold it alone.
+func (c *Casting) lacks() bool {
+	own, _ := pair.New(c.group.View.Voters())
+	_, kept := c.kept()
+	return c.pairing.state.Load().Ledger.SamePair(own) && (!kept || c.hasLapsed())
+}
+
+func (c *Casting) hasVIPs() bool {
+	s := c.group.Settings.Load()
+	return len(s.Addresses) > 0 || s.NoAddress
+}
+
+// cut ends the part of the lease that rests on the vote. The caller must have made sure that it no longer counts.
+func (c *Casting) cut() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.group.Protocol.Stored.Cut()
+}
+
+// Run lets the vote follow the group's leader until ctx is done. It may block on a hung disk.
+func (c *Casting) Run(ctx context.Context) {
+	c.loadPeerMACs()
+	for {
+		changed := c.group.Changed.Wait()
+		if c.group.Raft.State() == raft.Follower && c.skipped.Swap(false) {
+			c.group.Protocol.StandAlone(c.group.Raft, c.group.Log)
+		}
+		// A leader that stops gives the vote away in its own term, and must not get it back.
+		err := c.give(func(v pair.Vote, peer raft.ServerID) bool {
+			return c.group.Leader() == peer && c.group.Raft.CurrentTerm() > v.Term
+		})
+		if err = errors.Join(err, c.reportSplit(ctx)); err != nil {
+			c.group.Log.Debug("the ledger of the pair is not updated yet", zap.Error(err))
+			wait.Sleep(ctx, min(c.group.Detect()/2, time.Second)) // the attempt itself has woken this loop
+		}
+		pause := time.Hour
+		if c.pairing.state.Load().Ledger.Voter != "" {
+			pause = coalesce.Wait(time.Second)
+		}
+		select {
+		case <-changed:
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// give moves the vote to the peer if this host has it and due says so (Rule "give"). Whatever the vote has
+// acknowledged is in the log by the time of the cut.
+func (c *Casting) give(due func(v pair.Vote, peer raft.ServerID) bool) error {
+	p := c.pairing
+	gives := func(s *pairState) bool {
+		own, _ := pair.New(c.group.View.Voters())
+		v := s.Ledger.Vote(c.group.Info.ID)
+		return s.Ledger.SamePair(own) && v.Keeper == string(c.group.Self) && due(v, p.peer(s.Ledger))
+	}
+	if !gives(p.state.Load()) {
+		return nil
+	}
+	p.writing.Lock()
+	defer p.writing.Unlock()
+	s := p.state.Load()
+	if !gives(s) {
+		return nil
+	}
+	c.giving.Store(true)
+	defer c.giving.Store(false)
+	c.cut()
+	next := s.with(s.Ledger.Give(c.group.Info.ID, c.group.Raft.CurrentTerm(), c.Position()))
+	if group.LeftOut(ruleGive) {
+		p.update(func(s *pairState) { s.Stored = next })
+	} else if err := p.store(next, func(*pairState) {}); err != nil {
+		return err
+	}
+	group.Signal(p.due)
+	return nil
+}
+
+// Position returns the last entry of the log.
+func (c *Casting) Position() (p pair.Position) {
+	p.Index, p.Term = c.group.View.LastEntry()
+	return p
+}

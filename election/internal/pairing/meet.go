@@ -1,0 +1,326 @@
+package pairing
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/restore"
+	"github.com/vipd/vipd/election/internal/rpc"
+	"github.com/vipd/vipd/election/internal/tenure"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/pair"
+)
+
+// The hosts of a pair exchange their ledgers after a start, after a change, and while Raft is quiet.
+
+//nolint:gochecknoglobals // never changed
+var apiPair = rpc.Endpoint[pairCall, pairReport]{Path: "/pair", Callers: rpc.Certified, Timeout: rpc.RetryTimeout, SurvivesElection: true}
+
+// pairCall names its recipient, because another member may have taken over the address.
+type pairCall struct {
+	To     raft.ServerID `json:"to"`
+	Report pairReport    `json:"report"`
+}
+
+// pairReport is what a host tells its peer. It has the marks, so that a restored host knows that before it uses a vote.
+type pairReport struct {
+	Ledger  pair.Ledger            `json:"ledger"`
+	Marks   restore.MarkReport     `json:"marks"`
+	Tenures map[string]tenure.Past `json:"tenures,omitempty"` // by the ID of the group; only with [pair.Ledger.Forks]
+	// Unable has the IDs of the groups whose logs the host could not give to its peer: it is not running them, as if they
+	// are dormant, or has not caught up itself.
+	Unable []string `json:"unable,omitempty"`
+	Whole  bool     `json:"whole,omitempty"` // the host can use all votes, and is not about to give one away
+	Mute   bool     `json:"mute,omitempty"`  // see [Pairing.isMute]; the report has nothing else
+	// Echo is the last Nonce that the host has got from its peer. 0.6.0 sends neither, nor Standing.
+	Nonce    string         `json:"nonce,omitempty"`
+	Echo     string         `json:"echo,omitempty"`
+	Standing *pair.Standing `json:"standing,omitempty"`
+	Carried  dirty.Record   `json:"carried,omitzero"` // see record.go
+	Parts    bool           `json:"parts,omitempty"`  // the host's daemon stops, and Carried is its last record
+}
+
+// Run keeps the ledgers of the two hosts alike until ctx is done. It may block on a hung disk.
+func (p *Pairing) Run(ctx context.Context) {
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	n := p.host.Cluster
+	for urgent, next := false, n.Now(); ; {
+		p.writing.Lock()
+		if err := p.begin(); err != nil {
+			n.Log.Debug("this host cannot use the votes of the pair", zap.Error(err))
+		}
+		p.writing.Unlock()
+		pause := coalesce.Wait(time.Second)
+		if s, isPair := p.current(); isPair {
+			quiet := n.Detect()/2 - p.silentFor(s)
+			switch pause = quiet; {
+			case quiet > 0 && p.isSettled(s) && !urgent:
+			case urgent || n.Now() >= next:
+				// A lost SYN must not delay the next call, but more handshakes would only starve a slow peer.
+				if urgent || p.talking.Load() == 0 {
+					calls.Go(func() { p.countedExchange(ctx) })
+				}
+				pause = p.callInterval(s)
+				next = n.Now().Add(pause)
+			default:
+				pause = next.Sub(n.Now())
+			}
+		}
+		select {
+		case <-time.After(pause):
+			urgent = false
+		case <-p.due:
+			urgent = true
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// countedExchange makes an exchange, and counts it in p.talking while it has a connection.
+func (p *Pairing) countedExchange(ctx context.Context) {
+	var once sync.Once
+	count := func() { once.Do(func() { p.talking.Add(1) }) }
+	reached := func() {
+		count()
+		p.update(func(s *pairState) { s.calling = 0 })
+	}
+	p.noteCall()
+	_ = p.exchange(rpc.WhenConnected(ctx, reached)) // [Pairing.Run] repeats it
+	count()
+	p.talking.Add(-1)
+}
+
+// noteCall keeps [pairState.calling]. Calls to a silent peer say nothing about the way to it.
+func (p *Pairing) noteCall() {
+	n := p.host.Cluster
+	now := n.Now()
+	counts := p.silentFor(p.state.Load()) < n.Detect() && !p.isMute()
+	p.update(func(s *pairState) {
+		if !counts {
+			s.calling = 0
+		} else if s.calling == 0 {
+			s.calling = now
+		}
+	})
+}
+
+// isSettled reports whether an exchange would tell neither host anything.
+func (p *Pairing) isSettled(s *pairState) bool {
+	n := p.host.Cluster
+	mayFence := pair.ModeOf(s.Ledger.Voter) == pair.Fence && p.keepsNone(s)
+	agreed := s.active && s.Ledger.Agrees(s.theirs) && s.told.Equal(s.sight) && s.isRankKnown()
+	bothWays := s.calling == 0 && !s.standing.Unanswered && !s.mute
+	hasQuietGroup := slices.ContainsFunc(p.votes(), func(c *Casting) bool {
+		return c.hasVIPs() && n.Now().Sub(max(p.lastContactIn(c, s), s.heard)) > n.Detect()
+	})
+	return agreed && bothWays && !hasQuietGroup && (!mayFence || p.isPeerWhole(s))
+}
+
+// callInterval is short where two holders may be waiting to meet.
+func (p *Pairing) callInterval(s *pairState) time.Duration {
+	detect := p.host.Cluster.Detect()
+	if s.earlier && p.silentFor(s) < detect/2 || pair.ModeOf(s.Ledger.Voter) != pair.Available && p.silentFor(s) > 4*detect {
+		return max(detect/4, time.Second)
+	}
+	return detect / 4
+}
+
+var errCannotVote = errors.New("a host cannot vote while its disk hangs")
+
+// exchange calls the peer.
+func (p *Pairing) exchange(ctx context.Context) error {
+	if p.isMute() {
+		return errCannotVote
+	}
+	n := p.host.Cluster
+	before := p.state.Load()
+	peer, _, _ := n.Find(string(p.peer(p.state.Load().Ledger)))
+	sent := n.Now()
+	call := func() pairCall { return pairCall{peer.ID, p.report(peer.ID)} } // its tenures count back from now
+	theirs, err := apiPair.CallFresh(ctx, p.clusterVote.peers, string(peer.Address), call)
+	if errors.Is(err, rpc.ErrLegacyPeer) {
+		p.update(func(s *pairState) { s.heard, s.earlier = n.Now(), true })
+	}
+	if err != nil {
+		return err
+	}
+	if theirs.Mute {
+		p.noteMute(sent)
+		return errCannotVote
+	}
+	p.update(func(s *pairState) {
+		s.told = before.sight
+		s.calling = 0
+	})
+	p.writing.Lock()
+	defer p.writing.Unlock()
+	if err := p.learn(peer.ID, theirs); err != nil {
+		return err
+	}
+	if p.state.Load().nonce != before.nonce || p.state.Load().echo != before.echo { // one of the two may need another call to meet
+		group.Signal(p.due)
+	}
+	if p.meet(theirs.Ledger, before.nonce) {
+		p.update(func(s *pairState) {
+			if s.whole = 0; theirs.Whole {
+				s.whole = sent
+			}
+		})
+	}
+	return nil
+}
+
+// noteMute stops counting a peer's acknowledgements as contact, unless it has been heard since the call was sent.
+func (p *Pairing) noteMute(sent lease.Instant) {
+	last := p.lastContact(p.state.Load())
+	p.update(func(s *pairState) {
+		if !s.mute && s.heard < sent {
+			s.mute = true
+			s.consents = false
+			s.heard = last
+		}
+	})
+}
+
+// meet activates this host if the peer has had the same takeover after it has heard this host's present nonce (Rule
+// "meet"). An earlier ledger may be older than the peer's takeover. The caller must hold p.writing.
+func (p *Pairing) meet(theirs pair.Ledger, heard string) (met bool) {
+	before := p.state.Load()
+	if !before.Ledger.SamePair(theirs) || before.Ledger.Takeover != theirs.Takeover || before.Discard {
+		return false
+	}
+	p.update(func(s *pairState) {
+		met = s.nonce == heard
+		s.active = s.active || met
+	})
+	p.announce()
+	awaitedConsent := !before.active && before.tookOver != 0 && before.tookOver == before.decided
+	if met && awaitedConsent {
+		p.campaign()
+	}
+	return met
+}
+
+// answer serves [Pairing.exchange], also on a host that has discarded its log and so knows no members.
+func (p *Pairing) answer(ctx context.Context, call pairCall) (pairReport, error) {
+	from := raft.ServerID(rpc.CallerOf(ctx).ID)
+	if call.To != p.host.Cluster.Self {
+		return pairReport{}, rpc.ErrUnexpectedPeer
+	}
+	switch mute := p.isMute(); {
+	case mute && call.Report.Standing == nil:
+		return pairReport{}, errCannotVote
+	case mute:
+		return pairReport{Mute: true}, nil
+	}
+	p.writing.Lock()
+	defer p.writing.Unlock()
+	before := p.state.Load()
+	if err := errors.Join(p.begin(), p.learn(from, call.Report)); err != nil {
+		p.host.Cluster.Log.Debug("cannot take the votes that the other host reports", zap.Error(err))
+	} else if from == p.peer(before.Ledger) {
+		p.meet(call.Report.Ledger, call.Report.Echo)
+	}
+	if s := p.state.Load(); !s.active && (before.theirs.Voter == "" || before.Ledger.Takeover != s.Ledger.Takeover) {
+		group.Signal(p.due)
+	}
+	return p.report(from), nil
+}
+
+func (p *Pairing) report(to raft.ServerID) pairReport {
+	s := p.state.Load()
+	r := pairReport{Ledger: s.Ledger, Marks: p.marks.FullReport(to), Nonce: s.nonce, Echo: s.echo, Standing: new(p.standing(s))}
+	r.Carried = s.carried
+	r.Parts = s.parts
+	r.Unable = p.unavailableLogs()
+	r.Whole = !slices.ContainsFunc(p.votes(), func(c *Casting) bool { return c.lacks() || c.group.Leader() == to })
+	if r.Ledger.Forks != nil {
+		r.Tenures = make(map[string]tenure.Past)
+		for _, c := range p.votes() {
+			r.Tenures[c.group.Info.ID] = c.tenures.LastTenure()
+		}
+	}
+	return r
+}
+
+// learn merges the peer's ledger, and counts as a contact even if that fails. The caller must hold p.writing.
+func (p *Pairing) learn(from raft.ServerID, theirs pairReport) error {
+	s := p.state.Load()
+	if s.Ledger.Voter == "" || from != p.peer(s.Ledger) {
+		return nil
+	}
+	p.marks.Learn(from, theirs.Marks)
+	standing := p.standingOf(theirs)
+	p.update(func(s *pairState) {
+		s.heard = p.host.Cluster.Now()
+		s.theirs = theirs.Ledger
+		s.standing = standing
+		s.echo = theirs.Nonce
+		s.consents = theirs.Standing != nil
+		s.earlier = false
+		s.mute = false
+		s.peerParts = theirs.Parts
+		if theirs.Carried.ID == string(from) && theirs.Carried.Number > s.peerCarried.Number {
+			s.peerCarried = theirs.Carried
+		}
+	})
+	if standing.Rank != s.standing.Rank { // the report may be a late one
+		group.Signal(p.due)
+	}
+	_, isPair := p.current() // a restored peer may be in a pair that has ended
+	switch {
+	case !isPair || !s.Ledger.SamePair(theirs.Ledger):
+		return nil
+	case !s.Ledger.LosesTo(theirs.Ledger):
+		return p.merge(theirs)
+	case group.LeftOut(ruleYield):
+		return nil
+	case s.active && !p.diskHangs() && s.Ledger.Outbids(p.standing(s), standing) && !group.LeftOut(ruleOutbid):
+		if p.outbid(theirs) == nil { // with a full disk, the gates must still close
+			return nil
+		}
+	}
+	return p.yield(theirs)
+}
+
+// merge takes what is new in a ledger that does not win against this host's. The caller must hold p.writing.
+func (p *Pairing) merge(theirs pairReport) error {
+	s := p.state.Load()
+	if s.Ledger.Forks != nil {
+		p.passTerms(theirs)
+	}
+	merged := s.Ledger.Merge(theirs.Ledger)
+	if merged.Agrees(s.Ledger) && len(merged.Forks) == len(s.Ledger.Forks) {
+		return nil
+	}
+	return p.store(s.with(merged), func(*pairState) {})
+}
+
+// Greeting returns what this host says about its pair when a peer connects; the zero value outside a pair.
+func (p *Pairing) Greeting() restore.PairGreeting {
+	if s, isPair := p.current(); isPair {
+		return restore.PairGreeting{Voter: s.Ledger.Voter, Takeover: s.Ledger.Takeover, Discard: s.Discard}
+	}
+	return restore.PairGreeting{}
+}
+
+var errNotYielded = errors.New("one of the two hosts has taken over, and the other has not recorded that yet")
+
+// CheckGreeting keeps Raft from mixing the logs of two takeovers (Rule "yield").
+func (p *Pairing) CheckGreeting(theirs restore.PairGreeting) error {
+	if own := p.Greeting(); own.Voter == theirs.Voter && (own != theirs || own.Discard) && !group.LeftOut(ruleYield) {
+		return errNotYielded
+	}
+	return nil
+}

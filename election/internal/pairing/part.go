@@ -1,0 +1,143 @@
+package pairing
+
+import (
+	"context"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/wait"
+)
+
+// A host leaves the votes that it does not need with its peer, which then has no reason to fence it.
+
+// Part gives the vote of a group that ends to a peer that is up. The default group ends last, and also gives those of the
+// groups that have ended while the peer was silent. It blocks for a second and 2 T at most.
+func (c *Casting) Part(ctx context.Context) {
+	p := c.pairing
+	s, isPair := p.current()
+	if !isPair {
+		return
+	}
+	if p.silentFor(s) > c.group.Detect() {
+		c.giving.Store(true)
+		c.cut()
+		p.ended.Store(c.group.Info.ID, pair.Log{Last: c.Position(), Term: c.group.Raft.CurrentTerm()})
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, group.BriefTimeout+2*c.group.Detect())
+	defer cancel()
+	done := make(chan struct{})
+	p.background.Go(func() { // the disk may hang
+		defer close(done)
+		c.giveAtEnd(ctx)
+	})
+	for !p.diskHangs() { // or this host's heartbeats would only delay the takeover
+		select {
+		case <-done:
+			return
+		case <-ctx.Done():
+			return
+		case <-time.After(c.group.Detect() / 10):
+		}
+	}
+}
+
+func (c *Casting) giveAtEnd(ctx context.Context) {
+	p := c.pairing
+	err := c.give(func(pair.Vote, raft.ServerID) bool { return true })
+	if err == nil && c.group == p.host.Cluster && !c.reliesOnProbes() {
+		err = p.prepareLastReport()
+	}
+	if err != nil {
+		c.group.Log.Warn("the casting vote stays on this host", zap.Error(err))
+	}
+	s := p.state.Load()
+	isNews := !s.Ledger.Agrees(s.theirs)
+	if !isNews && !s.parts {
+		return
+	}
+	if err := p.exchange(ctx); err != nil && isNews {
+		c.group.Log.Warn("the other host may not have got the casting vote", zap.Error(err))
+	}
+}
+
+// prepareLastReport prepares this process's last report (Rule "part").
+func (p *Pairing) prepareLastReport() error {
+	p.writing.Lock()
+	defer p.writing.Unlock()
+	s := p.state.Load()
+	ledger := s.Ledger
+	for _, g := range p.host.Identity.Get().Begun {
+		ended, hasEnded := p.ended.Load(g.ID)
+		if hasEnded && ledger.Vote(g.ID).Keeper == string(p.host.Cluster.Self) {
+			log := ended.(pair.Log)
+			ledger = ledger.Give(g.ID, log.Term, log.Last)
+		}
+	}
+	last := p.lastRecord()
+	return p.store(s.with(ledger), func(s *pairState) {
+		s.parts = true
+		s.carried = last
+	})
+}
+
+// hasPeerParted is [pair.Status.Parted]. A late report of an earlier process does no harm: its ledger agrees only while
+// the peer has had no vote since.
+func (p *Pairing) hasPeerParted(s *pairState) bool {
+	for _, c := range p.votes() {
+		if s.Ledger.Vote(c.group.Info.ID).Keeper != string(c.group.Self) {
+			return false
+		}
+	}
+	return s.peerParts && s.Ledger.Agrees(s.theirs)
+}
+
+// leaderMover moves the leadership of the default group.
+type leaderMover interface {
+	// HandOver blocks until another member leads. A term of 0 means the current one.
+	HandOver(ctx context.Context, to cluster.Member, term uint64) error
+}
+
+// FollowHolder hands a cluster's log without VIPs over to the host that leads all groups, until ctx is done.
+func (p *Pairing) FollowHolder(ctx context.Context, mover leaderMover) {
+	n := p.host.Cluster
+	for wasDue := false; wait.Sleep(ctx, coalesce.Wait(time.Second)); {
+		isDue := p.isLogLeftBehind()
+		if isDue && wasDue { // the groups' own writes come first
+			_, peer, _ := n.Find(string(p.peer(p.state.Load().Ledger)))
+			if err := mover.HandOver(ctx, peer, 0); err != nil {
+				n.Log.Debug("the cluster's log has not followed the holder", zap.Error(err))
+			}
+		}
+		wasDue = isDue
+	}
+}
+
+func (p *Pairing) isLogLeftBehind() (isLeft bool) {
+	n := p.host.Cluster
+	if p.clusterVote.hasVIPs() || !n.Leading() {
+		return false
+	}
+	s, isPair := p.current()
+	peer := p.peer(s.Ledger)
+	if !isPair || p.clusterVote.reliesOnProbes() || n.Now().Sub(n.Protocol.LastAcked(peer)) > n.Detect()/4 {
+		return false
+	}
+	for _, c := range p.votes() {
+		if !c.hasVIPs() {
+			continue
+		}
+		holder, _ := c.group.Machine.State().Member(string(peer))
+		if c.group.Leader() != peer || !holder.Healthy {
+			return false
+		}
+		isLeft = true
+	}
+	return isLeft
+}

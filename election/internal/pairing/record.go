@@ -1,0 +1,98 @@
+package pairing
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/dirtylog"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/internal/dirty"
+)
+
+// A host's dirty record must survive the part of the log in which it stands (Rule "carry", model/fence.pml). So a host
+// that yields or stops carries it in its reports, and both hosts commit it before they next read the log.
+
+// keyCarried is the key of that record on this host's disk. Earlier releases leave it alone.
+const keyCarried = "vipd/carried-record"
+
+// carriedLead puts a carried record above all proofs that the winner has written for an earlier version of it.
+const carriedLead = 1 << 20
+
+func loadCarried(st *datadir.Store) (r dirty.Record) {
+	text, _ := st.Get([]byte(keyCarried))
+	_ = json.Unmarshal(text, &r) // usually there is none
+	return r
+}
+
+// reporter returns this host's newest record among some; the zero value if there is none.
+func (p *Pairing) ownRecord(records []dirty.Record) (newest dirty.Record) {
+	for _, r := range records {
+		if r.ID == string(p.host.Cluster.Self) && r.Number > newest.Number {
+			newest = r
+		}
+	}
+	return newest
+}
+
+// lastRecord returns this host's newest record, also if the log is not applied.
+func (p *Pairing) lastRecord() dirty.Record {
+	logged := dirtylog.Written(slices.Collect(p.host.Cluster.Data.Logged()))
+	return p.ownRecord(append(p.records.Records(), logged...))
+}
+
+// carry stores this host's record if the cluster's log loses it with the entries after an index.
+func (p *Pairing) carry(after uint64) error {
+	data := p.host.Cluster.Data
+	isLost := !canRewind(data, after) || p.ownRecord(dirtylog.Written(commandsAfter(data, after))).Number > 0
+	r := p.lastRecord()
+	if !isLost || r.Number == 0 || group.LeftOut(ruleCarry) {
+		return nil
+	}
+	r.Number += carriedLead
+	r.Report = r.Number
+	hasBooted := r.Boot != p.boot && r.Boot != "" && p.boot != ""
+	if hasBooted {
+		r.Runs = nil
+	}
+	text, _ := json.Marshal(r) // it has nothing that could fail
+	if err := data.Set([]byte(keyCarried), text); err != nil {
+		return fmt.Errorf("store what may run on this host: %w", err)
+	}
+	p.update(func(s *pairState) { s.carried = r })
+	return nil
+}
+
+// CarriedBeyond returns the carried records that are newer than those of the log.
+func (p *Pairing) CarriedBeyond(logged []dirty.Record) (newer []dirty.Record) {
+	s := p.state.Load()
+	for _, r := range []dirty.Record{s.carried, s.peerCarried} {
+		isLogged := slices.ContainsFunc(logged, func(o dirty.Record) bool { return o.Key == r.Key && o.Number >= r.Number })
+		if r.Number > 0 && !isLogged {
+			newer = append(newer, r)
+		}
+	}
+	return newer
+}
+
+// AwaitCarried returns an error unless this host knows what its peer carries. The hosts' own votes can elect it before
+// they have met.
+func (p *Pairing) AwaitCarried(ctx context.Context) error {
+	knows := func() bool {
+		s, isPair := p.current()
+		return !isPair || s.active || s.earlier || s.Ledger.Takeover == s.theirs.Takeover
+	}
+	if knows() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, group.BriefTimeout)
+	defer cancel()
+	if !p.host.Cluster.Changed.Until(ctx, knows) {
+		return errors.Join(cluster.ErrNoLeader, errNotYielded)
+	}
+	return nil
+}

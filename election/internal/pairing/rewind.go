@@ -1,0 +1,145 @@
+package pairing
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/tenure"
+	"github.com/vipd/vipd/internal/pair"
+)
+
+// The loser of a takeover removes the entries that only it has, and keeps the rest of its log, with which it can take over
+// at any time (Rule "yield"). Raft cannot undo what it has applied, so that happens before the next start of each log.
+
+// RewindCluster carries out a pending rewind of the cluster's log. If that is impossible, votes.Discard stays set.
+func RewindCluster(st *datadir.Store, id *datadir.Identity, votes *Stored) error {
+	if !votes.Discard || len(votes.Rewind) == 0 {
+		return nil
+	}
+	if after, due := votes.Rewind[""]; due {
+		if !canRewind(st, after) {
+			votes.Rewind = nil
+			return nil
+		}
+		for _, c := range commandsAfter(st, after) {
+			if c.Group != nil {
+				id.Begun = slices.DeleteFunc(slices.Clone(id.Begun), func(g cluster.Group) bool { return g.ID == c.Group.ID })
+			}
+			if c.Claim != nil && c.Claim.ID == id.ID {
+				id.Granted = nil
+				id.Established = nil
+			}
+		}
+		if err := st.SetIdentity(*id); err != nil {
+			return err
+		}
+		if err := rewind(st, after); err != nil {
+			return err
+		}
+	}
+	votes.Discard = false
+	votes.rewound = true
+	votes.Keep = nil
+	delete(votes.Rewind, "")
+	return Save(st, *votes)
+}
+
+// RewindGroup carries out a pending rewind of a named group's log. Rule "one history" covers one that is impossible.
+func (p *Pairing) RewindGroup(g cluster.Group, st *datadir.Store) error {
+	after, due := p.state.Load().Rewind[g.ID]
+	if !due {
+		return nil
+	}
+	if canRewind(st, after) {
+		if err := rewind(st, after); err != nil {
+			return err
+		}
+	}
+	p.writing.Lock()
+	defer p.writing.Unlock()
+	next := p.state.Load().Stored
+	next.Rewind = maps.Clone(next.Rewind)
+	delete(next.Rewind, g.ID)
+	return p.store(next, func(*pairState) {})
+}
+
+// canRewind reports whether no snapshot has the entries after an index.
+func canRewind(st *datadir.Store, after uint64) bool {
+	snapshots, err := st.List()
+	return err == nil && after > 0 && (len(snapshots) == 0 || snapshots[0].Index <= after)
+}
+
+// rewind removes the entries after an index, and the terms and the run that this host has had since: a later term would
+// depose a holder on 0.6.0. It can be repeated.
+func rewind(st *datadir.Store, after uint64) error {
+	last, err := st.LastIndex()
+	if err == nil && last > after {
+		err = st.Disk.DeleteRange(after+1, last)
+	}
+	term := termAt(st, after)
+	if err == nil && term != 0 {
+		err = errors.Join(st.SetUint64([]byte(group.KeyTerm), term), tenure.ForgetRunAfter(st, term))
+	}
+	if err != nil {
+		return fmt.Errorf("remove the entries that the other host lacks: %w", err)
+	}
+	return nil
+}
+
+// termAt returns the term of an entry, or 0 if that is unknown.
+func termAt(st *datadir.Store, index uint64) uint64 {
+	snapshots, _ := st.List()
+	if len(snapshots) > 0 && snapshots[0].Index == index {
+		return snapshots[0].Term
+	}
+	var entry raft.Log
+	_ = st.GetLog(index, &entry) // Raft itself reports log errors
+	return entry.Term
+}
+
+// commandsAfter returns the commands in a log after an index.
+func commandsAfter(st *datadir.Store, index uint64) (commands []cluster.Command) {
+	first, _ := st.FirstIndex() // Raft itself reports log errors
+	last, _ := st.LastIndex()
+	for i := max(first, index+1); i <= last; i++ {
+		var entry raft.Log
+		var c cluster.Command
+		if st.GetLog(i, &entry) == nil && entry.Type == raft.LogCommand && json.Unmarshal(entry.Data, &c) == nil {
+			commands = append(commands, c)
+		}
+	}
+	return commands
+}
+
+// MaxRewind is how many entries a host of a pair keeps out of its snapshots for a rewind.
+const MaxRewind = 1000
+
+// rewindable is a group's state machine, which takes no snapshot of entries that the other host of a pair may lack.
+type rewindable struct {
+	*cluster.Machine
+	vote *Casting
+}
+
+// StateMachine returns the group's state machine as Raft must see it, so that the log can be rewound.
+func (c *Casting) StateMachine() raft.FSM { return rewindable{c.group.Machine, c} }
+
+// Snapshot implements [raft.FSM]. Raft tries again after a few minutes.
+func (r rewindable) Snapshot() (raft.FSMSnapshot, error) {
+	c := r.vote
+	own, isPair := pair.New(c.group.View.Voters())
+	peer := c.pairing.peer(own)
+	covered, _ := c.group.View.Snapshot()
+	shared := c.group.Leader() == peer || c.group.Reachable(peer)
+	if isPair && !shared && r.Applied() < covered+MaxRewind {
+		return nil, raft.ErrNothingNewToSnapshot
+	}
+	return r.Machine.Snapshot()
+}

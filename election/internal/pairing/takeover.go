@@ -1,0 +1,229 @@
+package pairing
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/report/event"
+)
+
+// A host takes all votes of its pair: from a silent peer, with the consent of one that cannot vote, or back from one that
+// has not served.
+
+var (
+	ErrPeerAnswers = hint.New("the other host has been in contact since", "see `vipd status`")
+	errBehind      = hint.New("this host has not caught up with the other since its log was restored or discarded",
+		"start vipd on the other host; if that is lost for good, see `vipd recover --help`")
+	errRewinding = hint.New("this host is removing the entries from its log that the other host lacked", "try again in a moment")
+	errDiskHangs = hint.New("a write to its data directory hangs", "check this host's disk")
+)
+
+// checkAble returns why this host could not take over, whatever its peer does.
+func (p *Pairing) checkAble(s *pairState) error {
+	switch {
+	case s.Discard:
+		return errRewinding
+	case p.host.Cluster.Restored():
+		return errBehind
+	case p.diskHangs():
+		return errDiskHangs
+	}
+	return nil
+}
+
+// TakeOver implements [pair.Votes] (Rules "take over" and "consent").
+func (p *Pairing) TakeOver(contact int64, reason string, except ...string) error {
+	p.writing.Lock()
+	defer p.writing.Unlock()
+	n := p.host.Cluster
+	s, isPair := p.current()
+	if !isPair || p.host.IsRemoved() {
+		return errors.New("this host is not in a pair")
+	}
+	heard := int64(p.lastContact(s)) > contact || p.silentFor(s) < n.Detect()
+	needsConsent := heard && !group.LeftOut(ruleTakeOver)
+	if needsConsent && !p.isOneWay(s) {
+		return ErrPeerAnswers
+	}
+	if err := p.checkAble(s); err != nil {
+		return err
+	}
+	keepsServing := pair.ModeOf(s.Ledger.Voter) == pair.Available && len(p.heldGroups()) > 0
+	active := !needsConsent || keepsServing
+	if !active {
+		p.deactivate()
+	}
+	err := p.takeVotes(s.Ledger, func(s *pairState) {
+		s.active = active
+		s.reason = reason
+	})
+	if err != nil {
+		return err
+	}
+	p.port.DropAll() // new connections compare the takeovers
+	for _, c := range p.votes() {
+		if !slices.Contains(except, c.group.Info.Name) || !c.hasVIPs() {
+			c.allowLease()
+		}
+	}
+	p.campaign()
+	group.Signal(p.due)
+	_, m, _ := n.Find(string(p.peer(s.Ledger)))
+	event.PairTookOver.Warn(n.Log, zap.String("member", m.Name), zap.String("reason", reason))
+	return nil
+}
+
+// takeVotes stores a takeover above that of a ledger. The caller must hold p.writing.
+func (p *Pairing) takeVotes(above pair.Ledger, change func(*pairState)) error {
+	n := p.host.Cluster
+	logs := make(map[string]pair.Log)
+	for _, c := range p.votes() {
+		logs[c.group.Info.ID] = pair.Log{Last: c.Position(), Term: c.group.Raft.CurrentTerm(), Leading: c.keepsTerm()}
+	}
+	next := p.state.Load().with(above.TakeOver(string(n.Self), logs, p.timeOfDay()))
+	return p.store(next, func(s *pairState) {
+		s.tookOver = n.Now()
+		s.decided = s.tookOver
+		change(s)
+	})
+}
+
+// campaign lets each group whose term is too old for its vote elect this host at once.
+func (p *Pairing) campaign() {
+	var campaigns sync.WaitGroup
+	defer campaigns.Wait()
+	for _, c := range p.votes() {
+		vote, kept := c.kept()
+		_, last := c.group.Protocol.Lost()
+		hasLed := c.group.Leading() || last == c.group.Self // Raft would wait for T after the vote has deposed it
+		if kept && hasLed && c.group.Raft.CurrentTerm() < vote.Term {
+			campaigns.Go(func() { c.raiseTerm(vote.Term) })
+		} else {
+			c.group.Protocol.StandAlone(c.group.Raft, c.group.Log)
+		}
+	}
+}
+
+// outbid takes the votes back from a peer that has taken over (Rule "outbid"). The caller must hold p.writing.
+func (p *Pairing) outbid(theirs pairReport) error {
+	above := p.state.Load().Ledger
+	above.Takeover.Term = theirs.Ledger.Takeover.Term
+	for _, log := range theirs.Marks.Logs {
+		above.Takeover.Term = max(above.Takeover.Term, log.Term)
+	}
+	_, m, _ := p.host.Cluster.Find(string(p.peer(above)))
+	err := p.takeVotes(above, func(s *pairState) {
+		s.outbid = theirs.Ledger.Takeover.Term
+		s.reason = m.Name + " had taken over, but had not served the clients as this host had"
+	})
+	if err != nil {
+		return err
+	}
+	p.host.Cluster.Log.Warn("the other host has taken over meanwhile; this host has served, and stays the holder", zap.String("member", m.Name))
+	p.passTerms(theirs)
+	p.campaign()
+	group.Signal(p.due)
+	return nil
+}
+
+// passTerms moves the winner's groups above all terms that the loser has reached alone, so that VIPD_TERM does not fall.
+func (p *Pairing) passTerms(loser pairReport) {
+	l := p.state.Load().Ledger
+	var campaigns sync.WaitGroup
+	defer campaigns.Wait()
+	for _, c := range p.votes() {
+		reached := loser.Marks.Logs[c.group.Info.ID].Term
+		if loser.Ledger.Takeover != l.Takeover {
+			reached = max(reached, loser.Ledger.Vote(c.group.Info.ID).Term) // it may be campaigning
+		}
+		if reached <= c.group.Raft.CurrentTerm() {
+			continue
+		}
+		if _, kept := c.kept(); kept && c.group.Leading() {
+			campaigns.Go(func() { c.raiseTerm(max(reached, l.Takeover.Term)) })
+		} else {
+			c.peerTerm.Store(reached)
+		}
+	}
+}
+
+// deactivate stops using the votes, and cuts the leases that rest on them.
+func (p *Pairing) deactivate() {
+	p.update(func(s *pairState) {
+		if s.active {
+			s.nonce = datadir.NewID()
+		}
+		s.active = false
+	})
+	for _, c := range p.votes() {
+		c.cut()
+	}
+}
+
+// Suspend implements [pair.Votes].
+func (p *Pairing) Suspend() {
+	p.deactivate()
+	for _, c := range p.votes() {
+		if c.group.Leader() == c.group.Self {
+			c.group.Protocol.StepAside(c.group.Raft.CurrentTerm())
+		}
+	}
+}
+
+// Release implements [pair.Votes].
+func (p *Pairing) Release(group, reason string) {
+	for _, c := range p.votes() {
+		if c.group.Info.Name == group {
+			c.release(reason)
+		}
+	}
+}
+
+// TakeoverReason returns why this host took over, if term is the first that a group has held since its last holder.
+func (p *Pairing) TakeoverReason(last, term uint64) string {
+	if s := p.state.Load(); s.Ledger.Takeover.By == string(p.host.Cluster.Self) && last < s.Ledger.Takeover.Term && term > s.Ledger.Takeover.Term {
+		return s.reason
+	}
+	return ""
+}
+
+// CheckHasVotesOf fails if a member is the silent host of a pair, and a group cannot remove it without its vote.
+func (p *Pairing) CheckHasVotesOf(id raft.ServerID) error {
+	s := p.Status()
+	if s.Peer.ID != string(id) || s.Silent < p.host.Cluster.Detect() {
+		return nil
+	}
+	if slices.ContainsFunc(p.host.Logs(), (*group.Group).Restored) {
+		return errBehind
+	}
+	lacks := p.lackedDormant(p.state.Load())
+	for _, c := range p.votes() {
+		if _, kept := c.kept(); !kept && c.lacks() { // a lapsed vote starts no lease, but commits
+			lacks = append(lacks, c.group.Info.Name)
+		}
+	}
+	if len(lacks) == 0 {
+		return nil
+	}
+	peer, group := s.Peer.Name, cmp.Or(lacks[0], "default")
+	return hint.New(fmt.Sprintf("%s is silent, and has the casting vote of group %s", peer, group),
+		fmt.Sprintf("make sure that %s is off, run `vipd confirm-stopped %[1]s` on %s, and try again", peer, p.host.Cluster.Name))
+}
+
+// CanUseOwnVotes reports whether this host can use the votes of all groups that it leads.
+func (p *Pairing) CanUseOwnVotes() bool {
+	return !slices.ContainsFunc(p.votes(), func(c *Casting) bool {
+		_, kept := c.kept()
+		return c.group.Leading() && !kept
+	})
+}

@@ -1,0 +1,254 @@
+package records
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/dirtylog"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/dirty"
+)
+
+//nolint:gochecknoglobals // never changed
+var (
+	apiFence   = rpc.Command[dirty.Order]{Path: "/dirty/fence", Scope: rpc.PerGroup, Timeout: rpc.NoTimeout, SurvivesElection: true}
+	apiConfirm = rpc.Command[rpc.None]{Path: "/dirty/confirm", Scope: rpc.PerGroup, SurvivesElection: true}
+	apiClear   = rpc.Command[clearRequest]{Path: "/dirty/acquit", Scope: rpc.PerGroup, Leader: true, Timeout: rpc.RetryTimeout}
+
+	apiForgetUnmanaged = rpc.Command[string]{Path: "/dirty/forget-unmanaged", Scope: rpc.PerGroup, Leader: true, Timeout: rpc.RetryTimeout}
+)
+
+// clearRequest has the arguments of [dirty.Members].Acquit.
+type clearRequest struct {
+	ID   string `json:"id"`
+	Term uint64 `json:"term"`
+}
+
+// Members implements [dirty.Members].
+type Members struct {
+	group      *group.Group
+	replicator *group.Replicator
+	peers      *rpc.Peers
+	claims     claimSource
+	reporter   recordSender
+	ofCluster  cutOffWatcher
+	handler    func() dirty.Handler // returns nil if the host has none
+}
+
+// NewMembers returns the members of a group. handler returns nil if the host has none.
+func NewMembers(
+	g *group.Group,
+	replicator *group.Replicator,
+	peers *rpc.Peers,
+	claims claimSource,
+	reporter recordSender,
+	ofCluster cutOffWatcher,
+	handler func() dirty.Handler,
+) *Members {
+	return &Members{
+		group:      g,
+		replicator: replicator,
+		peers:      peers,
+		claims:     claims,
+		reporter:   reporter,
+		ofCluster:  ofCluster,
+		handler:    handler,
+	}
+}
+
+// claimSource knows which VIPs this host claims.
+type claimSource interface {
+	// Addresses returns them by the name of the group.
+	Addresses() map[string][]string
+}
+
+// recordSender reports the members' records to the leader of the group.
+type recordSender interface {
+	// Reported returns this host's current record.
+	Reported() cluster.Member
+	// Send asks the leader to replace a member's record.
+	Send(ctx context.Context, m cluster.Member) error
+	// SetUnmanaged changes [cluster.Member.Unmanaged] in this host's record.
+	SetUnmanaged(unmanaged bool)
+}
+
+// Peers implements [dirty.Members].
+func (d *Members) Peers() (all []dirty.Peer) {
+	for _, s := range d.group.View.Configuration().Servers {
+		if s.ID != d.group.Self && !lease.IsStored(s.ID) {
+			_, m, _ := d.group.Find(string(s.ID))
+			if known, ok := d.group.Host.Cluster.Machine.State().Member(m.ID); ok { // a new group has no record of a silent host
+				m.Name, m.Version = known.Name, known.Version
+			}
+			all = append(all, dirty.Peer{
+				Identity: dirty.Identity{ID: m.ID, Name: m.Name, Address: m.Address}, Version: m.Version, StopFailure: m.StopFailure,
+				Held: dirtylog.LastTermOf(d.group.Machine.State().History, m.Name), Candidate: !m.Witness, Paused: m.Paused, Unmanaged: m.Unmanaged,
+				Heard: d.group.Reachable(s.ID), Absent: m.Stopped || d.group.Contact(s.ID, d.group.Leader()) > d.group.Detect(),
+			})
+		}
+	}
+	return all
+}
+
+// Scope implements [dirty.Members].
+func (d *Members) Scope() dirty.Scope {
+	st := d.group.Machine.State()
+	s := dirty.Scope{Claimed: d.claims.Addresses()[d.group.Info.Name], Hosts: []string{d.group.Name}, Leader: string(d.group.Leader()), Term: d.group.Raft.CurrentTerm(), Detect: d.group.Detect()}
+	for _, prefix := range d.group.Settings.Load().Addresses {
+		address, _, _ := strings.Cut(prefix, "/")
+		s.Bound = append(s.Bound, address)
+	}
+	for _, m := range st.Members {
+		if m.ID != string(d.group.Self) && (len(m.Addresses) > 0 || m.NoAddress) {
+			s.Hosts = append(s.Hosts, m.Name)
+		}
+	}
+	for _, id := range d.group.View.Voters() {
+		s.Voters = append(s.Voters, string(id))
+	}
+	for _, h := range dirtylog.Unreleased(st) {
+		if h.ID != s.Leader {
+			s.Unreleased = append(s.Unreleased, dirty.Identity(h))
+		}
+	}
+	return s
+}
+
+// Outage implements [dirty.Members].
+func (d *Members) Outage() (lasted, led time.Duration) {
+	heard, _ := d.group.Protocol.LastHeard()
+	elected := d.group.Protocol.LedSince()
+	if lasted = elected.Sub(heard) - d.group.Detect() - d.group.Settings.Load().Grace; heard == 0 {
+		lasted = time.Hour // it has only just started
+	}
+	return lasted, d.group.Now().Sub(elected)
+}
+
+// AwaitState implements [dirty.Members].
+func (d *Members) AwaitState(ctx context.Context) error {
+	return d.replicator.AwaitState(ctx)
+}
+
+func (d *Members) addressOf(id string) string {
+	s, _, _ := d.group.Find(id)
+	return string(s.Address)
+}
+
+// Ask implements [dirty.Members].
+func (d *Members) Ask(ctx context.Context, id string, q dirty.Question) (dirty.Answer, error) {
+	a, err := apiAskDirty.Call(ctx, d.peers, d.addressOf(id), q)
+	return a, translateLegacy(err)
+}
+
+// Reserve asks this group first, whose contacts may differ from those of the cluster's leader.
+func (d *Members) Reserve(ctx context.Context, id string, during time.Duration) error {
+	if !d.group.HasQuorumWithout([]string{id}) {
+		return dirty.ErrNeeded
+	}
+	switch granted, err := ReserveCall.CallLeader(ctx, d.peers, Reservation{id, d.group.Info.Name, during}); {
+	case granted, errors.Is(err, rpc.ErrLegacyPeer):
+		return nil
+	case err != nil:
+		return d.ofCluster.NoteCutOff(err)
+	}
+	return dirty.ErrNeeded
+}
+
+// FenceFrom implements [dirty.Members].
+func (d *Members) FenceFrom(ctx context.Context, id string, o dirty.Order) error {
+	return translateLegacy(apiFence.Call(ctx, d.peers, d.addressOf(id), o))
+}
+
+// ConfirmOn implements [dirty.Members].
+func (d *Members) ConfirmOn(ctx context.Context, id string) error {
+	return translateLegacy(apiConfirm.Call(ctx, d.peers, d.addressOf(id), rpc.None{}))
+}
+
+// Acquit can only have a leader of an earlier release forget the failure.
+func (d *Members) Acquit(ctx context.Context, id string, term uint64) error {
+	err := apiClear.CallLeader(ctx, d.peers, clearRequest{id, term})
+	if !errors.Is(err, rpc.ErrLegacyPeer) {
+		return err
+	}
+	st := d.group.Machine.State()
+	if m, _ := st.Member(id); dirty.Untag(m.StopFailure) != "" {
+		m.StopFailure = ""
+		if err := d.reporter.Send(ctx, m); err != nil {
+			return err
+		}
+	}
+	if slices.ContainsFunc(st.Unfenced, func(h cluster.Holder) bool { return h.ID == id }) {
+		return dirty.ErrEarlierRelease
+	}
+	return nil
+}
+
+// ReportUnmanaged implements [dirty.Members].
+func (d *Members) ReportUnmanaged(unmanaged bool) {
+	d.reporter.SetUnmanaged(unmanaged)
+}
+
+// AwaitReport implements [dirty.Members].
+func (d *Members) AwaitReport(ctx context.Context) {
+	_ = d.reporter.Send(ctx, d.reporter.Reported()) // [report.Reporter.ReportLoop] repeats it
+}
+
+// ForgetUnmanaged implements [dirty.Members].
+func (d *Members) ForgetUnmanaged(ctx context.Context, id string) error {
+	return translateLegacy(apiForgetUnmanaged.CallLeader(ctx, d.peers, id))
+}
+
+// serveForget runs on the leader.
+func (d *Members) serveForget(ctx context.Context, id string) error {
+	if err := d.AwaitState(ctx); err != nil {
+		return err
+	}
+	m, _ := d.group.Machine.State().Member(id)
+	if !m.Unmanaged {
+		return nil
+	}
+	m.Unmanaged = false
+	return d.replicator.Commit(ctx, cluster.Command{Member: &m})
+}
+
+// Route registers the peer calls of the group.
+func (d *Members) Route(r *rpc.Router) {
+	with := func(f func(dirty.Handler) error) error {
+		if h := d.handler(); h != nil {
+			return f(h)
+		}
+		return rpc.ErrUnsupported
+	}
+	apiFence.Handle(r, func(ctx context.Context, o dirty.Order) error {
+		return with(func(h dirty.Handler) error { return h.FenceHere(ctx, o) })
+	})
+	apiConfirm.Handle(r, func(ctx context.Context, _ rpc.None) error {
+		return with(func(h dirty.Handler) error { return h.ConfirmHere(ctx) })
+	})
+	apiForgetUnmanaged.Handle(r, d.serveForget)
+	apiClear.Handle(r, d.clearHost)
+}
+
+// clearHost runs on the leader.
+func (d *Members) clearHost(ctx context.Context, a clearRequest) error {
+	if err := d.replicator.AwaitState(ctx); err != nil {
+		return err
+	}
+	if raft.ServerID(a.ID) == d.group.Self {
+		return nil
+	}
+	for _, c := range dirtylog.ClearCommands(d.group.Machine.State(), a.ID, a.Term) {
+		if err := d.replicator.Commit(ctx, c); err != nil {
+			return err
+		}
+	}
+	return nil
+}

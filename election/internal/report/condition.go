@@ -1,0 +1,38 @@
+package report
+
+import (
+	"reflect"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/lease"
+)
+
+// Condition is the health and priority that a host reports to its cluster.
+type Condition struct {
+	Fitness  lease.Fitness
+	Reason   string // why Fitness is not Ready
+	Priority int    // 1 to 254, including the check weights; higher is preferred
+	Base     int    // the priority without the check weights
+	Preempt  bool   // this host takes over from a holder of lower priority
+	Paused   bool   // an operator has excluded this host from holding
+	Checks   []cluster.Check
+
+	// See [cluster.Member].
+	StopFailure   string
+	Excluded      bool
+	ServiceFailed bool
+	SlowHook      string
+	RetryAt       int64
+}
+
+// Of returns m updated with c.
+func (c Condition) Of(m cluster.Member) cluster.Member {
+	m.Able, m.Healthy, m.Reason = c.Fitness != lease.Unable, c.Fitness == lease.Ready, c.Reason
+	m.Priority, m.Base, m.Preempt, m.Paused, m.Checks = c.Priority, c.Base, c.Preempt, c.Paused, c.Checks
+	m.StopFailure, m.Excluded, m.ServiceFailed, m.SlowHook = c.StopFailure, c.Excluded, c.ServiceFailed, c.SlowHook
+	m.RetryAt = c.RetryAt
+	return m
+}
+
+// Equal reports whether c and o are identical.
+func (c Condition) Equal(o Condition) bool { return reflect.DeepEqual(c, o) }

@@ -1,0 +1,370 @@
+package restore
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/lineage"
+	"github.com/vipd/vipd/election/internal/rpc"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/trust"
+)
+
+// The peer calls of this package. Paths and bodies are the wire format, which must stay compatible with earlier releases.
+//
+//nolint:gochecknoglobals // never changed
+var (
+	apiMarks = rpc.Endpoint[markCall, MarkReport]{Path: "/marks", Callers: rpc.Certified, Timeout: rpc.RetryTimeout, SurvivesElection: true}
+)
+
+// Marks keeps this host's lineage and the last mark of each peer, see package lineage. The server of each
+// connection shows both to the client, so no vote passes between a restored host and a peer that knows
+// better (Rule "restore"). Its methods run on every host.
+type Marks struct {
+	host   *group.Host
+	client *rpc.Peers
+	pair   pairGreeter
+	run    string
+	due    chan struct{} // wakes [Marks.Keep]
+
+	mu       sync.Mutex
+	own      lineage.Lineage // as on disk
+	peers    map[raft.ServerID]lineage.Mark
+	lost     lineage.Mark // has revealed a restore that is not on disk yet; else zero
+	restore  group.RestoreState
+	unsaved  bool
+	contacts map[raft.ServerID]markContact
+	behind   map[raft.ServerID][]string // each peer's last [MarkReport.Behind]
+	suspect  map[string]uint64          // by the ID of the group, see [Marks.HadRestoredLeader]
+
+	restoreChanged group.Broadcast
+	diverged       chan struct{} // closed once the disk says that the logs must be discarded
+}
+
+// pairGreeter is this host's part in a pair, which adds to the greeting of each connection.
+type pairGreeter interface {
+	// Greeting returns what this host says about its pair; the zero value outside one.
+	Greeting() PairGreeting
+	// CheckGreeting returns an error if the two hosts must not exchange Raft's messages.
+	CheckGreeting(theirs PairGreeting) error
+}
+
+// markContact is the state of the exchanges with one peer.
+type markContact struct {
+	sent         lineage.Mark
+	retry        lease.Instant // no attempt before then, unless it is urgent
+	urgent, busy bool
+}
+
+// StoredMarks has a key of its own, which earlier releases leave alone.
+type StoredMarks struct {
+	Own     lineage.Lineage                `json:"own"`
+	Peers   map[raft.ServerID]lineage.Mark `json:"peers,omitempty"`
+	Restore group.RestoreState             `json:"restore,omitzero"`
+}
+
+// KeyMarks is the key of [StoredMarks] on this host's disk.
+const KeyMarks = "vipd/marks"
+
+// MarkReport is what a host tells a peer. The greeting of a connection has no Logs.
+type MarkReport struct {
+	Own   lineage.Lineage       `json:"own"`
+	Yours lineage.Mark          `json:"yours"`
+	Logs  map[string]logSummary `json:"logs,omitempty"` // by the ID of the group
+	Pair  PairGreeting          `json:"pair,omitzero"`  // only in a greeting
+	// Behind has the IDs of the named groups in which the host has not caught up. A greeting has none.
+	Behind []string `json:"behind,omitempty"`
+}
+
+// PairGreeting is a pair's part of the welcome message.
+type PairGreeting struct {
+	Voter    string        `json:"voter"`
+	Takeover pair.Takeover `json:"takeover"`
+	Discard  bool          `json:"discard,omitempty"`
+}
+
+// markCall names its recipient, because another member may have taken over the address.
+type markCall struct {
+	To     raft.ServerID `json:"to"`
+	Report MarkReport    `json:"report"`
+}
+
+const (
+	markInterval      = time.Second // how often a host looks for progress
+	markRetryInterval = 5 * time.Second
+)
+
+// LoadMarks treats marks that it cannot read as missing. The peers then report a restore.
+func LoadMarks(st *datadir.Store) (m StoredMarks) {
+	if b, err := st.Get([]byte(KeyMarks)); err != nil || json.Unmarshal(b, &m) != nil {
+		return StoredMarks{}
+	}
+	return m
+}
+
+// SaveMarks writes marks to the disk.
+func SaveMarks(st *datadir.Store, m StoredMarks) error {
+	b, err := json.Marshal(m)
+	if err != nil {
+		return err
+	}
+	return st.Set([]byte(KeyMarks), b)
+}
+
+// NewMarks returns the marks of a host as they are on its disk. The caller must call [Marks.Connect] before the port
+// opens.
+func NewMarks(h *group.Host, stored StoredMarks) *Marks {
+	m := &Marks{
+		host: h, run: datadir.NewID(), due: make(chan struct{}, 1), diverged: make(chan struct{}),
+		own: stored.Own, peers: make(map[raft.ServerID]lineage.Mark), restore: stored.Restore, contacts: make(map[raft.ServerID]markContact),
+		behind: make(map[raft.ServerID][]string), suspect: make(map[string]uint64),
+	}
+	maps.Copy(m.peers, stored.Peers)
+	return m
+}
+
+// Connect gives the marks the parts that are built after them. Call it before the port opens.
+func (m *Marks) Connect(client *rpc.Peers, pair pairGreeter) {
+	m.client = client
+	m.pair = pair
+}
+
+// Route registers the peer call with which hosts exchange their marks.
+func (m *Marks) Route(r *rpc.Router) { apiMarks.Handle(r, m.answer) }
+
+// Keep renews this host's mark after progress in any log, stores it, and then tells the peers. It may
+// block on a hung disk.
+func (m *Marks) Keep(ctx context.Context) {
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	var marked uint64
+	for next := m.host.Cluster.Now().Add(markInterval); ; {
+		select {
+		case <-m.due:
+		case <-time.After(coalesce.Wait(markInterval)):
+		case <-ctx.Done():
+			return
+		}
+		progress, now := m.progress(), m.host.Cluster.Now()
+		renew := progress != marked && now >= next && m.host.Cluster.IsMember()
+		if err := m.save(renew); err != nil {
+			m.host.Cluster.Log.Debug("cannot store the marks", zap.Error(err))
+		} else if renew {
+			marked, next = progress, now.Add(markInterval/2)
+		}
+		for _, peer := range m.duePeers(now) {
+			calls.Go(func() { m.sendMark(ctx, peer) })
+		}
+	}
+}
+
+// progress changes whenever a log grows or enters a term.
+func (m *Marks) progress() (sum uint64) {
+	for _, g := range m.host.Logs() {
+		sum += g.Raft.CurrentTerm() + g.Raft.LastIndex()
+	}
+	return sum
+}
+
+// save writes what has changed. Peers must not see a mark before it is on disk.
+func (m *Marks) save(renew bool) error {
+	n := m.host.Cluster
+	m.mu.Lock()
+	if len(m.peers) > len(n.View.Configuration().Servers) && n.IsMember() {
+		maps.DeleteFunc(m.peers, func(id raft.ServerID, _ lineage.Mark) bool { return !n.InConfiguration(id) })
+	}
+	next, lost, unsaved := StoredMarks{m.own, maps.Clone(m.peers), m.restore}, m.lost, m.unsaved
+	m.unsaved = false
+	m.mu.Unlock()
+	switch {
+	case lost != lineage.Mark{}:
+		next.Own = next.Own.After(lost).Renewed(m.run)
+	case renew:
+		next.Own = next.Own.Renewed(m.run)
+	case !unsaved:
+		return nil
+	}
+	err := SaveMarks(n.Data, next)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if err != nil {
+		m.unsaved = true
+		return err
+	}
+	if m.own = next.Own; lost != (lineage.Mark{}) {
+		m.lost = lineage.Mark{}
+	}
+	select {
+	case <-m.diverged:
+	default:
+		if next.Restore.Discards() {
+			close(m.diverged)
+		}
+	}
+	return nil
+}
+
+// duePeers returns the peers to call now.
+func (m *Marks) duePeers(now lease.Instant) (peers []raft.Server) {
+	n := m.host.Cluster
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, s := range n.View.Configuration().Servers {
+		c := m.contacts[s.ID]
+		if s.ID == n.Self || lease.IsStored(s.ID) || c.busy {
+			continue
+		}
+		if c.urgent || c.sent != m.own.Last() && now >= c.retry {
+			m.contacts[s.ID] = markContact{sent: c.sent, retry: now.Add(markRetryInterval), busy: true}
+			peers = append(peers, s)
+		}
+	}
+	return peers
+}
+
+// resendToAll makes this host send its report to all peers. The caller must hold m.mu.
+func (m *Marks) resendToAll() {
+	for _, s := range m.host.Cluster.View.Configuration().Servers {
+		c := m.contacts[s.ID]
+		c.urgent = true
+		m.contacts[s.ID] = c
+	}
+}
+
+// sendMark sends this host's mark to a peer.
+func (m *Marks) sendMark(ctx context.Context, peer raft.Server) {
+	mark := m.report(peer.ID).Own.Last()
+	_, err := m.Exchange(ctx, peer)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	c := m.contacts[peer.ID]
+	if c.busy = false; err == nil || errors.Is(err, rpc.ErrLegacyPeer) {
+		c.sent, c.retry = mark, 0
+	}
+	m.contacts[peer.ID] = c
+}
+
+// Exchange swaps reports with a peer, and returns the peer's.
+func (m *Marks) Exchange(ctx context.Context, peer raft.Server) (MarkReport, error) {
+	theirs, err := apiMarks.Call(ctx, m.client, string(peer.Address), markCall{peer.ID, m.FullReport(peer.ID)})
+	if err == nil {
+		m.Learn(peer.ID, theirs)
+	}
+	return theirs, err
+}
+
+// answer serves [Marks.Exchange], also for a caller that a restored leader does not know yet.
+func (m *Marks) answer(ctx context.Context, call markCall) (MarkReport, error) {
+	from, n := rpc.CallerOf(ctx), m.host.Cluster
+	id := raft.ServerID(from.ID)
+	switch {
+	case call.To != n.Self:
+		return MarkReport{}, rpc.ErrUnexpectedPeer
+	case from.Joins && !n.InConfiguration(id):
+		return MarkReport{}, rpc.ErrNoMember
+	}
+	m.Learn(id, call.Report)
+	return m.FullReport(id), nil
+}
+
+// FullReport adds to a report what a greeting has no room for.
+func (m *Marks) FullReport(to raft.ServerID) MarkReport {
+	r := m.report(to)
+	r.Logs, r.Behind = m.summarizeLogs(), m.RestoreState().Groups
+	return r
+}
+
+// IsBehind reports whether a member has last said that it has not caught up in a group.
+func (m *Marks) IsBehind(member raft.ServerID, g cluster.Group) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if member == m.host.Cluster.Self {
+		return slices.Contains(m.restore.Groups, g.ID)
+	}
+	return slices.Contains(m.behind[member], g.ID)
+}
+
+// HadRestoredLeader reports whether this host has revealed a restore to the leader of a term. Its own log may have
+// another tenure in that term.
+func (m *Marks) HadRestoredLeader(g cluster.Group, term uint64) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.suspect[g.ID] == term
+}
+
+func (m *Marks) report(to raft.ServerID) MarkReport {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return MarkReport{Own: m.own, Yours: m.peers[to]}
+}
+
+// Learn checks this host's lineage, and stores the peer's mark. A restored peer's old mark stays until that
+// peer has recorded the restore.
+func (m *Marks) Learn(peer raft.ServerID, theirs MarkReport) {
+	m.mu.Lock()
+	m.behind[peer] = theirs.Behind
+	for group, log := range theirs.Logs {
+		if log.Leads && !theirs.Own.Has(m.peers[peer]) {
+			m.suspect[group] = log.Term
+		}
+	}
+	restored := !m.own.Has(theirs.Yours) && !group.LeftOut(ruleRestore)
+	if last := theirs.Own.Last(); theirs.Own.Has(m.peers[peer]) && m.peers[peer] != last {
+		m.peers[peer], m.unsaved = last, true
+		group.Signal(m.due)
+	}
+	m.mu.Unlock()
+	if restored {
+		m.noteRestored(theirs)
+	}
+}
+
+// Greeting returns this host's part of the welcome message for a client.
+func (m *Marks) Greeting(client trust.Peer) string {
+	if client.ID == "" {
+		return ""
+	}
+	r := m.report(raft.ServerID(client.ID))
+	r.Pair = m.pair.Greeting()
+	b, _ := json.Marshal(r) // has only strings and numbers
+	return string(b)
+}
+
+var errRestoreUnsettled = errors.New("one of the two hosts was restored from a backup and has not recorded that yet")
+
+// CheckGreeting returns an error if either end of a new connection lacks the mark that the other has for
+// it, and then has the two exchange their reports. Earlier releases send no greeting.
+func (m *Marks) CheckGreeting(server trust.Peer, greeting string) error {
+	var theirs MarkReport
+	if json.Unmarshal([]byte(greeting), &theirs) != nil || group.LeftOut(ruleRestore) {
+		return nil
+	}
+	if err := m.pair.CheckGreeting(theirs.Pair); err != nil {
+		return err
+	}
+	id := raft.ServerID(server.ID)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.own.Has(theirs.Yours) && theirs.Own.Has(m.peers[id]) {
+		return nil
+	}
+	if c := m.contacts[id]; !c.busy {
+		c.urgent = true
+		m.contacts[id] = c
+		group.Signal(m.due)
+	}
+	return errRestoreUnsettled
+}

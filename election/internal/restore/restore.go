@@ -1,0 +1,186 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/lineage"
+	"github.com/vipd/vipd/internal/diag"
+)
+
+// A host whose data directory was restored learns that from a peer, see [Marks]. It then stops leading, and
+// neither votes nor holds in a group until it has caught up there, see catch_up.go (Rule "restore",
+// model/restore.pml). The methods in this file run on every host.
+
+// ruleRestore is the name of a rule, see [group.LeftOut].
+const ruleRestore = "restore"
+
+// ErrDiverged is returned by [election.Node.Run] on a host whose log contradicts the leader's, see divergence.go, or that was
+// restored from a backup with other voters, which may have elected it. The next [election.Open] discards the log.
+var ErrDiverged = errors.New("after a restore from a backup, this host's log differs from the cluster's; it discards its log and gets the leader's")
+
+// logSummary describes one log of a host.
+type logSummary struct {
+	Term      uint64               `json:"term"`
+	LastTerm  uint64               `json:"last_term"`
+	LastIndex uint64               `json:"last_index"`
+	Voters    []raft.ServerID      `json:"voters"` // sorted
+	Restored  bool                 `json:"restored,omitempty"`
+	Leads     bool                 `json:"leads,omitempty"`    // in Term; never sent up to 0.5.0
+	Expected  []group.VoterAddress `json:"expected,omitempty"` // the voters as far as the host knows; its log may be too old. Earlier releases send none
+	// NoWitness says that the host cannot use the object of the witness.
+	NoWitness bool `json:"no_witness,omitempty"`
+}
+
+func summarize(m *group.Group) logSummary {
+	s := logSummary{Term: m.Raft.CurrentTerm(), Voters: slices.Sorted(slices.Values(m.View.Voters())), Restored: m.Restored()}
+	s.LastIndex, s.LastTerm = m.View.LastEntry()
+	s.Leads, s.Expected, s.NoWitness = m.View.Leading(s.Term), expectedVoters(m), m.WitnessFails()
+	return s
+}
+
+func expectedVoters(m *group.Group) (voters []group.VoterAddress) {
+	if reported := m.Host.Restore().Voters; m.Restored() && m != m.Host.Cluster {
+		return expectedVoters(m.Host.Cluster)
+	} else if m.Restored() && len(reported) > 0 {
+		return reported
+	}
+	for _, s := range m.View.Configuration().Servers {
+		if s.Suffrage == raft.Voter {
+			voters = append(voters, group.VoterAddress{ID: string(s.ID), Address: string(s.Address)})
+		}
+	}
+	return voters
+}
+
+func (m *Marks) summarizeLogs() map[string]logSummary {
+	all := make(map[string]logSummary)
+	for _, g := range m.host.Logs() {
+		all[g.Info.ID] = summarize(g)
+	}
+	return all
+}
+
+// RestoreState returns which logs have not caught up. It does not block.
+func (m *Marks) RestoreState() group.RestoreState {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.restore
+}
+
+// noteRestored takes this host out of all elections, because a peer has a mark that it lacks.
+func (m *Marks) noteRestored(theirs MarkReport) {
+	diverged := slices.ContainsFunc(m.host.Logs(), func(g *group.Group) bool { return mayHaveDiverged(g, theirs.Logs[g.Info.ID]) })
+	m.mu.Lock()
+	if m.own.Has(theirs.Yours) { // recorded in the meantime
+		m.mu.Unlock()
+		return
+	}
+	isNew := m.lost == lineage.Mark{}
+	shared := slices.ContainsFunc(theirs.Logs[""].Voters, func(id raft.ServerID) bool { return id != m.host.Cluster.Self })
+	m.lost, m.restore = theirs.Yours, group.RestoreState{
+		All: true, Shared: shared, Diverged: m.restore.Diverged || diverged, Discard: m.restore.Discard, Voters: theirs.Logs[""].Expected, Count: m.restore.Count + 1,
+	}
+	m.mu.Unlock()
+	m.withdraw(m.host.Logs(), isNew)
+}
+
+// withdraw takes this host out of the elections of some groups.
+func (m *Marks) withdraw(groups []*group.Group, isNew bool) {
+	for _, g := range groups {
+		g.Protocol.SetRestored(true, "")
+		if g.Raft.State() == raft.Leader && len(g.View.Voters()) > 1 { // nobody could replace the only voter
+			g.Protocol.Abdicate(g.Raft.CurrentTerm())
+		}
+	}
+	m.restoreChanged.Send()
+	group.Signal(m.due)
+	if d := diag.Restored(m.host.Cluster.Name); isNew && !m.RestoreState().Yielded {
+		m.host.Cluster.Log.Warn(d.Text, zap.String("code", string(d.Code)))
+	}
+}
+
+// mayHaveDiverged reports whether this restored member may have had a quorum that the peer's voters do not
+// share. If it is the peer's only voter, there is no other log to get.
+func mayHaveDiverged(m *group.Group, peer logSummary) bool {
+	own := summarize(m).Voters
+	return len(own) > 0 && len(peer.Voters) > 0 && !slices.Equal(own, peer.Voters) && !slices.Equal(peer.Voters, []raft.ServerID{m.Self})
+}
+
+// noteDiverged makes this host discard a log. The cluster's lists the groups, so their logs go with it.
+func (m *Marks) noteDiverged(g *group.Group) {
+	voters, groups, isNew := expectedVoters(m.host.Cluster), []*group.Group{g}, !g.Restored()
+	if g == m.host.Cluster {
+		groups = m.host.Logs()
+	}
+	m.mu.Lock()
+	r := &m.restore
+	if g == m.host.Cluster {
+		r.All, r.Diverged, r.Voters = true, true, voters
+	} else {
+		r.Groups, r.Discard = append(slices.Clone(r.Groups), g.Info.ID), append(slices.Clone(r.Discard), g.Info.ID)
+	}
+	r.Shared, r.Count, m.unsaved = true, r.Count+1, true
+	m.mu.Unlock()
+	m.withdraw(groups, isNew)
+}
+
+// noteCaughtUp records that a log has caught up, unless another restore was noticed after the state before.
+// Once the cluster's log has, this host knows all groups in which it may have voted.
+func (m *Marks) noteCaughtUp(n *group.Group, before group.RestoreState) {
+	groups := slices.DeleteFunc(slices.Clone(before.Groups), func(id string) bool { return id == n.Info.ID })
+	if before.All {
+		for _, g := range n.Host.KnownGroups() {
+			groups = append(groups, g.ID)
+		}
+		for c := range n.Data.Logged() { // the state may lag behind the log
+			if c.Group != nil && !slices.Contains(groups, c.Group.ID) {
+				groups = append(groups, c.Group.ID)
+			}
+		}
+	}
+	m.mu.Lock()
+	if now := m.restore; now.Count == before.Count && !now.Discards() && slices.Equal(now.Groups, before.Groups) {
+		m.restore, m.unsaved = group.RestoreState{Groups: groups, Shared: now.Shared && len(groups) > 0, Yielded: now.Yielded && len(groups) > 0, Count: now.Count}, true
+		m.resendToAll() // the peers are told, so that the leader wakes the dormant ones among those groups
+	}
+	m.mu.Unlock()
+	m.restoreChanged.Send()
+	group.Signal(m.due)
+}
+
+// AwaitDivergence returns [ErrDiverged] when this host must discard its logs, or nil when ctx is done.
+func (m *Marks) AwaitDivergence(ctx context.Context) error {
+	select {
+	case <-m.diverged:
+		return ErrDiverged
+	case <-ctx.Done():
+		return nil
+	}
+}
+
+// DiscardLogs empties the cluster's log if that has diverged, and makes this host begin those of the groups again, but for keep. Rule "one log"
+// forbids that only because of the lost votes, which Rule "restore" covers. The term goes too: one
+// that this host has reached on its own would depose the holder.
+func DiscardLogs(st *datadir.Store, id *datadir.Identity, stored *StoredMarks, keep []string) error {
+	var err error
+	id.Begun = slices.DeleteFunc(slices.Clone(id.Begun), func(g cluster.Group) bool { return slices.Contains(stored.Restore.Discard, g.ID) })
+	if stored.Restore.Diverged {
+		id.Begun = slices.DeleteFunc(id.Begun, func(g cluster.Group) bool { return !slices.Contains(keep, g.ID) })
+		id.Granted, id.Established = nil, nil
+		err = errors.Join(st.DiscardLog(), st.SetUint64([]byte(group.KeyTerm), 0))
+	}
+	if err := errors.Join(err, st.SetIdentity(*id)); err != nil {
+		return fmt.Errorf("discard the restored log: %w", err)
+	}
+	stored.Restore.Diverged, stored.Restore.Discard = false, nil
+	return SaveMarks(st, *stored)
+}

@@ -1,0 +1,199 @@
+package switchover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
+	"github.com/vipd/vipd/internal/diag"
+)
+
+// Mover performs switchovers: it moves the lease from the leader to another
+// member. Its methods run on the leader, except that Move and Preempt run on
+// any member, and answerReady and [Mover.Chosen] on the successor.
+type Mover struct {
+	group      *group.Group
+	replicator *group.Replicator
+	reporter   reporter
+	orders     haltSource
+	peers      *rpc.Peers
+	// unhealthyTerm is the term in which this member last agreed to take over while
+	// unhealthy; 0 if it was healthy then.
+	unhealthyTerm atomic.Uint64
+}
+
+// New returns the mover of a group.
+func New(g *group.Group, replicator *group.Replicator, peers *rpc.Peers, reporter reporter, orders haltSource) *Mover {
+	return &Mover{
+		group:      g,
+		replicator: replicator,
+		peers:      peers,
+		reporter:   reporter,
+		orders:     orders,
+	}
+}
+
+// reporter knows this host's state in the group.
+type reporter interface {
+	// Reported returns this host's current member record.
+	Reported() cluster.Member
+}
+
+// haltSource knows what an operator has ordered for the group.
+type haltSource interface {
+	// Halt returns who has stopped the service on all hosts, or nil.
+	Halt() *cluster.Freeze
+}
+
+// Move is a switchover request.
+type Move struct {
+	Target string        `json:"target"` // a member's name or id; empty: the best successor
+	Reason string        `json:"reason"`
+	Cause  cluster.Cause `json:"cause"`
+	Hasty  bool          `json:"hasty"` // skip warming up the successor and the drain time
+}
+
+// Moved is the holder's response after a switchover.
+type Moved struct {
+	To      string `json:"to,omitempty"`         // the name of the member that was told to take over
+	HookErr string `json:"hook_error,omitempty"` // error of the script that stops the service
+}
+
+// Prepare makes the successor warm up the service before this member stops it,
+// and waits for that.
+func (v *Mover) Prepare(ctx context.Context, to cluster.Member) error {
+	err := PrepareCall.Call(ctx, v.peers, to.Address, rpc.None{})
+	if err == nil {
+		return nil
+	}
+	if ctx.Err() != nil {
+		// A connection failure would have come much sooner, so the member's script
+		// is slow.
+		err = context.Cause(ctx)
+	}
+	return fmt.Errorf("prepare %s: %w", to.Name, err)
+}
+
+// Rhythm is a load balancer's probe schedule for a host. Hosts exchange durations, since their clocks differ.
+type Rhythm struct {
+	Address  string        `json:"address"`  // the load balancer's address
+	Interval time.Duration `json:"interval"` // probe interval; 0 if the host is not probed regularly
+	Next     time.Duration `json:"next"`     // until the next probe
+}
+
+// Timing asks the successor how long to delay the switchover so that the load
+// balancer notices it immediately. mine is this host's probe schedule. It
+// blocks for one RPC, at most a second.
+func (v *Mover) Timing(ctx context.Context, to cluster.Member, mine Rhythm) (wait time.Duration, err error) {
+	ctx, cancel := context.WithTimeout(ctx, group.BriefTimeout)
+	defer cancel()
+	if wait, err = apiTiming.Call(ctx, v.peers, to.Address, mine); err != nil {
+		return 0, fmt.Errorf("ask %s when to hand over: %w", to.Name, err)
+	}
+	return wait, nil
+}
+
+// maxConnections is how many connections fit into one RPC.
+const maxConnections = 500
+
+// SendConnections sends this host's list of client connections to the new holder. It
+// blocks for one RPC per 500 connections.
+func (v *Mover) SendConnections(ctx context.Context, to cluster.Member, connections []cluster.Connection) error {
+	for some := range slices.Chunk(connections, maxConnections) {
+		if err := InheritCall.Call(ctx, v.peers, to.Address, some); err != nil {
+			return fmt.Errorf("tell %s of %d connections: %w", to.Name, len(connections), err)
+		}
+	}
+	return nil
+}
+
+// Intend records the reason and the initiator of the coming switchover, without
+// affecting the lease. It blocks for one commit, at most a second, and fails
+// only if this member is no longer the leader. If a hung or full disk prevents
+// the record, it logs that and returns nil so that the switchover proceeds.
+func (v *Mover) Intend(reason string, cause cluster.Cause) error {
+	reason = cluster.Brief(diag.WithoutHints(reason)) // a hint would be stale in the history
+	err := v.replicator.CommitBriefly(cluster.Command{Intent: &cluster.Intent{Term: v.group.Raft.CurrentTerm(), Reason: reason, Cause: cause}})
+	if err == nil || errors.Is(err, cluster.ErrNoLeader) && !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
+		return err
+	}
+	v.group.Log.Warn("cannot record the reason for the switchover; continuing", zap.String("reason", reason), zap.Error(err))
+	return nil
+}
+
+// HandOver permanently gives up the lease of term, closes the gate, and only
+// then tells the successor to take over. A term of 0 means the current one. If
+// the term has changed, it fails without giving anything up.
+//
+// It blocks until another member is the leader. It fails if Raft cannot
+// transfer the leadership or nobody takes over within 2 T; this member then
+// stops sending heartbeats, which forces an election. Either way, this member
+// no longer holds the lease.
+func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) error {
+	switch now := v.group.Raft.CurrentTerm(); {
+	case term == 0:
+		term = now
+	case term != now:
+		return fmt.Errorf("hand over to %s: the lease was of term %d, and this is term %d", to.Name, term, now)
+	}
+	v.group.Protocol.Abdicate(term)
+	failed := v.replicator.Outcome(v.group.Raft.LeadershipTransferToServer(raft.ServerID(to.ID), raft.ServerAddress(to.Address)))
+	ctx, cancel := context.WithTimeout(ctx, 2*v.group.Detect())
+	defer cancel()
+	for {
+		changed := v.group.Changed.Wait()
+		if leader := v.group.Leader(); leader != v.group.Self && leader != "" {
+			return nil
+		}
+		select {
+		case err := <-failed:
+			if err != nil {
+				return fmt.Errorf("hand over to %s: %w", to.Name, err)
+			}
+			failed = nil
+		case <-changed:
+		case <-ctx.Done():
+			return fmt.Errorf("hand over to %s: nobody has taken over: %w", to.Name, context.Cause(ctx))
+		}
+	}
+}
+
+// Move asks the leader for a switchover and blocks until another member leads.
+// That member may not hold the VIPs yet. A leader that has failed leaves its
+// connection open, so the wait for an answer is limited from the next election on.
+func (v *Mover) Move(ctx context.Context, m Move) (Moved, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	term := v.group.View.Term()
+	go func() {
+		if v.group.Changed.Until(ctx, func() bool { return v.group.View.Term() != term }) {
+			select {
+			case <-time.After(rpc.CallTimeout + 2*v.group.Detect()):
+				cancel()
+			case <-ctx.Done():
+			}
+		}
+	}()
+	return HandOverCall.CallLeader(ctx, v.peers, m)
+}
+
+var errLeaving = errors.New("this host is leaving the cluster")
+
+// Preempt asks the leader to hand over to this host. It blocks until the leader has handed over or
+// refuses. A host that is leaving the cluster does not ask: it has just handed over.
+func (v *Mover) Preempt(ctx context.Context, reason string) error {
+	if v.group.Host.IsLeaving() {
+		return errLeaving
+	}
+	_, err := v.Move(ctx, Move{Target: string(v.group.Self), Reason: reason})
+	return err
+}

@@ -1,0 +1,56 @@
+package tenure
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/downtime"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/outage"
+)
+
+// queueSighting queues what a holder knows about its service, if that is new. The caller must hold w.mu.
+func (w *Tracker) queueSighting(t cluster.Tenure) {
+	s := outage.Sighting{Outage: outage.Outage{Began: time.Now(), Host: w.group.Name, Reason: cluster.Brief(diag.WithoutHints(t.Failure)), Term: t.Term}, Up: t.Up}
+	if !t.Up && t.Failure == "" || s.Up == w.sighted.Up && s.Term == w.sighted.Term {
+		return
+	}
+	w.sighted, w.sightings = s, append(w.sightings[max(0, len(w.sightings)+1-maxKept):], s)
+}
+
+// recordSightings writes the sightings of the term in which this host leads, and drops the others.
+func (w *Tracker) recordSightings(ctx context.Context) {
+	for {
+		w.mu.Lock()
+		queue := slices.Clone(w.sightings)
+		w.mu.Unlock()
+		if len(queue) == 0 {
+			return
+		}
+		if err := w.recordSighting(ctx, queue[0]); err != nil {
+			w.group.Log.Debug("the state of the service is not in the history yet", zap.Error(err))
+			return
+		}
+		w.mu.Lock()
+		w.sightings = slices.DeleteFunc(w.sightings, func(s outage.Sighting) bool { return s == queue[0] })
+		w.mu.Unlock()
+	}
+}
+
+func (w *Tracker) recordSighting(ctx context.Context, s outage.Sighting) error {
+	if w.group.Leader() != w.group.Self || w.group.Raft.CurrentTerm() != s.Term {
+		return nil
+	}
+	if err := w.replicator.AwaitState(ctx); err != nil {
+		return err
+	}
+	command, changed := downtime.SightingCommand(w.group.Machine.State(), s)
+	if !changed {
+		return nil
+	}
+	return w.replicator.Commit(ctx, command)
+}

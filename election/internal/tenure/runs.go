@@ -1,0 +1,302 @@
+package tenure
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/downtime"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/diag"
+)
+
+// The methods in this file run on every host. They tell the leader when this host has served, see [downtime.Ledger].
+
+// keyLastRun is on this host's disk. It has the last run whose end no leader could record.
+const keyLastRun = "vipd/last-run"
+
+// reportError exceeds the error with which a leader converts the times of its own runs.
+const reportError = 50 * time.Millisecond
+
+// ownRun is a run of this host, by its own clock.
+type ownRun struct {
+	downtime.Run
+	since      lease.Instant // when it began
+	reportedIn uint64        // the term of the last leader that has got it as it is now
+}
+
+// noteRun begins or ends a run. expired is when a lease last ran out, which ends a run whatever t says.
+// The caller must hold w.mu.
+func (w *Tracker) noteRun(t cluster.Tenure, expired, now lease.Instant) {
+	up, next := t.Held && t.Up, downtime.Run{Host: w.group.Name, Term: t.Term, ID: time.Now().UnixMilli(), Began: time.Now()}
+	if n := len(w.runs); n > 0 {
+		last := &w.runs[n-1]
+		if !last.Over() && up && last.Term == t.Term && expired <= last.since {
+			return
+		}
+		if !last.Over() {
+			var late time.Duration
+			if expired > last.since {
+				late = now.Sub(expired)
+			}
+			last.reportedIn, last.End = 0, w.endOf(t, time.Now().Add(-min(late, time.Since(last.Began))))
+			if up && late == 0 && w.group.Protocol.RaisedFrom(t.Term) == last.Term {
+				last.Planned = true
+				last.Reason = "the holder raised its term"
+				last.Ended = next.Began.Add(reportError) // so that no gap appears
+			}
+		}
+		if last.Term == t.Term {
+			next.Number = last.Number + 1
+		}
+	}
+	if up {
+		w.runs = append(w.runs[max(0, len(w.runs)+1-maxKept):], ownRun{Run: next, since: now})
+	}
+}
+
+// noteMissedExpiry interrupts a run whose lease has expired and come back before the agent has noticed.
+func (w *Tracker) noteMissedExpiry() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	n := len(w.runs)
+	if n == 0 || w.runs[n-1].Over() {
+		return
+	}
+	expired := w.group.Protocol.LastLoss().Ended
+	if term, until := w.group.Protocol.Current(); until != 0 && term == w.runs[n-1].Term {
+		w.noteRun(cluster.Tenure{Held: true, Up: true, Term: term}, expired, w.group.Now())
+	}
+}
+
+// endOf says why a run has ended in t.
+func (w *Tracker) endOf(t cluster.Tenure, at time.Time) downtime.End {
+	reason := cluster.Brief(diag.WithoutHints(cmp.Or(t.Failure, t.Why)))
+	return downtime.End{Ended: at, Measured: cluster.Exact, Planned: t.Planned, Reason: reason}
+}
+
+// explainLoss gives a reason to a run that has ended with its lease.
+func (w *Tracker) explainLoss(e *downtime.End) {
+	switch code, text := w.reporter.LossReason(); {
+	case w.quorumIsStopped():
+		e.Planned, e.Reason = true, "vipd was stopped on the hosts that the quorum needs"
+	case code == diag.LostNoQuorum:
+		e.Reason = w.group.Name + " had no quorum"
+	case text != "":
+		e.Reason = cluster.Brief(w.group.Name + " lost the lease: " + diag.WithoutHints(text))
+	default:
+		e.Reason = "the service was interrupted on " + w.group.Name
+	}
+}
+
+// quorumIsStopped reports whether so many voters were stopped gracefully that the rest is no majority.
+func (w *Tracker) quorumIsStopped() bool {
+	voters, state := w.group.View.Voters(), w.group.Machine.State()
+	running := slices.DeleteFunc(slices.Clone(voters), func(id raft.ServerID) bool {
+		m, _ := state.Member(string(id))
+		return m.Stopped && id != w.group.Self
+	})
+	return 2*len(running) <= len(voters)
+}
+
+// UnreportedRuns returns the runs that the leader of term may want, the oldest first. If mayWait, it waits for the
+// reason of a lost lease, which a run precedes by a moment.
+func (w *Tracker) UnreportedRuns(term uint64, mayWait bool) (unreported []downtime.Run) {
+	ledger := w.storedLedger()
+	w.mu.Lock()
+	runs := slices.Clone(w.runs)
+	w.mu.Unlock()
+	for _, r := range runs {
+		if r.Over() && r.Reason == "" {
+			if mayWait && time.Since(r.Ended) <= 2*w.group.NearEnd() {
+				break
+			}
+			w.explainLoss(&r.End)
+			w.changeRun(r.Run, func(own *ownRun) { own.End = r.End })
+		}
+		if r.reportedIn != term && ledger.Wants(r.Run, term) {
+			unreported = append(unreported, r.Run)
+		}
+	}
+	return unreported
+}
+
+// changeRun calls change for a run, unless that has ended meanwhile.
+func (w *Tracker) changeRun(r downtime.Run, change func(*ownRun)) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for i := range w.runs {
+		if own := &w.runs[i]; own.Term == r.Term && own.Number == r.Number && own.Over() == r.Over() {
+			change(own)
+		}
+	}
+}
+
+// reportRuns tells the leader what it may not know yet. If mayWait, it keeps the end of a run back for a moment, so
+// that no write delays the switchover or the next holder's start.
+func (w *Tracker) reportRuns(ctx context.Context, mayWait bool) {
+	w.dropDiscardedRuns()
+	term := w.group.Raft.CurrentTerm()
+	unreported := w.UnreportedRuns(term, mayWait)
+	if len(unreported) == 0 || w.group.Leader() == "" {
+		return
+	}
+	last := unreported[len(unreported)-1]
+	if known := w.storedLedger().Last(); mayWait && last.Over() && time.Since(last.Ended) < measureDelay &&
+		known.Term == last.Term && known.Number == last.Number {
+		return
+	}
+	if mayWait && time.Since(last.Began) < measureDelay && w.group.Machine.State().History.Last().Term < last.Term {
+		return // the change of holder comes first, and says why the previous run has ended
+	}
+	for _, r := range unreported {
+		if err := w.reportRun(ctx, r); err != nil && !errors.Is(err, rpc.ErrLegacyPeer) {
+			w.group.Log.Debug("the downtime is not in the history yet", zap.Error(err))
+			return
+		}
+		w.changeRun(r, func(own *ownRun) { own.reportedIn = term })
+	}
+}
+
+// dropDiscardedRuns forgets the runs of a later term than the leader's, which belong to a log that this host has discarded.
+// No leader takes them now, and a later one would sort them after runs that they precede.
+func (w *Tracker) dropDiscardedRuns() {
+	if w.group.Leader() == "" {
+		return
+	}
+	w.mu.Lock()
+	term := w.group.Raft.CurrentTerm()
+	w.runs = slices.DeleteFunc(w.runs, func(r ownRun) bool { return r.Term > term })
+	saved := w.saved
+	w.mu.Unlock()
+	if saved.Term > term {
+		w.SaveRun(downtime.Run{})
+	}
+}
+
+// reportRun converts the times of r to the leader's clock, and sends it.
+func (w *Tracker) reportRun(ctx context.Context, r downtime.Run) error {
+	asked := time.Now()
+	clock, err := apiClock.CallLeader(ctx, w.peers, rpc.None{})
+	took := time.Since(asked)
+	if err != nil {
+		return err
+	}
+	if took > 2*group.BriefTimeout {
+		return errors.New("the leader has told its time too late")
+	}
+	convert := func(t time.Time) time.Time { return clock.Time.Add(t.Sub(asked) - took/2).UTC() }
+	if r.Began = convert(r.Began); r.Over() {
+		r.Ended = convert(r.Ended)
+	}
+	return apiRun.CallLeader(ctx, w.peers, runReport{r, clock.Term})
+}
+
+// saveOverdueRun keeps the end of the last run on disk once its report is overdue, which after a lost lease is at once.
+// The other hosts could only estimate it.
+func (w *Tracker) saveOverdueRun() {
+	var last ownRun
+	w.mu.Lock()
+	if n := len(w.runs); n > 0 {
+		last = w.runs[n-1]
+	}
+	w.mu.Unlock()
+	if last.Over() && last.reportedIn == 0 &&
+		(last.Reason == "" || time.Since(last.Ended) >= 2*measureDelay+w.group.Detect()) {
+		w.SaveRun(last.Run)
+	}
+}
+
+// saveLastRun keeps the end of the last run for the next start, if the log lacks it.
+func (w *Tracker) saveLastRun() {
+	unreported := w.UnreportedRuns(w.group.Raft.CurrentTerm(), false)
+	if len(unreported) > 0 && unreported[len(unreported)-1].Over() {
+		w.SaveRun(unreported[len(unreported)-1])
+	}
+}
+
+// SaveRun replaces the run on disk, and erases it for the zero Run. It does not wait for a hung disk.
+func (w *Tracker) SaveRun(r downtime.Run) {
+	w.mu.Lock()
+	known := w.saved == r
+	w.saved = r
+	w.mu.Unlock()
+	if known {
+		return
+	}
+	var text []byte
+	if r.Over() {
+		text, _ = json.Marshal(r) // it has nothing that could fail
+	}
+	saved := make(chan struct{})
+	go func() {
+		defer close(saved)
+		_ = w.group.Data.Set([]byte(keyLastRun), text) // otherwise the next leader estimates the end
+	}()
+	select {
+	case <-saved:
+	case <-time.After(min(w.group.Detect(), group.BriefTimeout)):
+	}
+}
+
+// LoadLastRun is the inverse of SaveRun.
+func (w *Tracker) LoadLastRun() {
+	var r downtime.Run
+	text, _ := w.group.Data.Get([]byte(keyLastRun)) // usually there is none
+	if json.Unmarshal(text, &r) != nil || r.Ended.After(time.Now()) {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.runs, w.saved = slices.Insert(w.runs, 0, ownRun{Run: r}), r
+}
+
+// estimateEnd returns when and why a run has ended whose host has not said so.
+func (w *Tracker) estimateEnd(ctx context.Context, r downtime.Run) downtime.End {
+	at := func(i lease.Instant) time.Time { return time.Now().Add(min(0, i.Sub(w.group.Now()))).UTC() }
+	if old := w.group.Resumed.Record; old != nil && old.Lease.Until != 0 && old.Lease.Term == r.Term {
+		return downtime.End{Ended: at(old.Lease.Until), Measured: cluster.Exact, Planned: true, Reason: "vipd was restarted"}
+	}
+	history := w.group.Machine.State().History
+	next := slices.IndexFunc(history, func(c cluster.Change) bool { return c.Term > r.Term })
+	change := cluster.Change{Reason: r.Host + " stopped serving without a report"}
+	if next >= 0 {
+		change = history[next]
+	}
+	until, accuracy := w.findLastHeld(ctx, r.Term+1)
+	end := downtime.EndBefore(change, at(until), accuracy)
+	if accuracy == cluster.AtLeast { // no host has a timestamp, so the run was shorter than stampInterval
+		end.Ended, end.Measured = r.Began, cluster.About
+	}
+	if end.Ended.Before(r.Began) && r.Began.Before(time.Now()) {
+		end.Ended = r.Began
+	}
+	if end.Measured == cluster.Exact { // of the VIPs; the host's own report may still come
+		end.Measured = cluster.AtMost
+	}
+	if end.Measured == cluster.About {
+		end.Reason = "vipd was down on a majority of the hosts"
+	}
+	return end
+}
+
+// ForgetRunAfter erases the last run from a disk if it belongs to a later term than term.
+func ForgetRunAfter(st *datadir.Store, term uint64) error {
+	var r downtime.Run
+	text, _ := st.Get([]byte(keyLastRun))
+	_ = json.Unmarshal(text, &r) // usually there is none
+	if r.Term <= term {
+		return nil
+	}
+	return st.Set([]byte(keyLastRun), nil)
+}

@@ -1,0 +1,205 @@
+package timing
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/wait"
+)
+
+// A change of detect takes two entries of the cluster's log (Rule "detect", model/detect.pml). After the first, hosts use
+// the shorter value for leases, and the longer one for promises and quarantine. Once all hosts have stored that, and all
+// earlier leases and promises have ended, the second entry makes the new value the only one. Any leader completes a change.
+// host.go has the hosts' side, survey.go their confirmation, and network.go the limits of the network.
+
+// SetDetect changes detect for the whole cluster, while the holders keep their leases. It blocks until this host uses the
+// new value. If ctx ends first, the change continues. The old value cancels a change that is in progress.
+func (t *Host) SetDetect(ctx context.Context, detect time.Duration) error {
+	h := t.host
+	if detect > h.Cluster.Detect() {
+		asking, cancel := context.WithCancel(ctx)
+		defer cancel()
+		go t.askForLongerTimeouts(asking, detect)
+	}
+	var first cluster.Timing
+	if err := t.peers.RetryWithoutLeader(ctx, func() (err error) {
+		if err = SetDetectCall.CallLeader(ctx, t.peers, detect); err == nil {
+			first, err = apiDetect.CallLeader(ctx, t.peers, rpc.None{})
+		}
+		return err
+	}); err != nil {
+		return err
+	}
+	var step cluster.Timing
+	if !h.Cluster.Changed.Until(ctx, func() bool {
+		step = h.LatestTiming()
+		return step.Number >= first.Number && step.Next == 0 && step == *t.applied.Load()
+	}) {
+		return hint.New(fmt.Sprintf("the change to %s is not complete yet", detect),
+			"it continues as soon as all hosts run; `vipd status` warns until it is complete")
+	}
+	if step.Detect != detect {
+		return hint.New(fmt.Sprintf("the change was cancelled: detect is %s", step.Detect),
+			"an operator has cancelled it, or the network was too slow for the new value; the leader logs the latter")
+	}
+	return nil
+}
+
+// Changer commits the steps of a change of detect. Its methods run on the leader of the cluster.
+type Changer struct {
+	group      *group.Group
+	replicator *group.Replicator
+	peers      *rpc.Peers
+	roster     changeLock
+}
+
+// NewChanger returns the leader's side of a change. g is the default group.
+func NewChanger(g *group.Group, replicator *group.Replicator, peers *rpc.Peers, roster changeLock) *Changer {
+	return &Changer{
+		group:      g,
+		replicator: replicator,
+		peers:      peers,
+		roster:     roster,
+	}
+}
+
+// changeLock keeps a change of detect apart from changes of the members.
+type changeLock interface {
+	// Change runs f exclusively of other changes, once this leader has applied the entries of earlier terms.
+	Change(ctx context.Context, f func() error) error
+}
+
+// settledTiming returns the current step after a barrier. Like all methods of
+// the [Changer], it runs on the leader.
+func (c *Changer) settledTiming(ctx context.Context) (cluster.Timing, error) {
+	err := c.replicator.Barrier(ctx)
+	return c.group.Host.LatestTiming(), err
+}
+
+// changeDetect begins or cancels a change.
+func (c *Changer) changeDetect(ctx context.Context, detect time.Duration) error {
+	if detect < minDetect || detect > maxDetect {
+		return cluster.Unknown(fmt.Sprintf("detect cannot be %s", detect), "give a duration from 50ms to 1m")
+	}
+	return c.roster.Change(ctx, func() error {
+		now, err := c.agreedTiming(ctx)
+		var next time.Duration
+		switch {
+		case err != nil:
+			return err
+		case detect == now.Next, detect == now.Detect && now.Next == 0:
+			return nil
+		case detect == now.Detect: // safe at any time: no host has a shorter bound or a longer lease than that
+		case now.Next != 0:
+			return hint.New(fmt.Sprintf("detect is being changed to %s", now.Next), fmt.Sprintf("wait for that, or cancel it with `vipd detect %s`", now.Detect))
+		default:
+			if err := c.awaitApplied(ctx, now); err != nil {
+				return err
+			}
+			if err := c.checkLowering(ctx, now.Detect, detect); err != nil {
+				return err
+			}
+			next = detect
+		}
+		_, err = c.commitStep(ctx, now.Number, now.Detect, next)
+		return err
+	})
+}
+
+const minDetect, maxDetect = 50 * time.Millisecond, time.Minute
+
+// CompleteDetectChanges takes the second step of each change while this host leads, until ctx ends.
+func (c *Changer) CompleteDetectChanges(ctx context.Context) {
+	for ctx.Err() == nil {
+		changed := c.group.Changed.Wait()
+		step := c.group.Host.LatestTiming()
+		if step.Next == 0 || !c.group.Leading() {
+			select {
+			case <-changed:
+			case <-ctx.Done():
+			}
+			continue
+		}
+		if err := c.completeDetectChange(ctx, step); err != nil {
+			c.group.Log.Debug("the change of detect is not complete yet", zap.Error(err))
+			wait.Sleep(ctx, c.group.Detect())
+		}
+	}
+}
+
+func (c *Changer) completeDetectChange(ctx context.Context, step cluster.Timing) error {
+	if err := c.appliedEverywhere(ctx, step); err != nil {
+		return err
+	}
+	settling := step.Longer()
+	if c.group.Machine.State().Witness.ID != "" {
+		settling = lease.StoredDetect(settling)
+	}
+	if !wait.Sleep(ctx, settling) {
+		return context.Cause(ctx)
+	}
+	return c.roster.Change(ctx, func() error {
+		if now, err := c.settledTiming(ctx); err != nil || now != step {
+			return err
+		}
+		detect := step.Next
+		err := c.checkLowering(ctx, step.Detect, detect)
+		if d, slow := diag.Of(err); slow {
+			c.group.Log.Warn("cancelling the change of detect", zap.String("reason", d.Text), zap.String("hint", d.Hint))
+			detect = step.Detect
+		} else if err != nil {
+			return err
+		}
+		_, err = c.commitStep(ctx, step.Number, detect, 0)
+		return err
+	})
+}
+
+var errDetectChanging = hint.New("the cluster is changing detect", "repeat the command when `vipd status` on a member no longer says so")
+
+// AllowsEnrolment returns an error if a host with that detect must not get a
+// certificate now.
+func AllowsEnrolment(now cluster.Timing, detect time.Duration) error {
+	switch {
+	case now.Number == 0:
+		return nil
+	case now.Next != 0:
+		return errDetectChanging
+	case detect == 0:
+		return hint.New("the cluster has changed detect, which this version of vipd does not support", "install the version of the members on this host")
+	case detect != now.Detect:
+		return DetectDiffers(detect, now.Detect)
+	}
+	return nil
+}
+
+// CheckDetectCurrent returns an error if a joining host got its certificate before the last change of detect: the host
+// would keep promises of the old length.
+func CheckDetectCurrent(r *group.Group, m cluster.Member) error {
+	switch now := r.Host.LatestTiming(); {
+	case now.Number == 0, r.InConfiguration(raft.ServerID(m.ID)):
+		return nil
+	case now.Next != 0:
+		return errDetectChanging
+	case !slices.ContainsFunc(r.Machine.State().Enrolled, func(e cluster.Enrolment) bool { return e.ID == m.ID && e.Timing == now.Number }):
+		return DetectChangedSinceEnrolment(now.Detect)
+	}
+	return nil
+}
+
+// DetectChangedSinceEnrolment returns the error for a joining host whose certificate predates a change to detect.
+func DetectChangedSinceEnrolment(detect time.Duration) error {
+	return hint.New("detect has changed since this host began to join",
+		fmt.Sprintf("run `vipd leave` here, write `detect: %s`, restart vipd, and join with a new token", detect))
+}
