@@ -142,7 +142,10 @@ func (n *Node) handleWith(h Handlers) {
 		h.TryStore = func(context.Context, string) error { return rpc.ErrUnsupported }
 	}
 	if h.Holding == nil {
-		h.Holding = func() cluster.Holding { l := n.Lease(); return cluster.Holding{Held: l.Held, Term: l.Term} }
+		h.Holding = func() cluster.Holding {
+			l := n.Lease()
+			return cluster.Holding{Held: l.Held, Term: l.Term}
+		}
 	}
 	if h.Events == nil {
 		h.Events = events.NewRecorder(nil)

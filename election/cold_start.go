@@ -22,7 +22,8 @@ func (n *Node) honourPriority(ctx context.Context) {
 		return
 	}
 	term := n.group.Raft.CurrentTerm()
-	to, me := n.mover.AwaitPreferred(ctx), n.reporter.Reported()
+	to := n.mover.AwaitPreferred(ctx)
+	me := n.reporter.Reported()
 	if !me.Healthy || !to.Outranks(me) || n.Lease().Held || n.group.Machine.State().Frozen != nil {
 		return // the agent of an unhealthy leader hands over by itself
 	}

@@ -33,7 +33,7 @@ func (n *Node) stepDownIfCutOff(ctx context.Context) {
 			continue
 		}
 		_, err := n.mover.SuccessorNow(ctx, "", lease.Ready)
-		if err == nil || n.group.HasStoredVoter() && lasted > 2*lease.StoredDetect(n.group.Detect()) {
+		if err == nil || (n.group.HasStoredVoter() && lasted > 2*lease.StoredDetect(n.group.Detect())) {
 			n.stayIneligible(ctx)
 			lastOK = n.group.Now()
 		}

@@ -47,7 +47,9 @@ func (n *Node) OpenGroup(g cluster.Group, cfg Config) (*Node, error) {
 	cfg.closeGate()
 	release := n.host.timing.Hold()
 	defer release()
-	cfg.Name, cfg.Address, cfg.Now = n.group.Name, n.group.Address, n.group.Now
+	cfg.Name = n.group.Name
+	cfg.Address = n.group.Address
+	cfg.Now = n.group.Now
 	cfg.Version = n.version
 	m := n.host.newNamedGroup(g, cfg)
 	err := m.initLog()

@@ -53,8 +53,14 @@ type localHost struct {
 func (h *localHost) load() { h.access.LoadRemoved() }
 
 func (h *localHost) run(ctx context.Context, g *errgroup.Group, background *sync.WaitGroup, routes *rpc.Router) {
-	g.Go(func() error { h.roster.KeepPromoting(ctx); return nil })
-	g.Go(func() error { h.detectChanger.CompleteDetectChanges(ctx); return nil })
+	g.Go(func() error {
+		h.roster.KeepPromoting(ctx)
+		return nil
+	})
+	g.Go(func() error {
+		h.detectChanger.CompleteDetectChanges(ctx)
+		return nil
+	})
 	g.Go(func() error { return rpc.Serve(ctx, h.peers.Port.Unauthenticated(), routes.Uncertified) })
 	g.Go(func() error { return h.marks.AwaitDivergence(ctx) })
 	g.Go(func() error { return h.pairing.AwaitRewind(ctx) })
@@ -85,7 +91,7 @@ func (h *localHost) removeData() error {
 // MayVote keeps a second host a non-voter until there is a third voter, unless
 // the operator allows two voters. Nobody gets a vote beside a casting vote that has to go.
 func (h *localHost) MayVote(waiting []raft.ServerID) []raft.ServerID {
-	if n := h.shared.Cluster; n.HasOutgrownPair() || !n.Settings.Load().Pair && n.IsPair(append(n.View.Voters(), waiting...)) {
+	if n := h.shared.Cluster; n.HasOutgrownPair() || (!n.Settings.Load().Pair && n.IsPair(append(n.View.Voters(), waiting...))) {
 		return nil
 	}
 	return waiting

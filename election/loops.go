@@ -51,7 +51,8 @@ func (n *Node) watchLease(ctx context.Context) {
 		if was.Ending && !lease.Ending && lease.Held && lease.Term == was.Term {
 			event.LateRenewal.Debug(n.group.Log, zap.Uint64("term", lease.Term))
 		}
-		if was = lease; lease.Held && recorded != lease.Term {
+		was = lease
+		if lease.Held && recorded != lease.Term {
 			recorded = lease.Term
 			term := lease.Term
 			n.background.Go(func() {

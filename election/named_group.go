@@ -27,7 +27,10 @@ func (*namedGroup) load() {}
 func (*namedGroup) route(*rpc.Router) {}
 
 func (r *namedGroup) run(ctx context.Context, g *errgroup.Group, _ *sync.WaitGroup, _ *rpc.Router) {
-	g.Go(func() error { r.memberSync.SyncMembersLoop(ctx); return nil })
+	g.Go(func() error {
+		r.memberSync.SyncMembersLoop(ctx)
+		return nil
+	})
 }
 
 func (r *namedGroup) close() {

@@ -137,7 +137,10 @@ func Open(cfg Config) (*Node, error) {
 		err = pairing.RewindCluster(st, &id, &votes)
 	}
 	if r := &stored.Restore; votes.Discard { // the marks may not say so yet
-		r.All, r.Shared, r.Diverged, r.Yielded = true, true, true, true
+		r.All = true
+		r.Shared = true
+		r.Diverged = true
+		r.Yielded = true
 	}
 	if err == nil && stored.Restore.Discards() {
 		err = restore.DiscardLogs(st, &id, &stored, votes.Kept())
@@ -209,7 +212,8 @@ func (n *Node) raftConfig() *raft.Config {
 	c := raft.DefaultConfig()
 	c.LocalID = n.group.Self
 	n.group.Protocol.Timers(c)
-	c.SnapshotThreshold, c.TrailingLogs = snapshotThreshold, trailingEntries
+	c.SnapshotThreshold = snapshotThreshold
+	c.TrailingLogs = trailingEntries
 	c.ShutdownOnRemove = false
 	c.NoLegacyTelemetry = true
 	c.Logger = raftlog.New(n.group.Log)
@@ -227,12 +231,30 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 		n.background.Go(func() { n.honourPriority(ctx) })
 	}
 	g.Go(func() error { return n.group.Protocol.Run(ctx, n.group.Raft, n.group.Log) })
-	g.Go(func() error { n.resume(ctx); return nil })
-	g.Go(func() error { n.watchLease(ctx); return nil })
-	g.Go(func() error { n.reporter.ReportLoop(ctx); return nil })
-	g.Go(func() error { n.group.Watch(ctx); return nil })
-	g.Go(func() error { n.tenures.Run(ctx); return nil })
-	g.Go(func() error { n.witness.Run(ctx); return nil })
+	g.Go(func() error {
+		n.resume(ctx)
+		return nil
+	})
+	g.Go(func() error {
+		n.watchLease(ctx)
+		return nil
+	})
+	g.Go(func() error {
+		n.reporter.ReportLoop(ctx)
+		return nil
+	})
+	g.Go(func() error {
+		n.group.Watch(ctx)
+		return nil
+	})
+	g.Go(func() error {
+		n.tenures.Run(ctx)
+		return nil
+	})
+	g.Go(func() error {
+		n.witness.Run(ctx)
+		return nil
+	})
 	// Some of the following goroutines write to the disk, which may hang.
 	n.background.Go(func() { n.tenures.Stamp(ctx) })
 	n.background.Go(func() { n.tenures.NoteServedAlone(ctx) })

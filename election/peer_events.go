@@ -34,17 +34,21 @@ type Account struct {
 // member responds or ctx is done. It runs on every host.
 func (n *Node) EventsOf(ctx context.Context, id string, from, to time.Time) (Account, error) {
 	server, _, _ := n.group.Find(id)
-	q, account := eventquery.Query{Oldest: time.Since(from), Newest: time.Since(to)}, Account{Within: time.Hour}
+	q := eventquery.Query{Oldest: time.Since(from), Newest: time.Since(to)}
+	account := Account{Within: time.Hour}
 	for more := true; more; {
 		a, ahead, within, err := n.askEvents(ctx, server, q)
 		if err != nil {
 			return Account{}, err
 		}
 		if within < account.Within {
-			account.Ahead, account.Within = ahead, within
+			account.Ahead = ahead
+			account.Within = within
 		}
-		account.Complete, more = a.Complete, a.More && len(a.Events) > 0
-		if account.Events = append(account.Events, a.Events...); more {
+		account.Complete = a.Complete
+		more = a.More && len(a.Events) > 0
+		account.Events = append(account.Events, a.Events...)
+		if more {
 			q.After = a.Events[len(a.Events)-1].Number
 		}
 	}

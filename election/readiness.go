@@ -63,8 +63,8 @@ func (h *localHost) answerConnect(ctx context.Context, to []netip.AddrPort) ([]r
 	}
 	server, _, _ := h.shared.Cluster.Find(rpc.CallerOf(ctx).ID)
 	caller, err := netip.ParseAddrPort(string(server.Address))
-	if err != nil || len(to) > readiness.MaxTargets ||
-		slices.ContainsFunc(to, func(t netip.AddrPort) bool { return t.Addr() != caller.Addr() && !verifier.IsVIP(t.Addr()) }) {
+	isForeign := func(t netip.AddrPort) bool { return t.Addr() != caller.Addr() && !verifier.IsVIP(t.Addr()) }
+	if err != nil || len(to) > readiness.MaxTargets || slices.ContainsFunc(to, isForeign) {
 		return nil, cluster.Mistake("a member tests only a few ports, on the caller's node IP and on its own VIPs", "configure the same VIPs on all hosts")
 	}
 	return verifier.Connect(ctx, to), nil

@@ -76,7 +76,9 @@ func (n *Node) handleRestart(ctx context.Context, _ rpc.None) error {
 // Suspend stops the node from promising, voting and moving the gate until the process ends or calls abandon. Most of
 // its methods block meanwhile.
 func (n *Node) Suspend() (r Record, abandon func()) {
-	r.Leading, r.Applied, r.Paired = n.group.Leading(), n.group.Raft.AppliedIndex(), n.host.pairing.IsActive()
+	r.Leading = n.group.Leading()
+	r.Applied = n.group.Raft.AppliedIndex()
+	r.Paired = n.host.pairing.IsActive()
 	r.Lease, abandon = n.group.Protocol.Suspend()
 	return r, abandon
 }
@@ -100,7 +102,7 @@ func (n *Node) resume(ctx context.Context) {
 		}
 	}
 	n.group.Changed.Until(ctx, func() bool {
-		return !n.group.IsMember() || n.group.Leading() || n.group.Leader() != "" && n.group.Raft.AppliedIndex() >= r.Applied
+		return !n.group.IsMember() || n.group.Leading() || (n.group.Leader() != "" && n.group.Raft.AppliedIndex() >= r.Applied)
 	})
 	applied := false
 	if n.group.Leading() {

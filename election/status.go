@@ -21,9 +21,11 @@ import (
 
 // Status returns this host's local view of the cluster. It does not block.
 func (n *Node) Status() cluster.Status {
-	st, s := n.group.Machine.State(), n.Outline()
+	st := n.group.Machine.State()
+	s := n.Outline()
 	s.History = slices.Clone(st.History)
-	if s.Diagnostics = n.diagnose(s, st); len(s.Diagnostics) > 0 {
+	s.Diagnostics = n.diagnose(s, st)
+	if len(s.Diagnostics) > 0 {
 		s.Trouble = diag.Lines(s.Diagnostics)
 	}
 	s.Explain(time.Now())
@@ -68,7 +70,8 @@ func (n *Node) Outline() cluster.Status {
 	s.Needed = q.Needed
 	if s.Leading {
 		h := n.ownHolding()
-		s.Reachable, s.Holding = q.Reachable, &h
+		s.Reachable = q.Reachable
+		s.Holding = &h
 	}
 	return s
 }
@@ -99,10 +102,12 @@ func (n *Node) StatusOfAll(ctx context.Context) cluster.Status {
 	applied := func(ctx context.Context, l cluster.LeaderView) {
 		n.group.Changed.Until(ctx, func() bool { return n.group.Raft.AppliedIndex() >= l.Commit })
 	}
-	s, asked := n.Status(), make(map[string]int) // by leader
+	s := n.Status()
+	asked := make(map[string]int) // by leader
 	for range maxQueries {
 		asked[s.Leader.ID]++
-		if s = n.completeStatus(ctx, applied); !s.Unanswered() || asked[s.Leader.ID] == 2 {
+		s = n.completeStatus(ctx, applied)
+		if !s.Unanswered() || asked[s.Leader.ID] == 2 {
 			break
 		}
 	}
@@ -129,7 +134,8 @@ func (n *Node) completeStatus(ctx context.Context, wait func(context.Context, cl
 		return n.Status() // the leader may have been lost meanwhile
 	}
 	wait(ctx, l)
-	if s = n.Status(); s.Leading {
+	s = n.Status()
+	if s.Leading {
 		return s
 	}
 	s.Complete(l)
@@ -140,8 +146,10 @@ func (n *Node) completeStatus(ctx context.Context, wait func(context.Context, cl
 // ownHolding reports whether this host holds the VIPs. It rechecks the lease,
 // since the code that binds them may be stalled.
 func (n *Node) ownHolding() cluster.Holding {
-	h, l := n.handlers.Load().Holding(), n.Lease()
-	if h.Held = h.Held && l.Held && h.Term == l.Term; !h.Held {
+	h := n.handlers.Load().Holding()
+	l := n.Lease()
+	h.Held = h.Held && l.Held && h.Term == l.Term
+	if !h.Held {
 		h.Unheld = n.tenures.CurrentDowntime()
 	}
 	return h

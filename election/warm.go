@@ -24,7 +24,8 @@ func (n *Node) keepConnected(ctx context.Context) {
 		pause += time.Second
 	}
 	for again := eagerRounds; wait.Sleep(ctx, pause); {
-		returned, servers := n.host.port.NextReturn(), n.group.View.Configuration().Servers
+		returned := n.host.port.NextReturn()
+		servers := n.group.View.Configuration().Servers
 		for _, s := range servers {
 			if s.ID != n.group.Self && !lease.IsStored(s.ID) {
 				n.group.Calls.Warm(s.Address)
@@ -33,7 +34,8 @@ func (n *Node) keepConnected(ctx context.Context) {
 		}
 		limit := between(5*time.Second, 15*time.Second)
 		if again > 0 {
-			again, limit = again-1, time.Second/2
+			again = again - 1
+			limit = time.Second / 2
 		}
 		if n.awaitNewPeer(ctx, limit, servers, returned) {
 			again = eagerRounds

@@ -58,7 +58,9 @@ type outcome struct {
 // ackReportInterval is the minimum time between acknowledgements passed to Raft. Raft steps down 0.95 T
 // after the last one that it saw, which must not be before the lease from a later one expires.
 // Heartbeats leave every 0.15 T, so Raft sees every second.
-func (pc *pacer) ackReportInterval() time.Duration { return promiseFor(pc.detect()) - leaseFor(pc.detect()) }
+func (pc *pacer) ackReportInterval() time.Duration {
+	return promiseFor(pc.detect()) - leaseFor(pc.detect())
+}
 
 // awaitBatchedAck delegates one of Raft's heartbeats to the batches. It blocks
 // until there is a result for Raft.

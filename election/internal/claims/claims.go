@@ -82,12 +82,14 @@ func (c *Claims) Claim(group string, addresses []string) {
 	defer c.mu.Unlock()
 	own := make(map[string][]string)
 	maps.Copy(own, c.own)
-	if own[group] = slices.Sorted(slices.Values(addresses)); len(addresses) == 0 {
+	own[group] = slices.Sorted(slices.Values(addresses))
+	if len(addresses) == 0 {
 		delete(own, group)
 		c.pruneEstablished(func(name string) bool { return name == group })
 	}
 	if !maps.EqualFunc(c.own, own, slices.Equal) {
-		c.own, c.disputes = own, nil
+		c.own = own
+		c.disputes = nil
 		c.group.Changed.Send()
 	}
 }
@@ -139,7 +141,10 @@ func (c *Claims) Granted(group string, addresses []string) error {
 	lacking := slices.DeleteFunc(slices.Clone(addresses), func(a string) bool {
 		return containsSorted(granted[group], a) && (c.asked == nil || containsSorted(c.asked[group], a))
 	})
-	if len(lacking) == 0 || group == "" && (!c.group.IsMember() || last.Number == 0 && c.hasLegacyPeer()) { // there are no groups
+	if len(lacking) == 0 {
+		return nil
+	}
+	if group == "" && (!c.group.IsMember() || (last.Number == 0 && c.hasLegacyPeer())) { // there are no groups
 		return nil
 	}
 	for _, d := range c.disputes {
@@ -294,7 +299,8 @@ func (c *Claims) persist(own cluster.Claim, granted map[string][]string) error {
 	}
 	defer c.group.Changed.Send()
 	return c.identity.Change(func(id *datadir.Identity) error {
-		id.Claim, id.Granted = own, maps.Clone(granted)
+		id.Claim = own
+		id.Granted = maps.Clone(granted)
 		return nil
 	})
 }

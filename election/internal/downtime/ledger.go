@@ -98,7 +98,8 @@ func (l Ledger) With(r Run, term uint64) (Ledger, bool) {
 	if known && l.isLate(i, term) && (r.Began.Sub(l.Runs[i].Began).Abs() > time.Second || l.Runs[i].Ended.Sub(r.Ended) > estimateError) {
 		return l, false // the leaders' clocks differ
 	}
-	if l.Runs = slices.Clone(l.Runs); !known {
+	l.Runs = slices.Clone(l.Runs)
+	if !known {
 		l.Runs = slices.Insert(l.Runs, i, r)
 		return l, true
 	}
@@ -137,7 +138,8 @@ func (l Ledger) WithLegacy(history cluster.Record) Ledger {
 	for _, c := range history.Changes {
 		last := l.Last()
 		held := c.From == "" || c.Measured != "" || c.Started > 0
-		if c.Tracked || c.Term <= known || !held || c.Again && !c.Asked && c.Term != last.Term {
+		regainedInOtherTerm := c.Again && !c.Asked && c.Term != last.Term
+		if c.Tracked || c.Term <= known || !held || regainedInOtherTerm {
 			continue
 		}
 		if len(l.Runs) > 0 && !last.Over() {

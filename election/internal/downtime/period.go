@@ -45,7 +45,8 @@ func (l Ledger) Review(failures []outage.Outage, since, now time.Time) (periods 
 	for i := range l.Runs {
 		for _, p := range l.periodsAfter(i, failures, now) {
 			if p.Open || p.Ended.After(since) {
-				periods, sum = append(periods, p), sum.plus(p.total(since))
+				periods = append(periods, p)
+				sum = sum.plus(p.total(since))
 			}
 		}
 	}
@@ -62,12 +63,14 @@ func (l Ledger) periodsAfter(i int, failures []outage.Outage, now time.Time) (pe
 	r := l.Runs[i]
 	p := Period{Began: r.Ended, Ended: now, Open: true, Measured: r.Measured, Host: r.Host, Reason: r.Reason, After: r.Term}
 	if i+1 < len(l.Runs) {
-		p.Ended, p.Open, p.Term = l.Runs[i+1].Began, false, l.Runs[i+1].Term
+		p.Ended = l.Runs[i+1].Began
+		p.Open = false
+		p.Term = l.Runs[i+1].Term
 	}
 	if r.Legacy {
 		periods = legacyFailures(r, failures, cmp.Or(r.Ended, p.Ended), now)
 	}
-	if !r.Over() || !p.Open && !p.Ended.After(p.Began) {
+	if !r.Over() || (!p.Open && !p.Ended.After(p.Began)) {
 		return periods
 	}
 	if p.Ended.Before(p.Began) { // the clocks differ
@@ -98,7 +101,8 @@ func legacyFailures(r Run, failures []outage.Outage, end, now time.Time) (period
 		if p.Ended.After(end) {
 			p.Ended = end
 		}
-		if p.Open = p.Ended.Equal(now); !p.Open {
+		p.Open = p.Ended.Equal(now)
+		if !p.Open {
 			p.Term = r.Term
 		}
 		if o.Term >= r.Term && p.Ended.After(p.Began) {

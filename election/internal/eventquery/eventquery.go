@@ -27,7 +27,8 @@ type Response struct {
 
 // Answer responds to q with about limit bytes of events at most.
 func Answer(recorder *events.Recorder, q Query, limit int) Response {
-	a, size := Response{Received: time.Now(), Complete: recorder.Complete()}, 0
+	a := Response{Received: time.Now(), Complete: recorder.Complete()}
+	size := 0
 	for _, e := range recorder.All() {
 		if ago := a.Received.Round(0).Sub(e.Time); e.Number <= q.After || ago > q.Oldest || ago < q.Newest {
 			continue
@@ -36,7 +37,8 @@ func Answer(recorder *events.Recorder, q Query, limit int) Response {
 		if err != nil || len(text) > limit {
 			e.Details = json.RawMessage("{}") // too large for any response
 		}
-		if size += len(text); size > limit && len(a.Events) > 0 {
+		size += len(text)
+		if size > limit && len(a.Events) > 0 {
 			a.More = true
 			break
 		}
@@ -49,6 +51,7 @@ func Answer(recorder *events.Recorder, q Query, limit int) Response {
 // ClockOffset returns a peer's clock offset and its error bound (RFC 5905 §8).
 // sent and heard are by the local clock, received and answered by the peer's.
 func ClockOffset(sent, received, answered, heard time.Time) (ahead, within time.Duration) {
-	there, back := received.Sub(sent), heard.Sub(answered)
+	there := received.Sub(sent)
+	back := heard.Sub(answered)
 	return (there - back) / 2, (there + back) / 2
 }

@@ -30,7 +30,8 @@ func (g *Group) Contact(id, leader raft.ServerID) time.Duration {
 	last, heard := g.Protocol.LastHeard()
 	led := leader == "" && last < at // this host is partitioned and was the leader before
 	if leader != g.Self && !led {
-		if at = last; heard != id {
+		at = last
+		if heard != id {
 			return -1
 		}
 	}
@@ -71,7 +72,8 @@ func (g *Group) HasLostQuorum() bool {
 
 // HasQuorumWithout reports whether this leader would keep its quorum if those members were switched off.
 func (g *Group) HasQuorumWithout(gone []string) bool {
-	q, lost := g.QuorumWithout(""), 0
+	q := g.QuorumWithout("")
+	lost := 0
 	for _, id := range g.View.Voters() {
 		if slices.Contains(gone, string(id)) && g.Reachable(id) {
 			lost++

@@ -33,7 +33,8 @@ func (g *Group) Find(who string) (raft.Server, cluster.Member, bool) {
 				found.Name = name
 			}
 			if lease.IsStored(s.ID) {
-				found.Name, found.Witness = "witness", true
+				found.Name = "witness"
+				found.Witness = true
 			}
 		}
 		if found.Name == who || found.ID == who {

@@ -21,10 +21,13 @@ const PairWarningDelay = time.Minute
 // when members become unreachable and when they return.
 func (g *Group) Watch(ctx context.Context) {
 	// more is the last time at which the voters were not such a pair.
-	silent, warned, more := make(map[raft.ServerID]bool), false, g.Now()
+	silent := make(map[raft.ServerID]bool)
+	warned := false
+	more := g.Now()
 	for g.sleepDetectingStall(ctx, coalesce.Wait(max(g.Detect(), time.Second))) {
 		if voters := g.View.Voters(); !g.KnowsAll(voters) || !g.IsPair(voters) {
-			warned, more = false, g.Now()
+			warned = false
+			more = g.Now()
 		} else if !warned && g.Now().Sub(more) > PairWarningDelay {
 			warned = true
 			g.Log.Warn("two hosts have the only votes: the loss of either stops the service; add a third host, or a witness")
@@ -39,7 +42,8 @@ func (g *Group) Watch(ctx context.Context) {
 			if !known || gone == silent[id] || lease.IsStored(id) { // the daemon logs the state of the object store
 				continue
 			}
-			switch silent[id] = gone; {
+			silent[id] = gone
+			switch {
 			case gone && other.Stopped:
 				event.MemberStopped.Info(g.Log, zap.String("member", other.Name), zap.String("address", other.Address))
 			case gone:

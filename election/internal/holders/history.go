@@ -145,8 +145,12 @@ func (h *History) markRaisedTerm(c *cluster.Change, last cluster.Change) {
 // markRestart describes c as a restart if the last holder is the process that this one has replaced.
 func (h *History) markRestart(c *cluster.Change, last cluster.Change) {
 	if r := h.group.Resumed.Record; r != nil && r.Lease.Until != 0 && last.Term == r.Lease.Term && c.Term == last.Term+1 {
-		c.ReasonCode, c.Reason, c.Again, c.Asked = diag.ReasonRestart, "vipd was restarted", true, true
-		c.Unheld, c.Measured = max(0, h.group.Protocol.LedSince().Sub(r.Lease.Until)), cluster.Exact
+		c.ReasonCode = diag.ReasonRestart
+		c.Reason = "vipd was restarted"
+		c.Again = true
+		c.Asked = true
+		c.Unheld = max(0, h.group.Protocol.LedSince().Sub(r.Lease.Until))
+		c.Measured = cluster.Exact
 	}
 }
 
@@ -232,7 +236,8 @@ type seenChange struct {
 
 // SinceChange returns how long ago this host saw the last change of holder.
 func (h *History) SinceChange() time.Duration {
-	now, term := h.group.Now(), h.group.Machine.State().History.Last().Term
+	now := h.group.Now()
+	term := h.group.Machine.State().History.Last().Term
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if term > h.seen.term {
@@ -266,7 +271,8 @@ func (h *History) LogChange() {
 		return
 	}
 	before := h.logged
-	if h.logged = last.Term; old || last.Again && last.Asked { // the latter is a restart
+	h.logged = last.Term
+	if old || (last.Again && last.Asked) { // the latter is a restart
 		return
 	}
 	h.mu.Lock()

@@ -97,7 +97,8 @@ func (b *Bootstrap) readSecret(forms *group.Formation) error {
 	if err == nil && b.keys != nil && sum == b.sum {
 		return nil
 	}
-	b.keys, b.sum = nil, sum
+	b.keys = nil
+	b.sum = sum
 	if err == nil {
 		b.keys, err = trust.FromSecret(secret, string(b.group.Self))
 	}
@@ -285,7 +286,8 @@ func creatorOf(f *group.Formation) netip.AddrPort {
 
 // expectsSame reports whether expect lists the same hosts as f.
 func expectsSame(f *group.Formation, expect []netip.AddrPort) bool {
-	a, b := slices.Clone(f.Expect), slices.Clone(expect)
+	a := slices.Clone(f.Expect)
+	b := slices.Clone(expect)
 	slices.SortFunc(a, netip.AddrPort.Compare)
 	slices.SortFunc(b, netip.AddrPort.Compare)
 	return slices.Equal(a, b)

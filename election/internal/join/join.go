@@ -119,7 +119,8 @@ func (j *Joiner) createCluster(ctx context.Context) error {
 // Establish commits the initial state of a new cluster. This host's claim comes
 // first: it is already granted, so it must precede any other member's.
 func (j *Joiner) Establish(ctx context.Context, id string, a trust.Authority) error {
-	claim, me := j.identity.Get().Claim, j.reporter.Reported()
+	claim := j.identity.Get().Claim
+	me := j.reporter.Reported()
 	for _, c := range []cluster.Command{{Claim: &claim}, {Found: &cluster.State{Cluster: id, Detect: j.group.Detect(), Authority: a}}, {Member: &me}} {
 		if err := j.replicator.Commit(ctx, c); err != nil {
 			return err
@@ -140,7 +141,11 @@ func (j *Joiner) ResumeBootstrap(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := j.identity.Change(func(me *datadir.Identity) error { me.Credentials, me.Authority = credentials, authority; return nil }); err != nil {
+		if err := j.identity.Change(func(me *datadir.Identity) error {
+			me.Credentials = credentials
+			me.Authority = authority
+			return nil
+		}); err != nil {
 			return err
 		}
 		return j.Establish(ctx, id, authority)
@@ -234,9 +239,14 @@ func (j *Joiner) Enrol(ctx context.Context, as rpc.Client, peer string, a pki.En
 	if a.Key, err = request.Public(); err != nil {
 		return err
 	}
-	a.ID, a.Name, a.Detect = string(j.group.Self), j.group.Name, j.group.Detect()
+	a.ID = string(j.group.Self)
+	a.Name = j.group.Name
+	a.Detect = j.group.Detect()
 	var answer pki.EnrolResponse
-	if err := j.peers.RetryWithoutLeader(ctx, func() (err error) { answer, err = pki.EnrolCall.CallAs(ctx, as, peer, a); return err }); err != nil {
+	if err := j.peers.RetryWithoutLeader(ctx, func() (err error) {
+		answer, err = pki.EnrolCall.CallAs(ctx, as, peer, a)
+		return err
+	}); err != nil {
 		return err
 	}
 	credentials, err := request.Credentials(answer.Certificate)
@@ -250,17 +260,23 @@ func (j *Joiner) Enrol(ctx context.Context, as rpc.Client, peer string, a pki.En
 func (j *Joiner) requestAdmission(ctx context.Context, peer string) error {
 	me := j.reporter.Reported()
 	var answer member.JoinResponse
-	if err := j.peers.RetryWithoutLeader(ctx, func() (err error) { answer, err = member.JoinCall.Call(ctx, j.peers, peer, me); return err }); err != nil {
+	if err := j.peers.RetryWithoutLeader(ctx, func() (err error) {
+		answer, err = member.JoinCall.Call(ctx, j.peers, peer, me)
+		return err
+	}); err != nil {
 		return err
 	}
-	if !j.group.Changed.Until(ctx, func() bool { return j.group.IsVoter(j.group.Self) || answer.Waiting && j.group.IsMember() }) {
+	if !j.group.Changed.Until(ctx, func() bool { return j.group.IsVoter(j.group.Self) || (answer.Waiting && j.group.IsMember()) }) {
 		return fmt.Errorf("wait to be told of the vote: %w", context.Cause(ctx))
 	}
 	// Raft knows the members before the replicated state has their names, which
 	// the operator should see.
 	naming, cancel := context.WithTimeout(ctx, max(j.group.Detect(), time.Second))
 	defer cancel()
-	j.group.Changed.Until(naming, func() bool { _, known := j.group.Machine.State().Member(string(j.group.Self)); return known })
+	j.group.Changed.Until(naming, func() bool {
+		_, known := j.group.Machine.State().Member(string(j.group.Self))
+		return known
+	})
 	return nil
 }
 
@@ -273,8 +289,12 @@ func (j *Joiner) SaveMembership(cluster string, credentials *trust.Credentials, 
 			return hint.New("the data directory has the log of another cluster",
 				"if a `vipd recover` was interrupted, repeat it; if not, stop vipd, empty the data directory and start vipd")
 		}
-		id.Cluster, id.Detect, id.Credentials, id.Authority = cluster, j.group.Detect(), credentials, trust.Authority{}
-		id.Claim, id.Granted = granted, granted.Addresses
+		id.Cluster = cluster
+		id.Detect = j.group.Detect()
+		id.Credentials = credentials
+		id.Authority = trust.Authority{}
+		id.Granted = granted.Addresses
+		id.Claim = granted
 		return nil
 	})
 }
@@ -341,7 +361,7 @@ func (j *Joiner) askToLeave(ctx context.Context) error {
 			return cluster.ErrNoLeader // try again
 		}
 		heard, _ := j.group.Protocol.LastHeard()
-		if allForeign && j.group.Now().Sub(heard) > j.group.Detect() || errors.Is(err, cluster.ErrRemoved) {
+		if (allForeign && j.group.Now().Sub(heard) > j.group.Detect()) || errors.Is(err, cluster.ErrRemoved) {
 			return nil
 		}
 		return err

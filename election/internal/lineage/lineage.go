@@ -45,8 +45,10 @@ func (l Lineage) Renewed(run string) Lineage {
 	if last.Run == run {
 		l.Runs = l.Runs[:len(l.Runs)-1]
 	}
-	if l.Runs = append(l.Runs, Mark{run, last.Number + 1}); len(l.Runs) > maxRuns {
-		l.Forgotten, l.Runs = l.Runs[0].Number, l.Runs[1:]
+	l.Runs = append(l.Runs, Mark{run, last.Number + 1})
+	if len(l.Runs) > maxRuns {
+		l.Forgotten = l.Runs[0].Number
+		l.Runs = l.Runs[1:]
 	}
 	return l
 }

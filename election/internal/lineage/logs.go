@@ -26,19 +26,21 @@ func (l Log) at(index uint64) (Entry, bool) {
 // Contradicts reports whether a follower's log and its snapshot cannot stem from the same history as the log of its
 // leader, which was read after them. Without a restore that never happens (model/timelines.pml).
 func (l Log) Contradicts(leader Log, snapshot Position) bool {
-	if e, has := leader.at(snapshot.Index); has && e.Term != snapshot.Term || snapshot.Index > leader.Last {
+	if e, has := leader.at(snapshot.Index); (has && e.Term != snapshot.Term) || snapshot.Index > leader.Last {
 		return true // a leader has all committed entries
 	}
 	if e, has := l.at(l.Last); has && e.Term == leader.Term && l.Last > leader.Last {
 		return true // and all of its own term
 	}
-	for index, matched := min(l.Last, leader.Last), false; ; index-- {
+	matched := false
+	for index := min(l.Last, leader.Last); ; index-- {
 		own, inOwn := l.at(index)
 		theirs, inTheirs := leader.at(index)
 		if !inOwn || !inTheirs {
 			return false
 		}
-		if matched = matched || own.Term == theirs.Term; matched && own != theirs {
+		matched = matched || own.Term == theirs.Term
+		if matched && own != theirs {
 			return true // logs are equal up to the last index at which they have the same term
 		}
 	}

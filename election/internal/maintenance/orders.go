@@ -86,7 +86,9 @@ func HaltIn(c cluster.Claim) (halt *cluster.Freeze) {
 // Halted is for a new leader, which is sure to have the order in its log, but may not have applied it yet. It needs no
 // commit, so the service also starts while the disks are full.
 func (m *Orders) Halted() bool {
-	for index, applied := m.group.Raft.LastIndex(), m.group.Machine.Applied(); index > applied; index-- {
+	last := m.group.Raft.LastIndex()
+	applied := m.group.Machine.Applied()
+	for index := last; index > applied; index-- {
 		var entry raft.Log
 		var c cluster.Command
 		if m.group.Data.GetLog(index, &entry) != nil { // the rest is in a snapshot, which is applied

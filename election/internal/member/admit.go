@@ -44,7 +44,8 @@ func (r *Roster) Admit(ctx context.Context, m cluster.Member) (JoinResponse, err
 		if err := r.Replace(ctx, m); err != nil {
 			return err
 		}
-		id, address := raft.ServerID(m.ID), raft.ServerAddress(m.Address)
+		id := raft.ServerID(m.ID)
+		address := raft.ServerAddress(m.Address)
 		if r.group.IsVoter(id) {
 			return r.replicator.Barrier(ctx)
 		}
@@ -72,7 +73,8 @@ func (r *Roster) Admit(ctx context.Context, m cluster.Member) (JoinResponse, err
 			return err
 		}
 		r.awaitGroups(ctx, 2*time.Second) // their leaders poll once a second
-		if answer.Waiting = !r.group.IsVoter(id); answer.Waiting && waited {
+		answer.Waiting = !r.group.IsVoter(id)
+		if answer.Waiting && waited {
 			return nil
 		}
 		event.MemberJoined.Info(r.group.Log, zap.String("member", m.Name), zap.String("address", m.Address), zap.Bool("waits_for_its_vote", answer.Waiting))
@@ -100,9 +102,10 @@ func (r *Roster) promotionError(m cluster.Member, err error) error {
 func (r *Roster) Replace(ctx context.Context, m cluster.Member) error {
 	for _, s := range r.group.View.Configuration().Servers {
 		old, known := r.group.Machine.State().Member(string(s.ID))
-		sameAddress, named := string(s.Address) == m.Address, known && strings.EqualFold(old.Name, m.Name)
+		sameAddress := string(s.Address) == m.Address
+		named := known && strings.EqualFold(old.Name, m.Name)
 		switch {
-		case string(s.ID) == m.ID || !sameAddress && !named:
+		case string(s.ID) == m.ID || (!sameAddress && !named):
 			continue
 		case sameAddress && s.ID == r.group.Self:
 			return hint.New(fmt.Sprintf("the address %s is that of %s, which leads", m.Address, r.group.Name), "set another node.address on this host")

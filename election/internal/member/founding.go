@@ -41,7 +41,8 @@ func (r *Roster) BootstrapGroups(ctx context.Context) error {
 				// Bootstrap with the hosts alone and add the witness later. The failed
 				// write may have created an object that names other initial voters, so
 				// the group gets a new ID.
-				if voters = slices.DeleteFunc(voters, group.IsStored); r.canElect(voters) {
+				voters = slices.DeleteFunc(voters, group.IsStored)
+				if r.canElect(voters) {
 					g, err = r.newGroup(ctx, name, voters)
 				}
 			}
@@ -63,7 +64,7 @@ const ruleWitnessFounds = "the witness is a founder"
 // initialVoters returns the voters of the cluster, except a witness that is about to lose its vote.
 func (r *Roster) initialVoters() []raft.Server {
 	return slices.DeleteFunc(slices.Clone(r.group.View.Configuration().Servers), func(s raft.Server) bool {
-		return s.Suffrage != raft.Voter || s.ID == r.membership.redundantWitness("") || group.LeftOut(ruleWitnessFounds) && group.IsStored(s)
+		return s.Suffrage != raft.Voter || s.ID == r.membership.redundantWitness("") || (group.LeftOut(ruleWitnessFounds) && group.IsStored(s))
 	})
 }
 

@@ -36,7 +36,8 @@ func (r *Roster) MarkDormantGroups(ctx context.Context) error {
 			continue
 		}
 		i := slices.IndexFunc(open, func(m *group.Group) bool { return m.Info.ID == g.ID })
-		if i < 0 || !st.Abandoned(g.Name) || st.Rests(g.ID) || st.Leaving != "" || !r.sameMembers(open[i]) || !r.leaderConfirms(ctx, open[i]) {
+		isDue := i >= 0 && st.Abandoned(g.Name) && !st.Rests(g.ID) && st.Leaving == ""
+		if !isDue || !r.sameMembers(open[i]) || !r.leaderConfirms(ctx, open[i]) {
 			continue
 		}
 		if r.isCatchingUp(ctx, g, true) {
@@ -104,7 +105,7 @@ func (r *Membership) settledServers(ctx context.Context, _ rpc.None) (servers []
 // hosts does not count: it waits for a third member, whose arrival wakes the groups.
 func (r *Roster) votesAreChanging() bool {
 	servers := r.group.View.Configuration().Servers
-	return r.membership.redundantWitness("") != "" || len(servers) > 2 && len(r.group.View.Voters()) < len(servers)
+	return r.membership.redundantWitness("") != "" || (len(servers) > 2 && len(r.group.View.Voters()) < len(servers))
 }
 
 // awaitGroups waits until all groups have the cluster's voters. Until then,
@@ -123,7 +124,8 @@ func (r *Roster) awaitGroups(ctx context.Context, timeout time.Duration) (laggin
 
 // laggingGroup returns the name of an active group that does not have the members of the cluster, or "".
 func (r *Roster) laggingGroup() string {
-	open, st := r.groups.All(), r.group.Machine.State()
+	open := r.groups.All()
+	st := r.group.Machine.State()
 	for _, g := range st.Groups {
 		if !st.Rests(g.ID) && !slices.ContainsFunc(open, func(m *group.Group) bool { return m.Info.ID == g.ID && r.sameMembers(m) && m.IsReplicated() }) {
 			return g.Name

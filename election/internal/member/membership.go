@@ -142,7 +142,10 @@ func (r *Membership) await(ctx context.Context, condition func() bool) error {
 	defer cancel()
 	holds := false
 	switch {
-	case !r.group.Changed.Until(ctx, func() bool { holds = condition(); return holds || !r.group.Leading() }):
+	case !r.group.Changed.Until(ctx, func() bool {
+		holds = condition()
+		return holds || !r.group.Leading()
+	}):
 		return context.Cause(ctx)
 	case !holds:
 		return cluster.ErrNoLeader

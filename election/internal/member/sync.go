@@ -90,7 +90,8 @@ func (r *Sync) syncMembers(ctx context.Context) error {
 		}
 	}
 	for _, m := range st.Members {
-		id, address := raft.ServerID(m.ID), raft.ServerAddress(m.Address)
+		id := raft.ServerID(m.ID)
+		address := raft.ServerAddress(m.Address)
 		if !r.cluster.InConfiguration(id) || m.ID == st.Leaving {
 			continue
 		}

@@ -31,7 +31,7 @@ func (r *Membership) promote(ctx context.Context) error {
 	cancel()
 	for _, id := range r.group.Role.MayVote(r.waiting(caughtUp)) {
 		_, m, member := r.group.Find(string(id))
-		if !member || lease.IsStored(id) && r.hostsWithout("") < 2 {
+		if !member || (lease.IsStored(id) && r.hostsWithout("") < 2) {
 			continue
 		}
 		if err := r.awaitStepInterval(ctx); err != nil {
@@ -106,7 +106,7 @@ func (r *Membership) waiting(index uint64) []raft.ServerID {
 // runs on every member.
 func (r *Roster) KeepPromoting(ctx context.Context) {
 	for wait.Sleep(ctx, coalesce.Wait(time.Second)) {
-		if !r.group.Leading() || len(r.membership.waiting(0)) == 0 && r.membership.redundantWitness("") == "" {
+		if !r.group.Leading() || (len(r.membership.waiting(0)) == 0 && r.membership.redundantWitness("") == "") {
 			continue
 		}
 		if err := r.Change(ctx, func() error {

@@ -105,7 +105,8 @@ func (w witnessAdmin) create(ctx context.Context, at string) (made cluster.Witne
 		return made, fmt.Errorf("%q is not a valid store URL: %w", at, err)
 	}
 	made.ID = lease.StoredPrefix + datadir.NewID()
-	made.URL, made.Key = u.JoinPath(made.ID).String(), witness.NewKey()
+	made.URL = u.JoinPath(made.ID).String()
+	made.Key = witness.NewKey()
 	r, err := w.vote.Register(made.URL)
 	if err != nil {
 		return made, err

@@ -81,13 +81,16 @@ type voteRelease struct {
 // kept returns the vote, and whether this host may use it from the vote's term on (Rules "meet" and "receive"). Beside a
 // single host, as during the removal of the other, it always counts.
 func (c *Casting) kept() (pair.Vote, bool) {
-	voters, s := c.group.View.Voters(), c.pairing.state.Load()
+	voters := c.group.View.Voters()
+	s := c.pairing.state.Load()
 	if len(voters) == 2 && slices.Contains(voters, c.group.Self) && slices.ContainsFunc(voters, pair.IsVoter) {
 		return pair.Vote{}, true
 	}
 	own, _ := pair.New(voters)
 	v := s.Ledger.Vote(c.group.Info.ID)
-	if !s.Ledger.SamePair(own) || v.Keeper != string(c.group.Self) || c.giving.Load() || !s.active && !group.LeftOut(ruleMeet) {
+	isKeeper := s.Ledger.SamePair(own) && v.Keeper == string(c.group.Self)
+	hasMet := s.active || group.LeftOut(ruleMeet)
+	if !isKeeper || c.giving.Load() || !hasMet {
 		return v, false
 	}
 	if r := c.reached.Load(); r == nil || *r != v {
@@ -138,7 +141,8 @@ func (c *Casting) SetEligible(eligible bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	was := c.mayHold
-	if c.mayHold = eligible; was && c.hasReleased() && c.isConfigured() {
+	c.mayHold = eligible
+	if was && c.hasReleased() && c.isConfigured() {
 		c.group.Protocol.Stored.Cut()
 	}
 }

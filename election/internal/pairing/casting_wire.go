@@ -133,7 +133,8 @@ func (c *Casting) acknowledge(id raft.ServerID, term uint64, wait time.Duration)
 // accept acknowledges entries (Rule "members"). It gives a peer that is up the time to get them first, or a takeover
 // would lose the latest commands.
 func (c *Casting) accept(id raft.ServerID, args *raft.AppendEntriesRequest) error {
-	voters, last := c.group.View.Voters(), args.PrevLogEntry+uint64(len(args.Entries))
+	voters := c.group.View.Voters()
+	last := args.PrevLogEntry + uint64(len(args.Entries))
 	for _, e := range args.Entries {
 		if e.Type == raft.LogConfiguration { // Raft may not have applied it yet
 			voters = lease.Voters(raft.DecodeConfiguration(e.Data))
@@ -151,7 +152,8 @@ func (c *Casting) accept(id raft.ServerID, args *raft.AppendEntriesRequest) erro
 	c.await(args.Term, min(c.group.Detect(), group.BriefTimeout)/2, func() bool {
 		return group.LeftOut(ruleMembers) || !slices.ContainsFunc(voters, func(host raft.ServerID) bool { return lags(host) && c.group.Reachable(host) })
 	})
-	if c.await(args.Term, time.Hour, func() bool { return c.counts(args.Term) || !c.group.IsVoter(id) }); !c.group.IsVoter(id) && !group.LeftOut(ruleMembers) {
+	c.await(args.Term, time.Hour, func() bool { return c.counts(args.Term) || !c.group.IsVoter(id) })
+	if !c.group.IsVoter(id) && !group.LeftOut(ruleMembers) {
 		return errNotKept // Raft repeats the call
 	}
 	return c.acknowledge(id, args.Term, 0)

@@ -54,7 +54,9 @@ func (p *Pairing) Run(ctx context.Context) {
 	var calls sync.WaitGroup
 	defer calls.Wait()
 	n := p.host.Cluster
-	for urgent, next := false, n.Now(); ; {
+	urgent := false
+	next := n.Now()
+	for {
 		p.writing.Lock()
 		if err := p.begin(); err != nil {
 			n.Log.Debug("this host cannot use the votes of the pair", zap.Error(err))
@@ -63,7 +65,8 @@ func (p *Pairing) Run(ctx context.Context) {
 		pause := coalesce.Wait(time.Second)
 		if s, isPair := p.current(); isPair {
 			quiet := n.Detect()/2 - p.silentFor(s)
-			switch pause = quiet; {
+			pause = quiet
+			switch {
 			case quiet > 0 && p.isSettled(s) && !urgent:
 			case urgent || n.Now() >= next:
 				// A lost SYN must not delay the next call, but more handshakes would only starve a slow peer.
@@ -130,7 +133,7 @@ func (p *Pairing) isSettled(s *pairState) bool {
 // callInterval is short where two holders may be waiting to meet.
 func (p *Pairing) callInterval(s *pairState) time.Duration {
 	detect := p.host.Cluster.Detect()
-	if s.earlier && p.silentFor(s) < detect/2 || pair.ModeOf(s.Ledger.Voter) != pair.Available && p.silentFor(s) > 4*detect {
+	if (s.earlier && p.silentFor(s) < detect/2) || (pair.ModeOf(s.Ledger.Voter) != pair.Available && p.silentFor(s) > 4*detect) {
 		return max(detect/4, time.Second)
 	}
 	return detect / 4
@@ -150,7 +153,10 @@ func (p *Pairing) exchange(ctx context.Context) error {
 	call := func() pairCall { return pairCall{peer.ID, p.report(peer.ID)} } // its tenures count back from now
 	theirs, err := apiPair.CallFresh(ctx, p.clusterVote.peers, string(peer.Address), call)
 	if errors.Is(err, rpc.ErrLegacyPeer) {
-		p.update(func(s *pairState) { s.heard, s.earlier = n.Now(), true })
+		p.update(func(s *pairState) {
+			s.heard = n.Now()
+			s.earlier = true
+		})
 	}
 	if err != nil {
 		return err
@@ -173,7 +179,8 @@ func (p *Pairing) exchange(ctx context.Context) error {
 	}
 	if p.meet(theirs.Ledger, before.nonce) {
 		p.update(func(s *pairState) {
-			if s.whole = 0; theirs.Whole {
+			s.whole = 0
+			if theirs.Whole {
 				s.whole = sent
 			}
 		})

@@ -215,7 +215,8 @@ func (p *Pairing) CheckHasVotesOf(id raft.ServerID) error {
 	if len(lacks) == 0 {
 		return nil
 	}
-	peer, group := s.Peer.Name, cmp.Or(lacks[0], "default")
+	peer := s.Peer.Name
+	group := cmp.Or(lacks[0], "default")
 	return hint.New(fmt.Sprintf("%s is silent, and has the casting vote of group %s", peer, group),
 		fmt.Sprintf("make sure that %s is off, run `vipd confirm-stopped %[1]s` on %s, and try again", peer, p.host.Cluster.Name))
 }

@@ -144,7 +144,10 @@ func commandName(c cluster.Command) string {
 func (c *Casting) reportSplit(ctx context.Context) error {
 	p := c.pairing
 	split, due := p.state.Load().Splits[c.group.Info.ID]
-	if !due || c.group.Leader() == "" || c.group.Host.Restore().Discards() || p.state.Load().Discard || apiSplit.CallLeader(ctx, c.peers, split) != nil {
+	if !due || c.group.Leader() == "" || c.group.Host.Restore().Discards() || p.state.Load().Discard {
+		return nil
+	}
+	if apiSplit.CallLeader(ctx, c.peers, split) != nil {
 		return nil // the next round tries again
 	}
 	p.writing.Lock()

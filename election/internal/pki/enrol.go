@@ -73,7 +73,8 @@ func (r *registrar) checkRequest(from rpc.Caller, a EnrolRequest) error {
 }
 
 func (r *registrar) certify(ctx context.Context, from rpc.Caller, a EnrolRequest) (EnrolResponse, error) {
-	now, st := time.Now(), r.group.Machine.State()
+	now := time.Now()
+	st := r.group.Machine.State()
 	t := r.group.Host.LatestTiming()
 	e := cluster.Enrolment{ID: a.ID, Timing: t.Number, Time: now, Expires: now.Add(cluster.EnrolmentLasts)}
 	if from.Protocol != trust.Form {
@@ -137,7 +138,8 @@ func (g *joinLimiter) allowed(from rpc.Caller) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if now := time.Now(); now.Sub(g.since) >= JoinLimitWindow {
-		g.since, g.failures = now, make(map[string]int)
+		g.since = now
+		g.failures = make(map[string]int)
 	}
 	if from.Protocol != trust.Form && g.failures[from.Host] >= MaxFailedJoins {
 		return hint.New("too many attempts with invalid tokens", "wait a minute, and make a new one: vipd token create")

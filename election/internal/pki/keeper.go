@@ -105,7 +105,8 @@ func (p *Keeper) Maintain(ctx context.Context) {
 // renew an expired certificate: without a valid one it cannot reach a leader,
 // and so cannot know which of its log entries are committed.
 func (p *Keeper) renew() error {
-	me, authority := p.identity.Get(), p.group.Machine.State().Authority
+	me := p.identity.Get()
+	authority := p.group.Machine.State().Authority
 	own := me.Credentials
 	if own == nil {
 		return nil
@@ -122,7 +123,8 @@ func (p *Keeper) renew() error {
 	}
 	err = p.identity.Change(func(id *datadir.Identity) error {
 		if id.Credentials == own { // otherwise this host has joined another cluster in the meantime
-			id.Credentials, id.Authority = cmp.Or(renewed, own), authority
+			id.Credentials = cmp.Or(renewed, own)
+			id.Authority = authority
 		}
 		return nil
 	})
@@ -163,7 +165,10 @@ func (p *Keeper) rotateFrom(ctx context.Context, before trust.Authority) error {
 	if err := p.peers.RetryWithoutLeader(ctx, func() error { return RotateCall.CallLeader(ctx, p.peers, before.Fingerprint()) }); err != nil {
 		return err
 	}
-	if !p.group.Changed.Until(ctx, func() bool { a := p.group.Machine.State().Authority; return !a.Changing() && !a.Equal(before) }) {
+	if !p.group.Changed.Until(ctx, func() bool {
+		a := p.group.Machine.State().Authority
+		return !a.Changing() && !a.Equal(before)
+	}) {
 		return hint.New("the CA is being replaced, and this waits for "+strings.Join(p.Trust().Waiting, ", "),
 			"start these hosts, or `vipd remove` those that are lost, and the rotation continues automatically; no other can start until then; see `vipd status`")
 	}
@@ -183,7 +188,8 @@ func (p *Keeper) Trust() Trust {
 	st := p.group.Machine.State()
 	t := Trust{Rotating: st.Authority.Changing(), Waiting: outdated(st, p.group.View.Configuration())}
 	if own := p.identity.Get().Credentials; own != nil && !own.Joins() {
-		t.Authority, t.Ends = own.Authority(), own.Ends()
+		t.Authority = own.Authority()
+		t.Ends = own.Ends()
 	}
 	return t
 }

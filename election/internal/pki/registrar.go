@@ -136,7 +136,8 @@ func (r *registrar) endRotation(ctx context.Context) error {
 		return nil
 	}
 	return r.roster.Change(ctx, func() error { // keeps hosts that lack the new CA from joining meanwhile
-		if a = r.group.Machine.State().Authority; !a.Changing() || len(r.outdated()) > 0 {
+		a = r.group.Machine.State().Authority
+		if !a.Changing() || len(r.outdated()) > 0 {
 			return nil
 		}
 		retired := a.Retired()

@@ -86,7 +86,8 @@ func (d *Members) Peers() (all []dirty.Peer) {
 		if s.ID != d.group.Self && !lease.IsStored(s.ID) {
 			_, m, _ := d.group.Find(string(s.ID))
 			if known, ok := d.group.Host.Cluster.Machine.State().Member(m.ID); ok { // a new group has no record of a silent host
-				m.Name, m.Version = known.Name, known.Version
+				m.Name = known.Name
+				m.Version = known.Version
 			}
 			all = append(all, dirty.Peer{
 				Identity: dirty.Identity{ID: m.ID, Name: m.Name, Address: m.Address}, Version: m.Version, StopFailure: m.StopFailure,
@@ -126,7 +127,8 @@ func (d *Members) Scope() dirty.Scope {
 func (d *Members) Outage() (lasted, led time.Duration) {
 	heard, _ := d.group.Protocol.LastHeard()
 	elected := d.group.Protocol.LedSince()
-	if lasted = elected.Sub(heard) - d.group.Detect() - d.group.Settings.Load().Grace; heard == 0 {
+	lasted = elected.Sub(heard) - d.group.Detect() - d.group.Settings.Load().Grace
+	if heard == 0 {
 		lasted = time.Hour // it has only just started
 	}
 	return lasted, d.group.Now().Sub(elected)

@@ -80,9 +80,14 @@ func (r *Recovery) createCluster(self datadir.Identity, authority trust.Authorit
 	}
 	return r.rewriteLog(r.store, self.ID, func(st *cluster.State) {
 		r.Self.ID = self.ID
-		st.Cluster, st.Detect, st.Members = self.Cluster, self.Detect, []cluster.Member{r.Self}
-		st.Authority, st.Tokens, st.Enrolled = authority, nil, nil
-		st.Groups, st.Timing = self.Begun, self.Timing
+		st.Cluster = self.Cluster
+		st.Detect = self.Detect
+		st.Members = []cluster.Member{r.Self}
+		st.Authority = authority
+		st.Tokens = nil
+		st.Enrolled = nil
+		st.Groups = self.Begun
+		st.Timing = self.Timing
 		st.Claims = slices.DeleteFunc(slices.Clone(st.Claims), func(c cluster.Claim) bool { return !record.Is(c) })
 	})
 }
@@ -117,7 +122,9 @@ type recoveryMachine struct {
 // counts as a holder without a release.
 func (f *recoveryMachine) Snapshot() (raft.FSMSnapshot, error) {
 	st := f.State()
-	st.Removed, st.Witness, st.Leaving = nil, cluster.Witness{}, ""
+	st.Removed = nil
+	st.Witness = cluster.Witness{}
+	st.Leaving = ""
 	for _, m := range f.lost {
 		if in, _ := st.Member(m.ID); !m.Witness && !in.Witness && m.Address != cluster.StoredAddress {
 			st = st.Apply(cluster.Command{Unstopped: &cluster.Holder{ID: m.ID, Name: m.Name, Address: m.Address}})

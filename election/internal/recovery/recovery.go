@@ -127,7 +127,8 @@ func witnessSuffices(c raft.Configuration) bool {
 
 func (r *Recovery) raftConfig(self string) *raft.Config {
 	c := raft.DefaultConfig()
-	c.LocalID, c.Logger = raft.ServerID(self), raftlog.New(r.cfg.Log)
+	c.LocalID = raft.ServerID(self)
+	c.Logger = raftlog.New(r.cfg.Log)
 	return c
 }
 
@@ -139,7 +140,8 @@ func (r *Recovery) replay() error {
 		return err
 	}
 	if len(snapshots) > 0 {
-		r.Term, r.Index = snapshots[0].Term, snapshots[0].Index
+		r.Term = snapshots[0].Term
+		r.Index = snapshots[0].Index
 	}
 	last, err := r.store.LastIndex()
 	if err != nil {
@@ -153,7 +155,8 @@ func (r *Recovery) replay() error {
 		if entry.Type == raft.LogCommand {
 			r.machine.Apply(&entry) // skips commands from a newer version, as all members do
 		}
-		r.Term, r.Index = entry.Term, entry.Index
+		r.Term = entry.Term
+		r.Index = entry.Index
 	}
 	return nil
 }

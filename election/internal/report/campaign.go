@@ -19,7 +19,8 @@ func (r *Reporter) CampaignDelay() time.Duration {
 // better than its present condition. The status has then named it as the successor.
 func (r *Reporter) isFirstChoice() bool {
 	heard, _ := r.group.Protocol.LastHeard()
-	order, st := r.group.Order(), r.group.Machine.State()
+	order := r.group.Order()
+	st := r.group.Machine.State()
 	if heard == 0 || len(order) < 2 || order[0] != r.group.Self || r.diskFitness() != lease.Ready {
 		return false
 	}

@@ -27,9 +27,18 @@ type Condition struct {
 
 // Of returns m updated with c.
 func (c Condition) Of(m cluster.Member) cluster.Member {
-	m.Able, m.Healthy, m.Reason = c.Fitness != lease.Unable, c.Fitness == lease.Ready, c.Reason
-	m.Priority, m.Base, m.Preempt, m.Paused, m.Checks = c.Priority, c.Base, c.Preempt, c.Paused, c.Checks
-	m.StopFailure, m.Excluded, m.ServiceFailed, m.SlowHook = c.StopFailure, c.Excluded, c.ServiceFailed, c.SlowHook
+	m.Able = c.Fitness != lease.Unable
+	m.Healthy = c.Fitness == lease.Ready
+	m.Reason = c.Reason
+	m.Priority = c.Priority
+	m.Base = c.Base
+	m.Preempt = c.Preempt
+	m.Paused = c.Paused
+	m.Checks = c.Checks
+	m.StopFailure = c.StopFailure
+	m.Excluded = c.Excluded
+	m.ServiceFailed = c.ServiceFailed
+	m.SlowHook = c.SlowHook
 	m.RetryAt = c.RetryAt
 	return m
 }

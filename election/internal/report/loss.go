@@ -50,7 +50,8 @@ func (r *Reporter) LossReason() (code, text string) {
 		pause := l.Noticed.Sub(slices.Max(append(slices.Collect(maps.Values(l.Acked)), l.Looked)))
 		return diag.LostStalled, fmt.Sprintf("this host stalled for about %d ms: vipd was frozen, or starved of CPU by load or the hypervisor", pause.Milliseconds())
 	default:
-		if text = r.describeUnreachable(l); text != "" {
+		text = r.describeUnreachable(l)
+		if text != "" {
 			code = diag.LostNoQuorum
 		}
 		return code, text

@@ -101,9 +101,11 @@ func (r *Reporter) SetUnmanaged(unmanaged bool) {
 // the cluster. Long reasons are truncated.
 func (r *Reporter) SetCondition(c Condition) {
 	if r.member.Witness {
-		c.Fitness, c.Reason = lease.Unable, "a witness"
+		c.Fitness = lease.Unable
+		c.Reason = "a witness"
 	}
-	c.Reason, c.Checks = cluster.Brief(c.Reason), cluster.BriefChecks(c.Checks)
+	c.Reason = cluster.Brief(c.Reason)
+	c.Checks = cluster.BriefChecks(c.Checks)
 	c.StopFailure = cluster.Brief(c.StopFailure)
 	r.mu.Lock()
 	if c.ServiceFailed != r.condition.ServiceFailed {
@@ -120,7 +122,8 @@ func (r *Reporter) ApplyFitness() {
 	r.applying.Lock()
 	defer r.applying.Unlock()
 	r.mu.Lock()
-	fitness, cutOff := r.condition.Fitness, r.cutOff
+	fitness := r.condition.Fitness
+	cutOff := r.cutOff
 	eligible := fitness != lease.Unable // otherwise the caller of SetCondition removes the VIPs
 	if r.heldBack {
 		fitness = min(fitness, lease.Unwell)
@@ -165,7 +168,8 @@ func (r *Reporter) SetReach(reach cluster.Reach) {
 func (r *Reporter) SetNoService(why string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if why = cluster.Brief(why); why != r.noService {
+	why = cluster.Brief(why)
+	if why != r.noService {
 		r.noService = why
 		group.Signal(r.due)
 	}
@@ -214,13 +218,21 @@ func (r *Reporter) HasTurn() bool {
 
 // Reported returns this host's current member record.
 func (r *Reporter) Reported() cluster.Member {
-	disk, trouble, id := r.diskFitness(), r.store.Trouble(), r.identity.Get()
+	disk := r.diskFitness()
+	trouble := r.store.Trouble()
+	id := r.identity.Get()
 	restored := r.group.Restored()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	m, s := r.condition.Of(r.member), r.group.Settings.Load()
-	m.Addresses, m.Grace, m.Reach, m.NoService = s.Addresses, s.Grace, r.reach, r.noService
-	m.NoAddress, m.Successor, m.ColdStart = s.NoAddress, r.successor, r.coldStart
+	m := r.condition.Of(r.member)
+	s := r.group.Settings.Load()
+	m.Addresses = s.Addresses
+	m.Grace = s.Grace
+	m.Reach = r.reach
+	m.NoService = r.noService
+	m.NoAddress = s.NoAddress
+	m.Successor = r.successor
+	m.ColdStart = r.coldStart
 	m.Unmanaged = r.unmanaged.Load()
 	if r.cloud != nil {
 		m.Cloud = *r.cloud
@@ -234,16 +246,24 @@ func (r *Reporter) Reported() cluster.Member {
 		m.Authority = id.Credentials.Authority()
 	}
 	if r.cutOff {
-		m.Able, m.Healthy, m.Excluded, m.Reason = false, false, false, diag.CutOff
+		m.Able = false
+		m.Healthy = false
+		m.Excluded = false
+		m.Reason = diag.CutOff
 	}
 	if restored {
-		m.Able, m.Healthy, m.Excluded, m.Reason = false, false, false, "was restored from a backup and has not caught up"
+		m.Able = false
+		m.Healthy = false
+		m.Excluded = false
+		m.Reason = "was restored from a backup and has not caught up"
 	}
 	if restored && r.group.Host.Restore().Yielded {
 		m.Reason = "has not caught up since the takeover"
 	}
 	if len(trouble) > 0 {
-		m.Healthy, m.Excluded, m.Reason = false, false, cluster.Brief(trouble[0])
+		m.Healthy = false
+		m.Excluded = false
+		m.Reason = cluster.Brief(trouble[0])
 	}
 	return m
 }
@@ -268,7 +288,10 @@ func (r *Reporter) ReportStopped(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, min(r.group.Detect(), group.BriefTimeout))
 	defer cancel()
 	me := r.Reported()
-	me.Able, me.Healthy, me.Stopped, me.Reason = false, false, true, "vipd was stopped there"
+	me.Able = false
+	me.Healthy = false
+	me.Stopped = true
+	me.Reason = "vipd was stopped there"
 	if err := ReportCall.CallLeader(ctx, r.peers, me); err != nil {
 		r.group.Log.Debug("the others are not told that this host was stopped", zap.Error(err))
 	}
@@ -330,7 +353,8 @@ func (r sentReport) needsSending(last sentReport) bool {
 func (r *Reporter) SetSpread(successor string, coldStart bool) {
 	r.mu.Lock()
 	changed := r.successor != successor || r.coldStart != coldStart
-	r.successor, r.coldStart = successor, coldStart
+	r.successor = successor
+	r.coldStart = coldStart
 	r.mu.Unlock()
 	if changed {
 		group.Signal(r.due)
@@ -348,7 +372,8 @@ func (r *Reporter) recordReport(ctx context.Context, m cluster.Member) error {
 	st := r.group.Machine.State()
 	known, _ := st.Member(m.ID)
 	if _, taken := st.Namesake(m); taken && known.Name != "" { // the history and hold-down are keyed by name
-		if m.Name = known.Name; reflect.DeepEqual(known, m) {
+		m.Name = known.Name
+		if reflect.DeepEqual(known, m) {
 			return nil
 		}
 	}

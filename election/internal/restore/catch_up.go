@@ -19,7 +19,8 @@ import (
 func (c *Checker) CatchUp(ctx context.Context) {
 	var plan catchUpElection
 	for was := false; ; {
-		changed, state := c.marks.restoreChanged.Wait(), c.marks.RestoreState()
+		changed := c.marks.restoreChanged.Wait()
+		state := c.marks.RestoreState()
 		if state.Count != plan.count {
 			plan = catchUpElection{count: state.Count}
 		}
@@ -32,7 +33,8 @@ func (c *Checker) CatchUp(ctx context.Context) {
 			c.group.Log.Info("this host has caught up with the cluster's log")
 		}
 		var retry <-chan time.Time
-		if was = restored; restored && !state.Discards() && (!state.All || c.group == c.group.Host.Cluster) {
+		was = restored
+		if restored && !state.Discards() && (!state.All || c.group == c.group.Host.Cluster) {
 			switch alone := state.Shared && slices.Equal(c.group.View.Voters(), []raft.ServerID{c.group.Self}); {
 			case alone && c.group.Raft.State() == raft.Leader: // elected under a configuration that the cluster has left behind
 				c.marks.noteDiverged(c.group.Host.Cluster)
@@ -68,7 +70,7 @@ func (c *Checker) hasCaughtUp(ctx context.Context, plan catchUpElection) bool {
 	ctx, cancel := context.WithTimeout(ctx, group.BriefTimeout+2*c.group.Detect())
 	defer cancel()
 	l, err := c.peers.AskLeader(ctx)
-	if err != nil || l.ID == c.group.Self && (plan.term == 0 || l.Term <= plan.term) {
+	if err != nil || (l.ID == c.group.Self && (plan.term == 0 || l.Term <= plan.term)) {
 		return false
 	}
 	return c.group.Changed.Until(ctx, func() bool {
@@ -82,8 +84,12 @@ func (c *Checker) hasCaughtUp(ctx context.Context, plan catchUpElection) bool {
 func (c *Checker) chooseSponsor(ctx context.Context, plan *catchUpElection) {
 	logs, complete := c.surveyLogs(ctx)
 	sponsor := bestLog(logs)
-	voters, term, intact, waiting := logs[sponsor].Voters, uint64(0), 0, cmp.Or(plan.waiting, c.group.Now())
-	if plan.waiting = 0; !complete || !slices.Contains(voters, c.group.Self) {
+	voters := logs[sponsor].Voters
+	term := uint64(0)
+	intact := 0
+	waiting := cmp.Or(plan.waiting, c.group.Now())
+	plan.waiting = 0
+	if !complete || !slices.Contains(voters, c.group.Self) {
 		return
 	}
 	for _, id := range voters {
@@ -91,7 +97,7 @@ func (c *Checker) chooseSponsor(ctx context.Context, plan *catchUpElection) {
 		if !answered && !lease.IsStored(id) {
 			return
 		}
-		if answered && !log.Restored || !answered && c.group.Now().Sub(waiting) < c.witnessTimeout(logs) {
+		if (answered && !log.Restored) || (!answered && c.group.Now().Sub(waiting) < c.witnessTimeout(logs)) {
 			intact++
 		}
 		term = max(term, log.Term)
@@ -103,7 +109,8 @@ func (c *Checker) chooseSponsor(ctx context.Context, plan *catchUpElection) {
 		return
 	}
 	if plan.term == 0 {
-		if term = group.TermAfterRecovery(term, time.Now()); c.group.Guard.SkipTo(term) != nil {
+		term = group.TermAfterRecovery(term, time.Now())
+		if c.group.Guard.SkipTo(term) != nil {
 			return
 		}
 		plan.term = term
@@ -132,7 +139,8 @@ func (c *Checker) witnessTimeout(logs map[raft.ServerID]logSummary) time.Duratio
 // restored member expects.
 func (c *Checker) surveyLogs(ctx context.Context) (logs map[raft.ServerID]logSummary, complete bool) {
 	own := summarize(c.group)
-	logs, asked := map[raft.ServerID]logSummary{c.group.Self: own}, map[raft.ServerID]bool{c.group.Self: true}
+	logs = map[raft.ServerID]logSummary{c.group.Self: own}
+	asked := map[raft.ServerID]bool{c.group.Self: true}
 	for due := slices.Clone(own.Expected); len(due) > 0; due = due[1:] {
 		s := raft.Server{ID: raft.ServerID(due[0].ID), Address: raft.ServerAddress(due[0].Address)}
 		if asked[s.ID] || lease.IsStored(s.ID) {
@@ -141,7 +149,8 @@ func (c *Checker) surveyLogs(ctx context.Context) (logs map[raft.ServerID]logSum
 		asked[s.ID] = true
 		if report, err := c.marks.Exchange(ctx, s); err == nil {
 			if log, runs := report.Logs[c.group.Info.ID]; runs {
-				logs[s.ID], due = log, append(due, log.Expected...)
+				due = append(due, log.Expected...)
+				logs[s.ID] = log
 			}
 		}
 	}

@@ -42,7 +42,7 @@ const (
 func (c *Checker) CompareLogs(ctx context.Context) {
 	for !group.LeftOut(ruleOneHistory) {
 		changed := c.group.Changed.Wait()
-		if c.group.Leader() == "" || c.group.Compared.Load() == c.group.Raft.CurrentTerm() && !c.group.Overwritten.Load() {
+		if c.group.Leader() == "" || (c.group.Compared.Load() == c.group.Raft.CurrentTerm() && !c.group.Overwritten.Load()) {
 			select {
 			case <-changed:
 				continue
@@ -93,7 +93,8 @@ func (c *Checker) answerLog(context.Context, rpc.None) (lineage.Log, error) {
 
 // describeLog leaves out the entries that a snapshot from the leader has made obsolete.
 func (c *Checker) describeLog() (l lineage.Log, snapshot lineage.Position) {
-	l.Term, l.Last = c.group.Raft.CurrentTerm(), c.group.View.LastIndex()
+	l.Term = c.group.Raft.CurrentTerm()
+	l.Last = c.group.View.LastIndex()
 	snapshot.Index, snapshot.Term = c.group.View.Snapshot() // afterwards, so that it covers all obsolete entries
 	l.Last = max(l.Last, snapshot.Index)
 	var e raft.Log

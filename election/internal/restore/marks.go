@@ -158,12 +158,14 @@ func (m *Marks) Keep(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		progress, now := m.progress(), m.host.Cluster.Now()
+		progress := m.progress()
+		now := m.host.Cluster.Now()
 		renew := progress != marked && now >= next && m.host.Cluster.IsMember()
 		if err := m.save(renew); err != nil {
 			m.host.Cluster.Log.Debug("cannot store the marks", zap.Error(err))
 		} else if renew {
-			marked, next = progress, now.Add(markInterval/2)
+			marked = progress
+			next = now.Add(markInterval / 2)
 		}
 		for _, peer := range m.duePeers(now) {
 			calls.Go(func() { m.sendMark(ctx, peer) })
@@ -186,7 +188,9 @@ func (m *Marks) save(renew bool) error {
 	if len(m.peers) > len(n.View.Configuration().Servers) && n.IsMember() {
 		maps.DeleteFunc(m.peers, func(id raft.ServerID, _ lineage.Mark) bool { return !n.InConfiguration(id) })
 	}
-	next, lost, unsaved := StoredMarks{m.own, maps.Clone(m.peers), m.restore}, m.lost, m.unsaved
+	next := StoredMarks{m.own, maps.Clone(m.peers), m.restore}
+	lost := m.lost
+	unsaved := m.unsaved
 	m.unsaved = false
 	m.mu.Unlock()
 	switch {
@@ -204,7 +208,8 @@ func (m *Marks) save(renew bool) error {
 		m.unsaved = true
 		return err
 	}
-	if m.own = next.Own; lost != (lineage.Mark{}) {
+	m.own = next.Own
+	if lost != (lineage.Mark{}) {
 		m.lost = lineage.Mark{}
 	}
 	select {
@@ -227,7 +232,7 @@ func (m *Marks) duePeers(now lease.Instant) (peers []raft.Server) {
 		if s.ID == n.Self || lease.IsStored(s.ID) || c.busy {
 			continue
 		}
-		if c.urgent || c.sent != m.own.Last() && now >= c.retry {
+		if c.urgent || (c.sent != m.own.Last() && now >= c.retry) {
 			m.contacts[s.ID] = markContact{sent: c.sent, retry: now.Add(markRetryInterval), busy: true}
 			peers = append(peers, s)
 		}
@@ -251,8 +256,10 @@ func (m *Marks) sendMark(ctx context.Context, peer raft.Server) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	c := m.contacts[peer.ID]
-	if c.busy = false; err == nil || errors.Is(err, rpc.ErrLegacyPeer) {
-		c.sent, c.retry = mark, 0
+	c.busy = false
+	if err == nil || errors.Is(err, rpc.ErrLegacyPeer) {
+		c.sent = mark
+		c.retry = 0
 	}
 	m.contacts[peer.ID] = c
 }
@@ -268,7 +275,8 @@ func (m *Marks) Exchange(ctx context.Context, peer raft.Server) (MarkReport, err
 
 // answer serves [Marks.Exchange], also for a caller that a restored leader does not know yet.
 func (m *Marks) answer(ctx context.Context, call markCall) (MarkReport, error) {
-	from, n := rpc.CallerOf(ctx), m.host.Cluster
+	from := rpc.CallerOf(ctx)
+	n := m.host.Cluster
 	id := raft.ServerID(from.ID)
 	switch {
 	case call.To != n.Self:
@@ -283,7 +291,8 @@ func (m *Marks) answer(ctx context.Context, call markCall) (MarkReport, error) {
 // FullReport adds to a report what a greeting has no room for.
 func (m *Marks) FullReport(to raft.ServerID) MarkReport {
 	r := m.report(to)
-	r.Logs, r.Behind = m.summarizeLogs(), m.RestoreState().Groups
+	r.Logs = m.summarizeLogs()
+	r.Behind = m.RestoreState().Groups
 	return r
 }
 
@@ -323,7 +332,8 @@ func (m *Marks) Learn(peer raft.ServerID, theirs MarkReport) {
 	}
 	restored := !m.own.Has(theirs.Yours) && !group.LeftOut(ruleRestore)
 	if last := theirs.Own.Last(); theirs.Own.Has(m.peers[peer]) && m.peers[peer] != last {
-		m.peers[peer], m.unsaved = last, true
+		m.peers[peer] = last
+		m.unsaved = true
 		group.Signal(m.due)
 	}
 	m.mu.Unlock()

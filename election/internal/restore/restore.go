@@ -43,7 +43,9 @@ type logSummary struct {
 func summarize(m *group.Group) logSummary {
 	s := logSummary{Term: m.Raft.CurrentTerm(), Voters: slices.Sorted(slices.Values(m.View.Voters())), Restored: m.Restored()}
 	s.LastIndex, s.LastTerm = m.View.LastEntry()
-	s.Leads, s.Expected, s.NoWitness = m.View.Leading(s.Term), expectedVoters(m), m.WitnessFails()
+	s.Leads = m.View.Leading(s.Term)
+	s.Expected = expectedVoters(m)
+	s.NoWitness = m.WitnessFails()
 	return s
 }
 
@@ -86,7 +88,8 @@ func (m *Marks) noteRestored(theirs MarkReport) {
 	}
 	isNew := m.lost == lineage.Mark{}
 	shared := slices.ContainsFunc(theirs.Logs[""].Voters, func(id raft.ServerID) bool { return id != m.host.Cluster.Self })
-	m.lost, m.restore = theirs.Yours, group.RestoreState{
+	m.lost = theirs.Yours
+	m.restore = group.RestoreState{
 		All: true, Shared: shared, Diverged: m.restore.Diverged || diverged, Discard: m.restore.Discard, Voters: theirs.Logs[""].Expected, Count: m.restore.Count + 1,
 	}
 	m.mu.Unlock()
@@ -117,18 +120,25 @@ func mayHaveDiverged(m *group.Group, peer logSummary) bool {
 
 // noteDiverged makes this host discard a log. The cluster's lists the groups, so their logs go with it.
 func (m *Marks) noteDiverged(g *group.Group) {
-	voters, groups, isNew := expectedVoters(m.host.Cluster), []*group.Group{g}, !g.Restored()
+	voters := expectedVoters(m.host.Cluster)
+	groups := []*group.Group{g}
+	isNew := !g.Restored()
 	if g == m.host.Cluster {
 		groups = m.host.Logs()
 	}
 	m.mu.Lock()
 	r := &m.restore
 	if g == m.host.Cluster {
-		r.All, r.Diverged, r.Voters = true, true, voters
+		r.All = true
+		r.Diverged = true
+		r.Voters = voters
 	} else {
-		r.Groups, r.Discard = append(slices.Clone(r.Groups), g.Info.ID), append(slices.Clone(r.Discard), g.Info.ID)
+		r.Groups = append(slices.Clone(r.Groups), g.Info.ID)
+		r.Discard = append(slices.Clone(r.Discard), g.Info.ID)
 	}
-	r.Shared, r.Count, m.unsaved = true, r.Count+1, true
+	r.Shared = true
+	r.Count = r.Count + 1
+	m.unsaved = true
 	m.mu.Unlock()
 	m.withdraw(groups, isNew)
 }
@@ -149,7 +159,8 @@ func (m *Marks) noteCaughtUp(n *group.Group, before group.RestoreState) {
 	}
 	m.mu.Lock()
 	if now := m.restore; now.Count == before.Count && !now.Discards() && slices.Equal(now.Groups, before.Groups) {
-		m.restore, m.unsaved = group.RestoreState{Groups: groups, Shared: now.Shared && len(groups) > 0, Yielded: now.Yielded && len(groups) > 0, Count: now.Count}, true
+		m.restore = group.RestoreState{Groups: groups, Shared: now.Shared && len(groups) > 0, Yielded: now.Yielded && len(groups) > 0, Count: now.Count}
+		m.unsaved = true
 		m.resendToAll() // the peers are told, so that the leader wakes the dormant ones among those groups
 	}
 	m.mu.Unlock()
@@ -175,12 +186,14 @@ func DiscardLogs(st *datadir.Store, id *datadir.Identity, stored *StoredMarks, k
 	id.Begun = slices.DeleteFunc(slices.Clone(id.Begun), func(g cluster.Group) bool { return slices.Contains(stored.Restore.Discard, g.ID) })
 	if stored.Restore.Diverged {
 		id.Begun = slices.DeleteFunc(id.Begun, func(g cluster.Group) bool { return !slices.Contains(keep, g.ID) })
-		id.Granted, id.Established = nil, nil
+		id.Granted = nil
+		id.Established = nil
 		err = errors.Join(st.DiscardLog(), st.SetUint64([]byte(group.KeyTerm), 0))
 	}
 	if err := errors.Join(err, st.SetIdentity(*id)); err != nil {
 		return fmt.Errorf("discard the restored log: %w", err)
 	}
-	stored.Restore.Diverged, stored.Restore.Discard = false, nil
+	stored.Restore.Diverged = false
+	stored.Restore.Discard = nil
 	return SaveMarks(st, *stored)
 }

@@ -129,7 +129,10 @@ func (c Client) CallContext(ctx context.Context, address string, r Route) (conte
 			timeout = group.BriefTimeout + 2*c.group.Detect()
 		}
 		limit := time.AfterFunc(timeout, func() { cancel(context.DeadlineExceeded) })
-		end = func() { limit.Stop(); cancel(nil) }
+		end = func() {
+			limit.Stop()
+			cancel(nil)
+		}
 	}
 	if c.protocol == trust.Members && !r.SurvivesElection {
 		go c.watchLeader(ctx, cancel, address)
@@ -141,7 +144,10 @@ func (c Client) CallContext(ctx context.Context, address string, r Route) (conte
 // the host at address.
 func (c Client) watchLeader(ctx context.Context, cancel context.CancelCauseFunc, address string) {
 	was := c.group.View.Leader()
-	if c.group.Changed.Until(ctx, func() bool { now := c.group.View.Leader(); return now != "" && now != was && now != address }) {
+	if c.group.Changed.Until(ctx, func() bool {
+		now := c.group.View.Leader()
+		return now != "" && now != was && now != address
+	}) {
 		cancel(cluster.ErrNoLeader)
 	}
 }

@@ -38,12 +38,17 @@ func (e Endpoint[Request, Response]) callByDetour(ctx context.Context, p *Peers,
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	lost, servers := p.group.View.Leader(), p.group.View.Configuration().Servers
+	lost := p.group.View.Leader()
+	servers := p.group.View.Configuration().Servers
 	go func() {
-		p.group.Changed.Until(ctx, func() bool { now := p.group.View.Leader(); return now != "" && now != lost })
+		p.group.Changed.Until(ctx, func() bool {
+			now := p.group.View.Leader()
+			return now != "" && now != lost
+		})
 		cancel()
 	}()
-	results, calls := make(chan result, len(servers)), 0
+	results := make(chan result, len(servers))
+	calls := 0
 	for _, s := range servers {
 		if s.ID == p.group.Self || lease.IsStored(s.ID) || string(s.Address) == lost {
 			continue
@@ -151,7 +156,10 @@ func (p *Peers) serveDetour(dial link.Dialer) http.HandlerFunc {
 			_ = leader.Close()
 			return
 		}
-		end := sync.OnceFunc(func() { _, _ = leader.Close(), caller.Close() })
+		end := sync.OnceFunc(func() {
+			_ = leader.Close()
+			_ = caller.Close()
+		})
 		ctx, cancel := context.WithTimeout(r.Context(), group.BriefTimeout+2*p.group.Detect())
 		defer cancel()
 		context.AfterFunc(ctx, end)
@@ -159,7 +167,10 @@ func (p *Peers) serveDetour(dial link.Dialer) http.HandlerFunc {
 		if _, err := io.WriteString(caller, "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"); err != nil {
 			return
 		}
-		go func() { _, _ = io.Copy(leader, caller); end() }() // an error ends the call, which the caller notices
+		go func() {
+			_, _ = io.Copy(leader, caller)
+			end()
+		}() // an error ends the call, which the caller notices
 		_, _ = io.Copy(caller, leader)
 	}
 }

@@ -91,7 +91,7 @@ func (p *Peers) RetryWithoutLeader(ctx context.Context, f func() error) error {
 	for {
 		err := f()
 		_, leaderDown := errors.AsType[*leaderUnreachableError](err)
-		if !leaderDown && !errors.Is(err, cluster.ErrNoLeader) || !wait.Sleep(trying, p.group.Detect()/5) {
+		if (!leaderDown && !errors.Is(err, cluster.ErrNoLeader)) || !wait.Sleep(trying, p.group.Detect()/5) {
 			return err
 		}
 	}

@@ -118,8 +118,11 @@ func (w *Vote) Run(ctx context.Context) {
 // refresh switches to the current witness if it has changed or could not be
 // opened.
 func (w *Vote) refresh(ctx context.Context, running *sync.WaitGroup) {
-	was, now := w.present.Load(), w.group.Role.Witness()
-	if was == nil && now.ID == "" || was != nil && was.ID == now.ID && was.err == nil {
+	was := w.present.Load()
+	now := w.group.Role.Witness()
+	stillNone := was == nil && now.ID == ""
+	stillOpen := was != nil && was.ID == now.ID && was.err == nil
+	if stillNone || stillOpen {
 		return
 	}
 	if was != nil {
@@ -139,7 +142,8 @@ func (w *Vote) refresh(ctx context.Context, running *sync.WaitGroup) {
 	}
 	ctx, p.end = context.WithCancel(ctx)
 	var r store.Register
-	if r, p.err = w.Register(now.URL); p.err == nil {
+	r, p.err = w.Register(now.URL)
+	if p.err == nil {
 		p.voter = witness.New(witness.Config{
 			ID: raft.ServerID(now.ID), Key: now.Key, Register: r, Self: w.group.Self, Now: w.group.Now,
 			Protocol: w.group.Protocol, Raft: w.group.View, Receive: w.group.Guard.Receive, Leading: w.group.Leading, CaughtUp: w.caughtUp, Log: w.group.Log,
@@ -216,11 +220,15 @@ func (w *Vote) Status() cluster.WitnessStatus {
 	} else if p.err != nil {
 		s.Trouble = hint.Text(p.err)
 	}
-	s.ID, s.URL, s.Voter = p.ID, p.URL, w.group.IsVoter(raft.ServerID(p.ID))
+	s.ID = p.ID
+	s.URL = p.URL
+	s.Voter = w.group.IsVoter(raft.ServerID(p.ID))
 	if _, m, ok := w.group.Find(s.Promised); ok {
 		s.Promised = m.Name
 	}
-	if last, has := w.group.Raft.LastIndex(), w.group.Guard.Matched(raft.ServerID(p.ID)); w.group.Leading() && last > has {
+	last := w.group.Raft.LastIndex()
+	has := w.group.Guard.Matched(raft.ServerID(p.ID))
+	if w.group.Leading() && last > has {
 		s.Behind = last - has
 	}
 	return s

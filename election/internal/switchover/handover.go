@@ -123,7 +123,7 @@ func (v *Mover) SendConnections(ctx context.Context, to cluster.Member, connecti
 func (v *Mover) Intend(reason string, cause cluster.Cause) error {
 	reason = cluster.Brief(diag.WithoutHints(reason)) // a hint would be stale in the history
 	err := v.replicator.CommitBriefly(cluster.Command{Intent: &cluster.Intent{Term: v.group.Raft.CurrentTerm(), Reason: reason, Cause: cause}})
-	if err == nil || errors.Is(err, cluster.ErrNoLeader) && !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
+	if err == nil || (errors.Is(err, cluster.ErrNoLeader) && !errors.Is(err, raft.ErrLeadershipTransferInProgress)) {
 		return err
 	}
 	v.group.Log.Warn("cannot record the reason for the switchover; continuing", zap.String("reason", reason), zap.Error(err))

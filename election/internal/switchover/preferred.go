@@ -56,7 +56,7 @@ func (v *Mover) hasPreferred(best cluster.Member) bool {
 	}
 	mayAnswer := v.group.Now().Sub(v.group.Protocol.LedSince()) < v.group.Detect()/4
 	return slices.ContainsFunc(others, func(m cluster.Member) bool {
-		starting := m.Healthy || !m.Able && !m.Paused && !m.Excluded
+		starting := m.Healthy || (!m.Able && !m.Paused && !m.Excluded)
 		return m.EffectivePriority() > floor.EffectivePriority() && starting && (mayAnswer || v.group.Reachable(raft.ServerID(m.ID)))
 	})
 }

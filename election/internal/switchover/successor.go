@@ -63,7 +63,8 @@ func (v *Mover) searchBriefly(ctx context.Context, target string, least lease.Fi
 	if target == "" {
 		v.awaitBest(ctx, least)
 	}
-	settle, late := began.Add(v.group.Detect()/4), began.Add(SuccessorTimeout)
+	settle := began.Add(v.group.Detect() / 4)
+	late := began.Add(SuccessorTimeout)
 	var earlier error
 	for n := 0; ; n++ {
 		m, err := v.SuccessorNow(ctx, target, lease.Ready)
@@ -91,13 +92,14 @@ func (v *Mover) expectsSuccessor(ctx context.Context, target string) bool {
 	return slices.ContainsFunc(names, func(name raft.ServerID) bool {
 		me := v.reporter.Reported()
 		s, m, ok := v.group.Find(string(name))
-		if !v.group.Leading() || !me.Healthy || !ok || s.ID == v.group.Self || s.Suffrage != raft.Voter || m.Witness {
+		couldHold := ok && s.ID != v.group.Self && s.Suffrage == raft.Voter && !m.Witness
+		if !v.group.Leading() || !me.Healthy || !couldHold {
 			return false
 		}
 		ctx, cancel := context.WithTimeout(ctx, max(min(v.group.Detect(), searchTimeout(target)), v.callTime(s.ID)))
 		defer cancel()
 		now, err := ReadyCall.Call(ctx, v.peers, m.Address, rpc.None{})
-		return errors.Is(err, lease.ErrQuarantine) || err == nil && now.Beside(me).Healthy
+		return errors.Is(err, lease.ErrQuarantine) || (err == nil && now.Beside(me).Healthy)
 	})
 }
 
@@ -133,10 +135,13 @@ func (v *Mover) awaitBest(ctx context.Context, least lease.Fitness) {
 // bestLags reports whether only its log keeps the best member from taking over. A leader that is new may not have had
 // its first answer yet.
 func (v *Mover) bestLags(least lease.Fitness, newLeader bool) bool {
-	me, ids := v.reporter.Reported(), v.group.Candidates()
+	me := v.reporter.Reported()
+	ids := v.group.Candidates()
 	slices.SortStableFunc(ids, v.group.SuccessorOrder(v.group.Self))
 	for _, id := range ids {
-		if s, m, ok := v.group.Find(string(id)); ok && Suffices(m.Beside(me), least) && s.Suffrage == raft.Voter && (newLeader || v.group.Reachable(id)) {
+		s, m, ok := v.group.Find(string(id))
+		isFit := ok && Suffices(m.Beside(me), least) && s.Suffrage == raft.Voter
+		if isFit && (newLeader || v.group.Reachable(id)) {
 			return !v.canSucceed(s)
 		}
 	}
@@ -165,11 +170,13 @@ func (v *Mover) SuccessorNow(ctx context.Context, target string, least lease.Fit
 	if target != "" {
 		return v.namedSuccessor(ctx, target, least)
 	}
-	me, ids := v.reporter.Reported(), v.group.Candidates()
+	me := v.reporter.Reported()
+	ids := v.group.Candidates()
 	slices.SortStableFunc(ids, v.group.SuccessorOrder(v.group.Self))
 	for _, id := range ids {
 		s, m, ok := v.group.Find(string(id))
-		if m = m.Beside(me); !ok || !Suffices(m, least) || !v.canSucceed(s) {
+		m = m.Beside(me)
+		if !ok || !Suffices(m, least) || !v.canSucceed(s) {
 			continue
 		}
 		if m, err := v.Ready(ctx, m, least); err == nil {
@@ -181,7 +188,7 @@ func (v *Mover) SuccessorNow(ctx context.Context, target string, least lease.Fit
 
 // Suffices reports whether m is at least as fit as least, which is [lease.Ready] or [lease.Unwell].
 func Suffices(m cluster.Member, least lease.Fitness) bool {
-	return m.Healthy || m.Able && least == lease.Unwell
+	return m.Healthy || (m.Able && least == lease.Unwell)
 }
 
 // ErrNoSuccessor says that no member can take over.
@@ -208,7 +215,8 @@ func (v *Mover) namedSuccessor(ctx context.Context, name string, least lease.Fit
 	seen.Healthy = Suffices(m, least)
 	what, advice := seen.Obstacle(v.group.Detect())
 	if what == "" && !v.canSucceed(s) {
-		what, advice = "has not caught up with the log", "try again in a few seconds"
+		what = "has not caught up with the log"
+		advice = "try again in a few seconds"
 	}
 	if what != "" {
 		return cluster.Member{}, NoSuccessor(name, what, advice)
@@ -246,7 +254,8 @@ func (v *Mover) Ready(ctx context.Context, m cluster.Member, least lease.Fitness
 	if now.ID == "" { // release 0.1.0 sends no record
 		now = m
 	}
-	if now = now.Beside(v.reporter.Reported()); err == nil && !Suffices(now, least) {
+	now = now.Beside(v.reporter.Reported())
+	if err == nil && !Suffices(now, least) {
 		err = errors.New("unhealthy: " + now.Reason)
 	}
 	if err != nil {

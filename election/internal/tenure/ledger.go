@@ -42,7 +42,8 @@ func (w *Tracker) answerClock(context.Context, rpc.None) (leaderClock, error) {
 // recordRun runs on the leader.
 func (w *Tracker) recordRun(ctx context.Context, report runReport) error {
 	r := report.Run
-	r.Host, r.Reason = cluster.Brief(r.Host), cluster.Brief(r.Reason)
+	r.Host = cluster.Brief(r.Host)
+	r.Reason = cluster.Brief(r.Reason)
 	if r.Term > report.Clock {
 		return cluster.ErrNoLeader
 	}
@@ -83,7 +84,8 @@ func (w *Tracker) changeLedger(ctx context.Context, term uint64, change func(dow
 	stored, _ := w.group.Machine.State().ClaimOf(downtime.LedgerID)
 	l, changed := change(w.Ledger())
 	for r, lapsed := l.Lapsed(term); lapsed; r, lapsed = l.Lapsed(term) {
-		l, changed = l.WithEstimate(r, w.estimateEnd(ctx, r)), true
+		l = l.WithEstimate(r, w.estimateEnd(ctx, r))
+		changed = true
 	}
 	if w.group.Raft.CurrentTerm() != term {
 		return cluster.ErrNoLeader

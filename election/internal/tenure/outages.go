@@ -16,10 +16,11 @@ import (
 // queueSighting queues what a holder knows about its service, if that is new. The caller must hold w.mu.
 func (w *Tracker) queueSighting(t cluster.Tenure) {
 	s := outage.Sighting{Outage: outage.Outage{Began: time.Now(), Host: w.group.Name, Reason: cluster.Brief(diag.WithoutHints(t.Failure)), Term: t.Term}, Up: t.Up}
-	if !t.Up && t.Failure == "" || s.Up == w.sighted.Up && s.Term == w.sighted.Term {
+	if (!t.Up && t.Failure == "") || (s.Up == w.sighted.Up && s.Term == w.sighted.Term) {
 		return
 	}
-	w.sighted, w.sightings = s, append(w.sightings[max(0, len(w.sightings)+1-maxKept):], s)
+	w.sightings = append(w.sightings[max(0, len(w.sightings)+1-maxKept):], s)
+	w.sighted = s
 }
 
 // recordSightings writes the sightings of the term in which this host leads, and drops the others.

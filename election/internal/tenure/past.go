@@ -24,7 +24,8 @@ func (w *Tracker) LastTenure() Past {
 	if len(w.tenures) == 0 {
 		return Past{}
 	}
-	now, last := w.group.Now(), *w.last()
+	now := w.group.Now()
+	last := *w.last()
 	if expired := w.group.Protocol.LastLoss().Ended; last.ended == 0 && expired > last.began { // the agent may be stalled
 		last.ended = expired
 	}

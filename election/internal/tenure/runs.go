@@ -38,7 +38,8 @@ type ownRun struct {
 // noteRun begins or ends a run. expired is when a lease last ran out, which ends a run whatever t says.
 // The caller must hold w.mu.
 func (w *Tracker) noteRun(t cluster.Tenure, expired, now lease.Instant) {
-	up, next := t.Held && t.Up, downtime.Run{Host: w.group.Name, Term: t.Term, ID: time.Now().UnixMilli(), Began: time.Now()}
+	up := t.Held && t.Up
+	next := downtime.Run{Host: w.group.Name, Term: t.Term, ID: time.Now().UnixMilli(), Began: time.Now()}
 	if n := len(w.runs); n > 0 {
 		last := &w.runs[n-1]
 		if !last.Over() && up && last.Term == t.Term && expired <= last.since {
@@ -49,7 +50,8 @@ func (w *Tracker) noteRun(t cluster.Tenure, expired, now lease.Instant) {
 			if expired > last.since {
 				late = now.Sub(expired)
 			}
-			last.reportedIn, last.End = 0, w.endOf(t, time.Now().Add(-min(late, time.Since(last.Began))))
+			last.reportedIn = 0
+			last.End = w.endOf(t, time.Now().Add(-min(late, time.Since(last.Began))))
 			if up && late == 0 && w.group.Protocol.RaisedFrom(t.Term) == last.Term {
 				last.Planned = true
 				last.Reason = "the holder raised its term"
@@ -89,7 +91,8 @@ func (w *Tracker) endOf(t cluster.Tenure, at time.Time) downtime.End {
 func (w *Tracker) explainLoss(e *downtime.End) {
 	switch code, text := w.reporter.LossReason(); {
 	case w.quorumIsStopped():
-		e.Planned, e.Reason = true, "vipd was stopped on the hosts that the quorum needs"
+		e.Planned = true
+		e.Reason = "vipd was stopped on the hosts that the quorum needs"
 	case code == diag.LostNoQuorum:
 		e.Reason = w.group.Name + " had no quorum"
 	case text != "":
@@ -101,7 +104,8 @@ func (w *Tracker) explainLoss(e *downtime.End) {
 
 // quorumIsStopped reports whether so many voters were stopped gracefully that the rest is no majority.
 func (w *Tracker) quorumIsStopped() bool {
-	voters, state := w.group.View.Voters(), w.group.Machine.State()
+	voters := w.group.View.Voters()
+	state := w.group.Machine.State()
 	running := slices.DeleteFunc(slices.Clone(voters), func(id raft.ServerID) bool {
 		m, _ := state.Member(string(id))
 		return m.Stopped && id != w.group.Self
@@ -152,8 +156,10 @@ func (w *Tracker) reportRuns(ctx context.Context, mayWait bool) {
 		return
 	}
 	last := unreported[len(unreported)-1]
-	if known := w.storedLedger().Last(); mayWait && last.Over() && time.Since(last.Ended) < measureDelay &&
-		known.Term == last.Term && known.Number == last.Number {
+	known := w.storedLedger().Last()
+	isInLedger := known.Term == last.Term && known.Number == last.Number
+	hasJustEnded := last.Over() && time.Since(last.Ended) < measureDelay
+	if mayWait && hasJustEnded && isInLedger {
 		return
 	}
 	if mayWait && time.Since(last.Began) < measureDelay && w.group.Machine.State().History.Last().Term < last.Term {
@@ -196,7 +202,8 @@ func (w *Tracker) reportRun(ctx context.Context, r downtime.Run) error {
 		return errors.New("the leader has told its time too late")
 	}
 	convert := func(t time.Time) time.Time { return clock.Time.Add(t.Sub(asked) - took/2).UTC() }
-	if r.Began = convert(r.Began); r.Over() {
+	r.Began = convert(r.Began)
+	if r.Over() {
 		r.Ended = convert(r.Ended)
 	}
 	return apiRun.CallLeader(ctx, w.peers, runReport{r, clock.Term})
@@ -258,7 +265,8 @@ func (w *Tracker) LoadLastRun() {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.runs, w.saved = slices.Insert(w.runs, 0, ownRun{Run: r}), r
+	w.runs = slices.Insert(w.runs, 0, ownRun{Run: r})
+	w.saved = r
 }
 
 // estimateEnd returns when and why a run has ended whose host has not said so.
@@ -276,7 +284,8 @@ func (w *Tracker) estimateEnd(ctx context.Context, r downtime.Run) downtime.End 
 	until, accuracy := w.findLastHeld(ctx, r.Term+1)
 	end := downtime.EndBefore(change, at(until), accuracy)
 	if accuracy == cluster.AtLeast { // no host has a timestamp, so the run was shorter than stampInterval
-		end.Ended, end.Measured = r.Began, cluster.About
+		end.Ended = r.Began
+		end.Measured = cluster.About
 	}
 	if end.Ended.Before(r.Began) && r.Began.Before(time.Now()) {
 		end.Ended = r.Began

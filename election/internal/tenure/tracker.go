@@ -130,7 +130,8 @@ const maxKept = 10
 func (w *Tracker) SetTenure(t cluster.Tenure) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	expired, now := w.group.Protocol.LastLoss().Ended, w.group.Now()
+	expired := w.group.Protocol.LastLoss().Ended
+	now := w.group.Now()
 	if last := w.last(); last.ended == 0 && (!t.Held || t.Term != last.term) {
 		last.ended = now
 		if expired > last.began { // the gate expired while this process was stalled
@@ -171,7 +172,8 @@ func (w *Tracker) hold(t cluster.Tenure, now lease.Instant) {
 		} else {
 			w.group.Guard.LogSlowFailover(t.Term)
 		}
-		last.measuredAfter, w.why = true, ""
+		last.measuredAfter = true
+		w.why = ""
 		w.tenures = append(w.tenures[max(0, len(w.tenures)+1-maxKept):], begun)
 	}
 	switch last := w.last(); {
@@ -181,7 +183,8 @@ func (w *Tracker) hold(t cluster.Tenure, now lease.Instant) {
 		w.add(cluster.Measurement{Term: t.Term, Started: now.Sub(last.began)})
 		fallthrough
 	case t.Started:
-		last.started, last.stopping = true, 0
+		last.started = true
+		last.stopping = 0
 	}
 }
 
@@ -245,7 +248,10 @@ func (w *Tracker) nextUnmeasured(history cluster.History) (_ tenure, found bool)
 	for i := range w.tenures {
 		t := &w.tenures[i]
 		at := slices.IndexFunc(history, func(c cluster.Change) bool { return c.Term == t.term })
-		if t.measuredBefore || !t.first || at < 1 || history[at].Planned && w.group.Now().Sub(t.began) < measureDelay {
+		if t.measuredBefore || !t.first || at < 1 {
+			continue
+		}
+		if history[at].Planned && w.group.Now().Sub(t.began) < measureDelay {
 			continue
 		}
 		t.measuredBefore = true
@@ -309,22 +315,26 @@ func (w *Tracker) answerLastHeld(_ context.Context, term uint64) (lastHeld, erro
 // findLastHeld returns the most accurate estimate of when the VIPs were last held before term. It asks the peers unless
 // this host has heard that holder.
 func (w *Tracker) findLastHeld(ctx context.Context, term uint64) (until lease.Instant, accuracy cluster.Accuracy) {
-	st, next := w.group.Machine.State(), time.Now()
+	st := w.group.Machine.State()
+	next := time.Now()
 	if i := slices.IndexFunc(st.History, func(c cluster.Change) bool { return c.Term >= term }); i >= 0 {
 		next = st.History[i].Time
 	}
-	until, accuracy = w.started, cluster.AtLeast
+	until = w.started
+	accuracy = cluster.AtLeast
 	consider := func(l lastHeld) {
 		at := w.group.Now().Add(-l.Ago)
 		if l.Measured == cluster.About && l.Ago <= time.Since(next) { // a timestamp from the time of a later holder
 			return
 		}
-		if l.Measured.Betters(accuracy) || l.Measured == accuracy && at > until {
-			until, accuracy = at, l.Measured
+		if l.Measured.Betters(accuracy) || (l.Measured == accuracy && at > until) {
+			until = at
+			accuracy = l.Measured
 		}
 	}
 	own, _ := w.answerLastHeld(ctx, term) // it never fails
-	if consider(own); accuracy.Betters(cluster.About) {
+	consider(own)
+	if accuracy.Betters(cluster.About) {
 		return until, accuracy
 	}
 	for _, m := range st.Members {
@@ -393,7 +403,8 @@ func (w *Tracker) measureAfter(ctx context.Context) bool {
 	if next := w.group.Machine.State().History.Successor(last.term); next.Term != 0 && next.Term < l.Term {
 		m.Term = next.Term // that host no longer holds, so only the reason can be reported
 	} else if l.Holding.For < maxExactTenure {
-		m.Unheld, m.Measured = w.group.Now().Add(-l.Holding.For).Sub(last.ended), cluster.Exact
+		m.Unheld = w.group.Now().Add(-l.Holding.For).Sub(last.ended)
+		m.Measured = cluster.Exact
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()

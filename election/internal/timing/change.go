@@ -117,7 +117,10 @@ func (c *Changer) changeDetect(ctx context.Context, detect time.Duration) error 
 	})
 }
 
-const minDetect, maxDetect = 50 * time.Millisecond, time.Minute
+const (
+	minDetect = 50 * time.Millisecond
+	maxDetect = time.Minute
+)
 
 // CompleteDetectChanges takes the second step of each change while this host leads, until ctx ends.
 func (c *Changer) CompleteDetectChanges(ctx context.Context) {

@@ -103,7 +103,9 @@ func (t *Host) store(ctx context.Context) error {
 		return err
 	}
 	return h.Identity.Change(func(id *datadir.Identity) error {
-		if id.Timing, id.Detect = step, step.Detect; step.Next != 0 {
+		id.Detect = step.Detect
+		id.Timing = step
+		if step.Next != 0 {
 			id.Detect = 0
 		}
 		return nil

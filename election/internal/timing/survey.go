@@ -45,7 +45,8 @@ func (c *Changer) survey(ctx context.Context, own cluster.Timing) []hostTiming {
 				h, err = c.askEarlierRelease(ctx, s, own)
 			}
 			_, m, _ := c.group.Find(string(s.ID))
-			h.name, h.err = m.Name, err
+			h.name = m.Name
+			h.err = err
 			hosts[i] = h
 		})
 	}
@@ -117,14 +118,17 @@ func (c *Changer) agreedTiming(ctx context.Context) (cluster.Timing, error) {
 	if err != nil {
 		return own, err
 	}
-	step, highest, agreed := own, own.Number, true
+	step := own
+	highest := own.Number
+	agreed := true
 	for _, h := range c.survey(ctx, own) {
 		if h.err != nil || h.Latest == own {
 			continue
 		}
 		highest = max(highest, h.Latest.Number)
 		if own.Next != 0 && (h.Latest.Number > own.Number || h.Latest == cluster.Timing{Detect: own.Next}) {
-			step, agreed = cluster.Timing{Detect: h.Latest.Detect}, false
+			step = cluster.Timing{Detect: h.Latest.Detect}
+			agreed = false
 		}
 		agreed = agreed && h.fixed
 	}

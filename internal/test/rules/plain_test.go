@@ -6,7 +6,6 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
-	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -26,10 +25,6 @@ const (
 func TestOneStatementDoesOneThing(t *testing.T) {
 	for _, source := range sources(t) {
 		if strings.HasSuffix(source.name, "_test.go") {
-			continue
-		}
-		// EXCLUSION: these packages are not converted yet.
-		if dir := path.Dir(source.name); dir == "election" || within(dir, "election/internal") {
 			continue
 		}
 		set := token.NewFileSet()
