@@ -12,7 +12,7 @@ import (
 func TestWhoWouldBindOtherAddressesIsNamedByAllAndSucceedsLast(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 4, half, func(h *host) {
+		w, hosts := form(t, 4, defaultDetect, func(h *host) {
 			h.cfg.Addresses = map[string][]string{
 				"vm1": {"10.0.0.5/24", "10.0.0.4/24"},
 				"vm2": {"10.0.0.6/24"},

@@ -83,7 +83,7 @@ func TestWhoIsOffWhileTheLogGoesOnHoldsNobodyUp(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		core, lines := observer.New(zap.WarnLevel)
-		_, hosts := form(t, 3, half, func(h *host) { h.cfg.Log = zap.New(core) })
+		_, hosts := form(t, 3, defaultDetect, func(h *host) { h.cfg.Log = zap.New(core) })
 		if err := hosts[2].halt(); err != nil {
 			t.Fatal(err)
 		}

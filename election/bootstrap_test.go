@@ -21,7 +21,7 @@ func formers(t *testing.T, n int) (*network, []*host) {
 	w := newNetwork()
 	hosts := make([]*host, n)
 	for i := range hosts {
-		hosts[i] = newHost(t, w, i+1, half)
+		hosts[i] = newHost(t, w, i+1, defaultDetect)
 	}
 	for _, h := range hosts {
 		h.cfg.Forms = &Formation{Expect: addressesOf(hosts), Secret: func() ([]byte, error) { return []byte(secret), nil }}

@@ -16,7 +16,7 @@ func TestAHostWithManyFailingChecksIsHeardAndHandsOver(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		page := strings.Repeat("<p>", 10_000)
 		sick := Condition{Fitness: lease.Unwell, Reason: page}
 		for i := range 2000 {
@@ -41,7 +41,7 @@ func TestAHostWithManyFailingChecksIsHeardAndHandsOver(t *testing.T) {
 func TestWhatCannotBeRecordedIsNoReasonToStay(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		hosts[0].drive.fail(noRoom)
 		if err := hosts[0].node.Mover.Intend("its check fails", cluster.ByItself); err != nil && hosts[0].node.Leading() {
 			t.Errorf("it leads on: %v", err)

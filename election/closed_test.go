@@ -20,8 +20,8 @@ import (
 func TestAJoinerThatCanNotReachTheLeaderIsToldSo(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 2, half)
-		joiner := newHost(t, w, 3, half)
+		w, hosts := form(t, 2, defaultDetect)
+		joiner := newHost(t, w, 3, defaultDetect)
 		joiner.start()
 		w.part(joiner.cfg.Address.String(), hosts[0].cfg.Address.String(), true)
 		_, err := joiner.join(hosts[1])
@@ -42,7 +42,7 @@ func TestAJoinerThatTheLeaderCanNotReachIsToldSo(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w := newNetwork()
-		leader, joiner := newHost(t, w, 1, half), newHost(t, w, 2, half)
+		leader, joiner := newHost(t, w, 1, defaultDetect), newHost(t, w, 2, defaultDetect)
 		var open atomic.Bool
 		dial := leader.cfg.Dial
 		leader.cfg.Dial = func(ctx context.Context, to string) (net.Conn, error) {
@@ -75,7 +75,7 @@ func TestAMemberThatWasRemovedWhileItWasOffSaysSo(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		off := hosts[2]
 		if err := off.halt(); err != nil {
 			t.Fatal(err)
@@ -103,7 +103,7 @@ func TestWhoLeavesIsNotWarnedOfItsRemoval(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		core, lines := observer.New(zap.InfoLevel)
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		if err := hosts[2].halt(); err != nil {
 			t.Fatal(err)
 		}

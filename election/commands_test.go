@@ -38,7 +38,7 @@ func settle(t *testing.T, hosts []*host, priorities ...int) {
 func TestTheHighestPriorityTakesOverFirst(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
-	for _, detect := range []time.Duration{100 * time.Millisecond, half} {
+	for _, detect := range []time.Duration{100 * time.Millisecond, defaultDetect} {
 		for _, priorities := range [][]int{{100, 90, 150}, {100, 150, 90}} {
 			t.Run(fmt.Sprint(detect, priorities), func(t *testing.T) {
 				for range 5 {
@@ -61,7 +61,7 @@ func TestTheHighestPriorityTakesOverFirst(t *testing.T) {
 func TestTheBestMemberSucceeds(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		settle(t, hosts, 100, 50, 60)
 		if m, err := hosts[0].node.Mover.Successor(t.Context(), "", lease.Ready); err != nil || m.Name != "vm3" {
 			t.Errorf("got %q, %v", m.Name, err)
@@ -73,7 +73,7 @@ func TestTheBestMemberSucceeds(t *testing.T) {
 func TestAnUnhealthyMemberThatMustLeadBeginsNoLeaseUntilItIsTheLastResort(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
+		w, hosts := form(t, 3, defaultDetect)
 		for _, h := range hosts[1:] {
 			h.node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"})
 		}
@@ -116,7 +116,7 @@ func TestASecondHostWaitsForItsVoteUntilAThirdJoins(t *testing.T) {
 		w := newNetwork()
 		var hosts []*host
 		for i := range 3 {
-			h := newHost(t, w, i+1, half)
+			h := newHost(t, w, i+1, defaultDetect)
 			h.cfg.Pair = false
 			h.start()
 			hosts = append(hosts, h)
@@ -150,7 +150,7 @@ func TestAWitnessGivesTheSecondHostItsVoteAndNeverHolds(t *testing.T) {
 		w := newNetwork()
 		var hosts []*host
 		for i := range 3 {
-			h := newHost(t, w, i+1, half)
+			h := newHost(t, w, i+1, defaultDetect)
 			h.cfg.Pair, h.cfg.Witness = false, i == 1
 			h.start()
 			hosts = append(hosts, h)
@@ -181,7 +181,7 @@ func TestAWitnessGivesTheSecondHostItsVoteAndNeverHolds(t *testing.T) {
 func TestFreezeIsKnownToAllUntilItIsThawed(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		for i, name := range []string{"vm2", "vm3"} { // the second freeze changes nothing
 			if err := hosts[i+1].node.Freeze(t.Context()); err != nil {
 				t.Fatal(name, err)
@@ -210,7 +210,7 @@ func TestFreezeIsKnownToAllUntilItIsThawed(t *testing.T) {
 func TestAPauseOutlivesTheDaemon(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		h := newHost(t, newNetwork(), 1, half)
+		h := newHost(t, newNetwork(), 1, defaultDetect)
 		h.start()
 		for _, paused := range []bool{true, false} {
 			if err := h.node.SetPaused(paused); err != nil {
@@ -230,7 +230,7 @@ func TestAPauseOutlivesTheDaemon(t *testing.T) {
 func TestABetterHostPreempts(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		settle(t, hosts, 100, 100, 150)
 		why := hosts[2].node.Preferred()
 		if want := "vm3 has priority 150, vm1 has 100"; why != want {
@@ -251,7 +251,7 @@ func TestABetterHostPreempts(t *testing.T) {
 func TestPreemptEndsWhenTheAskedLeaderIsReplaced(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		hosts[0].node.handleWith(Handlers{Move: func(ctx context.Context, _ Move) (Moved, error) {
 			if to, err := hosts[0].node.Mover.Successor(ctx, "vm2", lease.Ready); err == nil {
 				_ = hosts[0].node.Mover.HandOver(ctx, to, 0)
@@ -273,7 +273,7 @@ func TestARestartedHostNeverForgetsThatItsCloudInterruptsIt(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		settle(t, hosts, 100, 100, 150)
 		better := hosts[2]
 		interrupted := func() bool {
@@ -300,7 +300,7 @@ func TestARestartedHostNeverForgetsThatItsCloudInterruptsIt(t *testing.T) {
 func TestAClaimNamesWhoMustBeFenced(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half, func(h *host) { h.cfg.Fences = true })
+		w, hosts := form(t, 3, defaultDetect, func(h *host) { h.cfg.Fences = true })
 		claims := func(h *host, want ...string) {
 			t.Helper()
 			await(t, h.cfg.Name+" holds", func() bool { return h.node.Lease().Held })
@@ -372,7 +372,7 @@ func TestAClaimNamesWhoMustBeFenced(t *testing.T) {
 func TestASuccessorIsPreparedBeforeItTakesOver(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		var prepared []string
 		hosts[1].node.handleWith(Handlers{Prepare: func(context.Context) error { prepared = append(prepared, "vm2"); return nil }})
 		hosts[2].node.handleWith(Handlers{Prepare: func(context.Context) error { return errors.New("the disk is full") }})
@@ -397,7 +397,7 @@ func TestASuccessorIsPreparedBeforeItTakesOver(t *testing.T) {
 func TestAnyMemberPausesAnother(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
+		w, hosts := form(t, 3, defaultDetect)
 		var orders []bool
 		hosts[0].node.handleWith(Handlers{Pause: func(_ context.Context, paused bool) error { orders = append(orders, paused); return nil }})
 		if err := hosts[1].node.PauseMember(t.Context(), "vm1", true); err != nil {

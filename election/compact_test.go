@@ -12,7 +12,7 @@ func TestLogStaysShortOnAHostThatRestartsEveryFewSeconds(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		const rounds, perRound = 8, 50
 		h := hosts[2]
 		for range rounds {

@@ -25,7 +25,7 @@ import (
 func stoppedMember(t *testing.T) (cfg Config, dir string, st cluster.State) {
 	t.Helper()
 	w := newNetwork()
-	h := newHost(t, w, 1, half)
+	h := newHost(t, w, 1, defaultDetect)
 	h.start()
 	if _, err := h.node.Init(t.Context()); err != nil {
 		t.Fatal(err)

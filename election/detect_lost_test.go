@@ -68,14 +68,14 @@ func TestDetectChangesOnAllHostsAfterOneHasLostSteps(t *testing.T) {
 	t.Parallel()
 	for name, step := range map[string]cluster.Timing{
 		"all steps":            {Detect: time.Second},
-		"the last step":        {Number: 1, Detect: half, Next: time.Second},
+		"the last step":        {Number: 1, Detect: defaultDetect, Next: time.Second},
 		"agreement on a value": {Number: 1 << 20, Detect: 2 * time.Second},
 	} {
 		for _, leads := range []bool{true, false} {
-			for _, to := range []time.Duration{4 * time.Second, time.Second, half} {
+			for _, to := range []time.Duration{4 * time.Second, time.Second, defaultDetect} {
 				bubble(t, func(t *testing.T) {
 					t.Logf("vm3 has lost %s, and leads: %t; to %s", name, leads, to)
-					_, hosts := form(t, 3, half)
+					_, hosts := form(t, 3, defaultDetect)
 					defer haltAll(t, hosts)
 					setDetect(t, hosts[0], time.Second, hosts)
 					if hosts[2].setBack(step); leads {
@@ -92,7 +92,7 @@ func TestDetectChangesOnAllHostsAfterOneHasLostSteps(t *testing.T) {
 func TestAHostConfirmsNothingToAnEarlierReleaseThatHasLostSteps(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		defer haltAll(t, hosts)
 		setDetect(t, hosts[0], time.Second, hosts)
 		timing := hosts[1].node.host.timing
@@ -111,8 +111,8 @@ func TestAHostConfirmsNothingToAnEarlierReleaseThatHasLostSteps(t *testing.T) {
 func TestAHostWithAnOldDetectCannotJoinThroughALeaderThatHasLostSteps(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
-		early := newHost(t, w, 4, half)
+		w, hosts := form(t, 3, defaultDetect)
+		early := newHost(t, w, 4, defaultDetect)
 		early.start()
 		defer haltAll(t, append(hosts, early))
 		if err := early.enrolOnly(hosts[0]); err != nil {
@@ -132,13 +132,13 @@ func TestAHostWithAnOutdatedDetectKeepsTheLeadersPromises(t *testing.T) {
 	t.Parallel()
 	for _, after := range []time.Duration{0, 8 * time.Second} { // the quarantine, then the promises
 		bubble(t, func(t *testing.T) {
-			w, hosts := form(t, 3, half)
+			w, hosts := form(t, 3, defaultDetect)
 			defer haltAll(t, hosts)
 			setDetect(t, hosts[0], 5*time.Second, hosts)
 			leader := hosts[0].cfg.Address.String()
 			w.part(leader, hosts[1].cfg.Address.String(), true)
 			time.Sleep(6 * time.Second)
-			if hosts[2].setBack(cluster.Timing{Detect: half}); after > 0 {
+			if hosts[2].setBack(cluster.Timing{Detect: defaultDetect}); after > 0 {
 				time.Sleep(after)
 			}
 			w.isolate(leader, true)
@@ -154,7 +154,7 @@ func TestAHostWithAnOutdatedDetectKeepsTheLeadersPromises(t *testing.T) {
 func TestCandidateWithAnOutdatedDetectWaitsOutItsForgottenPromise(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
+		w, hosts := form(t, 3, defaultDetect)
 		defer haltAll(t, hosts)
 		setDetect(t, hosts[0], 5*time.Second, hosts)
 		leader, voter := hosts[0].cfg.Address.String(), hosts[1].cfg.Address.String()
@@ -163,7 +163,7 @@ func TestCandidateWithAnOutdatedDetectWaitsOutItsForgottenPromise(t *testing.T) 
 		hosts[0].node.SetCondition(Condition{Fitness: lease.Ready, Reason: "an entry that vm2 lacks, so that it cannot win"})
 		time.Sleep(time.Second)
 		w.isolate(leader, true)
-		hosts[2].setBack(cluster.Timing{Detect: half})
+		hosts[2].setBack(cluster.Timing{Detect: defaultDetect})
 		await(t, "vm3 holds", func() bool { return hosts[2].node.Lease().Held })
 		if hosts[0].gate.open(testNow()) {
 			t.Error("two gates are open")
@@ -177,8 +177,8 @@ func TestCandidateWithAnOutdatedDetectLearnsTheBoundFromTheWitness(t *testing.T)
 	bubble(t, func(t *testing.T) {
 		s := new(shared)
 		prepare := func(h *host) { h.cfg.Store = s.open }
-		w, hosts := form(t, 1, half, prepare)
-		second := newHost(t, w, 2, half)
+		w, hosts := form(t, 1, defaultDetect, prepare)
+		second := newHost(t, w, 2, defaultDetect)
 		prepare(second)
 		second.start()
 		hosts = append(hosts, second)
@@ -191,7 +191,7 @@ func TestCandidateWithAnOutdatedDetectLearnsTheBoundFromTheWitness(t *testing.T)
 		}
 		setDetect(t, hosts[0], 20*time.Second, hosts)
 		w.isolate(hosts[0].cfg.Address.String(), true)
-		second.setBack(cluster.Timing{Detect: half})
+		second.setBack(cluster.Timing{Detect: defaultDetect})
 		for range 1200 {
 			if time.Sleep(100 * time.Millisecond); second.gate.open(testNow()) && hosts[0].gate.open(testNow()) {
 				t.Fatal("two gates are open")

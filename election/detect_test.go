@@ -52,7 +52,7 @@ func TestDetectChangesInAllGroupsWithoutEndingALease(t *testing.T) {
 		}
 		defer watchHolder(t, hosts[0].node)()
 		defer watchHolder(t, awaitHolderOf(t, "web", hosts).in("web"))()
-		for _, detect := range []time.Duration{3 * time.Second, 50 * time.Millisecond, half} {
+		for _, detect := range []time.Duration{3 * time.Second, 50 * time.Millisecond, defaultDetect} {
 			if err := hosts[2].node.SetDetect(t.Context(), detect); err != nil {
 				t.Fatal(err)
 			}
@@ -88,7 +88,7 @@ func TestAFailoverTakesTheNewDetect(t *testing.T) {
 	t.Parallel()
 	for _, detect := range []time.Duration{100 * time.Millisecond, 2 * time.Second} {
 		bubble(t, func(t *testing.T) {
-			w, hosts := form(t, 3, half)
+			w, hosts := form(t, 3, defaultDetect)
 			defer haltAll(t, hosts)
 			if err := hosts[0].node.SetDetect(t.Context(), detect); err != nil {
 				t.Fatal(err)
@@ -120,7 +120,7 @@ func TestARestartDuringAChangeKeepsTheLongerBound(t *testing.T) {
 	t.Parallel()
 	for _, to := range []time.Duration{100 * time.Millisecond, 2 * time.Second} {
 		bubble(t, func(t *testing.T) {
-			w, hosts := form(t, 3, half)
+			w, hosts := form(t, 3, defaultDetect)
 			defer haltAll(t, hosts)
 			stall(t, w, hosts, to)
 			for _, h := range hosts[:2] {
@@ -128,7 +128,7 @@ func TestARestartDuringAChangeKeepsTheLongerBound(t *testing.T) {
 					t.Fatal(err)
 				}
 				h.start()
-				if n := h.node; n.Detect() != min(half, to) || n.group.Protocol.Bound() != max(half, to) || n.identity.Get().Detect != 0 {
+				if n := h.node; n.Detect() != min(defaultDetect, to) || n.group.Protocol.Bound() != max(defaultDetect, to) || n.identity.Get().Detect != 0 {
 					t.Errorf("to %s: %s starts with detect %s and bound %s; earlier versions read %s", to, n.group.Name, n.Detect(), n.group.Protocol.Bound(), n.identity.Get().Detect)
 				}
 				if warnings := strings.Join(h.node.Status().Trouble, "\n"); !strings.Contains(warnings, "detect is being changed") {
@@ -160,15 +160,15 @@ func TestAStalledChangeCanOnlyBeCancelled(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
+		w, hosts := form(t, 3, defaultDetect)
 		defer haltAll(t, hosts)
 		stall(t, w, hosts, 100*time.Millisecond)
 		n := hosts[1].node
 		wantError(t, "a third value", n.SetDetect(t.Context(), time.Second), "being changed to 100ms")
-		if err := n.SetDetect(t.Context(), half); err != nil {
+		if err := n.SetDetect(t.Context(), defaultDetect); err != nil {
 			t.Fatal(err)
 		}
-		awaitDetect(t, half, hosts[0].node, n)
+		awaitDetect(t, defaultDetect, hosts[0].node, n)
 		wantError(t, "a change without the third host", n.SetDetect(t.Context(), time.Second), "vm3 does not answer")
 		wantError(t, "too short", n.SetDetect(t.Context(), time.Millisecond), "cannot be 1ms")
 	})
@@ -177,7 +177,7 @@ func TestAStalledChangeCanOnlyBeCancelled(t *testing.T) {
 func TestAChangeOfDetectCompletesWhenALostHostIsRemoved(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
+		w, hosts := form(t, 3, defaultDetect)
 		defer haltAll(t, hosts)
 		stall(t, w, hosts, time.Second)
 		if err := hosts[0].node.Remove(t.Context(), "vm3"); err != nil {
@@ -190,8 +190,8 @@ func TestAChangeOfDetectCompletesWhenALostHostIsRemoved(t *testing.T) {
 func TestOnlyAHostWithThePresentDetectJoins(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
-		early, late := newHost(t, w, 4, half), newHost(t, w, 5, time.Second)
+		w, hosts := form(t, 3, defaultDetect)
+		early, late := newHost(t, w, 4, defaultDetect), newHost(t, w, 5, time.Second)
 		early.start()
 		late.start()
 		defer haltAll(t, append(hosts, early, late))
@@ -243,7 +243,7 @@ func (h *host) enrolOnly(peer *host) error {
 func TestARecoveryKeepsTheChangedDetect(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 2, half)
+		_, hosts := form(t, 2, defaultDetect)
 		h := hosts[0]
 		if err := h.node.SetDetect(t.Context(), time.Second); err != nil {
 			t.Fatal(err)

@@ -18,7 +18,7 @@ import (
 // withCutLink calls f once the second of n hosts has lost its link to the first, which leads.
 func withCutLink(t *testing.T, n int, f func(*testing.T, []*host)) {
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, n, half)
+		w, hosts := form(t, n, defaultDetect)
 		defer haltAll(t, hosts)
 		time.Sleep(10 * time.Second)
 		w.part(hosts[0].cfg.Address.String(), hosts[1].cfg.Address.String(), true)
@@ -79,7 +79,7 @@ func TestGroupLeaderWithoutADetourMakesWayUntilItReachesTheClustersLeader(t *tes
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var refuses atomic.Bool
-		_, members := form(t, 3, half, func(h *host) {
+		_, members := form(t, 3, defaultDetect, func(h *host) {
 			dial := h.cfg.Dial
 			h.cfg.Groups, h.cfg.Fences = []string{"web"}, true
 			h.cfg.Dial = func(ctx context.Context, address string) (net.Conn, error) {

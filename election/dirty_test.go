@@ -25,7 +25,7 @@ func (h *host) markDirty(number uint64, item string) dirty.Record {
 func TestDirtyRecordIgnoresAWriteWithoutAHigherNumber(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		for i, step := range []struct {
 			number     uint64
 			item, want string
@@ -44,7 +44,7 @@ func TestDirtyRecordIgnoresAWriteWithoutAHigherNumber(t *testing.T) {
 func TestDirtyRecordOutlastsRemovalAndRecovery(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 4, half)
+		_, hosts := form(t, 4, defaultDetect)
 		want := []dirty.Record{hosts[3].markDirty(1, "disk")}
 		if err := hosts[0].node.Remove(t.Context(), "vm4"); err != nil {
 			t.Fatal(err)
@@ -67,7 +67,7 @@ func TestDirtyRecordOutlastsRemovalAndRecovery(t *testing.T) {
 func TestReservationsLeaveTheQuorum(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
+		w, hosts := form(t, 3, defaultDetect)
 		_, members := hosts[0].node.Dirty()
 		reserve := func(h *host, want error) {
 			t.Helper()
@@ -88,7 +88,7 @@ func TestReservationsLeaveTheQuorum(t *testing.T) {
 func TestClearingAHostCoversOnlyEarlierTerms(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half, func(h *host) { h.cfg.Fences = true })
+		w, hosts := form(t, 3, defaultDetect, func(h *host) { h.cfg.Fences = true })
 		old, held := hosts[0].node, hosts[0].node.Lease().Term
 		w.isolate(hosts[0].cfg.Address.String(), true)
 		await(t, "another host holds", func() bool { return holder(hosts[1:]) != nil })

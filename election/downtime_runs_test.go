@@ -14,7 +14,7 @@ import (
 func TestRunOfADiscardedTermNeitherBlocksNorEntersTheHistory(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		n := hosts[0].node
 		term := n.Lease().Term
 		n.tenures.SaveRun(downtime.Run{Host: n.group.Name, Term: term + 20, Began: time.Now(), End: downtime.End{Ended: time.Now(), Reason: "split"}})
@@ -38,7 +38,7 @@ func TestRunEndsWithItsLeaseWhateverTheAgentNoticesFirst(t *testing.T) {
 	t.Parallel()
 	for _, held := range []bool{false, true} {
 		bubble(t, func(t *testing.T) {
-			w, hosts := form(t, 3, half)
+			w, hosts := form(t, 3, defaultDetect)
 			n := hosts[0].node
 			term := n.Lease().Term
 			n.SetTenure(cluster.Tenure{Held: true, Up: true, Term: term})
@@ -47,7 +47,7 @@ func TestRunEndsWithItsLeaseWhateverTheAgentNoticesFirst(t *testing.T) {
 			cut := time.Now()
 			time.Sleep(time.Minute)
 			n.SetTenure(cluster.Tenure{Held: held, Term: term})
-			if runs := n.tenures.UnreportedRuns(term+1, false); len(runs) != 1 || runs[0].Ended.Sub(cut).Abs() > half {
+			if runs := n.tenures.UnreportedRuns(term+1, false); len(runs) != 1 || runs[0].Ended.Sub(cut).Abs() > defaultDetect {
 				t.Errorf("held %t: after a cut at %s, the runs are %+v", held, cut, runs)
 			}
 			haltAll(t, hosts)
@@ -59,17 +59,17 @@ func TestRunEndsWithItsLeaseWhateverTheAgentNoticesFirst(t *testing.T) {
 func TestRunIsInterruptedByAnExpiryThatTheAgentMisses(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		n := hosts[0].node
 		n.SetTenure(cluster.Tenure{Held: true, Up: true, Term: n.Lease().Term})
 		time.Sleep(5 * time.Second)
 		n.group.Protocol.SetFitness(lease.Unable)
 		await(t, "the lease expires", func() bool { return !n.Lease().Held })
 		expired := time.Now()
-		time.Sleep(half / 5)
+		time.Sleep(defaultDetect / 5)
 		n.group.Protocol.SetFitness(lease.Ready)
 		time.Sleep(5 * time.Second)
-		if runs := n.Ledger().Runs; len(runs) != 2 || runs[0].Ended.Sub(expired).Abs() > half/10 || runs[1].Over() {
+		if runs := n.Ledger().Runs; len(runs) != 2 || runs[0].Ended.Sub(expired).Abs() > defaultDetect/10 || runs[1].Over() {
 			t.Errorf("after an expiry at %s, the runs are %+v", expired, runs)
 		}
 		haltAll(t, hosts)

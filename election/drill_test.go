@@ -12,7 +12,7 @@ import (
 func TestAHostThatVanishesIsReplacedAndComesBack(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		vm1 := hosts[0].node
 		if err := vm1.RecordDrill(t.Context(), cluster.Drill{Term: vm1.Lease().Term, Kind: cluster.DrillCrash}); err != nil {
 			t.Fatal(err)
@@ -23,8 +23,8 @@ func TestAHostThatVanishesIsReplacedAndComesBack(t *testing.T) {
 			t.Error("it still holds")
 		}
 		await(t, "another one holds", func() bool { return hosts[1].node.Lease().Held || hosts[2].node.Lease().Held })
-		if took := time.Since(began); took < half/2 || took > 2*half {
-			t.Errorf("another one holds after %s, want about %s", took, half)
+		if took := time.Since(began); took < defaultDetect/2 || took > 2*defaultDetect {
+			t.Errorf("another one holds after %s, want about %s", took, defaultDetect)
 		}
 		time.Sleep(time.Second)
 		if s := vm1.Status(); s.Term > 2 || s.Leader.ID != "" && s.Leader.ID != s.ID {

@@ -24,8 +24,8 @@ import (
 func TestAHostThatFoundsAndJoinsAtOnceDoesOneOfThem(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 2, half)
-		torn := newHost(t, w, 3, half)
+		w, hosts := form(t, 2, defaultDetect)
+		torn := newHost(t, w, 3, defaultDetect)
 		near := torn.cfg.Dial
 		torn.cfg.Dial = func(ctx context.Context, to string) (net.Conn, error) {
 			time.Sleep(100 * time.Millisecond)
@@ -44,7 +44,7 @@ func TestAHostThatFoundsAndJoinsAtOnceDoesOneOfThem(t *testing.T) {
 		if err := <-joined; err != nil {
 			t.Errorf("join: %v", err)
 		}
-		time.Sleep(10 * half)
+		time.Sleep(10 * defaultDetect)
 		if got, want := torn.node.group.Machine.State().Cluster, hosts[0].node.identity.Get().Cluster; got != want || torn.node.identity.Get().Cluster != want {
 			t.Errorf("it knows the state of cluster %s, and is in %s; the cluster is %s", got, torn.node.identity.Get().Cluster, want)
 		}
@@ -55,14 +55,14 @@ func TestAHostThatFoundsAndJoinsAtOnceDoesOneOfThem(t *testing.T) {
 func TestAFounderHoldsAtOnce(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		h := newHost(t, newNetwork(), 1, half)
+		h := newHost(t, newNetwork(), 1, defaultDetect)
 		h.start()
-		time.Sleep(2 * half) // the quarantine
+		time.Sleep(2 * defaultDetect) // the quarantine
 		began := time.Now()
 		if _, err := h.node.Init(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if took := time.Since(began); !h.node.Lease().Held || took > half/10 {
+		if took := time.Since(began); !h.node.Lease().Held || took > defaultDetect/10 {
 			t.Errorf("after %v it holds: %v", took, h.node.Lease().Held)
 		}
 		haltAll(t, []*host{h})
@@ -72,8 +72,8 @@ func TestAFounderHoldsAtOnce(t *testing.T) {
 func TestAHostJoinsThoughTheAddressMovesMeanwhile(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
-		late := newHost(t, w, 4, half)
+		w, hosts := form(t, 3, defaultDetect)
+		late := newHost(t, w, 4, defaultDetect)
 		late.start()
 		joined := make(chan error, 1)
 		go func() {
@@ -162,10 +162,10 @@ func TestALogOfOneClusterIsNotTakenIntoAnother(t *testing.T) {
 func TestAHostThatHasLeftAndJoinsOnOrderFoundsNothingMeanwhile(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, old := form(t, 1, half)
+		w, old := form(t, 1, defaultDetect)
 		hosts := make([]*host, 3)
 		for i := range hosts {
-			hosts[i] = newHost(t, w, i+2, half)
+			hosts[i] = newHost(t, w, i+2, defaultDetect)
 		}
 		for _, h := range hosts {
 			h.cfg.Forms = &Formation{Expect: addressesOf(hosts), Secret: func() ([]byte, error) { return []byte(secret), nil }}
@@ -215,8 +215,8 @@ func TestAJoinThatIsBrokenOffMayGoOnLater(t *testing.T) {
 func TestWhoIsEnrolledMayJoinAndNothingElse(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 2, half)
-		late := newHost(t, w, 3, half)
+		w, hosts := form(t, 2, defaultDetect)
+		late := newHost(t, w, 3, defaultDetect)
 		late.start()
 		token, _ := trust.ParseToken(hosts[0].token())
 		as := late.node.peers.As(trust.Join, trust.Keys{Root: token.Authority})
@@ -260,7 +260,7 @@ func TestAClusterWithCertificatesOfTheFutureComesBack(t *testing.T) {
 	for name, off := range map[string]time.Duration{"ahead": 2 * 365 * 24 * time.Hour, "off for years": -2 * 365 * 24 * time.Hour} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
-				_, hosts := form(t, 3, half)
+				_, hosts := form(t, 3, defaultDetect)
 				time.Sleep(2 * pki.TrustInterval)
 				for _, h := range hosts {
 					me, a := h.node.identity.Get(), h.node.group.Machine.State().Authority
@@ -342,7 +342,7 @@ func TestAHostThatFormsDoesNotWaitForEverForAnAnswer(t *testing.T) {
 func TestAMemberWhoseDiskHangsAtARenewalCanBeStopped(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 2, half)
+		_, hosts := form(t, 2, defaultDetect)
 		last := hosts[1]
 		old, err := trust.Issue(last.node.group.Machine.State().Authority, last.node.identity.Get().Cluster, last.node.identity.Get().ID, time.Now().Add(-200*24*time.Hour))
 		if err != nil {

@@ -51,14 +51,14 @@ func failover(t *testing.T, w *network, hosts []*host) (*host, time.Duration) {
 func TestFailoverEndsBeforeDetectOnAFastNetwork(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
+		w, hosts := form(t, 3, defaultDetect)
 		time.Sleep(20 * time.Second) // until all members have connected to each other
 		w.isolate(hosts[0].cfg.Address.String(), true)
-		time.Sleep(half / 2)
+		time.Sleep(defaultDetect / 2)
 		heard, _ := hosts[1].node.group.Protocol.LastHeard()
 		await(t, "another holder", func() bool { return holder(hosts[1:]) != nil })
 		silence := holder(hosts[1:]).node.group.Protocol.LedSince().Sub(heard)
-		if silence < half*95/100 || silence >= half {
+		if silence < defaultDetect*95/100 || silence >= defaultDetect {
 			t.Errorf("the successor leads %s after the last heartbeat", silence)
 		}
 		haltAll(t, hosts)
@@ -69,7 +69,7 @@ func TestStaleConnectionsDoNotDelayAFailover(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var boots atomic.Int32
-		w, hosts := form(t, 3, half, func(h *host) {
+		w, hosts := form(t, 3, defaultDetect, func(h *host) {
 			dial := h.cfg.Dial
 			h.cfg.Dial = func(ctx context.Context, address string) (net.Conn, error) {
 				conn, err := dial(ctx, address)
@@ -81,7 +81,7 @@ func TestStaleConnectionsDoNotDelayAFailover(t *testing.T) {
 		})
 		time.Sleep(20 * time.Second) // until all members have connected to each other
 		boots.Add(1)
-		if _, took := failover(t, w, hosts); took > half*11/10 {
+		if _, took := failover(t, w, hosts); took > defaultDetect*11/10 {
 			t.Errorf("the failover took %s", took)
 		}
 		haltAll(t, hosts)
@@ -111,9 +111,9 @@ func TestAFailedDialDoesNotCostAnElectionTimeout(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var until atomic.Int64
-		w, hosts := form(t, 3, half, failingDials(&until))
-		until.Store(time.Now().Add(half * 11 / 10).UnixNano())
-		if _, took := failover(t, w, hosts); took > half*14/10 {
+		w, hosts := form(t, 3, defaultDetect, failingDials(&until))
+		until.Store(time.Now().Add(defaultDetect * 11 / 10).UnixNano())
+		if _, took := failover(t, w, hosts); took > defaultDetect*14/10 {
 			t.Errorf("the failover took %s", took)
 		}
 		haltAll(t, hosts)
@@ -125,11 +125,11 @@ func TestOnlyASlowFailoverLogsItsSlowStage(t *testing.T) {
 	for _, c := range []struct {
 		unreachable, binding time.Duration
 		want                 string
-	}{{0, 0, ""}, {2 * half, 0, "pre_vote"}, {0, half, "activation"}} {
+	}{{0, 0, ""}, {2 * defaultDetect, 0, "pre_vote"}, {0, defaultDetect, "activation"}} {
 		bubble(t, func(t *testing.T) {
 			var until atomic.Int64
 			core, logs := observer.New(zap.WarnLevel)
-			w, hosts := form(t, 3, half, failingDials(&until), func(h *host) { h.cfg.Log = zap.New(core) })
+			w, hosts := form(t, 3, defaultDetect, failingDials(&until), func(h *host) { h.cfg.Log = zap.New(core) })
 			until.Store(time.Now().Add(c.unreachable).UnixNano())
 			next, _ := failover(t, w, hosts)
 			time.Sleep(c.binding)

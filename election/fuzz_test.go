@@ -41,7 +41,7 @@ import (
 // founder starts a host and makes it the only member of a cluster.
 func founder(t *testing.T) *host {
 	t.Helper()
-	h := newHost(t, newNetwork(), 1, half)
+	h := newHost(t, newNetwork(), 1, defaultDetect)
 	h.dir = testkit.MemoryDir(t)
 	h.start()
 	if _, err := h.node.Init(t.Context()); err != nil {
@@ -239,7 +239,7 @@ func imageOfMember(f *testing.F, dir string) []byte {
 	}
 	path := filepath.Join(dir, dbName)
 	image, err := []byte(nil), errors.Join(
-		s.SetIdentity(datadir.Identity{ID: "x", Machine: "m", Cluster: "c", Detect: half, Credentials: credentials}),
+		s.SetIdentity(datadir.Identity{ID: "x", Machine: "m", Cluster: "c", Detect: defaultDetect, Credentials: credentials}),
 		votes(s, 2, "10.11.12.4:7600"),
 		s.SetUint64([]byte("CurrentTerm"), 2),
 		s.StoreLogs(entries),
@@ -261,13 +261,13 @@ func startedOn(t *testing.T, dir string) (led bool) {
 	t.Helper()
 	before := allocated()
 	bubble(t, func(t *testing.T) {
-		h := newHost(t, newNetwork(), 1, half)
+		h := newHost(t, newNetwork(), 1, defaultDetect)
 		h.cfg.Listener = h.net.listen(h.cfg.Address.String())
 		if h.usesDisk(dir, func() (err error) { h.node, err = Open(h.cfg); return err }) {
 			if h.node.identity.Get().ID == "" {
 				t.Error("a member without an id")
 			}
-			time.Sleep(4 * half)
+			time.Sleep(4 * defaultDetect)
 			led = h.node.Status().Leading
 			if err := h.node.Close(); err != nil {
 				t.Error(err)

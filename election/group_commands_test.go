@@ -20,7 +20,7 @@ func TestPauseAndFreezeCoverALaterGroup(t *testing.T) {
 			h.configure("db")
 		}
 		db := awaitHolderOf(t, "db", hosts).in("db")
-		time.Sleep(half / 5)
+		time.Sleep(defaultDetect / 5)
 		if !hosts[0].in("db").Paused() || hosts[1].in("db").Paused() {
 			t.Error("exactly vm1 should be paused in the new group")
 		}

@@ -14,7 +14,7 @@ import (
 // formWitnessed makes a cluster of two hosts and a witness in a store. The first host leads.
 func formWitnessed(t *testing.T, groups ...string) (*shared, *network, []*inGroups) {
 	s := new(shared)
-	w, plain := form(t, 2, half, func(h *host) { h.cfg.Store, h.cfg.Groups = s.open, groups })
+	w, plain := form(t, 2, defaultDetect, func(h *host) { h.cfg.Store, h.cfg.Groups = s.open, groups })
 	hosts := []*inGroups{takePart(plain[0]), takePart(plain[1])}
 	for _, name := range groups {
 		awaitHolderOf(t, name, hosts)
@@ -185,7 +185,7 @@ func TestWitnessAddNamesAGroupThatDidNotGetTheWitness(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		s := new(shared)
-		_, plain := form(t, 2, half, func(h *host) { h.cfg.Store, h.cfg.Groups = s.open, []string{"web"} })
+		_, plain := form(t, 2, defaultDetect, func(h *host) { h.cfg.Store, h.cfg.Groups = s.open, []string{"web"} })
 		hosts := []*inGroups{takePart(plain[0]), takePart(plain[1])}
 		defer hosts[0].stopAll()
 		defer hosts[1].stopAll()

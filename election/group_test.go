@@ -103,7 +103,7 @@ func (g *inGroups) voters(group string) int {
 
 // formGroups makes a cluster whose members have the groups in their configurations.
 func formGroups(t *testing.T, n int, names ...string) (*network, []*inGroups) {
-	w, hosts := form(t, n, half, func(h *host) { h.cfg.Groups, h.cfg.Fences = names, true })
+	w, hosts := form(t, n, defaultDetect, func(h *host) { h.cfg.Groups, h.cfg.Fences = names, true })
 	var all []*inGroups
 	for _, h := range hosts {
 		all = append(all, takePart(h))
@@ -165,7 +165,7 @@ func TestAHostWithoutTheGroupInItsConfigurationIsAWitness(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, plain := form(t, 3, half, func(h *host) {
+		w, plain := form(t, 3, defaultDetect, func(h *host) {
 			if h.cfg.Name != "vm3" {
 				h.cfg.Groups = []string{"web"}
 			}
@@ -186,7 +186,7 @@ func TestAHostWithoutTheGroupInItsConfigurationIsAWitness(t *testing.T) {
 			await(t, "the lease is over", func() bool { return !lost.holds("web") })
 			awaitHolderOf(t, "web", hosts)
 			w.isolate(lost.cfg.Address.String(), false)
-			time.Sleep(4 * half)
+			time.Sleep(4 * defaultDetect)
 		}
 		for _, h := range hosts {
 			h.stopAll()
@@ -199,7 +199,7 @@ func TestAGroupGetsAndLosesMembersWithTheCluster(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := formGroups(t, 3, "web")
-		late := newHost(t, w, 4, half)
+		late := newHost(t, w, 4, defaultDetect)
 		late.cfg.Groups = []string{"web"}
 		late.start()
 		if _, err := late.join(hosts[0].host); err != nil {
@@ -272,7 +272,7 @@ func TestRemovalFailsIfTheLeaderStepsDownBeforeTheGroupsHaveDroppedTheMember(t *
 		leader, leaver := hosts[0].node, hosts[1].node
 		hosts[0].end()
 		hosts[0].ended.Wait()
-		time.Sleep(4 * half)
+		time.Sleep(4 * defaultDetect)
 		removal := make(chan error)
 		go func() { removal <- leader.Remove(t.Context(), hosts[1].cfg.Name) }()
 		await(t, "the removal begins", func() bool { return leader.group.Machine.State().Leaving != "" })
@@ -338,7 +338,7 @@ func TestAWitnessLeavesThatLeadsAGroup(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, plain := form(t, 3, half, func(h *host) {
+		w, plain := form(t, 3, defaultDetect, func(h *host) {
 			if h.cfg.Name == "vm3" {
 				h.cfg.Groups = []string{"web"}
 			}
@@ -361,7 +361,7 @@ func TestAWitnessLeavesThatLeadsAGroup(t *testing.T) {
 			return i >= 0
 		})
 		w.isolate(hosts[2].cfg.Address.String(), false)
-		time.Sleep(20 * half) // until it is in contact again
+		time.Sleep(20 * defaultDetect) // until it is in contact again
 		err := leaver.node.Leave(t.Context(), func(ctx context.Context) error {
 			if !leaver.node.group.Leading() {
 				return nil
@@ -447,7 +447,7 @@ func TestAHostThatComesBackAsAnotherMemberFoundsNoGroup(t *testing.T) {
 func TestAFounderMayComeLate(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, plain := form(t, 3, half)
+		w, plain := form(t, 3, defaultDetect)
 		if err := plain[2].halt(); err != nil {
 			t.Fatal(err)
 		}
@@ -465,7 +465,7 @@ func TestAFounderMayComeLate(t *testing.T) {
 			n := hosts[2].in("web")
 			return n != nil && len(n.group.Machine.State().History) > 0
 		})
-		time.Sleep(4 * half)
+		time.Sleep(4 * defaultDetect)
 		lost := awaitHolderOf(t, "web", hosts)
 		w.isolate(lost.cfg.Address.String(), true)
 		await(t, "the lease is over", func() bool { return !lost.holds("web") })

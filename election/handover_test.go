@@ -13,7 +13,7 @@ import (
 func TestAHandOverOfAnEarlierTermGivesUpNothing(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 2, half)
+		_, hosts := form(t, 2, defaultDetect)
 		n := hosts[0].node
 		to, err := n.Mover.Successor(t.Context(), "vm2", lease.Ready)
 		if err != nil {
@@ -31,8 +31,8 @@ func TestAHandOverOfAnEarlierTermGivesUpNothing(t *testing.T) {
 func TestAJoinWaitsForALeadershipTransfer(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
-		fourth := newHost(t, w, 4, half)
+		w, hosts := form(t, 3, defaultDetect)
+		fourth := newHost(t, w, 4, defaultDetect)
 		fourth.start()
 		token := hosts[0].token()
 		leader, target := hosts[0].node, hosts[2].node

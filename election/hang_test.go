@@ -153,7 +153,7 @@ func write(h *host) { _ = h.node.Mover.Intend("a test", cluster.ByItself) }
 func TestAHolderWhoseDiskHangsIsReplaced(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
-	for _, detect := range []time.Duration{100 * time.Millisecond, half, 2 * time.Second} {
+	for _, detect := range []time.Duration{100 * time.Millisecond, defaultDetect, 2 * time.Second} {
 		t.Run(detect.String(), func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
 				_, hosts := form(t, 3, detect)
@@ -196,7 +196,7 @@ func TestAHolderWhoseDiskHangsIsReplaced(t *testing.T) {
 func TestAFollowerWhoseDiskHangsDoesNotDisturbAndIsNotChosen(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		hosts[1].drive.hang("any")
 		write(hosts[0])
 		for range 10_000 {
@@ -228,7 +228,7 @@ func TestASuccessorWhoseDiskHangsDelaysTheHandOverOnly(t *testing.T) {
 	for _, key := range []string{"CurrentTerm", lease.VoteKey, "log"} {
 		t.Run(strings.ReplaceAll(key, "/", "-"), func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
-				_, hosts := form(t, 3, half)
+				_, hosts := form(t, 3, defaultDetect)
 				to, err := hosts[0].node.Mover.Successor(t.Context(), "vm2", lease.Ready)
 				if err != nil {
 					t.Fatal(err)
@@ -241,7 +241,7 @@ func TestASuccessorWhoseDiskHangsDelaysTheHandOverOnly(t *testing.T) {
 				await(t, "the disk hangs", hosts[1].drive.hangs)
 				awaitHolder(t, hosts, []*host{hosts[0], hosts[2]})
 				took := time.Since(began)
-				if bound := hangTime(half) + 4*half; took > bound {
+				if bound := hangTime(defaultDetect) + 4*defaultDetect; took > bound {
 					t.Errorf("another holds after %s, want %s at most", took, bound)
 				}
 				t.Logf("another holds after %s", took)
@@ -263,7 +263,7 @@ func TestACandidateWhoseDiskHangsDelaysTheElectionOnly(t *testing.T) {
 		t.Run(strings.ReplaceAll(key, "/", "-"), func(t *testing.T) {
 			for _, first := range []int{1, 2, 3, 4} { // any of these hosts may stand first
 				bubble(t, func(t *testing.T) {
-					_, hosts := form(t, 5, half)
+					_, hosts := form(t, 5, defaultDetect)
 					hosts[first].drive.hang(key)
 					began := time.Now()
 					if err := hosts[0].halt(); err != nil {
@@ -277,7 +277,7 @@ func TestACandidateWhoseDiskHangsDelaysTheElectionOnly(t *testing.T) {
 					}
 					awaitHolder(t, hosts[1:], rest)
 					took := time.Since(began)
-					if bound := hangTime(half) + 5*half; took > bound {
+					if bound := hangTime(defaultDetect) + 5*defaultDetect; took > bound {
 						t.Errorf("another holds after %s, want %s at most", took, bound)
 					}
 					t.Logf("vm%d hangs: %v; another holds after %s", first+1, hosts[first].drive.hangs(), took)
@@ -293,7 +293,7 @@ func TestACandidateWhoseDiskHangsDelaysTheElectionOnly(t *testing.T) {
 func TestWhenAllDisksHangedAHolderIsFoundAtOnceAfterwards(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		for _, h := range hosts {
 			h.drive.hang("any")
 		}
@@ -308,8 +308,8 @@ func TestWhenAllDisksHangedAHolderIsFoundAtOnceAfterwards(t *testing.T) {
 		began := time.Now()
 		awaitHolder(t, hosts, hosts)
 		took := time.Since(began)
-		if took > 4*half {
-			t.Errorf("a holder %s after the disks came back, want %s at most", took, 4*half)
+		if took > 4*defaultDetect {
+			t.Errorf("a holder %s after the disks came back, want %s at most", took, 4*defaultDetect)
 		}
 		t.Logf("a holder %s after the disks came back", took)
 		haltAll(t, hosts)
@@ -319,7 +319,7 @@ func TestWhenAllDisksHangedAHolderIsFoundAtOnceAfterwards(t *testing.T) {
 func TestASoleMemberGoesOnWhileItsDiskHangs(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 1, half)
+		_, hosts := form(t, 1, defaultDetect)
 		hosts[0].drive.hang("any")
 		go write(hosts[0])
 		for range 10_000 {
@@ -339,7 +339,7 @@ func TestAMemberIsStoppedWhileItsDiskHangs(t *testing.T) {
 	t.Parallel()
 	for _, after := range []time.Duration{100 * time.Millisecond, 3 * time.Second} { // before and after the hang is noticed
 		bubble(t, func(t *testing.T) {
-			_, hosts := form(t, 3, half)
+			_, hosts := form(t, 3, defaultDetect)
 			old := hosts[0]
 			old.drive.hang("any")
 			go write(old)
@@ -387,7 +387,7 @@ func TestAMemberIsStoppedAtOnceWhileTheOthersAreSilent(t *testing.T) {
 func TestAHandOverDoesNotWaitForADiskThatHangs(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		old := hosts[0]
 		old.drive.hang("any")
 		go write(old)
@@ -401,7 +401,7 @@ func TestAHandOverDoesNotWaitForADiskThatHangs(t *testing.T) {
 		if err := old.node.Mover.HandOver(t.Context(), to, 0); err == nil && old.node.Status().Leader.Name == "vm1" {
 			t.Error("handed over to nobody")
 		}
-		if took, bound := time.Since(began), group.BriefTimeout+2*half+time.Second; took > bound {
+		if took, bound := time.Since(began), group.BriefTimeout+2*defaultDetect+time.Second; took > bound {
 			t.Errorf("it took %s, want %s at most", took, bound)
 		}
 		awaitHolder(t, hosts, hosts[1:])
@@ -417,9 +417,10 @@ func TestAHandOverDoesNotWaitForADiskThatHangs(t *testing.T) {
 func TestASlowDiskCostsNoLeaseBelowAThirdOfDetect(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
-	for _, latency := range []time.Duration{half / 10, half / 5, half * 3 / 10, half * 2 / 5, half * 3 / 5, half} {
+	latencies := []time.Duration{defaultDetect / 10, defaultDetect / 5, defaultDetect * 3 / 10, defaultDetect * 2 / 5, defaultDetect * 3 / 5, defaultDetect}
+	for _, latency := range latencies {
 		bubble(t, func(t *testing.T) {
-			_, hosts := form(t, 3, half)
+			_, hosts := form(t, 3, defaultDetect)
 			for _, h := range hosts {
 				h.drive.slow(latency)
 			}
@@ -438,7 +439,7 @@ func TestASlowDiskCostsNoLeaseBelowAThirdOfDetect(t *testing.T) {
 			}
 			lost := without > 0 || holder(hosts).node.Lease().Term != term
 			t.Logf("a write takes %s: %d ms of %s without a lease", latency, without, time.Since(began))
-			if lost && latency < half/3 {
+			if lost && latency < defaultDetect/3 {
 				t.Error("the lease was lost")
 			}
 			for _, h := range hosts {

@@ -16,7 +16,7 @@ func TestLeaveThatOverlapsARotationIsNotTakenForARemoval(t *testing.T) {
 		type ofLeave struct{}
 		var calls atomic.Int32
 		connected := make(chan struct{})
-		w, hosts := form(t, 2, half, func(h *host) {
+		w, hosts := form(t, 2, defaultDetect, func(h *host) {
 			dial := h.cfg.Dial
 			h.cfg.Dial = func(ctx context.Context, to string) (net.Conn, error) {
 				if ctx.Value(ofLeave{}) != nil {
@@ -35,11 +35,11 @@ func TestLeaveThatOverlapsARotationIsNotTakenForARemoval(t *testing.T) {
 			t.Fatal(err)
 		}
 		w.isolate(leaver.cfg.Address.String(), true)
-		time.Sleep(half * 3 / 2)
+		time.Sleep(defaultDetect * 3 / 2)
 		w.isolate(leaver.cfg.Address.String(), false)
 		close(connected)
 		if <-left != nil { // it was elected meanwhile
-			time.Sleep(4 * half)
+			time.Sleep(4 * defaultDetect)
 			if err := leaver.node.Leave(t.Context(), func(ctx context.Context) error {
 				_, err := leaver.node.Mover.Move(ctx, Move{})
 				return err
@@ -72,7 +72,7 @@ func TestRemovalByALeaderThatHasNotAppliedItsLogReachesTheGroups(t *testing.T) {
 		}
 		leader, leaver := hosts[0], hosts[1]
 		await(t, "a leader without state", func() bool { return leader.node.group.Leading() && len(leader.node.group.Machine.State().Groups) == 0 })
-		time.AfterFunc(half/2, func() { leaver.drive.logFull.Store(false) })
+		time.AfterFunc(defaultDetect/2, func() { leaver.drive.logFull.Store(false) })
 		await(t, "the member is removed", func() bool {
 			if leaver.holds("web") {
 				moveGroup(t, leaver, leader)
@@ -80,7 +80,7 @@ func TestRemovalByALeaderThatHasNotAppliedItsLogReachesTheGroups(t *testing.T) {
 			return leader.node.Remove(t.Context(), string(leaver.node.group.Self)) == nil
 		})
 		leaver.stopAll()
-		if time.Sleep(20 * half); !leader.holds("web") {
+		if time.Sleep(20 * defaultDetect); !leader.holds("web") {
 			t.Errorf("the group has no holder, and %d voters", leader.voters("web"))
 		}
 		leader.stopAll()

@@ -14,8 +14,8 @@ import (
 func TestAHolderLeavesBeforeItsSuccessorHasHeardFromTheThirdMember(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
-		time.Sleep(10 * half)
+		w, hosts := form(t, 3, defaultDetect)
+		time.Sleep(10 * defaultDetect)
 		leaver := hosts[0].node
 		successor, third := hosts[1].cfg.Address.String(), hosts[2].cfg.Address.String()
 		err := leaver.Leave(t.Context(), func(ctx context.Context) error {
@@ -27,7 +27,7 @@ func TestAHolderLeavesBeforeItsSuccessorHasHeardFromTheThirdMember(t *testing.T)
 				return err
 			}
 			w.part(successor, third, true)
-			time.AfterFunc(half/50, func() { w.part(successor, third, false) })
+			time.AfterFunc(defaultDetect/50, func() { w.part(successor, third, false) })
 			return leaver.Mover.HandOver(ctx, to, 0)
 		})
 		if err != nil {

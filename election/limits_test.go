@@ -13,7 +13,7 @@ import (
 func TestWhatAMemberSaysReachesTheNextLeaderWhenTheOneThatWasToldIsLost(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
+		w, hosts := form(t, 3, defaultDetect)
 		hosts[0].drive.hang("any")
 		// The report of vm2 waits for the disk of the leader.
 		hosts[1].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "A"})
@@ -42,7 +42,7 @@ func TestWhatAMemberSaysReachesTheNextLeaderWhenTheOneThatWasToldIsLost(t *testi
 func TestACallToAMemberEndsWithoutAnAnswer(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 2, half)
+		_, hosts := form(t, 2, defaultDetect)
 		for r, want := range map[rpc.Route]time.Duration{rpc.Route(report.ReportCall): 2 * time.Second, rpc.Route(claims.ClaimCall): 2 * time.Second, rpc.Route(rpc.LeadCall): rpc.CallTimeout} {
 			ctx, cancel := hosts[1].node.peers.AsMember().CallContext(t.Context(), hosts[0].cfg.Address.String(), r)
 			began := time.Now()

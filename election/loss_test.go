@@ -48,12 +48,12 @@ func TestALostLeaseHasAReason(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
 				ahead := new(atomic.Int64) // of the clock of vm1
-				w, hosts := form(t, 3, half, func(h *host) {
+				w, hosts := form(t, 3, defaultDetect, func(h *host) {
 					if h.cfg.Name == "vm1" {
 						h.cfg.Now = func() lease.Instant { return testNow().Add(time.Duration(ahead.Load())) }
 					}
 				})
-				time.Sleep(2 * half)
+				time.Sleep(2 * defaultDetect)
 				test.lose(w, hosts[0], ahead)
 				for hosts[0].node.Lease().Held {
 					time.Sleep(time.Millisecond)

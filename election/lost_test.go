@@ -38,7 +38,7 @@ func wantEnd(t *testing.T, h *host) {
 
 func TestAHolderWhoseWriteFailsEndsAndIsReplaced(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		hosts[0].drive.fail(syscall.EIO)
 		write(hosts[0])
 		wantEnd(t, hosts[0])
@@ -50,7 +50,7 @@ func TestAHolderWhoseWriteFailsEndsAndIsReplaced(t *testing.T) {
 // Raft itself would panic when it can't write its term.
 func TestACandidateThatCannotWriteItsTermEndsAndAnotherIsElected(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
+		w, hosts := form(t, 3, defaultDetect)
 		best := hosts[1]
 		if best.node.group.Order()[0] != best.node.group.Self {
 			best = hosts[2]
@@ -69,7 +69,7 @@ func TestACandidateThatCannotWriteItsTermEndsAndAnotherIsElected(t *testing.T) {
 // A full disk may have room again, and its content is intact.
 func TestAFollowerWhoseDiskIsFullStaysAndSaysSo(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		hosts[1].drive.fail(noRoom)
 		write(hosts[0])
 		time.Sleep(time.Minute)
@@ -90,7 +90,7 @@ func TestNobodyHoldsWhileAllLogsAreFull(t *testing.T) {
 	tier.CI(t)
 	for _, n := range []int{1, 3} {
 		bubble(t, func(t *testing.T) {
-			_, hosts := form(t, n, half)
+			_, hosts := form(t, n, defaultDetect)
 			for _, h := range hosts {
 				h.drive.logFull.Store(true)
 			}
@@ -129,7 +129,7 @@ func TestAStartWhoseTermCannotBeWrittenSaysSo(t *testing.T) {
 		{noRoom, "failed to save current term: write raft.db: no space left on device"},
 	} {
 		bubble(t, func(t *testing.T) {
-			w, hosts := form(t, 1, half)
+			w, hosts := form(t, 1, defaultDetect)
 			haltAll(t, hosts)
 			h := hosts[0]
 			h.drive.fail(c.err)
@@ -146,12 +146,12 @@ func TestAStartWhoseTermCannotBeWrittenSaysSo(t *testing.T) {
 // believes that the removed entries are there.
 func TestAFollowerWithoutRoomForWhatReplacesItsEntriesEndsAndCatchesUp(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
+		w, hosts := form(t, 3, defaultDetect)
 		old := hosts[0]
 		w.isolate(old.cfg.Address.String(), true)
 		old.node.group.Raft.Apply([]byte(`{"intent":{"term":1,"reason":"nobody else has this"}}`), 0)
 		now := awaitHolder(t, hosts, hosts[1:])
-		time.Sleep(4 * half)
+		time.Sleep(4 * defaultDetect)
 		old.drive.fail(noRoom)
 		w.isolate(old.cfg.Address.String(), false)
 		wantEnd(t, old)
@@ -166,7 +166,7 @@ func TestAFollowerWithoutRoomForWhatReplacesItsEntriesEndsAndCatchesUp(t *testin
 // a daemon that waited for the answer until the daemon reported a disk that hangs.
 func TestEntriesThatAreUnderWayDoNotDelayTheEnd(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 1, half)
+		_, hosts := form(t, 1, defaultDetect)
 		h := hosts[0]
 		h.stop()
 		<-h.done

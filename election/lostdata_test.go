@@ -14,7 +14,7 @@ func (h *host) troubles() string { return strings.Join(h.node.Status().Trouble, 
 func TestAMemberThatHasLostItsDataIsToldToJoinAndNotToFoundACluster(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		healthy, away, wiped := hosts[0], hosts[1], hosts[2]
 		wiped.wipe()
 		if err := away.halt(); err != nil {
@@ -56,7 +56,7 @@ func TestAMemberThatHasLostItsDataIsToldToJoinAndNotToFoundACluster(t *testing.T
 func TestASecondClusterAtTheAddressOfAMemberIsWarnedOf(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		wiped := hosts[2]
 		wiped.wipe()
 		wiped.start()
@@ -79,7 +79,7 @@ func TestASecondClusterAtTheAddressOfAMemberIsWarnedOf(t *testing.T) {
 func TestAHostThatHasLeftMayFoundACluster(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		left := hosts[2]
 		if err := left.node.Leave(t.Context(), holdsNothing); err != nil {
 			t.Fatal(err)

@@ -11,7 +11,7 @@ import (
 func TestAppointmentThatWasCancelledDoesNotReturnInAReplay(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 1, half)
+		_, hosts := form(t, 1, defaultDetect)
 		h := hosts[0]
 		planned := cluster.Appointment{At: time.Now(), Node: "vm2"}
 		if err := h.node.Appoint(t.Context(), planned); err != nil || h.node.Appointment().Node != "vm2" {

@@ -18,7 +18,7 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
-const half = 500 * time.Millisecond
+const defaultDetect = 500 * time.Millisecond
 
 // holdsNothing is what a host that leads nothing does before it leaves.
 func holdsNothing(context.Context) error { return nil }
@@ -35,14 +35,14 @@ func bubble(t *testing.T, f func(t *testing.T)) {
 func TestAHandOverMovesTheLeaseAndLeavesItsReason(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		began := time.Now()
 		if _, err := hosts[1].node.Mover.Move(t.Context(), Move{Target: "vm3", Cause: cluster.ByOperator}); err != nil { // asked on a member that does not lead
 			t.Fatal(err)
 		}
 		await(t, "vm3 holds", func() bool { return hosts[2].node.Lease().Held })
 		t.Logf("moved in %s", time.Since(began))
-		if took := time.Since(began); took > half/2 {
+		if took := time.Since(began); took > defaultDetect/2 {
 			t.Errorf("took %s, as long as an election without a word", took)
 		}
 		await(t, "the reason is everywhere", func() bool {
@@ -61,7 +61,7 @@ func TestAHandOverMovesTheLeaseAndLeavesItsReason(t *testing.T) {
 func TestAnAbdicatedHolderWithoutSuccessorMakesWay(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
+		w, hosts := form(t, 3, defaultDetect)
 		to, err := hosts[0].node.Mover.Successor(t.Context(), "vm2", lease.Ready)
 		if err != nil {
 			t.Fatal(err)
@@ -81,7 +81,7 @@ func TestAnAbdicatedHolderWithoutSuccessorMakesWay(t *testing.T) {
 func TestASuccessorIsHealthy(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		hosts[1].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"})
 		hosts[2].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"})
 		await(t, "the leader knows", func() bool {
@@ -104,7 +104,7 @@ func TestASuccessorIsHealthy(t *testing.T) {
 func TestAHealthyMemberIsElectedBeforeAnUnhealthyOne(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
+		w, hosts := form(t, 3, defaultDetect)
 		hosts[1].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"})
 		await(t, "all know", func() bool {
 			for _, h := range hosts {
@@ -128,7 +128,7 @@ func TestAHealthyMemberIsElectedBeforeAnUnhealthyOne(t *testing.T) {
 func TestAMemberThatIsUnableNeverHolds(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
+		w, hosts := form(t, 3, defaultDetect)
 		hosts[1].node.SetCondition(Condition{Fitness: lease.Unable, Reason: "the gate is not armed"})
 		w.isolate(hosts[0].cfg.Address.String(), true)
 		await(t, "vm3 holds", func() bool { return hosts[2].node.Lease().Held })
@@ -145,7 +145,7 @@ func TestAMemberThatIsUnableNeverHolds(t *testing.T) {
 func TestJoiningAndFoundingTwiceSayAlready(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 2, half)
+		_, hosts := form(t, 2, defaultDetect)
 		if already, err := hosts[1].node.Join(t.Context(), "10.11.12.4", ""); !already || err != nil {
 			t.Errorf("join: %v, %v", already, err)
 		}
@@ -159,12 +159,12 @@ func TestJoiningAndFoundingTwiceSayAlready(t *testing.T) {
 func TestJoinErrorsSayWhatToDo(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 1, half)
+		w, hosts := form(t, 1, defaultDetect)
 		outsider := newHost(t, w, 2, time.Second)
 		outsider.start()
-		lone := newHost(t, w, 3, half)
+		lone := newHost(t, w, 3, defaultDetect)
 		lone.start()
-		other := newHost(t, w, 4, half)
+		other := newHost(t, w, 4, defaultDetect)
 		other.start()
 		if _, err := other.node.Init(t.Context()); err != nil {
 			t.Fatal(err)
@@ -205,14 +205,14 @@ func TestJoinErrorsSayWhatToDo(t *testing.T) {
 func TestARestartedMemberComesBackWithoutDisturbingTheHolder(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		term := hosts[0].node.Lease().Term
 		if err := hosts[2].halt(); err != nil {
 			t.Fatal(err)
 		}
 		hosts[2].start()
 		await(t, "vm3 follows", func() bool { return hosts[2].node.Status().Leader.Name == "vm1" })
-		time.Sleep(5 * half)
+		time.Sleep(5 * defaultDetect)
 		if l := hosts[0].node.Lease(); !l.Held || l.Term != term {
 			t.Errorf("the holder was disturbed: %+v", l)
 		}
@@ -223,7 +223,7 @@ func TestARestartedMemberComesBackWithoutDisturbingTheHolder(t *testing.T) {
 func TestAllMembersRestartedElectAgain(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		haltAll(t, hosts)
 		for _, h := range hosts {
 			h.start()
@@ -239,7 +239,7 @@ func TestAllMembersRestartedElectAgain(t *testing.T) {
 func TestAWipedHostJoinsAsANewMemberInPlaceOfItsOldSelf(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		old := hosts[2].node.Status().ID
 		if err := hosts[2].halt(); err != nil {
 			t.Fatal(err)
@@ -260,7 +260,7 @@ func TestAWipedHostJoinsAsANewMemberInPlaceOfItsOldSelf(t *testing.T) {
 func TestARemovedMemberSaysSoAndForgetsItsClusterOnlyOnOrder(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 4, half)
+		_, hosts := form(t, 4, defaultDetect)
 		if err := hosts[1].node.Remove(t.Context(), "vm3"); err != nil {
 			t.Fatal(err)
 		}
@@ -302,9 +302,9 @@ func TestARemovedMemberSaysSoAndForgetsItsClusterOnlyOnOrder(t *testing.T) {
 func TestRemovalsThatWouldLoseTheQuorumAreRefused(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
+		w, hosts := form(t, 3, defaultDetect)
 		w.isolate(hosts[2].cfg.Address.String(), true)
-		time.Sleep(2 * half)
+		time.Sleep(2 * defaultDetect)
 		if err := hosts[0].node.Remove(t.Context(), "vm2"); err == nil || !strings.Contains(err.Error(), "only 1 of the remaining") {
 			t.Errorf("got %v", err)
 		}
@@ -330,7 +330,7 @@ func TestRemovalsThatWouldLoseTheQuorumAreRefused(t *testing.T) {
 func TestADataDirectoryIsRefusedOnAnotherMachineAndWithAnotherDetect(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 1, half)
+		_, hosts := form(t, 1, defaultDetect)
 		haltAll(t, hosts)
 		for _, c := range []struct {
 			name, message string
@@ -352,12 +352,12 @@ func TestADataDirectoryIsRefusedOnAnotherMachineAndWithAnotherDetect(t *testing.
 func TestOnlyAMajorityHolds(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
+		w, hosts := form(t, 3, defaultDetect)
 		for _, h := range hosts[1:] {
 			w.isolate(h.cfg.Address.String(), true)
 		}
 		await(t, "the holder alone loses the lease", func() bool { return !hosts[0].node.Lease().Held })
-		time.Sleep(10 * half)
+		time.Sleep(10 * defaultDetect)
 		if h := holder(hosts); h != nil {
 			t.Errorf("%s holds without a majority", h.cfg.Name)
 		}
@@ -372,8 +372,8 @@ func TestOnlyAMajorityHolds(t *testing.T) {
 func TestThePairThatLostItsFounderWhileJoiningElectsAgain(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 1, half)
-		second := newHost(t, w, 2, half)
+		w, hosts := form(t, 1, defaultDetect)
+		second := newHost(t, w, 2, defaultDetect)
 		second.start()
 		ctx, cancel := context.WithCancel(t.Context())
 		joined := make(chan error, 1)
@@ -404,9 +404,9 @@ func TestALeaveIsAcknowledgedOnlyWhenItIsCommitted(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 5, half)
+		w, hosts := form(t, 5, defaultDetect)
 		vm5, rest := hosts[4], hosts[1:4]
-		time.Sleep(3 * half)
+		time.Sleep(3 * defaultDetect)
 		for _, h := range rest { // vm1, which holds, and vm5 are left to themselves
 			for _, other := range []*host{hosts[0], vm5} {
 				w.part(h.cfg.Address.String(), other.cfg.Address.String(), true)
@@ -433,7 +433,7 @@ func TestALeaveIsAcknowledgedOnlyWhenItIsCommitted(t *testing.T) {
 func TestAHandOverFromBeforeTheStartIsNotLoggedAsNew(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		if _, err := hosts[0].node.Mover.Move(t.Context(), Move{Target: "vm2", Cause: cluster.ByOperator}); err != nil {
 			t.Fatal(err)
 		}

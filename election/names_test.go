@@ -12,8 +12,8 @@ import (
 func TestNoHostJoinsUnderTheNameOfALivingMember(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 2, half)
-		double := newHost(t, w, 3, half)
+		w, hosts := form(t, 2, defaultDetect)
+		double := newHost(t, w, 3, defaultDetect)
 		for _, name := range []string{"vm1", "vm2", "VM1"} {
 			double.cfg.Name = name
 			double.start()
@@ -40,7 +40,7 @@ func TestNoHostJoinsUnderTheNameOfALivingMember(t *testing.T) {
 func TestTheLeaderIsNotReplacedByAHostWithItsAddress(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 1, half)
+		_, hosts := form(t, 1, defaultDetect)
 		err := hosts[0].node.host.roster.Replace(t.Context(), cluster.Member{ID: "new", Name: "vm9", Address: hosts[0].cfg.Address.String()})
 		if err == nil || !strings.Contains(err.Error(), "is that of vm1, which leads") {
 			t.Errorf("got %v", err)
@@ -53,7 +53,7 @@ func TestTheLeaderIsNotReplacedByAHostWithItsAddress(t *testing.T) {
 func TestALivingMemberIsNotReplacedByAHostWithItsAddress(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		err := hosts[0].node.host.roster.Replace(t.Context(), cluster.Member{ID: "new", Name: "vm9", Address: hosts[2].cfg.Address.String()})
 		if err == nil || !strings.Contains(err.Error(), "is that of vm3, which is alive") {
 			t.Errorf("got %v", err)
@@ -68,7 +68,7 @@ func TestALivingMemberIsNotReplacedByAHostWithItsAddress(t *testing.T) {
 func TestAMemberThatTakesTheNameOfAnotherKeepsItsOwnUntilItHasANewOne(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		names := func() (all string) {
 			for _, m := range hosts[0].node.group.Machine.State().Members {
 				all += m.Name + " "

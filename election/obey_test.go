@@ -57,8 +57,8 @@ func one(t *testing.T, hosts []*host) {
 func TestTwoClustersBecomeOne(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 2, half)
-		other := newHost(t, w, 3, half)
+		w, hosts := form(t, 2, defaultDetect)
+		other := newHost(t, w, 3, defaultDetect)
 		other.start()
 		if _, err := other.node.Init(t.Context()); err != nil {
 			t.Fatal(err)
@@ -79,7 +79,7 @@ func TestTwoClustersBecomeOne(t *testing.T) {
 func TestTransientErrorsAdviseNoWipe(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 2, half)
+		w, hosts := form(t, 2, defaultDetect)
 		w.isolate(hosts[1].cfg.Address.String(), true)
 		_, err := hosts[0].node.Join(t.Context(), "10.11.12.5", "")
 		if err == nil || strings.Contains(hint.Text(err), "data directory") {
@@ -94,7 +94,7 @@ func TestTransientErrorsAdviseNoWipe(t *testing.T) {
 func TestAMajorityThatHasLostItsDataIsReplaced(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		left, history := hosts[0], hosts[0].node.Status().History
 		for _, h := range hosts[1:] {
 			h.wipe()
@@ -137,7 +137,7 @@ func TestAMemberThatCannotLeaveForgetsNothing(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		last, id := hosts[2], hosts[2].node.identity.Get().Cluster
 		haltAll(t, hosts[:2])
 		time.Sleep(time.Minute)
@@ -156,7 +156,7 @@ func TestAMemberThatCannotLeaveForgetsNothing(t *testing.T) {
 func TestAFounderWhoseSecondHostWaitsIsNotTheLastMember(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 2, half, func(h *host) { h.cfg.Pair = false })
+		_, hosts := form(t, 2, defaultDetect, func(h *host) { h.cfg.Pair = false })
 		if err := hosts[0].node.Leave(t.Context(), holdsNothing); err == nil || strings.Contains(hint.Text(err), "data directory") {
 			t.Errorf("got %s", hint.Text(err))
 		}
@@ -193,11 +193,11 @@ func (h *host) refuses() error {
 func TestCloneJoinsAsANewMemberBesideItsOriginal(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
+		w, hosts := form(t, 3, defaultDetect)
 		if err := hosts[2].halt(); err != nil {
 			t.Fatal(err)
 		}
-		clone := newHost(t, w, 4, half)
+		clone := newHost(t, w, 4, defaultDetect)
 		clone.cfg.Machine = "another"
 		if err := os.CopyFS(clone.dir, os.DirFS(hosts[2].dir)); err != nil {
 			t.Fatal(err)
@@ -218,7 +218,7 @@ func TestCloneJoinsAsANewMemberBesideItsOriginal(t *testing.T) {
 func TestHostsThatAreAllOnOtherMachinesFormANewCluster(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		haltAll(t, hosts)
 		for _, h := range hosts {
 			h.cfg.Machine = "another"
@@ -243,12 +243,12 @@ func TestHostsThatAreAllOnOtherMachinesFormANewCluster(t *testing.T) {
 func TestAMemberMovesToAnotherAddress(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 4, half)
+		_, hosts := form(t, 4, defaultDetect)
 		moved, before := hosts[3], hosts[3].cfg
 		if err := moved.halt(); err != nil {
 			t.Fatal(err)
 		}
-		at := newHost(t, moved.net, 9, half).cfg
+		at := newHost(t, moved.net, 9, defaultDetect).cfg
 		moved.cfg.Address, moved.cfg.Dial = at.Address, at.Dial
 		wants(t, moved.refuses(), "restore the old value, run `vipd leave`, and then change it and join again")
 		moved.cfg = before
@@ -271,12 +271,12 @@ func TestAMemberMovesToAnotherAddress(t *testing.T) {
 func TestAMemberWhoseAddressIsGoneJoinsAgain(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 4, half)
+		_, hosts := form(t, 4, defaultDetect)
 		moved := hosts[3]
 		if err := moved.halt(); err != nil {
 			t.Fatal(err)
 		}
-		at := newHost(t, moved.net, 9, half).cfg
+		at := newHost(t, moved.net, 9, defaultDetect).cfg
 		moved.cfg.Address, moved.cfg.Dial = at.Address, at.Dial
 		wants(t, moved.refuses(), "run `vipd remove vm4` on another member, empty the data directory here")
 		if err := hosts[0].node.Remove(t.Context(), "vm4"); err != nil {
@@ -295,8 +295,8 @@ func TestAMemberWhoseAddressIsGoneJoinsAgain(t *testing.T) {
 func TestACopyOfAFreshHostGetsAnIDOfItsOwn(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 2, half)
-		original, twin := newHost(t, w, 3, half), newHost(t, w, 4, half)
+		w, hosts := form(t, 2, defaultDetect)
+		original, twin := newHost(t, w, 3, defaultDetect), newHost(t, w, 4, defaultDetect)
 		original.start()
 		if err := original.halt(); err != nil {
 			t.Fatal(err)
@@ -325,8 +325,8 @@ func TestACopyOfAFreshHostGetsAnIDOfItsOwn(t *testing.T) {
 func TestAHostThatGivesAJoinUpMayJoinLater(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 2, half)
-		late := newHost(t, w, 3, half)
+		w, hosts := form(t, 2, defaultDetect)
+		late := newHost(t, w, 3, defaultDetect)
 		late.start()
 		late.enrol(t, hosts[0])
 		if got := late.node.PKI.Trust(); !got.Ends.IsZero() {
@@ -349,12 +349,12 @@ func TestAHostThatGivesAJoinUpMayJoinLater(t *testing.T) {
 func TestARotationThatWaitsForALostMemberEndsWithItsRemovalAndAnotherFollows(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 4, half)
+		_, hosts := form(t, 4, defaultDetect)
 		lost, rest := hosts[3], hosts[:3]
 		if err := lost.halt(); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(2 * half)
+		time.Sleep(2 * defaultDetect)
 		for range 2 { // the same command again has the same result
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()

@@ -150,7 +150,7 @@ func overTLS(h *host) { h.cfg.Wire = trust.TLS{Now: time.Now} }
 // This test uses real TLS and real time. The followers know no more than their logs say.
 func TestACertificateForJoiningIsGoodForNothingElseAtAnyMember(t *testing.T) {
 	tier.CI(t)
-	const detect = 4 * half // of real time, on a busy machine
+	const detect = 4 * defaultDetect // of real time, on a busy machine
 	_, hosts := form(t, 3, detect, overTLS)
 	thief := newHost(t, hosts[0].net, 4, detect)
 	overTLS(thief)
@@ -178,7 +178,7 @@ func TestACertificateForJoiningIsGoodForNothingElseAtAnyMember(t *testing.T) {
 func TestARemovedMemberIsObeyedByNoFollowerEvenOneThatHasJustStarted(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 4, half)
+		w, hosts := form(t, 4, defaultDetect)
 		removed := hosts[3]
 		w.isolate(removed.cfg.Address.String(), true)
 		if err := hosts[0].node.Remove(t.Context(), "vm4"); err != nil {
@@ -212,7 +212,7 @@ func TestARemovedMemberIsObeyedByNoFollowerEvenOneThatHasJustStarted(t *testing.
 func TestAMemberCallsUnderItsOwnIDOnly(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		term := hosts[0].node.group.Raft.CurrentTerm()
 		as := hosts[2].asOutsider()
 		for _, id := range []string{string(hosts[0].node.group.Self), "00000000deadbeef", ""} {
@@ -261,8 +261,8 @@ func TestTheLogSaysWhoWasRemoved(t *testing.T) {
 func TestWhoAnswersAtTheAddressOfAMemberIsNotTakenForIt(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
-		thief := newHost(t, w, 4, half)
+		w, hosts := form(t, 3, defaultDetect)
+		thief := newHost(t, w, 4, defaultDetect)
 		thief.start()
 		thief.enrol(t, hosts[0])
 		if err := hosts[2].halt(); err != nil {

@@ -27,9 +27,9 @@ func changes(h *host, f func()) []time.Time {
 func TestChangesOfMembershipAreTApart(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 1, half)
+		w, hosts := form(t, 1, defaultDetect)
 		for i := range 3 {
-			late := newHost(t, w, i+2, half)
+			late := newHost(t, w, i+2, defaultDetect)
 			late.start()
 			hosts = append(hosts, late)
 		}
@@ -49,7 +49,7 @@ func TestChangesOfMembershipAreTApart(t *testing.T) {
 			t.Errorf("%d changes, want two for each of three members", len(at))
 		}
 		for i := range len(at) - 1 {
-			if gap := at[i+1].Sub(at[i]); gap < half-time.Millisecond {
+			if gap := at[i+1].Sub(at[i]); gap < defaultDetect-time.Millisecond {
 				t.Errorf("change %d came %s after the one before", i+2, gap)
 			}
 		}

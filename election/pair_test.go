@@ -62,7 +62,7 @@ func TestTheThirdHostBringsTheSecondItsVote(t *testing.T) {
 	t.Parallel()
 	for range 10 {
 		bubble(t, func(t *testing.T) {
-			_, hosts := form(t, 3, half, func(h *host) { h.cfg.Pair = false })
+			_, hosts := form(t, 3, defaultDetect, func(h *host) { h.cfg.Pair = false })
 			if voters := hosts[0].node.group.View.Voters(); len(voters) != 3 {
 				t.Errorf("%d hosts have a vote when the third has joined, want 3", len(voters))
 			}
@@ -75,11 +75,11 @@ func TestTheThirdHostBringsTheSecondItsVote(t *testing.T) {
 func TestAFullDiskHoldsUpNoVote(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 4, half)
+		w, hosts := form(t, 4, defaultDetect)
 		hosts[2].drive.fail(noRoom)
 		write(hosts[0])
 		time.Sleep(5 * time.Second)
-		fifth := newHost(t, w, 5, half)
+		fifth := newHost(t, w, 5, defaultDetect)
 		fifth.start()
 		_, _ = fifth.join(hosts[0]) // may say that the others do not know of the vote yet
 		await(t, "the fifth host has a vote", func() bool { return len(hosts[0].node.group.View.Voters()) == 5 })

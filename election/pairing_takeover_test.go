@@ -64,7 +64,7 @@ func TestPairLoserTakesOverWithTheRestOfItsLog(t *testing.T) {
 		b.awaitRewind()
 		a.mustHalt()
 		b.start()
-		time.Sleep(2 * half)
+		time.Sleep(2 * defaultDetect)
 		b.takeOver()
 		b.mustHalt()
 	})

@@ -19,7 +19,7 @@ import (
 // formPair returns a pair whose first host holds.
 func formPair(t *testing.T, mode pair.Mode) (w *network, a, b *host) {
 	t.Helper()
-	w, hosts := form(t, 2, half, func(h *host) { h.cfg.Pair, h.cfg.Addresses = false, []string{"10.11.12.20/24"} })
+	w, hosts := form(t, 2, defaultDetect, func(h *host) { h.cfg.Pair, h.cfg.Addresses = false, []string{"10.11.12.20/24"} })
 	if err := hosts[0].node.Witness.Add(t.Context(), mode.URL()); err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +54,7 @@ func awaitMeeting(t *testing.T, holder, standby *host) {
 // stays fails the test unless a condition holds in each millisecond of ten detects.
 func stays(t *testing.T, what string, condition func() bool) {
 	t.Helper()
-	for began := time.Now(); time.Since(began) < 10*half; time.Sleep(time.Millisecond) {
+	for began := time.Now(); time.Since(began) < 10*defaultDetect; time.Sleep(time.Millisecond) {
 		if !condition() {
 			t.Fatalf("after %s it is no longer true that %s", time.Since(began), what)
 		}
@@ -65,13 +65,13 @@ func (h *host) holds() bool { return h.gate.open(testNow()) }
 
 func (h *host) takeOver() {
 	h.t.Helper()
-	await(h.t, "the peer is silent", func() bool { return h.node.Pair().Status().Silent > half })
+	await(h.t, "the peer is silent", func() bool { return h.node.Pair().Status().Silent > defaultDetect })
 	if err := h.node.Pair().TakeOver(h.node.Pair().Status().Contact, "a test's ground"); err != nil {
 		h.t.Fatal(err)
 	}
 	began := time.Now()
 	await(h.t, "the host holds", h.holds)
-	if took := time.Since(began); took > half/5 {
+	if took := time.Since(began); took > defaultDetect/5 {
 		h.t.Errorf("the election after the takeover took %s", took)
 	}
 }
@@ -153,7 +153,7 @@ func TestPairStandbyFencesFirstWhateverItsID(t *testing.T) {
 		stays(t, "the standby need not wait", isFirst(b))
 		a.handOverTo(b)
 		awaitMeeting(t, b, a)
-		time.Sleep(half)
+		time.Sleep(defaultDetect)
 		stays(t, "the new standby need not wait", isFirst(a))
 		haltAll(t, []*host{a, b})
 	})
@@ -183,7 +183,7 @@ func TestPairHostCallsASlowPeerOnceAtATime(t *testing.T) {
 		slow.Lock()
 		b.node.Pair().Suspend()
 		for range 100 {
-			time.Sleep(half / 10)
+			time.Sleep(defaultDetect / 10)
 			most = max(most, private[atomic.Int32](b.node.host.pairing, "talking").Load())
 		}
 		slow.Unlock()
@@ -203,12 +203,12 @@ func TestPairTakeoverIsVoidAfterAContact(t *testing.T) {
 			t.Errorf("a takeover beside a leader that is heard: %v", err)
 		}
 		a.mustHalt()
-		time.Sleep(2 * half)
+		time.Sleep(2 * defaultDetect)
 		before := b.node.Pair().Status().Contact
 		a.start()
 		await(t, "the hosts meet", func() bool { return a.node.Pair().Status().Active })
 		w.isolate(a.cfg.Address.String(), true)
-		time.Sleep(2 * half)
+		time.Sleep(2 * defaultDetect)
 		if err := b.node.Pair().TakeOver(before, "outdated"); !errors.Is(err, pairing.ErrPeerAnswers) {
 			t.Errorf("a takeover on a ground from before the meeting: %v", err)
 		}
@@ -221,7 +221,7 @@ func TestPairHolderLeavesItsVoteWhenItStopsWithoutASuccessor(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		_, a, b := formPair(t, pair.Confirm)
 		b.node.SetCondition(Condition{Fitness: lease.Unable, Reason: "paused"})
-		time.Sleep(half)
+		time.Sleep(defaultDetect)
 		a.shutDown()
 		b.node.SetCondition(Condition{Fitness: lease.Ready})
 		await(t, "the other host holds without a takeover", b.holds)
@@ -241,7 +241,7 @@ func TestPairSplitHealsAndReportsWhatWasLost(t *testing.T) {
 		a.freeze()
 		a.node.Pair().Tell(pair.Sight{CutOff: true})
 		stays(t, "both hold", func() bool { return a.holds() && b.holds() })
-		met := time.Now().Add(2 * half) // the first calls to arrive are old, as after a lost SYN
+		met := time.Now().Add(2 * defaultDetect) // the first calls to arrive are old, as after a lost SYN
 		w.mu.Lock()
 		w.stallEnds = met
 		w.mu.Unlock()
@@ -251,7 +251,7 @@ func TestPairSplitHealsAndReportsWhatWasLost(t *testing.T) {
 		if why := a.node.WhyLost(); why != "the other host has taken over" {
 			t.Errorf("the old holder has lost its lease because %q", why)
 		}
-		if took := time.Since(met); took > 2*half {
+		if took := time.Since(met); took > 2*defaultDetect {
 			t.Errorf("two hosts held for %s after they could meet", took)
 		}
 		if err := errors.Join(<-a.done, a.node.Close()); !errors.Is(err, ErrDiverged) {
@@ -277,9 +277,9 @@ func TestPairVoteStartsNoLeaseLongAfterAMeetingInTheModeAvailable(t *testing.T) 
 			_, a, b := formPair(t, mode)
 			b.mustHalt()
 			a.node.SetCondition(Condition{Fitness: lease.Unable, Reason: "paused"})
-			time.Sleep(4 * half)
+			time.Sleep(4 * defaultDetect)
 			a.node.SetCondition(Condition{Fitness: lease.Ready})
-			time.Sleep(4 * half)
+			time.Sleep(4 * defaultDetect)
 			if s := a.node.Pair().Status(); a.holds() != resumes || (len(s.Lacks) > 0) == resumes {
 				t.Errorf("in the mode %s the host holds: %t, and its status is %+v", mode, a.holds(), s)
 			}
@@ -298,7 +298,7 @@ func TestPairRetriesAtIntervalsToGiveItsVoteFromAFullDisk(t *testing.T) {
 		a.drive.slow(time.Millisecond)
 		a.drive.ledgerFull.Store(true)
 		a.handOverTo(b)
-		time.Sleep(10 * half)
+		time.Sleep(10 * defaultDetect)
 		if n := a.drive.refused.Load(); n == 0 || n > 30 {
 			t.Errorf("%d attempts in ten times detect", n)
 		}
@@ -312,7 +312,7 @@ func TestPairChangesItsModeAndGrowsWithoutAnOutage(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, a, b := formPair(t, pair.Confirm)
-		c := newHost(t, w, 3, half)
+		c := newHost(t, w, 3, defaultDetect)
 		c.start()
 		done := make(chan error, 1)
 		go func() {
@@ -353,7 +353,7 @@ func TestPairReplacesALostHost(t *testing.T) {
 		if err := b.node.Witness.Remove(t.Context()); err == nil {
 			t.Error("the pair has ended without one of its hosts")
 		}
-		fresh := newHost(t, w, 1, half)
+		fresh := newHost(t, w, 1, defaultDetect)
 		fresh.start()
 		if _, err := fresh.join(b); err != nil {
 			t.Fatal(err)
@@ -371,7 +371,7 @@ func TestPairReplacesALostHost(t *testing.T) {
 func TestPairChangesItsModeAcrossASwitchover(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
-	for after := time.Millisecond; after < 2*half; after += half / 2 {
+	for after := time.Millisecond; after < 2*defaultDetect; after += defaultDetect / 2 {
 		bubble(t, func(t *testing.T) {
 			_, a, b := formPair(t, pair.Confirm)
 			done := make(chan error, 1)

@@ -13,7 +13,7 @@ import (
 func TestAMemberTellsWhatItHasNoticed(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		log := zap.New(hosts[1].node.handlers.Load().Events.Beside(zapcore.NewNopCore()))
 		log.Info("too early")
 		time.Sleep(time.Minute)

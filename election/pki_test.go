@@ -42,7 +42,7 @@ func (h *host) calls(other *host, protocol string) error {
 func TestARemovedMemberIsRefusedByAllWithItsOldCertificate(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
+		w, hosts := form(t, 3, defaultDetect)
 		w.isolate(hosts[2].cfg.Address.String(), true) // so that vm3 does not hear of the removal
 		if err := hosts[0].node.Remove(t.Context(), "vm3"); err != nil {
 			t.Fatal(err)
@@ -66,7 +66,7 @@ func TestARemovedMemberIsRefusedByAllWithItsOldCertificate(t *testing.T) {
 func TestTheConnectionsOfARemovedMemberAreClosed(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
+		w, hosts := form(t, 3, defaultDetect)
 		conn, err := hosts[2].node.peers.Port.Connect(t.Context(), "10.11.12.5:7600", trust.Raft, hosts[2].node.peers.Keys())
 		if err != nil {
 			t.Fatal(err)
@@ -87,12 +87,12 @@ func TestTheConnectionsOfARemovedMemberAreClosed(t *testing.T) {
 func TestATokenLetsInAsManyHostsAsItSays(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 2, half)
+		w, hosts := form(t, 2, defaultDetect)
 		text, token, err := hosts[1].node.PKI.CreateToken(t.Context(), cluster.Use{TTL: time.Hour, Uses: 1})
 		if err != nil || token.By != "vm2" || token.Left != 1 || token.Expires.Sub(token.Created) != time.Hour {
 			t.Fatalf("%+v, %v", token, err)
 		}
-		third, fourth := newHost(t, w, 3, half), newHost(t, w, 4, half)
+		third, fourth := newHost(t, w, 3, defaultDetect), newHost(t, w, 4, defaultDetect)
 		for _, h := range []*host{third, fourth} {
 			h.start()
 		}
@@ -143,8 +143,8 @@ func TestATokenLetsInAsManyHostsAsItSays(t *testing.T) {
 func TestAHostThatIsNoMemberMayOnlyAskHowToJoin(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 1, half)
-		outsider := newHost(t, w, 2, half)
+		w, hosts := form(t, 1, defaultDetect)
+		outsider := newHost(t, w, 2, defaultDetect)
 		outsider.start()
 		root := hosts[0].node.PKI.Trust().Authority // any host may see the fingerprint
 		as := outsider.node.peers.As(trust.Join, trust.Keys{Root: root})
@@ -177,8 +177,8 @@ func TestAHostThatIsNoMemberMayOnlyAskHowToJoin(t *testing.T) {
 func TestWhoGuessesTokensHasToWait(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 1, half)
-		guesser, honest := newHost(t, w, 2, half), newHost(t, w, 3, half)
+		w, hosts := form(t, 1, defaultDetect)
+		guesser, honest := newHost(t, w, 2, defaultDetect), newHost(t, w, 3, defaultDetect)
 		guesser.start()
 		honest.start()
 		wrong, _ := trust.ParseToken(hosts[0].token())
@@ -203,7 +203,7 @@ func TestWhoGuessesTokensHasToWait(t *testing.T) {
 func TestATokenGivesNobodyTheCertificateOfAMember(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		token, _ := trust.ParseToken(hosts[0].token())
 		request, err := trust.NewRequest()
 		if err != nil {
@@ -234,7 +234,7 @@ func TestWhatNoHostWouldSayIsNotToldToTheLog(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
 				core, logs := observer.New(zapcore.InfoLevel)
-				_, hosts := form(t, 2, half, func(h *host) { h.cfg.Log = zap.New(core) })
+				_, hosts := form(t, 2, defaultDetect, func(h *host) { h.cfg.Log = zap.New(core) })
 				token, _ := trust.ParseToken(hosts[0].token())
 				as := hosts[1].node.peers.As(trust.Join, trust.Keys{Root: token.Authority})
 				before := logs.Len()
@@ -257,8 +257,8 @@ func TestAHostWithACertificateThatDoesNotJoinInTimeIsAnOutsiderAgain(t *testing.
 	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 1, half)
-		late := newHost(t, w, 2, half)
+		w, hosts := form(t, 1, defaultDetect)
+		late := newHost(t, w, 2, defaultDetect)
 		late.start()
 		token, _ := trust.ParseToken(hosts[0].token())
 		as := late.node.peers.As(trust.Join, trust.Keys{Root: token.Authority})
@@ -289,7 +289,7 @@ func TestAHostWithACertificateThatDoesNotJoinInTimeIsAnOutsiderAgain(t *testing.
 func TestTheCAIsReplacedUnderALivingHolder(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
+		w, hosts := form(t, 3, defaultDetect)
 		term, before, old := hosts[0].node.Lease().Term, hosts[0].node.PKI.Trust().Authority, hosts[0].token()
 		if err := hosts[2].halt(); err != nil { // vm3 does not know of the replacement
 			t.Fatal(err)
@@ -312,11 +312,11 @@ func TestTheCAIsReplacedUnderALivingHolder(t *testing.T) {
 				t.Errorf("%s: %+v", h.cfg.Name, tr)
 			}
 		}
-		time.Sleep(10 * half)
+		time.Sleep(10 * defaultDetect)
 		if l := hosts[0].node.Lease(); !l.Held || l.Term != term {
 			t.Errorf("the holder was disturbed: %+v", l)
 		}
-		fourth := newHost(t, w, 4, half)
+		fourth := newHost(t, w, 4, defaultDetect)
 		fourth.start()
 		if _, err := fourth.node.Join(t.Context(), "10.11.12.4", old); err == nil {
 			t.Error("a token from before lets a host in")
@@ -336,11 +336,11 @@ func TestTheCAIsReplacedUnderALivingHolder(t *testing.T) {
 func TestARotationEndsUnderANewLeaderAndWithoutAMemberThatIsRemoved(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 4, half)
+		_, hosts := form(t, 4, defaultDetect)
 		if err := hosts[3].halt(); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(2 * half)
+		time.Sleep(2 * defaultDetect)
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		if err := hosts[1].node.PKI.Rotate(ctx); err == nil {
@@ -363,7 +363,7 @@ func TestARotationEndsUnderANewLeaderAndWithoutAMemberThatIsRemoved(t *testing.T
 func TestAHostOfARetiredCAIsNotTrusted(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 2, half)
+		_, hosts := form(t, 2, defaultDetect)
 		old := hosts[1].node.peers.Keys()
 		if err := hosts[0].node.PKI.Rotate(t.Context()); err != nil {
 			t.Fatal(err)
@@ -381,7 +381,7 @@ func TestAFounderThatDiedBeforeItsCAWasOnRecordMakesAnother(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w := newNetwork()
-		first, second := newHost(t, w, 1, half), newHost(t, w, 2, half)
+		first, second := newHost(t, w, 1, defaultDetect), newHost(t, w, 2, defaultDetect)
 		first.start()
 		authority, err := trust.NewAuthority("c", time.Now())
 		if err != nil {
@@ -409,10 +409,10 @@ func TestAFounderThatDiedBeforeItsCAWasOnRecordMakesAnother(t *testing.T) {
 func TestADataDirectoryFromBeforeTLSIsRefusedWithTheWayOut(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		h := newHost(t, newNetwork(), 1, half)
+		h := newHost(t, newNetwork(), 1, defaultDetect)
 		disk := h.disk()
 		st := &datadir.Store{Disk: disk}
-		if err := errors.Join(st.SetIdentity(datadir.Identity{ID: "a", Machine: "m", Cluster: "c", Detect: half}), disk.Close()); err != nil {
+		if err := errors.Join(st.SetIdentity(datadir.Identity{ID: "a", Machine: "m", Cluster: "c", Detect: defaultDetect}), disk.Close()); err != nil {
 			t.Fatal(err)
 		}
 		cfg := h.cfg
@@ -428,7 +428,7 @@ func TestAJoinerWhoseClockIsYearsAheadIsToldSo(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w := newNetwork()
-		first, second := newHost(t, w, 1, half), newHost(t, w, 2, half)
+		first, second := newHost(t, w, 1, defaultDetect), newHost(t, w, 2, defaultDetect)
 		second.cfg.Wire = trusttest.Plain{Now: func() time.Time { return time.Now().AddDate(2, 0, 0) }}
 		first.start()
 		second.start()
@@ -449,7 +449,7 @@ func TestMembersWithoutClocksUnderstandEachOther(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		clocks := make(map[string]*atomic.Int64) // how far the clock of each host is behind
-		_, hosts := form(t, 3, half, func(h *host) {
+		_, hosts := form(t, 3, defaultDetect, func(h *host) {
 			behind := new(atomic.Int64)
 			clocks[h.cfg.Name] = behind
 			h.cfg.Wire = trusttest.Plain{Now: func() time.Time { return time.Now().Add(-time.Duration(behind.Load())) }}
@@ -478,7 +478,7 @@ func TestMembersWithoutClocksUnderstandEachOther(t *testing.T) {
 func TestACertificateIsRenewedByItselfLongBeforeItEnds(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		aged := hosts[2]
 		old, err := trust.Issue(aged.node.group.Machine.State().Authority, aged.node.identity.Get().Cluster, string(aged.node.group.Self), time.Now().Add(-130*24*time.Hour))
 		if err != nil {
@@ -503,7 +503,7 @@ func TestACertificateIsRenewedByItselfLongBeforeItEnds(t *testing.T) {
 func TestTheCAIsReplacedByItselfLongBeforeItEnds(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		h := newHost(t, newNetwork(), 1, half)
+		h := newHost(t, newNetwork(), 1, defaultDetect)
 		h.start()
 		aged, err := trust.NewAuthority("c", time.Now().Add(-9*365*24*time.Hour-24*time.Hour))
 		if err != nil {

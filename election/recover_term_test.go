@@ -11,7 +11,7 @@ import (
 func TestTheTermDoesNotFallWhenALaggingHostRecovers(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		haltAll(t, hosts[2:])
 		for i := range 4 {
 			moveLease(t, hosts, hosts[1-i%2])

@@ -35,7 +35,7 @@ func (h *host) recover(without ...string) (cluster string, err error) {
 func TestTheLastMemberGoesOnWithoutALostMajority(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		history := hosts[2].node.Status().History
 		old := hosts[2].node.Status()
 		haltAll(t, hosts)
@@ -59,7 +59,7 @@ func TestTheLastMemberGoesOnWithoutALostMajority(t *testing.T) {
 		began := time.Now()
 		last.start()
 		await(t, "it holds", func() bool { return last.node.Lease().Held })
-		if took := time.Since(began); took < half {
+		if took := time.Since(began); took < defaultDetect {
 			t.Errorf("it holds after %s: a lease of the old cluster may still run", took)
 		}
 		now := last.node.Status()
@@ -131,9 +131,9 @@ func TestAGroupHasItsHistoryAndItsFencesAfterARecovery(t *testing.T) {
 				if brokenOff {
 					last.recoverHalfway()
 					last.start()
-					half := takePart(last.host)
+					halfway := takePart(last.host)
 					time.Sleep(10 * time.Second)
-					half.stopAll()
+					halfway.stopAll()
 				}
 				var without []string
 				for _, h := range hosts {
@@ -168,7 +168,7 @@ func TestAGroupHasItsHistoryAndItsFencesAfterARecovery(t *testing.T) {
 func TestAClusterThatComesBackDoesNotTouchTheNewOne(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		haltAll(t, hosts)
 		if _, err := hosts[2].recover("vm1", "vm2"); err != nil {
 			t.Fatal(err)
@@ -192,8 +192,8 @@ func TestAClusterThatComesBackDoesNotTouchTheNewOne(t *testing.T) {
 func TestARecoveryIsRefusedWhereItIsNotMeant(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
-		fresh := newHost(t, newNetwork(), 4, half)
+		_, hosts := form(t, 3, defaultDetect)
+		fresh := newHost(t, newNetwork(), 4, defaultDetect)
 		if _, err := fresh.recovery(); err == nil || !strings.Contains(err.Error(), "belongs to no cluster") {
 			t.Errorf("on a host without a cluster: %v", err)
 		}
@@ -221,7 +221,7 @@ func TestARecoveryIsRefusedWhereItIsNotMeant(t *testing.T) {
 func TestARecoveryThatWasBrokenOffIsRepeated(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		haltAll(t, hosts)
 		last := hosts[2]
 		s := &datadir.Store{Disk: last.disk()}
@@ -263,7 +263,7 @@ func TestAWitnessInAStorePreventsARecoveryOnlyWhereItsVoteIsEnough(t *testing.T)
 	for n, refused := range map[int]bool{2: true, 3: false} {
 		bubble(t, func(t *testing.T) {
 			s := new(shared)
-			_, hosts := form(t, n, half, func(h *host) { h.cfg.Store = s.open })
+			_, hosts := form(t, n, defaultDetect, func(h *host) { h.cfg.Store = s.open })
 			if err := hosts[0].node.Witness.Add(t.Context(), "memory://store"); err != nil {
 				t.Fatal(err)
 			}

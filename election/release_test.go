@@ -14,7 +14,7 @@ func TestFencingEnabledDuringATermCoversItsHolder(t *testing.T) {
 	t.Parallel()
 	for _, released := range []bool{false, true} {
 		bubble(t, func(t *testing.T) {
-			_, hosts := form(t, 3, half)
+			_, hosts := form(t, 3, defaultDetect)
 			old, next := hosts[0].node, hosts[1].node
 			for _, h := range hosts {
 				s := h.cfg.Settings
@@ -31,7 +31,7 @@ func TestFencingEnabledDuringATermCoversItsHolder(t *testing.T) {
 			if err = errors.Join(err, old.Mover.HandOver(t.Context(), to, 0)); err != nil {
 				t.Error(err)
 			}
-			time.Sleep(half)
+			time.Sleep(defaultDetect)
 			if c, err := next.Holders.Claim(t.Context()); err != nil || (len(c.Unfenced) == 0) != released {
 				t.Errorf("released: %t; the successor fences %v (%v)", released, c.Unfenced, err)
 			}

@@ -15,7 +15,7 @@ import (
 func TestASuccessorIsAskedHowItIsNow(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		_, recorded, _ := hosts[0].node.group.Find("vm2")
 		hosts[1].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"})
 		if m, err := hosts[0].node.mover.Ready(t.Context(), recorded, lease.Ready); err == nil {
@@ -33,7 +33,7 @@ func TestASuccessorIsAskedHowItIsNow(t *testing.T) {
 func TestAHostThatIsUnhealthyTakesOverAtOnceFromAHolderThatFoundNobodyBetter(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		for _, h := range hosts[1:] {
 			h.node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"})
 		}
@@ -58,7 +58,7 @@ func TestAHostThatIsUnhealthyTakesOverAtOnceFromAHolderThatFoundNobodyBetter(t *
 		await(t, "it knows that it was chosen", func() bool { return heir.node.Leading() && heir.node.Lease().Chosen })
 		heir.node.SetCondition(Condition{Fitness: lease.LastResort, Reason: "its check fails"})
 		await(t, "it holds", func() bool { return heir.node.Lease().Held })
-		if took := time.Since(began); took > half/20 {
+		if took := time.Since(began); took > defaultDetect/20 {
 			t.Errorf("it holds after %s", took)
 		}
 		haltAll(t, hosts)
@@ -72,11 +72,11 @@ func TestALeaderThatCouldHoldWaitsForTheWordOfASuccessor(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var slow atomic.Bool
-		_, hosts := form(t, 3, half, func(h *host) {
+		_, hosts := form(t, 3, defaultDetect, func(h *host) {
 			dial := h.cfg.Dial
 			h.cfg.Dial = func(ctx context.Context, address string) (net.Conn, error) {
 				if slow.Load() {
-					time.Sleep(half / 2)
+					time.Sleep(defaultDetect / 2)
 				}
 				return dial(ctx, address)
 			}
@@ -103,11 +103,11 @@ func TestSuccessorIsNotAMemberThatHasJustRefused(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var slow atomic.Bool
-		_, hosts := form(t, 3, half, func(h *host) {
+		_, hosts := form(t, 3, defaultDetect, func(h *host) {
 			dial := h.cfg.Dial
 			h.cfg.Dial = func(ctx context.Context, address string) (net.Conn, error) {
 				if slow.Load() {
-					time.Sleep(half / 5)
+					time.Sleep(defaultDetect / 5)
 				}
 				return dial(ctx, address)
 			}
@@ -131,7 +131,7 @@ func TestSuccessorIsNotAMemberThatHasJustRefused(t *testing.T) {
 func TestSuccessorIsNobodyWhileTheServiceIsStopped(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		leader := hosts[0].node
 		if err := leader.Maintenance().SetHalted(t.Context(), true); err != nil {
 			t.Fatal(err)
@@ -147,7 +147,7 @@ func TestSuccessorIsNobodyWhileTheServiceIsStopped(t *testing.T) {
 func TestSuccessorIsNobodyUntilARestoredLeaderHasCaughtUp(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		leader := hosts[0].node
 		mu := private[sync.Mutex](leader.host.marks, "mu")
 		mu.Lock()

@@ -18,7 +18,7 @@ func TestAHostThatWasStoppedInOrderDoesNotPassForLost(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		said := func(name string) cluster.MemberStatus {
 			for _, m := range hosts[1].node.StatusOfAll(t.Context()).Members {
 				if m.Name == name {
@@ -52,7 +52,7 @@ func TestAHostThatWasStoppedInOrderDoesNotPassForLost(t *testing.T) {
 func TestANewMemberIsNotSilentForLongerThanItIsOne(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 1, half)
+		_, hosts := form(t, 1, defaultDetect)
 		time.Sleep(2 * time.Minute)
 		m := cluster.Member{ID: "x", Name: "vm2", Address: "10.11.12.5:7600", Version: "test", Groups: []string{}}
 		asked := grouptest.CalledBy(t.Context(), m.ID)
@@ -60,7 +60,7 @@ func TestANewMemberIsNotSilentForLongerThanItIsOne(t *testing.T) {
 			t.Fatal("it has caught up, and is not there")
 		}
 		members := hosts[0].node.Status().Members
-		if len(members) != 2 || members[1].Contact <= half || members[1].Contact > group.CommitTimeout+2*time.Second {
+		if len(members) != 2 || members[1].Contact <= defaultDetect || members[1].Contact > group.CommitTimeout+2*time.Second {
 			t.Errorf("members %+v", members)
 		}
 		haltAll(t, hosts)
@@ -73,7 +73,7 @@ func TestTwoHostsWithTheOnlyVotesAreWorthAWordOnceTheyHaveThemForLong(t *testing
 		w := newNetwork()
 		core, lines := observer.New(zap.WarnLevel)
 		warned := func() int { return lines.FilterMessageSnippet("two hosts have the only votes").Len() }
-		hosts := []*host{newHost(t, w, 1, half), newHost(t, w, 2, half), newHost(t, w, 3, half)}
+		hosts := []*host{newHost(t, w, 1, defaultDetect), newHost(t, w, 2, defaultDetect), newHost(t, w, 3, defaultDetect)}
 		hosts[0].cfg.Log = zap.New(core)
 		for _, h := range hosts {
 			h.start()

@@ -20,7 +20,7 @@ func (d slowDisk) LastIndex() (uint64, error) {
 func TestAMemberThatCallsDuringTheStartIsAnswered(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		if err := hosts[1].halt(); err != nil {
 			t.Fatal(err)
 		}

@@ -20,7 +20,7 @@ import (
 func TestAMemberThatCannotHoldLeadsOnToOneThatCanIfItAloneHasTheWholeLog(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 2, half)
+		_, hosts := form(t, 2, defaultDetect)
 		if err := hosts[1].halt(); err != nil {
 			t.Fatal(err)
 		}
@@ -55,7 +55,7 @@ func TestAMemberThatCannotHoldLeadsOnToOneThatCanIfItAloneHasTheWholeLog(t *test
 func TestFailedCandidateDoesNotBlockTheElection(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, half)
+		_, hosts := form(t, 3, defaultDetect)
 		if err := hosts[0].node.Mover.Intend("an entry that vm2 loses", cluster.ByItself); err != nil {
 			t.Fatal(err)
 		}
@@ -83,7 +83,7 @@ func TestFailedCandidateDoesNotBlockTheElection(t *testing.T) {
 func TestALeaderThatHasAbdicatedChangesNoMembership(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 2, half)
+		_, hosts := form(t, 2, defaultDetect)
 		to, err := hosts[0].node.Mover.Successor(t.Context(), "vm2", lease.Ready)
 		if err != nil {
 			t.Fatal(err)
@@ -105,9 +105,9 @@ func TestALeaderThatHasAbdicatedChangesNoMembership(t *testing.T) {
 func TestAnotherAddressForAMemberIsRefusedAtTheStart(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 1, half)
+		w, hosts := form(t, 1, defaultDetect)
 		haltAll(t, hosts)
-		moved := newHost(t, w, 7, half)
+		moved := newHost(t, w, 7, defaultDetect)
 		moved.cfg.Disk = hosts[0].disk()
 		moved.cfg.Listener = w.listen(moved.cfg.Address.String())
 		_, err := Open(moved.cfg)
@@ -121,8 +121,8 @@ func TestAnotherAddressForAMemberIsRefusedAtTheStart(t *testing.T) {
 func TestFoundingAndJoiningExcludeEachOther(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 1, half)
-		second := newHost(t, w, 2, half)
+		w, hosts := form(t, 1, defaultDetect)
+		second := newHost(t, w, 2, defaultDetect)
 		second.start()
 		joined := make(chan error, 1)
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
@@ -147,7 +147,7 @@ func TestAMemberThatWasRemovedWhileItWasCutOffIsToldToLeaveAndCanThenJoinAgain(t
 	tier.CI(t)
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
+		w, hosts := form(t, 3, defaultDetect)
 		w.isolate(hosts[2].cfg.Address.String(), true)
 		time.Sleep(3 * time.Second)
 		if err := hosts[0].node.Remove(t.Context(), "vm3"); err != nil {
@@ -185,11 +185,11 @@ func TestAMemberThatWasRemovedWhileItWasCutOffIsToldToLeaveAndCanThenJoinAgain(t
 func TestAMemberThatWasAwayFollowsALeaderThatItDoesNotKnowYet(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
+		w, hosts := form(t, 3, defaultDetect)
 		if err := hosts[1].halt(); err != nil {
 			t.Fatal(err)
 		}
-		fourth := newHost(t, w, 4, half)
+		fourth := newHost(t, w, 4, defaultDetect)
 		fourth.start()
 		if _, err := fourth.join(hosts[0]); err != nil {
 			t.Fatal(err)
@@ -207,7 +207,7 @@ func TestAMemberThatWasAwayFollowsALeaderThatItDoesNotKnowYet(t *testing.T) {
 func TestALeaderThatIsLeftAloneAfterAFailedHandOverEnds(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 2, half)
+		_, hosts := form(t, 2, defaultDetect)
 		to, err := hosts[0].node.Mover.Successor(t.Context(), "vm2", lease.Ready)
 		if err != nil {
 			t.Fatal(err)
@@ -238,12 +238,12 @@ func TestALeaderThatIsLeftAloneAfterAFailedHandOverEnds(t *testing.T) {
 func TestAJoinOutlastsAnElection(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
-		late := newHost(t, w, 4, half)
+		w, hosts := form(t, 3, defaultDetect)
+		late := newHost(t, w, 4, defaultDetect)
 		late.start()
 		lost := hosts[0].cfg.Address.String()
 		w.isolate(lost, true)
-		time.Sleep(half / 2)
+		time.Sleep(defaultDetect / 2)
 		if _, err := late.join(hosts[1]); err != nil {
 			t.Error(err)
 		}

@@ -18,8 +18,8 @@ func TestSuccessorWaitsBrieflyForTheBestMemberToCatchUp(t *testing.T) {
 		detect, latency time.Duration // of the best member's disk
 		want            string
 	}{
-		"slower disk":                 {half, 50 * time.Millisecond, "vm2"},
-		"very slow disk":              {half, 400 * time.Millisecond, "vm3"},
+		"slower disk":                 {defaultDetect, 50 * time.Millisecond, "vm2"},
+		"very slow disk":              {defaultDetect, 400 * time.Millisecond, "vm3"},
 		"very slow disk, long detect": {8 * time.Second, 2 * time.Second, "vm3"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -49,9 +49,9 @@ func TestSuccessorWaitsForAMemberThatHasJustStarted(t *testing.T) {
 		detect, absence time.Duration
 		target          string
 	}{
-		{half, half, "vm3"},
-		{half, 21 * time.Second, "vm3"},
-		{half, 21 * time.Second, ""},
+		{defaultDetect, defaultDetect, "vm3"},
+		{defaultDetect, 21 * time.Second, "vm3"},
+		{defaultDetect, 21 * time.Second, ""},
 		{5 * time.Second, 5 * time.Second, "vm3"},
 		{5 * time.Second, 5 * time.Second, ""},
 		{time.Minute, time.Second, "vm3"},

@@ -8,7 +8,7 @@ import (
 func TestStandbysConnectSoonAfterAJoin(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 5, half)
+		_, hosts := form(t, 5, defaultDetect)
 		time.Sleep(2 * time.Second)
 		for _, from := range hosts {
 			for _, to := range hosts {

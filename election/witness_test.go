@@ -68,8 +68,8 @@ func TestAWitnessInAStoreVotesInAllGroups(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := new(shared)
 		prepare := func(h *host) { h.cfg.Store, h.cfg.Groups = s.open, []string{"web"} }
-		w, hosts := form(t, 1, half, prepare)
-		late := newHost(t, w, 2, half)
+		w, hosts := form(t, 1, defaultDetect, prepare)
+		late := newHost(t, w, 2, defaultDetect)
 		prepare(late)
 		late.start()
 		if _, err := late.join(hosts[0]); err != nil {
@@ -118,7 +118,7 @@ func TestAHostStaysUntilItsGroupsHaveSettledThatItGoes(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		s := new(shared)
-		_, hosts := form(t, 2, half, func(h *host) { h.cfg.Store, h.cfg.Groups = s.open, []string{"web"} })
+		_, hosts := form(t, 2, defaultDetect, func(h *host) { h.cfg.Store, h.cfg.Groups = s.open, []string{"web"} })
 		stays, goes := takePart(hosts[0]), takePart(hosts[1])
 		if err := hosts[0].node.Witness.Add(t.Context(), "memory://store"); err != nil {
 			t.Fatal(err)
@@ -144,7 +144,7 @@ func TestAWitnessInAStoreIsNotRemovedAsAHost(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		s := new(shared)
-		_, hosts := form(t, 2, half, func(h *host) { h.cfg.Store = s.open })
+		_, hosts := form(t, 2, defaultDetect, func(h *host) { h.cfg.Store = s.open })
 		defer haltAll(t, hosts)
 		if err := hosts[0].node.Witness.Add(t.Context(), "memory://store"); err != nil {
 			t.Fatal(err)
@@ -161,7 +161,7 @@ func TestARemovedHostCanLeaveALaterCAAlsoWithAWitnessInAStore(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		s := new(shared)
-		w, hosts := form(t, 2, half, func(h *host) { h.cfg.Store = s.open })
+		w, hosts := form(t, 2, defaultDetect, func(h *host) { h.cfg.Store = s.open })
 		if err := hosts[0].node.Witness.Add(t.Context(), "memory://store"); err != nil {
 			t.Fatal(err)
 		}
@@ -194,7 +194,7 @@ func TestAWitnessThatNeverBecameAMemberIsReplaced(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		s := new(shared)
-		_, hosts := form(t, 2, half, func(h *host) { h.cfg.Store = s.open })
+		_, hosts := form(t, 2, defaultDetect, func(h *host) { h.cfg.Store = s.open })
 		defer haltAll(t, hosts)
 		leader := awaitHolder(t, hosts, hosts)
 		unfinished := cluster.Witness{ID: "store-1", URL: "memory://store/store-1", Key: make([]byte, 32)}
@@ -213,12 +213,12 @@ func TestAWitnessThatNeverBecameAMemberIsReplaced(t *testing.T) {
 func TestTheFirstHostThatRefusesAStoreEndsTheTrialOfAll(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 2, half)
+		w, hosts := form(t, 2, defaultDetect)
 		hosts[0].node.handleWith(Handlers{TryStore: func(ctx context.Context, _ string) error { <-ctx.Done(); return ctx.Err() }})
 		hosts[1].node.handleWith(Handlers{TryStore: func(context.Context, string) error { return errors.New("it has no key") }})
 		began := time.Now()
 		err := hosts[0].node.TryStore(t.Context(), "vipd://w/shop")
-		if err == nil || err.Error() != "vm2 can't use this store: it has no key" || time.Since(began) > half {
+		if err == nil || err.Error() != "vm2 can't use this store: it has no key" || time.Since(began) > defaultDetect {
 			t.Errorf("after %v: got %v", time.Since(began), err)
 		}
 		w.isolate(hosts[1].cfg.Address.String(), true)

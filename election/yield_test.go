@@ -25,7 +25,7 @@ func holderOfBoth(t *testing.T, hosts []*inGroups) *inGroups {
 func TestLeaseBeginsBeforeTheFirstEntryIsWritten(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		w, hosts := form(t, 3, half)
+		w, hosts := form(t, 3, defaultDetect)
 		old := awaitHolder(t, hosts, hosts)
 		time.Sleep(time.Minute)
 		others := slices.DeleteFunc(slices.Clone(hosts), func(h *host) bool { return h == old })
@@ -65,7 +65,7 @@ func TestFirstEntryWaitsForTheElectionsOfOtherGroups(t *testing.T) {
 		if holder([]*host{others[0].host, others[1].host}) != nil || next.in("web").group.Raft.LastIndex() != last {
 			t.Error("web has written to its log during the election of the default group")
 		}
-		time.Sleep(half / 2)
+		time.Sleep(defaultDetect / 2)
 		if next.in("web").group.Raft.CommitIndex() <= last {
 			t.Error("web has committed nothing after that election")
 		}
@@ -95,10 +95,10 @@ func TestHistoryWaitsForTheElectionsOfOtherGroups(t *testing.T) {
 		for holder([]*host{others[0].host, others[1].host}) == nil {
 			time.Sleep(time.Millisecond)
 		}
-		if time.Sleep(half / 10); recorded() {
+		if time.Sleep(defaultDetect / 10); recorded() {
 			t.Error("the holder of web was recorded while the default group would bind its VIPs")
 		}
-		if time.Sleep(half / 2); !recorded() {
+		if time.Sleep(defaultDetect / 2); !recorded() {
 			t.Error("the holder of web is not recorded")
 		}
 		for _, h := range hosts {
@@ -123,11 +123,11 @@ func TestFirstEntryWaitsUntilOtherGroupsHaveBoundTheirVIPs(t *testing.T) {
 		w.isolate(old.cfg.Address.String(), true)
 		next := awaitHolderOf(t, "web", others)
 		await(t, "the same host has the default group's lease", func() bool { return next.node.Lease().Held })
-		if time.Sleep(half / 5); next.in("web").group.Raft.LastIndex() != last {
+		if time.Sleep(defaultDetect / 5); next.in("web").group.Raft.LastIndex() != last {
 			t.Error("web has written to its log before the default group has bound its VIPs")
 		}
 		next.node.SetTenure(cluster.Tenure{Held: true, Term: next.node.Lease().Term})
-		if time.Sleep(half / 10); next.in("web").group.Raft.CommitIndex() <= last {
+		if time.Sleep(defaultDetect / 10); next.in("web").group.Raft.CommitIndex() <= last {
 			t.Error("web still waits after that")
 		}
 		for _, h := range hosts {
@@ -155,8 +155,8 @@ func TestServiceWaitsBrieflyForTheVIPsOfOtherGroups(t *testing.T) {
 		}
 		w.isolate(old.cfg.Address.String(), true)
 		next := awaitHolderOf(t, "web", slices.DeleteFunc(slices.Clone(hosts), func(h *inGroups) bool { return h == old }))
-		if d := waits(next.in("web")); d != half/5 {
-			t.Errorf("web has waited %s for a group that binds nothing, want %s", d, half/5)
+		if d := waits(next.in("web")); d != defaultDetect/5 {
+			t.Errorf("web has waited %s for a group that binds nothing, want %s", d, defaultDetect/5)
 		}
 		next.node.SetTenure(cluster.Tenure{Held: true, Term: next.node.Lease().Term})
 		if d := waits(next.in("web")); d != 0 {

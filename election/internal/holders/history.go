@@ -70,11 +70,11 @@ func (h *History) LogChangesAfter(term uint64) { h.logged = term }
 func (h *History) takeoverReason(last cluster.Change, term uint64) (code, reason string) {
 	heard := h.group.Protocol.HeardIn(last.Term)
 	previous, _, known := h.group.Find(last.To)
-	switch ground := h.pair.TakeoverReason(last.Term, term); {
-	case ground != "" && last.To == h.group.Name:
-		return diag.ReasonQuorumRegained, ground
-	case ground != "":
-		return diag.ReasonHolderUnreachable, ground
+	switch takeover := h.pair.TakeoverReason(last.Term, term); {
+	case takeover != "" && last.To == h.group.Name:
+		return diag.ReasonQuorumRegained, takeover
+	case takeover != "":
+		return diag.ReasonHolderUnreachable, takeover
 	case last.To == h.group.Name:
 		return diag.ReasonQuorumRegained, "a majority is in contact again"
 	case last.Term == term-1 && h.group.Protocol.HasObeyed(last.Term):
