@@ -183,9 +183,11 @@ FUZZ     ?= .
 fuzz:
 	@tools/fuzz '$(FUZZTIME)' '$(FUZZ)'
 
-# Measure vipd, keepalived and Pacemaker for about 80 minutes, and update the docs.
+# Measure vipd, keepalived and Pacemaker for about 45 minutes, and update the docs.
+# BASELINE names another build of vipd with which to compare the idle cost, such as one that "make upgrade" leaves.
+BASELINE ?=
 bench: root deps-bench build
-	@code=0; $(GO) run ./internal/test/bench -vipd $(CURDIR)/bin/vipd || code=$$?; $(call give_back,dist docs); exit $$code
+	@code=0; $(GO) run ./internal/test/bench -vipd $(CURDIR)/bin/vipd -baseline '$(BASELINE)' || code=$$?; $(call give_back,dist docs); exit $$code
 
 # SEED determines the faults. Without it, a random seed is chosen and printed.
 MINUTES ?= 2

@@ -158,13 +158,13 @@ func poll(ctx context.Context, what string, done func() bool) error {
 
 // holder waits until the hosts agree on the holder, and returns it. It moves all groups there.
 func (a *arena) holder(ctx context.Context) (*lab.Host, error) {
+	lab.Pause(ctx, a.system.rest)
 	switch {
 	case a.system.keepalived:
 		return a.Hosts[0], nil // it preempts
 	case a.system.pacemaker:
 		return a.pacemakerHolder(ctx)
 	case a.system.groups > 0:
-		lab.Pause(ctx, connectTime)
 		return a.gather(ctx)
 	case a.system.witness:
 		if err := poll(ctx, "no host needs the witness", func() bool { return a.witnessIsIdle(ctx) }); err != nil {

@@ -21,9 +21,8 @@ const (
 
 // The sizes of the busy host.
 const (
-	idleHost  = "idle"
-	tenthHost = "a tenth"
-	fullHost  = "full size"
+	idleHost = "idle"
+	fullHost = "full size"
 )
 
 // The figures of the busy host.
@@ -68,7 +67,7 @@ func measureBusyHost(ctx context.Context, b *bench, r *record) (err error) {
 	for _, size := range []struct {
 		name  string
 		share float64
-	}{{idleHost, 0}, {tenthHost, 0.1}, {fullHost, 1}} {
+	}{{idleHost, 0}, {fullHost, 1}} {
 		l.size = size.name
 		if err := extra.grow(ctx, size.share*min(1, b.scale)); err != nil {
 			return err
@@ -236,9 +235,9 @@ func (l *busyLab) resetClients(ctx context.Context) error {
 }
 
 func busyTable(r *results) string {
-	t := newTable("busy host", "n", idleHost, tenthHost, fullHost)
+	t := newTable("busy host", "n", idleHost, fullHost)
 	row := func(title, figure string, text func(samples) string) {
-		t.row(title, count(r.of(fullHost, figure)), text(r.of(idleHost, figure)), text(r.of(tenthHost, figure)), text(r.of(fullHost, figure)))
+		t.row(title, count(r.of(fullHost, figure)), text(r.of(idleHost, figure)), text(r.of(fullHost, figure)))
 	}
 	largest := func(s samples) string { return whole(s.max()) }
 	for _, figure := range []string{socketCount, conntrackCount, routeCount, interfaceCount} {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -16,17 +17,34 @@ import (
 
 const (
 	idleWindow   = time.Second
+	idleSamples  = 30
 	twentyGroups = "vipd, 20 groups"
+	ofBaseline   = " (baseline)" // ends the name of a system that runs [bench.baseline]
 
 	idleCPU    = "idle CPU"    // percent of a core
 	idleMemory = "idle memory" // resident MiB
 )
 
+func idleSystems(withBaseline bool) (all []system) {
+	for _, s := range []system{groupedVipd(twentyGroups, 20), plainVipd()} {
+		all = append(all, s)
+		if withBaseline {
+			s.name += ofBaseline
+			all = append(all, s)
+		}
+	}
+	return append(all, defaultKeepalived())
+}
+
 // measureIdle samples the holders' daemons while nothing happens. No prober runs.
 func measureIdle(ctx context.Context, b *bench, r *record) (err error) {
 	daemons := make(map[string]*lab.Daemon)
-	for _, s := range []system{plainVipd(), groupedVipd(twentyGroups, 20), defaultKeepalived()} {
-		a, failure := openArena(ctx, s, b.vipd)
+	for _, s := range idleSystems(b.baseline != "") {
+		binary := b.vipd
+		if strings.HasSuffix(s.name, ofBaseline) {
+			binary = b.baseline
+		}
+		a, failure := openArena(ctx, s, binary)
 		if failure != nil {
 			return failure
 		}
@@ -39,7 +57,7 @@ func measureIdle(ctx context.Context, b *bench, r *record) (err error) {
 	}
 	lab.Pause(ctx, 15*time.Second) // until the hosts have opened the connections that they keep
 	before := make(map[string]usage)
-	for range b.runs(cellRuns) + 1 {
+	for range b.runs(idleSamples) + 1 {
 		for name, d := range daemons {
 			now, err := usageOf(d)
 			if err != nil {

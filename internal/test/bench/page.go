@@ -105,12 +105,12 @@ func crashedSystems() []string {
 }
 
 func failoverTable(r *results) string {
-	t := newTable("event", "system", "n", "median", "p95", "p99", "max", "split brains")
+	t := newTable("event", "system", "n", "median", "p95", "max", "split brains")
 	for _, event := range []string{crashed, switchedOver, serviceDied, stopped, frozen, partitioned} {
 		title := event
 		for _, name := range crashedSystems() {
 			if s := r.of(name, event, outage); len(s) > 0 {
-				t.row(title, name, count(s), whole(s.median()), whole(s.percentile(95)), whole(s.percentile(99)), whole(s.max()),
+				t.row(title, name, count(s), whole(s.median()), whole(s.percentile(95)), whole(s.max()),
 					strconv.Itoa(r.of(name, event, overlap).positive()))
 				title = ""
 			}
@@ -176,9 +176,10 @@ func programTable(r *results) string {
 
 func idleTable(r *results) string {
 	t := newTable("holder", "n", "mean CPU, % of a core", "max resident memory, MiB")
-	for _, name := range []string{plain, twentyGroups, keepDefault} {
-		cpu := r.of(name, idleCPU)
-		t.row(name, count(cpu), number(cpu.mean(), 2), whole(r.of(name, idleMemory).max()))
+	for _, name := range []string{plain, plain + ofBaseline, twentyGroups, twentyGroups + ofBaseline, keepDefault} {
+		if cpu := r.of(name, idleCPU); len(cpu) > 0 {
+			t.row(name, count(cpu), number(cpu.mean(), 2), whole(r.of(name, idleMemory).max()))
+		}
 	}
 	return t.String()
 }

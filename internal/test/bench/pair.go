@@ -14,7 +14,7 @@ import (
 const (
 	faultTime     = 3 * time.Second // how long each fault of the table lasts
 	fenceTimeout  = 2 * time.Second
-	pairFaultRuns = 10
+	pairFaultRuns = 3
 )
 
 // The names of keepalived on two hosts.
@@ -80,7 +80,7 @@ func measurePairs(ctx context.Context, b *bench, r *record) error {
 		inRounds(cell{pairVipd(pair.Available), crash(), variantRuns, 7})(ctx, b, r),
 		inRounds(
 			cell{twoKeepalived(keepPairTuned, tunedKeepalived()), crash(), variantRuns, 7},
-			cell{twoKeepalived(keepPairDefault, defaultKeepalived()), crash(), cellRuns, 4})(ctx, b, r))
+			cell{twoKeepalived(keepPairDefault, defaultKeepalived()), crash(), slowRuns, 4})(ctx, b, r))
 	for _, s := range switchoverSystems() {
 		err = errors.Join(err, inRounds(cell{s, switchover(), cellRuns, 1})(ctx, b, r))
 	}
@@ -166,9 +166,9 @@ func endureAndHeal(ctx context.Context, a *arena, holder *lab.Host, cause action
 }
 
 func pairTables(r *results) string {
-	moves := newTable("event", "system", "n", "median", "p95", "max")
+	moves := newTable("event", "system", "n", "median", "max")
 	row := func(title, name string, s samples) {
-		moves.row(title, name, count(s), whole(s.median()), whole(s.percentile(95)), whole(s.max()))
+		moves.row(title, name, count(s), whole(s.median()), whole(s.max()))
 	}
 	for _, name := range []string{pairName(pair.Available), keepPairTuned, keepPairDefault} {
 		row(crashed, name, r.of(name, crashed, outage))

@@ -13,13 +13,14 @@ import (
 )
 
 const (
-	restarted = "vipd restart"
+	restarted   = "vipd restart"
+	restartRuns = 40
 
 	broken = "broken" // connections that were lost
 	moved  = "moved"  // 1 if another host has answered, or the command has failed
 )
 
-// restartCells lists what is restarted, and how often. The first and the last have a target.
+// restartCells lists what is restarted, and how often. The first has a target.
 func restartCells() []cell {
 	serving := func(s system, runs int) cell {
 		if s.groups == 0 {
@@ -29,7 +30,7 @@ func restartCells() []cell {
 	}
 	linked := groupedVipd(withLinks, 10)
 	linked.interfaces = 100
-	return []cell{serving(plainVipd(), variantRuns), serving(relayVipd(), cellRuns), serving(witnessVipd(), cellRuns), serving(linked, variantRuns)}
+	return []cell{serving(plainVipd(), restartRuns), serving(relayVipd(), slowRuns), serving(witnessVipd(), slowRuns), serving(linked, slowRuns)}
 }
 
 // measureRestarts restarts the holder's daemon again and again, in one lab at a time.

@@ -37,8 +37,8 @@ func TestAPercentileNeedsFiveSamplesBeyondIt(t *testing.T) {
 
 func TestATargetIsMetOnlyWithAllItsRuns(t *testing.T) {
 	for want, s := range map[string]samples{
-		"| 500 | 500 | ≤ 650 | met |":              upTo(500),
-		"| 499 | 499 | ≤ 650 | too few runs |":     upTo(499),
+		"| 100 | 100 | ≤ 650 | met |":              upTo(100),
+		"| 99 | 99 | ≤ 650 | too few runs |":       upTo(99),
 		"| 0 | – | ≤ 650 | too few runs |":         nil,
 		"| 2 | 1085 | ≤ 650 | **missed** by 435 |": {500, 1085},
 	} {

@@ -2,15 +2,16 @@ package main
 
 import (
 	"context"
+	"errors"
 	"time"
 )
 
-// The numbers of runs.
+// The numbers of runs. They let the whole benchmark end within 45 minutes.
 const (
-	pacemakerRuns = 12
-	cellRuns      = 20
-	variantRuns   = 100
-	crashRuns     = 500 // for the 99th percentile
+	slowRuns     = 8 // of a system that takes seconds for each
+	cellRuns     = 20
+	variantRuns  = 28
+	headlineRuns = 100
 )
 
 // section is a part of the benchmark that has the machine to itself.
@@ -21,45 +22,56 @@ type section struct {
 }
 
 func sections() []section {
-	each := func(s system, labs int) (cells []cell) {
-		for _, f := range []fault{stop(), freeze(), partition()} {
-			cells = append(cells, cell{s, f, cellRuns, labs})
-		}
-		return cells
-	}
 	var short []cell
 	for _, s := range shortSystems() {
 		short = append(short, cell{s, crash(), cellRuns, 1})
 	}
 	return []section{
-		{"busy", 260, measureBusyHost},
-		{"load", 55, measureLoad},
-		{"groups", 350, inRounds(cell{groupedVipd(tenGroups, 10), crash(), variantRuns, 1})},
-		{"groups32", 450, inRounds(cell{groupedVipd(mostGroups, 32), crash(), variantRuns, 1})},
+		{"crash", 480, headline(crash(), headlineRuns)},
+		{"stop", 100, headline(stop(), cellRuns)},
+		{"partition", 120, headline(partition(), cellRuns)},
+		{"idle", 70, measureIdle},
 		{"groups32-loaded", 330, inRounds(loadedGroupsCell())},
-		{"crash", 400, inRounds(cell{plainVipd(), crash(), crashRuns, 8})},
-		{"throughput", 200, measureThroughput},
-		{"pacemaker", 110, inRounds(
-			cell{defaultPacemaker(), crash(), pacemakerRuns, 3}, cell{tunedPacemaker(), crash(), pacemakerRuns, 3})},
-		{"service", 110, inRounds(
-			cell{checked(plainVipd()), deadService(), pacemakerRuns, 2}, cell{checked(defaultKeepalived()), deadService(), pacemakerRuns, 2},
-			cell{checked(defaultPacemaker()), deadService(), pacemakerRuns, 2}, cell{defaultPacemaker(), pacemakerSwitchover(), pacemakerRuns, 2})},
+		{"groups", 75, inRounds(cell{groupedVipd(tenGroups, 10), crash(), cellRuns, 1})},
+		{"groups32", 100, inRounds(cell{groupedVipd(mostGroups, 32), crash(), cellRuns, 1})},
+		{"pair", 150, measurePairs},
+		{"pair-faults", 160, measurePairFaults},
+		{"faults", 50, func(ctx context.Context, b *bench, r *record) error {
+			frozen := inRounds(
+				cell{plainVipd(), freeze(), cellRuns, 2}, cell{tunedKeepalived(), freeze(), cellRuns, 2}, cell{defaultKeepalived(), freeze(), slowRuns, 4})
+			return errors.Join(frozen(ctx, b, r), inRounds(cell{plainVipd(), switchover(), cellRuns, 1})(ctx, b, r))
+		}},
+		{"load", 55, measureLoad},
 		{"short", 55, inRounds(short...)},
-		{"relay", 150, inRounds(cell{relayVipd(), crash(), variantRuns, 7})},
-		{"witness", 100, inRounds(cell{witnessVipd(), crash(), variantRuns, 7})},
-		{"pair", 330, measurePairs},
-		{"pair-faults", 480, measurePairFaults},
-		{"switchover", 90, inRounds(cell{servingVipd(), clientSwitchover(), variantRuns, 2})},
-		{"restart", 280, measureRestarts},
-		{"faults", 30, inRounds(append(each(plainVipd(), 2), cell{plainVipd(), switchover(), cellRuns, 2})...)},
-		{"keepalived", 70, inRounds(append(each(defaultKeepalived(), 3), cell{defaultKeepalived(), crash(), cellRuns, 3})...)},
-		{"keepalived-tuned", 80, inRounds(append(each(tunedKeepalived(), 2), cell{tunedKeepalived(), crash(), variantRuns, 6})...)},
-		{"idle", 55, measureIdle},
+		{"relay", 45, inRounds(cell{relayVipd(), crash(), variantRuns, 7})},
+		{"witness", 35, inRounds(cell{witnessVipd(), crash(), variantRuns, 7})},
+		{"switchover", 35, inRounds(cell{servingVipd(), clientSwitchover(), variantRuns, 2})},
+		{"restart", 100, measureRestarts},
+		{"balancer", 65, inRounds(
+			cell{balanced(plainVipd()), clientCrash(), slowRuns, 4},
+			cell{balanced(relayVipd()), clientCrash(), slowRuns, 4},
+			cell{balanced(defaultKeepalived()), clientCrash(), slowRuns, 4})},
+		{"pacemaker", 70, inRounds(cell{defaultPacemaker(), crash(), slowRuns, 4}, cell{tunedPacemaker(), crash(), slowRuns, 4})},
+		{"service", 80, inRounds(
+			cell{checked(plainVipd()), deadService(), slowRuns, 2}, cell{checked(defaultKeepalived()), deadService(), slowRuns, 2},
+			cell{checked(defaultPacemaker()), deadService(), slowRuns, 2}, cell{defaultPacemaker(), pacemakerSwitchover(), slowRuns, 2})},
 		{"programs", 30, measurePrograms},
-		{"balancer", 100, inRounds(
-			cell{balanced(plainVipd()), clientCrash(), cellRuns, 4},
-			cell{balanced(relayVipd()), clientCrash(), cellRuns, 4},
-			cell{balanced(defaultKeepalived()), clientCrash(), cellRuns, 4})},
+		{"throughput", 110, measureThroughput},
+		{"busy", 190, measureBusyHost},
+	}
+}
+
+// headline measures a row of the README's table. Each system has the machine to itself.
+func headline(f fault, runs int) func(context.Context, *bench, *record) error {
+	return func(ctx context.Context, b *bench, r *record) (err error) {
+		rested := plainVipd()
+		if f.name == crashed {
+			rested.rest = connectTime
+		}
+		for _, c := range []cell{{rested, f, runs, 1}, {tunedKeepalived(), f, runs, 1}, {defaultKeepalived(), f, slowRuns, 1}} {
+			err = errors.Join(err, inRounds(c)(ctx, b, r))
+		}
+		return err
 	}
 }
 

@@ -52,6 +52,8 @@ type system struct {
 	phase time.Duration
 	// stagger is the mean time between the faults in two labs, so that their elections rarely coincide.
 	stagger time.Duration
+	// rest is the pause after a repair, in which the standbys connect to each other.
+	rest time.Duration
 
 	probes time.Duration // the time between probes; 0 is a millisecond
 	detect time.Duration // 0 is vipd's default
@@ -98,6 +100,7 @@ func relayVipd() system {
 func groupedVipd(name string, groups int) system {
 	s := plainVipd()
 	s.name, s.groups, s.probes = name, groups, sparseProbes
+	s.rest = connectTime
 	return s
 }
 

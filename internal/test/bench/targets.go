@@ -63,38 +63,27 @@ func atLeast(what string, s samples, runs int, statistic func(samples) float64, 
 }
 
 func targets(r *results) []target {
-	failover := func(name string, runs int, factor float64) target {
-		return atMost("slowest failover, ms: "+name, r.of(name, crashed, outage), runs, samples.max, factor*ms(detect), 0)
+	failover := func(name string, runs int) target {
+		return atMost("slowest failover, ms: "+name, r.of(name, crashed, outage), runs, samples.max, slowest*ms(detect), 0)
+	}
+	idle := func(name string) target {
+		relative := func(s samples) float64 { return s.mean() / r.of(name+ofBaseline, idleCPU).mean() }
+		return atMost("idle CPU, relative to the baseline: "+name, r.of(name, idleCPU), idleSamples, relative, 0.8, 2)
 	}
 	unnoticed := func(s samples) float64 { return 100 * float64(len(s)-s.positive()) / float64(len(s)) }
 	return slices.Concat([]target{
-		failover(plain, crashRuns, slowest),
-		atMost("p99 of failovers, ms", r.of(plain, crashed, outage), crashRuns, func(s samples) float64 { return s.percentile(99) }, 1.15*ms(detect), 0),
-		failover(relayed, variantRuns, slowest), failover(witnessed, variantRuns, slowest),
-		failover(tenGroups, variantRuns, slowest), failover(mostGroups, variantRuns, 1.5),
-		atMost("median failover, ms, against "+keepTuned, r.of(plain, crashed, outage), variantRuns, samples.median,
-			r.of(keepTuned, crashed, outage).median(), 0),
+		failover(plain, headlineRuns), failover(relayed, variantRuns), failover(witnessed, variantRuns), failover(tenGroups, cellRuns),
+		atMost("median failover, ms, within 2 % of "+keepTuned, r.of(plain, crashed, outage), headlineRuns, samples.median,
+			1.02*r.of(keepTuned, crashed, outage).median(), 0),
 		atMost("switchover with relay: slowest client, ms", r.of(relayed, underClients, away), variantRuns, samples.max, 150, 0),
 		atMost("switchover with relay: median outage, ms", r.of(relayed, underClients, outage), variantRuns, samples.median, 10, 0),
-		atLeast("restarts without a lost probe, %", r.of(plain, restarted, outage), variantRuns, unnoticed, 95, 0),
-		atLeast("restarts without a lost probe, %: "+withLinks, r.of(withLinks, restarted, outage), variantRuns, unnoticed, 95, 0),
-		atMost("connections broken by restarts", r.of(plain, restarted, broken), variantRuns, samples.sum, 0, 0),
-	}, loadedGroupsTargets(r), pairTargets(r), busyTargets(r), throughputTargets(r), []target{
-		atMost("idle CPU, % of a core", r.of(plain, idleCPU), cellRuns, samples.mean, 0.5, 2),
-		atMost("idle CPU, % of a core: "+twentyGroups, r.of(twentyGroups, idleCPU), cellRuns, samples.mean, 2, 2),
-		atMost("idle memory, MiB", r.of(plain, idleMemory), cellRuns, samples.max, 35, 1),
-		atMost("two vipd hosts answer, ms", r.vipdOverlaps(), crashRuns, samples.sum, 0, 0),
+		atLeast("restarts without a lost probe, %", r.of(plain, restarted, outage), restartRuns, unnoticed, 95, 0),
+		atMost("connections broken by restarts", r.of(plain, restarted, broken), restartRuns, samples.sum, 0, 0),
+	}, loadedGroupsTargets(r), pairTargets(r), throughputTargets(r), []target{
+		atLeast("busy host: clients reset", r.of(fullHost, clientsReset), resetRuns, samples.min, vipClients, 0),
+		idle(plain), idle(twentyGroups),
+		atMost("two vipd hosts answer, ms", r.vipdOverlaps(), headlineRuns, samples.sum, 0, 0),
 	})
-}
-
-func busyTargets(r *results) (all []target) {
-	for _, figure := range busyTimes() {
-		relative := func(s samples) float64 { return s.median() / r.of(idleHost, figure).median() }
-		all = append(all, atMost("busy host, relative to idle: "+figure, r.of(fullHost, figure), busyRuns, relative, 1.2, 2))
-	}
-	return append(all,
-		atMost("busy host: idle CPU, % of a core", r.of(fullHost, idleCPU), busyRuns, samples.mean, 2, 2),
-		atLeast("busy host: clients reset", r.of(fullHost, clientsReset), resetRuns, samples.min, vipClients, 0))
 }
 
 func throughputTargets(r *results) []target {

@@ -14,8 +14,8 @@ import (
 
 // Many short runs, since the machine's speed varies more than the paths differ.
 const (
-	offloadedRounds, offloadedAmount = 200, "64M"
-	segmentedRounds, segmentedAmount = 30, "2M"
+	offloadedRounds, offloadedAmount = 100, "64M"
+	segmentedRounds, segmentedAmount = 15, "2M"
 )
 
 // The names of the paths.
