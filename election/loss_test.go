@@ -27,6 +27,16 @@ func TestALostLeaseHasAReason(t *testing.T) {
 				` \(hint: check the network, and that the other hosts are running\)$`,
 			diag.LostNoQuorum,
 		},
+		"cut off, and briefly starved": {
+			func(w *network, holder *host, ahead *atomic.Int64) {
+				w.isolate(holder.cfg.Address.String(), true)
+				for holder.node.Lease().Left > 30*time.Millisecond {
+					time.Sleep(time.Millisecond)
+				}
+				ahead.Store(int64(40 * time.Millisecond))
+			},
+			`^no answer from vm2 since `, diag.LostNoQuorum,
+		},
 		"frozen": {func(_ *network, _ *host, ahead *atomic.Int64) {
 			ahead.Store(int64(2 * time.Second))
 		}, `^this host stalled for about 2\d{3} ms: `, diag.LostStalled},

@@ -44,11 +44,9 @@ func (r *Reporter) LossReason() (code, text string) {
 			"the others continued without this host: this host was probably suspended, and its clock stood still; did the hypervisor suspend or move it?"
 	case l.Unable:
 		return diag.LostIneligible, "this host can't hold the VIPs: " + r.Reported().Reason
-	case l.Looked < l.Ended.Add(-r.group.NearEnd()):
-		// watchLease checks just before a lease expires. It did not, so this
-		// process was stalled.
-		pause := l.Noticed.Sub(slices.Max(append(slices.Collect(maps.Values(l.Acked)), l.Looked)))
-		return diag.LostStalled, fmt.Sprintf("this host stalled for about %d ms: vipd was frozen, or starved of CPU by load or the hypervisor", pause.Milliseconds())
+	case r.stall(l) > r.group.Detect()/5: // while the peers answer, a lease always has that much left
+		const stalled = "this host stalled for about %d ms: vipd was frozen, or starved of CPU by load or the hypervisor"
+		return diag.LostStalled, fmt.Sprintf(stalled, r.stall(l).Milliseconds())
 	default:
 		text = r.describeUnreachable(l)
 		if text != "" {
@@ -56,6 +54,16 @@ func (r *Reporter) LossReason() (code, text string) {
 		}
 		return code, text
 	}
+}
+
+// stall returns for how long this process did not run at the end of a lease, or 0. One that runs looks at its lease just
+// before that expires.
+func (r *Reporter) stall(l lease.Loss) time.Duration {
+	if l.Looked >= l.Ended.Add(-r.group.NearEnd()) {
+		return 0
+	}
+	lastRan := slices.Max(append(slices.Collect(maps.Values(l.Acked)), l.Looked))
+	return l.Noticed.Sub(lastRan)
 }
 
 // describeUnreachable names the voters whose acknowledgements were too old to sustain the
