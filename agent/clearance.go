@@ -152,7 +152,7 @@ func (d *decision) noteClaimed(e Claimed) {
 		return
 	}
 	pause := min(max(d.now.Sub(c.Began)/10, shortestPoll), longestPoll)
-	d.Fencing.noteClaimError(e.Err)
+	d.Fencing.noteClaimError(e)
 	if e.Err != "" {
 		d.claimAgainIn(pause)
 		return

@@ -113,6 +113,8 @@ type (
 		Err string
 		// Dirty has the evidence on the hosts that may be dirty. One that is only in Unfenced counts as silent.
 		Dirty []dirty.Host
+		// CutOff says that Err comes from not reaching the cluster's leader.
+		CutOff bool
 	}
 	// Fenced is the result of [RunFence].
 	Fenced struct {

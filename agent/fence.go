@@ -26,11 +26,13 @@ type Fencing struct {
 	Target   cluster.Member           `json:"-"`
 	Findings map[string]dirty.Finding `json:"-"` // for Unfenced, by ID; never changed in place
 	Kept     bool                     `json:"-"` // the VIPs have been cleared, so a later finding does not remove them
+	CutOff   bool                     `json:"-"` // the last Claim has failed because the cluster's leader is out of reach
 }
 
 // endTerm forgets the findings and errors of the previous term.
 func (f *Fencing) endTerm() {
 	f.ClaimErr = ""
+	f.CutOff = false
 	f.Err = ""
 	f.Unfenced = nil
 	f.Kept = false
@@ -51,7 +53,10 @@ func (f *Fencing) claim() { f.Claiming = true }
 
 func (f *Fencing) endClaim() { f.Claiming = false }
 
-func (f *Fencing) noteClaimError(err string) { f.ClaimErr = err }
+func (f *Fencing) noteClaimError(e Claimed) {
+	f.ClaimErr = e.Err
+	f.CutOff = e.CutOff
+}
 
 // cleared reports whether the VIPs may be bound: there is proof for all dirty hosts. Without fencing, holding the lease is
 // sufficient.

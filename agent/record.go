@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/dirty"
 )
 
@@ -74,7 +75,7 @@ func (a *Agent) claimTerm(ctx context.Context, x Claim) Claimed {
 	if a.State().Policy.Fence {
 		c, err := a.cfg.Holders.Claim(ctx)
 		if err != nil {
-			return Claimed{Term: x.Term, Err: hint.Text(err)}
+			return Claimed{Term: x.Term, Err: hint.Text(err), CutOff: errors.Is(err, diag.ErrCutOff)}
 		}
 		for _, m := range c.Unfenced {
 			unreleased = append(unreleased, identityOf(m))
@@ -84,7 +85,7 @@ func (a *Agent) claimTerm(ctx context.Context, x Claim) Claimed {
 	if err == nil && a.cfg.Election.Lease().Term != x.Term {
 		err = errors.New("the lease has moved to another term")
 	}
-	return Claimed{Term: x.Term, Dirty: hosts, Err: hint.Text(err)}
+	return Claimed{Term: x.Term, Dirty: hosts, Err: hint.Text(err), CutOff: errors.Is(err, diag.ErrCutOff)}
 }
 
 // runFence fences in the background. A success counts even if it was cancelled meanwhile.

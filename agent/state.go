@@ -172,6 +172,12 @@ func (s State) Why(now time.Time) string {
 
 // Holding returns the VIP and service status that this host reports at now.
 func (s State) Holding(now time.Time) cluster.Holding {
+	h := s.describeHolding(now)
+	h.CutOff = s.isCutOff() && h.Failure == s.Fencing.ClaimErr // no other failure comes first
+	return h
+}
+
+func (s State) describeHolding(now time.Time) cluster.Holding {
 	if !s.serves() {
 		return cluster.Holding{Term: s.Lease.Term, Failure: s.notServingReason()}
 	}
@@ -229,7 +235,7 @@ func (s State) AwaitsLog() bool {
 
 // isCutOff reports whether the last claim could not reach the cluster's leader. The election makes way for another
 // host while [State.Holding] says so.
-func (s State) isCutOff() bool { return strings.Contains(s.Fencing.ClaimErr, diag.CutOff) }
+func (s State) isCutOff() bool { return s.Fencing.CutOff }
 
 // mayHold reports whether this host has the lease and is eligible.
 func (s State) mayHold() bool { return s.Lease.Held && s.fitness() != lease.Unable }

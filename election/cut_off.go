@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"go.uber.org/zap"
@@ -23,10 +22,14 @@ import (
 // stepDownIfCutOff runs on every host until ctx is done. A successor that answers is used soon. Otherwise the other
 // host may have failed, and this one gets the time to win the cluster's election too.
 func (n *Node) stepDownIfCutOff(ctx context.Context) {
-	for lastOK := n.group.Now(); wait.Sleep(ctx, max(n.group.Detect()/2, time.Second)); {
-		if !n.group.Leading() || !strings.Contains(n.handlers.Load().Holding().Failure, diag.CutOff) {
-			lastOK = n.group.Now()
+	var lastOK lease.Instant // 0 unless the leader is cut off
+	for wait.Poll(ctx, n.group.Changed.Wait, func() bool { return n.group.Leading() || lastOK != 0 }) {
+		if !n.group.Leading() || !n.handlers.Load().Holding().CutOff {
+			lastOK = 0
 			continue
+		}
+		if lastOK == 0 {
+			lastOK = n.group.Now().Add(-time.Second) // the previous poll
 		}
 		lasted := n.group.Now().Sub(lastOK)
 		if lasted < group.BriefTimeout+2*n.group.Detect() {
@@ -35,7 +38,7 @@ func (n *Node) stepDownIfCutOff(ctx context.Context) {
 		_, err := n.mover.SuccessorNow(ctx, "", lease.Ready)
 		if err == nil || (n.group.HasStoredVoter() && lasted > 2*lease.StoredDetect(n.group.Detect())) {
 			n.stayIneligible(ctx)
-			lastOK = n.group.Now()
+			lastOK = 0
 		}
 	}
 }

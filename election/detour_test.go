@@ -101,7 +101,7 @@ func TestGroupLeaderWithoutADetourMakesWayUntilItReachesTheClustersLeader(t *tes
 			moveGroup(t, from, far)
 		}
 		n := far.in("web")
-		n.handleWith(Handlers{Holding: func() cluster.Holding { return cluster.Holding{Failure: rpc.ErrCutOff.Error()} }})
+		n.handleWith(Handlers{Holding: func() cluster.Holding { return cluster.Holding{CutOff: true} }})
 		refuses.Store(true)
 		far.net.part(leader.cfg.Address.String(), far.cfg.Address.String(), true)
 		await(t, "vm3 holds", func() bool { return third.holds("web") })

@@ -179,6 +179,8 @@ type Holding struct {
 	Failure  string        `json:"failure,omitempty"` // why the host does not hold or start the service
 	// The start has been waiting for the log or for another host, so the service does not run.
 	Waiting bool `json:"waiting,omitempty"`
+	// Failure is that the host cannot reach the cluster's leader. Other hosts are not told.
+	CutOff bool `json:"-"`
 	// The code of the diagnostic for Failure, if it is not [diag.CodeHolderFailing].
 	FailureCode string `json:"failure_code,omitempty"`
 	// The result of the holder-only checks; empty if there are none or they have

@@ -1,12 +1,18 @@
 package diag
 
-import "strings"
+import (
+	"errors"
+	"strings"
+)
 
 // These complete "the leader does not hold:" and "it holds, but" while a start needs the cluster's log.
 const (
 	AwaitsLog = "it waits for the cluster's log, which says where the service may still run"
 	CutOff    = "it cannot reach the cluster's leader"
 )
+
+// ErrCutOff is in the chain of each error whose text is [CutOff].
+var ErrCutOff = errors.New(CutOff)
 
 // ServiceAwaitsLog says that the holder cannot start the service before the cluster has recorded that.
 func ServiceAwaitsLog(holder string) Diagnostic {

@@ -5,6 +5,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/vipd/vipd/coalesce"
 )
 
 // Sleep waits for d, and reports false if ctx ends first.
@@ -15,6 +17,29 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	case <-ctx.Done():
 		return false
 	}
+}
+
+// Poll paces a loop that runs once a second while its feature is in use. While inUse reports false, it first waits for
+// a change. next returns a channel that is closed at the next change that can affect inUse, as [Broadcast.Next] does.
+// Poll reports false if ctx ends first.
+func Poll(ctx context.Context, next func() <-chan struct{}, inUse func() bool) bool {
+	changed := next()
+	if !inUse() {
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return Sleep(ctx, coalesce.Wait(time.Second))
+}
+
+// Tick returns a channel that delivers at the next whole second if wanted is true, and never otherwise.
+func Tick(wanted bool) <-chan time.Time {
+	if !wanted {
+		return nil
+	}
+	return time.After(coalesce.Wait(time.Second))
 }
 
 // Backoff returns the wait after n earlier attempts: first, doubled n times, but at most limit.

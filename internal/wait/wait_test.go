@@ -2,6 +2,7 @@ package wait
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -46,4 +47,34 @@ func TestBackoffDoublesUpToItsLimit(t *testing.T) {
 			t.Errorf("after %d attempts it waits %v, want %v", n, got, want)
 		}
 	}
+}
+
+func TestPollRunsOnlyInUseOrAfterAChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var changes Broadcast
+		var inUse atomic.Bool
+		var runs atomic.Int32
+		go func() {
+			for Poll(t.Context(), changes.Next, inUse.Load) {
+				runs.Add(1)
+			}
+		}()
+		runsWithin := func(d time.Duration) int32 {
+			time.Sleep(d)
+			synctest.Wait()
+			return runs.Swap(0)
+		}
+		if n := runsWithin(time.Minute); n != 0 {
+			t.Errorf("%d runs while unused", n)
+		}
+		changes.Send()
+		if n := runsWithin(time.Minute); n != 1 {
+			t.Errorf("%d runs after a change", n)
+		}
+		inUse.Store(true)
+		changes.Send()
+		if n := runsWithin(time.Minute); n != 60 {
+			t.Errorf("%d runs in a minute of use", n)
+		}
+	})
 }

@@ -176,5 +176,5 @@ func (p *Peers) serveDetour(dial link.Dialer) http.HandlerFunc {
 }
 
 // ErrCutOff is [cluster.ErrNoLeader] for a host that knows that another one leads.
-var ErrCutOff = hint.Explain(cluster.ErrNoLeader, diag.CutOff,
+var ErrCutOff = hint.Explain(errors.Join(cluster.ErrNoLeader, diag.ErrCutOff), diag.CutOff,
 	"all hosts must reach each other on the port of vipd (TCP)")
