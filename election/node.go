@@ -165,6 +165,7 @@ func Open(cfg Config) (*Node, error) {
 func (n *Node) Set(s Settings) {
 	n.group.SetSettings(s.internal())
 	n.reporter.Wake()
+	n.group.Changed.Send() // loops of unused features wait for that
 }
 
 // start creates the transport and starts Raft on top of it.

@@ -8,7 +8,6 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/agent"
-	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
@@ -29,7 +28,8 @@ type Keeper struct {
 // leader when it is due. The schedule is cleared first, so that it runs at most
 // once.
 func (k Keeper) Run(ctx context.Context) error {
-	for wait.Sleep(ctx, coalesce.Wait(time.Second)) {
+	isScheduled := func() bool { return !k.Node.Outline().Appointment.At.IsZero() }
+	for wait.Poll(ctx, k.Node.NextChange, isScheduled) {
 		if !k.Node.Leading() {
 			continue
 		}

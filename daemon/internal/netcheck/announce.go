@@ -60,7 +60,7 @@ func (a *Announcer) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		changed := a.Changed()
 		s := a.Status()
-		delay := coalesce.Wait(time.Second)
+		again := wait.Tick(s.Lease.Held) // a reload may turn the announcements on
 		switch cfg := a.Wire.Config(); {
 		case !cfg.Announce || len(cfg.Addresses) == 0:
 		case holds(s):
@@ -71,11 +71,11 @@ func (a *Announcer) Run(ctx context.Context) error {
 			a.serve(ctx, cfg, s, &plan)
 			continue
 		case s.Lease.Held: // about to bind
-			delay = step(s)
+			again = time.After(step(s))
 		}
 		select {
 		case <-changed:
-		case <-time.After(delay):
+		case <-again:
 		case <-ctx.Done():
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -23,6 +24,7 @@ var testVIP = vip.Address{Prefix: netip.MustParsePrefix("192.0.2.100/32"), Inter
 type holder struct {
 	links, claims chan struct{}
 	began         time.Time
+	leases        wait.Broadcast
 
 	mu        sync.Mutex
 	cfg       vip.Config
@@ -36,7 +38,7 @@ func startHolder(t *testing.T, interval time.Duration, silent bool) *holder {
 		links: make(chan struct{}), claims: make(chan struct{}), began: time.Now(), silent: silent,
 		cfg: vip.Config{Addresses: []vip.Address{testVIP}, Announce: true, AnnounceInterval: interval},
 	}
-	a := Announcer{Wire: h, Sender: h, Status: h.status, Changed: func() <-chan struct{} { return nil }, Log: zap.NewNop()}
+	a := Announcer{Wire: h, Sender: h, Status: h.status, Changed: h.leases.Next, Log: zap.NewNop()}
 	go func() { _ = a.Run(t.Context()) }()
 	return h
 }
@@ -176,6 +178,7 @@ func TestRefreshGoesOnAfterTheVIPsHaveChangedWhileUnbound(t *testing.T) {
 		h.set(func() { h.lost = true })
 		h.during(2 * time.Second)
 		h.set(func() { h.lost, h.cfg.Addresses = false, []vip.Address{testVIP} })
+		h.leases.Send()
 		if got := h.during(25 * time.Second); len(got) < 2 {
 			t.Errorf("announced at %v", got)
 		}

@@ -70,7 +70,11 @@ func (g *Group) verify(p *readiness.Part) {
 		p.Segments = *segments
 	}
 	if cfg.HasVIP() {
-		p.Checks = checkDigests(cfg, g.Node.Status().Hosts())
+		var hosts []cluster.MemberStatus
+		if len(cfg.Checks) > 0 { // only these can name a host
+			hosts = g.Node.Outline().Hosts()
+		}
+		p.Checks = checkDigests(cfg, hosts)
 	}
 	p.Port, p.Passes = g.port.Result()
 	for _, c := range cfg.Checks {

@@ -14,8 +14,15 @@ import (
 	"github.com/vipd/vipd/internal/services"
 )
 
-// auditUnits examines the files and the ports of the group's units until ctx ends.
+// auditUnits examines the files and the ports of the group's units until ctx ends. It begins when the group first has one.
 func (g *Group) auditUnits(ctx context.Context) error {
+	for next := g.configured.Next(); len(g.Active().Services) == 0; next = g.configured.Next() {
+		select {
+		case <-next:
+		case <-ctx.Done():
+			return nil
+		}
+	}
 	g.audit.Run(ctx, g.Systemd, func() services.Subject {
 		g.SetUnserved(g.whyUnserved())
 		c := g.Active()

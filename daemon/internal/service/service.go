@@ -18,6 +18,7 @@ import (
 	"github.com/vipd/vipd/internal/ocf"
 	"github.com/vipd/vipd/internal/readiness"
 	"github.com/vipd/vipd/internal/services"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // Host is what the services of all groups share. The caller sets the fields above Keeper, calls OpenRecord, and sets
@@ -65,11 +66,12 @@ type Group struct {
 	Units *services.Manager
 	Dirty *dirty.Group
 
-	audit     services.Audit
-	mark      mark
-	questions questions
-	resources *ocf.Set      // the OCF resources among Units
-	pausing   chan struct{} // semaphore: held while a pause is recorded and reported to the agent
+	audit      services.Audit
+	configured wait.Broadcast // is sent after each change of the active configuration
+	mark       mark
+	questions  questions
+	resources  *ocf.Set      // the OCF resources among Units
+	pausing    chan struct{} // semaphore: held while a pause is recorded and reported to the agent
 }
 
 // New returns a service that may not start yet.

@@ -42,6 +42,7 @@ func (g *Group) configure(_, active *config.Config) {
 	g.Scripts.Set(active.Hooks)
 	g.Units.Set(active.Services, unitsOfOthers(g.Host.File(), g.Name))
 	g.Dirty.Reconfigured()
+	g.configured.Send()
 }
 
 // unitsOfOthers returns the units that the other groups have in file.

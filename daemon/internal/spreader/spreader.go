@@ -9,9 +9,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/spread"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // Node is a group's election on this host.
@@ -99,7 +99,7 @@ func (s *Spreader) Run(ctx context.Context) error {
 	for {
 		select {
 		case <-s.due:
-		case <-time.After(coalesce.Wait(time.Second)):
+		case <-wait.Tick(s.isInUse()):
 		case <-ctx.Done():
 			return nil
 		}
@@ -111,6 +111,11 @@ func (s *Spreader) Run(ctx context.Context) error {
 		case <-ctx.Done():
 		}
 	}
+}
+
+// isInUse reports whether a group has spread, or had it at the last look.
+func (s *Spreader) isInUse() bool {
+	return s.published || slices.ContainsFunc(s.groups(), func(g Local) bool { return g.Spread })
 }
 
 // look does what is due, and reports whether any group has spread.

@@ -9,7 +9,6 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/daemon/internal/conf"
 	"github.com/vipd/vipd/election"
@@ -67,7 +66,7 @@ func (w *Keeper) Try(ctx context.Context, at string) error {
 // store costs hundreds of requests, so retries back off, up to a minute.
 func (w *Keeper) Run(ctx context.Context) error {
 	var next, asked time.Time
-	for attempts := 0; wait.Sleep(ctx, coalesce.Wait(time.Second)); {
+	for attempts := 0; wait.Poll(ctx, w.Node.NextChange, w.isInUse); {
 		now := w.Node.Witness.Status()
 		at := w.Settings().Witness.URL
 		if since := time.Since(asked); since > witnessCheckInterval || (w.peerWarning.Load() != nil && since > queryTimeout) {
@@ -85,6 +84,11 @@ func (w *Keeper) Run(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// isInUse reports whether there is a witness in the file or in the cluster, or still a warning about one.
+func (w *Keeper) isInUse() bool {
+	return w.Settings().Witness.URL != "" || w.Node.Witness.Status().ID != "" || len(w.Diagnostics()) > 0
 }
 
 // queryTimeout limits the questions to the other hosts.
@@ -151,7 +155,8 @@ type Logger struct {
 // Run logs until ctx is done.
 func (w Logger) Run(ctx context.Context) error {
 	var before cluster.WitnessStatus
-	for promised := ""; wait.Sleep(ctx, coalesce.Wait(time.Second)); {
+	hasWitness := func() bool { return before.ID != "" || w.Node.Witness.Status().ID != "" }
+	for promised := ""; wait.Poll(ctx, w.Node.NextChange, hasWitness); {
 		now := w.Node.Witness.Status()
 		if now.Lost && !now.Voter { // a group's leader creates the object just before making it a voter
 			continue

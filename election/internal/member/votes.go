@@ -6,12 +6,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/wait"
@@ -105,7 +103,7 @@ func (r *Membership) waiting(index uint64) []raft.ServerID {
 // KeepPromoting retries pending promotions while this host is the leader. It
 // runs on every member.
 func (r *Roster) KeepPromoting(ctx context.Context) {
-	for wait.Sleep(ctx, coalesce.Wait(time.Second)) {
+	for wait.Poll(ctx, r.group.Changed.Wait, r.group.Leading) {
 		if !r.group.Leading() || (len(r.membership.waiting(0)) == 0 && r.membership.redundantWitness("") == "") {
 			continue
 		}

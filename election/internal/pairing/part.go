@@ -7,7 +7,6 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/internal/pair"
@@ -107,7 +106,8 @@ type leaderMover interface {
 // FollowHolder hands a cluster's log without VIPs over to the host that leads all groups, until ctx is done.
 func (p *Pairing) FollowHolder(ctx context.Context, mover leaderMover) {
 	n := p.host.Cluster
-	for wasDue := false; wait.Sleep(ctx, coalesce.Wait(time.Second)); {
+	hasLedger := func() bool { return p.state.Load().Ledger.Voter != "" }
+	for wasDue := false; wait.Poll(ctx, n.Changed.Wait, hasLedger); {
 		isDue := p.isLogLeftBehind()
 		if isDue && wasDue { // the groups' own writes come first
 			_, peer, _ := n.Find(string(p.peer(p.state.Load().Ledger)))

@@ -125,6 +125,9 @@ func (w *Vote) refresh(ctx context.Context, running *sync.WaitGroup) {
 	if stillNone || stillOpen {
 		return
 	}
+	if was == nil {
+		defer w.group.Changed.Send() // [Vote.Status] begins to show a witness
+	}
 	if was != nil {
 		was.end()
 	}
