@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
@@ -35,7 +36,8 @@ type Client struct {
 	port     *link.Lane
 	protocol string
 	keys     trust.Keys
-	Via      string // the address of the member through which to reach others; empty for none
+	pool     *http.Transport // nil unless keys are this member's own
+	Via      string          // the address of the member through which to reach others; empty for none
 }
 
 // leaderUnreachableError means that a member redirected to the leader, but the leader is
@@ -80,13 +82,19 @@ func (c Client) Call(ctx context.Context, address string, r Route, in, out any) 
 	}
 	ctx, cancel := c.CallContext(ctx, address, r)
 	defer cancel()
-	// Dial with the RPC's context, because the one from net/http would outlive
-	// it.
-	return post(ctx, address, r, func() (net.Conn, error) { return c.Dial(ctx, address) }, in, out)
+	var accepted atomic.Bool
+	dialing := WhenConnected(ctx, func() { accepted.Store(true) })
+	connect := func() (net.Conn, error) { return c.Dial(dialing, address) }
+	err = post(ctx, c.transport(address, r), address, r, connect, in, out)
+	if silent, ok := errors.AsType[*UnreachableError](err); ok {
+		silent.accepted = accepted.Load()
+	}
+	return err
 }
 
-// post makes one request over the connection that connect returns.
-func post(ctx context.Context, address string, r Route, connect func() (net.Conn, error), in, out any) error {
+// post makes one request. It calls connect unless the transport has a connection.
+func post(ctx context.Context, through *http.Transport, address string, r Route, connect connector, in, out any) error {
+	ctx = context.WithValue(ctx, connectorKey{}, connect)
 	body, err := json.Marshal(in)
 	if err != nil {
 		return err
@@ -95,9 +103,11 @@ func post(ctx context.Context, address string, r Route, connect func() (net.Conn
 	if err != nil {
 		return err
 	}
-	dial := func(context.Context, string, string) (net.Conn, error) { return connect() }
-	once := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: dial}}
-	response, err := once.Do(request)
+	if r.Repeatable {
+		request.Header["Idempotency-Key"] = nil // is not sent, and lets net/http repeat the call if a kept connection is broken
+	}
+	client := http.Client{Transport: through}
+	response, err := client.Do(request)
 	if err != nil {
 		if refused, ok := errors.AsType[*link.RefusedError](err); ok {
 			return refused
@@ -105,7 +115,7 @@ func post(ctx context.Context, address string, r Route, connect func() (net.Conn
 		if errors.Is(err, cluster.ErrNoLeader) { // see watchLeader
 			return cluster.ErrNoLeader
 		}
-		return &UnreachableError{address, errors.Unwrap(err)}
+		return &UnreachableError{address: address, err: errors.Unwrap(err)}
 	}
 	defer response.Body.Close()
 	return decode(response, out)
@@ -154,8 +164,9 @@ func (c Client) watchLeader(ctx context.Context, cancel context.CancelCauseFunc,
 
 // UnreachableError means that an address did not respond.
 type UnreachableError struct {
-	address string
-	err     error
+	address  string
+	err      error
+	accepted bool // the host's kernel has accepted a connection for this call
 }
 
 // Error names the address and the cause.
@@ -181,6 +192,9 @@ func (e *UnreachableError) Cause() error {
 
 // Hint says what to check.
 func (e *UnreachableError) Hint() string {
+	if e.accepted && errors.Is(e.Cause(), os.ErrDeadlineExceeded) {
+		return "the port is open, but vipd there has not answered in time; is either host overloaded or paused?"
+	}
 	return "is vipd running there, and is the port open between the hosts?"
 }
 

@@ -16,7 +16,7 @@ func TestASilentHostIsReportedInOneWay(t *testing.T) {
 		fmt.Errorf("read: %w", context.DeadlineExceeded),
 		&net.OpError{Op: "dial", Err: os.ErrDeadlineExceeded},
 	} {
-		if got, want := (&UnreachableError{"10.11.12.4:7600", cause}).Error(), "cannot reach 10.11.12.4:7600: i/o timeout"; got != want {
+		if got, want := (&UnreachableError{address: "10.11.12.4:7600", err: cause}).Error(), "cannot reach 10.11.12.4:7600: i/o timeout"; got != want {
 			t.Errorf("%#v: %s, want %s", cause, got, want)
 		}
 	}
