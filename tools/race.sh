@@ -23,7 +23,7 @@ tests_in() { xargs sed -nE 's/^func ((Test|Fuzz)[A-Za-z0-9_]*)\(.*/^\1$/p'; }
 # race_units FLAG… runs the unit tests of all packages but the simulator and election.
 race_units() {
 	local bubbles plain
-	mapfile -t bubbles < <(packages '"testing/synctest"' | without $simulator ./election)
+	mapfile -t bubbles < <(packages '"testing/synctest"|/grouptest"' | without $simulator ./election)
 	mapfile -t plain < <(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | sed "s|^$(go list -m)|.|" |
 		without $simulator ./election ./internal/cloud/ec2 "${bubbles[@]}")
 	raced synctest "${one_thread[@]}" -p 3 "$@" "${bubbles[@]}"

@@ -77,6 +77,7 @@ func newGroup(t *testing.T) *group.Group {
 		Now:          func() lease.Instant { return lease.Instant(time.Now().UnixNano()) },
 		Log:          log,
 		NamesAtStart: data.Names,
+		WitnessFails: func() bool { return false },
 		View:         lease.NewView(data),
 		Data:         data,
 	}

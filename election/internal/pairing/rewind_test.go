@@ -1,0 +1,41 @@
+package pairing
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/grouptest"
+)
+
+func TestRewindRemovesAndNamesTheCommandsAfterAnIndex(t *testing.T) {
+	grouptest.Run(t, func(t *testing.T, l grouptest.Leader) {
+		data := l.Group.Data
+		l.Commit(t, cluster.Command{Revoke: "shared"})
+		shared := l.Group.Raft.LastIndex()
+		freeze := cluster.Command{Freeze: &cluster.Freeze{By: "vm1"}}
+		l.Commit(t, freeze, cluster.Command{Thaw: true}, freeze)
+		if names := commandNames(commandsAfter(data, shared)); !slices.Equal(names, []string{"freeze", "thaw"}) {
+			t.Errorf("the undone commands are %q", names)
+		}
+		if err := errors.Join(l.Group.Raft.Shutdown().Error(), rewind(data, shared)); err != nil {
+			t.Fatal(err)
+		}
+		if last, _ := data.LastIndex(); last != shared {
+			t.Errorf("the log ends at %d, want %d", last, shared)
+		}
+	})
+}
+
+func TestNoRewindReachesIntoASnapshot(t *testing.T) {
+	grouptest.Run(t, func(t *testing.T, l grouptest.Leader) {
+		covered := l.Group.Raft.LastIndex()
+		if err := l.Group.Raft.Snapshot().Error(); err != nil {
+			t.Fatal(err)
+		}
+		if canRewind(l.Group.Data, covered-1) || !canRewind(l.Group.Data, covered) {
+			t.Errorf("the limit of a rewind is not the snapshot at %d", covered)
+		}
+	})
+}
