@@ -129,7 +129,8 @@ func TestARestartDuringAChangeKeepsTheLongerBound(t *testing.T) {
 				}
 				h.start()
 				if n := h.node; n.Detect() != min(defaultDetect, to) || n.group.Protocol.Bound() != max(defaultDetect, to) || n.identity.Get().Detect != 0 {
-					t.Errorf("to %s: %s starts with detect %s and bound %s; earlier versions read %s", to, n.group.Name, n.Detect(), n.group.Protocol.Bound(), n.identity.Get().Detect)
+					t.Errorf("to %s: %s starts with detect %s and bound %s; earlier versions read %s", to,
+						n.group.Name, n.Detect(), n.group.Protocol.Bound(), n.identity.Get().Detect)
 				}
 				if warnings := strings.Join(h.node.Status().Trouble, "\n"); !strings.Contains(warnings, "detect is being changed") {
 					t.Errorf("warnings: %q", warnings)

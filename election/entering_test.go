@@ -344,7 +344,8 @@ func TestAMemberWhoseDiskHangsAtARenewalCanBeStopped(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 2, defaultDetect)
 		last := hosts[1]
-		old, err := trust.Issue(last.node.group.Machine.State().Authority, last.node.identity.Get().Cluster, last.node.identity.Get().ID, time.Now().Add(-200*24*time.Hour))
+		old, err := trust.Issue(last.node.group.Machine.State().Authority, last.node.identity.Get().Cluster, last.node.identity.Get().ID,
+			time.Now().Add(-200*24*time.Hour))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -58,7 +58,8 @@ func FuzzMembersAPI(f *testing.F) {
 	tier.CI(f)
 	paths := []string{
 		rpc.ClusterCall.Path, member.JoinCall.Path, member.RemoveCall.Path, member.LeaveCall.Path, pki.TokenCall.Path, pki.RevokeCall.Path, pki.RotateCall.Path,
-		switchover.HandOverCall.Path, switchover.PrepareCall.Path, switchover.InheritCall.Path, maintenance.FreezeCall.Path, maintenance.ThawCall.Path, switchover.ReadyCall.Path,
+		switchover.HandOverCall.Path, switchover.PrepareCall.Path, switchover.InheritCall.Path,
+		maintenance.FreezeCall.Path, maintenance.ThawCall.Path, switchover.ReadyCall.Path,
 		report.ReportCall.Path, rpc.LeadCall.Path, member.RemovedCall.Path,
 	}
 	joiner := `{"id":"2","name":"vm2","address":"10.11.12.5:7600","version":"1"}`

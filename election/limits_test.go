@@ -43,7 +43,11 @@ func TestACallToAMemberEndsWithoutAnAnswer(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 2, defaultDetect)
-		for r, want := range map[rpc.Route]time.Duration{rpc.Route(report.ReportCall): 2 * time.Second, rpc.Route(claims.ClaimCall): 2 * time.Second, rpc.Route(rpc.LeadCall): rpc.CallTimeout} {
+		for r, want := range map[rpc.Route]time.Duration{
+			rpc.Route(report.ReportCall): 2 * time.Second,
+			rpc.Route(claims.ClaimCall):  2 * time.Second,
+			rpc.Route(rpc.LeadCall):      rpc.CallTimeout,
+		} {
 			ctx, cancel := hosts[1].node.peers.AsMember().CallContext(t.Context(), hosts[0].cfg.Address.String(), r)
 			began := time.Now()
 			<-ctx.Done()

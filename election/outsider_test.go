@@ -81,9 +81,11 @@ func welcomed(conn net.Conn) error {
 func (o outsider) says(t *testing.T, target *host, as string) {
 	t.Helper()
 	for r, in := range map[rpc.Route]any{
-		rpc.Route(member.RemovedCall): target.node.group.Self, rpc.Route(switchover.PrepareCall): struct{}{}, rpc.Route(switchover.InheritCall): []cluster.Connection{},
-		rpc.Route(switchover.ReadyCall): struct{}{}, rpc.Route(member.RemoveCall): "vm2", rpc.Route(member.LeaveCall): string(target.node.group.Self),
-		rpc.Route(switchover.HandOverCall): Move{}, rpc.Route(maintenance.FreezeCall): cluster.Freeze{}, rpc.Route(maintenance.ThawCall): struct{}{}, rpc.Route(report.ReportCall): cluster.Member{},
+		rpc.Route(member.RemovedCall): target.node.group.Self, rpc.Route(switchover.PrepareCall): struct{}{},
+		rpc.Route(switchover.InheritCall): []cluster.Connection{},
+		rpc.Route(switchover.ReadyCall):   struct{}{}, rpc.Route(member.RemoveCall): "vm2", rpc.Route(member.LeaveCall): string(target.node.group.Self),
+		rpc.Route(switchover.HandOverCall): Move{}, rpc.Route(maintenance.FreezeCall): cluster.Freeze{},
+		rpc.Route(maintenance.ThawCall): struct{}{}, rpc.Route(report.ReportCall): cluster.Member{},
 		rpc.Route(pki.TokenCall): pki.TokenRequest{}, rpc.Route(pki.RevokeCall): "", rpc.Route(pki.RotateCall): "",
 	} {
 		if err := o.node.peers.AsMember().Call(t.Context(), target.cfg.Address.String(), r, in, new(rpc.None)); err == nil {

@@ -149,8 +149,10 @@ func TestAHostThatIsNoMemberMayOnlyAskHowToJoin(t *testing.T) {
 		root := hosts[0].node.PKI.Trust().Authority // any host may see the fingerprint
 		as := outsider.node.peers.As(trust.Join, trust.Keys{Root: root})
 		for _, r := range []rpc.Route{
-			rpc.Route(member.JoinCall), rpc.Route(member.RemoveCall), rpc.Route(member.LeaveCall), rpc.Route(switchover.HandOverCall), rpc.Route(switchover.PrepareCall), rpc.Route(switchover.InheritCall),
-			rpc.Route(maintenance.FreezeCall), rpc.Route(maintenance.ThawCall), rpc.Route(switchover.ReadyCall), rpc.Route(report.ReportCall), rpc.Route(rpc.LeadCall), rpc.Route(member.RemovedCall),
+			rpc.Route(member.JoinCall), rpc.Route(member.RemoveCall), rpc.Route(member.LeaveCall),
+			rpc.Route(switchover.HandOverCall), rpc.Route(switchover.PrepareCall), rpc.Route(switchover.InheritCall),
+			rpc.Route(maintenance.FreezeCall), rpc.Route(maintenance.ThawCall), rpc.Route(switchover.ReadyCall),
+			rpc.Route(report.ReportCall), rpc.Route(rpc.LeadCall), rpc.Route(member.RemovedCall),
 			rpc.Route(pki.TokenCall), rpc.Route(pki.RevokeCall), rpc.Route(pki.RotateCall),
 		} {
 			if err := as.Call(t.Context(), "10.11.12.4", r, struct{}{}, new(rpc.None)); !errors.Is(err, rpc.ErrLegacyPeer) {
@@ -480,7 +482,8 @@ func TestACertificateIsRenewedByItselfLongBeforeItEnds(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, defaultDetect)
 		aged := hosts[2]
-		old, err := trust.Issue(aged.node.group.Machine.State().Authority, aged.node.identity.Get().Cluster, string(aged.node.group.Self), time.Now().Add(-130*24*time.Hour))
+		old, err := trust.Issue(aged.node.group.Machine.State().Authority, aged.node.identity.Get().Cluster, string(aged.node.group.Self),
+			time.Now().Add(-130*24*time.Hour))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -514,7 +517,8 @@ func TestTheCAIsReplacedByItselfLongBeforeItEnds(t *testing.T) {
 			t.Fatal(err)
 		}
 		only := raft.Configuration{Servers: []raft.Server{{ID: h.node.group.Self, Address: "10.11.12.4:7600"}}}
-		err = errors.Join(h.node.host.joiner.SaveMembership("c", credentials, cluster.Claim{}), h.node.group.Raft.BootstrapCluster(only).Error(), h.node.host.joiner.AwaitLeader(t.Context()))
+		err = errors.Join(h.node.host.joiner.SaveMembership("c", credentials, cluster.Claim{}), h.node.group.Raft.BootstrapCluster(only).Error(),
+			h.node.host.joiner.AwaitLeader(t.Context()))
 		if err == nil {
 			err = h.node.host.joiner.Establish(t.Context(), "c", aged)
 		}

@@ -64,7 +64,8 @@ func (w witnessAdmin) addWitness(ctx context.Context, at string) error {
 			w.empty(ctx, now)
 		}
 		id := raft.ServerID(made.ID)
-		if err := w.roster.membership.step(ctx, func() raft.IndexFuture { return w.group.Raft.AddNonvoter(id, witness.Address, 0, group.CommitTimeout) }); err != nil {
+		add := func() raft.IndexFuture { return w.group.Raft.AddNonvoter(id, witness.Address, 0, group.CommitTimeout) }
+		if err := w.roster.membership.step(ctx, add); err != nil {
 			return fmt.Errorf("add the witness: %w", err)
 		}
 		return w.promoteWitness(ctx, made)

@@ -21,6 +21,7 @@ import (
 // has not served.
 
 var (
+	// ErrPeerAnswers refuses a takeover because the peer is not silent.
 	ErrPeerAnswers = hint.New("the other host has been in contact since", "see `vipd status`")
 	errBehind      = hint.New("this host has not caught up with the other since its log was restored or discarded",
 		"start vipd on the other host; if that is lost for good, see `vipd recover --help`")

@@ -130,8 +130,10 @@ type joinLimiter struct {
 }
 
 const (
+	// JoinLimitWindow is the period over which failed joins are counted.
 	JoinLimitWindow = time.Minute
-	MaxFailedJoins  = 10 // per host and minute
+	// MaxFailedJoins is how many joins of one host may fail in that period.
+	MaxFailedJoins = 10
 )
 
 func (g *joinLimiter) allowed(from rpc.Caller) error {

@@ -65,8 +65,10 @@ func (p *Keeper) NoteChange(g *group.Group) {
 }
 
 const (
-	RotateBeforeExpiry = 365 * 24 * time.Hour // the CA is rotated this long before it expires
-	TrustInterval      = 10 * time.Second     // how often [Keeper.Maintain] runs without a signal
+	// RotateBeforeExpiry is how long before it expires the CA is replaced.
+	RotateBeforeExpiry = 365 * 24 * time.Hour
+	// TrustInterval is how often [Keeper.Maintain] runs without a signal.
+	TrustInterval = 10 * time.Second
 )
 
 // Maintain renews this host's certificate as needed and closes connections to hosts

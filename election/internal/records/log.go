@@ -26,6 +26,7 @@ var (
 	apiWriteDirty = rpc.Endpoint[*dirty.Record, []dirty.Record]{
 		Path: "/dirty/write", Leader: true, Timeout: rpc.RetryTimeout, Detour: true,
 	}
+	// ReserveCall asks the leader of the cluster whether a host may be fenced without costing the quorum.
 	ReserveCall = rpc.Endpoint[Reservation, bool]{Path: "/dirty/reserve", Leader: true, Timeout: rpc.RetryTimeout, Detour: true}
 	apiAskDirty = rpc.Endpoint[dirty.Question, dirty.Answer]{Path: "/dirty/ask", SurvivesElection: true}
 )
@@ -92,7 +93,13 @@ type cutOffWatcher interface {
 
 // Self implements [dirty.Log].
 func (l *Log) Self() dirty.Writer {
-	return dirty.Writer{ID: string(l.group.Self), Name: l.group.Name, Address: l.group.Address.String(), Machine: l.group.Host.Identity.Get().Machine, Version: l.version}
+	return dirty.Writer{
+		ID:      string(l.group.Self),
+		Name:    l.group.Name,
+		Address: l.group.Address.String(),
+		Machine: l.group.Host.Identity.Get().Machine,
+		Version: l.version,
+	}
 }
 
 // Changed implements [dirty.Log].

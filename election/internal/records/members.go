@@ -102,7 +102,13 @@ func (d *Members) Peers() (all []dirty.Peer) {
 // Scope implements [dirty.Members].
 func (d *Members) Scope() dirty.Scope {
 	st := d.group.Machine.State()
-	s := dirty.Scope{Claimed: d.claims.Addresses()[d.group.Info.Name], Hosts: []string{d.group.Name}, Leader: string(d.group.Leader()), Term: d.group.Raft.CurrentTerm(), Detect: d.group.Detect()}
+	s := dirty.Scope{
+		Claimed: d.claims.Addresses()[d.group.Info.Name],
+		Hosts:   []string{d.group.Name},
+		Leader:  string(d.group.Leader()),
+		Term:    d.group.Raft.CurrentTerm(),
+		Detect:  d.group.Detect(),
+	}
 	for _, prefix := range d.group.Settings.Load().Addresses {
 		address, _, _ := strings.Cut(prefix, "/")
 		s.Bound = append(s.Bound, address)

@@ -25,8 +25,9 @@ import (
 const DefaultPort = 7600
 
 const (
-	MaxBody = 64 << 10 // bytes of a request or response
-	maxHops = 3        // requests to reach the leader, including redirects
+	// MaxBody limits the bytes of a request or a response.
+	MaxBody = 64 << 10
+	maxHops = 3 // requests to reach the leader, including redirects
 )
 
 // Client sends RPCs with a given set of credentials. Its methods run on every

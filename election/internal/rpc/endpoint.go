@@ -33,6 +33,7 @@ type Route struct {
 // scope says which of a host's nodes serves an RPC.
 type scope int
 
+// The scopes of a call.
 const (
 	perHost  scope = iota // the default group's node, whichever node calls
 	PerGroup              // the node of the caller's group, which may be the default group
@@ -41,6 +42,7 @@ const (
 // callers says who may make a call. The zero value allows members only.
 type callers uint8
 
+// The callers that a call may allow.
 const (
 	Certified   callers = 1 << iota // members, and hosts that have a certificate and have not joined yet
 	Uncertified                     // hosts that have only a token or the secret
@@ -49,6 +51,7 @@ const (
 // timeoutClass selects an RPC's timeout. The zero value means CallTimeout.
 type timeoutClass int
 
+// The timeouts that a call may choose.
 const (
 	// RetryTimeout is for RPCs that a host retries on its own and must retry
 	// soon: a leader that loses power closes no connections, and may be the

@@ -19,7 +19,8 @@ import (
 )
 
 const (
-	SuccessorTimeout = time.Second      // for a successor that is just lagging
+	// SuccessorTimeout is how long a leader waits for a successor that is just lagging.
+	SuccessorTimeout = time.Second
 	namedTimeout     = 5 * time.Second  // for the answer of a successor that the operator has named
 	catchUpTimeout   = 12 * time.Second // Raft's back-off for a member that was unreachable grows to 10.24 s
 )
