@@ -30,7 +30,7 @@ import (
 )
 
 // newNode returns a node with only its Raft group. The caller gives it its peers, and calls [Node.assemble].
-func (h *localHost) newNode(cfg Config) *Node {
+func (h *localHost) newNode(info cluster.Group, cfg Config) *Node {
 	detect, bound := h.timing.Current()
 	n := &Node{host: h, version: cfg.Version, identity: h.shared.Identity, watched: make(chan struct{}, 1)}
 	n.store = datadir.NewStore(cfg.Disk, bound, cfg.Log, func(hangs bool) { // called inside a write
@@ -46,6 +46,7 @@ func (h *localHost) newNode(cfg Config) *Node {
 	})
 	n.group = &group.Group{
 		Host:         h.shared,
+		Info:         info,
 		Self:         self,
 		Name:         cfg.Name,
 		Address:      cfg.Address,
@@ -119,7 +120,7 @@ func newDefaultGroup(cfg Config, id datadir.Identity, stored restore.StoredMarks
 		Active:    cfg.Resume != nil && cfg.Resume.Paired,
 	})
 
-	n := h.newNode(cfg)
+	n := h.newNode(cluster.Group{}, cfg)
 	n.peers = rpc.NewPeers(n.group)
 	n.assemble(cfg)
 	h.assemble(n, cfg)
@@ -162,10 +163,9 @@ func (h *localHost) assemble(n *Node, cfg Config) {
 
 // newNamedGroup creates the node of a named group.
 func (h *localHost) newNamedGroup(g cluster.Group, cfg Config) *Node {
-	n := h.newNode(cfg)
+	n := h.newNode(g, cfg)
 	n.peers = h.peers.ForGroup(n.group, h.port.Lane(g.ID, rpc.NewAccess(n.group).Expects))
 	n.assemble(cfg)
-	n.group.Info = g
 	n.attach(&namedGroup{group: n.group, host: h, memberSync: member.NewSync(n.membership, n.orders)})
 	return n
 }
