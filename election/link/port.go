@@ -143,7 +143,7 @@ func (p *Port) serveConn(caller *unauthenticated, conn *trackedConn) {
 		caller.liftLimits()
 		conn.release()
 	}
-	known := &authenticatedConn{Conn: secure, peer: peer, admits: p.cfg.Admits}
+	known := &authenticatedConn{Conn: secure, peer: peer}
 	switch peer.Protocol {
 	case trust.Raft:
 		lane.raft.put(known)
@@ -167,17 +167,8 @@ func (p *Port) laneOf(peer trust.Peer) *Lane {
 // authenticatedConn is a connection with an authenticated peer.
 type authenticatedConn struct {
 	net.Conn
-	peer   trust.Peer
-	tcp    *rawConn               // below an outgoing connection; nil otherwise, and without TCP
-	admits func(trust.Peer) error // of the port that has accepted the connection; else nil
-}
-
-// Admit returns why the port would refuse the peer of an incoming connection now.
-func (c *authenticatedConn) Admit() error {
-	if c.admits == nil {
-		return nil
-	}
-	return c.admits(c.peer)
+	peer trust.Peer
+	tcp  *rawConn // below an outgoing connection; nil otherwise, and without TCP
 }
 
 // Delivered reports whether the peer's kernel is known to have all that was written.

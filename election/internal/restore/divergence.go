@@ -21,7 +21,7 @@ import (
 //
 //nolint:gochecknoglobals // never changed
 var (
-	apiLog = rpc.Endpoint[rpc.None, lineage.Log]{Path: "/log", Scope: rpc.PerGroup, Leader: true, Repeatable: true}
+	apiLog = rpc.Endpoint[rpc.None, lineage.Log]{Path: "/log", Scope: rpc.PerGroup, Leader: true}
 )
 
 // After a restore, detected or not, two members can have different entries with the same index and term, and a leader

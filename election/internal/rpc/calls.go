@@ -14,7 +14,7 @@ import (
 //nolint:gochecknoglobals // never changed
 var (
 	ClusterCall  = Endpoint[None, ClusterInfo]{Path: "/cluster", Callers: Certified | Uncertified}
-	LeadCall     = Endpoint[None, cluster.LeaderView]{Path: "/lead", Scope: PerGroup, Leader: true, Repeatable: true}
+	LeadCall     = Endpoint[None, cluster.LeaderView]{Path: "/lead", Scope: PerGroup, Leader: true}
 	ContactsCall = Endpoint[None, map[string]time.Duration]{Path: "/contacts", Scope: PerGroup} // see askLegacyLeader
 )
 

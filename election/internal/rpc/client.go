@@ -37,8 +37,7 @@ type Client struct {
 	port     *link.Lane
 	protocol string
 	keys     trust.Keys
-	pool     *http.Transport // nil unless keys are this member's own
-	Via      string          // the address of the member through which to reach others; empty for none
+	Via      string // the address of the member through which to reach others; empty for none
 }
 
 // leaderUnreachableError means that a member redirected to the leader, but the leader is
@@ -83,19 +82,19 @@ func (c Client) Call(ctx context.Context, address string, r Route, in, out any) 
 	}
 	ctx, cancel := c.CallContext(ctx, address, r)
 	defer cancel()
+	// Dial with the RPC's context, because the one from net/http would outlive
+	// it.
 	var accepted atomic.Bool
 	dialing := WhenConnected(ctx, func() { accepted.Store(true) })
-	connect := func() (net.Conn, error) { return c.Dial(dialing, address) }
-	err = post(ctx, c.transport(address, r), address, r, connect, in, out)
+	err = post(ctx, address, r, func() (net.Conn, error) { return c.Dial(dialing, address) }, in, out)
 	if silent, ok := errors.AsType[*UnreachableError](err); ok {
 		silent.accepted = accepted.Load()
 	}
 	return err
 }
 
-// post makes one request. It calls connect unless the transport has a connection.
-func post(ctx context.Context, through *http.Transport, address string, r Route, connect connector, in, out any) error {
-	ctx = context.WithValue(ctx, connectorKey{}, connect)
+// post makes one request over the connection that connect returns.
+func post(ctx context.Context, address string, r Route, connect func() (net.Conn, error), in, out any) error {
 	body, err := json.Marshal(in)
 	if err != nil {
 		return err
@@ -104,11 +103,9 @@ func post(ctx context.Context, through *http.Transport, address string, r Route,
 	if err != nil {
 		return err
 	}
-	if r.Repeatable {
-		request.Header["Idempotency-Key"] = nil // is not sent, and lets net/http repeat the call if a kept connection is broken
-	}
-	client := http.Client{Transport: through}
-	response, err := client.Do(request)
+	dial := func(context.Context, string, string) (net.Conn, error) { return connect() }
+	once := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: dial}}
+	response, err := once.Do(request)
 	if err != nil {
 		if refused, ok := errors.AsType[*link.RefusedError](err); ok {
 			return refused

@@ -3,5 +3,5 @@
 // and registers its handler with a [Router]. [Access] decides which hosts may connect at all.
 //
 // The package finds the leader, limits the time of a call and carries errors across. It does not repeat a call unless
-// its route or the caller asks for that. Handlers are registered before a router serves; all else is safe for concurrent use.
+// the caller asks for that. Handlers are registered before a router serves; all else is safe for concurrent use.
 package rpc

@@ -10,7 +10,7 @@ import (
 	"github.com/vipd/vipd/election/internal/group"
 )
 
-// Hosts call each other over HTTP on the shared port, with JSON bodies. Most calls dial, see reuse.go. A package
+// Hosts call each other over HTTP on the shared port, with JSON bodies and one request per connection. A package
 // declares each of its calls once. The types in this file derive the caller's side and the handler from that declaration.
 
 // Route is the part of a call's declaration that does not depend on its types.
@@ -26,8 +26,6 @@ type Route struct {
 	Detour bool
 	// Deferrable makes a call to the leader wait for its turn, see [group.Group.AwaitTurn].
 	Deferrable bool
-	// Repeatable lets the call reuse a connection. It may then arrive twice or late, and does not show that the port is open.
-	Repeatable bool
 }
 
 // scope says which of a host's nodes serves an RPC.
@@ -82,7 +80,7 @@ func (e Endpoint[Request, Response]) CallFresh(ctx context.Context, p *Peers, ad
 		return out, &UnreachableError{address: address, err: err}
 	}
 	defer conn.Close()
-	err = post(ctx, singleUse(), address, Route(e), func() (net.Conn, error) { return conn, nil }, in(), &out)
+	err = post(ctx, address, Route(e), func() (net.Conn, error) { return conn, nil }, in(), &out)
 	return out, err
 }
 

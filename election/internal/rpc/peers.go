@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"net/http"
 
 	"github.com/hashicorp/raft"
 
@@ -21,19 +20,18 @@ type Peers struct {
 	Port   *link.Lane
 	ofHost *Peers // those of the default group
 	Secret func() *trust.Credentials
-	pool   *http.Transport // closing the port closes its connections
 }
 
 // NewPeers returns the peers of the default group. The caller sets the port and the secret before the first call.
 func NewPeers(g *group.Group) *Peers {
-	p := &Peers{group: g, pool: newPool()}
+	p := &Peers{group: g}
 	p.ofHost = p
 	return p
 }
 
 // ForGroup returns the peers of a named group that uses port. p must be those of the default group.
 func (p *Peers) ForGroup(g *group.Group, port *link.Lane) *Peers {
-	return &Peers{group: g, Port: port, ofHost: p, Secret: p.Secret, pool: newPool()}
+	return &Peers{group: g, Port: port, ofHost: p, Secret: p.Secret}
 }
 
 // in returns the peers to use for RPCs of scope s.
@@ -55,11 +53,7 @@ func (p *Peers) As(protocol string, keys trust.Keys) Client {
 }
 
 // AsMember returns a client with this host's own credentials.
-func (p *Peers) AsMember() Client {
-	c := p.As(trust.Members, p.Keys())
-	c.pool = p.pool
-	return c
-}
+func (p *Peers) AsMember() Client { return p.As(trust.Members, p.Keys()) }
 
 // CallLeader calls the leader that this host knows.
 func (p *Peers) callLeader(ctx context.Context, r Route, in, out any) error {

@@ -24,10 +24,10 @@ import (
 // Serve serves requests from a listener until ctx is done.
 func Serve(ctx context.Context, from net.Listener, handler http.Handler) error {
 	server := &http.Server{
-		Handler: admitEach(handler), MaxHeaderBytes: 4 << 10,
-		ReadHeaderTimeout: link.HandshakeTimeout, ReadTimeout: link.HandshakeTimeout, IdleTimeout: 2 * idleTimeout,
+		Handler: handler, ReadHeaderTimeout: link.HandshakeTimeout, ReadTimeout: link.HandshakeTimeout, MaxHeaderBytes: 4 << 10,
 		ErrorLog: zap.NewStdLog(zap.NewNop()), BaseContext: func(net.Listener) context.Context { return ctx }, ConnContext: withPeer,
 	}
+	server.SetKeepAlivesEnabled(false)
 	stop := context.AfterFunc(ctx, func() { _ = server.Close() })
 	defer stop()
 	if err := server.Serve(from); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
@@ -45,7 +45,6 @@ type Caller struct {
 }
 
 func withPeer(ctx context.Context, conn net.Conn) context.Context {
-	ctx = context.WithValue(ctx, incomingKey{}, &incoming{conn: conn})
 	return WithCaller(ctx, Caller{link.PeerOf(conn), link.HostOf(conn.RemoteAddr())})
 }
 

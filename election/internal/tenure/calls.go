@@ -12,9 +12,9 @@ import (
 //
 //nolint:gochecknoglobals // never changed
 var (
-	apiMeasured = rpc.Command[cluster.Measurement]{Path: "/measured", Scope: rpc.PerGroup, Leader: true, Deferrable: true, Repeatable: true}
-	apiLastHeld = rpc.Endpoint[uint64, lastHeld]{Path: "/lastheld", Scope: rpc.PerGroup, Repeatable: true} // before that term
-	apiClock    = rpc.Endpoint[rpc.None, leaderClock]{Path: "/clock", Scope: rpc.PerGroup, Leader: true, Repeatable: true}
+	apiMeasured = rpc.Command[cluster.Measurement]{Path: "/measured", Scope: rpc.PerGroup, Leader: true, Deferrable: true}
+	apiLastHeld = rpc.Endpoint[uint64, lastHeld]{Path: "/lastheld", Scope: rpc.PerGroup} // before that term
+	apiClock    = rpc.Endpoint[rpc.None, leaderClock]{Path: "/clock", Scope: rpc.PerGroup, Leader: true}
 	apiRun      = rpc.Command[runReport]{Path: "/run", Scope: rpc.PerGroup, Leader: true, Deferrable: true}
 )
 

@@ -1,0 +1,33 @@
+package election
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/hint"
+)
+
+func TestTimeoutBlamesThePortOnlyWithoutAConnection(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		w, hosts := form(t, 3, defaultDetect)
+		address := hosts[1].cfg.Address.String()
+		hosts[1].node.handleWith(Handlers{Inherit: func([]cluster.Connection) { time.Sleep(2 * time.Second) }})
+		advice := func() string {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			return hint.Of(hosts[0].node.Mover.Bequeath(ctx, cluster.Member{Address: address}, make([]cluster.Connection, 1)))
+		}
+		if got := advice(); !strings.Contains(got, "overloaded") {
+			t.Errorf("beside a slow host: %q", got)
+		}
+		w.isolate(address, true)
+		if got := advice(); !strings.Contains(got, "is the port open") {
+			t.Errorf("beside a silent host: %q", got)
+		}
+		haltAll(t, hosts)
+	})
+}
