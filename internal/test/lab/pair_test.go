@@ -162,7 +162,12 @@ func TestPairInTheModeAvailableHealsASplit(t *testing.T) {
 	if after := s.watch(func() { s.ready() }); after.Overlap() > 2*detect || after.Longest() > 0 || s.prober.Answering() != winner {
 		t.Errorf("%s should remain alone within 2 × detect, without an outage: %s", winner, after.Summary())
 	}
-	both := s.prober.Timeline(0).Overlap()
+	var both time.Duration // Overlap would lack the rounds that a starved prober has left out
+	for _, span := range s.prober.Timeline(0).Spans() {
+		if span.Answered.Len() > 1 {
+			both += span.Length()
+		}
+	}
 	told := regexp.MustCompile(loser.Name + ` also held for (\S+); undone on ` + loser.Name + `: vipd freeze$`)
 	for _, h := range []*Host{winner, loser} {
 		var found []string

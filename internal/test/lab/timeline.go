@@ -54,8 +54,8 @@ func (t Timeline) Between(from, to time.Duration) Timeline {
 	return t
 }
 
-// Spans joins neighbouring ticks with the same answers. Rounds that were left out join the ticks
-// around them if these ticks agree. Otherwise they count as unanswered.
+// Spans joins neighbouring ticks with the same answers. Rounds that were left out count as answered
+// by the hosts that answered both before and after them.
 func (t Timeline) Spans() []Span {
 	var spans []Span
 	for i := 0; i < len(t.Ticks); {
@@ -79,10 +79,10 @@ func (t Timeline) Spans() []Span {
 func (t Timeline) leftOut(i int) (who Answers, next int) {
 	for next = i; next < len(t.Ticks) && t.Ticks[next].Sent < 0; next++ {
 	}
-	if i == 0 || next == len(t.Ticks) || t.Ticks[i-1].Answered != t.Ticks[next].Answered {
+	if i == 0 || next == len(t.Ticks) {
 		return 0, next
 	}
-	return t.Ticks[i-1].Answered, next
+	return t.Ticks[i-1].Answered & t.Ticks[next].Answered, next
 }
 
 // Outages lists the periods without an answer that lasted at least atLeast. An outage at the start

@@ -30,6 +30,7 @@ func TestTimelineTellsWhoAnsweredForHowLong(t *testing.T) {
 		{"11b33", "vm1 2 ms, vm1+vm3 1 ms, vm3 2 ms"},
 		{"11xx11", "vm1 6 ms"},
 		{"11xx22", "vm1 2 ms, nobody 2 ms, vm2 2 ms"},
+		{"bbxx11", "vm1+vm3 2 ms, vm1 4 ms"},
 		{"x11x", "nobody 1 ms, vm1 2 ms, nobody 1 ms"},
 	}
 	for _, test := range tests {
