@@ -176,7 +176,7 @@ func (g *group) forTakeover() *takeover.Group {
 		},
 		Announce:  func() { _ = g.sender.Announce(g.cfg.Platform.Config().Addresses) }, // the announcer repeats it
 		SetQuiet:  g.sender.SetQuiet,
-		SetCutOff: g.vips.SetCutOff,
+		SetCutOff: g.setCutOff,
 		IsStopped: func() bool { return g.agent.State().Orders.Halted },
 		MayStart: func() bool {
 			s := g.agent.State()

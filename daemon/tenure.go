@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
@@ -13,6 +14,7 @@ type tenureReport struct {
 	mu       lease.Mutex
 	ofAgent  cluster.Tenure
 	unserved string
+	attached time.Time // see [cluster.Tenure]
 }
 
 func (g *group) setTenure(t cluster.Tenure) {
@@ -36,9 +38,19 @@ func (g *group) setUnserved(why string) {
 	}
 }
 
+// setCutOff tells the agent that this host has lost the clients' network, or has it back. The agent's next tenure
+// then says since when.
+func (g *group) setCutOff(err error, attached time.Time) {
+	g.tenure.mu.Lock()
+	g.tenure.attached = attached
+	g.tenure.mu.Unlock()
+	g.vips.SetCutOff(err)
+}
+
 // reportTenure is called with g.tenure.mu held.
 func (g *group) reportTenure() {
 	t := g.tenure.ofAgent
+	t.Attached = g.tenure.attached
 	if g.tenure.unserved != "" {
 		t.Up = false
 		t.Failure = cmp.Or(t.Failure, g.tenure.unserved)

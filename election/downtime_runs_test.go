@@ -75,3 +75,23 @@ func TestRunIsInterruptedByAnExpiryThatTheAgentMisses(t *testing.T) {
 		haltAll(t, hosts)
 	})
 }
+
+func TestRunEndsWhenItsHostLastHadTheClientsNetwork(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		_, hosts := form(t, 3, defaultDetect)
+		n := hosts[0].node
+		term := n.Lease().Term
+		n.SetTenure(cluster.Tenure{Held: true, Up: true, Term: term})
+		time.Sleep(5 * time.Second)
+		attached := time.Now()
+		time.Sleep(3 * time.Second)
+		n.SetTenure(cluster.Tenure{Held: true, Term: term, Why: "a dead port", Attached: attached})
+		time.Sleep(5 * time.Second)
+		last := n.Ledger().Last()
+		if last.Ended.Sub(attached).Abs() > defaultDetect/10 || last.Measured != cluster.AtMost {
+			t.Errorf("the host last had the network at %s, and its run is %+v", attached, last)
+		}
+		haltAll(t, hosts)
+	})
+}

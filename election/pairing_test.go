@@ -229,6 +229,24 @@ func TestPairHolderLeavesItsVoteWhenItStopsWithoutASuccessor(t *testing.T) {
 	})
 }
 
+func TestPairTellsTheHolderWhenItLastAnswered(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		_, a, b := formPair(t, pair.Available)
+		answered := time.Now().Add(-time.Minute)
+		b.node.Pair().Tell(pair.Sight{LastAnswer: answered})
+		time.Sleep(10 * time.Second)
+		if told := a.node.Pair().Status().LastAnswer; told.Sub(answered).Abs() > defaultDetect/10 {
+			t.Errorf("the holder last answered at %s, and is told %s", answered, told)
+		}
+		if told := b.node.Pair().Status().LastAnswer; !told.IsZero() {
+			t.Errorf("the standby is told %s", told)
+		}
+		a.mustHalt()
+		b.mustHalt()
+	})
+}
+
 func TestPairSplitHealsAndReportsWhatWasLost(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {

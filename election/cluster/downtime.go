@@ -19,6 +19,8 @@ type Tenure struct {
 	Failure string
 	// Planned says that the service is not up because of an operator, or of a healthy holder's switchover. Why says which.
 	Planned bool
+	// Attached is zero unless the host has lost the clients' network unnoticed. It is then when it last had it for certain.
+	Attached time.Time
 }
 
 // Accuracy is the precision of a downtime measurement. It is empty if there is

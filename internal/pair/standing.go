@@ -17,6 +17,8 @@ type Standing struct {
 	Unanswered bool `json:"unanswered,omitempty"`
 	// PeerRank is the rank that it has last got from the peer.
 	PeerRank Rank `json:"peer_rank,omitzero"`
+	// MissedFor is the time since [Sight.LastAnswer], or 0 without one.
+	MissedFor time.Duration `json:"missed_for,omitempty"`
 	Sight
 }
 
@@ -31,11 +33,14 @@ type Sight struct {
 	Blind []string `json:"blind,omitempty"`
 	// Misses has the VIPs for which the peer does not answer, each with a machine on that network that does.
 	Misses map[netip.Addr]netip.Addr `json:"misses,omitempty"`
+	// LastAnswer is when the peer last answered for any of those VIPs, by this host's clock; zero if it never has.
+	LastAnswer time.Time `json:"-"`
 }
 
 // Equal reports whether two sights are the same.
 func (s Sight) Equal(o Sight) bool {
-	return s.Rank == o.Rank && s.Unsure == o.Unsure && s.CutOff == o.CutOff && slices.Equal(s.Blind, o.Blind) && maps.Equal(s.Misses, o.Misses)
+	sameMisses := maps.Equal(s.Misses, o.Misses) && s.LastAnswer.Equal(o.LastAnswer)
+	return s.Rank == o.Rank && s.Unsure == o.Unsure && s.CutOff == o.CutOff && slices.Equal(s.Blind, o.Blind) && sameMisses
 }
 
 func (s Standing) holdsHealthy() bool {

@@ -27,7 +27,9 @@ type Status struct {
 	// PeerMACs has the hardware addresses with which the peer has last said that it answers for VIPs.
 	PeerMACs []string
 	Theirs   Standing // from the last exchange
-	Groups   []Group  // the running groups with VIPs
+	// LastAnswer is the peer's [Sight.LastAnswer], by this host's clock.
+	LastAnswer time.Time
+	Groups     []Group // the running groups with VIPs
 
 	Silent   time.Duration // since the last contact with the peer, or else since the start
 	Contact  int64         // the time of that contact, for TakeOver

@@ -104,7 +104,7 @@ func (h *Host) auditProbe(ctx context.Context, a asker, w *watch, p *probe) {
 		w.blind = false
 		segment.forgetDeparted(h.Network)
 		if w.cutOff == segment {
-			w.setCutOff(nil)
+			w.clearCutOff()
 		}
 	case p.misses < vip.Questions:
 		interval = 0
@@ -117,7 +117,7 @@ func (h *Host) auditProbe(ctx context.Context, a asker, w *watch, p *probe) {
 		segment.check(ctx, a)
 		w.blind = !p.everSeen
 		if p.everSeen && h.isSeparate(p.segmentKey) && segment.evidence() == lost {
-			w.setCutOff(segment)
+			w.setCutOff(segment, segment.answered)
 		}
 	}
 	p.due = time.Now().Add(interval)
@@ -133,22 +133,33 @@ func (*Host) peerServes(ctx context.Context, w *watch) bool {
 func (h *Host) cutOff(s pair.Status, segment *segment) {
 	for _, w := range h.watches {
 		if _, missed := w.missedOn(segment.segmentKey, s); missed {
-			w.setCutOff(segment)
+			w.setCutOff(segment, later(segment.answered, s.LastAnswer))
 		}
 	}
 }
 
-// setCutOff says from which segment this host is cut off; nil means none.
-func (w *watch) setCutOff(from *segment) {
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}
+
+// setCutOff says from which segment this host is cut off, and when it was last known to be attached.
+func (w *watch) setCutOff(from *segment, attached time.Time) {
 	if w.cutOff == from {
 		return
 	}
 	w.cutOff = from
-	if from == nil {
-		w.SetCutOff(nil)
+	w.SetCutOff(hint.New("no other machine answers on "+from.link, "check the switch port and the VLAN"), attached)
+}
+
+func (w *watch) clearCutOff() {
+	if w.cutOff == nil {
 		return
 	}
-	w.SetCutOff(hint.New("no other machine answers on "+from.link, "check the switch port and the VLAN"))
+	w.cutOff = nil
+	w.SetCutOff(nil, time.Time{})
 }
 
 // sight returns what the peer should know.
@@ -175,6 +186,7 @@ func (h *Host) sight(s pair.Status) (sight pair.Sight) {
 				sight.Misses = make(map[netip.Addr]netip.Addr)
 			}
 			sight.Misses[p.vips[0]] = segment.references[0]
+			sight.LastAnswer = later(sight.LastAnswer, p.answered)
 		}
 	}
 	return sight

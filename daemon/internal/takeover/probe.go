@@ -53,6 +53,7 @@ type probe struct {
 	mac         net.HardwareAddr // that has answered last; nil after a miss
 	misses      int              // in a row
 	everSeen    bool
+	answered    time.Time // when the peer last has
 	verified    time.Time // when the network was last found not to answer in the peer's name
 	intercepted time.Time // when it was last found to
 	due         time.Time // see [Host.audit]
@@ -75,6 +76,7 @@ func (p *probe) look(ctx context.Context, a asker, offer bool, maxAge time.Durat
 	}
 	p.misses = 0
 	p.everSeen = true
+	p.answered = time.Now()
 	return true
 }
 

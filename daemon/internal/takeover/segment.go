@@ -41,6 +41,7 @@ type segment struct {
 	gateway    netip.Addr   // if that is among them
 	misses     int          // in a row
 	asked      time.Time
+	answered   time.Time // when any machine last has
 
 	surveys    int
 	nextSurvey time.Time
@@ -74,7 +75,11 @@ func (s *segment) check(ctx context.Context, a asker) {
 
 func (s *segment) answers(ctx context.Context, a asker, ip netip.Addr) bool {
 	isOther := func(mac net.HardwareAddr) bool { return !a.isPeer(mac) }
-	return a.ask(ctx, lan.Question{Link: s.link, Target: ip, Counts: isOther}) != nil
+	if a.ask(ctx, lan.Question{Link: s.link, Target: ip, Counts: isOther}) == nil {
+		return false
+	}
+	s.answered = time.Now()
+	return true
 }
 
 // try makes a machine the first reference if it answers.

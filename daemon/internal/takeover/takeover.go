@@ -31,8 +31,9 @@ type Group struct {
 	Served   func(context.Context) bool // that says that it has bound the VIPs
 	Announce func()
 	SetQuiet func(bool) // stops and resumes the repeated announcements
-	// SetCutOff makes this host unhealthy, as a lost carrier would, until it is called with nil.
-	SetCutOff func(error)
+	// SetCutOff makes this host unhealthy, as a lost carrier would, until it is called with nil. Clients may have
+	// been without this host ever since attached.
+	SetCutOff func(err error, attached time.Time)
 	IsStopped func() bool // by an operator
 	MayStart  func() bool // the service needs no further write to the cluster's log
 }
@@ -137,7 +138,7 @@ func (h *Host) stepInContact(ctx context.Context, s pair.Status) bool {
 	audited := h.audit(ctx, s)
 	for _, w := range h.watches {
 		if w.cutOff != nil && w.cutOff.evidence() != lost {
-			w.setCutOff(nil)
+			w.clearCutOff()
 		}
 	}
 	h.publish(h.facts(s), diag.Diagnostic{})
@@ -169,7 +170,7 @@ func (h *Host) stepApart(ctx context.Context, s pair.Status) time.Duration {
 	h.release(f)
 	for _, w := range h.watches {
 		if f.isApart() {
-			w.setCutOff(nil) // nobody could take its place
+			w.clearCutOff() // nobody could take its place
 			h.listen(ctx, w, s)
 		}
 	}

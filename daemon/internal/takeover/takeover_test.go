@@ -216,6 +216,44 @@ func TestHolderHandsOverOnlyIfItsPeerReachesWhatItDoesNot(t *testing.T) {
 	}
 }
 
+func TestHolderDatesItsDeadPortFromTheLastAnswer(t *testing.T) {
+	for name, c := range map[string]struct {
+		peerHadAnswer, portDies time.Duration // after the beginning
+		earliest                time.Duration
+	}{
+		"to its peer":                      {0, 0, 0},
+		"from the gateway, which is later": {-time.Hour, time.Minute, time.Minute - detect},
+	} {
+		run(t, pair.Available, func(w *world) {
+			w.hold()
+			w.heard = true
+			w.crossover = true
+			w.noGateway = c.portDies == 0
+			w.after(c.portDies, func() { w.noGateway = true })
+			w.status.Theirs.Misses = map[netip.Addr]netip.Addr{theVIP: gateway}
+			w.status.LastAnswer = w.began.Add(c.peerHadAnswer)
+		}, func(w *world) {
+			if at := w.attached.Sub(w.began); at < c.earliest || at > c.portDies {
+				t.Errorf("%s: the port died after %s, and is said to have worked until %s", name, c.portDies, at)
+			}
+		})
+	}
+}
+
+func TestStandbyTellsWhenTheHolderLastAnswered(t *testing.T) {
+	const portDies = time.Minute
+	run(t, pair.Available, func(w *world) {
+		w.heard = true
+		w.answered = true
+		w.crossover = true
+		w.after(portDies, func() { w.answered = false })
+	}, func(w *world) {
+		if at := w.sight.LastAnswer.Sub(w.began); at < portDies-detect || at > portDies {
+			t.Errorf("the port died after %s, and is said to have worked until %s", portDies, at)
+		}
+	})
+}
+
 // Switches with ARP inspection commonly allow 15 packets a second, and a holder also announces.
 func TestHostSendsFewRequests(t *testing.T) {
 	for _, mode := range pair.Modes() {

@@ -130,7 +130,7 @@ func (w *watch) setStatus(status pair.Group) {
 // end undoes all that the watch has told others.
 func (w *watch) end() {
 	w.endListening()
-	w.setCutOff(nil)
+	w.clearCutOff()
 	w.SetQuiet(false)
 }
 

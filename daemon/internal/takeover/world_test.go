@@ -66,6 +66,7 @@ type world struct {
 	quiet     bool
 	sight     pair.Sight
 	cutOff    error
+	attached  time.Time
 	sent      []time.Time
 }
 
@@ -116,6 +117,13 @@ func (w *world) Release(string, string) {
 }
 
 func (w *world) Tell(s pair.Sight) { w.change(func() { w.sight = s }) }
+
+func (w *world) setCutOff(err error, attached time.Time) {
+	w.change(func() {
+		w.cutOff = err
+		w.attached = attached
+	})
+}
 
 func (w *world) hold()        { w.own = pair.Group{Holds: true, Keeps: true, Healthy: true} }
 func (w *world) beUnhealthy() { w.own.Healthy = false }
@@ -200,7 +208,7 @@ func newWorld(mode pair.Mode) *world {
 		Served:    func(context.Context) bool { return true },
 		Announce:  func() { w.change(func() { w.announced = time.Since(w.began) }) },
 		SetQuiet:  func(quiet bool) { w.change(func() { w.quiet = quiet }) },
-		SetCutOff: func(err error) { w.change(func() { w.cutOff = err }) },
+		SetCutOff: w.setCutOff,
 		IsStopped: func() bool { return false },
 		MayStart:  func() bool { return true },
 	}

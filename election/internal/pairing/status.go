@@ -70,6 +70,9 @@ func (p *Pairing) isMute() bool {
 // standing returns this host's own.
 func (p *Pairing) standing(s *pairState) pair.Standing {
 	own := pair.Standing{Holds: p.heldGroups(), Outbid: s.outbid, Unanswered: p.isUnanswered(s), PeerRank: s.standing.Rank, Sight: s.sight}
+	if !s.sight.LastAnswer.IsZero() {
+		own.MissedFor = time.Since(s.sight.LastAnswer)
+	}
 	for _, c := range p.votes() {
 		if me := c.reporter.Reported(); c.hasVIPs() && me.Able && me.Healthy {
 			own.Healthy = append(own.Healthy, c.group.Info.Name)
@@ -157,6 +160,9 @@ func (p *Pairing) Status() pair.Status {
 		Parted:      p.hasPeerParted(s),
 		Rank:        s.sight.Rank,
 		RankIsKnown: s.heard != 0 && s.isRankKnown(),
+	}
+	if s.standing.MissedFor > 0 {
+		status.LastAnswer = time.Now().Add(-s.standing.MissedFor - n.Now().Sub(s.heard))
 	}
 	needsLog := p.clusterVote.lacks() && !p.clusterVote.hasVIPs()
 	for _, c := range p.votes() {

@@ -35,6 +35,17 @@ type ownRun struct {
 	reportedIn uint64        // the term of the last leader that has got it as it is now
 }
 
+// endBy moves the end of a run back to the last moment at which clients are known to have reached it.
+func (r *ownRun) endBy(reached time.Time) {
+	if reached.Before(r.Began) {
+		reached = r.Began
+	}
+	if reached.Before(r.Ended) {
+		r.Ended = reached
+		r.Measured = cluster.AtMost
+	}
+}
+
 // noteRun begins or ends a run. expired is when a lease last ran out, which ends a run whatever t says.
 // The caller must hold w.mu.
 func (w *Tracker) noteRun(t cluster.Tenure, expired, now lease.Instant) {
@@ -56,6 +67,9 @@ func (w *Tracker) noteRun(t cluster.Tenure, expired, now lease.Instant) {
 				last.Planned = true
 				last.Reason = "the holder raised its term"
 				last.Ended = next.Began.Add(reportError) // so that no gap appears
+			}
+			if !up && !t.Attached.IsZero() {
+				last.endBy(t.Attached)
 			}
 		}
 		if last.Term == t.Term {
