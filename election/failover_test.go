@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // rebootedConn is a connection whose peer may reboot. It then looks open until the next write,
@@ -60,6 +61,10 @@ func TestFailoverEndsBeforeDetectOnAFastNetwork(t *testing.T) {
 		silence := holder(hosts[1:]).node.group.Protocol.LedSince().Sub(heard)
 		if silence < defaultDetect*95/100 || silence >= defaultDetect {
 			t.Errorf("the successor leads %s after the last heartbeat", silence)
+		}
+		time.Sleep(time.Second)
+		if c := holder(hosts[1:]).node.Status().History.Last(); c.ReasonCode != diag.ReasonHolderUnreachable {
+			t.Errorf("the history gives the reason %q", c.Reason)
 		}
 		haltAll(t, hosts)
 	})

@@ -207,6 +207,9 @@ func (p *Protocol) signal() {
 // acknowledged request.
 func (p *Protocol) Length() time.Duration { return p.times.Load().lease }
 
+// ShortestSilence returns for how long a leader must be silent at least before another one is elected.
+func (p *Protocol) ShortestSilence() time.Duration { return promiseFor(p.Detect()) }
+
 // Current returns the lease's term and deadline. The deadline is zero without a
 // lease.
 func (p *Protocol) Current() (term uint64, until Instant) {

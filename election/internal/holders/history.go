@@ -83,7 +83,7 @@ func (h *History) takeoverReason(last cluster.Change, term uint64) (code, reason
 		return diag.ReasonQuorumRegained, fmt.Sprintf("vipd had been restarted, and %s was elected first", h.group.Name)
 	case heard == 0:
 		return diag.ReasonHolderUnreachable, fmt.Sprintf("%s has been unreachable since vipd was started on %s", last.To, h.group.Name)
-	case h.group.Now().Sub(heard) >= h.group.Detect():
+	case h.group.Now().Sub(heard) >= h.group.Protocol.ShortestSilence():
 		return diag.ReasonHolderUnreachable, fmt.Sprintf("%s was unreachable for %s", last.To, h.group.Detect())
 	}
 	return diag.ReasonUnknown, "reason unknown"
