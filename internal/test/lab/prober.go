@@ -40,10 +40,10 @@ type Prober struct {
 // StartProber starts probing all hosts from the client. The prober uses about 5 % of a core, and
 // runs until Stop or the end of the lab.
 //
-// The thread of the prober has realtime priority and takes no lock, so that a busy machine does not
+// The thread of the prober has a high priority and takes no lock, so that a busy machine does not
 // distort the measurement. StartProber also raises GOMAXPROCS. After a system call, the Go runtime
 // lets a thread go on at once only if a processor of the runtime is idle. Otherwise the thread
-// would wait without realtime priority.
+// would wait for one without that priority.
 func (l *Lab) StartProber() (*Prober, error) {
 	return l.StartProberFor(l.Floating, probeInterval)
 }
@@ -85,7 +85,7 @@ func (l *Lab) StartProberFor(floating netip.Addr, interval time.Duration) (*Prob
 // run sends the rounds at absolute instants, and receives answers between the rounds. A round is
 // left out if its time is over before the round can leave.
 func (p *Prober) run(probes []*probe) error {
-	if err := realtime(); err != nil {
+	if err := raisePriority(); err != nil {
 		return err
 	}
 	for tick := 0; ; tick = max(tick+1, int(p.Now()/p.interval)) {
@@ -107,11 +107,12 @@ func (p *Prober) run(probes []*probe) error {
 	}
 }
 
-// realtime gives the calling thread priority over all threads without realtime priority.
-func realtime() error {
-	err := unix.SchedSetAttr(0, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_FIFO, Priority: 20}, 0)
+// raisePriority gives the calling thread the highest priority that is not a real-time one. The Go runtime spins while it
+// waits for its other threads. Real-time threads that do so on each core stop the whole machine for a second.
+func raisePriority() error {
+	err := unix.SchedSetAttr(0, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_NORMAL, Nice: -20}, 0)
 	if err != nil {
-		return fmt.Errorf("give the prober realtime priority: %w", err)
+		return fmt.Errorf("raise the prober's priority: %w", err)
 	}
 	return nil
 }

@@ -4,10 +4,13 @@ package lab
 
 import (
 	"context"
+	"os"
+	"strconv"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"golang.org/x/sys/unix"
 )
 
 // hold adds the floating address to a link of the host, as a holder does.
@@ -78,6 +81,33 @@ func TestProberSeesThatTwoHostsHoldTheAddress(t *testing.T) {
 		t.Errorf("hosts that overlapped: %v, want %v", got, want)
 	}
 	t.Log(all.Summary(), "missed", all.Missed(), "unclear", all.Unclear())
+}
+
+// See [raisePriority].
+func TestProberHasAHighPriorityButNoRealTimeOne(t *testing.T) {
+	t.Parallel()
+	l := newTestLab(t, Config{})
+	hold(t, l.Hosts[0], "eth0")
+	settled(t, startProber(t, l), l.Hosts[0])
+	threads, err := os.ReadDir("/proc/self/task")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var lowestNice int32
+	for _, thread := range threads {
+		id, _ := strconv.Atoi(thread.Name()) // the kernel writes only numbers
+		attr, err := unix.SchedGetAttr(id, 0)
+		if err != nil { // it has ended
+			continue
+		}
+		if attr.Policy != unix.SCHED_NORMAL {
+			t.Errorf("a thread has the scheduling policy %d", attr.Policy)
+		}
+		lowestNice = min(lowestNice, attr.Nice)
+	}
+	if lowestNice >= 0 {
+		t.Error("no thread has a raised priority")
+	}
 }
 
 func TestProberMeasuresHowLongNobodyAnswers(t *testing.T) {
