@@ -2,6 +2,7 @@ package tenure
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/downtime"
 	"github.com/vipd/vipd/internal/wait"
 )
 
@@ -20,46 +22,57 @@ const (
 	aloneInterval  = 5 * time.Second
 )
 
-func (w *Tracker) loadServedAlone() (at time.Time) {
+// loadServedAlone returns the run of the last note, whose Ended is the time of that note, or the zero Run.
+func (w *Tracker) loadServedAlone() (noted downtime.Run) {
 	text, _ := w.group.Data.Get([]byte(keyServedAlone))
-	_ = at.UnmarshalText(text) // usually there is none
-	return at
+	_ = json.Unmarshal(text, &noted) // usually there is none
+	return noted
 }
 
 // NoteServedAlone runs until ctx is done. It may block on a hung disk.
 func (w *Tracker) NoteServedAlone(ctx context.Context) {
 	for wait.Sleep(ctx, coalesce.Wait(aloneInterval)) {
 		silent, isPair := w.pair.Silence()
-		if !isPair || silent < w.group.Detect() || !w.isServing() {
+		if !isPair || silent < w.group.Detect() {
 			continue
 		}
-		text, _ := time.Now().MarshalText() // the year has four digits
+		r, serves := w.currentRun()
+		if !serves {
+			continue
+		}
+		r.Ended = time.Now()
+		text, _ := json.Marshal(r) // it has nothing that could fail
 		if err := w.group.Data.Set([]byte(keyServedAlone), text); err != nil {
 			w.group.Log.Debug("cannot record the time on disk", zap.Error(err))
 		}
 	}
 }
 
-func (w *Tracker) isServing() bool {
+func (w *Tracker) currentRun() (_ downtime.Run, serves bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return len(w.runs) > 0 && !w.runs[len(w.runs)-1].Over()
+	if len(w.runs) == 0 {
+		return downtime.Run{}, false
+	}
+	last := w.runs[len(w.runs)-1].Run
+	return last, !last.Over()
 }
 
-// correctEstimate extends this host's run to the time that an earlier process has noted. It reports whether the leader has
-// been told.
-func (w *Tracker) correctEstimate(ctx context.Context, served time.Time) bool {
-	for _, r := range slices.Backward(w.storedLedger().Runs) {
-		if r.Began.After(served) {
-			continue
-		}
-		isEarly := r.Host == w.group.Name && r.Over() && r.Measured != cluster.Exact && r.Ended.Before(served)
-		if !isEarly || w.group.Leader() == "" {
-			return false
-		}
-		r.Ended = served
-		r.Measured = cluster.About
-		return w.reportRun(ctx, r) == nil
+// correctEstimate extends a run to the time that an earlier process has noted. It reports whether the leader has been
+// told. The history may lack that run, and an outage may then lie between it and this host's previous one.
+func (w *Tracker) correctEstimate(ctx context.Context, noted downtime.Run) bool {
+	runs := w.storedLedger().Runs
+	i := slices.IndexFunc(runs, func(r downtime.Run) bool {
+		return r.Term == noted.Term && r.Number == noted.Number && r.ID == noted.ID
+	})
+	if i < 0 || w.group.Leader() == "" {
+		return false
 	}
-	return false
+	r := runs[i]
+	if !r.Over() || r.Measured == cluster.Exact || !r.Ended.Before(noted.Ended) {
+		return false
+	}
+	r.Ended = noted.Ended
+	r.Measured = cluster.About
+	return w.reportRun(ctx, r) == nil
 }

@@ -212,8 +212,8 @@ func (w *Tracker) Run(ctx context.Context) {
 		w.flush(ctx)
 		w.reportRuns(ctx, true)
 		w.endLapsedRun(ctx)
-		if !servedAlone.IsZero() && w.correctEstimate(ctx, servedAlone) {
-			servedAlone = time.Time{}
+		if servedAlone.Over() && w.correctEstimate(ctx, servedAlone) {
+			servedAlone = downtime.Run{}
 		}
 	}
 }

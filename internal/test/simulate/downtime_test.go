@@ -224,3 +224,25 @@ func TestDowntimeLeavesOutTheAbsenceOfAStandby(t *testing.T) {
 		r.wantMetric(down)
 	}, func(h *host) { h.clock.rate = 1 })
 }
+
+// The host that has served alone before and after the outage comes back last, and its second run is discarded.
+func TestDowntimeKeepsAnOutageBetweenTwoRunsOfALoneHolder(t *testing.T) {
+	const outage = 2 * time.Minute
+	wired(t, Profile{Nodes: 2, Pair: pair.Available}, func(r *rig) {
+		time.Sleep(time.Minute)
+		r.vm2.retire()
+		time.Sleep(time.Minute)
+		r.vm1.retire()
+		time.Sleep(outage)
+		r.vm1.reinstate()
+		time.Sleep(time.Minute)
+		r.vm1.retire()
+		r.vm2.reinstate()
+		time.Sleep(time.Minute)
+		r.vm1.reinstate()
+		time.Sleep(time.Minute)
+		if down := r.vm2.status(r.t).Availability.ServiceDown.Duration(); down < outage {
+			t.Errorf("an outage of %s counts as %s", outage, down)
+		}
+	}, func(h *host) { h.clock.rate = 1 })
+}
