@@ -27,6 +27,7 @@ type bmc struct {
 	takes  atomic.Int64 // to switch this machine off, the same
 
 	accepted acceptedFences
+	switched atomic.Int64 // [host.boots] after the last of them
 
 	rotated  atomic.Bool            // the file has the second valid password
 	mistyped atomic.Bool            // the file has a wrong one

@@ -76,15 +76,30 @@ func (d *vipd) requestFence(ctx context.Context, name string) error {
 	done := make(chan struct{})
 	w.running.Go(func() {
 		defer close(done)
-		time.Sleep(takes)
+		target.awaitSwitch(ctx, takes)
 		remove()
 		d.host.world.fenceHost(name)
+		target.scripts.device.switched.Store(target.boots.Load())
 	})
 	select {
 	case <-done:
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)
+	}
+}
+
+// awaitSwitch waits until the device of h has carried a request out. That ends early if an earlier request has switched h off
+// and the agent, which asks once a second until ctx is done, sees that.
+func (h *host) awaitSwitch(ctx context.Context, takes time.Duration) {
+	for end := time.Now().Add(takes); time.Now().Before(end); {
+		time.Sleep(min(time.Second, time.Until(end)))
+		h.world.mu.Lock()
+		isSwitchedOff := h.off && h.scripts.device.switched.Load() == h.boots.Load()
+		h.world.mu.Unlock()
+		if isSwitchedOff && ctx.Err() == nil {
+			return
+		}
 	}
 }
 

@@ -201,3 +201,16 @@ func resumeAfterRequest(r *rig) {
 	r.within(agentLimit, "vm1 is off", d.process.dead.Load)
 	r.within(2*r.detect, "the warning ends", func() bool { return r.says(r.vm2, diag.CodeFencePending).Code == "" })
 }
+
+// The first call of the agent times out, and the fenced host starts again by itself.
+func TestPairFencesWithADeviceThatIsSlowerThanTheTimeout(t *testing.T) {
+	tier.CI(t)
+	p := fencingPair
+	p.SlowDevices = true
+	wired(t, p, func(r *rig) {
+		time.Sleep(2 * r.detect)
+		r.vm1.scripts.device.takes.Store(int64(agentLimit / 2))
+		r.setSplit(true)
+		r.within(5*time.Minute, "vm2 serves", r.vm2.isServing)
+	})
+}
