@@ -39,7 +39,7 @@ type (
 	// in [HealthChanged].
 	StartChecks struct {
 		ID      int
-		Started time.Time // when the MASTER hook ended
+		Started time.Time // when the MASTER hook ended; zero if the start periods are over
 		Up      bool      // the service counts as up until a check fails
 	}
 	// StopChecks stops the holder checks. No hook starts until their last run has

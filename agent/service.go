@@ -17,6 +17,7 @@ type Service struct {
 
 	Up      bool      // the checks pass, or there are none; valid once the MASTER hook has succeeded
 	Since   time.Time // when Up became true
+	Passed  bool      // the checks have passed since the last MASTER hook, which has ended their start periods
 	Failure string    // why the running checks fail; empty if they do not
 	Drill   bool      // a drill is the only cause of Failure
 	Counted bool      // a failure since the last MASTER hook has been counted in the backoff
@@ -81,6 +82,14 @@ func (p Policy) describeFailure(result string) string {
 	return "the service check failed: " + result
 }
 
+// startOfPeriods is [StartChecks.Started]. Checks that continue after an interruption get no second start period.
+func (s State) startOfPeriods() time.Time {
+	if s.Service.Passed {
+		return time.Time{}
+	}
+	return s.Hook.Since.Add(s.Hook.Took)
+}
+
 // endChecks records that the holder checks have ended with their process. Their results stay.
 func (s *Service) endChecks() { s.Checking = false }
 
@@ -90,6 +99,7 @@ func (d *decision) noteStart(failed bool) {
 	checked := d.Policy.HolderChecks
 	s.Up = !checked
 	s.Since = d.now
+	s.Passed = false
 	s.Counted = false
 	s.Drill = false
 	s.Failed = checked && (s.Failed || failed)
@@ -108,6 +118,7 @@ func (d *decision) noteService(v ServiceVerdict) {
 		recovered := s.Failure != ""
 		s.Up = true
 		s.Since = d.now
+		s.Passed = true
 		s.Failure = ""
 		s.Failed = false
 		if recovered {
@@ -189,7 +200,7 @@ func (d *decision) superviseService() {
 	case wanted && !s.Checking:
 		s.Checking = true
 		s.ID++
-		d.do(StartChecks{ID: s.ID, Started: d.Hook.Since.Add(d.Hook.Took), Up: s.Up})
+		d.do(StartChecks{ID: s.ID, Started: d.startOfPeriods(), Up: s.Up})
 	case !wanted && s.Checking:
 		s.Checking = false
 		s.Failure = ""

@@ -46,3 +46,12 @@ func TestHungUnitIsKilledBeforeItsCheckHasFailed(t *testing.T) {
 		r.within(2*time.Second, "another host serves", r.standbyServes)
 	})
 }
+
+// The start period has ended with the first success, although its time is not over.
+func TestHungUnitIsNoticedAfterARestartOfVipd(t *testing.T) {
+	wired(t, Profile{Nodes: 3, Units: true, Liveness: true}, func(r *rig) {
+		r.hangServer()
+		r.must(r.vm1.session().restart(r.t.Context()))
+		r.within(8*time.Second, "another host serves", r.standbyServes)
+	})
+}
