@@ -102,6 +102,12 @@ func (n *nemesis) returnAfterOwnTakeover(holder *host) {
 	n.checkWinner(holder)
 }
 
+// loseStandbysPackets lets the standby hear the holder, but not the reverse. Their ARP packets pass.
+func (n *nemesis) loseStandbysPackets(holder *host) {
+	oneWay := failure{name: "one-way cut", begin: func(n *nemesis, standby *host) { n.cut(standby, standby.peer(), true) }}
+	n.interruptStandby(holder, oneWay)
+}
+
 // returnFromDeadPort brings back a holder that no client has reached for a while.
 func (n *nemesis) returnFromDeadPort(holder *host) {
 	n.loseHolder(holder, failures[4])

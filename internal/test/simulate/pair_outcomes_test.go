@@ -21,6 +21,14 @@ func TestPairHolderIgnoresWhatHappensToTheStandby(t *testing.T) {
 	}
 }
 
+func TestPairStandbyIsNoEntranceWhileItsPacketsAreLost(t *testing.T) {
+	for _, mode := range pair.Modes() {
+		p := pairOf(mode)
+		p.Relay = true
+		t.Run(string(mode), func(t *testing.T) { staged(t, p, invRelayBothWays, (*nemesis).loseStandbysPackets) })
+	}
+}
+
 func TestPairHolderIgnoresItsRouter(t *testing.T) {
 	inEachMode(t, invHolderUndisturbed, func(n *nemesis, h *host) { n.rebootRouter(h, true) })
 }

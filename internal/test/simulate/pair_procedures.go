@@ -41,6 +41,7 @@ var pairProcedures = []struct {
 	{"split with late devices", inModeFence((*nemesis).splitWithLateDevices)},
 	{"pause the holder's VM", inModeFence((*nemesis).pauseHolder)},
 	{"stop the service behind a blocked port", inModeFence((*nemesis).stopBehindBlockedPort)},
+	{"lose the standby's packets", (*nemesis).loseStandbysPackets},
 }
 
 func hasPairProcedures(p Profile) bool { return isPair(p) && !p.Operated }
