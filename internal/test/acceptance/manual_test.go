@@ -70,3 +70,11 @@ func TestOutputsMayHaveMoreLinesWhereTheDocumentOmitsSome(t *testing.T) {
 		}
 	}
 }
+
+func TestOutputsMayHaveAnyVersion(t *testing.T) {
+	for _, version := range []string{"v0.8.1", "0.7.0-dev.c23e9b4", "0.7.0-dev.c23e9b4-dirty"} {
+		if !alike("vm1 holder "+version+"\n", "vm1 holder v0.7.0\n") {
+			t.Errorf("the version %s makes a difference", version)
+		}
+	}
+}
