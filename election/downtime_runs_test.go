@@ -95,3 +95,27 @@ func TestRunEndsWhenItsHostLastHadTheClientsNetwork(t *testing.T) {
 		haltAll(t, hosts)
 	})
 }
+
+// The old process has no time to report the end of its run.
+func TestRunThatEndsJustBeforeARestartReachesTheNextProcess(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		_, hosts := form(t, 3, defaultDetect)
+		h := hosts[0]
+		term := h.node.Lease().Term
+		h.node.SetTenure(cluster.Tenure{Held: true, Up: true, Term: term})
+		time.Sleep(5 * time.Second)
+		ended := time.Now()
+		h.node.SetTenure(cluster.Tenure{Held: true, Term: term, Failure: "a failed check"})
+		record, abandon := h.node.Suspend()
+		abandon()
+
+		next := hosts[1].node // it has no runs of its own
+		next.tenures.InheritRuns(record.Runs)
+		runs := next.tenures.UnreportedRuns(term, false)
+		if len(runs) != 1 || !runs[0].Ended.Equal(ended) || runs[0].Reason != "a failed check" {
+			t.Errorf("after an end at %s, the next process has the runs %+v", ended, runs)
+		}
+		haltAll(t, hosts)
+	})
+}

@@ -41,7 +41,11 @@ func (cfg Config) closeGate() {
 func (n *Node) inherit(r *Record) {
 	n.group.Resumed.Record = (*group.Record)(r)
 	n.group.Resumed.Replaying.Store(r != nil)
-	if r != nil && r.Lease.Until != 0 {
+	if r == nil {
+		return
+	}
+	n.tenures.InheritRuns(r.Runs)
+	if r.Lease.Until != 0 {
 		n.tenures.ContinueTenure(r.Lease.Term)
 	}
 }
@@ -79,6 +83,7 @@ func (n *Node) Suspend() (r Record, abandon func()) {
 	r.Leading = n.group.Leading()
 	r.Applied = n.group.Raft.AppliedIndex()
 	r.Paired = n.host.pairing.IsActive()
+	r.Runs = n.tenures.EncodeEndedRuns()
 	r.Lease, abandon = n.group.Protocol.Suspend()
 	return r, abandon
 }

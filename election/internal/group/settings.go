@@ -43,6 +43,8 @@ type Record struct {
 	Leading bool         `json:"leading"`
 	Applied uint64       `json:"applied"`          // the index of the last applied entry
 	Paired  bool         `json:"paired,omitempty"` // the host may use its casting votes
+	// Runs has the ended runs that no leader has got yet, as JSON. A slice would make records incomparable.
+	Runs string `json:"runs,omitempty"`
 }
 
 // resumption is the state of a node that was opened with a [Record].

@@ -3,7 +3,6 @@ package tenure
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"slices"
 	"time"
@@ -12,7 +11,6 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/internal/downtime"
 	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/internal/rpc"
@@ -21,9 +19,6 @@ import (
 )
 
 // The methods in this file run on every host. They tell the leader when this host has served, see [downtime.Ledger].
-
-// keyLastRun is on this host's disk. It has the last run whose end no leader could record.
-const keyLastRun = "vipd/last-run"
 
 // reportError exceeds the error with which a leader converts the times of its own runs.
 const reportError = 50 * time.Millisecond
@@ -223,66 +218,6 @@ func (w *Tracker) reportRun(ctx context.Context, r downtime.Run) error {
 	return apiRun.CallLeader(ctx, w.peers, runReport{r, clock.Term})
 }
 
-// saveOverdueRun keeps the end of the last run on disk once its report is overdue, which after a lost lease is at once.
-// The other hosts could only estimate it.
-func (w *Tracker) saveOverdueRun() {
-	var last ownRun
-	w.mu.Lock()
-	if n := len(w.runs); n > 0 {
-		last = w.runs[n-1]
-	}
-	w.mu.Unlock()
-	if last.Over() && last.reportedIn == 0 &&
-		(last.Reason == "" || time.Since(last.Ended) >= 2*measureDelay+w.group.Detect()) {
-		w.SaveRun(last.Run)
-	}
-}
-
-// saveLastRun keeps the end of the last run for the next start, if the log lacks it.
-func (w *Tracker) saveLastRun() {
-	unreported := w.UnreportedRuns(w.group.Raft.CurrentTerm(), false)
-	if len(unreported) > 0 && unreported[len(unreported)-1].Over() {
-		w.SaveRun(unreported[len(unreported)-1])
-	}
-}
-
-// SaveRun replaces the run on disk, and erases it for the zero Run. It does not wait for a hung disk.
-func (w *Tracker) SaveRun(r downtime.Run) {
-	w.mu.Lock()
-	known := w.saved == r
-	w.saved = r
-	w.mu.Unlock()
-	if known {
-		return
-	}
-	var text []byte
-	if r.Over() {
-		text, _ = json.Marshal(r) // it has nothing that could fail
-	}
-	saved := make(chan struct{})
-	go func() {
-		defer close(saved)
-		_ = w.group.Data.Set([]byte(keyLastRun), text) // otherwise the next leader estimates the end
-	}()
-	select {
-	case <-saved:
-	case <-time.After(min(w.group.Detect(), group.BriefTimeout)):
-	}
-}
-
-// LoadLastRun is the inverse of SaveRun.
-func (w *Tracker) LoadLastRun() {
-	var r downtime.Run
-	text, _ := w.group.Data.Get([]byte(keyLastRun)) // usually there is none
-	if json.Unmarshal(text, &r) != nil || r.Ended.After(time.Now()) {
-		return
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.runs = slices.Insert(w.runs, 0, ownRun{Run: r})
-	w.saved = r
-}
-
 // estimateEnd returns when and why a run has ended whose host has not said so.
 func (w *Tracker) estimateEnd(ctx context.Context, r downtime.Run) downtime.End {
 	at := func(i lease.Instant) time.Time { return time.Now().Add(min(0, i.Sub(w.group.Now()))).UTC() }
@@ -311,15 +246,4 @@ func (w *Tracker) estimateEnd(ctx context.Context, r downtime.Run) downtime.End 
 		end.Reason = "vipd was down on a majority of the hosts"
 	}
 	return end
-}
-
-// ForgetRunAfter erases the last run from a disk if it belongs to a later term than term.
-func ForgetRunAfter(st *datadir.Store, term uint64) error {
-	var r downtime.Run
-	text, _ := st.Get([]byte(keyLastRun))
-	_ = json.Unmarshal(text, &r) // usually there is none
-	if r.Term <= term {
-		return nil
-	}
-	return st.Set([]byte(keyLastRun), nil)
 }

@@ -246,3 +246,21 @@ func TestDowntimeKeepsAnOutageBetweenTwoRunsOfALoneHolder(t *testing.T) {
 		}
 	}, func(h *host) { h.clock.rate = 1 })
 }
+
+func TestDowntimeJustBeforeARestartOfVipdCounts(t *testing.T) {
+	const stall = time.Minute
+	wired(t, Profile{Nodes: 2, Pair: pair.Confirm, Detect: time.Second}, func(r *rig) {
+		time.Sleep(time.Minute)
+		r.vm2.retire()
+		time.Sleep(5 * r.detect)
+		d := r.vm1.session()
+		r.vm1.hangDaemon()
+		time.Sleep(stall)
+		d.process.resume()
+		r.must(d.restart(r.t.Context()))
+		time.Sleep(time.Minute)
+		if down := r.vm1.status(r.t).Availability.ServiceDown.Duration(); (down - stall).Abs() > 3*r.detect {
+			t.Errorf("a stall of %s counts as %s", stall, down)
+		}
+	}, func(h *host) { h.clock.rate = 1 })
+}
