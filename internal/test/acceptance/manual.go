@@ -49,7 +49,9 @@ func session(block string) (all []typed) {
 }
 
 // variable is what differs each time that a command is typed.
-var variable = regexp.MustCompile(`vipd1\.\S+|\b[0-9a-f]{16}\b|\bterm \d+|\b\d\d:\d\d:\d\d\b|\b[\d.]+ ?(ms|s|min)\b|\b(v\d\S*|[\d.]+-dev\S*|[0-9a-f]{7,}(-dirty)?)$`)
+var variable = regexp.MustCompile(`vipd1\.\S+|\b[0-9a-f]{16}\b|\bterm \d+|\b\d\d:\d\d:\d\d\b|\b[\d.]+ ?(ms|s|min)\b|` + versionAtEnd)
+
+const versionAtEnd = `\b(v\d\S*|[\d.]+-dev\S*|[0-9a-f]{7,}(-dirty)?)$`
 
 // alike reports whether a command has printed what a document shows, but for what differs each time. A line with
 // only "…" in the document stands for any lines.
