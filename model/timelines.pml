@@ -9,10 +9,12 @@
  *
  * Hosts 0 and 1 are backed up together and restored together, which no mark reveals. Host 2
  * keeps its disk. With SOLE only host 0 votes, and only it is restored. With STORE host 2 is a witness in a store, which
- * votes and has no state. restore.pml covers the votes of a member that has discarded its log.
+ * votes and has no state. The leader compares its log before it sends entries, see election/witness/history.go.
+ * restore.pml covers the votes of a member that has discarded its log.
  *
  * Properties: a follower that has compared its log, and has acknowledged all entries, has the
- * leader's state. No log is discarded unless a host was restored.
+ * leader's state. A witness has the entries that it acknowledges. No log is discarded unless a
+ * host was restored.
  */
 
 #define NOBODY	3
@@ -44,6 +46,11 @@ hidden byte k, same, differs;
 #define has_state(i)	(i != 2)
 #else
 #define has_state(i)	true
+#endif
+#ifdef WITHOUT_WITNESS_COMPARED
+#define takes_entries(i)	true
+#else
+#define takes_entries(i)	(has_state(i) || host[i].compared)
 #endif
 
 #define last(i)		(host[i].length == 0 -> 0 : host[i].terms[host[i].length - 1])
@@ -86,13 +93,13 @@ inline meet(l, f) {
 
 /* As in Raft, the leader sends what follows the last entry with the same term. */
 inline replicate(l, f) {
-	leader == l && host[f].term <= host[l].term ->
+	leader == l && host[f].term <= host[l].term && takes_entries(f) ->
 	host[f].term = host[l].term; same = 0;
 	for (k : 1 .. host[l].length) { if :: k <= host[f].length && host[f].terms[k - 1] == host[l].terms[k - 1] -> same = k :: else fi };
 	if
 	:: same < host[l].length ->
 #ifndef WITHOUT_OVERWRITTEN
-		host[f].overwritten = host[f].overwritten || same < host[f].applied;
+		host[f].overwritten = host[f].overwritten || has_state(f) && same < host[f].applied;
 #endif
 		for (k : same .. ENTRIES - 1) { host[f].terms[k] = host[l].terms[k]; host[f].commands[k] = host[l].commands[k] };
 		host[f].length = host[l].length
@@ -103,6 +110,8 @@ inline replicate(l, f) {
 	if
 	:: has_state(f) && host[f].compared && !host[f].overwritten && !host[l].overwritten ->
 		for (k : 0 .. ENTRIES - 1) { assert(host[f].state[k] == host[l].state[k]) }
+	:: !has_state(f) ->
+		for (k : 1 .. host[l].length) { assert(host[f].commands[k - 1] == host[l].commands[k - 1]) }
 	:: else
 	fi
 }
@@ -115,7 +124,7 @@ inline discard(f) {
 }
 
 inline compare(l, f) {
-	leader == l && has_state(f) && host[f].term == host[l].term && (!host[f].compared || host[f].overwritten) ->
+	leader == l && (host[f].term == host[l].term || !has_state(f) && host[f].term < host[l].term) && (!host[f].compared || host[f].overwritten) ->
 	differs = host[f].overwritten; same = 0;
 #ifndef WITHOUT_SAME_PREFIX
 	for (k : 1 .. host[l].length) { if :: k <= host[f].length && host[f].terms[k - 1] == host[l].terms[k - 1] -> same = k :: else fi };
