@@ -16,6 +16,9 @@ type Ledger struct {
 	Votes    map[string]Vote `json:"votes,omitempty"`
 	// Forks is set on a host whose takeover the peer has not adopted yet.
 	Forks map[string]Fork `json:"forks,omitempty"`
+	// Lead is how many terms a takeover adds to the time of day, see term.go. 0.6.0 drops it, and the next meeting of
+	// later releases computes it again.
+	Lead uint64 `json:"lead,omitempty"`
 }
 
 // Takeover is the last time that a host took all votes. The zero value means never.
@@ -72,7 +75,7 @@ func (l Ledger) SamePair(o Ledger) bool {
 	return l.Voter != "" && l.Voter == o.Voter && l.Hosts == o.Hosts
 }
 
-// Agrees reports whether two hosts have nothing to tell each other.
+// Agrees reports whether two ledgers have the same takeover and votes.
 func (l Ledger) Agrees(o Ledger) bool {
 	return l.SamePair(o) && l.Takeover == o.Takeover && maps.Equal(l.Votes, o.Votes)
 }
@@ -110,22 +113,15 @@ type Log struct {
 	Leading bool // and it stays in Term
 }
 
-// missedTerms is more elections than a peer can have won alone in less than as many seconds.
-const missedTerms = 16
-
 // TakeOver gives all votes to a host with those logs (Rule "take over"). A group that it leads keeps its term, and so
 // its lease. The time of day puts the others above the terms that the peer has reached alone. Neither safety
 // nor the winner of a meeting depends on it, see [Ledger.Outbids].
 func (l Ledger) TakeOver(by string, logs map[string]Log, now time.Time) Ledger {
-	term := l.Takeover.Term
+	var reached uint64
 	for _, log := range logs {
-		term = max(term, log.Term)
+		reached = max(reached, log.Term)
 	}
-	term = max(term+missedTerms, uint64(max(now.Unix(), 0)))
-	if odd := term%2 == 1; odd != (by == l.Hosts[0]) { // hosts that take over at once get different terms
-		term++
-	}
-	l.Takeover = Takeover{Term: term, By: by}
+	l.Takeover = Takeover{Term: l.takeoverTerm(by, reached, now), By: by}
 	l.Votes = nil
 	for group, log := range logs {
 		if log.Leading {

@@ -67,7 +67,7 @@ func TestLedgerOrdersTakeovers(t *testing.T) {
 		}
 	}
 	logs[""] = Log{Last: Position{1001, 20}, Term: 1001}
-	if again := a.TakeOver("a", logs, time.Unix(-5, 0)); again.Takeover.Term != 1001+missedTerms || again.Forks[""] != a.Forks[""] {
+	if again := a.TakeOver("a", logs, time.Unix(-5, 0)); again.Takeover.Term != 1003 || again.Forks[""] != a.Forks[""] {
 		t.Errorf("a second takeover, with a wrong clock: %+v", again)
 	}
 }

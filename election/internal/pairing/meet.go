@@ -122,7 +122,7 @@ func (p *Pairing) noteCall() {
 func (p *Pairing) isSettled(s *pairState) bool {
 	n := p.host.Cluster
 	mayFence := pair.ModeOf(s.Ledger.Voter) == pair.Fence && p.keepsNone(s)
-	agreed := s.active && s.Ledger.Agrees(s.theirs) && s.told.Equal(s.sight) && s.isRankKnown()
+	agreed := s.active && s.Ledger.Agrees(s.theirs) && s.told.Equal(s.sight) && s.isRankKnown() && p.isLeadAgreed(s)
 	bothWays := s.calling == 0 && !s.standing.Unanswered && !s.mute
 	hasQuietGroup := slices.ContainsFunc(p.votes(), func(c *Casting) bool {
 		return c.hasVIPs() && n.Now().Sub(max(p.lastContactIn(c, s), s.heard)) > n.Detect()
@@ -286,9 +286,11 @@ func (p *Pairing) learn(from raft.ServerID, theirs pairReport) error {
 		group.Signal(p.due)
 	}
 	_, isPair := p.current() // a restored peer may be in a pair that has ended
-	switch {
-	case !isPair || !s.Ledger.SamePair(theirs.Ledger):
+	if !isPair || !s.Ledger.SamePair(theirs.Ledger) {
 		return nil
+	}
+	defer p.updateLead() // its write must not delay the closing of a gate
+	switch {
 	case !s.Ledger.LosesTo(theirs.Ledger):
 		return p.merge(theirs)
 	case group.LeftOut(ruleYield):

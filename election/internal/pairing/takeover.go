@@ -118,7 +118,7 @@ func (p *Pairing) campaign() {
 // outbid takes the votes back from a peer that has taken over (Rule "outbid"). The caller must hold p.writing.
 func (p *Pairing) outbid(theirs pairReport) error {
 	above := p.state.Load().Ledger
-	above.Takeover.Term = theirs.Ledger.Takeover.Term
+	above.Takeover = theirs.Ledger.Takeover
 	for _, log := range theirs.Marks.Logs {
 		above.Takeover.Term = max(above.Takeover.Term, log.Term)
 	}

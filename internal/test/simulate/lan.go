@@ -88,6 +88,11 @@ func (h *host) timeOfDay() time.Time {
 	return time.Now()
 }
 
+// hasSlowerClock reports whether another host's wall clock is ahead.
+func (h *host) hasSlowerClock() bool {
+	return slices.ContainsFunc(h.world.hosts, func(other *host) bool { return other.timeOfDay().After(h.timeOfDay()) })
+}
+
 // servesBlindly reports whether a host of a pair has not reached the gateway since before its gate opened, except in the
 // last few seconds. The caller holds w.mu.
 func (w *world) servesBlindly(d *vipd) bool {

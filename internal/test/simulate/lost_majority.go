@@ -15,10 +15,9 @@ import (
 // checkTerm checks that the term given to the MASTER hook, which is a fencing token, never falls. The caller holds w.mu.
 func (w *world) checkTerm(h *host, e hooks.Event) {
 	split, late := w.pairing.isSplit(), !h.kernel.isOpen(h.clock.now())
-	slow := h.machine().world.profile.ClockLead != 0 && uint64(h.timeOfDay().Unix()) <= w.highestTerm
 	w.recordTerm = max(w.recordTerm, e.Term)
 	w.judgeLocked(invTermRises, e.Term >= w.highestTerm).unlessStalled(h).unless(exRolledBack, w.rolledBack).
-		unless(exBehindClosedGate, late).unless(exSplitPair, split).unless(exSlowClock, slow).
+		unless(exBehindClosedGate, late).unless(exSplitPair, split).unless(exSlowClock, h.hasSlowerClock()).
 		orFail("%s: notify MASTER gets term %d, after term %d", h.name, e.Term, w.highestTerm)
 	if !h.isStalled() && !late && (!split || e.Term < w.highestTerm) { // the holder that remains may have the lower term
 		w.highestTerm = e.Term

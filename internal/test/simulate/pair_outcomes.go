@@ -93,13 +93,18 @@ func (n *nemesis) checkTermLeads() {
 
 // returnAfterOwnTakeover brings back a host that has taken over earlier, of which the present holder knows nothing.
 func (n *nemesis) returnAfterOwnTakeover(holder *host) {
-	peer := holder.peer()
 	n.loseHolder(holder, failures[0])
-	peer.retire()
-	time.Sleep(20 * time.Second) // one takeover is so many terms ahead of the clock at most
-	holder.reinstate()
-	n.checkTakeover(holder, n.takeoverTime()+2*n.detect, "a power cut of both hosts")
+	n.takeOverAfterBoot(holder.peer(), holder)
 	n.checkWinner(holder)
+}
+
+// takeOverAfterBoot cuts the power of the only host that is on, and boots the next one alone.
+func (n *nemesis) takeOverAfterBoot(last, next *host) {
+	const bootTime = 4 * time.Second
+	last.retire()
+	time.Sleep(bootTime)
+	next.reinstate()
+	n.checkTakeover(next, n.takeoverTime()+2*n.detect, "a power cut of both hosts")
 }
 
 // loseStandbysPackets lets the standby hear the holder, but not the reverse. Their ARP packets pass.

@@ -1,0 +1,36 @@
+package pair
+
+import "time"
+
+// Hooks use the term as a fencing token, so a takeover should begin above the terms that the peer has reached alone.
+// Only the time of day can tell about those (Rule "lead", model/terms.pml).
+
+// missedTerms is more elections than a peer can have won alone in less than as many seconds.
+const missedTerms = 16
+
+// takeoverTerm returns the term in which a host takes over whose groups have reached a term.
+func (l Ledger) takeoverTerm(by string, reached uint64, now time.Time) uint64 {
+	margin := uint64(missedTerms)
+	if l.Takeover.By == by && l.Forks != nil { // its last takeover has added the margin, and more would outrun the clock
+		margin = 1
+	}
+	term := max(l.Takeover.Term, reached) + margin
+	term = max(term, unixSeconds(now)+l.Lead)
+	if odd := term%2 == 1; odd != (by == l.Hosts[0]) { // hosts that take over at once get different terms
+		term++
+	}
+	return term
+}
+
+// NeededLead returns the least [Ledger.Lead] with which the time of day decides the term of the next takeover, if the
+// groups have reached a term. It is 0 for a clock that has evidently not been set.
+func (l Ledger) NeededLead(reached uint64, now time.Time) uint64 {
+	next := max(l.Takeover.Term, reached) + missedTerms
+	clock := unixSeconds(now)
+	if next > 2*clock {
+		return 0
+	}
+	return max(next, clock) - clock
+}
+
+func unixSeconds(t time.Time) uint64 { return uint64(max(t.Unix(), 0)) }
