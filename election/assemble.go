@@ -83,7 +83,7 @@ func (n *Node) assemble(cfg Config) {
 	n.reporter.Connect(n.casting)
 
 	tryStore := func(ctx context.Context, at string) error { return n.handlers.Load().TryStore(ctx, at) }
-	n.witness = storevote.New(g, n.peers, n.casting, tryStore)
+	n.witness = storevote.New(g, n.peers, n.casting, n.checker.OwnLog, tryStore)
 	g.WitnessFails = n.witness.Fails
 	n.membership = member.NewMembership(g, n.replicator, n.peers, n.witness)
 	n.mover = switchover.New(g, n.replicator, n.peers, n.reporter, n.orders)

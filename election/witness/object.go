@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/lineage"
 	"github.com/vipd/vipd/election/lease"
 )
 
@@ -31,6 +32,10 @@ type snapshot struct {
 	Configuration      []byte `json:"Configuration"` // Raft configuration
 	ConfigurationIndex uint64 `json:"ConfigurationIndex"`
 	State              []byte `json:"State"`
+
+	// Checksums identify the last entries up to Index, see history.go. A snapshot from a leader has none, and earlier
+	// releases drop them.
+	Checksums []lineage.Entry `json:"Checksums,omitempty"`
 }
 
 // last returns the index and term of the last entry.
@@ -56,18 +61,6 @@ func (o *object) matches(index, term uint64) bool {
 	}
 	i := index - o.Snapshot.Index - 1
 	return i < uint64(len(o.Entries)) && o.Entries[i].Term == term
-}
-
-// isRefutedBy reports whether a leader's entry shows that the snapshot is of a history which the hosts have lost in a
-// restore. In one history, terms never fall.
-func (o *object) isRefutedBy(index, term uint64) bool {
-	return index <= o.Snapshot.Index && term > o.Snapshot.Term
-}
-
-// forget empties the log, which the leader then sends again.
-func (o *object) forget() {
-	o.Snapshot = snapshot{}
-	o.Entries = nil
 }
 
 // adoptTerm adopts a leader's or candidate's term if it is newer.
@@ -130,6 +123,8 @@ func (o *object) compact(committed uint64) {
 		}
 	}
 	s.State = state
+	sums := s.checksumsWith(some)
+	s.Checksums = sums[max(len(sums)-keptChecksums, 0):]
 	o.install(s)
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/lineage"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/store"
 )
@@ -28,7 +28,7 @@ type replica interface {
 	Campaigning(term uint64) bool
 }
 
-// Config configures a [Voter]. All fields are required.
+// Config configures a [Voter]. All fields but OwnLog are required.
 type Config struct {
 	ID       raft.ServerID
 	Key      []byte // KeySize bytes
@@ -41,6 +41,7 @@ type Config struct {
 	Receive  func(command any, data io.Reader) (any, error) // delivers an RPC from the witness to this host, see [lease.Guard]
 	Leading  func() bool                                    // this host leads
 	CaughtUp func() bool                                    // all other hosts have all committed entries
+	OwnLog   func() lineage.Log                             // describes this host's log; without it, the logs are not compared
 	Log      *zap.Logger
 }
 
@@ -53,7 +54,8 @@ type Voter struct {
 	changes  chan *change
 	ending   chan struct{} // closed when Run returns
 	running  sync.WaitGroup
-	checking atomic.Bool // a background request is in flight
+	checking atomic.Bool   // a background request is in flight
+	compared atomic.Uint64 // the last term in which this host has appended to the log, see [Voter.hasDiverged]
 
 	mu    lease.Mutex // guards the fields below; only [Voter.work] changes them, except the last two
 	seen  seen
@@ -133,8 +135,7 @@ func (v *Voter) AppendEntries(args *raft.AppendEntriesRequest) (resp raft.Append
 	}
 	w, err := v.change(0, func(o *object) bool {
 		resp.Term = max(args.Term, o.Term, v.Raft.Term())
-		refutes := func(e *raft.Log) bool { return o.isRefutedBy(e.Index, e.Term) }
-		refuted := resp.Term == args.Term && (o.isRefutedBy(args.PrevLogEntry, args.PrevLogTerm) || slices.ContainsFunc(args.Entries, refutes))
+		refuted := resp.Term == args.Term && (o.isRefutedByCall(args) || v.hasDiverged(o, args.Term))
 		if refuted {
 			o.adoptTerm(args.Term)
 			o.forget()
@@ -154,6 +155,9 @@ func (v *Voter) AppendEntries(args *raft.AppendEntriesRequest) (resp raft.Append
 	})
 	if err == nil && resp.Success {
 		v.creditWrite(args.Term, w)
+		if len(args.Entries) > 0 {
+			v.compared.Store(args.Term)
+		}
 	}
 	return resp, err
 }
@@ -173,7 +177,12 @@ func (v *Voter) InstallSnapshot(args *raft.InstallSnapshotRequest, data io.Reade
 			return false
 		}
 		o.adoptTerm(args.Term)
-		o.install(snapshot{args.LastLogIndex, args.LastLogTerm, args.Configuration, args.ConfigurationIndex, state})
+		if v.hasDiverged(o, args.Term) {
+			o.forget()
+		}
+		o.install(snapshot{
+			Index: args.LastLogIndex, Term: args.LastLogTerm, Configuration: args.Configuration, ConfigurationIndex: args.ConfigurationIndex, State: state,
+		})
 		return true
 	})
 	if err == nil && resp.Success {

@@ -1,9 +1,20 @@
 package lineage
 
+import (
+	"hash/crc32"
+
+	"github.com/hashicorp/raft"
+)
+
 // Entry identifies a log entry by more than Raft does.
 type Entry struct {
 	Term uint64 `json:"t"`
 	Sum  uint32 `json:"s"` // of its type and content
+}
+
+// EntryOf identifies an entry of Raft's log.
+func EntryOf(e raft.Log) Entry {
+	return Entry{Term: e.Term, Sum: crc32.Update(uint32(e.Type), crc32.IEEETable, e.Data)}
 }
 
 // Log is the part of a log that a member has not compacted.

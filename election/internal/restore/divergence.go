@@ -3,7 +3,6 @@ package restore
 import (
 	"context"
 	"errors"
-	"hash/crc32"
 	"slices"
 	"time"
 
@@ -84,11 +83,17 @@ func (c *Checker) answerLog(context.Context, rpc.None) (lineage.Log, error) {
 	if d := c.group.Host.Cluster; c.group != d && (d.Compared.Load() != d.Raft.CurrentTerm() || d.Restored()) {
 		return lineage.Log{}, cluster.ErrNoLeader
 	}
-	l, _ := c.describeLog()
+	l := c.OwnLog()
 	if !c.group.View.Leading(l.Term) || c.group.Overwritten.Load() {
 		return lineage.Log{}, cluster.ErrNoLeader
 	}
 	return l, nil
+}
+
+// OwnLog describes this member's log, for a comparison in which it is the leader.
+func (c *Checker) OwnLog() lineage.Log {
+	l, _ := c.describeLog()
+	return l
 }
 
 // describeLog leaves out the entries that a snapshot from the leader has made obsolete.
@@ -99,7 +104,7 @@ func (c *Checker) describeLog() (l lineage.Log, snapshot lineage.Position) {
 	l.Last = max(l.Last, snapshot.Index)
 	var e raft.Log
 	for index := l.Last; len(l.Entries) < maxCompared && c.group.Data.GetLog(index, &e) == nil && (index != snapshot.Index || e.Term == snapshot.Term); index-- {
-		l.Entries = append(l.Entries, lineage.Entry{Term: e.Term, Sum: crc32.Update(uint32(e.Type), crc32.IEEETable, e.Data)})
+		l.Entries = append(l.Entries, lineage.EntryOf(e))
 	}
 	slices.Reverse(l.Entries)
 	return l, snapshot

@@ -13,7 +13,7 @@ import (
 func TestStoreThatAHostCannotUseIsReportedWithItsName(t *testing.T) {
 	grouptest.Run(t, func(t *testing.T, l grouptest.Leader) {
 		denied := errors.New("access denied")
-		vote := New(l.Group, l.Peers, nil, func(context.Context, string) error { return denied })
+		vote := New(l.Group, l.Peers, nil, nil, func(context.Context, string) error { return denied })
 		err := vote.TryStore(t.Context(), "s3://bucket/vipd")
 		if !errors.Is(err, denied) || !strings.HasPrefix(err.Error(), "vm1 ") {
 			t.Errorf("got %v", err)
@@ -23,7 +23,7 @@ func TestStoreThatAHostCannotUseIsReportedWithItsName(t *testing.T) {
 
 func TestClusterRemembersARemovedWitness(t *testing.T) {
 	grouptest.Run(t, func(t *testing.T, l grouptest.Leader) {
-		vote := New(l.Group, l.Peers, nil, nil)
+		vote := New(l.Group, l.Peers, nil, nil, nil)
 		if vote.HadOne() {
 			t.Error("a new cluster has had a witness")
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/lineage"
 	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/witness"
@@ -37,14 +38,15 @@ type Vote struct {
 	peers    *rpc.Peers
 	store    *datadir.Store
 	casting  castingVote
+	ownLog   func() lineage.Log                          // see [witness.Config]
 	tryStore func(ctx context.Context, url string) error // tests a store from this host
 
 	present atomic.Pointer[currentWitness]
 }
 
 // New returns the witness of a group. tryStore tests from this host whether a store is suitable.
-func New(g *group.Group, peers *rpc.Peers, casting castingVote, tryStore func(ctx context.Context, url string) error) *Vote {
-	return &Vote{group: g, peers: peers, store: g.Data, casting: casting, tryStore: tryStore}
+func New(g *group.Group, peers *rpc.Peers, casting castingVote, ownLog func() lineage.Log, tryStore func(ctx context.Context, url string) error) *Vote {
+	return &Vote{group: g, peers: peers, store: g.Data, casting: casting, ownLog: ownLog, tryStore: tryStore}
 }
 
 // castingVote is the casting vote of a pair, which takes the place of a witness.
@@ -148,7 +150,7 @@ func (w *Vote) refresh(ctx context.Context, running *sync.WaitGroup) {
 	r, p.err = w.Register(now.URL)
 	if p.err == nil {
 		p.voter = witness.New(witness.Config{
-			ID: raft.ServerID(now.ID), Key: now.Key, Register: r, Self: w.group.Self, Now: w.group.Now,
+			ID: raft.ServerID(now.ID), Key: now.Key, Register: r, Self: w.group.Self, Now: w.group.Now, OwnLog: w.ownLog,
 			Protocol: w.group.Protocol, Raft: w.group.View, Receive: w.group.Guard.Receive, Leading: w.group.Leading, CaughtUp: w.caughtUp, Log: w.group.Log,
 		})
 		running.Go(func() { p.voter.Run(ctx) })

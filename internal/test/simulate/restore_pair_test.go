@@ -71,3 +71,24 @@ func TestWitnessThatReturnsAfterARestoreGetsTheLogOfTheHosts(t *testing.T) {
 		n.expectWitnessVotes(t)
 	})
 }
+
+// Both hosts are restored to the same moment, so they use a term again of which the witness has other entries.
+func TestWitnessDropsTheEntriesOfATermThatRestoredHostsUseAgain(t *testing.T) {
+	withRollback(t, Profile{Nodes: 2, Stored: true, Groups: true}, func(t *testing.T, n *nemesis) {
+		n.joinAndSettle()
+		backups := []backup{n.hosts[0].backUp(), n.hosts[1].backUp()}
+		n.switchOver(t, n.hosts[1])
+		for range 40 {
+			n.thaw(n.serving(true))
+			mustCommand(t, n.serving(true).node.Freeze)
+		}
+		n.restorePair(n.hosts, backups, storeUnreachable)
+		time.Sleep(time.Minute)
+		n.powerOff(n.serving(true).host)
+		time.Sleep(time.Minute)
+		if d := n.serving(true); d == nil || d.node.Frozen() != nil {
+			t.Error("the other host does not hold, or has a freeze from before the restore")
+		}
+		n.powerOnAll()
+	})
+}
