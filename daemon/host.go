@@ -198,6 +198,7 @@ func (h *host) connectFencing() {
 	})
 	h.takeover = takeover.New(takeover.Config{
 		Votes:   h.node.Pair(),
+		Changed: h.node.NextChange,
 		Detect:  h.node.Detect,
 		File:    cfg.settings,
 		Groups:  partsOf(h, func(g *group) *takeover.Group { return g.takeover }),

@@ -12,7 +12,6 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/daemon/internal/feature"
 	"github.com/vipd/vipd/daemon/internal/fencer"
@@ -41,6 +40,7 @@ type Group struct {
 // Config holds the dependencies of a [Host]. All fields are required.
 type Config struct {
 	Votes   pair.Votes
+	Changed func() <-chan struct{} // closed when the host joins a pair, and at other changes of the cluster
 	Detect  func() time.Duration
 	File    func() *config.Config
 	Groups  func() []*Group
@@ -81,11 +81,17 @@ func (h *Host) run(ctx context.Context) error {
 	defer h.listening.Wait()
 	for ctx.Err() == nil {
 		proved := h.Fencer.Changed()
-		pause := max(h.step(ctx), 0)
+		changed := h.Changed()
+		s := h.Votes.Status()
+		if s.Mode != "" {
+			changed = nil
+		}
+		pause := max(h.step(ctx, s), 0)
 		due := time.Now().Add(pause)
 		select {
 		case <-time.After(pause):
 		case <-proved:
+		case <-changed:
 		case <-ctx.Done():
 		}
 		if time.Since(due) > h.Detect()/2 {
@@ -96,8 +102,7 @@ func (h *Host) run(ctx context.Context) error {
 }
 
 // step does what is due, and returns the delay until the next one.
-func (h *Host) step(ctx context.Context) time.Duration {
-	s := h.Votes.Status()
+func (h *Host) step(ctx context.Context, s pair.Status) time.Duration {
 	suspect := h.Detect() * 2 / 5
 	switch {
 	case s.Mode == "":
@@ -108,7 +113,7 @@ func (h *Host) step(ctx context.Context) time.Duration {
 		h.watches = nil
 		h.found.Store(nil)
 		h.Votes.Tell(pair.Sight{Rank: fencer.RankOf(h.File())})
-		return coalesce.Wait(time.Second)
+		return time.Hour
 	case s.Silent < suspect && !s.OneWay:
 		if h.stepInContact(ctx, s) {
 			return min(lan.Timeout/10, suspect)

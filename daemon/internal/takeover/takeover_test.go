@@ -394,3 +394,16 @@ func TestHostGivesItsPeerTimeAfterItsOwnOutage(t *testing.T) {
 		})
 	}
 }
+
+func TestHostOutsideAPairSleepsUntilAChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld("")
+		w.began = time.Now()
+		w.after(time.Second, func() { w.status.Mode = pair.Available })
+		w.after(time.Minute, w.changed.Send)
+		w.runFor(t, 2*time.Minute)
+		if w.tookOver < time.Minute || w.tookOver > time.Minute+4*detect {
+			t.Errorf("the change was signalled after a minute, and the host took over after %s", w.tookOver)
+		}
+	})
+}

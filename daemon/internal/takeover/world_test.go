@@ -20,6 +20,7 @@ import (
 	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/test/watchdogtest"
+	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -38,9 +39,10 @@ var (
 // world is a standby with one group and a gateway. Its peer has served, and falls silent when the test begins.
 type world struct {
 	*Host
-	began  time.Time
-	group  *Group
-	device fencer.Device
+	began   time.Time
+	group   *Group
+	device  fencer.Device
+	changed wait.Broadcast
 
 	mu     sync.Mutex
 	status pair.Status
@@ -214,6 +216,7 @@ func newWorld(mode pair.Mode) *world {
 	}
 	w.Host = New(Config{
 		Votes:   w,
+		Changed: w.changed.Next,
 		Detect:  func() time.Duration { return detect },
 		File:    w.file,
 		Groups:  func() []*Group { return []*Group{w.group} },

@@ -55,15 +55,26 @@ func (p *Pairing) Run(ctx context.Context) {
 	defer calls.Wait()
 	n := p.host.Cluster
 	urgent := false
+	wasPair := false
 	next := n.Now()
 	for {
+		changed := n.Changed.Wait()
 		p.writing.Lock()
 		if err := p.begin(); err != nil {
 			n.Log.Debug("this host cannot use the votes of the pair", zap.Error(err))
 		}
 		p.writing.Unlock()
-		pause := coalesce.Wait(time.Second)
-		if s, isPair := p.current(); isPair {
+		s, isPair := p.current()
+		if isPair && !wasPair {
+			p.announce() // the other loops of a pair wait for that
+		}
+		wasPair = isPair
+		pause := time.Hour
+		if p.isExpected() {
+			pause = coalesce.Wait(time.Second)
+		}
+		if isPair {
+			changed = nil
 			quiet := n.Detect()/2 - p.silentFor(s)
 			pause = quiet
 			switch {
@@ -80,6 +91,7 @@ func (p *Pairing) Run(ctx context.Context) {
 			}
 		}
 		select {
+		case <-changed:
 		case <-time.After(pause):
 			urgent = false
 		case <-p.due:
@@ -88,6 +100,12 @@ func (p *Pairing) Run(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// isExpected reports whether the voters may become a pair, which Raft does not signal. The entry that names a casting vote
+// is committed before the one that adds it, and so is applied, with a signal, on each host that gets the latter.
+func (p *Pairing) isExpected() bool {
+	return pair.IsVoter(p.host.Cluster.Machine.State().Witness.ID) || p.clusterVote.isConfigured()
 }
 
 // countedExchange makes an exchange, and counts it in p.talking while it has a connection.

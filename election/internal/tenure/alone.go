@@ -32,8 +32,16 @@ func (w *Tracker) loadServedAlone() (noted downtime.Run) {
 // NoteServedAlone runs until ctx is done. It may block on a hung disk.
 func (w *Tracker) NoteServedAlone(ctx context.Context) {
 	for wait.Sleep(ctx, coalesce.Wait(aloneInterval)) {
+		changed := w.group.Changed.Wait()
 		silent, isPair := w.pair.Silence()
-		if !isPair || silent < w.group.Detect() {
+		if !isPair {
+			select {
+			case <-changed:
+			case <-ctx.Done():
+			}
+			continue
+		}
+		if silent < w.group.Detect() {
 			continue
 		}
 		r, serves := w.currentRun()
