@@ -230,10 +230,11 @@ func addressOptions(m mapping, line *statement, link string, v4 bool) {
 			value = words[0]
 			words = words[1:]
 		}
+		validScope := value == "link" || value == "host"
 		validLabel := len(value) <= maxLabel && (value == link || strings.HasPrefix(value, link+":"))
 		switch option := strings.TrimSpace(word + " " + value); {
 		case word == "dev", word == "no_track", word == "noprefixroute", word == "-nodad", option == "scope global", !v4 && option == "preferred_lft 0":
-		case v4 && word == "scope" && (value == "link" || value == "host"), v4 && word == "label" && validLabel:
+		case v4 && word == "scope" && validScope, v4 && word == "label" && validLabel:
 			m.set(word, value, nil)
 		case v4 && (word == "scope" || word == "label"), slices.Contains([]string{"peer", "preferred_lft", "home", "mngtmpaddr", "autojoin", "use_vmac"}, word):
 			line.changed("without %s, which vipd cannot set", option).review()

@@ -155,7 +155,8 @@ func (r runner) admit(conn *net.UnixConn, req request, out *os.File) ([]Spec, er
 		return nil, hint.New(fmt.Sprintf("it reads %s, and the daemon reads %s", own, req.File),
 			"give its ExecStart= the daemon's --config with `systemctl edit`, and restart it")
 	}
-	if one := req.Op == opVet || req.Op == opRun; (one && len(req.Scripts) != 1) || (!one && req.Op != opRegister) {
+	namesOneScript := (req.Op == opVet || req.Op == opRun) && len(req.Scripts) == 1
+	if !namesOneScript && req.Op != opRegister {
 		return nil, errors.New("it does not understand the request")
 	}
 	specs, err := r.catalog.find(daemon, req.Scripts)

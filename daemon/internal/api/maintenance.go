@@ -104,7 +104,8 @@ func (g *Group) UnmanageService(ctx context.Context) error {
 		s := g.Agent.State()
 		idle := (!s.Lease.Held && !s.Orders.Unrelieved) || s.Orders.Halted
 		hookDone := !s.Hook.Running && s.Hook.Role == s.Hook.Wanted
-		if s.Orders.Paused && idle && hookDone && (!s.MayRun() || g.Service.Units.Unmanaged()) {
+		nothingToStop := !s.MayRun() || g.Service.Units.Unmanaged()
+		if s.Orders.Paused && idle && hookDone && nothingToStop {
 			return g.unmanage(ctx)
 		}
 		const managed = "this host is paused, but vipd still manages the service here: "

@@ -144,7 +144,8 @@ func (m *Monitor) due(s cluster.Status, parts map[string]readiness.Part) map[str
 			m.links[id] = new(link)
 		}
 		l := m.links[id]
-		if news := l.told != m.version && l.failures == 0 && !l.down; !l.busy && (news || !time.Now().Before(l.due)) {
+		news := l.told != m.version && l.failures == 0 && !l.down
+		if !l.busy && (news || !time.Now().Before(l.due)) {
 			l.busy = true
 			l.told = m.version
 			due[id] = l

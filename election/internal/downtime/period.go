@@ -117,7 +117,9 @@ func legacyFailures(r Run, failures []outage.Outage, end, now time.Time) (period
 func (l Ledger) AsSeen(s cluster.Status, now time.Time) Ledger {
 	last := l.Last()
 	holder, holds := s.Holder()
-	switch h := s.Holding; {
+	h := s.Holding
+	serves := holds && h.Starting == 0 && h.Failure == "" && h.Service != cluster.ServiceDown
+	switch {
 	case len(l.Runs) == 0:
 	case !holds && !s.Unanswered():
 		end := End{Ended: now.Add(-s.Unheld), Measured: cluster.AtMost, Reason: "this host knows of no holder"}
@@ -125,7 +127,7 @@ func (l Ledger) AsSeen(s cluster.Status, now time.Time) Ledger {
 			end.Ended = last.Began
 		}
 		return l.WithEstimate(last, end)
-	case holds && last.Over() && h.Term > last.Term && h.Starting == 0 && h.Failure == "" && h.Service != cluster.ServiceDown:
+	case serves && last.Over() && h.Term > last.Term:
 		l.Runs = append(slices.Clone(l.Runs), Run{Host: holder.Name, Term: h.Term, Began: now.Add(-h.For)})
 	}
 	return l

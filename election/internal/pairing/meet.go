@@ -140,12 +140,14 @@ func (p *Pairing) noteCall() {
 func (p *Pairing) isSettled(s *pairState) bool {
 	n := p.host.Cluster
 	mayFence := pair.ModeOf(s.Ledger.Voter) == pair.Fence && p.keepsNone(s)
-	agreed := s.active && s.Ledger.Agrees(s.theirs) && s.told.Equal(s.sight) && s.isRankKnown() && p.isLeadAgreed(s)
+	awaitsWholePeer := mayFence && !p.isPeerWhole(s)
+	sameLedger := s.Ledger.Agrees(s.theirs) && p.isLeadAgreed(s)
+	agreed := s.active && sameLedger && s.told.Equal(s.sight) && s.isRankKnown()
 	bothWays := s.calling == 0 && !s.standing.Unanswered && !s.mute
 	hasQuietGroup := slices.ContainsFunc(p.votes(), func(c *Casting) bool {
 		return c.hasVIPs() && n.Now().Sub(max(p.lastContactIn(c, s), s.heard)) > n.Detect()
 	})
-	return agreed && bothWays && !hasQuietGroup && (!mayFence || p.isPeerWhole(s))
+	return agreed && bothWays && !hasQuietGroup && !awaitsWholePeer
 }
 
 // callInterval is short where two holders may be waiting to meet.

@@ -66,10 +66,11 @@ func (v *Mover) searchBriefly(ctx context.Context, target string, least lease.Fi
 	}
 	settle := began.Add(v.group.Detect() / 4)
 	late := began.Add(SuccessorTimeout)
+	expectsHealthy := func() bool { return target == "" && v.hasHealthy() && v.group.Now() < settle }
 	var earlier error
 	for n := 0; ; n++ {
 		m, err := v.SuccessorNow(ctx, target, lease.Ready)
-		if err != nil && least == lease.Unwell && (target != "" || !v.hasHealthy() || v.group.Now() >= settle) {
+		if err != nil && least == lease.Unwell && !expectsHealthy() {
 			m, err = v.SuccessorNow(ctx, target, lease.Unwell)
 		}
 		if ctx.Err() != nil && earlier != nil {
