@@ -15,6 +15,16 @@ type done struct{}
 func routes(d Daemon, log *zap.Logger) http.Handler {
 	g := newAccessGuard(log)
 	mux := http.NewServeMux()
+	routeQueries(mux, g, d)
+	routeCommands(mux, g, d)
+	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		writeError(w, UsageError("", "vipd has no %s %s", r.Method, r.URL.Path))
+	})
+	return mux
+}
+
+// routeQueries adds the routes that only read.
+func routeQueries(mux *http.ServeMux, g *accessGuard, d Daemon) {
 	mux.Handle("GET /v1/status", queryHandler(g, func(ctx context.Context) (Status, error) {
 		return status(ctx, d)
 	}))
@@ -35,6 +45,21 @@ func routes(d Daemon, log *zap.Logger) http.Handler {
 		return nonNil(tokens), err
 	}))
 	mux.Handle("GET /v1/log-level", queryHandler(g, d.LogLevel))
+	mux.Handle("GET /v1/drills", queryHandler(g, func(ctx context.Context) ([]Drill, error) {
+		drills, err := d.Drills(ctx)
+		for i := range drills {
+			drills[i] = drills[i].complete()
+		}
+		return nonNil(drills), err
+	}))
+	mux.Handle("GET /v1/witness", queryHandler(g, func(ctx context.Context) ([]WitnessView, error) {
+		views, err := d.Witness(ctx)
+		return nonNil(views), err
+	}))
+}
+
+// routeCommands adds the routes that change something.
+func routeCommands(mux *http.ServeMux, g *accessGuard, d Daemon) {
 	mux.Handle("POST /v1/log-level", commandWithoutResult(g, d.SetLogLevel))
 	mux.Handle("POST /v1/init", commandHandler(g, d.Init))
 	mux.Handle("POST /v1/join", commandHandler(g, func(ctx context.Context, a joinArguments) (Joined, error) {
@@ -47,13 +72,6 @@ func routes(d Daemon, log *zap.Logger) http.Handler {
 		drill, err := d.Drill(ctx, o)
 		return drill.complete(), err
 	}))
-	mux.Handle("GET /v1/drills", queryHandler(g, func(ctx context.Context) ([]Drill, error) {
-		drills, err := d.Drills(ctx)
-		for i := range drills {
-			drills[i] = drills[i].complete()
-		}
-		return nonNil(drills), err
-	}))
 	mux.Handle("POST /v1/reload", commandHandler(g, func(ctx context.Context, r Reload) (Reloaded, error) {
 		a, err := d.Reload(ctx, r)
 		a.Changes = nonNil(a.Changes)
@@ -62,10 +80,6 @@ func routes(d Daemon, log *zap.Logger) http.Handler {
 	mux.Handle("POST /v1/token/create", commandHandler(g, d.CreateToken))
 	mux.Handle("POST /v1/token/revoke", commandWithoutResult(g, func(ctx context.Context, a revokeArguments) error {
 		return d.RevokeToken(ctx, a.ID)
-	}))
-	mux.Handle("GET /v1/witness", queryHandler(g, func(ctx context.Context) ([]WitnessView, error) {
-		views, err := d.Witness(ctx)
-		return nonNil(views), err
 	}))
 	mux.Handle("POST /v1/witness/add", commandWithoutResult(g, d.AddWitness))
 	if tuner, ok := d.(Tuner); ok {
@@ -89,10 +103,6 @@ func routes(d Daemon, log *zap.Logger) http.Handler {
 	for name, do := range orders {
 		mux.Handle("POST /v1/"+name, commandWithoutResult(g, func(ctx context.Context, _ noArguments) error { return do(ctx) }))
 	}
-	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		writeError(w, UsageError("", "vipd has no %s %s", r.Method, r.URL.Path))
-	})
-	return mux
 }
 
 // queryWithArguments returns the handler of a read-only query with arguments, which read
