@@ -252,6 +252,16 @@ func TestSerialAnAcknowledgementDoesNotLeaveAfterALaterVoteOrCandidacy(t *testin
 	b.want(b.promise(7, "a"), errVoted)
 }
 
+func TestSerialAHolderFollowsOnlyTheLeaderOfALaterTerm(t *testing.T) {
+	b := newBench(t)
+	b.Acknowledged(7, "a", 10_000)
+	b.want(b.mayFollow(6, "c"), errPromised)
+	if b.mayFollow(7, "c") == nil {
+		t.Error("the holder follows another leader of its own term")
+	}
+	b.want(b.mayFollow(8, "c"), nil)
+}
+
 func TestSerialTheSecondLeaderOfATermIsRefused(t *testing.T) {
 	b := newBench(t)
 	b.want(b.promise(7, "a"), nil)

@@ -19,6 +19,11 @@ func TestTheLossOfALeaseIsRemembered(t *testing.T) {
 			b.clock = 12_000
 			b.Acknowledged(7, "c", 11_900)
 		}, Loss{Ended: 10_750, Looked: 10_200, Noticed: 11_900, Acked: acked}},
+		"noticed by a query": {func(b *bench) {
+			b.clock = 10_800
+			b.Current()
+			b.clock = 12_000
+		}, Loss{Ended: 10_750, Looked: 10_200, Noticed: 10_800, Acked: acked}},
 		"unable": {func(b *bench) {
 			b.SetFitness(Unable)
 			b.clock = 10_800

@@ -42,7 +42,10 @@ var leaseTargets = []target{
 			"protocol.go", "silence.go", "report.go", "guard.go", "heartbeat.go", "view.go",
 			"bound.go", "restored.go", "restart.go",
 		},
-		tests: []string{"protocol_test.go", "stored_test.go", "guard_test.go", "heartbeat_test.go", "view_test.go", "restart_test.go", "property_test.go"},
+		tests: []string{
+			"protocol_test.go", "stored_test.go", "guard_test.go", "heartbeat_test.go", "view_test.go",
+			"restart_test.go", "property_test.go", "report_test.go",
+		},
 		functions: []string{
 			"NewProtocol", "Acknowledged", "extend", "voters", "majority", "open", "fault", "promise", "mayFollow", "checkLeader", "mayVote", "vote", "recordCandidacy",
 			"checkVote", "boundToOther", "Abdicate", "close", "HasAbdicated", "silent", "maySend", "stepAsideIfHung",
