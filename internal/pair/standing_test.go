@@ -47,7 +47,15 @@ func TestOutbidsAcceptsTheDecisionOfAPeerThatStillHolds(t *testing.T) {
 
 func TestSightsDifferInEachField(t *testing.T) {
 	ip := netip.MustParseAddr("10.0.0.9")
-	all := []Sight{{}, {CutOff: true}, {Blind: []string{""}}, {Misses: map[netip.Addr]netip.Addr{ip: ip.Next()}}, {LastAnswer: time.Unix(1, 0)}}
+	all := []Sight{
+		{},
+		{Rank: Rank{Name: "vm1"}},
+		{Unsure: true},
+		{CutOff: true},
+		{Blind: []string{""}},
+		{Misses: map[netip.Addr]netip.Addr{ip: ip.Next()}},
+		{LastAnswer: time.Unix(1, 0)},
+	}
 	for i, a := range all {
 		for j, b := range all {
 			if a.Equal(b) != (i == j) {

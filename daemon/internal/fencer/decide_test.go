@@ -75,6 +75,7 @@ func TestContestFollowsTheFiles(t *testing.T) {
 		"a higher priority": {pair.Rank{Name: "vm2", Priority: 101}, Contest{OwnWait: 5 * time.Second, PeerWait: time.Minute}},
 		"one in a group":    {pair.Rank{Name: "vm2", Priority: 100, InGroups: 101}, Contest{OwnWait: 5 * time.Second, PeerWait: time.Minute}},
 		"the same":          {pair.Rank{Name: "vm2", Priority: 100, InGroups: 100}, Contest{First: true, OwnWait: 5 * time.Second, PeerWait: time.Minute}},
+		"an earlier name":   {pair.Rank{Name: "vm0", Priority: 100, InGroups: 100}, Contest{OwnWait: 5 * time.Second, PeerWait: time.Minute}},
 		"0.6.0":             {pair.Rank{}, Contest{OwnWait: 5 * time.Second, PeerWait: 5 * time.Second}},
 	} {
 		s := pair.Status{Rank: RankOf(file)}
@@ -82,5 +83,28 @@ func TestContestFollowsTheFiles(t *testing.T) {
 		if got := contestOf(s, 0, file); *got != c.want {
 			t.Errorf("%s: got %+v", name, got)
 		}
+	}
+}
+
+// The peer of a host that has sent no rank goes by the IDs, so that host must too.
+func TestContestGoesByTheIDsUntilThisHostHasARank(t *testing.T) {
+	file := new(config.Config)
+	file.Hooks.Agent = &fence.Device{Timeout: time.Minute}
+	for _, lower := range []bool{false, true} {
+		s := pair.Status{Lower: lower}
+		s.Theirs.Rank = pair.Rank{Name: "vm2", Priority: 100, Horizon: time.Minute}
+		want := Contest{First: lower, OwnWait: time.Minute, PeerWait: time.Minute}
+		if got := contestOf(s, 0, file); *got != want {
+			t.Errorf("got %+v, want %+v", *got, want)
+		}
+	}
+}
+
+func TestRankIsZeroWithoutAFenceAgent(t *testing.T) {
+	file := new(config.Config)
+	file.Node.Name = "vm1"
+	file.Hooks.Fence = []string{"fence"}
+	if got := RankOf(file); !got.IsZero() {
+		t.Errorf("got %+v", got)
 	}
 }
