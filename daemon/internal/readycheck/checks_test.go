@@ -35,7 +35,7 @@ func TestChecksAreComparedWithoutEachHostsAddress(t *testing.T) {
 		if c.want != "" {
 			want = append(want, diag.ChecksDiffer("vm2", "vm1", c.want))
 		}
-		got := view{Status: s.Status, Knowledge: s.Knowledge}.differentChecks(s.Members[1])
+		got := Assess(s.Status, "", s.Knowledge).Warnings
 		if fmt.Sprint(got) != fmt.Sprint(want) {
 			t.Errorf("%s: %v, want %v", name, got, want)
 		}

@@ -34,3 +34,16 @@ func TestNotifySaysThatNoHookHasRun(t *testing.T) {
 		t.Errorf("got %v, and %v is on record", err, x.lastErr)
 	}
 }
+
+// During a trial, keepalived starts and stops the service.
+func TestNotifyRunsNoHookDuringATrial(t *testing.T) {
+	runner := hooks.NewRunner(hooks.Config{Notify: []string{"notify"}, Timeout: time.Minute}, zap.NewNop())
+	runner.RunInstead(func(_ context.Context, e hooks.Event) error {
+		t.Errorf("the hook runs for %s", e.State)
+		return nil
+	})
+	x := &Hooks{g: &Group{Config: Config{Scripts: runner, InTrial: func() bool { return true }}}}
+	if err := x.notify(t.Context(), hooks.Event{State: "BACKUP"}); err != nil || x.last != "" {
+		t.Errorf("error %v, last state %q", err, x.last)
+	}
+}
