@@ -30,9 +30,10 @@ var daemonTargets = []target{
 	{
 		dir: "daemon/internal/service", wiring: true, plain: true,
 		files: []string{"dirty.go", "fence.go", "fence_devices.go", "scripts.go", "units.go"},
-		tests: []string{"dirty_test.go", "fence_devices_test.go", "scripts_test.go", "units_test.go"},
+		tests: []string{"dirty_test.go", "fence_devices_test.go", "scripts_test.go", "units_test.go", "fence_test.go", "start_test.go", "liveness_test.go"},
 		functions: []string{
 			"checkNotReplaced", "notify", "unitsOfOthers", "finalReport", "fenceTimeout", "checkCanFence", "checkIdentified", "deviceKey",
+			"Claim", "Survey", "checkTarget", "Device", "isOff", "runAgent", "runFence", "defers", "started", "fenceObstacle", "livenessCheck",
 		},
 	},
 	{
@@ -51,11 +52,12 @@ var daemonTargets = []target{
 			"wiring_proof_test.go", "wiring_procedures_test.go",
 			"wiring_rename_test.go", "wiring_resources_test.go",
 			"wiring_restart_test.go", "wiring_restart_refusal_test.go", "wiring_restart_wait_test.go",
-			"wiring_services_test.go", "wiring_warmup_test.go", "wiring_watchdog_test.go",
+			"wiring_services_test.go", "wiring_warmup_test.go", "wiring_watchdog_test.go", "hang_test.go",
 		},
 		except: []string{
 			// The targets above have these.
 			"checkNotReplaced", "load", "take", "notify", "unitsOfOthers", "finalReport", "fenceTimeout", "checkCanFence", "checkIdentified", "deviceKey",
+			"Claim", "Survey", "checkTarget", "Device", "isOff", "runAgent", "runFence", "defers", "started", "fenceObstacle", "livenessCheck",
 			"stopAfterAgent",
 			// This needs a member of an earlier release.
 			"fetchUnstopped",
