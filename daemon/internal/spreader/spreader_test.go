@@ -54,6 +54,23 @@ func TestSpreadBeginsAndEndsWithItsKey(t *testing.T) {
 	})
 }
 
+func TestSpreaderPollsOnlyWhileSpreadIsInUse(t *testing.T) {
+	inCluster(t, "b", "b", func(m *model) {
+		if !m.isInUse() {
+			m.t.Error("it does not poll before its first look")
+		}
+		m.wantSuccessors("with the key", "a")
+		m.groups[0].spread = false
+		if !m.isInUse() {
+			m.t.Error("it does not poll although it has a successor to withdraw")
+		}
+		m.wantSuccessors("after the key is removed", "-")
+		if m.isInUse() {
+			m.t.Error("it polls without the key")
+		}
+	})
+}
+
 func TestHostThatPreemptsWaitsForItsDelayAndHoldDown(t *testing.T) {
 	inCluster(t, "b", "aaa", func(m *model) {
 		m.start(true)
