@@ -17,7 +17,7 @@ var internalTargets = []target{
 			"isAlsoRemoved", "takeTurn", "observeUnit", "Probe", "Unconfirmed", "Unmanage", "Identity",
 		},
 		tests: []string{
-			"manager_test.go", "resource_test.go", "restart_test.go", "standby_test.go", "report_test.go", "judge_test.go",
+			"manager_test.go", "resource_test.go", "restart_test.go", "standby_test.go", "report_test.go", "judge_test.go", "hang_test.go",
 			"items_test.go", "remains_test.go", "inflight_test.go", "order_test.go", "owners_test.go", "probe_test.go", "service_test.go",
 		},
 	},
