@@ -33,6 +33,16 @@ func TestProofForAPeerEndsWithTheNextContact(t *testing.T) {
 	}
 }
 
+func TestSurveyFailsIfThePowerOffOfAPeerIsNotRecorded(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", serving())
+		s.vm1.silent = true
+		s.vm2.releaseErr = errDown
+		s.vm2.keeper.NoteOff(Off{ID: s.vm1.ID, Holds: func() bool { return true }})
+		s.vm2.finds("", marked(), "record that vm1 is off: no answer")
+	})
+}
+
 func TestIsCleanOnlyOnceTheLogHasTheStop(t *testing.T) {
 	inSite(t, func(s *site) {
 		s.vm1.tell("", serving())

@@ -30,7 +30,7 @@ var internalTargets = []target{
 		except: []string{"Run", "NewKeeper", "change"},
 		tests: []string{
 			"own_test.go", "keeper_test.go", "survey_test.go", "proof_test.go", "watchdog_test.go",
-			"confirm_test.go", "hook_test.go", "clean_test.go", "leave_test.go",
+			"confirm_test.go", "hook_test.go", "clean_test.go", "leave_test.go", "fence_test.go", "off_test.go", "unmanaged_test.go",
 		},
 	},
 	{
