@@ -89,3 +89,20 @@ func TestLinkTargetIgnoresAliases(t *testing.T) {
 		}
 	}
 }
+
+// systemctl removes the link of a unit that it disables.
+func TestLinkedUnitIsLinkedAgainAfterAnInterrupt(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	var verbs []string
+	var s setup
+	s.Run = func(ctx context.Context, argv ...string) (string, error) {
+		verbs = append(verbs, argv[1])
+		interrupt()
+		return "", ctx.Err()
+	}
+	err := s.disable(ctx, unit{"Id": linked(t, "/opt/app/app.service")})
+	if got := strings.Join(verbs, ", "); err != nil || got != "disable, link" {
+		t.Errorf("%v after %s", err, got)
+	}
+}
