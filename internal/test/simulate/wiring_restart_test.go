@@ -72,6 +72,16 @@ func TestRestartAppliesTheFileFirst(t *testing.T) {
 	}, b.install)
 }
 
+func TestRestartThatFailsLeavesTheHostAbleToFence(t *testing.T) {
+	b := binary{exec: func() error { return errors.New("exec format error") }}
+	wired(t, Profile{Nodes: 3, Fenced: true}, func(r *rig) {
+		r.refusesRestart(r.vm2, "exec format error")
+		r.refusesRestart(r.vm3, "exec format error")
+		r.vm1.retire()
+		r.within(15*time.Second, "another host fences and serves", r.standbyServes)
+	}, b.install)
+}
+
 func TestRestartThatFailsChangesNothing(t *testing.T) {
 	var b binary
 	wired(t, Profile{Nodes: 1, Units: true}, func(r *rig) {
