@@ -214,6 +214,9 @@ func (a *Agent) Run(ctx context.Context) {
 			a.process(ctx, a.lease()) // the lease may have expired while this process was suspended
 			a.process(ctx, a.observe(false))
 			a.process(ctx, e)
+			if _, ok := e.(HandedOver); ok { // a host that has been elected again may have its next lease already
+				a.process(ctx, a.lease())
+			}
 		case q := <-a.requestQueue:
 			a.replies[q.request] = q.reply
 			a.process(ctx, a.observe(false))

@@ -137,7 +137,8 @@ func (v *Mover) Intend(reason string, cause cluster.Cause) error {
 // It blocks until another member is the leader. It fails if Raft cannot
 // transfer the leadership or nobody takes over within 2 T; this member then
 // stops sending heartbeats, which forces an election. Either way, this member
-// no longer holds the lease.
+// no longer holds the lease of that term. It also fails as soon as this member
+// leads a later one, in which the caller must serve again.
 func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) error {
 	switch now := v.group.Raft.CurrentTerm(); {
 	case term == 0:
@@ -153,6 +154,9 @@ func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) er
 		changed := v.group.Changed.Wait()
 		if leader := v.group.Leader(); leader != v.group.Self && leader != "" {
 			return nil
+		}
+		if now := v.group.View.Term(); now > term && v.group.View.Leading(now) {
+			return fmt.Errorf("hand over to %s: it has not taken over, and this host leads again", to.Name)
 		}
 		select {
 		case err := <-failed:
