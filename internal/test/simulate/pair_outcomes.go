@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"time"
@@ -219,4 +220,22 @@ func (n *nemesis) loseWinner(loser *host) {
 	time.Sleep(3*n.detect + 5*time.Second)
 	winner.retire()
 	n.checkNoDeadEnd(loser, "the loss of a takeover's winner")
+}
+
+// failGroupsDisk lets a write to the log of a named group fail on its holder, which ends the group there.
+func (n *nemesis) failGroupsDisk(*host) {
+	if n.group == nil {
+		return
+	}
+	d := n.group.serving(true)
+	if d == nil {
+		return
+	}
+	n.group.timeline.add(d.host.name, "its disk fails")
+	d.host.disk.set(diskFaults{fails: 1})
+	defer d.host.disk.set(diskFaults{})
+	ctx, cancel := context.WithTimeout(context.Background(), n.commandTimeout())
+	defer cancel()
+	_, _ = d.node.CommittedStatus(ctx) // only for its write
+	time.Sleep(n.detect)
 }

@@ -50,6 +50,10 @@ func TestPairEndsTwoHoldersBehindABlockedPort(t *testing.T) {
 	staged(t, pairOf(pair.Available), invRivalsBecomeOne, (*nemesis).splitBehindBlockedPort)
 }
 
+func TestPairStopsTheServiceOfAGroupWhoseDiskFails(t *testing.T) {
+	inEachMode(t, invGroupEndStops, (*nemesis).failGroupsDisk)
+}
+
 func TestPairHasNoDeadEnd(t *testing.T) {
 	t.Run("hung disk", func(t *testing.T) { inEachMode(t, invNoDeadEnd, (*nemesis).hangHoldersDisk) })
 	t.Run("hung disk beside a group of the peer", func(t *testing.T) {

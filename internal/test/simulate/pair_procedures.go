@@ -42,6 +42,7 @@ var pairProcedures = []struct {
 	{"pause the holder's VM", inModeFence((*nemesis).pauseHolder)},
 	{"stop the service behind a blocked port", inModeFence((*nemesis).stopBehindBlockedPort)},
 	{"lose the standby's packets", (*nemesis).loseStandbysPackets},
+	{"fail a group's disk", (*nemesis).failGroupsDisk},
 }
 
 func hasPairProcedures(p Profile) bool { return isPair(p) && !p.Operated }
