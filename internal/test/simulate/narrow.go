@@ -11,17 +11,13 @@ import "time"
 // other members are no majority of a configuration that differs in one member, and the same leader
 // makes the next change T later. The rule spares the proof this argument.
 var Narrow = map[string]Profile{
-	"send time": narrow(Profile{Far: 0.3, Weight: map[string]int{"slow link": 6, "partition": 3, "one-way cut": 3}}),
-	"promise": narrow(Profile{Far: 0.25, Weight: map[string]int{
-		"partition": 3, "flapping link": 4, "slow link": 4, "bridge": 2, "one-way cut": 3, "loss": 2,
-	}}),
-	"own lease is a promise": narrow(Profile{Far: 0.02, Weight: map[string]int{
-		"shifting majority": 4, "flapping link": 4, "partition": 2, "one-way cut": 2, "failing disk": 6, "service unhealthy": 6,
-	}}),
-	"serial":     narrow(Profile{Far: 0.15, StallOneIn: 100, Every: 3, Weight: map[string]int{"silence": 6, "partition": 1, "one-way cut": 1}}),
-	"quarantine": narrow(Profile{Weight: map[string]int{"partition": 3, "one-way cut": 3, "bridge": 2, "process killed": 8}}),
-	"restart":    narrow(Profile{Weight: map[string]int{"partition": 3, "one-way cut": 3, "bridge": 2, "restart": 12}}),
-	"abdication": narrow(Profile{Far: 0.1, Weight: map[string]int{"transfer": 8, "slow link": 6, "one-way cut": 2}}),
+	"send time":              narrow(Profile{Far: 0.3, Weight: map[string]int{"slow link": 6, "partition": 3, "one-way cut": 3}}),
+	"promise":                comebacks(),
+	"own lease is a promise": comebacks(),
+	"serial":                 narrow(Profile{Far: 0.15, StallOneIn: 100, Every: 3, Weight: map[string]int{"silence": 6, "partition": 1, "one-way cut": 1}}),
+	"quarantine":             narrow(Profile{Weight: map[string]int{"partition": 3, "one-way cut": 3, "bridge": 2, "process killed": 8}}),
+	"restart":                narrow(Profile{Weight: map[string]int{"partition": 3, "one-way cut": 3, "bridge": 2, "restart": 12}}),
+	"abdication":             narrow(Profile{Far: 0.1, Weight: map[string]int{"transfer": 8, "slow link": 6, "one-way cut": 2}}),
 	"take-over call": narrow(Profile{Detect: 100 * time.Millisecond, Far: 0.1, Every: 1.5, Weight: map[string]int{
 		"transfer": 8, "loss": 8, "flapping link": 2, "one-way cut": 2, "process killed": 1,
 	}}),
@@ -51,6 +47,11 @@ func narrow(p Profile) Profile {
 		p.Every = 1
 	}
 	return p
+}
+
+// comebacks returns the profile of the rules about promises.
+func comebacks() Profile {
+	return narrow(Profile{Every: 3, Weight: map[string]int{"holder comes back": 12, "partition": 1, "one-way cut": 1}})
 }
 
 // stored returns the profile of a rule about a witness in a store: two hosts that often do not hear each

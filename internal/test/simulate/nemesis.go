@@ -86,6 +86,7 @@ var faults = map[string]func(*nemesis){
 	"store away":                storeAway,
 	"store slow":                storeSlow,
 	"object deleted":            deleteObject,
+	"holder comes back":         stageComeback,
 	"holder fades":              isolateGradually,
 	"object set back":           rollBackObject,
 	"cloud late":                cloudFault(callsLate),

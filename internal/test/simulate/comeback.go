@@ -1,0 +1,42 @@
+package simulate
+
+import "time"
+
+// stageComeback lets a holder renew its lease in the middle of a rival's election, where only promises keep the gates
+// apart. Random faults need hundreds of runs for that.
+//
+// The rival is cut off from the holder, and campaigns. The third host misses the holder for just long enough to grant a
+// pre-vote. Its last acknowledgements are slow, so the holder still leads when its heartbeats pass again.
+func stageComeback(n *nemesis) {
+	d := n.serving(false)
+	if d == nil {
+		return
+	}
+	holder := d.host
+	others := n.others(holder)
+	rival := others[0]
+	voter := others[1]
+	some := func(least, most float64) time.Duration { return n.rng.between(n.times(least), n.times(most)) }
+	setDelay := func(from, to *host, delay time.Duration) {
+		n.network.change(from.address, to.address, func(l *link) { l.delay = delay })
+	}
+	defer n.network.heal()
+	n.timeline.add("nemesis", "%s campaigns, while %s loses and regains %s", rival.name, holder.name, voter.name)
+
+	n.cut(holder, rival, true)
+	setDelay(voter, holder, some(0.3, 0.55))
+	setDelay(voter, rival, some(0.1, 0.3))
+	setDelay(rival, holder, some(0.05, 0.2))
+	time.Sleep(some(2, 3))
+
+	n.cut(holder, voter, true)
+	time.Sleep(some(0.9, 1.3))
+
+	setDelay(voter, holder, n.network.near.delay)
+	setDelay(voter, rival, n.network.near.delay)
+	n.cut(holder, voter, false)
+	time.Sleep(some(0.05, 0.5))
+
+	n.cut(holder, rival, false)
+	time.Sleep(n.detect)
+}
