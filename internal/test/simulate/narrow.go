@@ -31,7 +31,7 @@ var Narrow = map[string]Profile{
 	"stored vote: this very version": stored("store away"),
 	"condition":                      stored("store away"),
 	"cut":                            stored("store away"),
-	"cut: earlier writes":            stored("store away"),
+	"cut: earlier writes":            secondCuts(),
 }
 
 // narrow fills in what most of these profiles have in common.
@@ -52,6 +52,13 @@ func narrow(p Profile) Profile {
 // comebacks returns the profile of the rules about promises.
 func comebacks() Profile {
 	return narrow(Profile{Every: 3, Weight: map[string]int{"holder comes back": 12, "partition": 1, "one-way cut": 1}})
+}
+
+// secondCuts returns a profile with a witness in a store, in which few other faults disturb [stageSecondCut].
+func secondCuts() Profile {
+	p := stored("store away")
+	p.Weight = map[string]int{"holder cut off twice": 12, "store away": 1, "partition": 1}
+	return p
 }
 
 // stored returns the profile of a rule about a witness in a store: two hosts that often do not hear each

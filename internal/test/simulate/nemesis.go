@@ -87,6 +87,7 @@ var faults = map[string]func(*nemesis){
 	"store slow":                storeSlow,
 	"object deleted":            deleteObject,
 	"holder comes back":         stageComeback,
+	"holder cut off twice":      stageSecondCut,
 	"holder fades":              isolateGradually,
 	"object set back":           rollBackObject,
 	"cloud late":                cloudFault(callsLate),

@@ -1,9 +1,14 @@
 package simulate
 
-import "time"
+import (
+	"context"
+	"time"
+)
+
+// These faults aim at moments that random faults reach too seldom for the mutants of [Narrow].
 
 // stageComeback lets a holder renew its lease in the middle of a rival's election, where only promises keep the gates
-// apart. Random faults need hundreds of runs for that.
+// apart.
 //
 // The rival is cut off from the holder, and campaigns. The third host misses the holder for just long enough to grant a
 // pre-vote. Its last acknowledgements are slow, so the holder still leads when its heartbeats pass again.
@@ -39,4 +44,36 @@ func stageComeback(n *nemesis) {
 
 	n.cut(holder, rival, false)
 	time.Sleep(n.detect)
+}
+
+// stageSecondCut keeps a write to a slow store in flight while the holder stops relying on the witness. Then it cuts the
+// holder off from its peer and the store, before the promise of that write would have ended.
+func stageSecondCut(n *nemesis) {
+	d := n.serving(false)
+	if d == nil {
+		return
+	}
+	holder := d.host
+	links := [][2]*host{{holder, holder.peer()}, {holder.peer(), holder}}
+	n.timeline.add("nemesis", "%s loses its peer twice, and then the store too", holder.name)
+
+	n.cutFor(n.detect/2, links)
+	busy := n.rng.between(n.times(6), n.times(8))
+	injectStoreFault(n, busy, func(on bool) {
+		n.store.slow = 0
+		if on {
+			n.store.slow = n.detect / 3
+		}
+	})
+	ctx, cancel := context.WithTimeout(context.Background(), busy)
+	defer cancel()
+	for ctx.Err() == nil {
+		_, _ = d.node.CommittedStatus(ctx) // only for its write
+		time.Sleep(n.detect / 4)
+	}
+
+	gone := n.times(4)
+	n.cutFor(gone, links)
+	injectStoreFault(n, gone, func(on bool) { n.store.cutOffHosts[holder] = on })
+	time.Sleep(gone)
 }
