@@ -18,20 +18,18 @@ var Narrow = map[string]Profile{
 	"quarantine":             narrow(Profile{Weight: map[string]int{"partition": 3, "one-way cut": 3, "bridge": 2, "process killed": 8}}),
 	"restart":                narrow(Profile{Weight: map[string]int{"partition": 3, "one-way cut": 3, "bridge": 2, "restart": 12}}),
 	"abdication":             narrow(Profile{Far: 0.1, Weight: map[string]int{"transfer": 8, "slow link": 6, "one-way cut": 2}}),
-	"take-over call": narrow(Profile{Detect: 100 * time.Millisecond, Far: 0.1, Every: 1.5, Weight: map[string]int{
-		"transfer": 8, "loss": 8, "flapping link": 2, "one-way cut": 2, "process killed": 1,
-	}}),
+	"take-over call":         narrow(Profile{Every: 2, Weight: map[string]int{"take-over call is late": 12, "transfer": 1, "loss": 1}}),
 	"detect": withDetectChanges(narrow(Profile{Weight: map[string]int{
 		"change of detect missed": 4, "partition": 4, "one-way cut": 2, "process killed": 2, "power lost": 1,
 	}})),
-	"one log":                        narrow(Profile{Groups: true, Weight: map[string]int{"process killed": 6, "power lost": 3, "partition": 3}}),
-	"stored promise: send time":      stored("holder fades"),
+	"one log":                        narrow(Profile{Groups: true, Weight: map[string]int{"founder reboots alone": 6, "process killed": 3, "partition": 3}}),
+	"stored promise: send time":      storedMostly("holder fades", 15),
 	"stored promise: only writes":    stored("store away"),
 	"stored vote":                    stored("store away"),
 	"stored vote: this very version": stored("store away"),
 	"condition":                      stored("store away"),
 	"cut":                            stored("store away"),
-	"cut: earlier writes":            secondCuts(),
+	"cut: earlier writes":            storedMostly("holder cut off twice", 2),
 }
 
 // narrow fills in what most of these profiles have in common.
@@ -54,10 +52,11 @@ func comebacks() Profile {
 	return narrow(Profile{Every: 3, Weight: map[string]int{"holder comes back": 12, "partition": 1, "one-way cut": 1}})
 }
 
-// secondCuts returns a profile with a witness in a store, in which few other faults disturb [stageSecondCut].
-func secondCuts() Profile {
-	p := stored("store away")
-	p.Weight = map[string]int{"holder cut off twice": 12, "store away": 1, "partition": 1}
+// storedMostly is like [stored], with few other faults to disturb the one.
+func storedMostly(fault string, every float64) Profile {
+	p := stored(fault)
+	p.Every = every
+	p.Weight = map[string]int{fault: 12, "store away": 1, "partition": 1}
 	return p
 }
 

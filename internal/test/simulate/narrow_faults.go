@@ -2,7 +2,11 @@ package simulate
 
 import (
 	"context"
+	"slices"
 	"time"
+
+	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/election/cluster"
 )
 
 // These faults aim at moments that random faults reach too seldom for the mutants of [Narrow].
@@ -76,4 +80,49 @@ func stageSecondCut(n *nemesis) {
 	n.cutFor(gone, links)
 	injectStoreFault(n, gone, func(on bool) { n.store.cutOffHosts[holder] = on })
 	time.Sleep(gone)
+}
+
+// stageLateTakeOverCall cuts a link while a switchover's TimeoutNow is on it, and repairs it when another host holds.
+func stageLateTakeOverCall(n *nemesis) {
+	d := n.serving(false)
+	if d == nil {
+		return
+	}
+	holder := d.host
+	others := n.others(holder)
+	successor := others[0]
+	third := others[1]
+	delay := n.detect / 20
+	defer n.network.heal()
+
+	n.network.change(holder.address, successor.address, func(l *link) { l.delay = delay })
+	n.command(d, "transfer "+successor.name, func(ctx context.Context) error {
+		_, err := d.node.Mover.Move(ctx, election.Move{Target: successor.name, Cause: cluster.ByOperator})
+		return err
+	}, func(error) {})
+	deadline := time.Now().Add(n.times(2))
+	for slices.Contains(n.open(), holder) && time.Now().Before(deadline) {
+		time.Sleep(delay / 4)
+	}
+	time.Sleep(n.rng.upTo(2 * delay)) // the successor may get the last entries first
+
+	n.timeline.add("nemesis", "the calls of %s reach %s late", holder.name, successor.name)
+	n.cut(holder, successor, true)
+	time.Sleep(n.times(5))
+
+	n.network.change(successor.address, third.address, func(l *link) { l.delay = n.detect / 4 })
+	n.cut(holder, successor, false)
+	time.Sleep(n.times(2))
+}
+
+// stageLoneFounder reboots the first host behind a dead switch port. In a mere partition, the duplicate check would keep
+// it from opening its gate beside another holder.
+func stageLoneFounder(n *nemesis) {
+	founder := n.hosts[0]
+	n.unplug(founder, true)
+	founder.retire()
+	time.Sleep(n.detect)
+	founder.reinstate()
+	time.Sleep(n.times(6))
+	n.plugIn(founder)
 }

@@ -88,6 +88,8 @@ var faults = map[string]func(*nemesis){
 	"object deleted":            deleteObject,
 	"holder comes back":         stageComeback,
 	"holder cut off twice":      stageSecondCut,
+	"take-over call is late":    stageLateTakeOverCall,
+	"founder reboots alone":     stageLoneFounder,
 	"holder fades":              isolateGradually,
 	"object set back":           rollBackObject,
 	"cloud late":                cloudFault(callsLate),
