@@ -261,6 +261,8 @@ func (s *scene) compare(d *vipd, status control.Status) {
 		all = append(all, slices.DeleteFunc(g.Diagnostics, func(x diag.Diagnostic) bool { return x.Code != diag.CodeGroupOnOneHost })...)
 	}
 	s.sample()
+	time.Sleep(time.Microsecond) // the status shows a decision before the kernel call that follows in the same instant
+	s.sample()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	v := d.host
