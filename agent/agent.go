@@ -69,7 +69,7 @@ type Config struct {
 	Units         Units         // optional
 	Place         Place         // required with Policy.VIPLater
 	Record        Record        // required with Policy.Service
-	Validity      time.Duration // kernel lifetime of a bound VIP; renewed every second
+	Validity      time.Duration // kernel lifetime of a bound VIP; passed to Kernel.Bind every second
 	// ValidFor, if set, replaces Validity with a value that may change.
 	ValidFor func() time.Duration
 	Lease    <-chan struct{} // signalled when the lease may have changed

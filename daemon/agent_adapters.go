@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/agent"
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/daemon/internal/conf"
 	"github.com/vipd/vipd/daemon/internal/netcheck"
 	"github.com/vipd/vipd/daemon/internal/pace"
 	"github.com/vipd/vipd/daemon/internal/placement"
@@ -22,7 +24,14 @@ type agentKernel struct {
 	sender    *pace.Sender
 	resets    *netcheck.Resets
 	tolerance func() time.Duration
+	settings  func() *config.Config
 	greeted   atomic.Uint64 // the term of the last greeting
+	routed    atomic.Bool   // [conf.IsRouted] as of the last Bind
+}
+
+// lifetime returns that of a bound VIP, without waiting for the kernel. Before the first Bind it is the longer one.
+func (k *agentKernel) lifetime() time.Duration {
+	return conf.AddressLifetime(k.settings().Detect, k.routed.Load())
 }
 
 // beforeBind returns nil if the VIPs are granted and no other machine has them.
@@ -33,6 +42,7 @@ func (k *agentKernel) beforeBind() error {
 	if l := k.vips.Node.Lease(); l.Held && k.greeted.Swap(l.Term) != l.Term {
 		k.greet(l.Term)
 	}
+	k.routed.Store(conf.IsRouted(k.vips.Active(), k.Stations))
 	return k.vips.MayBind()
 }
 

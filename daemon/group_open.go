@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"slices"
-	"time"
 
 	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/config"
@@ -210,6 +209,7 @@ func (g *group) openAgent(previous *groupRecord) {
 		sender:    g.sender,
 		resets:    &g.resets,
 		tolerance: g.tolerance,
+		settings:  cfg.settings,
 	}
 	g.agent = agent.New(agent.Config{
 		Policy:        conf.Policy(g.vips.Active()),
@@ -226,7 +226,7 @@ func (g *group) openAgent(previous *groupRecord) {
 		Place:         s.Hooks,
 		Record:        s.Record(),
 		CheckService:  s.CheckService,
-		ValidFor:      func() time.Duration { return conf.AddressLifetime(cfg.settings().Detect) },
+		ValidFor:      k.lifetime,
 		AwaitProbes:   g.probes.AwaitProbes,
 		Lease:         node.Changed(),
 		Drift:         cfg.Kernel.Changed(),

@@ -22,7 +22,7 @@ import (
 // decides whether a VIP is bound, whatever the Binder did before.
 type Binder struct {
 	cfg       atomic.Pointer[Config]
-	renewal   atomic.Pointer[renewal]    // the last one; nil before the first
+	renewal   atomic.Pointer[renewal]    // the last one; nil if the kernel's state is unknown
 	stations  atomic.Pointer[stationsAt] // see RecallStations
 	announced atomic.Uint64              // see Announced
 	dumps     *dumps                     // connection dumps, which several Binders may share
@@ -63,11 +63,11 @@ func (b *Binder) Config() Config { return *b.cfg.Load() }
 // other addresses and routes along with the VIP. [networkRoute] provides the
 // route for a shorter prefix.
 func (b *Binder) Bind(validFor time.Duration) error {
-	o, err := b.order(validFor)
+	p, err := planFor(b.cfg.Load(), validFor, validFor)
 	if err != nil {
 		return err
 	}
-	return o.apply()
+	return p.order().apply()
 }
 
 func cannotBind(a Address, err error) error {
@@ -196,6 +196,7 @@ func hasIPv6(link string) bool { return sysctl("ipv6/conf/"+link+"/disable_ipv6"
 // only from its own interface. Unbind is idempotent and verifies the result in
 // the kernel: if it returns nil, none of the VIPs is left.
 func (b *Binder) Unbind() error {
+	b.renewal.Store(new(renewal))
 	_, err := unbind(zoned(b.Config()))
 	return err
 }
@@ -254,14 +255,10 @@ func (b *Binder) Bound() (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	type place struct {
-		link   int
-		prefix netip.Prefix
-	}
 	bound := make(map[place]bool, len(found))
 	links := make(map[string]int)
 	for _, addr := range found {
-		bound[place{addr.LinkIndex, prefixOf(addr)}] = true
+		bound[placeOf(addr)] = true
 	}
 	for _, a := range b.Config().Addresses {
 		if _, known := links[a.Interface]; !known {
@@ -307,6 +304,14 @@ func present(addrs []netip.Addr) ([]netlink.Addr, error) {
 		return !wanted(ip, addr.LinkIndex) && !(anywhere(ip) && isLeased(addr))
 	}), nil
 }
+
+// place identifies an address in the kernel.
+type place struct {
+	link   int
+	prefix netip.Prefix
+}
+
+func placeOf(addr netlink.Addr) place { return place{addr.LinkIndex, prefixOf(addr)} }
 
 func hostPrefix(p netip.Prefix) netip.Prefix { return netip.PrefixFrom(p.Addr(), p.Addr().BitLen()) }
 

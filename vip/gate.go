@@ -57,7 +57,7 @@ import (
 //   - a reply inside an IPsec policy tunnel; no request for such a reply comes
 //     in;
 //   - a new interface, or a program that another process attaches before the
-//     gate, while nobody calls Check; the short lifetime that Binder gives the
+//     gate, while nobody calls Check; the lifetime that Binder gives the
 //     VIPs ends that;
 //   - ARP with hardware addresses that are not 6 bytes long, as on InfiniBand;
 //     IP itself is covered there;

@@ -1,93 +1,108 @@
 package vip
 
 import (
-	"errors"
-	"fmt"
-	"slices"
 	"time"
 
-	"github.com/vishvananda/netlink/nl"
+	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 )
 
-// renewal is a cached batch of netlink requests that Renew resends.
+// Each renewal of a lifetime is an RTM_NEWADDR event for all programs on the host. Some then scan the interfaces, and
+// ntpd binds no new address until the events pause.
+const (
+	// quietInterval is the time between two renewals of a long lifetime.
+	quietInterval = time.Minute
+	// QuietExtension makes a lifetime long enough that [Binder.Renew] renews it only once a minute. What is left of it
+	// then exceeds the lifetime without the extension.
+	QuietExtension = quietInterval + 10*time.Second
+)
+
+// renewal is what Renew resends while nothing changes.
 type renewal struct {
 	order
+	cfg         *Config // nil after Unbind
 	validFor    time.Duration
-	changeCount uint64    // the change counter of Changes before the batch was built
-	made        time.Time // when it was built
+	changeCount uint64    // the change counter of Changes before the order was built
+	until       time.Time // when the kernel's state must be looked up again
 }
 
-// Renew is like Bind, for a caller that runs Watch and rebinds the same VIPs
-// every second. It looks up the interfaces only if changes has seen something
-// since the last call, or the last lookup is 20 s old. Otherwise it costs one
-// system call per hundred addresses, plus a few.
-func (b *Binder) Renew(validFor time.Duration, changes *Changes) error {
-	next := renewal{validFor: validFor, changeCount: changes.count.Load(), made: time.Now()}
+// Renew is like Bind, for a caller that runs Watch and rebinds the same VIPs every second. If validFor exceeds
+// [QuietExtension], it leaves a VIP alone for a minute after each renewal, even one by another process.
+//
+// It looks up the interfaces only if changes has seen something since the last call, the last lookup is 20 s old, or a
+// long lifetime is about to be renewed. Otherwise it costs at most one system call per hundred addresses, plus a few.
+func (b *Binder) Renew(validFor time.Duration, changes *Changes) (err error) {
+	now := time.Now()
+	next := renewal{cfg: b.cfg.Load(), validFor: validFor, changeCount: changes.count.Load(), until: now.Add(fullCheckInterval)}
 	last := b.renewal.Load()
-	unchanged := last != nil && last.cfg == b.cfg.Load() && last.validFor == validFor && last.changeCount == next.changeCount
-	if unchanged && next.made.Sub(last.made) < fullCheckInterval && last.apply() == nil {
+	unchanged := last != nil && last.cfg == next.cfg && last.validFor == validFor && last.changeCount == next.changeCount
+	if unchanged && now.Before(last.until) && last.apply() == nil {
 		return nil
 	}
-	var err error
-	if next.order, err = b.order(validFor); err != nil {
+	if validFor > QuietExtension {
+		unbound := last != nil && last.cfg == nil
+		err = next.renewDue(unbound)
+	} else {
+		err = next.renewAll()
+	}
+	if err != nil {
+		b.renewal.Store(nil)
 		return err
 	}
 	b.renewal.Store(&next)
-	return next.apply()
-}
-
-// order is the batch of netlink requests that binds a configuration's VIPs.
-type order struct {
-	cfg *Config
-	batch
-}
-
-// order looks up the interfaces and builds the batch. It fails if an interface
-// cannot carry its VIP.
-func (b *Binder) order(validFor time.Duration) (order, error) {
-	if validFor <= 0 {
-		return order{}, fmt.Errorf("bind for %s: the lifetime must be positive", validFor)
-	}
-	cfg := b.cfg.Load()
-	seconds := int((validFor + time.Second - 1) / time.Second)
-	links := make(usableLinks)
-	var requests, routes []*nl.NetlinkRequest
-	networks := make(ownNetworks)
-	for _, a := range cfg.Addresses {
-		link, err := links.of(a)
-		if err != nil {
-			return order{}, cannotBind(a, err)
-		}
-		addr, err := desired(a, link.index, seconds)
-		if err != nil {
-			return order{}, cannotBind(a, err)
-		}
-		requests = append(requests, addressRequest(unix.RTM_NEWADDR, unix.NLM_F_CREATE|unix.NLM_F_REPLACE, addr))
-		if !a.Prefix.IsSingleIP() {
-			route, err := networks.routeFor(a.Prefix, link, seconds)
-			if err != nil {
-				return order{}, cannotBind(a, err)
-			}
-			routes = append(routes, route)
-		}
-	}
-	return order{cfg, pack(slices.Concat(requests, routes))}, nil
-}
-
-// apply binds the VIPs or renews their lifetimes.
-func (o order) apply() error {
-	answers, err := o.send()
-	if err != nil {
-		return fmt.Errorf("bind the VIPs: %w", explainNetlink(err))
-	}
-	for i, err := range answers {
-		if i < len(o.cfg.Addresses) && err != nil {
-			return cannotBind(o.cfg.Addresses[i], err)
-		}
-		if err != nil && !errors.Is(err, unix.EEXIST) && !errors.Is(err, unix.ESRCH) { // nothing to add or delete
-			return fmt.Errorf("bind the VIPs: add the route to the network: %w", explainNetlink(err))
-		}
-	}
 	return nil
+}
+
+// renewAll binds all VIPs, and keeps that order.
+func (r *renewal) renewAll() error {
+	p, err := planFor(r.cfg, r.validFor, r.validFor)
+	if err != nil {
+		return err
+	}
+	r.order = p.order()
+	return r.apply()
+}
+
+// renewDue binds the VIPs that are missing or a minute old, and keeps an order for the routes alone. Those need no
+// extension, since their renewal causes no event. With unbound, all VIPs are known to be missing.
+func (r *renewal) renewDue(unbound bool) error {
+	p, err := planFor(r.cfg, r.validFor, r.validFor-QuietExtension)
+	if err != nil {
+		return err
+	}
+	var fresh map[place]time.Duration
+	if !unbound {
+		fresh = freshPlaces(*r.cfg, r.validFor)
+	}
+	for _, left := range fresh {
+		if due := time.Now().Add(left); due.Before(r.until) {
+			r.until = due
+		}
+	}
+	due := p.without(func(addr netlink.Addr) bool {
+		_, isFresh := fresh[placeOf(addr)]
+		return isFresh
+	})
+	r.order = order{routes: p.routes}
+	if err := due.order().apply(); err == nil || len(fresh) == 0 {
+		return err
+	}
+	return p.order().apply() // the source of a route may have been removed since the lookup
+}
+
+// freshPlaces returns the VIPs that were bound for about validFor within the last minute, and for how much longer that
+// is certain to be so. If the kernel does not tell, none is fresh.
+func freshPlaces(cfg Config, validFor time.Duration) map[place]time.Duration {
+	found, _ := present(zoned(cfg))
+	fresh := make(map[place]time.Duration, len(found))
+	for _, addr := range found {
+		if addr.Flags&unix.IFA_F_PERMANENT != 0 {
+			continue
+		}
+		age := time.Duration(wholeSeconds(validFor)-addr.ValidLft) * time.Second // the kernel rounds it down
+		if age.Abs() < quietInterval {
+			fresh[placeOf(addr)] = quietInterval - age - time.Second
+		}
+	}
+	return fresh
 }

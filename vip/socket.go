@@ -32,7 +32,7 @@ func openNetlink(groups ...uint) (*os.File, error) {
 }
 
 // dropRenewals filters out the notifications for mere lifetime renewals, which
-// [Binder.Bind] causes every second. The kernel sends RTM_NEWADDR for both new
+// [Binder.Renew] may cause every second. The kernel sends RTM_NEWADDR for both new
 // and renewed addresses, but only a new one has equal creation and update times
 // (cstamp and tstamp in struct ifa_cacheinfo, in hundredths of a second).
 func dropRenewals(socket *os.File) error {

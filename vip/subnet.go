@@ -26,25 +26,24 @@ const networkMetric = 1 << 24
 // primary one and are removed with it (__inet_del_ifa in net/ipv4/devinet.c),
 // unless the sysctl promote_secondaries is set. That also hits the node IP if
 // it was removed and re-added while the VIP was bound. In IPv6, the addresses
-// share one route, which would get the VIP's short lifetime
+// share one route, which would get the VIP's lifetime
 // (net/ipv6/addrconf.c).
 //
 // The kernel removes an IPv4 route along with its source address. It does not
-// do so in IPv6, so that route has a lifetime.
+// do so in IPv6, so that route has a lifetime. A repeated request renews it and
+// fails with EEXIST (fib6_add_rt2node). Unlike a replacement, that causes no event.
 func networkRoute(p netip.Prefix, link int, table uint32, seconds int) *nl.NetlinkRequest {
 	address := p.Addr()
 	message := nl.NewRtMsg()
 	message.Family = unix.AF_INET
 	message.Dst_len = uint8(p.Bits()) //nolint:gosec // at most 128
 	message.Scope = unix.RT_SCOPE_LINK
-	flags := unix.NLM_F_APPEND
 	attribute := nl.NewRtAttr(unix.RTA_PREFSRC, address.AsSlice())
 	if address.Is6() {
 		message.Family = unix.AF_INET6
-		flags = unix.NLM_F_REPLACE
 		attribute = nl.NewRtAttr(unix.RTA_EXPIRES, nl.Uint32Attr(uint32(seconds))) //nolint:gosec // positive
 	}
-	request := nl.NewNetlinkRequest(unix.RTM_NEWROUTE, unix.NLM_F_CREATE|unix.NLM_F_ACK|flags)
+	request := nl.NewNetlinkRequest(unix.RTM_NEWROUTE, unix.NLM_F_CREATE|unix.NLM_F_ACK|unix.NLM_F_APPEND)
 	request.AddData(message)
 	request.AddData(nl.NewRtAttr(unix.RTA_DST, p.Masked().Addr().AsSlice()))
 	request.AddData(nl.NewRtAttr(unix.RTA_OIF, nl.Uint32Attr(uint32(link)))) //nolint:gosec // an index is positive

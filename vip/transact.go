@@ -54,6 +54,9 @@ func (b batch) send() (answers []error, err error) { return b.sendTo(unix.NETLIN
 
 // sendTo is send for any netlink protocol.
 func (b batch) sendTo(protocol int) (answers []error, err error) {
+	if b.requests == 0 {
+		return nil, nil
+	}
 	socket, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, protocol)
 	if err != nil {
 		return nil, err

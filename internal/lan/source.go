@@ -10,8 +10,8 @@ import (
 	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
-// longestVIPLifetime is in seconds. vipd binds a VIP for little more than detect, and renews it.
-const longestVIPLifetime = 90
+// longestVIPLifetime is in seconds. vipd binds a VIP for detect and at most 75 s, and renews it.
+const longestVIPLifetime = 135
 
 // Source returns the address from which this host asks for targets of one family on an interface, or the zero Addr if
 // it has none there. That is never a VIP: the request would point the neighbours' caches at this host.
@@ -39,6 +39,7 @@ func Source(index int, targets []netip.Addr) netip.Addr {
 
 // isSettled reports whether an address is usable, and stays on this host.
 func isSettled(a netlink.Addr) bool {
-	mayBeVIP := a.Flags&unix.IFA_F_NOPREFIXROUTE != 0 && a.ValidLft <= longestVIPLifetime
+	ones, bits := a.Mask.Size()
+	mayBeVIP := ones == bits && a.Flags&unix.IFA_F_NOPREFIXROUTE != 0 && a.ValidLft <= longestVIPLifetime
 	return !mayBeVIP && a.Flags&(unix.IFA_F_TENTATIVE|unix.IFA_F_DADFAILED) == 0
 }

@@ -39,12 +39,6 @@ func Policy(cfg *config.Config) agent.Policy {
 	}
 }
 
-// AddressLifetime returns the kernel lifetime of a bound VIP, which the agent renews
-// every second. It is short because interfaces that appear while the daemon is
-// dead have no gate. The trade-off: if interface changes block the kernel for
-// longer, the VIP disappears for a few milliseconds.
-func AddressLifetime(detect time.Duration) time.Duration { return detect + 2*time.Second }
-
 func isExclusive(c *config.Config) bool {
 	return services.IsExclusive(c.Fences(), c.VIPAfter, c.Services)
 }

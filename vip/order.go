@@ -1,0 +1,98 @@
+package vip
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/vishvananda/netlink"
+	"github.com/vishvananda/netlink/nl"
+	"golang.org/x/sys/unix"
+)
+
+// binding is a VIP, and its form in the kernel.
+type binding struct {
+	vip  Address
+	addr netlink.Addr
+}
+
+// plan is what the kernel is to have of a configuration.
+type plan struct {
+	bindings []binding
+	routes   batch // to the subnets, see [networkRoute]
+}
+
+// planFor looks up the interfaces. It fails if one cannot carry its VIP.
+func planFor(cfg *Config, validFor, routesFor time.Duration) (plan, error) {
+	if validFor <= 0 {
+		return plan{}, fmt.Errorf("bind for %s: the lifetime must be positive", validFor)
+	}
+	links := make(usableLinks)
+	networks := make(ownNetworks)
+	var bindings []binding
+	var routes []*nl.NetlinkRequest
+	for _, a := range cfg.Addresses {
+		link, err := links.of(a)
+		if err != nil {
+			return plan{}, cannotBind(a, err)
+		}
+		addr, err := desired(a, link.index, wholeSeconds(validFor))
+		if err != nil {
+			return plan{}, cannotBind(a, err)
+		}
+		bindings = append(bindings, binding{a, addr})
+		if !a.Prefix.IsSingleIP() {
+			route, err := networks.routeFor(a.Prefix, link, wholeSeconds(routesFor))
+			if err != nil {
+				return plan{}, cannotBind(a, err)
+			}
+			routes = append(routes, route)
+		}
+	}
+	return plan{bindings, pack(routes)}, nil
+}
+
+// wholeSeconds rounds up.
+func wholeSeconds(d time.Duration) int { return int((d + time.Second - 1) / time.Second) }
+
+// without returns p without the addresses that skip selects. Their routes stay.
+func (p plan) without(skip func(netlink.Addr) bool) plan {
+	p.bindings = slices.DeleteFunc(slices.Clone(p.bindings), func(b binding) bool { return skip(b.addr) })
+	return p
+}
+
+// order is a plan as netlink requests, which can be sent repeatedly.
+type order struct {
+	bindings  []binding
+	addresses batch // one request for each binding
+	routes    batch
+}
+
+func (p plan) order() order {
+	requests := make([]*nl.NetlinkRequest, 0, len(p.bindings))
+	for _, b := range p.bindings {
+		requests = append(requests, addressRequest(unix.RTM_NEWADDR, unix.NLM_F_CREATE|unix.NLM_F_REPLACE, b.addr))
+	}
+	return order{p.bindings, pack(requests), p.routes}
+}
+
+// apply binds the VIPs and adds their routes, or renews their lifetimes.
+func (o order) apply() error {
+	answers, err := o.addresses.send()
+	if err != nil {
+		return fmt.Errorf("bind the VIPs: %w", explainNetlink(err))
+	}
+	for i, err := range answers {
+		if err != nil {
+			return cannotBind(o.bindings[i].vip, err)
+		}
+	}
+	answers, err = o.routes.send()
+	for _, err := range append(answers, err) {
+		if err != nil && !errors.Is(err, unix.EEXIST) && !errors.Is(err, unix.ESRCH) { // nothing to add or delete
+			return fmt.Errorf("bind the VIPs: add the route to the network: %w", explainNetlink(err))
+		}
+	}
+	return nil
+}
