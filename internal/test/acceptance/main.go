@@ -2,19 +2,22 @@ package main
 
 import (
 	"context"
+	_ "embed"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/vipd/vipd/internal/test/debian"
 	"github.com/vipd/vipd/internal/test/lab"
 )
+
+//go:embed debian
+var debianScript string
 
 func main() { lab.Main(program) }
 
@@ -22,9 +25,8 @@ func main() { lab.Main(program) }
 func program(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	f := flag.NewFlagSet("acceptance", flag.ContinueOnError)
 	f.SetOutput(stderr)
-	home, _ := os.UserCacheDir() // "" is the working directory
 	first := f.String("package", "", "the .deb to install")
-	cache := f.String("cache", filepath.Join(home, "vipd-acceptance"), "the directory in which the Debian of the hosts is kept")
+	cache := f.String("cache", debian.DefaultCache(), "the directory in which the Debian of the hosts is kept")
 	ansible := f.String("ansible", "", "the absolute path of a conda environment with ansible-core, to use instead of Debian's")
 	shared := f.Bool("storage", false, "test the recipe for a shared disk instead")
 	onAzure := f.Bool("azure", false, "test the cloud-init of the Azure templates instead")
@@ -64,7 +66,7 @@ func program(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 
 // accept boots the hosts and does the steps.
 func accept(ctx context.Context, steps []step, first, cache, ansible string, stdout, stderr io.Writer) error {
-	root, err := debian(ctx, debianScript, cache, stdout)
+	root, err := debian.Root(ctx, debianScript, cache, stdout)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/vipd/vipd/internal/test/debian"
 	"github.com/vipd/vipd/internal/test/lab"
 )
 
@@ -56,7 +57,7 @@ var (
 
 // acceptStorage tests the recipe on a pair, and then on three hosts.
 func acceptStorage(ctx context.Context, deb, cache string, stdout, stderr io.Writer) error {
-	root, err := debian(ctx, storageScript, cache, stdout)
+	root, err := debian.Root(ctx, storageScript, cache, stdout)
 	if err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/test/debian"
 	"github.com/vipd/vipd/internal/test/lab"
 )
 
@@ -46,7 +47,7 @@ var trialSteps = []struct {
 
 // acceptServices takes the chosen services of the table through all steps, two at a time.
 func acceptServices(ctx context.Context, chosen *regexp.Regexp, deb, cache string, stdout, stderr io.Writer) error {
-	root, err := debian(ctx, servicesScript, cache, stdout)
+	root, err := debian.Root(ctx, servicesScript, cache, stdout)
 	if err != nil {
 		return err
 	}

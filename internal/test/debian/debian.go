@@ -1,9 +1,9 @@
-package main
+// Package debian makes and caches the file systems that booted test hosts run on.
+package debian
 
 import (
 	"context"
 	"crypto/sha256"
-	_ "embed"
 	"errors"
 	"fmt"
 	"io"
@@ -15,12 +15,15 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-//go:embed debian
-var debianScript string
+// DefaultCache returns the directory in which the file systems are kept, because each takes minutes to make.
+func DefaultCache() string {
+	home, _ := os.UserCacheDir() // "" is the working directory
+	return filepath.Join(home, "vipd-acceptance")
+}
 
-// debian returns the directory with the file system that the hosts boot. If the cache has none that
-// was made by this script, debian makes it.
-func debian(ctx context.Context, script, cache string, progress io.Writer) (root string, err error) {
+// Root returns the directory with the file system that a bash script makes in the directory that it is given. The
+// script runs only if the cache lacks its result.
+func Root(ctx context.Context, script, cache string, progress io.Writer) (root string, err error) {
 	made := sha256.Sum256([]byte(script))
 	root = filepath.Join(cache, fmt.Sprintf("debian-12-%x", made[:4]))
 	if _, err := os.Stat(root); err == nil {
