@@ -31,7 +31,7 @@ TOOL := $(GO) tool -modfile=tools/go.mod
 # A recipe stops at its first failing command, also in the middle of a loop.
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
-.PHONY: first-build suites ci services clouds kernels watchdogs recipes templates help build install package repository image sbom reproduce demo takeover test stress race verify simulate steady mutate mutants fuzz bench chaos attack upgrade operations fixtures acceptance azure selinux storage stores evidence model check deps clean
+.PHONY: first-build suites ci services workloads clouds kernels watchdogs recipes templates help build install package repository image sbom reproduce demo takeover test stress race verify simulate steady mutate mutants fuzz bench chaos attack upgrade operations fixtures acceptance azure selinux storage stores evidence model check deps clean
 
 # "make help" lists the targets with a comment after "##". CONTRIBUTING.md has the others.
 help:
@@ -248,6 +248,15 @@ storage: root deps-acceptance deps-ipmi package
 SERVICES ?= .
 services: root deps-acceptance package
 	$(GO) run ./internal/test/remains $(GO) run ./internal/test/acceptance -services '$(SERVICES)' -package "$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1)"
+
+# Eleven programs under load on booted hosts, with vipd and with keepalived. ROWS=regexp chooses by PROGRAM/CONDITION,
+# DETECT=… replaces the default detection times, and PACKAGE=… tests that .deb instead of this checkout.
+ROWS    ?= .
+DETECT  ?= 0s
+PACKAGE ?=
+workloads: root deps-acceptance $(if $(PACKAGE),,package)
+	$(GO) run ./internal/test/remains $(GO) run ./internal/test/workloads -rows '$(value ROWS)' -detect $(DETECT) \
+		-package "$(or $(PACKAGE),$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1))"
 
 # Test the object store clients against third-party servers in a temporary directory; needs npm and micromamba.
 # It installs servers from npm, conda-forge and the Go module proxy.

@@ -1,0 +1,37 @@
+package main
+
+import "context"
+
+// program is a server of Debian with its rows.
+type program struct {
+	name       string
+	unit       string // without ".service"
+	port       uint16
+	configure  string // a script that prepares a host, before the unit's first start
+	connect    func(context.Context, endpoint) (client, error)
+	conditions []condition
+
+	// vipd manages the unit after `vipd init --service`, unless one of these is set.
+	onAllHosts  bool // the unit runs everywhere, and vipd only checks it
+	handWritten bool // the file is from the time of 0.7.0, and has the key liveness
+}
+
+// programs returns the table. The programs with the most rows come first, so that the last ones end together.
+func programs() []program {
+	return []program{
+		haproxy(), withFileOf070(haproxy()),
+		apache(), withFileOf070(apache()),
+		nginx(), withFileOf070(nginx()),
+		gunicorn(), withFileOf070(gunicorn()),
+		postgreSQL(), redis(), samba(), bind(), dnsmasq(), haproxyTCP(), ntpd(), chrony(),
+	}
+}
+
+func withFileOf070(p program) program {
+	p.name += "-0.7.0"
+	p.handWritten = true
+	return p
+}
+
+// reloadIfActive returns a command that applies a unit's changed files on the hosts on which it runs.
+func reloadIfActive(unit string) string { return "systemctl try-reload-or-restart " + unit }
