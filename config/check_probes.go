@@ -31,7 +31,7 @@ func (r *reader) probeOfCheck(m mapping) (probe health.Probe, hostValue value) {
 	case "http":
 		return r.http(v)
 	case "tcp":
-		return health.TCP{Address: r.target(v)}, v
+		return health.TCP{Address: r.target(v, "tcp", 5432)}, v
 	case "unit":
 		return health.Unit{Name: r.unit(v)}, v
 	case "process":
@@ -66,9 +66,9 @@ func (r *reader) kind(m mapping) string {
 	return ""
 }
 
-// target reads IP:PORT, or only PORT for a service on this host.
-func (r *reader) target(v value) netip.AddrPort {
-	const hint = "write, for example, tcp: 127.0.0.1:5432, or tcp: 5432 for a port of 127.0.0.1"
+// target reads IP:PORT, or only PORT for a service on this host. The hint shows key with an example port.
+func (r *reader) target(v value, key string, example int) netip.AddrPort {
+	hint := fmt.Sprintf("write, for example, %[1]s: 127.0.0.1:%[2]d, or %[1]s: %[2]d for a port of 127.0.0.1", key, example)
 	text, ok := r.text(v)
 	if !ok {
 		return netip.AddrPort{}

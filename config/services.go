@@ -84,7 +84,7 @@ func (r *reader) unitItem(m mapping, allowed durationRange) (Service, value) {
 	s.StopTimeout = r.duration(m.get("stop_timeout"), s.StopTimeout, allowed)
 	s.RestartTimeout = r.duration(m.get("restart_timeout"), s.RestartTimeout, durationRange{0, time.Hour})
 	if v := m.get("liveness"); v.node != nil {
-		s.Liveness = r.target(v)
+		s.Liveness = r.target(v, "liveness", 80)
 	}
 	return s, unit
 }

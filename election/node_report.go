@@ -33,6 +33,12 @@ func (n *Node) HasTurn() bool { return n.reporter.HasTurn() }
 // ServiceFailed returns the last [Condition.ServiceFailed] that has reached the disk.
 func (n *Node) ServiceFailed() bool { return n.reporter.ServiceFailed() }
 
+// KilledUnits returns the last argument of [Node.StoreKilledUnits] that has reached the disk.
+func (n *Node) KilledUnits() []string { return n.reporter.KilledUnits() }
+
+// StoreKilledUnits notes on this host's disk which units vipd has killed. It may block on a hung disk.
+func (n *Node) StoreKilledUnits(units []string) error { return n.reporter.StoreKilledUnits(units) }
+
 // WhyLost explains why this host lost its last lease and what to check. It
 // returns "" if that is unknown or the lease was given up. It runs on every
 // host.

@@ -118,7 +118,7 @@ func hangText(c *config.Config, s config.Service) string {
 	const remedy = "; a web server or proxy can have the key liveness"
 	switch {
 	case s.Liveness.IsValid():
-		return "if " + s.Unit + " stops answering, it is killed and the VIP moves"
+		return "if " + s.Unit + " is stopped or frozen, it is killed and the VIP moves; if it is full or deadlocked, vipd only warns"
 	case len(c.Checks) == 0:
 		return "a hang of " + s.Unit + " goes unnoticed without a check" + remedy
 	}

@@ -35,7 +35,7 @@ var (
 )
 
 // Unserving lists the codes with which a holder says that its units run and serve no client.
-func Unserving() []Code { return []Code{UnitNotOnVIP, UnitEmptied} }
+func Unserving() []Code { return []Code{UnitNotOnVIP, UnitEmptied, UnitFrozenAgain} }
 
 // Unusable says that vipd cannot run a unit; why completes a sentence about it.
 func Unusable(unit, why, hint string) Diagnostic {
@@ -134,11 +134,8 @@ func Emptied(unit string) Diagnostic {
 
 // NotOnVIP says that the units listen only at other addresses than the VIPs. unit is the last of them.
 func NotOnVIP(unit string, vip netip.Addr, at []string) Diagnostic {
-	if len(at) > 3 {
-		at = append(at[:3:3], "…")
-	}
 	return Diagnostic{
-		UnitNotOnVIP, Critical, unit, "clients cannot connect to " + vip.String() + ": the service listens only on " + strings.Join(at, ", "),
+		UnitNotOnVIP, Critical, unit, "clients cannot connect to " + vip.String() + ": the service listens only on " + firstOf(at),
 		"make it listen on all addresses, on every host; if something else answers on the VIP, set drill.probe to that port",
 	}
 }

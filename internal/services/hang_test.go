@@ -4,15 +4,13 @@ import (
 	"context"
 	"errors"
 	"net/netip"
+	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/services/liveness"
-)
-
-const (
-	onLoopback = "127.0.0.1:80"
-	onVIP      = "192.0.2.20:80"
 )
 
 func (f *fixture) Kill(ctx context.Context, unit string) error {
@@ -20,60 +18,127 @@ func (f *fixture) Kill(ctx context.Context, unit string) error {
 	return f.Host.Kill(ctx, unit)
 }
 
-// startWithLiveness starts the units, and returns b, which must answer at an address.
-func (f *fixture) startWithLiveness(address string) Service {
+// startWithLiveness starts the units, of which b has the key.
+func (f *fixture) startWithLiveness() {
 	f.Helper()
 	units := list("a", "b")
-	units[1].Liveness = netip.MustParseAddrPort(address)
+	units[1].Liveness = netip.MustParseAddrPort("127.0.0.1:80")
 	f.m.Set(units, nil)
 	f.must(f.m.Start(f.Context()))
 	f.wantJobs("start a", "start b")
-	return units[1]
 }
 
-func (f *fixture) hangAndProbe(s Service) {
+// checkLiveness runs the check of b, which another host may have killed.
+func (f *fixture) checkLiveness(killedOn string) error {
+	return f.m.CheckLiveness(f.Context(), "b", func(context.Context) string { return killedOn })
+}
+
+func (f *fixture) hangAndCheck() {
 	f.Helper()
-	f.Hang(s.Unit)
-	if err := f.m.CheckLiveness(f.Context(), s); !errors.Is(err, liveness.ErrHangs) {
-		f.Fatalf("the probe ends with %v", err)
+	f.Hang("b")
+	if err := f.checkLiveness(""); !errors.Is(err, liveness.ErrFrozen) {
+		f.Fatalf("the check ends with %v", err)
 	}
 }
 
-func TestStopKillsNoUnitThatAnswers(t *testing.T) {
+func TestStopKillsNoUnitThatIsFull(t *testing.T) {
 	simulate(t, func(f *fixture) {
-		f.startWithLiveness(onLoopback)
+		f.startWithLiveness()
+		f.Fill(80, time.Hour)
+		time.Sleep(time.Minute)
+		f.must(f.checkLiveness(""))
 		f.must(f.m.Stop(f.Context()))
 		f.wantJobs("stop b", "stop a")
 	})
 }
 
-func TestStopKillsAUnitThatHasHungSinceItsLastProbe(t *testing.T) {
+func TestStopKillsAUnitThatHasFrozenSinceItsLastCheck(t *testing.T) {
 	simulate(t, func(f *fixture) {
-		f.startWithLiveness(onLoopback)
+		f.startWithLiveness()
 		f.Hang("b")
 		f.must(f.m.Stop(f.Context()))
 		f.wantJobs("kill b", "stop b", "stop a")
 	})
 }
 
-func TestStopKillsAHungUnitThatSystemdIsStoppingAlready(t *testing.T) {
+func TestStopKillsNoUnitThatWasContinued(t *testing.T) {
+	for name, freeze := range map[string]func(*fixture){
+		"after its check has failed": func(f *fixture) {
+			f.hangAndCheck()
+			f.Thaw("b")
+		},
+		"a moment into the stop": func(f *fixture) {
+			f.Hang("b")
+			time.AfterFunc(liveness.Patience/2, func() { f.Thaw("b") })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(f *fixture) {
+				f.startWithLiveness()
+				freeze(f)
+				f.must(f.m.Stop(f.Context()))
+				f.wantJobs("stop b", "stop a")
+			})
+		})
+	}
+}
+
+func TestStopKillsAtOnceAfterAFailedCheck(t *testing.T) {
 	simulate(t, func(f *fixture) {
-		f.hangAndProbe(f.startWithLiveness(onVIP))
-		f.Queue("b", false)
-		synctest.Wait()
+		f.startWithLiveness()
+		f.hangAndCheck()
+		began := time.Now()
 		f.must(f.m.Stop(f.Context()))
 		f.wantJobs("kill b", "stop b", "stop a")
+		if took := time.Since(began); took >= liveness.Patience {
+			f.Errorf("the stop took %v", took)
+		}
 	})
 }
 
-func TestStopForgetsTheHangOfAnEarlierRun(t *testing.T) {
+func TestStopKillsNoFrozenUnitWithoutTheKey(t *testing.T) {
 	simulate(t, func(f *fixture) {
-		f.hangAndProbe(f.startWithLiveness(onVIP))
+		f.startWithLiveness()
+		f.Hang("a")
 		f.must(f.m.Stop(f.Context()))
-		f.wantJobs("kill b", "stop b", "stop a")
+		f.wantJobs("stop b", "stop a")
+	})
+}
+
+func TestKillIsRememberedUntilTheUnitRuns(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.startWithLiveness()
+		f.hangAndCheck()
+		f.must(f.m.Stop(f.Context()))
+		f.Break("b", true)
+		if f.m.Start(f.Context()) == nil {
+			f.Fatal("a broken unit has started")
+		}
+		synctest.Wait()
+		if killed := f.m.Killed(); !slices.Equal(killed, []string{"b"}) {
+			f.Errorf("after a failed start, the killed units are %q", killed)
+		}
+		f.Break("b", false)
 		f.must(f.m.Start(f.Context()))
-		f.must(f.m.Stop(f.Context()))
-		f.wantJobs("start a", "start b", "stop b", "stop a")
+		synctest.Wait()
+		if killed := f.m.Killed(); len(killed) > 0 {
+			f.Errorf("after a start, the killed units are %q", killed)
+		}
+	})
+}
+
+func TestLivenessCheckLeavesARepeatedFreezeAloneForAWhile(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.startWithLiveness()
+		f.Hang("b")
+		f.must(f.checkLiveness("vm1"))
+		if !diag.Has(f.m.Diagnostics(), diag.UnitFrozenAgain) {
+			f.Errorf("the diagnostics are %v", f.m.Diagnostics())
+		}
+		time.Sleep(followWindow)
+		if err := f.checkLiveness("vm1"); !errors.Is(err, liveness.ErrFrozen) {
+			f.Errorf("later the check ends with %v", err)
+		}
 	})
 }
 
@@ -82,7 +147,7 @@ func TestStartAdoptsAUnitThatDoesNotAnswer(t *testing.T) {
 	simulate(t, func(f *fixture) {
 		f.must(f.Host.Start(f.Context(), "b"))
 		f.Hang("b")
-		f.startWithLiveness(onLoopback)
+		f.startWithLiveness()
 		if !f.Hangs("b") {
 			f.Error("the unit was replaced")
 		}

@@ -102,18 +102,18 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 		u.erased = u.failedStop(before)
 	}
 	erased := u.failedStop(before)
-	hung := u.hangs
-	u.hangs = false
 	m.signal()
 	m.mu.Unlock()
-	if !start && (hung || before.runs()) && m.mustKill(ctx, s, hung) {
-		m.kill(ctx, s.Unit)
-	}
+	killed := !start && !before.isInactive() && m.killIfFrozen(ctx, u)
 	err := do(ctx)
 	if err == nil && !start && erased != before.FailedStop {
 		err = hint.New(erased.why, erased.remedy)
 	}
 	m.mu.Lock()
+	u.freeze = freeze{}
+	if killed {
+		m.noteKill(s.Unit)
+	}
 	u.job.Running = false
 	u.job.Took = time.Since(u.job.Began)
 	u.started = start && ctx.Err() == nil

@@ -8,6 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/ocf"
 	"github.com/vipd/vipd/internal/report/event"
@@ -39,6 +40,9 @@ type Manager struct {
 	closed     bool
 	next       chan struct{} // closed at the next change
 	work       chan struct{} // see woken
+
+	killed         []string          // the units that were killed, and have not run since; some may not be listed any more
+	clientWarnings []diag.Diagnostic // the present result of [Manager.WatchClients]
 }
 
 // unit is the entry of an item in the list. Manager.mu guards its fields.
@@ -54,7 +58,7 @@ type unit struct {
 	disturbed    time.Time     // when it was last seen not to be up
 	heldUp       bool          // its stop has had to wait for a failed one, or for another manager
 	restarting   bool          // at the last change of its verdict
-	hangs        bool          // at its last probe, see hang.go
+	freeze       freeze        // the findings of its liveness check
 	previous     *unit         // listed before it
 	failures     int           // of the stop, in a row
 	state        dirty.State
@@ -178,6 +182,9 @@ func (m *Manager) noteChange(u *unit) {
 	}
 	u.restarting = v.Phase == Restarting
 	name := u.Unit
+	if v.Phase == Up && !u.job.Running && u.failure == "" { // also if an operator has started it
+		m.forgetKill(name)
+	}
 	m.mu.Unlock()
 	if restarts {
 		event.UnitRestarting.Info(m.log, zap.String("unit", name), zap.String("reason", v.Reason))

@@ -108,8 +108,9 @@ func (m *Manager) Diagnostics() (all []diag.Diagnostic) {
 		if !u.stray.IsZero() && time.Since(u.stray) < strayMemory {
 			all = append(all, diag.OnStandby(u.Unit))
 		}
+		all = append(all, m.freezeDiagnostics(u)...)
 	}
-	return all
+	return append(all, m.clientWarnings...)
 }
 
 // Check returns why a unit that was started is down, or which failed stop keeps it from starting, or nil.

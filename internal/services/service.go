@@ -29,7 +29,7 @@ type Service struct {
 	StartTimeout, StopTimeout time.Duration
 	// RestartTimeout limits the time that systemd's Restart= may take to bring the unit back.
 	RestartTimeout time.Duration
-	// Liveness is where the unit must answer, or be killed; the zero value if nowhere.
+	// Liveness is where the unit serves its clients. With it, the unit is killed if it freezes. It may be the zero value.
 	Liveness netip.AddrPort
 }
 
@@ -146,7 +146,9 @@ type Systemd interface {
 	Watch(ctx context.Context, unit string, report func(systemd.State, error))
 	Start(ctx context.Context, unit string) error
 	Stop(ctx context.Context, unit string, spare ...string) error
-	Answers(ctx context.Context, unit string, at netip.AddrPort) error
+	ControlGroups(ctx context.Context, unit string) ([]string, error)
+	IsFrozen(ctx context.Context, groups []string, at netip.AddrPort, span time.Duration) bool
+	Traffic(ports []uint16) (sockets.Traffic, error)
 	Kill(ctx context.Context, unit string) error
 	Inspect(ctx context.Context, unit string) (systemd.Definition, error)
 	Listeners(ctx context.Context, unit string) (found []sockets.Listener, known bool, err error)

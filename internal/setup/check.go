@@ -34,7 +34,7 @@ func (s *setup) addLiveness(ctx context.Context, flags string) {
 		at := s.findLiveness(ctx, name)
 		if at.IsValid() {
 			s.plan.liveness[name] = at
-			lines = append(lines, "if "+name+" stops answering at "+at.String()+", vipd kills it and moves the VIP")
+			lines = append(lines, "if "+name+" is stopped or frozen, vipd kills it and moves the VIP; if it is full, vipd only warns")
 		} else if !s.Peer.IsValid() {
 			lines = append(lines, "a hang of "+name+" will go unnoticed: vipd knows no check for it; see \"Notice a service that hangs\" in services.md")
 		}
@@ -70,7 +70,7 @@ func (s *setup) findLiveness(ctx context.Context, name string) netip.AddrPort {
 	for {
 		found, _, _ := s.Listeners(ctx, name) // without them there is no check
 		if len(found) > 0 || time.Now().After(end) || !wait.Sleep(ctx, pollInterval) {
-			return liveness.Find(ctx, name, found, s.plan.vips[0].prefix.Addr())
+			return liveness.Find(name, found, s.plan.vips[0].prefix.Addr())
 		}
 	}
 }

@@ -2,8 +2,6 @@ package setup
 
 import (
 	"context"
-	"net/http"
-	"net/http/httptest"
 	"net/netip"
 	"strings"
 	"testing"
@@ -38,10 +36,8 @@ func (m *machine) requireServices(t *testing.T, items, said string) {
 	}
 }
 
-func TestSetupWritesLivenessForAServerThatAnswers(t *testing.T) {
-	server := httptest.NewServer(http.NotFoundHandler())
-	defer server.Close()
-	at := netip.MustParseAddrPort(server.Listener.Addr().String())
+func TestSetupWritesLivenessForAWebServer(t *testing.T) {
+	at := netip.MustParseAddrPort("127.0.0.1:81")
 	m := newMachine(t)
 	m.startsAt(sockets.Listener{At: netip.AddrPortFrom(netip.IPv4Unspecified(), at.Port())})
 	m.requireServices(t, `{unit: nginx.service, liveness: "`+at.String()+`"}`, "vipd kills it")

@@ -17,6 +17,7 @@ func (g *Group) Features() feature.List {
 		{Name: "proofs", Run: g.Dirty.Run, Diagnose: g.dirtyDiagnostics},
 		{Name: "scripts", Run: g.watchScripts, Measure: g.measure, Obstacles: g.obstacles},
 		{Name: "units", Run: g.Units.Run, Configure: g.configure, Checks: g.unitChecks, Describe: g.describe, Verify: g.verify},
+		{Name: "killed units", Run: g.storeKills, Obstacles: g.killObstacles},
 		{Name: "unit audit", Run: g.auditUnits, Diagnose: feature.Local(g.unitDiagnostics)},
 	}
 }

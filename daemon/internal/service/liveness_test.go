@@ -1,6 +1,7 @@
 package service
 
 import (
+	"context"
 	"fmt"
 	"net/netip"
 	"strings"
@@ -27,6 +28,8 @@ type server struct {
 	monitor *health.Monitor
 }
 
+func nobody(context.Context, string) string { return "" }
+
 func withServer(t *testing.T, test func(*server)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -34,13 +37,12 @@ func withServer(t *testing.T, test func(*server)) {
 		defer s.PowerOff()
 		units := conftest.Serving("", "192.0.2.20/24", webUnit).Services
 		units[0].Liveness = netip.MustParseAddrPort("127.0.0.1:80")
-		units[0].StartTimeout = time.Minute
 		g := &Group{Units: services.NewManager(s, ocf.NewSet(ocf.System{}, zap.NewNop()), units, zap.NewNop())}
 		go g.Units.Run(t.Context())
 		if err := g.Units.Start(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		s.monitor = health.NewMonitor([]health.Check{g.livenessCheck(units[0])}, zap.NewNop())
+		s.monitor = health.NewMonitor([]health.Check{g.livenessCheck(units[0], nobody)}, zap.NewNop())
 		s.monitor.SetRestarts(g.Units.Restarted)
 		go s.monitor.Run(t.Context(), func(health.Verdict) {})
 		test(s)
@@ -63,8 +65,8 @@ func TestLivenessCheckNamesAUnitThatHangsWithinSeconds(t *testing.T) {
 			s.t.Errorf("while it answers: %s", failure)
 		}
 		s.Hang(webUnit)
-		failure := s.failureAfter(5 * time.Second)
-		if !strings.Contains(failure, "web.service=127.0.0.1:80") || !strings.Contains(failure, liveness.ErrHangs.Error()) {
+		failure := s.failureAfter(3500 * time.Millisecond)
+		if !strings.Contains(failure, "web.service=127.0.0.1:80") || !strings.Contains(failure, liveness.ErrFrozen.Error()) {
 			s.t.Errorf("the failure is %q", failure)
 		}
 		if probe := fmt.Sprint(s.monitor.Checks()[0].Probe); !strings.Contains(probe, webUnit) {
@@ -73,15 +75,15 @@ func TestLivenessCheckNamesAUnitThatHangsWithinSeconds(t *testing.T) {
 	})
 }
 
-func TestLivenessCheckWaitsForTheStartTimeout(t *testing.T) {
+func TestLivenessCheckToleratesABriefStop(t *testing.T) {
 	withServer(t, func(s *server) {
-		s.Hang(webUnit)
 		s.hold()
-		if failure := s.failureAfter(time.Minute - time.Second); failure != "" {
-			s.t.Errorf("during the start: %s", failure)
-		}
-		if s.failureAfter(10*time.Second) == "" {
-			s.t.Error("a unit that never answers does not fail")
+		s.Hang(webUnit)
+		time.AfterFunc(liveness.Patience-time.Millisecond, func() { s.Thaw(webUnit) })
+		for range 50 {
+			if failure := s.failureAfter(100 * time.Millisecond); failure != "" {
+				s.t.Fatal(failure)
+			}
 		}
 	})
 }

@@ -79,6 +79,7 @@ func New(c Config) *Group {
 	g := &Group{Config: c, resources: ocf.NewSet(c.OCF, c.Log), pausing: make(chan struct{}, 1)}
 	g.Hooks = &Hooks{g: g}
 	g.Units = services.NewManager(c.Systemd, g.resources, c.Active().Services, c.Log)
+	g.Units.SetKilled(c.Node.KilledUnits())
 	g.Units.Share(&c.Host.owners)
 	g.setUnmanaged(c.Node.Paused() && c.Node.Maintenance().Unmanaged())
 	g.openDirty()

@@ -10,7 +10,6 @@ import (
 	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/health"
-	"github.com/vipd/vipd/internal/services/liveness"
 )
 
 // unitChecks returns a holder check for each unit of c.
@@ -20,21 +19,10 @@ func (g *Group) unitChecks(c *config.Config) (all []health.Check) {
 			What: "unit " + s.Unit, Changed: g.Units.Changed, Try: func(context.Context) error { return g.Units.Check(s.Unit) },
 		}})
 		if s.Liveness.IsValid() {
-			all = append(all, g.livenessCheck(s))
+			all = append(all, g.livenessCheck(s, g.killedElsewhere))
 		}
 	}
 	return all
-}
-
-func (g *Group) livenessCheck(s config.Service) health.Check {
-	return health.Check{
-		Name: liveness.CheckName(s.Unit, s.Liveness), Holder: true, Fall: 3,
-		Interval: time.Second, Timeout: 5 * liveness.Timeout, StartPeriod: s.StartTimeout,
-		Probe: health.Own{
-			What: "liveness of " + s.Unit, OfService: true,
-			Try: func(ctx context.Context) error { return g.Units.CheckLiveness(ctx, s) },
-		},
-	}
 }
 
 // configure applies the part of the configuration that is in effect.
@@ -64,6 +52,7 @@ func (g *Group) CheckService(ctx context.Context, x agent.StartChecks) {
 			g.Host.Terminate()
 		}
 	})
+	supervising.Go(func() { g.Units.WatchClients(ctx) })
 	g.Monitor.RunHolderChecks(ctx, health.Service(x))
 }
 

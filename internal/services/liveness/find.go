@@ -1,8 +1,6 @@
 package liveness
 
 import (
-	"context"
-	"crypto/tls"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -13,9 +11,9 @@ import (
 
 var webServer = regexp.MustCompile(`^(apache2|caddy|haproxy|httpd|lighttpd|nginx|varnish)[@.]`)
 
-// Find returns where to probe a running unit, or the zero value. Only web ports will do: a database or a mail server
-// behind a proxy would take the requests for an attack.
-func Find(ctx context.Context, unit string, listeners []sockets.Listener, vip netip.Addr) netip.AddrPort {
+// Find returns the key liveness for a running unit, or the zero value. Only a web server or proxy gets one, since
+// another program, such as a database, may lose more by a kill than its clients gain.
+func Find(unit string, listeners []sockets.Listener, vip netip.Addr) netip.AddrPort {
 	var targets []netip.AddrPort
 	for _, l := range listeners {
 		if !l.UDP && l.Accepts(vip) {
@@ -24,14 +22,12 @@ func Find(ctx context.Context, unit string, listeners []sockets.Listener, vip ne
 	}
 	slices.SortFunc(targets, func(a, b netip.AddrPort) int { return int(a.Port()) - int(b.Port()) })
 	for _, at := range targets {
-		if slices.Contains([]uint16{80, 443, 8000, 8080, 8443}, at.Port()) && Probe(ctx, unit, at) == nil {
+		if slices.Contains([]uint16{80, 443, 8000, 8080, 8443}, at.Port()) {
 			return at
 		}
 	}
-	for _, at := range targets {
-		if webServer.MatchString(unit) && (speaksHTTP(ctx, at) || speaksTLS(ctx, at)) {
-			return at
-		}
+	if webServer.MatchString(unit) && len(targets) > 0 {
+		return targets[0]
 	}
 	return netip.AddrPort{}
 }
@@ -45,26 +41,6 @@ func localAddress(l sockets.Listener, vip netip.Addr) netip.Addr {
 		return netip.AddrFrom4([4]byte{127, 0, 0, 1})
 	}
 	return netip.IPv6Loopback()
-}
-
-func speaksHTTP(ctx context.Context, at netip.AddrPort) bool {
-	conn, err := dial(ctx, at)
-	if err != nil {
-		return false
-	}
-	defer conn.Close()
-	answer, _ := exchange(conn) // empty after an error
-	return strings.HasPrefix(answer, "HTTP/")
-}
-
-func speaksTLS(ctx context.Context, at netip.AddrPort) bool {
-	conn, err := dial(ctx, at)
-	if err != nil {
-		return false
-	}
-	defer conn.Close()
-	client := tls.Client(conn, &tls.Config{InsecureSkipVerify: true}) //nolint:gosec // only the protocol matters
-	return client.HandshakeContext(ctx) == nil
 }
 
 // CheckName returns the name of a unit's check. A host that joins reads the address from it, so it must not change.

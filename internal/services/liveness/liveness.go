@@ -1,71 +1,80 @@
-// Package liveness tests whether a web server or proxy itself answers, whatever the state of its backends.
+// Package liveness decides whether the server of a unit is frozen, which is the only state in which vipd kills it.
+//
+// A missing answer cannot decide that: a server that is full, waits for a slow backend or loads its application is as
+// silent as a dead one. So the evidence is the kernel's word that the processes are not allowed to run, because a
+// signal or a debugger has stopped them or their control group is frozen. A server that runs gets no request from vipd,
+// and so neither its log, its rate limits nor its backends notice the check.
 package liveness
 
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/netip"
-	"os"
-	"regexp"
 	"time"
 
 	"github.com/vipd/vipd/internal/services/sockets"
+	"github.com/vipd/vipd/internal/wait"
 )
 
-// Timeout is how long a server may take.
-const Timeout = time.Second
+// Patience is how long the processes must stay stopped. A core dump or a snapshot may stop them for a moment.
+const Patience = 2 * time.Second
 
-// request is invalid, so a proxy refuses it without asking a backend. A TLS server refuses it too.
+// ErrFrozen is the failure of the check.
+var ErrFrozen = errors.New("its processes have been stopped or frozen for " + Patience.String())
+
+// IsFrozen reports whether the server in some control groups, which listens at an address, cannot run for a span of
+// time. It returns at once if the server runs. What it cannot read counts as running.
+func IsFrozen(ctx context.Context, groups []string, at netip.AddrPort, span time.Duration) bool {
+	return isFrozen(ctx, func() processes { return processesIn(groups) }, at, span)
+}
+
+func isFrozen(ctx context.Context, list func() processes, at netip.AddrPort, span time.Duration) bool {
+	before := list()
+	stopped := before.stoppedWorkers()
+	if len(stopped) == 0 {
+		return false
+	}
+	end := time.Now().Add(span)
+	// The parent that still runs may be a supervisor, as in HAProxy and nginx. But it may also be the server itself,
+	// with a stopped helper, and then it serves.
+	if before.anyRuns() && serves(ctx, at, end) {
+		return false
+	}
+	// A throttle such as cpulimit stops a process most of the time. Its count of context switches then rises.
+	return wait.Sleep(ctx, time.Until(end)) && maps.Equal(stopped, list().stoppedWorkers())
+}
+
+// request is invalid, so a web server refuses it without asking a backend. A TLS server refuses it too.
 const request = "GET /vipd-liveness HTTP/1.1\r\nno header\r\n\r\n"
 
-// ErrHangs is in the error for a server that neither answers nor refuses.
-var ErrHangs = errors.New("no answer within " + Timeout.String())
+// serves reports whether a server reacts to a request by a deadline, or sends to other clients. It is also true if
+// nothing listens at the address, which then says nothing about the server.
+func serves(ctx context.Context, at netip.AddrPort, deadline time.Time) bool {
+	if failure, ok := errors.AsType[net.Error](ask(ctx, at, deadline)); !ok || !failure.Timeout() {
+		return true
+	}
+	traffic, err := sockets.TrafficAt([]uint16{at.Port()})
+	return err != nil || traffic.Sends
+}
 
-// eventLoop matches the proxies that accept connections in the loop that serves them. They may pass a TCP stream to a
-// dead backend, and then say nothing for long.
-var eventLoop = regexp.MustCompile(`^(haproxy|nginx)[@.]`)
-
-// Probe returns nil if the server of a unit on this host sends anything or closes the connection.
-func Probe(ctx context.Context, unit string, at netip.AddrPort) error {
-	conn, err := dial(ctx, at)
+// ask sends the request, and waits for the first byte of the answer.
+func ask(ctx context.Context, at netip.AddrPort, deadline time.Time) error {
+	dialer := net.Dialer{Deadline: deadline}
+	conn, err := dialer.DialContext(ctx, "tcp", at.String())
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	_, err = exchange(conn)
-	if !errors.Is(err, os.ErrDeadlineExceeded) {
-		return context.Cause(ctx)
+	if err := conn.SetDeadline(deadline); err != nil {
+		return err
 	}
-	client, _ := netip.ParseAddrPort(conn.LocalAddr().String()) // it is a TCP address
-	if eventLoop.MatchString(unit) && sockets.IsAccepted(at, client) {
-		return nil
-	}
-	return fmt.Errorf("%s: %w", at, ErrHangs)
-}
-
-// dial returns a connection that ends after [Timeout].
-func dial(ctx context.Context, at netip.AddrPort) (net.Conn, error) {
-	dialer := net.Dialer{Deadline: time.Now().Add(Timeout)}
-	conn, err := dialer.DialContext(ctx, "tcp", at.String())
-	if failure, ok := errors.AsType[net.Error](err); ok && failure.Timeout() { // its queue is full
-		return nil, fmt.Errorf("%s: %w", at, ErrHangs)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return conn, conn.SetDeadline(dialer.Deadline)
-}
-
-// exchange returns the beginning of the answer.
-func exchange(conn net.Conn) (string, error) {
 	if _, err := io.WriteString(conn, request); err != nil {
-		return "", err
+		return err
 	}
-	answer := make([]byte, 4096)
-	n, err := conn.Read(answer)
-	return string(answer[:n]), err
+	_, err = conn.Read(make([]byte, 1))
+	return err
 }

@@ -1,19 +1,21 @@
 package liveness
 
 import (
-	"errors"
 	"io"
-	"log"
 	"net"
-	"net/http"
-	"net/http/httptest"
 	"net/netip"
+	"os"
+	"os/exec"
+	"strconv"
+	"sync/atomic"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/vipd/vipd/internal/services/sockets"
 )
 
-// listen serves each connection with serve. Without one it accepts none, like a stopped process.
+// listen serves each connection with serve. Without one it accepts none, like a stopped or a full server.
 func listen(t *testing.T, serve func(net.Conn)) netip.AddrPort {
 	t.Helper()
 	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
@@ -34,54 +36,128 @@ func listen(t *testing.T, serve func(net.Conn)) netip.AddrPort {
 	return netip.MustParseAddrPort(l.Addr().String())
 }
 
-// web starts a server whose backend never answers.
-func web(t *testing.T, start func(*httptest.Server)) netip.AddrPort {
-	t.Helper()
-	s := httptest.NewUnstartedServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
-	s.Config.ErrorLog = log.New(io.Discard, "", 0)
-	start(s)
-	t.Cleanup(s.Close)
-	return netip.MustParseAddrPort(s.Listener.Addr().String())
-}
-
-func TestProbeAsksOnlyTheServerItself(t *testing.T) {
-	silent := func(conn net.Conn) { _, _ = io.Copy(io.Discard, conn) }
+func TestIsFrozenNeedsStoppedProcesses(t *testing.T) {
+	var (
+		master  = process{parent: "1"}
+		worker  = process{parent: "10"}
+		stopped = process{parent: "10", stopped: true}
+		silent  = listen(t, nil)
+		answers = listen(t, func(conn net.Conn) { _, _ = io.WriteString(conn, "HTTP/1.1 400") })
+		unused  = netip.MustParseAddrPort("127.0.0.1:1")
+	)
 	for name, c := range map[string]struct {
-		unit string
+		all  processes
 		at   netip.AddrPort
-		want error
+		want bool
 	}{
-		"a hung backend":       {"shop.service", web(t, (*httptest.Server).Start), nil},
-		"TLS":                  {"shop.service", web(t, (*httptest.Server).StartTLS), nil},
-		"a closed connection":  {"shop.service", listen(t, func(net.Conn) {}), nil},
-		"a TCP proxy":          {"haproxy.service", listen(t, silent), nil},
-		"a hung worker":        {"apache2.service", listen(t, silent), ErrHangs},
-		"a kernel's handshake": {"haproxy.service", listen(t, nil), ErrHangs},
+		"a full server":                   {processes{"10": master, "11": worker}, silent, false},
+		"no process is known":             {nil, silent, false},
+		"all are stopped":                 {processes{"10": {stopped: true}, "11": stopped}, silent, true},
+		"all are stopped, wrong port":     {processes{"10": {stopped: true}, "11": stopped}, unused, true},
+		"the only worker is stopped":      {processes{"10": master, "11": stopped}, silent, true},
+		"one of two workers is stopped":   {processes{"10": master, "11": stopped, "12": worker}, silent, false},
+		"only the master is stopped":      {processes{"10": {stopped: true}, "11": worker}, silent, false},
+		"a helper is stopped":             {processes{"10": master, "11": stopped}, answers, false},
+		"a helper is stopped, wrong port": {processes{"10": master, "11": stopped}, unused, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if err := Probe(t.Context(), c.unit, c.at); !errors.Is(err, c.want) {
-				t.Errorf("got %v, want %v", err, c.want)
+			span := time.Minute // not used up, unless the server is frozen
+			if c.want {
+				span = 50 * time.Millisecond
+			}
+			if got := isFrozen(t.Context(), func() processes { return c.all }, c.at, span); got != c.want {
+				t.Errorf("got %v", got)
 			}
 		})
 	}
 }
 
+func TestIsFrozenSparesAThrottledProcess(t *testing.T) {
+	var switches atomic.Uint64
+	list := func() processes { return processes{"10": {stopped: true, switches: switches.Add(1)}} }
+	if isFrozen(t.Context(), list, listen(t, nil), time.Millisecond) {
+		t.Error("a process that runs between the looks counts as frozen")
+	}
+}
+
+func TestIsFrozenSparesAFullServerThatSends(t *testing.T) {
+	at := listen(t, func(conn net.Conn) {
+		for _, err := conn.Write([]byte{0}); err == nil; _, err = conn.Write([]byte{0}) {
+			time.Sleep(time.Millisecond)
+		}
+	})
+	download, err := new(net.Dialer).DialContext(t.Context(), "tcp", at.String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer download.Close()
+	if _, err := io.ReadFull(download, make([]byte, 50)); err != nil {
+		t.Fatal(err)
+	}
+	withHelper := processes{"10": {}, "11": {parent: "10", stopped: true}}
+	if isFrozen(t.Context(), func() processes { return withHelper }, at, 50*time.Millisecond) {
+		t.Error("a server that sends counts as frozen")
+	}
+}
+
+func TestProcessesAreReadFromTheKernel(t *testing.T) {
+	child := exec.CommandContext(t.Context(), "sleep", "60")
+	if err := child.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = child.Wait() })
+	id := strconv.Itoa(child.Process.Pid)
+	group := t.TempDir()
+	read := func(events string) process {
+		t.Helper()
+		for name, text := range map[string]string{"cgroup.procs": id + "\n", "cgroup.events": events} {
+			if err := os.WriteFile(group+"/"+name, []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		all := make(processes)
+		if err := all.addTree(group); err != nil {
+			t.Fatal(err)
+		}
+		return all[id]
+	}
+	if p := read("populated 1\nfrozen 0\n"); p.stopped || p.parent != strconv.Itoa(os.Getpid()) {
+		t.Errorf("a running child: %+v", p)
+	}
+	if p := read("populated 1\nfrozen 1\n"); !p.stopped {
+		t.Errorf("in a frozen group: %+v", p)
+	}
+	if err := child.Process.Signal(syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := syscall.Wait4(child.Process.Pid, nil, syscall.WUNTRACED, nil); err != nil {
+		t.Fatal(err)
+	}
+	if p := read(""); !p.stopped {
+		t.Errorf("after SIGSTOP: %+v", p)
+	}
+}
+
 func TestFindTakesAnotherPortOnlyOfAWebServer(t *testing.T) {
-	database := listen(t, func(conn net.Conn) { _, _ = io.WriteString(conn, "J\x00\x00\x00") })
 	for name, c := range map[string]struct {
 		unit  string
-		at    netip.AddrPort
-		found bool
+		ports []uint16
+		want  string
 	}{
-		"HTTP":               {"nginx.service", web(t, (*httptest.Server).Start), true},
-		"TLS":                {"haproxy.service", web(t, (*httptest.Server).StartTLS), true},
-		"a proxied database": {"haproxy.service", database, false},
-		"another unit":       {"etcd.service", web(t, (*httptest.Server).Start), false},
+		"a web port first": {"haproxy.service", []uint16{25, 443}, "127.0.0.1:443"},
+		"a web server":     {"nginx.service", []uint16{82, 81}, "127.0.0.1:81"},
+		"an application":   {"shop.service", []uint16{8080}, "127.0.0.1:8080"},
+		"a database":       {"etcd.service", []uint16{2379}, ""},
+		"no port":          {"nginx.service", nil, ""},
 	} {
-		all := []sockets.Listener{{At: netip.AddrPortFrom(netip.IPv4Unspecified(), c.at.Port())}}
-		got := Find(t.Context(), c.unit, all, netip.MustParseAddr("192.0.2.9"))
-		if (got == c.at) != c.found || AddressIn([]string{c.unit, CheckName(c.unit, got)}, c.unit) != got {
+		var all []sockets.Listener
+		for _, port := range c.ports {
+			all = append(all, sockets.Listener{At: netip.AddrPortFrom(netip.IPv4Unspecified(), port)})
+		}
+		want, _ := netip.ParseAddrPort(c.want)
+		got := Find(c.unit, all, netip.MustParseAddr("192.0.2.9"))
+		if got != want || AddressIn([]string{c.unit, CheckName(c.unit, got)}, c.unit) != got {
 			t.Errorf("%s: got %s", name, got)
 		}
 	}

@@ -1,5 +1,5 @@
-// Package sockets lists the sockets on which this host listens (sock_diag(7)). That needs no privilege. The functions of
-// package netlink would list every connection too, and lack the control group.
+// Package sockets reads the sockets on which this host listens, and the state of their clients (sock_diag(7)). That
+// needs no privilege. The functions of package netlink cannot select by state, and lack the control group.
 package sockets
 
 import (
@@ -40,13 +40,8 @@ func (l Listener) String() string {
 func Listeners() (all []Listener, err error) {
 	for protocol, state := range map[uint8]int{unix.IPPROTO_TCP: unix.BPF_TCP_LISTEN, unix.IPPROTO_UDP: unix.BPF_TCP_CLOSE} {
 		for _, family := range []uint8{unix.AF_INET, unix.AF_INET6} {
-			request := make([]byte, requestSize)
-			request[0] = family
-			request[1] = protocol
-			binary.NativeEndian.PutUint32(request[4:], 1<<state)
-			r := nl.NewNetlinkRequest(nl.SOCK_DIAG_BY_FAMILY, unix.NLM_F_DUMP)
-			r.AddRawData(request)
-			messages, err := r.Execute(unix.NETLINK_SOCK_DIAG, nl.SOCK_DIAG_BY_FAMILY)
+			request := newRequest(family, protocol, 1<<state, 0)
+			messages, err := request.Execute(unix.NETLINK_SOCK_DIAG, nl.SOCK_DIAG_BY_FAMILY)
 			if err != nil && !errors.Is(err, nl.ErrDumpInterrupted) {
 				return nil, fmt.Errorf("list the sockets of protocol %d: %w", protocol, err)
 			}
@@ -60,13 +55,27 @@ func Listeners() (all []Listener, err error) {
 	return all, nil
 }
 
+// newRequest asks for all sockets in some states. extensions selects further attributes. Both are sets of bits.
+func newRequest(family, protocol uint8, states uint32, extensions uint8) *nl.NetlinkRequest {
+	body := make([]byte, requestSize)
+	body[0] = family
+	body[1] = protocol
+	body[2] = extensions
+	binary.NativeEndian.PutUint32(body[4:], states)
+	request := nl.NewNetlinkRequest(nl.SOCK_DIAG_BY_FAMILY, unix.NLM_F_DUMP)
+	request.AddRawData(body)
+	return request
+}
+
 // The layout of struct inet_diag_req_v2 and struct inet_diag_msg, and two attributes (linux/inet_diag.h).
 const (
 	requestSize     = 56
 	messageSize     = 72
 	portAt          = 4
 	addressAt       = 8
+	unreadAt        = 56
 	userAt          = 64
+	inodeAt         = 68
 	v6OnlyAttribute = 11
 	groupAttribute  = 21
 )

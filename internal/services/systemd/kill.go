@@ -3,18 +3,40 @@ package systemd
 import (
 	"context"
 	"net/netip"
+	"path"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/internal/services/liveness"
+	"github.com/vipd/vipd/internal/services/sockets"
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// Answers is [liveness.Probe].
-func (Host) Answers(ctx context.Context, unit string, at netip.AddrPort) error {
-	return liveness.Probe(ctx, unit, at)
+// ControlGroups returns those of a unit and its members. A unit without processes may have none.
+func (Host) ControlGroups(ctx context.Context, unit string) (groups []string, err error) {
+	err = attempt(ctx, func(c *conn) error {
+		r := &reader{conn: c}
+		for _, name := range r.family(ctx, unit) {
+			if path.Ext(name) != ".service" {
+				continue
+			}
+			if group := read[string](ctx, r, name, "Service", "ControlGroup"); group != "" {
+				groups = append(groups, group)
+			}
+		}
+		return r.err
+	})
+	return groups, err
 }
+
+// IsFrozen is [liveness.IsFrozen].
+func (Host) IsFrozen(ctx context.Context, groups []string, at netip.AddrPort, span time.Duration) bool {
+	return liveness.IsFrozen(ctx, groups, at, span)
+}
+
+// Traffic is [sockets.TrafficAt].
+func (Host) Traffic(ports []uint16) (sockets.Traffic, error) { return sockets.TrafficAt(ports) }
 
 // Kill kills all processes of a unit, and waits until systemd has noticed. A stop command that fails after that is no
 // failed stop.

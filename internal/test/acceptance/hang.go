@@ -29,6 +29,9 @@ func (s *site) measure(ctx context.Context, limit time.Duration, do func() error
 	return nil
 }
 
+// transferHere moves the VIP to this host, once the holder has learnt that its back-off has ended.
+const transferHere = `timeout 20 sh -c 'until vipd transfer "$(hostname)"; do sleep 1; done'`
+
 // hangs returns a step that freezes a unit from `vipd init --service` on the holder.
 func hangs(unit string) func(*site, context.Context) error {
 	const (
@@ -51,6 +54,10 @@ func hangs(unit string) func(*site, context.Context) error {
 			return err
 		}
 		if _, err := run(ctx, holder, "timeout 10 sh -c 'while pgrep --runstates T; do sleep 0.1; done' && vipd resume"); err != nil {
+			return err
+		}
+		// The status warns of the kill until the unit has started on that host again.
+		if _, err := run(ctx, holder, "vipd status | grep 'was killed' && "+transferHere); err != nil {
 			return err
 		}
 		_, err = s.whole(ctx)

@@ -30,10 +30,10 @@ var daemonTargets = []target{
 	{
 		dir: "daemon/internal/service", wiring: true, plain: true,
 		files: []string{"dirty.go", "fence.go", "fence_devices.go", "scripts.go", "units.go"},
-		tests: []string{"dirty_test.go", "fence_devices_test.go", "scripts_test.go", "units_test.go", "fence_test.go", "start_test.go", "liveness_test.go"},
+		tests: []string{"dirty_test.go", "fence_devices_test.go", "scripts_test.go", "units_test.go", "fence_test.go", "start_test.go"},
 		functions: []string{
 			"checkNotReplaced", "notify", "unitsOfOthers", "finalReport", "fenceTimeout", "checkCanFence", "checkIdentified", "deviceKey",
-			"Claim", "Survey", "checkTarget", "Device", "isOff", "runAgent", "runFence", "defers", "started", "fenceObstacle", "livenessCheck",
+			"Claim", "Survey", "checkTarget", "Device", "isOff", "runAgent", "runFence", "defers", "started", "fenceObstacle",
 		},
 	},
 	{
@@ -57,7 +57,7 @@ var daemonTargets = []target{
 		except: []string{
 			// The targets above have these.
 			"checkNotReplaced", "load", "take", "notify", "unitsOfOthers", "finalReport", "fenceTimeout", "checkCanFence", "checkIdentified", "deviceKey",
-			"Claim", "Survey", "checkTarget", "Device", "isOff", "runAgent", "runFence", "defers", "started", "fenceObstacle", "livenessCheck",
+			"Claim", "Survey", "checkTarget", "Device", "isOff", "runAgent", "runFence", "defers", "started", "fenceObstacle",
 			"stopAfterAgent",
 			// This needs a member of an earlier release.
 			"fetchUnstopped",

@@ -6,7 +6,7 @@ var internalTargets = []target{
 		dir: "internal/services", wiring: true, plain: true,
 		files: []string{
 			"service.go", "manager.go", "list.go", "items.go", "job.go", "start.go", "stop.go", "unit.go",
-			"restart.go", "standby.go", "resource.go", "report.go", "judge.go", "owners.go",
+			"restart.go", "standby.go", "resource.go", "report.go", "judge.go", "owners.go", "hang.go",
 		},
 		functions: []string{
 			"NewManager", "Set", "Start", "Stop", "Allow", "Supervise", "startEach", "stopRemoved", "runJob", "admit", "isDue", "Resume", "Settled",
@@ -14,12 +14,16 @@ var internalTargets = []target{
 			"Same", "keepResources", "canFollow", "inherit", "Check", "Obstacle", "Stopped", "Busy",
 			"isCommanded", "decide", "decideOutage", "allowedCrashes", "inTurn", "observeResource", "Of", "StopTime", "retryDelay", "Restarted", "note", "update",
 			"Items", "Permit", "Confirm", "observe", "failedStop", "noteResult", "StartThrough", "StopAfter", "stopLater", "nextDue", "forget",
-			"isAlsoRemoved", "takeTurn", "observeUnit", "Probe", "Unconfirmed", "Unmanage", "Identity",
+			"isAlsoRemoved", "takeTurn", "observeUnit", "Probe", "Unconfirmed", "Unmanage", "Identity", "CheckLiveness", "killIfFrozen",
 		},
 		tests: []string{
 			"manager_test.go", "resource_test.go", "restart_test.go", "standby_test.go", "report_test.go", "judge_test.go", "hang_test.go",
 			"items_test.go", "remains_test.go", "inflight_test.go", "order_test.go", "owners_test.go", "probe_test.go", "service_test.go",
 		},
+	},
+	{
+		dir: "internal/services/liveness", wiring: true, plain: true, files: []string{"liveness.go", "processes.go"},
+		functions: []string{"isFrozen", "serves", "anyRuns", "stoppedWorkers"}, tests: []string{"liveness_test.go"},
 	},
 	{
 		dir: "internal/dirty", wiring: true, plain: true,

@@ -3,8 +3,10 @@ package simulate
 import (
 	"context"
 	"net/netip"
+	"time"
 
 	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/health"
 )
 
 // server returns the unit with the key liveness, or "".
@@ -15,9 +17,11 @@ func (h *host) server() string {
 	return h.unitNames()[1]
 }
 
+const livenessPort = 80
+
 func (h *host) withLiveness(s config.Service) config.Service {
 	if s.Unit == h.server() {
-		s.Liveness = netip.MustParseAddrPort("127.0.0.1:80")
+		s.Liveness = netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), livenessPort)
 	}
 	return s
 }
@@ -28,6 +32,36 @@ func (h *host) hangUnit() {
 		h.units.hung = true
 		h.units.systemd.Hang(unit)
 	}
+}
+
+// openPort makes the server listen where its key says.
+func (h *host) openPort(unit string) {
+	if unit == h.server() {
+		h.units.systemd.Listen(unit, netip.AddrPortFrom(netip.IPv4Unspecified(), livenessPort).String())
+	}
+}
+
+// fillServer makes clients wait on every host, since load follows the VIP. No invariant makes room for that.
+func fillServer(n *nemesis) {
+	lasts := n.rng.between(time.Second, time.Minute)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, h := range n.hosts {
+		n.timeline.add(h.name, "has more clients than slots for %s", lasts)
+		h.units.systemd.Fill(livenessPort, lasts)
+	}
+}
+
+// checkLiveness runs that check. It may fail only if the unit has hung.
+func (d *vipd) checkLiveness(ctx context.Context, probe health.Own) error {
+	err := probe.Try(ctx)
+	h := d.host
+	h.world.mu.Lock()
+	defer h.world.mu.Unlock()
+	if ctx.Err() == nil && !d.process.dead.Load() && !h.units.hung {
+		h.world.judgeLocked(invUnitCheckIsTrue, err == nil).orFail("%s: %s fails, and the unit runs: %v", h.name, probe.What, err)
+	}
+	return err
 }
 
 // Kill checks that the unit has hung.

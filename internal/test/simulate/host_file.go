@@ -3,6 +3,7 @@ package simulate
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/vipd/vipd/config"
@@ -70,8 +71,11 @@ func (h *host) checks() []health.Check {
 // check runs in place of the checks' scripts.
 func (d *vipd) check(ctx context.Context, c health.Check) error {
 	d.process.pass()
-	if own, ok := c.Probe.(health.Own); ok && (c.Name == "cloud claim" || own.OfService) {
+	if own, ok := c.Probe.(health.Own); ok && c.Name == "cloud claim" {
 		return own.Try(ctx)
+	}
+	if own, ok := c.Probe.(health.Own); ok && strings.HasPrefix(own.What, "liveness") {
+		return d.checkLiveness(ctx, own)
 	}
 	if own, ofUnit := c.Probe.(health.Own); ofUnit && c.Holder {
 		return d.checkUnit(ctx, own)

@@ -45,7 +45,7 @@ func Pairs(seed uint64) Profile {
 		p.Weight["service dies"] = 2
 	}
 	if c.in(2) {
-		p = p.withUnits("unit dies", "unit hangs")
+		p = p.withUnits("unit dies", "unit hangs", "unit is full")
 		p.Liveness = true
 	}
 	if p.Pair == pair.Fence || p.Pair == pair.Confirm && c.in(2) {

@@ -79,6 +79,7 @@ func (c unitCalls) Start(ctx context.Context, unit string) error {
 	w.checkPlaceAtJob(h, unit, true)
 	w.checkItemStart(d, unit)
 	w.mu.Unlock()
+	h.openPort(unit)
 	return h.systemdOf(unit).Start(ctx, unit)
 }
 
@@ -207,6 +208,7 @@ func onUnit(what string, harms bool, do func(n *nemesis, h *host, unit string)) 
 var unitFaults = map[string]func(*nemesis){
 	"unit dies":      onUnit("dies", true, func(_ *nemesis, h *host, unit string) { h.units.systemd.Crash(unit, false) }),
 	"unit hangs":     onUnit("or the next one hangs", true, func(_ *nemesis, h *host, _ string) { h.hangUnit() }),
+	"unit is full":   fillServer,
 	"unit restarted": onUnit("is restarted", false, func(_ *nemesis, h *host, unit string) { h.units.systemd.Restart(unit) }),
 	"unit started": onUnit("is started by hand", false, func(_ *nemesis, h *host, unit string) {
 		if !h.units.systemd.Peek(unit).Running() {
@@ -271,6 +273,7 @@ func (h *host) repairUnits() {
 	}
 	for _, name := range h.unitNames() {
 		h.units.systemd.Break(name, false)
+		h.units.systemd.Thaw(name)
 	}
 }
 

@@ -27,6 +27,7 @@ type Host struct {
 	away     int           // re-executions in progress
 	upgrades int
 	stopping bool
+	queue    queue
 }
 
 type unit struct {
