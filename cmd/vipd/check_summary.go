@@ -116,13 +116,17 @@ func holderRows(c *config.Config) [][]string {
 // hangText gives the worst case for a unit that hangs, and the remedy.
 func hangText(c *config.Config, s config.Service) string {
 	const remedy = "; a web server or proxy can have the key liveness"
-	switch {
+	frozen := "if " + s.Unit + " is stopped or frozen, it is killed and the VIP moves; "
+	waits := "clients wait for its stop, up to " + config.FormatDuration(s.StopTimeout) + ": shorten its TimeoutStopSec"
+	switch checked := len(c.Checks) > 0; {
+	case s.Liveness.IsValid() && checked:
+		return frozen + "if it deadlocks, " + waits
 	case s.Liveness.IsValid():
-		return "if " + s.Unit + " is stopped or frozen, it is killed and the VIP moves; if it is full or deadlocked, vipd only warns"
-	case len(c.Checks) == 0:
-		return "a hang of " + s.Unit + " goes unnoticed without a check" + remedy
+		return frozen + "if it is full or deadlocked, vipd only warns"
+	case checked:
+		return "if " + s.Unit + " hangs, " + waits + remedy
 	}
-	return "if " + s.Unit + " hangs, clients wait for its stop, up to " + config.FormatDuration(s.StopTimeout) + ": shorten its TimeoutStopSec" + remedy
+	return "a hang of " + s.Unit + " goes unnoticed without a check" + remedy
 }
 
 func formationText(f config.Formation) string {

@@ -21,4 +21,4 @@ vipd:
         addresses: [10.11.12.20]
       services:                   # run on the holder only; the role takes them out of the boot
         - unit: "{{ 'httpd' if ansible_facts.os_family == 'RedHat' else 'apache2' }}.service"
-          liveness: 80            # notices an Apache that runs but does not answer
+          liveness: 80            # replaces a frozen Apache, and warns of a full one
