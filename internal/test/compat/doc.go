@@ -7,17 +7,18 @@ package compat
 
 // The commits that count as released, the oldest first.
 const (
-	FirstRelease  = "bdfc99f" // 0.1.0
-	SecondRelease = "b6810c4" // 0.2.0
-	ThirdRelease  = "1167dd2" // 0.3.0
-	FourthRelease = "b090464" // 0.4.0
-	FifthRelease  = "7d6b0f7" // 0.5.0
-	SixthRelease  = "ff67d76" // 0.6.0
+	FirstRelease   = "bdfc99f" // 0.1.0
+	SecondRelease  = "b6810c4" // 0.2.0
+	ThirdRelease   = "1167dd2" // 0.3.0
+	FourthRelease  = "b090464" // 0.4.0
+	FifthRelease   = "7d6b0f7" // 0.5.0
+	SixthRelease   = "ff67d76" // 0.6.0
+	SeventhRelease = "12a00ac" // 0.7.0
 )
 
 // Releases returns all released commits, the oldest first.
 func Releases() []string {
-	return []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease, SixthRelease}
+	return []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease, SixthRelease, SeventhRelease}
 }
 
 // RestartReleases returns the releases that have `vipd restart`, the oldest first.

@@ -38,6 +38,8 @@ func scenarios(t *testing.T) []scenario {
 		{name: "witness and groups", from: compat.FifthRelease, features: features{witness: true, groups: true}},
 		{name: "groups and relay", from: compat.SixthRelease, features: features{groups: true, relay: true}},
 		{name: "witness", from: compat.SixthRelease, features: features{witness: true}, holderFirst: true},
+		{name: "groups and relay", from: compat.SeventhRelease, features: features{groups: true, relay: true}, holderFirst: true},
+		{name: "witness", from: compat.SeventhRelease, features: features{witness: true}},
 	}
 	from := os.Getenv("FROM")
 	if from == "" {
