@@ -62,10 +62,10 @@ func (l load) apply(ctx context.Context, connect connector) (sum tally) {
 	tallies := make([]tally, l.clients)
 	var clients sync.WaitGroup
 	for i := range tallies {
-		if i > 0 {
-			lab.Pause(ctx, arrival/time.Duration(l.clients))
-		}
-		clients.Go(func() { tallies[i] = l.runClient(ctx, connect) })
+		clients.Go(func() {
+			lab.Pause(ctx, arrival*time.Duration(i)/time.Duration(l.clients))
+			tallies[i] = l.runClient(ctx, connect)
+		})
 	}
 	clients.Wait()
 	for _, t := range tallies {

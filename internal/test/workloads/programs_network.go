@@ -52,12 +52,12 @@ func dnsmasq() program {
 	return p
 }
 
-// ntpdFile serves the host's clock, and leaves it alone.
+// ntpdFile serves the host's clock, and leaves it alone. All clients have one address, so their rate has no limit.
 const ntpdFile = `
 tos orphan 10 orphanwait 0
 disable ntp
 disable kernel
-restrict default nomodify noquery
+unrestrict default limited
 `
 
 // ntpdUnit keeps ntpd from changing its user, for which it would ask for the right to set the clock.
@@ -67,17 +67,18 @@ ExecStart=
 ExecStart=/usr/sbin/ntpd --pidfile /run/ntpd.pid --configfile /etc/ntpsec/ntp.conf
 `
 
+// ntpd has no reload.
 func ntpd() program {
 	const unit = "ntpsec"
 	return program{
 		name: "ntpd", unit: unit, port: 123, connect: connectNTP, onAllHosts: true,
 		configure: write("/etc/ntpsec/ntp.conf", ntpdFile) +
 			write("/etc/systemd/system/ntpsec.service.d/lab.conf", ntpdUnit),
-		conditions: []condition{idle(), reloads(unit, steady(false)), starved(unit, steady(false))},
+		conditions: []condition{idle(), starved(unit, steady(false))},
 	}
 }
 
-// chrony has no reload. With -x it leaves the clock alone.
+// chrony has no reload either. With -x it leaves the clock alone.
 func chrony() program {
 	const unit = "chrony"
 	return program{

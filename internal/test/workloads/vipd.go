@@ -48,7 +48,7 @@ func (v vipd) setUpWithCheck(ctx context.Context, s *site) error {
 	if err := form(ctx, s, v.initCommand()); err != nil {
 		return err
 	}
-	check := fmt.Sprintf("checks: [{name: program, unit: %s.service}]", s.program.unit)
+	check := fmt.Sprintf("checks: [{name: program, unit: %s.service, fall: 3}]", s.program.unit)
 	return s.everywhere(ctx, appendTo(vipdFile, check)+"vipd reload")
 }
 
