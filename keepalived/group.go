@@ -27,6 +27,7 @@ type member struct {
 	instances []*instance // at least one; the first decides the priority
 	trackers  []tracker
 	rank      int      // the priority in vipd
+	winsTie   bool     // rank is above that of its equals only for its state MASTER, so it must not preempt
 	addresses []string // the VIPs that were written
 }
 
@@ -121,51 +122,6 @@ func (g *group) tracks(match func(tracker) bool) bool {
 }
 
 func isWeighted(t tracker) bool { return t.weight != 0 }
-
-// assignRanks sets each host's priority in vipd, in keepalived's order. Of two hosts with equal priority, the
-// MASTER comes first, as it does when keepalived starts. With weights the distances matter, so the
-// numbers stay.
-func (g *group) assignRanks() {
-	compare := func(a, b *member) int {
-		master := map[bool]int{true: 1}
-		x := a.instances[0]
-		y := b.instances[0]
-		return cmp.Or(cmp.Compare(x.priority, y.priority), cmp.Compare(master[x.master], master[y.master]))
-	}
-	order := g.present()
-	weighted := g.tracks(isWeighted)
-	slices.SortStableFunc(order, compare)
-	for i, m := range order {
-		m.rank = m.instances[0].priority
-		if i > 0 && !weighted {
-			m.rank = max(m.rank, order[i-1].rank+compare(m, order[i-1]))
-		}
-	}
-	for i, m := range slices.Backward(order) {
-		m.rank = min(m.rank, maxPriority)
-		if i+1 < len(order) && !weighted {
-			m.rank = min(m.rank, order[i+1].rank-compare(order[i+1], m))
-		}
-	}
-}
-
-// mayReach reports whether another host's weights can raise it to the rank of top.
-func (g *group) mayReach(top *member) bool {
-	for _, m := range g.present() {
-		highest := m.rank
-		for _, t := range m.trackers {
-			if t.reverse {
-				highest += max(-t.weight, 0)
-			} else {
-				highest += max(t.weight, 0)
-			}
-		}
-		if m.instances[0].priority < top.instances[0].priority && highest >= top.rank {
-			return true
-		}
-	}
-	return false
-}
 
 // timeout returns how long a holder may be silent. All hosts must agree on it.
 func (g *group) timeout() time.Duration {

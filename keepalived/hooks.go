@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/keepalived/internal/command"
 )
 
@@ -22,28 +23,61 @@ type notification struct {
 func (s section) hooks() {
 	hooks := newMapping()
 	var all []notification
+	stops := s.notifications("stop")
 	for _, key := range []string{"master", "backup", "fault", "stop", "notify"} {
 		found := s.notifications(key)
-		if len(found) == 0 {
-			continue
-		}
 		all = append(all, found...)
-		if first := found[0]; len(found) == 1 && (key != "notify" || first.kind == "INSTANCE") {
-			hooks.set(key, commandValue(first.Argv()), first.line)
+		s.explainStop(key, found)
+		switch {
+		case key == "fault" && len(stops) > 0 && s.usesStopFile():
+			hooks.set(key, faultOrStop(found, stops), stops[0].line)
+		case len(found) == 0:
+		case len(found) > 1, key == "notify" && found[0].kind != "INSTANCE":
+			hooks.set(key, s.batch(key, found), found[0].line)
+		default:
+			hooks.set(key, commandValue(found[0].Argv()), found[0].line)
 			if key == "notify" {
-				s.notifyArguments(hooks, first)
+				s.notifyArguments(hooks, found[0])
 			}
-		} else {
-			hooks.set(key, s.batch(key, found), first.line)
 		}
 	}
 	if len(all) > 0 {
 		hooks.set("ignore_failure", true, nil)
+		// keepalived gives the VIP up before it starts a script. A script that talks to a hung service hangs too.
+		hooks.set("stop_last", true, nil)
 		s.hookUser(hooks, all)
 	}
 	s.mail(hooks)
 	if len(hooks.Content) > 0 {
 		s.set("hooks", hooks, nil)
+	}
+}
+
+// faultOrStop returns the hook for FAULT on a host whose scripts have stopped keepalived. The file that replaces the
+// stop fails a check, and then the stop scripts must run as they did.
+func faultOrStop(faults, stops []notification) []string {
+	commands := func(scripts []notification) (all []command.Command) {
+		for _, n := range scripts {
+			all = append(all, n.Command)
+		}
+		return all
+	}
+	return command.IfExists(diag.StopFile, commands(stops), commands(faults))
+}
+
+// explainStop marks the scripts that keepalived ran when a script stopped it, since vipd goes on running then.
+func (s section) explainStop(key string, scripts []notification) {
+	for _, n := range scripts {
+		switch {
+		case key == "stop" && s.usesStopFile():
+			n.line.changed("hooks.fault runs this notify_stop while %s exists. "+
+				"It does not run after `exit 1`, or if the host is in FAULT already", diag.StopFile).review()
+		case key == "notify" && s.usesStopFile():
+			n.line.changed("it gets FAULT instead of STOP when a script creates %s", diag.StopFile).review()
+		}
+		if (key == "stop" || key == "notify") && s.host.balances() {
+			n.line.changed("if the keepalived for LVS is stopped, the hooks get FAULT instead of STOP").review()
+		}
 	}
 }
 
@@ -74,7 +108,7 @@ func (s section) notifications(key string) []notification {
 			continue
 		}
 		if key == "master" || key == "notify" {
-			n.line.changed("hooks.%s: vipd waits for it, and kills it after 30s; as in keepalived, a failure does not move the VIP", key)
+			n.line.changed("hooks.%s: the host's next script waits for it, and vipd kills it after 30s; as in keepalived, a failure does not move the VIP", key)
 		}
 		explainCommand(n.line, n.Command, "hooks."+key)
 		found = append(found, n)
@@ -95,7 +129,7 @@ func (s section) notifyArguments(hooks mapping, n notification) {
 // batch returns one hook for several scripts, or for a script that needs other arguments than vipd's.
 func (s section) batch(key string, scripts []notification) []string {
 	var b command.Batch
-	for i, n := range scripts {
+	for _, n := range scripts {
 		if key != "notify" {
 			b.Add(n.Command)
 		} else {
@@ -103,9 +137,6 @@ func (s section) batch(key string, scripts []notification) []string {
 			if n.kind == "INSTANCE" && slices.ContainsFunc(s.trackers, isWeighted) {
 				n.line.changed("its fourth argument is always %d", n.priority)
 			}
-		}
-		if i+1 < len(scripts) {
-			n.line.changed("the next script of the group waits for it")
 		}
 	}
 	return b.Argv()

@@ -102,7 +102,7 @@ func (in *instance) readPriority(strict bool) {
 	in.preempt = len(switches) == 0 || switches[len(switches)-1].keyword() == "preempt"
 	if !in.preempt && (in.master || n == ownerPriority) {
 		in.preempt = true
-		switches[len(switches)-1].dropped("keepalived ignores it with state MASTER or priority 255; set preempt: false if you want it")
+		switches[len(switches)-1].dropped("keepalived ignores it with state MASTER or priority 255, where only the priorities prevent a failback")
 	}
 	switch {
 	case !in.preempt:

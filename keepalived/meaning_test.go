@@ -110,7 +110,7 @@ func TestTheMeaningIsKeptOrTheLineIsMarked(t *testing.T) {
 			lacks: "extra", todo: `without "extra"`,
 		}, {
 			name: "the word after a notify command is a user", text: instanceText("A", 100, "notify_master /bin/n start"),
-			has: "master: /bin/n ignore_failure: true user: start", todo: `"start" as a user`,
+			has: "master: /bin/n ignore_failure: true stop_last: true user: start", todo: `"start" as a user`,
 		}, {
 			name: "pgrep matches a part of a name", text: scriptText("a", `script "pgrep cache"`) + instanceText("A", 100, "track_script { a }"),
 			has: "script: /usr/bin/env pgrep cache",
@@ -165,6 +165,20 @@ func TestTheMeaningIsKeptOrTheLineIsMarked(t *testing.T) {
 		}, {
 			name: "a failing notify script moves nothing", text: instanceText("A", 100, "notify_master /bin/n"),
 			has: "ignore_failure: true",
+		}, {
+			name: "the VIP moves before a script runs", text: instanceText("A", 100, "notify_fault /bin/n"),
+			has: "stop_last: true",
+		}, {
+			name: "the stop script runs after the replacement for a stop",
+			text: instanceText("A", 100, `notify_backup "/bin/systemctl stop keepalived"`, "notify_stop /bin/demote"),
+			has:  `fault: [/bin/sh, -c, 'if [ -e /run/vipd.stopped ]; then "${1}"; else true; fi', sh, /bin/demote]`, todo: "this notify_stop",
+		}, {
+			name: "notify gets another state after that replacement",
+			text: instanceText("A", 100, `notify_backup "/bin/systemctl stop keepalived"`, "notify /bin/n"),
+			todo: "FAULT instead of STOP",
+		}, {
+			name: "a quick instance beside a slow one", text: instanceText("A", 100, "advert_int 1") + instanceText("B", 101, "advert_int 5"),
+			has: "detect: 15s", todo: "after 15s instead of 3s",
 		}, {
 			name: "a remark after a notify command is a user", text: instanceText("A", 100, "notify_master /bin/n //主"),
 			lacks: "hooks", todo: "as a user",
@@ -231,25 +245,39 @@ func TestTheMeaningIsKeptOrTheLineIsMarked(t *testing.T) {
 	}
 }
 
-func TestTheOrderOfTheHostsStays(t *testing.T) {
+// A host is its state, its priority and any further keyword. In the result, + marks a host that preempts, and ! a
+// report that needs a review.
+func TestImportKeepsTheOrderOfTheHostsAndAddsNoFailback(t *testing.T) {
 	for have, want := range map[string]string{
-		"MASTER 150, BACKUP 100":             "150 100",
-		"BACKUP 100, MASTER 100, BACKUP 100": "100 101 100",
-		"BACKUP 254, MASTER 255, BACKUP 253": "253 254 252",
-		"MASTER 255, BACKUP 255":             "254 253",
-		"MASTER 90, BACKUP 100":              "90 100",
-		"MASTER 100, BACKUP 100, BACKUP 101": "101 100 102",
+		"MASTER 150, BACKUP 100":                     "150+ 100+",
+		"BACKUP 100, MASTER 100, BACKUP 100":         "100+ 101 100+",
+		"MASTER 100 nopreempt, BACKUP 100 nopreempt": "101 100",
+		"BACKUP 100, BACKUP 100":                     "100+ 100+",
+		"BACKUP 254, MASTER 255, BACKUP 253":         "253+ 254+ 252+",
+		"MASTER 255, BACKUP 255":                     "254 253+ !",
+		"MASTER 90, BACKUP 100":                      "90+ 100+",
+		"MASTER 90, BACKUP 100 nopreempt":            "90+ 100 !",
+		"MASTER 100, BACKUP 100, BACKUP 101":         "101 100+ 102+",
+		"MASTER 100, BACKUP 100, BACKUP 90":          "100+ 100+ 90+ !",
 	} {
 		var texts, got []string
 		for host := range strings.SplitSeq(have, ", ") {
-			state, priority, _ := strings.Cut(host, " ")
-			texts = append(texts, instanceText("A", 100, "state "+state, "priority "+priority))
+			words := strings.Fields(host)
+			texts = append(texts, instanceText("A", 100, append(words[2:], "state "+words[0], "priority "+words[1])...))
 		}
-		for _, f := range importTexts(t, texts...).Files {
-			got = append(got, regexp.MustCompile(`priority: (\d+)`).FindStringSubmatch(f.Text)[1])
+		r := importTexts(t, texts...)
+		for _, f := range r.Files {
+			rank := regexp.MustCompile(`priority: (\d+)`).FindStringSubmatch(f.Text)[1]
+			if strings.Contains(f.Text, "preempt: true") {
+				rank += "+"
+			}
+			got = append(got, rank)
+		}
+		if regexp.MustCompile(`: (state|priority) `).MatchString(strings.Join(r.Todo, "\n")) {
+			got = append(got, "!")
 		}
 		if strings.Join(got, " ") != want {
-			t.Errorf("%s: got %s, want %s", have, got, want)
+			t.Errorf("%s: got %s, want %s: %q", have, got, want, r.Todo)
 		}
 	}
 }

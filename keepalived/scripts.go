@@ -68,6 +68,11 @@ func (h *host) commandLines() (lines []*statement) {
 	return lines
 }
 
+// usesStopFile reports whether a script stops keepalived. One host's is enough, since another host's copy may be unread.
+func (s section) usesStopFile() bool {
+	return slices.ContainsFunc(s.hosts, func(h *host) bool { return h.stopped })
+}
+
 // keepalivedChecks returns the checks that take the place of "the host holds only while keepalived runs". release
 // says that some host has one.
 func (s section) keepalivedChecks(used names) (checks []*yaml.Node, release bool) {
@@ -78,7 +83,7 @@ func (s section) keepalivedChecks(used names) (checks []*yaml.Node, release bool
 		m.set("timeout", lookTimeout, nil)
 		checks = append(checks, m.Node)
 	}
-	stopped := slices.ContainsFunc(s.hosts, func(h *host) bool { return h.stopped }) // another host's copy may be unread
+	stopped := s.usesStopFile()
 	if stopped {
 		m := newMapping()
 		file := newMapping()

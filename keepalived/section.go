@@ -42,34 +42,12 @@ func (s section) fill() error {
 			line.changed("detect: %s, where keepalived waited %s; the default is 500ms. To change it later, run vipd detect",
 				config.FormatDuration(s.detect), config.FormatDuration(in.timeout()))
 		}
+		if s.detect > in.timeout() {
+			in.changed("it fails over after %s instead of %s, because a cluster has one detect; lower that if the network allows it",
+				config.FormatDuration(s.detect), config.FormatDuration(in.timeout())).review()
+		}
 	}
 	return nil
-}
-
-// priority sets the priority of the host in m. key is the full key, for the report.
-func (s section) priority(m mapping, key string) {
-	lead := s.instances[0]
-	m.set("priority", s.rank, lead.last("priority"))
-	for _, in := range s.instances {
-		line := in.last("priority")
-		if line.missing() && in.priority != s.rank {
-			line = in.statement
-		}
-		switch {
-		case in.priority != lead.priority:
-			line.changed("%s: %d: the group has one priority, that of %s", key, s.rank, lead.value())
-		case in.priority > s.rank && s.group.mayReach(s.member):
-			line.changed("%s: %d, the highest in vipd, which another host can reach too; lower that host's priority or weights", key, s.rank).review()
-		case in.priority < s.rank:
-			line.changed("%s: %d, so that the host with state MASTER wins among equals; with preempt it also takes the VIP back", key, s.rank)
-		case in.priority > s.rank:
-			line.changed("%s: %d, because the highest in vipd is %d", key, s.rank, maxPriority)
-		}
-		in.last("priority").taken("%s", key)
-		for _, state := range in.all("state") {
-			state.changed("vipd has no initial state: the priorities decide")
-		}
-	}
 }
 
 // nodeOf returns the node section of a host. from may be nil.
@@ -90,6 +68,15 @@ func withPort(address string, port int) string {
 // preemption sets preempt and preempt_delay. A sync group preempts only when all its instances do.
 func (s section) preemption() {
 	decides := slices.MaxFunc(s.instances, func(a, b *instance) int { return int(a.preemptsAfter() - b.preemptsAfter()) })
+	if s.winsTie {
+		s.set("preempt", false, decides.last("state"))
+		for _, in := range s.instances {
+			for _, line := range in.all("preempt", "nopreempt", "preempt_delay") {
+				line.unused("preempt: false, since no host has a lower priority")
+			}
+		}
+		return
+	}
 	if !decides.preempt {
 		s.set("preempt", false, decides.last("nopreempt"))
 	} else {

@@ -57,8 +57,13 @@ func TestScriptsBesideTheFileAreRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	r, err := Import([]Host{{in, "10.0.0.1"}}, Options{Read: Files})
-	if err != nil || len(r.Todo) != 3 || !strings.Contains(r.Todo[0], "/opt/lib:3 stops keepalived") || !strings.Contains(r.Todo[1], "10.0.0.100/32") {
+	if err != nil || len(r.Todo) != 4 {
 		t.Fatalf("got %+v, %v", r, err)
+	}
+	for i, want := range []string{"/opt/lib:3 stops keepalived", "10.0.0.100/32", "hooks.fault runs this notify_stop"} {
+		if !strings.Contains(r.Todo[i], want) {
+			t.Errorf("got %q, want %q in it", r.Todo[i], want)
+		}
 	}
 	if got := strings.Count(fmt.Sprint(r.Lines), "the script is not here"); got != 1 {
 		t.Errorf("%d scripts are reported as unread", got)

@@ -194,8 +194,30 @@ func hookRows(c *config.Config) [][]string {
 	}
 	if c.StopLast {
 		rows = append(rows, []string{"stop_last", "in a switchover the service is stopped after the VIP has moved"})
+	} else if wait := longestStopHooks(c.Hooks); wait > 0 {
+		rows = append(rows, []string{"hang", hungHookText(c, wait)})
 	}
 	return rows
+}
+
+// longestStopHooks returns how long the hooks of a holder that hands over can take: that of its next state, then notify.
+func longestStopHooks(h hooks.Config) (wait time.Duration) {
+	if len(h.States["BACKUP"])+len(h.States["FAULT"])+len(h.States["STOP"]) > 0 {
+		wait += h.Timeout
+	}
+	if len(h.Notify) > 0 {
+		wait += h.Timeout
+	}
+	return wait
+}
+
+// hungHookText gives the worst case for a hook that hangs with its service, and the remedy.
+func hungHookText(c *config.Config, wait time.Duration) string {
+	text := "if the hooks hang with the service, the VIP moves up to " + config.FormatDuration(wait) + " later: shorten hooks.timeout"
+	if c.Fences() || c.VIPAfter != "" {
+		return text
+	}
+	return text + ", or set hooks.stop_last if the service may briefly run on two hosts"
 }
 
 // fencingRows describes the watchdog and the fence agent, without its parameters.

@@ -26,9 +26,10 @@ type facts struct {
 	takeover memberEvent // the new holder takes the votes of its pair
 	late     memberEvent // the last start of vipd on a member during the election
 	check    memberEvent // the failed check that caused a switchover
-	stopped  memberEvent // the hook that stopped the service on the previous holder
 	started  memberEvent // the hook that started the service on the new holder
 	failure  memberEvent // the hook that should have started the service failed
+
+	stopTook time.Duration // how long the hooks of the previous holder took to stop the service, before the move
 
 	unitsStopped, unitsStarted, unitFailure memberEvent // the same for the units of services
 }
@@ -73,9 +74,7 @@ func (i Incident) examine() facts {
 	f.failure = first(f.events, f.stages.gained, func(s memberEvent) bool { return s.by == c.To && s.has(event.HookFailed, "state", "MASTER") })
 	f.started = first(f.events, f.stages.gained, func(s memberEvent) bool { return s.by == c.To && s.has(event.HookFinished, "state", "MASTER") })
 	f.examineUnits(c)
-	f.stopped = last(since(f.events, f.handOver.Time), f.stages.gained, func(s memberEvent) bool {
-		return c.Planned && s.by == c.From && s.has(event.HookFinished) && s.Detail("state") != "MASTER"
-	})
+	f.examineStopHooks(c)
 	if c.Planned && !c.Asked && c.ReasonCode != diag.ReasonCloud {
 		f.check = failingCheck(all, c.From, cmp.Or(f.handOver.Time, f.stages.gained))
 	}
@@ -133,6 +132,21 @@ func (f facts) lostCode(c control.Change) string {
 		return oldtext.LostCode(f.loss.Detail("lost_code"), reason)
 	}
 	return oldtext.LostCode(c.LostCode, c.Lost)
+}
+
+// examineStopHooks finds how long a switchover has waited for the hooks of the previous holder. One that hangs ends
+// with a failure, which has no duration.
+func (f *facts) examineStopHooks(c control.Change) {
+	stops := func(s memberEvent) bool { return c.Planned && s.by == c.From && s.Detail("state") != "MASTER" }
+	moving := since(f.events, f.handOver.Time)
+	began := first(moving, time.Time{}, func(s memberEvent) bool { return stops(s) && s.has(event.HookStarted) })
+	ended := last(moving, f.stages.gained, func(s memberEvent) bool {
+		return stops(s) && (s.has(event.HookFinished) || s.has(event.HookFailed))
+	})
+	f.stopTook = ended.duration("took")
+	if began.by != "" && ended.by != "" {
+		f.stopTook = ended.Time.Sub(began.Time)
+	}
 }
 
 // examineUnits finds the jobs of the units, and when the service was up. A MASTER hook runs after the units' start.

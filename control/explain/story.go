@@ -224,8 +224,10 @@ func (f facts) advice(detect time.Duration) []string {
 	if took := f.unitsStarted.duration("took"); took >= whole/3 {
 		found = append(found, fmt.Sprintf("The units took %s to start.", control.Span(took)))
 	}
-	if took := f.stopped.duration("took"); took >= whole/3 {
-		found = append(found, fmt.Sprintf("The notify script took %s to stop the service.", control.Span(took)))
+	if f.stopTook >= whole/3 {
+		found = append(found, fmt.Sprintf("The VIP waited %s for the notify script to stop the service. "+
+			"`hooks.stop_last: true` moves the VIP first, if the service may briefly run on two hosts; "+
+			"otherwise shorten `hooks.timeout`.", control.Span(f.stopTook)))
 	}
 	if took := f.started.duration("took"); took >= whole/3 {
 		found = append(found, fmt.Sprintf("The notify script took %s to start the service. "+

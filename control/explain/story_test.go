@@ -12,6 +12,7 @@ import (
 
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/events"
+	"github.com/vipd/vipd/internal/report/event"
 	"github.com/vipd/vipd/internal/test/testkit"
 )
 
@@ -136,5 +137,28 @@ func TestDowntimeClaimsNoMoreThanWasMeasured(t *testing.T) {
 		if got := strings.Join(i.Story(time.UTC).Headline, "\n"); !strings.Contains(got, c.want) {
 			t.Errorf("%s lacks %q:\n%s", file, c.want, got)
 		}
+	}
+}
+
+func TestStoryNamesTheRemedyForAStopHookThatHangs(t *testing.T) {
+	var i Incident
+	if err := json.Unmarshal([]byte(testkit.Read(t, "testdata/check.json")), &i); err != nil {
+		t.Fatal(err)
+	}
+	isEnd := func(s memberEvent) bool { return s.by == "vm1" && s.has(event.HookFinished, "state", "FAULT") }
+	end := last(i.all(), i.Change.Time, isEnd).Time
+	for _, m := range i.Members {
+		for n, e := range m.Events {
+			if m.Name == "vm1" && e.Time.Equal(end) {
+				m.Events[n] = events.Event{Time: e.Time, Type: string(event.HookFailed), Details: json.RawMessage(`{"state":"FAULT"}`)}
+			}
+			if !e.Time.Before(end) {
+				m.Events[n].Time = e.Time.Add(30 * time.Second)
+			}
+		}
+	}
+	advice := strings.Join(i.Story(time.UTC).Advice, "\n")
+	if !strings.Contains(advice, "waited 30 s") || !strings.Contains(advice, "hooks.stop_last") {
+		t.Errorf("the advice is %q", advice)
 	}
 }

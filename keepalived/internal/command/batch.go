@@ -8,8 +8,9 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// Batch builds one hook that runs several commands in turn, whether or not they succeed. The commands
-// stay arguments of the hook, so vipd still checks who may change their scripts.
+// Batch builds one hook that starts several commands in order and then waits for all. As under keepalived, one that
+// hangs does not keep the next from running. The commands stay arguments of the hook, so vipd still checks who may
+// change their scripts.
 type Batch struct {
 	lines      []string
 	parameters []string
@@ -42,9 +43,40 @@ func (b *Batch) references(words ...string) string {
 
 // Argv returns the hook. Its exit status is that of the last command.
 func (b *Batch) Argv() []string {
-	lines := b.lines
+	code := b.takeCode()
 	if b.usesState { // vipd appends INSTANCE, a name, the state and a priority
-		lines = append([]string{fmt.Sprintf("state=${%d}", len(b.parameters)+3)}, lines...)
+		code = fmt.Sprintf("state=${%d}; %s", len(b.parameters)+3, code)
 	}
-	return slices.Concat([]string{"/bin/sh", "-c", strings.Join(lines, "; "), "sh"}, b.parameters)
+	return b.shell(code)
+}
+
+// takeCode returns the shell code for the commands that were added since its last call.
+func (b *Batch) takeCode() string {
+	lines := b.lines
+	b.lines = nil
+	switch len(lines) {
+	case 0:
+		return "true"
+	case 1:
+		return lines[0]
+	}
+	return strings.Join(lines, " & ") + "; status=$?; wait; exit $status"
+}
+
+func (b *Batch) shell(code string) []string {
+	return slices.Concat([]string{"/bin/sh", "-c", code, "sh"}, b.parameters)
+}
+
+// IfExists returns a hook that runs some commands as a [Batch] while a file exists, and others while it does not.
+func IfExists(file string, then, otherwise []Command) []string {
+	var b Batch
+	branch := func(commands []Command) string {
+		for _, c := range commands {
+			b.Add(c)
+		}
+		return b.takeCode()
+	}
+	first := branch(then)
+	second := branch(otherwise)
+	return b.shell(fmt.Sprintf("if [ -e %s ]; then %s; else %s; fi", hint.Quote(file), first, second))
 }

@@ -1,9 +1,14 @@
 package command
 
 import (
+	"context"
 	"os/exec"
+	"path/filepath"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 )
 
 func mustParse(t *testing.T, line string) Command {
@@ -79,8 +84,9 @@ func TestAShellNeverInterpretsTheArguments(t *testing.T) {
 	b.AddNotify(printer, "GROUP", "it's $0", 0)
 	argv := append(b.Argv(), "INSTANCE", "vipd", "MASTER", "100")
 	got, err := exec.Command(argv[0], argv[1:]...).Output()
-	if want := own + own + "[GROUP][it's $0][MASTER][0]"; err != nil || string(got) != want {
-		t.Errorf("batch: got %s, %v, want %s", got, err, want)
+	const notified = own + "[GROUP][it's $0][MASTER][0]"
+	if err != nil || !slices.Contains([]string{own + notified, notified + own}, string(got)) {
+		t.Errorf("batch: got %s, %v, want %s and %s", got, err, own, notified)
 	}
 	argv = printer.Negated()
 	if got, err = exec.Command(argv[0], argv[1:]...).Output(); err == nil || string(got) != own {
@@ -94,6 +100,42 @@ func TestShellSyntaxIsFoundAtTheEdgeOfAWord(t *testing.T) {
 	} {
 		if got := mustParse(t, `script "/usr/bin/`+line+`"`).ShellSyntax(); got != want {
 			t.Errorf("%s: got %q", line, got)
+		}
+	}
+}
+
+// Reading the pipe blocks until the second command writes to it.
+func TestBatchRunsACommandAfterOneThatHangs(t *testing.T) {
+	pipe := filepath.Join(t.TempDir(), "pipe")
+	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var b Batch
+	b.Add(mustParse(t, `notify "/bin/cat `+pipe+`"`))
+	b.Add(mustParse(t, `notify "/bin/sh -c 'echo second >`+pipe+`'"`))
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	argv := b.Argv()
+	hook := exec.CommandContext(ctx, argv[0], argv[1:]...)
+	hook.WaitDelay = time.Second
+	if got, err := hook.Output(); err != nil || string(got) != "second\n" {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+func TestIfExistsRunsOneBranch(t *testing.T) {
+	stop := []Command{mustParse(t, `notify "/bin/echo stop"`)}
+	fault := []Command{mustParse(t, `notify "/bin/echo fault"`)}
+	for _, c := range []struct {
+		argv []string
+		want string
+	}{
+		{IfExists("/", stop, fault), "stop\n"},
+		{IfExists("/missing file", stop, fault), "fault\n"},
+		{IfExists("/missing file", stop, nil), ""},
+	} {
+		if got, err := exec.Command(c.argv[0], c.argv[1:]...).Output(); err != nil || string(got) != c.want {
+			t.Errorf("%q: got %q, %v", c.argv, got, err)
 		}
 	}
 }

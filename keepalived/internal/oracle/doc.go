@@ -1,6 +1,7 @@
 // Package oracle tests vipd import against keepalived itself. It has only tests.
 //
-// A seed yields the keepalived.conf of each host and a sequence of check results. keepalived runs them in
+// A seed yields the keepalived.conf of each host and a sequence of check results, crashes and hangs.
+// keepalived runs them in
 // one lab, and vipd runs the imported files in another. After each step both must agree on who has each
 // VIP, route and rule, and on which scripts ran with which arguments. The only exceptions are the intended
 // differences, which docs/keepalived.md lists for users.

@@ -79,8 +79,13 @@ func (r *run) followAdvice(host int, file string, todo []string) string {
 
 // stopByScript makes the check of one host stop keepalived, or run the replacement.
 func (r *run) stopByScript() error {
-	r.allow(scripts, "after the replacement for a stop, the hooks get FAULT")
-	r.onlyNetwork = true
+	r.allow(scripts, "after the replacement for a stop, notify gets FAULT and the checks go on")
+	before := r.vipd.calls(r.t, r.dir)
+	r.ignores = func(log string) bool { // the report marks each of these cases
+		calls := before[log]
+		inFault := len(calls) > 0 && strings.Contains(calls[len(calls)-1], "notify_fault")
+		return strings.HasPrefix(log, hostName(r.stop)) && (!strings.HasSuffix(log, ".state") || r.legacy.exits || inFault)
+	}
 	r.toggle(result{r.stop, "stop"})
 	return r.compare("a script has stopped " + hostName(r.stop))
 }

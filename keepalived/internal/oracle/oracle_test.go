@@ -3,7 +3,6 @@
 package oracle
 
 import (
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -41,6 +40,8 @@ const (
 read -r pid _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ started _ </proc/$$/stat
 IFS='|' side=${VIPD_STATE:+vipd}
 printf '%012d%08d %s\n' "$started" "$pid" "$*" >>"${0%/*}/${side:-keepalived}.$1.$2"
+`
+	hangs = `while [ -e "${0%/*}/hanging.$1" ]; do sleep 0.3; done
 `
 	verdict = `[ ! -e "${0%/*}/failing.$1.$2" ]`
 )
@@ -83,6 +84,12 @@ func (r *run) play() error {
 			return err
 		}
 	}
+	if err := r.crashAndReturn(); err != nil {
+		return err
+	}
+	if err := r.changeWhileScriptsHang(); err != nil {
+		return err
+	}
 	r.allow(quorum, "only %s is stopped", hostName(r.stop))
 	if r.legacy.stop != "" {
 		return r.stopByScript()
@@ -99,9 +106,9 @@ type run struct {
 	keepalived, vipd *side
 	groups           map[string]string // vipd's group of each VIP
 	started          bool
-	onlyNetwork      bool              // the scripts' calls are no longer compared
-	network          map[string]string // before this step
-	keepalivedCalls  map[string]int    // how often each script had run before this step
+	ignores          func(log string) bool // selects the scripts whose calls are not compared in this step; may be nil
+	network          map[string]string     // before this step
+	keepalivedCalls  map[string]int        // how often each script had run before this step
 	vipdCalls        map[string]int
 }
 
@@ -113,7 +120,7 @@ func start(t *testing.T, s scenario) *run {
 	t.Cleanup(func() { must(t, r.vipd.Close()) })
 	shared := r.keepalived.Client
 	r.dir = shared.Dir
-	_, err1 := shared.WriteFile("notify", record+map[bool]string{true: "exit 1"}[s.notifyFails], 0o755)
+	_, err1 := shared.WriteFile("notify", record+hangs+map[bool]string{true: "exit 1"}[s.notifyFails], 0o755)
 	_, err2 := shared.WriteFile("check", record+verdict, 0o755)
 	must(t, errors.Join(err1, err2))
 	for host := range s.hosts {
@@ -208,9 +215,9 @@ func (r *run) compare(step string) error {
 	}
 	network := r.vipd.network(r.t)
 	r.t.Logf("after %s: %v", step, network)
-	err := r.checkForExtraCalls(step, r.started && !r.onlyNetwork && maps.Equal(network, r.network)) // passingStates
+	err := r.checkForExtraCalls(step, r.started && r.ignores == nil && maps.Equal(network, r.network)) // passingStates
 	r.started, r.network = true, network
-	return err
+	return errors.Join(err, r.checkForFailback(step))
 }
 
 // ignoreFirstState applies passingStates to the first state of a sync group. If that is FAULT, keepalived
@@ -231,10 +238,10 @@ func (r *run) ignoreFirstState(want, got map[string]string) {
 // observe returns who has each VIP, route and rule, and the last arguments of each script on each host.
 func (r *run) observe(s *side) map[string]string {
 	state := s.network(r.t)
-	if r.onlyNetwork {
-		return state
-	}
 	for log, calls := range s.calls(r.t, r.dir) {
+		if r.ignores != nil && r.ignores(log) {
+			continue
+		}
 		last := calls[len(calls)-1] // passingStates
 		if name, isNotify := strings.CutSuffix(log[len("vm1."):], ".notify"); isNotify && r.priorityVaries(name) {
 			last = last[:strings.LastIndexByte(last, '|')] // priorityValue
@@ -274,32 +281,22 @@ func (r *run) catchUp(want, got map[string]string) {
 		if target == nil || holder == nil || target == holder {
 			continue
 		}
-		var group []string
-		if name := r.groups[in.vip()]; name != "" {
-			group = []string{"--group", name}
-		}
-		answer, err := holder.Vipd(r.t.Context(), append([]string{"status", "--output", "json"}, group...)...)
-		var status control.Status
-		if err != nil || json.Unmarshal([]byte(answer.Stdout), &status) != nil {
+		status, known := r.status(holder, in)
+		if !known {
 			continue // the next round asks again
 		}
-		member := func(name string) (m control.Member) {
-			if i := slices.IndexFunc(status.Cluster.Members, func(m control.Member) bool { return m.Name == name }); i >= 0 {
-				m = status.Cluster.Members[i]
-			}
-			return m
-		}
+		member := func(name string) control.Member { return memberOf(status, name) }
 		switch m := member(target.Name); {
 		case !m.Healthy:
 			continue
-		case !r.started && !in.preempt:
+		case !r.started && in.keepsFirstHolder():
 			r.allow(firstHolder, "%s goes to %s", in.vip(), m.Name)
 		case m.Preempt && m.Priority > member(holder.Name).Priority && m.HoldDown.After(time.Now()) && !failsOnlyOn(member(holder.Name), m):
 			r.allow(failback, "%s goes to %s", in.vip(), m.Name)
 		default:
 			continue
 		}
-		if _, err := holder.Vipd(r.t.Context(), append([]string{"transfer", target.Name}, group...)...); err != nil {
+		if _, err := holder.Vipd(r.t.Context(), append([]string{"transfer", target.Name}, r.groupFlags(in)...)...); err != nil {
 			r.t.Log(err) // the next round tries again
 		}
 		return

@@ -23,6 +23,8 @@ type scenario struct {
 	stop        int      // the host that is shut down at the end
 	legacy      legacy
 	globals     []string // further lines of global_defs
+	crash       bool     // the master of the first instance crashes after the steps, and returns
+	hang        string   // a check that then changes on that master while its notify scripts hang; "" if none
 	notifyFails bool     // the notify scripts exit with 1
 }
 
@@ -67,7 +69,7 @@ var arguments = []string{
 	`\x41 x\\ y`, "* ~ #1 !2", "${WORD} $WORD end", "主机",
 }
 
-// generate draws a scenario. keepalived resolves equal priorities by a race, so effective priorities
+// generate draws a scenario. keepalived resolves equal priorities of two backups by a race, so theirs
 // always differ: weights are multiples of 10, and each host has its own last digit. The race is close
 // for near priorities too, which decides for good with nopreempt; there the priorities are far apart.
 func generate(seed uint64) scenario {
@@ -120,6 +122,7 @@ func generate(seed uint64) scenario {
 		s.steps = append(s.steps, again, again, again)
 	}
 	s.addForms(r)
+	s.addFailures(r)
 	return s
 }
 
@@ -139,7 +142,37 @@ func (s *scenario) addForms(r *rand.Rand) {
 		if s.sync == nil && !slices.Contains(s.instances[0].priorities, 255) {
 			s.legacy.weight = pick(r, 0, -10)
 		}
-		s.legacy.exits = s.legacy.weight == 0 && len(s.instances) == 1
+		s.legacy.exits = s.legacy.weight == 0 && len(s.instances) == 1 && r.IntN(2) == 0
+	}
+}
+
+// addFailures adds what shows a failback or a wait that the import has added.
+func (s *scenario) addFailures(r *rand.Rand) {
+	if r.IntN(3) == 0 {
+		s.hang = pick(r, s.checks...).name
+	}
+	if s.sync != nil { // its instances must stay alike, and its first state is a passing one
+		return
+	}
+	s.crash = r.IntN(2) == 0
+	in := &s.instances[0]
+	if slices.Contains(in.priorities, 255) {
+		return
+	}
+	in.priorities = slices.Clone(in.priorities) // the next instance may share them
+	top := slices.Index(in.priorities, slices.Max(in.priorities))
+	bottom := slices.Index(in.priorities, slices.Min(in.priorities))
+	switch r.IntN(3) {
+	case 0: // The best two are equal. A third host that could stay the master would leave them to race.
+		if s.hosts == 2 {
+			in.priorities[bottom] = in.priorities[top]
+		} else if in.preempt && !s.priorityVaries(in.name) && s.legacy.weight == 0 {
+			in.priorities[3-top-bottom] = in.priorities[top]
+		}
+		in.master = top
+		s.crash = true
+	case 1: // state MASTER against the priorities, and perhaps against nopreempt
+		in.master = bottom
 	}
 }
 
@@ -194,6 +227,11 @@ func (s scenario) newInstance(r *rand.Rand, id int) instance {
 	return in
 }
 
+// keepsFirstHolder reports whether nothing moves an instance from the host that happens to hold first.
+func (in instance) keepsFirstHolder() bool {
+	return !in.preempt || len(slices.Compact(slices.Sorted(slices.Values(in.priorities)))) < len(in.priorities)
+}
+
 // priorityVaries reports whether the priority that keepalived passes to a script can differ from the
 // configured one, or is above vipd's range.
 func (s scenario) priorityVaries(name string) bool {
@@ -205,7 +243,9 @@ func (s scenario) priorityVaries(name string) bool {
 	if s.sync != nil && i < 2 {
 		tracked = slices.Concat(tracked, s.sync.tracked)
 	}
-	return slices.Contains(s.instances[i].priorities, 255) || slices.ContainsFunc(tracked, func(line string) bool {
+	in := s.instances[i]
+	winsTie := in.master >= 0 && s.hosts == 2 && in.priorities[0] == in.priorities[1]
+	return winsTie || slices.Contains(in.priorities, 255) || slices.ContainsFunc(tracked, func(line string) bool {
 		return strings.Contains(line, "weight") || s.checks[line[1]-'0'].weight != ""
 	})
 }

@@ -89,6 +89,16 @@ func (s *side) network(t *testing.T) map[string]string {
 	return found
 }
 
+// clear removes what a killed daemon has left on a host, as a reboot does.
+func (s *side) clear(t *testing.T, host int, instances []instance) {
+	commands := "ip route flush table 7; while ip rule del table 7; do :; done"
+	for _, in := range instances {
+		commands += "; ip address flush dev eth0 to " + in.vip()
+	}
+	_, err := s.Hosts[host].Run(t.Context(), "sh", "-c", commands)
+	must(t, err)
+}
+
 // calls returns the arguments of each call of the scripts, by host and log. They are in the order of
 // their start: keepalived does not wait for a script, so the next one may overtake it.
 func (s *side) calls(t *testing.T, dir string) map[string][]string {
