@@ -23,7 +23,8 @@ const (
 )
 
 const (
-	// silenceLimit is how long the last state counts while systemd cannot be reached.
+	// silenceLimit is how long the last state counts while systemd cannot be reached. A unit that ran is then only
+	// warned of: it serves without systemd, and could not be stopped without it.
 	silenceLimit = 90 * time.Second
 	// A unit is down after maxCrashes crashes, each within crashWindow of the last. systemd's own limit
 	// does not notice a unit that runs for a few seconds each time.
@@ -107,8 +108,13 @@ func (j *judge) update(host situation, now time.Time) (again time.Time) {
 func (j *judge) decide(host situation, now time.Time) (Phase, string, time.Time) {
 	s := j.State
 	never := time.Time{}
+	absent := errors.Is(j.Silence, systemd.ErrAbsent)
+	overdue := j.Silence != nil && now.Sub(j.silent) >= silenceLimit
 	switch {
-	case j.Silence != nil && (now.Sub(j.silent) >= silenceLimit || errors.Is(j.Silence, systemd.ErrAbsent)):
+	case overdue && !absent && j.Phase == Up:
+		j.State.Warning = unreachable(j.Unit, j.Silence)
+		return Up, j.Reason, never
+	case overdue, absent:
 		j.State = Observation{}
 		return Down, "unknown: " + j.Silence.Error(), never
 	case j.Silence != nil:

@@ -202,22 +202,21 @@ func TestCheckTellsRestartsFromFailures(t *testing.T) {
 		failure string
 		after   time.Duration
 	}{
-		"crash":              {func(f *fixture) { f.Crash("b", false) }, "failed", 0},
-		"stop":               {func(f *fixture) { f.Queue("b", false) }, "deactivating", 0},
-		"restart":            {func(f *fixture) { f.Restart("b") }, "", 0},
-		"slow restart":       {func(f *fixture) { f.Slow("b", time.Minute); f.Restart("b") }, "", 0},
-		"endless restart":    {func(f *fixture) { f.Slow("b", time.Hour); f.Restart("b") }, "still deactivating after 4m0s", 4 * time.Minute},
-		"failing restart":    {func(f *fixture) { f.Break("b", true); f.Restart("b") }, "failed", 2 * systemdtest.Step},
-		"Restart=":           {crashes(4, 3*time.Second), "", 0},
-		"slow Restart=":      {func(f *fixture) { f.Slow("b", time.Minute); f.Crash("b", true) }, "still activating after 10s", 10 * time.Second},
-		"crash loop":         {crashes(5, 30*time.Second), "crashing: systemd has restarted it 5 times", 2 * time.Minute},
-		"rare crashes":       {crashes(8, 61*time.Second), "", 0},
-		"upgrade":            {func(f *fixture) { f.Upgrade("b", time.Minute) }, "", 0},
-		"endless upgrade":    {func(f *fixture) { f.Upgrade("b", time.Hour) }, "still inactive after 4m0s", 4*time.Minute + systemdtest.Step},
-		"crash in upgrade":   {func(f *fixture) { f.Upgrade("other", time.Minute); f.Crash("b", false) }, "failed", 0},
-		"re-execution":       {func(f *fixture) { f.Reexec(time.Minute) }, "", 0},
-		"crash in absence":   {func(f *fixture) { f.Reexec(time.Second); f.Crash("b", false) }, "failed", time.Second},
-		"systemd stays away": {func(f *fixture) { f.Reexec(time.Hour) }, "unknown: systemd has closed the connection", 90 * time.Second},
+		"crash":            {func(f *fixture) { f.Crash("b", false) }, "failed", 0},
+		"stop":             {func(f *fixture) { f.Queue("b", false) }, "deactivating", 0},
+		"restart":          {func(f *fixture) { f.Restart("b") }, "", 0},
+		"slow restart":     {func(f *fixture) { f.Slow("b", time.Minute); f.Restart("b") }, "", 0},
+		"endless restart":  {func(f *fixture) { f.Slow("b", time.Hour); f.Restart("b") }, "still deactivating after 4m0s", 4 * time.Minute},
+		"failing restart":  {func(f *fixture) { f.Break("b", true); f.Restart("b") }, "failed", 2 * systemdtest.Step},
+		"Restart=":         {crashes(4, 3*time.Second), "", 0},
+		"slow Restart=":    {func(f *fixture) { f.Slow("b", time.Minute); f.Crash("b", true) }, "still activating after 10s", 10 * time.Second},
+		"crash loop":       {crashes(5, 30*time.Second), "crashing: systemd has restarted it 5 times", 2 * time.Minute},
+		"rare crashes":     {crashes(8, 61*time.Second), "", 0},
+		"upgrade":          {func(f *fixture) { f.Upgrade("b", time.Minute) }, "", 0},
+		"endless upgrade":  {func(f *fixture) { f.Upgrade("b", time.Hour) }, "still inactive after 4m0s", 4*time.Minute + systemdtest.Step},
+		"crash in upgrade": {func(f *fixture) { f.Upgrade("other", time.Minute); f.Crash("b", false) }, "failed", 0},
+		"re-execution":     {func(f *fixture) { f.Reexec(time.Minute) }, "", 0},
+		"crash in absence": {func(f *fixture) { f.Reexec(time.Second); f.Crash("b", false) }, "failed", time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(f *fixture) {

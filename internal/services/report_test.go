@@ -192,3 +192,19 @@ func TestReportGivesTheRefusalOfAnAgent(t *testing.T) {
 		}
 	})
 }
+
+func TestSilentSystemdIsOnlyAWarningForARunningUnit(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.must(f.m.Start(f.Context()))
+		f.Reexec(time.Hour)
+		time.Sleep(30 * time.Minute)
+		f.must(f.m.Check("a"))
+		if !diag.Has(f.m.Diagnostics(), diag.UnitUnusable) {
+			f.Errorf("meanwhile: %v", f.m.Diagnostics())
+		}
+		time.Sleep(time.Hour)
+		if all := f.m.Diagnostics(); len(all) > 0 {
+			f.Errorf("afterwards: %v", all)
+		}
+	})
+}
