@@ -40,7 +40,7 @@ func (r *run) crashAndReturn() error {
 		return err
 	}
 	must(r.t, errors.Join(r.keepalived.daemons[host].Restart(), r.vipd.daemons[host].Restart()))
-	r.network = nil // both run the scripts of their start
+	r.expectsCalls = true // both run the scripts of their start
 	return r.compare("the return of " + hostName(host))
 }
 
@@ -76,7 +76,7 @@ func (r *run) changeWhileScriptsHang() error {
 		return err
 	}
 	r.ignores = nil
-	r.network = nil // the delayed calls are no extra ones
+	r.expectsCalls = true // the delayed calls are no extra ones
 	return r.compare("the end of the hang")
 }
 

@@ -106,6 +106,7 @@ type run struct {
 	keepalived, vipd *side
 	groups           map[string]string // vipd's group of each VIP
 	started          bool
+	expectsCalls     bool                  // in this step vipd may run a script although no VIP moves
 	ignores          func(log string) bool // selects the scripts whose calls are not compared in this step; may be nil
 	network          map[string]string     // before this step
 	keepalivedCalls  map[string]int        // how often each script had run before this step
@@ -215,8 +216,9 @@ func (r *run) compare(step string) error {
 	}
 	network := r.vipd.network(r.t)
 	r.t.Logf("after %s: %v", step, network)
-	err := r.checkForExtraCalls(step, r.started && r.ignores == nil && maps.Equal(network, r.network)) // passingStates
+	err := r.checkForExtraCalls(step, r.started && r.ignores == nil && !r.expectsCalls && maps.Equal(network, r.network)) // passingStates
 	r.started, r.network = true, network
+	r.expectsCalls = false
 	return errors.Join(err, r.checkForFailback(step))
 }
 
@@ -299,7 +301,6 @@ func (r *run) catchUp(want, got map[string]string) {
 		if _, err := holder.Vipd(r.t.Context(), append([]string{"transfer", target.Name}, r.groupFlags(in)...)...); err != nil {
 			r.t.Log(err) // the next round tries again
 		}
-		return
 	}
 }
 
