@@ -20,6 +20,10 @@ type (
 	// ResetConnections resets the connections to the VIPs and blocks new ones
 	// until the next Bind.
 	ResetConnections struct{}
+	// DropConnections closes the sockets of the kept connections, and notes them for the successor.
+	DropConnections struct{}
+	// Bequeath has the host that has taken over reset the connections that this one has kept.
+	Bequeath struct{}
 	// Unbind removes the VIPs. Result: [Unbound].
 	Unbind struct{}
 	// Announce sends gratuitous ARP or unsolicited neighbour advertisements for
@@ -131,6 +135,8 @@ type (
 
 func (Bind) action()             {}
 func (ResetConnections) action() {}
+func (DropConnections) action()  {}
+func (Bequeath) action()         {}
 func (Unbind) action()           {}
 func (Announce) action()         {}
 func (AnnounceAdded) action()    {}

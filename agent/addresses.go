@@ -52,6 +52,7 @@ func (d *decision) noteBound(e Bound) {
 	a.Complete = usable
 	a.BindErr = e.Err
 	a.UnbindErr = ""
+	d.Connections.settle()
 	d.noteObstacle(&a.Obstacle, e.Obstacle)
 	switch {
 	case e.Err != "" && e.Obstacle == "":
@@ -183,8 +184,6 @@ func (d *decision) unbind() {
 	if !d.Addresses.Bound || d.Addresses.UnbindErr != "" {
 		return
 	}
-	if !d.Move.canSendConnections() || !d.Policy.Bequeath {
-		d.do(ResetConnections{})
-	}
+	d.leaveConnections()
 	d.do(Unbind{})
 }

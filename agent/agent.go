@@ -84,9 +84,11 @@ type Config struct {
 	// CheckService runs the holder checks until ctx is done, and returns when
 	// their last run has finished.
 	CheckService func(ctx context.Context, x StartChecks)
-	HookEnded    func(Hook) // optional; called after each hook and its units' jobs, before the next hook starts
-	Alive        func()     // feeds the watchdog about once a second; see [Agent.callWithWatchdog] for the exception
-	Log          *zap.Logger
+	// LastHolder, if set, returns the member that has had the lease last, unless that is this host.
+	LastHolder func() (cluster.Member, bool)
+	HookEnded  func(Hook) // optional; called after each hook and its units' jobs, before the next hook starts
+	Alive      func()     // feeds the watchdog about once a second; see [Agent.callWithWatchdog] for the exception
+	Log        *zap.Logger
 }
 
 // Agent performs the actions that [Step] returns. Its methods are safe for
@@ -102,7 +104,8 @@ type Agent struct {
 	changes      chan configChange
 	suspensions  chan suspension
 	state        atomic.Pointer[State]
-	expiry       atomic.Pointer[time.Time] // when the kernel will have removed the VIPs by itself
+	expiry       atomic.Pointer[time.Time]            // when the kernel will have removed the VIPs by itself
+	dropped      atomic.Pointer[[]cluster.Connection] // by [DropConnections], until they are sent
 	stages       stageTimer
 
 	// Used only by the Run goroutine:

@@ -19,7 +19,7 @@ func TestALeaseIsServedAndLost(t *testing.T) {
 		h.elect(3, true)
 		want(t, h.since(), "bind, hook MASTER, hook done")
 		h.elect(3, false)
-		want(t, h.since(), "reset, unbind, hook BACKUP, hook done")
+		want(t, h.since(), "unbind, hook BACKUP, hook done")
 	})
 }
 
@@ -62,7 +62,7 @@ func TestALeaseThatComesBackInTimeFindsAddressAndService(t *testing.T) {
 		time.Sleep(4700 * time.Millisecond)
 		want(t, h.since(), "")
 		time.Sleep(100 * time.Millisecond)
-		want(t, h.since(), "reset, unbind, hook BACKUP, hook done")
+		want(t, h.since(), "unbind, hook BACKUP, hook done")
 	})
 }
 
@@ -74,7 +74,7 @@ func TestNothingIsBoundWhileAnotherMemberLeads(t *testing.T) {
 		h.since()
 		h.set(func() { h.bound, h.lease.Superseded = false, true }) // and no event has reported that yet
 		time.Sleep(time.Second)
-		want(t, h.since(), "reset, hook BACKUP, hook done")
+		want(t, h.since(), "hook BACKUP, hook done")
 	})
 }
 
@@ -175,7 +175,7 @@ func TestABrokenGateTakesTheAddressOffAndIsArmedAgain(t *testing.T) {
 		h.since()
 		h.set(func() { h.broken = errors.New("removed") })
 		h.drift <- struct{}{}
-		want(t, h.since(), "reset, unbind, hook FAULT, hook done")
+		want(t, h.since(), "unbind, hook FAULT, hook done")
 		h.set(func() {
 			if h.condition.Fitness != lease.Unable {
 				t.Errorf("it still stands: %v", h.condition)
@@ -211,7 +211,7 @@ func TestAHookThatHangsDoesNotKeepTheAddress(t *testing.T) {
 		h.elect(3, true)
 		h.since()
 		h.elect(3, false)
-		if did := h.since(); did != "reset, unbind" {
+		if did := h.since(); did != "unbind" {
 			t.Errorf("did %s", did)
 		}
 		cancel()
@@ -411,7 +411,7 @@ func TestAMoveEndsWithTheLease(t *testing.T) {
 		if err := <-done; !errors.Is(err, errLeaseLost) {
 			t.Errorf("the transfer: %v", err)
 		}
-		want(t, h.since(), "reset, unbind, hook BACKUP, hook done")
+		want(t, h.since(), "unbind, hook BACKUP, hook done")
 	})
 }
 
@@ -435,5 +435,38 @@ func TestALeaseOfAnotherTermIsLookedAtBeforeAnythingIsBound(t *testing.T) {
 		}
 		h.set(func() { h.lease.Held = false })
 		h.since()
+	})
+}
+
+func TestKeptConnectionsGoToTheHostThatTakesOver(t *testing.T) {
+	inBubble(t, func(t *testing.T, h *host) {
+		h.elect(3, true)
+		h.since()
+		h.set(func() { h.open = 2 })
+		h.elect(3, false)
+		want(t, h.since(), "unbind, hook BACKUP, hook done")
+		h.set(func() { h.lease.Replaced = true })
+		h.changed <- struct{}{}
+		want(t, h.since(), "tell vm2 of 2 connections, reset")
+	})
+}
+
+// The hook may wait for the last client, which cannot finish without the VIPs.
+func TestKeptConnectionsDoNotHoldUpTheHookThatASuccessorWaitsFor(t *testing.T) {
+	inBubble(t, func(t *testing.T, h *host) {
+		h.elect(3, true)
+		h.since()
+		h.set(func() {
+			h.open = 2
+			h.hookTime = time.Second
+			h.other = &cluster.Member{Name: "vm2", Healthy: true}
+		})
+		h.agent.Report(HealthChanged{Healthy: true, Excluded: "not the primary"})
+		if did := h.since(); !strings.HasPrefix(did, "unbind") || !strings.HasSuffix(did, "reset") {
+			t.Errorf("while the hook runs: %s", did)
+		}
+		h.set(func() { h.open = 0 })
+		time.Sleep(time.Second)
+		want(t, h.since(), "hook done, hand over to vm2, tell vm2 of 2 connections, reset")
 	})
 }

@@ -40,9 +40,7 @@ func (d *decision) noteLease(e LeaseChanged) {
 			d.Search.markAlone() // the previous holder already searched for a better host
 		}
 	}
-	// Reset connections just before expiry: afterwards the gate drops the resets
-	// too. With a grace period, keep them, since they may resume.
-	if e.Ending != was.Ending && d.serves() && d.Policy.Grace == 0 && !d.Restart.InProgress() {
+	if e.Ending != was.Ending && d.resetsBeforeExpiry() {
 		if e.Ending {
 			d.do(ResetConnections{})
 		} else {

@@ -62,7 +62,7 @@ func startWith(ctx context.Context, p Policy) *host {
 		Policy: p, Election: h, Mover: h, Holders: h, Kernel: kernelModel{h}, Hooks: hookModel{h}, Validity: 3 * time.Second, Lease: h.changed, Drift: h.drift,
 		AwaitProbes: func(_ context.Context, to cluster.Member) { h.note("appoint " + to.Name); time.Sleep(5 * time.Second) },
 		Alive:       func() { h.set(func() { h.alive++ }) }, Log: zap.NewNop(),
-		BeforeBind: h.awaitGrant,
+		BeforeBind: h.awaitGrant, LastHolder: func() (cluster.Member, bool) { return cluster.Member{Name: "vm2"}, true },
 	})
 	go func() {
 		h.agent.Run(ctx)

@@ -268,6 +268,9 @@ func (d *decision) noteHandedOver(e HandedOver) {
 		}
 		d.do(Reply{Request: m.Request, Moved: moved, Err: e.Err})
 	}
+	if e.Err == nil {
+		d.Connections.settle()
+	}
 	m.end()
 	d.Lease.markTransferred()
 }

@@ -100,6 +100,9 @@ const (
 func (a *Agent) sendConnections(ctx context.Context, to cluster.Member) {
 	connections, err := a.cfg.Kernel.Connections()
 	a.logResetError(err)
+	if dropped := a.dropped.Swap(nil); dropped != nil {
+		connections = append(connections, *dropped...)
+	}
 	if len(connections) == 0 {
 		return
 	}
@@ -111,6 +114,27 @@ func (a *Agent) sendConnections(ctx context.Context, to cluster.Member) {
 	a.logResetError(a.cfg.Mover.Bequeath(sending, to, connections))
 	if !a.cfg.Election.Lease().Held { // otherwise the VIPs are back, with new connections
 		a.logResetError(a.cfg.Kernel.ResetConnections())
+	}
+}
+
+// dropConnections closes the sockets of the connections, and keeps their list for [Agent.sendConnections].
+func (a *Agent) dropConnections() {
+	connections, err := a.cfg.Kernel.Connections()
+	a.logResetError(err)
+	if len(connections) == 0 || a.State().Addresses.Bound { // the switchover has been aborted
+		return
+	}
+	a.dropped.Store(&connections)
+	a.logResetError(a.cfg.Kernel.ResetConnections())
+}
+
+// bequeath sends the connection list to a host that has taken over without a switchover.
+func (a *Agent) bequeath(ctx context.Context) {
+	if a.cfg.LastHolder == nil {
+		return
+	}
+	if to, found := a.cfg.LastHolder(); found {
+		a.sendConnections(ctx, to)
 	}
 }
 

@@ -25,6 +25,10 @@ func (a *Agent) perform(ctx context.Context, action Action) Event {
 		a.checks.stop()
 	case RunHook:
 		a.runHook(ctx, x)
+	case DropConnections:
+		a.background.Go(a.dropConnections)
+	case Bequeath:
+		a.background.Go(func() { a.bequeath(ctx) })
 	case Wait:
 		a.background.Go(func() { a.wait(ctx, x) })
 	case Reply:

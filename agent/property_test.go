@@ -163,7 +163,7 @@ func (w *world) perform(a Action) Event {
 			w.t.Fatal("exits with an address bound or a hook running")
 		}
 		w.exited = true
-	case Announce, AnnounceAdded, ResetConnections, RecordFenced:
+	case Announce, AnnounceAdded, ResetConnections, DropConnections, Bequeath, RecordFenced:
 	default:
 		w.begin(a)
 	}

@@ -65,7 +65,7 @@ func (s State) Resumed(until time.Time) State {
 	next := State{
 		Lease: s.Lease, Health: s.Health, Gate: s.Gate, Addresses: s.Addresses, Network: s.Network, Interference: s.Interference, Hook: s.Hook, Service: s.Service,
 		Backoff: s.Backoff, Risks: s.Risks, Fencing: s.Fencing, Release: s.Release, Told: s.Told,
-		Run: Run{Service: s.Run.Service, Failure: s.Run.Failure, Verified: s.Run.Verified},
+		Connections: s.Connections, Run: Run{Service: s.Run.Service, Failure: s.Run.Failure, Verified: s.Run.Verified},
 	}
 	next.Service.endChecks()
 	if s.Lease.Held {

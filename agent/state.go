@@ -24,6 +24,7 @@ type Policy struct {
 	AwaitProbes   bool          // a switchover waits for the load balancer's probes; see [Config]
 	StopLast      bool          // a switchover stops the service after removing the VIPs, not before
 	Bequeath      bool          // in a switchover the successor resets the connections, not this host
+	Balanced      bool          // a load balancer leaves open connections with this host, so no successor can reset them
 	Prepare       bool          // hooks.prepare is configured here
 	PrepareLimit  time.Duration // timeout for the successor's prepare hook; 0 means none
 	Release       bool          // if no host is healthy, no host holds; otherwise an unhealthy host holds
@@ -98,6 +99,7 @@ type State struct {
 	Health       Health
 	Gate         Gate
 	Addresses    Addresses
+	Connections  Connections
 	Network      Network
 	Interference Interference
 	Hook         Hook

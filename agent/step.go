@@ -18,6 +18,7 @@ import (
 //     Policy.StopLast is set. After a lost lease the VIPs are removed first.
 //   - Leadership is never transferred while clients may reach a VIP here: it
 //     is removed, or else it is behind an armed gate or has expired.
+//   - Connections are reset only for a successor, or because the service stops; see [Connections].
 //   - The holder checks run only between the end of the MASTER hook and the
 //     next hook.
 func Step(s State, e Event, now time.Time) (State, []Action) {
@@ -150,11 +151,13 @@ func (d *decision) reconcile() {
 	default:
 		d.hold()
 	}
+	d.bequeathConnections()
 	d.preempt()
 	d.superviseService()
 	d.placeVIPs()
 	d.updateClearance()
 	d.startHook()
+	d.dropConnections()
 	d.advanceFencing()
 	d.warmUp()
 	d.recordRelease()

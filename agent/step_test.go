@@ -156,7 +156,7 @@ func (s *scenario) policy(t *testing.T, words string) {
 	flags := map[string]*bool{
 		"witness": &p.Witness, "preempt": &p.Preempt, "prepare": &p.Prepare, "release": &p.Release, "fence": &p.Fence, "proceed": &p.FenceProceeds,
 		"wait-for-hook": &p.WaitForHook, "bequeath": &p.Bequeath, "await-probes": &p.AwaitProbes, "stop-last": &p.StopLast, "holder-checks": &p.HolderChecks,
-		"replaces": &p.Replaces, "displaced": &p.Displaced, "service": &p.Service, "exclusive": &p.Exclusive, "vip-later": &p.VIPLater,
+		"balanced": &p.Balanced, "replaces": &p.Replaces, "displaced": &p.Displaced, "service": &p.Service, "exclusive": &p.Exclusive, "vip-later": &p.VIPLater,
 	}
 	durations := map[string]*time.Duration{"grace": &p.Grace, "drain": &p.DrainTime, "preempt-delay": &p.PreemptDelay}
 	for word := range strings.FieldsSeq(words) {

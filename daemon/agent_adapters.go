@@ -109,3 +109,14 @@ type agentElection struct {
 
 // SetTenure implements [agent.Election].
 func (e agentElection) SetTenure(t cluster.Tenure) { e.setTenure(t) }
+
+// lastHolder returns the member that has had the lease last, unless that is this host.
+func (e agentElection) lastHolder() (cluster.Member, bool) {
+	s := e.Status()
+	for _, m := range s.Hosts() {
+		if m.Name == s.History.Last().To && m.ID != s.ID {
+			return m.Member, true
+		}
+	}
+	return cluster.Member{}, false
+}

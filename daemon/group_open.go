@@ -228,6 +228,7 @@ func (g *group) openAgent(previous *groupRecord) {
 		CheckService:  s.CheckService,
 		ValidFor:      k.lifetime,
 		AwaitProbes:   g.probes.AwaitProbes,
+		LastHolder:    agentElection{Node: node}.lastHolder,
 		Lease:         node.Changed(),
 		Drift:         cfg.Kernel.Changed(),
 		Alive:         g.noteAlive,

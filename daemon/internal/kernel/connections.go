@@ -2,6 +2,7 @@ package kernel
 
 import (
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -66,6 +67,18 @@ func (k *Linux) reset(b *vip.Binder, obsolete func() bool) error {
 	err := b.ResetUnless(obsolete)
 	both.Wait()
 	return errors.Join(err, translated)
+}
+
+// removed returns before with only the VIPs that next has in no form. One that is bound again with another label, prefix
+// or interface keeps its connections.
+func removed(before, next vip.Config) vip.Config {
+	before.Addresses = slices.DeleteFunc(slices.Clone(before.Addresses), func(a vip.Address) bool {
+		ip := a.Prefix.Addr()
+		return slices.ContainsFunc(next.Addresses, func(b vip.Address) bool {
+			return b.Prefix.Addr() == ip && (b.Interface == a.Interface || !ip.IsLinkLocalUnicast())
+		})
+	})
+	return before
 }
 
 // Connections lists the connections of the clients.

@@ -259,7 +259,7 @@ func (k *Linux) Change(next vip.Config, validFor time.Duration) error {
 
 func (k *Linux) reconfigure(before, next vip.Config, validFor time.Duration) error {
 	if gone := vip.NewBinder(before.Without(next)); len(gone.Config().Addresses) > 0 {
-		if err := k.reset(gone, nil); err != nil {
+		if err := k.reset(vip.NewBinder(removed(gone.Config(), next)), nil); err != nil {
 			k.log.Warn("cannot reset the connections to the removed VIPs", zap.Error(err))
 		}
 		if err := gone.Unbind(); err != nil {

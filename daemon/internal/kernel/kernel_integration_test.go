@@ -108,3 +108,28 @@ func TestAGroupLeavesNoMapInMemory(t *testing.T) {
 		t.Errorf("%d maps are mapped, and %d were before", after, before)
 	}
 }
+
+func TestChangeResetsOnlyTheConnectionsOfARemovedVIP(t *testing.T) {
+	testkit.OwnNetwork(t)
+	k := New(loopbackVIPs("192.0.2.100/32", "192.0.2.101/32"), nil, nil, zap.NewNop())
+	must(t, k.Arm())
+	k.SetDeadline(int64(Boottime().Add(time.Hour)))
+	must(t, k.Bind(time.Hour))
+	service, err := net.Listen("tcp4", ":80")
+	must(t, err)
+	defer service.Close()
+	for _, address := range []string{"192.0.2.100:80", "192.0.2.101:80"} {
+		conn, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}}).Dial("tcp", address)
+		must(t, err)
+		defer conn.Close()
+	}
+	all := vip.NewBinder(k.Config())
+	next := loopbackVIPs("192.0.2.100/32")
+	next.Addresses[0].Label = "lo:web"
+	must(t, k.Change(next, time.Hour))
+	left, err := all.Connections()
+	must(t, err)
+	if len(left) != 1 || left[0].Address.String() != "192.0.2.100:80" {
+		t.Errorf("the connections are %v, want that of the VIP with the new label", left)
+	}
+}

@@ -3,11 +3,13 @@
 package lab
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/netip"
+	"os"
 	"testing"
 	"time"
 
@@ -104,4 +106,79 @@ func connectTo(t *testing.T, l *Lab) (conn net.Conn, name string) {
 		t.Fatalf("no name from the service: %v", err)
 	}
 	return conn, string(sent)
+}
+
+// An exclusive check fails, and no other host can take over at first.
+func TestAConnectionIsResetOnlyOnceAnotherHostTakesOver(t *testing.T) {
+	t.Parallel()
+	f := newFiles(t, func(h *Host) string {
+		return fmt.Sprintf(`vip: {interface: eth0, addresses: [42.159.241.126]}
+hooks: {notify: [/bin/true]}
+checks: [{name: primary, exclusive: true, file: %s/primary, interval: 100ms, timeout: 10s}]`, h.Dir)
+	})
+	promote := func(h *Host) (demote func()) {
+		path, err := h.WriteFile("primary", "", 0o644)
+		if err != nil {
+			t.Fatal(err)
+		}
+		awaitVIP(t, []*Host{h}, f.Floating)
+		return func() {
+			gone := func() (bool, error) { return withVIP(t, []*Host{h}, f.Floating) == nil, nil }
+			if err := errors.Join(os.Remove(path), WaitFor(long, gone)); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	first, second := f.Hosts[0], f.Hosts[1]
+	sayName(t, first)
+	if err := f.Client.IP("route replace " + f.Floating.String() + "/32 dev eth0"); err != nil {
+		t.Fatal(err)
+	}
+	demote := promote(first)
+	idle, _ := connectTo(t, f.Lab)
+	read := func(limit time.Duration) error {
+		_ = idle.SetReadDeadline(time.Now().Add(limit))
+		_, err := idle.Read(make([]byte, 1))
+		return err
+	}
+
+	demote()
+	demote = promote(first)
+	_, err := idle.Write([]byte("x")) // a host that has dropped the connection would reset it now
+	if err := cmp.Or(err, read(time.Second)); !errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Fatalf("the VIP has returned to its host, and the client gets: %v", err)
+	}
+
+	demote()
+	promote(second)
+	if err := read(long); !errors.Is(err, unix.ECONNRESET) {
+		t.Errorf("another host has taken over, and the client gets: %v", err)
+	}
+}
+
+// No hook or unit stops the service of a holder that is cut off.
+func TestAConnectionOutlivesALeaseUntilAnotherHostHasOne(t *testing.T) {
+	t.Parallel()
+	f := newFiles(t, func(*Host) string { return "vip: {interface: eth0, addresses: [42.159.241.126]}" })
+	holder := f.holderOf()
+	sayName(t, holder)
+	if err := f.Client.IP("route replace " + f.Floating.String() + "/32 dev eth0"); err != nil {
+		t.Fatal(err)
+	}
+	idle, _ := connectTo(t, f.Lab)
+	if err := holder.CutPeers(Both); err != nil {
+		t.Fatal(err)
+	}
+	awaitVIP(t, f.Others(holder), f.Floating)
+	_ = idle.SetReadDeadline(time.Now().Add(100 * time.Millisecond))
+	if _, err := idle.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Fatalf("the old holder knows of no successor, and the client gets: %v", err)
+	}
+	if err := holder.Heal(); err != nil {
+		t.Fatal(err)
+	}
+	_ = idle.SetReadDeadline(time.Now().Add(long))
+	if _, err := idle.Read(make([]byte, 1)); !errors.Is(err, unix.ECONNRESET) {
+		t.Errorf("the old holder knows its successor, and the client gets: %v", err)
+	}
 }

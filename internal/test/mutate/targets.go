@@ -76,7 +76,10 @@ var leaseTargets = []target{
 	{dir: "daemon/internal/takeover", plain: true, files: []string{"decide.go", "release.go"}, tests: []string{"decide_test.go", "takeover_test.go"}},
 	{dir: "daemon/internal/permit", wiring: true, plain: true, files: []string{"permit.go"}, tests: []string{"permit_test.go"}},
 	{
-		dir: "agent", files: []string{"step.go", "lease.go", "addresses.go", "fence.go", "state.go", "clearance.go", "run.go", "place.go", "removal.go"},
+		dir: "agent", files: []string{
+			"step.go", "lease.go", "addresses.go", "fence.go", "state.go", "clearance.go", "run.go", "place.go", "removal.go",
+			"connections.go",
+		},
 		tests: []string{
 			"fence_test.go", "clearance_test.go", "step_test.go", "lease_test.go", "restart_test.go",
 			"property_test.go", "addresses_test.go", "interference_test.go", "agent_test.go", "removal_test.go",
@@ -85,7 +88,7 @@ var leaseTargets = []target{
 			"Step", "noteLease", "noteDrift", "hold", "release", "unbind", "cleared", "advanceFencing", "noteClaimed", "noteFenced", "mayHold", "mayBind",
 			"mayStart", "waitsFor", "planFencing", "noteStopResult", "noteObserved", "noteConfirmed", "noteRemoved", "hasReachedVIPs", "placeVIPs",
 			"noteRemovalAsked", "want", "advanceRemoval", "answerRemoval", "endService", "hasNothingToStart",
-			"mayExit", "hasAllProofs", "servesAfterUnitsFailed",
+			"mayExit", "hasAllProofs", "servesAfterUnitsFailed", "leaveConnections", "dropConnections", "bequeathConnections",
 		},
 	},
 	{

@@ -32,6 +32,8 @@ var (
 	invOneGate         = declare("At most one gate is open, each by the clock of its own host")
 	invBindNeedsLease  = declare("A host binds the address only under a lease, or during grace")
 	invAddressRemoved  = declare("The address stays behind a closed gate only briefly, or during grace")
+	invUnbindHasCause  = declare("A healthy holder that is to stay does not remove the address", draws("transfer"))
+	invResetHasCause   = declare("Connections are reset only for a successor, or because the service stops", draws("transfer"))
 	invWitnessIdle     = declare("A witness opens no gate and binds nothing", isVaried)
 	invPausedIdle      = declare("A paused host begins no lease once another has replaced it", draws("pause"))
 	invFrozenStays     = declare("A frozen cluster keeps its holder", draws("freeze"))

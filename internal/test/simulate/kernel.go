@@ -210,6 +210,7 @@ func (c calls) ResetConnections() error {
 		if k.isOpen(now) {
 			k.reset = now
 			c.host.world.checkResetAfterRestart(c.host)
+			c.host.world.checkReset(c.host)
 		}
 		return nil
 	})
@@ -223,7 +224,10 @@ func (calls) Tickle([]cluster.Connection) error { return nil }
 
 // Unbind removes the address.
 func (c calls) Unbind() error {
-	return c.do(func(k *kernel, _ lease.Instant) error {
+	return c.do(func(k *kernel, now lease.Instant) error {
+		if k.has(now) && k.isOpen(now) {
+			c.host.world.checkUnbind(c.host)
+		}
 		if k.stuck = k.faults.unbind; k.stuck {
 			return errKernel
 		}
