@@ -16,11 +16,11 @@ func TestAHolderCausesNoAddressEvents(t *testing.T) {
   interface: eth1
   addresses: [203.0.113.10/24, "2001:db8::10/64"]
   routes: ["default via 2001:db8::1 src 2001:db8::10 table 100"]
-preempt_delay: 1s`
+grace: 1s`
 	})
 	holder := f.holderOf()
 	awaitRouting(t, holder, "src 2001:db8::10")
-	f.edit(holder, "preempt_delay: 1s", "preempt_delay: 2s")
+	f.edit(holder, "grace: 1s", "grace: 2s")
 	events := make(chan string)
 	go func() {
 		r, _ := holder.Exec(t.Context(), "timeout", "4", "ip", "-oneline", "monitor", "address", "route")
