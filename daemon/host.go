@@ -54,6 +54,7 @@ type host struct {
 	inherited  inheritance
 	reloads    placement.Lock
 	failures   groupFailures
+	sighting   netcheck.Sighting
 	vouched    sync.Map // group name → time.Time, see [host.vouch]
 
 	features   feature.List

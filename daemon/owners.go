@@ -27,6 +27,9 @@ func (h *host) checkNoOtherOwner() error {
 	return netcheck.InUseError(slices.Concat(own, others))
 }
 
+// mayBootstrap is checkNoOtherOwner for the automatic bootstrap, which asks again and again.
+func (h *host) mayBootstrap() error { return h.sighting.Note(h.checkNoOtherOwner()) }
+
 // vouches reports, once for each group, whether `vipd init` has just checked for other owners or was told not to.
 func (h *host) vouches(group string) bool {
 	until, ok := h.vouched.LoadAndDelete(group)

@@ -38,5 +38,5 @@ func (h *host) formation(cfg *config.Config) *election.Formation {
 	if len(cfg.Formation.Expect) == 0 {
 		return nil
 	}
-	return &election.Formation{Expect: cfg.Formation.Expect, Secret: cfg.Secret, MayCreate: h.checkNoOtherOwner}
+	return &election.Formation{Expect: cfg.Formation.Expect, Secret: cfg.Secret, MayCreate: h.mayBootstrap}
 }

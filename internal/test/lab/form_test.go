@@ -5,6 +5,7 @@ package lab
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -124,4 +125,32 @@ func voters(s control.Status) (n int) {
 		}
 	}
 	return n
+}
+
+// The owner's silence may be the gap of its failover.
+func TestABootstrapThatHasSeenAnOwnerWaits(t *testing.T) {
+	t.Parallel()
+	s := &session{Lab: newTestLab(t, Config{}), daemons: map[*Host]*Daemon{}}
+	owner, creator, floating := s.Client, s.Hosts[0], s.Floating.String()+"/32 dev eth0"
+	if err := owner.IP("addr add " + floating); err != nil {
+		t.Fatal(err)
+	}
+	for _, h := range s.Hosts {
+		s.starts(t, h, func() (*Daemon, error) { return h.StartVipd(s.imaged(t, h, vipdOf(t))) })
+	}
+	awaitLog := func(text string) {
+		t.Helper()
+		if err := WaitFor(long, func() (bool, error) { return strings.Contains(s.daemons[creator].Log(), text), nil }); err != nil {
+			t.Fatalf("the log lacks %q:\n%s", text, s.daemons[creator].Log())
+		}
+	}
+	awaitLog("another host already has the VIP")
+	if err := owner.IP("addr del " + floating); err != nil {
+		t.Fatal(err)
+	}
+	awaitLog("may be in a failover")
+	if err := errors.Join(s.daemons[creator].Stop(), s.daemons[creator].Restart()); err != nil { // as the hint says
+		t.Fatal(err)
+	}
+	allVote(t, s.Lab)
 }
