@@ -21,7 +21,7 @@ type Kernel interface {
 	Broken() error                                 // why the gate is inactive, as of the last Check; nil if it is active
 	Watch(ctx context.Context, ready func()) error // watches for changes until ctx is done; calls ready once watching
 	Changed() <-chan struct{}                      // signalled when interfaces, addresses or filters have changed
-	Foreign() ([]string, error)                    // see [vip.Binder.Foreign]
+	Foreign() ([]string, error)                    // see [vip.Binder.ForeignUngated]
 	Owners(questions int) ([]vip.Owner, error)     // the other hosts that answer for the addresses
 	Dropped() uint64                               // packets that the gate has dropped since Arm
 	Announced() uint64                             // see [vip.Binder.Announced]

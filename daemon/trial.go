@@ -153,7 +153,7 @@ func (t *trialPlatform) takeOver() error {
 	t.gate.Lock()
 	p.SetDeadline(t.deadline)
 	t.gate.Unlock()
-	err := errors.Join(p.Config().Routing.RemoveKeepalived(), p.Unbind())
+	err := errors.Join(p.Config().Routing.RemoveKeepalived(), vip.NewBinder(p.Config()).UnbindUngated(), p.Unbind()) // also on its vmac
 	if t.validFor == 0 {
 		return err
 	}

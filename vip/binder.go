@@ -196,15 +196,20 @@ func hasIPv6(link string) bool { return sysctl("ipv6/conf/"+link+"/disable_ipv6"
 // only from its own interface. Unbind is idempotent and verifies the result in
 // the kernel: if it returns nil, none of the VIPs is left.
 func (b *Binder) Unbind() error {
+	return b.unbindExcept(func(netlink.Addr) bool { return false })
+}
+
+func (b *Binder) unbindExcept(stays func(netlink.Addr) bool) error {
 	b.renewal.Store(new(renewal))
-	_, err := unbind(zoned(b.Config()))
+	_, err := unbind(zoned(b.Config()), stays)
 	return err
 }
 
-// unbind is like Unbind for arbitrary addresses. It returns those that it
-// found.
-func unbind(addrs []netip.Addr) (removed []netip.Addr, err error) {
+// unbind is like Unbind for arbitrary addresses, except where stays says so. It returns those that it
+// has removed.
+func unbind(addrs []netip.Addr, stays func(netlink.Addr) bool) (removed []netip.Addr, err error) {
 	found, err := present(addrs)
+	found = slices.DeleteFunc(found, stays)
 	if err != nil || len(found) == 0 {
 		return nil, err
 	}
@@ -230,6 +235,7 @@ func unbind(addrs []netip.Addr) (removed []netip.Addr, err error) {
 	if err != nil {
 		return nil, err
 	}
+	left = slices.DeleteFunc(left, stays)
 	if len(left) > 0 {
 		return nil, errors.Join(append(problems, fmt.Errorf("unbind: %s is still there", describe(left[0])))...)
 	}

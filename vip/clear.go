@@ -14,7 +14,8 @@ import (
 // Clear removes the kernel state of this or an earlier run of cfg.Instance. It
 // first removes the VIPs from all interfaces, both those of cfg and those that
 // the instance's gate guards, and only then the gate. If a VIP cannot be
-// removed, the gate stays. It returns the VIPs that it removed.
+// removed, the gate stays. It returns the VIPs that it removed. Another
+// program's copy stays if this host answers no neighbour for it.
 //
 // Clear is idempotent and needs no Gate. It leaves other instances' gates and
 // other programs alone. It also leaves clsact qdiscs, since an empty one costs
@@ -24,7 +25,7 @@ func Clear(cfg Config) ([]netip.Addr, error) {
 	if err != nil {
 		return nil, fmt.Errorf("clear: %w", err)
 	}
-	removed, err := unbind(slices.Concat(zoned(cfg), gatedBy(earlier)))
+	removed, err := unbind(slices.Concat(zoned(cfg), gatedBy(earlier)), isSilentCopy(cfg))
 	if err != nil {
 		return nil, fmt.Errorf("clear: %w", err)
 	}
@@ -60,7 +61,7 @@ func removeGate(earlier []*netlink.BpfFilter) error {
 func unbindOthers(cfg Config, earlier []*netlink.BpfFilter) error {
 	ours := addresses(cfg)
 	others := slices.DeleteFunc(gatedBy(earlier), func(a netip.Addr) bool { return slices.Contains(ours, a) })
-	if _, err := unbind(others); err != nil {
+	if _, err := unbind(others, isSilentCopy(cfg)); err != nil {
 		return fmt.Errorf("remove what an earlier run left: %w", err)
 	}
 	return nil

@@ -3,6 +3,7 @@ package vip
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
@@ -13,13 +14,20 @@ import (
 // contains the VIP, as some cloud agents create. On such a host, only the gate
 // blocks the VIP. Foreign costs one dump of the addresses and a few route
 // lookups for each VIP.
-func (b *Binder) Foreign() ([]string, error) {
+//
+// It omits a copy on another interface that has no neighbours, such as lo or kube-ipvs0, which is no mistake.
+func (b *Binder) Foreign() ([]string, error) { return b.foreignExcept(isHiddenCopy(b.Config())) }
+
+// ForeignUngated is Foreign for a moment without a gate. It omits only the copies that [Binder.UnbindUngated] leaves.
+func (b *Binder) ForeignUngated() ([]string, error) { return b.foreignExcept(isSilentCopy(b.Config())) }
+
+func (b *Binder) foreignExcept(omit func(netlink.Addr) bool) ([]string, error) {
 	found, err := present(zoned(b.Config()))
 	if err != nil {
 		return nil, err
 	}
 	var foreign []string
-	for _, addr := range found {
+	for _, addr := range slices.DeleteFunc(found, omit) {
 		if addr.Flags&unix.IFA_F_PERMANENT != 0 { // Bind gives its addresses a lifetime
 			foreign = append(foreign, describe(addr))
 		}

@@ -29,8 +29,8 @@ func TestForeignAddressesAreToldFromThoseThatVipdBinds(t *testing.T) {
 	a.clear(cfg)
 	a.address("eth0", float4+"/24")
 	a.address("lo", float6+"/128")
-	foreign(float4+"/24 on eth0", float6+"/128 on lo")
-	a.clear(cfg)
+	foreign(float4 + "/24 on eth0")
+	a.in(func() { must(t, NewBinder(cfg).Unbind()) })
 	a.in(func() { // as google-guest-agent does
 		must(t, netlink.RouteAdd(&netlink.Route{
 			LinkIndex: a.link("eth0").Attrs().Index, Dst: netlink.NewIPNet(cfg.Addresses[0].Prefix.Addr().AsSlice()),

@@ -42,7 +42,8 @@ type Linux struct {
 	resetting sync.WaitGroup // resets that have outlasted the open gate, and prepareResets
 	prepared  *sync.Once     // prepareResets, for all groups
 
-	added atomic.Pointer[[]vip.Address] // by the last Change that added any
+	added  atomic.Pointer[[]vip.Address] // by the last Change that added any
+	copies atomic.Pointer[string]        // other programs' copies of the VIPs, as Present last found them
 
 	mu     sync.Mutex            // serializes Check, Arm, Change and Close
 	broken atomic.Pointer[error] // why the gate is inactive, as of the last Check
@@ -214,6 +215,7 @@ func (k *Linux) Close() error {
 	defer k.resetting.Wait()
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	gated := k.Broken() == nil
 	k.broken.Store(&errNeverArmed)
 	if g := k.gate.Swap(nil); g != nil {
 		g.Detach()
@@ -222,7 +224,7 @@ func (k *Linux) Close() error {
 		k.withheldGate.Detach()
 		k.withheldGate = nil
 	}
-	return k.Unbind()
+	return k.unbind(gated)
 }
 
 // Clear removes the VIPs and then the gate. The gate stays if a VIP cannot be
@@ -258,13 +260,8 @@ func (k *Linux) Change(next vip.Config, validFor time.Duration) error {
 }
 
 func (k *Linux) reconfigure(before, next vip.Config, validFor time.Duration) error {
-	if gone := vip.NewBinder(before.Without(next)); len(gone.Config().Addresses) > 0 {
-		if err := k.reset(vip.NewBinder(removed(gone.Config(), next)), nil); err != nil {
-			k.log.Warn("cannot reset the connections to the removed VIPs", zap.Error(err))
-		}
-		if err := gone.Unbind(); err != nil {
-			return err
-		}
+	if err := k.unbindChanged(before, next); err != nil {
+		return err
 	}
 	if len(next.Addresses) == 0 {
 		k.Set(next)

@@ -133,3 +133,28 @@ func TestChangeResetsOnlyTheConnectionsOfARemovedVIP(t *testing.T) {
 		t.Errorf("the connections are %v, want that of the VIP with the new label", left)
 	}
 }
+
+func TestUnbindLeavesACopyOnlyBehindTheGate(t *testing.T) {
+	testkit.OwnNetwork(t)
+	const address = "192.0.2.100"
+	testkit.IP(t, "link", "add", "kube-ipvs0", "arp", "off", "type", "bridge")
+	testkit.IP(t, "address", "add", address+"/32", "dev", "kube-ipvs0")
+	k := New(loopbackVIPs(address+"/32"), nil, nil, zap.NewNop())
+	must(t, k.Arm())
+	must(t, k.Bind(time.Hour))
+	must(t, k.Unbind())
+	if strays, err := k.Present(); err != nil || len(strays) > 0 {
+		t.Errorf("the agent is told of %q, %v", strays, err)
+	}
+	must(t, k.Close())
+	if left, _ := k.Binder.Present(); len(left) != 1 {
+		t.Fatalf("behind the gate are %q, want the copy", left)
+	}
+	if receives(t, address) {
+		t.Error("the copy answers")
+	}
+	must(t, New(k.Config(), nil, nil, zap.NewNop()).Unbind())
+	if left, _ := k.Binder.Present(); len(left) > 0 {
+		t.Errorf("a daemon without a gate leaves %q", left)
+	}
+}

@@ -14,12 +14,6 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// Unbind removes the VIPs, and then their routes and rules.
-func (k *Linux) Unbind() error {
-	defer k.routes.Remove()
-	return k.Binder.Unbind()
-}
-
 // installRoutes adds the missing routes and rules. A route may fail because another program has just deleted
 // a VIP. That is drift and no reason for a failover: the agent sees the deletion, and binds again.
 func (k *Linux) installRoutes() error {

@@ -171,7 +171,8 @@ func (foreignError) Is(target error) bool { return target == cutover.ErrForeignV
 
 const (
 	foreignHint = "only vipd may bind it: remove it from the network configuration and the interface; while migrating from keepalived," +
-		" this is expected on its master until `vipd cutover`; on Google Cloud, ip_forwarding = false" +
+		" this is expected on its master until `vipd cutover`; a copy on lo or kube-ipvs0 may stay, with the sysctl arp_ignore = 1;" +
+		" on Google Cloud, ip_forwarding = false" +
 		" under [NetworkInterfaces] in /etc/default/instance_configs.cfg keeps the guest agent from adding local routes"
 )
 

@@ -94,9 +94,9 @@ var leaseTargets = []target{
 	{
 		dir: "vip", files: []string{"gate.go", "binder.go"},
 		tests: []string{
-			"program_test.go", "subnet_test.go", "binder_test.go", "clear_test.go", "drift_test.go", "linklocal_test.go",
+			"program_test.go", "subnet_test.go", "binder_test.go", "clear_test.go", "drift_test.go", "linklocal_test.go", "copies_test.go",
 		},
 		slow:      "Renewed|Expire",
-		functions: []string{"arm", "SetDeadline", "Close", "Bind", "Unbind", "unbind", "Bound", "present"},
+		functions: []string{"arm", "SetDeadline", "Close", "Bind", "Unbind", "unbindExcept", "unbind", "Bound", "present"},
 	},
 }
