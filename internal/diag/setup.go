@@ -65,7 +65,7 @@ func SetupUnsupported(lacking, hint string) Diagnostic {
 // SetupVIPNotFloating says that the VIP is a host's own address.
 func SetupVIPNotFloating(vip netip.Addr, owner string) Diagnostic {
 	return setupProblem(CodeSetupVIPNotFloating, vip.String(), fmt.Sprintf("the VIP %s is an address of %s", vip, owner),
-		"choose an address that no host has; if another program such as keepalived has bound it, stop that first")
+		"choose an address that no host has; to take it over from keepalived, use `vipd import` and `vipd cutover`")
 }
 
 // SetupVIPInUse says that another host answers for the VIP.

@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"io/fs"
 	"regexp"
+	"slices"
+
+	"github.com/vipd/vipd/config"
 )
 
 // networkFiles are patterns for the files in which the network of a host is configured.
@@ -36,13 +39,8 @@ func otherPrograms(_ context.Context, h *Host) ([]Finding, error) {
 	for _, pattern := range networkFiles() {
 		add(pattern, "remove the VIP from that file and from the interface: `ip address show` says where it is")
 	}
-	if h.runs("keepalived") {
-		names, _ := fs.Glob(h.files, "etc/keepalived/*.conf") // the pattern is valid
-		for _, name := range names {
-			if bindsAddresses.MatchString(h.read(name)) { // a virtual_server only names the VIP
-				add(name, "systemctl disable --now keepalived; if it balances load, give it the keepalived.conf that `vipd import` writes")
-			}
-		}
+	for _, name := range h.keepalivedFiles() {
+		add(name, h.cutoverRemedy())
 	}
 	for _, d := range scanScripts(h.cfg, h.files) {
 		found = append(found, Finding{
@@ -59,6 +57,25 @@ func otherPrograms(_ context.Context, h *Host) ([]Finding, error) {
 		})
 	}
 	return found, nil
+}
+
+// keepalivedFiles returns the files with which a running keepalived binds a VIP.
+func (h *Host) keepalivedFiles() []string {
+	if !h.runs("keepalived") {
+		return nil
+	}
+	names, _ := fs.Glob(h.files, "etc/keepalived/*.conf") // the pattern is valid
+	return slices.DeleteFunc(names, func(name string) bool {
+		line, _ := h.lineWith(name, givesAddress)
+		return line == 0 || !bindsAddresses.MatchString(h.read(name)) // a virtual_server only names the VIP
+	})
+}
+
+// cutoverRemedy is the only safe advice for a host with keepalived. On its master, a stop of keepalived would cause a
+// failover, and a start of vipd would block the VIP.
+func (h *Host) cutoverRemedy() string {
+	return "`" + config.Command("vipd cutover", h.cfg.File) + "` replaces keepalived without a failover; " +
+		"see \"Cut over\" in keepalived.md"
 }
 
 // givesAddress reports whether a line may assign an address to an interface. A

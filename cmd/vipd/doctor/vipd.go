@@ -16,15 +16,19 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/daemon"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/cutover"
 )
 
 // daemonWarns reports the daemon's warnings from `vipd status`.
 func daemonWarns(_ context.Context, h *Host) ([]Finding, error) {
 	var found []Finding
 	if h.statusErr != nil {
+		remedy := cmp.Or(hint.Of(h.statusErr), "`journalctl -u "+config.Unit(h.cfg.Name)+"` says why")
+		if len(h.keepalivedFiles()) > 0 {
+			remedy = h.cutoverRemedy()
+		}
 		found = append(found, Finding{
-			What: h.statusErr.Error(), Why: "without the daemon this host neither votes nor takes over",
-			Remedy: cmp.Or(hint.Of(h.statusErr), "`journalctl -u "+config.Unit(h.cfg.Name)+"` says why"),
+			What: h.statusErr.Error(), Why: "without the daemon this host neither votes nor takes over", Remedy: remedy,
 		})
 	}
 	for _, d := range h.status.AllDiagnostics() {
@@ -96,10 +100,11 @@ func kernel(ctx context.Context, h *Host) ([]Finding, error) {
 	if err == nil {
 		return nil, nil
 	}
-	return []Finding{{
-		What: err.Error(), Why: "vipd can't do its work on this host",
-		Remedy: cmp.Or(hint.Of(err), "`"+config.Command("vipd check", h.cfg.File)+"` shows whether it is fixed"),
-	}}, nil
+	remedy := cmp.Or(hint.Of(err), "`"+config.Command("vipd check", h.cfg.File)+"` shows whether it is fixed")
+	if errors.Is(err, cutover.ErrForeignVIP) && len(h.keepalivedFiles()) > 0 {
+		remedy = h.cutoverRemedy()
+	}
+	return []Finding{{What: err.Error(), Why: "vipd can't do its work on this host", Remedy: remedy}}, nil
 }
 
 // sameAddresses compares the VIPs that the hosts' daemons report, ignoring
