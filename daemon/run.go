@@ -28,7 +28,6 @@ import (
 	"github.com/vipd/vipd/internal/restart"
 	"github.com/vipd/vipd/internal/watchdog"
 	"github.com/vipd/vipd/ping"
-	"github.com/vipd/vipd/trust"
 )
 
 // Run runs vipd until ctx is done. Before it returns, the service is stopped,
@@ -43,7 +42,7 @@ func Run(ctx context.Context, cfg *config.Config, version string, log *zap.Logge
 	base := Config{
 		Version: version, Started: time.Now(), Log: log, Level: level, JSON: json, Machine: machine, Boot: bootID(),
 		Now: kernel.Boottime, Alarm: beat.KernelAlarm, LostSize: ping.LostSize,
-		Dial: link.DialFrom(cfg.Node.Address.Addr()), Wire: trust.TLS{Now: time.Now},
+		Dial: link.DialFrom(cfg.Node.Address.Addr()), Wire: peerWire(cfg),
 		Network: lan.Linux{},
 	}
 	whole := base

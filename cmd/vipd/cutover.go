@@ -3,12 +3,10 @@ package main
 import (
 	"context"
 	"errors"
-	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -20,8 +18,10 @@ import (
 	"github.com/vipd/vipd/internal/cutover"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/setup"
-	"github.com/vipd/vipd/vip"
 )
+
+// runtimeUnits exists if systemd has booted the host (sd_booted(3)).
+const runtimeUnits = "/run/systemd/system"
 
 func cutoverCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
@@ -45,7 +45,7 @@ vipd's data, and the VIP is down until keepalived has taken it.`,
 		if err != nil {
 			return err
 		}
-		lock, err := lockSetup("/run/systemd/system")
+		lock, err := lockSetup(runtimeUnits)
 		if err != nil {
 			return err
 		}
@@ -59,98 +59,140 @@ vipd's data, and the VIP is down until keepalived has taken it.`,
 }
 
 func (o *options) cutoverDaemon(c *cobra.Command) (*cutoverDaemon, error) {
-	cfg, err := config.Load(o.config)
+	file, err := filepath.Abs(o.config)
 	if err != nil {
 		return nil, err
 	}
-	if file, _ := filepath.Abs(o.config); filepath.Dir(file) != filepath.Dir(config.DefaultFile) {
+	cfg, err := config.Load(file)
+	if err != nil {
+		return nil, err
+	}
+	if filepath.Dir(file) != filepath.Dir(config.DefaultFile) {
 		return nil, control.UsageError("copy it to "+config.DefaultFile, "no unit reads %s", file)
 	}
-	if _, err := os.Stat("/run/systemd/system"); err != nil || os.Geteuid() != 0 {
-		return nil, hint.New("a cutover needs root and systemd", "use sudo; without systemd, see \"Cut over\" in keepalived.md")
+	if _, err := os.Stat(runtimeUnits); err != nil || os.Geteuid() != 0 {
+		return nil, hint.New("a cutover needs root and systemd",
+			"use sudo; without systemd, see \"Cut over\" in keepalived.md")
 	}
-	client := control.NewClient(cfg.Socket, config.Unit(cfg.Name))
-	return &cutoverDaemon{setupDaemon: setupDaemon{defaults: cfg, client: client}, cfg: cfg, command: c}, nil
+	return newCutoverDaemon(c, cfg), nil
 }
 
-func (o *options) cutOver(c *cobra.Command, d *cutoverDaemon, backups []string) error {
-	plan, err := d.check(c.Context(), backups)
-	var changes []string
+func newCutoverDaemon(c *cobra.Command, cfg *config.Config) *cutoverDaemon {
+	client := control.NewClient(cfg.Socket, config.Unit(cfg.Name))
+	d := &cutoverDaemon{setupDaemon: setupDaemon{defaults: cfg, client: client}, cfg: cfg}
+	own := instanceOf(cfg)
+	warn := func(w diag.Diagnostic) { c.PrintErrf("warning: %s\nhint: %s\n", w.Text, w.Hint) }
+	d.plan = setup.Cutover{
+		Host: setup.Host{File: cfg.File, Unit: own.Unit, DataDir: cfg.DataDir, Run: executeWithProgress, Daemon: d,
+			Warn: warn},
+		Site: d, Keepalived: keepalivedHost{own.VIPs, warn},
+		Trial: cutover.TrialOf(cfg.Socket), Origin: cutover.OriginFileOf(cfg.File), Default: cutover.Packaged(),
+		DropIns: runtimeUnits,
+		Name:    cfg.Node.Name, Detect: cfg.Detect, VIPs: own.VIPs, Flags: own.Flags, Instances: otherInstances(cfg),
+	}
+	return d
+}
+
+func instanceOf(cfg *config.Config) setup.Instance {
+	var vips []netip.Addr
+	for _, address := range cfg.Floating() {
+		vips = append(vips, address.Prefix.Addr())
+	}
+	return setup.Instance{Unit: config.Unit(cfg.Name) + ".service", Flags: config.Command("", cfg.File), VIPs: vips}
+}
+
+func otherInstances(cfg *config.Config) (others []setup.Instance) {
+	files, _ := filepath.Glob(filepath.Join(filepath.Dir(cfg.File), "*.yaml")) // the pattern is valid
+	for _, file := range files {
+		if other, err := config.Load(file); err == nil && other.Name != cfg.Name { // an invalid one does not run
+			others = append(others, instanceOf(other))
+		}
+	}
+	return others
+}
+
+func (o *options) cutOver(c *cobra.Command, d *cutoverDaemon, backups []string) (err error) {
+	var outcome setup.Outcome
+	d.plan.Balancer, err = balancerFor(d.cfg)
 	if err == nil {
-		changes, err = plan.Do(c.Context())
+		outcome, err = d.plan.Do(c.Context(), backups)
 	}
-	if found, _ := diag.Of(err); found.Code == diag.CodeSetupIncomplete {
-		return err
-	}
-	if err != nil {
-		refusal := control.ErrorOf(err)
-		refusal.Details += "this host is as it was\n"
-		return refusal
-	}
-	for _, change := range changes {
+	for _, change := range outcome.Changes {
 		c.PrintErrln(change)
 	}
-	if plan.IsMaster {
+	if err != nil {
+		return cutoverFailure(outcome, err)
+	}
+	switch outcome.Role {
+	case setup.Founder:
 		c.PrintErrln(bootstrappedText(d.formed))
 		return o.show(c, d.formed, d.formed.JoinCommand)
+	case setup.Member:
+		c.PrintErrln("the cutover of this host is complete; if another host has yet to join, this prints its command:")
+		return o.show(c, done{}, "vipd token create"+d.plan.Flags)
+	default:
+		c.PrintErrln("this host takes over only once it has joined; now run on the master, with any other backups' IPs too:")
+		return o.show(c, done{}, "vipd cutover "+d.cfg.Node.Address.Addr().String()+d.plan.Flags)
 	}
-	c.PrintErrln("this host takes over only once it has joined; now run on the master, with any other backups' IPs too:")
-	return o.show(c, done{}, "vipd cutover "+d.cfg.Node.Address.Addr().String())
+}
+
+// cutoverFailure adds to an error in which state the host is.
+func cutoverFailure(outcome setup.Outcome, err error) error {
+	_, isFormatted := errors.AsType[*config.Errors](err)
+	if found, _ := diag.Of(err); found.Code == diag.CodeSetupIncomplete || isFormatted || outcome.Role == setup.Member {
+		return err
+	}
+	failure := control.ErrorOf(err)
+	if outcome.Disturbed {
+		failure.Details += "keepalived was started again, and runs its scripts as after a restart\n"
+	} else {
+		failure.Details += "this host is as it was\n"
+	}
+	return failure
 }
 
 func (o *options) rollBack(c *cobra.Command, d *cutoverDaemon, args []string) error {
 	if len(args) > 0 {
 		return control.UsageError("run it on each host, the holder first", "--rollback takes no arguments")
 	}
-	changes, err := d.plan().RollBack(c.Context())
+	result, err := d.plan.RollBack(c.Context())
 	if err != nil {
 		return err
 	}
-	for _, change := range changes {
+	for _, change := range result.Changes {
 		c.PrintErrln(change)
 	}
 	if units := unitsOf(d.cfg); units != "" {
-		c.PrintErrf("warning: vipd has stopped %s; unless keepalived's scripts start that, run `systemctl enable --now %[1]s`\n", units)
+		c.PrintErrf("warning: vipd has stopped %s; unless keepalived's scripts start that, "+
+			"run `systemctl enable --now %[1]s`\n", units)
 	}
-	if !d.isMaster {
+	switch {
+	case result.Next != "":
+		c.PrintErrln("keepalived starts once all its instances are rolled back; now run here:")
+		return o.show(c, done{}, result.Next)
+	case len(d.plan.VIPs) == 0:
+		return o.show(c, done{}, "this host no longer votes")
+	case !result.Held:
 		return o.show(c, done{}, "this host is back with keepalived")
 	}
-	if err := d.await(c.Context(), "keepalived to take the VIP", d.checkKeepalivedHolds); err != nil {
+	if err := d.plan.Await(c.Context(), "keepalived to take the VIP", d.checkKeepalivedHolds); err != nil {
 		return err
 	}
 	return o.show(c, done{}, "keepalived has the VIP; now run this command on the other hosts")
 }
 
-// check returns the cutover for this host, or why it would fail. It changes nothing.
-func (d *cutoverDaemon) check(ctx context.Context, backups []string) (plan setup.Cutover, err error) {
+// CheckFile also warns of scripts that need keepalived.
+func (d *cutoverDaemon) CheckFile(ctx context.Context) error {
 	if err := checkFitsCutover(d.cfg); err != nil {
-		return plan, err
+		return err
 	}
 	if err := daemon.Try(ctx, d.cfg); err != nil && !errors.Is(err, cutover.ErrForeignVIP) {
-		return plan, err
-	}
-	bound, all := countBound(d.cfg)
-	d.isMaster = bound > 0
-	switch {
-	case d.isMaster && bound < all:
-		return plan, hint.New("keepalived has only some of the VIPs on this host",
-			"run `systemctl stop keepalived` on one host, which moves its VIPs to another, and treat it as a backup")
-	case d.isMaster && len(backups) == 0:
-		return plan, control.UsageError("run `vipd cutover` on each backup first, and then here with their IPs", "this host is the master")
-	case !d.isMaster && len(backups) > 0:
-		return plan, control.UsageError("on a backup, omit the IPs", "keepalived does not have the VIP on this host")
-	}
-	for _, backup := range backups {
-		if err := checkBackup(ctx, d.cfg, backup); err != nil {
-			return plan, err
-		}
+		return err
 	}
 	for _, warning := range scriptWarnings(d.cfg) {
-		d.command.PrintErrf("warning: %s\nhint: %s\n", warning, hint.Of(warning))
+		d.plan.Host.Warn(diag.Diagnostic{Text: warning.Error(), Hint: hint.Of(warning)})
 	}
-	plan = d.plan()
-	plan.Balancer, err = balancerFor(d.cfg)
-	return plan, err
+	return nil
 }
 
 // checkFitsCutover refuses the settings with which vipd cannot run beside keepalived.
@@ -159,39 +201,13 @@ func checkFitsCutover(cfg *config.Config) error {
 	case len(cfg.Floating()) == 0:
 		return control.UsageError("on a witness, run `systemctl enable --now vipd`, and join", "%s has no VIP", cfg.File)
 	case len(cfg.Formation.Expect) > 0:
-		return control.UsageError("remove it until all hosts have joined", "with the key cluster, any host might become the holder")
+		return control.UsageError("remove it until all hosts have joined",
+			"with the key cluster, any host might become the holder")
 	case slices.ContainsFunc(cfg.All(), func(group *config.Config) bool { return len(group.Services) > 0 }):
-		return control.UsageError("add it after the cutover, with `vipd reload`", "with the key services, vipd would stop them at its start")
+		return control.UsageError("add it after the cutover, with `vipd reload`",
+			"with the key services, vipd would stop them at its start")
 	}
 	return cfg.CheckHost()
-}
-
-// countBound counts the groups with VIPs, and those of them that another program has bound on this host.
-func countBound(cfg *config.Config) (bound, all int) {
-	for _, group := range cfg.All() {
-		if len(group.VIP.Addresses) == 0 {
-			continue
-		}
-		all++
-		if foreign, _ := vip.NewBinder(group.VIP).Foreign(); len(foreign) > 0 { // [daemon.Try] reports an error
-			bound++
-		}
-	}
-	return bound, all
-}
-
-// checkBackup returns an error unless vipd runs on a backup. Otherwise its keepalived would become the master.
-func checkBackup(ctx context.Context, cfg *config.Config, backup string) error {
-	address := backup
-	if _, _, err := net.SplitHostPort(backup); err != nil {
-		address = net.JoinHostPort(backup, strconv.Itoa(int(cfg.Node.Address.Port())))
-	}
-	dialer := net.Dialer{Timeout: 5 * time.Second}
-	conn, err := dialer.DialContext(ctx, "tcp", address)
-	if err != nil {
-		return hint.New("vipd does not answer on the backup: "+err.Error(), "run `vipd cutover` there first, and open that port on both hosts")
-	}
-	return conn.Close()
 }
 
 // balancerFor returns the configuration without VRRP that the import has written for a host with LVS, or "".
@@ -204,7 +220,8 @@ func balancerFor(cfg *config.Config) (string, error) {
 	for _, group := range cfg.All() {
 		for _, check := range group.Checks {
 			if process, ok := check.Probe.(health.Process); ok && process.Name == "keepalived" {
-				return "", hint.New("the check "+check.Name+" needs keepalived", "copy the keepalived.conf that the import has written to "+path)
+				return "", hint.New("the check "+check.Name+" needs keepalived",
+					"copy the keepalived.conf that the import has written to "+path)
 			}
 		}
 	}

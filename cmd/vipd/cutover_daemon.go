@@ -1,85 +1,67 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
-	"time"
-
-	"github.com/spf13/cobra"
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/daemon"
 	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/cutover"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/report/progress"
-	"github.com/vipd/vipd/internal/route"
 	"github.com/vipd/vipd/internal/setup"
-	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
 )
 
-// cutoverDaemon implements [setup.Daemon] for a cutover.
+// cutoverDaemon implements [setup.Daemon] and [setup.CutoverSite]. This file has the calls to the daemon.
 type cutoverDaemon struct {
 	setupDaemon
-	cfg      *config.Config
-	command  *cobra.Command
-	isMaster bool // or in a rollback, the holder
-	formed   control.Formed
+	cfg    *config.Config
+	plan   setup.Cutover
+	formed control.Formed // on the master, once it has entered
 }
 
-func (d *cutoverDaemon) plan() setup.Cutover {
-	return setup.Cutover{
-		Host:           setup.Host{File: d.cfg.File, Unit: config.Unit(d.cfg.Name) + ".service", DataDir: d.cfg.DataDir, Run: executeWithProgress, Daemon: d},
-		IsMaster:       d.isMaster,
-		Trial:          cutover.TrialOf(d.cfg.Socket),
-		TakeOver:       d.takeOver,
-		KeepalivedFile: "/etc/keepalived/keepalived.conf",
-	}
-}
-
-// await returns the last error of check, unless that passes in time.
-func (d *cutoverDaemon) await(ctx context.Context, what string, check func(context.Context) error) error {
-	_, end := progress.Begin(ctx, what)
-	defer end()
-	limit := time.Now().Add(10*time.Second + 3*d.cfg.Detect)
-	for {
-		err := check(ctx)
-		if err == nil || time.Now().After(limit) || !wait.Sleep(ctx, 100*time.Millisecond) {
-			return err
-		}
-	}
-}
+func (d *cutoverDaemon) hasFormed() bool { return d.formed.Cluster != "" }
 
 // Settle waits for the checks. A backup may be in FAULT under keepalived too, as a database's replica often is.
 func (d *cutoverDaemon) Settle(ctx context.Context) error {
-	switch {
-	case d.formed.Cluster != "":
-		return d.awaitHolder(ctx)
-	case d.isMaster:
-		return d.setupDaemon.Settle(ctx)
+	if d.hasFormed() {
+		return d.plan.Await(ctx, "vipd to be ready for the VIP", d.checkHolds)
 	}
-	if bound, _ := countBound(d.cfg); bound > 0 {
-		return hint.New("this host has become the master meanwhile", "repeat the command")
+	if bound, _ := d.Bound(); bound > 0 {
+		return d.setupDaemon.Settle(ctx)
 	}
 	s, err := d.client.Status(ctx)
 	if failure := failedCheck(s); failure != nil {
-		d.command.PrintErrf("warning: %s\n", failure)
+		d.plan.Host.Warn(diag.Diagnostic{Text: failure.Error(), Hint: hint.Of(failure)})
 	}
 	return err
 }
 
+// Enter forms the cluster, and waits until this host is its healthy holder, or a check keeps failing.
 func (d *cutoverDaemon) Enter(ctx context.Context) (err error) {
 	if d.formed, err = d.client.Init(ctx, control.Founding{}); err != nil {
 		return err
 	}
-	return d.awaitHolder(ctx)
+	var failure error
+	err = d.plan.Await(ctx, "vipd to be ready for the VIP", func(ctx context.Context) error {
+		s, _ := d.client.Status(ctx) // checkHolds reports an error
+		for _, part := range s.Parts() {
+			if slices.ContainsFunc(part.Checks, keepsFailing) {
+				failure = failedCheck(part)
+				return nil
+			}
+		}
+		return d.checkHolds(ctx)
+	})
+	return cmp.Or(failure, err)
 }
 
-func (d *cutoverDaemon) awaitHolder(ctx context.Context) error {
-	return d.await(ctx, "vipd to be ready for the VIP", d.checkHolds)
+func keepsFailing(check control.Check) bool {
+	const enough = 2
+	return check.Weight == 0 && check.State == control.CheckRunning && !check.Healthy && check.Failures >= enough
 }
 
 // checkHolds returns why this host is not the healthy holder of all groups.
@@ -96,49 +78,45 @@ func (d *cutoverDaemon) checkHolds(ctx context.Context) error {
 			return err
 		}
 		if part.Node.State != control.StateMaster || !part.VIP.Answering {
-			return hint.New("vipd has not become the holder: "+control.Plain(part.Node.Reason), "see `journalctl -u "+config.Unit(d.cfg.Name)+"`")
+			return hint.New("vipd has not become the holder: "+control.Plain(part.Node.Reason),
+				"see `journalctl -u "+config.Unit(d.cfg.Name)+"`")
 		}
 	}
 	return nil
 }
 
-// failedCheck returns the first check that does not pass. One that only costs priority could hand the VIP to a backup too,
-// but may fail under keepalived as well.
+// failedCheck returns the first check that does not pass. One that only costs priority could hand the VIP to a
+// backup too, but may fail under keepalived as well.
 func failedCheck(s control.Status) error {
 	for _, check := range s.Checks {
 		passes := check.Healthy && check.State != control.CheckStarting
 		if check.Weight == 0 && check.State != control.CheckStandby && !passes {
-			return hint.New("the check "+check.Name+" fails under vipd: "+control.Plain(check.Reason), "see \"Scripts\" in keepalived.md")
+			return hint.New("the check "+check.Name+" fails under vipd: "+control.Plain(check.Reason),
+				"see \"Scripts\" in keepalived.md")
 		}
 	}
 	return nil
 }
 
-// takeOver waits until the daemon has left its trial.
-func (d *cutoverDaemon) takeOver(ctx context.Context) error {
-	err := d.await(ctx, "vipd to take over", func(ctx context.Context) error {
+func (d *cutoverDaemon) TakeOver(ctx context.Context) error {
+	return d.plan.Await(ctx, "vipd to take over", func(ctx context.Context) error {
 		s, err := d.client.Status(ctx)
 		if err != nil {
 			return err
 		}
 		for _, part := range s.Parts() {
-			isTrial := slices.ContainsFunc(part.Diagnostics, func(x control.Diagnostic) bool { return x.Code == diag.CodeCutoverUnfinished })
+			isTrial := slices.ContainsFunc(part.Diagnostics, func(x control.Diagnostic) bool {
+				return x.Code == diag.CodeCutoverUnfinished
+			})
 			if isTrial || !part.Gate.Armed {
 				return hint.New("vipd has not armed its gate", "see `journalctl -u "+config.Unit(d.cfg.Name)+"`")
 			}
 		}
-		if d.isMaster {
+		if d.hasFormed() {
 			return d.checkHolds(ctx)
 		}
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	if err := route.RemoveVMACs(); err != nil {
-		d.command.PrintErrf("warning: keepalived's interface is left: %v\n", err)
-	}
-	return nil
 }
 
 // Release removes only what a gate covers, since keepalived may have the VIPs.
@@ -150,40 +128,64 @@ func (d *cutoverDaemon) Release() (err error) {
 	return err
 }
 
-// Leave prepares a rollback. The holder pauses the other hosts, so that none takes over from it.
-func (d *cutoverDaemon) Leave(ctx context.Context) error {
+func (d *cutoverDaemon) Holder(ctx context.Context) (h setup.Holder) {
 	s, err := d.client.Status(ctx)
 	if err != nil {
-		return nil //nolint:nilerr // vipd does not run
+		return h
 	}
-	d.isMaster = slices.ContainsFunc(s.Parts(), func(part control.Status) bool { return part.Node.State == control.StateMaster })
+	h.Answers = true
 	for _, part := range s.Parts() {
-		if !d.isMaster && part.Holder != nil {
-			return hint.New(part.Holder.Name+" holds the VIP, and keepalived would take it here too", "run this command there first")
+		switch {
+		case part.Node.State == control.StateMaster:
+			h.Self = true
+		case part.Holder != nil && part.Holder.Name != part.Node.Name:
+			h.Other = part.Holder.Name
 		}
 	}
-	for _, group := range d.cfg.All() {
-		if d.isMaster {
-			d.pauseOthers(ctx, control.NewClient(group.Socket, config.Unit(d.cfg.Name)), s.Cluster.Members)
-		}
-	}
-	return nil
+	return h
 }
 
-func (d *cutoverDaemon) pauseOthers(ctx context.Context, group *control.Client, members []control.Member) {
-	for _, m := range members {
-		if m.Self || m.Witness {
-			continue
+// PauseOthers also waits until the groups that they held have moved here.
+func (d *cutoverDaemon) PauseOthers(ctx context.Context) (err error) {
+	var resume []func(context.Context) error
+	defer func() {
+		for _, undo := range resume {
+			if err != nil {
+				_ = undo(context.WithoutCancel(ctx)) // the status warns of a host that stays paused
+			}
 		}
-		if err := group.Pause(ctx, control.Target{Node: m.Name}); err != nil {
-			d.command.PrintErrf("warning: vipd on %s may take the VIP until you roll it back too: %v\n", m.Name, err)
+	}()
+	s, err := d.client.Status(ctx)
+	if err != nil {
+		return err
+	}
+	for _, part := range s.Parts() {
+		group := d.client
+		if part.Group != "" {
+			group = control.NewClient(config.GroupSocket(d.cfg.Socket, part.Group), config.Unit(d.cfg.Name))
+		}
+		for _, m := range part.Cluster.Members {
+			if m.Self || m.Witness || m.Paused {
+				continue
+			}
+			target := control.Target{Node: m.Name}
+			if err := group.Pause(ctx, target); err != nil {
+				return d.cannotPause(m.Name, err)
+			}
+			resume = append(resume, func(ctx context.Context) error { return group.Resume(ctx, target) })
 		}
 	}
+	return d.plan.Await(ctx, "the other hosts to hand their VIPs over", func(ctx context.Context) error {
+		if other := d.Holder(ctx).Other; other != "" {
+			return hint.New(other+" still holds a VIP, and keepalived would take it here too",
+				"`vipd status"+d.plan.Flags+"` says why this host cannot take it over")
+		}
+		return nil
+	})
 }
 
-func (d *cutoverDaemon) checkKeepalivedHolds(context.Context) error {
-	if bound, all := countBound(d.cfg); bound < all {
-		return hint.New("keepalived runs, but has not taken the VIP", "see `journalctl -u keepalived`, before you roll the other hosts back")
-	}
-	return nil
+func (d *cutoverDaemon) cannotPause(member string, cause error) error {
+	return hint.Explain(cause, "cannot pause "+member+", so its vipd could take the VIP beside keepalived: "+cause.Error(),
+		"run `systemctl start "+config.Unit(d.cfg.Name)+"` there; "+
+			"if it is gone for good or was rolled back, run `vipd remove "+member+d.plan.Flags+"` here")
 }

@@ -1,4 +1,5 @@
-// Package cutover has what the command `vipd cutover` and the daemon share.
+// Package cutover has what the command `vipd cutover` knows about keepalived, and what it shares with the daemon.
+// Package setup makes the decisions.
 //
 // On keepalived's master, vipd first runs in a trial: it forms its cluster, runs its checks and becomes the holder, but
 // runs no notify hook and leaves the kernel alone. When the trial ends, it takes the VIPs over as they are.

@@ -2,95 +2,184 @@ package setup
 
 import (
 	"context"
-	"errors"
-	"os"
-	"path/filepath"
+	"net/netip"
+	"time"
 
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/cutover"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/report/progress"
+	"github.com/vipd/vipd/internal/wait"
 )
 
-const keepalivedUnit = "keepalived.service"
-
-// Cutover replaces keepalived on a host whose file is in place and has been checked.
+// Cutover replaces keepalived on a host whose file is in place, or returns to it. cutover_state.go has the states that
+// such a host can be in.
 type Cutover struct {
-	Host
-	// IsMaster says that keepalived has the VIPs here. Such a host enters a new cluster during its Trial.
-	IsMaster bool
-	Trial    cutover.Trial
-	// TakeOver waits until the daemon has the VIPs after that.
-	TakeOver func(context.Context) error
-	// Balancer is the configuration with which keepalived goes on for LVS, in place of KeepalivedFile; usually "".
-	Balancer, KeepalivedFile string
+	Host       Host
+	Site       CutoverSite
+	Keepalived KeepalivedHost
+	Trial      cutover.Trial
+	Origin     cutover.OriginFile
+	Default    cutover.Origin // assumed if keepalived does not run, and no origin was saved
+	DropIns    string         // systemd's directory for units that last until a reboot
+
+	Name      string // of the node
+	Detect    time.Duration
+	VIPs      []netip.Addr
+	Flags     string     // select this instance in a command of vipd; "" or with a leading space
+	Instances []Instance // the others on this host
+	// Balancer is the configuration with which keepalived goes on for LVS; usually "".
+	Balancer string
 }
 
-// cutoverRun is one run of [Cutover.Do] or [Cutover.RollBack].
-type cutoverRun struct {
-	*setup
-	c          Cutover
-	keepalived unit
+// Instance is another vipd on the same host.
+type Instance struct {
+	Unit, Flags string
+	VIPs        []netip.Addr
 }
 
-func (c Cutover) begin(ctx context.Context) (_ *cutoverRun, err error) {
-	r := &cutoverRun{setup: &setup{Host: c.Host}, c: c}
-	if r.vipd, err = c.Run.unit(ctx, c.Unit); err != nil {
-		return nil, err
-	}
-	if r.keepalived, err = c.Run.unit(ctx, keepalivedUnit); err != nil {
-		return nil, err
-	}
-	for _, u := range []unit{r.vipd, r.keepalived} {
-		if state := u["LoadState"]; state != "loaded" {
-			return nil, diag.SetupUnitUnusable(u.name(), state).Err()
-		}
-	}
-	return r, nil
+// CutoverSite is what a cutover needs of vipd and the network, besides the [Daemon].
+type CutoverSite interface {
+	// CheckFile returns why vipd could not replace keepalived with its file. It changes nothing.
+	CheckFile(ctx context.Context) error
+	// Holder asks the daemon who holds the VIPs.
+	Holder(ctx context.Context) Holder
+	// Bound counts the groups with VIPs, and those of them that another program has bound on this host.
+	Bound() (bound, all int)
+	// Addresses returns those of this host.
+	Addresses() ([]netip.Addr, error)
+	// Listeners names the sockets at which clients reach a service on a VIP.
+	Listeners(cutover.Keepalived) ([]string, error)
+	// Ask asks a backup whether it is ready.
+	Ask(ctx context.Context, backup string) (cutover.Answer, error)
+	// Survey finds out who has the VIPs on the network.
+	Survey(ctx context.Context, conf cutover.Conf) (Survey, error)
+	// TakeOver waits until the daemon has left its trial.
+	TakeOver(ctx context.Context) error
+	// PauseOthers returns once no other member holds a VIP or can take one. After an error they are as they were.
+	PauseOthers(ctx context.Context) error
 }
 
-// Do returns a line for each change. After an error keepalived runs as before, unless the error says otherwise.
-func (c Cutover) Do(ctx context.Context) (changes []string, _ error) {
+// KeepalivedHost acts on keepalived's processes, and on what they leave behind.
+type KeepalivedHost interface {
+	// Find is [cutover.Find] for the VIPs.
+	Find(file string) (cutover.Keepalived, error)
+	Kill(k cutover.Keepalived, confirm func() error) error
+	Thaw(cutover.Keepalived) error
+	// CleanUp removes what a killed keepalived has left, and returns a line for each change. It warns of the rest.
+	CleanUp(cutover.Conf) []string
+	// SpeaksVRRP is [cutover.SpeaksVRRP].
+	SpeaksVRRP() bool
+}
+
+// Role is what a host is after its cutover.
+type Role int
+
+// The roles.
+const (
+	WaitingBackup Role = iota // it has yet to join
+	Founder                   // the former master, which has formed the cluster
+	Member                    // it had joined already, and the command has done what was left
+)
+
+// Outcome describes a cutover, also one that has failed.
+type Outcome struct {
+	Role    Role
+	Changes []string
+	// Disturbed says that the host is not as it was: keepalived was killed, and after an error was started again.
+	Disturbed bool
+}
+
+// Do replaces keepalived. backups are the addresses of all of them on the master, and none on a backup. After an error
+// keepalived runs as before, unless the result says otherwise.
+func (c Cutover) Do(ctx context.Context, backups []string) (Outcome, error) {
 	r, err := c.begin(ctx)
 	if err != nil {
-		return nil, err
+		return Outcome{}, orInterrupted(ctx, err)
 	}
-	if err := r.checkUnused(ctx); err != nil {
-		return nil, err
+	r.backups = backups
+	if r.state.isMember() {
+		return r.complete(ctx)
 	}
 	// Registered first, so that vipd's gate has gone by then.
 	r.undo = append(r.undo, r.restoreKeepalived)
-	steps := []func(context.Context) error{r.beginTrial, r.Daemon.Settle, r.stopKeepalived, r.endTrial, r.enableVipd}
-	if c.IsMaster {
-		steps = []func(context.Context) error{r.beginTrial, r.Daemon.Settle, r.Daemon.Enter, r.stopKeepalived, r.endTrial, r.enableVipd}
+	outcome := Outcome{Role: WaitingBackup}
+	steps := []func(context.Context) error{r.check, r.beginTrial, r.Daemon.Settle}
+	if r.isMaster {
+		outcome.Role = Founder
+		steps = append(steps, r.Daemon.Enter)
 	}
-	if err := runSteps(ctx, steps); err != nil {
-		return nil, r.rollBack(context.WithoutCancel(ctx), err)
+	err = runSteps(ctx, append(steps, r.awaitScripts, r.checkBackups, r.checkRole))
+	if err != nil {
+		return Outcome{}, r.rollBack(context.WithoutCancel(ctx), orInterrupted(ctx, err))
 	}
-	return r.changes, nil
+	// From here on, an interrupt would cost more than the rest does.
+	ctx = context.WithoutCancel(ctx)
+	err = r.replace(ctx)
+	outcome.Disturbed = r.isKilled
+	if err != nil {
+		return outcome, r.rollBack(ctx, err)
+	}
+	outcome.Changes = r.changes
+	return outcome, nil
 }
 
-// checkUnused refuses a member, except that of an interrupted trial.
-func (r *cutoverRun) checkUnused(ctx context.Context) error {
-	cluster, err := r.Daemon.Cluster(ctx)
-	if err != nil || r.c.Trial.IsOn() {
-		return err
+func orInterrupted(ctx context.Context, err error) error {
+	if ctx.Err() != nil {
+		return diag.SetupInterrupted().Err()
 	}
-	if cluster != "" {
-		return hint.New("this host is a member of cluster "+cluster+" already", "`vipd cutover --rollback` returns it to keepalived")
-	}
-	if r.c.IsMaster && r.vipd.running() {
-		return hint.New("vipd runs here, and blocks keepalived's VIPs", "run `vipd cutover --rollback`, and repeat this command")
-	}
-	return nil
+	return err
 }
+
+// replace ends a backup's trial last, because the master then relies on keepalived being gone for good there.
+func (r *cutoverRun) replace(ctx context.Context) error {
+	steps := []func(context.Context) error{r.noteListeners, r.endKeepalived, r.cleanUp, r.verifyListeners, r.enableVipd,
+		r.endTrial}
+	if r.isMaster {
+		steps = []func(context.Context) error{r.noteListeners, r.endKeepalived, r.endTrial, r.cleanUp, r.verifyListeners,
+			r.enableVipd}
+	}
+	return runSteps(ctx, steps)
+}
+
+// complete does on a member what an earlier cutover has left undone, or says what to run instead.
+func (r *cutoverRun) complete(ctx context.Context) (Outcome, error) {
+	member := "this host is a member of cluster " + r.cluster + " already"
+	isComplete := !r.keepalived.VRRP && r.vipd.enabled() && (r.Balancer != "" || !r.keepalivedUnit.enabled())
+	switch {
+	case r.state == stoppedMember && !r.keepalived.VRRP && r.vipd.enabled():
+		return Outcome{}, hint.New(member+", and vipd does not run", "run `systemctl start "+r.Unit+"`")
+	case r.state == stoppedMember:
+		return Outcome{}, hint.New("an earlier cutover has left cluster "+r.cluster+" on this host", r.startAfresh())
+	case r.state == idleMember:
+		return Outcome{}, hint.New(member+", which has no holder",
+			"if the holder was rolled back, run "+r.command("cutover --rollback")+" here too; otherwise its status says why")
+	case isComplete:
+		return Outcome{}, hint.New(member, r.command("token create")+" prints the join command for another host")
+	}
+	if err := runSteps(ctx, []func(context.Context) error{r.checkKeepalived, r.awaitScripts}); err != nil {
+		return Outcome{}, orInterrupted(ctx, err)
+	}
+	err := r.replace(context.WithoutCancel(ctx)) // nothing is undone, since keepalived must not return beside a cluster
+	return Outcome{Role: Member, Changes: r.changes, Disturbed: r.isKilled}, err
+}
+
+func (r *cutoverRun) startAfresh() string {
+	return "run " + r.command("cutover --rollback") + ", and repeat this command"
+}
+
+// command returns a command of vipd for a hint.
+func (c Cutover) command(words string) string { return "`vipd " + words + c.Flags + "`" }
 
 // beginTrial starts vipd, and leaves the boot to keepalived.
 func (r *cutoverRun) beginTrial(ctx context.Context) error {
 	if r.vipd.running() {
 		return nil
 	}
-	r.undo = append(r.undo, func(context.Context) error { return r.c.Trial.End() })
-	if err := r.c.Trial.Begin(); err != nil {
+	if r.state != inTrial {
+		r.undo = append(r.undo, func(context.Context) error { return r.Trial.End() })
+	}
+	if err := r.Trial.Begin(); err != nil {
 		return err
 	}
 	if err := r.prepareCleanUp(ctx); err != nil {
@@ -102,117 +191,36 @@ func (r *cutoverRun) beginTrial(ctx context.Context) error {
 	return nil
 }
 
-// stopKeepalived kills it, since a stop would remove the VIPs and run its notify scripts. Its processes are frozen first:
-// one that saw its parent die would do the same.
-func (r *cutoverRun) stopKeepalived(ctx context.Context) error {
-	ctx = context.WithoutCancel(ctx)
-	if r.keepalived.running() {
-		_ = r.Run.systemctl(ctx, "kill --signal=STOP", keepalivedUnit) // the stop below is what counts
-		_ = r.Run.systemctl(ctx, "kill --signal=KILL", keepalivedUnit)
-		if err := r.Run.systemctl(ctx, "stop", keepalivedUnit); err != nil {
-			return err
-		}
-		_ = r.Run.systemctl(ctx, "reset-failed", keepalivedUnit) // fails for a unit that systemd has unloaded
-	}
-	if r.c.Balancer != "" {
-		return r.keepBalancer(ctx)
-	}
-	r.changes = append(r.changes, "stopped and disabled "+keepalivedUnit+", without running its scripts")
-	return nil
-}
-
-func (c Cutover) savedFile() string { return c.KeepalivedFile + ".vrrp" }
-
-// keepBalancer starts keepalived again without VRRP.
-func (r *cutoverRun) keepBalancer(ctx context.Context) error {
-	if _, err := os.Lstat(r.c.savedFile()); err != nil {
-		if err := os.Rename(r.c.KeepalivedFile, r.c.savedFile()); err != nil {
-			return err
-		}
-	}
-	next := file{path: r.c.KeepalivedFile, mode: 0o600}
-	if err := next.write(r.c.Balancer); err != nil {
-		return err
-	}
-	r.changes = append(r.changes, "restarted "+keepalivedUnit+" without VRRP; its old file is "+r.c.savedFile())
-	if err := r.Run.systemctl(ctx, "start", keepalivedUnit); err != nil {
-		return err
-	}
-	return r.Daemon.Settle(ctx) // its check may have failed meanwhile
-}
-
 func (r *cutoverRun) endTrial(ctx context.Context) error {
-	if err := r.c.Trial.End(); err != nil {
+	if err := r.Trial.End(); err != nil {
 		return err
 	}
-	return r.c.TakeOver(context.WithoutCancel(ctx))
+	return r.Site.TakeOver(ctx)
 }
 
 func (r *cutoverRun) enableVipd(ctx context.Context) error {
-	if r.keepalived.enabled() && r.c.Balancer == "" {
-		if err := r.disable(ctx, r.keepalived); err != nil {
+	if r.keepalivedUnit.enabled() && r.Balancer == "" {
+		if err := r.disable(ctx, r.keepalivedUnit); err != nil {
 			return err
 		}
+		r.changes = append(r.changes, "disabled "+r.keepalivedUnit.name())
 	}
 	r.changes = append(r.changes, "enabled and started "+r.vipd.name())
+	if r.vipd.enabled() {
+		return nil
+	}
 	return r.change(ctx, "enable", "disable", r.vipd)
 }
 
-func (r *cutoverRun) restoreKeepalived(ctx context.Context) error {
-	if !r.keepalived.running() {
-		return nil
-	}
-	return r.startKeepalived(ctx)
-}
-
-// startKeepalived starts it with VRRP, unless it runs so.
-func (r *cutoverRun) startKeepalived(ctx context.Context) error {
-	err := os.Rename(r.c.savedFile(), r.c.KeepalivedFile)
-	if errors.Is(err, os.ErrNotExist) {
-		return r.Run.systemctl(ctx, "start", keepalivedUnit)
-	}
-	return errors.Join(err, r.Run.systemctl(ctx, "restart", keepalivedUnit))
-}
-
-// RollBack returns a host to keepalived. It can be repeated.
-func (c Cutover) RollBack(ctx context.Context) (changes []string, _ error) {
-	r, err := c.begin(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if err := c.Daemon.Leave(ctx); err != nil {
-		return nil, err
-	}
-	ctx = context.WithoutCancel(ctx)
-	if err := c.Run.systemctl(ctx, "stop", append(r.vipd.helpers(), c.Unit)...); err != nil {
-		return nil, err
-	}
-	err = errors.Join(
-		c.Trial.End(),
-		c.Daemon.Release(),
-		r.startKeepalived(ctx),
-		c.Run.systemctl(ctx, "disable", c.Unit),
-		c.Run.systemctl(ctx, "enable", keepalivedUnit),
-		c.removeData(), // or the old cluster would revive in the next cutover
-	)
-	if err != nil {
-		return nil, hint.Add(err, "vipd is stopped; fix that, and repeat the command")
-	}
-	return []string{"stopped and disabled " + c.Unit + ", and removed its data in " + c.DataDir, "enabled and started " + keepalivedUnit}, nil
-}
-
-// removeData spares the directories of other instances, which lie in that of the first.
-func (c Cutover) removeData() error {
-	entries, err := os.ReadDir(c.DataDir)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil
-	}
-	for _, entry := range entries {
-		_, missing := os.Lstat(filepath.Join(filepath.Dir(c.File), entry.Name()+".yaml"))
-		if missing != nil {
-			err = errors.Join(err, os.RemoveAll(filepath.Join(c.DataDir, entry.Name())))
+// Await returns the last error of check, unless that passes within the time that a slow failover takes.
+func (c Cutover) Await(ctx context.Context, what string, check func(context.Context) error) error {
+	_, end := progress.Begin(ctx, what)
+	defer end()
+	limit := time.Now().Add(10*time.Second + 3*c.Detect)
+	for {
+		err := check(ctx)
+		if err == nil || time.Now().After(limit) || !wait.Sleep(ctx, 100*time.Millisecond) {
+			return err
 		}
 	}
-	_ = os.Remove(c.DataDir) // unless it has those, or is a mount point
-	return err
 }

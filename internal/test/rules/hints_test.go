@@ -67,6 +67,11 @@ var hints = []hint{
 	{"`vipd remove` a host that is gone for good", "hosts have an address in different groups", "TestTheAddressesOfALostHostAreFreeAfterItsRemoval"},
 	{"first, or `vipd remove %[1]s` if it is gone for good", "a reload moves an address while a member is down", "TestNoAddressMovesWhileAHostThatClaimsItIsDown"},
 	{"start vipd there, or remove it with `vipd remove ", "detect is to change while a member is down", "TestAChangeOfDetectCompletesWhenALostHostIsRemoved"},
+	{
+		"if it is gone for good or was rolled back, run `vipd remove ",
+		"the holder's rollback, while vipd does not answer on another member",
+		"TestRollbackPausesTheOtherMembersOrNeedsThemRemoved",
+	},
 	{"run `vipd leave` here, write `detect: ", "a join that began before detect was changed", "TestOnlyAHostWithThePresentDetectJoins"},
 	{"if that host or its disk may be compromised, run vipd rotate", "a member was removed", "TestAHostOfARetiredCAIsNotTrusted"},
 	{"or before the last `vipd rotate`", "a join with an old token: no advice", "TestWhoHasBegunToJoinLosesThatWithTheToken"},
