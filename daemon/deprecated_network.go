@@ -51,6 +51,8 @@ func (n platformNetwork) Ask(q lan.Question) (net.HardwareAddr, error) {
 	return nil, err
 }
 
+func (platformNetwork) PortOf(string, net.HardwareAddr) lan.Port { return lan.Port{} }
+
 func (platformNetwork) AwaitOffer(context.Context, string, []netip.Addr) (net.HardwareAddr, error) {
 	return nil, errors.ErrUnsupported
 }

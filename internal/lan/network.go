@@ -18,6 +18,8 @@ type Network interface {
 	Paths(peer netip.Addr) (uplink, toPeer string)
 	// Neighbours lists the machines of one family that the kernel knows on an interface. It sends nothing.
 	Neighbours(link string, is6 bool) []Neighbour
+	// PortOf returns where a machine that has answered on an interface is attached. It sends nothing.
+	PortOf(link string, mac net.HardwareAddr) Port
 	// Ask sends one request, and returns who has answered within [Timeout]; nil if nobody has.
 	Ask(Question) (net.HardwareAddr, error)
 	// AwaitOffer blocks until a [Question] with Offer arrives for one of some VIPs of one family, and returns its sender.

@@ -34,11 +34,13 @@ type segmentKey struct {
 	is6  bool
 }
 
-// segment is a network of clients. Its references are machines there that have answered this host, other than its peer.
+// segment is a network of clients. Its references are machines there that have answered this host, other than its peer
+// and its own guests.
 type segment struct {
 	segmentKey
 	references []netip.Addr // the next one to ask is first
 	gateway    netip.Addr   // if that is among them
+	uplink     string       // the port of a bridge on which the peer was last seen; "" if none
 	misses     int          // in a row
 	asked      time.Time
 	answered   time.Time // when any machine last has
@@ -75,10 +77,29 @@ func (s *segment) check(ctx context.Context, a asker) {
 
 func (s *segment) answers(ctx context.Context, a asker, ip netip.Addr) bool {
 	isOther := func(mac net.HardwareAddr) bool { return !a.isPeer(mac) }
-	if a.ask(ctx, lan.Question{Link: s.link, Target: ip, Counts: isOther}) == nil {
+	mac := a.ask(ctx, lan.Question{Link: s.link, Target: ip, Counts: isOther})
+	if mac == nil || s.isGuest(a, mac) {
 		return false
 	}
 	s.answered = time.Now()
+	return true
+}
+
+// isGuest reports whether a machine is on this host's side of the cable, so that its answer says nothing about the
+// network. That is tested at each answer, since a VM can migrate to this host.
+func (s *segment) isGuest(a asker, mac net.HardwareAddr) bool {
+	port := a.Network.PortOf(s.link, mac)
+	if !port.Virtual || port.Name == s.uplink {
+		return false
+	}
+	// A virtual port is the cable if the peer is behind it. The bridge forgets a dead peer, so uplink remembers.
+	for _, text := range a.peerMACs {
+		peer, _ := net.ParseMAC(text) // an invalid one is on no port
+		if a.Network.PortOf(s.link, peer) == port {
+			s.uplink = port.Name
+			return false
+		}
+	}
 	return true
 }
 

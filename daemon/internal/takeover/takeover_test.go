@@ -79,6 +79,26 @@ func TestHostTakesNothingOverWhenItsCableComesBack(t *testing.T) {
 	}
 }
 
+func TestStandbyWithAGuestFencesOnlyWhileItsCableWorks(t *testing.T) {
+	for _, unplugged := range []bool{true, false} {
+		run(t, pair.Fence, func(w *world) {
+			w.bridged = true
+			w.heard = true
+			w.answered = true
+			w.after(time.Minute, func() {
+				w.began = time.Now()
+				w.heard = false
+				w.answered = false
+				w.noGateway = unplugged
+			})
+		}, func(w *world) {
+			if fenced := w.fenced != 0; fenced == unplugged {
+				t.Errorf("unplugged: %t, fenced: %t", unplugged, fenced)
+			}
+		})
+	}
+}
+
 func TestHostSaysWhatItWaitsFor(t *testing.T) {
 	for text, c := range map[string]struct {
 		mode    pair.Mode

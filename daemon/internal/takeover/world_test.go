@@ -33,6 +33,8 @@ var (
 	theVIP   = netip.MustParseAddr("10.0.0.9")
 	gateway  = netip.MustParseAddr("10.0.0.1")
 	peerMAC  = net.HardwareAddr{2, 0, 0, 0, 0, 1}
+	guest    = netip.MustParseAddr("10.0.0.50")
+	guestMAC = net.HardwareAddr{2, 0, 0, 0, 0, 3}
 	otherMAC = net.HardwareAddr{2, 0, 0, 0, 0, 2}
 )
 
@@ -57,6 +59,7 @@ type world struct {
 	probeFails bool
 	noGateway  bool
 	noCarrier  bool
+	bridged    bool // the interface is a bridge with a guest
 	crossover  bool // the hosts talk on another interface
 	off        bool
 	fenceFails bool
@@ -146,8 +149,23 @@ func (w *world) Paths(netip.Addr) (uplink, toPeer string) {
 	return "eth0", "eth0"
 }
 
-func (*world) Neighbours(string, bool) []lan.Neighbour {
-	return []lan.Neighbour{{Addr: gateway, Gateway: true}}
+func (w *world) Neighbours(string, bool) []lan.Neighbour {
+	all := []lan.Neighbour{{Addr: gateway, Gateway: true}}
+	if w.is(&w.bridged) {
+		all = append(all, lan.Neighbour{Addr: guest, MAC: guestMAC})
+	}
+	return all
+}
+
+// PortOf has a veth as the bridge's uplink, which looks like the port of a guest.
+func (w *world) PortOf(_ string, mac net.HardwareAddr) lan.Port {
+	switch {
+	case !w.is(&w.bridged), slices.Equal(mac, peerMAC) && !w.is(&w.heard):
+		return lan.Port{}
+	case slices.Equal(mac, guestMAC):
+		return lan.Port{Name: "tap0", Virtual: true}
+	}
+	return lan.Port{Name: "uplink", Virtual: true}
 }
 
 func (*world) AwaitOffer(ctx context.Context, _ string, _ []netip.Addr) (net.HardwareAddr, error) {
@@ -171,6 +189,8 @@ func (w *world) replyTo(q lan.Question) net.HardwareAddr {
 	defer w.mu.Unlock()
 	w.sent = append(w.sent, time.Now())
 	switch {
+	case q.Target == guest:
+		return guestMAC
 	case !q.VIP && (q.Target != gateway || !w.noGateway), q.VIP && w.foreign:
 		return otherMAC
 	case !q.VIP:

@@ -69,6 +69,8 @@ func (e ethernet) owners(ip netip.Addr) (macs []net.HardwareAddr) {
 	return macs
 }
 
+func (ethernet) PortOf(string, net.HardwareAddr) lan.Port { return lan.Port{} }
+
 func (e ethernet) AwaitOffer(ctx context.Context, _ string, vips []netip.Addr) (net.HardwareAddr, error) {
 	for began := time.Now(); wait.Sleep(ctx, 2*lan.Timeout); {
 		for _, ip := range vips {
