@@ -87,6 +87,9 @@ func TestStopKillsAtOnceAfterAFailedCheck(t *testing.T) {
 	simulate(t, func(f *fixture) {
 		f.startWithLiveness()
 		f.hangAndCheck()
+		ended, end := context.WithCancel(f.Context())
+		end()
+		_ = f.m.CheckLiveness(ended, "b", nil) // the switchover interrupts the next run
 		began := time.Now()
 		f.must(f.m.Stop(f.Context()))
 		f.wantJobs("kill b", "stop b", "stop a")
@@ -130,15 +133,34 @@ func TestKillIsRememberedUntilTheUnitRuns(t *testing.T) {
 func TestLivenessCheckLeavesARepeatedFreezeAloneForAWhile(t *testing.T) {
 	simulate(t, func(f *fixture) {
 		f.startWithLiveness()
+		wantWarning := func(want bool) {
+			f.Helper()
+			if diag.Has(f.m.Diagnostics(), diag.UnitFrozenAgain) != want {
+				f.Errorf("the diagnostics are %v", f.m.Diagnostics())
+			}
+		}
+		f.must(f.checkLiveness("vm1"))
+		wantWarning(false)
 		f.Hang("b")
 		f.must(f.checkLiveness("vm1"))
-		if !diag.Has(f.m.Diagnostics(), diag.UnitFrozenAgain) {
-			f.Errorf("the diagnostics are %v", f.m.Diagnostics())
-		}
+		wantWarning(true)
+		f.must(f.m.Stop(f.Context()))
+		wantWarning(false)
+		f.must(f.m.Start(f.Context()))
+		f.Hang("b")
 		time.Sleep(followWindow)
 		if err := f.checkLiveness("vm1"); !errors.Is(err, liveness.ErrFrozen) {
 			f.Errorf("later the check ends with %v", err)
 		}
+	})
+}
+
+func TestLivenessCheckPassesForAUnitThatAReloadHasRemoved(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.startWithLiveness()
+		f.Hang("b")
+		f.m.Set(list("a"), nil)
+		f.must(f.checkLiveness(""))
 	})
 }
 

@@ -104,7 +104,7 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 	erased := u.failedStop(before)
 	m.signal()
 	m.mu.Unlock()
-	killed := !start && !before.isInactive() && m.killIfFrozen(ctx, u)
+	killed := !start && m.killIfFrozen(ctx, u)
 	err := do(ctx)
 	if err == nil && !start && erased != before.FailedStop {
 		err = hint.New(erased.why, erased.remedy)

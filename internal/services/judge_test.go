@@ -46,6 +46,8 @@ func TestJudgeTellsWhatBecomesOfAUnit(t *testing.T) {
 		"activating/start":                                                  Down,
 		"inactive shutdown":                                                 Down,
 		"active absent":                                                     Down,
+		"active activating/start silent 89s":                                Restarting,
+		"active silent 90s absent":                                          Down,
 		"active silent 89s":                                                 Up,
 		"active silent 1m silent 1h":                                        Up,
 		"active activating/start silent 1m silent 30s":                      Down,

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/vipd/vipd/internal/services/sockets"
@@ -79,6 +80,16 @@ func TestIsFrozenSparesAThrottledProcess(t *testing.T) {
 	if isFrozen(t.Context(), list, listen(t, nil), time.Millisecond) {
 		t.Error("a process that runs between the looks counts as frozen")
 	}
+}
+
+func TestIsFrozenSparesAProcessThatIsContinuedInTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		continued := time.Now().Add(Patience - time.Millisecond)
+		list := func() processes { return processes{"10": {stopped: time.Now().Before(continued)}} }
+		if isFrozen(t.Context(), list, netip.AddrPort{}, Patience) {
+			t.Error("a brief stop counts as frozen")
+		}
+	})
 }
 
 func TestIsFrozenSparesAFullServerThatSends(t *testing.T) {
