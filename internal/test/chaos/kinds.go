@@ -254,7 +254,11 @@ func addressRemoved(_ *rig, b blow) (func() error, string, error) {
 
 func addressAdded(_ *rig, b blow) (func() error, string, error) {
 	on := []string{"eth0", "lo"}[b.random.IntN(2)]
-	return nothing, "on " + on, b.host.AddAddress(on)
+	repair := func() error {
+		b.host.DeleteAddress("lo") // vipd leaves that copy, which would answer when a later fault removes the gate
+		return nil
+	}
+	return repair, "on " + on, b.host.AddAddress(on)
 }
 
 func side(b blow) string { return []string{"ingress", "egress"}[b.random.IntN(2)] }
