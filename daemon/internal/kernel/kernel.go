@@ -224,7 +224,7 @@ func (k *Linux) Close() error {
 		k.withheldGate.Detach()
 		k.withheldGate = nil
 	}
-	return k.unbind(gated)
+	return k.unbindWithRoutes(gated)
 }
 
 // Clear removes the VIPs and then the gate. The gate stays if a VIP cannot be

@@ -10,9 +10,9 @@ import (
 
 // Unbind removes the VIPs, and then their routes and rules. Another program's copy of a VIP stays as long as the gate
 // blocks it.
-func (k *Linux) Unbind() error { return k.unbind(k.Broken() == nil) }
+func (k *Linux) Unbind() error { return k.unbindWithRoutes(k.Broken() == nil) }
 
-func (k *Linux) unbind(gated bool) error {
+func (k *Linux) unbindWithRoutes(gated bool) error {
 	defer k.routes.Remove()
 	if gated {
 		return k.UnbindGated()

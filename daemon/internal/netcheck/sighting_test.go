@@ -16,8 +16,12 @@ func TestSightingOutlastsAFailoverOfTheOwner(t *testing.T) {
 			found   error
 			refused bool
 		}{
-			{0, nil, false}, {0, inUse, true}, {time.Second, nil, true}, {time.Minute, inUse, true},
-			{119 * time.Second, nil, true}, {time.Second, nil, false},
+			{0, nil, false},
+			{0, inUse, true},
+			{time.Second, nil, true},
+			{time.Minute, inUse, true},
+			{119 * time.Second, nil, true},
+			{time.Second, nil, false},
 		} {
 			time.Sleep(step.after)
 			if err := s.Note(step.found); (err != nil) != step.refused {
