@@ -136,7 +136,7 @@ test: root deps-quick build ## as root, 5 minutes: the quick tests, the gate in 
 	@$(run_suites)
 	@$(GO) run ./internal/test/suites left-out
 
-ci: root ## as root, 25 minutes: all that must pass before a merge
+ci: root ## as root, 27 minutes: all that must pass before a merge
 	.ci/run
 
 STAGES ?=

@@ -56,7 +56,8 @@ func idleConnections(clients, slots int) condition {
 
 // reloads reloads a unit three times under load.
 func reloads(unit string, l load) condition {
-	return condition{name: "reload", load: l, meanwhile: "for _ in 1 2 3; do sleep 2.5; systemctl reload " + unit + "; done"}
+	script := "for _ in 1 2 3; do sleep 2.5; systemctl reload " + unit + "; done"
+	return condition{name: "reload", load: l, meanwhile: script}
 }
 
 // starveScript confines all processes of a host to one core, and runs eight busy loops there for ten seconds. The

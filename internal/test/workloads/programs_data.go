@@ -3,13 +3,14 @@ package main
 import "fmt"
 
 // The servers that keep data run on the holder only. Each host has its own copy, since no row reads what another wrote.
+// None logs its periodic saves, which would fall into different rows on the two sites.
 
 func postgreSQL() program {
 	const (
 		unit  = "postgresql@15-main"
 		slots = 10
 	)
-	settings := fmt.Sprintf("listen_addresses = '*'\nmax_connections = %d", slots)
+	settings := fmt.Sprintf("listen_addresses = '*'\nmax_connections = %d\nlog_checkpoints = off", slots)
 	return program{
 		name: "postgresql", unit: unit, port: 5432, connect: connectPostgreSQL,
 		configure: write("/etc/postgresql/15/main/conf.d/lab.conf", settings) +
@@ -27,9 +28,10 @@ func redis() program {
 		unit  = "redis-server"
 		slots = 20
 	)
+	settings := fmt.Sprintf("bind *\nprotected-mode no\nsave ''\nmaxclients %d", slots)
 	return program{
 		name: "redis", unit: unit, port: 6379, connect: connectRedis,
-		configure: appendTo("/etc/redis/redis.conf", fmt.Sprintf("bind *\nprotected-mode no\nmaxclients %d", slots)),
+		configure: appendTo("/etc/redis/redis.conf", settings),
 		conditions: []condition{
 			idle(), fullOfSessions(slots), slowBackend(slots), idleConnections(4, slots), starved(unit, steady(true)),
 		},
@@ -57,7 +59,8 @@ func samba() program {
 		name: "samba", unit: unit, port: 445, connect: connectSamba,
 		configure: write("/etc/samba/smb.conf", fmt.Sprintf(sambaFile, slots)) + write("/srv/lab/greeting", greeting),
 		conditions: []condition{
-			idle(), fullOfSessions(slots), idleConnections(4, slots), reloads(unit, steady(true)), starved(unit, steady(true)),
+			idle(), fullOfSessions(slots), idleConnections(4, slots),
+			reloads(unit, steady(true)), starved(unit, steady(true)),
 		},
 	}
 }

@@ -8,7 +8,8 @@ import "fmt"
 // nameServer returns a program with the rows of a name server that has some slots for TCP clients.
 func nameServer(name, unit string, slots int) program {
 	return program{name: name, unit: unit, port: 53, connect: connectDNS, onAllHosts: true, conditions: []condition{
-		idle(), fullOfSessions(slots), idleConnections(4, slots), reloads(unit, steady(false)), starved(unit, steady(false)),
+		idle(), fullOfSessions(slots), idleConnections(4, slots),
+		reloads(unit, steady(false)), starved(unit, steady(false)),
 	}}
 }
 

@@ -151,6 +151,7 @@ WantedBy=multi-user.target
 // gunicorn is an application server with one worker, which serves one connection at a time.
 func gunicorn() program {
 	p := webServer("gunicorn", 8000, 1, 1)
-	p.configure = write("/srv/shop.py", gunicornApplication) + write("/etc/systemd/system/gunicorn.service", gunicornUnit)
+	p.configure = write("/srv/shop.py", gunicornApplication) +
+		write("/etc/systemd/system/gunicorn.service", gunicornUnit)
 	return p
 }

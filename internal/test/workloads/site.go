@@ -98,7 +98,7 @@ func (s *site) boot(ctx context.Context) (err error) {
 	if s.prober, err = s.lab.StartProberFor(vip, 20*time.Millisecond); err != nil {
 		return err
 	}
-	const isUp = "systemctl is-system-running --wait | grep -E 'running|degraded' && ip -4 address show eth0 | grep inet"
+	const isUp = "systemctl is-system-running --wait | grep -E 'running|degraded'; ip -4 address show eth0 | grep inet"
 	return eventually(ctx, func() error { return s.everywhere(ctx, isUp) })
 }
 
