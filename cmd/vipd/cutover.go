@@ -83,8 +83,10 @@ func newCutoverDaemon(c *cobra.Command, cfg *config.Config) *cutoverDaemon {
 	own := instanceOf(cfg)
 	warn := func(w diag.Diagnostic) { c.PrintErrf("warning: %s\nhint: %s\n", w.Text, w.Hint) }
 	d.plan = setup.Cutover{
-		Host: setup.Host{File: cfg.File, Unit: own.Unit, DataDir: cfg.DataDir, Run: executeWithProgress, Daemon: d,
-			Warn: warn},
+		Host: setup.Host{
+			File: cfg.File, Unit: own.Unit, DataDir: cfg.DataDir, Run: executeWithProgress, Daemon: d,
+			Warn: warn,
+		},
 		Site: d, Keepalived: keepalivedHost{own.VIPs, warn},
 		Trial: cutover.TrialOf(cfg.Socket), Origin: cutover.OriginFileOf(cfg.File), Default: cutover.Packaged(),
 		DropIns: runtimeUnits,

@@ -39,8 +39,10 @@ func (h keepalivedHost) CleanUp(conf cutover.Conf) (changes []string) {
 		changes = append(changes, "removed keepalived's nftables table")
 	}
 	if err != nil {
-		h.warn(diag.Diagnostic{Text: "keepalived's firewall rules are left: " + err.Error(),
-			Hint: "run `nft delete table " + conf.Table() + "`"})
+		h.warn(diag.Diagnostic{
+			Text: "keepalived's firewall rules are left: " + err.Error(),
+			Hint: "run `nft delete table " + conf.Table() + "`",
+		})
 	}
 	if cutover.SpeaksVRRP() { // a virtual interface without an address may be that program's
 		return changes

@@ -133,11 +133,15 @@ func orInterrupted(ctx context.Context, err error) error {
 
 // replace ends a backup's trial last, because the master then relies on keepalived being gone for good there.
 func (r *cutoverRun) replace(ctx context.Context) error {
-	steps := []func(context.Context) error{r.noteListeners, r.endKeepalived, r.cleanUp, r.verifyListeners, r.enableVipd,
-		r.endTrial}
+	steps := []func(context.Context) error{
+		r.noteListeners, r.endKeepalived, r.cleanUp, r.verifyListeners, r.enableVipd,
+		r.endTrial,
+	}
 	if r.isMaster {
-		steps = []func(context.Context) error{r.noteListeners, r.endKeepalived, r.endTrial, r.cleanUp, r.verifyListeners,
-			r.enableVipd}
+		steps = []func(context.Context) error{
+			r.noteListeners, r.endKeepalived, r.endTrial, r.cleanUp, r.verifyListeners,
+			r.enableVipd,
+		}
 	}
 	return runSteps(ctx, steps)
 }
@@ -185,6 +189,7 @@ func (r *cutoverRun) beginTrial(ctx context.Context) error {
 	if err := r.prepareCleanUp(ctx); err != nil {
 		return err
 	}
+	r.undo = append(r.undo, r.stopAlone)
 	if r.Run.systemctl(ctx, "start", r.vipd.name()) != nil {
 		return diag.SetupStartFailed(r.vipd.name()).Err()
 	}

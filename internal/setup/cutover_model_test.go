@@ -224,19 +224,25 @@ func (m *terminal) run(_ context.Context, argv ...string) (string, error) {
 	switch {
 	case m.outputs[line] != "", !strings.HasPrefix(line, "system"):
 		return m.outputs[line], nil
+	case argv[1] == "is-active":
+		return "", errors.New("inactive")
 	case argv[1] == "show":
 		runs, enabled := m.keepalived && !m.byCommand, m.keepalivedEnabled
 		if isVipd {
 			runs, enabled = m.vipd, m.vipdEnabled
 		}
 		words := map[bool][]string{true: {"active", "enabled"}, false: {"inactive", "disabled"}}
-		return fmt.Sprintf("Id=%s\nLoadState=loaded\nActiveState=%s\nUnitFileState=%s\n%s", name, words[runs][0],
+		return fmt.Sprintf("Id=%s\nLoadState=loaded\nWants=vipd-scripts.socket\nActiveState=%s\nUnitFileState=%s\n%s", name, words[runs][0],
 			words[enabled][1], m.outputs[name]), nil
 	}
 	if err := m.change(); err != nil {
 		return "", err
 	}
 	switch verb := argv[1]; {
+	case verb == "stop" && strings.Contains(line, "vipd-scripts"):
+		if m.vipd {
+			m.t.Error("the STOP hook runs in vipd's sandbox, since the script runner is stopped first")
+		}
 	case argv[0] == "systemd-run", verb == "restart" && !m.byCommand:
 		m.startKeepalived()
 	case verb == "start" && isVipd:

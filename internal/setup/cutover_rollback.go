@@ -125,35 +125,51 @@ func (r *cutoverRun) nextInstance(ctx context.Context) (string, error) {
 	return "", nil
 }
 
-// giveBack ends vipd for good before keepalived can start, so that a reboot at no point runs both.
+// giveBack ends vipd for good before keepalived can start, so that a reboot at no point runs both. The VIPs are down
+// in between, so systemd's slow reload comes last.
 func (r *cutoverRun) giveBack(ctx context.Context, startsKeepalived bool) error {
 	if err := r.stopDaemon(ctx); err != nil {
 		return err
 	}
-	if err := r.Run.systemctl(ctx, "disable", r.Unit); err != nil {
+	if err := r.Run.systemctl(ctx, "disable --no-reload", r.Unit); err != nil {
 		return err
 	}
 	r.changes = append(r.changes, "stopped and disabled "+r.Unit+", and removed its data in "+r.DataDir)
-	if startsKeepalived && r.origin.Unit != "" {
-		if err := r.Run.systemctl(ctx, "enable", r.origin.Unit); err != nil {
-			return err
-		}
-		r.changes = append(r.changes, "enabled "+r.origin.Unit)
-	}
 	if startsKeepalived {
-		if err := r.startKeepalived(ctx); err != nil {
+		if err := r.returnKeepalived(ctx); err != nil {
 			return err
 		}
-	}
-	if startsKeepalived && !r.keepalived.VRRP {
-		r.changes = append(r.changes, "started keepalived")
 	}
 	// The old cluster would revive in the next cutover.
-	return errors.Join(r.removeData(), os.RemoveAll(string(r.Origin)))
+	return errors.Join(r.Run.systemctl(ctx, "daemon-reload"), r.removeData(), os.RemoveAll(string(r.Origin)))
 }
 
-// stopDaemon stops vipd, and removes its gate.
+// returnKeepalived makes it run now and at boot.
+func (r *cutoverRun) returnKeepalived(ctx context.Context) error {
+	if err := r.startKeepalived(ctx); err != nil {
+		return err
+	}
+	if !r.keepalived.VRRP {
+		r.changes = append(r.changes, "started keepalived")
+	}
+	if r.origin.Unit == "" {
+		return nil
+	}
+	r.changes = append(r.changes, "enabled "+r.origin.Unit)
+	return r.Run.systemctl(ctx, "enable --no-reload", r.origin.Unit)
+}
+
+// stopAlone stops vipd before its helpers. In one command with them, the script runner could go first, and the STOP hook
+// would run in vipd's sandbox.
+func (r *cutoverRun) stopAlone(ctx context.Context) error {
+	return r.Run.systemctl(ctx, "stop", r.Unit)
+}
+
+// stopDaemon stops vipd and its helpers, and removes its gate.
 func (r *cutoverRun) stopDaemon(ctx context.Context) error {
+	if err := r.stopAlone(ctx); err != nil {
+		return err
+	}
 	if err := r.Run.systemctl(ctx, "stop", append(r.vipd.helpers(), r.Unit)...); err != nil {
 		return err
 	}
