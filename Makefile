@@ -124,7 +124,7 @@ reproduce:
 demo: root deps-demo build ## as root: show failovers with three hosts, a load balancer and Apache in network namespaces
 	$(GO) run ./internal/test/demo -vipd $(CURDIR)/bin/vipd
 
-# Migrate a booted pair with HAProxy from keepalived to vipd and back, and show the effect on clients.
+# Migrate booted pairs with HAProxy and PostgreSQL from keepalived to vipd and back, and show the effect on clients.
 takeover: STEPS = ^cutover
 takeover: acceptance
 

@@ -45,13 +45,23 @@ func (s *site) importProxyPair(ctx context.Context) error {
 	master := s.hosts[0]
 	for _, host := range s.hosts {
 		_, err := run(ctx, host, fmt.Sprintf(proxySetUp, example))
-		err = errors.Join(err, s.servedBy(ctx, master), copyFile(ctx, host, "/etc/keepalived/keepalived.conf", master, host.Host.Name+".conf"))
-		if err != nil {
+		if err := errors.Join(err, s.servedBy(ctx, master)); err != nil {
 			return err
 		}
 		example = strings.NewReplacer("state MASTER", "state BACKUP", "priority 101", "priority 100").Replace(example)
 	}
-	_, err = run(ctx, master, "vipd import vm1.conf vm2.conf --address 10.11.12.4,10.11.12.5 --to new")
+	return s.importPair(ctx)
+}
+
+// importPair imports the hosts' keepalived.conf, and puts the results in place.
+func (s *site) importPair(ctx context.Context) error {
+	master := s.hosts[0]
+	for _, host := range s.hosts {
+		if err := copyFile(ctx, host, "/etc/keepalived/keepalived.conf", master, host.Host.Name+".conf"); err != nil {
+			return err
+		}
+	}
+	_, err := run(ctx, master, "rm -rf new && vipd import vm1.conf vm2.conf --address 10.11.12.4,10.11.12.5 --to new")
 	for _, host := range s.hosts {
 		err = errors.Join(err, copyFile(ctx, master, "new/"+host.Host.Name+"/vipd.yaml", host, "/etc/vipd/vipd.yaml"))
 	}

@@ -162,6 +162,10 @@ var steps = []step{
 	{"cutover: to vipd", inPair((*site).cutProxyOver)},
 	{"cutover: back to keepalived", inPair((*site).rollProxyBack)},
 	{"cutover: again, and purge", inPair((*site).repeatCutover)},
+	{"cutover: keepalived with PostgreSQL", inPair((*site).importDatabasePair)},
+	{"cutover: PostgreSQL to vipd", inPair((*site).cutDatabaseOver)},
+	{"cutover: PostgreSQL back", inPair((*site).rollDatabaseBack)},
+	{"cutover: purge PostgreSQL", inPair((*site).purgeDatabase)},
 }
 
 // take does a step, and says how long it took and what clients could notice.
