@@ -50,6 +50,8 @@ type pairModel struct {
 	balances bool // the hosts have LVS
 	// isWarned says that a rollback has told the operator to keep vipd from running on the other host.
 	isWarned bool
+	// hadKill says that a search has killed a command. It kills only one, to bound the number of states.
+	hadKill bool
 }
 
 func underKeepalived() pairModel {

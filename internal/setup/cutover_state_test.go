@@ -257,7 +257,7 @@ func TestCutoverAndRollbackOfOtherSetUpsLeaveOneMaster(t *testing.T) {
 	}
 }
 
-// search follows every command on both hosts, also killed at each change, and stops and reboots between them.
+// search follows every command on both hosts, with stops and reboots between them. One may be killed at any change.
 func search(t *testing.T, vary func(*pairModel)) {
 	inBubble(t, func(t *testing.T, dir string) {
 		start := underKeepalived()
@@ -312,7 +312,11 @@ func successors(t *testing.T, dir string, from pairModel, visit func(step string
 					t.Fatalf("%s in %+v: %s", command, from, hint.Text(err))
 				}
 			})
+			if from.hadKill {
+				continue
+			}
 			for at, left := range passed {
+				left.hadKill = true
 				try(fmt.Sprint(command, ", killed at change ", at+1), func(p *pairModel) { *p = left })
 			}
 		}
