@@ -12,7 +12,9 @@ import (
 // These steps migrate a replicated PostgreSQL under write load, and roll it back. On vm1 the notify script starts the
 // server itself, so that is in keepalived's unit. On vm2, rc.local starts keepalived.
 
-const databasePackages = "apt install --no-install-recommends postgresql keepalived ./vipd_*.deb"
+// databasePackages first removes the file of an earlier step, with which the package would start keepalived.
+const databasePackages = `rm -f /etc/keepalived/keepalived.conf
+apt install --no-install-recommends postgresql keepalived ./vipd_*.deb`
 
 // databaseSetUp prepares a host. The arguments are its priority, and the address of its peer. The notify script notes
 // its calls, and the times between which the server may be a primary.
