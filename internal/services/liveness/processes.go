@@ -46,12 +46,10 @@ func (all processes) stoppedWorkers() processes {
 	return workers
 }
 
-// hierarchies are the places where systemd may keep its control groups. Only the unified one, which is one of the
-// first two, has a freezer.
-var hierarchies = []string{"/sys/fs/cgroup", "/sys/fs/cgroup/unified", "/sys/fs/cgroup/systemd"}
-
 // processesIn reads the processes of some control groups, and of those below them.
 func processesIn(groups []string) processes {
+	// systemd keeps its groups in one of these. Only the unified hierarchy, one of the first two, has a freezer.
+	hierarchies := []string{"/sys/fs/cgroup", "/sys/fs/cgroup/unified", "/sys/fs/cgroup/systemd"}
 	all := make(processes)
 	for _, group := range groups {
 		for _, root := range hierarchies {
