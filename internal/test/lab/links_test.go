@@ -18,7 +18,11 @@ func TestAHolderDoesNotWaitForAKernelThatIsBusyWithLinks(t *testing.T) {
 	prober := startProber(t, l)
 	daemons := map[*Host]*Daemon{}
 	for _, h := range l.Hosts {
-		d, err := h.StartVipd(VipdConfig{Binary: binary, Detect: detect, More: "checks: [{name: link, link: eth0, interval: 200ms, timeout: 3s, fall: 1}]"})
+		// A VIP on lo counts as routed, so the holder renews it every second and meets the busy kernel.
+		d, err := h.StartVipd(VipdConfig{
+			Binary: binary, Detect: detect, Interface: "lo",
+			More: "checks: [{name: link, link: eth0, interval: 200ms, timeout: 3s, fall: 1}]",
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
