@@ -9,7 +9,9 @@ import (
 )
 
 // proxySetUp installs a host for the example in docs/keepalived.md, which is its argument. The notify script notes its calls.
+// The package would start keepalived at once with the file of an earlier step, while the firewall still drops VRRP.
 const proxySetUp = `set -e
+rm -f /etc/keepalived/keepalived.conf
 DEBIAN_FRONTEND=noninteractive apt install --no-install-recommends haproxy keepalived psmisc ./vipd_*.deb
 printf 'frontend web\n bind :80\n no log\n http-request return status 200 content-type text/plain string %%s\n' $(hostname) >>/etc/haproxy/haproxy.cfg
 systemctl restart haproxy
