@@ -221,6 +221,7 @@ func (s section) scriptCheck(m mapping, t tracker) bool {
 		line.changed("without %q, which keepalived ignores: only words within the quotes are arguments", strings.Join(c.Extra, " ")).review()
 	}
 	schedule(m, t)
+	explainHang(t)
 	return true
 }
 
@@ -249,6 +250,20 @@ func schedule(m mapping, t tracker) {
 	}
 	if t.definition.last("rise").number(1, maxRuns, 1) > 1 {
 		t.definition.last("init_fail").dropped("vipd does not wait for rise successes when it starts: the first result counts at once").review()
+	}
+}
+
+// explainHang marks a script whose hang takes longer to count than under keepalived 2.2.7. That starts the next run
+// while the last one still hangs, and vipd never runs a check twice at a time.
+func explainHang(t tracker) {
+	line := t.definition.last("timeout")
+	interval := max(t.definition.last("interval").seconds(0, time.Second), 50*time.Millisecond)
+	timeout := line.seconds(0, time.Second) // a wrong value has been reported
+	fall := time.Duration(t.definition.last("fall").number(1, maxRuns, 1))
+	if !line.missing() && timeout > interval && fall > 1 && !t.reverse {
+		line.changed("a script that hangs fails after %s, and under keepalived 2.2.7 after %s, since vipd lets no runs overlap; "+
+			"lower timeout or fall if that matters",
+			config.FormatDuration(fall*timeout), config.FormatDuration(timeout+(fall-1)*interval)).review()
 	}
 }
 

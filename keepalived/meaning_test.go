@@ -177,6 +177,10 @@ func TestTheMeaningIsKeptOrTheLineIsMarked(t *testing.T) {
 			text: instanceText("A", 100, `notify_backup "/bin/systemctl stop keepalived"`, "notify /bin/n"),
 			todo: "FAULT instead of STOP",
 		}, {
+			name: "a check whose runs would overlap",
+			text: scriptText("a", "interval 1", "timeout 2", "fall 3") + instanceText("A", 100, "track_script { a }"),
+			todo: "fails after 6s, and under keepalived 2.2.7 after 4s",
+		}, {
 			name: "a quick instance beside a slow one", text: instanceText("A", 100, "advert_int 1") + instanceText("B", 101, "advert_int 5"),
 			has: "detect: 15s", todo: "after 15s instead of 3s",
 		}, {
