@@ -259,11 +259,11 @@ func explainHang(t tracker) {
 	line := t.definition.last("timeout")
 	interval := max(t.definition.last("interval").seconds(0, time.Second), 50*time.Millisecond)
 	timeout := line.seconds(0, time.Second) // a wrong value has been reported
-	fall := time.Duration(t.definition.last("fall").number(1, maxRuns, 1))
+	fall := t.definition.last("fall").number(1, maxRuns, 1)
 	if !line.missing() && timeout > interval && fall > 1 && !t.reverse {
 		line.changed("a script that hangs fails after %s, and under keepalived 2.2.7 after %s, since vipd lets no runs overlap; "+
 			"lower timeout or fall if that matters",
-			config.FormatDuration(fall*timeout), config.FormatDuration(timeout+(fall-1)*interval)).review()
+			config.FormatDuration(time.Duration(fall)*timeout), config.FormatDuration(timeout+time.Duration(fall-1)*interval)).review()
 	}
 }
 
