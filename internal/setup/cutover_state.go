@@ -9,7 +9,7 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 )
 
-// cutoverState is where a host is in a migration. It is derived anew by each command, so it is also right after a
+// cutoverState is where a host is in a migration. Each command derives it again, so it is also right after a
 // reboot, after an interrupted command, and after a cutover by an earlier release. "States" in docs/keepalived.md says
 // what each command does in each.
 type cutoverState int
