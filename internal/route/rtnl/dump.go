@@ -79,7 +79,8 @@ func (q query) each(take func(header, attributes []byte) bool) error {
 	}
 }
 
-// send opens a socket and sends the request. The kernel applies its filters only with strict checking.
+// send opens a socket and sends the request. The kernel applies its filters only with strict checking, which it lacks
+// before Linux 4.20. A witness runs there too, so callers apply the filters again.
 func (q query) send() (socket int, err error) {
 	if socket, err = unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.NETLINK_ROUTE); err != nil {
 		return -1, err
@@ -89,7 +90,8 @@ func (q query) send() (socket int, err error) {
 	for _, a := range q.attributes {
 		request.AddRawData(a.Serialize())
 	}
-	if err = unix.SetsockoptInt(socket, unix.SOL_NETLINK, unix.NETLINK_GET_STRICT_CHK, 1); err == nil {
+	err = unix.SetsockoptInt(socket, unix.SOL_NETLINK, unix.NETLINK_GET_STRICT_CHK, 1)
+	if err == nil || errors.Is(err, unix.ENOPROTOOPT) {
 		_, err = unix.Write(socket, request.Serialize())
 	}
 	if err != nil {

@@ -71,7 +71,8 @@ func Addresses(family uint8, index int, wanted func(netip.Addr) bool) ([]netlink
 		}
 		ip, ok := netip.AddrFromSlice(local)
 		otherFamily := family != 0 && header[0] != family
-		if !ok || otherFamily || (wanted != nil && !wanted(ip)) {
+		otherLink := index != 0 && int(number(header[4:])) != index
+		if !ok || otherFamily || otherLink || (wanted != nil && !wanted(ip)) {
 			return netlink.Addr{}, false
 		}
 		a := netlink.Addr{
@@ -94,7 +95,7 @@ func Neighbours(index int) ([]netlink.Neigh, error) {
 		return netlink.Neigh{
 			LinkIndex: index, Family: int(header[0]), State: int(binary.NativeEndian.Uint16(header[8:])),
 			IP: bytes.Clone(Attribute(data, unix.NDA_DST)), HardwareAddr: bytes.Clone(Attribute(data, unix.NDA_LLADDR)),
-		}, true
+		}, index == 0 || int(number(header[4:])) == index
 	})
 }
 
@@ -141,6 +142,14 @@ type RouteFilter struct {
 	Table                  uint32
 }
 
+// matches reports whether a message has such a route. A kernel without IPv6 answers with IPv4.
+func (f RouteFilter) matches(header, data []byte) bool {
+	protocol := f.Protocol == 0 || header[5] == f.Protocol
+	kind := f.Type == 0 || header[7] == f.Type
+	table := f.Table == 0 || number(Attribute(data, unix.RTA_TABLE)) == f.Table
+	return header[0] == f.Family && protocol && kind && table
+}
+
 // EachRoute passes the matching routes to take, until that returns false. The kernel still walks each table that
 // matches.
 func EachRoute(f RouteFilter, take func(Route) bool) error {
@@ -155,7 +164,7 @@ func EachRoute(f RouteFilter, take func(Route) bool) error {
 		}
 		to := address(unix.RTA_DST)
 		switch {
-		case header[0] != f.Family, number(header[8:])&unix.RTM_F_CLONED != 0: // a kernel without IPv6 answers with IPv4
+		case !f.matches(header, data), number(header[8:])&unix.RTM_F_CLONED != 0:
 			return true
 		case !to.IsValid() && f.Family == unix.AF_INET:
 			to = netip.IPv4Unspecified()
