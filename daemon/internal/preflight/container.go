@@ -1,6 +1,8 @@
 package preflight
 
 import (
+	"bytes"
+	"cmp"
 	"os"
 	"slices"
 	"strings"
@@ -9,14 +11,24 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// tryGate is [vip.Try], which fails in many ways in an unprivileged container.
+// tryGate is [vip.Try], which fails in many ways in an unprivileged container without a BPF token.
 func tryGate(cfg vip.Config) error {
 	err := vip.Try(cfg)
 	if err == nil || !inUserNamespace() {
 		return err
 	}
-	return hint.New("this is an unprivileged container (a user namespace), as Proxmox's default LXC is, and Linux lets nobody load vipd's eBPF gate there",
-		"run vipd in a VM, on the container's host or in a privileged container, or keep keepalived; this container can still be a witness")
+	if hasToken() {
+		return hint.Add(err, cmp.Or(hint.Of(err), "this container's BPF token must allow all that docs/container.md lists"))
+	}
+	return hint.New("this is an unprivileged container (a user namespace) without a BPF token, so Linux refuses vipd's eBPF gate",
+		"on Linux 6.9 or later, the host can delegate a token (docs/container.md); or run vipd in a VM, on the host or in a"+
+			" privileged container; this container can still be a witness")
+}
+
+// hasToken reports whether a BPF file system that delegates a token is mounted.
+func hasToken() bool {
+	mounts, _ := os.ReadFile("/proc/self/mounts") // none after an error
+	return bytes.Contains(mounts, []byte(",delegate_cmds="))
 }
 
 // inUserNamespace reports whether user IDs are mapped otherwise than in the initial namespace (user_namespaces(7)).

@@ -18,7 +18,7 @@ import (
 	"github.com/vipd/vipd/internal/test/testkit"
 )
 
-// recipe runs the files of one directory in deploy/examples on three hosts, with a client that records
+// recipe runs the files of one directory in deploy/examples on the hosts, with a client that records
 // when it is served. The recipes run one after the other with the default detect, since docs/benchmarks.md
 // quotes the outages that they log.
 type recipe struct {
@@ -37,13 +37,18 @@ type recipe struct {
 
 func newRecipe(t *testing.T, dir, vip string, programs map[string]string) *recipe {
 	t.Helper()
+	return newRecipeIn(t, Config{Floating: netip.MustParseAddr(vip)}, dir, programs)
+}
+
+func newRecipeIn(t *testing.T, size Config, dir string, programs map[string]string) *recipe {
+	t.Helper()
 	for program, debianPackage := range programs {
 		if err := need(program, debianPackage); err != nil {
 			t.Fatal(err)
 		}
 	}
 	vipdOf(t)
-	l := newTestLab(t, Config{Floating: netip.MustParseAddr(vip)})
+	l := newTestLab(t, size)
 	r := &recipe{session: &session{Lab: l, daemons: map[*Host]*Daemon{}}, t: t, dir: dir}
 	r.allOK = func() { r.everyPluginSays(t, 0, "VIPD OK") }
 	return r
