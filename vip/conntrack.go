@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"os"
+	"strings"
 	"time"
 
 	"github.com/vishvananda/netlink/nl"
@@ -35,6 +37,24 @@ type conntrack struct{ *netlinkCall }
 func isTracking() bool {
 	count := sysctl("netfilter/nf_conntrack_count")
 	return count != "" && count != "0"
+}
+
+// isReplicated reports whether a program follows every change of the tracked connections, as conntrackd does to copy them
+// to the other hosts. It reads the netlink sockets of this network namespace:
+//
+//	sk Eth Pid Groups Rmem Wmem Dump Locks Drops Inode
+func isReplicated() bool {
+	const changes = 1<<(unix.NFNLGRP_CONNTRACK_NEW-1) | 1<<(unix.NFNLGRP_CONNTRACK_UPDATE-1) | 1<<(unix.NFNLGRP_CONNTRACK_DESTROY-1)
+	sockets, _ := os.ReadFile("/proc/thread-self/net/netlink") // none after an error
+	for line := range strings.Lines(string(sockets)) {
+		var socket string
+		var protocol, port, groups uint32
+		_, err := fmt.Sscanf(line, "%s %d %d %x", &socket, &protocol, &port, &groups)
+		if err == nil && protocol == unix.NETLINK_NETFILTER && groups&changes == changes {
+			return true
+		}
+	}
+	return false
 }
 
 func (c conntrack) ask(operation, flags int, body []byte, take func([]byte) bool) error {

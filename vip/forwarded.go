@@ -27,7 +27,8 @@ const tickleWait = 100 * time.Millisecond
 // sockets are out of reach, so it deletes their conntrack entries and sends
 // tickle ACKs, whose replies this host's kernel then resets; see
 // [Binder.Tickle]. That takes a round trip, during which the VIPs must stay
-// bound and the gate open. It gives up after about 2 s.
+// bound and the gate open. It gives up after about 2 s, and does nothing while
+// conntrackd copies the entries to other hosts.
 func (b *Binder) ResetTranslated() error {
 	var open []Connection
 	err := b.eachTranslated(resetLimit, func(c conntrack, t translated) error {
@@ -43,10 +44,11 @@ func (b *Binder) ResetTranslated() error {
 	return nil
 }
 
-// eachTranslated calls f for each translated connection to the VIPs, until f fails or limit has passed.
+// eachTranslated calls f for each translated connection to the VIPs, until f fails or limit has passed. It leaves
+// replicated ones alone: the next holder can carry them on, and would lose each that is deleted here.
 func (b *Binder) eachTranslated(limit time.Duration, f func(conntrack, translated) error) error {
 	addrs := addresses(b.Config())
-	if len(addrs) == 0 || !isTracking() {
+	if len(addrs) == 0 || !isTracking() || isReplicated() {
 		return nil
 	}
 	call, err := openCall(unix.NETLINK_NETFILTER, time.Now().Add(limit))

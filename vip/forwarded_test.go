@@ -10,12 +10,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/internal/test/tier"
 )
 
-func TestClientsOfAPublishedPortAreReset(t *testing.T) {
+func TestClientsOfAPublishedPortAreResetUnlessItIsReplicated(t *testing.T) {
 	tier.CI(t)
 	a, b := neighbours(t)
 	container := a.routed(map[string]string{inner4: inner6, service4: service6})[0]
@@ -27,6 +28,15 @@ func TestClientsOfAPublishedPortAreReset(t *testing.T) {
 	l := container.listen("tcp", "[::]:0")
 	defer l.Close()
 	clients, other := []pair{b.connect(l, float4), b.connect(l, float6)}, b.connect(l, addrA)
+	a.in(func() {
+		conntrackd, err := nl.Subscribe(unix.NETLINK_NETFILTER, unix.NFNLGRP_CONNTRACK_NEW, unix.NFNLGRP_CONNTRACK_UPDATE, unix.NFNLGRP_CONNTRACK_DESTROY)
+		must(t, err)
+		defer conntrackd.Close()
+		must(t, NewBinder(cfg).ResetTranslated())
+	})
+	for _, p := range clients {
+		p.expectAlive(t)
+	}
 	a.in(func() {
 		found, err := NewBinder(cfg).Connections()
 		must(t, err)
