@@ -22,6 +22,8 @@
  *   -DLOG        terms and entries instead of gates: only a takeover loses a committed
  *                entry, and the hosts never both discard their logs. The loser rewinds its log
  *                and can take over with the rest, or else discards it because of a snapshot.
+ *   -DRESTORE    with LOG: a host is restored from a backup, and has heard that from its peer.
+ *                It leads only once it has the peer's log, or after a takeover.
  */
 
 #ifndef MOVES
@@ -68,6 +70,7 @@ typedef Host {
 	byte log;	/* a set with a bit for each term and host, so the greater log is the newer */
 	byte doomed;	/* the entries that it has to remove */
 	bit emptied;	/* it has discarded its log, and has not caught up */
+	bit behind;	/* it knows that its log is from a backup */
 	/* elsewhere */
 	int told = 1 << LEDGER(0, 0);	/* the set of ledgers that it has sent */
 	bit agent;	/* its fence agent runs */
@@ -230,7 +233,7 @@ inline takeOver(t) {
 	me.recent = 1; me.used = 0;
 #endif
 #ifdef LOG
-	lastLog[v] = me.log;
+	lastLog[v] = me.log; me.behind = 0;
 	if
 	:: TAKEOVER(v) > best -> best = TAKEOVER(v); committed = committed & me.log
 	:: else
@@ -311,6 +314,11 @@ inline release() {
 #define RAFT		(CONNECTED && !me.doomed && !peer.doomed)
 #else
 #define RAFT		(CONNECTED && !me.doomed && !peer.doomed && AGREED)
+#endif
+#ifdef WITHOUT_BEHIND	/* a restored host uses the votes that it kept */
+#define CAUGHT_UP	true
+#else
+#define CAUGHT_UP	(!me.behind)
 #endif
 #define ENTRY		(1 << (2 * me.term + i))
 #define CURRENT		(TAKEOVER(me.ledger) == best)
@@ -419,17 +427,21 @@ active [2] proctype host() {
 #endif
 
 #ifdef LOG
-	:: d_step { RAFT && me.term < TERMS && me.term >= peer.term && me.log >= peer.log ->
+	:: d_step { RAFT && CAUGHT_UP && me.term < TERMS && me.term >= peer.term && me.log >= peer.log ->
 		me.term++; peer.term = me.term; peer.leads = 0; lead() }
-	:: d_step { KEEPS(i) && !me.doomed && me.term < TERMS && AS_NEW && SINCE(me.term) -> me.term++; lead() }
+	:: d_step { KEEPS(i) && CAUGHT_UP && !me.doomed && me.term < TERMS && AS_NEW && SINCE(me.term) -> me.term++; lead() }
 	:: d_step { RAFT && me.term < peer.term -> me.term = peer.term; me.leads = 0 }
 	:: d_step { me.leads && !(me.log & ENTRY) -> me.log = me.log | ENTRY; printf("| %c appends an entry\n", NAME) }
 	:: d_step { RAFT && me.leads && me.term >= peer.term && (me.log & ENTRY) ->
-		peer.term = me.term; peer.leads = 0; peer.log = me.log; peer.emptied = 0;
+		peer.term = me.term; peer.leads = 0; peer.log = me.log; peer.emptied = 0; peer.behind = 0;
 		printf("| %c's log replaces the peer's\n", NAME); commit(); survives() }
 	:: d_step { KEEPS(i) && me.leads && (me.log & ENTRY) && AS_NEW && SINCE(me.term) -> printf("| %c commits with the vote\n", NAME); commit() }
 	:: d_step { me.up && me.doomed -> me.log = me.log & ~me.doomed; me.doomed = 0; printf("| %c rewinds its log\n", NAME); survives() }
 	:: d_step { me.up && me.doomed -> me.doomed = 0; me.emptied = 1; me.log = 0; printf("| %c discards its log\n", NAME); survives() }
+#ifdef RESTORE	/* what the restored host had alone is lost with its disk */
+	:: d_step { RAFT && me.log && !peer.behind && !peer.emptied && !(committed & ~peer.log) ->
+		me.log = 0; me.leads = 0; me.behind = 1; printf("| %c is restored\n", NAME) }
+#endif
 #endif
 	od
 }
