@@ -29,12 +29,21 @@ func TestDefaultTimeoutFollowsTheAgent(t *testing.T) {
 	}
 }
 
-func TestMayStillAct(t *testing.T) {
+// exitError is that of an agent which has run, with its last line.
+type exitError string
+
+func (e exitError) Error() string { return "exit status 1: " + string(e) }
+
+func (exitError) ExitCode() int { return 1 }
+
+func TestMayStillActOnceTheAgentHasRun(t *testing.T) {
 	for err, want := range map[error]bool{
 		nil:                                  false,
+		errors.New("no such file"):           false,
 		fmt.Errorf("agent: %w", ErrTimedOut): true,
-		errors.New("exit status 1: Failed: Timed out waiting to power OFF"):    true,
-		errors.New("exit status 1: Unable to connect/login to fencing device"): false,
+		exitError("Failed: Timed out waiting to power OFF"):    true,
+		exitError("Unable to obtain correct plug status"):      true,
+		exitError("Unable to connect/login to fencing device"): true,
 	} {
 		if MayStillAct(err) != want {
 			t.Errorf("%v: want %t", err, want)

@@ -3,7 +3,6 @@ package fence
 import (
 	"context"
 	"errors"
-	"regexp"
 	"time"
 )
 
@@ -44,10 +43,13 @@ type Board interface {
 // ErrTimedOut is in the error of an agent or hook that was ended for its timeout.
 var ErrTimedOut = errors.New("timed out")
 
-// unfinished matches the messages with which the agents' library gives up after it has reached the device.
-var unfinished = regexp.MustCompile(`(?i)timed out waiting to power off|connection lost`)
+// ErrLost is in the error of a script that has ended with its script runner.
+var ErrLost = errors.New("it ended during a request")
 
-// MayStillAct reports whether a device may yet carry out an [Off] that has failed with err.
+// MayStillAct reports whether a device may yet carry out an [Off] that has failed with err. That is so whenever the agent
+// or hook has run. Its output is no evidence: agents report a failed login or a lost connection also after the device has
+// accepted the request.
 func MayStillAct(err error) bool {
-	return err != nil && (errors.Is(err, ErrTimedOut) || unfinished.MatchString(err.Error()))
+	var exit interface{ ExitCode() int }
+	return errors.Is(err, ErrTimedOut) || errors.Is(err, ErrLost) || errors.As(err, &exit)
 }

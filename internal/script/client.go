@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/internal/fence"
 )
 
 // The daemon waits for the runner to accept a connection for half of the script's timeout, within these bounds.
@@ -22,9 +24,6 @@ const (
 
 // errSilent is the error of a request that the runner did not accept in time.
 var errSilent = errors.New("it does not respond")
-
-// errLost is the error of a request during which the runner ended, and the script with it.
-var errLost = errors.New("it ended during a request")
 
 // ask sends a request to the runner at socket, and returns the script's error. If unavailable is not nil, the script
 // has not run to its end. When ctx is done, ask has the script killed and waits for that.
@@ -39,7 +38,7 @@ func ask(ctx context.Context, socket string, acceptTimeout time.Duration, req re
 			return context.Cause(ctx), nil
 		case err == nil:
 			return r.Failed.err(), r.Refused.err()
-		case !errors.Is(err, errLost) || n == attempts:
+		case !errors.Is(err, fence.ErrLost) || n == attempts:
 			return nil, err
 		}
 	}
@@ -70,7 +69,7 @@ func exchange(ctx context.Context, socket string, acceptTimeout time.Duration, r
 		err = json.NewEncoder(conn).Encode(req)
 	}
 	if err != nil || json.NewDecoder(conn).Decode(&r) != nil {
-		return r, errLost
+		return r, fence.ErrLost
 	}
 	return r, nil
 }
