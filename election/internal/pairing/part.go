@@ -9,6 +9,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/wait"
 )
@@ -99,6 +100,8 @@ func (p *Pairing) hasPeerParted(s *pairState) bool {
 
 // leaderMover moves the leadership of the default group.
 type leaderMover interface {
+	// SuccessorNow asks the member that target names whether it would take over.
+	SuccessorNow(ctx context.Context, target string, least lease.Fitness) (cluster.Member, error)
 	// HandOver blocks until another member leads. A term of 0 means the current one.
 	HandOver(ctx context.Context, to cluster.Member, term uint64) error
 }
@@ -110,13 +113,22 @@ func (p *Pairing) FollowHolder(ctx context.Context, mover leaderMover) {
 	for wasDue := false; wait.Poll(ctx, n.Changed.Wait, hasLedger); {
 		isDue := p.isLogLeftBehind()
 		if isDue && wasDue { // the groups' own writes come first
-			_, peer, _ := n.Find(string(p.peer(p.state.Load().Ledger)))
-			if err := mover.HandOver(ctx, peer, 0); err != nil {
+			if err := p.handLogOver(ctx, mover); err != nil {
 				n.Log.Debug("the cluster's log has not followed the holder", zap.Error(err))
 			}
 		}
 		wasDue = isDue
 	}
+}
+
+// handLogOver asks the peer first. It can be healthy in all named groups, and yet be paused or unhealthy in the default
+// group. It would then refuse the log, which would have no leader for 2 T, or hand it straight back.
+func (p *Pairing) handLogOver(ctx context.Context, mover leaderMover) error {
+	peer, err := mover.SuccessorNow(ctx, string(p.peer(p.state.Load().Ledger)), lease.Ready)
+	if err != nil {
+		return err
+	}
+	return mover.HandOver(ctx, peer, 0)
 }
 
 func (p *Pairing) isLogLeftBehind() (isLeft bool) {

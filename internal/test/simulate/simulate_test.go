@@ -105,35 +105,38 @@ func runSeeds(t *testing.T) {
 	}
 }
 
-func profile(seed uint64) Profile {
-	p, narrow := Narrow[*rule]
+func profile(seed uint64) Profile { return profileOf(*rule, seed) }
+
+// profileOf returns the profile with a name, see the flag -rule.
+func profileOf(name string, seed uint64) Profile {
+	p, narrow := Narrow[name]
 	switch {
-	case *rule == "store":
+	case name == "store":
 		p = Everything(seed).withStore()
-	case *rule == "detect" && seed%3 == 1:
+	case name == "detect" && seed%3 == 1:
 		p.Groups = true
-	case *rule == "detect" && seed%3 == 2:
+	case name == "detect" && seed%3 == 2:
 		p = withDetectChanges(stored("store away"))
 		p.Detect = 20 * time.Second // above 5 s, the promise of the witness depends on detect
-	case *rule == "cloud" && seed%3 == 0:
+	case name == "cloud" && seed%3 == 0:
 		p = Operations(seed).withCloud()
-	case *rule == "cloud":
+	case name == "cloud":
 		p = Everything(seed).withCloud()
-	case *rule == "timing", *rule == "" && seed%16 == 11:
+	case name == "timing", name == "" && seed%16 == 11:
 		p = Timing(seed)
-	case *rule == "restore", *rule == "" && seed%16 == 7:
+	case name == "restore", name == "" && seed%16 == 7:
 		p = Restores(seed)
-	case *rule == "watchdog", *rule == "" && seed%16 == 10:
+	case name == "watchdog", name == "" && seed%16 == 10:
 		p = Watchdogs(seed)
-	case *rule == "fencing", *rule == "" && seed%8 == 2:
+	case name == "fencing", name == "" && seed%8 == 2:
 		p = Fencing(seed)
-	case *rule == "pair":
+	case name == "pair":
 		p = Pairs(seed)
-	case *rule == "" && seed%16 == 15:
+	case name == "" && seed%16 == 15:
 		p = Pairs(seed / 16) // it goes by the lowest bits too
-	case *rule == "regrouping":
+	case name == "regrouping":
 		p = regrouping(seed)
-	case *rule == "operations", *rule == "" && seed%8 == 6:
+	case name == "operations", name == "" && seed%8 == 6:
 		p = Operations(seed)
 	case !narrow:
 		p = Everything(seed)

@@ -1,0 +1,28 @@
+package simulate
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/vipd/vipd/internal/test/tier"
+)
+
+// failedSeeds have once violated an invariant in a long run. A change of the simulator can lead a seed elsewhere, so the
+// cause of each has a staged test too.
+var failedSeeds = []struct {
+	profile string // as for PROFILE=…
+	seed    uint64
+}{
+	{"pair", 700002}, // the cluster's log followed a holder that was paused in the default group
+}
+
+func TestSeedsThatHaveFailed(t *testing.T) {
+	tier.CI(t)
+	for _, c := range failedSeeds {
+		t.Run(fmt.Sprint(c.profile, c.seed), func(t *testing.T) {
+			if r := runSeed(t, c.seed, profileOf(c.profile, c.seed)); len(r.Broken) > 0 {
+				t.Errorf("%q\n%s", r.Broken, r.Timeline)
+			}
+		})
+	}
+}
