@@ -53,6 +53,12 @@ func (n platformNetwork) Ask(q lan.Question) (net.HardwareAddr, error) {
 
 func (platformNetwork) PortOf(string, net.HardwareAddr) lan.Port { return lan.Port{} }
 
-func (platformNetwork) AwaitOffer(context.Context, string, []netip.Addr) (net.HardwareAddr, error) {
-	return nil, errors.ErrUnsupported
+func (platformNetwork) AwaitOffer(context.Context, string, []netip.Addr) (lan.Offer, net.HardwareAddr, error) {
+	return lan.Offer{}, nil, errors.ErrUnsupported
 }
+
+func (platformNetwork) Ping(lan.Ping) (port uint16, answered bool) { return 0, false }
+
+func (platformNetwork) Ports([]netip.Addr) []uint16 { return nil }
+
+func (platformNetwork) IgnoresClients(context.Context, lan.Clients) bool { return false }

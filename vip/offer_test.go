@@ -25,10 +25,10 @@ func TestOfferReachesTheHolder(t *testing.T) {
 			var listening sync.WaitGroup
 			listening.Go(func() {
 				defer cancel()
-				holder.in(func() { from, _ = lan.Linux{}.AwaitOffer(ctx, "eth0", []netip.Addr{ip}) })
+				holder.in(func() { _, from, _ = lan.Linux{}.AwaitOffer(ctx, "eth0", []netip.Addr{ip}) })
 			})
 			standby.in(func() {
-				q := lan.Question{Link: "eth0", Target: ip, VIP: true, Offer: true, Counts: func(net.HardwareAddr) bool { return true }}
+				q := lan.Question{Link: "eth0", Target: ip, VIP: true, Offer: new(lan.Offer), Counts: func(net.HardwareAddr) bool { return true }}
 				answered := false
 				for ctx.Err() == nil {
 					mac, err := lan.Linux{}.Ask(q)

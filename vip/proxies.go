@@ -13,8 +13,8 @@ import (
 // Many clouds and some routers answer ARP for every address. Such a reply says nothing about the VIP, so a
 // prober also asks for a few other addresses of the subnet, and ignores whoever claims all of those that nobody else claims.
 //
-// A switch with ARP suppression answers only for the addresses that it has learned, in the name of a host whose gate may be
-// closed. So a host must also answer a request to its own MAC address, and must not answer one to another.
+// A switch with ARP suppression answers only for the addresses that it has learned. So a host must also answer a request to
+// its own MAC address, and pass [lan.IsIntercepted].
 
 const controlCount = 6
 
@@ -46,13 +46,11 @@ func (q *prober) isFromHost(o Owner, own []string) (bool, error) {
 	if err != nil || !o.isAmong(direct) {
 		return false, err
 	}
-	for range Questions { // one reply proves nothing, since it may be meant for another probe
-		intercepted, err := one.askUntilAnswered(lan.Nobody(), own, 1)
-		if err != nil || !o.isAmong(intercepted) {
-			return true, err
-		}
-	}
-	return false, nil
+	intercepted, err := lan.IsIntercepted(func(to net.HardwareAddr) (bool, error) {
+		replies, err := one.askUntilAnswered(to, own, 1)
+		return o.isAmong(replies), err
+	})
+	return !intercepted, err
 }
 
 // followTime is how long a prober waits for further replies after the first.

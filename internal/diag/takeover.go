@@ -100,6 +100,16 @@ func TakeoverFailed(peer, why string) Diagnostic {
 	return pairWaits(peer, "this host cannot take over: "+why, "vipd retries; or "+confirmHint(peer))
 }
 
+// TakeoverBlocked says what keeps this host from taking over, even after a confirmation.
+func TakeoverBlocked(peer, why, hint string) Diagnostic {
+	return pairWaits(peer, "this host cannot take over: "+why, hint)
+}
+
+// AwaitsOwner says that the machine which answers for a VIP may be the peer.
+func AwaitsOwner(peer string) Diagnostic {
+	return AwaitsOff(peer, "a machine with an unknown MAC address answers for the VIP")
+}
+
 // CannotTakeOver says what would block a takeover.
 func CannotTakeOver(member, why, hint string) Diagnostic {
 	return Diagnostic{PairBlocked, Warning, member, member + " would not take over by itself: " + why, hint}

@@ -21,13 +21,17 @@ var ErrNoSource = errors.New("this host has no address there")
 
 // Listen opens a socket for ARP or IPv6 packets on an interface. It receives what filter accepts.
 func Listen(index int, is6 bool, filter []bpf.Instruction) (*packet.Conn, error) {
+	if is6 {
+		return listenFor(unix.ETH_P_IPV6, index, filter)
+	}
+	return listenFor(unix.ETH_P_ARP, index, filter)
+}
+
+// listenFor opens a socket for an Ethernet protocol. The index 0 means all interfaces.
+func listenFor(protocol, index int, filter []bpf.Instruction) (*packet.Conn, error) {
 	raw, err := bpf.Assemble(filter)
 	if err != nil {
 		return nil, err
-	}
-	protocol := unix.ETH_P_ARP
-	if is6 {
-		protocol = unix.ETH_P_IPV6
 	}
 	return packet.Listen(&net.Interface{Index: index}, packet.Datagram, protocol, &packet.Config{Filter: raw})
 }
@@ -76,19 +80,25 @@ func (Linux) Ask(q Question) (net.HardwareAddr, error) {
 }
 
 // AwaitOffer implements [Network].
-func (Linux) AwaitOffer(ctx context.Context, name string, vips []netip.Addr) (net.HardwareAddr, error) {
+func (Linux) AwaitOffer(ctx context.Context, name string, vips []netip.Addr) (Offer, net.HardwareAddr, error) {
 	link, err := ethernet(name)
 	if err != nil {
-		return nil, err
+		return Offer{}, nil, err
 	}
 	is6 := vips[0].Is6()
 	conn, err := Listen(link.Index, is6, requestFilter(is6))
 	if err != nil {
-		return nil, fmt.Errorf("listen on %s: %w", name, err)
+		return Offer{}, nil, fmt.Errorf("listen on %s: %w", name, err)
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // ends receive
-	return receive(conn, func(request []byte, _ net.HardwareAddr) bool { return slices.Contains(vips, offered(request, is6)) })
+	var offer Offer
+	from, err := receive(conn, func(request []byte, _ net.HardwareAddr) bool {
+		var target netip.Addr
+		offer, target = offered(request, is6)
+		return slices.Contains(vips, target)
+	})
+	return offer, from, err
 }
 
 // receive returns the sender of the first packet that is wanted.

@@ -22,8 +22,16 @@ type Network interface {
 	PortOf(link string, mac net.HardwareAddr) Port
 	// Ask sends one request, and returns who has answered within [Timeout]; nil if nobody has.
 	Ask(Question) (net.HardwareAddr, error)
-	// AwaitOffer blocks until a [Question] with Offer arrives for one of some VIPs of one family, and returns its sender.
-	AwaitOffer(ctx context.Context, link string, vips []netip.Addr) (net.HardwareAddr, error)
+	// AwaitOffer blocks until a [Question] with an offer arrives for one of some VIPs of one family. It returns that and
+	// its sender.
+	AwaitOffer(ctx context.Context, link string, vips []netip.Addr) (Offer, net.HardwareAddr, error)
+	// Ping returns the first of the ports that has answered within [Timeout], and whether any has.
+	Ping(Ping) (port uint16, answered bool)
+	// Ports lists the TCP ports on which this host accepts connections to any of some VIPs, the lowest first.
+	Ports(vips []netip.Addr) []uint16
+	// IgnoresClients reports whether a client's packet arrives, and this host answers nobody. It blocks for up to twice
+	// [Clients.Patience], and sends nothing.
+	IgnoresClients(context.Context, Clients) bool
 }
 
 // Link is the state of an interface.
@@ -49,6 +57,6 @@ type Question struct {
 	Counts func(net.HardwareAddr) bool // whether the reply of a machine is an answer
 	// VIP says that Target is this cluster's. Only then does a host without an address on the link ask at all.
 	VIP bool
-	// Offer tells the VIP's holder that the sender is healthy, and would take over.
-	Offer bool
+	// Offer is a message to the VIP's holder; nil if there is none.
+	Offer *Offer
 }

@@ -1,11 +1,11 @@
-// Package lan asks the machines on an Ethernet link for their addresses, with ARP and neighbour discovery.
+// Package lan asks the machines on an Ethernet link for their addresses, with ARP and neighbour discovery, and finds out
+// whether a VIP's holder also answers above that level.
 //
 // It asks like any host: from an own address. A request without a sender is duplicate address detection. Anti-spoofing
 // filters drop that, and a machine that is checking the same address gives it up.
 package lan
 
 import (
-	"bytes"
 	"encoding/binary"
 	"net"
 	"net/netip"
@@ -41,21 +41,15 @@ const (
 	optionNonce     = 14 // RFC 3971 §5.3.2
 )
 
-// offerMark is in a field of a request that other receivers ignore: ARP's target hardware address, or a nonce.
-const offerMark = "\x02vipd\x01"
-
 // Broadcast returns the hardware address of all machines.
 func Broadcast() net.HardwareAddr { return net.HardwareAddr{0xff, 0xff, 0xff, 0xff, 0xff, 0xff} }
-
-// Nobody returns a hardware address that no machine has. Only the network itself answers a request to it.
-func Nobody() net.HardwareAddr { return net.HardwareAddr("\x02vipd\x00") }
 
 // Request is an ARP request or a neighbour solicitation.
 type Request struct {
 	MAC    [6]byte    // of the sender
 	From   netip.Addr // the zero value makes it duplicate address detection
 	Target netip.Addr
-	Offer  bool // see [Question]
+	Offer  *Offer // nil for an ordinary request
 }
 
 // Destination returns the hardware address at which any owner of the target listens.
@@ -76,11 +70,11 @@ func (r Request) Packet() []byte {
 	if r.From.IsValid() {
 		from = r.From
 	}
-	var targetMAC [6]byte
-	if r.Offer {
-		copy(targetMAC[:], offerMark)
+	if r.Offer == nil {
+		return ARP(ARPRequest, r.MAC, from, [6]byte{}, r.Target)
 	}
-	return ARP(ARPRequest, r.MAC, from, targetMAC, r.Target)
+	request := ARP(ARPRequest, r.MAC, from, [6]byte([]byte(offerMark)), r.Target)
+	return append(request, r.Offer.details()...)
 }
 
 // solicitation follows RFC 4861 §4.3.
@@ -93,8 +87,8 @@ func (r Request) solicitation() []byte {
 		from = r.From
 		message = slices.Concat(message, []byte{optionSourceMAC, 1}, r.MAC[:])
 	}
-	if r.Offer {
-		message = slices.Concat(message, []byte{optionNonce, 1}, []byte(offerMark))
+	if r.Offer != nil {
+		message = slices.Concat(message, []byte{optionNonce, 2}, r.Offer.details(), []byte(offerMark))
 	}
 	return NeighbourDiscovery(from, group, message)
 }
@@ -134,13 +128,11 @@ func ReplyFilter(is6 bool) []bpf.Instruction { return filter(is6, ARPReply, adve
 func requestFilter(is6 bool) []bpf.Instruction { return filter(is6, ARPRequest, solicitation) }
 
 func filter(is6 bool, operation, icmpType uint32) []bpf.Instruction {
-	take := bpf.RetConstant{Val: 1 << 16}
-	leave := bpf.RetConstant{Val: 0}
 	if !is6 {
 		return []bpf.Instruction{
 			bpf.LoadAbsolute{Off: arpOperation, Size: 2},
 			bpf.JumpIf{Cond: bpf.JumpEqual, Val: operation, SkipFalse: 1},
-			take, leave,
+			verdict(take), verdict(leave),
 		}
 	}
 	return []bpf.Instruction{
@@ -148,7 +140,7 @@ func filter(is6 bool, operation, icmpType uint32) []bpf.Instruction {
 		bpf.JumpIf{Cond: bpf.JumpEqual, Val: unix.IPPROTO_ICMPV6, SkipFalse: 3},
 		bpf.LoadAbsolute{Off: ipv6Size, Size: 1},
 		bpf.JumpIf{Cond: bpf.JumpEqual, Val: icmpType, SkipFalse: 1},
-		take, leave,
+		verdict(take), verdict(leave),
 	}
 }
 
@@ -160,17 +152,6 @@ func Claimed(reply []byte, is6 bool, own [6]byte) netip.Addr {
 		return netip.AddrFrom4([4]byte(reply[arpSender:]))
 	case is6 && len(reply) >= ndOptions:
 		return netip.AddrFrom16([16]byte(reply[ndTarget:]))
-	}
-	return netip.Addr{}
-}
-
-// offered returns the target of a request with [Request.Offer], or else the zero Addr.
-func offered(request []byte, is6 bool) netip.Addr {
-	switch {
-	case !is6 && len(request) >= arpSize && string(request[arpTargetMAC:arpTarget]) == offerMark:
-		return netip.AddrFrom4([4]byte(request[arpTarget:]))
-	case is6 && len(request) > ndOptions && bytes.HasSuffix(request[ndOptions:], []byte(offerMark)):
-		return netip.AddrFrom16([16]byte(request[ndTarget:]))
 	}
 	return netip.Addr{}
 }

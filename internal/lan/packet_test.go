@@ -2,25 +2,27 @@ package lan
 
 import (
 	"net/netip"
+	"slices"
 	"testing"
+	"time"
 )
 
-func TestOfferIsOnlyAWholeRequestWithTheMark(t *testing.T) {
+func TestOfferNeedsTheMarkAndItsDetailsAWholeRequest(t *testing.T) {
 	for _, addr := range []string{"192.0.2.100", "2001:db8::100"} {
 		target := netip.MustParseAddr(addr)
 		for _, from := range []netip.Addr{target.Next(), {}} {
 			r := Request{MAC: [6]byte{2, 0, 0, 0, 0, 1}, From: from, Target: target}
-			if got := offered(r.Packet(), target.Is6()); got.IsValid() {
+			if _, got := offered(r.Packet(), target.Is6()); got.IsValid() {
 				t.Errorf("%+v is an offer for %s", r, got)
 			}
-			r.Offer = true
+			r.Offer = &Offer{Unanswered: true, Priority: 254, Delay: time.Hour}
 			packet := r.Packet()
-			if got := offered(packet, target.Is6()); got != target {
-				t.Errorf("%+v is an offer for %s", r, got)
+			if offer, got := offered(packet, target.Is6()); got != target || offer != *r.Offer {
+				t.Errorf("%+v is the offer %+v for %s", r, offer, got)
 			}
 			for size := range packet {
-				if offered(packet[:size], target.Is6()).IsValid() {
-					t.Errorf("%d bytes of %+v are an offer", size, r)
+				if offer, _ := offered(packet[:size], target.Is6()); offer != (Offer{}) {
+					t.Errorf("%d bytes of %+v are the offer %+v", size, r, offer)
 				}
 			}
 		}
@@ -36,5 +38,20 @@ func TestClaimedIgnoresARPRepliesToOthers(t *testing.T) {
 	}
 	if got := Claimed(ARP(ARPReply, other, vip, other, vip), false, own); got.IsValid() {
 		t.Errorf("an announcement counts as a reply for %s", got)
+	}
+}
+
+func TestOfferOfAnEarlierReleaseHasNoDetails(t *testing.T) {
+	v4 := netip.MustParseAddr("192.0.2.100")
+	v6 := netip.MustParseAddr("2001:db8::100")
+	mac := [6]byte{optionNonce, 2, detailsTag, 3, 1, 1}
+	padding := make([]byte, 18)
+	for target, packet := range map[netip.Addr][]byte{
+		v4: slices.Concat(ARP(ARPRequest, mac, v4.Next(), [6]byte([]byte(offerMark)), v4), padding),
+		v6: slices.Concat(Request{MAC: mac, From: v6.Next(), Target: v6}.Packet(), []byte{optionNonce, 1}, []byte(offerMark)),
+	} {
+		if offer, got := offered(packet, target.Is6()); got != target || offer != (Offer{}) {
+			t.Errorf("got the offer %+v for %s, want a plain one for %s", offer, got, target)
+		}
 	}
 }

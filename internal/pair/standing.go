@@ -27,7 +27,7 @@ type Sight struct {
 	Rank Rank `json:"rank,omitzero"`
 	// Unsure says that it could not tell whether it has lost the clients' network.
 	Unsure bool `json:"unsure,omitempty"`
-	// CutOff says that it has lost the clients' network, or had until a moment ago.
+	// CutOff says that it has lost the clients' network or has not reached it since its start, now or until a moment ago.
 	CutOff bool `json:"cut_off,omitempty"`
 	// Blind names the groups for whose VIPs it has never seen its peer answer, although that serves.
 	Blind []string `json:"blind,omitempty"`
@@ -35,12 +35,24 @@ type Sight struct {
 	Misses map[netip.Addr]netip.Addr `json:"misses,omitempty"`
 	// LastAnswer is when the peer last answered for any of those VIPs, by this host's clock; zero if it never has.
 	LastAnswer time.Time `json:"-"`
+	// Ports has some TCP ports on which it listens at the VIPs that it holds, for a peer whose pings get no answer.
+	Ports []uint16 `json:"ports,omitempty"`
+	// Bids has the groups in which it preempts.
+	Bids map[string]Bid `json:"bids,omitempty"`
+}
+
+// Bid says when a host would replace a holder: once its effective priority has been the higher one for the delay. The
+// zero value means never.
+type Bid struct {
+	Priority int           `json:"priority"`
+	Delay    time.Duration `json:"delay,omitempty"`
 }
 
 // Equal reports whether two sights are the same.
 func (s Sight) Equal(o Sight) bool {
 	sameMisses := maps.Equal(s.Misses, o.Misses) && s.LastAnswer.Equal(o.LastAnswer)
-	return s.Rank == o.Rank && s.Unsure == o.Unsure && s.CutOff == o.CutOff && slices.Equal(s.Blind, o.Blind) && sameMisses
+	sameLists := slices.Equal(s.Blind, o.Blind) && slices.Equal(s.Ports, o.Ports) && maps.Equal(s.Bids, o.Bids)
+	return s.Rank == o.Rank && s.Unsure == o.Unsure && s.CutOff == o.CutOff && sameLists && sameMisses
 }
 
 func (s Standing) holdsHealthy() bool {

@@ -2,6 +2,10 @@ package pair
 
 import "time"
 
+// SilenceLimit returns how long a peer must be silent before a takeover. That is as long as a promise lasts, so the peer's
+// lease no longer rests on this host, and the gate of a dead daemon has closed. Three hosts elect at the same time.
+func SilenceLimit(detect time.Duration) time.Duration { return detect * 95 / 100 }
+
 // Votes is a host's part in its pair. The election implements it.
 type Votes interface {
 	// Status does not block.
@@ -39,6 +43,7 @@ type Status struct {
 
 	DiskHangs bool
 	Unable    error // why this host cannot take over, whatever its peer does; nil if it can
+	Behind    bool  // its log was restored from a backup, and has not caught up
 	Lower     bool  // this host has the lower ID
 
 	// Active means that this host has met its peer or taken over since it started, and so may use its votes.
@@ -66,6 +71,9 @@ type Group struct {
 	PeerLeads bool
 	Healthy   bool
 	Frozen    bool
+	Priority  int  // the effective one
+	Preempts  bool // it is configured to, and knows no reason why its service would not start
+	Weakened  bool // a check with a weight fails
 	// Challenger means that it has got the group by a takeover of which the peer does not know.
 	Challenger bool
 }

@@ -30,7 +30,7 @@ func (h *Host) audit(ctx context.Context, s pair.Status) bool {
 		}
 		for _, p := range w.probes {
 			if w.canProbe(s) && w.status.PeerLeads && time.Now().After(p.due) {
-				h.auditProbe(ctx, a, w, p)
+				h.auditProbe(ctx, a, s, w, p)
 				return true
 			}
 		}
@@ -53,6 +53,7 @@ func (h *Host) auditSegment(ctx context.Context, a asker, s pair.Status, w *watc
 		return false
 	}
 	reference, missed := w.missedOn(segment.segmentKey, s)
+	segment.expect(reference)
 	interval := auditInterval
 	switch {
 	case segment.evidence() == fading:
@@ -93,15 +94,19 @@ func (w *watch) missedOn(key segmentKey, s pair.Status) (reference netip.Addr, m
 }
 
 // auditProbe tests whether this standby sees the holder answer.
-func (h *Host) auditProbe(ctx context.Context, a asker, w *watch, p *probe) {
+func (h *Host) auditProbe(ctx context.Context, a asker, s pair.Status, w *watch, p *probe) {
 	interval := auditInterval
 	if h.isSeparate(p.segmentKey) {
 		interval = max(2*probeInterval(h.Detect()), time.Duration(len(h.watches))*packetGap)
 	}
-	segment := h.segment(p.segmentKey)
-	switch answered := p.look(ctx, a, false, interceptionTime); {
+	segment := p.segment
+	switch answered := p.look(ctx, a, nil, interceptionTime); {
 	case answered:
 		w.blind = false
+		segment.hasWorked = true
+		if s.Mode != pair.Confirm {
+			p.auditPing(a, s.Theirs.Ports)
+		}
 		segment.forgetDeparted(h.Network)
 		if w.cutOff == segment {
 			w.clearCutOff()
@@ -114,9 +119,13 @@ func (h *Host) auditProbe(ctx context.Context, a asker, w *watch, p *probe) {
 	case !p.everSeen && p.misses < doubtfulQuestions:
 		interval = packetGap
 	default:
+		isUntried := h.isSeparate(p.segmentKey) && !segment.hasWorked // the switch port may not forward yet
+		if isUntried {
+			segment.expect(segment.router)
+		}
 		segment.check(ctx, a)
 		w.blind = !p.everSeen
-		if p.everSeen && h.isSeparate(p.segmentKey) && segment.evidence() == lost {
+		if (p.everSeen || isUntried) && h.isSeparate(p.segmentKey) && segment.evidence() == lost {
 			w.setCutOff(segment, segment.answered)
 		}
 	}
@@ -168,6 +177,8 @@ func (h *Host) sight(s pair.Status) (sight pair.Sight) {
 	if s.Silent < h.Detect()/4 || !s.RankIsKnown { // a silent peer goes by the old one
 		sight.Rank = fencer.RankOf(h.File())
 	}
+	sight.Ports = h.heldPorts(s)
+	sight.Bids = h.bids(s)
 	for _, w := range h.watches {
 		sight.CutOff = sight.CutOff || w.wasCutOff(h.Detect())
 		if !w.status.PeerLeads {
@@ -178,7 +189,7 @@ func (h *Host) sight(s pair.Status) (sight pair.Sight) {
 			sight.Blind = append(sight.Blind, w.status.Name)
 		}
 		for _, p := range w.probes {
-			segment := h.segment(p.segmentKey)
+			segment := p.segment
 			if !h.isSeparate(p.segmentKey) || p.misses < vip.Questions || segment.evidence() != reachable || s.Silent >= h.Detect() {
 				continue
 			}

@@ -30,7 +30,7 @@ func (h *Host) Confirm(ctx context.Context, member string) error {
 	if !wait.Sleep(ctx, h.Detect()) { // a gate outlives its daemon
 		return context.Cause(ctx)
 	}
-	if err := h.takeVacant(ctx, s, "an operator confirmed that it is off"); err != nil {
+	if _, err := h.obey(ctx, s, confirmed); err != nil {
 		return err
 	}
 	h.Fencer.Confirmed(s)
@@ -41,19 +41,27 @@ func (h *Host) Confirm(ctx context.Context, member string) error {
 // itself. After a failure, the caller finds no leader.
 func (h *Host) TakeOverIdle(ctx context.Context) {
 	s := h.Votes.Status()
-	if s.Mode != pair.Available || s.Silent < h.Detect() || h.isLed() {
+	if s.Mode == "" || h.isLed() {
 		return
 	}
-	if err := h.takeVacant(ctx, s, "did not answer for the VIPs"); err == nil {
+	if tookOver, _ := h.obey(ctx, s, started); tookOver {
 		_ = h.awaitLeaders(ctx)
 	}
 }
 
-func (h *Host) takeVacant(ctx context.Context, s pair.Status, why string) error {
-	if err := New(h.Config).checkVacant(ctx); err != nil { // with observations of its own, since the loop may be fencing
-		return err
+// obey takes over if [decide] allows that on an order, and the peer has not been in contact since the status s.
+func (h *Host) obey(ctx context.Context, s pair.Status, o order) (tookOver bool, _ error) {
+	f := New(h.Config).lookOnce(ctx) // with observations of its own, since the loop may be fencing
+	f.order = o
+	d := decide(f)
+	switch {
+	case ctx.Err() != nil:
+		return false, context.Cause(ctx)
+	case d.action != takeOver:
+		return false, d.blocked
 	}
-	return h.Votes.TakeOver(s.Contact, s.Peer.Name+" was silent, and "+why)
+	err := h.Votes.TakeOver(s.Contact, d.reason)
+	return err == nil, err
 }
 
 func (h *Host) isLed() bool {
@@ -72,33 +80,34 @@ func (h *Host) awaitLeaders(ctx context.Context) error {
 	return nil
 }
 
-// checkVacant returns an error if the peer still serves, or if this host could not.
-func (h *Host) checkVacant(ctx context.Context) error {
+// lookOnce returns the facts that an order depends on: the state of the links, and for which groups the peer answers.
+func (h *Host) lookOnce(ctx context.Context) facts {
 	s := h.Votes.Status()
 	h.refresh(s, 0)
-	isAttached := slices.ContainsFunc(h.watches, func(w *watch) bool { return w.linkDown == nil })
-	if len(h.watches) > 0 && !isAttached {
-		down := h.watches[0].linkDown
-		return hint.New("this host cannot take over: "+down.Error(), hint.Of(down))
+	found := h.findPeer(ctx, s)
+	f := facts{Status: s, detect: h.Detect()}
+	for _, w := range h.watches {
+		g := groupFacts{Group: w.status, linkDown: w.linkDown, peer: absent}
+		if slices.Contains(found, w) {
+			g.peer = seen
+		}
+		f.groups = append(f.groups, g)
 	}
-	if h.seesPeer(ctx, s) {
-		return hint.New(s.Peer.Name+" still answers for a VIP",
-			"switch it off and repeat the command, or let the two hosts reach each other on the port of vipd (TCP)")
-	}
-	return context.Cause(ctx)
+	return f
 }
 
-func (h *Host) seesPeer(ctx context.Context, s pair.Status) bool {
-	if s.OneWay {
-		return len(s.Theirs.Holds) > 0
+// findPeer returns the groups for which the peer answers in the first round in which it answers at all.
+func (h *Host) findPeer(ctx context.Context, s pair.Status) []*watch {
+	if s.OneWay { // the peer says what it holds
+		return nil
 	}
 	a := asker{Host: h, peerMACs: s.PeerMACs, urgent: true}
 	probed := slices.DeleteFunc(slices.Clone(h.watches), func(w *watch) bool { return !w.canProbe(s) })
 	h.search.doubtful = true // so that no group stands for another
 	for range vip.Questions {
-		if len(h.lookAll(ctx, a, s, probed)) > 0 {
-			return true
+		if found := h.lookAll(ctx, a, s, probed); len(found) > 0 {
+			return found
 		}
 	}
-	return false
+	return nil
 }

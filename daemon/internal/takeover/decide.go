@@ -15,6 +15,7 @@ type facts struct {
 	pair.Status
 	detect time.Duration
 	groups []groupFacts
+	order  order
 
 	misfit   error         // the file contradicts the mode
 	canFence bool          // a group has a fence agent
@@ -23,12 +24,25 @@ type facts struct {
 	due      time.Duration // for how long there has been something to take over
 }
 
+// order is an operator's command that asks for a takeover.
+type order int
+
+const (
+	noOrder order = iota
+	// confirmed says that an operator has declared the peer off, and that its gate has had the time to close.
+	confirmed
+	// started says that an operator starts a service that was stopped, for which this host has not taken over by itself.
+	started
+)
+
 // groupFacts are the facts about a group with VIPs.
 type groupFacts struct {
 	pair.Group
 	wanted bool // this host would serve more of it after a takeover
 	idle   bool // but has nothing to start in it
 	peer   sighting
+	// hasStranger says that an unknown machine answers for a VIP in the peer's place, and may be the peer.
+	hasStranger bool
 
 	linkDown  error         // why no interface of this host leads to the clients; else nil
 	downFor   time.Duration // since when
@@ -41,6 +55,8 @@ type groupFacts struct {
 	rivalFor    time.Duration // for how long the peer has answered for a VIP that this host holds, until just now
 	wasCutOff   bool          // when that began
 	offered     bool          // the peer has just said that it is healthy, and would take over
+	outranked   bool          // and has had the higher priority for its delay, while a weighted check fails here
+	unserved    string        // why clients are not served here, by the evidence of both hosts; else ""
 	releasedFor time.Duration // since this host has last left the group to such a peer
 }
 
@@ -82,23 +98,25 @@ var (
 )
 
 // isApart reports whether the hosts cannot elect each other.
-func (f facts) isApart() bool { return f.Silent >= f.detect || f.OneWay }
+func (f facts) isApart() bool { return f.Silent >= pair.SilenceLimit(f.detect) || f.OneWay }
 
 // decide says whether this host takes over (Rule "take over"). It has no side effects, and [forecast] asks it too.
 func decide(f facts) decision {
 	peer := f.Peer.Name
 	wanted := filter(f.groups, func(g groupFacts) bool { return g.wanted })
 	switch {
+	case f.order != noOrder:
+		return f.decideOrder()
 	case !f.isApart(), f.Restarts:
 		return decision{}
 	case f.Unable != nil && len(f.Lacks) > 0:
-		return blockedBy(peer, f.Unable)
+		return refusedBy(peer, f.Unable)
 	case len(wanted) == 0:
 		return decision{}
 	}
 	linked := filter(wanted, func(g groupFacts) bool { return g.linkDown == nil })
 	if len(linked) == 0 {
-		return decision{waits: diag.AwaitsNetwork(peer, wanted[0].linkDown.Error()), blocked: wanted[0].linkDown}
+		return refusedBy(peer, wanted[0].linkDown)
 	}
 	free := filter(linked, f.isFree)
 	switch {
@@ -114,9 +132,32 @@ func decide(f facts) decision {
 	return d
 }
 
+// decideOrder takes all groups on an operator's word, unless the peer evidently still serves or this host could not.
+// blocked is then the command's error.
+func (f facts) decideOrder() decision {
+	peer := f.Peer.Name
+	linked := filter(f.groups, func(g groupFacts) bool { return g.linkDown == nil })
+	answering := filter(f.groups, func(g groupFacts) bool { return g.peer == seen })
+	switch {
+	case f.order == started && (f.Mode != pair.Available || f.Silent < pair.SilenceLimit(f.detect)):
+		return decision{}
+	case f.Unable != nil:
+		return refusedBy(peer, f.Unable)
+	case len(f.groups) > 0 && len(linked) == 0:
+		down := f.groups[0].linkDown
+		return refusedBy(peer, hint.New("this host cannot take over: "+down.Error(), hint.Of(down)))
+	case len(answering) > 0, f.OneWay && len(f.Theirs.Holds) > 0:
+		return refusedBy(peer, hint.New(peer+" still answers for a VIP",
+			"switch it off and repeat the command, or let the two hosts reach each other on the port of vipd (TCP)"))
+	case f.order == started:
+		return decision{action: takeOver, reason: peer + " was silent, and did not answer for the VIPs"}
+	}
+	return decision{action: takeOver, reason: peer + " was silent, and an operator confirmed that it is off"}
+}
+
 func (f facts) decideByMode(free []groupFacts) decision {
 	switch {
-	case f.OneWay && f.Mode != pair.Available:
+	case f.OneWay && (f.Mode != pair.Available || f.Behind): // the peer runs, and has the better log
 		return decision{waits: diag.PortClosedOneWay(f.Peer.Name, false)}
 	case f.Parted:
 		return decision{action: takeOver, reason: "vipd was stopped on " + f.Peer.Name}
@@ -132,6 +173,12 @@ func (f facts) decideByMode(free []groupFacts) decision {
 	return f.decideAvailable(free)
 }
 
+// refusedBy is the decision of a host that not even a confirmation lets take over, so its status offers none.
+func refusedBy(peer string, err error) decision {
+	return decision{waits: diag.TakeoverBlocked(peer, err.Error(), hint.Of(err)), blocked: err}
+}
+
+// blockedBy is the decision of a host that takes over only after a confirmation.
 func blockedBy(peer string, err error) decision {
 	return decision{waits: diag.TakeoverFailed(peer, hint.Text(err)), blocked: err}
 }
@@ -154,7 +201,7 @@ func (f facts) decideAvailable(free []groupFacts) decision {
 	peer := f.Peer.Name
 	ready := filter(free, func(g groupFacts) bool {
 		switch {
-		case !g.Healthy && (g.offered || g.releasedFor < handOverTime(f.detect)):
+		case !g.Healthy && g.offered, g.releasedFor < handOverTime(f.detect):
 			return false
 		case g.network == lost:
 			return f.due >= f.detect
@@ -201,6 +248,8 @@ func (f facts) decideFence(free []groupFacts) decision {
 	switch {
 	case verdict != fencer.Due:
 		return awaitOff(f.Peer.Name, c, verdict)
+	case slices.ContainsFunc(f.groups, func(g groupFacts) bool { return g.hasStranger }):
+		return decision{asksDevice: true, waits: diag.AwaitsOwner(f.Peer.Name)}
 	case slices.ContainsFunc(connected, func(g groupFacts) bool { return g.weakest == fading }):
 		return decision{}
 	}

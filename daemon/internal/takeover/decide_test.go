@@ -53,9 +53,12 @@ func justReleased(g *groupFacts)           { g.releasedFor-- }
 func justBack(g *groupFacts)               { g.intactFor-- }
 func unwanted(g *groupFacts)               { g.wanted = false }
 func holding(g *groupFacts)                { g.Holds = true }
-func inContact(f *facts)                   { f.Silent-- }
+func inContact(f *facts)                   { f.Silent = limit - 1 }
 func unable(f *facts)                      { f.Unable = errTest }
 func second(f *facts)                      { f.fence.Contest = &fencer.Contest{Agreed: true} }
+func confirm(f *facts)                     { f.order = confirmed }
+func start(f *facts)                       { f.order = started }
+func behind(f *facts)                      { f.Behind = true }
 func idle(g *groupFacts)                   { g.idle = true }
 
 func withNetwork(e evidence) func(*groupFacts) {
@@ -96,41 +99,51 @@ func TestDecide(t *testing.T) {
 		change                    change
 		confirm, fence, available string
 	}{
-		"a crash":                       {all(), "wait", "fence", "take"},
-		"contact":                       {inContact, "stay", "stay", "stay"},
-		"a peer that restarts":          {func(f *facts) { f.Restarts = true }, "stay", "stay", "stay"},
-		"nothing to gain":               {inBoth(unwanted), "stay", "stay", "stay"},
-		"a log that is behind":          {unable, blocked, blocked, blocked},
-		"the same, and nothing lacks":   {all(unable, inBoth(unwanted), func(f *facts) { f.Lacks = nil }), "stay", "stay", "stay"},
-		"a file against the mode":       {func(f *facts) { f.misfit = errTest }, "wait", blocked, blocked},
-		"no agent":                      {func(f *facts) { f.canFence = false }, "wait", blocked, "take"},
-		"no link":                       {inBoth(unplugged), blocked, blocked, blocked},
-		"one link":                      {inA(unplugged), "wait", "fence", "take except [a]"},
-		"a link that has just returned": {all(inBoth(justBack), func(f *facts) { f.fence.Outage = detect }), "wait", "ask", "soon"},
-		"a peer that serves":            {inBoth(sighted(seen)), "wait", "wait", "wait"},
-		"a peer that serves one group":  {inA(sighted(seen)), "wait", "wait", "take except [a]"},
-		"and perhaps the other":         {all(inA(sighted(seen)), inB(sighted(unchecked))), "wait", "wait", "wait"},
-		"and this host the other":       {all(inA(sighted(seen)), inB(holding)), "wait", "wait", "wait"},
-		"and this host soon the other":  {all(inA(sighted(seen)), inB(func(g *groupFacts) { g.Lacks = false })), "wait", "wait", "wait"},
-		"a rival in one group":          {all(inA(sighted(seen)), inA(holding)), "wait", "fence", "take except [a]"},
-		"too few probes":                {inA(sighted(unsure)), "stay", "stay", "stay"},
-		"no probes":                     {inBoth(sighted(unchecked)), "wait", "fence", "take"},
-		"no evidence":                   {inBoth(withNetwork(unknown)), "wait", "fence", "take"},
-		"fading evidence":               {inBoth(withNetwork(fading)), "wait", "soon", "soon"},
-		"a silent gateway":              {all(inBoth(withNetwork(lost)), dueFor(detect-1)), "wait", "ask, blocked", "soon"},
-		"the same for long":             {all(inBoth(withNetwork(lost)), dueFor(detect)), "wait", "ask, blocked", "take"},
-		"one of two networks lost":      {inBoth(func(g *groupFacts) { g.weakest = lost }), "wait", "ask, blocked", "take"},
-		"a start":                       {func(f *facts) { f.fence.Unmet = true }, "wait", "ask, blocked", "take"},
-		"the second to fence":           {second, "wait", "ask", "take"},
-		"proof":                         {all(second, func(f *facts) { f.proof = "off" }), "wait", "take", "take"},
-		"a clean shutdown":              {func(f *facts) { f.Parted = true }, "take", "take", "take"},
-		"nothing to start":              {inBoth(idle), "wait", "ask", "take"},
-		"one group to start":            {inA(idle), "wait", "fence", "take"},
-		"the last resort":               {inBoth(unhealthy), "wait", "ask", "take"},
-		"unhealthy, and an offer":       {all(inA(unhealthy), inBoth(offered)), "wait", "fence", "take except [a]"},
-		"unhealthy, and just released":  {all(inA(unhealthy), inBoth(justReleased)), "wait", "fence", "take except [a]"},
-		"one way":                       {oneWay, "wait", "wait", "take"},
-		"one way, and a holder":         {all(oneWay, inBoth(sighted(seen))), "wait", "wait", "wait"},
+		"a crash":                        {all(), "wait", "fence", "take"},
+		"contact":                        {inContact, "stay", "stay", "stay"},
+		"a peer that restarts":           {func(f *facts) { f.Restarts = true }, "stay", "stay", "stay"},
+		"nothing to gain":                {inBoth(unwanted), "stay", "stay", "stay"},
+		"a discarded log":                {unable, blocked, blocked, blocked},
+		"the same, and nothing lacks":    {all(unable, inBoth(unwanted), func(f *facts) { f.Lacks = nil }), "stay", "stay", "stay"},
+		"a file against the mode":        {func(f *facts) { f.misfit = errTest }, "wait", blocked, blocked},
+		"no agent":                       {func(f *facts) { f.canFence = false }, "wait", blocked, "take"},
+		"no link":                        {inBoth(unplugged), blocked, blocked, blocked},
+		"one link":                       {inA(unplugged), "wait", "fence", "take except [a]"},
+		"a link that has just returned":  {all(inBoth(justBack), func(f *facts) { f.fence.Outage = detect }), "wait", "ask", "soon"},
+		"a peer that serves":             {inBoth(sighted(seen)), "wait", "wait", "wait"},
+		"a peer that serves one group":   {inA(sighted(seen)), "wait", "wait", "take except [a]"},
+		"and perhaps the other":          {all(inA(sighted(seen)), inB(sighted(unchecked))), "wait", "wait", "wait"},
+		"and this host the other":        {all(inA(sighted(seen)), inB(holding)), "wait", "wait", "wait"},
+		"and this host soon the other":   {all(inA(sighted(seen)), inB(func(g *groupFacts) { g.Lacks = false })), "wait", "wait", "wait"},
+		"a rival in one group":           {all(inA(sighted(seen)), inA(holding)), "wait", "fence", "take except [a]"},
+		"too few probes":                 {inA(sighted(unsure)), "stay", "stay", "stay"},
+		"no probes":                      {inBoth(sighted(unchecked)), "wait", "fence", "take"},
+		"no evidence":                    {inBoth(withNetwork(unknown)), "wait", "fence", "take"},
+		"fading evidence":                {inBoth(withNetwork(fading)), "wait", "soon", "soon"},
+		"a silent gateway":               {all(inBoth(withNetwork(lost)), dueFor(detect-1)), "wait", "ask, blocked", "soon"},
+		"the same for long":              {all(inBoth(withNetwork(lost)), dueFor(detect)), "wait", "ask, blocked", "take"},
+		"one of two networks lost":       {inBoth(func(g *groupFacts) { g.weakest = lost }), "wait", "ask, blocked", "take"},
+		"a start":                        {func(f *facts) { f.fence.Unmet = true }, "wait", "ask, blocked", "take"},
+		"the second to fence":            {second, "wait", "ask", "take"},
+		"proof":                          {all(second, func(f *facts) { f.proof = "off" }), "wait", "take", "take"},
+		"a clean shutdown":               {func(f *facts) { f.Parted = true }, "take", "take", "take"},
+		"nothing to start":               {inBoth(idle), "wait", "ask", "take"},
+		"one group to start":             {inA(idle), "wait", "fence", "take"},
+		"the last resort":                {inBoth(unhealthy), "wait", "ask", "take"},
+		"unhealthy, and an offer":        {all(inA(unhealthy), inBoth(offered)), "wait", "fence", "take except [a]"},
+		"unhealthy, and just released":   {all(inA(unhealthy), inA(justReleased)), "wait", "fence", "take except [a]"},
+		"healthy, and just released":     {inA(justReleased), "wait", "fence", "take except [a]"},
+		"a stranger with the VIP":        {inA(func(g *groupFacts) { g.hasStranger = true }), "wait", "ask", "take"},
+		"a restored log":                 {behind, "wait", "fence", "take"},
+		"the same beside a running peer": {all(behind, oneWay), "wait", "wait", "wait"},
+		"a confirmation":                 {all(confirm, second, inBoth(unhealthy), behind), "take", "take", "take"},
+		"the same without a link":        {all(confirm, inBoth(unplugged)), blocked, blocked, blocked},
+		"the same with a discarded log":  {all(confirm, unable), blocked, blocked, blocked},
+		"the same with an answer":        {all(confirm, inB(sighted(seen))), blocked, blocked, blocked},
+		"a start of the service":         {all(start, inBoth(idle)), "stay", "stay", "take"},
+		"the same in contact":            {all(start, inContact), "stay", "stay", "stay"},
+		"one way":                        {oneWay, "wait", "wait", "take"},
+		"one way, and a holder":          {all(oneWay, inBoth(sighted(seen))), "wait", "wait", "wait"},
 	} {
 		for mode, want := range map[pair.Mode]string{pair.Confirm: c.confirm, pair.Fence: c.fence, pair.Available: c.available} {
 			f := crashed(mode)
@@ -141,6 +154,10 @@ func TestDecide(t *testing.T) {
 			}
 			if strings.Contains(d.reason+d.waits.Text, "one direction") != f.OneWay {
 				t.Errorf("%s in the mode %s: %+v", name, mode, d)
+			}
+			all(confirm, inBoth(sighted(absent)))(&f) // the operator has switched the peer off
+			if strings.Contains(d.waits.Hint, "confirm-stopped") && decide(f).action != takeOver {
+				t.Errorf("%s in the mode %s: the status offers a command that is refused: %s", name, mode, d.waits.Hint)
 			}
 		}
 	}
@@ -219,7 +236,7 @@ func TestTurnsDifferAndEndWithinFiveDetects(t *testing.T) {
 	}
 }
 
-func TestMustSuspend(t *testing.T) {
+func TestWhySuspendWithAHungDisk(t *testing.T) {
 	for name, c := range map[string]struct {
 		change             change
 		confirm, available bool
@@ -238,7 +255,7 @@ func TestMustSuspend(t *testing.T) {
 			f.DiskHangs = true
 			f.groups[0].Keeps = true
 			all(inContact, c.change)(&f)
-			if mustSuspend(f) != want {
+			if (whySuspend(f) != "") != want {
 				t.Errorf("%s in the mode %s: want %t", name, mode, want)
 			}
 		}

@@ -33,18 +33,19 @@ func (h *Host) groupFacts(w *watch, s pair.Status) groupFacts {
 		Group:       w.status,
 		wanted:      w.isWanted(s),
 		peer:        h.sighting(w, s),
+		hasStranger: slices.ContainsFunc(w.probes, (*probe).hasStranger),
 		linkDown:    w.linkDown,
 		downFor:     time.Since(w.downSince),
-		network:     w.evidence(),
+		network:     h.evidence(w, s),
 		weakest:     w.weakest(),
 		idle:        w.IsStopped() || (w.status.Holds && !w.status.Lacks && w.MayStart()),
 		intactFor:   time.Since(w.troubled),
 		quiet:       w.quiet,
 		hasRival:    !w.rivalSince.IsZero() && w.misses == 0,
 		wasCutOff:   w.rivalCutOff,
-		offered:     w.isOffered(s),
 		releasedFor: time.Since(w.released),
 	}
+	h.weighOffers(w, s, &g)
 	if g.hasRival && time.Since(w.lastSeen) <= 2*lan.Timeout {
 		g.rivalFor = w.lastSeen.Sub(w.rivalSince)
 	}
@@ -78,4 +79,14 @@ func (h *Host) network(s pair.Status) fencer.Network {
 		}
 	}
 	return n
+}
+
+// evidence says whether this host reaches the network of a group's clients. A host that has just started knows no machine
+// whose silence would tell, and its switch port may not forward yet. In the mode available, where it would take over, it
+// therefore counts as cut off until any machine has answered.
+func (h *Host) evidence(w *watch, s pair.Status) evidence {
+	if s.Mode == pair.Available && !h.hasMet && w.isUntried() {
+		return lost
+	}
+	return w.evidence()
 }

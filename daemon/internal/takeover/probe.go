@@ -10,7 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/internal/lan"
-	"github.com/vipd/vipd/vip"
+	"github.com/vipd/vipd/internal/pair"
 )
 
 // probeInterval is the time between two probes for a VIP while their result does not change.
@@ -22,7 +22,9 @@ func probeInterval(detect time.Duration) time.Duration {
 type asker struct {
 	*Host
 	peerMACs []string
-	urgent   bool // a takeover waits for the answers
+	// silentPeer is the status during a search. Only then can the peer have a MAC address that it has not told.
+	silentPeer *pair.Status
+	urgent     bool // a takeover waits for the answers
 }
 
 func (a asker) isPeer(mac net.HardwareAddr) bool { return slices.Contains(a.peerMACs, mac.String()) }
@@ -44,11 +46,12 @@ func (a asker) ask(ctx context.Context, q lan.Question) net.HardwareAddr {
 }
 
 // probe looks for the peer among those who answer for a group's VIPs on one segment. Any other machine is left to the
-// duplicate check.
+// duplicate check, unless it may be the peer; see stranger.go.
 type probe struct {
 	segmentKey
-	vips []netip.Addr
-	next int // the VIP to ask for, which changes after each miss: the peer may lack some
+	segment *segment
+	vips    []netip.Addr
+	next    int // the VIP to ask for, which changes after each miss: the peer may lack some
 
 	mac         net.HardwareAddr // that has answered last; nil after a miss
 	misses      int              // in a row
@@ -57,14 +60,25 @@ type probe struct {
 	verified    time.Time // when the network was last found not to answer in the peer's name
 	intercepted time.Time // when it was last found to
 	due         time.Time // see [Host.audit]
+
+	stranger stranger
+	service  service
+}
+
+// endSearch forgets what only counts during one silence of the peer.
+func (p *probe) endSearch() {
+	p.stranger = stranger{}
+	p.service.unanswered = 0
+	p.service.missed = 0
 }
 
 // interceptionTime is how long a probe trusts its finding about the network while the peer is in contact.
 const interceptionTime = time.Minute
 
 // look reports whether the peer answers. It makes sure of that if it has not within maxAge.
-func (p *probe) look(ctx context.Context, a asker, offer bool, maxAge time.Duration) bool {
-	q := lan.Question{Link: p.link, Target: p.vips[p.next%len(p.vips)], Counts: a.isPeer, VIP: true, Offer: offer}
+func (p *probe) look(ctx context.Context, a asker, offer *lan.Offer, maxAge time.Duration) bool {
+	q := lan.Question{Link: p.link, Target: p.vips[p.next%len(p.vips)], VIP: true, Offer: offer}
+	q.Counts = func(mac net.HardwareAddr) bool { return a.isPeer(mac) || p.stranger.isPeer(mac) }
 	p.mac = p.find(ctx, a, q)
 	if p.mac != nil && time.Since(p.verified) > maxAge {
 		p.verify(ctx, a, q)
@@ -86,8 +100,8 @@ func (p *probe) find(ctx context.Context, a asker, q lan.Question) net.HardwareA
 		return nil
 	}
 	q.To = p.mac
-	if q.To == nil {
-		q.To = a.ask(ctx, q)
+	if q.To == nil || !q.Counts(q.To) {
+		q.To = p.askAll(ctx, a, q)
 	}
 	if q.To == nil {
 		return nil
@@ -95,15 +109,15 @@ func (p *probe) find(ctx context.Context, a asker, q lan.Question) net.HardwareA
 	return a.ask(ctx, q)
 }
 
-// verify discards the answer if the network also gives it for a request that reaches nobody. One such reply proves
-// nothing, since it may be meant for another request.
+// verify discards the answer if the network gives it in the peer's name.
 func (p *probe) verify(ctx context.Context, a asker, q lan.Question) {
-	q.To = lan.Nobody()
-	for range vip.Questions {
-		if a.ask(ctx, q) == nil {
-			p.verified = time.Now()
-			return
-		}
+	intercepted, _ := lan.IsIntercepted(func(to net.HardwareAddr) (bool, error) { // ask has logged any error
+		q.To = to
+		return a.ask(ctx, q) != nil, nil
+	})
+	if !intercepted {
+		p.verified = time.Now()
+		return
 	}
 	p.intercepted = time.Now()
 	p.mac = nil

@@ -20,10 +20,14 @@ func whyRelease(f facts, g groupFacts) string {
 		return ""
 	case g.rivalFor >= turn(f, g):
 		return f.Peer.Name + " answers for the VIP too"
-	case !g.Healthy && !g.Frozen && g.offered:
+	case g.Frozen, !g.offered:
+		return ""
+	case !g.Healthy:
 		return f.Peer.Name + " is healthy, and this host is not"
+	case g.outranked:
+		return "a weighted check fails, and " + f.Peer.Name + " has the higher priority"
 	}
-	return ""
+	return g.unserved
 }
 
 // turn returns for how long a holder keeps a VIP for which its peer answers too (Rule "turns", model/rivals.pml). The two
@@ -52,13 +56,27 @@ func mustBeQuiet(f facts, g groupFacts) bool {
 	return f.Mode == pair.Available && f.isApart() && g.network == lost
 }
 
-// mustSuspend reports whether this host falls silent, because it keeps a vote that it can neither use nor give away (Rule
-// "contact"). In the mode available it does so even if it serves other groups, which the peer then takes by itself.
-func mustSuspend(f facts) bool {
+// whySuspend says why this host ends all its leases until it meets its peer again, or returns "".
+func whySuspend(f facts) string {
+	held := filter(f.groups, func(g groupFacts) bool { return g.Holds })
+	served := filter(held, func(g groupFacts) bool { return g.unserved == "" || g.Frozen })
+	switch {
+	case isStuck(f):
+		return "it cannot hand over while its disk hangs"
+	case f.Mode == pair.Fence && f.isApart() && len(held) > 0 && len(served) == 0:
+		// The peer fences nobody who answers for a VIP. A fence ends all groups, so none may still be served.
+		return held[0].unserved
+	}
+	return ""
+}
+
+// isStuck reports whether this host keeps a vote that it can neither use nor give away (Rule
+// "contact"). In the mode available that counts even if it serves other groups, which the peer then takes by itself.
+func isStuck(f facts) bool {
 	if !f.DiskHangs || !f.Active || f.Silent >= f.detect {
 		return false
 	}
-	isStuck := slices.ContainsFunc(f.groups, func(g groupFacts) bool { return g.Keeps && !g.Holds && !g.PeerLeads })
+	keepsUnused := slices.ContainsFunc(f.groups, func(g groupFacts) bool { return g.Keeps && !g.Holds && !g.PeerLeads })
 	servesOthers := slices.ContainsFunc(f.groups, func(g groupFacts) bool { return g.Holds && g.Healthy })
-	return isStuck && (f.Mode == pair.Available || !servesOthers)
+	return keepsUnused && (f.Mode == pair.Available || !servesOthers)
 }

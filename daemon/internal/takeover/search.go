@@ -52,6 +52,8 @@ type sightings struct {
 
 	rivalSince  time.Time // zero unless both hosts hold
 	rivalCutOff bool      // see [groupFacts]
+
+	outrankedSince time.Time // since when the peer's bid has been the higher one; zero if it is not
 }
 
 // needed returns how many probes must fail.
@@ -117,7 +119,7 @@ func (h *Host) round(ctx context.Context, s pair.Status) {
 		again := h.search.hurry && !w.status.Holds && w.misses > 0
 		return !again && time.Now().Before(w.next)
 	})
-	a := asker{Host: h, peerMACs: s.PeerMACs, urgent: h.search.hurry || s.Silent < 3*h.Detect()}
+	a := asker{Host: h, peerMACs: s.PeerMACs, silentPeer: &s, urgent: h.search.hurry || s.Silent < 3*h.Detect()}
 	if len(due) == 0 && !h.search.hurry {
 		h.checkSegments(ctx, a, s, false)
 		return
@@ -137,17 +139,14 @@ func (h *Host) round(ctx context.Context, s pair.Status) {
 // lookAll returns the groups for which the peer answers.
 func (h *Host) lookAll(ctx context.Context, a asker, s pair.Status, due []*watch) (found []*watch) {
 	maxAge := verifyInterval
-	if s.Silent < h.Detect() { // a hung peer's gate is still open
+	if s.Silent < pair.SilenceLimit(h.Detect()) { // a hung peer's gate is still open
 		maxAge = forever
 	}
 	asked := h.sample(due)
 	answered := make([]bool, len(asked))
 	var looking sync.WaitGroup
 	for i, w := range asked {
-		offers := s.Mode == pair.Available && w.status.Healthy && !w.status.Holds && !w.blocked
-		looking.Go(func() {
-			answered[i] = w.look(ctx, a, offers, maxAge)
-		})
+		looking.Go(func() { answered[i] = w.look(ctx, a, s, maxAge) })
 	}
 	wait.Sleep(ctx, lan.Timeout)
 	looking.Wait()
@@ -174,12 +173,22 @@ func (h *Host) sample(due []*watch) []*watch {
 	return []*watch{due[h.search.turn%len(due)]}
 }
 
-// look reports whether the peer answers on any of the group's segments.
-func (w *watch) look(ctx context.Context, a asker, offers bool, maxAge time.Duration) bool {
+// look reports whether the peer still holds a group, which it does as long as it answers on any segment. Whether it
+// also serves is for it to judge, by what the offers tell it; see offer.go.
+func (w *watch) look(ctx context.Context, a asker, s pair.Status, maxAge time.Duration) bool {
+	offers := make([]*lan.Offer, len(w.probes))
+	for i, p := range w.probes {
+		offers[i] = w.offerOn(p, s)
+	}
 	answered := make([]bool, len(w.probes))
 	var looking sync.WaitGroup
 	for i, p := range w.probes {
-		looking.Go(func() { answered[i] = p.look(ctx, a, offers, maxAge) })
+		looking.Go(func() {
+			answered[i] = p.look(ctx, a, offers[i], maxAge)
+			if offers[i] != nil {
+				p.testService(a, answered[i], s.Theirs.Ports)
+			}
+		})
 	}
 	looking.Wait()
 	return slices.Contains(answered, true)
@@ -193,16 +202,19 @@ func (h *Host) note(w *watch, s pair.Status, answered bool, groups int) {
 	if answered {
 		w.misses = 0
 		w.lastSeen = now
-		h.search.doubtful = h.search.doubtful || s.Silent >= h.Detect()
+		h.search.doubtful = h.search.doubtful || s.Silent >= pair.SilenceLimit(h.Detect())
 	} else {
 		w.misses++
+	}
+	for _, p := range w.probes {
+		p.segment.hasWorked = p.segment.hasWorked || p.everSeen
 	}
 	if w.status.Holds {
 		h.noteRival(w, s)
 		return
 	}
 	inconclusive := w.misses < h.needed(s.Mode) && (!answered || !h.search.doubtful)
-	if inconclusive {
+	if inconclusive || slices.ContainsFunc(w.probes, (*probe).isServiceUnsure) {
 		w.next = now
 	}
 }
@@ -234,18 +246,19 @@ func (h *Host) checkSegments(ctx context.Context, a asker, s pair.Status, now bo
 	}
 	began := time.Now()
 	for _, w := range h.watches {
+		isUntried := !h.hasMet && w.isUntried()
 		for _, segment := range w.segments {
 			isOld := (now && segment.asked.Before(began)) || time.Since(segment.asked) >= time.Second
 			isFading := segment.evidence() == fading && segment.asked.Before(began)
 			if w.linkDown == nil && (isOld || isFading) {
 				segment.check(ctx, a)
 			}
-			if w.status.Holds && time.Now().After(segment.nextSurvey) {
+			if (w.status.Holds || isUntried) && time.Now().After(segment.nextSurvey) {
 				segment.survey(ctx, a, h.isOwn(s))
 			}
 		}
 		was := w.network
-		w.network = w.evidence()
+		w.network = h.evidence(w, s)
 		if w.network == lost || was == lost {
 			w.troubled = time.Now()
 		}
@@ -255,44 +268,4 @@ func (h *Host) checkSegments(ctx context.Context, a asker, s pair.Status, now bo
 			w.next = time.Time{}
 		}
 	}
-}
-
-// listen lets an unhealthy holder hear the offers of a peer that it cannot reach.
-func (h *Host) listen(ctx context.Context, w *watch, s pair.Status) {
-	if s.Mode != pair.Available || !w.status.Holds || w.status.Healthy {
-		w.endListening()
-		return
-	}
-	if w.stopListening != nil {
-		return
-	}
-	ctx, w.stopListening = context.WithCancel(ctx)
-	for _, p := range w.probes {
-		vips := p.vips
-		h.listening.Go(func() {
-			for ctx.Err() == nil {
-				mac, _ := h.Network.AwaitOffer(ctx, p.link, vips) // after an error this host keeps holding
-				if slices.Contains(s.PeerMACs, mac.String()) {
-					w.offered.Store(new(time.Now()))
-				}
-				wait.Sleep(ctx, time.Second)
-			}
-		})
-	}
-}
-
-func (w *watch) endListening() {
-	if w.stopListening != nil {
-		w.stopListening()
-		w.stopListening = nil
-	}
-}
-
-// isOffered is [groupFacts.offered].
-func (w *watch) isOffered(s pair.Status) bool {
-	if s.OneWay {
-		return slices.Contains(s.Theirs.Healthy, w.status.Name)
-	}
-	at := w.offered.Load()
-	return at != nil && time.Since(*at) < 2*time.Second
 }

@@ -43,7 +43,9 @@ type segment struct {
 	uplink     string       // the port of a bridge on which the peer was last seen; "" if none
 	misses     int          // in a row
 	asked      time.Time
-	answered   time.Time // when any machine last has
+	answered   time.Time  // when any machine last has
+	hasWorked  bool       // since this process started, a machine beyond this host's cable has answered, be it the peer
+	router     netip.Addr // the gateway that the kernel names, whether or not it has answered
 
 	surveys    int
 	nextSurvey time.Time
@@ -82,6 +84,7 @@ func (s *segment) answers(ctx context.Context, a asker, ip netip.Addr) bool {
 		return false
 	}
 	s.answered = time.Now()
+	s.hasWorked = true
 	return true
 }
 
@@ -120,14 +123,29 @@ func (s *segment) try(ctx context.Context, a asker, n lan.Neighbour) {
 	s.misses = 0
 }
 
+// expect gives a segment without references one that ought to answer, so that its silence counts.
+func (s *segment) expect(ip netip.Addr) {
+	if len(s.references) == 0 && ip.IsValid() {
+		s.references = []netip.Addr{ip}
+		s.misses = 1 // it has not answered yet
+	}
+}
+
 // survey tries one more of the kernel's neighbours, while the references are few or silent.
 func (s *segment) survey(ctx context.Context, a asker, isOwn func(netip.Addr) bool) {
-	s.nextSurvey = time.Now().Add(wait.Backoff(s.surveys, time.Second, auditInterval))
+	longest := auditInterval
+	if !s.hasWorked && !a.hasMet { // this host stays quiet until a machine answers
+		longest = time.Second
+	}
+	s.nextSurvey = time.Now().Add(wait.Backoff(s.surveys, time.Second, longest))
 	candidates := slices.DeleteFunc(a.Network.Neighbours(s.link, s.is6), func(n lan.Neighbour) bool {
 		isKnown := n.Addr == s.gateway || (!n.Gateway && slices.Contains(s.references, n.Addr))
 		isNeeded := n.Gateway || len(s.references) < maxReferences || s.misses > 0
 		return isKnown || !isNeeded || isOwn(n.Addr) || a.isPeer(n.MAC)
 	})
+	if len(candidates) > 0 && candidates[0].Gateway {
+		s.router = candidates[0].Addr
+	}
 	if len(candidates) > 0 {
 		s.try(ctx, a, candidates[s.surveys%len(candidates)])
 	}

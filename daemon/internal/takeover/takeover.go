@@ -20,6 +20,7 @@ import (
 	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -61,6 +62,8 @@ type Host struct {
 	// Only [Host.run] uses these.
 	search    search
 	stalled   time.Time // when this process last resumed after a stall
+	hasMet    bool      // it has been in contact with the peer
+	ports     ports
 	watches   []*watch
 	links     links
 	segments  map[segmentKey]*segment
@@ -103,7 +106,8 @@ func (h *Host) run(ctx context.Context) error {
 
 // step does what is due, and returns the delay until the next one.
 func (h *Host) step(ctx context.Context, s pair.Status) time.Duration {
-	suspect := h.Detect() * 2 / 5
+	suspect := suspectAfter(h.Detect())
+	h.hasMet = h.hasMet || s.OneWay || (s.Active && s.Silent < suspect) // the silence also counts from the start
 	switch {
 	case s.Mode == "":
 		h.endSearch()
@@ -132,6 +136,9 @@ func (h *Host) endSearch() {
 		}
 		w.network = unknown
 		w.endListening()
+		for _, p := range w.probes {
+			p.endSearch()
+		}
 	}
 }
 
@@ -145,12 +152,24 @@ func (h *Host) stepInContact(ctx context.Context, s pair.Status) bool {
 		if w.cutOff != nil && w.cutOff.evidence() != lost {
 			w.clearCutOff()
 		}
+		w.announceAfterSplit(s)
 	}
 	h.publish(h.facts(s), diag.Diagnostic{})
 	return audited
 }
 
-// stepApart looks for the peer, and acts. The probes begin early enough to end at detect.
+// firstProbeAt returns the silence at which the probes must begin, so that they end at [pair.SilenceLimit].
+func firstProbeAt(detect time.Duration) time.Duration {
+	const margin = 10 * time.Millisecond // for what the rounds do besides waiting for replies
+	return pair.SilenceLimit(detect) - vip.Questions*lan.Timeout - margin
+}
+
+// suspectAfter returns the silence at which a search begins. That is never before two heartbeats are missing.
+func suspectAfter(detect time.Duration) time.Duration {
+	return max(min(detect*2/5, firstProbeAt(detect)), detect*3/10)
+}
+
+// stepApart looks for the peer, and acts.
 func (h *Host) stepApart(ctx context.Context, s pair.Status) time.Duration {
 	detect := h.Detect()
 	pause := min(max(detect/4, lan.Timeout/2), time.Second)
@@ -159,12 +178,19 @@ func (h *Host) stepApart(ctx context.Context, s pair.Status) time.Duration {
 		h.search.contact = s.Contact
 	}
 	h.refresh(s, 0)
-	if early := detect - vip.Questions*lan.Timeout - s.Silent; early > 0 && !s.OneWay {
+	limit := pair.SilenceLimit(detect)
+	for _, w := range h.watches {
+		h.listen(ctx, w, s)
+	}
+	if early := firstProbeAt(detect) - s.Silent; early > 0 && !s.OneWay {
 		h.release(h.facts(s))
 		return min(early, pause)
 	}
-	h.search.hurry = h.search.hurry || (s.Silent < detect && !s.OneWay && h.seeks(s))
+	h.search.hurry = h.search.hurry || (s.Silent < limit && !s.OneWay && h.seeks(s))
 	h.round(ctx, s)
+	if silent, _ := h.Votes.Silence(); h.search.isFresh() && limit-silent < lan.Timeout { // another round would be late
+		wait.Sleep(ctx, limit-silent)
+	}
 
 	s = h.Votes.Status()
 	if ctx.Err() != nil || s.Mode == "" || (s.Contact != h.search.contact && !s.OneWay) {
@@ -176,7 +202,7 @@ func (h *Host) stepApart(ctx context.Context, s pair.Status) time.Duration {
 	for _, w := range h.watches {
 		if f.isApart() {
 			w.clearCutOff() // nobody could take its place
-			h.listen(ctx, w, s)
+			w.mayHaveRival = w.status.Holds
 		}
 	}
 	d := h.consider(f)
@@ -263,8 +289,8 @@ func (h *Host) fence(ctx context.Context, peer dirty.Identity) (proof string, _ 
 
 // release gives up what this host should not keep.
 func (h *Host) release(f facts) {
-	if mustSuspend(f) {
-		h.Log.Warn("this host cannot hand over while its disk hangs, and falls silent so that the other can take over")
+	if reason := whySuspend(f); reason != "" {
+		h.Log.Warn("this host gives up its VIPs so that the other can take over", zap.String("reason", reason))
 		h.Votes.Suspend()
 	}
 	for i, g := range f.groups {

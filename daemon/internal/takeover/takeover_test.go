@@ -26,26 +26,26 @@ func TestHostTakesOverOnTheGroundOfItsMode(t *testing.T) {
 		prepare          func(*world)
 		fenced, tookOver time.Duration
 	}{
-		"a crash":                      {pair.Available, func(*world) {}, 0, detect},
-		"no duplicate check":           {pair.Available, func(w *world) { w.answered, w.cfg.VIP.NoDuplicateCheck = true, true }, 0, detect},
-		"another machine with the VIP": {pair.Available, func(w *world) { w.foreign = true }, 0, detect},
-		"ARP suppression":              {pair.Available, func(w *world) { w.suppressed = true }, 0, detect},
-		"forged answers":               {pair.Available, func(w *world) { w.forged = true }, 0, 800 * time.Millisecond},
-		"a silent gateway":             {pair.Available, func(w *world) { w.noGateway = true }, 0, 1725 * time.Millisecond},
+		"a crash":                      {pair.Available, func(*world) {}, 0, limit},
+		"no duplicate check":           {pair.Available, func(w *world) { w.answered, w.cfg.VIP.NoDuplicateCheck = true, true }, 0, limit},
+		"another machine with the VIP": {pair.Available, func(w *world) { w.foreign = true }, 0, limit},
+		"ARP suppression":              {pair.Available, func(w *world) { w.suppressed = true }, 0, limit},
+		"forged answers":               {pair.Available, func(w *world) { w.forged = true }, 0, 775 * time.Millisecond},
+		"a silent gateway":             {pair.Available, func(w *world) { w.noGateway = true }, 0, 1690 * time.Millisecond},
 		"a restart":                    {pair.Available, func(w *world) { w.status.Restarts = true }, 0, 0},
 		"an ineligible standby":        {pair.Fence, func(w *world) { w.own.Gains, w.off = false, true }, 0, 0},
-		"an unhealthy standby":         {pair.Available, (*world).beUnhealthy, 0, detect},
+		"an unhealthy standby":         {pair.Available, (*world).beUnhealthy, 0, limit},
 		"unhealthy, and release":       {pair.Available, func(w *world) { w.beUnhealthy(); w.cfg.ReleaseUnwell = true }, 0, 0},
-		"unhealthy, and one off":       {pair.Fence, func(w *world) { w.beUnhealthy(); w.off = true }, 0, detect},
+		"unhealthy, and one off":       {pair.Fence, func(w *world) { w.beUnhealthy(); w.off = true }, 0, limit},
 		"a peer that is heard":         {pair.Fence, func(w *world) { w.heard = true }, 0, 0},
-		"a fence":                      {pair.Fence, func(*world) {}, detect, detect},
-		"a possible fence race":        {pair.Fence, func(w *world) { w.status.PeerIsWhole = false }, 26700 * time.Millisecond, 26700 * time.Millisecond},
-		"a race with a dead one":       {pair.Fence, func(w *world) { w.status.PeerIsWhole, w.off = false, true }, 0, detect},
-		"a start beside one off":       {pair.Fence, func(w *world) { w.status.Active, w.off = false, true }, 0, detect},
+		"a fence":                      {pair.Fence, func(*world) {}, limit, limit},
+		"a possible fence race":        {pair.Fence, func(w *world) { w.status.PeerIsWhole = false }, 26665 * time.Millisecond, 26665 * time.Millisecond},
+		"a race with a dead one":       {pair.Fence, func(w *world) { w.status.PeerIsWhole, w.off = false, true }, 0, limit},
+		"a start beside one off":       {pair.Fence, func(w *world) { w.status.Active, w.off = false, true }, 0, limit},
 		"a VIP that is given up late": {pair.Available, func(w *world) {
 			w.answered = true
-			w.after(1249*time.Millisecond, func() { w.answered = false }) // just before a probe
-		}, 0, 1850 * time.Millisecond},
+			w.after(1224*time.Millisecond, func() { w.answered = false }) // just before a probe
+		}, 0, 1825 * time.Millisecond},
 	} {
 		run(t, c.mode, c.prepare, func(w *world) {
 			if w.fenced != c.fenced || w.tookOver != c.tookOver {
@@ -106,7 +106,7 @@ func TestHostSaysWhatItWaitsFor(t *testing.T) {
 	}{
 		"waits for your confirmation":      {pair.Confirm, func(w *world) { w.off = true }},
 		"but answers for the VIP":          {pair.Fence, func(w *world) { w.answered, w.off = true, true }},
-		"while eth0 has no carrier":        {pair.Available, func(w *world) { w.noCarrier = true }},
+		"take over: eth0 has no carrier":   {pair.Available, func(w *world) { w.noCarrier = true }},
 		"pass in one direction only":       {pair.Fence, func(w *world) { w.heard, w.status.OneWay = true, true }},
 		"take over while no other":         {pair.Fence, func(w *world) { w.noGateway = true }},
 		"has not met it since vipd starte": {pair.Fence, func(w *world) { w.status.Active = false }},
@@ -324,7 +324,7 @@ func TestConfirmTakesOverOnlyFromASilentPeerWhoseGateHasClosed(t *testing.T) {
 func TestHostWarnsOnceOfAProbeThatFails(t *testing.T) {
 	core, logs := observer.New(zap.WarnLevel)
 	run(t, pair.Available, func(w *world) { w.probeFails, w.Log = true, zap.New(core) }, func(w *world) {
-		if w.tookOver != detect || logs.FilterMessage("cannot check for duplicate addresses").Len() != 1 {
+		if w.tookOver != limit || logs.FilterMessage("cannot check for duplicate addresses").Len() != 1 {
 			t.Errorf("took over after %s, and logged %v", w.tookOver, logs.All())
 		}
 	})

@@ -5,7 +5,6 @@ import (
 	"context"
 	"net/netip"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/vipd/vipd/config"
@@ -37,8 +36,10 @@ type watch struct {
 	cutOff    *segment  // see [Group.SetCutOff]
 	sightings
 
-	offered       atomic.Pointer[time.Time]
-	stopListening context.CancelFunc // for offers; nil unless this host does
+	mayHaveRival bool // it has held while the hosts were apart, see [watch.announceAfterSplit]
+
+	listeners     []*listener        // for offers, one on each network
+	stopListening context.CancelFunc // nil unless there are any
 }
 
 // links caches the state of the interfaces for one step.
@@ -123,6 +124,10 @@ func (h *Host) watchOf(g *Group) *watch {
 func (w *watch) setStatus(status pair.Group) {
 	if status.Holds != w.status.Holds {
 		w.sightings = sightings{}
+		for _, p := range w.probes { // what the peer answered in an earlier tenure says nothing about its next one
+			p.service = service{}
+			p.due = time.Time{}
+		}
 	}
 	w.status = status
 }
@@ -141,6 +146,18 @@ func (w *watch) setQuiet(quiet bool) {
 	w.quiet = quiet
 	w.SetQuiet(quiet)
 	if !quiet && w.status.Holds {
+		w.Announce()
+	}
+}
+
+// announceAfterSplit announces the VIPs once the peer is back, and says that it does not hold them. If it has held too, its
+// last announcement may have come after this host's.
+func (w *watch) announceAfterSplit(s pair.Status) {
+	if !w.mayHaveRival || slices.Contains(s.Theirs.Holds, w.status.Name) {
+		return
+	}
+	w.mayHaveRival = false
+	if w.status.Holds {
 		w.Announce()
 	}
 }
@@ -177,11 +194,11 @@ func (h *Host) examine(w *watch, s pair.Status) {
 		attachRouted(false)
 	}
 	w.noteLinks(problems)
-	w.setProbes(keys, vips)
 	w.segments = nil
 	for _, key := range keys {
 		w.segments = append(w.segments, h.segment(key))
 	}
+	w.setProbes(vips)
 }
 
 func (h *Host) segment(key segmentKey) *segment {
@@ -207,14 +224,15 @@ func (w *watch) noteLinks(problems []error) {
 	w.troubled = time.Now()
 }
 
-func (w *watch) setProbes(keys []segmentKey, vips map[segmentKey][]netip.Addr) {
+func (w *watch) setProbes(vips map[segmentKey][]netip.Addr) {
 	earlier := w.probes
 	w.probes = nil
-	for _, key := range keys {
+	for _, segment := range w.segments {
+		key := segment.segmentKey
 		if len(vips[key]) == 0 {
 			continue
 		}
-		p := &probe{segmentKey: key}
+		p := &probe{segmentKey: key, segment: segment}
 		if i := slices.IndexFunc(earlier, func(p *probe) bool { return p.segmentKey == key }); i >= 0 {
 			p = earlier[i]
 		}
@@ -229,6 +247,11 @@ func (w *watch) evidence() (best evidence) {
 		best = max(best, s.evidence())
 	}
 	return best
+}
+
+// isUntried reports whether no machine has answered on any of the group's networks since this process started.
+func (w *watch) isUntried() bool {
+	return len(w.segments) > 0 && !slices.ContainsFunc(w.segments, func(s *segment) bool { return s.hasWorked })
 }
 
 // weakest returns the worst evidence of the group's segments that have any. Clients may be on each of them.

@@ -26,6 +26,7 @@ import (
 
 const (
 	detect       = 500 * time.Millisecond
+	limit        = detect * 95 / 100 // of the silence before a takeover
 	fenceTimeout = 20 * time.Second
 )
 
@@ -35,6 +36,9 @@ var (
 	peerMAC  = net.HardwareAddr{2, 0, 0, 0, 0, 1}
 	guest    = netip.MustParseAddr("10.0.0.50")
 	guestMAC = net.HardwareAddr{2, 0, 0, 0, 0, 3}
+	peerIP   = netip.MustParseAddr("10.0.0.4")
+	newMAC   = net.HardwareAddr{2, 0, 0, 0, 0, 4}
+	outerVIP = netip.MustParseAddr("10.1.0.9")
 	otherMAC = net.HardwareAddr{2, 0, 0, 0, 0, 2}
 )
 
@@ -63,6 +67,17 @@ type world struct {
 	crossover  bool // the hosts talk on another interface
 	off        bool
 	fenceFails bool
+
+	squatter  bool       // an unknown machine answers for the VIP
+	macMoved  bool       // and for the peer's own address
+	proxy     bool       // the gateway answers for all addresses
+	noPing    bool       // the peer answers no echo request
+	noTCP     bool       // and no SYN
+	ignores   bool       // this host answers no client
+	legDead   bool       // nobody answers on eth2
+	peerNoLeg bool       // the peer does not
+	offer     *lan.Offer // that the peer sends
+	lastOffer lan.Offer  // that this host has sent on eth0
 
 	fenced    time.Duration // when, like the next three; 0 if not
 	tookOver  time.Duration
@@ -168,9 +183,33 @@ func (w *world) PortOf(_ string, mac net.HardwareAddr) lan.Port {
 	return lan.Port{Name: "uplink", Virtual: true}
 }
 
-func (*world) AwaitOffer(ctx context.Context, _ string, _ []netip.Addr) (net.HardwareAddr, error) {
-	<-ctx.Done()
-	return nil, ctx.Err()
+func (w *world) AwaitOffer(ctx context.Context, link string, _ []netip.Addr) (lan.Offer, net.HardwareAddr, error) {
+	for wait.Sleep(ctx, probeInterval(detect)) {
+		var offer *lan.Offer
+		w.change(func() { offer = w.offer })
+		if offer != nil && link == "eth0" {
+			return *offer, peerMAC, nil
+		}
+	}
+	return lan.Offer{}, nil, ctx.Err()
+}
+
+// Ping has a peer whose firewall leaves only port 80 open besides echo requests.
+func (w *world) Ping(p lan.Ping) (port uint16, answered bool) {
+	switch {
+	case !w.is(&w.noPing) && slices.Contains(p.Ports, lan.Echo):
+		return lan.Echo, true
+	case !w.is(&w.noTCP) && slices.Contains(p.Ports, 80):
+		return 80, true
+	}
+	time.Sleep(lan.Timeout)
+	return 0, false
+}
+
+func (*world) Ports([]netip.Addr) []uint16 { return []uint16{80} }
+
+func (w *world) IgnoresClients(ctx context.Context, c lan.Clients) bool {
+	return w.is(&w.ignores) && wait.Sleep(ctx, c.Patience)
 }
 
 func (w *world) Ask(q lan.Question) (net.HardwareAddr, error) {
@@ -188,7 +227,18 @@ func (w *world) replyTo(q lan.Question) net.HardwareAddr {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.sent = append(w.sent, time.Now())
+	if q.Offer != nil && q.Link == "eth0" {
+		w.lastOffer = *q.Offer
+	}
 	switch {
+	case q.Link == "eth2" && (w.legDead || (q.VIP && w.peerNoLeg)):
+		return nil
+	case w.proxy:
+		return otherMAC
+	case w.squatter && q.VIP && !slices.Equal(q.To, lan.Nobody()), w.macMoved && q.Target == peerIP:
+		return newMAC
+	case slices.Equal(q.To, newMAC):
+		return nil
 	case q.Target == guest:
 		return guestMAC
 	case !q.VIP && (q.Target != gateway || !w.noGateway), q.VIP && w.foreign:
@@ -216,10 +266,11 @@ func (w *world) fence(context.Context, dirty.Order) error {
 
 func newWorld(mode pair.Mode) *world {
 	w := &world{
-		status: pair.Status{Mode: mode, Peer: pair.Host{Name: "vm1"}, PeerMACs: []string{peerMAC.String()}, Active: true, PeerIsWhole: true, RankIsKnown: true},
+		status: pair.Status{Mode: mode, Peer: pair.Host{Name: "vm1", Address: "10.0.0.4:7600"}, PeerMACs: []string{peerMAC.String()}, Active: true, PeerIsWhole: true, RankIsKnown: true},
 		own:    pair.Group{Lacks: true, Gains: true, Healthy: true},
 		cfg:    new(config.Config),
 	}
+	w.status.Theirs.Ports = []uint16{80}
 	w.cfg.VIP = vip.Config{Announce: true, Addresses: []vip.Address{{Prefix: netip.PrefixFrom(theVIP, 24), Interface: "eth0"}}}
 	if mode == pair.Fence {
 		w.cfg.Hooks.Agent = &fence.Device{Timeout: fenceTimeout}
@@ -260,8 +311,15 @@ func (w *world) runFor(t *testing.T, d time.Duration) {
 // run lets a world run for two minutes after prepare, and then calls check.
 func run(t *testing.T, mode pair.Mode, prepare, check func(*world)) {
 	t.Helper()
+	runWith(t, mode, func(*world) {}, prepare, check)
+}
+
+// runWith is run with a world that differs from the start.
+func runWith(t *testing.T, mode pair.Mode, setUp, prepare, check func(*world)) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(mode)
+		setUp(w)
 		w.heard = true
 		w.answered = true
 		w.runFor(t, 5*time.Second)

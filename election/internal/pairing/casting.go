@@ -49,6 +49,10 @@ type Casting struct {
 type recordReporter interface {
 	// Reported returns this host's current member record.
 	Reported() cluster.Member
+	// AfterTakeover returns the record that a takeover would give it.
+	AfterTakeover() cluster.Member
+	// Wake has a changed record reported.
+	Wake()
 }
 
 // tenureSource knows when this host has held the VIPs of a group.
@@ -247,7 +251,7 @@ func (c *Casting) awaitsTakeover() bool {
 func (c *Casting) lacks() bool {
 	own, _ := pair.New(c.group.View.Voters())
 	_, kept := c.kept()
-	return c.pairing.state.Load().Ledger.SamePair(own) && (!kept || c.hasLapsed())
+	return c.pairing.state.Load().Ledger.SamePair(own) && (!kept || c.hasLapsed() || c.group.Restored())
 }
 
 func (c *Casting) hasVIPs() bool {

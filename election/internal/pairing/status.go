@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/pair"
@@ -155,6 +156,7 @@ func (p *Pairing) Status() pair.Status {
 		Yielded:   p.host.Restore().Yielded,
 		DiskHangs: p.diskHangs(),
 		Unable:    p.checkAble(s),
+		Behind:    n.Restored(),
 
 		PeerIsWhole: p.isPeerWhole(s),
 		Parted:      p.hasPeerParted(s),
@@ -182,7 +184,7 @@ func (p *Pairing) Status() pair.Status {
 
 func (p *Pairing) groupStatus(c *Casting, s *pairState, needsLog bool) pair.Group {
 	lacks := c.lacks()
-	me := c.reporter.Reported()
+	me := c.reporter.AfterTakeover()
 	fork := s.Ledger.Forks[c.group.Info.ID]
 	return pair.Group{
 		Name:       c.group.Info.Name,
@@ -193,6 +195,9 @@ func (p *Pairing) groupStatus(c *Casting, s *pairState, needsLog bool) pair.Grou
 		PeerLeads:  c.group.Leader() == p.peer(s.Ledger),
 		Healthy:    me.Healthy,
 		Frozen:     c.group.Machine.State().Frozen != nil,
+		Priority:   me.EffectivePriority(),
+		Preempts:   me.Preempt && me.SlowHook == "" && me.NoService == "",
+		Weakened:   slices.ContainsFunc(me.Checks, func(c cluster.Check) bool { return c.Weight != 0 && !c.Healthy }),
 		Challenger: fork.Term > fork.Log.Term,
 	}
 }

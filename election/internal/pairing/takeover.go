@@ -23,7 +23,7 @@ import (
 var (
 	// ErrPeerAnswers refuses a takeover because the peer is not silent.
 	ErrPeerAnswers = hint.New("the other host has been in contact since", "see `vipd status`")
-	errBehind      = hint.New("this host has not caught up with the other since its log was restored or discarded",
+	errBehind      = hint.New("this host has not caught up with the other since its log was discarded",
 		"start vipd on the other host; if that is lost for good, see `vipd recover --help`")
 	errRewinding = hint.New("this host is removing the entries from its log that the other host lacked", "try again in a moment")
 	errDiskHangs = hint.New("a write to its data directory hangs", "check this host's disk")
@@ -34,12 +34,19 @@ func (p *Pairing) checkAble(s *pairState) error {
 	switch {
 	case s.Discard:
 		return errRewinding
-	case p.host.Cluster.Restored():
+	case p.hasDiscarded():
 		return errBehind
 	case p.diskHangs():
 		return errDiskHangs
 	}
 	return nil
+}
+
+// hasDiscarded reports whether the cluster's log has been discarded and has not caught up, or a log is about to be. A log
+// that is merely old, because it comes from a backup, is still the best one that is left when the peer is gone.
+func (p *Pairing) hasDiscarded() bool {
+	r := p.host.Restore()
+	return r.Discards() || (r.All && r.Yielded)
 }
 
 // TakeOver implements [pair.Votes] (Rules "take over" and "consent").
@@ -51,7 +58,7 @@ func (p *Pairing) TakeOver(contact int64, reason string, except ...string) error
 	if !isPair || p.host.IsRemoved() {
 		return errors.New("this host is not in a pair")
 	}
-	heard := int64(p.lastContact(s)) > contact || p.silentFor(s) < n.Detect()
+	heard := int64(p.lastContact(s)) > contact || p.silentFor(s) < pair.SilenceLimit(n.Detect())
 	needsConsent := heard && !group.LeftOut(ruleTakeOver)
 	if needsConsent && !p.isOneWay(s) {
 		return ErrPeerAnswers
@@ -72,7 +79,11 @@ func (p *Pairing) TakeOver(contact int64, reason string, except ...string) error
 		return err
 	}
 	p.port.DropAll() // new connections compare the takeovers
+	wasRestored := p.marks.KeepRestoredLogs()
 	for _, c := range p.votes() {
+		if wasRestored {
+			c.reporter.Wake()
+		}
 		if !slices.Contains(except, c.group.Info.Name) || !c.hasVIPs() {
 			c.allowLease()
 		}
@@ -204,12 +215,12 @@ func (p *Pairing) CheckHasVotesOf(id raft.ServerID) error {
 	if s.Peer.ID != string(id) || s.Silent < p.host.Cluster.Detect() {
 		return nil
 	}
-	if slices.ContainsFunc(p.host.Logs(), (*group.Group).Restored) {
+	if r := p.host.Restore(); r.Discards() || r.Yielded {
 		return errBehind
 	}
 	lacks := p.lackedDormant(p.state.Load())
 	for _, c := range p.votes() {
-		if _, kept := c.kept(); !kept && c.lacks() { // a lapsed vote starts no lease, but commits
+		if _, kept := c.kept(); c.lacks() && (!kept || c.group.Restored()) { // a lapsed vote starts no lease, but commits
 			lacks = append(lacks, c.group.Info.Name)
 		}
 	}

@@ -217,11 +217,18 @@ func (r *Reporter) HasTurn() bool {
 }
 
 // Reported returns this host's current member record.
-func (r *Reporter) Reported() cluster.Member {
+func (r *Reporter) Reported() cluster.Member { return r.record(r.group.Restored()) }
+
+// AfterTakeover returns the record that this host of a pair would have after a takeover, which ends the wait of a
+// restored log for its peer's. A log that was discarded still has to catch up.
+func (r *Reporter) AfterTakeover() cluster.Member {
+	return r.record(r.group.Restored() && r.group.Host.Restore().Yielded)
+}
+
+func (r *Reporter) record(restored bool) cluster.Member {
 	disk := r.diskFitness()
 	trouble := r.store.Trouble()
 	id := r.identity.Get()
-	restored := r.group.Restored()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	m := r.condition.Of(r.member)

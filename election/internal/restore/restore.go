@@ -168,6 +168,28 @@ func (m *Marks) noteCaughtUp(n *group.Group, before group.RestoreState) {
 	group.Signal(m.due)
 }
 
+// KeepRestoredLogs ends the restrictions of a restored host of a pair that has stored a takeover, and reports whether it
+// had any. The votes that it has lost no longer count, and the peer gives up the entries that it lacks (Rules "take over"
+// and "yield", model/pair.pml).
+func (m *Marks) KeepRestoredLogs() bool {
+	m.mu.Lock()
+	keeps := m.restore.Pending() && !m.restore.Discards() && !m.restore.Yielded
+	if keeps {
+		m.restore = group.RestoreState{Count: m.restore.Count + 1}
+		m.unsaved = true
+	}
+	m.mu.Unlock()
+	if !keeps {
+		return false
+	}
+	for _, g := range m.host.Logs() { // [Checker.CatchUp] may be waiting for a leader
+		g.Protocol.SetRestored(false, "")
+	}
+	m.restoreChanged.Send()
+	group.Signal(m.due)
+	return true
+}
+
 // AwaitDivergence returns [ErrDiverged] when this host must discard its logs, or nil when ctx is done.
 func (m *Marks) AwaitDivergence(ctx context.Context) error {
 	select {

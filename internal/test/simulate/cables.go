@@ -13,10 +13,17 @@ type cabling struct {
 	gatewayDown bool
 	intercepts  bool   // the network answers for a host, wherever the request goes
 	firewalled  string // the host that accepts no new connection
+	deaf        string // the host whose firewall drops all IP; ARP passes
+	dropsPings  bool   // the hosts drop each other's, and still serve their clients
 }
 
 func (c *cabling) separates(a, b string) bool {
 	return a != b && (c.split || slices.Contains(c.unplugged, a) || slices.Contains(c.unplugged, b))
+}
+
+// severs reports whether no IP packet passes between two hosts.
+func (c *cabling) severs(a, b string) bool {
+	return c.separates(a, b) || (a != b && (a == c.deaf || b == c.deaf))
 }
 
 // recable changes the cabling, and with it the links.
@@ -27,7 +34,7 @@ func (w *world) recable(change func(*cabling)) {
 	n.mu.Unlock()
 	for _, a := range w.hosts {
 		for _, b := range w.hosts {
-			n.change(a.address, b.address, func(l *link) { l.severed = n.cabling.separates(a.address, b.address) })
+			n.change(a.address, b.address, func(l *link) { l.severed = n.cabling.severs(a.address, b.address) })
 		}
 	}
 	if w.pairing != nil && w.hosts[0].isApartFrom(w.hosts[1]) {
@@ -48,6 +55,19 @@ func (h *host) isUnplugged() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return slices.Contains(n.cabling.unplugged, h.address)
+}
+
+func (h *host) dropsIP() bool {
+	n := h.world.network
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.cabling.deaf == h.address
+}
+
+func (n *network) passesPings() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.cabling.deaf == "" && !n.cabling.dropsPings
 }
 
 func (n *network) intercepts() bool {

@@ -22,6 +22,7 @@ type ethernet struct{ *vipd }
 
 // offer is a request with [lan.Question].Offer that has reached a host.
 type offer struct {
+	lan.Offer
 	from net.HardwareAddr
 	at   time.Time
 }
@@ -42,8 +43,8 @@ func (ethernet) Neighbours(string, bool) []lan.Neighbour {
 func (e ethernet) Ask(q lan.Question) (net.HardwareAddr, error) {
 	e.process.pass()
 	defer e.process.pass()
-	if q.Offer && !e.host.isApartFrom(e.host.peer()) && !e.process.dead.Load() {
-		e.host.peer().offers.Store(q.Target, offer{e.host.mac(), time.Now()})
+	if q.Offer != nil && !e.host.isApartFrom(e.host.peer()) && !e.process.dead.Load() {
+		e.host.peer().offers.Store(q.Target, offer{*q.Offer, e.host.mac(), time.Now()})
 	}
 	for _, mac := range e.owners(q.Target) {
 		isAsked := q.To == nil || slices.Equal(q.To, mac) || e.host.world.network.intercepts()
@@ -71,15 +72,33 @@ func (e ethernet) owners(ip netip.Addr) (macs []net.HardwareAddr) {
 
 func (ethernet) PortOf(string, net.HardwareAddr) lan.Port { return lan.Port{} }
 
-func (e ethernet) AwaitOffer(ctx context.Context, _ string, vips []netip.Addr) (net.HardwareAddr, error) {
+func (e ethernet) AwaitOffer(ctx context.Context, _ string, vips []netip.Addr) (lan.Offer, net.HardwareAddr, error) {
 	for began := time.Now(); wait.Sleep(ctx, 2*lan.Timeout); {
 		for _, ip := range vips {
 			if last, ok := e.host.offers.Load(ip); ok && last.(offer).at.After(began) {
-				return last.(offer).from, nil
+				return last.(offer).Offer, last.(offer).from, nil
 			}
 		}
 	}
-	return nil, ctx.Err()
+	return lan.Offer{}, nil, ctx.Err()
+}
+
+func (e ethernet) Ping(p lan.Ping) (port uint16, answered bool) {
+	e.process.pass()
+	defer e.process.pass()
+	isOwner := slices.ContainsFunc(e.owners(p.Target), func(mac net.HardwareAddr) bool { return slices.Equal(mac, p.To) })
+	if isOwner && e.host.world.network.passesPings() {
+		return p.Ports[0], true
+	}
+	time.Sleep(lan.Timeout)
+	return 0, false
+}
+
+func (ethernet) Ports([]netip.Addr) []uint16 { return nil }
+
+// IgnoresClients has clients that ask all the time.
+func (e ethernet) IgnoresClients(ctx context.Context, c lan.Clients) bool {
+	return e.host.dropsIP() && wait.Sleep(ctx, c.Patience) && e.host.dropsIP()
 }
 
 // timeOfDay returns the host's wall clock.

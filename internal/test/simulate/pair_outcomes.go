@@ -199,6 +199,38 @@ func (n *nemesis) closeStandbysFirewall(holder *host) {
 	n.checkNoDeadEnd(pick(n.rng, n.hosts), "a reboot of both hosts, one with a closed firewall")
 }
 
+// deafenHolder lets the firewall of the holder of all groups drop all IP. It still answers ARP.
+func (n *nemesis) deafenHolder(holder *host) {
+	holder = n.gather(holder)
+	if holder == nil || n.pairing.wanted() == pair.Confirm {
+		return
+	}
+	const audit = 10 * time.Second // the standby must have seen its pings answered
+	time.Sleep(audit)
+	n.timeline.add(holder.name, "its firewall drops all IP")
+	n.recable(func(c *cabling) { c.deaf = holder.address })
+	n.checkTakeover(holder.peer(), n.takeoverTime()+2*n.detect+audit, "its peer began to drop all IP")
+}
+
+// loseHolderOfRestored cuts the holder's power after its standby has heard that it was restored, and could not catch up.
+func (n *nemesis) loseHolderOfRestored(holder *host) {
+	holder = n.gather(holder)
+	if holder == nil {
+		return
+	}
+	peer := holder.peer()
+	old := peer.backUp()
+	n.writeAlone(holder)
+	time.Sleep(3*time.Second + n.detect)
+	peer.retire()
+	peer.restore(old)
+	n.closeFirewall(peer)
+	peer.reinstate()
+	time.Sleep(3*n.detect + 5*time.Second)
+	holder.retire()
+	n.checkNoDeadEnd(peer, "the loss of a restored standby's holder")
+}
+
 // writeAlone gives a holder entries that its peer lacks.
 func (n *nemesis) writeAlone(holder *host) {
 	time.Sleep(2 * n.detect)

@@ -43,6 +43,8 @@ var pairProcedures = []struct {
 	{"stop the service behind a blocked port", inModeFence((*nemesis).stopBehindBlockedPort)},
 	{"lose the standby's packets", (*nemesis).loseStandbysPackets},
 	{"fail a group's disk", (*nemesis).failGroupsDisk},
+	{"drop all IP on the holder", (*nemesis).deafenHolder},
+	{"lose the holder of a restored standby", (*nemesis).loseHolderOfRestored},
 }
 
 func hasPairProcedures(p Profile) bool { return isPair(p) && !p.Operated }
@@ -136,7 +138,7 @@ func watchGatesOf(parts []*host) (stayedOpen func() bool) {
 func (w *world) reached() []*host {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return slices.DeleteFunc(w.openLocked(), func(h *host) bool { return h.isUnplugged() || !h.kernel.has(h.clock.now()) })
+	return slices.DeleteFunc(w.openLocked(), func(h *host) bool { return h.isUnplugged() || h.dropsIP() || !h.kernel.has(h.clock.now()) })
 }
 
 // servesAlone reports whether clients reach h, and no other host, in each group that h has.
@@ -255,9 +257,10 @@ func (n *nemesis) stopHolder(holder *host) {
 func (n *nemesis) blockPeerPort(holder *host) {
 	check, first, second := n.checkNoneFenced(), holder.watchGates(), holder.peer().watchGates()
 	n.cutLink(holder, holder.peer())
+	n.recable(func(c *cabling) { c.dropsPings = true })
 	time.Sleep(n.takeoverTime() + 2*n.detect)
 	n.judge(invBlockedPortStays, first() && second()).
-		orFail("only the peer port is blocked, and a holder's gate has closed")
+		orFail("only the peer port and ping are blocked, and a holder's gate has closed")
 	check()
 }
 

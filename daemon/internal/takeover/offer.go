@@ -1,0 +1,181 @@
+package takeover
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/vipd/vipd/internal/lan"
+	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/wait"
+	"github.com/vipd/vipd/vip"
+)
+
+// A standby never takes a VIP for which its peer answers. Instead its probes carry an offer, which says what it misses
+// as a client. A missing answer may be the standby's own fault, so the holder lets go only if it can confirm that (Rule
+// "let go"). The probes then go unanswered, and the standby takes over as after any failure.
+
+// offerOn returns the offer for the next probe on a network; nil if this host would not take the group over.
+func (w *watch) offerOn(p *probe, s pair.Status) *lan.Offer {
+	if s.Mode == pair.Confirm || !w.status.Healthy || w.status.Holds || w.blocked {
+		return nil
+	}
+	bid := w.bid()
+	return &lan.Offer{
+		Unanswered: p.service.unanswered >= vip.Questions,
+		MissedElsewhere: slices.ContainsFunc(w.probes, func(other *probe) bool {
+			return other.link != p.link && other.service.missed >= vip.Questions
+		}),
+		Priority: bid.Priority,
+		Delay:    bid.Delay,
+	}
+}
+
+// bid says when this host would replace the group's holder.
+func (w *watch) bid() pair.Bid {
+	if !w.status.Preempts {
+		return pair.Bid{}
+	}
+	return pair.Bid{Priority: w.status.Priority, Delay: w.cfg.PreemptDelay}
+}
+
+// bids returns [pair.Sight.Bids], which stand in for the offers where calls pass in one direction.
+func (h *Host) bids(s pair.Status) map[string]pair.Bid {
+	if s.Mode != pair.Available || !s.OneWay {
+		return nil
+	}
+	bids := make(map[string]pair.Bid)
+	for _, w := range h.watches {
+		if w.status.Preempts {
+			bids[w.status.Name] = w.bid()
+		}
+	}
+	return bids
+}
+
+// listener hears the offers for a held group on one network, and watches the clients there while they come.
+type listener struct {
+	link     string
+	vips     []netip.Addr
+	peerMACs []string
+
+	last    atomic.Pointer[heardOffer]
+	heard   chan struct{} // has a value after each offer
+	ignores atomic.Bool   // see [lan.Network.IgnoresClients]
+}
+
+// heardOffer is an offer with its time of arrival.
+type heardOffer struct {
+	lan.Offer
+	at time.Time
+}
+
+// listen lets a holder hear the offers of a peer that it cannot reach.
+func (h *Host) listen(ctx context.Context, w *watch, s pair.Status) {
+	if s.Mode == pair.Confirm || !w.status.Holds {
+		w.endListening()
+		return
+	}
+	if w.stopListening != nil {
+		return
+	}
+	ctx, w.stopListening = context.WithCancel(ctx)
+	patience := h.Detect()
+	if s.Mode == pair.Fence {
+		patience = max(patience, fencePatience)
+	}
+	for _, p := range w.probes {
+		l := &listener{link: p.link, vips: p.vips, peerMACs: s.PeerMACs, heard: make(chan struct{}, 1)}
+		w.listeners = append(w.listeners, l)
+		h.listening.Go(func() { l.hearOffers(ctx, h.Network) })
+		h.listening.Go(func() { l.watchClients(ctx, h.Network, patience) })
+	}
+}
+
+// fencePatience is for how long at least a client must get no answer before a holder lets itself be switched off.
+const fencePatience = 5 * time.Second
+
+func (w *watch) endListening() {
+	if w.stopListening != nil {
+		w.stopListening()
+		w.stopListening = nil
+		w.listeners = nil
+	}
+}
+
+func (l *listener) isPeer(mac net.HardwareAddr) bool {
+	return slices.Contains(l.peerMACs, mac.String())
+}
+
+func (l *listener) hearOffers(ctx context.Context, network lan.Network) {
+	for ctx.Err() == nil {
+		offer, from, err := network.AwaitOffer(ctx, l.link, l.vips)
+		if err != nil || !l.isPeer(from) { // this host keeps holding
+			wait.Sleep(ctx, time.Second)
+			continue
+		}
+		l.last.Store(&heardOffer{offer, time.Now()})
+		select {
+		case l.heard <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// watchClients looks once after each offer, so the holder of a dead peer pays nothing.
+func (l *listener) watchClients(ctx context.Context, network lan.Network, patience time.Duration) {
+	for {
+		select {
+		case <-l.heard:
+		case <-ctx.Done():
+			return
+		}
+		l.ignores.Store(network.IgnoresClients(ctx, lan.Clients{Link: l.link, VIPs: l.vips, IsPeer: l.isPeer, Patience: patience}))
+		wait.Sleep(ctx, 2*lan.Timeout)
+	}
+}
+
+// weighOffers fills in the facts that follow from the peer's offers.
+func (h *Host) weighOffers(w *watch, s pair.Status, g *groupFacts) {
+	var bid pair.Bid
+	if s.OneWay {
+		g.offered = slices.Contains(s.Theirs.Healthy, w.status.Name)
+		bid = s.Theirs.Bids[w.status.Name]
+	}
+	lifetime := 2*time.Second + time.Duration(len(h.watches))*packetGap // see [Host.note]
+	for _, l := range w.listeners {
+		offer := l.last.Load()
+		if s.OneWay || offer == nil || time.Since(offer.at) >= lifetime {
+			continue
+		}
+		g.offered = true
+		bid = pair.Bid{Priority: offer.Priority, Delay: offer.Delay}
+		if why := w.whyUnserved(l, offer.Offer); why != "" {
+			g.unserved = why + ", and " + s.Peer.Name + " gets no answer there either"
+		}
+	}
+	switch {
+	case !w.status.Weakened || bid.Priority <= w.status.Priority:
+		w.outrankedSince = time.Time{}
+	case w.outrankedSince.IsZero():
+		w.outrankedSince = time.Now()
+	}
+	g.outranked = !w.outrankedSince.IsZero() && time.Since(w.outrankedSince) >= bid.Delay
+}
+
+// whyUnserved returns how this host confirms what an offer misses, or "" if it does not.
+func (w *watch) whyUnserved(l *listener, offer lan.Offer) string {
+	if offer.Unanswered && l.ignores.Load() {
+		return "this host answers no client on " + l.link
+	}
+	for _, s := range w.segments {
+		isSilent := s.evidence() == lost || s.evidence() == unknown
+		if offer.MissedElsewhere && s.link != l.link && isSilent {
+			return "no other machine answers on " + s.link
+		}
+	}
+	return ""
+}
