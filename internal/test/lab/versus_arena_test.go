@@ -12,9 +12,6 @@ import (
 	"github.com/vipd/vipd/control"
 )
 
-// versusDetect is the detection time of both systems.
-const versusDetect = time.Second
-
 // arena is one system on one topology.
 type arena struct {
 	*Lab
@@ -74,7 +71,7 @@ detect: %[3]v
 data_dir: %[4]s/disk/vipd
 socket: %[4]s/vipd.sock
 witness: {url: "pair://available"}
-vip: {interface: %[5]s, addresses: ["%[6]s"], announce: %[7]t}
+vip: {interface: %[5]s, addresses: [%[6]s], announce: %[7]t}
 hooks: {notify: %[8]s}
 checks: [{name: service, script: %[9]s, interval: 1s, timeout: 30s}]
 `
@@ -86,10 +83,25 @@ func (a *arena) nodeAddress(h *Host) string {
 	return a.addressOf(h).String()
 }
 
+func (a *arena) vipdAddresses() string {
+	if a.secondLeg {
+		return fmt.Sprintf("%q, {address: %s, interface: eth1}", a.vip(), secondVIP)
+	}
+	return fmt.Sprintf("%q", a.vip())
+}
+
+// keepalivedLink ends the line of the first VIP, and adds the second.
+func (a *arena) keepalivedLink() string {
+	if a.secondLeg {
+		return "eth0\n  " + secondVIP + " dev eth1"
+	}
+	return a.vipLink()
+}
+
 func (a *arena) startVipd() {
 	for _, h := range a.Hosts {
 		notify, check := a.installScripts(h)
-		text := fmt.Sprintf(versusVipd, h, a.nodeAddress(h), versusDetect, h.Dir, a.vipLink(), a.vip(), !a.cloud, notify, check)
+		text := fmt.Sprintf(versusVipd, h, a.nodeAddress(h), a.detect(), h.Dir, a.vipLink(), a.vipdAddresses(), !a.cloud, notify, check)
 		a.daemons[h] = started(a.t, h, func() (*Daemon, error) { return h.serve(VipdConfig{Binary: vipdOf(a.t)}, text) })
 	}
 	_, err := a.holder.orders(a.t.Context(), "init")
@@ -100,7 +112,7 @@ func (a *arena) startVipd() {
 	a.must(err)
 	var s control.Status
 	err = WaitFor(long, func() (_ bool, err error) {
-		time.Sleep(versusDetect)
+		time.Sleep(a.detect())
 		s, err = statusOf(a.t.Context(), a.holder)
 		return s.Failover != nil && s.Failover.State == control.FailoverReady && len(s.Warnings) == 0, err
 	})
@@ -144,11 +156,11 @@ func (a *arena) startKeepalived() {
 	for i, h := range a.Hosts {
 		notify, check := a.installScripts(h)
 		peer := a.Others(h)[0]
-		text := fmt.Sprintf(versusKeepalived, check, 101-i, versusDetect.Seconds()/3.6, a.addressOf(h), a.addressOf(peer), a.vip(), a.vipLink(), notify)
+		text := fmt.Sprintf(versusKeepalived, check, 101-i, a.detect().Seconds()/3.6, a.addressOf(h), a.addressOf(peer), a.vip(), a.keepalivedLink(), notify)
 		a.daemons[h] = started(a.t, h, func() (*Daemon, error) { return h.runKeepalived(text) })
 		want := []string{"MASTER", "BACKUP"}[i]
 		a.must(WaitFor(long, func() (bool, error) {
-			time.Sleep(versusDetect / 10)
+			time.Sleep(a.detect() / 10)
 			return a.state(h) == want, nil
 		}))
 	}
@@ -180,10 +192,10 @@ func (a *arena) suffer(m mishap) (o outcome) {
 	if m.peerOff {
 		a.shutDown(a.standby)
 	}
-	time.Sleep(2 * versusDetect)
+	time.Sleep(2 * a.detect())
 	calls := len(notified(a.t, a.holder))
 	began := time.Now()
-	if before := a.client.between(began.Add(-versusDetect), began.Add(-versusDetect/2)); !before.served || a.state(a.holder) != "MASTER" {
+	if before := a.client.between(began.Add(-a.detect()), began.Add(-a.detect()/2)); !before.served || a.state(a.holder) != "MASTER" {
 		a.t.Fatalf("%s does not serve before the fault: %v", a.holder, before)
 	}
 	repair := m.begin(a)
@@ -191,7 +203,7 @@ func (a *arena) suffer(m mishap) (o outcome) {
 	o.bothBound = a.hasVIP(a.holder) && a.hasVIP(a.standby)
 	repaired := time.Now()
 	repair()
-	time.Sleep(time.Until(repaired.Add(phase + versusDetect/2)))
+	time.Sleep(time.Until(repaired.Add(phase + a.detect()/2)))
 	o.during = a.client.between(began, repaired.Add(-echoInterval))
 	o.after = a.client.between(repaired, repaired.Add(phase))
 	o.hooks = len(notified(a.t, a.holder)) - calls
@@ -205,7 +217,7 @@ func (a *arena) suffer(m mishap) (o outcome) {
 // begins at the last contact, and the client has to learn of the new holder.
 func (a *arena) compareHistory(o outcome) {
 	saw := o.during.outage + o.after.outage
-	tolerance := 2 * versusDetect
+	tolerance := time.Second + a.detect()
 	s, err := statusOf(a.t.Context(), a.standby)
 	if err != nil { // it is off
 		s, err = statusOf(a.t.Context(), a.holder)

@@ -73,13 +73,14 @@ type echoRound struct {
 // echoClient asks for the VIP as any client does, and at each host's hardware address to count the holders.
 type echoClient struct {
 	cloud bool
+	late  time.Duration // an answer that takes so long counts as none
 
 	mu     sync.Mutex
 	rounds []echoRound
 }
 
 func (a *arena) startClient() *echoClient {
-	c := &echoClient{cloud: a.cloud}
+	c := &echoClient{cloud: a.cloud, late: a.detect() / 2}
 	own := a.addressOf(a.Client)
 	for i, h := range a.Hosts {
 		hop := a.address(byte(201 + i))
@@ -121,7 +122,7 @@ func (c *echoClient) receive(conn *net.UDPConn, way int) {
 		}
 		c.mu.Lock()
 		r := &c.rounds[binary.BigEndian.Uint32(buffer)]
-		r.answered[way] = time.Since(r.sent) < versusDetect/2
+		r.answered[way] = time.Since(r.sent) < c.late
 		c.mu.Unlock()
 	}
 }

@@ -4,7 +4,6 @@ package lab
 
 import (
 	"fmt"
-	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -34,6 +33,8 @@ func mishaps() []mishap {
 		{name: "dead port", begin: (*arena).killPort},
 		{name: "ifdown", begin: (*arena).takeDown},
 		{name: "firewall", begin: (*arena).closeFirewall},
+		{name: "drops all", begin: (*arena).dropAll},
+		{name: "late port", begin: (*arena).bootBehindLatePort},
 		{name: "hung disk", begin: func(a *arena, h *Host) func() { return a.breakDisk(h, (*Disk).Hang) }, disks: true},
 		{name: "read-only disk", begin: func(a *arena, h *Host) func() { return a.breakDisk(h, (*Disk).Fail) }, disks: true},
 	} {
@@ -45,6 +46,7 @@ func mishaps() []mishap {
 	hasRouter := func(n topology) bool { return !n.cloud }
 	return append(all,
 		mishap{name: "both firewalls", begin: (*arena).closeFirewalls, harmless: true},
+		mishap{name: "only the service is open", begin: (*arena).openOnlyService, harmless: true},
 		mishap{name: "router", begin: (*arena).rebootRouter, harmless: true, applies: hasRouter},
 		mishap{name: "router, peer off", begin: (*arena).rebootRouter, harmless: true, applies: hasRouter, peerOff: true},
 		mishap{name: "switch", begin: (*arena).rebootSwitch},
@@ -62,12 +64,16 @@ func inOrder(repairs ...func()) func() {
 	}
 }
 
-// crash takes the carrier from a crossover cable too.
 func (a *arena) crash(h *Host) func() {
 	plugIn := a.killPort(h)
+	return inOrder(plugIn, a.cutPower(h))
+}
+
+// cutPower takes the carrier from a crossover cable too. The caller has cut the host off.
+func (a *arena) cutPower(h *Host) (boot func()) {
 	a.daemons[h].Kill()
 	a.must(h.SignalAll(unix.SIGKILL))
-	a.must(h.IP("addr flush to " + a.vip().String()))
+	a.must(h.IP("addr flush to "+a.vip().String(), "addr flush to "+secondVIP))
 	if a.peerLink {
 		a.must(h.IP("link set eth1 down"))
 	}
@@ -75,10 +81,17 @@ func (a *arena) crash(h *Host) func() {
 		if a.peerLink {
 			a.must(h.IP("link set eth1 up"))
 		}
-		plugIn()
 		a.ifup(h)
 		a.must(a.daemons[h].Restart())
 	}
+}
+
+// bootBehindLatePort reboots a host whose switch port forwards only after the repair, as with spanning tree.
+func (a *arena) bootBehindLatePort(h *Host) func() {
+	forward := a.killPort(h)
+	boot := a.cutPower(h)
+	boot()
+	return forward
 }
 
 func (a *arena) shutDown(h *Host) func() {
@@ -118,6 +131,19 @@ func (a *arena) closeFirewalls() func() {
 	return inOrder(a.closeFirewall(a.holder), a.closeFirewall(a.standby))
 }
 
+// dropAll leaves ARP, which is not IP.
+func (a *arena) dropAll(h *Host) func() {
+	return inOrder(a.drop(h.ns, "inet inbound", "input", "iifname != lo"), a.drop(h.ns, "inet outbound", "output", "oifname != lo"))
+}
+
+// openOnlyService closes ping and all ports on both hosts, except that of the service. Neighbour discovery passes.
+func (a *arena) openOnlyService() func() {
+	closeAll := func(h *Host) func() {
+		return a.drop(h.ns, "inet firewall", "input", "meta l4proto { tcp, icmp, 112 }", "icmpv6 type echo-request")
+	}
+	return inOrder(closeAll(a.holder), closeAll(a.standby))
+}
+
 // breakDisk also stops the service, as its check notices.
 func (a *arena) breakDisk(h *Host, how func(*Disk)) func() {
 	how(a.disks[h])
@@ -154,6 +180,3 @@ func (a *arena) rebootSwitch() func() {
 func (a *arena) cutPeerLink() func() {
 	return inOrder(a.drop(a.holder.ns, "inet cut", "input", "iifname eth1"), a.drop(a.standby.ns, "inet cut", "input", "iifname eth1"))
 }
-
-// phase is how long a fault lasts, and for how long the client is watched after the repair.
-const phase = 5*versusDetect + time.Second

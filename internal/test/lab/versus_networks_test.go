@@ -6,16 +6,19 @@ import (
 	"fmt"
 	"net/netip"
 	"strings"
+	"time"
 )
 
 // topology is a network on which two hosts serve a client. The lab's balancer is the router.
 type topology struct {
-	name     string
-	route    string // the gateway of the hosts' default route; "" if they have none
-	is6      bool
-	peerLink bool // vipd's hosts talk on eth1. VRRP stays on the clients' network, as is usual.
-	cloud    bool // the VIP is on lo, and a load balancer sends the client to any host that answers
-	wire     func(*arena)
+	name      string
+	route     string // the gateway of the hosts' default route; "" if they have none
+	is6       bool
+	peerLink  bool // vipd's hosts talk on eth1. VRRP stays on the clients' network, as is usual.
+	cloud     bool // the VIP is on lo, and a load balancer sends the client to any host that answers
+	secondLeg bool // the group has a VIP on eth1 too, as a router has. The client and the peer link are on eth0.
+	isQuick   bool // it has the default detect
+	wire      func(*arena)
 }
 
 var topologies = []topology{
@@ -27,7 +30,23 @@ var topologies = []topology{
 	{name: "IPv6", route: "fd00::2", is6: true},
 	{name: "anti-spoofing", route: "10.11.12.2", wire: (*arena).filterSpoofing},
 	{name: "cloud", route: "10.11.12.2", cloud: true, wire: (*arena).answerAllARP},
+	{name: "bridge with guests", route: "10.11.12.2", wire: (*arena).addGuests},
+	{name: "two networks", route: "10.11.12.2", secondLeg: true, wire: (*arena).addManagementNetwork},
+	{name: "default detect", route: "10.11.12.2", isQuick: true},
 }
+
+const secondVIP = "10.0.0.20"
+
+// detect returns the detection time of both systems.
+func (n topology) detect() time.Duration {
+	if n.isQuick {
+		return 500 * time.Millisecond
+	}
+	return time.Second
+}
+
+// phase is how long a fault lasts, and for how long the client is watched after the repair.
+const phase = 6 * time.Second
 
 // address returns one on the clients' network.
 func (n topology) address(last byte) netip.Addr {
@@ -100,6 +119,22 @@ func (a *arena) addCrossover() {
 	a.must(a.holder.IP("link add eth1 type veth peer name eth1 netns " + a.standby.ns.name))
 	for _, h := range a.Hosts {
 		a.must(h.IP("link set eth1 up", "addr add "+peerLinkAddress(h)+"/24 dev eth1"))
+	}
+}
+
+// addGuests makes eth0 of each host a bridge with the cable and a guest, which the host knows. The guests live in the
+// switch's namespace, where each answers only on its own interface.
+func (a *arena) addGuests() {
+	a.must(run("ip", "netns", "exec", a.wires.ns.name, "sysctl", "-q", "net.ipv4.conf.all.arp_ignore=1"))
+	for i, h := range a.Hosts {
+		guest := a.address(byte(101 + i))
+		mac := fmt.Sprintf("02:00:00:00:01:%02d", i)
+		a.must(h.IP("link set eth0 down", "addr flush dev eth0", "link set eth0 name cable",
+			"link add eth0 address "+hexMAC(h.MAC())+" up type bridge", "link set cable master eth0 up",
+			fmt.Sprintf("link add tap up master eth0 type veth peer name g-%s address %s netns %s", h, mac, a.wires.ns.name),
+			fmt.Sprintf("neigh add %s lladdr %s dev eth0 nud permanent", guest, mac)))
+		a.onSwitch(fmt.Sprintf("link set g-%s up", h), fmt.Sprintf("addr add %s/32 dev g-%s", guest, h),
+			fmt.Sprintf("route add %s dev g-%s", a.addressOf(h), h))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/vipd/vipd/internal/test/testkit"
 	"github.com/vipd/vipd/internal/test/tier"
@@ -22,6 +23,8 @@ var sampleCells = []string{
 	"IPv6/router, peer off",
 	"crossover/holder dead port",
 	"cloud/standby dead port",
+	"two networks/holder dead port",
+	"bridge with guests/holder drops all",
 }
 
 // lostFaults are those in which keepalived is better on every network. docs/benchmarks.md says why.
@@ -80,7 +83,7 @@ func runCell(t *testing.T, n topology, m mishap) {
 	oracle.Wait()
 	t.Logf("%-48s vipd: %v, then %v; keepalived: %v, then %v", n.name+"/"+m.name, ours.during, ours.after, theirs.during, theirs.after)
 
-	losses := compareOutcomes(m, ours, theirs)
+	losses := compareOutcomes(m, n.detect(), ours, theirs)
 	switch known := slices.Contains(lostFaults, m.name); {
 	case !ours.after.served:
 		t.Error("the client is not served after the repair")
@@ -92,18 +95,18 @@ func runCell(t *testing.T, n topology, m mishap) {
 }
 
 // compareOutcomes returns where vipd has broken its promise.
-func compareOutcomes(m mishap, ours, theirs outcome) (losses []string) {
+func compareOutcomes(m mishap, detect time.Duration, ours, theirs outcome) (losses []string) {
 	lose := func(broken bool, what string) {
 		if broken {
 			losses = append(losses, what)
 		}
 	}
 	lose(theirs.during.served && !ours.during.served, "only keepalived serves during the fault")
-	lose(ours.during.outage > theirs.during.outage+3*versusDetect, "the fault costs over 3 × detect more")
-	lose(ours.after.outage > theirs.after.outage+3*versusDetect, "the repair costs over 3 × detect more")
+	lose(ours.during.outage > theirs.during.outage+3*detect, "the fault costs over 3 × detect more")
+	lose(ours.after.outage > theirs.after.outage+3*detect, "the repair costs over 3 × detect more")
 	lose(ours.during.overlap > 0 && theirs.during.overlap == 0, "only vipd has two holders during the fault")
 	lose(ours.after.overlap > 0 && theirs.after.overlap == 0 && !theirs.bothBound, "only vipd has two holders after the repair")
-	lose(ours.after.overlap > 5*versusDetect, "two holders remain for over 5 × detect")
+	lose(ours.after.overlap > 5*detect, "two holders remain for over 5 × detect")
 	lose(m.harmless && ours.during.outage+ours.after.outage > 0, "the client has lost packets")
 	lose(m.harmless && ours.hooks > 0, "the holder has run a hook")
 	return losses
