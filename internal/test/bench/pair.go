@@ -74,13 +74,19 @@ func switchoverSystems() (all []system) {
 	return append(all, unfenced, fenced)
 }
 
-// measurePairs measures crashes and switchovers. The latter have one lab at a time, since a command outlasts the stagger.
+// measurePairCrashes gives each system the machine to itself.
+func measurePairCrashes(ctx context.Context, b *bench, r *record) error {
+	rested := pairVipd(pair.Available)
+	rested.rest = connectTime
+	return errors.Join(
+		inRounds(cell{rested, crash(), headlineRuns, 1})(ctx, b, r),
+		inRounds(cell{twoKeepalived(keepPairTuned, tunedKeepalived()), crash(), headlineRuns, 1})(ctx, b, r))
+}
+
+// measurePairs measures keepalived's defaults, and switchovers. Those have one lab at a time, since a command outlasts
+// the stagger.
 func measurePairs(ctx context.Context, b *bench, r *record) error {
-	err := errors.Join(
-		inRounds(cell{pairVipd(pair.Available), crash(), variantRuns, 7})(ctx, b, r),
-		inRounds(
-			cell{twoKeepalived(keepPairTuned, tunedKeepalived()), crash(), variantRuns, 7},
-			cell{twoKeepalived(keepPairDefault, defaultKeepalived()), crash(), slowRuns, 4})(ctx, b, r))
+	err := inRounds(cell{twoKeepalived(keepPairDefault, defaultKeepalived()), crash(), slowRuns, 4})(ctx, b, r)
 	for _, s := range switchoverSystems() {
 		err = errors.Join(err, inRounds(cell{s, switchover(), cellRuns, 1})(ctx, b, r))
 	}
@@ -92,7 +98,7 @@ func measurePairFaults(ctx context.Context, b *bench, r *record) (err error) {
 	for _, s := range pairSystems() {
 		var cells []cell
 		for _, f := range pairFaults() {
-			if f.name != crashed || !s.takesOverAtOnce() { // measurePairs has the other crashes
+			if f.name != crashed || !s.takesOverAtOnce() { // measurePairCrashes has the other crashes
 				cells = append(cells, cell{s, f, pairFaultRuns, 1})
 			}
 		}
@@ -210,7 +216,9 @@ func outageAndOverlap(r *results, system, fault string) string {
 func pairTargets(r *results) []target {
 	available := pairName(pair.Available)
 	all := []target{
-		atMost("slowest failover, ms: "+available, r.of(available, crashed, outage), variantRuns, samples.max, 1.5*ms(detect), 0),
+		atMost("slowest failover, ms: "+available, r.of(available, crashed, outage), headlineRuns, samples.max, 1.5*ms(detect), 0),
+		atMost("median failover of a pair, ms, within 2 % of "+keepPairTuned, r.of(available, crashed, outage), headlineRuns, samples.median,
+			1.02*r.of(keepPairTuned, crashed, outage).median(), 0),
 		atMost("two holders after a split has ended, ms", r.of(available, split, healing), pairFaultRuns, samples.max, 2*ms(detect), 0),
 	}
 	for _, mode := range pair.Modes() {

@@ -34,7 +34,8 @@ func sections() []section {
 		{"groups32-loaded", 330, inRounds(loadedGroupsCell())},
 		{"groups", 75, inRounds(cell{groupedVipd(tenGroups, 10), crash(), cellRuns, 1})},
 		{"groups32", 100, inRounds(cell{groupedVipd(mostGroups, 32), crash(), cellRuns, 1})},
-		{"pair", 150, measurePairs},
+		{"pair-crash", 450, measurePairCrashes},
+		{"pair", 100, measurePairs},
 		{"pair-faults", 160, measurePairFaults},
 		{"faults", 50, func(ctx context.Context, b *bench, r *record) error {
 			frozen := inRounds(
