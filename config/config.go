@@ -112,6 +112,7 @@ type Config struct {
 	// (sun_path, unix(7)). The default is /run/vipd/NAME.sock.
 	Socket string
 
+	mayDiffer  []string // the keys in which the hosts are meant to differ
 	source     source
 	places     places
 	dispatcher *script.Dispatcher // see [Config.VetScripts]
@@ -304,6 +305,7 @@ func (r *reader) file(m mapping, c *Config, hostname string) {
 		c.Admin = readAdmin(r, r.mapping(admin))
 	}
 	r.cluster(m.get("cluster"), c)
+	c.mayDiffer = r.mayDiffer(m.get("may_differ"))
 	c.Witness = readWitness(r, m.get("witness"))
 	r.topLevel(m, c, perHost)
 	if c.VIP.Relay != nil {

@@ -167,10 +167,8 @@ func addressSettings(path string, c *Config) (all []setting) {
 }
 
 func checkSettings(path string, c *Config) (all []setting) {
-	for _, h := range c.Checks {
-		if _, own := h.Probe.(health.Own); !own { // the daemon's own checks are not in the file
-			all = append(all, setting{key: path + "[" + h.Name + "]", text: CheckText(h)})
-		}
+	for _, h := range c.checksInFile() {
+		all = append(all, setting{key: path + "[" + h.Name + "]", text: CheckText(h)})
 	}
 	return all
 }

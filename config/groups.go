@@ -113,6 +113,7 @@ func (c *Config) common(group string) *Config {
 		DataDir: filepath.Join(c.DataDir, "groups", group), Socket: GroupSocket(c.Socket, group),
 	}
 	g.VIP.Instance = g.Socket
+	g.mayDiffer = c.mayDiffer
 	for _, k := range keysIn(inherited) {
 		k.copy(g, c)
 	}

@@ -6,13 +6,14 @@ import (
 )
 
 // key describes one key that a file may contain. The accepted keys, the hints, the parsing of plain values,
-// inheritance by groups and [Difference] all follow from this description.
+// inheritance by groups, [Difference] and [Config.Shared] all follow from this description.
 type key struct {
 	path    string // [] means any item of a list
 	kind    string // the kind of the value, to complete "this is not …"
 	example string
-	scope   scope  // of a top-level key; nested keys have that of their section
-	restart string // how to change the value, if a reload cannot
+	scope   scope   // of a top-level key; nested keys have that of their section
+	restart string  // how to change the value, if a reload cannot
+	hosts   sharing // whether the value must agree between the hosts
 	field
 }
 
@@ -44,6 +45,7 @@ func keys() []key {
 		keyTable.all = slices.Concat(
 			nodeKeys(),
 			clusterKeys(),
+			comparisonKeys(),
 			witnessKeys(),
 			vipKeys(),
 			failoverKeys(),

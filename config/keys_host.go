@@ -1,6 +1,9 @@
 package config
 
-import "strconv"
+import (
+	"strconv"
+	"strings"
+)
 
 // This file has the keys about the host and its cluster.
 
@@ -8,19 +11,19 @@ func nodeKeys() []key {
 	return []key{
 		{path: "node", kind: "a mapping", example: "{address: 10.11.12.4}"},
 		{
-			path: "node.name", kind: "a name", example: "vm1", restart: restart,
+			path: "node.name", kind: "a name", example: "vm1", restart: restart, hosts: ownValue(),
 			field: shown(func(c *Config) string { return c.Node.Name }),
 		},
 		{
-			path: "node.address", kind: "an IP address", example: "10.11.12.4", restart: changeIt,
+			path: "node.address", kind: "an IP address", example: "10.11.12.4", restart: changeIt, hosts: ownValue(),
 			field: shown(func(c *Config) string { return listenText(c.Node.Address) }),
 		},
 		{
-			path: "node.priority", kind: "a whole number", example: "100",
+			path: "node.priority", kind: "a whole number", example: "100", hosts: ownValue(),
 			field: shown(func(c *Config) string { return strconv.Itoa(c.Node.Priority) }),
 		},
 		{
-			path: "node.witness", kind: "true or false", example: "true", restart: restart,
+			path: "node.witness", kind: "true or false", example: "true", restart: restart, hosts: ownValue(),
 			field: boolField(func(c *Config) *bool { return &c.Node.Witness }),
 		},
 	}
@@ -33,14 +36,24 @@ func clusterKeys() []key {
 			example: "{expect: [10.11.12.4, 10.11.12.5, 10.11.12.6], secret_file: /etc/vipd/secret}",
 		},
 		{
-			path: "cluster.expect", kind: "a list", example: "[10.11.12.4, 10.11.12.5, 10.11.12.6]",
+			path: "cluster.expect", kind: "a list", example: "[10.11.12.4, 10.11.12.5, 10.11.12.6]", hosts: ownValue(),
 			field: shown(func(c *Config) string { return listText(c.Formation.Expect) }),
 		},
 		{path: "cluster.expect[]", kind: "an IP address", example: "10.11.12.4"},
 		{
-			path: "cluster.secret_file", kind: "an absolute path", example: "/etc/vipd/secret",
+			path: "cluster.secret_file", kind: "an absolute path", example: "/etc/vipd/secret", hosts: ownValue(),
 			field: pathField(func(c *Config) *string { return &c.Formation.SecretFile }),
 		},
+	}
+}
+
+func comparisonKeys() []key {
+	return []key{
+		{
+			path: "may_differ", kind: "a list", example: "[hooks.notify]", hosts: ownValue(),
+			field: shown(func(c *Config) string { return strings.Join(c.mayDiffer, ", ") }),
+		},
+		{path: "may_differ[]", kind: "the name of a key", example: "hooks.notify"},
 	}
 }
 
@@ -48,11 +61,12 @@ func witnessKeys() []key {
 	return []key{
 		{path: "witness", kind: "a mapping", example: "{url: azure://example/vipd}"},
 		{
-			path: "witness.url", kind: "the URL of a store", example: "azure://example/vipd",
+			path: "witness.url", kind: "the URL of a store", example: "azure://example/vipd", hosts: inCluster(),
 			field: shown(func(c *Config) string { return c.Witness.URL }),
 		},
 		{
 			path: "witness.credentials_file", kind: "an absolute path", example: "/etc/vipd/witness.key",
+			hosts: ownValue(),
 			field: shown(func(c *Config) string { return c.Witness.CredentialsFile }),
 		},
 	}
@@ -62,20 +76,21 @@ func adminKeys() []key {
 	return []key{
 		{path: "admin", kind: "a mapping", example: "{listen: 10.11.12.4:7610}"},
 		{
-			path: "admin.listen", kind: "an IP address and a port", example: "10.11.12.4:7610",
+			path: "admin.listen", kind: "an IP address and a port", example: "10.11.12.4:7610", hosts: ownValue(),
 			field: shown(func(c *Config) string { return listenText(c.Admin.Listen) }),
 		},
 		{path: "admin.tls", kind: "a mapping", example: "{certificate: /etc/vipd/admin.pem, key: /etc/vipd/admin.key}"},
 		{
-			path: "admin.tls.certificate", kind: "an absolute path", example: "/etc/vipd/admin.pem",
+			path: "admin.tls.certificate", kind: "an absolute path", example: "/etc/vipd/admin.pem", hosts: ownValue(),
 			field: shown(func(c *Config) string { return c.Admin.TLS.Certificate }),
 		},
 		{
-			path: "admin.tls.key", kind: "an absolute path", example: "/etc/vipd/admin.key",
+			path: "admin.tls.key", kind: "an absolute path", example: "/etc/vipd/admin.key", hosts: ownValue(),
 			field: shown(func(c *Config) string { return c.Admin.TLS.Key }),
 		},
 		{
 			path: "admin.tls.client_ca", kind: "an absolute path", example: "/etc/vipd/monitoring.pem",
+			hosts: ownValue(),
 			field: shown(func(c *Config) string { return c.Admin.TLS.ClientCA }),
 		},
 	}
@@ -86,6 +101,7 @@ func azureKeys() []key {
 		{path: "azure", kind: "a mapping", example: "{scheduled_events: true}"},
 		{
 			path: "azure.scheduled_events", kind: "true or false", example: "true", restart: restart,
+			hosts: sameValue(),
 			field: boolField(func(c *Config) *bool { return &c.ScheduledEvents }),
 		},
 	}
@@ -95,11 +111,11 @@ func logKeys() []key {
 	return []key{
 		{path: "log", kind: "a mapping", example: "{level: info, format: text}"},
 		{
-			path: "log.level", kind: "a log level", example: "info",
+			path: "log.level", kind: "a log level", example: "info", hosts: ownValue(),
 			field: shown(func(c *Config) string { return c.Log.Level.String() }),
 		},
 		{
-			path: "log.format", kind: "text or json", example: "text",
+			path: "log.format", kind: "text or json", example: "text", hosts: ownValue(),
 			field: choiceField(func(c *Config) *bool { return &c.Log.JSON }, "text", "json"),
 		},
 	}
@@ -108,12 +124,12 @@ func logKeys() []key {
 func pathKeys() []key {
 	return []key{
 		{
-			path: "data_dir", kind: "an absolute path", example: "/var/lib/vipd",
+			path: "data_dir", kind: "an absolute path", example: "/var/lib/vipd", hosts: ownValue(),
 			restart: "stop vipd, move the directory, and start vipd",
 			field:   shown(func(c *Config) string { return c.DataDir }),
 		},
 		{
-			path: "socket", kind: "an absolute path", example: "/run/vipd/vipd.sock",
+			path: "socket", kind: "an absolute path", example: "/run/vipd/vipd.sock", hosts: ownValue(),
 			restart: "restore the old value; change it only while vipd is stopped",
 			field:   shown(func(c *Config) string { return c.Socket }),
 		},
@@ -127,6 +143,6 @@ func groupKeys() []key {
 			scope: holderOnly,
 		},
 		{path: "groups.NAME", kind: "a mapping", example: "{vip: {interface: eth0, addresses: [198.51.100.127]}}"},
-		{path: "groups.NAME.priority", kind: "a whole number", example: "100"},
+		{path: "groups.NAME.priority", kind: "a whole number", example: "100", hosts: ownValue()},
 	}
 }

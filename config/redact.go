@@ -65,9 +65,12 @@ func (c *Config) Redact() func(string) string {
 			}
 		}
 	}
+	// The replacer prefers the earlier of two matches, and one command may begin with another.
+	slices.SortStableFunc(commands, func(a, b []string) int { return len(commandText(b)) - len(commandText(a)) })
 	for _, command := range commands {
 		if len(command) > 1 {
 			hide(strings.Join(command, " "), command[0]+" "+hidden)
+			hide(commandText(command), command[0]+" "+hidden) // as in a [Change]
 		}
 	}
 	for _, command := range commands {
