@@ -55,6 +55,7 @@ func Import(of []Host, o Options) (*Result, error) {
 	if err := c.vet(); err != nil {
 		return nil, err
 	}
+	c.allowOtherArguments()
 	var r report
 	for _, h := range hosts {
 		c.balancer(h)

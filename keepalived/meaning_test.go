@@ -373,3 +373,16 @@ func TestAPatternIsNotReadBeyondTheLimit(t *testing.T) {
 		t.Errorf("read %d bytes, %v; want one more than the limit", size, err)
 	}
 }
+
+func TestImportAcceptsOnlyOtherArgumentsOfTheSameScript(t *testing.T) {
+	const allowed = "may_differ: [hooks.master.arguments]"
+	for second, want := range map[string]bool{`"/bin/up b"`: true, `"/bin/up a"`: false, `"/bin/other a"`: false} {
+		first := instanceText("A", 100, `notify_master "/bin/up a"`)
+		r := importTexts(t, first, instanceText("A", 100, "notify_master "+second))
+		for _, f := range r.Files {
+			if strings.Contains(f.Text, allowed) != want || strings.Contains(f.Text, "may_differ") != want {
+				t.Errorf("with %s, want %q: %t\n%s", second, allowed, want, f.Text)
+			}
+		}
+	}
+}
