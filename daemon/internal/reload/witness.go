@@ -6,6 +6,7 @@ import (
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/daemon/internal/witness"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/pair"
 )
@@ -25,12 +26,12 @@ func (h *Host) witnessDiagnostics(file *config.Config, s cluster.Status) []diag.
 	if actual == "" || actual == written || actual == withoutSlash {
 		return nil
 	}
-	command := "vipd witness add " + written
+	command := "vipd witness add " + hint.Quote(written)
 	if mode, _ := pair.ParseURL(written); mode != "" {
 		command = "vipd pair " + string(mode)
 	}
 	if !pair.IsURL(actual) {
-		command = "vipd witness remove; " + command
+		command = "vipd witness remove && " + command
 	}
 	return []diag.Diagnostic{diag.WitnessIgnored(file.File, written, actual, command)}
 }
