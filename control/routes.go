@@ -92,6 +92,7 @@ func routeCommands(mux *http.ServeMux, g *accessGuard, d Daemon) {
 		mux.Handle("POST /v1/confirm-stopped", commandWithoutResult(g, confirmer.ConfirmStopped))
 	}
 	routeRestart(mux, g, d)
+	routeConfiguration(mux, g, d)
 	mux.Handle("POST /v1/pause", commandWithoutResult(g, d.Pause))
 	mux.Handle("POST /v1/resume", commandWithoutResult(g, d.Resume))
 	orders := map[string]func(context.Context) error{"freeze": d.Freeze, "thaw": d.Thaw, "rotate": d.Rotate, "witness/remove": d.RemoveWitness}

@@ -157,12 +157,15 @@ func (h *host) connect() {
 		StaticRoutes: cfg.Platform.StaticRoutes,
 		Duplicates:   h.duplicates,
 		Devices:      h.services.Devices,
+		TryProbe:     cfg.Platform.ProbeOnce,
+		Publish:      h.verifier.Publish,
 		Lock:         h.reloads,
 		Log:          cfg.Log,
 	}
 	h.api = &api.Host{
 		Reloader:          h.reloader,
 		Restarter:         h,
+		Comparer:          h.verifier,
 		Cluster:           h.node,
 		File:              cfg.settings,
 		Groups:            partsOf(h, func(g *group) *api.Group { return g.api }),

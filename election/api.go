@@ -10,6 +10,8 @@ import (
 	"github.com/vipd/vipd/election/internal/switchover"
 	"github.com/vipd/vipd/events"
 	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/drift"
+	"github.com/vipd/vipd/internal/rollout"
 )
 
 // The peer calls that the node answers itself. Each internal package declares its own.
@@ -31,6 +33,8 @@ func (h *localHost) route(r *rpc.Router) {
 	})
 	apiReadiness.Handle(r, h.answerReadiness)
 	apiConnect.Handle(r, h.answerConnect)
+	apiListing.Handle(r, h.answerListing)
+	apiReload.Handle(r, h.answerReload)
 	h.bootstrap.Route(r)
 	h.pki.Route(r)
 	h.roster.Route(r)
@@ -113,6 +117,10 @@ type Handlers struct {
 	Verifier Verifier
 	// Dirty answers the other members' calls about what may run on this host.
 	Dirty dirty.Handler
+	// Listing answers [Node.FetchListing]. It must not block.
+	Listing func(drift.Request) (drift.Chunk, error)
+	// Reload answers [Node.ReloadOn]. from is the ID of the calling member.
+	Reload func(ctx context.Context, from string, o rollout.Order) (rollout.Answer, error)
 }
 
 // handleWith installs h for the peer RPCs and the status, with defaults for nil

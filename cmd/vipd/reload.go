@@ -2,43 +2,45 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"os"
-	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/health"
 )
 
 func reloadCommand(o *options) *cobra.Command {
 	var order control.Reload
+	var all bool
 	c := &cobra.Command{
 		Use:     "reload",
 		GroupID: groupHost,
 		Short:   "Reload the configuration",
 		Long: `Reload the configuration and show the changes. Unchanged settings are not touched, and
 the VIP moves only if the new settings require it, for example if a new check fails.
---dry-run tries new checks, except scripts and holder checks.
+--dry-run tries new checks, except scripts.
+
+With --all, every host validates its own file, and the command shows the changes and
+whether the VIP will move. If all files are valid, the hosts apply them in turn, the
+holder last. Edit or copy the files first: vipd never writes the file of another host.
 
 If the file is invalid or a change needs a restart, nothing is applied, all reasons are
 listed, and the exit code is 2. systemctl reload vipd and SIGHUP also reload.`,
-		Example: "  vipd reload --dry-run\n  vipd reload",
+		Example: "  vipd reload --dry-run\n  vipd reload\n  vipd reload --all",
 		Args:    noArguments,
 	}
 	dryRunFlag(c, &order.DryRun)
+	c.Flags().BoolVar(&all, "all", false, "reload on all hosts, each from its own file")
 	ask := o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
+		if all {
+			return o.reloadAll(ctx, c, daemon, order.DryRun)
+		}
 		reloaded, err := daemon.Reload(ctx, order)
 		if err != nil {
 			return err
-		}
-		if order.DryRun && o.socket == "" {
-			reloaded.Warnings = append(reloaded.Warnings, failingChecks(ctx, o.config, reloaded.Changes)...)
 		}
 		return o.show(c, reloaded, reloadText(reloaded, order.DryRun))
 	})
@@ -51,31 +53,6 @@ listed, and the exit code is 2. systemctl reload vipd and SIGHUP also reload.`,
 		return ask(c, args)
 	}
 	return o.withDaemonFlags(c)
-}
-
-// failingChecks tries the new and changed checks, and warns of those that fail. It runs no scripts, which need
-// the daemon's environment, and no holder checks, which are expected to fail on a standby.
-func failingChecks(ctx context.Context, file string, changes []control.Setting) (warnings []string) {
-	cfg, err := config.Load(file)
-	if err != nil {
-		return nil // changed since the daemon read it
-	}
-	for _, group := range cfg.All() {
-		for _, check := range group.Checks {
-			changed := slices.ContainsFunc(changes, func(c control.Setting) bool {
-				return strings.HasSuffix(c.Key, "checks["+check.Name+"]") && c.To == config.CheckText(check)
-			})
-			if _, script := check.Probe.(health.Script); !changed || script || check.Holder {
-				continue
-			}
-			briefly, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
-			if tried := health.Watch(briefly, check.Probe); tried.Asked > 0 && tried.Lost == tried.Asked {
-				warnings = append(warnings, fmt.Sprintf("check %s fails on this host now, so applying it may move the VIP: %v", check.Name, tried.Last))
-			}
-			cancel()
-		}
-	}
-	return warnings
 }
 
 // validateFile validates the file before the daemon is called, because only a

@@ -38,7 +38,8 @@ func TestMain(m *testing.M) {
 // [simulated.mask] for what is not shown as it is. A line such as "vm1# vipd leader" is typed. Below the line
 // follow the output to stdout, the output to stderr (after "! "), and the exit code if it is not 0. "<FILE" at
 // the end is standard input. "vm1# cut" cuts the members off from each other and from the witness,
-// "vm1# group NAME ADDRESS HOLDER" adds a group, and "vm1# priority N" edits the daemon's file.
+// "vm1# group NAME ADDRESS HOLDER" adds a group, and "vm1# priority N", "vm1# notify COMMAND" and
+// "vm1# socket PATH" edit the daemon's file.
 func TestSessions(t *testing.T) {
 	tier.CI(t)
 	files, err := filepath.Glob("testdata/sessions/*.txt")
@@ -122,6 +123,12 @@ func (w world) enter(t *testing.T, host, command string) string {
 		for _, name := range []string{"vm1", "vm2", "vm3"} {
 			w.cluster.listen(t, filepath.Join(w.dir, name+"+"+words[1]+".sock"), name, words[1])
 		}
+		return ""
+	case "notify":
+		w.cluster.Edit(host, func(file *config.Config) { file.Hooks.Notify = words[1:] })
+		return ""
+	case "socket":
+		w.cluster.Edit(host, func(file *config.Config) { file.Socket = strings.Join(words[1:], "") })
 		return ""
 	case "priority":
 		priority, err := strconv.Atoi(words[1])

@@ -32,8 +32,6 @@ var (
 		"a member is unhealthy")
 	CodeMemberPaused = declare("member_paused",
 		"a member is paused")
-	CodeVIPsDiffer = declare("vips_differ",
-		"a member's VIPs differ from the leader's")
 	CodeVersionsDiffer = declare("versions_differ",
 		"the members run different versions")
 	CodeTooFewVoters = declare("too_few_voters",
@@ -137,21 +135,6 @@ func MemberPaused(member string) Diagnostic {
 // HostPaused says that an operator has paused this host, self.
 func HostPaused(self string) Diagnostic {
 	return Diagnostic{CodeMemberPaused, Warning, self, "THIS HOST IS PAUSED and does not take over the VIPs", "`vipd resume` after the maintenance"}
-}
-
-// VIPsDiffer says which of the leader's VIPs a member lacks, and which it has in addition.
-func VIPsDiffer(member, leader string, missing, more []string) Diagnostic {
-	var parts []string
-	if len(missing) > 0 {
-		parts = append(parts, fmt.Sprintf("not %s, as %s has", strings.Join(missing, ", "), leader))
-	}
-	if len(more) > 0 {
-		parts = append(parts, fmt.Sprintf("%s, which %s lacks", strings.Join(more, ", "), leader))
-	}
-	return Diagnostic{
-		CodeVIPsDiffer, Warning, member, member + " has different VIPs: " + strings.Join(parts, ", and ") + "; it takes over only if no other host can",
-		"change its file, and run `vipd reload` there",
-	}
 }
 
 // VersionsDiffer lists the versions that the members run, each with its members.

@@ -20,6 +20,55 @@ var (
 		"only one host configures a group")
 )
 
+// The codes of differences between the hosts' configurations, for [HostsDiffer].
+var (
+	CodeVIPsDiffer = declare("vips_differ",
+		"a member's VIPs differ from the leader's")
+	CodeChecksDiffer = declare("checks_differ",
+		"a host lacks another's check, or one of its checks is not the same")
+	CodeSettingMissing = declare("setting_missing",
+		"a host lacks another's fencing, `cloud` or relay, or lists other services")
+	CodeConfigDiffers = declare("config_differs",
+		"hosts differ in any other key that [must agree](configuration.md#what-must-agree)")
+)
+
+// DifferentKey is a key in which two hosts differ.
+type DifferentKey struct {
+	Key    string
+	OnlyOn string // the host that sets the key, if the other does not
+}
+
+// HostsDiffer says in which keys the running configurations of two hosts differ. It does not say which is right.
+func HostsDiffer(code Code, member, other string, keys []DifferentKey) Diagnostic {
+	const most = 4
+	var named []string
+	for _, k := range keys[:min(most, len(keys))] {
+		if k.OnlyOn == "" {
+			named = append(named, k.Key)
+		} else {
+			named = append(named, "only "+k.OnlyOn+" has "+k.Key)
+		}
+	}
+	if len(keys) > most {
+		named = append(named, fmt.Sprintf("and %d more", len(keys)-most))
+	}
+	what := "settings"
+	switch code {
+	case CodeVIPsDiffer:
+		what = "VIPs"
+	case CodeChecksDiffer:
+		what = "checks"
+	default:
+	}
+	return Diagnostic{
+		Code: code, Severity: Warning, Subject: member,
+		Text: fmt.Sprintf("%s and %s have different %s: %s", min(member, other), max(member, other), what,
+			strings.Join(named, ", ")),
+		Hint: "see `vipd diff`; make the files agree, or list an intended difference under may_differ, " +
+			"and run `vipd reload --all`",
+	}
+}
+
 // ConfigInvalid says that the file has become invalid since the daemon read it.
 func ConfigInvalid(file string) Diagnostic {
 	return Diagnostic{CodeConfigInvalid, Warning, file, file + " has mistakes, and vipd could not start again with it", "`vipd check` shows them"}

@@ -19,10 +19,6 @@ var (
 		"a test write to a member's `data_dir` fails")
 	CodeOutOfDescriptors = declare("out_of_descriptors",
 		"a member has too few file descriptors for a failover")
-	CodeSettingMissing = declare("setting_missing",
-		"a host lacks another's fencing or relay, or lists other services")
-	CodeChecksDiffer = declare("checks_differ",
-		"a host lacks another's check, or one of its checks tests something else")
 	CodeExclusiveViolated = declare("exclusive_violated",
 		"an exclusive check passes on several hosts")
 	CodeStandbysFailed = declare("standbys_failed",
@@ -92,22 +88,6 @@ func OutOfDescriptors(member string) Diagnostic {
 	}
 }
 
-// SettingMissing says that a member lacks keys which another has, and which all hosts need alike.
-func SettingMissing(member, other string, keys []string) Diagnostic {
-	return Diagnostic{
-		Code: CodeSettingMissing, Severity: Warning, Subject: member,
-		Text: fmt.Sprintf("the configuration of %s lacks %s, which %s has", member, strings.Join(keys, " and "), other),
-		Hint: "configure all hosts alike, and run `vipd reload` where you changed the file",
-	}
-}
-
-// ServicesDiffer says that a member lists more items than the holder, or has them in another order.
-func ServicesDiffer(member, holder, own, held string) Diagnostic {
-	d := SettingMissing(member, holder, nil)
-	d.Text = fmt.Sprintf("%s has the services %s, and the holder %s has %s", member, own, holder, held)
-	return d
-}
-
 // ExclusiveViolated says that a check which should pass on one host passes on several.
 func ExclusiveViolated(check string, members []string) Diagnostic {
 	return Diagnostic{
@@ -153,13 +133,4 @@ func FailoverNoStandby(member, why, hint string) Diagnostic {
 // FailoverUnverified says why vipd cannot tell whether a failover would work. member may be empty.
 func FailoverUnverified(member, why string) Diagnostic {
 	return Diagnostic{Code: CodeFailoverUnverified, Severity: Warning, Subject: member, Text: why}
-}
-
-// ChecksDiffer says that a failure would be noticed on only one of two hosts.
-func ChecksDiffer(member, holder, differences string) Diagnostic {
-	return Diagnostic{
-		Code: CodeChecksDiffer, Severity: Warning, Subject: member,
-		Text: fmt.Sprintf("%s and %s have different checks: %s", member, holder, differences),
-		Hint: "write the same checks and liveness keys on all hosts, except for each host's own address, and run `vipd reload`",
-	}
 }

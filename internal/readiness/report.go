@@ -60,17 +60,16 @@ type Part struct {
 	Store       *Link     `json:"store,omitempty"`        // to the witness in an object store; nil if untested
 	DiskTrouble bool      `json:"disk_trouble,omitempty"` // real writes fail or hang
 	Segments    []Segment `json:"segments,omitempty"`
-	Settings    []string  `json:"settings,omitempty"`  // keys that are set here, and that every successor needs too
-	Notifies    bool      `json:"notifies,omitempty"`  // a notify hook may do what the key services does elsewhere
+	Settings    []string  `json:"settings,omitempty"`  // those of the keys below that are set here, and relay
+	Notifies    bool      `json:"notifies,omitempty"`  // has a notify hook; peers up to 0.7.0 would warn without it
 	Exclusive   []string  `json:"exclusive,omitempty"` // names of the exclusive checks
 	Probed      Evidence  `json:"probed,omitempty"`    // a load balancer probes this host
 	Fencing     *Fencing  `json:"fencing,omitempty"`   // nil without a fence agent
 
-	// Checks has a digest of what each check tests, by name; nil up to 0.6.0.
-	Checks map[string]string `json:"checks,omitzero"`
+	// Listing is the ID of the settings that must agree between the hosts, see package drift; "" up to 0.7.0.
+	Listing string `json:"listing,omitempty"`
 
-	Items []string `json:"items,omitempty"` // the names in the key services, in order
-	// Warnings are about those items on this host.
+	// Warnings are about the items of the key services on this host.
 	Warnings []diag.Diagnostic `json:"warnings,omitempty"`
 	// ByHand are those items that run on this host while it is unmanaged.
 	ByHand []string `json:"by_hand,omitempty"`

@@ -28,6 +28,7 @@ import (
 type Host struct {
 	Reloader
 	control.Restarter
+	control.Comparer
 	Cluster   *election.Node        // of the default group
 	File      func() *config.Config // of all groups
 	Groups    func() []*Group       // those that run, the default group first
@@ -53,6 +54,7 @@ type Host struct {
 // Reloader changes the configuration.
 type Reloader interface {
 	control.Tuner
+	control.MemberReloader
 	Reload(context.Context, control.Reload) (control.Reloaded, error)
 }
 
@@ -76,6 +78,8 @@ var _ interface {
 	control.Daemon
 	control.Tuner
 	control.Restarter
+	control.Comparer
+	control.MemberReloader
 	control.PortTester
 	control.StopConfirmer
 	control.Maintainer

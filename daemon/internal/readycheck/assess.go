@@ -221,7 +221,7 @@ func (v view) doubts(m cluster.MemberStatus) []diag.Diagnostic {
 	case v.part(m.Member).Probed == readiness.No && v.part(v.Leader).Probed == readiness.Yes:
 		why = "gets no probes from a load balancer, unlike the holder"
 	default:
-		return append(v.problems(m, readiness.Doubt), v.missingSettings(m)...)
+		return append(v.problems(m, readiness.Doubt), v.configDoubts(m)...)
 	}
 	return []diag.Diagnostic{diag.FailoverUnverified(m.Name, m.Name+" "+why)}
 }
@@ -229,8 +229,7 @@ func (v view) doubts(m cluster.MemberStatus) []diag.Diagnostic {
 func (v view) warnings() (all []diag.Diagnostic) {
 	for _, m := range v.Members { // in an order that does not change
 		if v.runs(m.ID) {
-			all = slices.Concat(all, v.blockedLinks(m), v.problems(m, readiness.NoVote, readiness.NoHold), v.failures(m), v.missingSettings(m))
-			all = append(all, v.differentChecks(m)...)
+			all = slices.Concat(all, v.blockedLinks(m), v.problems(m, readiness.NoVote, readiness.NoHold), v.failures(m))
 		}
 	}
 	return slices.Concat(all, v.itemWarnings(), v.copies(), v.severalPrimaries(), v.unfenceable())

@@ -30,11 +30,6 @@ func newScene() *scene {
 
 func (s *scene) set(name string, p readiness.Part) { s.Reports[name].Groups[""] = p }
 
-func (s *scene) lists(holder, standby string) {
-	s.set("vm1", readiness.Part{Items: strings.Fields(holder)})
-	s.set("vm2", readiness.Part{Items: strings.Fields(standby)})
-}
-
 func (s *scene) warns(name string, d diag.Diagnostic) {
 	s.set(name, readiness.Part{Warnings: []diag.Diagnostic{d}})
 }
@@ -95,36 +90,10 @@ func TestAssessJudgesOnlyWhatTheReportsShow(t *testing.T) {
 		"the port is closed on vm2":        {func(s *scene) { s.passes(yes, no) }, NotReady, "vm2", diag.CodeServicePortBlocked},
 		"it is open only to others":        {func(s *scene) { s.passes(no, no) }, Ready, "vm2", ""},
 		"the port is closed on the holder": {func(s *scene) { s.passes(no, yes) }, Ready, "vm2", diag.CodeServicePortBlocked},
-		"only a standby fences": {
-			func(s *scene) { s.set("vm3", readiness.Part{Settings: []string{"hooks.fence"}}) },
-			Ready, "vm2", diag.CodeSettingMissing,
-		},
-		"only the holder fences": {
-			func(s *scene) { s.set("vm1", readiness.Part{Settings: []string{"hooks.fence"}}) },
-			Unknown, "vm2", diag.CodeSettingMissing,
-		},
-		"the log has not said yet that vm3 is a witness": {
-			func(s *scene) {
-				s.set("vm1", readiness.Part{Settings: []string{"hooks.fence"}})
-				s.set("vm2", readiness.Part{Settings: []string{"hooks.fence"}})
-				s.Members[2].Version = ""
-			},
-			Ready, "vm2", "",
-		},
-		"the same services":         {func(s *scene) { s.lists("a b", "a b") }, Ready, "vm2", ""},
-		"a service is missing":      {func(s *scene) { s.lists("a b", "a") }, Unknown, "vm2", diag.CodeSettingMissing},
-		"one more service":          {func(s *scene) { s.lists("a", "a b") }, Unknown, "vm2", diag.CodeSettingMissing},
-		"another order":             {func(s *scene) { s.lists("a b", "b a") }, Unknown, "vm2", diag.CodeSettingMissing},
-		"an earlier release's list": {func(s *scene) { s.lists("a b", "") }, Ready, "vm2", ""},
-		"a unit on a standby":       {func(s *scene) { s.warns("vm3", diag.OnStandby("a")) }, Ready, "vm2", diag.UnitOnStandby},
-		"this host's own warning":   {func(s *scene) { s.warns("vm1", diag.Busy("a", "restarting")) }, Ready, "vm2", ""},
-		"a failed stop":             {func(s *scene) { s.warns("vm3", diag.StopFailed("a", "busy", "")) }, Ready, "vm2", ""},
-		"hooks in place of services": {func(s *scene) {
-			s.set("vm1", readiness.Part{Settings: []string{readiness.ServicesKey}})
-			s.set("vm2", readiness.Part{Notifies: true})
-			s.Members[2].Witness = true
-		}, Ready, "vm2", ""},
-		"only the holder is probed": {func(s *scene) { s.set("vm1", readiness.Part{Probed: yes}); s.set("vm2", readiness.Part{Probed: no}) }, Unknown, "vm2", ""},
+		"a unit on a standby":              {func(s *scene) { s.warns("vm3", diag.OnStandby("a")) }, Ready, "vm2", diag.UnitOnStandby},
+		"this host's own warning":          {func(s *scene) { s.warns("vm1", diag.Busy("a", "restarting")) }, Ready, "vm2", ""},
+		"a failed stop":                    {func(s *scene) { s.warns("vm3", diag.StopFailed("a", "busy", "")) }, Ready, "vm2", ""},
+		"only the holder is probed":        {func(s *scene) { s.set("vm1", readiness.Part{Probed: yes}); s.set("vm2", readiness.Part{Probed: no}) }, Unknown, "vm2", ""},
 		"replicas": {func(s *scene) {
 			for i := range s.Members[1:] {
 				m := &s.Members[i+1]

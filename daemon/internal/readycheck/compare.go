@@ -80,44 +80,6 @@ func (v view) blockedPort(m cluster.MemberStatus) []diag.Diagnostic {
 	return []diag.Diagnostic{diag.ServicePortBlocked(m.Name, open, port)}
 }
 
-// missingKeys returns the keys that other has, and without which m would not do the same.
-func (v view) missingKeys(m, other cluster.Member) (missing []string) {
-	own, reported := v.Reports[m.ID].Groups[v.group]
-	for _, key := range v.part(other).Settings {
-		switch {
-		case !reported, m.Witness, slices.Contains(own.Settings, key), key == readiness.ServicesKey && own.Notifies:
-		case m.Version == "": // this host has not applied its record yet, and it may be a witness
-		case key == readiness.CloudKey && m.ID == v.Leader.ID: // that is critical, and has its own diagnostic
-		case key == readiness.FenceKey && v.part(other).Fencing != nil:
-			missing = append(missing, "fencing")
-		default:
-			missing = append(missing, cluster.Brief(key))
-		}
-	}
-	return missing
-}
-
-// missingSettings reports a host that holds, or would take over, without something that another is configured to do.
-func (v view) missingSettings(m cluster.MemberStatus) []diag.Diagnostic {
-	other, name, _ := v.model(m, func(other cluster.Member) bool { return len(v.missingKeys(m.Member, other)) > 0 })
-	missing := v.missingKeys(m.Member, other)
-	held := v.part(v.Leader).Items
-	listed := v.part(m.Member).Items
-	compared := len(held) > 0 && len(listed) > 0 // an earlier release reports none
-	for _, item := range held {
-		if compared && !slices.Contains(listed, item) {
-			missing = append(missing, cluster.Brief(item)+" in services")
-		}
-	}
-	switch {
-	case len(missing) > 0:
-		return []diag.Diagnostic{diag.SettingMissing(m.Name, name, missing)}
-	case compared && !slices.Equal(held, listed):
-		return []diag.Diagnostic{diag.ServicesDiffer(m.Name, v.Leader.Name, cluster.Brief(strings.Join(listed, ", ")), cluster.Brief(strings.Join(held, ", ")))}
-	}
-	return nil
-}
-
 // itemWarnings returns what the other hosts say about their items. A failed stop is known from the log.
 func (v view) itemWarnings() (all []diag.Diagnostic) {
 	for _, m := range v.Members {

@@ -48,6 +48,7 @@ type Group struct {
 
 	segments atomic.Pointer[[]readiness.Segment]
 	port     netcheck.ServicePort
+	listing  ownListing
 }
 
 // Features returns the tests of the network, and the verdict.
@@ -57,6 +58,7 @@ func (g *Group) Features() feature.List {
 			scrape.UnreachableFrom = len(g.unreachable(s))
 		}},
 		{Name: "service port", Run: g.watchServicePort},
+		{Name: "comparison", Diagnose: g.diagnoseConfig},
 		{Name: "readiness", Describe: g.addReadiness, Verify: g.verify},
 	}
 }
@@ -69,13 +71,9 @@ func (g *Group) verify(p *readiness.Part) {
 	if segments := g.segments.Load(); segments != nil {
 		p.Segments = *segments
 	}
-	if cfg.HasVIP() {
-		var hosts []cluster.MemberStatus
-		if len(cfg.Checks) > 0 { // only these can name a host
-			hosts = g.Node.Outline().Hosts()
-		}
-		p.Checks = checkDigests(cfg, hosts)
-	}
+	id, listing := g.listing.get(cfg, g.Verifier.Cluster.Outline().Hosts(), g.Verifier.IsVIP)
+	g.Verifier.offer(id, listing)
+	p.Listing = id
 	p.Port, p.Passes = g.port.Result()
 	for _, c := range cfg.Checks {
 		if c.Exclusive {
@@ -96,7 +94,7 @@ func storeLink(w cluster.WitnessStatus) *readiness.Link {
 	return new(readiness.Link)
 }
 
-// sharedSettings names the keys of cfg without which a successor would not do what this host does.
+// sharedSettings is [readiness.Part.Settings].
 func sharedSettings(cfg *config.Config) (keys []string) {
 	if conf.HasFenceDevice(cfg) {
 		keys = append(keys, readiness.FenceKey)

@@ -17,8 +17,8 @@ import (
 
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/drift"
 	"github.com/vipd/vipd/internal/readiness"
-	"github.com/vipd/vipd/internal/wait"
 )
 
 const (
@@ -34,23 +34,28 @@ type Config struct {
 	Ask    func(context.Context) cluster.Status // Status, with the leader's contacts
 	// Exchange sends a message to a member over a new connection. The answer is nil if its release has no reports.
 	Exchange func(ctx context.Context, id string, m readiness.Message) (*readiness.Message, error)
-	Parts    func() map[string]readiness.Part // must not block
-	Probes   []readiness.Probe
-	Changed  func() // is called when [Monitor.Knowledge] has changed, and at intervals; must not block
+	// FetchListing asks a member for a part of a listing that one of its messages has named.
+	FetchListing func(ctx context.Context, id string, r drift.Request) (drift.Chunk, error)
+	Parts        func() map[string]readiness.Part // must not block
+	Probes       []readiness.Probe
+	Changed      func() // is called when [Monitor.Knowledge] has changed, and at intervals; must not block
 }
 
 // Monitor verifies this host's part in a failover, and collects the reports of the other hosts. Its methods are safe
 // for concurrent use.
 type Monitor struct {
-	cfg Config
+	cfg   Config
+	woken chan struct{} // see [Monitor.wake]
 
 	mu       sync.Mutex // never held during a call to cfg
 	links    map[string]*link
 	problems [][]readiness.Problem // by probe
 	direct   map[string]received
 	relayed  map[string]received
-	last     readiness.Report // this host's, at the last tick
-	version  int              // counts the changes of last and direct, which the peers are told at once
+	last     readiness.Report         // this host's, at the last tick
+	version  int                      // counts the changes of last and direct, which the peers are told at once
+	urgent   int                      // the last version that must not wait for the next tick
+	listings map[string]storedListing // by ID
 }
 
 type received struct {
@@ -59,19 +64,25 @@ type received struct {
 }
 
 type link struct {
-	result   *readiness.Link // nil if untested
-	failures int             // in a row, while the peer was running
-	down     bool
-	busy     bool
-	due      time.Time
-	told     int // the version that the peer has
+	result    *readiness.Link // nil if untested
+	failures  int             // in a row, while the peer was running
+	down      bool
+	busy      bool
+	due       time.Time
+	told      int // the version that the last exchange was begun for
+	delivered int // the version that the peer is known to have
+	calls     int // counts the reports that the peer has sent without being asked
 }
+
+// works reports whether the last exchange has succeeded, or none has ended yet.
+func (l *link) works() bool { return l.failures == 0 && !l.down }
 
 // NewMonitor returns a monitor, which answers at once and verifies once it runs.
 func NewMonitor(cfg Config) *Monitor {
 	return &Monitor{
 		cfg: cfg, links: make(map[string]*link), problems: make([][]readiness.Problem, len(cfg.Probes)),
 		direct: make(map[string]received), relayed: make(map[string]received),
+		woken: make(chan struct{}, 1), listings: make(map[string]storedListing),
 	}
 }
 
@@ -103,7 +114,10 @@ func (m *Monitor) Run(ctx context.Context) error {
 			due = time.Now().Add(interval(s))
 			m.cfg.Changed()
 		}
-		if !wait.Sleep(ctx, coalesce.Wait(max(time.Second, s.Detect))) {
+		select {
+		case <-time.After(coalesce.Wait(max(time.Second, s.Detect))):
+		case <-m.woken:
+		case <-ctx.Done():
 			return nil
 		}
 	}
@@ -135,16 +149,14 @@ func (m *Monitor) due(s cluster.Status, parts map[string]readiness.Part) map[str
 	for _, reports := range []map[string]received{m.direct, m.relayed} {
 		maps.DeleteFunc(reports, func(_ string, r received) bool { return time.Since(r.at) > 3*interval(s) })
 	}
-	if own := m.report(parts); !reflect.DeepEqual(own, m.last) {
-		m.last = own
-		m.version++
-	}
+	m.forgetListings(3 * interval(s))
+	m.refresh(parts)
 	for _, id := range ids {
 		if m.links[id] == nil {
 			m.links[id] = new(link)
 		}
 		l := m.links[id]
-		news := l.told != m.version && l.failures == 0 && !l.down
+		news := l.told != m.version && l.works()
 		if !l.busy && (news || !time.Now().Before(l.due)) {
 			l.busy = true
 			l.told = m.version
@@ -152,6 +164,14 @@ func (m *Monitor) due(s cluster.Status, parts map[string]readiness.Part) map[str
 		}
 	}
 	return due
+}
+
+// refresh brings this host's report up to date. The caller holds m.mu.
+func (m *Monitor) refresh(parts map[string]readiness.Part) {
+	if own := m.report(parts); !reflect.DeepEqual(own, m.last) {
+		m.last = own
+		m.version++
+	}
 }
 
 // report returns this host's report. The caller holds m.mu.
@@ -192,7 +212,13 @@ func size(r readiness.Report) int {
 func (m *Monitor) exchange(ctx context.Context, s cluster.Status, id string, l *link) (again bool) {
 	began := time.Now()
 	limited, cancel := context.WithTimeout(ctx, max(readiness.Timeout, s.Detect))
+	m.mu.Lock()
+	calls := l.calls
+	m.mu.Unlock()
 	answer, err := m.cfg.Exchange(limited, id, m.message())
+	if err == nil && answer != nil {
+		m.fetchListings(limited, id, *answer)
+	}
 	cancel()
 	if ctx.Err() != nil {
 		return false
@@ -212,11 +238,18 @@ func (m *Monitor) exchange(ctx context.Context, s cluster.Status, id string, l *
 	l.failures = 0
 	l.down = false
 	l.due = time.Now().Add(interval(s))
+	l.delivered = l.told
 	if answer == nil {
 		delete(m.direct, id)
 		delete(m.relayed, id)
 	} else {
+		if l.calls != calls { // the peer's own call has overtaken the answer, which may be from before a reload
+			answer.Own = m.direct[id].Report
+		}
 		m.receive(id, *answer)
+	}
+	if l.delivered < m.urgent {
+		m.wake()
 	}
 	return false
 }
@@ -251,10 +284,18 @@ func leader(s cluster.Status) (cluster.MemberStatus, bool) {
 // Answer is the other end of an exchange. from is the ID of the authenticated caller.
 func (m *Monitor) Answer(from string, in readiness.Message) readiness.Message {
 	m.mu.Lock()
+	before := m.version
 	m.receive(from, in)
-	if l := m.links[from]; l != nil && l.down {
-		l.down = false
-		l.due = time.Time{}
+	if l := m.links[from]; l != nil {
+		l.calls++
+		if l.down {
+			l.down = false
+			l.due = time.Time{}
+		}
+	}
+	if m.version != before && len(m.unknownListings(in.Own)) > 0 { // the next exchange fetches them
+		m.urgent = m.version
+		m.wake()
 	}
 	m.mu.Unlock()
 	return m.message()
@@ -275,8 +316,9 @@ func (m *Monitor) receive(from string, in readiness.Message) {
 
 // Knowledge is what a host knows of all hosts.
 type Knowledge struct {
-	Reports map[string]readiness.Report // the current ones by member ID, with its own
-	Down    []string                    // IDs of the members that neither this host nor the leader reaches
+	Reports  map[string]readiness.Report // the current ones by member ID, with its own
+	Down     []string                    // IDs of the members that neither this host nor the leader reaches
+	Listings map[string]drift.Listing    // by the ID that a report has in [readiness.Part.Listing]
 }
 
 // Knowledge returns the newest report of each host. self is this host's ID. It does not block.
@@ -284,6 +326,10 @@ func (m *Monitor) Knowledge(self string) Knowledge {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	k := Knowledge{Reports: map[string]readiness.Report{self: m.report(m.last.Groups)}}
+	k.Listings = make(map[string]drift.Listing)
+	for id, l := range m.listings {
+		k.Listings[id] = l.Listing
+	}
 	for id, l := range m.links {
 		newest := m.direct[id]
 		if relayed := m.relayed[id]; relayed.at.After(newest.at.Add(time.Second)) { // its age lacks the time in transit

@@ -26,7 +26,7 @@ type Verifier struct {
 func (v *Verifier) Open(machine []readiness.Probe) {
 	v.Monitor = NewMonitor(Config{
 		Status: v.Cluster.Outline, Ask: v.Cluster.Ask, Exchange: v.Cluster.ExchangeReadiness, Parts: v.parts, Changed: v.rank,
-		Probes: append(machine, readiness.Probe{Run: v.obstacles}),
+		FetchListing: v.Cluster.FetchListing, Probes: append(machine, readiness.Probe{Run: v.obstacles}),
 	})
 }
 

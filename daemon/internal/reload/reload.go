@@ -35,6 +35,8 @@ type Host struct {
 	StaticRoutes func() ([]string, error)
 	Duplicates   netcheck.Duplicates
 	Devices      *fence.Watcher
+	TryProbe     func(context.Context, health.Probe) error // runs it once
+	Publish      func(context.Context)                     // tells the other hosts of a change; may wait a second
 	Lock         placement.Lock
 	Log          *zap.Logger
 
@@ -80,16 +82,28 @@ func (h *Host) Reload(ctx context.Context, r control.Reload) (control.Reloaded, 
 	if err != nil {
 		return control.Reloaded{}, err
 	}
-	defer end()
-	next, err := h.ReadFile()
+	answer, err := h.reloadLocked(ctx, r.DryRun)
+	end()
 	if err != nil {
 		return control.Reloaded{}, Refusal(err)
 	}
-	answer, err := h.ReloadWith(ctx, next, config.Difference(h.File(), next), r.DryRun)
-	if err != nil {
-		return control.Reloaded{}, Refusal(err)
+	if !r.DryRun && len(answer.Changes) > 0 {
+		h.Publish(ctx)
 	}
 	return answer, nil
+}
+
+func (h *Host) reloadLocked(ctx context.Context, dryRun bool) (control.Reloaded, error) {
+	next, err := h.ReadFile()
+	if err != nil {
+		return control.Reloaded{}, err
+	}
+	answer, err := h.ReloadWith(ctx, next, config.Difference(h.File(), next), dryRun)
+	if err == nil && dryRun {
+		_, failures := h.outlooks(ctx, next)
+		answer.Warnings = append(answer.Warnings, failures...)
+	}
+	return answer, err
 }
 
 // ReloadWith validates and applies next. The caller holds [Host.Lock].
@@ -112,16 +126,21 @@ func (h *Host) ReloadWith(ctx context.Context, next *config.Config, changes []co
 	if !dryRun || len(changes) == 0 {
 		h.pending.Store(nil)
 	}
-	advice := append(h.detectDiagnostics(), h.witnessDiagnostics(next, h.Cluster.Status())...)
-	groups := h.Groups()
-	for _, g := range groups {
-		advice = slices.Concat(advice, g.Service.MissingTargets(next), g.Service.HookWarnings(next.In(g.Name)))
-	}
-	answer.Warnings = append(answer.Warnings, diag.Lines(append(advice, groups[0].Service.UnitWarnings(ctx, next)...))...)
+	answer.Warnings = append(answer.Warnings, h.advice(ctx, next)...)
 	for _, d := range h.previewDisputes(next) {
 		answer.Warnings = append(answer.Warnings, hint.Text(d))
 	}
 	return answer, nil
+}
+
+// advice returns the warnings about a file that this host accepts.
+func (h *Host) advice(ctx context.Context, next *config.Config) []string {
+	found := append(h.detectDiagnostics(), h.witnessDiagnostics(next, h.Cluster.Status())...)
+	groups := h.Groups()
+	for _, g := range groups {
+		found = slices.Concat(found, g.Service.MissingTargets(next), g.Service.HookWarnings(next.In(g.Name)))
+	}
+	return diag.Lines(append(found, groups[0].Service.UnitWarnings(ctx, next)...))
 }
 
 // SettingsOf converts changes for an answer.
@@ -136,11 +155,7 @@ func SettingsOf(changes []config.Change) (all []control.Setting) {
 func Refusal(err error) error {
 	var reasons []string
 	for _, reason := range flatten(err) {
-		text := reason.Error()
-		if advice := hint.Of(reason); advice != "" {
-			text += "\nhint: " + advice
-		}
-		reasons = append(reasons, text)
+		reasons = append(reasons, withHint(reason.Error(), hint.Of(reason)))
 	}
 	if errors.Is(err, ErrRollback) {
 		return &control.Error{Message: "the reload has failed, and could not be undone completely", Details: strings.Join(reasons, "\n\n"), Code: control.CodeFailed}
@@ -148,6 +163,13 @@ func Refusal(err error) error {
 	return &control.Error{
 		Message: "nothing was changed: the daemon can't apply the configuration", Details: strings.Join(reasons, "\n\n"), Code: control.CodeUsage,
 	}
+}
+
+func withHint(text, advice string) string {
+	if advice == "" {
+		return text
+	}
+	return text + "\nhint: " + advice
 }
 
 // flatten returns the errors that [errors.Join] has joined.

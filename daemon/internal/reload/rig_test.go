@@ -86,6 +86,8 @@ func withRig(t *testing.T, file string, test func(*rig)) {
 			Read: func() (*config.Config, error) { r.mu.Lock(); defer r.mu.Unlock(); return r.onDisk, nil },
 			Fit:  func(context.Context, *config.Config) error { return nil }, Stopping: func() bool { return false },
 			StaticRoutes: func() ([]string, error) { return nil, nil }, Devices: fence.NewWatcher(), Lock: make(placement.Lock, 1), Log: zap.New(core),
+			TryProbe: func(context.Context, health.Probe) error { return errInjected },
+			Publish:  func(context.Context) {},
 		}
 		r.Duplicates.Owners = func(vip.Config) ([]vip.Owner, error) { return nil, nil }
 		r.services = &service.Host{Cluster: node, File: r.File, Devices: r.Devices}

@@ -19,7 +19,15 @@ import (
 )
 
 // validate returns all reasons not to apply next. It changes nothing.
-func (h *Host) validate(ctx context.Context, next *config.Config, changes []config.Change) (err error) {
+func (h *Host) validate(ctx context.Context, next *config.Config, changes []config.Change) error {
+	if err := h.validateOnHost(ctx, next, changes); err != nil {
+		return err
+	}
+	return errors.Join(h.refuseDisputed(ctx, next), h.checkAddedNotInUse(ctx, next))
+}
+
+// validateOnHost returns the reasons not to apply next that would remain if the running members reloaded first.
+func (h *Host) validateOnHost(ctx context.Context, next *config.Config, changes []config.Change) (err error) {
 	if problems := next.Obstacles(changes); len(problems) > 0 {
 		err = &config.Errors{Problems: problems}
 	}
@@ -28,10 +36,7 @@ func (h *Host) validate(ctx context.Context, next *config.Config, changes []conf
 	if err = errors.Join(err, h.Fit(ctx, next), h.checkFileStable(next), refuseUnlinkedRename(h.File(), next)); err != nil {
 		return err
 	}
-	if err := h.refuseStranding(ctx, next); err != nil {
-		return err
-	}
-	return errors.Join(h.refuseDisputed(ctx, next), h.checkAddedNotInUse(ctx, next))
+	return h.refuseStranding(ctx, next)
 }
 
 // refuseStranding returns an error if next moves an address out of a group for which an absent member claims

@@ -1,10 +1,7 @@
 package service
 
 import (
-	"strings"
-
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/daemon/internal/conf"
 	"github.com/vipd/vipd/daemon/internal/convert"
 	"github.com/vipd/vipd/daemon/internal/feature"
 	"github.com/vipd/vipd/election/cluster"
@@ -36,7 +33,6 @@ func (g *Group) measure(_ cluster.Status, s *control.Scrape) {
 func (g *Group) verify(p *readiness.Part) {
 	c := g.Settings()
 	p.Notifies = c.Hooks.Notifies()
-	p.Items = strings.Fields(conf.ItemNames(c))
 	p.Warnings = g.unitDiagnostics()
 	p.Fencing = g.fencing()
 	p.Resources = g.resources.Unstopped()

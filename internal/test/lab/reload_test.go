@@ -138,7 +138,7 @@ func (r *reloads) changesAddresses(t *testing.T, alive func(string)) {
 	second("the new address")
 	other := r.Others(r.holder)[0]
 	if err := WaitFor(long, func() (bool, error) {
-		return strings.Contains(r.types(t, other, 0, "status"), other.Name+" has different VIPs"), nil
+		return strings.Contains(r.types(t, other, 0, "status"), "have different VIPs"), nil
 	}); err != nil {
 		t.Error(err)
 	}
@@ -147,7 +147,7 @@ func (r *reloads) changesAddresses(t *testing.T, alive func(string)) {
 		r.types(t, h, 0, "reload")
 	}
 	if err := WaitFor(long, func() (bool, error) {
-		return !strings.Contains(r.types(t, other, 0, "status"), "has different VIPs"), nil
+		return !strings.Contains(r.types(t, other, 0, "status"), "have different VIPs"), nil
 	}); err != nil {
 		t.Error(err)
 	}

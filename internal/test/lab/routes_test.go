@@ -205,7 +205,7 @@ groups: {cron: {vip: {addresses: none}}}`, h.lab.Dir)
 	if withVIP(t, f.Hosts, f.Floating) != second {
 		t.Errorf("%s has not bound the group's first address in the reload", second)
 	}
-	f.everyPluginSays(t, 1, "has different VIPs")
+	f.everyPluginSays(t, 1, "have different VIPs")
 	if _, err := f.Client.Run(t.Context(), "sh", "-c", fmt.Sprintf("ip route replace %[1]s dev eth0 && ping -c 1 -i 0.2 -w 30 %[1]s", f.Floating)); err != nil {
 		t.Error(err)
 	}

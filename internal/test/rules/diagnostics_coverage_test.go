@@ -19,7 +19,7 @@ var raisedBy = map[string]string{
 	"TestHostWarnsIfItCouldNotTellThatItIsCutOff":        "pair_no_reference",
 	"TestRequestedFenceIsShownAndKeepsTheServiceAway":    "fence_pending",
 	"TestPairKeepsAChosenModeAgainstTheOneInTheFile":     "witness_ignored",
-	"TestChecksAreComparedWithoutEachHostsAddress":       "checks_differ",
+	"TestDifferenceIsAWarningOnEveryHostUntilItEnds":     "checks_differ setting_missing config_differs",
 	"TestTrialLeavesTheVIPToItsOwnerUntilItEnds":         "cutover_unfinished",
 	"TestForecastAgreesWithTheTakeover":                  "pair_blocked",
 	"TestHostWarnsOfABlindProbeUnlessItsFileExpectsThat": "pair_unchecked",
@@ -47,7 +47,7 @@ var raisedBy = map[string]string{
 	"TestReadinessIsKnownOnEveryHost": "peer_link_blocked member_off_segment " +
 		"data_dir_unwritable failover_no_quorum failover_no_standby",
 	"TestAssessJudgesOnlyWhatTheReportsShow": "service_port_blocked out_of_descriptors " +
-		"setting_missing exclusive_violated failover_unverified",
+		"exclusive_violated failover_unverified",
 	"TestDispatcherReportsAPermissionErrorInTheSandbox":   "script_denied",
 	"TestDispatcherRunsScriptsItselfWhileTheRunnerIsAway": "script_runner_unavailable",
 	"TestScriptsWrittenForKeepalivedAreFound":             "script_uses_keepalived script_expects_prefix",

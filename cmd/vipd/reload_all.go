@@ -1,0 +1,210 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/vipd/vipd/cmd/vipd/terminal"
+	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/rollout"
+)
+
+// reloadAll is `vipd reload --all`. As text, it prints each step as soon as it is done.
+func (o *options) reloadAll(ctx context.Context, c *cobra.Command, daemon *control.Client, dryRun bool) error {
+	s, err := daemon.Status(ctx)
+	if err != nil {
+		return err
+	}
+	send := func(ctx context.Context, order rollout.Order) (rollout.Answer, error) {
+		return daemon.ReloadMember(ctx, control.MemberReload(order))
+	}
+	say := func(lines []string) {
+		for _, line := range lines {
+			if o.format == formatText {
+				_, _ = fmt.Fprintln(c.OutOrStdout(), line) // a closed pipe must not stop the hosts halfway
+			}
+		}
+	}
+	r := rollout.Validate(ctx, hostNames(s), send)
+	say(planLines(r))
+	failure := validationFailure(r)
+	if failure == nil && !dryRun {
+		shown := slices.Clone(r.Hosts)
+		r.Apply(ctx, send, func(h rollout.Host) { say(outcomeLines(h, shown)) })
+		failure = applyFailure(r)
+	}
+	if o.format == formatJSON {
+		return cmp.Or(failure, o.show(c, r, ""))
+	}
+	if failure == nil && !dryRun {
+		say(remainingDifferences(ctx, daemon))
+	}
+	return failure
+}
+
+// hostNames returns the members that have a file. Outside a cluster, that is only this host.
+func hostNames(s control.Status) (names []string) {
+	for _, m := range s.Cluster.Members {
+		if m.Store == "" {
+			names = append(names, m.Name)
+		}
+	}
+	if len(names) == 0 || s.Cluster.Removed {
+		return []string{s.Node.Name}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// planLines shows what each host would change, and what that does to the VIPs.
+func planLines(r *rollout.Rollout) (lines []string) {
+	for i, h := range r.Hosts {
+		if h.State != rollout.Valid {
+			lines = append(lines, failureLines(h)...)
+			continue
+		}
+		headline := terminal.Plural(len(h.Changes)+h.Omitted, "change") + " to apply"
+		changes := h.Changes
+		same := slices.IndexFunc(r.Hosts[:i], func(o rollout.Host) bool {
+			return o.State == h.State && o.Plan == h.Plan
+		})
+		switch {
+		case len(changes) == 0:
+			headline = "no changes"
+		case same >= 0 && !slices.ContainsFunc(changes, hidesSomething):
+			headline = "the same changes as " + r.Hosts[same].Name
+			changes = nil
+		case h.Omitted > 0:
+			headline += ", of which these are the first"
+		}
+		lines = append(lines, hostLines(h.Name, headline, changes, h.Warnings)...)
+	}
+	for _, f := range r.Forecasts {
+		lines = append(lines, control.Plain(forecastLine(f)))
+	}
+	return lines
+}
+
+// hidesSomething reports whether a change may differ from another that looks the same.
+func hidesSomething(c rollout.Change) bool { return strings.Contains(c.From+c.To, "…") }
+
+func hostLines(host, headline string, changes []rollout.Change, warnings []string) []string {
+	var settings []control.Setting
+	for _, c := range changes {
+		settings = append(settings, control.Setting{Key: control.Plain(c.Key), From: c.From, To: c.To})
+	}
+	lines := []string{control.Plain(host + ": " + headline)}
+	for _, line := range changeLines(settings, warnings) {
+		lines = append(lines, "  "+line)
+	}
+	return lines
+}
+
+// failureLines says why a host has not validated or applied its file.
+func failureLines(h rollout.Host) []string {
+	if h.Error != "" {
+		return []string{control.Plain(h.Name + ": " + h.Error)}
+	}
+	lines := []string{control.Plain(h.Name + ": cannot apply its file")}
+	for line := range strings.SplitSeq(strings.Join(h.Refusals, "\n"), "\n") {
+		lines = append(lines, "  "+control.Plain(line))
+	}
+	return lines
+}
+
+func forecastLine(f rollout.Forecast) string {
+	line := map[rollout.Verdict]string{
+		rollout.Stays:    "the VIP stays on ",
+		rollout.MayMove:  "the VIP may move away from ",
+		rollout.Moves:    "THE VIP WILL MOVE away from ",
+		rollout.Released: "THE VIP WILL BE REMOVED from ",
+	}[f.Verdict] + f.Holder
+	if f.Group != "" {
+		line = "group " + f.Group + ": " + line
+	}
+	if f.Why != "" {
+		line += ": " + f.Why
+	}
+	return line
+}
+
+// outcomeLines says whether a host has applied its file. It leaves out the warnings that the plan has shown.
+func outcomeLines(h rollout.Host, plan []rollout.Host) []string {
+	if h.State != rollout.Applied {
+		return failureLines(h)
+	}
+	shown := plan[slices.IndexFunc(plan, func(o rollout.Host) bool { return o.Name == h.Name })].Warnings
+	warnings := slices.DeleteFunc(slices.Clone(h.Warnings), func(w string) bool { return slices.Contains(shown, w) })
+	if len(h.Changes)+len(warnings) == 0 {
+		return nil
+	}
+	return hostLines(h.Name, "applied", nil, warnings)
+}
+
+// validationFailure returns an error unless all hosts have accepted their files.
+func validationFailure(r *rollout.Rollout) error {
+	if refused := r.Named(rollout.Refused); len(refused) > 0 {
+		return &control.Error{
+			Message: "nothing was changed on any host: the file is refused on " + strings.Join(refused, ", "),
+			Advice:  "correct it there, and run the command again", Code: control.CodeUsage,
+		}
+	}
+	if silent := r.Named(rollout.Unreachable); len(silent) > 0 {
+		return &control.Error{
+			Message: "nothing was changed on any host: the file was not validated on " + strings.Join(silent, ", "),
+			Advice:  "to go on without that, run `vipd reload` on each host, the holder last", Code: control.CodeFailed,
+		}
+	}
+	return nil
+}
+
+// applyFailure returns an error that says which hosts have changed, unless all have applied their files.
+func applyFailure(r *rollout.Rollout) error {
+	if r.All(rollout.Applied) {
+		return nil
+	}
+	var changed, unchanged []string
+	for _, h := range r.Hosts {
+		switch {
+		case h.State == rollout.Applied && len(h.Changes) > 0:
+			changed = append(changed, h.Name)
+		case h.State != rollout.Unknown:
+			unchanged = append(unchanged, h.Name)
+		}
+	}
+	message := "the reload has stopped; changed: " + cmp.Or(strings.Join(changed, ", "), "no host")
+	if unknown := r.Named(rollout.Unknown); len(unknown) > 0 {
+		message += "; may have changed: " + strings.Join(unknown, ", ")
+	}
+	if len(unchanged) > 0 {
+		message += "; not changed: " + strings.Join(unchanged, ", ")
+	}
+	return &control.Error{
+		Message: message, Code: control.CodeFailed,
+		Advice: "fix the cause, and run `vipd reload --all` again; `vipd diff` shows how the hosts differ now",
+	}
+}
+
+// remainingDifferences warns if the hosts' files disagree, as when one was forgotten.
+func remainingDifferences(ctx context.Context, daemon *control.Client) []string {
+	diff, err := daemon.Diff(ctx)
+	if err != nil { // as outside a cluster
+		return nil
+	}
+	var keys []string
+	for _, d := range diff.Differences {
+		if !d.Intended {
+			keys = append(keys, d.Key)
+		}
+	}
+	if len(keys) == 0 {
+		return nil
+	}
+	list := terminal.Fit(control.Plain(strings.Join(keys, ", ")), 200)
+	return []string{"! the hosts differ in " + list + "; `vipd diff` shows how"}
+}

@@ -1,0 +1,57 @@
+package control
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/vipd/vipd/internal/drift"
+	"github.com/vipd/vipd/internal/rollout"
+)
+
+// Comparer is a [Daemon] that compares its running configuration with those of the other hosts.
+type Comparer interface {
+	// Diff returns the settings that differ, in all groups. It has no secrets.
+	Diff(context.Context) (Diff, error)
+}
+
+// Diff is the response to [Comparer.Diff].
+type Diff = drift.Report
+
+// MemberReloader is a [Daemon] that can make any member reload that member's own file.
+type MemberReloader interface {
+	// ReloadMember returns an error only if the member is unknown or does not answer. If the member refuses its file,
+	// the response has the reasons.
+	ReloadMember(context.Context, MemberReload) (MemberReloaded, error)
+}
+
+// MemberReload is a request to validate or apply the file of one member.
+type MemberReload rollout.Order
+
+// MemberReloaded is the response to [MemberReloader.ReloadMember].
+type MemberReloaded = rollout.Answer
+
+func (r MemberReload) check() error { return Target{Node: r.Node}.check() }
+
+// routeConfiguration adds the routes of a [Comparer] and a [MemberReloader].
+func routeConfiguration(mux *http.ServeMux, g *accessGuard, d Daemon) {
+	if comparer, ok := d.(Comparer); ok {
+		mux.Handle("GET /v1/diff", queryHandler(g, comparer.Diff))
+	}
+	if reloader, ok := d.(MemberReloader); ok {
+		reload := func(ctx context.Context, r MemberReload) (MemberReloaded, error) {
+			answer, err := reloader.ReloadMember(ctx, r)
+			return answer.Complete(), err
+		}
+		mux.Handle("POST /v1/reload-member", commandHandler(g, reload))
+	}
+}
+
+// Diff implements [Comparer].
+func (c *Client) Diff(ctx context.Context) (Diff, error) {
+	return exchange[Diff](ctx, c, http.MethodGet, "diff", nil)
+}
+
+// ReloadMember implements [MemberReloader].
+func (c *Client) ReloadMember(ctx context.Context, r MemberReload) (MemberReloaded, error) {
+	return exchange[MemberReloaded](ctx, c, http.MethodPost, "reload-member", r)
+}

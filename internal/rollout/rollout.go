@@ -1,0 +1,153 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/vipd/vipd/hint"
+)
+
+// Send delivers an order to the host that it names. After an error, the host may or may not have obeyed.
+type Send func(context.Context, Order) (Answer, error)
+
+// State says how far a host has come.
+type State string
+
+// The states. Only a host that is Applied or Unknown may have changed.
+const (
+	Valid       State = "valid"       // it has accepted its file, and not applied it
+	Refused     State = "refused"     // it cannot apply its file
+	Unreachable State = "unreachable" // it has not answered, or runs a release that does not know the order
+	Applied     State = "applied"
+	Unknown     State = "unknown" // it got the order to apply its file, and the outcome is not known
+)
+
+// Host is one host in a rollout.
+type Host struct {
+	Name  string `json:"name"`
+	State State  `json:"state"`
+	Error string `json:"error,omitempty"` // why it has not answered
+	Answer
+}
+
+// Rollout is the state of a reload on all hosts.
+type Rollout struct {
+	Hosts     []Host     `json:"hosts"`     // in the order in which they apply their files
+	Forecasts []Forecast `json:"forecasts"` // for each group that has a holder; none unless all hosts are valid
+}
+
+// Validate has each of the named hosts validate its file. It changes nothing.
+func Validate(ctx context.Context, names []string, send Send) *Rollout {
+	r := &Rollout{Hosts: make([]Host, len(names)), Forecasts: []Forecast{}}
+	var asking sync.WaitGroup
+	for i, name := range names {
+		asking.Go(func() { r.Hosts[i] = validate(ctx, name, send) })
+	}
+	asking.Wait()
+	slices.SortStableFunc(r.Hosts, func(a, b Host) int { return cmp.Compare(a.turn(), b.turn()) })
+	if r.All(Valid) {
+		r.Forecasts = append(r.Forecasts, forecasts(r.Hosts)...)
+	}
+	return r
+}
+
+func validate(ctx context.Context, name string, send Send) Host {
+	answer, err := send(ctx, Order{Node: name, DryRun: true})
+	h := Host{Name: name, State: Valid, Answer: answer.Complete()}
+	switch {
+	case err != nil:
+		h.State = Unreachable
+		h.Error = hint.Text(err)
+	case len(answer.Refusals) > 0:
+		h.State = Refused
+	}
+	return h
+}
+
+// turn orders the hosts: standbys, then holders, and last those that hold a group which gains a VIP from another.
+func (h Host) turn() (turn int) {
+	for _, g := range h.Groups {
+		switch {
+		case g.Holds && g.Gains:
+			return 2
+		case g.Holds:
+			turn = 1
+		}
+	}
+	return turn
+}
+
+// Named returns the names of the hosts that are in one of the states.
+func (r *Rollout) Named(states ...State) (names []string) {
+	for _, h := range r.Hosts {
+		if slices.Contains(states, h.State) {
+			names = append(names, h.Name)
+		}
+	}
+	return names
+}
+
+// All reports whether every host is in the state.
+func (r *Rollout) All(s State) bool { return len(r.Named(s)) == len(r.Hosts) }
+
+// Apply has the hosts apply their files in turn, provided that all are valid. It stops at the first that fails, or when
+// ctx ends. It calls done for each host that it has ordered to.
+func (r *Rollout) Apply(ctx context.Context, send Send, done func(Host)) {
+	if !r.All(Valid) {
+		return
+	}
+	for i := range r.Hosts {
+		if ctx.Err() != nil {
+			return
+		}
+		h := &r.Hosts[i]
+		h.apply(ctx, send)
+		done(*h)
+		if h.State != Applied {
+			return
+		}
+	}
+}
+
+func (h *Host) apply(ctx context.Context, send Send) {
+	answer, err := send(ctx, Order{Node: h.Name, Plan: h.Plan})
+	if err != nil {
+		h.Error = hint.Text(err)
+		h.State = h.stateAfterError(ctx, send)
+		return
+	}
+	h.Warnings = answer.Complete().Warnings
+	h.Refusals = answer.Complete().Refusals
+	h.HalfApplied = answer.HalfApplied
+	switch {
+	case answer.HalfApplied:
+		h.State = Unknown
+	case len(answer.Refusals) > 0:
+		h.State = Refused
+	default:
+		h.State = Applied
+	}
+}
+
+// recheckTimeout limits the dry run that finds out what a host has done.
+const recheckTimeout = 5 * time.Second
+
+// stateAfterError finds out whether a host has applied its file although its answer was lost, also after an interrupt.
+// A dry run waits for a reload that is in progress, and finds no changes after one that has succeeded.
+func (h *Host) stateAfterError(ctx context.Context, send Send) State {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recheckTimeout)
+	defer cancel()
+	now := validate(ctx, h.Name, send)
+	switch {
+	case now.State != Valid:
+		return Unknown
+	case len(now.Changes) == 0:
+		return Applied
+	case now.Plan == h.Plan:
+		return Valid
+	}
+	return Unknown
+}
