@@ -43,33 +43,31 @@ func (v vipd) initCommand() string {
 	return line
 }
 
-// fileStart is what every hand-written file has.
-const fileStart = `
+// setUpWithCheck leaves the program running on all hosts.
+func (v vipd) setUpWithCheck(ctx context.Context, s *site) error {
+	if err := form(ctx, s, v.initCommand()); err != nil {
+		return err
+	}
+	check := fmt.Sprintf("checks: [{name: program, unit: %s.service, fall: 3}]", s.program.unit)
+	return s.everywhere(ctx, appendTo(vipdFile, check)+"vipd reload")
+}
+
+// fileOf070 is a file as the manual of 0.7.0 has it, with the key liveness.
+const fileOf070 = `
 node: {address: %s}
 vip: {interface: eth0, addresses: [%s]}
+services:
+  - {unit: %s.service, liveness: %d}
 `
 
-// setUpWithCheck leaves the program running on all hosts. The check is there from the start, because the hosts learn
-// of each other's reloads only with their next reports, and a row must not begin in the middle of a change.
-func (v vipd) setUpWithCheck(ctx context.Context, s *site) error {
-	check := fmt.Sprintf("checks: [{name: program, unit: %s.service, fall: 3}]\n", s.program.unit)
-	return v.formWithFile(ctx, s, check, "systemctl enable --now vipd")
-}
-
-// setUpFromFile writes a file as the manual of 0.7.0 has it, with the key liveness.
 func (v vipd) setUpFromFile(ctx context.Context, s *site) error {
 	p := s.program
-	service := fmt.Sprintf("services:\n  - {unit: %s.service, liveness: %d}\n", p.unit, p.port)
-	return v.formWithFile(ctx, s, service, "systemctl disable --now "+p.unit+"; systemctl enable --now vipd")
-}
-
-// formWithFile gives each host a file with some more keys, runs a line that starts vipd, and forms the cluster.
-func (v vipd) formWithFile(ctx context.Context, s *site, keys, start string) error {
 	for _, host := range s.hosts {
-		text := fmt.Sprintf(fileStart, host.Host.Address, vip) + keys
+		text := fmt.Sprintf(fileOf070, host.Host.Address, vip, p.unit, p.port)
 		if v.detect > 0 {
 			text += "detect: " + v.detect.String()
 		}
+		start := "systemctl disable --now " + p.unit + "; systemctl enable --now vipd"
 		if _, err := run(ctx, host, write(vipdFile, text)+start); err != nil {
 			return err
 		}
