@@ -58,7 +58,7 @@ type Pairing struct {
 	talking   atomic.Int32  // the calls of [Pairing.Run] that have reached the peer, and wait for it
 
 	writing lease.Mutex // held from a decision until it is stored
-	mu      sync.Mutex  // orders the replacements of state
+	mu      lease.Mutex // orders the replacements of state
 	state   atomic.Pointer[pairState]
 }
 
