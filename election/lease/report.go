@@ -87,6 +87,8 @@ func (p *Protocol) noteWake(late time.Duration) {
 type termContact struct {
 	term uint64
 	at   Instant
+	// first is when the contact began, if that ended a longer silence than a failover's; else 0.
+	first Instant
 }
 
 // heardTerms is the number of terms to remember. Between two holders there may
@@ -99,11 +101,15 @@ func (p *Protocol) noteHeard(term uint64, now Instant) {
 	if now.Sub(r.heard) > p.Detect() {
 		r.resumed = now
 	}
-	r.heard = now
 	if n := len(r.terms); n == 0 || r.terms[n-1].term != term {
-		r.terms = append(r.terms[max(0, n+1-heardTerms):], termContact{term: term})
+		contact := termContact{term: term}
+		if r.heard == 0 || now.Sub(r.heard) > 3*p.Detect() {
+			contact.first = now
+		}
+		r.terms = append(r.terms[max(0, n+1-heardTerms):], contact)
 		r.resumed = 0
 	}
+	r.heard = now
 	if r.resumed == 0 || now.Sub(r.resumed) >= p.Detect()/2 {
 		r.terms[len(r.terms)-1].at = now
 	}
@@ -117,6 +123,21 @@ func (p *Protocol) HeardIn(term uint64) Instant {
 	defer p.mu.Unlock()
 	for _, h := range p.report.terms {
 		if h.term == term {
+			return h.at
+		}
+	}
+	return 0
+}
+
+// AliveIn is [Protocol.HeardIn], but zero if all that this member has ever had from that leader is one burst after a long
+// silence. That shows who has led the term, and not when.
+func (p *Protocol) AliveIn(term uint64) Instant {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, h := range p.report.terms {
+		isBurst := h.first != 0 && h.at.Sub(h.first) < p.Detect()/2
+		hasEnded := p.now().Sub(h.at) > p.Detect()/2
+		if h.term == term && !(isBurst && hasEnded) {
 			return h.at
 		}
 	}

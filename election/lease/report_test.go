@@ -98,3 +98,24 @@ func TestTheRoundTripsOfPeersAreKnown(t *testing.T) {
 		t.Errorf("(-want +got):\n%s", d)
 	}
 }
+
+func TestAliveInIgnoresOneBurstAfterALongSilence(t *testing.T) {
+	for name, c := range map[string]struct {
+		heartbeats []Instant // of term 9, after one of term 8 at 10,000
+		want       Instant
+	}{
+		"a burst after a partition":        {[]Instant{20_000, 20_001}, 0},
+		"a contact that lasts":             {[]Instant{20_000, 20_300, 20_600}, 20_600},
+		"a short contact after a failover": {[]Instant{11_000}, 11_000},
+	} {
+		b := newBench(t)
+		b.noteHeard(8, 10_000)
+		for _, at := range c.heartbeats {
+			b.noteHeard(9, at)
+		}
+		b.clock = 30_000
+		if got := b.AliveIn(9); got != c.want {
+			t.Errorf("%s: got %d, want %d", name, got, c.want)
+		}
+	}
+}

@@ -270,7 +270,7 @@ func (w *Tracker) heldUntil(history cluster.History) (lease.Instant, cluster.Acc
 				return cmp.Or(t.ended, w.group.Now()), cluster.Exact
 			}
 		}
-		if at := w.group.Protocol.HeardIn(c.Term); at != 0 && !w.marks.HadRestoredLeader(w.group.Info, c.Term) {
+		if at := w.group.Protocol.AliveIn(c.Term); at != 0 && !w.marks.HadRestoredLeader(w.group.Info, c.Term) {
 			return at, cluster.AtMost
 		}
 		if c.To != w.group.Name {
