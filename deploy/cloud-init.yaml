@@ -25,6 +25,9 @@ runcmd:
     set -e
     systemctl disable --now apache2 # vipd starts it on the holder
     sed -i "s/OWN_ADDRESS/$(hostname --all-ip-addresses | cut -d ' ' -f 1)/" /etc/vipd/vipd.yaml
-    curl --fail --silent --show-error --location --retry 60 --retry-delay 5 --retry-all-errors --output /root/vipd.deb 'https://example.org/vipd.deb'
+    for attempt in $(seq 60); do # the network may not be ready, and curl before 7.71 retries few errors
+      curl --fail --silent --show-error --location --output /root/vipd.deb 'https://example.org/vipd.deb' && break
+      sleep 5
+    done
     apt-get install --yes --option DPkg::Lock::Timeout=900 /root/vipd.deb # a VM extension may be installing too
     systemctl enable --now vipd

@@ -187,6 +187,7 @@ var functions = map[string]func([]any) any{
 	"split":        func(a []any) any { return strings.Split(a[0].(string), a[1].(string)) },
 	"string":       func(a []any) any { return fmt.Sprint(a[0]) },
 
+	"deployment":             func([]any) any { return object{"name": "second"} },
 	"environment":            func([]any) any { return object{"suffixes": object{"storage": "core.chinacloudapi.cn"}} },
 	"guid":                   func(a []any) any { return fmt.Sprintf("%x", fmt.Sprint(a...)) },
 	"uniqueString":           func(a []any) any { return fmt.Sprintf("%x", fmt.Sprint(a...)) },

@@ -17,7 +17,10 @@ write_files:
 runcmd:
   - |
     set -e
-    curl --fail --silent --show-error --location --retry 60 --retry-delay 5 --retry-all-errors --output /root/vipd '${package_url}'
+    for attempt in $(seq 60); do # the network may not be ready, and curl before 7.71 retries few errors
+      curl --fail --silent --show-error --location --output /root/vipd '${package_url}' && break
+      sleep 5
+    done
     echo '${package_sha256}  /root/vipd' | sha256sum --check
     if command -v dnf; then
       mv /root/vipd /root/vipd.rpm

@@ -1,6 +1,6 @@
 #cloud-config
 # First-boot setup for an Azure VM of the Debian or the RHEL family. azuredeploy.json and main.tf fill in the variables.
-# Apache is an example. For another service, change the package and the unit.
+# Without the parameter "service" it runs Apache. Add your service's configuration to write_files.
 write_files:
   - path: /etc/vipd/vipd.yaml
     content: |
@@ -17,9 +17,8 @@ write_files:
       relay: true                     # a standby forwards packets for the VIP to the holder
       quiet: true                     # until the service is up, clients retry instead of being refused
       services:                       # run on the holder only
-        - {unit: apache2.service, liveness: 80}
-      hooks:
-        stop_last: true               # Apache may briefly run on two hosts. Remove this for a service that must not
+        - {unit: apache2.service, liveness: ${service_port}}
+      hooks: {stop_last: true}        # a web server may briefly run on two hosts, which shortens a switchover
       probe:
         listen: ${address}:761
       azure:
@@ -36,19 +35,35 @@ runcmd:
   - |
     set -e
     sysctl --quiet --load /etc/sysctl.d/60-azure-probe.conf
-    curl --fail --silent --show-error --location --retry 60 --retry-delay 5 --retry-all-errors --output /root/vipd '${package_url}'
+    for attempt in $(seq 60); do # the network may not be ready, and curl before 7.71 retries few errors
+      curl --fail --silent --show-error --location --output /root/vipd '${package_url}' && break
+      sleep 5
+    done
     echo '${package_sha256}  /root/vipd' | sha256sum --check
+    service="${service}"
+    packages="${service_packages}"
+    if [ -z "$service" ]; then
+      service=apache2
+      ! command -v dnf || service=httpd
+    fi
+    [ -n "$packages" ] || packages=$(basename "$service" .service)
+    sed -i "s/unit: apache2.service/unit: $service/" /etc/vipd/vipd.yaml
+    case $service in
+    apache2* | httpd* | nginx* | haproxy*) ;;
+    *) sed -i 's/, liveness: [0-9]*//; /stop_last/d' /etc/vipd/vipd.yaml ;; # it may have data to lose
+    esac
     if command -v dnf; then
       mv /root/vipd /root/vipd.rpm
-      dnf install --assumeyes /root/vipd.rpm firewalld httpd
-      sed -i s/apache2/httpd/ /etc/vipd/vipd.yaml
+      dnf install --assumeyes /root/vipd.rpm firewalld $packages
       firewall-offline-cmd --add-port=7600/tcp --add-port=7600/udp --add-port=761/tcp --add-port=${service_port}/tcp
       systemctl enable firewalld
       systemctl restart firewalld
     else
       mv /root/vipd /root/vipd.deb
-      apt-get install --yes --option DPkg::Lock::Timeout=900 /root/vipd.deb apache2 # a VM extension may be installing too
-      systemctl disable --now apache2 # vipd starts it on the holder
+      export DEBIAN_FRONTEND=noninteractive
+      # A VM extension may be installing too, and write_files may have configured the service.
+      apt-get install --yes --option DPkg::Lock::Timeout=900 --option DPkg::Options::=--force-confold /root/vipd.deb $packages
     fi
-    hostname >/var/www/html/index.html
+    systemctl disable --now "$service" # vipd starts it on the holder
+    if [ -z "${service}" ] && [ -d /var/www/html ]; then hostname >/var/www/html/index.html; fi
     systemctl enable --now vipd

@@ -12,7 +12,8 @@ terraform {
 }
 
 provider "azurerm" {
-  environment = var.environment
+  environment                    = var.environment
+  resource_providers_to_register = ["Microsoft.Compute", "Microsoft.Network", "Microsoft.Storage"]
   features {}
 }
 
@@ -23,7 +24,7 @@ variable "environment" {
 }
 
 variable "resource_group" {
-  description = "The name of an existing resource group that is for these machines alone."
+  description = "The name of an existing resource group that is for these machines alone, in the region of the subnet."
   type        = string
 }
 
@@ -44,6 +45,18 @@ variable "host_addresses" {
 variable "floating_address" {
   description = "The VIP: a free address of the subnet, or the word public for a new public address."
   type        = string
+}
+
+variable "service" {
+  description = "The systemd unit that runs on the holder, such as haproxy. Empty: Apache."
+  type        = string
+  default     = ""
+}
+
+variable "service_packages" {
+  description = "The packages of that service, with spaces between them. Empty: the one named like the unit."
+  type        = string
+  default     = ""
 }
 
 variable "service_port" {
@@ -340,14 +353,16 @@ resource "azurerm_linux_virtual_machine" "vipd" {
   admin_username        = var.admin_username
 
   custom_data = base64encode(templatefile("${path.module}/${count.index < local.holders ? "cloud-init.yaml" : "cloud-init-witness.yaml"}", {
-    address        = var.host_addresses[count.index]
-    members        = join(", ", var.host_addresses)
-    floating       = local.floating
-    service_port   = var.service_port
-    witness        = local.machines == 2 ? "{url: '${local.vote}'}" : "{}"
-    secret         = var.cluster_secret
-    package_url    = var.package_url
-    package_sha256 = var.package_sha256
+    address          = var.host_addresses[count.index]
+    members          = join(", ", var.host_addresses)
+    floating         = local.floating
+    service          = var.service
+    service_packages = var.service_packages
+    service_port     = var.service_port
+    witness          = local.machines == 2 ? "{url: '${local.vote}'}" : "{}"
+    secret           = var.cluster_secret
+    package_url      = var.package_url
+    package_sha256   = var.package_sha256
   }))
 
   admin_ssh_key {

@@ -57,3 +57,15 @@ run "three_machines" {
     error_message = "Three machines need no further vote."
   }
 }
+
+run "another_service" {
+  command = plan
+  variables {
+    service          = "named"
+    service_packages = "bind9 bind9-utils"
+  }
+  assert {
+    condition     = strcontains(base64decode(azurerm_linux_virtual_machine.vipd[0].custom_data), "service=\"named\"\n    packages=\"bind9 bind9-utils\"")
+    error_message = "The machine does not know its service."
+  }
+}

@@ -14,17 +14,41 @@ import (
 var azureSteps = []step{
 	{"boot", (*site).up},
 	{"start the models of Azure", inPair((*site).startAzure)},
-	{"a blob, and dnf: first boot", inPair(deploys("azure://"+lab.BlobHost+"/vipd", likeRHEL))},
+	{"a blob, and dnf: first boot", inPair(deploys("azure://"+lab.BlobHost+"/vipd", likeRHEL, apacheOnAzure))},
 	{"a blob, and dnf: power cut", inPair((*site).cutPower)},
 	{"a blob, and dnf: httpd hangs", inPair(hangs("httpd"))},
 	{"purge", inPair((*site).purge)},
-	{"a pair, and apt: first boot", inPair(deploys("pair://available", likeUbuntu))},
+	{"a pair, and apt: first boot", inPair(deploys("pair://available", likeUbuntu, apacheOnAzure))},
 	{"a pair, and apt: power cut", inPair((*site).cutPower)},
+	{"purge again", inPair((*site).purge)},
+	{"HAProxy: first boot", inPair(deploys("pair://available", "rm -rf /var/www", haproxyOnAzure))},
+	{"HAProxy: switchover", inPair((*site).switchOverOnAzure)},
+	{"HAProxy: power cut", inPair((*site).cutPower)},
 }
 
-// likeRHEL gives a host RHEL's strict reverse path filter, and a dnf that installs Debian's Apache as httpd.service.
-// firewalld is the real one.
+// azureService is the templates' parameter "service", and what an operator adds to write_files for it.
+type azureService struct{ unit, files string }
+
+var (
+	apacheOnAzure  = azureService{}
+	haproxyOnAzure = azureService{"haproxy", `  - path: /etc/haproxy/haproxy.cfg
+    content: |
+      frontend web
+        mode http
+        bind :80
+        timeout client 10s
+        http-request return status 200 content-type text/plain lf-string %[hostname]
+`}
+)
+
+// likeRHEL gives a host RHEL's strict reverse path filter, a curl that lacks an option as that of RHEL 8 does, and a dnf
+// that installs Debian's Apache as httpd.service. firewalld is the real one.
 const likeRHEL = `echo 'net.ipv4.conf.*.rp_filter = 1' >/etc/sysctl.d/rhel.conf
+install /dev/stdin /usr/local/bin/curl <<'END'
+#!/bin/sh
+case $* in *--retry-all-errors*) exit 2 ;; esac
+exec /usr/bin/curl "$@"
+END
 install /dev/stdin /usr/local/bin/dnf <<'END'
 #!/bin/sh -e
 [ "$*" = 'install --assumeyes /root/vipd.rpm firewalld httpd' ]
@@ -35,7 +59,7 @@ cp /lib/systemd/system/apache2.service /etc/systemd/system/httpd.service
 systemctl daemon-reload
 END`
 
-const likeUbuntu = "rm /usr/local/bin/dnf /etc/sysctl.d/rhel.conf /etc/systemd/system/httpd.service && systemctl disable firewalld"
+const likeUbuntu = "rm /usr/local/bin/dnf /usr/local/bin/curl /etc/sysctl.d/rhel.conf /etc/systemd/system/httpd.service && systemctl disable firewalld"
 
 const azureNetwork = `set -e
 apt install curl
@@ -60,7 +84,7 @@ func (s *site) startAzure(ctx context.Context) error {
 
 // deploys returns a step that prepares the image, and boots it with the templates' cloud-init. The tests of deploy and
 // `make templates` check that the templates fill in such values.
-func deploys(vote, image string) func(*site, context.Context) error {
+func deploys(vote, image string, service azureService) func(*site, context.Context) error {
 	return func(s *site, ctx context.Context) error {
 		text, err := os.ReadFile("deploy/azure/cloud-init.yaml")
 		if err != nil {
@@ -73,14 +97,30 @@ func deploys(vote, image string) func(*site, context.Context) error {
 		values := map[string]string{
 			"members": "10.11.12.4, 10.11.12.5", "floating": floating.String(), "service_port": "80", "witness": "{url: '" + vote + "'}",
 			"secret": clusterSecret, "package_url": "file:///srv/vipd.deb", "package_sha256": strings.Fields(sum)[0],
+			"service": service.unit, "service_packages": "",
 		}
 		for _, host := range s.hosts {
 			values["address"] = host.Host.Address.String()
-			data := os.Expand(string(text), func(name string) string { return values[name] })
+			data := strings.Replace(string(text), "package_update:", service.files+"package_update:", 1)
+			for name, value := range values {
+				data = strings.ReplaceAll(data, "${"+name+"}", value)
+			}
 			if err := perform(ctx, []action{{host, image, ""}, {host, seedScript + data + "END\n", ""}}); err != nil {
 				return err
 			}
 		}
 		return s.firstBoot(ctx)
 	}
+}
+
+func (s *site) switchOverOnAzure(ctx context.Context) error {
+	holder, err := s.whole(ctx)
+	if err != nil {
+		return err
+	}
+	if _, err := run(ctx, holder, "vipd transfer"); err != nil {
+		return err
+	}
+	_, err = s.moved(ctx, holder)
+	return err
 }
