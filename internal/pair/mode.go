@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/vipd/vipd/hint"
 )
@@ -22,6 +23,16 @@ const (
 
 // Modes returns all modes.
 func Modes() []Mode { return []Mode{Confirm, Fence, Available} }
+
+// SilenceLimit returns how long a peer must be silent before a takeover. In the mode available that is as long as a
+// promise lasts: the peer's lease then no longer rests on this host, the gate of a dead daemon has closed, and three hosts
+// would elect. The turns of the mode fence begin at detect.
+func (m Mode) SilenceLimit(detect time.Duration) time.Duration {
+	if m == Available {
+		return detect * 95 / 100
+	}
+	return detect
+}
 
 // ParseMode returns the mode with a name.
 func ParseMode(name string) (Mode, error) {

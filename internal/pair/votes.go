@@ -2,10 +2,6 @@ package pair
 
 import "time"
 
-// SilenceLimit returns how long a peer must be silent before a takeover. That is as long as a promise lasts, so the peer's
-// lease no longer rests on this host, and the gate of a dead daemon has closed. Three hosts elect at the same time.
-func SilenceLimit(detect time.Duration) time.Duration { return detect * 95 / 100 }
-
 // Votes is a host's part in its pair. The election implements it.
 type Votes interface {
 	// Status does not block.

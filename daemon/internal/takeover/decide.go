@@ -98,7 +98,7 @@ var (
 )
 
 // isApart reports whether the hosts cannot elect each other.
-func (f facts) isApart() bool { return f.Silent >= pair.SilenceLimit(f.detect) || f.OneWay }
+func (f facts) isApart() bool { return f.Silent >= f.Mode.SilenceLimit(f.detect) || f.OneWay }
 
 // decide says whether this host takes over (Rule "take over"). It has no side effects, and [forecast] asks it too.
 func decide(f facts) decision {
@@ -139,7 +139,7 @@ func (f facts) decideOrder() decision {
 	linked := filter(f.groups, func(g groupFacts) bool { return g.linkDown == nil })
 	answering := filter(f.groups, func(g groupFacts) bool { return g.peer == seen })
 	switch {
-	case f.order == started && (f.Mode != pair.Available || f.Silent < pair.SilenceLimit(f.detect)):
+	case f.order == started && (f.Mode != pair.Available || f.Silent < f.Mode.SilenceLimit(f.detect)):
 		return decision{}
 	case f.Unable != nil:
 		return refusedBy(peer, f.Unable)

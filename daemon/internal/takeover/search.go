@@ -139,7 +139,7 @@ func (h *Host) round(ctx context.Context, s pair.Status) {
 // lookAll returns the groups for which the peer answers.
 func (h *Host) lookAll(ctx context.Context, a asker, s pair.Status, due []*watch) (found []*watch) {
 	maxAge := verifyInterval
-	if s.Silent < pair.SilenceLimit(h.Detect()) { // a hung peer's gate is still open
+	if s.Silent < s.Mode.SilenceLimit(h.Detect()) { // a hung peer's gate is still open
 		maxAge = forever
 	}
 	asked := h.sample(due)
@@ -202,7 +202,7 @@ func (h *Host) note(w *watch, s pair.Status, answered bool, groups int) {
 	if answered {
 		w.misses = 0
 		w.lastSeen = now
-		h.search.doubtful = h.search.doubtful || s.Silent >= pair.SilenceLimit(h.Detect())
+		h.search.doubtful = h.search.doubtful || s.Silent >= s.Mode.SilenceLimit(h.Detect())
 	} else {
 		w.misses++
 	}

@@ -106,7 +106,7 @@ func (h *Host) run(ctx context.Context) error {
 
 // step does what is due, and returns the delay until the next one.
 func (h *Host) step(ctx context.Context, s pair.Status) time.Duration {
-	suspect := suspectAfter(h.Detect())
+	suspect := suspectAfter(s.Mode, h.Detect())
 	h.hasMet = h.hasMet || s.OneWay || (s.Active && s.Silent < suspect) // the silence also counts from the start
 	switch {
 	case s.Mode == "":
@@ -158,15 +158,15 @@ func (h *Host) stepInContact(ctx context.Context, s pair.Status) bool {
 	return audited
 }
 
-// firstProbeAt returns the silence at which the probes must begin, so that they end at [pair.SilenceLimit].
-func firstProbeAt(detect time.Duration) time.Duration {
+// firstProbeAt returns the silence at which the probes must begin, so that they end at [pair.Mode.SilenceLimit].
+func firstProbeAt(mode pair.Mode, detect time.Duration) time.Duration {
 	const margin = 10 * time.Millisecond // for what the rounds do besides waiting for replies
-	return pair.SilenceLimit(detect) - vip.Questions*lan.Timeout - margin
+	return mode.SilenceLimit(detect) - vip.Questions*lan.Timeout - margin
 }
 
 // suspectAfter returns the silence at which a search begins. That is never before two heartbeats are missing.
-func suspectAfter(detect time.Duration) time.Duration {
-	return max(min(detect*2/5, firstProbeAt(detect)), detect*3/10)
+func suspectAfter(mode pair.Mode, detect time.Duration) time.Duration {
+	return max(min(detect*2/5, firstProbeAt(mode, detect)), detect*3/10)
 }
 
 // stepApart looks for the peer, and acts.
@@ -178,11 +178,11 @@ func (h *Host) stepApart(ctx context.Context, s pair.Status) time.Duration {
 		h.search.contact = s.Contact
 	}
 	h.refresh(s, 0)
-	limit := pair.SilenceLimit(detect)
+	limit := s.Mode.SilenceLimit(detect)
 	for _, w := range h.watches {
 		h.listen(ctx, w, s)
 	}
-	if early := firstProbeAt(detect) - s.Silent; early > 0 && !s.OneWay {
+	if early := firstProbeAt(s.Mode, detect) - s.Silent; early > 0 && !s.OneWay {
 		h.release(h.facts(s))
 		return min(early, pause)
 	}

@@ -36,12 +36,12 @@ func TestHostTakesOverOnTheGroundOfItsMode(t *testing.T) {
 		"an ineligible standby":        {pair.Fence, func(w *world) { w.own.Gains, w.off = false, true }, 0, 0},
 		"an unhealthy standby":         {pair.Available, (*world).beUnhealthy, 0, limit},
 		"unhealthy, and release":       {pair.Available, func(w *world) { w.beUnhealthy(); w.cfg.ReleaseUnwell = true }, 0, 0},
-		"unhealthy, and one off":       {pair.Fence, func(w *world) { w.beUnhealthy(); w.off = true }, 0, limit},
+		"unhealthy, and one off":       {pair.Fence, func(w *world) { w.beUnhealthy(); w.off = true }, 0, detect},
 		"a peer that is heard":         {pair.Fence, func(w *world) { w.heard = true }, 0, 0},
-		"a fence":                      {pair.Fence, func(*world) {}, limit, limit},
-		"a possible fence race":        {pair.Fence, func(w *world) { w.status.PeerIsWhole = false }, 26665 * time.Millisecond, 26665 * time.Millisecond},
-		"a race with a dead one":       {pair.Fence, func(w *world) { w.status.PeerIsWhole, w.off = false, true }, 0, limit},
-		"a start beside one off":       {pair.Fence, func(w *world) { w.status.Active, w.off = false, true }, 0, limit},
+		"a fence":                      {pair.Fence, func(*world) {}, detect, detect},
+		"a possible fence race":        {pair.Fence, func(w *world) { w.status.PeerIsWhole = false }, 26690 * time.Millisecond, 26690 * time.Millisecond},
+		"a race with a dead one":       {pair.Fence, func(w *world) { w.status.PeerIsWhole, w.off = false, true }, 0, detect},
+		"a start beside one off":       {pair.Fence, func(w *world) { w.status.Active, w.off = false, true }, 0, detect},
 		"a VIP that is given up late": {pair.Available, func(w *world) {
 			w.answered = true
 			w.after(1224*time.Millisecond, func() { w.answered = false }) // just before a probe

@@ -26,7 +26,7 @@ import (
 
 const (
 	detect       = 500 * time.Millisecond
-	limit        = detect * 95 / 100 // of the silence before a takeover
+	limit        = detect * 95 / 100 // of the silence before a takeover in the mode available
 	fenceTimeout = 20 * time.Second
 )
 

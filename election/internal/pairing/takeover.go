@@ -58,7 +58,7 @@ func (p *Pairing) TakeOver(contact int64, reason string, except ...string) error
 	if !isPair || p.host.IsRemoved() {
 		return errors.New("this host is not in a pair")
 	}
-	heard := int64(p.lastContact(s)) > contact || p.silentFor(s) < pair.SilenceLimit(n.Detect())
+	heard := int64(p.lastContact(s)) > contact || p.silentFor(s) < pair.ModeOf(s.Ledger.Voter).SilenceLimit(n.Detect())
 	needsConsent := heard && !group.LeftOut(ruleTakeOver)
 	if needsConsent && !p.isOneWay(s) {
 		return ErrPeerAnswers
