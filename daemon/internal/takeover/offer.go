@@ -15,8 +15,8 @@ import (
 )
 
 // A standby never takes a VIP for which its peer answers. Instead its probes carry an offer, which says what it misses
-// as a client. A missing answer may be the standby's own fault, so the holder lets go only if it can confirm that (Rule
-// "let go"). The probes then go unanswered, and the standby takes over as after any failure.
+// as a client. A missing answer may be the standby's own fault, so the holder lets go only if it can confirm that (Rules
+// "let go" and "serve"). The probes then go unanswered, and the standby takes over as after any failure.
 
 // offerOn returns the offer for the next probe on a network; nil if this host would not take the group over.
 func (w *watch) offerOn(p *probe, s pair.Status) *lan.Offer {
