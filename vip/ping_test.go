@@ -43,7 +43,8 @@ func TestPingAndTheHoldersOwnViewFollowItsFirewall(t *testing.T) {
 					}
 				})
 				holder.nft("table inet f { chain i { type filter hook input priority 0; " + firewall.rule + "; }; }")
-				ping := lan.Ping{Link: "eth0", Target: ip, To: holder.link("eth0").Attrs().HardwareAddr}
+				ping := lan.Ping{Link: "eth0", Target: ip}
+				holder.in(func() { ping.To = holder.link("eth0").Attrs().HardwareAddr })
 				if got := answeredPorts(standby, ping); !slices.Equal(got, firewall.answered) {
 					t.Errorf("the ports %v answer, want %v", got, firewall.answered)
 				}

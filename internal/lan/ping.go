@@ -64,7 +64,7 @@ func (Linux) Ping(p Ping) (port uint16, answered bool) {
 		return 0, false
 	}
 	x := exchange{own: Source(link.Index, []netip.Addr{p.Target}), target: p.Target}
-	x.id = firstFreePort + rand.N[uint16](1<<12) //nolint:gosec // it only tells one ping from another
+	x.id = firstFreePort + rand.N[uint16](1<<12)
 	if !x.own.IsValid() {
 		return 0, false
 	}
@@ -97,7 +97,8 @@ func (x exchange) request(port uint16) []byte {
 	switch {
 	case port != Echo:
 		ports := binary.BigEndian.AppendUint16(id, port)
-		const headerWords, window = 5, 4 // the latter in units of 256 bytes
+		const headerWords = 5
+		const window = 4 // in units of 256 bytes
 		rest := []byte{8: headerWords << 4, 9: tcpSYN, 10: window, 15: 0}
 		return x.packet(unix.IPPROTO_TCP, slices.Concat(ports, rest), 16)
 	case x.target.Is6():
@@ -126,9 +127,11 @@ func (x exchange) packet(protocol byte, message []byte, checksumAt int) []byte {
 // parseReply returns which request a packet from the target answers. An ICMP error answers none: a firewall that rejects
 // everything sends those too.
 func (x exchange) parseReply(reply []byte) (port uint16, isReply bool) {
-	protocolAt, size := ipv4Protocol, ipv4Size
+	protocolAt := ipv4Protocol
+	size := ipv4Size
 	if x.target.Is6() {
-		protocolAt, size = ipv6Next, ipv6Size
+		protocolAt = ipv6Next
+		size = ipv6Size
 	}
 	if len(reply) < size+8 {
 		return 0, false

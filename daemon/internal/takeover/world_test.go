@@ -266,9 +266,12 @@ func (w *world) fence(context.Context, dirty.Order) error {
 
 func newWorld(mode pair.Mode) *world {
 	w := &world{
-		status: pair.Status{Mode: mode, Peer: pair.Host{Name: "vm1", Address: "10.0.0.4:7600"}, PeerMACs: []string{peerMAC.String()}, Active: true, PeerIsWhole: true, RankIsKnown: true},
-		own:    pair.Group{Lacks: true, Gains: true, Healthy: true},
-		cfg:    new(config.Config),
+		status: pair.Status{
+			Mode: mode, Peer: pair.Host{Name: "vm1", Address: "10.0.0.4:7600"}, PeerMACs: []string{peerMAC.String()},
+			Active: true, PeerIsWhole: true, RankIsKnown: true,
+		},
+		own: pair.Group{Lacks: true, Gains: true, Healthy: true},
+		cfg: new(config.Config),
 	}
 	w.status.Theirs.Ports = []uint16{80}
 	w.cfg.VIP = vip.Config{Announce: true, Addresses: []vip.Address{{Prefix: netip.PrefixFrom(theVIP, 24), Interface: "eth0"}}}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	_ "github.com/vishvananda/netlink" // sets nl's byte order at start-up; nl alone sets it at first use, without a lock
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 )

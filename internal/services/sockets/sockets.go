@@ -12,6 +12,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// Package nl sets its byte order at the first use, without a lock. That must not be two requests at once.
+var _ = nl.NativeEndian()
+
 // Listener is a listening TCP socket, or a UDP socket that is not connected.
 type Listener struct {
 	At     netip.AddrPort
