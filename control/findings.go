@@ -238,7 +238,7 @@ func (s Status) memberFindings() []Diagnostic {
 	steppedDown := s.leader() == nil && s.reports(s.Node.Name, diag.CodeDiskTrouble)
 	var found []Diagnostic
 	for _, m := range s.Cluster.Members {
-		switch {
+		switch missing, more := s.otherAddresses(m); {
 		case m.Store != "": // see witnessFindings
 		case m.Stopped:
 			found = append(found, diag.MemberStopped(m.Name))
@@ -247,6 +247,7 @@ func (s Status) memberFindings() []Diagnostic {
 				found = append(found, diag.MemberUnreachable(m.Name))
 			}
 		case m.Witness, m.Paused: // need not be healthy
+		case len(missing)+len(more) > 0: // it only counts as unhealthy, and the daemon reports the difference
 		case !m.Self && s.leader() == nil: // its last report may be long out of date
 		case !m.Healthy && !m.Excluded:
 			found = append(found, s.withBackoff(diag.MemberUnhealthy(m.Name, m.Reason)))

@@ -82,6 +82,9 @@ func TestDifferenceIsAWarningOnEveryHostUntilItEnds(t *testing.T) {
 				for _, h := range r.hosts {
 					r.within(r.detect/4, h.name+" warns", func() bool { return r.says(h, d.code).Code != "" })
 					text := r.says(h, d.code).Text
+					if unhealthy := r.says(h, diag.CodeMemberUnhealthy); unhealthy.Code != "" {
+						r.t.Errorf("%s also says %q", h.name, unhealthy.Text)
+					}
 					if !strings.HasPrefix(text, "vm1 and vm2 ") || !strings.HasSuffix(text, d.key) {
 						r.t.Errorf("%s says %q", h.name, text)
 					}
