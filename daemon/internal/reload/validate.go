@@ -95,6 +95,9 @@ func (h *Host) refuseDisputed(ctx context.Context, next *config.Config) error {
 		}
 	}
 	return afterClaims(ctx, func() (err error) {
+		if h.awaitsOnlyHolders(added, next) {
+			return nil
+		}
 		for _, d := range h.previewDisputes(next) {
 			if slices.ContainsFunc(d.Addresses, func(a string) bool { return slices.Contains(added, a) }) {
 				err = errors.Join(err, d)
