@@ -265,6 +265,8 @@ func (s State) reason() string {
 		return "stopping"
 	case s.Hook.Previous == Backup && s.Run.Service == dirty.MayRun:
 		return "the stop of the service is not verified yet"
+	case s.Hook.Previous == Backup && s.Hook.Err != "":
+		return "the last run has failed"
 	case s.Hook.Previous == Backup:
 		return "the switchover to this host did not happen"
 	}

@@ -36,6 +36,7 @@ func (d *decision) notePause(e PauseChanged) {
 	d.updateRelief()
 	if !e.Paused { // resuming means that maintenance on this host is finished
 		d.forgetFailures()
+		d.repeatIdleHook()
 	}
 }
 

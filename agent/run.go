@@ -141,6 +141,15 @@ func (d *decision) retryStop() {
 	}
 }
 
+// repeatIdleHook runs a failed hook again that had nothing to start or stop. Nothing else would, and its failure is
+// reported until the next change of role.
+func (d *decision) repeatIdleHook() {
+	failed := d.Hook.ownStopFailure() != "" && d.Run.Failure == "" && d.Hook.settled()
+	if failed && !d.Orders.Stopping && d.Move.Stage == Staying {
+		d.Hook.repeat()
+	}
+}
+
 // retriedFailure returns the failure of the last stop while a hook tries again, or "".
 func (s State) retriedFailure() string {
 	if !s.Hook.Running || !s.Policy.Service {

@@ -116,7 +116,11 @@ func HookSlow(state string, since time.Time, holds bool) Diagnostic {
 
 // HookFailed says how the last run of the notify script, for a state, failed.
 func HookFailed(state, why string) Diagnostic {
-	return caused(CodeHookFailed, state, "the last run of the notify script ("+state+") failed", why)
+	d := caused(CodeHookFailed, state, "the last run of the notify script ("+state+") failed", why)
+	if d.Hint == "" && state != "MASTER" {
+		d.Hint = "fix the cause; then `vipd resume` on this host runs it again"
+	}
+	return d
 }
 
 // CertificateExpiring says that this host's certificate should have been renewed by now.
