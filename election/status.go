@@ -56,6 +56,7 @@ func (n *Node) Outline() cluster.Status {
 		if elected {
 			seen.Contact = 0
 		}
+		seen.Unheard = s.Leading && !elected && n.group.IsUnheard(server.ID)
 		if wait := n.holders.HoldDown(m.Name); wait > 0 {
 			seen.HoldDown = time.Now().Add(wait)
 		}
@@ -161,7 +162,18 @@ func (n *Node) answerLead(ctx context.Context, _ rpc.None) (cluster.LeaderView, 
 	return cluster.LeaderView{
 		Caller: caller,
 		ID:     n.group.Self, Term: n.group.Raft.CurrentTerm(), Holding: n.ownHolding(), Contacts: n.contacts(), Commit: n.group.Raft.CommitIndex(),
+		Unheard: n.unheard(),
 	}, nil
+}
+
+// unheard returns the IDs of the members that have not answered this leader since its election.
+func (n *Node) unheard() (ids []string) {
+	for _, s := range n.group.View.Configuration().Servers {
+		if n.group.IsUnheard(s.ID) {
+			ids = append(ids, string(s.ID))
+		}
+	}
+	return ids
 }
 
 // contacts returns the time since this leader's last contact with each member,

@@ -51,6 +51,8 @@ type MemberStatus struct {
 	// none.
 	HoldDown time.Time
 	Why      string // why the member holds, or does not hold
+	// Unheard says that the member has not answered the leader since its election. Contact counts from then.
+	Unheard bool
 }
 
 // Holder returns the member that holds the VIPs: the leader, if it reports that
@@ -151,6 +153,7 @@ func (s *Status) Complete(l LeaderView) {
 		if contact, known := l.Contacts[m.ID]; known {
 			m.Contact = contact
 		}
+		m.Unheard = slices.Contains(l.Unheard, m.ID)
 		if m.Voter && m.Contact >= 0 && m.Contact < s.Detect {
 			s.Reachable++
 		}
@@ -210,6 +213,8 @@ type LeaderView struct {
 	Contacts map[string]time.Duration `json:"contacts"` // time since the last contact, by member ID
 	Commit   uint64                   `json:"commit"`   // commit index
 	Caller   Member                   `json:"caller"`   // the replicated record of the querying member
+
+	Unheard []string `json:"unheard,omitempty"` // IDs of the members that have not answered since the election
 }
 
 // Lease is the right to hold the VIPs. Term is that of the last lease, even if

@@ -41,6 +41,14 @@ func (g *Group) Contact(id, leader raft.ServerID) time.Duration {
 	return g.Now().Sub(at)
 }
 
+// IsUnheard reports whether a host has not answered in this host's last term as leader, although it was a member when
+// that began. A store is called only when its vote is needed.
+func (g *Group) IsUnheard(id raft.ServerID) bool {
+	admitted, ok := g.Admitted.Load(id)
+	isNew := ok && admitted.(lease.Instant) >= g.Protocol.LedSince()
+	return id != g.Self && !lease.IsStored(id) && !isNew && g.Protocol.LastAcked(id) == 0
+}
+
 // quorum says how many voters an election needs and how many can be reached.
 type quorum struct{ Needed, Reachable int }
 
