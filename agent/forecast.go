@@ -9,6 +9,9 @@ import (
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/successor"
 )
 
 // Suppose is a what-if scenario for a cluster. Fail lists failing checks as
@@ -38,6 +41,24 @@ type MemberForecast struct {
 // [*cluster.UnknownError] for an unknown member or check, and
 // [cluster.ErrNoLeader] if s does not say which members are reachable.
 func (f Suppose) Forecast(s cluster.Status) (Forecast, error) {
+	return f.ForecastWith(s, predictByStatus)
+}
+
+// predictByStatus predicts a failover without the hosts' reports. Only the leader's contact then tells whether a witness
+// in a store works.
+func predictByStatus(s cluster.Status) (successor.Prediction, []diag.Diagnostic) {
+	s.Members = slices.DeleteFunc(slices.Clone(s.Members), func(m cluster.MemberStatus) bool {
+		return m.Address == cluster.StoredAddress && m.Contact > s.Detect
+	})
+	p := successor.Facts{Status: s}.Predict()
+	return p, p.Reasons
+}
+
+// ForecastWith is [Suppose.Forecast] for vipd's daemon, which also has the hosts' reports. If the holder fails in the
+// scenario, failover gets the resulting status. It returns who would be elected, and why clients would not be served.
+func (f Suppose) ForecastWith(
+	s cluster.Status, failover func(cluster.Status) (successor.Prediction, []diag.Diagnostic),
+) (Forecast, error) {
 	if s.Reachable < 0 {
 		return Forecast{}, fmt.Errorf("this host does not know which members are reachable: %w", cluster.ErrNoLeader)
 	}
@@ -47,8 +68,16 @@ func (f Suppose) Forecast(s cluster.Status) (Forecast, error) {
 	}
 	holder, _ := s.Holder()
 	forecast := Forecast{Before: holder.Name}
-	forecast.After, forecast.Why, forecast.Planned = predictHolder(then)
+	if leaderRuns(then) {
+		forecast.After, forecast.Why, forecast.Planned = predictHolder(then)
+	} else {
+		p, unserved := failover(then)
+		forecast.After, forecast.Why = describeFailover(then, p, unserved)
+	}
 	for _, m := range then.Members {
+		if pair.IsVoter(m.ID) {
+			continue // the casting vote of a pair is no host
+		}
 		what, _ := m.Obstacle(s.Detect)
 		priority := m.EffectivePriority()
 		forecast.Members = append(forecast.Members, MemberForecast{
@@ -113,6 +142,7 @@ func (f Suppose) after(s cluster.Status) (cluster.Status, error) {
 			return s, err
 		}
 		markUnreachable(m, s)
+		m.Voter = m.Voter && m.Address != cluster.StoredAddress // a store may be silent and still vote
 	}
 	for _, name := range f.Pause {
 		m, err := findMember(s, name)
@@ -166,6 +196,7 @@ func failCheck(m *cluster.MemberStatus, name string, holds bool) error {
 	m.Base = m.BasePriority()
 	m.Checks = slices.Clone(m.Checks)
 	m.Checks[i].Healthy = false
+	m.Checks[i].Reason = cmp.Or(m.Checks[i].Reason, "assumed")
 	if m.Checks[i].Weight == 0 && m.Healthy {
 		m.Healthy = false
 		m.Reason = name + " fails"
@@ -198,26 +229,34 @@ func stateOf(m cluster.MemberStatus, s cluster.Status) State {
 	}
 }
 
-// predictHolder predicts the next holder.
-func predictHolder(s cluster.Status) (name, why string, planned bool) {
+// votersLeft returns the reachable voters, the best successor first.
+func votersLeft(s cluster.Status) []cluster.MemberStatus {
+	return slices.DeleteFunc(s.Ranked(), func(m cluster.MemberStatus) bool { return !m.Voter || m.Contact > s.Detect })
+}
+
+// leaderRuns reports whether the leader is among the reachable voters.
+func leaderRuns(s cluster.Status) bool {
+	return slices.ContainsFunc(votersLeft(s), func(m cluster.MemberStatus) bool { return m.ID == s.Leader.ID })
+}
+
+// describeLostQuorum says that too few voters are reachable.
+func describeLostQuorum(s cluster.Status) string {
 	voters := 0
-	left := []cluster.MemberStatus(nil)
-	for _, m := range s.Ranked() {
-		if !m.Voter {
-			continue
-		}
-		voters++
-		if m.Contact <= s.Detect {
-			left = append(left, m)
+	for _, m := range s.Members {
+		if m.Voter || m.Address == cluster.StoredAddress {
+			voters++
 		}
 	}
-	if len(left) < s.Needed || len(left) == 0 {
-		return "", fmt.Sprintf("%d of %d voters would be left, and %d are needed", len(left), voters, s.Needed), false
+	return fmt.Sprintf("%d of %d voters would be left, and %d are needed", len(votersLeft(s)), voters, s.Needed)
+}
+
+// predictHolder predicts the next holder if the leader does not fail.
+func predictHolder(s cluster.Status) (name, why string, planned bool) {
+	left := votersLeft(s)
+	if len(left) < s.Needed {
+		return "", describeLostQuorum(s), false
 	}
 	i := slices.IndexFunc(left, func(m cluster.MemberStatus) bool { return m.ID == s.Leader.ID })
-	if i < 0 {
-		return predictFailover(left[0].Member)
-	}
 	s.Leader = left[i].Member
 	leader := stateOf(left[i], s)
 	others := slices.Delete(slices.Clone(left), i, i+1)
@@ -233,16 +272,30 @@ func predictHolder(s cluster.Status) (name, why string, planned bool) {
 	return s.Leader.Name, "it is healthy", false
 }
 
-// predictFailover predicts the outcome when the leader has failed and best is the best
-// remaining member.
-func predictFailover(best cluster.Member) (name, why string, planned bool) {
-	switch {
-	case best.Healthy:
-		return best.Name, fmt.Sprintf("it is the best of the remaining hosts (priority %d)", best.EffectivePriority()), false
-	case best.Able:
-		return best.Name, "no host is healthy; it holds as the last resort, unless `all_unhealthy: release` is set", false
+// describeFailover names the next holder after the leader's failure. unserved says why clients would not be served.
+func describeFailover(s cluster.Status, p successor.Prediction, unserved []diag.Diagnostic) (name, why string) {
+	condition := successor.Condition(s)
+	if condition != "" {
+		condition = "only " + condition
 	}
-	return "", "none of the remaining hosts is eligible", false
+	switch {
+	case p.Winner.Healthy:
+		why = cmp.Or(condition, fmt.Sprintf("it is the best of the remaining hosts (priority %d)", p.Winner.EffectivePriority()))
+		if len(unserved) > 0 {
+			why += "; but clients may not be served: " + diag.WithoutHints(unserved[0].Text)
+		}
+		return p.Winner.Name, why
+	case p.LastResort.ID != "":
+		why = "no host is healthy; it holds as the last resort, unless `all_unhealthy: release` is set"
+		return p.LastResort.Name, strings.TrimPrefix(condition+"; "+why, "; ")
+	case condition != "":
+		return "", "neither host of the pair could hold"
+	case diag.Has(unserved, diag.CodeFailoverNoQuorum):
+		return "", describeLostQuorum(s)
+	case slices.ContainsFunc(votersLeft(s), func(m cluster.MemberStatus) bool { return m.Able }) && len(unserved) > 0:
+		return "", diag.WithoutHints(unserved[0].Text)
+	}
+	return "", "none of the remaining hosts is eligible"
 }
 
 // predictSwitchover predicts the outcome when the leader m is unhealthy for the reason

@@ -52,11 +52,8 @@ func (r *reader) checks(v value, c *Config) {
 // exclusive reads whether a check is meant to pass on one host only.
 func (r *reader) exclusive(v value, check *health.Check) {
 	check.Exclusive = r.boolean(v, false)
-	switch {
-	case check.Exclusive && check.Holder:
+	if check.Exclusive && check.Holder {
 		r.refuse(v, "remove when", "cannot be combined with when: holder, because the check decides which host holds")
-	case check.Exclusive && check.Weight != 0:
-		r.refuse(v, "remove weight", "cannot be combined with a weight, because a host on which the check fails never holds")
 	}
 }
 

@@ -66,7 +66,6 @@ func TestMistakesInRoutesNoAddressAndExclusive(t *testing.T) {
 			"has no effect with addresses: none",
 		none + "relay: true":        "relay: has no effect with addresses: none",
 		none + "drill: {probe: 80}": "drill: has no effect with addresses: none",
-		none + "checks: [{name: a, tcp: 80, exclusive: true, weight: 5}]":    "cannot be combined with a weight",
 		none + "checks: [{name: a, tcp: 80, exclusive: true, when: holder}]": "cannot be combined with when: holder",
 	} {
 		if _, err := parseKeys(text); err == nil || !strings.Contains(err.Error(), want) {

@@ -281,16 +281,17 @@ func (g *group) connectOperators() {
 		JSON:        cfg.JSON,
 	}
 	g.api = &api.Group{
-		Host:     h.api,
-		Name:     g.name,
-		Node:     g.node,
-		Agent:    g.agent,
-		Settings: cfg.settings,
-		Features: g.allFeatures,
-		Service:  g.service,
-		Driller:  g.drills,
-		Monitor:  cfg.Monitor,
-		Recorder: cfg.Events,
-		Log:      cfg.Log,
+		Host:      h.api,
+		Name:      g.name,
+		Node:      g.node,
+		Agent:     g.agent,
+		Settings:  cfg.settings,
+		Features:  g.allFeatures,
+		Service:   g.service,
+		Driller:   g.drills,
+		Readiness: g.readiness,
+		Monitor:   cfg.Monitor,
+		Recorder:  cfg.Events,
+		Log:       cfg.Log,
 	}
 }

@@ -37,10 +37,13 @@ type Check struct {
 	// StartPeriod is how long after the service starts a holder check's failures
 	// are ignored. The first success ends the period.
 	StartPeriod time.Duration
-	// Exclusive says that the check is meant to pass on one host only. It decides Verdict.Excluded
-	// instead of Verdict.Healthy. Weight must be 0, and Holder false.
+	// Exclusive says that the check is meant to pass on one host only. With weight 0, it decides
+	// Verdict.Excluded instead of Verdict.Healthy. Holder must be false.
 	Exclusive bool
 }
+
+// excludes reports whether a host on which the check fails may not hold at all.
+func (c Check) excludes() bool { return c.Exclusive && c.Weight == 0 }
 
 // nextDelay returns the delay from the start of one run to the next. Whole-second
 // intervals are aligned with the daemon's other timers, so that an idle daemon
@@ -107,6 +110,8 @@ type Result struct {
 	// Exclusive is the check's Exclusive flag.
 	Exclusive bool
 }
+
+func (r Result) excludes() bool { return r.Exclusive && r.Weight == 0 }
 
 // Verdict is the combined health of this host. Known, Healthy and Reason
 // exclude the holder checks.

@@ -123,12 +123,13 @@ func (m *Monitor) SetHolding(holding func() bool) { m.holding = holding }
 // presumesHealthy reports whether a check that is added to a running Monitor counts as healthy before its first run.
 func (m *Monitor) presumesHealthy(c Check) bool {
 	switch v := m.Verdict(); {
+	case c.Weight != 0:
+		return c.Weight < 0
 	case c.Exclusive:
 		return v.Excluded == "" && m.holding != nil && m.holding()
-	case c.Weight == 0:
+	default:
 		return v.Healthy
 	}
-	return c.Weight < 0
 }
 
 // runProbe makes one run of a check.
@@ -201,7 +202,7 @@ func (m *Monitor) applyChecks(ctx context.Context) (begin []func(chan<- outcome)
 			w.result.Timeouts = old.result.Timeouts
 		}
 		last, inherited := m.inherited(c)
-		sameKind := old != nil && old.result.Holder == c.Holder && (old.result.Exclusive || !c.Exclusive)
+		sameKind := old != nil && old.result.Holder == c.Holder && (old.result.excludes() || !c.excludes())
 		continues := sameKind && old.session == w.session
 		switch {
 		case continues && old.runner.check.equals(c):

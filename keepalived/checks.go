@@ -200,8 +200,12 @@ func (s section) scriptCheck(m mapping, t tracker) bool {
 		if word := c.ShellSyntax(); word != "" {
 			line.changed("without %s, which keepalived 2 passes as an argument", word)
 		}
-		if s.startsService(strings.TrimSuffix(builtin.Value, ".service")) && t.weight == 0 {
+		switch started := s.startsService(strings.TrimSuffix(builtin.Value, ".service")); {
+		case started && t.weight == 0:
 			line.changed("notify_master starts this service, so the check fails on a standby: add when: holder").review()
+		case started:
+			m.set("exclusive", true, line)
+			line.changed("exclusive: true, because notify_master starts this service, so the check fails on a standby")
 		}
 		user.unused("vipd starts no program for this check")
 	} else {

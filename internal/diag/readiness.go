@@ -21,6 +21,8 @@ var (
 		"a member has too few file descriptors for a failover")
 	CodeExclusiveViolated = declare("exclusive_violated",
 		"an exclusive check passes on several hosts")
+	CodeStandbyCheckFails = declare("standby_check_fails",
+		"a [check with a weight](checks.md#checks-with-a-weight) fails on a standby")
 	CodeStandbysFailed = declare("standbys_failed",
 		"the service failed on every standby when it last held, and nobody has run `vipd resume` since")
 )
@@ -97,6 +99,16 @@ func ExclusiveViolated(check string, members []string) Diagnostic {
 	}
 }
 
+// StandbyCheckFails says that a check fails on a standby without keeping it from taking over.
+func StandbyCheckFails(member, check, why string) Diagnostic {
+	return Diagnostic{
+		Code: CodeStandbyCheckFails, Severity: Warning, Subject: member,
+		Text: fmt.Sprintf("check %s fails on the standby %s (%s), and its weight lets that host take over all the same",
+			check, member, WithoutHints(why)),
+		Hint: "fix the cause there; if the check is meant to pass on one host only, add `exclusive: true` to it on all hosts",
+	}
+}
+
 // StandbysFailed says that the service has failed on each of the hosts that could take over.
 func StandbysFailed(hosts []string) Diagnostic {
 	return Diagnostic{
@@ -116,8 +128,9 @@ func FailoverNotReady(reason Diagnostic) Diagnostic {
 func FailoverNoQuorum(holder string, left, needed int) Diagnostic {
 	return Diagnostic{
 		Code: CodeFailoverNoQuorum, Severity: Warning,
-		Text: fmt.Sprintf("no quorum without %s: %d of the %d votes needed", holder, left, needed),
-		Hint: "restore the missing members, or add a host or a witness; for two hosts, see `vipd pair`",
+		Text: fmt.Sprintf("without %s, too few members would be left for an election (%d of %d), so start or add another",
+			holder, left, needed),
+		Hint: "a witness counts as a member too; for two hosts, see `vipd pair`",
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/vipd/vipd/daemon/internal/convert"
 	"github.com/vipd/vipd/daemon/internal/drill"
 	"github.com/vipd/vipd/daemon/internal/feature"
+	"github.com/vipd/vipd/daemon/internal/readycheck"
 	"github.com/vipd/vipd/daemon/internal/service"
 	"github.com/vipd/vipd/daemon/internal/witness"
 	"github.com/vipd/vipd/election"
@@ -62,16 +63,17 @@ type Reloader interface {
 // Host, whichever socket they arrive on. All fields are required.
 type Group struct {
 	*Host
-	Name     string
-	Node     *election.Node
-	Agent    *agent.Agent
-	Settings func() *config.Config
-	Features func() feature.List
-	Service  *service.Group
-	Driller  *drill.Runner
-	Monitor  *health.Monitor
-	Recorder *events.Recorder
-	Log      *zap.Logger
+	Name      string
+	Node      *election.Node
+	Agent     *agent.Agent
+	Settings  func() *config.Config
+	Features  func() feature.List
+	Service   *service.Group
+	Driller   *drill.Runner
+	Readiness *readycheck.Group
+	Monitor   *health.Monitor
+	Recorder  *events.Recorder
+	Log       *zap.Logger
 }
 
 var _ interface {
@@ -118,15 +120,15 @@ func (g *Group) Events(_ context.Context, after uint64) ([]events.Event, error) 
 
 // Simulate predicts which member would hold in a what-if scenario.
 func (g *Group) Simulate(ctx context.Context, suppose control.Suppose) (control.Forecast, error) {
-	s := g.Node.StatusOfAll(ctx)
+	s := g.withSilentMembers(g.awaitAnswers(ctx))
 	if s.Cluster == "" || s.Removed {
 		return control.Forecast{}, convert.WithExitCode(s.NoLeader())
 	}
-	f, err := agent.Suppose(suppose).Forecast(s)
+	f, err := agent.Suppose(suppose).ForecastWith(s, g.Readiness.Foresee)
 	if err != nil {
 		return control.Forecast{}, convert.WithExitCode(err)
 	}
-	return g.redactor().Forecast(convert.Forecast(inPair(f, s))), nil
+	return g.redactor().Forecast(convert.Forecast(f)), nil
 }
 
 // Leader returns the member that holds the addresses.

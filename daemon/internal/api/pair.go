@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/vipd/vipd/agent"
-	"github.com/vipd/vipd/daemon/internal/readycheck"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
@@ -14,23 +12,6 @@ import (
 	"github.com/vipd/vipd/internal/report/progress"
 	"github.com/vipd/vipd/internal/wait"
 )
-
-// withSilentPeer corrects the contact with a silent peer. A new leader assumes that all members are up, but after a
-// takeover this host knows better.
-func (g *Group) withSilentPeer(s cluster.Status) cluster.Status {
-	silent, isPair := g.Node.Pair().Silence()
-	if !isPair || silent <= s.Detect {
-		return s
-	}
-	s.Members = slices.Clone(s.Members)
-	for i, m := range s.Members {
-		if m.ID != s.ID && !pair.IsVoter(m.ID) && m.Contact >= 0 {
-			s.Members[i].Contact = max(m.Contact, silent)
-		}
-	}
-	s.Explain(time.Now())
-	return s
-}
 
 // undoneTime is how long the status reports the commands that a takeover has lost.
 const undoneTime = time.Hour
@@ -43,23 +24,6 @@ func undone(h cluster.History, now time.Time) (found []diag.Diagnostic) {
 		}
 	}
 	return found
-}
-
-// inPair corrects a forecast that has counted the casting vote like a witness.
-func inPair(f agent.Forecast, s cluster.Status) agent.Forecast {
-	vote, found := s.CastingVote()
-	if !found {
-		return f
-	}
-	f.Members = slices.DeleteFunc(f.Members, func(m agent.MemberForecast) bool { return m.Name == vote.Name })
-	switch {
-	case !vote.Voter, f.Planned:
-	case f.After == "":
-		f.Why = "neither host of the pair could hold"
-	case f.After != f.Before:
-		f.Why = "only " + readycheck.Condition(s)
-	}
-	return f
 }
 
 const (

@@ -32,7 +32,7 @@ func (g *Group) reporting() feature.List {
 func (g *Group) Status(ctx context.Context) (control.Status, error) {
 	g.Node.Witness.Probe(ctx) // all groups use the same store
 	if !g.isDefault() {
-		status := g.describe(g.Node.StatusOfAll(ctx))
+		status := g.describe(g.awaitAnswers(ctx))
 		status.Active = g.Active()
 		return status, nil
 	}
@@ -40,7 +40,7 @@ func (g *Group) Status(ctx context.Context) (control.Status, error) {
 	all := make([]control.Status, len(groups))
 	var wg sync.WaitGroup
 	for i, part := range groups {
-		wg.Go(func() { all[i] = part.describe(part.Node.StatusOfAll(ctx)) })
+		wg.Go(func() { all[i] = part.describe(part.awaitAnswers(ctx)) })
 	}
 	wg.Wait()
 	all[0].Groups = all[1:]
@@ -83,7 +83,7 @@ func (g *Group) describe(s cluster.Status) control.Status {
 
 // describeNow is describe without the history.
 func (g *Group) describeNow(s cluster.Status) control.Status {
-	s = g.withSilentPeer(s)
+	s = g.withSilentMembers(s)
 	status := control.Status{
 		Time: time.Now(), Instance: g.Settings().Name, Group: g.Settings().Group, Node: g.nodeStatus(s), Cluster: convert.Cluster(s), Holder: convert.Holder(s),
 		Lease: convert.Lease(s), Trust: control.Trust(g.Node.PKI.Trust()),

@@ -108,6 +108,22 @@ func TestAssessJudgesOnlyWhatTheReportsShow(t *testing.T) {
 			m := &s.Members[1]
 			m.Able, m.Healthy, m.Excluded, m.Reason = false, false, true, diag.HaltReason
 		}, Ready, "vm3", ""},
+		"a weighted check fails on the successor": {
+			func(s *scene) { s.Members[1].Checks = []cluster.Check{{Name: "web", Weight: 2, Reason: "refused"}} },
+			NotReady, "vm2", diag.CodeStandbyCheckFails,
+		},
+		"a weighted check fails on another standby": {
+			func(s *scene) { s.Members[2].Checks = []cluster.Check{{Name: "web", Weight: 2, Reason: "refused"}} },
+			Ready, "vm2", diag.CodeStandbyCheckFails,
+		},
+		"a weighted check has not run yet": {
+			func(s *scene) { s.Members[1].Checks = []cluster.Check{{Name: "web", Weight: 2}} },
+			Unknown, "vm2", "",
+		},
+		"a weighted check is meant to fail": {func(s *scene) {
+			s.Members[1].Checks = []cluster.Check{{Name: "primary", Weight: 2, Reason: "a replica"}}
+			s.set("vm2", readiness.Part{Exclusive: []string{"primary"}})
+		}, Ready, "vm2", ""},
 		"two primaries": {func(s *scene) {
 			for i := range 2 {
 				s.Members[i].Checks = []cluster.Check{{Name: "primary", Healthy: true}}

@@ -1,7 +1,6 @@
 package readycheck
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -11,22 +10,6 @@ import (
 )
 
 // The rules in this file compare the hosts' reports. What all hosts have in common is taken to be intended.
-
-// blockedLinks names the running hosts to which m cannot connect.
-func (v view) blockedLinks(m cluster.MemberStatus) []diag.Diagnostic {
-	var names []string
-	why := ""
-	for _, peer := range v.Members {
-		if failure := v.Reports[m.ID].Links[peer.ID].Failure; failure != "" && v.runs(peer.ID) {
-			names = append(names, peer.Name)
-			why = cmp.Or(why, failure)
-		}
-	}
-	if len(names) == 0 {
-		return nil
-	}
-	return []diag.Diagnostic{diag.PeerLinkBlocked(m.Name, names, cluster.Brief(why))}
-}
 
 // offSegment reports a member on whose interface the holder does not answer for a VIP, if another host shows that it
 // should: that one is in the VIP's subnet and this one is not, or that one gets an answer and this one gets none at all.

@@ -21,6 +21,7 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/readiness"
+	"github.com/vipd/vipd/internal/successor"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -133,7 +134,7 @@ func (g *Group) addReadiness(s cluster.Status, status *control.Status) {
 	if !slices.ContainsFunc(s.Members, func(m cluster.MemberStatus) bool { return len(m.Addresses) > 0 || m.NoAddress }) {
 		return // nothing could fail over, as when all VIPs are in named groups
 	}
-	status.Failover = &control.Failover{State: string(v.State), Successor: v.Successor, Reasons: v.Reasons, Condition: Condition(s)}
+	status.Failover = &control.Failover{State: string(v.State), Successor: v.Successor, Reasons: v.Reasons, Condition: successor.Condition(s)}
 	if s.PairMode() == pair.Available && conf.IsUnchecked(g.Settings()) {
 		status.Failover.Condition = "as soon as " + s.Leader.Name + " is silent; whether it still has the VIP is unchecked"
 	}
@@ -143,6 +144,11 @@ func (g *Group) addReadiness(s cluster.Status, status *control.Status) {
 	for i := range status.Failover.Reasons {
 		convert.Redactor(g.Settings().Redact()).Texts(&status.Failover.Reasons[i].Text)
 	}
+}
+
+// Foresee is the function [Foresee] with what this host knows now.
+func (g *Group) Foresee(s cluster.Status) (successor.Prediction, []diag.Diagnostic) {
+	return Foresee(s, g.Name, g.Verifier.Knowledge(s.ID))
 }
 
 // unreachable returns a diagnostic for each standby whose end-to-end check fails.

@@ -48,7 +48,7 @@ func TestAssessGivesTheReasonsOfItsVerdict(t *testing.T) {
 	const (
 		ready     = "ready vm2"
 		noHolder  = "unknown; no holder is known"
-		noQuorum  = "not_ready; no quorum without vm1: 1 of the 2 votes needed"
+		noQuorum  = "not_ready; without vm1, too few members would be left for an election (1 of 2), so start or add another"
 		noStandby = "not_ready; no running member but vm1 has this group's VIPs"
 		paused    = "not_ready; vm2: paused by an operator"
 		noFiles   = "not_ready; vipd on %s has too few file descriptors left to take over [out_of_descriptors]"

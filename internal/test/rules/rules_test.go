@@ -167,11 +167,12 @@ var rules = []rule{
 	},
 	{
 		reason: "a shared package in internal may not import agent, config, control, daemon, election or cmd: they use it; " +
-			"only internal/report/view imports control, whose status it words",
+			"only internal/report/view imports control, and internal/successor election/cluster, whose status they read",
 		forbids: func(importer, imported string) bool {
 			own, ours := topLevel(imported)
 			return ours && within(importer, "internal") && within(own, "agent", "config", "control", "daemon", "election", "cmd") &&
-				(importer != "internal/report/view" || own != "control")
+				(importer != "internal/report/view" || own != "control") &&
+				(importer != "internal/successor" || imported != module+"election/cluster")
 		},
 		testsFree: true,
 	},
