@@ -81,6 +81,15 @@ func holderTruths() map[diag.Code]truth {
 				return judged(s.rival && v == s.leader && !gateOpen(v), s.rival && !holdsVIP(s.leader))
 			},
 		},
+		diag.CodeStandbyCheckFails: {
+			ofMember: true, cause: toggle(func(h *host) *atomic.Bool { return &h.weightedFails }),
+			holds: func(s *scene, v, h *host) verdict {
+				fails := h.weightedFails.Load() && h != s.leader
+				calm := s.count(func(x *host) bool { return !s.linked(v, x) || s.impaired(x) }) == 0 && holdsVIP(s.leader)
+				due := fails && calm && s.informed(v) && !s.marked(diag.CodeMemberPaused, h)
+				return judged(due, fails || s.stale(v, h))
+			},
+		},
 		diag.CodeWeightedCheckFails: {
 			onHolder: true, combines: true, cause: toggle(func(h *host) *atomic.Bool { return &h.weightedFails }),
 			holds: func(s *scene, v, _ *host) verdict {

@@ -69,11 +69,6 @@ var (
 		reason: "The lost member may still serve the VIP in its old group.",
 		limit:  "If a member fails while a VIP moves between groups",
 	})
-	exSwapRefused = exempt(exemption{
-		name:   "two holders swap VIPs",
-		reason: "Each refuses the reload because of the other, so the operator restarts one.",
-		limit:  "Two holders whose groups swap VIPs both refuse the reload",
-	})
 	exFailedMove = exempt(exemption{
 		name:   "failed move of a VIP",
 		reason: "A VIP has to leave its old gate before the kernel can refuse it in the new one.",
@@ -150,11 +145,6 @@ var (
 		name:   "item moved to another group",
 		reason: "Without fencing, the holder of the new group does not wait for that of the old one.",
 		limit:  "a unit that a reload moves to another group can run on two hosts",
-	})
-	exHookWarningStays = exempt(exemption{
-		name:   "failed hook with nothing to stop",
-		reason: "No retry and no command runs that hook again, so the operator restarts the daemon to end the warning.",
-		limit:  "The warning `hook_failed` stays",
 	})
 )
 

@@ -56,7 +56,7 @@ func (h *host) checks() []health.Check {
 		return nil
 	}
 	checks := []health.Check{service}
-	if h.world.profile.Varied {
+	if h.world.profile.Varied || h.weighs.Load() {
 		checks = append(checks, shifting)
 	}
 	if h.world.profile.Exclusive {
@@ -80,7 +80,7 @@ func (d *vipd) check(ctx context.Context, c health.Check) error {
 	if own, ofUnit := c.Probe.(health.Own); ofUnit && c.Holder {
 		return d.checkUnit(ctx, own)
 	}
-	if c.Exclusive {
+	if c.Exclusive && c.Weight == 0 {
 		return d.checkPrimary(ctx)
 	}
 	if c.Holder {

@@ -171,10 +171,10 @@ var (
 	invNoPreemptInHook  = declare("No host preempts while it is stuck in a hook", isVaried)
 	invNoPreemptIfDead  = declare("No host takes the VIP from a working holder to a service that is known to be dead", isVaried)
 	invLatentFaultStays = declare("A fault of a standby does not move the VIP", isVaried)
-	invReadyIsTrue      = declare("If a host says that a failover would work, a healthy successor serves", isVaried)
-	invSuccessorIsTrue  = declare("The successor that a host names is the one that takes over", isVaried)
+	invReadyIsTrue      = declare("If a host says that a failover would work, a healthy successor serves", isForecast)
+	invSuccessorIsTrue  = declare("The successor that a host names is the one that takes over and serves", isForecast)
 	invNotReadyIsTrue   = declare("If a host says that a failover would not work, no healthy successor serves", isVaried)
-	invNotReadyWarns    = declare("A host that says that a failover would not work has a warning", isVaried)
+	invNotReadyWarns    = declare("A host that says that a failover would not work has a warning", isForecast)
 	invFenceReadiness   = declare("No host says that a failover would work while nobody can fence the holder", isVaried, hasAgent)
 )
 
@@ -198,6 +198,9 @@ var (
 func draws(kind string) func(Profile) bool { return func(p Profile) bool { return p.Weight[kind] > 0 } }
 
 func hasMode(m pair.Mode) func(Profile) bool { return func(p Profile) bool { return p.Pair == m } }
+
+// isForecast reports whether a run compares the forecast of the next failover with what then happens.
+func isForecast(p Profile) bool { return p.Varied || p.Staged || hasPairProcedures(p) }
 
 func isPair(p Profile) bool        { return p.Pair != "" }
 func isNoPair(p Profile) bool      { return p.Pair == "" }

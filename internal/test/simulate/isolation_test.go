@@ -46,7 +46,7 @@ func TestGroupThatCannotStartLeavesTheDaemonRunning(t *testing.T) {
 		daemon := full.session()
 		full.in("db").diskFull.Store(true)
 		w.plan = w.plan.with("db", another)
-		if _, err := w.deployTo(w.hosts, w.plan); err != nil {
+		if err := w.deployTo(w.hosts, w.plan); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(20 * time.Second)

@@ -18,7 +18,7 @@ var (
 
 func (r *rig) deployToAll(l layout) {
 	r.t.Helper()
-	_, err := r.deployTo(r.hosts, l)
+	err := r.deployTo(r.hosts, l)
 	r.must(err)
 }
 

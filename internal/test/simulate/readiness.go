@@ -11,6 +11,7 @@ import (
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/readiness"
 	"github.com/vipd/vipd/vip"
 )
@@ -77,6 +78,33 @@ var latentFaults = []latentFault{
 	}},
 }
 
+// serviceFaults break the service of a standby and leave its vote alone. [host.mendService] ends them.
+var serviceFaults = []latentFault{
+	{"has a dead service, and a check with a weight", true, false, func(_ *world, h *host, _ []*host) {
+		h.weightedFails.Store(true)
+	}},
+	{"has a dead service, and a check without", true, false, func(_ *world, h *host, _ []*host) {
+		h.unhealthy.Store(true)
+	}},
+	{"has a masked unit", true, false, func(_ *world, h *host, _ []*host) {
+		h.units.systemd.Mask(h.unitNames()[1], true)
+	}},
+}
+
+// drawServiceFault returns one of the serviceFaults that the profile can have.
+func (w *world) drawServiceFault(c *random) *latentFault {
+	if w.profile.Units {
+		return &serviceFaults[c.below(len(serviceFaults))]
+	}
+	return &serviceFaults[c.below(len(serviceFaults)-1)]
+}
+
+func (h *host) mendService() {
+	h.weightedFails.Store(false)
+	h.unhealthy.Store(false)
+	h.units.systemd.Mask(h.unitNames()[1], false)
+}
+
 func (h *host) powerOffForGood() {
 	h.world.mu.Lock()
 	h.down, h.retired = true, true
@@ -92,6 +120,9 @@ func (w *world) checkReadiness(c *random) {
 		if c.in(2) || w.exempts(exDistantStandby, f == &latentFaults[len(latentFaults)-1] && w.profile.Far > 0) {
 			f = nil
 		}
+		if c.in(5) {
+			f = w.drawServiceFault(c)
+		}
 		faults = append(faults, f)
 	}
 	w.failOverWith(faults...)
@@ -106,7 +137,8 @@ func (w *world) failOverWith(faults ...*latentFault) (said []control.Failover) {
 		return nil
 	}
 	standbys := slices.DeleteFunc(slices.Clone(w.hosts), func(h *host) bool { return h == holder.host })
-	var spoiled []*host
+	// An earlier step may have left a weighted check failing.
+	spoiled := slices.DeleteFunc(slices.Clone(standbys), func(h *host) bool { return !h.weightedFails.Load() })
 	votes, silent := len(w.hosts), 0
 	if w.profile.Stored {
 		votes++
@@ -134,24 +166,102 @@ func (w *world) failOverWith(faults ...*latentFault) (said []control.Failover) {
 	}
 	said, waiting := w.askReadiness()
 	holder.host.powerOffForGood()
-	served, lost := false, time.Now()
-	for end := time.Now().Add(w.recoveryTime() + holder.host.settings.Grace); !served && time.Now().Before(end); time.Sleep(w.detect / 4) {
-		d := w.serving(true)
-		served = d != nil && !slices.Contains(spoiled, d.host)
-	}
-	first := w.firstOpenSince(lost)
+	outcome := w.awaitSuccessor(spoiled, w.recoveryTime()+holder.host.settings.Grace)
+	w.judgeForecasts(said, outcome, waiting)
 	for _, f := range said {
-		const failure = "a host said %q; then the holder failed, and a healthy successor served: %t"
-		if f.State == control.FailoverReady {
-			w.judge(invReadyIsTrue, served).orFail(failure, f.Text(), served)
-			w.judge(invSuccessorIsTrue, first == f.Successor).unless(exSlowLink, !w.isNear()).unless(exBackoffEnds, waiting).
-				orFail("a host said %q; then the holder failed, and %s took over", f.Text(), first)
-		}
 		if f.State == control.FailoverNotReady {
-			w.judge(invNotReadyIsTrue, !served).unless(exBackoffEnds, waiting).orFail(failure, f.Text(), served)
+			w.judge(invNotReadyIsTrue, outcome.server == "").unless(exBackoffEnds, waiting).
+				orFail("a host said %q; then the holder failed, and %s served", f.Text(), outcome.server)
 		}
 	}
 	return said
+}
+
+// succession is what has followed the failure of the holder.
+type succession struct {
+	spoiled []*host // their service was broken
+	first   string  // the host whose gate has opened first; empty if none has
+	server  string  // the first host to serve with a working service; empty if none has
+}
+
+// awaitSuccessor is called when the holder has just failed.
+func (w *world) awaitSuccessor(spoiled []*host, limit time.Duration) succession {
+	s := succession{spoiled: spoiled}
+	lost := time.Now()
+	for s.server == "" && time.Since(lost) < limit {
+		time.Sleep(w.detect / 4)
+		if d := w.serving(true); d != nil && !slices.Contains(spoiled, d.host) {
+			s.server = d.host.name
+		}
+	}
+	s.first = w.firstOpenSince(lost)
+	return s
+}
+
+// judgeForecasts checks that the successor that a host has named as ready has served. waiting reports a back-off.
+func (w *world) judgeForecasts(said []control.Failover, s succession, waiting bool) {
+	for _, f := range said {
+		if f.State != control.FailoverReady {
+			continue
+		}
+		broken := slices.Contains(s.spoiled, w.named(f.Successor))
+		w.judge(invReadyIsTrue, s.server != "" && !broken).
+			orFail("a host said %q, of a broken host: %t; then the holder failed, and %q served", f.Text(), broken, s.server)
+		w.judge(invSuccessorIsTrue, s.first == f.Successor && s.server == f.Successor).
+			unless(exSlowLink, !w.isNear()).unless(exBackoffEnds, waiting).
+			orFail("a host said %q; then the holder failed, and %s took over, and %q served", f.Text(), s.first, s.server)
+	}
+}
+
+// checkForecast is [world.checkReadiness] for pairs and for the profiles with fencing: the service of some standbys
+// breaks, and if a host still says that a failover would work, the holder fails. It leaves all hosts running.
+func (n *nemesis) checkForecast(c *random) {
+	if !n.awaitCalm() || !n.setWeighing(true) {
+		return
+	}
+	defer n.setWeighing(false)
+	holder := n.serving(true)
+	var spoiled []*host
+	for _, h := range n.hosts {
+		if holder != nil && h != holder.host && c.in(3) {
+			f := n.drawServiceFault(c)
+			n.timeline.add(h.name, "latent fault: %s", f.name)
+			f.inject(n.world, h, nil)
+			defer h.mendService()
+			spoiled = append(spoiled, h)
+		}
+	}
+	time.Sleep(readiness.Interval + 4*n.detect)
+	if holder == nil || n.serving(true) != holder {
+		return
+	}
+	said, waiting := n.askReadiness()
+	if !slices.ContainsFunc(said, func(f control.Failover) bool { return f.State == control.FailoverReady }) {
+		return
+	}
+	holder.host.retire()
+	defer holder.host.reinstate()
+	if n.pairing.wanted() == pair.Confirm { // the forecast names this condition
+		time.Sleep(n.takeoverTime())
+		n.await(holder.host.peer().session).confirm(holder.host)
+	}
+	limit := n.recoveryTime() + n.takeoverTime() + proofTime + holder.host.settings.Grace
+	n.judgeForecasts(said, n.awaitSuccessor(spoiled, limit), waiting)
+}
+
+// setWeighing adds the check with a weight to all files, or removes it. It reports whether all hosts have reloaded.
+func (w *world) setWeighing(on bool) bool {
+	reloaded := true
+	for _, h := range w.hosts {
+		h.weighs.Store(on)
+		d := h.session()
+		ctx, cancel := context.WithTimeout(context.Background(), w.commandTimeout())
+		if d == nil || d.reload(ctx) != nil {
+			reloaded = false
+		}
+		cancel()
+	}
+	return reloaded
 }
 
 // firstOpenSince names the host whose gate has opened first after a time; "" if none has.

@@ -1,12 +1,15 @@
 package simulate
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/test/tier"
 )
@@ -87,6 +90,117 @@ func TestReadinessIsPerGroup(t *testing.T) {
 			if s.Failover.State != control.FailoverReady || s.Groups[0].Failover.State == control.FailoverReady {
 				t.Errorf("%s: default group %+v, web %+v", h.name, s.Failover, s.Groups[0].Failover)
 			}
+		}
+	})
+}
+
+func TestStandbyWithAFailingWeightedCheckIsNotReadyUnlessThatIsExclusive(t *testing.T) {
+	inScene(t, 1, Profile{}, func(s *scene) {
+		holder := s.serving(true).host
+		for _, h := range s.world.others(holder) {
+			h.weightedFails.Store(true)
+		}
+		time.Sleep(usualLag)
+		for _, h := range s.hosts {
+			status := h.status(s.t).Complete()
+			if status.Failover.State != control.FailoverNotReady || !diag.Has(status.Diagnostics, diag.CodeStandbyCheckFails) {
+				s.t.Errorf("%s says %q, and warns: %q", h.name, status.Failover.Text(), status.Warnings)
+			}
+			f, err := h.session().operators.Simulate(s.t.Context(), control.Suppose{Lose: []string{holder.name}})
+			if err != nil || f.After != status.Failover.Successor || !strings.Contains(f.Why, "check weighted fails") {
+				s.t.Errorf("%s simulates %+v, %v", h.name, f, err)
+			}
+		}
+		for _, h := range s.hosts {
+			h.rewrites(func(c *config.Config) {
+				withWeightedCheck(c)
+				marked := &c.Checks[len(c.Checks)-1]
+				marked.Probe = health.Script{Command: []string{"is-primary"}} // a reload ignores the daemon's own probes
+				marked.Exclusive = true
+			})
+			if err := h.session().reload(s.t.Context()); err != nil {
+				s.t.Fatal(err)
+			}
+		}
+		time.Sleep(usualLag)
+		for _, h := range s.hosts {
+			if status := h.status(s.t).Complete(); status.Failover.State != control.FailoverReady || len(status.Warnings) > 0 {
+				s.t.Errorf("with the mark, %s says %q, and warns: %q", h.name, status.Failover.Text(), status.Warnings)
+			}
+		}
+	})
+}
+
+func TestSimulateKnowsOfBlockedLinksAsTheStatusDoes(t *testing.T) {
+	inScene(t, 1, Profile{}, func(s *scene) {
+		holder := s.serving(true)
+		standbys := s.world.others(holder.host)
+		latentFaults[0].inject(s.world, standbys[0], standbys[1:])
+		time.Sleep(time.Minute)
+		f, err := holder.operators.Simulate(s.t.Context(), control.Suppose{Lose: []string{holder.host.name}})
+		if err != nil || f.After != "" || !strings.Contains(f.Why, "cannot connect") {
+			s.t.Errorf("got %+v, %v", f, err)
+		}
+	})
+}
+
+func TestDeadHostStaysUnreachableAfterAChangeOfLeader(t *testing.T) {
+	for name, change := range map[string]func(s *scene, holder *host) (dead *host){
+		"failover": func(_ *scene, holder *host) *host {
+			holder.powerOffForGood()
+			return holder
+		},
+		"switchover": func(s *scene, holder *host) *host {
+			dead := s.world.others(holder)[0]
+			dead.powerOffForGood()
+			time.Sleep(usualLag)
+			holder.session().pause()
+			return dead
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inScene(t, 1, Profile{}, func(s *scene) {
+				before := s.serving(true)
+				dead := change(s, before.host)
+				for s.serving(false) == nil || s.serving(false) == before {
+					time.Sleep(10 * time.Millisecond)
+				}
+				for end := time.Now().Add(2 * s.detect); time.Now().Before(end); time.Sleep(s.detect / 10) {
+					for _, d := range s.alive() {
+						status := d.host.status(s.t).Complete()
+						unreachable := slices.DeleteFunc(status.Diagnostics, func(x diag.Diagnostic) bool {
+							return x.Code != diag.CodeMemberUnreachable
+						})
+						if len(unreachable) != 1 || unreachable[0].Subject != dead.name || status.Failover.State == control.FailoverReady {
+							s.t.Errorf("%s says %q, and warns: %q", d.host.name, status.Failover.Text(), status.Warnings)
+							return
+						}
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestHoldersWhoseGroupsSwapVIPsCanReloadAndKeepTheOthers(t *testing.T) {
+	plan := layout{"": vipPool[:2], "web": vipPool[2:4]}
+	operated(t, plan, nil, func(t *testing.T, w *world) {
+		w.converge()
+		holder := w.serving(true).host
+		if web := holder.in("web"); web.serves(vipPool[2]) {
+			if _, err := web.session().operators.Transfer(t.Context(), control.Transfer{}); err != nil {
+				t.Fatal(err)
+			}
+			w.converge()
+		}
+		stayedOpen := []func() bool{holder.watchGates(), w.holderOf("web", vipPool[3]).machine().watchGates()}
+		w.plan = plan.with("web", vipPool[0]).with("", vipPool[2])
+		if err := w.deployTo(w.hosts, w.plan); err != nil {
+			t.Fatal(err)
+		}
+		w.converge()
+		if !stayedOpen[0]() || !stayedOpen[1]() || !holder.serves(vipPool[2]) {
+			t.Error("a gate has closed, or the VIP has not arrived")
 		}
 	})
 }

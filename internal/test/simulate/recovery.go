@@ -64,28 +64,23 @@ func (w *world) converge() {
 	}
 }
 
-// deployEverywhere deploys the plan until all hosts have applied it. Two holders that would swap VIPs both
-// refuse, each because of the other; then the operator restarts one.
+// deployEverywhere deploys the plan until all hosts have applied it.
 func (w *world) deployEverywhere() (err error) {
 	for deadline := time.Now().Add(3 * w.recoveryTime()); time.Now().Before(deadline) && !w.failed(); {
-		var refusing *host
-		if refusing, err = w.deployTo(w.hosts, w.plan); err == nil {
+		if err = w.deployTo(w.hosts, w.plan); err == nil {
 			break
-		}
-		if w.exempts(exSwapRefused, strings.Contains(err.Error(), "the holder last")) {
-			refusing.restart()
 		}
 	}
 	return err
 }
 
-// deployTo deploys a layout to some hosts, in up to three passes. It returns a host that has not applied it, and why.
-func (w *world) deployTo(hosts []*host, l layout) (refusing *host, err error) {
+// deployTo deploys a layout to some hosts, in up to three passes. It returns why one has not applied it.
+func (w *world) deployTo(hosts []*host, l layout) (err error) {
 	for range 3 {
-		refusing, err = nil, nil
+		err = nil
 		for _, h := range hosts {
 			if refusal := h.deploy(l, nil, nil); refusal != nil {
-				refusing, err = h, fmt.Errorf("%s: %w", h.name, refusal)
+				err = fmt.Errorf("%s: %w", h.name, refusal)
 			}
 		}
 		if err == nil {
@@ -93,7 +88,7 @@ func (w *world) deployTo(hosts []*host, l layout) (refusing *host, err error) {
 		}
 		time.Sleep(w.detect + time.Second)
 	}
-	return refusing, err
+	return err
 }
 
 func (h *host) restart() {
@@ -107,12 +102,6 @@ func (h *host) restart() {
 func (w *world) repair() bool {
 	if w.resumeSessions() || w.forgiveClaims() || w.confirmOrphans() {
 		return true
-	}
-	for _, h := range w.hosts {
-		if w.exempts(exHookWarningStays, slices.ContainsFunc(h.parts(), (*host).hasFailedIdleHook)) {
-			h.restart()
-			return true
-		}
 	}
 	if d := w.serving(false); d != nil && w.profile.Stored && !d.hasWitness() {
 		_ = w.ensureWitness(d) // the timeline has the error
@@ -131,7 +120,11 @@ func (w *world) repair() bool {
 func (w *world) resumeSessions() (resumed bool) {
 	for _, h := range w.hosts {
 		for _, part := range h.parts() {
-			if d := part.session(); d != nil && (d.agent.State().Orders.Paused || d.isFailedStandby() || d.awaitsNextStart()) {
+			d := part.session()
+			if d == nil {
+				continue
+			}
+			if d.agent.State().Orders.Paused || d.isFailedStandby() || d.awaitsNextStart() || d.hasFailedIdleHook() {
 				w.timeline.add(h.name, "operator: resumes %s", part.label())
 				d.setPaused(false, nil)
 				resumed = true
@@ -160,11 +153,7 @@ func (d *vipd) awaitsNextStart() bool {
 }
 
 // hasFailedIdleHook reports whether the last hook has failed, and had nothing to start or stop. vipd retries the others.
-func (h *host) hasFailedIdleHook() bool {
-	d := h.session()
-	if d == nil {
-		return false
-	}
+func (d *vipd) hasFailedIdleHook() bool {
 	s := d.agent.State()
 	return s.Hook.Err != "" && !s.Hook.Running && !s.Hook.OfUnits && s.Hook.Role != agent.Master && s.Run.Failure == ""
 }
@@ -298,11 +287,11 @@ func (n *nemesis) loseDuringChange(lost *host, survivors []*host) {
 // deployOrRevert makes next the plan if the hosts apply it, and else deploys the old plan again. It reports
 // whether the hosts agree in the end.
 func (w *world) deployOrRevert(hosts []*host, next layout) bool {
-	if _, err := w.deployTo(hosts, next); err == nil {
+	if err := w.deployTo(hosts, next); err == nil {
 		w.plan = next
 		return true
 	}
-	_, err := w.deployTo(hosts, w.plan)
+	err := w.deployTo(hosts, w.plan)
 	return err == nil
 }
 

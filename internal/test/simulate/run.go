@@ -100,7 +100,11 @@ func (w *world) play(n *nemesis) {
 			return
 		}
 	}
-	if hasPairProcedures(w.profile) {
+	if isForecast(w.profile) && !w.profile.Varied {
+		n.checkForecast(newRandom(n.seed, 32))
+	}
+	if hasPairProcedures(w.profile) && !w.failed() {
+		n.recoverPair()
 		n.growPair(newRandom(n.seed, 48))
 	}
 	if w.profile.Singleton {

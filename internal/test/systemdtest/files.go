@@ -43,3 +43,14 @@ func (h *Host) Listeners(_ context.Context, name string) (found []sockets.Listen
 	}
 	return found, true, nil
 }
+
+// Mask masks a unit, so that it does not start, or unmasks it.
+func (h *Host) Mask(name string, masked bool) {
+	h.Break(name, masked)
+	h.change(func() {
+		h.unit(name).state.Load = "loaded"
+		if masked {
+			h.unit(name).state.Load = "masked"
+		}
+	})
+}
