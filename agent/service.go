@@ -76,8 +76,13 @@ func (s State) serviceFailure() string {
 
 // describeFailure words the result of a holder check. That of an item is its state.
 func (p Policy) describeFailure(result string) string {
-	if name, state, _ := strings.Cut(result, ": "); slices.Contains(strings.Fields(p.Items), name) {
+	name, state, _ := strings.Cut(result, ": ")
+	unit, _, _ := strings.Cut(name, "=") // the check of the key liveness is named UNIT=ADDRESS
+	switch items := strings.Fields(p.Items); {
+	case slices.Contains(items, name):
 		return name + " is " + state
+	case slices.Contains(items, unit):
+		return "the liveness check of " + unit + " failed: " + state
 	}
 	return "the service check failed: " + result
 }

@@ -51,7 +51,7 @@ func readSecret(path string) ([]byte, error) {
 // checkSecret rejects a file that contains no valid secret, or is not private
 // to vipd's user.
 func (c permissionChecker) checkSecret(v value, path string) {
-	how := "openssl rand -hex 32 >" + hint.Quote(path) + " && chmod 600 " + hint.Quote(path) + "; the same file on all hosts"
+	how := "`openssl rand -hex 32 >" + hint.Quote(path) + " && chmod 600 " + hint.Quote(path) + "`; the same file on all hosts"
 	info, err := os.Stat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -78,7 +78,7 @@ func (c permissionChecker) checkSecretAccess(v value, path string, stat *syscall
 	switch {
 	case stat.Mode&0o7777&^owners != 0:
 		c.reported[path] = true // one report per file is enough
-		c.refuse(v, "chmod 600 "+hint.Quote(path)+"; if others may have read it, make a new one",
+		c.refuse(v, "`chmod 600 "+hint.Quote(path)+"`; if others may have read it, make a new one",
 			"%s has mode %04o, but only vipd may read it", quote(path), stat.Mode&0o7777)
 	case stat.Uid == 0 && c.uid != 0:
 		c.refuse(v, "chown "+userName(c.uid)+" "+hint.Quote(path), "%s belongs to root, and vipd runs as %s", quote(path), userName(c.uid))

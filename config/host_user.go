@@ -39,7 +39,7 @@ func (h host) account(r *reader, v value, name string) program.User {
 		r.refuse(v, "run vipd as root, or leave user out", "only root can run a script as another user, and vipd runs as %s", userName(h.uid))
 		return unusable
 	case h.cannotSetIDs:
-		r.refuse(v, "let the script runner run it (see \"Sandbox\" in docs/install.md), or give vipd CAP_SETUID, CAP_SETGID and CAP_KILL",
+		r.refuse(v, "let the script runner run it (see \"Sandbox\" in /usr/share/doc/vipd/docs/install.md), or give vipd CAP_SETUID, CAP_SETGID and CAP_KILL",
 			"vipd lacks the capabilities to run a script as another user")
 		return unusable
 	}

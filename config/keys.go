@@ -30,7 +30,7 @@ const (
 // Hints for settings that a reload cannot apply.
 const (
 	restart  = "run `vipd restart`"
-	changeIt = "restore the old value; \"Changing the configuration\" in docs/operations.md says how to change it"
+	changeIt = "restore the old value; \"Changing the configuration\" in /usr/share/doc/vipd/docs/operations.md says how to change it"
 )
 
 // keyTable caches [keys]. With sync.OnceValue, the keys' readers would form an initialization cycle.

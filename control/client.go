@@ -309,7 +309,8 @@ func (c *Client) explain(ctx context.Context, err error) error {
 			Advice:  "systemd restarts a daemon that hangs for 30 s; if this persists, `top` shows whether the host is overloaded", Code: CodeFailed,
 		}
 	case ctx.Err() != nil:
-		return fmt.Errorf("interrupted, though the command may still take effect: %w", context.Cause(ctx))
+		return hint.Explain(context.Cause(ctx), "interrupted, though the command may still take effect",
+			"`vipd status` shows whether it has")
 	default:
 		return cutOffError{&Error{Message: fmt.Sprintf("the daemon on %s closed the connection before it answered: %v", c.socket, err), Code: CodeFailed}}
 	}

@@ -104,12 +104,12 @@ func TestFindings(t *testing.T) {
 		"the witness is lost": {
 			func(s *Status) { s.Cluster.Witness.Lost, s.Cluster.Witness.Trouble = true, "it is gone" },
 			[]string{"THE WITNESS IS LOST: its object was deleted or rolled back (hint: while all hosts are up, " +
-				"run `vipd witness remove` and `vipd witness add 'azure://example/vipd'`) [witness_lost]"},
+				"run `vipd witness remove` and `vipd witness add azure://example/vipd`) [witness_lost]"},
 		},
 		"the witness is lost, and this host needs it": {
 			func(s *Status) { s.Cluster.Witness.Lost, s.Cluster.Witness.State = true, WitnessDegraded },
 			[]string{"THE WITNESS IS LOST, and too few other hosts answer: nobody can hold the VIPs until another " +
-				"host is back (hint: then run `vipd witness remove` and `vipd witness add 'azure://example/vipd'`) [witness_lost]"},
+				"host is back (hint: then run `vipd witness remove` and `vipd witness add azure://example/vipd`) [witness_lost]"},
 		},
 		"the witness has promised its vote to a host that is not heard": {func(s *Status) {
 			s.Cluster.Witness.Promised, s.Holder, s.Node.State, s.VIP.Bound, s.Cluster.Members[0].Leader = "vm2", nil, StateBackup, false, false

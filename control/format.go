@@ -21,8 +21,10 @@ func (s Status) Role(m Member) string {
 		return "paused"
 	case m.Leader:
 		return "leader"
-	case m.Voter:
+	case m.Voter && s.Bare(): // the member may hold a named group
 		return "voter"
+	case m.Voter:
+		return "standby"
 	default:
 		return "no vote"
 	}

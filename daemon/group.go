@@ -162,7 +162,7 @@ func (g *group) releaseKernel(member bool) error {
 		return g.cfg.Kernel.Clear()
 	}
 	g.cfg.Log.Info("the gate blocks the VIPs on this host while vipd is stopped",
-		zap.String("hint", `to use them here without vipd: "Uninstalling" in docs/install.md`))
+		zap.String("hint", `to use them here without vipd: "Uninstalling" in /usr/share/doc/vipd/docs/install.md`))
 	return g.cfg.Kernel.Close()
 }
 

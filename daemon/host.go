@@ -33,6 +33,7 @@ import (
 	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/fence"
 	"github.com/vipd/vipd/internal/readiness"
+	units "github.com/vipd/vipd/internal/services/systemd"
 )
 
 // host owns the groups and everything that they share: the membership, the
@@ -364,9 +365,6 @@ func (h *host) alive() bool {
 	})
 }
 
-// shippedStopTimeout is the TimeoutStopSec= of vipd.service, which covers the hooks.
-const shippedStopTimeout = 2 * time.Minute
-
 // extendStopTimeout asks systemd for the time that the units may need to stop (sd_notify(3)).
 func (h *host) extendStopTimeout() {
 	var longest time.Duration
@@ -376,6 +374,6 @@ func (h *host) extendStopTimeout() {
 		}
 	}
 	if longest > 0 {
-		h.cfg.Notify(fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", (shippedStopTimeout + longest).Microseconds()))
+		h.cfg.Notify(fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", (units.ShippedStopTimeout + longest).Microseconds()))
 	}
 }

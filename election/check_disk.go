@@ -57,7 +57,7 @@ func checkAddress(members raft.Configuration, self raft.ServerID, name string, a
 			return cluster.Mistake(fmt.Sprintf("node.address is %s, but the cluster knows this host at %s", address, s.Address),
 				"restore the old value, run `vipd leave`, and then change it and join again; "+
 					"if no host has the old address any more, run `vipd remove "+name+"` on another member, empty the data directory here, and join again; "+
-					"if all hosts have new addresses, see \"Change a host's address\" in hosts.md")
+					"if all hosts have new addresses, see \"Change a host's address\" in /usr/share/doc/vipd/docs/hosts.md")
 		}
 	}
 	return nil

@@ -139,7 +139,7 @@ func consequential() []reason {
 		},
 		{why: "vipd does not poll interfaces: if `ip link` does not show their carrier, test it with a script", keywords: `linkbeat_use_polling linkbeat_interfaces`},
 		{
-			why:      "vipd has neither SNMP nor D-Bus, so monitoring that uses them ends: use admin.listen and the alerts in docs/metrics.md",
+			why:      "vipd has neither SNMP nor D-Bus, so monitoring that uses them ends: use admin.listen and the alerts in /usr/share/doc/vipd/docs/metrics.md",
 			keywords: `enable_snmp_vrrp enable_snmp_keepalived enable_snmp_rfc enable_snmp_rfcv2 enable_snmp_rfcv3 enable_traps enable_dbus`,
 		},
 		{why: "vipd reloads only when told to: schedule `vipd reload` with a timer", keywords: `reload_time_file reload_repeat`},

@@ -38,7 +38,7 @@ func Explain(argv []string, err error) error {
 	case errors.Is(err, syscall.EPERM):
 		return hint.Add(named, "running a script as another user requires root, CAP_SETUID and CAP_SETGID")
 	case errors.Is(err, fs.ErrPermission):
-		return hint.Add(named, "is it executable? chmod +x "+hint.Quote(argv[0])+"; can the script's user access its parent directories?")
+		return hint.Add(named, "is it executable? `chmod +x "+hint.Quote(argv[0])+"`; can the script's user access its parent directories?")
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, exec.ErrNotFound):
 		return hint.Add(named, "is the path right, and is the program on the script's #! line installed?")
 	}

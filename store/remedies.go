@@ -107,7 +107,7 @@ func (s *Store) remedy(a answer) string {
 	case a.status == http.StatusUnauthorized || a.status == http.StatusForbidden:
 		return s.remedies.permissions
 	case a.status == http.StatusNotImplemented:
-		return "the store lacks conditional writes: upgrade it, or take another store; docs/witness.md lists some"
+		return "the store lacks conditional writes: upgrade it, or take another store; /usr/share/doc/vipd/docs/witness.md lists some"
 	case a.status == http.StatusRequestEntityTooLarge:
 		return fmt.Sprintf("let the store, and any proxy before it, accept bodies of %d bytes", MaxContent)
 	case a.status >= 300 && a.status < 400:

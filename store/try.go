@@ -120,7 +120,7 @@ func (t *trial) version(ctx context.Context) (Version, error) {
 }
 
 func unsafeStoreError(why string) error {
-	return hint.New("this store cannot prevent split brain: "+why, "take another store: docs/witness.md lists some")
+	return hint.New("this store cannot prevent split brain: "+why, "take another store: /usr/share/doc/vipd/docs/witness.md lists some")
 }
 
 func (t *trial) create(ctx context.Context) error {
@@ -255,7 +255,7 @@ func (t *trial) writeDuringStall(ctx context.Context) (Version, error) {
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, ErrConflict) {
 		return "", hint.Explain(err,
 			fmt.Sprintf("this store lets nobody write while an upload is stalled: a host that dies in a write would hold up the others (%v)", err),
-			"take another store: docs/witness.md lists some")
+			"take another store: /usr/share/doc/vipd/docs/witness.md lists some")
 	}
 	if err != nil {
 		return "", fmt.Errorf("a write while an upload is stalled: %w", err)

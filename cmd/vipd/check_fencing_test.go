@@ -4,12 +4,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/vipd/vipd/cmd/vipd/internal/inspection"
 	"github.com/vipd/vipd/config"
 )
 
 func TestCheckCountsTheFenceAgentInTheStopTimeout(t *testing.T) {
 	for timeout, warnings := range map[string]int{"1m": 0, "61s": 1} {
-		v := checkFile("-", strings.NewReader("node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [10.11.12.20]}\nhooks: {notify: /bin/true}\n"+
+		v := checkFile(t.Context(), "-", strings.NewReader("node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [10.11.12.20]}\nhooks: {notify: /bin/true}\n"+
 			"fencing: {agent: fence_x, targets: {vm1: {plug: 1}}, timeout: "+timeout+"}\n"))
 		if v.err != nil || len(v.Warnings) != warnings {
 			t.Errorf("with %s: %+v", timeout, v)
@@ -23,7 +24,7 @@ func TestCheckSaysWhatFenceDummyIsForWithoutAWarning(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if text, warnings := configText(cfg), fileWarnings(cfg); !strings.Contains(text, "for tests only") || len(warnings) > 0 {
+	if text, warnings := configText(cfg), inspection.OfFile(cfg).Inspect(t.Context()); !strings.Contains(text, "for tests only") || len(warnings) > 0 {
 		t.Errorf("got %s, and the warnings %v", text, warnings)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/vipd/vipd/cmd/vipd/internal/inspection"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/daemon"
@@ -72,7 +73,7 @@ func (o *options) cutoverDaemon(c *cobra.Command) (*cutoverDaemon, error) {
 	}
 	if _, err := os.Stat(runtimeUnits); err != nil || os.Geteuid() != 0 {
 		return nil, hint.New("a cutover needs root and systemd",
-			"use sudo; without systemd, see \"Cut over\" in keepalived.md")
+			"use sudo; without systemd, see \"Cut over\" in /usr/share/doc/vipd/docs/keepalived.md")
 	}
 	return newCutoverDaemon(c, cfg), nil
 }
@@ -158,6 +159,9 @@ func (o *options) rollBack(c *cobra.Command, d *cutoverDaemon, args []string) er
 		return control.UsageError("run it on each host, the holder first", "--rollback takes no arguments")
 	}
 	result, err := d.plan.RollBack(c.Context())
+	if found, _ := diag.Of(err); found.Code == diag.CodeSetupInterrupted { // only before the first change
+		return cutoverFailure(setup.Outcome{}, err)
+	}
 	if err != nil {
 		return err
 	}
@@ -183,7 +187,7 @@ func (o *options) rollBack(c *cobra.Command, d *cutoverDaemon, args []string) er
 	return o.show(c, done{}, "keepalived has the VIP; now run this command on the other hosts")
 }
 
-// CheckFile also warns of scripts that need keepalived.
+// CheckFile also gives the warnings of `vipd check`, such as those of scripts that need keepalived.
 func (d *cutoverDaemon) CheckFile(ctx context.Context) error {
 	if err := checkFitsCutover(d.cfg); err != nil {
 		return err
@@ -191,8 +195,8 @@ func (d *cutoverDaemon) CheckFile(ctx context.Context) error {
 	if err := daemon.Try(ctx, d.cfg); err != nil && !errors.Is(err, cutover.ErrForeignVIP) {
 		return err
 	}
-	for _, warning := range scriptWarnings(d.cfg) {
-		d.plan.Host.Warn(diag.Diagnostic{Text: warning.Error(), Hint: hint.Of(warning)})
+	for _, warning := range inspection.OfHost(d.cfg).Inspect(ctx) {
+		d.plan.Host.Warn(warning)
 	}
 	return nil
 }

@@ -37,7 +37,32 @@ func (d *cutoverDaemon) Settle(ctx context.Context) error {
 	if failure := failedCheck(s); failure != nil {
 		d.plan.Host.Warn(diag.Diagnostic{Text: failure.Error(), Hint: hint.Of(failure)})
 	}
+	if err == nil {
+		d.warnOfWeightedChecks(ctx)
+	}
 	return err
+}
+
+// warnOfWeightedChecks names the checks that fail on this backup and would not keep it from taking over.
+func (d *cutoverDaemon) warnOfWeightedChecks(ctx context.Context) {
+	var checks []control.Check
+	_ = d.plan.Await(ctx, "the first run of the checks", func(ctx context.Context) error { // the status warns of a late one
+		s, err := d.client.Status(ctx)
+		checks = nil
+		for _, part := range s.Parts() {
+			checks = append(checks, part.Checks...)
+		}
+		checks = slices.DeleteFunc(checks, func(c control.Check) bool { return c.Weight == 0 || c.Exclusive })
+		if slices.ContainsFunc(checks, func(c control.Check) bool { return !c.Known }) {
+			return errors.New("not all checks have run")
+		}
+		return err
+	})
+	for _, c := range checks {
+		if !c.Healthy && c.Reason != "" {
+			d.plan.Host.Warn(diag.StandbyCheckFails(d.cfg.Node.Name, c.Name, control.Plain(c.Reason)))
+		}
+	}
 }
 
 // Enter forms the cluster, and waits until this host is its healthy holder, or a check keeps failing.
@@ -92,7 +117,7 @@ func failedCheck(s control.Status) error {
 		passes := check.Healthy && check.State != control.CheckStarting
 		if check.Weight == 0 && check.State != control.CheckStandby && !passes {
 			return hint.New("the check "+check.Name+" fails under vipd: "+control.Plain(check.Reason),
-				"see \"Scripts\" in keepalived.md")
+				"see \"Scripts\" in /usr/share/doc/vipd/docs/keepalived.md")
 		}
 	}
 	return nil

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -42,6 +44,12 @@ func errorText(err error) (string, int) {
 		return err.Error() + "\n", code // already formatted, on several lines
 	}
 	e := control.ErrorOf(err)
+	if errors.Is(err, context.Canceled) { // only a signal cancels a command
+		e = &control.Error{
+			Message: strings.Replace(e.Message, context.Canceled.Error(), "interrupted", 1),
+			Advice:  cmp.Or(e.Advice, "`vipd status` shows the state of this host"), Details: e.Details, Code: e.Code,
+		}
+	}
 	text := "vipd: " + oneLine(e.Message) + "\n"
 	if hint := hintFor(err, e); hint != "" {
 		text += "hint: " + oneLine(hint) + "\n"

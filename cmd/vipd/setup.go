@@ -15,14 +15,13 @@ import (
 	"github.com/spf13/cobra"
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/cmd/vipd/doctor"
+	"github.com/vipd/vipd/cmd/vipd/internal/inspection"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/daemon"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/route"
 	"github.com/vipd/vipd/internal/services/systemd"
 	"github.com/vipd/vipd/internal/setup"
@@ -279,13 +278,7 @@ func (d setupDaemon) Warnings(ctx context.Context) []diag.Diagnostic {
 	if err != nil {
 		return nil // the start says why
 	}
-	all := doctor.UnitWarnings(ctx, cfg)
-	if cfg.Witness.URL != "" && !pair.IsURL(cfg.Witness.URL) {
-		for _, f := range doctor.TryStore(ctx, cfg.Witness, cfg.Detect, doctor.OpenAndTry) {
-			all = append(all, diag.Diagnostic{Text: control.Because(f.What, f.Why), Hint: f.Remedy})
-		}
-	}
-	return all
+	return inspection.OfHost(cfg).Inspect(ctx)
 }
 
 func (d setupDaemon) Enter(ctx context.Context) error { return d.enter(ctx, d.client) }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // verdict is the result of vipd check for one file. Its lists are never nil.
@@ -18,21 +18,21 @@ type verdict struct {
 	Warnings []string         `json:"warnings"`
 
 	text     string // the text output; empty if there are problems
-	warnings []error
+	warnings []diag.Diagnostic
 	err      error // nil if there are no problems
 }
 
 // accepted returns the verdict on a valid file, with text as its text output.
-func accepted(file, text string, warnings []error) verdict {
+func accepted(file, text string, warnings []diag.Diagnostic) verdict {
 	v := verdict{File: file, Problems: []config.Problem{}, Warnings: []string{}, text: text}
 	v.warn(warnings)
 	return v
 }
 
-func (v *verdict) warn(warnings []error) {
+func (v *verdict) warn(warnings []diag.Diagnostic) {
 	for _, w := range warnings {
 		v.warnings = append(v.warnings, w)
-		v.Warnings = append(v.Warnings, hint.Text(w))
+		v.Warnings = append(v.Warnings, w.String())
 	}
 }
 
@@ -52,7 +52,7 @@ func (o *options) showVerdicts(c *cobra.Command, verdicts ...verdict) error {
 	var wrong config.Errors
 	for _, v := range verdicts {
 		for _, w := range v.warnings {
-			text, _ := errorText(w)
+			text, _ := errorText(w.Err())
 			c.PrintErr(text)
 		}
 		if v.err == nil {

@@ -173,6 +173,8 @@ func (s *Status) explainOther(m MemberStatus) string {
 		return fmt.Sprintf("ready; the same priority as %s", s.Leader.Name)
 	case s.Frozen != nil:
 		return fmt.Sprintf("ready and preferred (priority %d), but the cluster is frozen", own)
+	case m.Preempt && !m.HoldDown.IsZero():
+		return fmt.Sprintf("ready and preferred (priority %d): takes over by itself, after its hold-down", own)
 	case m.Preempt:
 		return fmt.Sprintf("ready and preferred (priority %d): takes over by itself, after its preempt_delay", own)
 	}

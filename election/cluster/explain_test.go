@@ -41,7 +41,7 @@ func TestStatusSaysWhyEachMemberHoldsOrDoesNot(t *testing.T) {
 vm2: ready; priority 90, vm1 has 100
 vm3: ready; the same priority as vm1
 vm4: ready and preferred (priority 150), and does not preempt: takes over when the holder fails
-vm5: ready and preferred (priority 150): takes over by itself, after its preempt_delay
+vm5: ready and preferred (priority 150): takes over by itself, after its hold-down
 vm6: a witness, which votes and never holds
 vm7: paused by an operator
 vm8: unhealthy: web: exit status 1

@@ -70,11 +70,11 @@ func choose(running []Keepalived, file string) (Keepalived, error) {
 		case len(found) > 1:
 			return Keepalived{}, hint.New(
 				fmt.Sprintf("keepalived runs more than once for the VIPs, as processes %d and %d", found[0].PID, found[1].PID),
-				"give each keepalived its own instance of vipd; see \"Instances\" in groups.md")
+				"give each keepalived its own instance of vipd; see \"Instances\" in /usr/share/doc/vipd/docs/groups.md")
 		case found[0].inContainer:
 			return Keepalived{}, hint.New(
 				fmt.Sprintf("keepalived runs in a container, as process %d, and its runtime may restart it", found[0].PID),
-				"migrate as without systemd; see \"Cut over\" in keepalived.md")
+				"migrate as without systemd; see \"Cut over\" in /usr/share/doc/vipd/docs/keepalived.md")
 		}
 		return found[0], nil
 	}

@@ -18,7 +18,7 @@ func MetadataUnreachable(since time.Time) Diagnostic {
 	return Diagnostic{
 		CodeMetadataUnreachable, Warning, "",
 		"the metadata service of Azure has not answered since " + since.Format(time.DateTime) + ", so this host does not see scheduled events",
-		"`curl -H Metadata:true http://169.254.169.254/metadata/instance/compute/name?api-version=2021-02-01` on this host shows more;" +
-			" outside Azure, take azure.scheduled_events out of the configuration",
+		"`curl -H Metadata:true 'http://169.254.169.254/metadata/instance/compute/name?api-version=2021-02-01'` " +
+			"on this host shows more; outside Azure, take azure.scheduled_events out of the configuration",
 	}
 }

@@ -37,7 +37,7 @@ func unfenced(proceeds bool) (lack, remedy string) {
 	if proceeds {
 		return "a new holder starts it even if fencing fails", "remove fence_failure: proceed"
 	}
-	return "the group has no fencing", "configure fencing (docs/fencing.md)"
+	return "the group has no fencing", "configure fencing (/usr/share/doc/vipd/docs/fencing.md)"
 }
 
 const powerAgentHint = "use an agent that switches the host off, such as fence_ipmilan, fence_redfish or that of your hypervisor"
@@ -59,7 +59,7 @@ func FenceAgentSwitchesNothingOff(agent string) Diagnostic {
 func SecretReadable(file string) Diagnostic {
 	return Diagnostic{
 		CodeSecretReadable, Warning, file, file + " has a password of an agent, and all users can read it",
-		"move the password to a params_file with mode 0600, or run `chmod o-r " + file + "`; then run `vipd reload`",
+		"move the password to a params_file with mode 0600, or run `chmod o-r " + word(file) + "`; then run `vipd reload`",
 	}
 }
 

@@ -77,7 +77,7 @@ func DataDirUnwritable(member, dir, why string) Diagnostic {
 	return Diagnostic{
 		Code: CodeDataDirUnwritable, Severity: Warning, Subject: member,
 		Text: fmt.Sprintf("%s cannot write to %s, which an election needs: %s", member, dir, why),
-		Hint: fmt.Sprintf("see `df %s` and `dmesg` there", dir),
+		Hint: fmt.Sprintf("see `df %s` and `dmesg` there", word(dir)),
 	}
 }
 

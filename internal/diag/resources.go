@@ -24,13 +24,13 @@ func DiskTrouble(self, trouble string) Diagnostic {
 func DiskSpaceLow(dir string) Diagnostic {
 	return Diagnostic{
 		CodeDiskSpaceLow, Warning, dir, "the file system of " + dir + " is almost full, and a host that cannot write there cannot hold the VIP",
-		"free some space; see `df -h " + dir + "`",
+		"free some space; see `df -h " + word(dir) + "`",
 	}
 }
 
 // InodesLow says that the file system of the data directory is almost out of inodes.
 func InodesLow(dir string) Diagnostic {
-	return Diagnostic{CodeInodesLow, Warning, dir, "the file system of " + dir + " is almost out of inodes", "delete some files; see `df -i " + dir + "`"}
+	return Diagnostic{CodeInodesLow, Warning, dir, "the file system of " + dir + " is almost out of inodes", "delete some files; see `df -i " + word(dir) + "`"}
 }
 
 // DescriptorsLow says that the daemon is near its limit of open files.

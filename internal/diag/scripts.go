@@ -33,11 +33,11 @@ func ScriptDenied(key, state, message string, why Confinement) Diagnostic {
 	d.Text = fmt.Sprintf("%s ran in vipd's sandbox and printed %q, so it may not have done its work", key, message)
 	switch why {
 	case NoRunner:
-		d.Hint = "scripts run outside the sandbox only through the script runner of the shipped units; see \"Sandbox\" in docs/install.md"
+		d.Hint = "scripts run outside the sandbox only through the script runner of the shipped units; see \"Sandbox\" in /usr/share/doc/vipd/docs/install.md"
 	case Configured:
 		d.Hint = "remove sandbox_scripts from the configuration and run `vipd reload`, or change the script"
 	case Unprivileged:
-		d.Hint = "give vipd's user the access that the script needs, or run vipd as root; see \"Running without root\" in docs/install.md"
+		d.Hint = "give vipd's user the access that the script needs, or run vipd as root; see \"Running without root\" in /usr/share/doc/vipd/docs/install.md"
 	}
 	return d
 }

@@ -118,9 +118,9 @@ func SetupUnitUnusable(unit, state string) Diagnostic {
 	case "not-found":
 		return setupProblem(CodeSetupUnitUnusable, unit, "this host has no unit "+unit, "install its package first; `systemctl list-unit-files` shows the names")
 	case "masked":
-		return setupProblem(CodeSetupUnitUnusable, unit, unit+" is masked", "run `systemctl unmask "+unit+"`")
+		return setupProblem(CodeSetupUnitUnusable, unit, unit+" is masked", "run `systemctl unmask "+word(unit)+"`")
 	}
-	return setupProblem(CodeSetupUnitUnusable, unit, "systemd cannot run "+unit+": "+state, "see `systemctl status "+unit+"`")
+	return setupProblem(CodeSetupUnitUnusable, unit, "systemd cannot run "+unit+": "+state, "see `systemctl status "+word(unit)+"`")
 }
 
 // SetupFirewall says that an active firewall has no rule for some of vipd's ports.

@@ -3,12 +3,17 @@ package diag
 import (
 	"regexp"
 	"strings"
+
+	"github.com/vipd/vipd/hint"
 )
 
 // Reasons travel between members, and into the history, as one string in the form of [Diagnostic.String]
 // and hint.Text. This file is the only place that takes that form apart.
 
 const hintStart = " (hint: "
+
+// word returns a unit, path or URL as one argument of a command in a hint.
+func word(text string) string { return hint.Quote(text) }
 
 // String returns the text and the hint as one line.
 func (d Diagnostic) String() string {

@@ -80,11 +80,11 @@ func Alias(unit, id string) Diagnostic {
 
 // Enabled says that the boot starts a unit, through the unit by. A trigger would go on starting it until it is stopped.
 func Enabled(unit, by string, trigger bool) Diagnostic {
-	d := Diagnostic{UnitEnabled, Warning, unit, unit + " is enabled at boot", "systemctl disable " + by}
+	d := Diagnostic{UnitEnabled, Warning, unit, unit + " is enabled at boot", "`systemctl disable " + word(by) + "`"}
 	switch {
 	case by == unit:
 	case trigger:
-		d.Hint = "systemctl disable --now " + by + "; if " + unit + " needs it, list it before that in services"
+		d.Hint = "`systemctl disable --now " + word(by) + "`; if " + unit + " needs it, list it before that in services"
 	default:
 		d.Hint += "; if it should follow the VIP too, list it in services"
 	}
@@ -102,7 +102,7 @@ func Enabled(unit, by string, trigger bool) Diagnostic {
 func LeavesProcesses(unit string) Diagnostic {
 	return Diagnostic{
 		UnitStopUnawaited, Warning, unit, "the stop of " + unit + " does not end all its processes, and one that remains keeps the next holder from starting it",
-		"set KillMode=mixed with `systemctl edit " + unit + "`",
+		"set KillMode=mixed with `systemctl edit " + word(unit) + "`",
 	}
 }
 
@@ -128,7 +128,7 @@ func NotStoppedWith(target string, units []string) Diagnostic {
 func Emptied(unit string) Diagnostic {
 	return Diagnostic{
 		UnitEmptied, Critical, unit, "the processes of " + unit + " have ended, and it stays active",
-		"`systemctl restart " + unit + "` starts them again; for a failover in this case, give it Type=forking and RemainAfterExit=no",
+		"`systemctl restart " + word(unit) + "` starts them again; for a failover in this case, give it Type=forking and RemainAfterExit=no",
 	}
 }
 
@@ -148,4 +148,4 @@ func BeforeVipd(unit, own string) Diagnostic {
 	}
 }
 
-func journal(unit string) string { return "`journalctl -u " + unit + " -e` shows its log" }
+func journal(unit string) string { return "`journalctl -u " + word(unit) + " -e` shows its log" }

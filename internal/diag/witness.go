@@ -1,6 +1,9 @@
 package diag
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 // The codes about a witness in an object store.
 var (
@@ -16,7 +19,7 @@ var (
 
 // WitnessLost says that the witness at url must be replaced. needed says that there is no quorum without it.
 func WitnessLost(url string, needed bool) Diagnostic {
-	replace := "run `vipd witness remove` and `vipd witness add '" + url + "'`"
+	replace := "run `vipd witness remove` and `vipd witness add " + word(url) + "`"
 	if needed {
 		return Diagnostic{
 			CodeWitnessLost, Critical, "",
@@ -62,11 +65,12 @@ func WitnessNotAdded(why, hint string) Diagnostic {
 // CodeWitnessIgnored is the code of [WitnessIgnored].
 var CodeWitnessIgnored = declare("witness_ignored", "`witness.url` names another store or pair mode than the cluster has")
 
-// WitnessIgnored says that a file's witness.url is not in effect, and which command would apply it.
-func WitnessIgnored(file, written, actual, command string) Diagnostic {
+// WitnessIgnored says that a file's witness.url is not in effect, and which commands would apply it.
+func WitnessIgnored(file, written, actual string, commands ...string) Diagnostic {
 	return Diagnostic{
 		Code: CodeWitnessIgnored, Severity: Warning,
 		Text: "witness.url is " + written + " in " + file + ", but the cluster has " + actual,
-		Hint: "run `" + command + "` to apply it; or correct or remove the key, and run `vipd reload`",
+		Hint: "run `" + strings.Join(commands, "` and then `") + "` to apply it; " +
+			"or correct or remove the key, and run `vipd reload`",
 	}
 }

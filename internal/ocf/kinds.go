@@ -34,7 +34,7 @@ const (
 func among(word, list string) bool { return slices.Contains(strings.Fields(list), word) }
 
 const (
-	replicationHint = "let the service manage its replication, and follow the primary with an exclusive check; see docs/recipes.md"
+	replicationHint = "let the service manage its replication, and follow the primary with an exclusive check; see /usr/share/doc/vipd/docs/recipes.md"
 	pacemakerHint   = "list the service's systemd unit instead, or use a check if the agent only monitors"
 )
 

@@ -39,7 +39,7 @@ func Inspect(ctx context.Context, host Host, r *Resource) (Metadata, []error) {
 	decoded, err := agentxml.Decode(result.raw)
 	m := Metadata(decoded)
 	if err != nil || len(m.Actions) == 0 {
-		return m, []error{hint.New(r.Agent()+" prints no valid meta-data", "`OCF_ROOT="+Root+" "+r.Path()+" meta-data` shows what it prints")}
+		return m, []error{hint.New(r.Agent()+" prints no valid meta-data", "`OCF_ROOT="+Root+" "+hint.Quote(r.Path())+" meta-data` shows what it prints")}
 	}
 	if major, _, _ := strings.Cut(strings.TrimSpace(m.Version), "."); major == "2" {
 		return m, []error{hint.New(r.Agent()+" is written for OCF 2", "use an agent for OCF 1.0 or 1.1")}

@@ -187,7 +187,7 @@ func (p *Process) Inspect(ctx context.Context, file string) (plan Plan, err erro
 	defer cancel()
 	err = child.Wait(ctx, time.Second)
 	if ctx.Err() != nil {
-		return plan, hint.New("the installed binary "+p.path+" did not answer in time", "`"+p.path+" check` may show why")
+		return plan, hint.New("the installed binary "+p.path+" did not answer in time", "`"+hint.Quote(p.path)+" check` may show why")
 	}
 	if err == nil && json.Unmarshal(out.Bytes(), &plan) == nil && len(plan.Formats) > 0 {
 		return plan, nil
@@ -197,7 +197,7 @@ func (p *Process) Inspect(ctx context.Context, file string) (plan Plan, err erro
 		said = err.Error()
 	}
 	return plan, hint.New(fmt.Sprintf("the installed binary %s is broken, or too old to take over from a running daemon (%.200q)", p.path, said),
-		"if `"+p.path+" version` shows the intended release, restart vipd with systemctl, which hands over first")
+		"if `"+hint.Quote(p.path)+" version` shows the intended release, restart vipd with systemctl, which hands over first")
 }
 
 // Exec replaces this process with the binary that Inspect has run. It returns only on failure, which changes nothing.

@@ -89,9 +89,10 @@ func unusable(unit string, s systemd.State, err error) diag.Diagnostic {
 	case s.Load == "not-found":
 		return diag.Unusable(unit, "is "+s.String(), "install it, or correct the name: `systemctl list-unit-files` shows this host's units")
 	case s.Load == "masked":
-		return diag.Unusable(unit, "is masked", "systemctl unmask "+unit+"; `systemctl disable` is enough to keep it out of the boot")
+		return diag.Unusable(unit, "is masked",
+			"run `systemctl unmask "+hint.Quote(unit)+"`; disabling it is enough to keep it out of the boot")
 	}
-	return diag.Unusable(unit, "is "+s.String(), "`systemctl status "+unit+"` says why")
+	return diag.Unusable(unit, "is "+s.String(), "`systemctl status "+hint.Quote(unit)+"` says why")
 }
 
 // unreachable describes an item that cannot be observed.

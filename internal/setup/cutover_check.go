@@ -137,7 +137,7 @@ func (r *cutoverRun) checkKeepalived(ctx context.Context) error {
 		return r.missingFile()
 	case r.isVRRPUnexplained():
 		return hint.New("a program here speaks VRRP, but no keepalived with a file that names the VIPs was found",
-			"`ss -wap` names it; if it has the VIPs, migrate as without systemd, see \"Cut over\" in keepalived.md")
+			"`ss -wap` names it; if it has the VIPs, migrate as without systemd, see \"Cut over\" in /usr/share/doc/vipd/docs/keepalived.md")
 	}
 	return runSteps(ctx, []func(context.Context) error{r.checkDependents, r.checkIptables})
 }

@@ -102,7 +102,7 @@ func (r *cutoverRun) checkVacant(ctx context.Context, isCertain bool) error {
 	}
 	if !isCertain && !r.keepalived.VRRP {
 		return hint.New("no VRRP adverts arrive, and this host cannot tell whether vipd holds the VIP elsewhere",
-			"run "+r.command("cutover --rollback")+" on the holder first; if none is left, see \"Rollback\" in keepalived.md")
+			"run "+r.command("cutover --rollback")+" on the holder first; if none is left, see \"Rollback\" in /usr/share/doc/vipd/docs/keepalived.md")
 	}
 	if !r.keepalived.VRRP {
 		r.warnOnce("no host has the VIP, so keepalived will take it here",

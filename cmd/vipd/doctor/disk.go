@@ -13,6 +13,7 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/hint"
 )
 
 // disk tests a synced write to data_dir, and measures how long it takes.
@@ -24,13 +25,13 @@ func disk(_ context.Context, h *Host) ([]Finding, error) {
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		return []Finding{{
 			What: "the disk of " + h.cfg.DataDir + " is full", Why: "once its reserve is used up, this host cannot hold the VIP",
-			Remedy: fmt.Sprintf("free some space: `df -h %[1]s` and `df -i %[1]s` show what has run out", h.cfg.DataDir),
+			Remedy: fmt.Sprintf("free some space: `df -h %[1]s` and `df -i %[1]s` show what has run out", hint.Quote(h.cfg.DataDir)),
 		}}, nil
 	}
 	if err != nil {
 		return []Finding{{ //nolint:nilerr // the error is the finding
 			What: "a test write fails: " + err.Error(), Why: "a host that cannot write to data_dir neither votes nor takes over",
-			Remedy: fmt.Sprintf("`findmnt -T %s` shows whether it is read-only, and `dmesg` shows errors of the disk", h.cfg.DataDir),
+			Remedy: fmt.Sprintf("`findmnt -T %s` shows whether it is read-only, and `dmesg` shows errors of the disk", hint.Quote(h.cfg.DataDir)),
 		}}, nil
 	}
 	if took <= h.detect()/10 {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/vipd/vipd/cmd/vipd/internal/inspection"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/internal/diag"
@@ -63,7 +64,7 @@ type Host struct {
 // NewHost returns the host on which this process runs. It asks the daemon of the host for its
 // status. watch is how long [Host.Examine] watches the heartbeats.
 func NewHost(ctx context.Context, cfg *config.Config, daemon control.Daemon, watch time.Duration) *Host {
-	h := &Host{cfg: cfg, watch: watch, files: os.DirFS("/"), run: program.Output, clock: clockStatus, tryStore: OpenAndTry}
+	h := &Host{cfg: cfg, watch: watch, files: os.DirFS("/"), run: program.Output, clock: clockStatus, tryStore: inspection.OpenAndTry}
 	h.status, h.statusErr = daemon.Status(ctx)
 	if tester, ok := daemon.(control.PortTester); ok && h.statusErr == nil {
 		h.testPorts = tester.TestPorts
@@ -80,13 +81,13 @@ type check struct {
 }
 
 // checks lists all checks, in the order of the report. To add one, write a
-// function in this package, list it here, and add a test in which it fails.
+// function in this package, list it here, and add a test in which it fails. What
+// needs no daemon and no other host belongs into [inspection.All] instead.
 func checks() []check {
-	return []check{
+	all := []check{
 		{"daemon", daemonWarns},
 		{"configuration", configuration},
 		{"kernel", kernel},
-		{"same addresses", sameAddresses},
 		{"ports", ports},
 		{"large packets", largePackets},
 		{"firewall", firewall},
@@ -104,6 +105,10 @@ func checks() []check {
 		{"fencing", fenceDevices},
 		{"heartbeats", heartbeats}, // last, so that no other check disturbs the measurement
 	}
+	for i := range all {
+		all[i] = withInspections(all[i])
+	}
+	return all
 }
 
 // checkTimeout is the timeout of a check, in addition to the time for watching the

@@ -54,10 +54,6 @@ func illnesses() map[string]illness {
 			testkit.IP(t, "link", "set", "eth0", "down")
 			return func() { testkit.IP(t, "link", "set", "eth0", "up") }
 		},
-		"same addresses: another host has others": func(_ *testing.T, h *Host) func() {
-			h.status.Cluster.Members[1].Addresses = []string{"42.159.241.127/32"}
-			return func() { h.status.Cluster.Members[1].Addresses = h.status.VIP.Addresses }
-		},
 		"IPVS: a member is a real server": func(_ *testing.T, h *Host) func() {
 			const table = "TCP  2A9FF17E:0050 rr\n  -> 0A0B0C05:0050 %s 1 0 0\n"
 			return put(h, "proc/net/ip_vs", fmt.Sprintf(table, "Route"), fmt.Sprintf(table, "Masq"))

@@ -43,7 +43,7 @@ func TestFirewallIsOKOnlyWhereAPortIsShownToBeOpen(t *testing.T) {
 	)
 	for name, c := range map[string]struct{ rules, probe, peer, service, want string }{
 		"nobody can test":                 {opaque, "tcp://10.11.12.20:80", "", "", "? vm2 could not test TCP port 7600"},
-		"the peer port is dropped":        {opaque, "", "dropped", "", "! vm2 cannot connect to 10.11.12.4:7600; iptables -I INPUT -p tcp --dport 7600"},
+		"the peer port is dropped":        {opaque, "", "dropped", "", "! vm2 cannot connect to 10.11.12.4:7600; `iptables -I INPUT -p tcp --dport 7600"},
 		"the peer port is rejected":       {opaque, "", "refused", "", "! vm2 cannot connect to 10.11.12.4:7600"},
 		"the network drops it":            {"", "", "dropped", "", "! vm2 cannot connect to 10.11.12.4:7600; open TCP port 7600"},
 		"the service's port is dropped":   {opaque, "tcp://10.11.12.20:80", "connected", "dropped", "! vm2 cannot connect to 10.11.12.4:80"},
@@ -90,7 +90,7 @@ func TestDiskReportsAWriteThatFails(t *testing.T) {
 func TestChecksThatNeedTheDaemonAreNotOKWithoutIt(t *testing.T) {
 	h := standby()
 	h.statusErr, h.cfg.Probe.Listen = errors.New("not running"), netip.MustParseAddrPort("10.11.12.4:761")
-	for _, c := range []check{{"same addresses", sameAddresses}, {"probe", probe}, {"witness", witnessStore}} {
+	for _, c := range []check{{"probe", probe}, {"witness", witnessStore}} {
 		if _, err := c.run(t.Context(), h); err == nil || errors.Is(err, errNotApplicable) {
 			t.Errorf("%s: %v", c.name, err)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/hint"
 )
 
 // hookedUnits finds units that a group's hooks start and stop, and that also run without them. The daemon itself
@@ -19,13 +20,13 @@ func (h *Host) hookedUnits(group *config.Config) (found []Finding) {
 		if links, _ := fs.Glob(h.files, "etc/systemd/system/*.wants/"+unit); len(links) > 0 { // the name has no wildcards
 			found = append(found, Finding{
 				What: unit + " starts at boot, although a hook starts and stops it",
-				Why:  "after a reboot it runs on a standby until the BACKUP hook stops it", Remedy: "systemctl disable " + unit,
+				Why:  "after a reboot it runs on a standby until the BACKUP hook stops it", Remedy: "systemctl disable " + hint.Quote(unit),
 			})
 		}
 		if standby && len(h.processesOf(unit)) > 0 {
 			found = append(found, Finding{
 				What: unit + " runs on this standby, although a hook starts and stops it",
-				Why:  "the service runs on two hosts", Remedy: "systemctl stop " + unit + "; if you list it in services instead, vipd keeps it stopped",
+				Why:  "the service runs on two hosts", Remedy: "`systemctl stop " + hint.Quote(unit) + "`; if you list it in services instead, vipd keeps it stopped",
 			})
 		}
 	}

@@ -60,7 +60,7 @@ func reversePathFilter(_ context.Context, h *Host) ([]Finding, error) {
 				"since its answer would leave on %s (rp_filter is 1; packets dropped since the boot: %s)",
 				link, gateways[0], drops),
 			Why:    "these clients get no answer from the VIP, nor do load balancers",
-			Remedy: "sysctl -w net.ipv4.conf.all.rp_filter=2, and the same in a file in /etc/sysctl.d",
+			Remedy: "`sysctl -w net.ipv4.conf.all.rp_filter=2`, and the same in a file in /etc/sysctl.d",
 		})
 	}
 	return found, unknown
@@ -133,7 +133,7 @@ func answersARP(_ context.Context, h *Host) ([]Finding, error) {
 		return []Finding{{
 			What: fmt.Sprintf("as the holder, this host answers ARP requests on %s for %s, which is on %s", up, a.Prefix.Addr(), a.Interface),
 			Why:  "a load balancer in this network has the VIP too, and clients would bypass it",
-			Remedy: "sysctl -w net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.arp_announce=2, and the same in a file in /etc/sysctl.d; " +
+			Remedy: "`sysctl -w net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.arp_announce=2`, and the same in a file in /etc/sysctl.d; " +
 				"where the network ignores ARP, as in most clouds, write `announce: false` under vip",
 		}}, nil
 	}

@@ -22,7 +22,7 @@ func networkFiles() []string {
 }
 
 // otherPrograms finds programs that add a VIP to this host, now or at the next
-// boot, and scripts that depend on keepalived. The check "kernel" finds VIPs that are already present.
+// boot. The check "kernel" finds VIPs that are already present.
 func otherPrograms(_ context.Context, h *Host) ([]Finding, error) {
 	var found []Finding
 	add := func(pattern, remedy string) {
@@ -41,12 +41,6 @@ func otherPrograms(_ context.Context, h *Host) ([]Finding, error) {
 	}
 	for _, name := range h.keepalivedFiles() {
 		add(name, h.cutoverRemedy())
-	}
-	for _, d := range scanScripts(h.cfg, h.files) {
-		found = append(found, Finding{
-			Code: d.Code, What: d.Text,
-			Why: "the script was written for keepalived, and no longer does what it is meant to", Remedy: d.Hint,
-		})
 	}
 	if h.runs("google_guest_agent") && len(h.cfg.Floating()) > 0 && !noForwarding.MatchString(h.read("etc/default/instance_configs.cfg")) {
 		found = append(found, Finding{
@@ -75,7 +69,7 @@ func (h *Host) keepalivedFiles() []string {
 // failover, and a start of vipd would block the VIP.
 func (h *Host) cutoverRemedy() string {
 	return "`" + config.Command("vipd cutover", h.cfg.File) + "` replaces keepalived without a failover; " +
-		"see \"Cut over\" in keepalived.md"
+		"see \"Cut over\" in /usr/share/doc/vipd/docs/keepalived.md"
 }
 
 // givesAddress reports whether a line may assign an address to an interface. A

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/vipd/vipd/hint"
 )
 
 // ruleset is the part of `nft --json list ruleset` (libnftables-json(5)) that
@@ -113,9 +115,10 @@ func (r ruleset) remedy(to port) string {
 	case ufw:
 		return fmt.Sprintf("ufw allow %d/%s", to.number, to.protocol)
 	case c.Name == "INPUT":
-		return fmt.Sprintf("iptables -I INPUT -p %s --dport %d -j ACCEPT, and the same where your rules are kept", to.protocol, to.number)
+		return fmt.Sprintf("`iptables -I INPUT -p %s --dport %d -j ACCEPT`, and the same where your rules are kept", to.protocol, to.number)
 	}
-	return fmt.Sprintf("nft insert rule %s %s %s %s dport %d accept, and the same in /etc/nftables.conf", c.Family, c.Table, c.Name, to.protocol, to.number)
+	return fmt.Sprintf("`nft insert rule %s %s %s %s dport %d accept`, and the same in /etc/nftables.conf",
+		c.Family, hint.Quote(c.Table), hint.Quote(c.Name), to.protocol, to.number)
 }
 
 // fate is a chain's verdict on a packet.

@@ -19,7 +19,7 @@ func TestTheRemedySpeaksTheLanguageOfTheFirewall(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, closed := rules.closedTo(port{"tcp", 7600})
-		if got := rules.remedy(port{"tcp", 7600}); !closed || !strings.HasPrefix(got, want) {
+		if got := rules.remedy(port{"tcp", 7600}); !closed || !strings.HasPrefix(strings.TrimPrefix(got, "`"), want) {
 			t.Errorf("closed: %t, %s; want %s", closed, got, want)
 		}
 	}

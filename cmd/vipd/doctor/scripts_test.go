@@ -25,7 +25,7 @@ func TestScriptsWrittenForKeepalivedAreFound(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		found, err := otherPrograms(t.Context(), &Host{cfg: cfg, files: files})
+		found, err := withInspections(check{"other programs", otherPrograms}).run(t.Context(), &Host{cfg: cfg, files: files})
 		if err != nil || len(found) != len(want) {
 			t.Fatalf("got %v, %v, want %v", found, err, want)
 		}

@@ -11,10 +11,10 @@ import (
 	"strings"
 
 	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/hint"
 )
 
-// services finds services that listen on a VIP, and that are started or tested on hosts without it,
-// and adds the [UnitWarnings].
+// services finds services that listen on a VIP, and that are started or tested on hosts without it.
 func services(ctx context.Context, h *Host) ([]Finding, error) {
 	units, _ := fs.Glob(h.files, "etc/systemd/system/*.wants/*.service") // the pattern is valid
 	var found []Finding
@@ -28,7 +28,7 @@ func services(ctx context.Context, h *Host) ([]Finding, error) {
 				What: fmt.Sprintf("%s starts at boot and listens on %s (%s), which only the holder has", name, ip, where),
 				Why:  "the service does not start on a host that does not hold",
 				Remedy: fmt.Sprintf("`systemctl disable %s`, and let vipd start it with `services` or a notify script; if it is to run on all hosts: %s",
-					name, allowNonlocalBind(ip)),
+					hint.Quote(name), allowNonlocalBind(ip)),
 			})
 		}
 	}
@@ -44,9 +44,6 @@ func services(ctx context.Context, h *Host) ([]Finding, error) {
 	for _, group := range h.cfg.All() {
 		found = slices.Concat(found, h.hookedUnits(group), h.unreachedUnits(ctx, group))
 	}
-	for _, d := range UnitWarnings(ctx, h.cfg) {
-		found = append(found, Finding{What: d.Text, Why: "a switchover or a reboot may not be clean", Remedy: d.Hint})
-	}
 	return found, nil
 }
 
@@ -60,7 +57,7 @@ func (h *Host) needsVIP(service string) (where string, ip netip.Addr) {
 }
 
 func allowNonlocalBind(ip netip.Addr) string {
-	return fmt.Sprintf("sysctl -w net.%s.ip_nonlocal_bind=1, and the same in a file in /etc/sysctl.d", family(ip))
+	return fmt.Sprintf("`sysctl -w net.%s.ip_nonlocal_bind=1`, and the same in a file in /etc/sysctl.d", family(ip))
 }
 
 func family(ip netip.Addr) string {

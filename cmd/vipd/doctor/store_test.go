@@ -18,7 +18,7 @@ func TestAStoreThatHangsIsNamedBeforeTheCheckRunsOutOfTime(t *testing.T) {
 			<-ctx.Done()
 			return store.Speed{}, ctx.Err()
 		}}
-		found, err := check{run: witnessStore}.runWithTimeout(t.Context(), checkTimeout, h)
+		found, err := withInspections(check{"witness", witnessStore}).runWithTimeout(t.Context(), checkTimeout, h)
 		if err != nil || len(found) != 1 || !strings.Contains(found[0].What, "vipd://w/shop") {
 			t.Errorf("got %+v, %v", found, err)
 		}

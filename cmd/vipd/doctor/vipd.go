@@ -7,13 +7,10 @@ import (
 	"fmt"
 	"os"
 	"os/user"
-	"slices"
 	"strconv"
-	"strings"
 	"syscall"
 
 	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/daemon"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/cutover"
@@ -32,7 +29,7 @@ func daemonWarns(_ context.Context, h *Host) ([]Finding, error) {
 		})
 	}
 	for _, d := range h.status.AllDiagnostics() {
-		remedy := cmp.Or(d.Hint, "see https://github.com/vipd/vipd/blob/main/docs/troubleshooting.md")
+		remedy := cmp.Or(d.Hint, "see /usr/share/doc/vipd/docs/troubleshooting.md")
 		found = append(found, Finding{Code: d.Code, What: d.Text, Why: h.impact(), Remedy: remedy})
 	}
 	return found, nil
@@ -56,7 +53,7 @@ func (h *Host) impact() string {
 }
 
 // configuration validates the file against this host, as `vipd check` does.
-func configuration(ctx context.Context, h *Host) ([]Finding, error) {
+func configuration(_ context.Context, h *Host) ([]Finding, error) {
 	if name := h.daemonUser(); name != "" && name != "root" {
 		return nil, fmt.Errorf("vipd runs as %s here, and files that are right for root may be wrong for that user: "+
 			"`sudo -u %s vipd check` compares them", name, name)
@@ -64,7 +61,7 @@ func configuration(ctx context.Context, h *Host) ([]Finding, error) {
 	err := h.cfg.CheckHost()
 	problems, ok := errors.AsType[*config.Errors](err)
 	if !ok {
-		return append(h.shortWatchdogs(ctx), h.fileWarnings()...), err
+		return nil, err
 	}
 	var found []Finding
 	for _, p := range problems.Problems {
@@ -105,35 +102,4 @@ func kernel(ctx context.Context, h *Host) ([]Finding, error) {
 		remedy = h.cutoverRemedy()
 	}
 	return []Finding{{What: err.Error(), Why: "vipd can't do its work on this host", Remedy: remedy}}, nil
-}
-
-// sameAddresses compares the VIPs that the hosts' daemons report, ignoring
-// their order.
-func sameAddresses(_ context.Context, h *Host) ([]Finding, error) {
-	switch {
-	case h.statusErr != nil:
-		return nil, errNoDaemon
-	case !slices.ContainsFunc(h.status.Cluster.Members, func(m control.Member) bool { return !m.Self }):
-		return nil, errAlone
-	}
-	var found []Finding
-	var unknown error
-	for _, s := range h.status.Parts() {
-		own := slices.Sorted(slices.Values(s.VIP.Addresses))
-		for _, m := range s.Cluster.Members {
-			shouldReport := !m.Self && !m.Witness && !m.NoAddress
-			if shouldReport && len(own) > 0 && len(m.Addresses) == 0 {
-				unknown = errors.New(m.Name + " has not reported its VIPs")
-			}
-			if m.Self || len(own) == 0 || len(m.Addresses) == 0 || slices.Equal(slices.Sorted(slices.Values(m.Addresses)), own) {
-				continue
-			}
-			found = append(found, Finding{
-				What:   fmt.Sprintf("%s would bind %s, and this host %s", m.Name, strings.Join(m.Addresses, ", "), strings.Join(own, ", ")),
-				Why:    "neither of the two takes over from the other while a third host can, and clients lose an address if it does",
-				Remedy: "write the same VIPs under vip on both hosts, then run `" + config.Command("vipd reload", h.cfg.File) + "` on the one that you have changed",
-			})
-		}
-	}
-	return found, unknown
 }

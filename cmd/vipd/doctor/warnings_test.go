@@ -3,8 +3,10 @@ package doctor
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
+	"github.com/vipd/vipd/cmd/vipd/internal/inspection"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/internal/diag"
@@ -22,12 +24,24 @@ func TestFileWarningsAreFoundUnlessTheDaemonReportsThem(t *testing.T) {
 		t.Fatal(err)
 	}
 	h := &Host{cfg: cfg}
-	if found := h.fileWarnings(); len(found) != 1 || found[0].Code != diag.CodeStorageUnfenced || found[0].Remedy == "" {
+	unfenced := func() []Finding {
+		all := h.inspect(t.Context(), "configuration")
+		return slices.DeleteFunc(all, func(f Finding) bool { return f.Code != diag.CodeStorageUnfenced })
+	}
+	if found := unfenced(); len(found) != 1 || found[0].Remedy == "" {
 		t.Errorf("without a daemon: %+v", found)
 	}
 	h.status.Diagnostics = []control.Diagnostic{diag.WriterUnfenced("mariadb.service", "Filesystem", false)}
 	h.status.Warnings = []string{h.status.Diagnostics[0].Text}
-	if found := h.fileWarnings(); len(found) != 0 {
+	if found := unfenced(); len(found) != 0 {
 		t.Errorf("with a daemon: %+v", found)
+	}
+}
+
+func TestEachInspectionBelongsToACheck(t *testing.T) {
+	for _, i := range inspection.All() {
+		if !slices.ContainsFunc(checks(), func(c check) bool { return c.name == i.Name }) {
+			t.Errorf("no check has the name %q, so vipd doctor would omit that inspection", i.Name)
+		}
 	}
 }

@@ -82,6 +82,9 @@ func (p *printer) health(m control.Member) string {
 
 // role returns a member's role, regardless of what it leads or holds.
 func role(m control.Member) string {
+	if m.Voter && !m.Witness && !m.Paused {
+		return "voter"
+	}
 	m.Leader = false
 	return control.Status{}.Role(m)
 }

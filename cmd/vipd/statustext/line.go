@@ -26,9 +26,6 @@ func Line(s control.Status) string {
 	if s.Grouped() {
 		line = p.groupsLine()
 	}
-	if s.Cluster.Paired() {
-		line += "; a pair in the mode " + s.Cluster.Pair.Mode
-	}
 	if view.VerdictOf(s) == view.OK {
 		return control.Plain(line + "; all is well")
 	}

@@ -96,7 +96,8 @@ func (p *printer) why(m control.Member) string {
 	if !m.HoldDown.After(p.now) {
 		return m.Why
 	}
-	wait := fmt.Sprintf("it does not preempt before %s (in %s)", control.Clock(m.HoldDown, p.now), control.Span(m.HoldDown.Sub(p.now)))
+	wait := fmt.Sprintf("its hold-down ends at %s (in %s), because it lost the VIP soon after taking it",
+		control.Clock(m.HoldDown, p.now), control.Span(m.HoldDown.Sub(p.now)))
 	if m.Why == "" {
 		return wait
 	}

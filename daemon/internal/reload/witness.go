@@ -30,8 +30,9 @@ func (h *Host) witnessDiagnostics(file *config.Config, s cluster.Status) []diag.
 	if mode, _ := pair.ParseURL(written); mode != "" {
 		command = "vipd pair " + string(mode)
 	}
+	commands := []string{command}
 	if !pair.IsURL(actual) {
-		command = "vipd witness remove && " + command
+		commands = []string{"vipd witness remove", command}
 	}
-	return []diag.Diagnostic{diag.WitnessIgnored(file.File, written, actual, command)}
+	return []diag.Diagnostic{diag.WitnessIgnored(file.File, written, actual, commands...)}
 }

@@ -16,6 +16,9 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
+// ShippedStopTimeout is the TimeoutStopSec= of vipd.service, which covers the hooks.
+const ShippedStopTimeout = 2 * time.Minute
+
 // Start starts a unit and waits for the job, and for those of its parts. It fails unless the unit runs afterwards. If ctx
 // ends first, the job goes on.
 func (Host) Start(ctx context.Context, unit string) error {
@@ -156,7 +159,7 @@ func (c *conn) stop(ctx context.Context, unit string) error {
 func notStopped(unit string, s State) error {
 	if strings.HasSuffix(unit, ".mount") && s.Running() {
 		return hint.New("it is still mounted",
-			"on that host, end the processes that `fuser -vm \"$(systemctl show --value -p Where "+shellWord(unit)+
+			"on that host, end the processes that `fuser -vm \"$(systemctl show --value -p Where "+hint.Quote(unit)+
 				")\"` lists; vipd then unmounts it")
 	}
 	return errors.New("it is " + s.String())

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/godbus/dbus/v5"
@@ -27,25 +26,17 @@ type Remains struct {
 func (r Remains) Err(unit string) error {
 	switch member := r.Unit; {
 	case r.Active:
-		return hint.New(member+" still runs", "on that host, run `systemctl stop "+shellWord(member)+"`")
+		return hint.New(member+" still runs", "on that host, run `systemctl stop "+hint.Quote(member)+"`")
 	case member != "":
 		r.Unit = ""
 		return fmt.Errorf("%s: %w", member, r.Err(member))
 	case r.Process != 0:
 		return hint.New(fmt.Sprintf("its process %d still runs", r.Process),
-			"on that host, run `systemctl kill --signal=KILL "+shellWord(unit)+"`; if a process survives that, reboot the host")
+			"on that host, run `systemctl kill --signal=KILL "+hint.Quote(unit)+"`; if a process survives that, reboot the host")
 	case r.Command != "":
-		return hint.New(r.Command, "on that host, undo by hand what the unit has started, and then run `systemctl reset-failed "+shellWord(unit)+"`")
+		return hint.New(r.Command, "on that host, undo by hand what the unit has started, and then run `systemctl reset-failed "+hint.Quote(unit)+"`")
 	}
 	return nil
-}
-
-// shellWord quotes a unit's name if it has an escape such as \x2d.
-func shellWord(unit string) string {
-	if strings.Contains(unit, `\`) {
-		return "'" + unit + "'"
-	}
-	return unit
 }
 
 // processes returns those in the control group of a unit.

@@ -72,3 +72,24 @@ func anchors(document string) map[string]bool {
 	}
 	return found
 }
+
+// namedPage matches a page of the manual in a message, with its directory. The meanings of codes have Markdown links.
+var namedPage = regexp.MustCompile(`(\]\()?([\w/]*/)?([\w-]+\.md)\b`)
+
+func TestMessagesNameTheManualByItsPathOnTheHost(t *testing.T) {
+	for _, file := range sources(t) {
+		if strings.HasSuffix(file.name, "_test.go") || within(file.name, "internal/test", "tools", "third_party") {
+			continue
+		}
+		for line := range strings.Lines(testkit.Read(t, filepath.Join(root, file.name))) {
+			code, _, _ := strings.Cut(line, "// ")
+			for _, m := range namedPage.FindAllStringSubmatch(code, -1) {
+				_, err := os.Stat(filepath.Join(root, "docs", m[3]))
+				isLink := m[1] != "" || strings.Contains(code, "https://")
+				if !isLink && (m[2] != "/usr/share/doc/vipd/docs/" || err != nil) {
+					t.Errorf("%s names %s, which is not on the host", file.name, m[0])
+				}
+			}
+		}
+	}
+}

@@ -98,8 +98,12 @@ var rules = []rule{
 		testsFree: true,
 	},
 	{
-		reason: "election/inspect, internal/diag and internal/report/event may import nothing of ours: they are used everywhere",
+		reason: "election/inspect, internal/diag and internal/report/event may import nothing of ours: they are used everywhere; " +
+			"but internal/diag quotes the commands in its hints with hint",
 		forbids: func(importer, imported string) bool {
+			if importer == "internal/diag" && imported == module+"hint" {
+				return false
+			}
 			return within(importer, "election/inspect", "internal/diag", "internal/report/event") && within(imported, strings.TrimSuffix(module, "/"))
 		},
 	},

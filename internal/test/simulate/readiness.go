@@ -166,7 +166,7 @@ func (w *world) failOverWith(faults ...*latentFault) (said []control.Failover) {
 	}
 	said, waiting := w.askReadiness()
 	holder.host.powerOffForGood()
-	outcome := w.awaitSuccessor(spoiled, w.recoveryTime()+holder.host.settings.Grace)
+	outcome := w.awaitSuccessor(time.Now(), spoiled, w.recoveryTime()+holder.host.settings.Grace)
 	w.judgeForecasts(said, outcome, waiting)
 	for _, f := range said {
 		if f.State == control.FailoverNotReady {
@@ -184,11 +184,10 @@ type succession struct {
 	server  string  // the first host to serve with a working service; empty if none has
 }
 
-// awaitSuccessor is called when the holder has just failed.
-func (w *world) awaitSuccessor(spoiled []*host, limit time.Duration) succession {
+// awaitSuccessor waits for a successor of the holder, which was lost at that time.
+func (w *world) awaitSuccessor(lost time.Time, spoiled []*host, limit time.Duration) succession {
 	s := succession{spoiled: spoiled}
-	lost := time.Now()
-	for s.server == "" && time.Since(lost) < limit {
+	for end := time.Now().Add(limit); s.server == "" && time.Now().Before(end); {
 		time.Sleep(w.detect / 4)
 		if d := w.serving(true); d != nil && !slices.Contains(spoiled, d.host) {
 			s.server = d.host.name
@@ -239,6 +238,7 @@ func (n *nemesis) checkForecast(c *random) {
 	if !slices.ContainsFunc(said, func(f control.Failover) bool { return f.State == control.FailoverReady }) {
 		return
 	}
+	lost := time.Now()
 	holder.host.retire()
 	defer holder.host.reinstate()
 	if n.pairing.wanted() == pair.Confirm { // the forecast names this condition
@@ -246,7 +246,7 @@ func (n *nemesis) checkForecast(c *random) {
 		n.await(holder.host.peer().session).confirm(holder.host)
 	}
 	limit := n.recoveryTime() + n.takeoverTime() + proofTime + holder.host.settings.Grace
-	n.judgeForecasts(said, n.awaitSuccessor(spoiled, limit), waiting)
+	n.judgeForecasts(said, n.awaitSuccessor(lost, spoiled, limit), waiting)
 }
 
 // setWeighing adds the check with a weight to all files, or removes it. It reports whether all hosts have reloaded.

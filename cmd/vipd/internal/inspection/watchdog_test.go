@@ -1,4 +1,4 @@
-package margin
+package inspection
 
 import (
 	"context"
@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/ocf"
 )
 
@@ -26,10 +26,10 @@ services: [{ocf: 'lab:Server', stop_timeout: 5s}]`))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := InFile(c); err != nil {
-		t.Errorf("without the agent: %v", err)
+	if found := ShortWatchdog(c); len(found) > 0 {
+		t.Errorf("without the agent: %v", found)
 	}
-	got := hint.Text(WithAgents(t.Context(), c, slowAgent{}))
+	got := strings.Join(diag.Lines(shortWatchdog(c, advisedBy(t.Context(), slowAgent{}))), "")
 	for _, want := range []string{"1m40s to finish a start", "45s to stop", "start_timeout", "monitor_timeout"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("want %q in %q", want, got)

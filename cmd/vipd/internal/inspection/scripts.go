@@ -1,24 +1,25 @@
-package doctor
+package inspection
 
 import (
+	"context"
 	"io"
 	"io/fs"
-	"os"
 	"slices"
 	"strings"
 
-	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/script"
 	"github.com/vipd/vipd/internal/script/scan"
 )
 
-// ScriptWarnings returns the commands in the checks and hooks of this host that worked only under keepalived.
-func ScriptWarnings(cfg *config.Config) []diag.Diagnostic { return scanScripts(cfg, os.DirFS("/")) }
+func scripts(_ context.Context, s Subject) []diag.Diagnostic { return s.Scripts() }
 
-func scanScripts(cfg *config.Config, files fs.FS) []diag.Diagnostic {
-	host := scan.Host{Read: func(path string) string { return readScript(files, path) }}
+// Scripts returns the commands in the checks and hooks of the host that worked only under keepalived. It runs nothing,
+// so it also suits a configuration that the host refuses.
+func (s Subject) Scripts() []diag.Diagnostic {
+	cfg := s.Config
+	host := scan.Host{Read: func(path string) string { return readScript(s.Files, path) }}
 	for _, a := range cfg.Floating() {
 		host.VIPs = append(host.VIPs, a.Prefix.Addr())
 	}
@@ -36,9 +37,9 @@ func scanScripts(cfg *config.Config, files fs.FS) []diag.Diagnostic {
 				host.Balances = host.Balances || strings.Contains(probe.String(), "keepalived")
 			}
 		}
-		for _, s := range group.Hooks.Scripts() {
-			if !s.IsAgent() {
-				commands = append(commands, command{"hooks." + s.Name, s.Command})
+		for _, hook := range group.Hooks.Scripts() {
+			if !hook.IsAgent() {
+				commands = append(commands, command{"hooks." + hook.Name, hook.Command})
 			}
 		}
 	}

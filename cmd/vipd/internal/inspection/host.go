@@ -1,0 +1,95 @@
+package inspection
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/daemon"
+	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/services"
+	"github.com/vipd/vipd/internal/services/systemd"
+	"github.com/vipd/vipd/vip"
+)
+
+func machineID(context.Context, Subject) []diag.Diagnostic {
+	if datadir.MachineID() != "" {
+		return nil
+	}
+	return []diag.Diagnostic{diag.NoMachineID(daemon.ErrNoMachineID.Error(), hint.Of(daemon.ErrNoMachineID))}
+}
+
+func widePrefixes(_ context.Context, s Subject) (found []diag.Diagnostic) {
+	for _, a := range s.Config.Floating() {
+		if own, wider := networkOn(a); wider {
+			found = append(found, diag.VIPPrefixWide(a.Prefix, a.Interface, own))
+		}
+	}
+	return found
+}
+
+// networkOn returns the host's own subnet on a VIP's interface, and whether the
+// VIP's prefix is wider.
+func networkOn(a vip.Address) (own netip.Prefix, wider bool) {
+	link, err := net.InterfaceByName(a.Interface)
+	if err != nil || a.Prefix.IsSingleIP() {
+		return own, false
+	}
+	addrs, _ := link.Addrs() // on error there is nothing to report
+	for _, addr := range addrs {
+		p, err := netip.ParsePrefix(addr.String())
+		if err == nil && p.Overlaps(a.Prefix) && (!own.IsValid() || p.Bits() < own.Bits()) { // take the widest: VIPs may be bound as /32
+			own = p.Masked()
+		}
+	}
+	return own, own.Bits() > a.Prefix.Bits()
+}
+
+// adminPort listens on an ephemeral port of admin.listen's address, since a running daemon may have the configured one.
+func adminPort(ctx context.Context, s Subject) []diag.Diagnostic {
+	admin := s.Config.Admin
+	if !admin.Listen.IsValid() {
+		return nil
+	}
+	if err := admin.TLS.Check(); err != nil {
+		return []diag.Diagnostic{diag.AdminUnusable("monitoring cannot reach this host: "+err.Error(), hint.Of(err))}
+	}
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", netip.AddrPortFrom(admin.Listen.Addr(), 0).String())
+	if err != nil {
+		text := fmt.Sprintf("cannot listen for monitoring on %s: %v", admin.Listen, errors.Unwrap(err))
+		return []diag.Diagnostic{diag.AdminUnusable(text, "")}
+	}
+	_ = listener.Close() // it had no connections
+	return nil
+}
+
+func units(ctx context.Context, s Subject) []diag.Diagnostic { return Units(ctx, s.Config) }
+
+// Units returns what is unwise about the units that vipd or its hooks start on this host.
+func Units(ctx context.Context, cfg *config.Config) (all []diag.Diagnostic) {
+	var listed []config.Service
+	hooks := false
+	for _, part := range cfg.All() {
+		listed = append(listed, part.Services...)
+		hooks = hooks || part.Hooks.Notifies()
+	}
+	for _, part := range cfg.All() {
+		for i, item := range part.Services {
+			warnings, _ := services.Inspect(ctx, systemd.Host{}, item, listed) // daemon.Try reports the error
+			all = append(all, warnings...)
+			if os.Geteuid() == 0 {
+				all = append(all, services.Validate(ctx, cfg.AgentHost(part.Group), item, i == 0)...)
+			}
+		}
+	}
+	if hooks {
+		all = append(all, services.InspectOrder(ctx, config.Unit(cfg.Name)+".service", listed)...)
+	}
+	return all
+}

@@ -1,0 +1,52 @@
+package inspection
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/store"
+)
+
+func TestInspectionsRunWhereTheyHaveWhatTheyNeed(t *testing.T) {
+	const head = "node: {address: 10.11.12.4}\ndetect: 1s\n"
+	const vip = "vip: {interface: eth0, addresses: [192.0.2.10]}\n"
+	for code, c := range map[diag.Code]struct {
+		text  string
+		needs Need
+	}{
+		diag.CodeCheckTargetsVIP:       {vip + "checks: [{name: web, tcp: '192.0.2.10:80'}]", File},
+		diag.CodeStopTimeoutShort:      {vip + "probe: {listen: '10.11.12.4:761'}\ndrain_time: 5m", File},
+		diag.CodeProbePortUnprivileged: {vip + "probe: {listen: '10.11.12.4:8080'}", File},
+		diag.CodeWatchdogShort:         {vip + "fencing: {watchdog: /dev/watchdog}\nhooks: {notify: /bin/true}", File},
+		diag.CodeAdminUnusable:         {vip + "admin: {listen: '192.0.2.99:7610'}", Host},
+		diag.CodeWitnessUnusable:       {vip + "witness: {url: 'azure://refusing/vipd'}", Host},
+		diag.CodeWitnessSlow:           {vip + "witness: {url: 'azure://slow/vipd'}", Host},
+	} {
+		t.Run(string(code), func(t *testing.T) {
+			cfg, err := config.Vet("-", strings.NewReader(head+c.text))
+			if err != nil {
+				t.Fatal(err)
+			}
+			host := OfHost(cfg)
+			host.TryStore = func(_ context.Context, at config.Witness) (store.Speed, error) {
+				if strings.Contains(at.URL, "refusing") {
+					return store.Speed{}, errors.New("forbidden")
+				}
+				return store.Speed{SlowestWrite: time.Second}, nil
+			}
+			found := host.Inspect(t.Context())
+			if !slices.ContainsFunc(found, func(d diag.Diagnostic) bool { return d.Code == code && d.Hint != "" }) {
+				t.Errorf("on the host: %v", found)
+			}
+			if found := OfFile(cfg).Inspect(t.Context()); diag.Has(found, code) != (c.needs == File) {
+				t.Errorf("in the file: %v", found)
+			}
+		})
+	}
+}
