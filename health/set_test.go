@@ -119,3 +119,26 @@ func TestNewCheckMakesNoHostEligible(t *testing.T) {
 		})
 	}
 }
+
+func TestWeightedCheckKeepsItsResultWhenItIsMadeExclusive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScripts(map[string]behaviour{"primary": {}})
+		c := check("primary")
+		c.Weight = 20
+		c.Rise = 3
+		m := s.monitor(t, c)
+		s.after(5 * time.Second)
+		c.Exclusive = true
+		s.set("primary", behaviour{fails: true})
+		c.Fall = 3
+		m.Set([]Check{c})
+		s.after(0)
+		if v := m.Verdict(); !v.Checks[0].Healthy {
+			t.Errorf("before fall is reached: %+v", v)
+		}
+		s.after(5 * time.Second)
+		if v := m.Verdict(); v.Checks[0].Healthy || !v.Healthy || v.Excluded != "" {
+			t.Errorf("the failure does more than change the priority: %+v", v)
+		}
+	})
+}

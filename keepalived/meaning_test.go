@@ -71,6 +71,11 @@ func TestTheMeaningIsKeptOrTheLineIsMarked(t *testing.T) {
 			name: "instances that behave alike are merged", text: instanceText("A", 100) + instanceText("B", 101),
 			has: "- 10.0.0.100 - 10.0.0.101", lacks: "groups",
 		}, {
+			name: "a weighted check of what notify_master starts is exclusive",
+			text: "vrrp_script a {\nscript \"pgrep -x nginx\"\nweight 2\n}\n" +
+				instanceText("A", 100, "track_script { a }", `notify_master "/bin/systemctl start nginx"`),
+			has: "exclusive: true",
+		}, {
 			name: "weights are kept", text: scriptText("a", "weight 20") + scriptText("b", "weight 9") + instanceText("A", 100, "track_script {\na\nb weight -5\n}"),
 			has: "weight: 20 - name: b script: /bin/b weight: -5", lacks: "all_unhealthy",
 		}, {

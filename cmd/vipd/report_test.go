@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -23,7 +24,10 @@ func TestAnErrorIsOneLineAndAHint(t *testing.T) {
 		"plain":         {errors.New("no"), outcome{Code: 1, Stderr: "vipd: no\n"}},
 		"many lines":    {errors.Join(errors.New("no"), errors.New("\x1b[2Jnever")), outcome{Code: 1, Stderr: "vipd: no; ?[2Jnever\n"}},
 		"hint and code": {&control.Error{Message: "no", Advice: "wait", Code: 3}, outcome{Code: 3, Stderr: "vipd: no\nhint: wait\n"}},
-		"permission":    {fmt.Errorf("open: %w", fs.ErrPermission), outcome{Code: 1, Stderr: "vipd: open: permission denied\nhint: are you root? use sudo\n"}},
+		"interrupted": {
+			context.Canceled, outcome{Code: 1, Stderr: "vipd: interrupted\nhint: `vipd status` shows the state of this host\n"},
+		},
+		"permission": {fmt.Errorf("open: %w", fs.ErrPermission), outcome{Code: 1, Stderr: "vipd: open: permission denied\nhint: are you root? use sudo\n"}},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -46,3 +46,41 @@ func TestThePageFollowsTheStatusInABrowser(t *testing.T) {
 	}
 	t.Errorf("the page has not changed:\n%s", document)
 }
+
+// findBrokenWords replaces the document by the words in its tables that take more than one line.
+const findBrokenWords = `<script>
+const broken = [];
+for (const cell of document.querySelectorAll("td")) {
+  const texts = document.createTreeWalker(cell, NodeFilter.SHOW_TEXT);
+  while (texts.nextNode()) {
+    for (const word of texts.currentNode.data.matchAll(/\w+/g)) {
+      const range = new Range();
+      range.setStart(texts.currentNode, word.index);
+      range.setEnd(texts.currentNode, word.index + word[0].length);
+      if (range.getClientRects().length > 1) broken.push(word[0]);
+    }
+  }
+}
+document.body.textContent = "broken words: [" + broken + "]";
+</script>`
+
+func TestThePageBreaksNoWordInItsTables(t *testing.T) {
+	s := well()
+	s.History[0].From = ""
+	s.History[0].Reason = strings.Repeat("a long reason takes the room of the other columns, ", 10)
+	h := &fakeHost{}
+	h.set(s)
+	whole := httptest.NewRecorder()
+	New(h).ServeHTTP(whole, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/ui", nil))
+	static, _, _ := strings.Cut(whole.Body.String(), "<script>")
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, static+findBrokenWords)
+	}))
+	defer server.Close()
+	for _, size := range []string{"700,900", "1200,900"} {
+		shown, _ := testkit.Browse(t, server.URL, "--window-size="+size)
+		if _, words, _ := strings.Cut(shown, "broken words: "); !strings.HasPrefix(words, "[]") {
+			t.Errorf("at %s: %s", size, words)
+		}
+	}
+}
