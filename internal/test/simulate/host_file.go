@@ -56,6 +56,9 @@ func (h *host) checks() []health.Check {
 		return nil
 	}
 	checks := []health.Check{service}
+	if h.weighs.Load() {
+		shifting.Probe = health.Script{Command: []string{"check-service"}} // a reload ignores the daemon's own probes
+	}
 	if h.world.profile.Varied || h.weighs.Load() {
 		checks = append(checks, shifting)
 	}
