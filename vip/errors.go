@@ -23,7 +23,7 @@ func explainBPF(err error) error {
 		return unix.EMFILE
 	case errors.Is(err, unix.EPERM) && mayUseBPF():
 		return hint.Add(err, "vipd has the capabilities, so something else forbids bpf(2): a seccomp filter, as containers have,"+
-			" or a user namespace, whose BPF token must allow all that docs/container.md lists and be there when vipd starts;"+
+			" or a user namespace, whose BPF token must allow all that https://github.com/vipd/vipd/blob/main/docs/container.md lists and be there when vipd starts;"+
 			" before Linux 5.11 also a small RLIMIT_MEMLOCK (systemd: LimitMEMLOCK=infinity)")
 	case errors.Is(err, unix.EPERM):
 		return hint.Add(err, "run vipd as root of the host, or with CAP_BPF and CAP_NET_ADMIN")

@@ -18,10 +18,10 @@ func tryGate(cfg vip.Config) error {
 		return err
 	}
 	if hasToken() {
-		return hint.Add(err, cmp.Or(hint.Of(err), "this container's BPF token must allow all that docs/container.md lists"))
+		return hint.Add(err, cmp.Or(hint.Of(err), "this container's BPF token must allow all that https://github.com/vipd/vipd/blob/main/docs/container.md lists"))
 	}
 	return hint.New("this is an unprivileged container (a user namespace) without a BPF token, so Linux refuses vipd's eBPF gate",
-		"on Linux 6.9 or later, the host can delegate a token (docs/container.md); or run vipd in a VM, on the host or in a"+
+		"on Linux 6.9 or later, the host can delegate a token (https://github.com/vipd/vipd/blob/main/docs/container.md); or run vipd in a VM, on the host or in a"+
 			" privileged container; this container can still be a witness")
 }
 
