@@ -23,7 +23,7 @@ func (g *Group) awaitAnswers(ctx context.Context) cluster.Status {
 	mayAnswer := func(m cluster.MemberStatus) bool {
 		return m.Unheard && !m.Stopped && m.Contact < min(answerTime, s.Detect)
 	}
-	end := time.Now().Add(answerTime)
+	end := time.Now().Add(2 * answerTime) // the leader's clock decides; this only limits a series of elections
 	for slices.ContainsFunc(s.Members, mayAnswer) && time.Now().Before(end) && wait.Sleep(ctx, answerTime/10) {
 		s = g.Node.StatusOfAll(ctx)
 	}
