@@ -89,7 +89,8 @@ func (r *reader) protectResources(c *Config) {
 			r.refuse(at.agent, "set sandbox_scripts: false for this group, or list systemd units instead", "OCF agents cannot run in the sandbox")
 		case !res.IsStorage() || r.places.protection.unfenced[res.Name]:
 		case !c.Fences():
-			r.refuse(at.agent, "configure fencing (/usr/share/doc/vipd/docs/fencing.md), or add allow_unfenced: true to this item if no other host can write to its disks",
+			r.refuse(at.agent, "configure fencing (/usr/share/doc/vipd/docs/fencing.md), "+
+				"or add allow_unfenced: true to this item if no other host can write to its disks",
 				"%s uses storage, which a frozen or cut-off holder would go on writing to, and the group has no fencing", res.Agent())
 		case c.FenceProceeds:
 			r.refuse(at.agent, "remove fence_failure: proceed, or add allow_unfenced: true to this item",

@@ -140,7 +140,8 @@ func (c *conversion) markDirectors(h *host, service *statement) {
 	for _, server := range directServers(service) {
 		if c.isOtherMember(h, server.value()) {
 			service.changed("this cannot work under vipd: the real server %s (%s) is also a director, and as a standby it drops all packets for the VIP. "+
-				"Move the real servers to hosts without vipd, or replace LVS by HAProxy on all hosts (/usr/share/doc/vipd/docs/recipes.md)", server.value(), server.where()).review()
+				"Move the real servers to hosts without vipd, or replace LVS by HAProxy on all hosts "+
+				"(/usr/share/doc/vipd/docs/recipes.md)", server.value(), server.where()).review()
 		}
 	}
 }

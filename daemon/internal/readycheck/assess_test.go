@@ -93,7 +93,10 @@ func TestAssessJudgesOnlyWhatTheReportsShow(t *testing.T) {
 		"a unit on a standby":              {func(s *scene) { s.warns("vm3", diag.OnStandby("a")) }, Ready, "vm2", diag.UnitOnStandby},
 		"this host's own warning":          {func(s *scene) { s.warns("vm1", diag.Busy("a", "restarting")) }, Ready, "vm2", ""},
 		"a failed stop":                    {func(s *scene) { s.warns("vm3", diag.StopFailed("a", "busy", "")) }, Ready, "vm2", ""},
-		"only the holder is probed":        {func(s *scene) { s.set("vm1", readiness.Part{Probed: yes}); s.set("vm2", readiness.Part{Probed: no}) }, Unknown, "vm2", ""},
+		"only the holder is probed": {func(s *scene) {
+			s.set("vm1", readiness.Part{Probed: yes})
+			s.set("vm2", readiness.Part{Probed: no})
+		}, Unknown, "vm2", ""},
 		"replicas": {func(s *scene) {
 			for i := range s.Members[1:] {
 				m := &s.Members[i+1]
