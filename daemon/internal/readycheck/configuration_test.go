@@ -41,11 +41,13 @@ func TestComparisonWarnsWithTheCodeOfEachKey(t *testing.T) {
 			[]string{"hooks: {notify: /bin/a vm1 vm2}", "hooks: {notify: /bin/a vm2 vm1}", earlier}, nil, Ready, "",
 		},
 		"the successor lacks a hook": {
-			[]string{notify, "", notify}, nil, Unknown,
+			[]string{notify, "", notify},
+			nil, Unknown,
 			"config_differs vm2: vm1 and vm2 have different settings: only vm1 has hooks.notify",
 		},
 		"another standby does": {
-			[]string{notify, notify, ""}, nil, Ready,
+			[]string{notify, notify, ""},
+			nil, Ready,
 			"config_differs vm3: vm1 and vm3 have different settings: only vm1 has hooks.notify",
 		},
 		"that is intended": {[]string{notify, "", notify + "\nmay_differ: [hooks]"}, nil, Ready, ""},
@@ -53,31 +55,38 @@ func TestComparisonWarnsWithTheCodeOfEachKey(t *testing.T) {
 			[]string{notify, notify, ""}, func(s *scene) { s.Members[2].Stopped = true }, NotReady, "",
 		},
 		"only a standby fences": {
-			[]string{notify, notify, fence}, nil, Ready,
+			[]string{notify, notify, fence},
+			nil, Ready,
 			"setting_missing vm1: vm1 and vm3 have different settings: only vm3 has hooks.fence",
 		},
 		"another order": {
-			[]string{"services: [a, b]", "services: [b, a]", earlier}, nil, Unknown,
+			[]string{"services: [a, b]", "services: [b, a]", earlier},
+			nil, Unknown,
 			"setting_missing vm2: vm1 and vm2 have different settings: services",
 		},
 		"other liveness": {
-			[]string{"services: [{unit: a, liveness: 80}]", "services: [a]", earlier}, nil, Unknown,
+			[]string{"services: [{unit: a, liveness: 80}]", "services: [a]", earlier},
+			nil, Unknown,
 			"checks_differ vm2: vm1 and vm2 have different checks: only vm1 has services[a.service].liveness",
 		},
 		"the holder runs an earlier release": {
-			[]string{earlier, "grace: 1s", ""}, nil, Ready,
+			[]string{earlier, "grace: 1s", ""},
+			nil, Ready,
 			"config_differs vm3: vm2 and vm3 have different settings: grace",
 		},
 		"an earlier release with the same VIPs": {
-			[]string{notify, earlier, notify}, func(s *scene) { s.Members[1].Addresses = []string{"192.0.2.20/32"} },
+			[]string{notify, earlier, notify},
+			func(s *scene) { s.Members[1].Addresses = []string{"192.0.2.20/32"} },
 			Ready, "",
 		},
 		"an earlier release with other VIPs": {
-			[]string{notify, notify, earlier}, func(s *scene) { s.Members[2].Addresses = []string{"192.0.2.20/24"} },
+			[]string{notify, notify, earlier},
+			func(s *scene) { s.Members[2].Addresses = []string{"192.0.2.20/24"} },
 			Ready, "vips_differ vm3: vm1 and vm3 have different VIPs: vip.addresses[192.0.2.20]",
 		},
 		"a listing is not fetched yet": {
-			[]string{notify, notify, notify}, func(s *scene) { s.set("vm2", readiness.Part{Listing: "new"}) },
+			[]string{notify, notify, notify},
+			func(s *scene) { s.set("vm2", readiness.Part{Listing: "new"}) },
 			Unknown, "",
 		},
 	} {
