@@ -226,7 +226,7 @@ hint: run vipd as root, or leave user out`,
 			want: `vipd.yaml:3:15: hooks.user: vipd lacks the capabilities to run a script as another user
     hooks: {user: nobody, notify: DIR/x.sh}
                   ^
-hint: let the script runner run it (see "Sandbox" in docs/install.md), or give vipd CAP_SETUID, CAP_SETGID and CAP_KILL`,
+hint: let the script runner run it (see "Sandbox" in /usr/share/doc/vipd/docs/install.md), or give vipd CAP_SETUID, CAP_SETGID and CAP_KILL`,
 		},
 		"a data directory that others may read": {
 			files: []string{"d/ 755 0"}, file: "data_dir: DIR/d\n",
@@ -266,14 +266,14 @@ hint: check as the user who runs vipd: sudo vipd check`,
 			want: `vipd.yaml:3:58: cluster.secret_file: "DIR/k" has mode 0644, but only vipd may read it
     cluster: {expect: [10.11.12.4, 10.11.12.5], secret_file: DIR/k}
                                                              ^
-hint: chmod 600 DIR/k; if others may have read it, make a new one`,
+hint: ` + "`chmod 600 DIR/k`; if others may have read it, make a new one",
 		},
 		"a secret that others may write": {
 			files: []string{"k 622 0"}, file: expecting, content: secret,
 			want: `vipd.yaml:3:58: cluster.secret_file: "DIR/k" has mode 0622, but only vipd may read it
     cluster: {expect: [10.11.12.4, 10.11.12.5], secret_file: DIR/k}
                                                              ^
-hint: chmod 600 DIR/k; if others may have read it, make a new one`,
+hint: ` + "`chmod 600 DIR/k`; if others may have read it, make a new one",
 		},
 		"a secret of another": {
 			files: []string{"k 600 4711"}, file: expecting, content: secret,
@@ -301,28 +301,28 @@ hint: chmod go-w DIR/s`,
 			want: `vipd.yaml:3:58: cluster.secret_file: "DIR/k" holds 31 bytes, and a secure secret needs at least 32
     cluster: {expect: [10.11.12.4, 10.11.12.5], secret_file: DIR/k}
                                                              ^
-hint: openssl rand -hex 32 >DIR/k && chmod 600 DIR/k; the same file on all hosts`,
+hint: ` + "`openssl rand -hex 32 >DIR/k && chmod 600 DIR/k`; the same file on all hosts",
 		},
 		"a secret that is too long": {
 			files: []string{"k 600 0"}, file: expecting, content: strings.Repeat(secret, 129),
 			want: `vipd.yaml:3:58: cluster.secret_file: "DIR/k" holds more than 4096 bytes
     cluster: {expect: [10.11.12.4, 10.11.12.5], secret_file: DIR/k}
                                                              ^
-hint: openssl rand -hex 32 >DIR/k && chmod 600 DIR/k; the same file on all hosts`,
+hint: ` + "`openssl rand -hex 32 >DIR/k && chmod 600 DIR/k`; the same file on all hosts",
 		},
 		"a secret that there is not": {
 			file: expecting,
 			want: `vipd.yaml:3:58: cluster.secret_file: "DIR/k" does not exist
     cluster: {expect: [10.11.12.4, 10.11.12.5], secret_file: DIR/k}
                                                              ^
-hint: openssl rand -hex 32 >DIR/k && chmod 600 DIR/k; the same file on all hosts`,
+hint: ` + "`openssl rand -hex 32 >DIR/k && chmod 600 DIR/k`; the same file on all hosts",
 		},
 		"a secret that is a folder": {
 			files: []string{"k/ 700 0"}, file: expecting,
 			want: `vipd.yaml:3:58: cluster.secret_file: "DIR/k" is not a file
     cluster: {expect: [10.11.12.4, 10.11.12.5], secret_file: DIR/k}
                                                              ^
-hint: openssl rand -hex 32 >DIR/k && chmod 600 DIR/k; the same file on all hosts`,
+hint: ` + "`openssl rand -hex 32 >DIR/k && chmod 600 DIR/k`; the same file on all hosts",
 		},
 		"a secret below a file": {
 			files: []string{"k 600 0"}, file: strings.Replace(expecting, "DIR/k", "DIR/k/k", 1),
