@@ -42,13 +42,15 @@ type DifferentKey struct {
 func HostsDiffer(code Code, member, other string, keys []DifferentKey) Diagnostic {
 	const most = 4
 	var named []string
+	var onlyOnOne []string // these come last, or a key after "only vm1 has" would seem to belong to it
 	for _, k := range keys[:min(most, len(keys))] {
 		if k.OnlyOn == "" {
 			named = append(named, k.Key)
 		} else {
-			named = append(named, "only "+k.OnlyOn+" has "+k.Key)
+			onlyOnOne = append(onlyOnOne, "only "+k.OnlyOn+" has "+k.Key)
 		}
 	}
+	named = append(named, onlyOnOne...)
 	if len(keys) > most {
 		named = append(named, fmt.Sprintf("and %d more", len(keys)-most))
 	}

@@ -69,6 +69,11 @@ func TestComparisonWarnsWithTheCodeOfEachKey(t *testing.T) {
 			nil, Unknown,
 			"checks_differ vm2: vm1 and vm2 have different checks: only vm1 has services[a.service].liveness",
 		},
+		"one key is missing, and another differs": {
+			[]string{"hooks: {event: /bin/a, notify: /bin/b}", "hooks: {notify: /bin/c}", earlier},
+			nil, Unknown,
+			"config_differs vm2: vm1 and vm2 have different settings: hooks.notify, only vm1 has hooks.event",
+		},
 		"the holder runs an earlier release": {
 			[]string{earlier, "grace: 1s", ""},
 			nil, Ready,

@@ -74,6 +74,8 @@ func TestOCFStopThatDoesNothingKeepsTheSuccessorWaiting(t *testing.T) {
 	// A daemon that comes back to another file stops what its predecessor has started.
 	s.run(s.vm1, `sed -i 's/params: .*/params: {text: second}}]/' /etc/vipd/vipd.yaml; vipd pause vm2; systemctl kill --signal KILL vipd`)
 	s.eventually(s.vm1, "grep second /run/liar && grep '^stop .*touch.* 7000$' /out/trace && vipd resume vm2")
+	s.eventually(s.vm1, "vipd status -o json | grep "+string(diag.CodeConfigDiffers))
+	s.run(s.vm2, `sed -i 's/params: .*/params: {text: second}}]/' /etc/vipd/vipd.yaml && vipd reload`)
 
 	s.eventually(s.vm1, "vipd status --check")
 	s.run(s.vm1, "touch /run/lie; systemctl stop vipd")
