@@ -183,7 +183,7 @@ FUZZ     ?= .
 fuzz:
 	@tools/fuzz '$(FUZZTIME)' '$(FUZZ)'
 
-# Measure vipd, keepalived and Pacemaker for about 40 minutes, and update the docs.
+# Measure vipd, keepalived and Pacemaker for about 50 minutes, and update the docs.
 # BASELINE names another build of vipd with which to compare the idle cost, such as one that "make upgrade" leaves.
 BASELINE ?=
 bench: root deps-bench build

@@ -277,6 +277,8 @@ func TestMustBeQuiet(t *testing.T) {
 		"the same in another mode":  {all(cutOff, func(f *facts) { f.Mode = pair.Fence }), false},
 		"a holder without a router": {all(cutOff, inA(holding)), false},
 		"after the takeover":        {all(cutOff, tookOver), true},
+		"once the peer has yielded": {all(cutOff, tookOver, inContact), false},
+		"before it has":             {all(cutOff, tookOver, inContact, func(f *facts) { f.Theirs.Holds = []string{"a"} }), true},
 		"before the next probe":     {all(tookOver, backFor(probed-1)), true},
 		"after it":                  {all(tookOver, backFor(probed)), false},
 		"beside a rival":            {all(tookOver, inA(func(g *groupFacts) { g.hasRival = true })), true},

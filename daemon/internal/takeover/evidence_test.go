@@ -107,6 +107,21 @@ func TestHolderLetsGoOnlyIfItConfirmsTheOffer(t *testing.T) {
 	}
 }
 
+func TestHolderIgnoresAnOfferFromBeforeAFailureOfBothHosts(t *testing.T) {
+	run(t, pair.Available, func(w *world) {
+		w.hold()
+		w.offer = new(lan.Offer)
+		w.after(time.Minute, func() {
+			w.beUnhealthy()
+			w.offer = nil
+		})
+	}, func(w *world) {
+		if w.released != 0 {
+			t.Errorf("released after %s", w.released)
+		}
+	})
+}
+
 func TestHolderLetsGoForABidThatArrivesInOneDirection(t *testing.T) {
 	run(t, pair.Available, func(w *world) {
 		w.hold()

@@ -148,7 +148,7 @@ func (h *Host) weighOffers(w *watch, s pair.Status, g *groupFacts) {
 	lifetime := 2*time.Second + time.Duration(len(h.watches))*packetGap // see [Host.note]
 	for _, l := range w.listeners {
 		offer := l.last.Load()
-		if s.OneWay || offer == nil || time.Since(offer.at) >= lifetime {
+		if s.OneWay || offer == nil || time.Since(offer.at) >= lifetime || offer.at.Before(w.checksChanged) {
 			continue
 		}
 		g.offered = true

@@ -50,8 +50,9 @@ func turn(f facts, g groupFacts) time.Duration {
 // network returns, a repetition would draw the clients from the real holder before the next probe has found that.
 func mustBeQuiet(f facts, g groupFacts) bool {
 	isUnprobed := g.network == lost || g.intactFor < probeInterval(f.detect)+2*lan.Timeout
+	peerMayHold := f.isApart() || slices.Contains(f.Theirs.Holds, g.Name) // in contact, its word replaces the probes
 	if g.Holds {
-		return g.quiet && (isUnprobed || g.hasRival)
+		return g.quiet && peerMayHold && (isUnprobed || g.hasRival)
 	}
 	return f.Mode == pair.Available && f.isApart() && g.network == lost
 }

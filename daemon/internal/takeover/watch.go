@@ -36,7 +36,10 @@ type watch struct {
 	cutOff    *segment  // see [Group.SetCutOff]
 	sightings
 
-	mayHaveRival bool // it has held while the hosts were apart, see [watch.announceAfterSplit]
+	// checksChanged is when this host's health or priority last changed. The cause may have hit the peer too, so its
+	// earlier offers no longer count.
+	checksChanged time.Time
+	mayHaveRival  bool // it has held while the hosts were apart, see [watch.announceAfterSplit]
 
 	listeners     []*listener        // for offers, one on each network
 	stopListening context.CancelFunc // nil unless there are any
@@ -128,6 +131,9 @@ func (w *watch) setStatus(status pair.Group) {
 			p.service = service{}
 			p.due = time.Time{}
 		}
+	}
+	if status.Healthy != w.status.Healthy || status.Priority != w.status.Priority {
+		w.checksChanged = time.Now()
 	}
 	w.status = status
 }

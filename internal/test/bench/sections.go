@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The numbers of runs. They let the whole benchmark end within 45 minutes.
+// The numbers of runs. They let the whole benchmark end within an hour.
 const (
 	slowRuns     = 8 // of a system that takes seconds for each
 	cellRuns     = 20
@@ -34,7 +34,7 @@ func sections() []section {
 		{"groups32-loaded", 330, inRounds(loadedGroupsCell())},
 		{"groups", 75, inRounds(cell{groupedVipd(tenGroups, 10), crash(), cellRuns, 1})},
 		{"groups32", 100, inRounds(cell{groupedVipd(mostGroups, 32), crash(), cellRuns, 1})},
-		{"pair-crash", 450, measurePairCrashes},
+		{"pair-crash", 550, measurePairCrashes},
 		{"pair", 100, measurePairs},
 		{"pair-faults", 160, measurePairFaults},
 		{"faults", 50, func(ctx context.Context, b *bench, r *record) error {

@@ -205,6 +205,7 @@ func (a *arena) suffer(m mishap) (o outcome) {
 	repair()
 	time.Sleep(time.Until(repaired.Add(phase + a.detect()/2)))
 	o.during = a.client.between(began, repaired.Add(-echoInterval))
+	o.during.served = a.client.between(began, repaired.Add(-a.client.late)).served // a later request may wait for the repair
 	o.after = a.client.between(repaired, repaired.Add(phase))
 	o.hooks = len(notified(a.t, a.holder)) - calls
 	if out, _ := a.Balancer.Run(a.t.Context(), "ip", "addr", "show", "dadfailed"); strings.Contains(out, "dadfailed") {
