@@ -90,7 +90,7 @@ func ignoresPings(t *testing.T, from, holder *host, ping lan.Ping, isPeer bool) 
 			}
 		})
 	})
-	clients := lan.Clients{Link: "eth0", VIPs: []netip.Addr{ping.Target}, Patience: time.Second}
+	clients := lan.Clients{Link: "eth0", VIPs: []netip.Addr{ping.Target}, Timeout: time.Second}
 	clients.IsPeer = func(net.HardwareAddr) bool { return isPeer }
 	holder.in(func() { ignores = lan.Linux{}.IgnoresClients(ctx, clients) })
 	return ignores

@@ -25,8 +25,8 @@ type Clients struct {
 	VIPs []netip.Addr // of one family
 	// IsPeer recognizes the other host. Its packets are no client's: a firewall may single it out.
 	IsPeer func(net.HardwareAddr) bool
-	// Patience is how long to wait for a client's packet, and then for any answer.
-	Patience time.Duration
+	// Timeout is how long to wait for a client's packet, and then for any answer.
+	Timeout time.Duration
 }
 
 // IgnoresClients implements [Network]. After an error it reports false, so that the holder keeps serving.
@@ -51,10 +51,10 @@ func (Linux) IgnoresClients(ctx context.Context, c Clients) bool {
 
 	asked := make(chan error, 1)
 	go func() {
-		_ = requests.SetReadDeadline(time.Now().Add(c.Patience)) // can't fail on an open socket
+		_ = requests.SetReadDeadline(time.Now().Add(c.Timeout)) // can't fail on an open socket
 		_, err := receive(requests, func(_ []byte, from net.HardwareAddr) bool { return !c.IsPeer(from) })
 		asked <- err
-		limitWait(answers, c.Patience, err == nil)
+		limitWait(answers, c.Timeout, err == nil)
 	}()
 	defer context.AfterFunc(ctx, func() { _ = answers.Close() })() // ends receive
 	_, err = receive(answers, func([]byte, net.HardwareAddr) bool { return true })
@@ -62,10 +62,10 @@ func (Linux) IgnoresClients(ctx context.Context, c Clients) bool {
 }
 
 // limitWait gives an answer time to come if a client has asked, and otherwise ends the wait for it.
-func limitWait(answers *packet.Conn, patience time.Duration, isAsked bool) {
+func limitWait(answers *packet.Conn, timeout time.Duration, isAsked bool) {
 	deadline := time.Now()
 	if isAsked {
-		deadline = deadline.Add(patience)
+		deadline = deadline.Add(timeout)
 	}
 	_ = answers.SetReadDeadline(deadline) // fails only once the wait is over
 }

@@ -30,7 +30,7 @@ type Network interface {
 	// Ports lists the TCP ports on which this host accepts connections to any of some VIPs, the lowest first.
 	Ports(vips []netip.Addr) []uint16
 	// IgnoresClients reports whether a client's packet arrives, and this host answers nobody. It blocks for up to twice
-	// [Clients.Patience], and sends nothing.
+	// [Clients.Timeout], and sends nothing.
 	IgnoresClients(context.Context, Clients) bool
 }
 

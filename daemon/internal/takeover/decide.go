@@ -41,8 +41,8 @@ type groupFacts struct {
 	wanted bool // this host would serve more of it after a takeover
 	idle   bool // but has nothing to start in it
 	peer   sighting
-	// hasStranger says that an unknown machine answers for a VIP in the peer's place, and may be the peer.
-	hasStranger bool
+	// hasUnknownOwner says that an unknown machine answers for a VIP in the peer's place, and may be the peer.
+	hasUnknownOwner bool
 
 	linkDown  error         // why no interface of this host leads to the clients; else nil
 	downFor   time.Duration // since when
@@ -248,7 +248,7 @@ func (f facts) decideFence(free []groupFacts) decision {
 	switch {
 	case verdict != fencer.Due:
 		return awaitOff(f.Peer.Name, c, verdict)
-	case slices.ContainsFunc(f.groups, func(g groupFacts) bool { return g.hasStranger }):
+	case slices.ContainsFunc(f.groups, func(g groupFacts) bool { return g.hasUnknownOwner }):
 		return decision{asksDevice: true, waits: diag.AwaitsOwner(f.Peer.Name)}
 	case slices.ContainsFunc(connected, func(g groupFacts) bool { return g.weakest == fading }):
 		return decision{}

@@ -133,7 +133,7 @@ func TestDecide(t *testing.T) {
 		"unhealthy, and an offer":        {all(inA(unhealthy), inBoth(offered)), "wait", "fence", "take except [a]"},
 		"unhealthy, and just released":   {all(inA(unhealthy), inA(justReleased)), "wait", "fence", "take except [a]"},
 		"healthy, and just released":     {inA(justReleased), "wait", "fence", "take except [a]"},
-		"a stranger with the VIP":        {inA(func(g *groupFacts) { g.hasStranger = true }), "wait", "ask", "take"},
+		"an unknown owner of the VIP":    {inA(func(g *groupFacts) { g.hasUnknownOwner = true }), "wait", "ask", "take"},
 		"a restored log":                 {behind, "wait", "fence", "take"},
 		"the same beside a running peer": {all(behind, oneWay), "wait", "wait", "wait"},
 		"a confirmation":                 {all(confirm, second, inBoth(unhealthy), behind), "take", "take", "take"},

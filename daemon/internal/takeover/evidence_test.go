@@ -74,7 +74,7 @@ func TestHolderLetsGoOnlyIfItConfirmsTheOffer(t *testing.T) {
 		fault            func(*world)
 		available, fence time.Duration // the earliest release
 	}{
-		"no answer to anybody":       {lan.Offer{Unanswered: true}, ignore, detect, fencePatience},
+		"no answer to anybody":       {lan.Offer{Unanswered: true}, ignore, detect, fenceAnswerTimeout},
 		"only none to the peer":      {lan.Offer{Unanswered: true}, unchanged, never, never},
 		"only none to some client":   {lan.Offer{}, ignore, never, never},
 		"a dead leg":                 {lan.Offer{MissedElsewhere: true}, killLeg, limit, limit},

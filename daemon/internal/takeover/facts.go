@@ -30,20 +30,20 @@ func (h *Host) facts(s pair.Status) facts {
 
 func (h *Host) groupFacts(w *watch, s pair.Status) groupFacts {
 	g := groupFacts{
-		Group:       w.status,
-		wanted:      w.isWanted(s),
-		peer:        h.sighting(w, s),
-		hasStranger: slices.ContainsFunc(w.probes, (*probe).hasStranger),
-		linkDown:    w.linkDown,
-		downFor:     time.Since(w.downSince),
-		network:     h.evidence(w, s),
-		weakest:     w.weakest(),
-		idle:        w.IsStopped() || (w.status.Holds && !w.status.Lacks && w.MayStart()),
-		intactFor:   time.Since(w.troubled),
-		quiet:       w.quiet,
-		hasRival:    !w.rivalSince.IsZero() && w.misses == 0,
-		wasCutOff:   w.rivalCutOff,
-		releasedFor: time.Since(w.released),
+		Group:           w.status,
+		wanted:          w.isWanted(s),
+		peer:            h.sighting(w, s),
+		hasUnknownOwner: slices.ContainsFunc(w.probes, (*probe).hasUnknownOwner),
+		linkDown:        w.linkDown,
+		downFor:         time.Since(w.downSince),
+		network:         h.evidence(w, s),
+		weakest:         w.weakest(),
+		idle:            w.IsStopped() || (w.status.Holds && !w.status.Lacks && w.MayStart()),
+		intactFor:       time.Since(w.troubled),
+		quiet:           w.quiet,
+		hasRival:        !w.rivalSince.IsZero() && w.misses == 0,
+		wasCutOff:       w.rivalCutOff,
+		releasedFor:     time.Since(w.released),
 	}
 	h.weighOffers(w, s, &g)
 	if g.hasRival && time.Since(w.lastSeen) <= 2*lan.Timeout {

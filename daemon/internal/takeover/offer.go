@@ -83,20 +83,20 @@ func (h *Host) listen(ctx context.Context, w *watch, s pair.Status) {
 		return
 	}
 	ctx, w.stopListening = context.WithCancel(ctx)
-	patience := h.Detect()
+	timeout := h.Detect()
 	if s.Mode == pair.Fence {
-		patience = max(patience, fencePatience)
+		timeout = max(timeout, fenceAnswerTimeout)
 	}
 	for _, p := range w.probes {
 		l := &listener{link: p.link, vips: p.vips, peerMACs: s.PeerMACs, heard: make(chan struct{}, 1)}
 		w.listeners = append(w.listeners, l)
 		h.listening.Go(func() { l.hearOffers(ctx, h.Network) })
-		h.listening.Go(func() { l.watchClients(ctx, h.Network, patience) })
+		h.listening.Go(func() { l.watchClients(ctx, h.Network, timeout) })
 	}
 }
 
-// fencePatience is for how long at least a client must get no answer before a holder lets itself be switched off.
-const fencePatience = 5 * time.Second
+// fenceAnswerTimeout is for how long at least a client must get no answer before a holder lets itself be switched off.
+const fenceAnswerTimeout = 5 * time.Second
 
 func (w *watch) endListening() {
 	if w.stopListening != nil {
@@ -126,14 +126,14 @@ func (l *listener) hearOffers(ctx context.Context, network lan.Network) {
 }
 
 // watchClients looks once after each offer, so the holder of a dead peer pays nothing.
-func (l *listener) watchClients(ctx context.Context, network lan.Network, patience time.Duration) {
+func (l *listener) watchClients(ctx context.Context, network lan.Network, timeout time.Duration) {
 	for {
 		select {
 		case <-l.heard:
 		case <-ctx.Done():
 			return
 		}
-		l.ignores.Store(network.IgnoresClients(ctx, lan.Clients{Link: l.link, VIPs: l.vips, IsPeer: l.isPeer, Patience: patience}))
+		l.ignores.Store(network.IgnoresClients(ctx, lan.Clients{Link: l.link, VIPs: l.vips, IsPeer: l.isPeer, Timeout: timeout}))
 		wait.Sleep(ctx, 2*lan.Timeout)
 	}
 }

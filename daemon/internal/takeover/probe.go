@@ -46,7 +46,7 @@ func (a asker) ask(ctx context.Context, q lan.Question) net.HardwareAddr {
 }
 
 // probe looks for the peer among those who answer for a group's VIPs on one segment. Any other machine is left to the
-// duplicate check, unless it may be the peer; see stranger.go.
+// duplicate check, unless it may be the peer; see unknown_owner.go.
 type probe struct {
 	segmentKey
 	segment *segment
@@ -61,13 +61,13 @@ type probe struct {
 	intercepted time.Time // when it was last found to
 	due         time.Time // see [Host.audit]
 
-	stranger stranger
-	service  service
+	unknownOwner unknownOwner
+	service      service
 }
 
 // endSearch forgets what only counts during one silence of the peer.
 func (p *probe) endSearch() {
-	p.stranger = stranger{}
+	p.unknownOwner = unknownOwner{}
 	p.service.unanswered = 0
 	p.service.missed = 0
 }
@@ -78,7 +78,7 @@ const interceptionTime = time.Minute
 // look reports whether the peer answers. It makes sure of that if it has not within maxAge.
 func (p *probe) look(ctx context.Context, a asker, offer *lan.Offer, maxAge time.Duration) bool {
 	q := lan.Question{Link: p.link, Target: p.vips[p.next%len(p.vips)], VIP: true, Offer: offer}
-	q.Counts = func(mac net.HardwareAddr) bool { return a.isPeer(mac) || p.stranger.isPeer(mac) }
+	q.Counts = func(mac net.HardwareAddr) bool { return a.isPeer(mac) || p.unknownOwner.isPeer(mac) }
 	p.mac = p.find(ctx, a, q)
 	if p.mac != nil && time.Since(p.verified) > maxAge {
 		p.verify(ctx, a, q)

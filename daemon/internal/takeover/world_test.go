@@ -209,7 +209,7 @@ func (w *world) Ping(p lan.Ping) (port uint16, answered bool) {
 func (*world) Ports([]netip.Addr) []uint16 { return []uint16{80} }
 
 func (w *world) IgnoresClients(ctx context.Context, c lan.Clients) bool {
-	return w.is(&w.ignores) && wait.Sleep(ctx, c.Patience)
+	return w.is(&w.ignores) && wait.Sleep(ctx, c.Timeout)
 }
 
 func (w *world) Ask(q lan.Question) (net.HardwareAddr, error) {

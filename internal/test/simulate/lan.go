@@ -98,7 +98,7 @@ func (ethernet) Ports([]netip.Addr) []uint16 { return nil }
 
 // IgnoresClients has clients that ask all the time.
 func (e ethernet) IgnoresClients(ctx context.Context, c lan.Clients) bool {
-	return e.host.dropsIP() && wait.Sleep(ctx, c.Patience) && e.host.dropsIP()
+	return e.host.dropsIP() && wait.Sleep(ctx, c.Timeout) && e.host.dropsIP()
 }
 
 // timeOfDay returns the host's wall clock.

@@ -13,8 +13,8 @@ import (
 // A host knows its peer by the MAC addresses that the peer has told. They can change while the peer port is blocked, as
 // in a bond that fails over. So a machine that answers for a VIP in the peer's place is examined before it is ignored.
 
-// stranger is the last unknown machine that has answered a probe, and is no proxy.
-type stranger struct {
+// unknownOwner is the last unknown machine that has answered a probe, and is no proxy.
+type unknownOwner struct {
 	mac  net.HardwareAddr
 	seen time.Time
 	// hasPeersAddress says that it also answers for the peer's own address, and so is the peer.
@@ -22,12 +22,12 @@ type stranger struct {
 }
 
 // isPeer is true only for a while, since a lost packet can make a proxy pass for the peer.
-func (s stranger) isPeer(mac net.HardwareAddr) bool {
+func (s unknownOwner) isPeer(mac net.HardwareAddr) bool {
 	return s.hasPeersAddress && slices.Equal(mac, s.mac) && time.Since(s.seen) < verifyInterval
 }
 
-// hasStranger is [groupFacts.hasStranger].
-func (p *probe) hasStranger() bool { return time.Since(p.stranger.seen) < verifyInterval }
+// hasUnknownOwner is [groupFacts.hasUnknownOwner].
+func (p *probe) hasUnknownOwner() bool { return time.Since(p.unknownOwner.seen) < verifyInterval }
 
 // askAll sends a probe to all machines, and returns the peer's MAC address if that answers.
 func (p *probe) askAll(ctx context.Context, a asker, q lan.Question) net.HardwareAddr {
@@ -47,13 +47,13 @@ func (p *probe) askAll(ctx context.Context, a asker, q lan.Question) net.Hardwar
 		return mac
 	}
 	p.examine(ctx, a, other)
-	if p.stranger.isPeer(other) {
+	if p.unknownOwner.isPeer(other) {
 		return other
 	}
 	return nil
 }
 
-// examine records a machine as the stranger, unless it also answers for a reference, as a router with proxy ARP does.
+// examine records a machine as the unknown owner, unless it also answers for a reference, as a router with proxy ARP does.
 func (p *probe) examine(ctx context.Context, a asker, mac net.HardwareAddr) {
 	claims := func(ip netip.Addr) bool {
 		isIt := func(from net.HardwareAddr) bool { return slices.Equal(from, mac) }
@@ -64,5 +64,5 @@ func (p *probe) examine(ctx context.Context, a asker, mac net.HardwareAddr) {
 	}
 	address := addressOf(a.silentPeer.Peer)
 	hasPeersAddress := address.Is6() == p.is6 && claims(address)
-	p.stranger = stranger{mac: mac, seen: time.Now(), hasPeersAddress: hasPeersAddress}
+	p.unknownOwner = unknownOwner{mac: mac, seen: time.Now(), hasPeersAddress: hasPeersAddress}
 }
