@@ -27,15 +27,16 @@ import (
 	"github.com/vipd/vipd/election/internal/timing"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/link"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // newNode returns a node with only its Raft group. The caller gives it its peers, and calls [Node.assemble].
 func (h *localHost) newNode(info cluster.Group, cfg Config) *Node {
 	detect, bound := h.timing.Current()
-	n := &Node{host: h, version: cfg.Version, identity: h.shared.Identity, watched: make(chan struct{}, 1)}
+	n := &Node{host: h, version: cfg.Version, identity: h.shared.Identity, watched: wait.NewSignal()}
 	n.store = datadir.NewStore(cfg.Disk, bound, cfg.Log, func(hangs bool) { // called inside a write
 		n.group.Protocol.SetHanging(hangs)
-		group.Signal(n.watched)
+		n.watched.Send()
 		n.reporter.Wake()
 	})
 	self := raft.ServerID(h.shared.Identity.Get().ID)

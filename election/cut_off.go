@@ -23,7 +23,7 @@ import (
 // host may have failed, and this one gets the time to win the cluster's election too.
 func (n *Node) stepDownIfCutOff(ctx context.Context) {
 	var lastOK lease.Instant // 0 unless the leader is cut off
-	for wait.Poll(ctx, n.group.Changed.Wait, func() bool { return n.group.Leading() || lastOK != 0 }) {
+	for wait.Poll(ctx, n.group.Changed.Next, func() bool { return n.group.Leading() || lastOK != 0 }) {
 		if !n.group.Leading() || !n.handlers.Load().Holding().CutOff {
 			lastOK = 0
 			continue

@@ -8,7 +8,6 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/internal/report/event"
 )
 
@@ -36,9 +35,9 @@ func (n *Node) watchLease(ctx context.Context) {
 	var was cluster.Lease
 	var recorded uint64
 	for changed := true; ; {
-		applied := n.applied.Wait()
+		applied := n.applied.Next()
 		if changed {
-			group.Signal(n.watched)
+			n.watched.Send()
 			n.holders.SinceChange() // records when the change was seen
 			n.holders.LogChange()
 			n.host.pki.NoteChange(n.group)
@@ -46,7 +45,7 @@ func (n *Node) watchLease(ctx context.Context) {
 		}
 		lease := n.Lease()
 		if lease.Held != was.Held || lease.Ending != was.Ending || lease.Term != was.Term || lease.Superseded != was.Superseded {
-			group.Signal(n.watched)
+			n.watched.Send()
 		}
 		if was.Ending && !lease.Ending && lease.Held && lease.Term == was.Term {
 			event.LateRenewal.Debug(n.group.Log, zap.Uint64("term", lease.Term))

@@ -36,6 +36,7 @@ import (
 	"github.com/vipd/vipd/election/transport"
 	"github.com/vipd/vipd/election/witness"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/store"
 	"github.com/vipd/vipd/trust"
 )
@@ -109,9 +110,9 @@ type Node struct {
 	dirtyMembers *records.Members
 
 	handlers   atomic.Pointer[Handlers]
-	applied    group.Broadcast // sent after each change of the replicated state
-	watched    chan struct{}   // see Changed
-	background sync.WaitGroup  // goroutines that end soon after Raft does
+	applied    wait.Broadcast // sent after each change of the replicated state
+	watched    wait.Signal    // see Changed
+	background sync.WaitGroup // goroutines that end soon after Raft does
 }
 
 // Open closes the gate, reads the disk and starts Raft. It fails on a cloned

@@ -117,7 +117,7 @@ func (n *Node) resume(ctx context.Context) {
 		wait.Sleep(ctx, applyDelay)
 	}
 	n.group.Resumed.Replaying.Store(false)
-	group.Signal(n.watched)
+	n.watched.Send()
 }
 
 // applyDelay is how long the state machine may take for the entries that Raft counts as applied.

@@ -36,4 +36,4 @@ func (n *Node) Tunnel() (members []netip.Addr, key uint32) {
 // NextChange returns a channel that is closed at the next change of the
 // replicated state, the leader or this host's lease. Call it before reading the
 // state that may change.
-func (n *Node) NextChange() <-chan struct{} { return n.group.Changed.Wait() }
+func (n *Node) NextChange() <-chan struct{} { return n.group.Changed.Next() }

@@ -48,7 +48,7 @@ func (n *Node) keepConnected(ctx context.Context) {
 func (n *Node) awaitNewPeer(ctx context.Context, limit time.Duration, servers []raft.Server, returned <-chan struct{}) bool {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	for applied := n.applied.Wait(); slices.Equal(servers, n.group.View.Configuration().Servers); applied = n.applied.Wait() {
+	for applied := n.applied.Next(); slices.Equal(servers, n.group.View.Configuration().Servers); applied = n.applied.Next() {
 		select {
 		case <-applied:
 		case <-returned:

@@ -80,6 +80,28 @@ func (b *Broadcast) Next() <-chan struct{} {
 	return b.next
 }
 
+// recheckInterval is how often [Broadcast.Until] checks its condition without a Send.
+const recheckInterval = 50 * time.Millisecond
+
+// Until blocks until holds reports true, and reports false if ctx ends first. It checks at once, after each Send, and
+// every recheckInterval, so the condition may also depend on changes that nobody announces, such as an expiry.
+func (b *Broadcast) Until(ctx context.Context, holds func() bool) bool {
+	again := time.NewTicker(recheckInterval)
+	defer again.Stop()
+	for {
+		sent := b.Next()
+		if holds() {
+			return true
+		}
+		select {
+		case <-sent:
+		case <-again.C:
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
 // Send wakes all waiters. It never blocks.
 func (b *Broadcast) Send() {
 	b.mu.Lock()

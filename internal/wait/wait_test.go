@@ -78,3 +78,32 @@ func TestPollRunsOnlyInUseOrAfterAChange(t *testing.T) {
 		}
 	})
 }
+
+func TestUntilEndsWithASendOrSoonAfterAChangeWithoutOne(t *testing.T) {
+	for name, c := range map[string]struct {
+		announce func(*Broadcast)
+		want     time.Duration
+	}{
+		"announced":   {(*Broadcast).Send, 0},
+		"unannounced": {func(*Broadcast) {}, recheckInterval},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var b Broadcast
+				var holds atomic.Bool
+				began := time.Now()
+				ended := make(chan time.Duration)
+				go func() {
+					b.Until(t.Context(), holds.Load)
+					ended <- time.Since(began)
+				}()
+				synctest.Wait()
+				holds.Store(true)
+				c.announce(&b)
+				if took := <-ended; took != c.want {
+					t.Errorf("the wait took %s, want %s", took, c.want)
+				}
+			})
+		})
+	}
+}

@@ -210,7 +210,7 @@ func (c *Claims) SyncLoop(ctx context.Context) {
 		return
 	}
 	for ctx.Err() == nil {
-		changed := c.group.Changed.Wait()
+		changed := c.group.Changed.Next()
 		if c.group.IsMember() && !c.hasLegacyPeer() {
 			if err := errors.Join(c.saveEstablished(), c.submit(ctx, c.Next())); err != nil {
 				c.group.Log.Debug("the cluster does not know yet which addresses this host has", zap.Error(err))

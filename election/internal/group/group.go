@@ -15,6 +15,7 @@ import (
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/transport"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // Group is this host's instance of one Raft group, shared by all components
@@ -39,7 +40,7 @@ type Group struct {
 	Calls        *transport.Transport
 	Data         *datadir.Store
 	Settings     atomic.Pointer[Settings]
-	Changed      Broadcast // sent when the replicated state, raft's state, the leader or the lease changes
+	Changed      wait.Broadcast // sent when the replicated state, raft's state, the leader or the lease changes
 	Resumed      resumption
 	Compared     atomic.Uint64 // the last term in which this log was found to agree with the leader's
 	BoundIn      atomic.Uint64 // the last term in which this host has held the VIPs

@@ -40,7 +40,7 @@ func NewSync(m *Membership, orders freezeHeir) *Sync {
 // this host leads the group.
 func (r *Sync) SyncMembersLoop(ctx context.Context) {
 	for {
-		changed := r.cluster.Changed.Wait()
+		changed := r.cluster.Changed.Next()
 		if r.group.Leading() {
 			err := errors.Join(r.orders.InheritFreeze(ctx), r.membership.Change(ctx, func() error { return r.syncMembers(ctx) }))
 			if err == nil {

@@ -103,7 +103,7 @@ func (r *Membership) waiting(index uint64) []raft.ServerID {
 // KeepPromoting retries pending promotions while this host is the leader. It
 // runs on every member.
 func (r *Roster) KeepPromoting(ctx context.Context) {
-	for wait.Poll(ctx, r.group.Changed.Wait, r.group.Leading) {
+	for wait.Poll(ctx, r.group.Changed.Next, r.group.Leading) {
 		if !r.group.Leading() || (len(r.membership.waiting(0)) == 0 && r.membership.redundantWitness("") == "") {
 			continue
 		}

@@ -270,7 +270,7 @@ func (c *Casting) cut() {
 func (c *Casting) Run(ctx context.Context) {
 	c.loadPeerMACs()
 	for {
-		changed := c.group.Changed.Wait()
+		changed := c.group.Changed.Next()
 		if c.group.Raft.State() == raft.Follower && c.skipped.Swap(false) {
 			c.group.Protocol.StandAlone(c.group.Raft, c.group.Log)
 		}
@@ -322,7 +322,7 @@ func (c *Casting) give(due func(v pair.Vote, peer raft.ServerID) bool) error {
 	} else if err := p.store(next, func(*pairState) {}); err != nil {
 		return err
 	}
-	group.Signal(p.due)
+	p.due.Send()
 	return nil
 }
 

@@ -114,7 +114,7 @@ func (c *Casting) acknowledge(id raft.ServerID, term uint64, wait time.Duration)
 	}
 	if !c.counts(term) {
 		if _, isPair := c.pairing.current(); !isPair {
-			group.Signal(c.pairing.due)
+			c.pairing.due.Send()
 		}
 		c.await(term, wait, func() bool { return c.counts(term) })
 	}

@@ -58,7 +58,7 @@ func (p *Pairing) Run(ctx context.Context) {
 	wasPair := false
 	next := n.Now()
 	for {
-		changed := n.Changed.Wait()
+		changed := n.Changed.Next()
 		p.writing.Lock()
 		if err := p.begin(); err != nil {
 			n.Log.Debug("this host cannot use the votes of the pair", zap.Error(err))
@@ -195,7 +195,7 @@ func (p *Pairing) exchange(ctx context.Context) error {
 		return err
 	}
 	if p.state.Load().nonce != before.nonce || p.state.Load().echo != before.echo { // one of the two may need another call to meet
-		group.Signal(p.due)
+		p.due.Send()
 	}
 	if p.meet(theirs.Ledger, before.nonce) {
 		p.update(func(s *pairState) {
@@ -260,7 +260,7 @@ func (p *Pairing) answer(ctx context.Context, call pairCall) (pairReport, error)
 		p.meet(call.Report.Ledger, call.Report.Echo)
 	}
 	if s := p.state.Load(); !s.active && (before.theirs.Voter == "" || before.Ledger.Takeover != s.Ledger.Takeover) {
-		group.Signal(p.due)
+		p.due.Send()
 	}
 	return p.report(from), nil
 }
@@ -303,7 +303,7 @@ func (p *Pairing) learn(from raft.ServerID, theirs pairReport) error {
 		}
 	})
 	if standing.Rank != s.standing.Rank { // the report may be a late one
-		group.Signal(p.due)
+		p.due.Send()
 	}
 	_, isPair := p.current() // a restored peer may be in a pair that has ended
 	if !isPair || !s.Ledger.SamePair(theirs.Ledger) {

@@ -21,6 +21,7 @@ import (
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // The rules of a pair, see docs/design.md, model/pair.pml and [group.LeftOut].
@@ -52,10 +53,10 @@ type Pairing struct {
 	started   lease.Instant
 	timeOfDay func() time.Time
 	boot      string
-	ended     sync.Map      // the [pair.Log] of each group that has ended beside a silent peer, by ID
-	rewinding chan struct{} // ends the node once the disk says that its logs must be rewound
-	due       chan struct{} // asks [Pairing.Run] for an exchange
-	talking   atomic.Int32  // the calls of [Pairing.Run] that have reached the peer, and wait for it
+	ended     sync.Map     // the [pair.Log] of each group that has ended beside a silent peer, by ID
+	rewinding wait.Signal  // ends the node once the disk says that its logs must be rewound
+	due       wait.Signal  // asks [Pairing.Run] for an exchange
+	talking   atomic.Int32 // the calls of [Pairing.Run] that have reached the peer, and wait for it
 
 	writing lease.Mutex // held from a decision until it is stored
 	mu      lease.Mutex // orders the replacements of state
@@ -158,8 +159,8 @@ func New(h *group.Host, marks *restore.Marks, stored Stored, cfg Config) *Pairin
 		started:   cfg.Started,
 		timeOfDay: cfg.TimeOfDay,
 		boot:      cfg.Boot,
-		due:       make(chan struct{}, 1),
-		rewinding: make(chan struct{}, 1),
+		due:       wait.NewSignal(),
+		rewinding: wait.NewSignal(),
 	}
 	if p.timeOfDay == nil {
 		p.timeOfDay = time.Now

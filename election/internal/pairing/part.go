@@ -110,7 +110,7 @@ type leaderMover interface {
 func (p *Pairing) FollowHolder(ctx context.Context, mover leaderMover) {
 	n := p.host.Cluster
 	hasLedger := func() bool { return p.state.Load().Ledger.Voter != "" }
-	for wasDue := false; wait.Poll(ctx, n.Changed.Wait, hasLedger); {
+	for wasDue := false; wait.Poll(ctx, n.Changed.Next, hasLedger); {
 		isDue := p.isLogLeftBehind()
 		if isDue && wasDue { // the groups' own writes come first
 			if err := p.handLogOver(ctx, mover); err != nil {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/pair"
 )
@@ -104,7 +103,7 @@ func (p *Pairing) standingOf(theirs pairReport) (peer pair.Standing) {
 func (p *Pairing) Tell(sight pair.Sight) {
 	if !p.state.Load().sight.Equal(sight) {
 		p.update(func(s *pairState) { s.sight = sight })
-		group.Signal(p.due)
+		p.due.Send()
 	}
 }
 

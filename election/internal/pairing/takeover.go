@@ -89,7 +89,7 @@ func (p *Pairing) TakeOver(contact int64, reason string, except ...string) error
 		}
 	}
 	p.campaign()
-	group.Signal(p.due)
+	p.due.Send()
 	_, m, _ := n.Find(string(p.peer(s.Ledger)))
 	event.PairTookOver.Warn(n.Log, zap.String("member", m.Name), zap.String("reason", reason))
 	return nil
@@ -144,7 +144,7 @@ func (p *Pairing) outbid(theirs pairReport) error {
 	p.host.Cluster.Log.Warn("the other host has taken over meanwhile; this host has served, and stays the holder", zap.String("member", m.Name))
 	p.passTerms(theirs)
 	p.campaign()
-	group.Signal(p.due)
+	p.due.Send()
 	return nil
 }
 

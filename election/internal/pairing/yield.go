@@ -12,7 +12,6 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/internal/maintenance"
 	"github.com/vipd/vipd/election/internal/restore"
 	"github.com/vipd/vipd/election/internal/rpc"
@@ -75,7 +74,7 @@ func (p *Pairing) yield(winner pairReport) error {
 	}
 	err := p.store(next, func(s *pairState) { s.decided = p.host.Cluster.Now() })
 	if err == nil && next.Discard {
-		group.Signal(p.rewinding)
+		p.rewinding.Send()
 	}
 	return err
 }

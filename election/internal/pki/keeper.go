@@ -18,6 +18,7 @@ import (
 	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/trust"
 )
 
@@ -31,8 +32,8 @@ type Keeper struct {
 	registrar *registrar
 	peers     *rpc.Peers
 	reporter  reporter
-	due       chan struct{} // signalled when the replicated state may have changed
-	groupDue  chan struct{} // signalled when a named group has changed, which concerns no certificate
+	due       wait.Signal // signalled when the replicated state may have changed
+	groupDue  wait.Signal // signalled when a named group has changed, which concerns no certificate
 }
 
 // reporter tells the cluster which CA has signed this host's certificate.
@@ -50,17 +51,17 @@ func NewKeeper(g *group.Group, peers *rpc.Peers, access *rpc.Access, registrar *
 		registrar: registrar,
 		peers:     peers,
 		reporter:  reporter,
-		due:       make(chan struct{}, 1),
-		groupDue:  make(chan struct{}, 1),
+		due:       wait.NewSignal(),
+		groupDue:  wait.NewSignal(),
 	}
 }
 
 // NoteChange tells [Keeper.Maintain] that the replicated state of a group may have changed. It does not block.
 func (p *Keeper) NoteChange(g *group.Group) {
 	if g == p.group {
-		group.Signal(p.due)
+		p.due.Send()
 	} else {
-		group.Signal(p.groupDue)
+		p.groupDue.Send()
 	}
 }
 

@@ -50,7 +50,7 @@ type fenceBoard struct {
 
 func (b *fenceBoard) Posted() fence.Requests { return dirtylog.Fences(b.cluster.Machine.State()) }
 
-func (b *fenceBoard) Changed() <-chan struct{} { return b.cluster.Changed.Wait() }
+func (b *fenceBoard) Changed() <-chan struct{} { return b.cluster.Changed.Next() }
 
 func (b *fenceBoard) Post(ctx context.Context, by string, requests []fence.Request) (fence.Requests, error) {
 	all, err := apiPostFences.CallLeader(ctx, b.peers, postedFences{by, requests})

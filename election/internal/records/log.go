@@ -103,7 +103,7 @@ func (l *Log) Self() dirty.Writer {
 }
 
 // Changed implements [dirty.Log].
-func (l *Log) Changed() <-chan struct{} { return l.group.Changed.Wait() }
+func (l *Log) Changed() <-chan struct{} { return l.group.Changed.Next() }
 
 // Fences implements [dirty.Log].
 func (l *Log) Fences() fence.Board { return l.board }

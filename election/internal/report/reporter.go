@@ -16,6 +16,7 @@ import (
 	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // The peer calls of this package. Paths and bodies are the wire format, which must stay compatible with earlier releases.
@@ -35,9 +36,9 @@ type Reporter struct {
 	peers      *rpc.Peers
 	replicator *group.Replicator
 	vote       castingVote
-	due        chan struct{} // signalled when the report has changed
+	due        wait.Signal // signalled when the report has changed
 
-	failureChanged chan struct{} // see service_failed.go
+	failureChanged wait.Signal // see service_failed.go
 
 	applying  lease.Mutex // serializes ApplyFitness
 	unmanaged atomic.Bool
@@ -71,8 +72,8 @@ func New(g *group.Group, replicator *group.Replicator, peers *rpc.Peers, member 
 		identity:       g.Host.Identity,
 		peers:          peers,
 		replicator:     replicator,
-		due:            make(chan struct{}, 1),
-		failureChanged: make(chan struct{}, 1),
+		due:            wait.NewSignal(),
+		failureChanged: wait.NewSignal(),
 		condition:      Condition{Fitness: lease.Unable, Reason: "just started", Priority: cluster.DefaultPriority},
 	}
 }
@@ -84,7 +85,7 @@ func (r *Reporter) Connect(vote castingVote) { r.vote = vote }
 func (r *Reporter) Route(router *rpc.Router) { ReportCall.Handle(router, r.recordReport) }
 
 // Wake makes [Reporter.ReportLoop] compare this host's record with the cluster's now. It does not block.
-func (r *Reporter) Wake() { group.Signal(r.due) }
+func (r *Reporter) Wake() { r.due.Send() }
 
 // Send asks the leader to replace a member's record. It blocks for one commit.
 func (r *Reporter) Send(ctx context.Context, m cluster.Member) error {
@@ -94,7 +95,7 @@ func (r *Reporter) Send(ctx context.Context, m cluster.Member) error {
 // SetUnmanaged tells the cluster whether vipd leaves the service alone on this host.
 func (r *Reporter) SetUnmanaged(unmanaged bool) {
 	r.unmanaged.Store(unmanaged)
-	group.Signal(r.due)
+	r.due.Send()
 }
 
 // SetCondition sets this member's eligibility and health, and reports them to
@@ -109,7 +110,7 @@ func (r *Reporter) SetCondition(c Condition) {
 	c.StopFailure = cluster.Brief(c.StopFailure)
 	r.mu.Lock()
 	if c.ServiceFailed != r.condition.ServiceFailed {
-		group.Signal(r.failureChanged)
+		r.failureChanged.Send()
 	}
 	r.condition = c
 	r.mu.Unlock()
@@ -134,7 +135,7 @@ func (r *Reporter) ApplyFitness() {
 	}
 	r.vote.SetEligible(eligible)
 	r.group.Protocol.SetFitness(fitness)
-	group.Signal(r.due)
+	r.due.Send()
 }
 
 // SetCutOff makes this host ineligible while it cannot reach the leader of the cluster, or ends that.
@@ -160,7 +161,7 @@ func (r *Reporter) SetReach(reach cluster.Reach) {
 	r.reach = reach
 	r.mu.Unlock()
 	if changed {
-		group.Signal(r.due)
+		r.due.Send()
 	}
 }
 
@@ -171,7 +172,7 @@ func (r *Reporter) SetNoService(why string) {
 	why = cluster.Brief(why)
 	if why != r.noService {
 		r.noService = why
-		group.Signal(r.due)
+		r.due.Send()
 	}
 }
 
@@ -181,7 +182,7 @@ func (r *Reporter) SetCloud(c cluster.Cloud) {
 	r.mu.Lock()
 	r.cloud = &c
 	r.mu.Unlock()
-	group.Signal(r.due)
+	r.due.Send()
 }
 
 // restoreCloud fetches from the leader the cloud state that this host reported before
@@ -364,7 +365,7 @@ func (r *Reporter) SetSpread(successor string, coldStart bool) {
 	r.coldStart = coldStart
 	r.mu.Unlock()
 	if changed {
-		group.Signal(r.due)
+		r.due.Send()
 	}
 }
 

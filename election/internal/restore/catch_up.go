@@ -19,7 +19,7 @@ import (
 func (c *Checker) CatchUp(ctx context.Context) {
 	var plan catchUpElection
 	for was := false; ; {
-		changed := c.marks.restoreChanged.Wait()
+		changed := c.marks.restoreChanged.Next()
 		state := c.marks.RestoreState()
 		if state.Count != plan.count {
 			plan = catchUpElection{count: state.Count}

@@ -40,7 +40,7 @@ const (
 // CompareLogs runs on every host until ctx is done.
 func (c *Checker) CompareLogs(ctx context.Context) {
 	for !group.LeftOut(ruleOneHistory) {
-		changed := c.group.Changed.Wait()
+		changed := c.group.Changed.Next()
 		if c.group.Leader() == "" || (c.group.Compared.Load() == c.group.Raft.CurrentTerm() && !c.group.Overwritten.Load()) {
 			select {
 			case <-changed:

@@ -20,6 +20,7 @@ import (
 	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/trust"
 )
 
@@ -38,7 +39,7 @@ type Marks struct {
 	client *rpc.Peers
 	pair   pairGreeter
 	run    string
-	due    chan struct{} // wakes [Marks.Keep]
+	due    wait.Signal // wakes [Marks.Keep]
 
 	mu       sync.Mutex
 	own      lineage.Lineage // as on disk
@@ -50,7 +51,7 @@ type Marks struct {
 	behind   map[raft.ServerID][]string // each peer's last [MarkReport.Behind]
 	suspect  map[string]uint64          // by the ID of the group, see [Marks.HadRestoredLeader]
 
-	restoreChanged group.Broadcast
+	restoreChanged wait.Broadcast
 	diverged       chan struct{} // closed once the disk says that the logs must be discarded
 }
 
@@ -128,7 +129,7 @@ func SaveMarks(st *datadir.Store, m StoredMarks) error {
 // opens.
 func NewMarks(h *group.Host, stored StoredMarks) *Marks {
 	m := &Marks{
-		host: h, run: datadir.NewID(), due: make(chan struct{}, 1), diverged: make(chan struct{}),
+		host: h, run: datadir.NewID(), due: wait.NewSignal(), diverged: make(chan struct{}),
 		own: stored.Own, peers: make(map[raft.ServerID]lineage.Mark), restore: stored.Restore, contacts: make(map[raft.ServerID]markContact),
 		behind: make(map[raft.ServerID][]string), suspect: make(map[string]uint64),
 	}
@@ -334,7 +335,7 @@ func (m *Marks) Learn(peer raft.ServerID, theirs MarkReport) {
 	if last := theirs.Own.Last(); theirs.Own.Has(m.peers[peer]) && m.peers[peer] != last {
 		m.peers[peer] = last
 		m.unsaved = true
-		group.Signal(m.due)
+		m.due.Send()
 	}
 	m.mu.Unlock()
 	if restored {
@@ -374,7 +375,7 @@ func (m *Marks) CheckGreeting(server trust.Peer, greeting string) error {
 	if c := m.contacts[id]; !c.busy {
 		c.urgent = true
 		m.contacts[id] = c
-		group.Signal(m.due)
+		m.due.Send()
 	}
 	return errRestoreUnsettled
 }

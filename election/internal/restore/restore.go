@@ -105,7 +105,7 @@ func (m *Marks) withdraw(groups []*group.Group, isNew bool) {
 		}
 	}
 	m.restoreChanged.Send()
-	group.Signal(m.due)
+	m.due.Send()
 	if d := diag.Restored(m.host.Cluster.Name); isNew && !m.RestoreState().Yielded {
 		m.host.Cluster.Log.Warn(d.Text, zap.String("code", string(d.Code)))
 	}
@@ -165,7 +165,7 @@ func (m *Marks) noteCaughtUp(n *group.Group, before group.RestoreState) {
 	}
 	m.mu.Unlock()
 	m.restoreChanged.Send()
-	group.Signal(m.due)
+	m.due.Send()
 }
 
 // KeepRestoredLogs ends the restrictions of a restored host of a pair that has stored a takeover, and reports whether it
@@ -186,7 +186,7 @@ func (m *Marks) KeepRestoredLogs() bool {
 		g.Protocol.SetRestored(false, "")
 	}
 	m.restoreChanged.Send()
-	group.Signal(m.due)
+	m.due.Send()
 	return true
 }
 

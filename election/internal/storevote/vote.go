@@ -107,7 +107,7 @@ func (w *Vote) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	for {
-		changed := w.group.Host.Cluster.Changed.Wait()
+		changed := w.group.Host.Cluster.Changed.Next()
 		w.refresh(ctx, &running)
 		select {
 		case <-changed:

@@ -151,7 +151,7 @@ func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) er
 	ctx, cancel := context.WithTimeout(ctx, 2*v.group.Detect())
 	defer cancel()
 	for {
-		changed := v.group.Changed.Wait()
+		changed := v.group.Changed.Next()
 		if leader := v.group.Leader(); leader != v.group.Self && leader != "" {
 			return nil
 		}

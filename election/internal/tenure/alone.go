@@ -32,7 +32,7 @@ func (w *Tracker) loadServedAlone() (noted downtime.Run) {
 // NoteServedAlone runs until ctx is done. It may block on a hung disk.
 func (w *Tracker) NoteServedAlone(ctx context.Context) {
 	for wait.Sleep(ctx, coalesce.Wait(aloneInterval)) {
-		changed := w.group.Changed.Wait()
+		changed := w.group.Changed.Next()
 		silent, isPair := w.pair.Silence()
 		if !isPair {
 			select {

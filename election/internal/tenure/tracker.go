@@ -42,7 +42,7 @@ type Tracker struct {
 	disk       datadir.Disk
 	started    lease.Instant // when the daemon started
 	stamped    time.Time     // the last timestamp on disk before that; zero if there is none
-	due        chan struct{} // signalled when there may be something to measure or report
+	due        wait.Signal   // signalled when there may be something to measure or report
 
 	mu      lease.Mutex // guards the fields below
 	tenures []tenure    // the last ten, the newest last
@@ -75,7 +75,7 @@ func New(
 		pair:       pair,
 		started:    g.Now(),
 		stamped:    disk.Stamped(),
-		due:        make(chan struct{}, 1),
+		due:        wait.NewSignal(),
 		writing:    make(chan struct{}, 1),
 	}
 }
@@ -89,7 +89,7 @@ func (w *Tracker) ContinueTenure(term uint64) {
 }
 
 // Wake makes [Tracker.Run] look for something to measure now. It does not block.
-func (w *Tracker) Wake() { group.Signal(w.due) }
+func (w *Tracker) Wake() { w.due.Send() }
 
 // lossReporter knows why this host has lost its last lease.
 type lossReporter interface {
@@ -146,7 +146,7 @@ func (w *Tracker) SetTenure(t cluster.Tenure) {
 	}
 	w.queueSighting(t)
 	w.noteRun(t, expired, now)
-	group.Signal(w.due)
+	w.due.Send()
 }
 
 // last returns the last tenure, or an ended placeholder if there is none. The

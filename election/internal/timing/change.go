@@ -125,7 +125,7 @@ const (
 // CompleteDetectChanges takes the second step of each change while this host leads, until ctx ends.
 func (c *Changer) CompleteDetectChanges(ctx context.Context) {
 	for ctx.Err() == nil {
-		changed := c.group.Changed.Wait()
+		changed := c.group.Changed.Next()
 		step := c.group.Host.LatestTiming()
 		if step.Next == 0 || !c.group.Leading() {
 			select {

@@ -73,7 +73,7 @@ func durations(step cluster.Timing) (detect, bound time.Duration) {
 func (t *Host) Follow(ctx context.Context) {
 	n := t.host.Cluster
 	for ctx.Err() == nil {
-		changed := n.Changed.Wait()
+		changed := n.Changed.Next()
 		if t.host.LatestTiming().Number == t.applied.Load().Number {
 			select {
 			case <-changed:
