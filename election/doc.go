@@ -40,8 +40,8 @@
 //   - rpc: peer calls, and who may connect.
 //   - group: one Raft group with its state, members and commits, and what the groups know of their host.
 //
-// The remaining packages there hold data and pure functions (diagnose, dirtylog, downtime, eventquery, lineage, record,
-// rejoin), or serve the tests (grouptest).
+// The remaining packages there hold data and pure functions (claimrecord, diagnose, dirtylog, downtime, eventquery,
+// lineage, rejoin), or serve the tests (grouptest).
 //
 // # Files
 //

@@ -10,9 +10,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/claimrecord"
 	"github.com/vipd/vipd/election/internal/downtime"
 	"github.com/vipd/vipd/election/internal/pairing"
-	"github.com/vipd/vipd/election/internal/record"
 	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/test/compat"
 )
@@ -62,7 +62,7 @@ func TestDowntimeOfEachReleaseIsReadWhole(t *testing.T) {
 	t.Parallel()
 	eachReleasedPair(t, func(t *testing.T, r *released, _ pair.Mode) {
 		stored, _ := r.State(t).ClaimOf(downtime.LedgerID)
-		ledger := compat.Survives[downtime.Ledger](t, downtime.LedgerID, []byte(record.Text(stored)))
+		ledger := compat.Survives[downtime.Ledger](t, downtime.LedgerID, []byte(claimrecord.Text(stored)))
 		periods, _ := ledger.Review(nil, time.Time{}, r.Time())
 		reported := r.Statuses[0].Downtime
 		if len(reported) == 0 || len(periods) != len(reported) {

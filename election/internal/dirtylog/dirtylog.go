@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/record"
+	"github.com/vipd/vipd/election/internal/claimrecord"
 	"github.com/vipd/vipd/internal/dirty"
 )
 
@@ -19,7 +19,7 @@ const prefix = "dirty:"
 func Records(st cluster.State) (all []dirty.Record) {
 	for _, c := range st.Claims {
 		var r dirty.Record
-		if strings.HasPrefix(c.ID, prefix) && json.Unmarshal([]byte(record.Text(c)), &r) == nil {
+		if strings.HasPrefix(c.ID, prefix) && json.Unmarshal([]byte(claimrecord.Text(c)), &r) == nil {
 			all = append(all, r)
 		}
 	}
@@ -40,7 +40,7 @@ func Written(commands []cluster.Command) []dirty.Record {
 // WriteCommand returns the command that stores r.
 func WriteCommand(r *dirty.Record) cluster.Command {
 	text, _ := json.Marshal(r) // it has nothing that could fail
-	return record.Command(prefix+r.Key, r.Number, text)
+	return claimrecord.Command(prefix+r.Key, r.Number, text)
 }
 
 // LastTermOf returns the last term in which a member was the holder, or 0.

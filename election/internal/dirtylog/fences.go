@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/record"
+	"github.com/vipd/vipd/election/internal/claimrecord"
 	"github.com/vipd/vipd/internal/fence"
 )
 
@@ -18,7 +18,7 @@ func Fences(st cluster.State) fence.Requests {
 	for _, c := range st.Claims {
 		var requests []fence.Request
 		by, isFences := strings.CutPrefix(c.ID, fencesPrefix)
-		if isFences && json.Unmarshal([]byte(record.Text(c)), &requests) == nil && len(requests) > 0 {
+		if isFences && json.Unmarshal([]byte(claimrecord.Text(c)), &requests) == nil && len(requests) > 0 {
 			all[by] = requests
 		}
 	}
@@ -29,5 +29,5 @@ func Fences(st cluster.State) fence.Requests {
 func FencesCommand(st cluster.State, by string, requests []fence.Request) cluster.Command {
 	last, _ := st.ClaimOf(fencesPrefix + by)
 	text, _ := json.Marshal(requests) // it has nothing that could fail
-	return record.Command(fencesPrefix+by, last.Number+1, text)
+	return claimrecord.Command(fencesPrefix+by, last.Number+1, text)
 }

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/record"
+	"github.com/vipd/vipd/election/internal/claimrecord"
 	"github.com/vipd/vipd/internal/outage"
 )
 
@@ -26,7 +26,7 @@ type parsedLedger struct {
 // Ledger returns the ledger that is stored in state.
 func (c *Cache) Ledger(state cluster.State) Ledger {
 	stored, _ := state.ClaimOf(LedgerID)
-	text := record.Text(stored)
+	text := claimrecord.Text(stored)
 	if text == "" {
 		return Ledger{}
 	}
@@ -42,7 +42,7 @@ func (c *Cache) Ledger(state cluster.State) Ledger {
 // Outages returns the periods in which the group's service had failed, oldest first.
 func Outages(state cluster.State) (list []outage.Outage) {
 	stored, _ := state.ClaimOf(outagesID)
-	_ = json.Unmarshal([]byte(record.Text(stored)), &list) // without a record there are none
+	_ = json.Unmarshal([]byte(claimrecord.Text(stored)), &list) // without a record there are none
 	return list
 }
 
@@ -60,5 +60,5 @@ func SightingCommand(state cluster.State, s outage.Sighting) (cluster.Command, b
 	}
 	stored, _ := state.ClaimOf(outagesID)
 	text, _ := json.Marshal(list) // it has nothing that could fail
-	return record.Command(outagesID, stored.Number+1, text), true
+	return claimrecord.Command(outagesID, stored.Number+1, text), true
 }

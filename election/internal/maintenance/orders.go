@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/claimrecord"
 	"github.com/vipd/vipd/election/internal/group"
-	"github.com/vipd/vipd/election/internal/record"
 	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/hint"
 )
@@ -78,7 +78,7 @@ func (m *Orders) appliedHalt() *cluster.Freeze {
 // HaltIn returns who has stopped the service according to the record with [HaltID], or nil if nobody has.
 func HaltIn(c cluster.Claim) (halt *cluster.Freeze) {
 	if c.Number > 0 {
-		_ = json.Unmarshal([]byte(record.Text(c)), &halt) // commitHalt has written it
+		_ = json.Unmarshal([]byte(claimrecord.Text(c)), &halt) // commitHalt has written it
 	}
 	return halt
 }
@@ -124,7 +124,7 @@ func (m *Orders) commitHalt(ctx context.Context, halt *cluster.Freeze) error {
 		return nil
 	}
 	text, _ := json.Marshal(halt) // it has nothing that could fail
-	return m.replicator.Commit(ctx, record.Command(HaltID, c.Number+1, text))
+	return m.replicator.Commit(ctx, claimrecord.Command(HaltID, c.Number+1, text))
 }
 
 // Unmanaged returns what SetUnmanaged has last stored.

@@ -11,8 +11,8 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/inspect"
+	"github.com/vipd/vipd/election/internal/claimrecord"
 	"github.com/vipd/vipd/election/internal/group"
-	"github.com/vipd/vipd/election/internal/record"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/trust"
 )
@@ -88,7 +88,7 @@ func (r *Recovery) createCluster(self datadir.Identity, authority trust.Authorit
 		st.Enrolled = nil
 		st.Groups = self.Begun
 		st.Timing = self.Timing
-		st.Claims = slices.DeleteFunc(slices.Clone(st.Claims), func(c cluster.Claim) bool { return !record.Is(c) })
+		st.Claims = slices.DeleteFunc(slices.Clone(st.Claims), func(c cluster.Claim) bool { return !claimrecord.Is(c) })
 	})
 }
 

@@ -7,9 +7,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/claimrecord"
 	"github.com/vipd/vipd/election/internal/downtime"
 	"github.com/vipd/vipd/election/internal/group"
-	"github.com/vipd/vipd/election/internal/record"
 	"github.com/vipd/vipd/election/internal/rpc"
 )
 
@@ -94,7 +94,7 @@ func (w *Tracker) changeLedger(ctx context.Context, term uint64, change func(dow
 		return nil
 	}
 	failures := downtime.Outages(w.group.Machine.State())
-	command := record.Command(downtime.LedgerID, stored.Number+1, l.Encode(failures))
+	command := claimrecord.Command(downtime.LedgerID, stored.Number+1, l.Encode(failures))
 	if err := w.replicator.Commit(ctx, command); err != nil {
 		return err
 	}

@@ -1,7 +1,7 @@
-// Package record stores newer state in a log as a [cluster.Claim] whose ID is no member's. Earlier releases keep such
-// a claim in their logs and snapshots, and never read it, whereas they would drop a field of its own. Claims also have
-// a compare-and-set.
-package record
+// Package claimrecord stores newer state in a log as a record: a [cluster.Claim] whose ID is no member's. Earlier
+// releases keep such a claim in their logs and snapshots, and never read it, whereas they would drop a field of its
+// own. Claims also have a compare-and-set.
+package claimrecord
 
 import (
 	"encoding/json"
