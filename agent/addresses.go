@@ -20,7 +20,12 @@ type Addresses struct {
 	UnbindErr string    // why the last Unbind failed; empty on success
 	Expired   bool      // the VIPs that Unbind could not remove have reached the end of their lifetime
 	Obstacle  string    // why Bind would fail, such as a missing interface; empty if no cause is known
+	// OfRoutes says that Obstacle concerns only a route or a rule. Clients may then reach the VIPs nonetheless.
+	OfRoutes bool
 }
+
+// areUnreachable reports whether an obstacle, such as a lost carrier, is known to keep clients from bound VIPs.
+func (a Addresses) areUnreachable() bool { return a.Obstacle != "" && !a.OfRoutes }
 
 // boundUnderLease reports whether this host bound the VIPs under a lease, fully or in
 // part. Otherwise any VIPs present are leftovers that could not be removed.
@@ -54,6 +59,7 @@ func (d *decision) noteBound(e Bound) {
 	a.UnbindErr = ""
 	d.Connections.settle()
 	d.noteObstacle(&a.Obstacle, e.Obstacle)
+	a.OfRoutes = e.ObstacleOfRoutes
 	switch {
 	case e.Err != "" && e.Obstacle == "":
 		d.backOff("the VIPs can't be bound: "+e.Err, false)
@@ -84,6 +90,7 @@ func (d *decision) noteBindable(e Bindable) {
 		}
 	}
 	d.noteObstacle(&d.Addresses.Obstacle, e.Err)
+	d.Addresses.OfRoutes = e.OfRoutes
 }
 
 func (d *decision) noteDrift(e Drifted) {

@@ -39,6 +39,7 @@ type (
 	Bindable struct {
 		Err      string
 		Tolerate time.Duration // if Err is a fault of the network, how long it may last without consequences
+		OfRoutes bool          // Err concerns only a route or a rule
 	}
 	// Runnable reports why the operator's scripts would fail to start. Err is
 	// empty if no cause is known.
@@ -48,6 +49,8 @@ type (
 		Err, Obstacle string
 		OfRoutes      bool          // the VIPs are bound, and Err is that of their routes or rules
 		Tolerate      time.Duration // for Obstacle, see [Bindable]
+		// ObstacleOfRoutes says that Obstacle concerns only a route or a rule.
+		ObstacleOfRoutes bool
 	}
 	// Unbound is the result of [Unbind].
 	Unbound struct {

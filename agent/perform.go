@@ -85,10 +85,15 @@ func (a *Agent) performKernel(action Action) Event {
 	return nil
 }
 
-// routingError is an error of [Kernel].Bind after which the VIPs are bound.
+// routingError is an error of [Kernel].Bind after which the VIPs are bound, or the same from [Kernel].Bindable.
 type routingError interface {
 	error
 	AddressesBound()
+}
+
+func isOfRoutes(err error) bool {
+	_, is := errors.AsType[routingError](err)
+	return is
 }
 
 // pendingError is an error of [Config].BeforeBind that is no failure: its answer is not known yet.
@@ -120,12 +125,15 @@ func (a *Agent) bind() Event {
 		a.extendExpiry(validFor)
 	}
 	if err != nil {
-		_, ofRoutes := errors.AsType[routingError](err)
 		obstacle := k.Bindable()
-		return Bound{Err: hint.Text(err), Obstacle: hint.Text(obstacle), OfRoutes: ofRoutes, Tolerate: tolerance(obstacle)}
+		return Bound{
+			Err: hint.Text(err), OfRoutes: isOfRoutes(err),
+			Obstacle: hint.Text(obstacle), ObstacleOfRoutes: isOfRoutes(obstacle), Tolerate: tolerance(obstacle),
+		}
 	}
 	if a.State().Addresses.Obstacle != "" { // Bind succeeds on an interface without a carrier
-		return Bound{Obstacle: hint.Text(k.Bindable())}
+		obstacle := k.Bindable()
+		return Bound{Obstacle: hint.Text(obstacle), ObstacleOfRoutes: isOfRoutes(obstacle)}
 	}
 	return Bound{}
 }

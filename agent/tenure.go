@@ -19,7 +19,7 @@ func (s State) tenure() cluster.Tenure {
 	if t.Held {
 		t.Started = s.hasStarted()
 		t.Up = s.isUp() || (t.Started && s.Service.Drill) // a drill only fails the check
-		t.Up = t.Up && s.Addresses.Obstacle == ""         // as without a carrier
+		t.Up = t.Up && !s.Addresses.areUnreachable()
 	}
 	if !t.Up {
 		t.Why, t.Planned = s.interruption()
@@ -51,7 +51,7 @@ func (s State) interruption() (why string, planned bool) {
 		return "vipd was stopped on the holder", true
 	case s.Service.Restarting && s.Backoff.Failure == "":
 		return "a reload restarted the service", true
-	case s.serves() && s.Addresses.Obstacle != "":
+	case s.serves() && s.Addresses.areUnreachable():
 		return s.Addresses.Obstacle, false
 	case s.serves():
 		return "the service was being started", false

@@ -117,8 +117,11 @@ func (k *Linux) Bind(validFor time.Duration) error {
 // Bindable returns why clients could not reach the addresses on this host. Bind succeeds without a carrier,
 // so that a holder which no other host can replace keeps its addresses and connections.
 func (k *Linux) Bindable() error {
-	if err := cmp.Or(k.Binder.Bindable(), k.Carrier(), CheckRoutes(k.Config()), checkRouteCarrier(k.Config())); err != nil {
+	if err := cmp.Or(k.Binder.Bindable(), k.Carrier()); err != nil {
 		return interfaceError{err}
+	}
+	if err := cmp.Or(CheckRoutes(k.Config()), checkRouteCarrier(k.Config())); err != nil {
+		return interfaceError{route.Failure{Err: err}}
 	}
 	return nil
 }

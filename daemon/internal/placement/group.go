@@ -4,6 +4,7 @@ package placement
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"time"
 
@@ -21,6 +22,7 @@ import (
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/route"
 	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
 )
@@ -145,7 +147,11 @@ func (g *Group) SetCutOff(err error) {
 }
 
 // reportBindable tells the agent that an obstacle has come or gone.
-func (g *Group) reportBindable() { g.Agent.Report(agent.Bindable{Err: hint.Text(g.Bindable())}) }
+func (g *Group) reportBindable() {
+	err := g.Bindable()
+	_, ofRoutes := errors.AsType[route.Failure](err)
+	g.Agent.Report(agent.Bindable{Err: hint.Text(err), OfRoutes: ofRoutes})
+}
 
 // AwaitVIPs blocks until the VIPs are granted and no other machine serves them. That may be the previous holder, in
 // another group or in the cluster that it has recovered.

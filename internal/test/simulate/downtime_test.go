@@ -264,3 +264,20 @@ func TestDowntimeJustBeforeARestartOfVipdCounts(t *testing.T) {
 		}
 	}, func(h *host) { h.clock.rate = 1 })
 }
+
+// Without its routes the holder is unhealthy, but no other host is better, and it goes on answering.
+func TestDowntimeLeavesOutAMissingRoute(t *testing.T) {
+	wired(t, Profile{Nodes: 3, Detect: time.Second}, func(r *rig) {
+		time.Sleep(time.Minute)
+		for _, fails := range []bool{true, false} {
+			for _, h := range r.hosts {
+				h.setRoutesFail(fails)
+			}
+			time.Sleep(time.Minute)
+		}
+		r.checkDowntime()
+		if down := r.vm1.status(r.t).Availability.ServiceDown.Duration(); down > time.Second {
+			t.Errorf("%s of downtime", down)
+		}
+	}, func(h *host) { h.clock.rate = 1 })
+}

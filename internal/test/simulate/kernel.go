@@ -185,11 +185,11 @@ func (c calls) Bindable() error {
 		if k.faults.bind {
 			return errKernel
 		}
-		if k.faults.route {
-			return errRoute.Err
-		}
 		if k.noCarrier {
 			return noCarrier{}
+		}
+		if k.faults.route {
+			return errRoute
 		}
 		return nil
 	})

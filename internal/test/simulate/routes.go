@@ -43,15 +43,16 @@ func routeFails(n *nemesis) {
 	}
 	for _, h := range hosts {
 		n.timeline.add(h.name, "its routes fail for %s", d)
-		set := func(fails bool) {
-			n.mu.Lock()
-			defer n.mu.Unlock()
-			h.kernel.faults.route = fails
-			h.kernel.changed()
-		}
-		set(true)
-		n.later(d, func() { set(false) })
+		h.setRoutesFail(true)
+		n.later(d, func() { h.setRoutesFail(false) })
 	}
+}
+
+func (h *host) setRoutesFail(fails bool) {
+	h.world.mu.Lock()
+	defer h.world.mu.Unlock()
+	h.kernel.faults.route = fails
+	h.kernel.changed()
 }
 
 // inspectLastResort checks that a holder which no host can replace runs the service once it has the address,
