@@ -13,9 +13,11 @@ var failedSeeds = []struct {
 	profile string // as for PROFILE=…
 	seed    uint64
 }{
-	{"pair", 700002},    // the cluster's log followed a holder that was paused in the default group
-	{"pair", 726801039}, // a stopped process kept a lock that the simulator cannot wait for
-	{"pair", 726801046}, // a delayed heartbeat hid the downtime after its sender's end
+	{"pair", 700002},       // the cluster's log followed a holder that was paused in the default group
+	{"pair", 726801039},    // a stopped process kept a lock that the simulator cannot wait for
+	{"pair", 726801046},    // a delayed heartbeat hid the downtime after its sender's end
+	{"", 620661968},        // a missing route counted as downtime
+	{"fencing", 460539833}, // the final check failed a host while a device was about to switch off another
 }
 
 func TestSeedsThatHaveFailed(t *testing.T) {

@@ -60,7 +60,7 @@ func dieWithDevice(n *nemesis) {
 // repairFenced switches the fenced hosts on, and again those that a late request then switches off.
 func (w *world) repairFenced() {
 	w.switchFencedOn()
-	for slices.ContainsFunc(w.hosts, func(h *host) bool { return h.scripts.device.accepted.isBusy() }) {
+	for w.hasAcceptedFences() {
 		time.Sleep(w.detect)
 		w.switchFencedOn()
 	}
@@ -88,7 +88,7 @@ func (w *world) fencedHosts() []*host {
 // checkTwoOfThree is called after the last fault, while the fenced hosts are still off. If there is none, one host fails.
 // The other two must serve all groups, without an operator.
 func (n *nemesis) checkTwoOfThree() {
-	if len(n.fencedHosts()) == 0 && n.awaitAllServed() && len(n.fencedHosts()) == 0 {
+	if len(n.fencedHosts()) == 0 && n.awaitAllServed() && !n.awaitAcceptedFences() {
 		lost := n.host()
 		lost.retire()
 		defer lost.reinstate()
@@ -96,6 +96,19 @@ func (n *nemesis) checkTwoOfThree() {
 	served := n.awaitAllServed()
 	n.judge(invTwoOfThreeServe, served).orFail("two hosts are healthy, and a group is not served; %d are fenced", len(n.fencedHosts()))
 	n.repairFenced()
+}
+
+// awaitAcceptedFences lets the devices carry out what they have accepted, which nobody can revoke, and reports whether
+// a host is then fenced.
+func (w *world) awaitAcceptedFences() bool {
+	for w.hasAcceptedFences() {
+		time.Sleep(w.detect)
+	}
+	return len(w.fencedHosts()) > 0
+}
+
+func (w *world) hasAcceptedFences() bool {
+	return slices.ContainsFunc(w.hosts, func(h *host) bool { return h.scripts.device.accepted.isBusy() })
 }
 
 // proofTime is how long a holder may wait for a host that is returning, then mute, and then being fenced.
