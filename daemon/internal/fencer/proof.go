@@ -61,6 +61,14 @@ func (f *Fencer) Inquire(host dirty.Identity) {
 	}
 }
 
+// DeviceAnswers reports whether the device of a silent peer has answered the last call, and that in this silence.
+func (f *Fencer) DeviceAnswers(s pair.Status) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	t := f.targets[s.Peer.ID]
+	return t != nil && !t.asked.IsZero() && t.contact == s.Contact && t.failure == nil
+}
+
 // takeInquiries returns the hosts whose devices are to be asked now.
 func (f *Fencer) takeInquiries() (hosts []dirty.Identity) {
 	f.mu.Lock()

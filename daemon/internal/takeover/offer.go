@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/wait"
@@ -19,12 +20,12 @@ import (
 // "let go" and "serve"). The probes then go unanswered, and the standby takes over as after any failure.
 
 // offerOn returns the offer for the next probe on a network; nil if this host would not take the group over.
-func (w *watch) offerOn(p *probe, s pair.Status) *lan.Offer {
+func (h *Host) offerOn(w *watch, p *probe, s pair.Status) *lan.Offer {
 	if s.Mode == pair.Confirm || !w.status.Healthy || w.status.Holds || w.blocked {
 		return nil
 	}
 	bid := w.bid()
-	return &lan.Offer{
+	offer := &lan.Offer{
 		Unanswered: p.service.unanswered >= vip.Questions,
 		MissedElsewhere: slices.ContainsFunc(w.probes, func(other *probe) bool {
 			return other.link != p.link && other.service.missed >= vip.Questions
@@ -32,6 +33,15 @@ func (w *watch) offerOn(p *probe, s pair.Status) *lan.Offer {
 		Priority: bid.Priority,
 		Delay:    bid.Delay,
 	}
+	if s.Mode == pair.Fence && (offer.Unanswered || offer.MissedElsewhere) {
+		// The holder would give up even the networks that it still serves, and this host could take none of them
+		// without the device.
+		h.Fencer.Inquire(dirty.Identity(s.Peer))
+		if !h.Fencer.DeviceAnswers(s) {
+			return new(lan.Offer)
+		}
+	}
+	return offer
 }
 
 // bid says when this host would replace the group's holder.

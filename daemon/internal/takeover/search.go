@@ -178,7 +178,7 @@ func (h *Host) sample(due []*watch) []*watch {
 func (w *watch) look(ctx context.Context, a asker, s pair.Status, maxAge time.Duration) bool {
 	offers := make([]*lan.Offer, len(w.probes))
 	for i, p := range w.probes {
-		offers[i] = w.offerOn(p, s)
+		offers[i] = a.offerOn(w, p, s)
 	}
 	answered := make([]bool, len(w.probes))
 	var looking sync.WaitGroup
