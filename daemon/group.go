@@ -174,10 +174,11 @@ func (g *group) forTakeover() *takeover.Group {
 			_, held := g.node.Ask(ctx).Holder()
 			return held
 		},
-		Announce:  func() { _ = g.sender.Announce(g.cfg.Platform.Config().Addresses) }, // the announcer repeats it
-		SetQuiet:  g.sender.SetQuiet,
-		SetCutOff: g.setCutOff,
-		IsStopped: func() bool { return g.agent.State().Orders.Halted },
+		Announce:     func() { _ = g.sender.Announce(g.cfg.Platform.Config().Addresses) }, // the announcer repeats it
+		SetQuiet:     g.sender.SetQuiet,
+		SetCutOff:    g.setCutOff,
+		SetUnplugged: g.setUnplugged,
+		IsStopped:    func() bool { return g.agent.State().Orders.Halted },
 		MayStart: func() bool {
 			s := g.agent.State()
 			return s.Clearance.Granted || !s.Policy.Exclusive

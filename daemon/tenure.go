@@ -11,10 +11,11 @@ import (
 // tenureReport tells the election whether clients are served here. The agent does not know on which addresses the service
 // listens.
 type tenureReport struct {
-	mu       lease.Mutex
-	ofAgent  cluster.Tenure
-	unserved string
-	attached time.Time // see [cluster.Tenure]
+	mu        lease.Mutex
+	ofAgent   cluster.Tenure
+	unserved  string    // why clients do not reach the service that runs; else ""
+	unplugged string    // why outside clients do not reach the bridge that has the VIP; else ""
+	attached  time.Time // when a host that has lost the clients' network last had it for certain; else zero
 }
 
 func (g *group) setTenure(t cluster.Tenure) {
@@ -47,6 +48,15 @@ func (g *group) setCutOff(err error, attached time.Time) {
 	g.vips.SetCutOff(err)
 }
 
+// setUnplugged says why and since when only this host's guests reach the VIPs; "" if all clients do.
+func (g *group) setUnplugged(why string, attached time.Time) {
+	g.tenure.mu.Lock()
+	defer g.tenure.mu.Unlock()
+	g.tenure.unplugged = why
+	g.tenure.attached = attached
+	g.reportTenure()
+}
+
 // reportTenure is called with g.tenure.mu held.
 func (g *group) reportTenure() {
 	t := g.tenure.ofAgent
@@ -54,6 +64,10 @@ func (g *group) reportTenure() {
 	if g.tenure.unserved != "" {
 		t.Up = false
 		t.Failure = cmp.Or(t.Failure, g.tenure.unserved)
+	}
+	if g.tenure.unplugged != "" && t.Up {
+		t.Up = false
+		t.Why = g.tenure.unplugged
 	}
 	g.node.SetTenure(t)
 }

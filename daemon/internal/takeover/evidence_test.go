@@ -64,6 +64,21 @@ func TestStandbyOffersWhatItMissesAndTakesNothing(t *testing.T) {
 	}
 }
 
+// The holder would let go of all its networks, and the standby could take none of them.
+func TestStandbyReportsNoMissesWhileItCannotFence(t *testing.T) {
+	for fenceFails, want := range map[bool]lan.Offer{false: {MissedElsewhere: true}, true: {}} {
+		runWith(t, pair.Fence, withSecondLeg, func(w *world) {
+			w.answered = true
+			w.peerNoLeg = true
+			w.fenceFails = fenceFails
+		}, func(w *world) {
+			if w.lastOffer != want || w.fenced != 0 {
+				t.Errorf("the device fails: %t; offered %+v, and fenced after %s", fenceFails, w.lastOffer, w.fenced)
+			}
+		})
+	}
+}
+
 func TestHolderLetsGoOnlyIfItConfirmsTheOffer(t *testing.T) {
 	const never = 0
 	ignore := func(w *world) { w.ignores = true }
@@ -213,4 +228,29 @@ func TestWinnerAnnouncesOnceTheLoserSaysThatItHoldsNothing(t *testing.T) {
 			t.Errorf("the last announcement came after %s", w.announced)
 		}
 	})
+}
+
+func TestBridgeWithoutItsCableCountsAsDowntimeAndKeepsTheVIP(t *testing.T) {
+	for name, c := range map[string]struct{ noCable, noGateway, want bool }{
+		"the switch fails":               {true, true, true},
+		"the router is off":              {false, true, false},
+		"spanning tree has another path": {true, false, false},
+	} {
+		runWith(t, pair.Available, func(w *world) { w.bridged = true }, func(w *world) {
+			w.hold()
+			w.noCable = c.noCable
+			w.noGateway = c.noGateway
+			w.after(time.Minute, func() {
+				if (w.unplugged != "") != c.want {
+					t.Errorf("%s: the reason for downtime is %q", name, w.unplugged)
+				}
+				w.noCable = false
+				w.noGateway = false
+			})
+		}, func(w *world) {
+			if w.unplugged != "" || w.released != 0 {
+				t.Errorf("%s: released after %s, and the reason after the repair is %q", name, w.released, w.unplugged)
+			}
+		})
+	}
 }

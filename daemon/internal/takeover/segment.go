@@ -41,6 +41,7 @@ type segment struct {
 	references []netip.Addr // the next one to ask is first
 	gateway    netip.Addr   // if that is among them
 	uplink     string       // the port of a bridge on which the peer was last seen; "" if none
+	cable      string       // the port of a bridge on which a reference has last answered; "" without a bridge
 	misses     int          // in a row
 	asked      time.Time
 	answered   time.Time  // when any machine last has
@@ -80,18 +81,22 @@ func (s *segment) check(ctx context.Context, a asker) {
 func (s *segment) answers(ctx context.Context, a asker, ip netip.Addr) bool {
 	isOther := func(mac net.HardwareAddr) bool { return !a.isPeer(mac) }
 	mac := a.ask(ctx, lan.Question{Link: s.link, Target: ip, Counts: isOther})
-	if mac == nil || s.isGuest(a, mac) {
+	if mac == nil {
 		return false
 	}
+	port := a.Network.PortOf(s.link, mac)
+	if s.isGuest(a, port) {
+		return false
+	}
+	s.cable = port.Name
 	s.answered = time.Now()
 	s.hasWorked = true
 	return true
 }
 
-// isGuest reports whether a machine is on this host's side of the cable, so that its answer says nothing about the
-// network. That is tested at each answer, since a VM can migrate to this host.
-func (s *segment) isGuest(a asker, mac net.HardwareAddr) bool {
-	port := a.Network.PortOf(s.link, mac)
+// isGuest reports whether the machines on a port are on this host's side of the cable, so that their answers say
+// nothing about the network. That is tested at each answer, since a VM can migrate to this host.
+func (s *segment) isGuest(a asker, port lan.Port) bool {
 	if !port.Virtual || port.Name == s.uplink {
 		return false
 	}

@@ -34,8 +34,10 @@ type Group struct {
 	// SetCutOff makes this host unhealthy, as a lost carrier would, until it is called with nil. Clients may have
 	// been without this host ever since attached.
 	SetCutOff func(err error, attached time.Time)
-	IsStopped func() bool // by an operator
-	MayStart  func() bool // the service needs no further write to the cluster's log
+	// SetUnplugged counts the time after attached as downtime, until it is called without a reason.
+	SetUnplugged func(reason string, attached time.Time)
+	IsStopped    func() bool // by an operator
+	MayStart     func() bool // the service needs no further write to the cluster's log
 }
 
 // Config holds the dependencies of a [Host]. All fields are required.
@@ -136,6 +138,7 @@ func (h *Host) endSearch() {
 		}
 		w.network = unknown
 		w.endListening()
+		w.setUnplugged(nil)
 		for _, p := range w.probes {
 			p.endSearch()
 		}
@@ -200,6 +203,7 @@ func (h *Host) stepApart(ctx context.Context, s pair.Status) time.Duration {
 	f := h.facts(s)
 	h.release(f)
 	for _, w := range h.watches {
+		h.noteUnplugged(w)
 		if f.isApart() {
 			w.clearCutOff() // nobody could take its place
 			w.mayHaveRival = w.status.Holds

@@ -33,7 +33,8 @@ type watch struct {
 	blocked   bool      // by the last [forecast]
 	blind     bool      // see [pair.Sight]
 	quiet     bool      // see [mustBeQuiet]
-	cutOff    *segment  // see [Group.SetCutOff]
+	cutOff    *segment  // the network for which this host has made itself unhealthy; else nil
+	unplugged *segment  // the bridge whose lost cable counts as downtime; else nil
 	sightings
 
 	// checksChanged is when this host's health or priority last changed. The cause may have hit the peer too, so its
@@ -142,6 +143,7 @@ func (w *watch) setStatus(status pair.Group) {
 func (w *watch) end() {
 	w.endListening()
 	w.clearCutOff()
+	w.setUnplugged(nil)
 	w.SetQuiet(false)
 }
 

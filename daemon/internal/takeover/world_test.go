@@ -63,6 +63,7 @@ type world struct {
 	probeFails bool
 	noGateway  bool
 	noCarrier  bool
+	noCable    bool // the bridge's uplink has no carrier
 	bridged    bool // the interface is a bridge with a guest
 	crossover  bool // the hosts talk on another interface
 	off        bool
@@ -86,6 +87,7 @@ type world struct {
 	quiet     bool
 	sight     pair.Sight
 	cutOff    error
+	unplugged string
 	attached  time.Time
 	sent      []time.Time
 }
@@ -153,7 +155,10 @@ func (w *world) is(flag *bool) (set bool) {
 	return set
 }
 
-func (w *world) Link(string) lan.Link {
+func (w *world) Link(name string) lan.Link {
+	if name == "uplink" {
+		return lan.Link{Up: true, Carrier: !w.is(&w.noCable), Ethernet: true}
+	}
 	return lan.Link{Up: true, Carrier: !w.is(&w.noCarrier), Ethernet: true}
 }
 
@@ -279,14 +284,15 @@ func newWorld(mode pair.Mode) *world {
 		w.cfg.Hooks.Agent = &fence.Device{Timeout: fenceTimeout}
 	}
 	w.group = &Group{
-		Active:    w.file,
-		Led:       func() bool { return true },
-		Served:    func(context.Context) bool { return true },
-		Announce:  func() { w.change(func() { w.announced = time.Since(w.began) }) },
-		SetQuiet:  func(quiet bool) { w.change(func() { w.quiet = quiet }) },
-		SetCutOff: w.setCutOff,
-		IsStopped: func() bool { return false },
-		MayStart:  func() bool { return true },
+		Active:       w.file,
+		Led:          func() bool { return true },
+		Served:       func(context.Context) bool { return true },
+		Announce:     func() { w.change(func() { w.announced = time.Since(w.began) }) },
+		SetQuiet:     func(quiet bool) { w.change(func() { w.quiet = quiet }) },
+		SetCutOff:    w.setCutOff,
+		SetUnplugged: func(reason string, _ time.Time) { w.change(func() { w.unplugged = reason }) },
+		IsStopped:    func() bool { return false },
+		MayStart:     func() bool { return true },
 	}
 	w.Host = New(Config{
 		Votes:   w,
