@@ -10,7 +10,8 @@ import (
 	"github.com/vipd/vipd/election/internal/group"
 )
 
-// The methods in this file keep unreported runs for this host's next process.
+// A run whose end no leader has got would be lost with this process, and the other hosts could only estimate it. This
+// file keeps it for the next process: on disk, and in the record of `vipd restart`.
 
 // keyLastRun is on this host's disk. It has the last run whose end no leader could record.
 const keyLastRun = "vipd/last-run"

@@ -2,7 +2,6 @@ package tenure
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -13,32 +12,20 @@ import (
 	"github.com/vipd/vipd/internal/outage"
 )
 
-// queueSighting queues what a holder knows about its service, if that is new. The caller must hold w.mu.
-func (w *Tracker) queueSighting(t cluster.Tenure) {
+// noteSighting queues what a holder knows about its service, if that is new. The caller must hold w.mu.
+func (w *Tracker) noteSighting(t transition) {
 	s := outage.Sighting{Outage: outage.Outage{Began: time.Now(), Host: w.group.Name, Reason: cluster.Brief(diag.WithoutHints(t.Failure)), Term: t.Term}, Up: t.Up}
 	if (!t.Up && t.Failure == "") || (s.Up == w.sighted.Up && s.Term == w.sighted.Term) {
 		return
 	}
-	w.sightings = append(w.sightings[max(0, len(w.sightings)+1-maxKept):], s)
+	w.sightings.add(s)
 	w.sighted = s
 }
 
 // recordSightings writes the sightings of the term in which this host leads, and drops the others.
 func (w *Tracker) recordSightings(ctx context.Context) {
-	for {
-		w.mu.Lock()
-		queue := slices.Clone(w.sightings)
-		w.mu.Unlock()
-		if len(queue) == 0 {
-			return
-		}
-		if err := w.recordSighting(ctx, queue[0]); err != nil {
-			w.group.Log.Debug("the state of the service is not in the history yet", zap.Error(err))
-			return
-		}
-		w.mu.Lock()
-		w.sightings = slices.DeleteFunc(w.sightings, func(s outage.Sighting) bool { return s == queue[0] })
-		w.mu.Unlock()
+	if err := w.sightings.drain(func(s outage.Sighting) error { return w.recordSighting(ctx, s) }); err != nil {
+		w.group.Log.Debug("the state of the service is not in the history yet", zap.Error(err))
 	}
 }
 

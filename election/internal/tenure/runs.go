@@ -18,7 +18,8 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 )
 
-// The methods in this file run on every host. They tell the leader when this host has served, see [downtime.Ledger].
+// A run is a time in which this host had the VIPs and its service was up. This file notes the runs, and reports them to
+// the leader, which keeps them in the [downtime.Ledger]. All time between two runs is downtime.
 
 // reportError exceeds the error with which a leader converts the times of its own runs.
 const reportError = 50 * time.Millisecond
@@ -41,38 +42,43 @@ func (r *ownRun) endBy(reached time.Time) {
 	}
 }
 
-// noteRun begins or ends a run. expired is when a lease last ran out, which ends a run whatever t says.
-// The caller must hold w.mu.
-func (w *Tracker) noteRun(t cluster.Tenure, expired, now lease.Instant) {
-	up := t.Held && t.Up
+// noteRun begins or ends a run. An expired lease ends it even if the service is up again. The caller must hold w.mu.
+func (w *Tracker) noteRun(t transition) {
 	next := downtime.Run{Host: w.group.Name, Term: t.Term, ID: time.Now().UnixMilli(), Began: time.Now()}
 	if n := len(w.runs); n > 0 {
 		last := &w.runs[n-1]
-		if !last.Over() && up && last.Term == t.Term && expired <= last.since {
+		if !last.Over() && t.serves() && last.Term == t.Term && t.expired <= last.since {
 			return
 		}
 		if !last.Over() {
-			var late time.Duration
-			if expired > last.since {
-				late = now.Sub(expired)
-			}
-			last.reportedIn = 0
-			last.End = w.endOf(t, time.Now().Add(-min(late, time.Since(last.Began))))
-			if up && late == 0 && w.group.Protocol.RaisedFrom(t.Term) == last.Term {
-				last.Planned = true
-				last.Reason = "the holder raised its term"
-				last.Ended = next.Began.Add(reportError) // so that no gap appears
-			}
-			if !up && !t.Attached.IsZero() {
-				last.endBy(t.Attached)
-			}
+			w.endRun(last, t)
 		}
 		if last.Term == t.Term {
 			next.Number = last.Number + 1
 		}
 	}
-	if up {
-		w.runs = append(w.runs[max(0, len(w.runs)+1-maxKept):], ownRun{Run: next, since: now})
+	if t.serves() {
+		w.runs = appendRecent(w.runs, ownRun{Run: next, since: t.at})
+	}
+}
+
+func (t transition) serves() bool { return t.Held && t.Up }
+
+// endRun records when and why a run has ended. The caller must hold w.mu.
+func (w *Tracker) endRun(r *ownRun, t transition) {
+	var late time.Duration
+	if t.expired > r.since {
+		late = t.at.Sub(t.expired)
+	}
+	r.reportedIn = 0
+	r.End = w.endOf(t.Tenure, time.Now().Add(-min(late, time.Since(r.Began))))
+	if t.serves() && late == 0 && w.group.Protocol.RaisedFrom(t.Term) == r.Term {
+		r.Planned = true
+		r.Reason = "the holder raised its term"
+		r.Ended = time.Now().Add(reportError) // so that no gap appears
+	}
+	if !t.serves() && !t.Attached.IsZero() {
+		r.endBy(t.Attached)
 	}
 }
 
@@ -86,7 +92,7 @@ func (w *Tracker) noteMissedExpiry() {
 	}
 	expired := w.group.Protocol.LastLoss().Ended
 	if term, until := w.group.Protocol.Current(); until != 0 && term == w.runs[n-1].Term {
-		w.noteRun(cluster.Tenure{Held: true, Up: true, Term: term}, expired, w.group.Now())
+		w.noteRun(transition{Tenure: cluster.Tenure{Held: true, Up: true, Term: term}, at: w.group.Now(), expired: expired})
 	}
 }
 
