@@ -21,7 +21,7 @@ func TestTheDocumentsHaveWhatTheStepsType(t *testing.T) {
 		{"docs/tutorial.md", "7. Switch over", 2, "vipd pause vm2"},
 		{"docs/tutorial.md", "8. Reload the configuration", 1, "vipd reload"},
 		{"docs/tutorial.md", "9. Monitor", 1, "curl --silent http://10.11.12.4:7610/metrics | grep '^vipd_holder{'"},
-		{"README.md", "Form a cluster", 1, "vipd init --vip 10.11.12.20 --service apache2"},
+		{"README.md", "Form a cluster", 1, "vipd init --pair available --vip 10.11.12.20 --service apache2"},
 		{"README.md", "Form a cluster", 2, "vipd leader"},
 		{"README.md", "Use a notify script", 1, ""},
 		{"docs/two-hosts.md", pairHeading, 1, "vipd init --pair available --vip 10.11.12.20 --service apache2"},

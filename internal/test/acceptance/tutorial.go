@@ -30,7 +30,7 @@ func (s *site) onEach(ctx context.Context, m manual, heading string, number int)
 	return s.everywhere(ctx, "set -e\n"+commands)
 }
 
-// again installs vipd after a purge, and forms a cluster as README says.
+// again installs vipd after a purge, and forms a pair as README says.
 func (s *site) again(ctx context.Context) error {
 	if err := s.everywhere(ctx, "apt install apache2 ./vipd_*.deb"); err != nil {
 		return err

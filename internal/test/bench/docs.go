@@ -4,22 +4,26 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
+
+	"github.com/vipd/vipd/internal/pair"
 )
 
 const (
 	pagePath  = "docs/benchmarks.md"
-	chartPath = "docs/failover.svg"
+	chartPath = "docs/failover-times.svg"
 )
 
 // readme is the wording of the headline figures in one language.
 type readme struct {
 	path       string
 	heads      []string
-	events     [3]string // crash, stop and partition
+	events     [4]string // the titles of [headlineRows]
 	cell       string    // median and number of runs
 	splitBrain string    // in how many runs
 	commit     string
+	and        string // joins two commits
 }
 
 func readmes() []readme {
@@ -27,33 +31,57 @@ func readmes() []readme {
 		{
 			"README.md",
 			[]string{"event", "vipd, `detect: 500ms`", "keepalived, defaults", "keepalived, equal detection time"},
-			[3]string{crashed, stopped, partitioned},
-			"%s ms (%d runs)", ", split brain in %[1]d of %[2]d runs", "Commit %s.",
+			[4]string{crashed, "holder of a pair crashes (two hosts)", stopped, partitioned},
+			"%s ms (%d runs)", ", split brain in %[1]d of %[2]d runs", "Measured at commit %s.", " and commit ",
 		},
 		{
 			"README.zh-CN.md",
 			[]string{"事件", "vipd，`detect: 500ms`", "keepalived，默认配置", "keepalived，相同检测时间"},
-			[3]string{"持有者崩溃", "守护进程正常停止", "持有者与其他主机发生网络分区"},
-			"%s ms（%d 次）", "，%[2]d 次中有 %[1]d 次脑裂", "对应提交 %s。",
+			[4]string{"持有者崩溃", "双机对的持有者崩溃（两台主机）", "守护进程正常停止", "持有者与其他主机发生网络分区"},
+			"%s ms（%d 次）", "，%[2]d 次中有 %[1]d 次脑裂", "对应提交 %s。", "、",
 		},
 	}
 }
 
+// headlineRow is a row of the READMEs' table.
+type headlineRow struct {
+	event   string
+	systems []string // one for each column
+}
+
+func headlineRows() [4]headlineRow {
+	threeHosts := []string{plain, keepDefault, keepTuned}
+	twoHosts := []string{pairName(pair.Available), keepPairDefault, keepPairTuned}
+	return [4]headlineRow{{crashed, threeHosts}, {crashed, twoHosts}, {stopped, threeHosts}, {partitioned, threeHosts}}
+}
+
 func (m readme) headline(r *results) block {
 	t := newTable(m.heads...)
-	for i, event := range []string{crashed, stopped, partitioned} {
+	for i, row := range headlineRows() {
 		cells := []string{m.events[i]}
-		for _, name := range []string{plain, keepDefault, keepTuned} {
-			s := r.of(name, event, outage)
+		for _, name := range row.systems {
+			s := r.of(name, row.event, outage)
 			text := fmt.Sprintf(m.cell, whole(s.median()), len(s))
-			if n := r.of(name, event, overlap).positive(); n > 0 {
+			if n := r.of(name, row.event, overlap).positive(); n > 0 {
 				text += fmt.Sprintf(m.splitBrain, n, len(s))
 			}
 			cells = append(cells, text)
 		}
 		t.row(cells...)
 	}
-	return block{"headline", t.String() + "\n" + fmt.Sprintf(m.commit, r.Commit) + "\n"}
+	commits := strings.Join(headlineCommits(r), m.and)
+	return block{"headline", t.String() + "\n" + fmt.Sprintf(m.commit, commits) + "\n"}
+}
+
+// headlineCommits returns the commit of the run, and any other at which a section behind [headlineRows] was repeated.
+func headlineCommits(r *results) []string {
+	commits := []string{r.Commit}
+	for _, name := range []string{"crash", "pair-crash", "pair", "stop", "partition"} {
+		if s := r.Sections[name]; s != nil && !slices.Contains(commits, s.Commit) {
+			commits = append(commits, s.Commit)
+		}
+	}
+	return commits
 }
 
 // writeDocs writes the chart, and the generated parts of the page and the READMEs.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"runtime"
 	"sync"
 	"time"
@@ -114,14 +115,19 @@ func detectionTables(r *results) string {
 		crashes.row(s.name, whole(ms(s.detection())), count(outages), whole(outages.median()), whole(outages.max()),
 			whole(float64(r.of(s.name, crashed, overlap).positive())))
 	}
-	load := newTable("CPU load", "system", "seconds", "false failovers", "no answer, ms", "two hosts answer, ms")
+	heads := []string{"under load (false failovers / ms without an answer / ms with two)"}
 	for _, level := range loadLevels() {
-		title := loadName(level)
-		for _, s := range loadedSystems() {
-			of := func(metric string) string { return whole(r.of(s.name, loadName(level), metric).sum()) }
-			load.row(title, s.name, of(loadedFor), of(falseFailovers), of(unanswered), of(anyOverlap))
-			title = ""
+		heads = append(heads, loadName(level))
+	}
+	load := newTable(append(heads, "seconds of each")...)
+	for _, s := range loadedSystems() {
+		cells, seconds := []string{s.name}, math.Inf(1)
+		for _, level := range loadLevels() {
+			of := func(metric string) float64 { return r.of(s.name, loadName(level), metric).sum() }
+			cells = append(cells, whole(of(falseFailovers))+" / "+whole(of(unanswered))+" / "+whole(of(anyOverlap)))
+			seconds = min(seconds, of(loadedFor))
 		}
+		load.row(append(cells, whole(seconds))...)
 	}
 	return crashes.String() + "\n" + load.String()
 }

@@ -105,12 +105,12 @@ func crashedSystems() []string {
 }
 
 func failoverTable(r *results) string {
-	t := newTable("event", "system", "n", "median", "p95", "max", "split brains")
+	t := newTable("event", "system", "n", "median", "max", "split brains")
 	for _, event := range []string{crashed, switchedOver, serviceDied, stopped, frozen, partitioned} {
 		title := event
 		for _, name := range crashedSystems() {
 			if s := r.of(name, event, outage); len(s) > 0 {
-				t.row(title, name, count(s), whole(s.median()), whole(s.percentile(95)), whole(s.max()),
+				t.row(title, name, count(s), whole(s.median()), whole(s.max()),
 					strconv.Itoa(r.of(name, event, overlap).positive()))
 				title = ""
 			}
@@ -132,19 +132,15 @@ func balancerTables(r *results) string {
 }
 
 func throughputTable(r *results) string {
-	t := newTable("path", "n", "Gbit/s "+offloaded, "relative (95 % interval)", "n", "Gbit/s in "+segmented, "relative (95 % interval)")
+	t := newTable("path", "n", "Gbit/s", "relative (95 % interval)")
 	row := func(name, base string) {
-		cells := []string{name}
-		for _, mode := range []string{offloaded, segmented} {
-			s, relative := r.of(name, mode), "1"
-			if name != base {
-				ratios := s.over(r.of(base, mode))
-				low, high := ratios.interval()
-				relative = withInterval(ratios.median(), low, high)
-			}
-			cells = append(cells, count(s), number(s.median()*8/1e9, 2), relative)
+		s, relative := r.of(name, offloaded), "1"
+		if name != base {
+			ratios := s.over(r.of(base, offloaded))
+			low, high := ratios.interval()
+			relative = withInterval(ratios.median(), low, high)
 		}
-		t.row(cells...)
+		t.row(name, count(s), number(s.median()*8/1e9, 2), relative)
 	}
 	row(bare, bare)
 	row(bareAgain, bare)

@@ -165,14 +165,6 @@ func (s samples) interval() (low, high float64) {
 	return sorted[outside-1], sorted[len(s)-outside]
 }
 
-// percentile returns a percentile only if at least five samples lie beyond it.
-func (s samples) percentile(percent int) float64 {
-	if len(s)*(100-percent) < 5*100 {
-		return math.NaN()
-	}
-	return s.quantile(float64(percent) / 100)
-}
-
 func (s samples) sum() (sum float64) {
 	if len(s) == 0 {
 		return math.NaN()

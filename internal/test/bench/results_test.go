@@ -26,15 +26,6 @@ func withCrashes(s samples) *results {
 	return &results{Commit: "abc", Scale: 1, Sections: map[string]*record{"crash": {Commit: "abc", Samples: map[string]samples{key(plain, crashed, outage): s}}}}
 }
 
-func TestAPercentileNeedsFiveSamplesBeyondIt(t *testing.T) {
-	if p95, p99 := upTo(100).percentile(95), upTo(500).percentile(99); p95 != 95 || p99 != 495 {
-		t.Errorf("p95 of 100 is %v, p99 of 500 is %v", p95, p99)
-	}
-	if p95, p99 := upTo(99).percentile(95), upTo(499).percentile(99); !math.IsNaN(p95) || !math.IsNaN(p99) {
-		t.Errorf("p95 of 99 is %v, p99 of 499 is %v", p95, p99)
-	}
-}
-
 func TestATargetIsMetOnlyWithAllItsRuns(t *testing.T) {
 	for want, s := range map[string]samples{
 		"| 100 | 100 | ≤ 650 | met |":              upTo(100),
@@ -109,6 +100,25 @@ func TestPairTableSaysWhereNobodyTookOver(t *testing.T) {
 	want := "| daemon freezes | no holder in 1 of 1 runs / 0 | – | 140 / 0 | 0 / 2500 |"
 	if got := pairTables(&results{Sections: map[string]*record{"": r}}); !strings.Contains(got, want) {
 		t.Errorf("want %s in\n%s", want, got)
+	}
+}
+
+func TestHeadlineHasThePairAndTheCommitOfItsFigures(t *testing.T) {
+	r := withCrashes(samples{439})
+	r.Sections["pair-crash"] = &record{Commit: "def", Samples: map[string]samples{
+		key(pairName(pair.Available), crashed, outage): {443},
+		key(keepPairDefault, crashed, outage):          {3156},
+		key(keepPairTuned, crashed, outage):            {425},
+	}}
+	got := readmes()[0].headline(r).text
+	for _, want := range []string{
+		"| holder crashes | 439 ms (1 runs) |",
+		"| holder of a pair crashes (two hosts) | 443 ms (1 runs) | 3156 ms (1 runs) | 425 ms (1 runs) |",
+		"Measured at commit abc and commit def.",
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("want %s in\n%s", want, got)
+		}
 	}
 }
 

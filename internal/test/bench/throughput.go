@@ -14,8 +14,8 @@ import (
 
 // Many short runs, since the machine's speed varies more than the paths differ.
 const (
-	offloadedRounds, offloadedAmount = 100, "64M"
-	segmentedRounds, segmentedAmount = 15, "2M"
+	throughputRounds = 100
+	throughputAmount = "64M"
 )
 
 // The names of the paths.
@@ -32,11 +32,8 @@ const (
 	toHost        = ", other traffic"
 )
 
-// The modes of the client's interface.
-const (
-	offloaded = "with segmentation offload"
-	segmented = "1,500-byte packets"
-)
+// offloaded names the samples of a path. The client's interface has Linux's defaults.
+const offloaded = "with segmentation offload"
 
 // path is a way from a lab's client to an address of a host.
 type path struct {
@@ -66,25 +63,16 @@ func measureThroughput(ctx context.Context, b *bench, r *record) (err error) {
 	}
 	lab.Pause(ctx, 3*time.Second) // until the VIPs have been announced
 	b.note("%d paths are ready", len(p.all))
-	if err := p.measure(ctx, offloaded, offloadedAmount, b.runs(offloadedRounds), r); err != nil {
-		return err
-	}
-	b.note("the rounds %s are over", offloaded)
-	for _, l := range p.labs {
-		if err := l.Client.IP("link set eth0 gso_max_segs 1"); err != nil {
-			return err
-		}
-	}
-	return p.measure(ctx, segmented, segmentedAmount, b.runs(segmentedRounds), r)
+	return p.measure(ctx, b.runs(throughputRounds), r)
 }
 
 // measure runs rounds over all paths. It drops a path that fails, so that all samples stay paired.
-func (p *paths) measure(ctx context.Context, mode, amount string, rounds int, r *record) error {
+func (p *paths) measure(ctx context.Context, rounds int, r *record) error {
 	for range rounds {
 		rand.Shuffle(len(p.all), func(i, j int) { p.all[i], p.all[j] = p.all[j], p.all[i] })
 		var working []path
 		for _, way := range p.all {
-			rate, err := way.rate(ctx, amount)
+			rate, err := way.rate(ctx, throughputAmount)
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
@@ -92,7 +80,7 @@ func (p *paths) measure(ctx context.Context, mode, amount string, rounds int, r 
 				r.fail(fmt.Errorf("%s: %w", way.name, err))
 				continue
 			}
-			r.add(key(way.name, mode), rate)
+			r.add(key(way.name, offloaded), rate)
 			working = append(working, way)
 		}
 		p.all = working
