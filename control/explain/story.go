@@ -207,7 +207,7 @@ func (f facts) advice(detect time.Duration) []string {
 			control.Span(took), detect))
 	}
 	if took, ok := long(s.noticed, s.gained); ok && f.takeover.by != "" {
-		found = append(found, fmt.Sprintf("%s waited %s for the ground that the mode of its pair needs: %s.",
+		found = append(found, fmt.Sprintf("%s waited %s for the evidence that the mode of its pair needs: %s.",
 			f.takeover.by, control.Span(took), f.takeover.Detail("reason")))
 	} else if ok && f.late.by != "" {
 		found = append(found, fmt.Sprintf("The election took %s. It needs a majority, and vipd on %s started only during it.", control.Span(took), f.late.by))

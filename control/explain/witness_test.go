@@ -105,7 +105,7 @@ func TestATakeoverInAPairIsNoSlowElection(t *testing.T) {
 		`10 this host takes over without the other {"reason": "vm2 was silent, and was switched off"}`,
 		`11 lease gained {"term": 8}`,
 	)}
-	want := []string{"vm1 waited 10 s for the ground that the mode of its pair needs: vm2 was silent, and was switched off."}
+	want := []string{"vm1 waited 10 s for the evidence that the mode of its pair needs: vm2 was silent, and was switched off."}
 	if d := cmp.Diff(want, i.Story(time.UTC).Advice); d != "" {
 		t.Errorf("(-want +got):\n%s", d)
 	}

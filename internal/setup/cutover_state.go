@@ -11,7 +11,7 @@ import (
 
 // cutoverState is where a host is in a migration. Each command derives it again, so it is also right after a
 // reboot, after an interrupted command, and after a cutover by an earlier release. "States" in docs/keepalived.md says
-// what each command does in each.
+// what an operator can rely on.
 type cutoverState int
 
 const (

@@ -145,7 +145,7 @@ var (
 	invRestartKeepsVotes     = declare("`vipd restart` closes no gate of a pair's holder, with or without its peer", isPair)
 	invStopIsSwitchover      = declare("A clean stop of a pair's holder is a switchover", isPair)
 	invBlockedPortStays      = declare("A blocked peer port changes no holder of a pair", isPair)
-	invPairTakesOver         = declare("On the ground of its mode, a host serves alone in place of its silent peer", isPair)
+	invPairTakesOver         = declare("With the evidence that its mode needs, a host serves alone in place of its silent peer", isPair)
 	invPairWaits             = declare("In the mode confirm, a host waits for a confirmation and names the command", hasMode(pair.Confirm))
 	invSplitLeavesOne        = declare("In the mode fence, a split leaves one host on and serving", hasMode(pair.Fence))
 	invOneStaysOn            = declare("The hosts of a pair never switch each other off", hasMode(pair.Fence))
