@@ -38,6 +38,7 @@ func (h *Host) audit(ctx context.Context, s pair.Status) bool {
 	return false
 }
 
+// isSeparate reports whether a network can fail without the peer link.
 func (h *Host) isSeparate(key segmentKey) bool { return key.link != h.links.toPeer }
 
 // isOwn returns a test for the addresses of the pair.
@@ -48,6 +49,8 @@ func (h *Host) isOwn(s pair.Status) func(netip.Addr) bool {
 	}
 }
 
+// auditSegment asks a reference, which is another machine on the network, or looks for more. It reports whether either
+// was due. A holder counts as cut off only if the peer misses it, and it cannot reach the machine that the peer reaches.
 func (h *Host) auditSegment(ctx context.Context, a asker, s pair.Status, w *watch, segment *segment) bool {
 	if s.Mode == pair.Confirm && !h.isSeparate(segment.segmentKey) {
 		return false
@@ -113,7 +116,7 @@ func (h *Host) auditProbe(ctx context.Context, a asker, s pair.Status, w *watch,
 		}
 	case p.misses < vip.Questions:
 		interval = 0
-	case !h.peerServes(ctx, w):
+	case !h.peerServes(ctx, w): // a leader that has not bound the VIPs cannot answer
 		p.misses = 0
 		interval = time.Second
 	case !p.everSeen && p.misses < doubtfulQuestions:

@@ -11,6 +11,10 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
+// Two commands of an operator cause a takeover, in which this host declares itself the keeper of the pair's votes:
+// `vipd confirm-stopped` and `vipd service start`. Both go through [decide], which refuses if the peer still answers
+// for a VIP. They run beside the host's loop, and so make their own observations.
+
 // electionTime is how long a confirmation waits for the groups' leaders, on top of a few detect.
 const electionTime = 5 * time.Second
 
@@ -23,7 +27,7 @@ func (h *Host) Confirm(ctx context.Context, member string) error {
 	if !isPeer || inContact {
 		return nil
 	}
-	if len(s.Lacks) == 0 {
+	if len(s.Lacks) == 0 { // this host has all votes, and may only lack proof that the service has stopped
 		h.Fencer.Confirmed(s)
 		return nil
 	}

@@ -10,17 +10,22 @@ import (
 	"github.com/vipd/vipd/internal/pair"
 )
 
+// This file has the rule by which a host of a pair takes over, that is, declares itself the keeper of the casting
+// votes that give a group its quorum. A wrong takeover makes two holders, so each mode needs its own evidence that a
+// silent peer no longer serves: an operator's word (confirm), a fence (fence), or unanswered probes for the VIPs
+// (available). model/pair.pml checks the rule.
+
 // facts are all that the decisions depend on.
 type facts struct {
 	pair.Status
 	detect time.Duration
-	groups []groupFacts
-	order  order
+	groups []groupFacts // those with VIPs
+	order  order        // the operator's command that is being carried out, if any
 
-	misfit   error         // the file contradicts the mode
+	misfit   error         // how the file contradicts the mode; else nil
 	canFence bool          // a group has a fence agent
 	fence    fencer.Case   // in the mode fence, without what depends on the groups
-	proof    string        // see [fencer.Fencer.Proof]
+	proof    string        // how this host knows that the peer has been off since their last contact; else ""
 	due      time.Duration // for how long there has been something to take over
 }
 
@@ -38,36 +43,36 @@ const (
 // groupFacts are the facts about a group with VIPs.
 type groupFacts struct {
 	pair.Group
-	wanted bool // this host would serve more of it after a takeover
-	idle   bool // but has nothing to start in it
-	peer   sighting
+	wanted bool     // this host would serve more of the group after a takeover
+	idle   bool     // it has nothing to start there, so the group is no reason to fence or to ask for a confirmation
+	peer   sighting // whether the peer answers for the VIPs
 	// hasUnknownOwner says that an unknown machine answers for a VIP in the peer's place, and may be the peer.
 	hasUnknownOwner bool
 
 	linkDown  error         // why no interface of this host leads to the clients; else nil
-	downFor   time.Duration // since when
-	network   evidence
-	weakest   evidence      // of its networks, whereas network is the best
+	downFor   time.Duration // for how long that has been so
+	network   evidence      // the best among the group's networks
+	weakest   evidence      // the worst among those that have any
 	intactFor time.Duration // since the link was last down, or the network lost
 
-	quiet       bool          // see [mustBeQuiet]
+	quiet       bool          // this host does not repeat its announcements; the last result of [mustBeQuiet]
 	hasRival    bool          // the peer has answered the last probe for a VIP that this host holds
-	rivalFor    time.Duration // for how long the peer has answered for a VIP that this host holds, until just now
-	wasCutOff   bool          // when that began
+	rivalFor    time.Duration // for how long the peer has answered for such a VIP, until just now
+	wasCutOff   bool          // this host had just been without the clients' network when the peer began to answer
 	offered     bool          // the peer has just said that it is healthy, and would take over
-	outranked   bool          // and has had the higher priority for its delay, while a weighted check fails here
+	outranked   bool          // the peer has had the higher priority for its delay, while a weighted check fails here
 	unserved    string        // why clients are not served here, by the evidence of both hosts; else ""
-	releasedFor time.Duration // since this host has last left the group to such a peer
+	releasedFor time.Duration // since this host has last left the group to a peer that offered
 }
 
 // sighting says whether the peer answers for a group's VIPs.
 type sighting int
 
 const (
-	unsure sighting = iota // too few probes have been sent
-	seen
-	absent
-	unchecked // no probe can tell
+	unsure    sighting = iota // too few probes have been sent
+	seen                      // it answers, and so holds
+	absent                    // enough probes in a row have failed
+	unchecked                 // no probe can tell
 )
 
 // action is what a host does about its peer's votes.
@@ -83,7 +88,7 @@ const (
 type decision struct {
 	action
 	isDue      bool            // there is something to take over
-	asksDevice bool            // whether the peer is off
+	asksDevice bool            // the fence device is to be asked whether the peer is off
 	except     []string        // the groups that stay with the peer
 	reason     string          // of a takeover
 	waits      diag.Diagnostic // what the status says meanwhile, if anything
@@ -107,7 +112,7 @@ func decide(f facts) decision {
 	switch {
 	case f.order != noOrder:
 		return f.decideOrder()
-	case !f.isApart(), f.Restarts:
+	case !f.isApart(), f.Restarts: // the peer is in contact, or has said that it will be back at once
 		return decision{}
 	case f.Unable != nil && len(f.Lacks) > 0:
 		return refusedBy(peer, f.Unable)
@@ -155,11 +160,12 @@ func (f facts) decideOrder() decision {
 	return decision{action: takeOver, reason: peer + " was silent, and an operator confirmed that it is off"}
 }
 
+// decideByMode asks for the evidence that the mode needs. free are the groups that the peer appears to have left.
 func (f facts) decideByMode(free []groupFacts) decision {
 	switch {
 	case f.OneWay && (f.Mode != pair.Available || f.Behind): // the peer runs, and has the better log
 		return decision{waits: diag.PortClosedOneWay(f.Peer.Name, false)}
-	case f.Parted:
+	case f.Parted: // its last report gave all votes away, which is better evidence than any other
 		return decision{action: takeOver, reason: "vipd was stopped on " + f.Peer.Name}
 	case f.Mode == pair.Confirm && len(filter(free, groupFacts.starts)) == 0:
 		return decision{waits: diag.NothingToStart(f.Peer.Name)}
@@ -201,9 +207,9 @@ func (f facts) decideAvailable(free []groupFacts) decision {
 	peer := f.Peer.Name
 	ready := filter(free, func(g groupFacts) bool {
 		switch {
-		case !g.Healthy && g.offered, g.releasedFor < handOverTime(f.detect):
+		case !g.Healthy && g.offered, g.releasedFor < handOverTime(f.detect): // the healthy peer goes first
 			return false
-		case g.network == lost:
+		case g.network == lost: // probably this host is cut off, but the other machines may be down as well
 			return f.due >= f.detect
 		}
 		return g.network != fading && g.intactFor >= f.detect // the hosts need a moment to meet
@@ -250,14 +256,14 @@ func (f facts) decideFence(free []groupFacts) decision {
 		return awaitOff(f.Peer.Name, c, verdict)
 	case slices.ContainsFunc(f.groups, func(g groupFacts) bool { return g.hasUnknownOwner }):
 		return decision{asksDevice: true, waits: diag.AwaitsOwner(f.Peer.Name)}
-	case slices.ContainsFunc(connected, func(g groupFacts) bool { return g.weakest == fading }):
+	case slices.ContainsFunc(connected, func(g groupFacts) bool { return g.weakest == fading }): // it may be lost soon
 		return decision{}
 	}
 	return decision{action: fencePeer, waits: diag.FencingPeer(f.Peer.Name)}
 }
 
-// forecast returns why this host would not take a group over if its peer crashed now, or nil. The members' records
-// have its health.
+// forecast returns why this host would not take a group over if its peer crashed now, or nil. It assumes that this host
+// is healthy, since the status reports health separately.
 func forecast(f facts, g groupFacts) error {
 	g.wanted = true
 	g.idle = false

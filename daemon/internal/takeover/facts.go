@@ -10,6 +10,9 @@ import (
 	"github.com/vipd/vipd/internal/pair"
 )
 
+// This file turns the observations of the other files into [facts], the only input of the rules in decide.go and
+// release.go. It sends no packet.
+
 // facts collects what this host has observed.
 func (h *Host) facts(s pair.Status) facts {
 	f := facts{Status: s, detect: h.Detect(), misfit: conf.CheckPair(s.Mode, h.File())}
@@ -52,8 +55,8 @@ func (h *Host) groupFacts(w *watch, s pair.Status) groupFacts {
 	return g
 }
 
-// isWanted is [groupFacts.wanted]. An unhealthy host wants a group as far as all_unhealthy lets it hold. A stopped
-// service needs the votes for `vipd service start`.
+// isWanted reports whether a takeover would gain this host anything in a group. An unhealthy host wants it as far as
+// all_unhealthy lets it hold. A stopped service needs the votes for `vipd service start`.
 func (w *watch) isWanted(s pair.Status) bool {
 	if s.Mode != pair.Available && w.IsStopped() {
 		return len(s.Lacks) > 0 && !s.Restarts

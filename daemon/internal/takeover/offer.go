@@ -52,7 +52,7 @@ func (w *watch) bid() pair.Bid {
 	return pair.Bid{Priority: w.status.Priority, Delay: w.cfg.PreemptDelay}
 }
 
-// bids returns [pair.Sight.Bids], which stand in for the offers where calls pass in one direction.
+// bids returns the bids for the reports to the peer. They stand in for the offers where calls pass in one direction.
 func (h *Host) bids(s pair.Status) map[string]pair.Bid {
 	if s.Mode != pair.Available || !s.OneWay {
 		return nil
@@ -70,11 +70,11 @@ func (h *Host) bids(s pair.Status) map[string]pair.Bid {
 type listener struct {
 	link     string
 	vips     []netip.Addr
-	peerMACs []string
+	peerMACs []string // an offer from any other machine is ignored
 
-	last    atomic.Pointer[heardOffer]
-	heard   chan struct{} // has a value after each offer
-	ignores atomic.Bool   // see [lan.Network.IgnoresClients]
+	last    atomic.Pointer[heardOffer] // nil before the first
+	heard   chan struct{}              // has a value after each offer
+	ignores atomic.Bool                // at the last look, a client's request got no answer from this host
 }
 
 // heardOffer is an offer with its time of arrival.
@@ -155,7 +155,7 @@ func (h *Host) weighOffers(w *watch, s pair.Status, g *groupFacts) {
 		g.offered = slices.Contains(s.Theirs.Healthy, w.status.Name)
 		bid = s.Theirs.Bids[w.status.Name]
 	}
-	lifetime := 2*time.Second + time.Duration(len(h.watches))*packetGap // see [Host.note]
+	lifetime := 2*time.Second + time.Duration(len(h.watches))*packetGap // the probes of many groups come less often
 	for _, l := range w.listeners {
 		offer := l.last.Load()
 		if s.OneWay || offer == nil || time.Since(offer.at) >= lifetime || offer.at.Before(w.checksChanged) {

@@ -13,6 +13,10 @@ import (
 	"github.com/vipd/vipd/internal/pair"
 )
 
+// A probe is an ARP or neighbour request for a VIP. An answer from the peer shows that it still holds, even if its
+// reports do not arrive. This file makes sure that the answer is the peer's own: a switch may answer in the name of a
+// dead host, which would prevent every takeover.
+
 // probeInterval is the time between two probes for a VIP while their result does not change.
 func probeInterval(detect time.Duration) time.Duration {
 	return min(max(detect/2, 250*time.Millisecond), time.Second)
@@ -21,7 +25,7 @@ func probeInterval(detect time.Duration) time.Duration {
 // asker sends the requests of one step.
 type asker struct {
 	*Host
-	peerMACs []string
+	peerMACs []string // as the peer has last told them
 	// silentPeer is the status during a search. Only then can the peer have a MAC address that it has not told.
 	silentPeer *pair.Status
 	urgent     bool // a takeover waits for the answers
@@ -49,20 +53,20 @@ func (a asker) ask(ctx context.Context, q lan.Question) net.HardwareAddr {
 // duplicate check, unless it may be the peer; see unknown_owner.go.
 type probe struct {
 	segmentKey
-	segment *segment
-	vips    []netip.Addr
-	next    int // the VIP to ask for, which changes after each miss: the peer may lack some
+	segment *segment     // the network with that key
+	vips    []netip.Addr // the group's VIPs there; never empty
+	next    int          // the VIP to ask for, which changes after each miss: the peer may lack some
 
 	mac         net.HardwareAddr // that has answered last; nil after a miss
 	misses      int              // in a row
-	everSeen    bool
-	answered    time.Time // when the peer last has
-	verified    time.Time // when the network was last found not to answer in the peer's name
-	intercepted time.Time // when it was last found to
-	due         time.Time // see [Host.audit]
+	everSeen    bool             // the peer itself has answered here, so its silence means something
+	answered    time.Time        // when the peer last has
+	verified    time.Time        // when the network was last found not to answer in the peer's name
+	intercepted time.Time        // when it was last found to do so
+	due         time.Time        // of the next probe while the hosts are in contact
 
-	unknownOwner unknownOwner
-	service      service
+	unknownOwner unknownOwner // a machine that answers in the peer's place
+	service      service      // whether the peer also answers above ARP
 }
 
 // endSearch forgets what only counts during one silence of the peer.

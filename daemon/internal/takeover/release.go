@@ -8,6 +8,10 @@ import (
 	"github.com/vipd/vipd/internal/pair"
 )
 
+// A holder that cannot reach its peer cannot hand over. This file has the rules by which it nevertheless stops
+// holding. The peer's probes for the VIPs then go unanswered, and the peer takes over as after a crash. A rival is a
+// peer that holds the same VIP; an offer is the peer's word, in a probe, that it is healthy and would take over.
+
 // whyRelease says why this host gives a group up without a switchover, or returns "" (Rule "let go"). It does so only
 // for a cause of its own, or for a peer that can serve.
 func whyRelease(f facts, g groupFacts) string {
@@ -20,7 +24,7 @@ func whyRelease(f facts, g groupFacts) string {
 		return ""
 	case g.rivalFor >= turn(f, g):
 		return f.Peer.Name + " answers for the VIP too"
-	case g.Frozen, !g.offered:
+	case g.Frozen, !g.offered: // without a successor, even an unhealthy holder is better than none
 		return ""
 	case !g.Healthy:
 		return f.Peer.Name + " is healthy, and this host is not"
@@ -43,6 +47,7 @@ func turn(f facts, g groupFacts) time.Duration {
 	if !g.wasCutOff {
 		turns += 3
 	}
+	// A turn is longer than the time between two probes, so the later host sees the earlier one go.
 	return time.Duration(turns) * probeInterval(f.detect) * 7 / 5
 }
 

@@ -12,11 +12,14 @@ import (
 	"github.com/vipd/vipd/internal/readiness"
 )
 
+// This file tells operators and the peer what the host's loop has found: what a takeover waits for, and what would
+// prevent one. The loop publishes a snapshot after each step, so that readers never wait for its probes.
+
 // findings are what the last step has found for others to read.
 type findings struct {
-	waits     diag.Diagnostic // what a takeover waits for; the zero value if none is due
-	unchecked []diag.Diagnostic
-	obstacles []readiness.Problem
+	waits     diag.Diagnostic     // what a takeover waits for; the zero value if none is due
+	unchecked []diag.Diagnostic   // warnings that a host cannot test the VIPs or its own network
+	obstacles []readiness.Problem // why this host would not take over if its peer crashed now
 }
 
 // publish replaces the findings, and tells the peer what this host sees.

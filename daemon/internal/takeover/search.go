@@ -13,7 +13,9 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// While the peer is silent, a host looks for it on the networks of the VIPs, in rounds of [lan.Timeout].
+// While the peer is silent, a host looks for it on the networks of the VIPs, in rounds of [lan.Timeout]. A round
+// sends one probe, an ARP or neighbour request, for each group that is due. The peer counts as absent from a group
+// after several unanswered probes in a row, and only the most recent rounds justify a takeover.
 
 const (
 	// doubtfulQuestions is how many probes must fail after a silent peer has answered, or a few lost packets would do.
@@ -28,14 +30,14 @@ const (
 
 // search is the state of one silence of the peer.
 type search struct {
-	contact  int64           // see [pair.Status]
+	contact  int64           // identifies the last contact, and so this silence
 	failure  diag.Diagnostic // of the last attempt to take over
 	rounds   int             // in a row, without a pause
-	ended    time.Time       // the last round
+	ended    time.Time       // when the last round has
 	hurry    bool            // the next round asks again for all that this host is about to take
 	doubtful bool            // the peer has answered for a VIP when a dead one's gate would have closed
-	due      time.Time       // see [facts]
-	turn     int             // see [Host.sample]
+	due      time.Time       // since when there has been something to take over; zero if there is nothing
+	turn     int             // chooses the group whose probe stands for all, where the packet rate is limited
 }
 
 // isFresh reports whether the probes are recent enough to act on.
@@ -51,7 +53,7 @@ type sightings struct {
 	next     time.Time // the next one; no later than the last while the result is inconclusive
 
 	rivalSince  time.Time // zero unless both hosts hold
-	rivalCutOff bool      // see [groupFacts]
+	rivalCutOff bool      // this host had just been without the clients' network at that time
 
 	outrankedSince time.Time // since when the peer's bid has been the higher one; zero if it is not
 }

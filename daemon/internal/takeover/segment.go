@@ -12,14 +12,18 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
+// Silence alone does not tell a host whether its peer has failed or its own switch port. This file keeps references,
+// which are other machines on the clients' network, and asks them by ARP or neighbour discovery. If one answers, this
+// host is connected. A host that is not connected fences nobody.
+
 // evidence says whether this host reaches other machines on a network.
 type evidence int
 
 const (
-	unknown evidence = iota // none has ever answered
-	lost                    // those that have answered before do not
-	fading                  // too few requests have failed to say that
-	reachable
+	unknown   evidence = iota // none has ever answered
+	lost                      // those that have answered before do not
+	fading                    // too few requests have failed to say that
+	reachable                 // the last request was answered
 )
 
 const (
@@ -42,14 +46,14 @@ type segment struct {
 	gateway    netip.Addr   // if that is among them
 	uplink     string       // the port of a bridge on which the peer was last seen; "" if none
 	cable      string       // the port of a bridge on which a reference has last answered; "" without a bridge
-	misses     int          // in a row
-	asked      time.Time
-	answered   time.Time  // when any machine last has
-	hasWorked  bool       // since this process started, a machine beyond this host's cable has answered, be it the peer
-	router     netip.Addr // the gateway that the kernel names, whether or not it has answered
+	misses     int          // unanswered requests in a row
+	asked      time.Time    // when a reference was last asked
+	answered   time.Time    // when any machine last has
+	hasWorked  bool         // since this process started, a machine beyond this host's cable has answered, be it the peer
+	router     netip.Addr   // the gateway that the kernel names, whether or not it has answered
 
-	surveys    int
-	nextSurvey time.Time
+	surveys    int       // how often this host has looked for more references
+	nextSurvey time.Time // when it looks again
 }
 
 func (s *segment) evidence() evidence {

@@ -99,14 +99,14 @@ func (p *probe) isServiceUnsure() bool {
 	return failures > 0 && failures < vip.Questions
 }
 
-// ports caches [pair.Sight.Ports].
+// ports caches the TCP ports on which this host listens on some VIPs.
 type ports struct {
 	listening []uint16
 	vips      []netip.Addr
 	read      time.Time
 }
 
-// heldPorts returns [pair.Sight.Ports].
+// heldPorts returns the ports that the peer may ping, in case a firewall drops echo requests.
 func (h *Host) heldPorts(s pair.Status) []uint16 {
 	var vips []netip.Addr
 	for _, w := range h.watches {

@@ -1,4 +1,9 @@
-// Package takeover decides when one host of a pair takes the votes of the other, and when it lets go; see package pair.
+// Package takeover decides when one host of a pair takes over from the other, and when it lets go.
+//
+// A pair has no majority once its hosts lose each other. Each group therefore has a casting vote, which one host keeps;
+// see package pair. To take over is to declare that this host keeps the votes, without the peer's consent. The peer is
+// silent if its reports have stopped, which a crash and a blocked port cause alike. To tell them apart, a host sends
+// probes: ARP or neighbour requests for the VIPs, which only a holder answers.
 //
 // decide.go and release.go have the rules, as functions without side effects. The other files observe and act.
 package takeover
@@ -26,17 +31,17 @@ import (
 
 // Group is what a takeover needs of a group. It stays the same while the group runs.
 type Group struct {
-	Active   func() *config.Config
+	Active   func() *config.Config      // the configuration in effect
 	Led      func() bool                // the group has a leader
-	Served   func(context.Context) bool // that says that it has bound the VIPs
-	Announce func()
-	SetQuiet func(bool) // stops and resumes the repeated announcements
+	Served   func(context.Context) bool // that leader says that it has bound the VIPs
+	Announce func()                     // sends one announcement of the VIPs
+	SetQuiet func(bool)                 // stops and resumes the repeated announcements
 	// SetCutOff makes this host unhealthy, as a lost carrier would, until it is called with nil. Clients may have
 	// been without this host ever since attached.
 	SetCutOff func(err error, attached time.Time)
 	// SetUnplugged counts the time after attached as downtime, until it is called without a reason.
 	SetUnplugged func(reason string, attached time.Time)
-	IsStopped    func() bool // by an operator
+	IsStopped    func() bool // an operator has stopped the service
 	MayStart     func() bool // the service needs no further write to the cluster's log
 }
 
@@ -54,22 +59,23 @@ type Config struct {
 	Log  *zap.Logger
 }
 
-// Host watches the peer.
+// Host watches the peer in one loop. While the two are in contact, it tests what a takeover would need (audit.go). Once
+// the peer is silent, it searches for it (search.go), and acts on what [decide] and [whyRelease] make of the results.
 type Host struct {
 	Config
 
-	found      atomic.Pointer[findings]
-	probeFails atomic.Bool // the last probe for the VIPs could not be sent
+	found      atomic.Pointer[findings] // of the last step, for the status; nil without a pair
+	probeFails atomic.Bool              // the last probe for the VIPs could not be sent
 
 	// Only [Host.run] uses these.
-	search    search
-	stalled   time.Time // when this process last resumed after a stall
-	hasMet    bool      // it has been in contact with the peer
-	ports     ports
-	watches   []*watch
-	links     links
-	segments  map[segmentKey]*segment
-	listening sync.WaitGroup
+	search    search                  // of the present silence; zero while the hosts are in contact
+	stalled   time.Time               // when this process last resumed after a stall, in which it may have missed reports
+	hasMet    bool                    // this process has been in contact with the peer
+	ports     ports                   // on which this host's service listens, for the peer's pings
+	watches   []*watch                // one for each group with VIPs
+	links     links                   // the interfaces as last read
+	segments  map[segmentKey]*segment // the clients' networks, which the groups share
+	listening sync.WaitGroup          // the goroutines that hear offers
 }
 
 // New returns a host whose feature has yet to run.
@@ -129,6 +135,7 @@ func (h *Host) step(ctx context.Context, s pair.Status) time.Duration {
 	return h.stepApart(ctx, s)
 }
 
+// endSearch forgets all that was observed during a silence, so that none of it counts as evidence in the next.
 func (h *Host) endSearch() {
 	h.search = search{}
 	for _, w := range h.watches {
@@ -195,6 +202,7 @@ func (h *Host) stepApart(ctx context.Context, s pair.Status) time.Duration {
 		wait.Sleep(ctx, limit-silent)
 	}
 
+	// The round took time. If the peer has reported meanwhile, its results are void.
 	s = h.Votes.Status()
 	if ctx.Err() != nil || s.Mode == "" || (s.Contact != h.search.contact && !s.OneWay) {
 		return 0
@@ -216,7 +224,7 @@ func (h *Host) stepApart(ctx context.Context, s pair.Status) time.Duration {
 	switch {
 	case d.action != stay && h.search.isFresh():
 		return h.act(ctx, f, d)
-	case d.action != stay, h.isInconclusive(s):
+	case d.action != stay, h.isInconclusive(s): // the probes are too old or too few to act on
 		h.search.hurry = true
 		return 0
 	case !f.isApart() && h.seeks(s):

@@ -26,7 +26,7 @@ func (s unknownOwner) isPeer(mac net.HardwareAddr) bool {
 	return s.hasPeersAddress && slices.Equal(mac, s.mac) && time.Since(s.seen) < verifyInterval
 }
 
-// hasUnknownOwner is [groupFacts.hasUnknownOwner].
+// hasUnknownOwner reports whether a machine that may be the peer has just answered. Nobody is fenced meanwhile.
 func (p *probe) hasUnknownOwner() bool { return time.Since(p.unknownOwner.seen) < verifyInterval }
 
 // askAll sends a probe to all machines, and returns the peer's MAC address if that answers.

@@ -14,25 +14,29 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
+// A watch is this host's view of one group: on which networks its clients are, whether the interfaces to those work,
+// and what the probes for its VIPs have found. This file keeps the watches in line with the configuration and the
+// kernel. search.go and audit.go send the probes.
+
 // watch is what this host has observed for one group with VIPs.
 type watch struct {
 	*Group
-	status pair.Group
+	status pair.Group     // the group's votes and health at the last step
 	cfg    *config.Config // from which the next three follow
 
-	probes   []*probe
-	segments []*segment
-	linkDown error
+	probes   []*probe   // one for each network on which the VIPs are announced
+	segments []*segment // the clients' networks
+	linkDown error      // why no interface leads to any of them; else nil
 
-	downSince time.Time
+	downSince time.Time // when linkDown was last set
 	network   evidence  // at the end of the last round
 	troubled  time.Time // when the link was last down, or the network lost
-	wasLost   bool      // any of its networks, at the last look
+	wasLost   bool      // one of the networks was lost at the last look
 	lostAt    time.Time // when that was last so
-	released  time.Time // for a healthy peer
-	blocked   bool      // by the last [forecast]
-	blind     bool      // see [pair.Sight]
-	quiet     bool      // see [mustBeQuiet]
+	released  time.Time // when this host last left the group to a healthy peer
+	blocked   bool      // the last [forecast] says that this host would not take over
+	blind     bool      // the peer serves, and has never answered a probe, so that probes prove nothing
+	quiet     bool      // this host does not repeat its announcements
 	cutOff    *segment  // the network for which this host has made itself unhealthy; else nil
 	unplugged *segment  // the bridge whose lost cable counts as downtime; else nil
 	sightings
@@ -40,7 +44,7 @@ type watch struct {
 	// checksChanged is when this host's health or priority last changed. The cause may have hit the peer too, so its
 	// earlier offers no longer count.
 	checksChanged time.Time
-	mayHaveRival  bool // it has held while the hosts were apart, see [watch.announceAfterSplit]
+	mayHaveRival  bool // this host has held while the two were apart, so the peer may have drawn the clients
 
 	listeners     []*listener        // for offers, one on each network
 	stopListening context.CancelFunc // nil unless there are any
@@ -49,7 +53,7 @@ type watch struct {
 // links caches the state of the interfaces for one step.
 type links struct {
 	network        lan.Network
-	uplink, toPeer string // the last ones that had such a route
+	uplink, toPeer string // the interfaces that last had the default route, and the route to the peer
 	states         map[string]lan.Link
 	read           time.Time
 }
@@ -278,7 +282,8 @@ func (w *watch) lacksReference() bool {
 	return len(w.segments) > 0 && !isNew && w.evidence() == unknown
 }
 
-// wasCutOff is [pair.Sight.CutOff]. It outlasts the time that two hosts need to find each other.
+// wasCutOff reports whether this host has lately lacked the clients' network, which makes it lose against a peer that
+// has not. It outlasts the time that two hosts need to find each other.
 func (w *watch) wasCutOff(detect time.Duration) bool {
 	return time.Since(w.troubled) < 2*detect+2*time.Second
 }
