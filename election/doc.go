@@ -41,7 +41,7 @@
 //   - group: one Raft group with its state, members and commits, and what the groups know of their host.
 //
 // The remaining packages there hold data and pure functions (claimrecord, diagnose, dirtylog, downtime, eventquery,
-// lineage, rejoin), or serve the tests (grouptest).
+// lineage), or serve the tests (grouptest).
 //
 // # Files
 //

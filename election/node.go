@@ -17,13 +17,13 @@ import (
 	"github.com/vipd/vipd/election/beat"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/inspect"
+	"github.com/vipd/vipd/election/internal/diagnose"
 	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/internal/holders"
 	"github.com/vipd/vipd/election/internal/maintenance"
 	"github.com/vipd/vipd/election/internal/member"
 	"github.com/vipd/vipd/election/internal/pairing"
 	"github.com/vipd/vipd/election/internal/records"
-	"github.com/vipd/vipd/election/internal/rejoin"
 	"github.com/vipd/vipd/election/internal/report"
 	"github.com/vipd/vipd/election/internal/restore"
 	"github.com/vipd/vipd/election/internal/rpc"
@@ -187,7 +187,7 @@ func (n *Node) start() error {
 		return err
 	})
 	if err != nil {
-		err = hint.New(fmt.Sprintf("data directory: open the log and the snapshots: %v", err), datadir.WayOut(err, rejoin.Hint))
+		err = hint.New(fmt.Sprintf("data directory: open the log and the snapshots: %v", err), datadir.WayOut(err, diagnose.RejoinHint))
 		select {
 		case err = <-n.store.Lost():
 		default:

@@ -9,7 +9,7 @@ import (
 
 	bbolterrors "go.etcd.io/bbolt/errors"
 
-	"github.com/vipd/vipd/election/internal/rejoin"
+	"github.com/vipd/vipd/election/internal/diagnose"
 	"github.com/vipd/vipd/hint"
 )
 
@@ -22,7 +22,7 @@ const BeginAnew = "if the disk is well, let this host begin anew: stop vipd, emp
 
 // corruptError returns the error for a corrupt file in the data directory.
 func corruptError(path string, err error) error {
-	return hint.New(fmt.Sprintf("%s is damaged: %v", path, err), rejoin.Hint)
+	return hint.New(fmt.Sprintf("%s is damaged: %v", path, err), diagnose.RejoinHint)
 }
 
 // openError returns the error for a data directory that can't be opened, with a hint.

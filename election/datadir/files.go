@@ -19,7 +19,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/inspect"
-	"github.com/vipd/vipd/election/internal/rejoin"
+	"github.com/vipd/vipd/election/internal/diagnose"
 	"github.com/vipd/vipd/election/raftlog"
 	"github.com/vipd/vipd/hint"
 )
@@ -95,7 +95,7 @@ func OpenGroup(dir string, begun bool, log *zap.Logger) (Disk, error) {
 	_, err := os.Lstat(path)
 	switch {
 	case begun && errors.Is(err, fs.ErrNotExist):
-		return nil, hint.New(path+" is missing, and with it this host's votes in a VIP group", rejoin.Hint)
+		return nil, hint.New(path+" is missing, and with it this host's votes in a VIP group", diagnose.RejoinHint)
 	case !begun && err == nil:
 		if err := errors.Join(os.Remove(path), syncDir(dir)); err != nil {
 			return nil, openError(path, err)

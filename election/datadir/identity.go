@@ -9,7 +9,7 @@ import (
 	boltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/rejoin"
+	"github.com/vipd/vipd/election/internal/diagnose"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/trust"
 )
@@ -55,7 +55,7 @@ func (s *Store) Identify(here string) (Identity, error) {
 		id = Identity{ID: NewID(), Machine: here}
 		return id, s.put(keyIdentity, id)
 	case err != nil:
-		return id, hint.New(fmt.Sprintf("data directory: read the identity: %v", err), rejoin.Hint)
+		return id, hint.New(fmt.Sprintf("data directory: read the identity: %v", err), diagnose.RejoinHint)
 	case id.Cluster != "" && id.Credentials == nil:
 		return id, cluster.Mistake("the data directory was created by a version of vipd without TLS",
 			"stop vipd, empty the data directory, start vipd, and run the join command that `vipd token create` prints on a member; "+
@@ -80,10 +80,10 @@ func (s *Store) Identify(here string) (Identity, error) {
 func (s *Store) BelongsTo(own Identity) error {
 	var id Identity
 	if err := s.identity(&id); err != nil {
-		return hint.New(fmt.Sprintf("data directory: read the owner of a group's log: %v", err), rejoin.Hint)
+		return hint.New(fmt.Sprintf("data directory: read the owner of a group's log: %v", err), diagnose.RejoinHint)
 	}
 	if id.ID != own.ID || id.Cluster != own.Cluster {
-		return hint.New("data directory: a group's log belongs to another member or another group", rejoin.Hint)
+		return hint.New("data directory: a group's log belongs to another member or another group", diagnose.RejoinHint)
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-// Package diagnose derives the diagnostics about a host's disk and membership.
+// Package diagnose derives the diagnostics and the advice about a host's disk and membership.
 package diagnose
 
 import (
@@ -10,6 +10,11 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/trust"
 )
+
+// RejoinHint is the advice for a member whose files cannot be trusted. It can discard them, since the other members
+// have all of its data.
+const RejoinHint = "if the disk is healthy, rejoin this host: stop vipd, empty the data directory, start vipd, " +
+	"and run the join command that `vipd token create` prints on a member; the host replaces its old membership"
 
 // Host is what a host knows beyond the status and the replicated state.
 type Host struct {
@@ -62,7 +67,7 @@ func (h Host) lostMembers(s cluster.Status) []diag.Diagnostic {
 		switch {
 		case m.ID == s.ID || why == nil:
 		case errors.Is(why, trust.ErrLostData):
-			lost = append(lost, diag.DataLost(m.Name, m.Address, h.rejoinHint(s)))
+			lost = append(lost, diag.DataLost(m.Name, m.Address, h.lostDataHint(s)))
 		case s.Leader.ID != "":
 			lost = append(lost, diag.ForeignCluster(m.Name, m.Address))
 		}
@@ -70,8 +75,8 @@ func (h Host) lostMembers(s cluster.Status) []diag.Diagnostic {
 	return lost
 }
 
-// rejoinHint says how a member that has lost its data can rejoin.
-func (h Host) rejoinHint(s cluster.Status) string {
+// lostDataHint says how a member that has lost its data can rejoin.
+func (h Host) lostDataHint(s cluster.Status) string {
 	switch {
 	case s.Leader.ID == "":
 		return "it can join again when there is a leader: start the members that are off; " +

@@ -12,8 +12,8 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/diagnose"
 	"github.com/vipd/vipd/election/internal/group"
-	"github.com/vipd/vipd/election/internal/rejoin"
 	"github.com/vipd/vipd/election/internal/restore"
 	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
@@ -127,7 +127,7 @@ func Load(st *datadir.Store) (p Stored, err error) {
 		err = json.Unmarshal(b, &p)
 	}
 	if err != nil && err.Error() != "not found" { // the text that Raft requires of a store
-		return p, hint.New("data directory: read the votes of the pair: "+err.Error(), rejoin.Hint)
+		return p, hint.New("data directory: read the votes of the pair: "+err.Error(), diagnose.RejoinHint)
 	}
 	return p, nil
 }

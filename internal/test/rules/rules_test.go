@@ -34,7 +34,7 @@ var daemonLayers = [][]string{
 
 // electionLayers lists the packages in election/internal that use one another, the lowest layer first.
 var electionLayers = [][]string{
-	{"claimrecord", "diagnose", "eventquery", "group", "lineage", "rejoin"},
+	{"claimrecord", "diagnose", "eventquery", "group", "lineage"},
 	{"dirtylog", "downtime", "rpc"},
 	{"claims", "holders", "maintenance", "records", "report", "restore", "storevote", "switchover", "tenure", "timing"},
 	{"member", "pairing", "pki"},
