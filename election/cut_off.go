@@ -50,7 +50,7 @@ func (n *Node) stayIneligible(ctx context.Context) {
 	defer n.reporter.SetCutOff(false)
 	for ctx.Err() == nil {
 		if n.group.Leading() {
-			n.stepDown(ctx)
+			n.releaseAndMakeWay(ctx)
 		}
 		if _, err := n.host.dirty.Write(ctx, nil); err == nil || errors.Is(err, dirty.ErrEarlierRelease) {
 			return
@@ -59,11 +59,11 @@ func (n *Node) stayIneligible(ctx context.Context) {
 	}
 }
 
-// stepDown ends the term of a leader whose lease is running out. If nothing runs here by then, it records a release,
-// since the successor may be unable to ask.
+// releaseAndMakeWay ends the term of a leader whose lease is running out. If nothing runs here by then, it records a
+// release, since the successor may be unable to ask.
 //
 //nolint:contextcheck // each commit takes a second at most
-func (n *Node) stepDown(ctx context.Context) {
+func (n *Node) releaseAndMakeWay(ctx context.Context) {
 	term := n.group.Raft.CurrentTerm()
 	lapsing, cancel := context.WithTimeout(ctx, group.BriefTimeout+2*n.group.Detect())
 	defer cancel()
@@ -77,7 +77,7 @@ func (n *Node) stepDown(ctx context.Context) {
 	if err == nil && n.mover.Intend(diag.CutOff, cluster.ByItself) == nil {
 		_ = n.mover.HandOver(ctx, to, term) // a failure forces an election
 	}
-	n.group.Protocol.Abdicate(term)
+	n.group.StepDown(term, diag.CutOff)
 }
 
 // runsNothing reports whether this host would tell the group's next holder that it is clean.

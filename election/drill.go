@@ -61,5 +61,5 @@ func (n *Node) Drills() []cluster.Drill { return n.group.Machine.State().Drills 
 // That is safe, because it never opens the gate and only loses messages.
 func (n *Node) Vanish(d time.Duration) {
 	n.peers.Port.Mute(d)
-	n.group.Protocol.Abdicate(n.group.Raft.CurrentTerm())
+	n.group.StepDown(n.group.Raft.CurrentTerm(), "a drill simulates a crash")
 }

@@ -303,7 +303,7 @@ func (n *Node) Part(ctx context.Context) {
 // exit.
 func (n *Node) Close() error {
 	n.reporter.SetCondition(report.Condition{Fitness: lease.Unable, Reason: "stopping"})
-	n.group.Protocol.Abdicate(n.group.Raft.CurrentTerm())
+	n.group.StepDown(n.group.Raft.CurrentTerm(), "the group is stopping")
 	closed := make(chan error, 1)
 	go func() { closed <- n.shutDown() }()
 	select {

@@ -72,6 +72,19 @@ func (g *Group) Leading() bool {
 	return !g.Protocol.HasAbdicated(term) && !g.Protocol.IsSilent(term)
 }
 
+// StepDown gives up the lease of term for good, and returns with the gate closed (Rule "abdication"). The parts of a
+// node abdicate only through this method. reason goes to the debug log if this member was leading.
+//
+// Raft still regards the member as the leader. Unless the caller hands the leadership over, the member stops sending
+// heartbeats after 2 T, which forces an election.
+func (g *Group) StepDown(term uint64, reason string) {
+	wasLeading := g.Leading()
+	g.Protocol.Abdicate(term)
+	if wasLeading {
+		g.Log.Debug("this host has stepped down as the leader", zap.Uint64("term", term), zap.String("reason", reason))
+	}
+}
+
 // Leader returns the leader as raft knows it; empty without a leader.
 func (g *Group) Leader() raft.ServerID {
 	_, id := g.Raft.LeaderWithID()

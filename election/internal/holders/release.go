@@ -27,7 +27,7 @@ func (h *History) holdAgain(ctx context.Context, term uint64) error {
 		return nil
 	}
 	if released && len(h.group.View.Voters()) > 1 {
-		h.group.Protocol.Abdicate(term)
+		h.group.StepDown(term, "this host has released the VIPs in this term")
 		return errTermReleased
 	}
 	h.releases.revoked.Store(term)

@@ -72,7 +72,7 @@ func (r *Sync) syncMembers(ctx context.Context) error {
 		return cluster.ErrNoLeader
 	}
 	if st.Leaving == string(r.group.Self) {
-		r.group.Protocol.Abdicate(r.group.Raft.CurrentTerm())
+		r.group.StepDown(r.group.Raft.CurrentTerm(), "this host is being removed from the cluster")
 		return nil
 	}
 	for _, s := range r.group.View.Configuration().Servers {

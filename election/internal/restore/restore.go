@@ -101,7 +101,7 @@ func (m *Marks) withdraw(groups []*group.Group, isNew bool) {
 	for _, g := range groups {
 		g.Protocol.SetRestored(true, "")
 		if g.Raft.State() == raft.Leader && len(g.View.Voters()) > 1 { // nobody could replace the only voter
-			g.Protocol.Abdicate(g.Raft.CurrentTerm())
+			g.StepDown(g.Raft.CurrentTerm(), "the log of this host cannot be trusted")
 		}
 	}
 	m.restoreChanged.Send()

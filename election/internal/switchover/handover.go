@@ -146,7 +146,7 @@ func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) er
 	case term != now:
 		return fmt.Errorf("hand over to %s: the lease was of term %d, and this is term %d", to.Name, term, now)
 	}
-	v.group.Protocol.Abdicate(term)
+	v.group.StepDown(term, "switchover to "+to.Name)
 	failed := v.replicator.Outcome(v.group.Raft.LeadershipTransferToServer(raft.ServerID(to.ID), raft.ServerAddress(to.Address)))
 	ctx, cancel := context.WithTimeout(ctx, 2*v.group.Detect())
 	defer cancel()
