@@ -41,8 +41,6 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
-// The methods in this file run on every host.
-
 // Config configures a [Node]. All fields are required unless noted otherwise.
 type Config struct {
 	Name     string         // unique in the cluster
@@ -121,45 +119,68 @@ type Node struct {
 func Open(cfg Config) (*Node, error) {
 	cfg.closeGate()
 	st := &datadir.Store{Disk: cfg.Disk}
-	id, err := identify(st, cfg)
-	if err == nil && cfg.Resume != nil && string(cfg.Resume.Lease.Self) != id.ID {
-		err = errForeignRecord
-	}
-	if err == nil && cfg.Left && !id.Left && id.Cluster == "" {
-		id.Left = true
-		err = st.SetIdentity(id)
-	}
-	stored := restore.LoadMarks(st)
-	var votes pairing.Stored
-	if err == nil {
-		votes, err = pairing.Load(st)
-	}
-	if err == nil {
-		err = pairing.RewindCluster(st, &id, &votes)
-	}
-	if r := &stored.Restore; votes.Discard { // the marks may not say so yet
-		r.All = true
-		r.Shared = true
-		r.Diverged = true
-		r.Yielded = true
-	}
-	if err == nil && stored.Restore.Discards() {
-		err = restore.DiscardLogs(st, &id, &stored, votes.Kept())
-	}
-	if err == nil && votes.Discard {
-		votes.Discard = false
-		err = pairing.Save(st, votes)
-	}
+	stored, err := loadDataDir(st, cfg)
 	if err != nil {
 		return nil, errors.Join(err, st.Close())
 	}
-	n := newDefaultGroup(cfg, id, stored, votes)
+	n := newDefaultGroup(cfg, stored.identity, stored.marks, stored.votes)
 	if err := n.start(); err != nil {
 		n.host.close()
 		return nil, errors.Join(err, n.store.Close())
 	}
 	n.host.port.Open()
 	return n, nil
+}
+
+// storedState is what the data directory holds besides the logs.
+type storedState struct {
+	identity datadir.Identity
+	marks    restore.StoredMarks // show whether this host was restored from a backup
+	votes    pairing.Stored      // the casting votes of a pair
+}
+
+// loadDataDir reads the stored state. It also rewinds or discards the logs if an earlier run has asked for that, which
+// is possible only before Raft starts.
+func loadDataDir(st *datadir.Store, cfg Config) (storedState, error) {
+	id, err := identify(st, cfg)
+	if err != nil {
+		return storedState{}, err
+	}
+	if cfg.Resume != nil && string(cfg.Resume.Lease.Self) != id.ID {
+		return storedState{}, errForeignRecord
+	}
+	if cfg.Left && !id.Left && id.Cluster == "" {
+		id.Left = true
+		if err := st.SetIdentity(id); err != nil {
+			return storedState{}, err
+		}
+	}
+	marks := restore.LoadMarks(st)
+	votes, err := pairing.Load(st)
+	if err != nil {
+		return storedState{}, err
+	}
+	if err := pairing.RewindCluster(st, &id, &votes); err != nil {
+		return storedState{}, err
+	}
+	if r := &marks.Restore; votes.Discard { // the marks may not say so yet
+		r.All = true
+		r.Shared = true
+		r.Diverged = true
+		r.Yielded = true
+	}
+	if marks.Restore.Discards() {
+		if err := restore.DiscardLogs(st, &id, &marks, votes.Kept()); err != nil {
+			return storedState{}, err
+		}
+	}
+	if votes.Discard {
+		votes.Discard = false
+		if err := pairing.Save(st, votes); err != nil {
+			return storedState{}, err
+		}
+	}
+	return storedState{identity: id, marks: marks, votes: votes}, nil
 }
 
 // Set replaces the settings and reports them to the cluster. It does not block.
