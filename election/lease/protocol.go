@@ -21,8 +21,8 @@ type Gate interface {
 	SetDeadline(boottime int64)
 }
 
-// ErrQuarantine is the refusal of a member that has just started. Peers recognize it by its text, which is the same in
-// all releases.
+// ErrQuarantine is the refusal of a member that has just started. Its text must not change, because peers of earlier
+// releases recognize it by that.
 var ErrQuarantine = errors.New("started less than detect ago: promises from before are forgotten and may still run")
 
 var (

@@ -109,10 +109,13 @@ type refusal struct {
 	None    bool   `json:"no_leader,omitempty"`
 	Unknown bool   `json:"unknown,omitempty"` // the request named something that does not exist
 	Removed bool   `json:"removed,omitempty"` // the caller was removed from the cluster
+	// Quarantine stands for [lease.ErrQuarantine]. Earlier releases neither send nor read it, and go by Message.
+	Quarantine bool `json:"quarantine,omitempty"`
 }
 
 func toRefusal(err error) refusal {
 	r := refusal{Message: err.Error(), Hint: hint.Of(err), None: errors.Is(err, cluster.ErrNoLeader), Removed: errors.Is(err, cluster.ErrRemoved)}
+	r.Quarantine = errors.Is(err, lease.ErrQuarantine)
 	_, r.Unknown = errors.AsType[*cluster.UnknownError](err)
 	var leader redirect
 	if errors.As(err, &leader) {
@@ -131,7 +134,7 @@ func (r refusal) err() error {
 		return cluster.Unknown(r.Message, r.Hint)
 	case r.Removed:
 		return link.Refuse(cluster.ErrRemoved, r.Message, r.Hint)
-	case r.Message == lease.ErrQuarantine.Error():
+	case r.Quarantine, r.Message == lease.ErrQuarantine.Error(): // an earlier release sends only the text
 		return lease.ErrQuarantine
 	case r.Hint != "":
 		return hint.New(r.Message, r.Hint)
