@@ -44,6 +44,8 @@ type rig struct {
 	dog     watchdogtest.Kernel
 	file    atomic.Pointer[config.Config]
 
+	listeners sync.Map // address → *pipeListener
+
 	calls  []hooks.Event // of the fence script or agent
 	result func() error  // of each such call
 }
@@ -93,13 +95,23 @@ func (r *rig) openHost() *Host {
 }
 
 func (r *rig) startNode() *election.Node {
+	node := r.runNode("vm1", ownAddress)
+	_, err := node.Init(r.t.Context())
+	r.must(err)
+	time.Sleep(4 * detect)
+	return node
+}
+
+// runNode runs a host that belongs to no cluster yet, until the test ends.
+func (r *rig) runNode(name string, address netip.AddrPort) *election.Node {
 	disk, err := datadir.Open(testkit.MemoryDir(r.t), zap.NewNop())
 	r.must(err)
+	listener := &pipeListener{address: address, conns: make(chan net.Conn), done: r.t.Context().Done()}
+	r.listeners.Store(address.String(), listener)
 	node, err := election.Open(election.Config{
-		Name: "vm1", Version: "test", Address: ownAddress, Detect: detect, Disk: disk, Gate: noGate{}, Log: zap.NewNop(),
-		Listener: idleListener(r.t.Context().Done()), Wire: trusttest.Plain{Now: time.Now},
-		Dial: func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed },
-		Now:  func() lease.Instant { return lease.Instant(time.Now().UnixNano()) },
+		Name: name, Version: "test", Address: address, Detect: detect, Disk: disk, Gate: noGate{}, Log: zap.NewNop(),
+		Listener: listener, Dial: r.dial, Wire: trusttest.Plain{Now: time.Now},
+		Now: func() lease.Instant { return lease.Instant(time.Now().UnixNano()) },
 	})
 	r.must(err)
 	node.SetCondition(election.Condition{Fitness: lease.Ready})
@@ -108,10 +120,31 @@ func (r *rig) startNode() *election.Node {
 			r.t.Error(err)
 		}
 	})
-	_, err = node.Init(r.t.Context())
-	r.must(err)
-	time.Sleep(4 * detect)
 	return node
+}
+
+// listener returns nil if no host has the address.
+func (r *rig) listener(address string) *pipeListener {
+	found, _ := r.listeners.Load(address)
+	l, _ := found.(*pipeListener)
+	return l
+}
+
+func (r *rig) dial(ctx context.Context, address string) (net.Conn, error) {
+	l := r.listener(address)
+	if l == nil {
+		return nil, net.ErrClosed
+	}
+	here, there := net.Pipe()
+	if l.wrap != nil {
+		here = l.wrap(here)
+	}
+	select {
+	case l.conns <- there:
+		return here, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
 }
 
 func (r *rig) reload(file *config.Config) {
@@ -146,13 +179,22 @@ type noGate struct{}
 
 func (noGate) SetDeadline(int64) {}
 
-// idleListener gets no connection, and ends with its channel.
-type idleListener <-chan struct{}
+// pipeListener accepts connections in memory, until done is closed.
+type pipeListener struct {
+	address netip.AddrPort
+	conns   chan net.Conn
+	done    <-chan struct{}
+	wrap    func(net.Conn) net.Conn // replaces the caller's end of each connection; may be nil
+}
 
-func (idleListener) Addr() net.Addr { return net.TCPAddrFromAddrPort(ownAddress) }
-func (idleListener) Close() error   { return nil }
+func (l *pipeListener) Addr() net.Addr { return net.TCPAddrFromAddrPort(l.address) }
+func (*pipeListener) Close() error     { return nil }
 
-func (l idleListener) Accept() (net.Conn, error) {
-	<-l
-	return nil, net.ErrClosed
+func (l *pipeListener) Accept() (net.Conn, error) {
+	select {
+	case conn := <-l.conns:
+		return conn, nil
+	case <-l.done:
+		return nil, net.ErrClosed
+	}
 }

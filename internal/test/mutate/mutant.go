@@ -158,7 +158,11 @@ func (r *rewriter) wrap(n ast.Node, change, before, after string) {
 	if (text == "err != nil" || text == "err == nil") && (!r.wiring || r.system) {
 		return // few of the system's errors can be had in a test
 	}
-	r.mutants = append(r.mutants, mutant{r.file + " " + r.function + ": " + change, r.file, r.function, r.set.Position(n.Pos()).Line})
+	name := r.file + " " + r.function + ": " + change
+	if !r.makes(name) {
+		return
+	}
+	r.mutants = append(r.mutants, mutant{name, r.file, r.function, r.set.Position(n.Pos()).Line})
 	number := strconv.Itoa(len(r.mutants))
 	fill := strings.NewReplacer("%s", "mutant_("+number+")", "%d", number).Replace
 	r.edits = append(r.edits,

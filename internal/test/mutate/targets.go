@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"slices"
+	"strings"
 )
 
 // target is what of a package is changed, and which tests must notice.
@@ -11,6 +12,8 @@ type target struct {
 	files     []string // in dir or below it
 	functions []string // in which safety is decided; the others say when, not whether. Nil means all but except.
 	except    []string
+	only      []string // if not nil, make only the changes whose names contain one of these
+	skip      []string // leave out the changes whose names contain one of these, because another target has them
 	testedIn  string   // the package of the tests, if it is not dir
 	tests     []string // files of tests that must notice
 	slow      string   // tests in them that take seconds, as a regular expression
@@ -30,6 +33,12 @@ func (t target) testDir() string { return cmp.Or(t.testedIn, t.dir) }
 
 func (t target) changes(function string) bool {
 	return (t.functions == nil || slices.Contains(t.functions, function)) && !slices.Contains(t.except, function)
+}
+
+// makes reports whether the change with this name belongs to the target.
+func (t target) makes(name string) bool {
+	matches := func(part string) bool { return strings.Contains(name, part) }
+	return (t.only == nil || slices.ContainsFunc(t.only, matches)) && !slices.ContainsFunc(t.skip, matches)
 }
 
 var targets = slices.Concat(leaseTargets, daemonTargets, internalTargets)

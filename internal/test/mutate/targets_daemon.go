@@ -41,7 +41,11 @@ var daemonTargets = []target{
 		files: []string{"scripts.go"}, tests: []string{"ended_agent_test.go"}, functions: []string{"stopAfterAgent"},
 	},
 	{
-		dir: "daemon", wiring: true, plain: true, testedIn: "internal/test/simulate",
+		dir: "daemon/internal/service", wiring: true, plain: true, only: forEarlierMembers,
+		files: []string{"dirty.go", "earlier_releases.go"}, tests: []string{"earlier_releases_test.go"},
+	},
+	{
+		dir: "daemon", wiring: true, plain: true, testedIn: "internal/test/simulate", skip: forEarlierMembers,
 		files: []string{
 			"restart.go", "resume.go", "internal/cloudclaim/cloudclaim.go", "internal/service/dirty.go", "internal/service/earlier_releases.go",
 			"internal/service/confirm.go", "internal/service/end.go", "internal/service/fence.go",
@@ -59,8 +63,6 @@ var daemonTargets = []target{
 			"checkNotReplaced", "load", "take", "notify", "unitsOfOthers", "finalReport", "fenceTimeout", "checkCanFence", "checkIdentified", "deviceKey",
 			"Claim", "Survey", "checkTarget", "Device", "isOff", "runAgent", "runFence", "defers", "started", "fenceObstacle",
 			"stopAfterAgent",
-			// This needs a member of an earlier release.
-			"fetchUnstopped",
 			// These only report.
 			"dirtyDiagnostics", "Complete", "cloudDiagnostics", "obstacles", "measure",
 			"fencing", "testFenceDevice", "MissingTargets", "Restarted", "hasRecordedTerm", "restartRefusal",
@@ -79,3 +81,6 @@ var daemonTargets = []target{
 		tests: []string{"spreader_test.go", "failover_test.go", "view_test.go"},
 	},
 }
+
+// forEarlierMembers names the changes that only a member of an earlier release can notice. The simulator has none.
+var forEarlierMembers = []string{"KeepStopFailure", "awaitRecordedFailure", "fetchUnstopped"}
