@@ -12,25 +12,22 @@ import (
 	"github.com/vipd/vipd/election/internal/group"
 )
 
-// Each named group has its own node on every member of the cluster, with its
-// own log, lease and votes. A host that does not configure the group acts as a
-// witness in it. The node shares the identity, certificate and port with the
-// default group's node, and its membership follows the cluster's, see
-// [member.Sync.syncMembers].
+// This file opens named groups. Each has its own node on every member of the cluster, with its own log, lease and
+// votes. A host that does not configure the group acts as a witness in it. The node shares the identity, certificate
+// and port with the default group's node, and its membership follows the cluster's.
 //
-// A group must never have two logs, since each could elect a holder. A log is
+// A group must never have two logs, since each could elect a holder (Rule "one log", model/founding.pml). A log is
 // therefore initialized in only two ways:
-//   - The cluster's log names the group's initial voters. Each of them,
-//     including an object-store witness, starts with an entry that names the
-//     same voters, see internal/member/founding.go.
-//   - Every other member starts with an empty log and receives the entries from
-//     the group's leader.
 //
-// A member does this only once, and records it in its identity before it
-// participates. If the log later disappears, the member has lost its votes and
-// refuses to start.
+//   - The cluster's log names the group's initial voters, its founders. Each of them, including an object-store
+//     witness, starts with an entry that names the same voters.
+//   - Every other member starts with an empty log and receives the entries from the group's leader.
+//
+// A member does this only once, and records it in its identity before it participates. If the log later disappears, the
+// member has lost its votes and refuses to start.
 
-// Rests reports whether a group is dormant, see [cluster.State.Rests].
+// Rests reports whether a group is dormant: no host configures it any more and its members are up to date, so that no
+// member runs it.
 func (n *Node) Rests(g cluster.Group) bool { return n.host.shared.Cluster.Machine.State().Rests(g.ID) }
 
 // Groups returns this host's named groups: those whose logs it has initialized, and those that the cluster has
@@ -45,6 +42,7 @@ func (n *Node) HasBegun(g cluster.Group) bool { return n.identity.HasBegun(g) }
 // [datadir.OpenGroup].
 func (n *Node) OpenGroup(g cluster.Group, cfg Config) (*Node, error) {
 	cfg.closeGate()
+	// A change of detect reaches only the groups that are listed as running, so none may happen until this one is.
 	release := n.host.timing.Hold()
 	defer release()
 	cfg.Name = n.group.Name
@@ -82,6 +80,7 @@ func (n *Node) initLog() error {
 	if err := n.bootstrapLog(); err != nil {
 		return fmt.Errorf("begin the log of group %s: %w", n.group.Info.Name, err)
 	}
+	// This comes last. After a crash before it, the log has not voted yet, and the next start begins it again.
 	return n.identity.Change(func(id *datadir.Identity) error {
 		id.Begun = append(slices.Clone(id.Begun), n.group.Info)
 		setPausedIn(id, n.group.Info, id.Paused)
@@ -99,6 +98,8 @@ func (n *Node) bootstrapLog() error {
 	if len(first.Servers) == 1 && n.Restored() && n.host.marks.RestoreState().Shared {
 		return nil // this host may have done so before, and would elect itself
 	}
+	// The entry must be the same on all founders, so it comes from the cluster's record and not from the present
+	// members.
 	if err := raft.BootstrapCluster(n.raftConfig(), n.store, n.store, n.store, nil, first); err != nil || len(first.Servers) > 1 {
 		return err
 	}

@@ -15,15 +15,21 @@ import (
 	"github.com/vipd/vipd/election/internal/rpc"
 )
 
+// This file has what a named group does differently from the default group. The default group's log carries the state
+// of the cluster: its members, certificates and groups. A named group only elects the holder of its own VIPs, and
+// copies its members and voters from the cluster.
+
 // namedGroup is the [role] of a named group.
 type namedGroup struct {
-	group      *group.Group
-	host       *localHost
-	memberSync *member.Sync
+	group      *group.Group // this host's instance of the named group
+	host       *localHost   // the parts that all groups on this host share
+	memberSync *member.Sync // copies the cluster's members while this host leads the group
 }
 
+// load has nothing to read: access to this host is decided by the default group's log.
 func (*namedGroup) load() {}
 
+// route adds nothing to the calls that every group serves.
 func (*namedGroup) route(*rpc.Router) {}
 
 func (r *namedGroup) run(ctx context.Context, g *errgroup.Group, _ *sync.WaitGroup, _ *rpc.Router) {
@@ -33,6 +39,7 @@ func (r *namedGroup) run(ctx context.Context, g *errgroup.Group, _ *sync.WaitGro
 	})
 }
 
+// close takes the group off the host's list first, so that nothing finds it there without its other parts.
 func (r *namedGroup) close() {
 	r.group.Host.Groups.Remove(r.group)
 	r.host.roster.RemoveGroup(r.group)
@@ -45,11 +52,14 @@ func (r *namedGroup) removeData() error {
 	return nil
 }
 
-// MayVote allows only the cluster's voters.
+// MayVote allows only the cluster's voters. The cluster decides when a second host or a witness gets its vote, and a
+// group with other voters could lose its quorum while the cluster has one.
 func (r *namedGroup) MayVote(waiting []raft.ServerID) []raft.ServerID {
 	return slices.DeleteFunc(waiting, func(id raft.ServerID) bool { return !r.group.Host.Cluster.IsVoter(id) })
 }
 
+// Witness returns the group's own object in the store of the cluster's witness. The object has a log and a vote, so
+// groups cannot share one.
 func (r *namedGroup) Witness() cluster.Witness { return r.host.Witness().For(r.group.Info.ID) }
 
 func (r *namedGroup) paused(id datadir.Identity) bool {
@@ -60,4 +70,5 @@ func (r *namedGroup) setPaused(id *datadir.Identity, paused bool) {
 	setPausedIn(id, r.group.Info, paused)
 }
 
+// ReportedGroups returns nil, since a host reports its groups only to the default group.
 func (*namedGroup) ReportedGroups() []string { return nil }

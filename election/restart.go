@@ -15,14 +15,25 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// The methods in this file run on every host.
+// This file carries a node across `vipd restart`, which replaces the process without a failover (Rule "restart" in
+// docs/design.md). The steps are:
+//
+//  1. A leader announces the restart, so that the other members do not elect a successor meanwhile.
+//  2. The old process suspends the node, and gets a [Record] of its promises, its lease and its progress.
+//  3. The new process opens the node with that record. It leaves the gate open, and needs no quarantine, the pause in
+//     which a started member waits out the promises that it has forgotten.
+//  4. Raft starts as a follower, so a previous leader campaigns at once. It must win before the inherited lease ends.
+//
+// Safety rests only on steps 2 and 3. If the others fail, the lease expires as after a crash.
 
 // RestartTimeout is how long the members wait for a leader that has announced its restart.
 const RestartTimeout = 3 * time.Second
 
+// errForeignRecord refuses a record whose promises and lease are not this member's.
 var errForeignRecord = errors.New("the previous process was another member than the one in the data directory")
 
-// newProtocol returns the lease state of a node that is opened.
+// newProtocol returns the lease state of a node that is opened. It passes the bound, the longest detect that any member
+// may use, because the quarantine must last that long. The caller then sets the present detect.
 func newProtocol(cfg Config, self raft.ServerID, bound time.Duration, view *lease.View) *lease.Protocol {
 	if cfg.Resume == nil {
 		return lease.NewProtocol(self, bound, cfg.Now, view, cfg.Gate)
@@ -30,14 +41,16 @@ func newProtocol(cfg Config, self raft.ServerID, bound time.Duration, view *leas
 	return lease.ResumeProtocol(cfg.Resume.Lease, bound, cfg.Now, view, cfg.Gate)
 }
 
-// closeGate closes the gate, unless its deadline is inherited.
+// closeGate closes the gate, unless its deadline is inherited. Opening a node begins with that, since a crashed process
+// may have left the gate open, and reading the disk may fail or hang.
 func (cfg Config) closeGate() {
 	if cfg.Resume == nil {
 		cfg.Gate.SetDeadline(0)
 	}
 }
 
-// inherit prepares an assembled node for r, which may be nil.
+// inherit prepares an assembled node for r, which may be nil. A holder's tenure continues, so that the restart does not
+// count as downtime.
 func (n *Node) inherit(r *Record) {
 	n.group.Resumed.Record = (*group.Record)(r)
 	n.group.Resumed.Replaying.Store(r != nil)
@@ -72,6 +85,7 @@ func (n *Node) AnnounceRestart(ctx context.Context) {
 	}
 }
 
+// handleRestart answers [Node.AnnounceRestart]. It has an effect only if the caller is this member's leader.
 func (n *Node) handleRestart(ctx context.Context, _ rpc.None) error {
 	n.group.Protocol.AwaitRestart(raft.ServerID(rpc.CallerOf(ctx).ID), RestartTimeout)
 	return nil
@@ -84,6 +98,7 @@ func (n *Node) Suspend() (r Record, abandon func()) {
 	r.Applied = n.group.Raft.AppliedIndex()
 	r.Paired = n.host.pairing.IsActive()
 	r.Runs = n.tenures.EncodeEndedRuns()
+	// This comes last: it keeps the protocol's lock, which some of the calls above need.
 	r.Lease, abandon = n.group.Protocol.Suspend()
 	return r, abandon
 }
@@ -109,6 +124,8 @@ func (n *Node) resume(ctx context.Context) {
 	n.group.Changed.Until(ctx, func() bool {
 		return !n.group.IsMember() || n.group.Leading() || (n.group.Leader() != "" && n.group.Raft.AppliedIndex() >= r.Applied)
 	})
+	// Raft counts an entry as applied once it has queued it for the state machine. A leader can wait for that queue
+	// with a barrier; a follower can only give it some time.
 	applied := false
 	if n.group.Leading() {
 		n.group.AfterElections(ctx, func() { applied = n.replicator.Barrier(ctx) == nil })

@@ -8,6 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// This file has the timers that pace the heartbeat batches. An idle daemon does little else than wake for them, so the
+// kind of timer decides its CPU time. A timer that fires late can cost a lease, but never extends one.
+
 // Alarm creates a sleep function that blocks for a positive duration d or until
 // ctx is done. That function must not be called concurrently.
 type Alarm func(ctx context.Context) (wait func(d time.Duration))
@@ -40,10 +43,12 @@ func KernelAlarm(ctx context.Context) func(time.Duration) {
 		return slow
 	}
 	var (
-		length  unix.ItimerSpec
-		started bool
+		length  unix.ItimerSpec // of the present sleep
+		started bool            // the timer is armed for the present sleep
 	)
-	over := func(fd uintptr) bool { // called once to arm the timer, and again when it fires
+	// over is called once to arm the timer, and again when it fires. The file is never read, which saves a system call:
+	// arming the timer resets it.
+	over := func(fd uintptr) bool {
 		if started {
 			return true
 		}

@@ -14,6 +14,13 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
+// This file is the sending side of the batcher. It keeps one connection to each member, and every 0.15 T it sends a
+// batch on each: one message with the heartbeats of all groups that this host leads. T is the failure detection
+// timeout.
+//
+// A leader's lease counts from the send time of an acknowledged heartbeat. So the clock is read before a batch is
+// written, and a connection is used only if the member that was dialled has authenticated on it.
+
 // Guard is the per-group interface that the batcher uses. Only Hear may block.
 type Guard interface {
 	// Speak returns the heartbeat that is due to a member, false if none is. now is its send time.
@@ -34,9 +41,9 @@ type Guard interface {
 
 // Config configures a [Beat].
 type Config struct {
-	Detect  time.Duration // failure detection timeout, T
-	Address string        // this host's peer address
-	Now     func() lease.Instant
+	Detect  time.Duration        // failure detection timeout, T
+	Address string               // this host's peer address
+	Now     func() lease.Instant // the clock of the leases, for the send times
 	// Dial connects to the member at address, and fails if it does not support
 	// batched heartbeats. It must return when ctx is done.
 	Dial func(ctx context.Context, address string) (net.Conn, raft.ServerID, error)
@@ -54,10 +61,11 @@ type Beat struct {
 	end     context.CancelFunc
 	running sync.WaitGroup
 
-	mu     sync.Mutex
-	groups []group     // copy-on-write
-	conns  []*peerConn // outgoing connections; copy-on-write
-	count  uint64      // connections opened so far
+	mu sync.Mutex
+	// groups and conns are replaced, never modified, so that a tick can use them without holding mu.
+	groups []group
+	conns  []*peerConn // the established outgoing connections
+	count  uint64      // connections opened so far, from which each gets its number
 	dials  map[raft.ServerID]dialState
 }
 
@@ -67,10 +75,11 @@ type dialState struct {
 	since time.Time // last attempt, or first call of Line after an idle period
 }
 
+// group is a group that has joined the batcher.
 type group struct {
-	name   string
+	name   string // identifies the group in a batch
 	guard  Guard
-	isMute func() bool
+	isMute func() bool // reports whether a drill simulates a crash of this host in the group
 }
 
 // New returns a batcher with no groups. The caller must call Close.
@@ -165,14 +174,17 @@ func (b *Beat) send() bool {
 	return spoke
 }
 
-// Line implements [lease.Beat]. If there is no connection to the member, it
-// dials one second after the first call and then at most once a second: a new
-// leader has more urgent work than TLS handshakes. With several groups it dials at once, since
-// their separate heartbeats would cost more.
+// Line implements [lease.Beat]: it returns the number of the connection that carries the heartbeats to a member. It
+// returns 0 if there is none or its last batch is overdue, and the caller must then send the heartbeat itself.
+//
+// If there is no connection to the member, it dials one second after the first call and then at most once a second: a
+// new leader has more urgent work than TLS handshakes. With several groups it dials at once, since their separate
+// heartbeats would cost more.
 func (b *Beat) Line(member raft.ServerID, at raft.ServerAddress) uint64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if i := slices.IndexFunc(b.conns, func(l *peerConn) bool { return l.to == member }); i >= 0 {
+		// The call shows that a group leads, so run must not stay asleep.
 		select {
 		case b.due <- struct{}{}:
 		default:
@@ -219,6 +231,7 @@ func (b *Beat) connect(member raft.ServerID, address string) {
 	defer context.AfterFunc(b.ctx, func() { _ = conn.Close() })()
 	defer func() { _ = conn.Close() }()
 	l := newPeerConn(id, conn, int(b.detect()/b.interval()))
+	// Another member may have taken over the address, and its acknowledgements must not count for this one.
 	if id != member || l.sendAddress(b.cfg.Address) != nil {
 		return
 	}

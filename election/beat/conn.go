@@ -11,30 +11,40 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// peerConn is an outgoing connection for heartbeat batches. At most one batch is in
-// flight.
-type peerConn struct {
-	to        raft.ServerID
-	number    uint64 // see [Beat.Line]
-	conn      net.Conn
-	out       []byte
-	missed    int // ticks since the in-flight batch was sent
-	maxMissed int // missed ticks after which the connection is closed
-	late      atomic.Bool
-	bound     time.Duration // the last that was sent
+// This file sends heartbeat batches to one member, and matches the responses to them. A batch is one message with a
+// heartbeat for each group, and a tick is the moment at which the next one is due.
+//
+// Responses carry no ID. They are matched by position, which is right only because at most one batch is in flight, and
+// because any unexpected response ends the connection. A response that was credited to a later batch would extend a
+// lease beyond the member's promise.
 
-	// batch is the last batch. It is owned by [peerConn.readResponses] while the batch is in
-	// flight, and by [peerConn.send] otherwise.
+// peerConn is an outgoing connection for heartbeat batches. The goroutine of [Beat.run] sends, and that of
+// [Beat.connect] reads the responses.
+type peerConn struct {
+	to        raft.ServerID // the member that has authenticated at the other end
+	number    uint64        // identifies the connection to the guards; never 0, and never reused
+	conn      net.Conn
+	out       []byte        // the reused buffer for a batch
+	missed    int           // ticks since the in-flight batch was sent
+	maxMissed int           // missed ticks after which the connection is closed
+	late      atomic.Bool   // the batch in flight is overdue, so the guards send their own heartbeats
+	bound     time.Duration // the last bound that was sent, which the member applies to later heartbeats
+
+	// batch is the last batch, in the order of its frame. [peerConn.send] changes it only while inFlight is false, and
+	// [peerConn.readResponses] reads it only while inFlight is true.
 	batch    []sentHeartbeat
 	inFlight atomic.Bool // a batch is in flight
 }
 
-// sentHeartbeat is a heartbeat that was sent.
+// sentHeartbeat is a heartbeat that was sent, with its send time.
 type sentHeartbeat struct {
 	lease.Heartbeat
-	guard Guard // nil for a bound
+	// guard gets the response. It is nil for an entry that only announces a bound, the longest failure detection
+	// timeout that this host may use. The member answers that too, so it needs a place in the batch.
+	guard Guard
 }
 
+// newPeerConn returns a connection that is closed when a batch has been unanswered for most ticks.
 func newPeerConn(to raft.ServerID, conn net.Conn, most int) *peerConn {
 	return &peerConn{to: to, conn: conn, maxMissed: most}
 }
@@ -45,7 +55,8 @@ func (l *peerConn) sendAddress(address string) error {
 	return err
 }
 
-// send sends the heartbeats that are due at now. It returns false if none is.
+// send sends the heartbeats that are due at now, unless the previous batch is still unanswered. It returns false if
+// nothing is due or in flight.
 func (l *peerConn) send(groups []group, now lease.Instant) bool {
 	if l.inFlight.Load() {
 		l.miss()
@@ -73,6 +84,7 @@ func (l *peerConn) send(groups []group, now lease.Instant) bool {
 	if len(l.batch) == 0 {
 		return false
 	}
+	// The response can arrive before Write returns.
 	l.inFlight.Store(true)
 	if _, err := l.conn.Write(endFrame(l.out)); err != nil {
 		_ = l.conn.Close() // makes [peerConn.readResponses] return
@@ -102,7 +114,8 @@ func (l *peerConn) delivered() bool {
 	return ok && tcp.Delivered()
 }
 
-// urgent reports whether the batch in flight is being repeated, and the lease that it should extend is about to end.
+// urgent reports whether the batch in flight is being repeated, and the lease that it should extend is about to end. A
+// lease lasts five ticks from the last acknowledged batch, which was sent one tick before this one.
 func (l *peerConn) urgent() bool {
 	return l.inFlight.Load() && l.late.Load() && (l.missed == 2 || l.missed == 3)
 }

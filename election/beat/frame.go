@@ -8,6 +8,10 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
+// This file encodes the messages on a connection for batched heartbeats. Hosts of different releases exchange them, so
+// the format must not change. A bound is the longest failure detection timeout that the sender may use; the responder's
+// promise must cover it.
+
 // A frame is a big-endian uint16 length followed by that many bytes. The
 // client's first frame is its address. After that, heartbeat frames and
 // response frames alternate. A heartbeat is the length of the group name, the
@@ -41,12 +45,13 @@ func endFrame(frame []byte) []byte {
 	return frame
 }
 
+// appendHeartbeat adds the heartbeat of a group to a frame.
 func appendHeartbeat(out []byte, group string, term uint64) []byte {
 	out = append(append(out, byte(len(group))), group...) //nolint:gosec // see Join
 	return binary.BigEndian.AppendUint64(out, term)
 }
 
-// nextHeartbeat returns the first heartbeat in frame, and the rest of frame.
+// nextHeartbeat returns the first heartbeat in frame, which must not be empty, and the rest of frame.
 func nextHeartbeat(frame []byte) (group []byte, term uint64, rest []byte, err error) {
 	size := 1 + int(frame[0])
 	if len(frame) < size+termSize {
@@ -55,6 +60,7 @@ func nextHeartbeat(frame []byte) (group []byte, term uint64, rest []byte, err er
 	return frame[1:size], binary.BigEndian.Uint64(frame[size:]), frame[size+termSize:], nil
 }
 
+// appendAnswer adds a response to a frame. Any error becomes statusNone, so that it cannot pass for an acknowledgement.
 func appendAnswer(out []byte, a lease.Answer, err error) []byte {
 	kind := byte(statusRejected)
 	switch {

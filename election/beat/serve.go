@@ -11,6 +11,12 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
+// This file is the follower's side of batched heartbeats. A batch has one heartbeat for each group that the sender
+// leads. Each is turned back into an AppendEntries request and passed to that group's [Guard], which makes the promise
+// that an acknowledgement stands for. This file reports a success only if a guard has.
+//
+// The sender's ID comes from the connection's certificate and not from the batch, so no member can speak for another.
+
 // Serve answers a member's heartbeat batches until the connection ends or the
 // Beat is closed, and then closes conn. by is the member's authenticated ID.
 func (b *Beat) Serve(conn net.Conn, by string) {
@@ -35,7 +41,7 @@ func (b *Beat) Serve(conn net.Conn, by string) {
 	}
 }
 
-// promptGuard is a [Guard] that can acknowledge most heartbeats without blocking, see [lease.Guard.HearNow].
+// promptGuard is a [Guard] that can acknowledge most heartbeats without blocking, as [lease.Guard.HearNow] does.
 type promptGuard interface {
 	HearNow(call *raft.AppendEntriesRequest) bool
 }
@@ -43,23 +49,28 @@ type promptGuard interface {
 // responder answers the batches on one connection. A group that is busy with an election or a write must not cost
 // the others their leases. So each such group answers on its own goroutine, and the batch does not wait long for it.
 type responder struct {
-	beat    *Beat
-	call    raft.AppendEntriesRequest
-	out     []byte
-	groups  int                      // that have got a heartbeat of the present batch
-	slow    []*slowAnswer            // of that batch
-	waiting map[string]chan struct{} // by group: closed when its last Hear has returned
+	beat *Beat
+	// call is the request for the present heartbeat. Its header and the sender's bound stay for later ones, and only
+	// the term changes.
+	call   raft.AppendEntriesRequest
+	out    []byte        // the response to the present batch
+	groups int           // how many groups have got a heartbeat of that batch
+	slow   []*slowAnswer // the heartbeats of that batch that were passed to Hear
+	// waiting has a channel for each group that is closed when its last Hear has returned. A group whose disk hangs so
+	// costs one goroutine, and not one for each batch.
+	waiting map[string]chan struct{}
 }
 
 // slowAnswer is the result of a call of Hear.
 type slowAnswer struct {
-	at     int // its place in the frame
-	done   chan struct{}
+	at     int           // its offset in the response
+	done   chan struct{} // closed when answer and err are set
 	answer lease.Answer
 	err    error
 }
 
-// respond makes out the response to a batch.
+// respond builds the response to a batch in r.out. Each heartbeat gets exactly one answer, in the same order, because
+// the leader matches them by position.
 func (r *responder) respond(heartbeats []byte) (err error) {
 	r.beat.mu.Lock()
 	groups := r.beat.groups
@@ -72,6 +83,7 @@ func (r *responder) respond(heartbeats []byte) (err error) {
 		if name, r.call.Term, heartbeats, err = nextHeartbeat(heartbeats); err != nil {
 			return err
 		}
+		// This is no heartbeat: it has the sender's bound, the longest timeout that it may use, in place of a term.
 		if string(name) == boundName {
 			r.call.Leader = lease.EncodeBound(time.Duration(r.call.Term)) //nolint:gosec // the guard limits it
 		}
@@ -96,6 +108,7 @@ func (r *responder) hear(g group) bool {
 		return false
 	}
 	s := &slowAnswer{at: len(r.out), done: make(chan struct{})}
+	// Hear gets a copy, since Raft may still read it after the next heartbeat has changed r.call.
 	call := r.call
 	r.slow = append(r.slow, s)
 	r.waiting[g.name] = s.done
@@ -106,8 +119,8 @@ func (r *responder) hear(g group) bool {
 	return false
 }
 
-// awaitSlow fills in the answers that come within half an interval, or the only one.
-// The leader repeats the other heartbeats as RPCs.
+// awaitSlow fills in the answers that come within half an interval. The others stay unanswered, and the leader repeats
+// those heartbeats as RPCs. A single group keeps no other waiting, so it gets as long as it needs.
 func (r *responder) awaitSlow() {
 	if len(r.slow) == 0 {
 		return

@@ -7,8 +7,17 @@ import (
 	"strings"
 )
 
-// Claim is a member's address reservation: the VIPs that it may bind, by group
-// name. The default group is "". Addresses have no prefix length.
+// This file has the part of the replicated state that keeps a VIP out of two groups (Rule "one group" in
+// docs/design.md). Each group has its own holder, so such a VIP could be on two hosts at once.
+//
+// Before a host binds a VIP, it commits a claim for it, and looks for a dispute: the same VIP in any member's claim for
+// another group. Package claims decides from that what the host may bind. Every member applies the same commands, so
+// the functions that change the state depend on nothing else, and copy what they change.
+
+// Claim is a member's address reservation: the VIPs that it may bind, by group name. The default group is "". Addresses
+// have no prefix length.
+//
+// A claim whose ID is no member's stores other data for package claimrecord, and takes part in no dispute.
 type Claim struct {
 	ID        string              `json:"id"`     // member ID
 	Number    uint64              `json:"number"` // per-member sequence number, so that a delayed claim cannot replace a newer one
@@ -29,6 +38,8 @@ func (s State) ClaimOf(id string) (Claim, bool) {
 	return s.Claims[i], true
 }
 
+// withClaim replaces a member's claim, unless the stored one has the same number or a higher one. A request that timed
+// out can still be committed later, and must not withdraw what a newer claim has reserved.
 func (s State) withClaim(c Claim) State {
 	if known, claimed := s.ClaimOf(c.ID); claimed && known.Number >= c.Number {
 		return s
@@ -37,15 +48,16 @@ func (s State) withClaim(c Claim) State {
 	return s
 }
 
+// withoutClaim removes a member's claim.
 func (s State) withoutClaim(id string) State {
 	s.Claims = slices.DeleteFunc(slices.Clone(s.Claims), func(c Claim) bool { return c.ID == id })
 	return s
 }
 
-// Dispute is an address conflict: members have configured the same addresses in
-// different groups. As an error, it explains why they are granted to nobody.
+// Dispute is an address conflict: members have configured the same addresses in different groups. As an error, it
+// explains why a host gets no grant for them.
 type Dispute struct {
-	Addresses []string // sorted
+	Addresses []string // sorted; never empty
 	Places    string   // describes the groups and their members
 }
 
@@ -63,7 +75,9 @@ func (d Dispute) Hint() string {
 	return "make the configuration files of all hosts agree, and run `vipd reload` on each, the holder last; `vipd remove` a host that is gone for good"
 }
 
-// Disputes returns the addresses that are claimed in more than one group.
+// Disputes returns the addresses that are claimed in more than one group. Addresses with the same groups and members
+// share one dispute. A member without a claim counts as having its reported addresses in the default group, since it
+// may bind them without asking.
 func (s State) Disputes() []Dispute {
 	names := make(map[string]map[string][]string) // member names, by address and group
 	for _, m := range s.Members {
@@ -108,6 +122,7 @@ func describePlacement(members map[string][]string) string {
 	return strings.Join(texts, ", and ")
 }
 
+// withoutPrefix removes the prefix length from each address.
 func withoutPrefix(addresses []string) []string {
 	var all []string
 	for _, a := range addresses {

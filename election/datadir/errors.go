@@ -13,6 +13,10 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
+// This file classifies the errors of the data directory, and adds the hint that tells an operator what to do. One
+// distinction matters for safety: after a write to a full disk the files are still intact, and the member may go on.
+// After any other failure their content is unknown.
+
 // BeginAnew is the hint for a member whose files cannot be trusted: wipe them
 // and rejoin. The other members have all of its data.
 //
@@ -61,6 +65,7 @@ func isFull(err error) bool {
 	return ok && path.Op == "write" && (hasErrno(err, syscall.ENOSPC) || hasErrno(err, syscall.EDQUOT))
 }
 
+// hasErrno reports whether err wraps number or quotes its text.
 func hasErrno(err error, number syscall.Errno) bool {
 	return errors.Is(err, number) || strings.Contains(err.Error(), number.Error())
 }

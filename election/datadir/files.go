@@ -24,6 +24,14 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
+// This file keeps a member's data in a directory. Raft is safe only if a member never forgets a vote or an entry that
+// it has acknowledged. So a power loss at any point must leave either the old or the new state, and damaged files must
+// stop the member instead of passing for an empty or an older state.
+//
+// raft.db decides whether the directory holds a member. It has the identity together with the votes and the log. It
+// appears atomically and is the first file to be removed, and all others mean nothing without it. A new or removed file
+// is durable only after its directory is synced, which is why syncDir follows such steps.
+
 // Disk persists a member's identity, votes, log and snapshots. Data is durable
 // when a write method returns. The error for a missing key has the text "not
 // found".
@@ -43,10 +51,10 @@ type Disk interface {
 // dataDir is a Disk in one directory, which holds format, snapshots/ and
 // raft.db, a bbolt database that is synced on each write.
 type dataDir struct {
-	*boltdb.BoltStore
-	*raft.FileSnapshotStore
-	path    string
-	reserve reserve
+	*boltdb.BoltStore               // raft.db: the log, and all values by key
+	*raft.FileSnapshotStore         // the last two snapshots
+	path                    string  // the directory
+	reserve                 reserve // keeps space for raft.db on a disk that fills up
 }
 
 const (
@@ -94,6 +102,7 @@ func OpenGroup(dir string, begun bool, log *zap.Logger) (Disk, error) {
 	path := filepath.Join(dir, fileName)
 	_, err := os.Lstat(path)
 	switch {
+	// A new log would let this member vote again in terms in which it has voted.
 	case begun && errors.Is(err, fs.ErrNotExist):
 		return nil, hint.New(path+" is missing, and with it this host's votes in a VIP group", diagnose.RejoinHint)
 	case !begun && err == nil:
@@ -127,6 +136,8 @@ func open(dir string, log *zap.Logger) (Disk, error) {
 	return d, nil
 }
 
+// openDB opens or creates a database. It waits for a second if another process has locked it, and turns a panic of
+// bbolt into an error.
 func openDB(path string) (db *boltdb.BoltStore, err error) {
 	err = inspect.Contain(func() error {
 		db, err = boltdb.New(boltdb.Options{Path: path, BoltOptions: &bbolt.Options{Timeout: time.Second}})
@@ -143,6 +154,7 @@ func create(dir string) error {
 	if err := errors.Join(removeAuxiliaryFiles(dir), os.RemoveAll(unfinished)); err != nil {
 		return err
 	}
+	// The database is built under another name, since a half-written raft.db would count as damaged at the next start.
 	db, err := openDB(unfinished)
 	if err != nil {
 		return err
@@ -164,6 +176,7 @@ func verifyDB(path string) error {
 		return err
 	}
 	defer file.Close()
+	// A running daemon may be writing the file, which would then look corrupt.
 	if err := lock(file); err != nil {
 		return err
 	}
@@ -314,7 +327,8 @@ func (d *dataDir) Remove() error {
 	return removeAuxiliaryFiles(d.path)
 }
 
-// RemoveSnapshots deletes all snapshots. One that is half deleted counts as unfinished.
+// RemoveSnapshots deletes all snapshots. It first renames them to unfinished ones, because after a crash a half-deleted
+// snapshot under its own name would count as damage.
 func (d *dataDir) RemoveSnapshots() error {
 	path := filepath.Join(d.path, snapshotsDir)
 	names, err := snapshotNames(path)
@@ -336,7 +350,8 @@ func removeAuxiliaryFiles(dir string) error {
 	return err
 }
 
-// Stamp records the current time.
+// Stamp records the current time, as the last moment at which the group is known to have had a holder. It only serves
+// to measure downtime, and so is not synced.
 func (d *dataDir) Stamp() error {
 	path := filepath.Join(d.path, stampName)
 	now := time.Now()

@@ -13,6 +13,9 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 )
 
+// This file keeps a release from using a data directory that a later one has changed in an incompatible way. After a
+// downgrade it could otherwise misread its votes, or overwrite what it does not understand.
+
 // format is the version of the data directory's layout and content. The file
 // formatName holds it as a decimal number; a directory without that file has
 // format 1. Raise it only for a change that a reader of the earlier format
@@ -44,7 +47,8 @@ func checkFormat(dir string) error {
 	return nil
 }
 
-// markFormat atomically creates the format file if it is missing.
+// markFormat atomically creates the format file if it is missing. It need not sync the directory while the format is 1,
+// since a missing file means the same.
 func markFormat(dir string) error {
 	path := filepath.Join(dir, formatName)
 	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {

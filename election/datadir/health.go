@@ -9,16 +9,24 @@ import (
 	"github.com/vipd/vipd/internal/report/event"
 )
 
+// This file tells the rest of the daemon how the disk of a [Store] is doing. It distinguishes three problems:
+//
+//   - A write hangs. It may still complete, so the member only makes way as the leader.
+//   - The disk is full. The files are intact, and the member goes on without new entries.
+//   - A write has failed in any other way. The disk is lost: its content is unknown, and the daemon must exit.
+//
+// Reading the state never waits for the disk, since it is needed most while a write hangs.
+
 // health tracks a store's write errors and hung writes.
 type health struct {
 	log       *zap.Logger
-	changed   func(hangs bool)
-	watchdog  *watchdog
-	condition atomic.Pointer[Condition] // nil at the start
+	changed   func(hangs bool)          // called at each change of condition, possibly inside a write
+	watchdog  *watchdog                 // times the writes
+	condition atomic.Pointer[Condition] // the watchdog's last result; nil at the start
 	failure   atomic.Pointer[string]    // error of the last write; nil or empty after a success
-	full      atomic.Bool               // see [Store.Full]
-	onFull    func()                    // may be nil
-	lost      chan error                // receives the error that makes the disk unreliable
+	full      atomic.Bool               // the last attempt to extend the log failed for lack of space
+	onFull    func()                    // called when full changes; may be nil
+	lost      chan error                // receives the one error that makes the disk unreliable; buffered
 }
 
 // NewStore returns a store that logs write problems and reports them through

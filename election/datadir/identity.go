@@ -14,12 +14,19 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
+// This file stores who a member is (Rule "identity" in docs/design.md). Raft counts votes by member ID, so an ID must
+// stand for exactly one disk. It is therefore random, and is stored with the votes: a wiped host comes back as a new
+// member, which has promised nothing. A copy of the disk on another machine is refused.
+//
+// The default group's database has the whole [Identity]. That of a named group has only ID and Cluster, to show whose
+// log it is.
+
 // Identity is this member's persistent identity. It shares a file with the
 // votes, so that neither can be lost or copied without the other.
 type Identity struct {
 	ID      string        `json:"id"`                // random, so a wiped disk makes a new member
 	Machine string        `json:"machine"`           // the machine that created it, to detect clones
-	Cluster string        `json:"cluster,omitempty"` // empty until init or join
+	Cluster string        `json:"cluster,omitempty"` // empty until init or join; in a named group's log, the group's ID
 	Detect  time.Duration `json:"detect,omitempty"`  // the cluster's failure detection timeout, in nanoseconds
 	Paused  bool          `json:"paused,omitempty"`  // an operator has excluded this host from holding
 	Left    bool          `json:"left,omitempty"`    // has left a cluster, and rejoins only on an explicit command
@@ -32,9 +39,11 @@ type Identity struct {
 	// one again, because it would forget its votes.
 	Begun    []cluster.Group `json:"begun,omitempty"`
 	PausedIn []string        `json:"paused_in,omitempty"` // IDs of the groups in which this host is paused
-	// This host's last claim, and the VIPs that the cluster has granted to it, by
-	// group name.
-	Claim   cluster.Claim       `json:"claim,omitzero"`
+	// Claim is this host's last list of the VIPs that it wants to bind. It is stored before it is sent, so a later one
+	// in the cluster's log reveals a restored disk.
+	Claim cluster.Claim `json:"claim,omitzero"`
+	// Granted has those of its VIPs that the cluster has found in no other group, by group name. The host may bind them
+	// after a restart without asking again.
 	Granted map[string][]string `json:"granted,omitempty"`
 	// The groups that have had all their VIPs granted on this host.
 	Established []string `json:"established,omitempty"`
@@ -51,6 +60,7 @@ func (s *Store) Identify(here string) (Identity, error) {
 	var id Identity
 	err := s.identity(&id)
 	switch {
+	// Only a missing key means a fresh disk. After any other error, a new ID would adopt the old member's log.
 	case err != nil && err.Error() == boltdb.ErrKeyNotFound.Error():
 		id = Identity{ID: NewID(), Machine: here}
 		return id, s.put(keyIdentity, id)

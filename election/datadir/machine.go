@@ -7,6 +7,10 @@ import (
 	"strings"
 )
 
+// This file recognizes a data directory that was copied to another machine, as by cloning a VM. Two hosts with one
+// member ID could each cast that member's vote, and elect two leaders. A false alarm keeps a healthy member from
+// starting, so only a value that is known both then and now can differ.
+
 // MachineID returns a string that distinguishes this machine from its clones:
 // systemd's machine ID (machine-id(5)) and the hypervisor's UUID (SMBIOS). An
 // unreadable part is left empty. If both are unreadable, it returns "" and
@@ -15,6 +19,7 @@ func MachineID() string {
 	return machineOf("/etc/machine-id", "/sys/class/dmi/id/product_uuid")
 }
 
+// machineOf is [MachineID] with the paths of its two files.
 func machineOf(idFile, uuidFile string) string {
 	id, _ := os.ReadFile(idFile)
 	uuid, _ := os.ReadFile(uuidFile)

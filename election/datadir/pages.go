@@ -10,6 +10,13 @@ import (
 	"slices"
 )
 
+// This file checks raft.db before it is opened. A bbolt file is an array of pages. The first two are meta pages, which
+// point to the root of a B+ tree and to the list of free pages. A branch page points to further pages, and a leaf page
+// has keys and values; a value may be a bucket, which is another tree.
+//
+// The check ensures that each page is reached at most once, and that all offsets stay inside it. Only the meta pages
+// have checksums, so a changed value goes unnoticed.
+
 // bbolt memory-maps its file and trusts the content, so a corrupt page can
 // cause an out-of-bounds read or an endless loop. This file validates all pages
 // with bounds-checked slices before bbolt opens the database. It follows
@@ -47,6 +54,8 @@ func checkPages(data []byte) error {
 	if err != nil {
 		return err
 	}
+	// A meta page has the page size at offset 8, the root at 16, the freelist at 32, the number of pages at 40, the
+	// transaction ID at 48, and the checksum at 56.
 	f.size = uint64(binary.NativeEndian.Uint32(meta[8:]))
 	f.end = binary.NativeEndian.Uint64(meta[40:])
 	if f.end > uint64(len(data))/f.size {
@@ -100,6 +109,7 @@ func (f *boltFile) page(id uint64) ([]byte, error) {
 	return data[: pages*f.size : pages*f.size], nil
 }
 
+// tree checks the page id and all pages below it. A cycle ends as a page that is used twice.
 func (f *boltFile) tree(id uint64) error {
 	page, err := f.page(id)
 	if err != nil {
@@ -114,6 +124,7 @@ func (f *boltFile) tree(id uint64) error {
 	return fmt.Errorf("page %d is of another kind", id)
 }
 
+// branch checks the order of a branch page's keys, and the tree below each.
 func (f *boltFile) branch(page []byte) error {
 	if binary.NativeEndian.Uint16(page[10:]) == 0 {
 		return errors.New("a branch has no leaf")
@@ -132,6 +143,7 @@ func (f *boltFile) branch(page []byte) error {
 	return nil
 }
 
+// leaf checks the order of a leaf page's keys, the bounds of its values, and the buckets among them.
 func (f *boltFile) leaf(page []byte) error {
 	var last []byte
 	for i := range int(binary.NativeEndian.Uint16(page[10:])) {
@@ -167,8 +179,8 @@ func (f *boltFile) bucket(value []byte) error {
 	return errors.New("an inline bucket is not a leaf page")
 }
 
-// free checks the freelist. bbolt would overwrite a listed page that is still
-// in use.
+// free checks the freelist. bbolt would overwrite a listed page that is still in use. It must run after the trees have
+// marked their pages as used.
 func (f *boltFile) free(id uint64) error {
 	if id == noFreelist {
 		return nil

@@ -7,6 +7,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// Each election writes a term, a vote and a log entry, so a cluster whose disks are full could not fail over. This file
+// sets space aside for those writes in advance.
+
 // reserveSize is how much disk space raft.db keeps allocated beyond its end: room for hundreds of elections.
 const reserveSize = 1 << 20
 
@@ -14,8 +17,8 @@ const reserveSize = 1 << 20
 // system. It changes neither the size nor the content of the file. This is best effort: some file systems cannot
 // preallocate, and copy-on-write ones need new blocks anyway.
 type reserve struct {
-	file      *os.File
-	allocated int64
+	file      *os.File // a second descriptor of raft.db, used only to allocate
+	allocated int64    // up to this offset, blocks have been allocated
 }
 
 // refill restores the reserve after the file has grown. Calls must not overlap.
@@ -29,7 +32,7 @@ func (r *reserve) refill() {
 	}
 }
 
-// StoreLogs appends entries to the log. Raft calls it from one goroutine.
+// StoreLogs appends entries to the log, and then refills the reserve. Raft calls it from one goroutine.
 func (d *dataDir) StoreLogs(logs []*raft.Log) error {
 	err := d.BoltStore.StoreLogs(logs)
 	if err == nil {

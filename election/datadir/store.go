@@ -17,8 +17,15 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// Store wraps a Disk and monitors its writes. After a failed write it refuses
-// all further ones.
+// This file stands between Raft and the disk. Raft logs most write errors and carries on, but after a failed write or
+// sync nobody knows what the files hold. A member that went on could acknowledge entries or cast votes that a restart
+// then forgets. So the first such failure disables all writes, and makes the daemon exit. A disk that is merely full is
+// the exception, because the write has then changed nothing.
+//
+// Every write also runs under the watchdog of watchdog.go, since Raft does not notice one that hangs.
+
+// Store wraps a Disk and monitors its writes. After a failed write it refuses all further ones. A Store that does not
+// come from [NewStore] does neither; it serves to read and prepare a disk before Raft starts.
 type Store struct {
 	Disk
 
@@ -29,9 +36,11 @@ type Store struct {
 	truncated atomic.Bool // the log's tail was deleted and nothing has been appended since
 }
 
+// keyIdentity is the key of the [Identity], which is stored as JSON.
 const keyIdentity = "vipd/identity"
 
-// SetUint64 writes a number.
+// SetUint64 writes a number, which for Raft is its term. Once Raft runs, any failure disables all writes and ends the
+// calling goroutine, even on a full disk: Raft must not act in a term that it has not stored.
 func (s *Store) SetUint64(key []byte, value uint64) error {
 	err := s.write(func() error { return s.Disk.SetUint64(key, value) })
 	if err != nil && s.started.Load() {
@@ -46,6 +55,7 @@ func (s *Store) Set(key, value []byte) error {
 	return s.write(func() error { return s.Disk.Set(key, value) })
 }
 
+// put writes a value as JSON.
 func (s *Store) put(key string, value any) error {
 	b, err := json.Marshal(value)
 	if err != nil {
@@ -118,7 +128,8 @@ func (s *Store) StoreLogs(logs []*raft.Log) error {
 // StoreLog writes one entry to the log.
 func (s *Store) StoreLog(log *raft.Log) error { return s.StoreLogs([]*raft.Log{log}) }
 
-// DeleteRange removes entries of the log.
+// DeleteRange removes entries of the log. If they include the last one, Raft is about to replace them, and
+// [Store.StoreLogs] must not fail.
 func (s *Store) DeleteRange(first, last uint64) error {
 	if end, err := s.LastIndex(); err == nil && last >= end {
 		s.truncated.Store(true)
@@ -152,10 +163,11 @@ func (s *Store) Create(
 	return &watchedSink{SnapshotSink: sink, store: s}, err
 }
 
+// watchedSink is a snapshot that is being written.
 type watchedSink struct {
 	raft.SnapshotSink
 	store   *Store
-	content bytes.Buffer
+	content bytes.Buffer // a copy of all that was written, for Close to validate
 }
 
 // Write adds to the snapshot.

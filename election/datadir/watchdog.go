@@ -6,6 +6,10 @@ import (
 	"time"
 )
 
+// This file notices disk writes that hang. Raft sends heartbeats from other goroutines than the one that writes, so a
+// leader with a hung disk would keep its role for ever, and commit nothing. A write cannot be interrupted; the watchdog
+// only reports it. It has nothing to do with the watchdog device that resets a host.
+
 // recoveryPeriod is how long after a slow write the disk is considered healthy again.
 const recoveryPeriod = 10 * time.Second
 
@@ -22,7 +26,7 @@ type Condition struct {
 
 // Writes holds the disk write statistics since startup.
 type Writes struct {
-	Ended int
+	Ended int           // how many have completed, with or without an error
 	Took  time.Duration // total duration
 	Hangs int           // how often a write was overdue
 }
@@ -30,7 +34,7 @@ type Writes struct {
 // watchdog detects hung writes. It costs nothing while the disk is idle, and so
 // cannot detect that an idle disk hangs.
 type watchdog struct {
-	limit    time.Duration   // per write, see [hangLimit]
+	limit    time.Duration   // after which a write counts as hung; guarded by lock
 	onChange func(Condition) // called for each change, in order; must not block
 
 	// A channel used as the lock for the fields below. A sync.Mutex would stop
@@ -39,7 +43,7 @@ type watchdog struct {
 	pending []*time.Time  // start times of the pending writes, oldest first
 	ended   time.Time     // when the last slow write completed
 	took    time.Duration // how long the last slow write took
-	last    Condition
+	last    Condition     // as last passed to onChange
 	count   Writes
 	timer   *time.Timer // calls [watchdog.check] at the next time-based change of condition
 }
@@ -62,6 +66,7 @@ func (w *watchdog) watch() (ended func()) {
 	return func() { w.finish(&began) }
 }
 
+// finish records the end of a write. The pointer identifies it, since two writes may begin at the same time.
 func (w *watchdog) finish(began *time.Time) {
 	now := time.Now()
 	w.lock <- struct{}{}
@@ -77,6 +82,7 @@ func (w *watchdog) finish(began *time.Time) {
 	w.update(now)
 }
 
+// check runs when the timer fires.
 func (w *watchdog) check() {
 	w.lock <- struct{}{}
 	defer func() { <-w.lock }()
@@ -92,7 +98,7 @@ func (w *watchdog) writes() Writes {
 // stop stops the watchdog without waiting for a hung write.
 func (w *watchdog) stop() { w.timer.Stop() }
 
-// update reports a changed condition, and sets the timer for the next change.
+// update reports a changed condition, and sets the timer for the next change. The caller must hold the lock.
 func (w *watchdog) update(now time.Time) {
 	c, next := w.condition(now)
 	if c != w.last {
@@ -117,6 +123,7 @@ func (w *watchdog) condition(now time.Time) (c Condition, next time.Duration) {
 			return Condition{true, "data directory: a write hangs since " + w.pending[0].Format(time.TimeOnly)}, 0
 		}
 	}
+	// A disk counts as troubled for a while after a slow write, so that its host's health does not flap.
 	if rest := w.ended.Add(recoveryPeriod).Sub(now); rest > 0 {
 		if next == 0 || rest < next {
 			next = rest

@@ -6,6 +6,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// This file makes a vote survive a crash in one piece. Raft elects at most one leader per term only if each member
+// remembers for whom it has voted, and the lease relies on that.
+
 // Ballot wraps Raft's stable store so that a vote's term and candidate are
 // written atomically (Rule "votes"). Raft writes the term first and the
 // candidate second; after a crash between the two, the previous term's
@@ -15,8 +18,11 @@ import (
 // As with Raft's own stores, writes must not be concurrent. Each method blocks
 // as long as the underlying store's does.
 type Ballot struct {
+	// StableStore gets all other keys unchanged, and the vote as one JSON value under [VoteKey].
 	raft.StableStore
-	term uint64 // buffered until Raft writes the candidate
+	// term is the term of the vote that Raft is writing. Losing it in a crash is harmless, since Raft sends the vote
+	// only after it has written the candidate.
+	term uint64
 }
 
 // VoteKey is the key of the vote in the underlying store.
@@ -56,7 +62,7 @@ func (b *Ballot) Set(key, value []byte) error {
 	return b.StableStore.Set([]byte(VoteKey), whole)
 }
 
-// GetUint64 reads a number.
+// GetUint64 reads a number. The term of a vote comes from the disk, never from the buffer.
 func (b *Ballot) GetUint64(key []byte) (uint64, error) {
 	if string(key) != voteTerm {
 		return b.StableStore.GetUint64(key)
@@ -65,7 +71,7 @@ func (b *Ballot) GetUint64(key []byte) (uint64, error) {
 	return v.Term, err
 }
 
-// Get reads a value.
+// Get reads a value. The candidate of a vote comes from the same stored value as its term.
 func (b *Ballot) Get(key []byte) ([]byte, error) {
 	if string(key) != voteCandidate {
 		return b.StableStore.Get(key)
@@ -74,6 +80,7 @@ func (b *Ballot) Get(key []byte) ([]byte, error) {
 	return v.Candidate, err
 }
 
+// vote reads the last vote.
 func (b *Ballot) vote() (v vote, err error) {
 	whole, err := b.StableStore.Get([]byte(VoteKey))
 	if err != nil {

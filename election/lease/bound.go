@@ -5,19 +5,26 @@ import (
 	"time"
 )
 
-// A member that was restored from a backup may use a shorter T than the cluster. So each call and each vote carries its
-// sender's bound: a promise covers the leader's, a voter's quarantine the candidate's, and a candidate's quarantine that of
-// its voters (Rule "detect", model/detect.pml).
+// This file keeps leases safe when members disagree about T, the failure detection timeout. A member's bound is the
+// longest T that it thinks any member may use, and its promises not to vote for another leader last in proportion.
 //
-// Raft's requests have the bound in the fields Leader and Candidate. Raft reads these only if the header has no address,
-// so earlier releases ignore it. They send their address there, which is text and so never begins with boundMark. A vote
-// has it in the field Peers, which only versions of Raft's protocol use that no release speaks.
+// A member that was restored from a backup may have a shorter bound than the cluster's T, and would break its promise
+// while the leader's gate is still open. So each request and each vote carries its sender's bound (Rule "detect",
+// model/detect.pml):
+//
+//   - A follower's promise covers the bound of the leader.
+//   - A member that has just started may have forgotten promises, and waits them out in a quarantine. A voter's
+//     quarantine covers the bound of the candidate, and a candidate's quarantine the bounds of its voters.
+//
+// Raft's requests have the bound in the fields Leader and Candidate. Raft reads these only if the header has no
+// address, so earlier releases ignore it. They send their address there, which is text and so never begins with
+// boundMark. A vote has it in the field Peers, which only versions of Raft's protocol use that no release speaks.
 
 const (
-	boundMark = 0
-	boundSize = 1 + 8
+	boundMark = 0     // the first byte of a field with a bound
+	boundSize = 1 + 8 // that byte, and the nanoseconds as a big-endian uint64
 
-	maxBound = time.Minute // the longest valid T
+	maxBound = time.Minute // the longest valid T; a corrupt bound must not block elections for ever
 )
 
 // EncodeBound returns the field Leader, Candidate or Peers of a message from a member with that bound.
@@ -51,13 +58,15 @@ func (p *Protocol) mayCount(field []byte, transfer bool) error {
 	return p.checkForgotten(transfer, p.now())
 }
 
+// coverBound extends the quarantine for votes to bound after the start. The caller must hold p.mu.
 func (p *Protocol) coverBound(bound time.Duration) {
 	if !leftOut(ruleQuarantine) {
 		p.forgotten = max(p.forgotten, p.started.Add(bound))
 	}
 }
 
-// checkForgotten returns an error while promises from before the start may run.
+// checkForgotten returns an error while promises from before the start may run. transfer says that the election follows
+// a switchover.
 func (p *Protocol) checkForgotten(transfer bool, now Instant) error {
 	if now < p.forgotten && !transfer { // an abdication has ended the lease that those promises supported
 		return ErrQuarantine

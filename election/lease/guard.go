@@ -14,6 +14,18 @@ import (
 	"github.com/vipd/vipd/internal/report/event"
 )
 
+// This file puts the lease rules between Raft and the network. It passes each RPC to the [Protocol] at the moments that
+// matter: before Raft sees a request, before Raft's response leaves, and before and after each request of this member.
+//
+// An acknowledgement is a successful response to the leader. It includes a promise to vote for no other member for
+// 0.95 T, where T is the failure detection timeout, and the leader's lease rests on a majority of such promises. Raft
+// knows nothing of them, and a goroutine can stall between Raft's decision and the response. So the guard checks again
+// afterwards, and replaces a response that has become forbidden with an error. To the sender that is a lost message.
+//
+// Requests and votes also carry their sender's bound, the longest T that it may use, in fields that Raft does not read.
+// Rule names refer to docs/design.md. leftOut, stallPoint and bypass do nothing in production; mutation tests use them
+// to disable a rule or to stall a goroutine.
+
 // handleSerially handles incoming RPCs serially: the next one starts only after the
 // previous response has been checked against the rules. No acknowledgement, not
 // even of a heartbeat, can therefore overtake a vote (Rule "serial").
@@ -34,12 +46,15 @@ func (g *Guard) HearNow(c *raft.AppendEntriesRequest) bool {
 	p := g.protocol
 	p.learnBound(c.Leader)
 	age := p.now().Sub(g.lastAck.at)
+	// Only Raft may accept a leader, so the shortcut needs a recent acknowledgement by Raft itself in this term. A Raft
+	// that has begun to campaign must see the heartbeat to become a follower again.
 	if g.lastAck.term != c.Term || age >= p.Length() || g.raft.Term() != c.Term || g.raft.Campaigning(c.Term+1) {
 		return false
 	}
 	if p.promise(c.Term, p.internID(c.ID)) != nil {
 		return false
 	}
+	// Heartbeats are 0.15 T apart, so this is the third since Raft has seen one.
 	if age >= p.Detect()*2/5 {
 		g.remindRaft(*c)
 	}
@@ -49,6 +64,7 @@ func (g *Guard) HearNow(c *raft.AppendEntriesRequest) bool {
 // handle dispatches one RPC. Each RPC type that a rule depends on has its own
 // method.
 func (g *Guard) handle(call raft.RPC) (any, error) {
+	// Raft trusts its peers, and would panic on some malformed requests.
 	if err := inspect.Call(call.Command, g.raft.Term()); err != nil {
 		return nil, fmt.Errorf("refused: %w", err)
 	}
@@ -111,6 +127,8 @@ func (g *Guard) handleVote(call raft.RPC, c *raft.RequestVoteRequest) (any, erro
 	if g.protocol.sponsors(candidate) {
 		asked.ID = nil // or Raft looks for it in its configuration
 	}
+	// Until Raft has entered the candidate's term, a late acknowledgement can still renew this member's own lease. That
+	// is why the protocol is asked again below.
 	response, err := g.pass(call, &asked)
 	stallPoint()
 	if v, is := response.(*raft.RequestVoteResponse); err == nil && is && v.Granted {
@@ -159,6 +177,7 @@ func (g *Guard) handleTimeoutNow(call raft.RPC, c *raft.TimeoutNowRequest) (any,
 	if err := g.protocol.acceptTimeoutNow(term, raft.ServerID(leader)); err != nil {
 		return nil, fmt.Errorf("refused: %w", err)
 	}
+	// Raft gets the request without the term that [stamp] has added.
 	plain := *c
 	plain.ID = leader
 	return g.pass(call, &plain)
@@ -200,7 +219,8 @@ func (g *Guard) append(id raft.ServerID, target raft.ServerAddress, args *raft.A
 	return resp, err
 }
 
-// recordResponse passes a peer's AppendEntries response to the protocol.
+// recordResponse passes a peer's AppendEntries response to the protocol. Only a success in the term of the request is
+// an acknowledgement; a rejection comes without a promise.
 func (g *Guard) recordResponse(id raft.ServerID, h Heartbeat, a Answer) {
 	if leftOut(ruleSendTime) {
 		h.Sent = g.protocol.now()
@@ -246,6 +266,7 @@ func (g *Guard) vote(id raft.ServerID, target raft.ServerAddress, args *raft.Req
 		resp = raft.RequestVoteResponse{}
 		err = g.wire.RequestVote(id, target, &own, &resp)
 	}
+	// The vote carries the voter's bound, which can show that this member's quarantine was too short.
 	if err = checkResponse(id, args.Term, resp.RPCHeader, resp.Term, err); err == nil && resp.Granted {
 		err = g.protocol.mayCount(resp.Peers, args.LeadershipTransfer)
 	}

@@ -10,6 +10,10 @@ import (
 	"github.com/vipd/vipd/internal/report/event"
 )
 
+// This file connects the guard to package beat, which sends the heartbeats of all groups on a host in one message per
+// peer, called a batch. A heartbeat in a batch is an AppendEntries request without entries, and the lease rules treat
+// it as one: the follower promises before it acknowledges, and the leader counts its lease from the send time.
+
 // Beat batches heartbeats to other members, see package beat, so that Raft's
 // heartbeats do not cost a message and a wakeup each.
 type Beat interface {
@@ -20,17 +24,17 @@ type Beat interface {
 	Line(member raft.ServerID, at raft.ServerAddress) uint64
 }
 
-// Heartbeat is an empty AppendEntries request as carried in a batch.
+// Heartbeat is an empty AppendEntries request as carried in a batch. The leader keeps it until the response arrives.
 type Heartbeat struct {
-	Term  uint64
-	Sent  Instant       // local send time; not transmitted
-	Bound time.Duration // the sender's, see [Protocol.Bound]
+	Term  uint64        // the term in which the sender leads
+	Sent  Instant       // read before sending, since the lease counts from it; not transmitted
+	Bound time.Duration // the longest T that the sender may use, which the promise must cover
 }
 
 // Answer is the response to a Heartbeat.
 type Answer struct {
 	Term    uint64 // the responder's term
-	Success bool
+	Success bool   // the responder has promised; it counts only if Term is that of the heartbeat
 }
 
 // Hear handles a batched heartbeat like any other AppendEntries request. The
@@ -47,7 +51,8 @@ func (g *Guard) Hear(call *raft.AppendEntriesRequest) (Answer, error) {
 	return Answer{}, cmp.Or(err, errClosed)
 }
 
-// remindRaft queues a heartbeat that has been answered, for [Guard.serve].
+// remindRaft queues a heartbeat that the guard has answered by itself, for [Guard.serve] to pass to Raft. Raft would
+// otherwise miss its leader and campaign. It never blocks, because the caller holds the lock that serve needs.
 func (g *Guard) remindRaft(call raft.AppendEntriesRequest) {
 	select {
 	case g.reminders <- call:
@@ -69,7 +74,7 @@ func (p *Protocol) internID(id []byte) raft.ServerID {
 	return raft.ServerID(id)
 }
 
-// logSlowAck logs a slow acknowledgement.
+// logSlowAck logs an acknowledgement that took more than T/2, which is two thirds of the lease that it extends.
 func (g *Guard) logSlowAck(by raft.ServerID, took time.Duration) {
 	if took > g.protocol.Detect()/2 {
 		event.LateAcknowledgement.Debug(g.log, zap.String("member", string(by)), zap.Duration("took", took))
@@ -81,5 +86,5 @@ func (g *Guard) logSlowAck(by raft.ServerID, took time.Duration) {
 // retransmit a lost segment.
 func (g *Guard) Late(member raft.ServerID) { g.pacer.late(member, g.append) }
 
-// Lost is called when heartbeat batches no longer reach member.
+// Lost is called when heartbeat batches no longer reach member. Raft's own heartbeats to it are then sent again.
 func (g *Guard) Lost(member raft.ServerID) { g.pacer.lost(member) }

@@ -2,8 +2,13 @@ package lease
 
 import "time"
 
-// Instant is a reading of this host's CLOCK_BOOTTIME in nanoseconds (clock_gettime(2)). Instants of
-// two hosts are never compared. Only durations are assumed to agree, within 10 %.
+// This file has the two values that the lease rules take from their host: the time, and whether the host can serve.
+
+// Instant is a reading of this host's CLOCK_BOOTTIME in nanoseconds (clock_gettime(2)). That is the clock by which the
+// kernel expires the gate. Unlike the time of day it never jumps, and unlike Go's monotonic clock it goes on during a
+// suspend, so a lease cannot outlive the sleep of its holder. Zero stands for "never".
+//
+// Instants of two hosts are never compared. Only durations are assumed to agree, within 10 %.
 type Instant int64
 
 // Add returns the instant d later.
@@ -12,7 +17,8 @@ func (i Instant) Add(d time.Duration) Instant { return i + Instant(d) }
 // Sub returns the time from j to i.
 func (i Instant) Sub(j Instant) time.Duration { return time.Duration(i - j) }
 
-// Fitness is a member's eligibility to become the holder.
+// Fitness is a member's eligibility to become the holder, which is the leader with the lease on the VIPs. Any level can
+// be elected, because the member may be the only one with the complete log.
 type Fitness int
 
 // Fitness levels, from worst to best.

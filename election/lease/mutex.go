@@ -12,10 +12,16 @@ import (
 // Unlock wakes a waiter, but does not pass the mutex to it. On a busy host that goroutine may not run for a long time, and
 // a batch of heartbeats, which needs the mutex of every group, would wait that long for each.
 type Mutex struct {
-	held    atomic.Bool
+	// held is the lock itself. Whoever changes it from false to true owns the mutex.
+	held atomic.Bool
+	// waiters counts the goroutines that have found the mutex held and are still in Lock. Unlock skips the channel
+	// while it is 0.
 	waiters atomic.Int32
-	made    sync.Once
-	freed   chan struct{} // exists if there are waiters
+	// made creates freed when the first goroutine has to wait, so that the zero value is an unlocked mutex.
+	made sync.Once
+	// freed wakes one waiter, which then competes for held again. It keeps one token, so an Unlock between a waiter's
+	// attempt and its receive is not lost.
+	freed chan struct{}
 }
 
 // Lock acquires the mutex.

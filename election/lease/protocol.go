@@ -13,6 +13,21 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
+// This file decides when this member's gate may be open. Raft alone cannot, because a leader that was frozen or
+// partitioned does not know that it has been replaced. With T as the failure detection timeout, the terms are:
+//
+//   - An acknowledgement is a successful response to a request of the leader.
+//   - A promise comes with each acknowledgement: for 0.95 T, its sender votes for no other member.
+//   - A lease lets the leader open its gate for 0.75 T, counted from when it sent a request that a majority has
+//     acknowledged. It therefore ends before that majority's promises, and so before anybody else can be elected.
+//   - The quarantine is the first T after a start. Promises are kept only in memory, so the member sits out those that
+//     it may have forgotten: it does not vote, campaign or hold.
+//   - To abdicate is to give up the lease of a term for good. The leader may then send its successor TimeoutNow, Raft's
+//     request to campaign at once. That election need not wait for the promises to expire.
+//
+// Rule names refer to docs/design.md, and model/lease.pml checks the same rules. leftOut is always false in production;
+// mutation tests use it to disable one rule.
+
 // Gate passes packets for the VIPs until a deadline and drops them afterwards,
 // whatever happens to this process. The deadline is an absolute CLOCK_BOOTTIME
 // value in nanoseconds; zero closes the gate. SetDeadline must neither block
@@ -34,62 +49,84 @@ var (
 // ErrFault means that a bug in vipd was about to violate the lease protocol.
 var ErrFault = hint.New("the gate was about to be opened against the rules", "this is a bug in vipd: report it with the logs of all members")
 
-// Protocol is one member's lease state: the promises that it has made and
-// received. A comment `Rule "…"` names the rule in docs/design.md that a method
-// enforces. The rules depend on the order in which the guard calls the methods.
-// All methods run under one lock and do no I/O except writing the gate's
-// deadline. silence.go only decides when a leader steps aside, and report.go
-// only collects diagnostics.
+// Protocol is one member's lease state: the promises that it has made and received. The rules depend on the order in
+// which the [Guard] calls the methods. All methods run under one lock and do no I/O except writing the gate's deadline,
+// so a hung disk cannot delay the closing of the gate.
 //
-// The design is the read lease of the Raft dissertation, §6.4.1, except that
-// the followers enforce it: an acknowledgement is a promise not to vote for
-// another leader.
+// The design is the read lease of the Raft dissertation, §6.4.1, except that the followers enforce it: an
+// acknowledgement is a promise not to vote for another leader.
 type Protocol struct {
-	times atomic.Pointer[timing] // replaced only under mu
-	self  raft.ServerID
-	now   func() Instant
-	raft  ownRaft
+	times atomic.Pointer[timing] // the lengths of leases and promises; replaced only under mu
+	self  raft.ServerID          // this member
+	now   func() Instant         // reads CLOCK_BOOTTIME, the clock by which the gate expires
+	raft  ownRaft                // the local Raft instance, whose term and voters can change at any time
 	gate  Gate
 
-	Stored *Stored // must not be reassigned
+	// Stored counts the vote of a witness in an object store, or of a pair's casting vote, towards the lease. It must
+	// not be reassigned.
+	Stored *Stored
 
 	timers     Mutex        // held while Raft's timeouts are changed
-	raftDetect atomic.Int64 // see [Protocol.SetRaftDetect]
+	raftDetect atomic.Int64 // a minimum for Raft's timeouts on a slow network, or 0; no lease depends on it
 
-	mu         Mutex
-	mayHold    bool    // may hold a lease
-	mayAcquire bool    // may acquire a new lease
-	quarantine Instant // no vote, candidacy or lease before this time
-	extended   Instant // when a lease was last started or extended
-	voted      uint64  // highest term in which this member voted or campaigned
-	abdicated  uint64  // highest term whose lease this member gave up permanently
-	obeyed     uint64  // highest term in which this member accepted a TimeoutNow
-	promised   struct {
+	// mu guards all fields below. The gate is written only under it, so that a check and the deadline that follows from
+	// it are one step.
+	mu Mutex
+	// mayHold allows extending a lease, and mayAcquire also starting one. mayAcquire implies mayHold. Both are false
+	// until the first call of SetFitness.
+	mayHold    bool
+	mayAcquire bool
+	// quarantine is the time before which this member does not vote, campaign or hold. After a fault it never ends.
+	quarantine Instant
+	// extended is when a lease was last started, extended or shortened; 0 if there has been none.
+	extended Instant
+	// voted is the highest term in which this member has sent a vote or asked for votes. It acknowledges no leader of
+	// an earlier term, and extends no lease of one: the winner of that election may already hold.
+	voted uint64
+	// abdicated is the highest term whose lease this member has given up. The gate never opens again in that term or an
+	// earlier one.
+	abdicated uint64
+	// obeyed is the highest term in which this member has accepted TimeoutNow. The leader of that term has closed its
+	// gate, so promises to other members up to that term are void.
+	obeyed uint64
+	// promised is the last promise: this member votes for nobody but to before until. term is the leader's, and never
+	// falls. A holder promises itself for as long as its gate is open, so that its own vote cannot elect a rival.
+	promised struct {
 		term  uint64
 		to    raft.ServerID
 		until Instant
 	}
+	// held is the state of the last term in which this member was acknowledged as the leader. It remains after the
+	// member has stopped leading.
 	held struct {
-		term  uint64
-		acked map[raft.ServerID]Instant // send time of the last request that each peer acknowledged
-		until Instant                   // the gate's deadline; 0 after the gate was closed
+		term uint64
+		// acked has the send time of the last request that each peer has acknowledged in term. A peer that has
+		// acknowledged none reads as 0, which supports no lease.
+		acked map[raft.ServerID]Instant
+		// until is the gate's deadline. It stays in the past when a lease expires, and is 0 after the gate was closed.
+		until Instant
 	}
 
-	// See bound.go.
-	started     Instant
-	forgotten   Instant       // promises from before the start may run until then, by the bounds of other members
-	callerBound time.Duration // of the request that is being answered
+	// started is when this member last lost its promises, which is at each start except `vipd restart`.
+	started Instant
+	// forgotten extends the quarantine for votes. Other members may use a longer T than this one knows, and promises
+	// from before the start may then run until this time. It only grows.
+	forgotten Instant
+	// callerBound is the longest T that the sender of the request being answered may use; 0 if it has not said. The
+	// promise to it must cover that T.
+	callerBound time.Duration
 
-	// See restored.go.
+	// restored says that the disk comes from a backup and has not caught up. The member then holds no lease, and votes
+	// only for sponsor, which is empty until all voters have been asked for their logs.
 	restored bool
 	sponsor  raft.ServerID
 
-	restart restart
-	silence silence
-	report  report
+	restart restart         // a lease that was inherited from the previous process
+	silence silence         // whether this leader has stopped sending, to force an election
+	report  report          // diagnostics, on which no rule depends
 	ids     []raft.ServerID // buffer reused by [Protocol.voters]
-	changed chan struct{}   // see Changed
-	faults  chan error      // see [Protocol.fault]
+	changed chan struct{}   // has a token after a lease has begun or was given up, or a term has begun
+	faults  chan error      // has the first violated invariant, for [Protocol.Run] to return
 }
 
 // NewProtocol closes the gate and returns the state of a freshly started
@@ -111,9 +148,9 @@ func NewProtocol(self raft.ServerID, detect time.Duration, now func() Instant, o
 	return p
 }
 
-// Acknowledged records peer's successful response to a request in term, and
-// extends the lease accordingly (Rule "send time"). sent is the request's send
-// time. It returns the round-trip time, or 0 if this member has left term.
+// Acknowledged records peer's successful response to a request in term, and extends the lease accordingly (Rule "send
+// time"). sent is the request's send time. It returns the round-trip time, or 0 if this member has left term. The lease
+// must not count from the arrival of the response: that may have been delayed until after the peer's promise has ended.
 func (p *Protocol) Acknowledged(term uint64, peer raft.ServerID, sent Instant) (took time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -132,7 +169,8 @@ func (p *Protocol) Acknowledged(term uint64, peer raft.ServerID, sent Instant) (
 	return now.Sub(sent)
 }
 
-// beginTerm discards the acknowledgements of earlier terms.
+// beginTerm discards the acknowledgements of earlier terms, since another member may have led in between. Only an
+// inherited lease that is still running continues into the new term.
 func (p *Protocol) beginTerm(term uint64) {
 	if term > p.held.term {
 		p.held.acked = make(map[raft.ServerID]Instant)
@@ -153,6 +191,8 @@ func (p *Protocol) beginTerm(term uint64) {
 func (p *Protocol) extend(now Instant) {
 	term := p.held.term
 	switch {
+	// Acknowledgements can arrive long after they were sent. By then this member may have voted in a later term, or
+	// promised another leader, and its own place in the majority no longer counts.
 	case !p.mayHold, p.restored, now < p.quarantine, p.voted > term,
 		p.abdicated >= term && !leftOut(ruleAbdication), p.boundToOther(p.self, now), p.silence.term >= term:
 		return
@@ -160,12 +200,14 @@ func (p *Protocol) extend(now Instant) {
 		return
 	}
 	voters := p.voters(term)
+	// Raft has left the term, or this member has lost its vote.
 	if !slices.Contains(voters, p.self) {
 		p.close(now)
 		return
 	}
 	until := p.majority(voters, now).Add(p.Length())
 	began := p.held.until <= now // also true after an earlier lease of this term has expired
+	// A late acknowledgement never shortens a lease. An unhealthy member keeps its lease, but starts none.
 	if until <= p.held.until || until <= now || (began && !p.mayAcquire) {
 		return
 	}
@@ -175,16 +217,13 @@ func (p *Protocol) extend(now Instant) {
 	}
 }
 
-// voters returns the voters of the latest configuration (Rule "send time"), or
-// nil if Raft has left term. It reads the configuration before the term,
-// because Raft enters a term before it applies a configuration from that term.
-// The caller must have recorded the acknowledgements first. The result is only
-// valid until the next call.
+// voters returns the voters of the latest configuration (Rule "send time"), or nil if Raft has left term. It reads the
+// configuration before the term, because Raft enters a term before it applies a configuration from that term. The
+// caller must have recorded the acknowledgements first. The result is only valid until the next call.
 //
-// The majorities of two successive configurations overlap, because a leader
-// changes one member at a time (Raft dissertation §4.1). Changes are T apart,
-// so no lease depends on a configuration older than the previous one (Rule
-// "identity", membership.step).
+// The majorities of two successive configurations overlap, because a leader changes one member at a time (Raft
+// dissertation §4.1). Package member keeps the changes T apart, so no lease depends on a configuration older than the
+// previous one (Rule "identity").
 func (p *Protocol) voters(term uint64) []raft.ServerID {
 	p.ids = appendVoters(p.ids[:0], p.raft.Configuration())
 	if p.raft.Term() != term && !leftOut(ruleFresh) {
@@ -193,8 +232,8 @@ func (p *Protocol) voters(term uint64) []raft.ServerID {
 	return p.ids
 }
 
-// majority returns the k-th latest acknowledged send time among the voters,
-// where k is the quorum size (Rule "send time"). This member counts with now.
+// majority returns the k-th latest acknowledged send time among the voters, where k is the quorum size (Rule "send
+// time"). This member counts with now. It may, because [Protocol.open] makes it promise itself.
 func (p *Protocol) majority(voters []raft.ServerID, now Instant) Instant {
 	sent := make([]Instant, 0, 16) // stays on the stack for up to 16 voters
 	for _, id := range voters {
@@ -279,6 +318,8 @@ func (p *Protocol) promise(term uint64, leader raft.ServerID) error {
 		return err
 	}
 	now := p.now()
+	// The promise covers the leader's T as well as this member's. It never ends sooner than the last one, which may
+	// have been made under a longer T.
 	until := max(now.Add(p.times.Load().promise), now.Add(promiseFor(p.callerBound)), p.promised.until)
 	if leftOut(rulePromise) {
 		until = p.promised.until
@@ -287,6 +328,7 @@ func (p *Protocol) promise(term uint64, leader raft.ServerID) error {
 	p.promised.to = leader
 	p.promised.until = until
 	p.noteHeard(term, now)
+	// A later term has a leader. This member's lease should have ended by now, but has not if its clock was paused.
 	if p.held.until != 0 && p.held.term < term {
 		p.noteLate(now)
 		p.close(now)
@@ -371,6 +413,8 @@ func (p *Protocol) checkVote(term uint64, candidate raft.ServerID, transfer bool
 	if !p.boundToOther(candidate, now) {
 		return nil
 	}
+	// A transfer overrides only a promise to a leader of an earlier term. It never overrides this member's own lease:
+	// that ends only when its gate closes.
 	if transfer && p.promised.to != p.self && p.promised.term < term {
 		return nil // that leader abdicated before it sent TimeoutNow
 	}
@@ -393,6 +437,7 @@ func (p *Protocol) Abdicate(term uint64) {
 	now := p.now()
 	if term > p.abdicated {
 		p.abdicated = term
+		// A repeated call must not postpone the silence that follows a failed switchover.
 		p.silence.since = now
 	}
 	p.Stored.invalidateWrites()
@@ -419,6 +464,7 @@ func (p *Protocol) acceptTimeoutNow(term uint64, leader raft.ServerID) error {
 	if err := p.checkMayTakeOver(); err != nil {
 		return err
 	}
+	// A delayed TimeoutNow says nothing about the present leader, whose gate may be open.
 	if p.promised.term != term || p.promised.to != leader || p.voted > term {
 		return fmt.Errorf("take-over call of %s in term %d is not from the current leader", leader, term)
 	}

@@ -2,24 +2,34 @@ package lease
 
 import "github.com/hashicorp/raft"
 
-// A leader can move to a much later term without closing its gate. To the protocol that is a restart in place (Rule
-// "restart"): the lease runs on without extensions, and the new term inherits the rest after an ordinary election.
+// This file moves a leader to a much later term without closing its gate. The holder of a pair needs that when its peer
+// has reached higher terms alone: hooks use the term as a fencing token, so it must not fall.
+//
+// Raft changes its term only through an election, and a new term normally starts without a lease. So the protocol
+// treats this like `vipd restart` (Rule "restart"): the old lease runs on without extensions, and the new term inherits
+// the rest after an ordinary election.
 
-// RaiseTerm makes this member campaign at once, in a term above both floor and its own.
+// RaiseTerm makes this member campaign at once, in a term above both floor and its own. It does not wait for the
+// election.
 func (g *Guard) RaiseTerm(floor uint64) error {
 	g.serial.Lock()
 	defer g.serial.Unlock()
 	floor = max(floor, g.raft.Term())
+	// This comes first, so that the lease is marked as inherited before Raft leaves its term.
 	g.protocol.carryInto(floor + 1)
+	// Raft has no call to set its term, but enters that of any heartbeat, here one without a sender. Both requests
+	// bypass the lease rules, since no response leaves this host.
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
 	if _, err := g.pass(raft.RPC{}, &raft.AppendEntriesRequest{RPCHeader: header, Term: floor}); err != nil {
 		return err
 	}
-	// Otherwise Raft would wait for T. [Guard.RequestVote] removes its claim of a transfer.
+	// Otherwise Raft would wait for its election timeout. It takes the campaign for a leadership transfer, which would
+	// void the voters' promises although nobody has abdicated. [Guard.RequestVote] therefore removes that flag.
 	_, err := g.pass(raft.RPC{}, &raft.TimeoutNowRequest{RPCHeader: header})
 	return err
 }
 
+// carryInto stops extending the present lease, and lets term continue it.
 func (p *Protocol) carryInto(term uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

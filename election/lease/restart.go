@@ -6,44 +6,59 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A process that replaces itself passes its state on in a Record, so the new one needs no quarantine, and the gate
-// stays open (Rule "restart", model/restart.pml). To the protocol, that is a leader or follower whose Raft has
-// returned to the follower state, as it may at any time.
+// This file lets `vipd restart` replace the process without closing the gate (Rule "restart", model/restart.pml).
+//
+// An ordinary start closes the gate and begins a quarantine, because the member has forgotten its promises not to vote
+// for other leaders. Here the old process freezes its state in a [Record], and the new one continues from it. To the
+// protocol, that is a member whose Raft has returned to the follower state, as it may at any time. An inherited lease
+// runs until its deadline, and only winning a new term extends it.
 
-// Record is the state of a suspended [Protocol]. It is valid only on the boot that made it, only once, and only if
-// that Protocol never continues.
+// Record is the state of a suspended [Protocol]. It is valid only on the boot that made it, since its instants are
+// readings of that boot's clock. It is valid only once, and only if that Protocol never continues, since it would lack
+// any later promise. Other releases read its JSON.
 type Record struct {
-	Self       raft.ServerID `json:"self"`
-	Started    Instant       `json:"started"`
-	Quarantine Instant       `json:"quarantine"`
-	Forgotten  Instant       `json:"forgotten"`
+	Self       raft.ServerID `json:"self"`       // the member whose state this is
+	Started    Instant       `json:"started"`    // the last start without a record
+	Quarantine Instant       `json:"quarantine"` // no vote, candidacy or lease before this time
+	Forgotten  Instant       `json:"forgotten"`  // the end of the quarantine by the longest T of the peers
 
-	Voted     uint64 `json:"voted"`
-	Abdicated uint64 `json:"abdicated"`
-	Obeyed    uint64 `json:"obeyed"`
+	Voted     uint64 `json:"voted"`     // the highest term in which the member has voted or campaigned
+	Abdicated uint64 `json:"abdicated"` // the highest term whose lease it has given up for good
+	Obeyed    uint64 `json:"obeyed"`    // the highest term in which it has accepted TimeoutNow
 
+	// The last promise: the member votes for nobody but PromisedTo, the leader of PromisedTerm, before PromisedUntil.
 	PromisedTerm  uint64        `json:"promised_term"`
 	PromisedTo    raft.ServerID `json:"promised_to"`
 	PromisedUntil Instant       `json:"promised_until"`
-	Heard         Instant       `json:"heard"`
+	Heard         Instant       `json:"heard"` // when it last acknowledged a leader; 0 if never
 
-	Term     uint64  `json:"term"`     // of the last lease
-	Until    Instant `json:"until"`    // the gate's deadline; 0 without a lease
-	Degraded bool    `json:"degraded"` // the lease may rest on a promise in the store
+	Term  uint64  `json:"term"`  // of the last lease
+	Until Instant `json:"until"` // the gate's deadline; 0 without a lease
+	// Degraded says that the lease may rest on a promise of the witness in an object store. Without it, the first write
+	// of the new process would withdraw that promise while the gate is still open.
+	Degraded bool `json:"degraded"`
 }
 
-// restart is the part of a [Protocol] that concerns restarts.
+// restart is the part of a [Protocol] that carries a lease from one term into a later one. The protocol's mutex guards
+// it.
 type restart struct {
-	inherited   uint64 // the term of a lease from a Record, which only a later term can extend; 0 if there was none
-	continuedBy uint64 // the term that has continued it
-	raised      uint64 // see [Guard.RaiseTerm]
+	// inherited is the term of the lease from a Record or from before [Guard.RaiseTerm]; 0 if there was none. Raft no
+	// longer leads that term, so late acknowledgements must not extend its lease.
+	inherited uint64
+	// continuedBy is the last term that began while the inherited lease was still running; 0 if none has.
+	continuedBy uint64
+	// raised is the term in which the last [Guard.RaiseTerm] made this member campaign; 0 if there was none.
+	raised uint64
 
-	awaitedTerm  uint64 // see AwaitRestart
+	// The leader of awaitedTerm has announced its restart. Until awaitedUntil, this follower neither campaigns nor
+	// grants a pre-vote to another member, unless it has acknowledged a later term.
+	awaitedTerm  uint64
 	awaitedUntil Instant
 }
 
-// Suspend returns the state, and blocks every other method until the process ends or calls abandon (Rule
-// "restart"). After that call the record must not be used.
+// Suspend returns the state, and blocks every other method until the process ends or calls abandon (Rule "restart").
+// After that call the record must not be used. It keeps the lock, because a promise made after the record was taken
+// would be lost.
 func (p *Protocol) Suspend() (r Record, abandon func()) {
 	p.mu.Lock()
 	r = Record{
@@ -61,6 +76,7 @@ func (p *Protocol) Suspend() (r Record, abandon func()) {
 // ResumeProtocol is [NewProtocol] for the process that has replaced the one which made r (Rule "restart"). Closing
 // gate must also close the gate of that process.
 func ResumeProtocol(r Record, detect time.Duration, now func() Instant, own ownRaft, gate Gate) *Protocol {
+	// NewProtocol closes its gate, so the real one is attached only afterwards.
 	p := NewProtocol(r.Self, detect, now, own, noGate{})
 	p.gate = gate
 	p.started = r.Started
@@ -89,6 +105,7 @@ func ResumeProtocol(r Record, detect time.Duration, now func() Instant, own ownR
 	return p
 }
 
+// noGate is a [Gate] without any effect.
 type noGate struct{}
 
 func (noGate) SetDeadline(int64) {}

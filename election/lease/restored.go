@@ -6,8 +6,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A member whose disk was restored has lost votes and entries that others rely on. Package election finds
-// that out, and decides when the member has caught up (Rule "restore", model/restore.pml).
+// This file restricts a member whose disk was restored from a backup (Rule "restore", model/restore.pml). Raft assumes
+// that no member forgets a vote or an entry. A restored one has, so it could vote twice in a term, or elect a leader
+// that lacks committed entries. It therefore neither votes nor holds until it has caught up with a leader.
+//
+// If no leader can be elected without it, it asks all voters for their logs, and then votes only for the member with
+// the best one, which is called its sponsor. Package restore detects the restore, chooses the sponsor, and decides when
+// the member has caught up.
 
 var errRestored = errors.New("the data directory was restored and has not caught up")
 
@@ -30,8 +35,9 @@ func (p *Protocol) sponsors(candidate raft.ServerID) bool {
 	return p.restored && candidate == p.sponsor
 }
 
-// SkipTo makes Raft a follower without a leader in term, unless it is in a later one. The caller must have
-// closed the gate. Raft has no such call, but enters the term of any heartbeat.
+// SkipTo makes Raft a follower without a leader in term, unless it is in a later one. The caller must have closed the
+// gate. Raft has no such call, but enters the term of any heartbeat. A restored member uses it to get above all terms
+// in which it may have voted.
 func (g *Guard) SkipTo(term uint64) error {
 	g.serial.Lock()
 	defer g.serial.Unlock()

@@ -2,13 +2,23 @@ package lease
 
 import "errors"
 
-// silence tracks when a leader steps aside on its own by no longer sending
-// RPCs. The other members then elect a new leader within T. This only speeds up
-// failover; safety does not depend on it.
+// This file lets a leader force an election. Raft has no call for stepping down without a successor, and its heartbeats
+// go on while its disk hangs. So the leader becomes silent: the guard refuses to send its RPCs for the rest of the
+// term, and the other members treat it as failed after T, the failure detection timeout.
+//
+// Silence only ever withholds messages, which a network may do too. It speeds up a failover, and safety does not depend
+// on it.
+
+// silence records why a leader sends no RPCs. The protocol's mutex guards it.
 type silence struct {
-	hanging bool    // a disk write hangs, which blocks Raft
-	term    uint64  // highest term in which a hung write or a fault stopped the RPCs
-	since   Instant // when this member last abdicated
+	// hanging says that a disk write hangs right now, which blocks Raft's main loop.
+	hanging bool
+	// term is the highest term in which a hung write, a fault or [Protocol.StepAside] has stopped the RPCs. It never
+	// falls, so a disk that recovers does not bring the leader back in the middle of the others' election.
+	term uint64
+	// since is when this member last abdicated, that is, gave up its lease for good. It goes on sending for 2 T,
+	// because its successor needs the last entries and the request to take over.
+	since Instant
 }
 
 var errSilent = errors.New("this leader makes way for a new term")
@@ -51,9 +61,9 @@ func (p *Protocol) stepAsideIfHung(term uint64) {
 	}
 }
 
-// hasQuorumWithoutSelf reports whether the other members form a majority without this
-// one. It only counts members that acknowledged a request in term within the
-// last T.
+// hasQuorumWithoutSelf reports whether the other members form a majority without this one. It only counts members that
+// acknowledged a request in term within the last T. A pair's casting vote does not count, since this host answers for
+// it.
 func (p *Protocol) hasQuorumWithoutSelf(term uint64) bool {
 	voters := p.voters(term)
 	others := 0

@@ -8,11 +8,25 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// This file lets a lease rest on a voter that is no host: a witness in an object store, or the casting vote of a pair.
+//
+// A host that acknowledges the leader promises not to vote for another member, and times that promise itself. An object
+// has no clock. Its promise is a field that the leader writes, and a rival may take the vote only after it has seen the
+// same version for 0.95 T'. T' is a longer form of T, the failure detection timeout. The leader counts each such write
+// for 0.75 T' from when it was sent.
+//
+// The leader makes that promise only while it needs the witness's vote, which is called degraded mode. To cut is to
+// leave that mode: the leader first shortens its lease to what the hosts alone support, and only then withdraws the
+// promise. In the other order, a rival could be elected while the gate is still open.
+//
+// A pair's casting vote has no object. The host that keeps it answers for it, and package pairing decides when that
+// counts. Rule names refer to docs/design.md, and leftOut is false except in mutation tests.
+
 // StoredPrefix is the ID prefix of object-store witnesses. Host IDs are
 // hexadecimal.
 const StoredPrefix = "store-"
 
-// IsStored reports whether id belongs to an object-store witness.
+// IsStored reports whether id belongs to an object-store witness or a pair's casting vote, and so to no host.
 func IsStored(id raft.ServerID) bool { return strings.HasPrefix(string(id), StoredPrefix) }
 
 // isCasting reports whether id is the casting vote of a pair. It has the prefix of a witness in a store, but is as fast
@@ -43,12 +57,18 @@ func StoredPromise(detect time.Duration) time.Duration {
 type Stored struct {
 	protocol *Protocol
 
-	// guarded by protocol.mu
+	// degraded says that each write promises the witness's vote to this member. Like all fields below, it is guarded by
+	// the protocol's mutex.
 	degraded bool
-	changed  Instant       // time of the last mode change; 0 if none
-	epoch    uint64        // epoch: 1 plus the number of returns to normal mode
-	wrote    Instant       // send time of the last promise written in the current term; 0 if none
-	witness  raft.ServerID // the witness that it was written to
+	// changed is the time of the last change of the mode; 0 if there was none.
+	changed Instant
+	// epoch starts at 1, and grows with each cut or abdication. A write counts only if its epoch is still current when
+	// the response arrives: a later write may have withdrawn its promise.
+	epoch uint64
+	// wrote is the send time of the last promise that counts; 0 if there is none. A new term and a cut reset it.
+	wrote Instant
+	// witness is the voter that made that promise. It says nothing about another witness that replaces this one.
+	witness raft.ServerID
 }
 
 // Degrade enters degraded mode: until the next Cut, each write promises the
@@ -114,6 +134,8 @@ func (s *Stored) Cast(vote raft.ServerID, term uint64, sent Instant) {
 	}
 }
 
+// record counts a promise of witness from the time sent, and extends the lease. Responses can arrive out of order, so
+// the time never moves back. The caller must hold the protocol's mutex.
 func (s *Stored) record(witness raft.ServerID, term uint64, sent Instant) {
 	p := s.protocol
 	now := p.now()
@@ -142,6 +164,8 @@ func (s *Stored) sent(witness raft.ServerID) Instant {
 	if isCasting(witness) {
 		return wrote
 	}
+	// The caller adds the length of an ordinary lease, so the result may lie in the future. The gate still opens for
+	// only that length, because the leader's own vote counts from now.
 	return wrote.Add(s.protocol.times.Load().storedLease - s.protocol.Length())
 }
 
@@ -173,13 +197,14 @@ func (s *Stored) Cut() {
 	switch {
 	case until <= now || p.held.until <= now: // a lease from an earlier term may still hold the gate open
 		p.close(now)
+	// The hosts support a shorter lease, so the deadline moves back without closing the gate.
 	case until < p.held.until:
 		p.open(until, now)
 	}
 }
 
-// Heard returns the latest send time that a majority without the witness has
-// acknowledged in term, or 0 if there is none.
+// Heard returns the latest send time that a majority without the witness has acknowledged in term, or 0 if there is
+// none. Package witness chooses the mode by its age.
 func (s *Stored) Heard(term uint64) Instant {
 	p := s.protocol
 	p.mu.Lock()
@@ -188,6 +213,7 @@ func (s *Stored) Heard(term uint64) Instant {
 	if len(voters) == 0 || p.held.term != term {
 		return 0
 	}
+	// The witness's promise is hidden for this one calculation.
 	wrote := s.wrote
 	s.wrote = 0
 	defer func() { s.wrote = wrote }()

@@ -10,6 +10,14 @@ import (
 	"go.uber.org/zap"
 )
 
+// This file has the [Guard], and the plumbing that makes it a transport for Raft. It ensures two things on which the
+// lease rules in guard.go rely:
+//
+//   - Raft gets incoming RPCs only from the guard, and one at a time. So each response belongs to the request being
+//     handled, and no acknowledgement can overtake a vote.
+//   - Each AppendEntries request that is sent passes through [Guard.append], which pairs the response with the send
+//     time of that very request. The lease counts from that time.
+
 // wire is the transport underneath the guard: TCP, or a simulated one.
 type wire interface {
 	raft.Transport
@@ -17,8 +25,8 @@ type wire interface {
 	raft.WithClose
 }
 
-// replica is the guard's view of the local Raft instance, see [View]. Only
-// Forget and CallAgain may block.
+// replica is the guard's view of the local Raft instance. [View] implements it, and describes the methods. Only Forget
+// and CallAgain may block.
 type replica interface {
 	ownRaft
 	Campaigning(term uint64) bool
@@ -35,26 +43,34 @@ type replica interface {
 // (hedged requests), snapshot.go (snapshot workarounds) and pacer.go
 // (suppressed heartbeats).
 type Guard struct {
-	wire     wire
-	protocol *Protocol
-	raft     replica
-	campaign *campaign
-	stages   stages
-	hedge    hedge
-	pacer    *pacer
+	wire     wire      // the real transport; closed by Close
+	protocol *Protocol // decides what may pass
+	raft     replica   // the instance whose transport this is
+	campaign *campaign // staggers the candidates, so that the best one wins
+	stages   stages    // times the steps of an election, for diagnostics
+	hedge    hedge     // repeats a slow request on a second connection
+	pacer    *pacer    // answers Raft's heartbeats from the results of the batched ones
 	log      *zap.Logger
 
-	serial    Mutex                 // held while an incoming RPC is handled
-	responses chan raft.RPCResponse // Raft's response to that RPC
-	lastAck   termContact           // term and time of Raft's last acknowledgement; guarded by [Guard.serial]
-	progress  sync.Map              // raft.ServerID → uint64: the peer's match index
-	snapshots sync.Map              // raft.ServerID → [snapshotProgress]
-	calls     chan raft.RPC
-	reminders chan raft.AppendEntriesRequest // see [Guard.HearNow]
+	// serial is held from before Raft sees an incoming RPC until its response has passed the rules.
+	serial Mutex
+	// responses receives Raft's response to that RPC. One channel is enough, since there is only one RPC at a time.
+	// serial guards the field.
+	responses chan raft.RPCResponse
+	// lastAck has the term and time of the last acknowledgement by Raft itself. For a short while after that,
+	// [Guard.HearNow] may acknowledge heartbeats without Raft. serial guards it.
+	lastAck termContact
+	// progress maps a peer's raft.ServerID to the uint64 index of the last entry that it has acknowledged. Raft keeps
+	// its own copy private.
+	progress sync.Map
+	// snapshots maps a peer's raft.ServerID to the [snapshotProgress] of the last snapshot that was sent to it.
+	snapshots sync.Map
+	calls     chan raft.RPC                  // the RPCs that Raft may see; unbuffered
+	reminders chan raft.AppendEntriesRequest // a heartbeat that was answered without Raft, for Raft to see
 	ending    chan struct{}                  // closed by End
 	done      chan struct{}                  // closed by Close
-	once      sync.Once
-	workers   sync.WaitGroup
+	once      sync.Once                      // makes Close idempotent
+	workers   sync.WaitGroup                 // the goroutines that Close waits for
 }
 
 var (
@@ -82,6 +98,7 @@ func NewGuard(w wire, p *Protocol, own replica, ranking Ranking, beat Beat, log 
 	return g
 }
 
+// header returns the header for a response that the guard makes in Raft's place.
 func (g *Guard) header() raft.RPCHeader {
 	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(g.protocol.self), Addr: []byte(g.wire.LocalAddr())}
 }

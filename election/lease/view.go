@@ -7,6 +7,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// This file lets the lease rules read the state of the local Raft instance. Raft needs its transport before it exists,
+// and the transport needs Raft, so a [View] is created first and attached later.
+//
+// A configuration is Raft's list of members and their votes. As in Raft, the latest one in the log applies, even before
+// it is committed. Raft keeps running, so two reads need not belong to the same term; a caller that needs that reads
+// the term again afterwards.
+
 // ownRaft is the protocol's view of the local Raft instance. Its methods do not
 // block.
 type ownRaft interface {
@@ -17,14 +24,14 @@ type ownRaft interface {
 // View gives the transport access to the local Raft instance. Until Raft has
 // been constructed, it reports no members and term 0.
 type View struct {
-	raft  atomic.Pointer[raft.Raft]
-	log   raft.LogStore
-	known atomic.Pointer[cachedConfiguration]
+	raft  atomic.Pointer[raft.Raft]           // nil until Attach
+	log   raft.LogStore                       // the log of that instance, readable before Attach
+	known atomic.Pointer[cachedConfiguration] // the last result of Configuration; nil before the first
 }
 
-// cachedConfiguration is a cached configuration, valid while entry is the last index of the
-// log.
+// cachedConfiguration is a configuration that Raft has reported.
 type cachedConfiguration struct {
+	// entry is the commit index before the query. The configuration is current while that is the last index of the log.
 	entry         uint64
 	configuration raft.Configuration
 }
@@ -52,6 +59,7 @@ func (v *View) Configuration() raft.Configuration {
 	if k := v.known.Load(); k != nil && k.entry == r.LastIndex() {
 		return k.configuration
 	}
+	// The last index would not do as the key: another leader can replace an uncommitted entry at the same index.
 	k := &cachedConfiguration{entry: r.CommitIndex()}
 	k.configuration = r.GetConfiguration().Configuration()
 	v.known.Store(k)
@@ -93,8 +101,8 @@ func (v *View) Leader() string {
 	return string(address)
 }
 
-// Campaigning reports whether Raft is a candidate requesting pre-votes for
-// term.
+// Campaigning reports whether Raft is a candidate whose next term would be term. A candidate requests pre-votes for
+// that term without entering it.
 func (v *View) Campaigning(term uint64) bool {
 	r := v.raft.Load()
 	return r != nil && r.State() == raft.Candidate && r.CurrentTerm()+1 == term
@@ -115,7 +123,7 @@ func (v *View) CallAgain() {
 	}
 }
 
-// LastIndex returns the index of the last log entry.
+// LastIndex returns the index of the last log entry. It ignores the snapshot, and is 0 for an empty log.
 func (v *View) LastIndex() uint64 {
 	last, _ := v.log.LastIndex() // Raft itself reports log errors
 	return last
@@ -146,7 +154,8 @@ func (v *View) LastEntry() (index, term uint64) {
 	return index, term
 }
 
-// isPast reports whether this member has a later snapshot than the entry, or the entry and a later one.
+// isPast reports whether this member has a later snapshot than the entry, or the entry and a later one. A snapshot that
+// ends with that entry would then bring nothing new.
 func (v *View) isPast(index, term uint64) bool {
 	snapshot, snapshotTerm := v.Snapshot()
 	var e raft.Log

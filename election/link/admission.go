@@ -9,6 +9,10 @@ import (
 	"github.com/vipd/vipd/connlimit"
 )
 
+// This file limits what clients can cost before they have authenticated. A TLS handshake takes CPU time that the
+// heartbeats need, so a flood of connections could otherwise cause a failover. At this point only the source address is
+// known. It selects a limit, and grants no access.
+
 // Limits for unauthenticated clients. Connections from a member's IP address
 // have their own limits, so a flood from other addresses cannot lock members
 // out. TCP verifies the source address, except against an on-path attacker.
@@ -25,15 +29,15 @@ const (
 // many handshakes, the source with the most loses its oldest (package
 // connlimit), so an idle client cannot lock others out for long.
 type admission struct {
-	isMember        func(netip.Addr) bool
+	isMember        func(netip.Addr) bool // reports whether an address is a member's, or that of an expected host
 	now             func() time.Time
-	unauthenticated *connlimit.Limiter[netip.Prefix]
+	unauthenticated *connlimit.Limiter[netip.Prefix] // the pending handshakes of all other addresses
 
 	mu          sync.Mutex
-	members     map[netip.Addr]*connlimit.Limiter[netip.Prefix]
-	windowStart time.Time            // start of the current one-second window
-	counted     int                  // non-member connections in the window
-	bySource    map[netip.Prefix]int // connections in the window, by source
+	members     map[netip.Addr]*connlimit.Limiter[netip.Prefix] // the pending handshakes of each member's address
+	windowStart time.Time                                       // start of the current one-second window
+	counted     int                                             // non-member connections in the window
+	bySource    map[netip.Prefix]int                            // connections in the window, by source
 }
 
 func newAdmission(isMember func(netip.Addr) bool) *admission {

@@ -14,6 +14,14 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
+// This file is the client's side of a connection to another host. It takes three steps: the TCP connection, a TLS
+// handshake that authenticates both hosts and names the protocol and the group, and the server's [welcome] message,
+// which says whether it accepts the client.
+//
+// A connection for Raft, which includes batched heartbeats, gets two more checks before it carries a request. The
+// server must be the member that this host has at that address, or its responses would count for another. And the
+// greeting in its welcome must not show that the two logs may conflict, as after a restore from a backup.
+
 // Dialer connects to a member's address ("10.11.12.4:7600"). It blocks until
 // the connection is established or ctx is done.
 type Dialer func(ctx context.Context, address string) (net.Conn, error)
@@ -25,7 +33,8 @@ func (l *Lane) Connect(ctx context.Context, address, protocol string, keys trust
 	if err != nil {
 		return nil, err
 	}
-	if protocol != trust.Beats { // of which there is one
+	// The one connection for heartbeats must not wait behind the handshakes of other calls.
+	if protocol != trust.Beats {
 		end, err := l.calls.acquire(ctx, address)
 		if err != nil {
 			_ = conn.Close()
@@ -36,7 +45,7 @@ func (l *Lane) Connect(ctx context.Context, address, protocol string, keys trust
 	return l.secure(ctx, conn, address, protocol, keys)
 }
 
-// dial establishes a TCP connection.
+// dial establishes a TCP connection, and registers it so that closing the port ends it.
 func (l *Lane) dial(ctx context.Context, connect Dialer, address string) (*trackedConn, error) {
 	if l.mute.active() {
 		return nil, errMute
@@ -57,7 +66,9 @@ func (l *Lane) secure(ctx context.Context, conn *trackedConn, address, protocol 
 	return secure, err
 }
 
+// handshake authenticates the server on conn, reads its welcome message, and returns the secured connection.
 func (l *Lane) handshake(ctx context.Context, conn *trackedConn, address, protocol string, keys trust.Keys) (net.Conn, error) {
+	// A deadline in the past interrupts a read, which knows no context.
 	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })
 	defer stop()
 	secure, peer, err := l.cfg.Wire.Client(ctx, conn, trust.InGroup(protocol, l.group), keys)
@@ -71,6 +82,8 @@ func (l *Lane) handshake(ctx context.Context, conn *trackedConn, address, protoc
 	if w.Removed {
 		l.cfg.Removed()
 	}
+	// This precedes the refusal: a restored server may refuse a member that it does not know yet, and only the greeting
+	// reveals the restore.
 	if trust.IsRaft(protocol) && l.cfg.Greeted != nil && !w.Removed {
 		if err := l.cfg.Greeted(peer, w.Greeting); err != nil {
 			return nil, fmt.Errorf("%s: %w", address, err)
@@ -89,6 +102,7 @@ func (l *Lane) handshake(ctx context.Context, conn *trackedConn, address, protoc
 		l.supportsBeats.Store(address, w.Beats)
 		peer.Joins = false // the peer is a member now and will soon replace its join certificate
 	}
+	// If ctx has ended, the deadline may be set at any moment, so the connection is useless.
 	if !stop() || !l.identify(conn, peer, l) {
 		return nil, net.ErrClosed
 	}
@@ -114,7 +128,8 @@ func (l *Lane) ConnectBeats(ctx context.Context, address string) (net.Conn, erro
 	return l.Connect(ctx, address, trust.Beats, l.cfg.Keys())
 }
 
-// untrusted records err if it is an authentication failure.
+// untrusted records an authentication failure, and returns it as a [RefusedError]. It returns any other error
+// unchanged.
 func (p *Port) untrusted(address string, err error) error {
 	reason, ok := errors.AsType[*trust.Error](err)
 	if !ok {

@@ -8,6 +8,12 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
+// This file remembers failed handshakes that show a member with an empty or foreign data directory. Such a host has no
+// certificate of the cluster, so the failure is all that either side learns. A sighting is one such handshake.
+//
+// Sightings explain the state to operators, and keep a wiped host from bootstrapping a second cluster for the same
+// VIPs. They are not authenticated, and so grant nothing.
+
 // sightingTTL is how long a sighting stays valid. Members connect to each other
 // constantly.
 const sightingTTL = 10 * time.Minute
@@ -21,14 +27,16 @@ type foreignHosts struct {
 	called map[string]sighting // by address: servers that are not part of this cluster
 }
 
+// sighting is one failed handshake. The zero value is none.
 type sighting struct {
-	host string
-	why  error // trust.ErrLostData or trust.ErrNotOfCluster
+	host string // the address of the other host
+	why  error  // trust.ErrLostData or trust.ErrNotOfCluster; nil for a caller
 	at   time.Time
 }
 
 func (s sighting) isValid() bool { return s.host != "" && time.Since(s.at) < sightingTTL }
 
+// recordIncoming records a failed incoming handshake, if the client took this host for a member.
 func (l *foreignHosts) recordIncoming(by string, err error) {
 	if !errors.Is(err, trust.ErrTakenForMember) {
 		return
@@ -38,7 +46,7 @@ func (l *foreignHosts) recordIncoming(by string, err error) {
 	l.caller = sighting{host: by, at: time.Now()}
 }
 
-// recordOutgoing records the result of an outgoing handshake.
+// recordOutgoing records the result of an outgoing handshake. Any other result, such as a success, ends the sighting.
 func (l *foreignHosts) recordOutgoing(address string, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

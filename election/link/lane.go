@@ -11,6 +11,10 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
+// This file divides a host's one peer port among its groups. Each group has its own Raft log, but Raft's requests do
+// not name it. So each connection belongs to one group from its handshake on, and reaches only that group's lane. A
+// vote or an acknowledgement can therefore never count in another group.
+
 // Expects returns an error if the peer on an outgoing Raft connection is not
 // the member registered at address. It must not block.
 type Expects func(p trust.Peer, address string) error
@@ -20,11 +24,11 @@ type Expects func(p trust.Peer, address string) error
 // [trust.InGroup].
 type Lane struct {
 	*Port
-	group   string
-	expects Expects
-	raft    *queue
-	members *queue
-	mute    muteTimer
+	group   string    // the group's ID, as in the handshakes of its connections
+	expects Expects   // checks the server of each outgoing Raft connection
+	raft    *queue    // the incoming connections for Raft
+	members *queue    // the incoming connections for other calls
+	mute    muteTimer // set while a drill simulates a crash of this host in the group
 }
 
 // Lane opens a group's lane. The caller must close it before opening another
@@ -91,8 +95,9 @@ func (r raftLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.
 		case <-ctx.Done():
 		}
 	}()
-	// The turn includes the SYN. Otherwise each group would dial a dead member, and a live one would get more idle
-	// connections than it admits. A turn that came later would leave no time for the handshake.
+	// Only a few handshakes with one member run at a time, and each waits for its turn. The turn includes the SYN.
+	// Otherwise each group would dial a dead member, and a live one would get more idle connections than it admits. A
+	// turn that came later would leave no time for the handshake.
 	queued, leave := context.WithTimeout(ctx, timeout/2)
 	defer leave()
 	end, err := r.lane.rafts.acquire(queued, string(address))

@@ -7,9 +7,13 @@ import (
 	"time"
 )
 
+// This file lets a drill simulate a crash of the host without stopping the daemon. A muted lane, which is one group's
+// share of the port, discards all data and leaves its connections open. Closing them would tell the peers at once,
+// which a host that loses power does not. The lease protocol tolerates any loss of messages, so this is safe.
+
 var errMute = errors.New("this host is muted for a drill")
 
-// muteTimer records until when a lane is muted.
+// muteTimer records until when a lane is muted. Its zero value is not muted.
 type muteTimer struct{ until atomic.Pointer[time.Time] }
 
 func (m *muteTimer) active() bool {
@@ -40,6 +44,7 @@ func (c *trackedConn) Read(b []byte) (int, error) {
 			return n, err
 		case c.isMute():
 			c.broken.Store(true)
+		// The stream has a gap, so nothing after it can be used.
 		case c.broken.Load():
 			return 0, io.ErrUnexpectedEOF
 		default:

@@ -19,14 +19,26 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
+// This file is the server's side of the peer port, and the register of all connections. An incoming connection passes
+// these steps:
+//
+//  1. Admission limits the rate of handshakes by the source address.
+//  2. The TLS handshake authenticates the client, and names the protocol and the group that it wants.
+//  3. [Config.Admits] authorizes the client, and the [welcome] message tells it the result.
+//  4. The connection goes to the listener for its protocol. Each running group has a [Lane] with its own listeners.
+//
+// Raft's requests name their sender, but prove nothing. So each connection keeps the member ID from its certificate,
+// and the layers above go by that. The register lets the port close connections that are no longer trusted, which a
+// check at the handshake alone would leave open.
+
 // HandshakeTimeout is how long two hosts may take to authenticate each other.
 const HandshakeTimeout = 5 * time.Second
 
 // Config configures a [Port]. Of its functions, only Dial may block.
 type Config struct {
-	Listener net.Listener
+	Listener net.Listener // closed by the port
 	Dial     Dialer
-	Wire     trust.Wire
+	Wire     trust.Wire             // performs the handshakes: TLS, or a stand-in in tests
 	Keys     func() trust.Keys      // this host's certificate, and the roots that it trusts
 	Admits   func(trust.Peer) error // authorizes a client, or returns why not
 	Removed  func()                 // called when another host says that this host was removed
@@ -43,26 +55,26 @@ type Config struct {
 // only members reach Raft (rule "identity").
 type Port struct {
 	cfg       Config
-	admission *admission
+	admission *admission // limits the incoming handshakes
 
-	refusing  refusals // rejections of clients by this host
-	refusedBy refusals // rejections of this host by others
-	sightings foreignHosts
-	process   string // see [welcome]
-	returns   returns
+	refusing  refusals     // rejections of clients by this host
+	refusedBy refusals     // rejections of this host by others
+	sightings foreignHosts // handshakes that suggest that a member has lost its data
+	process   string       // random; tells clients that this daemon has restarted
+	returns   returns      // closes the connections to a peer that has restarted
 
-	beats           *queue
-	unauthenticated *queue
-	serving         sync.WaitGroup
+	beats           *queue         // the incoming connections for batched heartbeats, of all groups
+	unauthenticated *queue         // those of hosts without a certificate
+	serving         sync.WaitGroup // the accept loop and the incoming handshakes
 
-	mu            sync.Mutex
-	lanes         map[string]*Lane        // by group
+	mu            sync.Mutex              // guards the next four fields
+	lanes         map[string]*Lane        // the running groups, by ID
 	open          map[net.Conn]trust.Peer // nil after Close; the Peer is zero until the handshake completes
 	refused       *RefusedError           // the last rejection of this host by a member
 	refusedAt     time.Time
 	supportsBeats sync.Map // address → bool: the member supports batched heartbeats
 	redialers     sync.Map // address → *redialer
-	rafts, calls  turns    // for Raft connections, and for others
+	rafts, calls  turns    // limit the outgoing handshakes: for Raft, and for other calls
 }
 
 // New returns a port that accepts no connections until [Port.Open]. The caller
@@ -126,6 +138,7 @@ func (p *Port) serveConn(caller *unauthenticated, conn *trackedConn) {
 	}
 	lane := p.laneOf(peer)
 	w := welcome{Away: lane == nil, Beats: true, Process: p.process}
+	// A client that is refused gets the greeting too, since this host may be the one that is out of date.
 	if p.cfg.Greet != nil {
 		w.Greeting = p.cfg.Greet(peer)
 	}
@@ -139,6 +152,7 @@ func (p *Port) serveConn(caller *unauthenticated, conn *trackedConn) {
 		return
 	}
 	_ = conn.SetDeadline(time.Time{})
+	// The client has a certificate, so the limits for strangers end, and its place among the handshakes is freed.
 	if trust.IsRaft(peer.Protocol) || peer.Protocol == trust.Members {
 		caller.liftLimits()
 		conn.release()
@@ -168,7 +182,7 @@ func (p *Port) laneOf(peer trust.Peer) *Lane {
 type authenticatedConn struct {
 	net.Conn
 	peer trust.Peer
-	tcp  *rawConn // below an outgoing connection; nil otherwise, and without TCP
+	tcp  *rawConn // the socket of an outgoing connection; nil for an incoming one, and without TCP
 }
 
 // Delivered reports whether the peer's kernel is known to have all that was written.
@@ -239,7 +253,8 @@ func (p *Port) Close() {
 	p.serving.Wait()
 }
 
-// Drop closes the connections to peers for which trusted returns false.
+// Drop closes the connections to peers for which trusted returns false. It spares those whose peer has no ID, or is not
+// known yet.
 func (p *Port) Drop(trusted func(trust.Peer) bool) {
 	p.mu.Lock()
 	var dropped []net.Conn
@@ -255,7 +270,8 @@ func (p *Port) Drop(trusted func(trust.Peer) bool) {
 	}
 }
 
-// DropAll closes all connections, even in the middle of their handshake.
+// DropAll closes all connections, even in the middle of their handshake. Each peer must then connect again, and pass
+// the checks of the greeting with this host's present state.
 func (p *Port) DropAll() {
 	p.mu.Lock()
 	dropped := slices.Collect(maps.Keys(p.open))
@@ -266,7 +282,7 @@ func (p *Port) DropAll() {
 	}
 }
 
-// track registers conn until it is closed.
+// track registers conn until it is closed, which also calls leave. If the port is closed already, it closes conn.
 func (p *Port) track(conn net.Conn, leave func()) *trackedConn {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -278,8 +294,8 @@ func (p *Port) track(conn net.Conn, leave func()) *trackedConn {
 	return &trackedConn{Conn: conn, port: p, release: leave}
 }
 
-// identify records a connection's peer. It returns false if the connection or
-// its lane has been closed.
+// identify records a connection's peer. It returns false if the connection or its lane has been closed. That can happen
+// during the handshake, whose checks are then out of date.
 func (p *Port) identify(conn *trackedConn, peer trust.Peer, lane *Lane) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -291,12 +307,13 @@ func (p *Port) identify(conn *trackedConn, peer trust.Peer, lane *Lane) bool {
 	return ok
 }
 
+// trackedConn is a connection in the port's register. It lies below TLS.
 type trackedConn struct {
 	net.Conn
 	port    *Port
 	lane    *Lane       // nil until the peer is authenticated
 	release func()      // releases the connection's admission slot, or ends [returns.watch]
-	broken  atomic.Bool // data was discarded, see [Lane.Mute]
+	broken  atomic.Bool // data was discarded while the lane was muted, so the stream has a gap
 }
 
 // Close closes and unregisters the connection.

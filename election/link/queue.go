@@ -5,11 +5,14 @@ import (
 	"sync"
 )
 
+// Raft's transport and the HTTP server each expect a listener of their own, but a host has only one peer port. This
+// file has the listener that the port gives to each of them, and feeds after the handshake.
+
 // queue is a net.Listener fed with connections whose protocol is known.
 type queue struct {
-	addr  net.Addr
-	conns chan net.Conn
-	done  chan struct{}
+	addr  net.Addr      // of the real listener
+	conns chan net.Conn // unbuffered, so that no connection is left behind at Close
+	done  chan struct{} // closed by Close
 	once  sync.Once
 }
 
@@ -17,6 +20,7 @@ func newQueue(addr net.Addr) *queue {
 	return &queue{addr: addr, conns: make(chan net.Conn), done: make(chan struct{})}
 }
 
+// put blocks until conn is accepted. It closes conn if the queue is closed first.
 func (q *queue) put(conn net.Conn) {
 	select {
 	case q.conns <- conn:

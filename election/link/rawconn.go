@@ -10,6 +10,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// This file makes reads and writes on peer connections cheaper, because an idle daemon spends most of its CPU time on
+// heartbeats. It changes neither the bytes nor the deadlines: waiting is still left to Go's network poller.
+
 // rawConn is a TCP connection that uses raw system calls, bypassing Go's
 // scheduler. The socket is non-blocking, so each call returns immediately. But
 // the scheduler cannot know that, and in an idle process it wakes another
@@ -71,14 +74,15 @@ func (c *rawConn) delivered() (all bool) {
 // per call.
 type direction struct {
 	ready func(func(fd uintptr) bool) error // calls a function when the socket is ready, until it returns true
-	try   func(fd uintptr) bool
+	try   func(fd uintptr) bool             // makes the system call once, and reports false if the socket is not ready
 
-	mu     sync.Mutex
-	b      []byte
-	n      uintptr
-	failed syscall.Errno
+	mu     sync.Mutex    // held during a transfer; guards the fields below
+	b      []byte        // the buffer of that transfer; never empty while it runs
+	n      uintptr       // the bytes that the last system call has moved
+	failed syscall.Errno // its error, or 0
 }
 
+// newDirection returns the direction whose system call has the number call.
 func newDirection(ready func(func(fd uintptr) bool) error, call uintptr) *direction {
 	w := &direction{ready: ready}
 	w.try = func(fd uintptr) bool {

@@ -8,6 +8,10 @@ import (
 	"time"
 )
 
+// This file keeps a brief network outage from costing the lease, by dialling a member again and again while the first
+// attempt hangs. T is the failure detection timeout. It only affects how soon a connection exists; each one still
+// passes the usual handshake.
+
 // redialer connects to one member as soon as a brief outage ends. TCP repeats a lost SYN only after a second,
 // and backs off on the established connections, so only a new SYN can save the lease.
 //
@@ -25,6 +29,7 @@ type redialer struct {
 // redialsPerTimeout sets the interval between SYNs. Raft's timeout is 2 T, so they leave every T/25.
 const redialsPerTimeout = 50
 
+// dialResult is the outcome of an attempt. Both fields are nil if the later attempts have given up.
 type dialResult struct {
 	conn net.Conn
 	err  error
@@ -41,6 +46,7 @@ func (p *Port) redial(ctx context.Context, address string, timeout time.Duration
 // abandoned, since the member may merely be far away.
 func (r *redialer) dial(ctx context.Context, timeout time.Duration, dial func(context.Context) (net.Conn, error)) (net.Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
+	// The further SYNs end after T of silence, when the lease is lost anyway.
 	probeUntil := r.begin(timeout).Add(timeout / 2)
 	first := make(chan dialResult, 1)
 	later := make(chan dialResult, 1)
@@ -64,6 +70,7 @@ func (r *redialer) dial(ctx context.Context, timeout time.Duration, dial func(co
 	if result.err == nil {
 		r.answered()
 	}
+	// The other attempt may have succeeded at the same moment, and its connection must not leak.
 	if loser != nil {
 		go func() {
 			if spare := <-loser; spare.err == nil && spare.conn != nil {
@@ -74,7 +81,8 @@ func (r *redialer) dial(ctx context.Context, timeout time.Duration, dial func(co
 	return result.conn, result.err
 }
 
-// repeat makes the later attempts. It returns nil when ctx is done.
+// repeat makes the later attempts: a short one at each interval until probeUntil, unless another dial is making one,
+// and a full one when any dial gets through. It returns nil when ctx is done.
 func (r *redialer) repeat(ctx context.Context, timeout time.Duration, probeUntil time.Time, dial func(context.Context) (net.Conn, error)) net.Conn {
 	interval := timeout / redialsPerTimeout
 	try := func(limit time.Duration) net.Conn {

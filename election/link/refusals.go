@@ -7,6 +7,9 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 )
 
+// This file keeps rejected connections from flooding the log. Peers retry several times a second, so each reason is
+// logged once for each host in a window of time. It decides only what is logged, not who is rejected.
+
 // Limits on logging rejections. Anybody who can reach the port can trigger a
 // new reason each time, from many addresses.
 const (
@@ -18,11 +21,12 @@ const (
 // refusals tracks the recently logged rejections.
 type refusals struct {
 	mu      sync.Mutex
-	since   time.Time
-	logged  map[refused]bool
-	perHost map[string]int // by host
+	since   time.Time        // the start of the present window
+	logged  map[refused]bool // what has been logged in it; nil before the first rejection
+	perHost map[string]int   // how many of those concern each host
 }
 
+// refused is a rejection as it appears in the log.
 type refused struct{ host, reason string }
 
 // shouldLog returns the text to log for a rejection, or "" if it is a duplicate or

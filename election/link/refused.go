@@ -6,8 +6,8 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// RefusedError says that another host refuses to talk to this host, or that this host refuses to
-// talk to another host.
+// RefusedError says that another host refuses to talk to this host, or that this host refuses to talk to another host.
+// Unlike a network error, it shows that the other end answers, and that repeating the call at once will not help.
 type RefusedError struct{ error }
 
 // Refuse returns a [RefusedError]. why is its cause: an error from package

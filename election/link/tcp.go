@@ -10,6 +10,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// This file creates the TCP sockets between hosts. Its options make a broken path show as an error within seconds,
+// where the kernel's defaults would keep a dead connection for minutes. No lease depends on these timeouts.
+
 const (
 	// maxSegmentSize is the TCP maximum segment size between members, in bytes. It
 	// avoids MTU black holes, where a switch silently drops packets that are too
@@ -34,8 +37,8 @@ func Listen(ctx context.Context, address netip.AddrPort) (net.Listener, error) {
 	return c.Listen(ctx, "tcp", address.String())
 }
 
-// DialFrom returns a Dialer that uses this host's node IP as the source
-// address.
+// DialFrom returns a Dialer that uses this host's node IP as the source address. The kernel might choose another one,
+// and the peer would then limit the connection's handshake like that of a stranger.
 func DialFrom(own netip.Addr) Dialer {
 	d := net.Dialer{LocalAddr: &net.TCPAddr{IP: own.AsSlice()}, Control: setSocketOptions, KeepAliveConfig: keepAlive()}
 	return func(ctx context.Context, address string) (net.Conn, error) { return d.DialContext(ctx, "tcp", address) }

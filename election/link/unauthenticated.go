@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// Anybody can reach the peer port, and a joining host must be served before it has a certificate. This file bounds the
+// time and the bytes of each such connection. Every incoming connection starts under these limits.
+
 // Limits for a client that has not authenticated as a member.
 const (
 	maxUnauthenticated     = 16 << 10 // bytes to receive, TLS included; a host that joins needs about 3 KiB
@@ -19,9 +22,9 @@ const (
 // busy.
 type unauthenticated struct {
 	net.Conn
-	end      *time.Timer
+	end      *time.Timer  // closes the connection when its time is up
 	received atomic.Int64 // bytes received
-	known    atomic.Bool
+	known    atomic.Bool  // the client has authenticated, and the limits no longer apply
 }
 
 func newUnauthenticated(conn net.Conn) *unauthenticated {

@@ -11,6 +11,10 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
+// This file defines the message with which a server accepts or rejects a client. The TLS handshake shows only that a
+// certificate is the cluster's. The welcome message adds what TLS cannot say, such as that its owner was removed. Hosts
+// of different releases exchange it, so every field is optional.
+
 // welcome is the first message on a connection. The server sends it after the
 // handshake has identified the client.
 type welcome struct {
@@ -19,8 +23,11 @@ type welcome struct {
 	Away    bool   `json:"away,omitempty"`    // the server is not running the client's group
 	Beats   bool   `json:"beats,omitempty"`   // the server supports [trust.Beats]
 
-	Process  string `json:"process,omitempty"`  // differs after each start of the server
-	Greeting string `json:"greeting,omitempty"` // see [Config.Greet]
+	// Process differs after each start of the server, so that the client can close its dead connections.
+	Process string `json:"process,omitempty"`
+	// Greeting is the result of [Config.Greet]. The client checks it before it sends Raft's requests, to detect a host
+	// that was restored from a backup.
+	Greeting string `json:"greeting,omitempty"`
 }
 
 // refusal converts a rejection by the server at address into an error.
@@ -44,6 +51,7 @@ func writeFrame(w io.Writer, value welcome) error {
 	return err
 }
 
+// readFrame is the inverse of writeFrame. It checks the length before it allocates.
 func readFrame(r io.Reader, value *welcome) error {
 	var head [4]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {

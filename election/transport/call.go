@@ -10,6 +10,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// This file sends Raft's requests. A request is a type byte and the arguments in MessagePack, and the response is an
+// error string and the result.
+//
+// Neither carries an ID. A response belongs to its request only because a connection has one request in flight, and is
+// closed after any failure. If it were reused after a timeout, the late response would be taken for that of the next
+// request, and extend a lease from too late a send time.
+
 // RPC types, the first byte of a request, as in Raft's net_transport.go.
 const (
 	appendEntries byte = iota
@@ -44,7 +51,8 @@ func (t *Transport) TimeoutNow(_ raft.ServerID, target raft.ServerAddress, args 
 	return t.call(target, timeoutNow, args, resp)
 }
 
-// call sends a request and waits for the response.
+// call sends a request and waits for the response. An error that the peer has returned leaves the connection in step,
+// so it is reused.
 func (t *Transport) call(target raft.ServerAddress, kind byte, args, answer any) error {
 	l, err := t.getConn(target)
 	if err != nil {
@@ -85,8 +93,8 @@ func (t *Transport) InstallSnapshot(
 	return errors.Join(err, refusal)
 }
 
-// roundTrip sends a request and reads the response. refusal is an error returned by
-// the peer.
+// roundTrip sends a request, followed by data unless that is nil, and reads the response into answer. refusal is an
+// error returned by the peer. After err, the connection must be closed.
 func (l *rpcConn) roundTrip(kind byte, args any, data io.Reader, answer any, timeout time.Duration) (refusal, err error) {
 	if err := l.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return nil, err
@@ -124,6 +132,7 @@ func (l *rpcConn) isOpen() bool {
 	if err := l.SetReadDeadline(time.Now().Add(time.Millisecond)); err != nil {
 		return false
 	}
+	// A peer sends nothing unasked, so only a timeout shows a usable connection.
 	_, err := l.in.Peek(1)
 	return errors.Is(err, os.ErrDeadlineExceeded)
 }

@@ -7,6 +7,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// This file keeps connections to the other members for reuse, since each new one costs a TLS handshake. A connection is
+// either idle in its pool, or owned by the one RPC that has taken it. So a slow RPC delays no other, and no RPC can
+// read the response to another.
+
 // maxIdle is the number of idle connections kept per member.
 const maxIdle = 3
 
@@ -31,6 +35,7 @@ func (t *Transport) getConn(target raft.ServerAddress) (*rpcConn, error) {
 	timer := time.NewTimer(t.timeout())
 	defer timer.Stop()
 	for ended := make(chan error, 1); ; {
+		// An idle connection comes first. The next select would choose at random between that and a dial.
 		select {
 		case l := <-p.idle:
 			return l, nil
@@ -44,6 +49,7 @@ func (t *Transport) getConn(target raft.ServerAddress) (*rpcConn, error) {
 		case <-timer.C:
 			return nil, errNoConnection
 		}
+		// After a successful dial the loop starts again, because another RPC may have taken the new connection.
 		select {
 		case l := <-p.idle:
 			return l, nil
@@ -57,6 +63,7 @@ func (t *Transport) getConn(target raft.ServerAddress) (*rpcConn, error) {
 	}
 }
 
+// pool returns the pool for an address, which it creates at the first use.
 func (t *Transport) pool(target raft.ServerAddress) *pool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -91,6 +98,7 @@ func (p *pool) put(l *rpcConn) {
 // Warm ensures that a connection to a member is open, so that the next RPC
 // needs no handshake. It may block for a handshake.
 func (t *Transport) Warm(target raft.ServerAddress) {
+	// All idle connections may be dead after the member has restarted. The last round then dials.
 	for range maxIdle + 1 {
 		l, err := t.getConn(target)
 		if err != nil {

@@ -11,6 +11,12 @@ import (
 	"go.uber.org/zap"
 )
 
+// This file receives Raft's requests. Each connection has a goroutine that reads one request, waits for its response,
+// and writes that before it reads the next. The sender relies on this order, since responses carry no ID.
+//
+// The stream layer has authenticated the sender and limited the size of the request. The consumer applies the lease
+// rules.
+
 // Consumer returns the channel of incoming RPCs.
 func (t *Transport) Consumer() <-chan raft.RPC { return t.calls }
 
@@ -48,6 +54,7 @@ func (t *Transport) serveRPC(l *rpcConn) error {
 	if err != nil {
 		return err
 	}
+	// The buffer lets the consumer respond without blocking, even after this goroutine has given up.
 	answer := make(chan raft.RPCResponse, 1)
 	call.RespChan = answer
 	select {
@@ -77,12 +84,14 @@ func (l *rpcConn) next() (raft.RPC, error) {
 		return raft.RPC{}, err
 	}
 	call := raft.RPC{Command: command}
+	// The snapshot follows the request on the connection, and the consumer reads it from there.
 	if c, ok := command.(*raft.InstallSnapshotRequest); ok {
 		call.Reader = io.LimitReader(l.in, c.Size)
 	}
 	return call, nil
 }
 
+// newCommand returns an empty request of the type that the first byte of a request names.
 func newCommand(kind byte) (any, error) {
 	switch kind {
 	case appendEntries:

@@ -12,14 +12,18 @@ import (
 	"go.uber.org/zap"
 )
 
+// This file has the state that sending (call.go, pool.go) and receiving (serve.go) share. The transport only moves
+// requests and responses. The stream layer below it authenticates the peers, and the guard of package lease above it
+// decides what may pass.
+
 // Transport is a [raft.Transport]. The caller runs [Transport.Serve].
 type Transport struct {
-	layer raft.StreamLayer
-	limit atomic.Int64 // see SetTimeout
+	layer raft.StreamLayer // makes and accepts the connections
+	limit atomic.Int64     // the time.Duration that an RPC may take, and a wait for a connection too
 	log   *zap.Logger
-	calls chan raft.RPC
-	ended chan struct{}
-	end   func()
+	calls chan raft.RPC // the incoming RPCs; unbuffered
+	ended chan struct{} // closed by Close
+	end   func()        // closes ended, once
 
 	reading, writing codec.MsgpackHandle // must not be changed after New
 
@@ -27,7 +31,7 @@ type Transport struct {
 	last atomic.Pointer[raft.ServerAddress] // the last result of DecodePeer
 
 	mu    sync.Mutex
-	pools map[raft.ServerAddress]*pool
+	pools map[raft.ServerAddress]*pool // the outgoing connections; guarded by mu
 }
 
 // New returns a transport on top of layer. timeout limits each RPC. log must
@@ -84,7 +88,7 @@ func (t *Transport) DecodePeer(b []byte) raft.ServerAddress {
 // RPCs.
 func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {}
 
-// rpcConn is a connection on which requests and responses alternate.
+// rpcConn is a connection on which requests and responses alternate. One goroutine uses it at a time.
 type rpcConn struct {
 	net.Conn
 	in      *bufio.Reader

@@ -6,14 +6,17 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
+// This file slows down requests to an object store that is failing, since stores charge for each request and throttle
+// clients that send too many.
+
 // backoff is an exponential backoff after failures. It only delays requests,
 // which no lease rule forbids.
 type backoff struct {
-	immediate    int // number of consecutive failures that are retried immediately
-	first, limit time.Duration
+	immediate    int           // number of consecutive failures that are retried immediately
+	first, limit time.Duration // the first delay, which doubles with each failure, and the longest
 
-	failures int
-	next     lease.Instant // the earliest time for the next attempt
+	failures int           // since the last success
+	next     lease.Instant // the earliest time for the next attempt; 0 for at once
 }
 
 // note records the result of an attempt that ended at now.

@@ -6,12 +6,19 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// campaign makes the witness campaign, and lead just long enough to send this host
-// the entries that it lacks. If the host that had them has failed, nobody else
-// can. The two must form a quorum, because this host may lack the entry that
-// demoted it. All voting rules still apply to this host. The witness never
-// holds a lease (Rule "stored vote").
+// This file resolves a deadlock of two hosts and a witness in an object store. If the leader has committed entries with
+// the witness alone and then fails, the surviving host's log is behind, and Raft forbids the witness to vote for it.
+// The witness has the entries, but no process that could send them.
+//
+// So the surviving host plays both parts. It elects the witness by Raft's ordinary rules, and delivers the witness's
+// requests to itself. Afterwards its log is complete, and it wins the next election.
+
+// campaign makes the witness campaign, and lead just long enough to send this host the entries that it lacks. args is
+// this host's own pre-vote request. The two must form a quorum, because this host may lack the entry that demoted it.
+// All voting rules still apply to this host, and a promise in the object must have expired as for any other candidate.
+// The witness never holds a lease (Rule "stored vote").
 func (v *Voter) campaign(args *raft.RequestPreVoteRequest) {
+	// The cut below would end a lease that rests on the witness.
 	if _, lease := v.Protocol.Current(); lease != 0 {
 		return
 	}
@@ -37,8 +44,8 @@ func (v *Voter) campaign(args *raft.RequestPreVoteRequest) {
 	}
 }
 
-// replicateToSelf replicates the witness's log to this host while the witness is the
-// leader.
+// replicateToSelf replicates the witness's log to this host while the witness is the leader. Like any leader, it starts
+// at the last entry and goes back until the logs match. It commits nothing; this host does when it leads.
 func (v *Voter) replicateToSelf(o *object) {
 	h := v.header()
 	for next, _ := o.last(); ; {

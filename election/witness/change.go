@@ -11,6 +11,17 @@ import (
 	"github.com/vipd/vipd/store"
 )
 
+// This file reads and writes the witness's object, which has the whole state of a Raft voter. Several hosts change it,
+// and the store offers no lock. So each write names the version from which it was computed, and the store rejects it if
+// that is no longer the latest (Rule "condition"). After a rejection the change is computed again.
+//
+// A write may also promise the witness's vote to this host, which lets its lease rest on the witness. It does so if
+// this host is degraded, which means that the other hosts do not answer it. Two times matter for that promise. The
+// writer counts it from before the write is sent, and a rival counts its wait from after its read has returned. So the
+// delays of the store can only make the promise safer.
+//
+// One goroutine performs all requests, so this host's writes never race each other.
+
 // storeTimeout limits one RPC to the witness, including all its requests to the
 // store.
 const storeTimeout = 2 * time.Second
@@ -18,10 +29,12 @@ const storeTimeout = 2 * time.Second
 // change is one operation on the witness's object. All queued changes are
 // batched into one write.
 type change struct {
-	age   time.Duration      // maximum age of the cached object; 0 for no limit
-	apply func(*object) bool // modifies a copy and says whether to write it; may be called again on a newer version
-	done  chan written
-	err   error // set before done receives
+	age time.Duration // maximum age of the cached object; 0 for no limit
+	// apply modifies a copy of the object, and says whether to write it. It runs again on a newer version after a
+	// conflict, so it must set all of its results on each run.
+	apply func(*object) bool
+	done  chan written // receives once, after the write or its failure
+	err   error        // set before done receives
 }
 
 // written describes a completed write.
@@ -100,6 +113,7 @@ func (v *Voter) perform(ctx context.Context, waiting []*change) (w written, err 
 		if err != nil {
 			return written{}, err
 		}
+		// Other goroutines read the cached version, and the write may fail, so the changes get a copy.
 		next := *s.object
 		next.Entries = slices.Clone(s.Entries)
 		writes := false
@@ -119,6 +133,7 @@ func (v *Voter) perform(ctx context.Context, waiting []*change) (w written, err 
 // write promises the vote to this host if it is degraded, and to nobody
 // otherwise (Rule "stored promise").
 func (v *Voter) swap(ctx context.Context, is store.Version, next *object) (written, error) {
+	// The mode is read before the write is sent. If it changes meanwhile, the lease ignores this write.
 	w := written{promised: v.Protocol.Stored.Degraded()}
 	next.Promised = ""
 	if w.promised != 0 {
@@ -178,6 +193,7 @@ func (v *Voter) recordRead(sent lease.Instant, content []byte, version store.Ver
 		err = nil
 	case errors.Is(err, store.ErrNone):
 		err = errGone
+	// The store has gone back in time, so the witness may have forgotten a vote or a promise.
 	case err == nil && v.seen.object != nil && o.Count < v.seen.Count:
 		v.store.lost = true
 		err = errRolledBack
@@ -186,6 +202,7 @@ func (v *Voter) recordRead(sent lease.Instant, content []byte, version store.Ver
 	if err != nil || unchanged {
 		return v.seen, err
 	}
+	// Any new version restarts the wait, even if it has the same promise: the leader has renewed it.
 	since := now
 	if leftOut(ruleVersion) && v.seen.object != nil && v.seen.Promised == o.Promised {
 		since = v.seen.since

@@ -11,6 +11,10 @@ import (
 	"github.com/vipd/vipd/store"
 )
 
+// This file begins and ends the life of a witness's object. The object has the witness's votes, so it is created
+// exactly once, on an operator's command or with a new group. A member that created a missing object by itself could
+// give the witness a second vote in a term.
+
 // Create creates a new witness's object. Objects are never created implicitly:
 // a member that finds none treats the witness as lost.
 func Create(ctx context.Context, r store.Register, id raft.ServerID, key []byte) error {
@@ -25,6 +29,7 @@ func CreateFounder(ctx context.Context, r store.Register, id raft.ServerID, key 
 	return create(ctx, r, id, key, &object{Count: 1, Term: 1, Entries: []raft.Log{first}})
 }
 
+// create writes the first version of an object. It fails if there is one already.
 func create(ctx context.Context, r store.Register, id raft.ServerID, key []byte, o *object) error {
 	sealed, err := o.seal(id, key)
 	if err != nil {
@@ -47,7 +52,8 @@ func Check(ctx context.Context, r store.Register, id raft.ServerID, key []byte) 
 	return err
 }
 
-// Empty overwrites a removed witness's object with a tombstone.
+// Empty overwrites a removed witness's object with a tombstone, which no host can decrypt and so none can use as a
+// voter.
 func Empty(ctx context.Context, r store.Register) error {
 	_, version, err := r.Read(ctx, "")
 	if errors.Is(err, store.ErrNone) {

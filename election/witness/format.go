@@ -10,6 +10,10 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
+// This file converts the witness's object to and from JSON. Hosts of different releases rewrite the same object in
+// turn, and each drops the fields that it does not know. A new field must therefore be harmless to lose, or else raise
+// the format.
+
 // format is the version of the stored object. An object without a version has
 // format 1. Raise it only for a change that a reader of the earlier format
 // would misread. Every format must keep the encryption, and remain a JSON
@@ -19,6 +23,7 @@ const format = 1
 // stored is the object's encoding before encryption.
 type stored struct {
 	object
+	// Entries stands in for the field of the same name in object.
 	Entries []entry `json:"Entries"`
 	Format  int     `json:"Format"`
 }

@@ -8,9 +8,13 @@ import (
 	"github.com/vipd/vipd/election/internal/lineage"
 )
 
-// Restored hosts can use a term again of which the witness has other entries. Raft would take them for the same, and the
-// witness would acknowledge entries that it lacks. So a leader compares the two logs until it has written to the
-// witness's, and empties that if they contradict each other (Rule "one history", model/timelines.pml).
+// This file detects that the witness's log belongs to another history than the leader's (Rule "one history",
+// model/timelines.pml).
+//
+// Raft takes two entries with the same index and term for the same entry. But hosts that were restored from backups can
+// use a term again of which the witness has other entries, and the witness would then acknowledge entries that it
+// lacks. So a leader compares checksums of the two logs until it has written to the witness's, and empties that if they
+// contradict each other.
 
 // keptChecksums is how many of a snapshot's last entries can still be compared.
 const keptChecksums = 8
@@ -54,7 +58,7 @@ func (o *object) isRefutedByCall(args *raft.AppendEntriesRequest) bool {
 	return o.isRefutedBy(args.PrevLogEntry, args.PrevLogTerm) || slices.ContainsFunc(args.Entries, refutes)
 }
 
-// forget empties the log, which the leader then sends again.
+// forget empties the log, which the leader then sends again. The term, the vote and the promise stay.
 func (o *object) forget() {
 	o.Snapshot = snapshot{}
 	o.Entries = nil

@@ -11,6 +11,16 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
+// This file decides when a leader's lease depends on the witness, and does the reads and writes that Raft does not ask
+// for. T is the failure detection timeout.
+//
+// In normal mode the other hosts acknowledge the leader, and the object is hardly touched. In degraded mode they do
+// not. The leader then rewrites the object regularly, and each write promises it the witness's vote. It must change to
+// that mode early enough for the first write to complete before its lease ends.
+//
+// The timing here affects only availability and cost. Safety needs one order: [lease.Stored.Cut] takes the promise out
+// of the lease before a write withdraws it.
+
 const (
 	checkInterval = 30 * time.Second // between reads in normal mode
 	writeInterval = 24 * time.Hour   // between writes in normal mode, so that no store expires the object
@@ -20,8 +30,8 @@ const (
 // [Voter.maintain] uses it.
 type keeper struct {
 	*Voter
-	routine     backoff // for non-urgent requests; guarded by [Voter.checking]
-	term        uint64
+	routine     backoff       // for non-urgent requests; guarded by [Voter.checking]
+	term        uint64        // the last term in which the keeper has seen this host leading
 	led         lease.Instant // when the keeper first saw this host leading term
 	promptSince lease.Instant // since when the other hosts have responded promptly; 0 if they do not
 	renewed     lease.Instant // start of the last write that the keeper initiated
@@ -77,6 +87,7 @@ func (k *keeper) lead(term uint64) time.Duration {
 		k.led = now
 		k.promptSince = 0
 	}
+	// A new leader has no acknowledgement yet, so the silence counts from its election.
 	heard := max(k.Protocol.Stored.Heard(term), k.led)
 	switch age := now.Sub(heard); {
 	case age >= detect*3/8:
@@ -89,6 +100,8 @@ func (k *keeper) lead(term uint64) time.Duration {
 	}
 	degraded := k.Protocol.Stored.Degraded() != 0
 	switch {
+	// The mode stays until the other hosts have answered for a while, so that it does not flap, and until they have all
+	// committed entries.
 	case degraded && k.promptSince != 0 && now.Sub(k.promptSince) > max(4*detect, 2*time.Second) && k.CaughtUp():
 		k.enterNormalMode("the other hosts answer: the lease depends on them again")
 	case degraded && k.promptSince == 0 && now.Sub(k.renewed) >= k.renewal(), now.Sub(k.renewed) >= writeInterval:
@@ -107,7 +120,8 @@ func (k *keeper) lead(term uint64) time.Duration {
 	return max(heard.Add(detect*3/8).Sub(k.Now()), detect/40)
 }
 
-// lacksBound reports whether the object, which this host has written in term, has another bound than this host.
+// lacksBound reports whether the object, which this host has written in term, has another bound than this host. The
+// bound is the longest T that any member may use; a rival takes the length of its wait from it.
 func (k *keeper) lacksBound(term uint64) bool {
 	o := k.last().object
 	return o != nil && o.Term == term && o.Bound != k.Protocol.Bound()
@@ -166,6 +180,8 @@ func (k *keeper) renew(term uint64) error {
 // step.
 func (k *keeper) follow() time.Duration {
 	now := k.Now()
+	// A lease can outlast the leadership, as after `vipd restart`, and a candidate needs the promise that came with the
+	// witness's vote. Neither must be cut.
 	if _, lease := k.Protocol.Current(); lease == 0 && (k.Protocol.Stored.Degraded() != 0 || k.last().promisedTo(k.Self)) && !k.Raft.Campaigning(k.Raft.Term()+1) {
 		k.enterNormalMode("this host does not lead")
 	}

@@ -11,30 +11,43 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
+// This file has the state of the witness, and the steps of a Raft follower on its log. They are plain computations on a
+// copy; change.go makes them atomic by writing the copy back conditionally.
+//
+// The witness needs a log although it applies nothing. It must refuse its vote to a host that lacks committed entries,
+// and may be the only voter left that has them. Each write transfers the whole object, so the log is kept short by
+// folding old entries into a snapshot.
+
 // object is the witness's entire state. A version is immutable once it may have
 // been shared.
 type object struct {
-	Count    uint64        `json:"Count"`    // number of writes; never decreases
-	Term     uint64        `json:"Term"`     // Raft term
-	Vote     raft.ServerID `json:"Vote"`     // the vote in Term; empty if none
-	Promised raft.ServerID `json:"Promised"` // the member that the vote is promised to; empty if none
+	// Count is the number of writes. It never decreases, so a host that reads a lower one knows that the store has
+	// rolled the object back.
+	Count uint64        `json:"Count"`
+	Term  uint64        `json:"Term"` // the highest Raft term that the witness has seen
+	Vote  raft.ServerID `json:"Vote"` // the vote in Term; empty if none
+	// Promised is the member whose lease may rest on the witness; empty if none. No other member may take the vote
+	// before it has seen this version unchanged for as long as a promise lasts.
+	Promised raft.ServerID `json:"Promised"`
 	Snapshot snapshot      `json:"Snapshot"` // the log before Entries
-	Entries  []raft.Log    `json:"-"`        // see [stored]
+	// Entries are consecutive, and begin at Snapshot.Index+1. [stored] encodes them.
+	Entries []raft.Log `json:"-"`
 
-	// Bound is that of the last leader, for a host with an outdated detect. Earlier releases drop it.
+	// Bound is the longest failure detection timeout that the last leader may use. A host with an outdated, shorter one
+	// waits by this instead. Earlier releases drop it.
 	Bound time.Duration `json:"Bound,omitempty"`
 }
 
 // snapshot is the replicated state as of a log entry.
 type snapshot struct {
-	Index              uint64 `json:"Index"`         // index of that entry
-	Term               uint64 `json:"Term"`          // term of that entry
-	Configuration      []byte `json:"Configuration"` // Raft configuration
-	ConfigurationIndex uint64 `json:"ConfigurationIndex"`
-	State              []byte `json:"State"`
+	Index              uint64 `json:"Index"`              // index of that entry
+	Term               uint64 `json:"Term"`               // term of that entry
+	Configuration      []byte `json:"Configuration"`      // Raft's members as of that entry, in Raft's encoding
+	ConfigurationIndex uint64 `json:"ConfigurationIndex"` // the index of the entry that set them
+	State              []byte `json:"State"`              // a snapshot of [cluster.Machine]
 
-	// Checksums identify the last entries up to Index, see history.go. A snapshot from a leader has none, and earlier
-	// releases drop them.
+	// Checksums identify the last entries up to Index, so that a leader can still tell whether they are of its own
+	// history. A snapshot from a leader has none, and earlier releases drop them.
 	Checksums []lineage.Entry `json:"Checksums,omitempty"`
 }
 
@@ -78,11 +91,13 @@ func (o *object) append(entries []*raft.Log) {
 		if e.Index <= o.Snapshot.Index || o.matches(e.Index, e.Term) {
 			continue
 		}
+		// Clip makes append copy, since an earlier version of the object may share the array.
 		o.Entries = append(slices.Clip(o.Entries[:e.Index-o.Snapshot.Index-1]), *e)
 	}
 }
 
-// install replaces the log up to the last entry of a snapshot.
+// install replaces the log up to the last entry of a snapshot. Later entries stay only if the log has that entry (Raft,
+// §7).
 func (o *object) install(s snapshot) {
 	if o.isRefutedBy(s.Index, s.Term) {
 		o.forget()
@@ -143,6 +158,7 @@ func (o *object) isQuorum(a, b raft.ServerID) bool {
 	return len(rest) < len(voters)-len(voters)/2
 }
 
+// configuration returns the latest members in the log, committed or not.
 func (o *object) configuration() raft.Configuration {
 	encoded := o.Snapshot.Configuration
 	for _, e := range o.Entries {

@@ -5,6 +5,9 @@ import (
 	"time"
 )
 
+// While all hosts are up, the witness's object is read only twice a minute. This file reads it on demand, so that an
+// operator's status does not show a store as healthy that has just failed. No vote or lease depends on it.
+
 // refreshInterval limits the reads that operators cause, since stores charge for each.
 const refreshInterval = 5 * time.Second
 

@@ -9,6 +9,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// This file encrypts the witness's object with AES-GCM. The object has the cluster's log, including its secrets, and
+// lies in a store that others may be able to read or write. Without the key, they can neither learn those nor forge a
+// vote. They can still delete the object or put an earlier version back, which change.go looks for.
+
 // KeySize is the size of the key of an object in bytes (AES-256).
 const KeySize = 32
 
@@ -50,6 +54,7 @@ func unseal(sealed []byte, id raft.ServerID, key []byte) (*object, error) {
 	return decode(plain)
 }
 
+// sealer returns the cipher for a key. It prepends a random nonce to each result.
 func sealer(key []byte) (cipher.AEAD, error) {
 	block, err := aes.NewCipher(key)
 	if err != nil {

@@ -10,12 +10,16 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// figures holds this host's statistics on the store.
+// This file keeps track of how the object store answers this host. That feeds the status, and decides whether Raft sees
+// the witness as reachable: heartbeats to the witness are answered locally, so Raft would otherwise never notice that
+// the store has failed.
+
+// figures holds this host's statistics on the store. [Voter.mu] guards it.
 type figures struct {
-	answered  lease.Instant   // send time of the last successful request
-	failing   lease.Instant   // time of the first failure since then
+	answered  lease.Instant   // send time of the last successful request; 0 if there was none
+	failing   lease.Instant   // time of the first failure since then; 0 if there was none
 	lastErr   error           // the last request's error
-	lost      bool            // the object was rolled back
+	lost      bool            // the object was rolled back; this Voter never uses it again
 	latencies []time.Duration // recent write latencies
 	size      int             // object size in bytes
 }
@@ -35,6 +39,7 @@ func (f *figures) note(sent, now lease.Instant, err error) {
 	}
 }
 
+// wrote records the latency and the size of a successful write.
 func (f *figures) wrote(took time.Duration, size int) {
 	f.latencies = append(f.latencies[max(0, len(f.latencies)+1-maxLatencies):], took)
 	f.size = size

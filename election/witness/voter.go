@@ -17,6 +17,20 @@ import (
 	"github.com/vipd/vipd/store"
 )
 
+// This file answers Raft's requests on behalf of the witness, a voter that is only an object in an object store. Each
+// request becomes a function that takes a follower's step on the object, which [Voter.change] writes back
+// conditionally.
+//
+// A host that acknowledges a leader promises not to vote for another for a while, and the leader's lease rests on that.
+// The witness makes such a promise only in a write of a degraded leader, one that the other hosts do not answer. Two
+// rules of docs/design.md follow:
+//
+//   - Only such a write is credited to the lease, never a response that this host has made up from its cache
+//     (Rule "stored promise").
+//   - The object has no clock, so a rival times the promise itself. It takes the vote only after it has seen the same
+//     version for 0.95 T' (Rule "stored vote"). T' is [lease.StoredDetect], a longer form of the failure detection
+//     timeout T.
+
 // Address is the witness's placeholder address in the Raft configuration.
 const Address raft.ServerAddress = cluster.StoredAddress
 
@@ -30,11 +44,11 @@ type replica interface {
 
 // Config configures a [Voter]. All fields but OwnLog are required.
 type Config struct {
-	ID       raft.ServerID
-	Key      []byte // KeySize bytes
-	Register store.Register
-	Self     raft.ServerID // this host
-	Detect   time.Duration // unused; T comes from Protocol
+	ID       raft.ServerID  // the witness's member ID
+	Key      []byte         // encrypts the object; KeySize bytes
+	Register store.Register // the object
+	Self     raft.ServerID  // this host
+	Detect   time.Duration  // unused; T comes from Protocol
 	Now      func() lease.Instant
 	Protocol *lease.Protocol
 	Raft     replica
@@ -51,32 +65,35 @@ type Voter struct {
 	Config
 	began lease.Instant // when this Voter was created
 
-	changes  chan *change
-	ending   chan struct{} // closed when Run returns
-	running  sync.WaitGroup
-	checking atomic.Bool   // a background request is in flight
-	compared atomic.Uint64 // the last term in which this host has appended to the log, see [Voter.hasDiverged]
+	changes  chan *change   // the requests for [Voter.work]; unbuffered
+	ending   chan struct{}  // closed when Run returns
+	running  sync.WaitGroup // the goroutines that Run waits for
+	checking atomic.Bool    // a background request is in flight
+	// compared is the last term in which this host has appended to the witness's log. The two logs then have the same
+	// history, and need no further comparison in that term.
+	compared atomic.Uint64
 
 	mu    lease.Mutex // guards the fields below; only [Voter.work] changes them, except the last two
-	seen  seen
-	store figures
-	vote  vote
+	seen  seen        // the last version that this host has read or written
+	store figures     // how the store has answered
+	vote  vote        // a vote whose promise has not been credited yet
 
 	refreshed lease.Instant // when [Voter.Refresh] last began a read
 }
 
-// seen is the cached version of the object.
+// seen is the cached version of the object. It may be out of date, which is harmless for a write: that is conditional
+// on version.
 type seen struct {
 	*object // nil if unknown
 	version store.Version
-	since   lease.Instant // when this host first observed the version
+	since   lease.Instant // when this host first observed the version; the wait for a promise counts from here
 	fresh   lease.Instant // when this host last confirmed that it is current
 	stale   bool          // a write by this host has failed since, and may have taken effect
 }
 
 func (s seen) promisedTo(id raft.ServerID) bool { return s.object != nil && s.Promised == id }
 
-// vote is the last vote that the witness granted this host.
+// vote is the last vote that the witness granted this host, and the write that recorded it.
 type vote struct {
 	term uint64
 	written
@@ -134,6 +151,7 @@ func (v *Voter) AppendEntries(args *raft.AppendEntriesRequest) (resp raft.Append
 		}
 	}
 	w, err := v.change(0, func(o *object) bool {
+		// The request may have waited in the queue. If this host has left its term meanwhile, it must not write.
 		resp.Term = max(args.Term, o.Term, v.Raft.Term())
 		refuted := resp.Term == args.Term && (o.isRefutedByCall(args) || v.hasDiverged(o, args.Term))
 		if refuted {
@@ -150,6 +168,7 @@ func (v *Voter) AppendEntries(args *raft.AppendEntriesRequest) (resp raft.Append
 		o.append(args.Entries)
 		o.Bound = v.Protocol.Bound()
 		resp.LastLog, _ = o.last()
+		// Only entries that this request has shown to match the leader's are known to be committed.
 		o.compact(min(args.LeaderCommitIndex, args.PrevLogEntry+uint64(len(args.Entries))))
 		return true
 	})
@@ -220,11 +239,14 @@ func (v *Voter) RequestVote(args *raft.RequestVoteRequest) (resp raft.RequestVot
 			resp.Peers = lease.EncodeBound(o.Bound)
 			resp.Granted = o.Term < args.Term || (o.Term == args.Term && (o.Vote == "" || o.Vote == v.Self))
 			resp.Granted = resp.Granted && v.Raft.Term() == args.Term && v.mayTakeVote(o) && !o.ahead(args.LastLogIndex, args.LastLogTerm)
+			// A repeated request gets the same vote without another write.
 			if !resp.Granted || (o.Term == args.Term && o.Vote == v.Self) {
 				return false
 			}
 			o.Term = args.Term
 			o.Vote = v.Self
+			// After a failure the other host is probably gone. The vote's own write then makes the promise, so that the
+			// winner has a lease without a second one. In a switchover the other host answers.
 			if !args.LeadershipTransfer {
 				v.Protocol.Stored.Degrade()
 			}
@@ -266,8 +288,8 @@ func (v *Voter) noteVote(term uint64, w written) {
 	}
 }
 
-// creditVote credits the promise that came with a vote to the leader of that
-// term.
+// creditVote credits the promise that came with a vote to the leader of that term. Only the first request of that
+// leader shows that the election was won.
 func (v *Voter) creditVote(term uint64) {
 	v.mu.Lock()
 	voted := v.vote

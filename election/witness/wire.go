@@ -10,6 +10,10 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
+// This file makes the witness look like any other member to Raft. It is the layer of the transport that tells the
+// witness's ID from those of hosts. It lies below the guard of package lease, so the lease rules see the witness's
+// responses like all others.
+
 // Network is the transport to the other hosts.
 type Network interface {
 	raft.Transport
@@ -26,6 +30,8 @@ type Wire struct {
 
 var errNoStore = hint.New("this host can't use the store of the witness", "`vipd witness status` says why")
 
+// voter returns the voter for id. It fails if this host has another witness's object open, as just after a replacement,
+// since that must not answer for this one.
 func (w Wire) voter(id raft.ServerID) (*Voter, error) {
 	if v := w.Voter(); v != nil && v.ID == id {
 		return v, nil

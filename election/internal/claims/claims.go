@@ -20,6 +20,19 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
+// This file keeps each VIP in a single group (Rule "one group", model/grants.pml). Each group has its own holder, so a
+// VIP in two groups could be on two hosts, and the hosts' configurations do differ while an operator moves a VIP
+// between groups.
+//
+//   - A claim lists the VIPs that a host may bind, by group. The host commits it to the cluster's log before it binds
+//     them, and withdraws a VIP only after it has unbound it.
+//   - A grant allows the host to bind a claimed VIP. The leader grants those that no member claims for another group.
+//     Of two conflicting claims, the later one always finds the earlier one in the log.
+//   - A dispute is a VIP that is claimed for two groups. The host that had the grant first keeps it.
+//
+// A grant lasts as long as its claim. It is stored in the host's identity, so it survives a restart and needs no quorum
+// then.
+
 // The peer calls of this package. Paths and bodies are the wire format, which must stay compatible with earlier releases.
 //
 //nolint:gochecknoglobals // never changed
@@ -30,32 +43,27 @@ var (
 	}
 )
 
-// Claims keeps each VIP in a single group (Rule "one group"). Each group has
-// its own holder, so a VIP in two groups could be on two hosts. The hosts'
-// configurations do differ while an operator moves a VIP between groups.
-//
-// A host claims its VIPs in the cluster's log before binding them, and
-// withdraws the claim after unbinding them. The leader grants those that no
-// member claims for another group; of two conflicting claims, the later one
-// always finds the earlier one in the log. A grant lasts as long as its claim
-// and is stored in the host's identity, so it survives a restart.
-// model/grants.pml has the same rules.
-//
-// The methods run on every host, except [Claims.Record], which runs on the
-// leader. The default group's node handles the claims of all groups.
+// Claims has this host's claim and grants, for all groups. It belongs to the default group's node. The methods run on
+// every host, except [Claims.record], which runs on the leader.
 type Claims struct {
 	group      *group.Group
-	identity   *group.Identity
+	identity   *group.Identity // stores the last claim and its grants
 	replicator *group.Replicator
 	peers      *rpc.Peers
 	unclaimed  bool // this host had never made a claim when it started
 
-	mu       sync.RWMutex        // every group reads after each change of the cluster, and before it binds
-	own      map[string][]string // by group name
-	asked    map[string][]string // [Claims.own] as last sent to the cluster; nil before that
-	disputes []cluster.Dispute   // conflicts affecting [Claims.own]; nil until the cluster responds
+	// mu guards the fields below. Every group reads them after each change of the cluster, and before it binds.
+	mu sync.RWMutex
+	// own has the sorted VIPs that the daemon wants to claim now, by group name. It is replaced, never modified.
+	own map[string][]string
+	// asked is own as of the last claim that was chosen for sending; nil before the first. A grant counts only for a
+	// VIP that is also in asked, because that claim may reach the log before the disk has lost the grant.
+	asked map[string][]string
+	// disputes has the conflicts that affect own; nil until the cluster has responded.
+	disputes []cluster.Dispute
 
-	established []string // see Establish; replaced, never modified
+	// established names the groups that have had all their VIPs granted on this host. It is replaced, never modified.
+	established []string
 }
 
 // New returns the claims of this host, as its identity has them. g is the default group.
@@ -115,8 +123,8 @@ func (c *Claims) loadStored() (last cluster.Claim, granted map[string][]string, 
 	return id.Claim, id.Granted, 0
 }
 
-// Next returns the claim to send. From now on, an address that it omits is not
-// granted, even if this host claims it again before the claim is sent.
+// Next returns the claim to send. Its number is higher than any earlier one's, unless nothing has changed. From now on,
+// an address that it omits is not granted, even if this host claims it again before the claim is sent.
 func (c *Claims) Next() cluster.Claim {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -234,6 +242,8 @@ func (c *Claims) submit(ctx context.Context, own cluster.Claim) error {
 		return nil
 	}
 	kept := filterClaim(own, func(group, address string) bool { return containsSorted(before[group], address) })
+	// The disk comes first. If the log lost a VIP and this host then crashed, it would start with a grant that another
+	// group may have got meanwhile.
 	if err := c.persist(own, kept); err != nil {
 		return err
 	}
@@ -243,6 +253,7 @@ func (c *Claims) submit(ctx context.Context, own cluster.Claim) error {
 		})
 	}
 	disputes := c.Disputes()
+	// This host's copy of the state may be stale, so a new grant needs the leader's answer.
 	if !known.Equal(own) || !maps.EqualFunc(granted(disputes), kept, slices.Equal) {
 		found, err := ClaimCall.CallLeader(ctx, c.peers, own)
 		if err != nil {
@@ -279,7 +290,7 @@ func (c *Claims) setDisputes(own cluster.Claim, all []cluster.Dispute) {
 	}
 }
 
-// filterClaim filters a claim's addresses, by group.
+// filterClaim returns the addresses of a claim for which wanted is true, by group.
 func filterClaim(c cluster.Claim, wanted func(group, address string) bool) map[string][]string {
 	picked := make(map[string][]string)
 	for group, addresses := range c.Addresses {
@@ -324,6 +335,7 @@ func (c *Claims) record(ctx context.Context, claim cluster.Claim) (map[string][]
 		return nil, err
 	}
 	st := c.group.Machine.State()
+	// The log ignores a claim without a higher number, and then nothing may be granted for it.
 	if known, _ := st.ClaimOf(claim.ID); !known.Equal(claim) {
 		return nil, errors.New("a later claim of that host was faster")
 	}

@@ -12,6 +12,15 @@ import (
 	"github.com/vipd/vipd/internal/dirty"
 )
 
+// A host is dirty while a service may run on it. The logs have two kinds of evidence for that:
+//
+//   - The default group's log has a [dirty.Record] for each host. It is wrapped in a claim, which earlier releases keep
+//     without reading it.
+//   - Each group's log lists its unreleased holders: hosts that have held the VIPs, and have neither reported a clean
+//     stop nor been fenced. Earlier releases know only these, and a failed stop in a member's record.
+//
+// The functions only read a state or build a command; the caller commits it.
+
 // prefix begins the ID under which the cluster's log stores a [dirty.Record].
 const prefix = "dirty:"
 
@@ -26,7 +35,8 @@ func Records(st cluster.State) (all []dirty.Record) {
 	return all
 }
 
-// Written returns the records that some commands store.
+// Written returns the records that some commands store. It serves for entries that are in the log but not applied, and
+// may return several versions of a record.
 func Written(commands []cluster.Command) []dirty.Record {
 	var st cluster.State
 	for _, c := range commands {
@@ -37,7 +47,8 @@ func Written(commands []cluster.Command) []dirty.Record {
 	return Records(st)
 }
 
-// WriteCommand returns the command that stores r.
+// WriteCommand returns the command that stores r. The log ignores it unless r.Number exceeds the stored one, so a late
+// write cannot replace a newer record.
 func WriteCommand(r *dirty.Record) cluster.Command {
 	text, _ := json.Marshal(r) // it has nothing that could fail
 	return claimrecord.Command(prefix+r.Key, r.Number, text)
@@ -53,7 +64,7 @@ func LastTermOf(history cluster.History, name string) uint64 {
 	return 0
 }
 
-// Unreleased returns the holders without a release, the last one included.
+// Unreleased returns the holders without a release, the last one included. The caller must not modify the result.
 func Unreleased(st cluster.State) []cluster.Holder {
 	if st.Holder == nil || st.Released >= st.History.Last().Term {
 		return st.Unfenced
@@ -61,8 +72,9 @@ func Unreleased(st cluster.State) []cluster.Holder {
 	return append(slices.Clone(st.Unfenced), *st.Holder)
 }
 
-// ClearCommands returns the commands that remove a host from the unreleased holders, and erase its stop failure.
-// There are none for a member that has been the holder in term or later.
+// ClearCommands returns the commands that remove a host from the unreleased holders, and erase its stop failure, after
+// a proof from term that it is clean. There are none for a member that has been the holder in term or later, since it
+// may have started the service again.
 func ClearCommands(st cluster.State, id string, term uint64) []cluster.Command {
 	m, member := st.Member(id)
 	heldSince := func(c cluster.Change) bool { return c.To == m.Name && c.Term >= term }
@@ -72,6 +84,7 @@ func ClearCommands(st cluster.State, id string, term uint64) []cluster.Command {
 	var commands []cluster.Command
 	last := st.History.Last().Term
 	for i, p := range Unreleased(st) {
+		// The earlier holders are in a list. The last one has a field of its own, which only a release clears.
 		if p.ID == id && i < len(st.Unfenced) {
 			commands = append(commands, cluster.Command{Fenced: &p, Term: last})
 		} else if p.ID == id {

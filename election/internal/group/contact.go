@@ -9,14 +9,20 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// Reachable reports whether a peer has acknowledged a request sent within the
-// last T.
+// This file tells from the heartbeats which members are up. Only a leader hears from all of them, in their
+// acknowledgements; a follower hears only its leader. T is the failure detection timeout.
+//
+// Silence proves nothing about a member, which may be partitioned and still run its service. The answers serve to
+// refuse an action that would cost the quorum, such as fencing a voter that is needed, and to inform operators.
+
+// Reachable reports whether a peer has acknowledged a request sent within the last T. On a follower, that soon holds
+// only for the member itself.
 func (g *Group) Reachable(id raft.ServerID) bool {
 	return id == g.Self || g.Now().Sub(g.Protocol.LastAcked(id)) < g.Detect()
 }
 
-// Contact returns the time since the last contact with a member, or -1 if this
-// host cannot know.
+// Contact returns the time since the last contact with a member, or -1 if this host cannot know. leader is the present
+// leader, or empty. A follower knows only about the leader that it has last heard.
 func (g *Group) Contact(id, leader raft.ServerID) time.Duration {
 	if id == g.Self {
 		return 0
@@ -78,7 +84,9 @@ func (g *Group) HasLostQuorum() bool {
 	return until == 0
 }
 
-// HasQuorumWithout reports whether this leader would keep its quorum if those members were switched off.
+// HasQuorumWithout reports whether this leader would keep its quorum if those members were switched off. Unlike a
+// removal, that does not lower the quorum. Switching off members that are unreachable already costs nothing, and so is
+// always allowed.
 func (g *Group) HasQuorumWithout(gone []string) bool {
 	q := g.QuorumWithout("")
 	lost := 0

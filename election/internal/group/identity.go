@@ -10,14 +10,17 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// Identity is this host's identity, persisted on disk and cached in memory.
-// Its methods run on every host.
-type Identity struct {
-	Store   *datadir.Store
-	writeMu lease.Mutex
+// This file shares the host's stored identity among its groups. Besides the member ID, that has the facts that must
+// survive a crash before the host acts on them, such as which logs it has begun and which VIPs it was granted. So a
+// change is visible only after it is on the disk.
 
-	mu sync.RWMutex // guards id
-	id datadir.Identity
+// Identity is this host's identity, persisted on disk and cached in memory. It is safe for concurrent use.
+type Identity struct {
+	Store   *datadir.Store // the default group's, which has the identity
+	writeMu lease.Mutex    // serializes Change, and is held while the disk is written
+
+	mu sync.RWMutex     // guards id; never held during I/O
+	id datadir.Identity // as on the disk
 }
 
 // Get returns the identity as it was last written. It does not wait for the disk.
@@ -27,17 +30,17 @@ func (o *Identity) Get() datadir.Identity {
 	return o.id
 }
 
-// ruleOneLog is the name of a rule, see [LeftOut].
+// ruleOneLog names the rule that a mutation test disables to let a host begin a group's log again.
 const ruleOneLog = "one log"
 
-// HasBegun reports whether this host has initialized its log of a group. It
-// must never do so again (Rule "one log").
+// HasBegun reports whether this host has initialized its log of a group. It must never do so again, because it would
+// forget its votes (Rule "one log").
 func (o *Identity) HasBegun(g cluster.Group) bool {
 	return !LeftOut(ruleOneLog) && slices.ContainsFunc(o.Get().Begun, func(b cluster.Group) bool { return b.ID == g.ID })
 }
 
-// Change updates the identity, first on disk and then in memory. A hung disk
-// blocks only other calls of change.
+// Change updates the identity, first on disk and then in memory. A hung disk blocks only other calls of Change. change
+// gets a shallow copy, so it must replace slices and maps instead of modifying them.
 func (o *Identity) Change(change func(*datadir.Identity) error) error {
 	o.writeMu.Lock()
 	defer o.writeMu.Unlock()

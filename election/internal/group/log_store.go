@@ -9,6 +9,12 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
+// This file wraps the log that Raft writes, to catch two events that Raft itself passes over:
+//
+//   - A leader uses a new list of members although it could not write it.
+//   - A follower replaces entries that it has already applied. Raft rules that out, but only as long as no member
+//     forgets committed entries, which one that was restored from a backup does.
+
 // changeGuard ends the group if its leader can't write a change of members, even on a disk that is merely full. Raft
 // adopts the new configuration regardless, and would go on with members that are in no log and return at the next start.
 // A follower adopts a configuration only after it has written it.
@@ -27,7 +33,9 @@ func (g changeGuard) StoreLogs(logs []*raft.Log) error {
 	return err
 }
 
-// overwriteGuard notes that Raft replaces entries which this member has applied.
+// overwriteGuard sets [Group.Overwritten] when Raft replaces entries that this member has applied. Raft never applies
+// an index twice, so the replicated state would differ from the leader's for good. Package restore then has the log
+// discarded.
 type overwriteGuard struct {
 	raft.LogStore
 	group *Group
@@ -35,6 +43,7 @@ type overwriteGuard struct {
 
 // DeleteRange deletes the oldest entries after a snapshot, or the newest after a conflict.
 func (g overwriteGuard) DeleteRange(from, to uint64) error {
+	// Only a range that reaches the end of the log and goes beyond the snapshot is a conflict. Any other is compaction.
 	if m := g.group; from <= m.Machine.Applied() && to == m.View.LastIndex() {
 		if snapshot, _ := m.View.Snapshot(); to > snapshot {
 			m.Overwritten.Store(true)

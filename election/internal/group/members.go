@@ -10,6 +10,16 @@ import (
 	"github.com/vipd/vipd/internal/pair"
 )
 
+// This file answers who is a member of a group. There are two sources, which differ during a change:
+//
+//   - Raft's configuration lists the IDs, addresses and votes. The latest one in this host's log applies, even before
+//     it is committed, and it is available right after a start. Elections and leases go by it.
+//   - The replicated state has a record for each member, with its name and health. A record is written after the member
+//     was added and deleted after it was removed, and after a start it may be out of date until there is a leader.
+//
+// A member need not be a host. A witness in an object store and the casting vote of a pair are voters without a
+// process.
+
 // InConfiguration reports whether id is in this host's latest Raft configuration.
 func (g *Group) InConfiguration(id raft.ServerID) bool {
 	return slices.ContainsFunc(g.View.Configuration().Servers, func(s raft.Server) bool { return s.ID == id })
@@ -22,7 +32,8 @@ func (g *Group) IsMember() bool { return g.InConfiguration(g.Self) }
 // configuration.
 func (g *Group) IsVoter(id raft.ServerID) bool { return slices.Contains(g.View.Voters(), id) }
 
-// Find looks up a member by name or ID.
+// Find looks up a member of the configuration by name or ID. For one without a record it makes one up, with the name
+// from the log or else the address.
 func (g *Group) Find(who string) (raft.Server, cluster.Member, bool) {
 	st := g.Machine.State()
 	for _, s := range g.View.Configuration().Servers {
@@ -53,9 +64,9 @@ func (g *Group) KnowsAll(ids []raft.ServerID) bool {
 	})
 }
 
-// IsPair reports whether voters are exactly two hosts that can both hold. That
-// is worse than a single voter, because losing either loses the quorum. A
-// member without a record is assumed to be able to hold.
+// IsPair reports whether voters are exactly two hosts that can both hold. That is worse than a single voter, because
+// losing either loses the quorum. A member without a record is assumed to be able to hold. Despite the name, this is
+// not the pair of package pair, which has a casting vote as its third voter.
 func (g *Group) IsPair(voters []raft.ServerID) bool {
 	return len(voters) == 2 && !slices.ContainsFunc(voters, func(id raft.ServerID) bool {
 		_, known, _ := g.Find(string(id))
@@ -90,7 +101,8 @@ func (g *Group) Hosts() []raft.ServerID {
 	return slices.DeleteFunc(IDs(g.View.Configuration().Servers), lease.IsStored)
 }
 
-// HasOutgrownPair reports whether the cluster has a casting vote, and a member that needs none.
+// HasOutgrownPair reports whether the cluster has a casting vote, and a member that makes it needless: a third host or
+// a witness host. That member gets no vote until the casting vote is gone.
 func (g *Group) HasOutgrownPair() bool {
 	hosts := g.Hosts()
 	return slices.ContainsFunc(IDs(g.View.Configuration().Servers), pair.IsVoter) && (len(hosts) > 2 || slices.ContainsFunc(hosts, g.IsWitness))
@@ -104,7 +116,8 @@ func (g *Group) HasStoredVoter() bool {
 // IsStored reports whether s is a witness in a store or the casting vote of a pair, and so no host.
 func IsStored(s raft.Server) bool { return lease.IsStored(s.ID) }
 
-// InitialConfiguration returns the configuration in the first entry of a group's log.
+// InitialConfiguration returns the configuration in the first entry of a group's log. All founders are voters. It
+// depends only on the cluster's record of the group, so it is the same on every host.
 func InitialConfiguration(g cluster.Group) (c raft.Configuration) {
 	for _, f := range g.Founders {
 		c.Servers = append(c.Servers, raft.Server{ID: raft.ServerID(f.ID), Address: raft.ServerAddress(f.Address)})

@@ -7,19 +7,23 @@ package lineage
 
 import "slices"
 
-// Mark names a state of a data directory. Every lineage has the zero Mark.
+// Mark names a state of a data directory. Every lineage has the zero Mark, which a peer shows if it has seen none.
 type Mark struct {
-	Run    string `json:"r"` // random
-	Number uint64 `json:"n"`
+	Run    string `json:"r"` // random; the run of the daemon that made the mark
+	Number uint64 `json:"n"` // grows with each mark, also across runs
 }
 
-// Lineage lists the last mark of each recent run of a host, the oldest first.
+// Lineage is the history of a data directory. Its methods return changed copies, and never modify it.
 type Lineage struct {
-	Runs      []Mark `json:"runs,omitempty"`
-	Forgotten uint64 `json:"forgotten,omitempty"` // marks up to this number are no longer checked
+	// Runs has the last mark of each recent run, the oldest first. A run has made all its marks up to that number.
+	Runs []Mark `json:"runs,omitempty"`
+	// Forgotten is the number up to which all marks count as this directory's, whatever their run. It keeps Runs short,
+	// at the price of missing a restore that only so old a mark would reveal.
+	Forgotten uint64 `json:"forgotten,omitempty"`
 }
 
 const (
+	// maxRuns limits Runs, since the lineage must fit into the first message of a connection.
 	maxRuns = 32
 	// unseenMarks is more marks than a host can have made after the one that a peer has.
 	unseenMarks = 1_000_000

@@ -6,6 +6,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// This file tells whether two Raft logs stem from the same history. Raft compares only the index and the term of
+// entries. That is enough as long as each term has one leader that forgets nothing, but hosts that were restored from
+// backups can fill the same term with other entries. So this comparison adds a checksum.
+
 // Entry identifies a log entry by more than Raft does.
 type Entry struct {
 	Term uint64 `json:"t"`
@@ -17,7 +21,7 @@ func EntryOf(e raft.Log) Entry {
 	return Entry{Term: e.Term, Sum: crc32.Update(uint32(e.Type), crc32.IEEETable, e.Data)}
 }
 
-// Log is the part of a log that a member has not compacted.
+// Log describes the newest entries of a member's log. It is sent to peers as JSON.
 type Log struct {
 	Term    uint64  `json:"term"`    // the member's current term
 	Last    uint64  `json:"last"`    // the index of the last entry, in the log or the snapshot
@@ -27,6 +31,7 @@ type Log struct {
 // Position is the index and term of an entry.
 type Position struct{ Index, Term uint64 }
 
+// at returns the entry with an index, and false if the description does not cover it.
 func (l Log) at(index uint64) (Entry, bool) {
 	if index > l.Last || l.Last-index >= uint64(len(l.Entries)) {
 		return Entry{}, false
@@ -43,6 +48,8 @@ func (l Log) Contradicts(leader Log, snapshot Position) bool {
 	if e, has := l.at(l.Last); has && e.Term == leader.Term && l.Last > leader.Last {
 		return true // and all of its own term
 	}
+	// Entries of different terms at the end of the logs are normal, and Raft replaces them. So this goes back to the
+	// last index with the same term, and expects equal entries only from there.
 	matched := false
 	for index := min(l.Last, leader.Last); ; index-- {
 		own, inOwn := l.at(index)

@@ -14,8 +14,12 @@ import (
 	"github.com/vipd/vipd/election/internal/group"
 )
 
-// The methods in this file run on the cluster's leader and bootstrap named
-// groups. model/founding.pml has the same rules.
+// This file bootstraps named groups, on the cluster's leader (Rule "one log", model/founding.pml).
+//
+// Each group has its own Raft log, whose first entry lists its initial voters, the founders. If each host took them
+// from its own view of the cluster, two hosts could begin different logs, and each log could elect a holder. So the
+// leader commits the founders to the cluster's log, together with a random ID for the group, and every founder copies
+// them from there.
 
 // groupBootstrapTimeout limits the write that creates the witness's object for a new group.
 const groupBootstrapTimeout = 2 * time.Second
@@ -28,6 +32,7 @@ func (r *Roster) BootstrapGroups(ctx context.Context) error {
 		return nil
 	}
 	return r.Change(ctx, func() error {
+		// An earlier leader may have committed the group already.
 		if err := r.replicator.Barrier(ctx); err != nil {
 			return err
 		}
@@ -58,7 +63,7 @@ func (r *Roster) BootstrapGroups(ctx context.Context) error {
 	})
 }
 
-// ruleWitnessFounds is the name of a rule, see [group.LeftOut].
+// ruleWitnessFounds names the rule that a mutation test disables to leave the witness out of the founders.
 const ruleWitnessFounds = "the witness is a founder"
 
 // initialVoters returns the voters of the cluster, except a witness that is about to lose its vote.

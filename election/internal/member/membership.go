@@ -17,15 +17,25 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
+// This file serializes the changes of a group's members (Rule "identity" in docs/design.md).
+//
+// Raft's list of members and votes is its configuration, and a step changes it by one member. Raft needs only that,
+// because the majorities of two successive configurations overlap. A lease needs more: it rests on the majority of the
+// moment at which it was extended, and runs on for 0.75 T, where T is the failure detection timeout. After two quick
+// steps, a majority of the newest configuration could elect a leader while that lease still runs. So steps are at least
+// T apart.
+//
+// A change is an operation such as a join or a removal, which may take several steps. Only one runs at a time.
+
 // Membership changes the members and voters of one log, one step at a time. Its methods run on the leader.
 // [Roster] decides on these changes for the cluster, and [Sync] repeats them in each named group.
 type Membership struct {
 	group      *group.Group
 	replicator *group.Replicator
 	peers      *rpc.Peers
-	witness    *storevote.Vote
-	changing   chan struct{} // semaphore held during a membership change
-	last       lease.Instant // when the last step ended; guarded by [Membership.changing]
+	witness    *storevote.Vote // the group's witness in an object store, if it has one
+	changing   chan struct{}   // held during a change; a channel, so that a context can end the wait
+	last       lease.Instant   // when this member's last step ended, or 0; guarded by changing
 }
 
 // NewMembership returns the membership of a group.
@@ -42,16 +52,17 @@ func NewMembership(g *group.Group, replicator *group.Replicator, peers *rpc.Peer
 // Roster decides which hosts are members of the cluster (admit.go, remove.go) and which groups exist
 // (founding.go, groups.go). Its methods run on the leader of the cluster.
 type Roster struct {
-	group      *group.Group
+	group      *group.Group // the default group, whose members are those of the cluster
 	membership *Membership
 	replicator *group.Replicator
 	peers      *rpc.Peers
 	witness    *storevote.Vote
-	groups     *group.Set
+	groups     *group.Set // the named groups that run on this host
 	marks      restoreReports
 	pair       pairVotes
 
-	groupPeers sync.Map // the *peers of each named group that runs, by its *raftGroup
+	// groupPeers maps the *group.Group of each named group that runs to its *rpc.Peers.
+	groupPeers sync.Map
 }
 
 // restoreReports knows which members have not caught up after a restore.
@@ -120,16 +131,20 @@ func (r *Roster) Change(ctx context.Context, f func() error) error {
 // current one, whose majorities need not overlap with the next one's. Any other
 // leader's lease has expired too.
 func (r *Membership) step(ctx context.Context, f func() raft.IndexFuture) error {
+	// The guard otherwise delays Raft's idle requests, and Raft tells a member of its removal only if none is in
+	// flight.
 	defer r.group.Guard.Attend()()
 	if err := r.awaitStepInterval(ctx); err != nil {
 		return err
 	}
+	// A step that has failed counts too, since Raft uses a configuration as soon as it is in the log.
 	defer func() { r.last = r.group.Now() }()
 	return r.replicator.AwaitFuture(ctx, f())
 }
 
-// awaitStepInterval waits until T after this member's last step, and at least for the moment
-// that Raft needs after Attend. It fails if ctx is done.
+// awaitStepInterval waits until T after this member's last step, by the longest T that any member may use. It waits at
+// least a millisecond, in which the requests that [lease.Guard.Attend] has released can return. It fails if ctx is
+// done.
 func (r *Membership) awaitStepInterval(ctx context.Context) error {
 	wait.Sleep(ctx, max(r.last.Add(r.group.Protocol.Bound()).Sub(r.group.Now()), time.Millisecond))
 	return context.Cause(ctx) // do not start a step that nobody waits for

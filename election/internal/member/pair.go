@@ -11,11 +11,16 @@ import (
 	"github.com/vipd/vipd/internal/pair"
 )
 
-// The methods in this file run on the cluster's leader. A pair begins and ends with the two hosts as the only voters, so
-// both know of it (Rule "members").
+// This file begins and ends a pair, on the cluster's leader. A pair is two hosts and a casting vote: a third voter
+// without a process, which agrees with the one host that keeps it. The cluster records it like a witness in an object
+// store, with the mode in place of the URL.
+//
+// The keeper and the casting vote are a majority only among three voters, and a host that missed the end of the pair
+// would still use the vote. So a pair begins and ends with the two hosts as the only voters, and both know of it
+// (Rule "members" in docs/design.md).
 
-// newCastingVote returns the record of a casting vote, if the members can be a pair. Beside a single host it gets its
-// vote with the second.
+// newCastingVote returns the record of a casting vote, if the members can be a pair. at is the URL that names the mode.
+// Beside a single host, the casting vote stays a non-voter until the second host joins.
 func (r *Roster) newCastingVote(at string) (cluster.Witness, error) {
 	mode, err := pair.ParseURL(at)
 	switch hosts := r.group.Hosts(); {
@@ -37,7 +42,8 @@ func (r *Roster) endOutgrownPair(ctx context.Context) error {
 	return nil
 }
 
-// awaitCastingVotes waits until this host can use the votes of the groups that it leads.
+// awaitCastingVotes waits until this host can use the votes of the groups that it leads. Until the two hosts have
+// exchanged their ledgers, neither may, and losing one would stop the other.
 func (r *Roster) awaitCastingVotes(ctx context.Context) error {
 	err := r.membership.await(ctx, r.pair.CanUseOwnVotes)
 	if err != nil {

@@ -16,9 +16,16 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
+// Operators add and remove members only in the cluster, that is, in the default group. Each named group has its own
+// Raft log with its own list of members, which only its own leader can change. This file lets that leader copy the
+// cluster's changes.
+//
+// An addition follows the cluster's. A removal precedes it: the cluster first marks the member as leaving, so that the
+// groups can drop it while it still acknowledges entries.
+
 // Sync makes the members of the cluster members of a named group, one step at a time. It acts only on the group's leader.
 type Sync struct {
-	group      *group.Group
+	group      *group.Group // the named group
 	membership *Membership
 	replicator *group.Replicator
 	cluster    *group.Group // the default group
@@ -79,7 +86,8 @@ func (r *Sync) syncMembers(ctx context.Context) error {
 		if gone := slices.Contains(st.Removed, string(s.ID)) || string(s.ID) == st.Leaving; !gone || s.ID == r.group.Self {
 			continue
 		}
-		if err := r.ensureRecord(ctx, s.ID); err != nil { // see [group.Group.Knows]
+		// The member's record is deleted after the step, and so shows that the removal is not complete yet.
+		if err := r.ensureRecord(ctx, s.ID); err != nil {
 			return err
 		}
 		if err := r.membership.checkQuorumWithout(s.ID, string(s.Address)); err != nil {
@@ -103,6 +111,7 @@ func (r *Sync) syncMembers(ctx context.Context) error {
 		if r.group.InConfiguration(id) {
 			continue
 		}
+		// The new member's silence counts from now, and not from the start of this leader's term.
 		r.group.Admitted.Store(id, r.group.Now())
 		if err := r.membership.step(ctx, func() raft.IndexFuture { return r.group.Raft.AddNonvoter(id, address, 0, group.CommitTimeout) }); err != nil {
 			return fmt.Errorf("add %s: %w", m.Name, err)

@@ -15,7 +15,12 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// The methods in this file run on the leader, and promote and demote voters.
+// This file gives and takes votes, on the leader of a group. A new member starts as a non-voter, which gets the log but
+// does not count towards the quorum. Promoting it raises the quorum at once, so it must have caught up and be
+// reachable, or the leader would lose its own lease. A witness in an object store is demoted again when only one host
+// is left.
+//
+// T is the failure detection timeout. Each promotion or demotion is one [Membership.step].
 
 // promote makes voters of the members that have caught up or do so within T. A
 // second host stays a non-voter until there is a third host or an object-store
@@ -32,6 +37,7 @@ func (r *Membership) promote(ctx context.Context) error {
 		if !member || (lease.IsStored(id) && r.hostsWithout("") < 2) {
 			continue
 		}
+		// step would wait too, but the check below must come after the wait.
 		if err := r.awaitStepInterval(ctx); err != nil {
 			return err
 		}
@@ -86,7 +92,8 @@ func (r *Membership) electable(id raft.ServerID) bool {
 	return r.group.Reachable(id) && len(in) > len(voters)/2
 }
 
-// waiting returns the reachable non-voters whose logs have reached index.
+// waiting returns the reachable non-voters whose logs have reached index. Hosts come first, because a witness in a
+// store gets its vote only after the second host.
 func (r *Membership) waiting(index uint64) []raft.ServerID {
 	var ids []raft.ServerID
 	for _, s := range r.group.View.Configuration().Servers {

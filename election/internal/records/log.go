@@ -18,7 +18,18 @@ import (
 	"github.com/vipd/vipd/internal/fence"
 )
 
-// keyEndedClean is the key of [dirty.Log].EndedClean on this host's disk.
+// This file gives package dirty its storage: one record for each host, in the default group's log. A host is dirty
+// while its record says that a service may run there. A new holder starts the service only when all other hosts are
+// clean or fenced.
+//
+// The rule is to mark, then read (docs/design.md, "The service"). A holder commits its own record, and reads the others
+// as of that commit or later, so of two hosts that do so, at least one sees the other. That is why [Log.Write] returns
+// the records from the leader. This host's own copy may be out of date.
+//
+// The hosts of a pair can lose the end of their log in a takeover. They then carry their records outside the log, and
+// this file merges those in.
+
+// keyEndedClean is the key under which this host's disk names the last process that has stopped all its services.
 const keyEndedClean = "vipd/ended-clean"
 
 //nolint:gochecknoglobals // never changed
@@ -31,25 +42,26 @@ var (
 	apiAskDirty = rpc.Endpoint[dirty.Question, dirty.Answer]{Path: "/dirty/ask", SurvivesElection: true}
 )
 
-// Reservation announces a fence, see [dirty.Reservations].
+// Reservation announces a fence to the cluster's leader. That counts the host as gone meanwhile, or two groups could
+// each switch off a host that the other's quorum needs.
 type Reservation struct {
-	Host   string        `json:"host"`
-	Group  string        `json:"group"`
-	During time.Duration `json:"during"`
+	Host   string        `json:"host"`   // the ID of the member to be fenced
+	Group  string        `json:"group"`  // the name of the group that fences it
+	During time.Duration `json:"during"` // how long the fence may take
 }
 
 // Log implements [dirty.Log] with the default group.
 type Log struct {
-	group        *group.Group
-	version      string // of this host
+	group        *group.Group // the default group
+	version      string       // of this host
 	pair         carrier
 	replicator   *group.Replicator
 	peers        *rpc.Peers
 	witness      cutOffWatcher
-	handler      func() dirty.Handler // returns nil if the host has none
-	background   *sync.WaitGroup
-	board        *fenceBoard
-	reservations dirty.Reservations
+	handler      func() dirty.Handler // answers the peers' questions; returns nil if the host has none
+	background   *sync.WaitGroup      // takes the writes that may hang with the disk
+	board        *fenceBoard          // the fences whose outcome is not known yet
+	reservations dirty.Reservations   // those that this host has granted as the leader; only in memory
 }
 
 // NewLog returns the records in the log of the default group g. version is that of this host's vipd, handler returns
@@ -91,7 +103,7 @@ type cutOffWatcher interface {
 	NoteCutOff(err error) error
 }
 
-// Self implements [dirty.Log].
+// Self returns the fields that identify this host in its record.
 func (l *Log) Self() dirty.Writer {
 	return dirty.Writer{
 		ID:      string(l.group.Self),
@@ -102,21 +114,24 @@ func (l *Log) Self() dirty.Writer {
 	}
 }
 
-// Changed implements [dirty.Log].
+// Changed returns a channel that is closed when the records or the leader may have changed.
 func (l *Log) Changed() <-chan struct{} { return l.group.Changed.Next() }
 
-// Fences implements [dirty.Log].
+// Fences returns the requests for fences whose outcome is not known yet.
 func (l *Log) Fences() fence.Board { return l.board }
 
+// logged returns the records in this host's copy of the replicated state.
 func (l *Log) logged() []dirty.Record { return dirtylog.Records(l.group.Machine.State()) }
 
-// Records implements [dirty.Log]. It includes the records that the hosts of a pair carry.
+// Records returns this host's copy of the records, which may be out of date. It includes those that the hosts of a pair
+// carry, and does not block.
 func (l *Log) Records() []dirty.Record {
 	logged := l.logged()
 	return dirty.Newest(logged, l.pair.CarriedBeyond(logged)...)
 }
 
-// Write implements [dirty.Log]. It first commits the records that the hosts of a pair carry.
+// Write has the leader commit r, or nothing if r is nil, and returns the records as of that moment or later. It first
+// commits the records that the hosts of a pair carry, since a host that the log has lost would look clean.
 func (l *Log) Write(ctx context.Context, r *dirty.Record) ([]dirty.Record, error) {
 	if err := l.pair.AwaitCarried(ctx); err != nil {
 		return nil, err
@@ -129,6 +144,7 @@ func (l *Log) Write(ctx context.Context, r *dirty.Record) ([]dirty.Record, error
 	return l.send(ctx, r)
 }
 
+// send makes one such request to the leader.
 func (l *Log) send(ctx context.Context, r *dirty.Record) ([]dirty.Record, error) {
 	all, err := apiWriteDirty.CallLeader(ctx, l.peers, r)
 	return all, translateLegacy(l.witness.NoteCutOff(err))
@@ -142,13 +158,14 @@ func translateLegacy(err error) error {
 	return err
 }
 
-// EndedClean implements [dirty.Log].
+// EndedClean returns the last argument of SetEndedClean on this host, or "".
 func (l *Log) EndedClean() string {
 	process, _ := l.group.Data.Get([]byte(keyEndedClean)) // a missing note says nothing
 	return string(process)
 }
 
-// SetEndedClean implements [dirty.Log].
+// SetEndedClean notes on the disk that a process has stopped all its services, for a next one that finds the record
+// still dirty. It does not wait for the write: without the note, that process only has to stop them again.
 func (l *Log) SetEndedClean(process string) {
 	l.background.Go(func() { // the disk may hang
 		if err := l.group.Data.Set([]byte(keyEndedClean), []byte(process)); err != nil {
@@ -173,8 +190,11 @@ func (l *Log) Route(r *rpc.Router) {
 	})
 }
 
-// commit runs on the leader. Its response leaves out the clean hosts that are no members, since they never go.
+// commit serves [Log.Write] on the leader. Even a mere read goes through the log, since a deposed leader would answer
+// with stale records. The response leaves out the clean hosts that are no members, because their records are never
+// deleted and it would grow without limit.
 func (l *Log) commit(ctx context.Context, r *dirty.Record) ([]dirty.Record, error) {
+	// An entry that only this host has would win it the next election, whatever the priorities.
 	if l.group.HasLostQuorum() {
 		return nil, cluster.ErrNoLeader
 	}

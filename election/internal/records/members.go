@@ -17,6 +17,14 @@ import (
 	"github.com/vipd/vipd/internal/dirty"
 )
 
+// This file shows package dirty the members of one group, and carries its calls to them. Package dirty decides whether
+// a service may start: every other host must be clean, which means that the service is known not to run there, or be
+// fenced. It knows nothing of Raft, and this file decides nothing.
+//
+// Besides the records in the cluster's log, each group's own log has evidence that earlier releases rely on: the
+// unreleased holders, which have lost the lease without reporting that their service has stopped, and a failed stop in
+// a member's record. A proof that a host is clean must clear those too.
+
 //nolint:gochecknoglobals // never changed
 var (
 	apiFence   = rpc.Command[dirty.Order]{Path: "/dirty/fence", Scope: rpc.PerGroup, Timeout: rpc.NoTimeout, SurvivesElection: true}
@@ -26,21 +34,22 @@ var (
 	apiForgetUnmanaged = rpc.Command[string]{Path: "/dirty/forget-unmanaged", Scope: rpc.PerGroup, Leader: true, Timeout: rpc.RetryTimeout}
 )
 
-// clearRequest has the arguments of [dirty.Members].Acquit.
+// clearRequest has the arguments of [Members.Acquit].
 type clearRequest struct {
-	ID   string `json:"id"`
-	Term uint64 `json:"term"`
+	ID   string `json:"id"`   // the host that is proven clean
+	Term uint64 `json:"term"` // the proof covers only its tenures before this term
 }
 
-// Members implements [dirty.Members].
+// Members implements [dirty.Members] for one group. A call to a member whose release does not know it fails with
+// [dirty.ErrEarlierRelease].
 type Members struct {
 	group      *group.Group
 	replicator *group.Replicator
 	peers      *rpc.Peers
 	claims     claimSource
 	reporter   recordSender
-	ofCluster  cutOffWatcher
-	handler    func() dirty.Handler // returns nil if the host has none
+	ofCluster  cutOffWatcher        // explains why the cluster's leader cannot be reached
+	handler    func() dirty.Handler // carries out the peers' requests; returns nil if the host has none
 }
 
 // NewMembers returns the members of a group. handler returns nil if the host has none.
@@ -80,7 +89,8 @@ type recordSender interface {
 	SetUnmanaged(unmanaged bool)
 }
 
-// Peers implements [dirty.Members].
+// Peers returns the other hosts in the group's latest configuration. Only the leader hears from all of them, so Heard
+// and Absent mean little elsewhere.
 func (d *Members) Peers() (all []dirty.Peer) {
 	for _, s := range d.group.View.Configuration().Servers {
 		if s.ID != d.group.Self && !lease.IsStored(s.ID) {
@@ -99,7 +109,8 @@ func (d *Members) Peers() (all []dirty.Peer) {
 	return all
 }
 
-// Scope implements [dirty.Members].
+// Scope returns the group's VIPs, hosts and leader as this host knows them. Unreleased leaves out the leader, which
+// answers for its own service.
 func (d *Members) Scope() dirty.Scope {
 	st := d.group.Machine.State()
 	s := dirty.Scope{
@@ -129,7 +140,8 @@ func (d *Members) Scope() dirty.Scope {
 	return s
 }
 
-// Outage implements [dirty.Members].
+// Outage returns how long this host had heard no leader when it was elected, beyond what an ordinary failover takes,
+// and how long it has led since. After a long outage the other hosts may be merely starting up.
 func (d *Members) Outage() (lasted, led time.Duration) {
 	heard, _ := d.group.Protocol.LastHeard()
 	elected := d.group.Protocol.LedSince()
@@ -140,23 +152,27 @@ func (d *Members) Outage() (lasted, led time.Duration) {
 	return lasted, d.group.Now().Sub(elected)
 }
 
-// AwaitState implements [dirty.Members].
+// AwaitState blocks until this leader has applied the entries of earlier terms. Until then, its state may lack the
+// previous holder.
 func (d *Members) AwaitState(ctx context.Context) error {
 	return d.replicator.AwaitState(ctx)
 }
 
+// addressOf returns the address of a member, or "" if the group has no such member.
 func (d *Members) addressOf(id string) string {
 	s, _, _ := d.group.Find(id)
 	return string(s.Address)
 }
 
-// Ask implements [dirty.Members].
+// Ask asks a member what may run there.
 func (d *Members) Ask(ctx context.Context, id string, q dirty.Question) (dirty.Answer, error) {
 	a, err := apiAskDirty.Call(ctx, d.peers, d.addressOf(id), q)
 	return a, translateLegacy(err)
 }
 
-// Reserve asks this group first, whose contacts may differ from those of the cluster's leader.
+// Reserve announces that this host is about to fence a member, and fails with [dirty.ErrNeeded] if a quorum needs that
+// member. It checks this group first, whose contacts may differ from those of the cluster's leader. A leader of an
+// earlier release takes no reservations, and the group's own check must then do.
 func (d *Members) Reserve(ctx context.Context, id string, during time.Duration) error {
 	if !d.group.HasQuorumWithout([]string{id}) {
 		return dirty.ErrNeeded
@@ -170,17 +186,19 @@ func (d *Members) Reserve(ctx context.Context, id string, during time.Duration) 
 	return dirty.ErrNeeded
 }
 
-// FenceFrom implements [dirty.Members].
+// FenceFrom asks the member id to carry out a fence, and waits for the result. That member is not the target.
 func (d *Members) FenceFrom(ctx context.Context, id string, o dirty.Order) error {
 	return translateLegacy(apiFence.Call(ctx, d.peers, d.addressOf(id), o))
 }
 
-// ConfirmOn implements [dirty.Members].
+// ConfirmOn passes an operator's confirmation that the service has stopped to the member that it is about.
 func (d *Members) ConfirmOn(ctx context.Context, id string) error {
 	return translateLegacy(apiConfirm.Call(ctx, d.peers, d.addressOf(id), rpc.None{}))
 }
 
-// Acquit can only have a leader of an earlier release forget the failure.
+// Acquit has the group's leader remove a host from the unreleased holders and erase its failed stop, unless the host
+// has held in term or a later one. A leader of an earlier release can only be made to erase the failure, so the call
+// then fails if the host is still listed.
 func (d *Members) Acquit(ctx context.Context, id string, term uint64) error {
 	err := apiClear.CallLeader(ctx, d.peers, clearRequest{id, term})
 	if !errors.Is(err, rpc.ErrLegacyPeer) {
@@ -199,22 +217,22 @@ func (d *Members) Acquit(ctx context.Context, id string, term uint64) error {
 	return nil
 }
 
-// ReportUnmanaged implements [dirty.Members].
+// ReportUnmanaged sets whether an operator may run the service on this host by hand. It does not wait for the log.
 func (d *Members) ReportUnmanaged(unmanaged bool) {
 	d.reporter.SetUnmanaged(unmanaged)
 }
 
-// AwaitReport implements [dirty.Members].
+// AwaitReport sends this host's member record to the leader, and waits for the answer.
 func (d *Members) AwaitReport(ctx context.Context) {
-	_ = d.reporter.Send(ctx, d.reporter.Reported()) // [report.Reporter.ReportLoop] repeats it
+	_ = d.reporter.Send(ctx, d.reporter.Reported()) // the reporter repeats it after a failure
 }
 
-// ForgetUnmanaged implements [dirty.Members].
+// ForgetUnmanaged clears that flag for another member, until the member reports it again.
 func (d *Members) ForgetUnmanaged(ctx context.Context, id string) error {
 	return translateLegacy(apiForgetUnmanaged.CallLeader(ctx, d.peers, id))
 }
 
-// serveForget runs on the leader.
+// serveForget serves [Members.ForgetUnmanaged] on the leader.
 func (d *Members) serveForget(ctx context.Context, id string) error {
 	if err := d.AwaitState(ctx); err != nil {
 		return err
@@ -245,11 +263,12 @@ func (d *Members) Route(r *rpc.Router) {
 	apiClear.Handle(r, d.clearHost)
 }
 
-// clearHost runs on the leader.
+// clearHost serves [Members.Acquit] on the leader.
 func (d *Members) clearHost(ctx context.Context, a clearRequest) error {
 	if err := d.replicator.AwaitState(ctx); err != nil {
 		return err
 	}
+	// The leader may be holding in a term that the history does not have yet.
 	if raft.ServerID(a.ID) == d.group.Self {
 		return nil
 	}

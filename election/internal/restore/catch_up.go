@@ -13,9 +13,17 @@ import (
 	"github.com/vipd/vipd/internal/pair"
 )
 
-// The methods in this file end the restrictions of a restored member, see restore.go. They run on every host.
+// This file ends the restrictions of a member whose disk was restored from a backup (Rule "restore",
+// model/restore.pml). Such a member has forgotten votes and entries, so it neither votes nor holds. There are two ways
+// out:
+//
+//   - Usually the intact voters, those that were not restored, elect a leader. The member has caught up once it has all
+//     that this leader has committed.
+//   - If they are too few, an election needs the member's vote. Raft's comparison of logs is then not enough, since the
+//     member no longer has the entries that it once acknowledged. So it asks all voters for their logs, and votes only
+//     for the one with the best, its sponsor. It first skips all terms in which it may have voted.
 
-// CatchUp applies the restrictions to this group, and lifts them once its log has caught up.
+// CatchUp applies the restrictions to this group, and lifts them once its log has caught up. It runs until ctx is done.
 func (c *Checker) CatchUp(ctx context.Context) {
 	var plan catchUpElection
 	for was := false; ; {
@@ -34,10 +42,12 @@ func (c *Checker) CatchUp(ctx context.Context) {
 		}
 		var retry <-chan time.Time
 		was = restored
+		// A log that is about to be discarded cannot catch up. The named groups wait for the cluster's log.
 		if restored && !state.Discards() && (!state.All || c.group == c.group.Host.Cluster) {
 			switch alone := state.Shared && slices.Equal(c.group.View.Voters(), []raft.ServerID{c.group.Self}); {
 			case alone && c.group.Raft.State() == raft.Leader: // elected under a configuration that the cluster has left behind
 				c.marks.noteDiverged(c.group.Host.Cluster)
+			// The log names this host as the only voter, although there are others. It waits for their leader's log.
 			case alone:
 			case c.hasCaughtUp(ctx, plan):
 				c.marks.noteCaughtUp(c.group, state)
@@ -58,14 +68,15 @@ func (c *Checker) CatchUp(ctx context.Context) {
 
 // catchUpElection is a restored member's part in an election that cannot do without it.
 type catchUpElection struct {
-	count   int           // see [group.RestoreState]
+	count   int           // the [group.RestoreState.Count] for which this plan was made
 	sponsor raft.ServerID // the voter with the best log; empty until all have answered
 	term    uint64        // above all terms in which this member may have voted; 0 until then
 	waiting lease.Instant // since when all hosts have answered, and have elected nobody with the witness; else 0
 }
 
-// hasCaughtUp reports whether this member has all that a leader has committed, and an entry of that
-// leader's term. It may be the leader itself if all voters have confirmed that it has the best log.
+// hasCaughtUp reports whether this member has all that a leader has committed, and an entry of that leader's term. A
+// heartbeat would not do, since it says nothing about the log. The member may be the leader itself, but only in a term
+// after all voters have confirmed that it has the best log.
 func (c *Checker) hasCaughtUp(ctx context.Context, plan catchUpElection) bool {
 	ctx, cancel := context.WithTimeout(ctx, group.BriefTimeout+2*c.group.Detect())
 	defer cancel()
@@ -97,6 +108,7 @@ func (c *Checker) chooseSponsor(ctx context.Context, plan *catchUpElection) {
 		if !answered && !lease.IsStored(id) {
 			return
 		}
+		// A witness in a store cannot be asked. It counts as intact until the wait for it has run out.
 		if (answered && !log.Restored) || (!answered && c.group.Now().Sub(waiting) < c.witnessTimeout(logs)) {
 			intact++
 		}
@@ -108,6 +120,7 @@ func (c *Checker) chooseSponsor(ctx context.Context, plan *catchUpElection) {
 	if intact > len(voters)/2 {
 		return
 	}
+	// The terms are skipped only once, or each round would depose the leader that the last one has elected.
 	if plan.term == 0 {
 		term = group.TermAfterRecovery(term, time.Now())
 		if c.group.Guard.SkipTo(term) != nil {
@@ -135,8 +148,9 @@ func (c *Checker) witnessTimeout(logs map[raft.ServerID]logSummary) time.Duratio
 	return timeout
 }
 
-// surveyLogs asks the voters that this member expects, and those that they expect. It is complete if all have answered that a
-// restored member expects.
+// surveyLogs asks the voters that this member expects for their logs, and then the voters that those expect, since the
+// members may have changed after the backup. complete says that every host has answered that any restored member
+// expects.
 func (c *Checker) surveyLogs(ctx context.Context) (logs map[raft.ServerID]logSummary, complete bool) {
 	own := summarize(c.group)
 	logs = map[raft.ServerID]logSummary{c.group.Self: own}
@@ -164,7 +178,8 @@ func (c *Checker) surveyLogs(ctx context.Context) (logs map[raft.ServerID]logSum
 	return logs, true
 }
 
-// bestLog returns the member with the newest log among those that may stand for election, or "".
+// bestLog returns the member with the newest log among those that are voters in their own, or "". The lower ID breaks a
+// tie, so that all restored members choose the same sponsor.
 func bestLog(logs map[raft.ServerID]logSummary) (best raft.ServerID) {
 	for id, log := range logs {
 		newer := cmp.Or(cmp.Compare(log.LastTerm, logs[best].LastTerm), cmp.Compare(log.LastIndex, logs[best].LastIndex), cmp.Compare(best, id)) > 0

@@ -16,6 +16,14 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
+// This file finds a log that has diverged from the leader's (Rule "one history", model/timelines.pml).
+//
+// Raft assumes that an index and a term identify an entry, and that no committed entry is ever replaced. After a
+// restore from a backup, detected or not, both can be wrong: a term may have had another leader, and the next leader
+// may lack entries that a follower has applied. Raft notices neither, and the members' states would differ for good. So
+// each follower compares checksums of its log with those of each new leader, and discards its own if they contradict
+// each other.
+
 // The peer calls of this package. Paths and bodies are the wire format, which must stay compatible with earlier releases.
 //
 //nolint:gochecknoglobals // never changed
@@ -23,11 +31,7 @@ var (
 	apiLog = rpc.Endpoint[rpc.None, lineage.Log]{Path: "/log", Scope: rpc.PerGroup, Leader: true}
 )
 
-// After a restore, detected or not, two members can have different entries with the same index and term, and a leader
-// can replace entries that a follower has applied. Raft notices neither. So each follower compares its log with that of
-// each new leader, and discards its own if they have diverged (Rule "one history", model/timelines.pml).
-
-// ruleOneHistory is the name of a rule, see [group.LeftOut].
+// ruleOneHistory names the rule that a mutation test disables to skip the comparison.
 const ruleOneHistory = "one history"
 
 const (
@@ -37,7 +41,8 @@ const (
 	maxCompared = 1000
 )
 
-// CompareLogs runs on every host until ctx is done.
+// CompareLogs compares this member's log with the leader's once in each term, and again if applied entries were
+// replaced. It returns when ctx is done, or after it has ordered the log to be discarded.
 func (c *Checker) CompareLogs(ctx context.Context) {
 	for !group.LeftOut(ruleOneHistory) {
 		changed := c.group.Changed.Next()
@@ -62,10 +67,12 @@ func (c *Checker) CompareLogs(ctx context.Context) {
 // hasDiverged compares this member's log with the leader's. It returns false if it cannot tell yet.
 func (c *Checker) hasDiverged(ctx context.Context) bool {
 	defer c.group.AwaitTurn(ctx)()
+	// The own log is read first. The leader's only grows, so it then has all that this member can have got from it.
 	own, snapshot := c.describeLog()
 	if !c.group.Leading() {
 		leader, err := apiLog.CallLeader(ctx, c.peers, rpc.None{})
 		switch {
+		// A leader of an earlier release cannot be asked, so only replaced entries show a divergence.
 		case errors.Is(err, rpc.ErrLegacyPeer):
 		case err != nil, leader.Term != own.Term, c.group.Raft.CurrentTerm() != own.Term:
 			return false
@@ -77,8 +84,9 @@ func (c *Checker) hasDiverged(ctx context.Context) bool {
 	return c.group.Overwritten.Load()
 }
 
-// answerLog runs on the leader. A named group's waits until it knows that it keeps its own logs: if it discarded them
-// with the cluster's log, and its followers theirs, nobody would have the group's.
+// answerLog describes the leader's log to a follower. A leader that may be about to discard its own log refuses: if its
+// followers discarded theirs too, nobody would have one. A named group's log goes with the cluster's, so its leader
+// waits until that has been compared.
 func (c *Checker) answerLog(context.Context, rpc.None) (lineage.Log, error) {
 	if d := c.group.Host.Cluster; c.group != d && (d.Compared.Load() != d.Raft.CurrentTerm() || d.Restored()) {
 		return lineage.Log{}, cluster.ErrNoLeader
@@ -96,7 +104,8 @@ func (c *Checker) OwnLog() lineage.Log {
 	return l
 }
 
-// describeLog leaves out the entries that a snapshot from the leader has made obsolete.
+// describeLog returns the checksums of the newest entries, and the last entry of the snapshot. It leaves out the
+// entries that a snapshot from the leader has made obsolete.
 func (c *Checker) describeLog() (l lineage.Log, snapshot lineage.Position) {
 	l.Term = c.group.Raft.CurrentTerm()
 	l.Last = c.group.View.LastIndex()

@@ -24,6 +24,16 @@ import (
 	"github.com/vipd/vipd/trust"
 )
 
+// This file lets a host find out that its data directory was restored from a backup (Rule "restore",
+// model/restore.pml). The host cannot tell from its own disk, so its peers remember for it.
+//
+// A mark names a state of the disk. A host makes a new one about a second after any of its logs has advanced, stores
+// it, and then sends it to its peers, which store it too. Its lineage is the list of the marks that its disk has had.
+// If a peer shows it a mark that is not in its lineage, the disk has gone back in time.
+//
+// The marks are also in the greeting, the first message of each connection. A connection carries no Raft request while
+// either host lacks the mark that the other has for it.
+
 // The peer calls of this package. Paths and bodies are the wire format, which must stay compatible with earlier releases.
 //
 //nolint:gochecknoglobals // never changed
@@ -31,28 +41,37 @@ var (
 	apiMarks = rpc.Endpoint[markCall, MarkReport]{Path: "/marks", Callers: rpc.Certified, Timeout: rpc.RetryTimeout, SurvivesElection: true}
 )
 
-// Marks keeps this host's lineage and the last mark of each peer, see package lineage. The server of each
-// connection shows both to the client, so no vote passes between a restored host and a peer that knows
-// better (Rule "restore"). Its methods run on every host.
+// Marks keeps this host's lineage and the last mark of each peer. The server of each connection shows both to the
+// client, so no vote passes between a restored host and a peer that knows better.
 type Marks struct {
 	host   *group.Host
-	client *rpc.Peers
+	client *rpc.Peers // of the default group; nil until Connect, like pair
 	pair   pairGreeter
-	run    string
+	run    string      // random; identifies this process in the marks that it makes
 	due    wait.Signal // wakes [Marks.Keep]
 
-	mu       sync.Mutex
-	own      lineage.Lineage // as on disk
-	peers    map[raft.ServerID]lineage.Mark
-	lost     lineage.Mark // has revealed a restore that is not on disk yet; else zero
-	restore  group.RestoreState
-	unsaved  bool
+	// mu guards the fields down to suspect. It is never held during I/O.
+	mu sync.Mutex
+	// own is this host's lineage as on the disk. A peer that saw a mark before it was stored would take the next crash
+	// for a restore.
+	own lineage.Lineage
+	// peers has the newest mark of each peer that this host has seen.
+	peers map[raft.ServerID]lineage.Mark
+	// lost is a peer's mark for this host that has revealed a restore, until that is on the disk; else zero.
+	lost lineage.Mark
+	// restore says which logs have not caught up. It takes effect before it is stored.
+	restore group.RestoreState
+	// unsaved says that peers or restore have changed since the last write.
+	unsaved bool
+	// contacts says which peers are due a call.
 	contacts map[raft.ServerID]markContact
-	behind   map[raft.ServerID][]string // each peer's last [MarkReport.Behind]
-	suspect  map[string]uint64          // by the ID of the group, see [Marks.HadRestoredLeader]
+	// behind has the IDs of the named groups in which each peer has last said that it has not caught up.
+	behind map[raft.ServerID][]string
+	// suspect has, by the ID of the group, the last term whose leader has turned out to be restored.
+	suspect map[string]uint64
 
-	restoreChanged wait.Broadcast
-	diverged       chan struct{} // closed once the disk says that the logs must be discarded
+	restoreChanged wait.Broadcast // sent after each change of restore
+	diverged       chan struct{}  // closed once the disk says that the logs must be discarded
 }
 
 // pairGreeter is this host's part in a pair, which adds to the greeting of each connection.
@@ -65,12 +84,15 @@ type pairGreeter interface {
 
 // markContact is the state of the exchanges with one peer.
 type markContact struct {
-	sent         lineage.Mark
-	retry        lease.Instant // no attempt before then, unless it is urgent
+	sent  lineage.Mark  // this host's last mark that has reached the peer
+	retry lease.Instant // no attempt before then, unless it is urgent
+	// urgent asks for a call even without a new mark, and busy says that one is in flight.
 	urgent, busy bool
 }
 
-// StoredMarks has a key of its own, which earlier releases leave alone.
+// StoredMarks is the part of [Marks] that survives a restart. It is written in one piece, so the lineage accepts a lost
+// mark only together with the restrictions for that restore. It has a key of its own, which earlier releases leave
+// alone.
 type StoredMarks struct {
 	Own     lineage.Lineage                `json:"own"`
 	Peers   map[raft.ServerID]lineage.Mark `json:"peers,omitempty"`
@@ -82,19 +104,20 @@ const KeyMarks = "vipd/marks"
 
 // MarkReport is what a host tells a peer. The greeting of a connection has no Logs.
 type MarkReport struct {
-	Own   lineage.Lineage       `json:"own"`
-	Yours lineage.Mark          `json:"yours"`
+	Own   lineage.Lineage       `json:"own"`            // the sender's
+	Yours lineage.Mark          `json:"yours"`          // the recipient's last mark that the sender has
 	Logs  map[string]logSummary `json:"logs,omitempty"` // by the ID of the group
 	Pair  PairGreeting          `json:"pair,omitzero"`  // only in a greeting
 	// Behind has the IDs of the named groups in which the host has not caught up. A greeting has none.
 	Behind []string `json:"behind,omitempty"`
 }
 
-// PairGreeting is a pair's part of the welcome message.
+// PairGreeting is a pair's part of the greeting. The hosts of a pair exchange no Raft request while they disagree on
+// it.
 type PairGreeting struct {
-	Voter    string        `json:"voter"`
-	Takeover pair.Takeover `json:"takeover"`
-	Discard  bool          `json:"discard,omitempty"`
+	Voter    string        `json:"voter"`             // the member ID of the casting vote, which identifies the pair
+	Takeover pair.Takeover `json:"takeover"`          // the last one that the host has stored
+	Discard  bool          `json:"discard,omitempty"` // the host has yet to remove the entries that it has logged alone
 }
 
 // markCall names its recipient, because another member may have taken over the address.
@@ -146,8 +169,8 @@ func (m *Marks) Connect(client *rpc.Peers, pair pairGreeter) {
 // Route registers the peer call with which hosts exchange their marks.
 func (m *Marks) Route(r *rpc.Router) { apiMarks.Handle(r, m.answer) }
 
-// Keep renews this host's mark after progress in any log, stores it, and then tells the peers. It may
-// block on a hung disk.
+// Keep renews this host's mark after progress in any log, stores it, and then tells the peers, until ctx is done. It
+// may block on a hung disk.
 func (m *Marks) Keep(ctx context.Context) {
 	var calls sync.WaitGroup
 	defer calls.Wait()
@@ -186,6 +209,7 @@ func (m *Marks) progress() (sum uint64) {
 func (m *Marks) save(renew bool) error {
 	n := m.host.Cluster
 	m.mu.Lock()
+	// The marks of removed members go. A host without a log knows no members, and must keep all.
 	if len(m.peers) > len(n.View.Configuration().Servers) && n.IsMember() {
 		maps.DeleteFunc(m.peers, func(id raft.ServerID, _ lineage.Mark) bool { return !n.InConfiguration(id) })
 	}
@@ -195,6 +219,7 @@ func (m *Marks) save(renew bool) error {
 	m.unsaved = false
 	m.mu.Unlock()
 	switch {
+	// The new lineage includes the lost mark, so connections are accepted again. The restrictions take over.
 	case lost != lineage.Mark{}:
 		next.Own = next.Own.After(lost).Renewed(m.run)
 	case renew:
@@ -216,6 +241,7 @@ func (m *Marks) save(renew bool) error {
 	select {
 	case <-m.diverged:
 	default:
+		// Only now may the node end: its next start reads from the disk which logs to discard.
 		if next.Restore.Discards() {
 			close(m.diverged)
 		}
@@ -223,7 +249,7 @@ func (m *Marks) save(renew bool) error {
 	return nil
 }
 
-// duePeers returns the peers to call now.
+// duePeers returns the peers to call now, and marks them as busy.
 func (m *Marks) duePeers(now lease.Instant) (peers []raft.Server) {
 	n := m.host.Cluster
 	m.mu.Lock()
@@ -315,6 +341,7 @@ func (m *Marks) HadRestoredLeader(g cluster.Group, term uint64) bool {
 	return m.suspect[g.ID] == term
 }
 
+// report returns the lineage and the mark that this host shows to a peer.
 func (m *Marks) report(to raft.ServerID) MarkReport {
 	m.mu.Lock()
 	defer m.mu.Unlock()

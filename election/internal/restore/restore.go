@@ -16,30 +16,39 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 )
 
-// A host whose data directory was restored learns that from a peer, see [Marks]. It then stops leading, and
-// neither votes nor holds in a group until it has caught up there, see catch_up.go (Rule "restore",
-// model/restore.pml). The methods in this file run on every host.
+// This file applies and lifts the restrictions of a host whose data directory was restored from a backup
+// (Rule "restore", model/restore.pml).
+//
+// The host learns of the restore from a peer that has a later mark, which names a state of its disk. It has then
+// forgotten votes and entries on which others rely. So it stops leading, and neither votes nor holds in a group until
+// its log there has caught up with a leader's.
+//
+// A log has diverged if it may have entries that the cluster never had. Raft cannot repair that, so the node ends with
+// [ErrDiverged], and its next start discards the log and gets the leader's.
 
-// ruleRestore is the name of a rule, see [group.LeftOut].
+// ruleRestore names the rule that a mutation test disables to ignore the marks.
 const ruleRestore = "restore"
 
-// ErrDiverged is returned by [election.Node.Run] on a host whose log contradicts the leader's, see divergence.go, or that was
-// restored from a backup with other voters, which may have elected it. The next [election.Open] discards the log.
+// ErrDiverged ends the node of a host whose log contradicts the leader's, or that was restored from a backup with other
+// voters, which may have elected it. The log is discarded when the node is opened again.
 var ErrDiverged = errors.New("after a restore from a backup, this host's log differs from the cluster's; it discards its log and gets the leader's")
 
-// logSummary describes one log of a host.
+// logSummary describes one log of a host to a peer, which may have to choose the best log.
 type logSummary struct {
-	Term      uint64               `json:"term"`
-	LastTerm  uint64               `json:"last_term"`
-	LastIndex uint64               `json:"last_index"`
-	Voters    []raft.ServerID      `json:"voters"` // sorted
-	Restored  bool                 `json:"restored,omitempty"`
-	Leads     bool                 `json:"leads,omitempty"`    // in Term; never sent up to 0.5.0
-	Expected  []group.VoterAddress `json:"expected,omitempty"` // the voters as far as the host knows; its log may be too old. Earlier releases send none
+	Term      uint64          `json:"term"`               // the host's current term
+	LastTerm  uint64          `json:"last_term"`          // of the last entry
+	LastIndex uint64          `json:"last_index"`         // of the last entry
+	Voters    []raft.ServerID `json:"voters"`             // according to this log; sorted
+	Restored  bool            `json:"restored,omitempty"` // this log has not caught up after a restore
+	Leads     bool            `json:"leads,omitempty"`    // in Term; never sent up to 0.5.0
+	// Expected has the voters as far as the host knows, which differ from Voters if its log is too old. Earlier
+	// releases send none.
+	Expected []group.VoterAddress `json:"expected,omitempty"`
 	// NoWitness says that the host cannot use the object of the witness.
 	NoWitness bool `json:"no_witness,omitempty"`
 }
 
+// summarize describes this host's log of a group.
 func summarize(m *group.Group) logSummary {
 	s := logSummary{Term: m.Raft.CurrentTerm(), Voters: slices.Sorted(slices.Values(m.View.Voters())), Restored: m.Restored()}
 	s.LastIndex, s.LastTerm = m.View.LastEntry()
@@ -49,6 +58,8 @@ func summarize(m *group.Group) logSummary {
 	return s
 }
 
+// expectedVoters returns the voters of a group as far as this host knows. A restored log may list members that are
+// gone, so it goes by the cluster's voters, as the peer that revealed the restore has reported them.
 func expectedVoters(m *group.Group) (voters []group.VoterAddress) {
 	if reported := m.Host.Restore().Voters; m.Restored() && m != m.Host.Cluster {
 		return expectedVoters(m.Host.Cluster)
@@ -63,6 +74,7 @@ func expectedVoters(m *group.Group) (voters []group.VoterAddress) {
 	return voters
 }
 
+// summarizeLogs describes all logs that run on this host, by the ID of the group.
 func (m *Marks) summarizeLogs() map[string]logSummary {
 	all := make(map[string]logSummary)
 	for _, g := range m.host.Logs() {
@@ -96,7 +108,8 @@ func (m *Marks) noteRestored(theirs MarkReport) {
 	m.withdraw(m.host.Logs(), isNew)
 }
 
-// withdraw takes this host out of the elections of some groups.
+// withdraw takes this host out of the elections of some groups. It closes their gates at once, and leaves the write to
+// [Marks.Keep], since the disk may hang. isNew says whether to log a warning.
 func (m *Marks) withdraw(groups []*group.Group, isNew bool) {
 	for _, g := range groups {
 		g.Protocol.SetRestored(true, "")
@@ -118,7 +131,8 @@ func mayHaveDiverged(m *group.Group, peer logSummary) bool {
 	return len(own) > 0 && len(peer.Voters) > 0 && !slices.Equal(own, peer.Voters) && !slices.Equal(peer.Voters, []raft.ServerID{m.Self})
 }
 
-// noteDiverged makes this host discard a log. The cluster's lists the groups, so their logs go with it.
+// noteDiverged makes this host discard a group's log at the next start. The cluster's log lists the groups, so all
+// their logs go with it.
 func (m *Marks) noteDiverged(g *group.Group) {
 	voters := expectedVoters(m.host.Cluster)
 	groups := []*group.Group{g}
@@ -200,14 +214,18 @@ func (m *Marks) AwaitDivergence(ctx context.Context) error {
 	}
 }
 
-// DiscardLogs empties the cluster's log if that has diverged, and makes this host begin those of the groups again, but for keep. Rule "one log"
-// forbids that only because of the lost votes, which Rule "restore" covers. The term goes too: one
-// that this host has reached on its own would depose the holder.
+// DiscardLogs carries out the discards that stored asks for, before Raft starts. It empties the cluster's log if that
+// has diverged, and makes this host begin the affected logs of named groups again, except those whose IDs are in keep.
+// Rule "one log" forbids that only because of the lost votes, which Rule "restore" covers. The term goes too: one that
+// this host has reached on its own would depose the holder.
+//
+// The request is cleared last, so a crash repeats the work.
 func DiscardLogs(st *datadir.Store, id *datadir.Identity, stored *StoredMarks, keep []string) error {
 	var err error
 	id.Begun = slices.DeleteFunc(slices.Clone(id.Begun), func(g cluster.Group) bool { return slices.Contains(stored.Restore.Discard, g.ID) })
 	if stored.Restore.Diverged {
 		id.Begun = slices.DeleteFunc(id.Begun, func(g cluster.Group) bool { return !slices.Contains(keep, g.ID) })
+		// The grants of VIPs rest on claims in the discarded log.
 		id.Granted = nil
 		id.Established = nil
 		err = errors.Join(st.DiscardLog(), st.SetUint64([]byte(group.KeyTerm), 0))

@@ -18,20 +18,32 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// A change of detect takes two entries of the cluster's log (Rule "detect", model/detect.pml). After the first, hosts use
-// the shorter value for leases, and the longer one for promises and quarantine. Once all hosts have stored that, and all
-// earlier leases and promises have ended, the second entry makes the new value the only one. Any leader completes a change.
-// host.go has the hosts' side, survey.go their confirmation, and network.go the limits of the network.
+// This file is the leader's side of a change of detect, the failure detection timeout T, and the command that asks for
+// one (Rule "detect", model/detect.pml).
+//
+// A leader's lease must end before its followers' promises not to vote for another member, and both are fractions of T.
+// If each host simply switched, a leader with the longer T could outlast a follower with the shorter one. So a change
+// takes two entries of the cluster's log, which are called steps:
+//
+//  1. The first step has both values. Hosts use the shorter one for leases, and the longer one for promises and for the
+//     quarantine after a start.
+//  2. Once all hosts have stored that, and all earlier leases and promises have ended, the second step makes the new
+//     value the only one. A second step with the old value cancels the change.
+//
+// A step is a [cluster.Timing], whose Next is 0 unless it is a first step. Any leader completes a change. host.go has
+// the hosts' side, survey.go their confirmation, and network.go the limits of the network.
 
 // SetDetect changes detect for the whole cluster, while the holders keep their leases. It blocks until this host uses the
 // new value. If ctx ends first, the change continues. The old value cancels a change that is in progress.
 func (t *Host) SetDetect(ctx context.Context, detect time.Duration) error {
 	h := t.host
 	if detect > h.Cluster.Detect() {
+		// The network may be too slow for the present value to elect the leader that the change needs.
 		asking, cancel := context.WithCancel(ctx)
 		defer cancel()
 		go t.askForLongerTimeouts(asking, detect)
 	}
+	// first is the leader's step after the request. An earlier one in this host's state says nothing about the outcome.
 	var first cluster.Timing
 	if err := t.peers.RetryWithoutLeader(ctx, func() (err error) {
 		if err = SetDetectCall.CallLeader(ctx, t.peers, detect); err == nil {
@@ -58,10 +70,10 @@ func (t *Host) SetDetect(ctx context.Context, detect time.Duration) error {
 
 // Changer commits the steps of a change of detect. Its methods run on the leader of the cluster.
 type Changer struct {
-	group      *group.Group
+	group      *group.Group // the default group, whose log has the steps for all groups
 	replicator *group.Replicator
 	peers      *rpc.Peers
-	roster     changeLock
+	roster     changeLock // keeps a host from joining between a check of all hosts and the step
 }
 
 // NewChanger returns the leader's side of a change. g is the default group.
@@ -104,6 +116,7 @@ func (c *Changer) changeDetect(ctx context.Context, detect time.Duration) error 
 		case now.Next != 0:
 			return hint.New(fmt.Sprintf("detect is being changed to %s", now.Next), fmt.Sprintf("wait for that, or cancel it with `vipd detect %s`", now.Detect))
 		default:
+			// A host that is still in the previous change may have a longer lease than either value of this one.
 			if err := c.awaitApplied(ctx, now); err != nil {
 				return err
 			}
@@ -141,10 +154,13 @@ func (c *Changer) CompleteDetectChanges(ctx context.Context) {
 	}
 }
 
+// completeDetectChange commits the second step of the change that step has begun. It does nothing if the change was
+// cancelled meanwhile.
 func (c *Changer) completeDetectChange(ctx context.Context, step cluster.Timing) error {
 	if err := c.appliedEverywhere(ctx, step); err != nil {
 		return err
 	}
+	// Leases from before the first step may still run. One that rests on a witness in an object store lasts longer.
 	settling := step.Longer()
 	if c.group.Machine.State().Witness.ID != "" {
 		settling = lease.StoredDetect(settling)
@@ -156,6 +172,8 @@ func (c *Changer) completeDetectChange(ctx context.Context, step cluster.Timing)
 		if now, err := c.settledTiming(ctx); err != nil || now != step {
 			return err
 		}
+		// The network is checked again, since it may have slowed down. Too short a value would leave no leader to undo
+		// it.
 		detect := step.Next
 		err := c.checkLowering(ctx, step.Detect, detect)
 		if d, slow := diag.Of(err); slow {
@@ -171,10 +189,11 @@ func (c *Changer) completeDetectChange(ctx context.Context, step cluster.Timing)
 
 var errDetectChanging = hint.New("the cluster is changing detect", "repeat the command when `vipd status` on a member no longer says so")
 
-// AllowsEnrolment returns an error if a host with that detect must not get a
-// certificate now.
+// AllowsEnrolment returns an error if a host with that detect must not get a certificate now. The certificate lets it
+// join, and it would keep promises of the wrong length. detect is 0 if the host's release does not send it.
 func AllowsEnrolment(now cluster.Timing, detect time.Duration) error {
 	switch {
+	// Detect has never changed, so the joining host's own comparison with the cluster's value is enough.
 	case now.Number == 0:
 		return nil
 	case now.Next != 0:

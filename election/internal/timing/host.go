@@ -17,21 +17,33 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// ruleDetectOrder is the name of a rule, see [group.LeftOut].
+// This file applies a change of detect, the failure detection timeout T, on one host (Rule "detect", model/detect.pml).
+//
+// The leader commits a change in two steps, each a [cluster.Timing] with a number: the first has the old and the new
+// value, and the second only the new one. From a step, a host derives two durations. Its detect is the shorter value,
+// and sets the length of its leases. Its bound is the longer value, and sets the length of its promises and of the
+// quarantine after a start. So every promise outlasts every lease, even while some hosts are a step behind.
+//
+// A host first stores a step, then moves its detect there gradually, and only then reports the step as applied.
+
+// ruleDetectOrder names the rule that a mutation test disables to make hosts jump straight to the new value.
 const ruleDetectOrder = "detect"
 
 // Host applies the steps of a change of detect to all groups on this host. change.go has the leader's side.
 type Host struct {
 	host  *group.Host
 	peers *rpc.Peers // of the default group
-	beat  *beat.Beat
+	beat  *beat.Beat // sends the heartbeats, whose interval follows detect
 
-	mu     lease.Mutex // guards detect and bound; also held while a group is opened
-	detect time.Duration
-	bound  time.Duration // see [lease.Protocol.Bound]
+	mu     lease.Mutex   // guards detect and bound; also held while a group is opened
+	detect time.Duration // the T in use now, which may still be on its way to that of the stored step
+	bound  time.Duration // the longest T that any member may use; never below detect
 
-	applied    atomic.Pointer[cluster.Timing] // the step that is on the disk and fully in effect
-	raftDetect chan time.Duration             // see KeepLongerTimeouts
+	// applied is the last step that is on the disk and whose detect this host has reached; never nil. The leader takes
+	// the next step only when all hosts report this one.
+	applied atomic.Pointer[cluster.Timing]
+	// raftDetect passes requests for longer Raft timeouts to [Host.KeepLongerTimeouts].
+	raftDetect chan time.Duration
 }
 
 // NewHost starts with the last step on the disk or, if there is none, with the configured detect.
@@ -85,6 +97,7 @@ func (t *Host) Follow(ctx context.Context) {
 			n.Log.Debug("the change of detect is not stored yet", zap.Error(err))
 		}
 		t.approach()
+		// This limits the pace to one call of approach per T.
 		wait.Sleep(ctx, n.Detect())
 	}
 }
@@ -106,6 +119,7 @@ func (t *Host) store(ctx context.Context) error {
 		id.Detect = step.Detect
 		id.Timing = step
 		if step.Next != 0 {
+			// A release that knows no changes would use one value for leases and promises. It refuses to start on 0.
 			id.Detect = 0
 		}
 		return nil
@@ -113,7 +127,8 @@ func (t *Host) store(ctx context.Context) error {
 }
 
 // approach applies the stored bound, and moves detect toward the stored value by a fifth at most. The age of the last
-// heartbeat must stay within the new detect, also on hosts that are a moment ahead.
+// heartbeat must stay within the new detect, also on hosts that are a moment ahead. A jump would let the lease expire
+// or start an election.
 func (t *Host) approach() {
 	h := t.host
 	step := h.Identity.Get().Timing

@@ -18,20 +18,29 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// A downgrade can erase the steps of a change of detect from a host's identity and snapshots, and a snapshot passes the
-// gap on to lagging hosts. So the leader trusts no step's number: it compares whole steps with all hosts (Rule "detect").
+// A change of detect, the failure detection timeout, takes two steps. First every host stores the old and the new
+// value, and then only the new one. Each step is a [cluster.Timing] in the cluster's log, with a number that grows, and
+// the leader may take the next one only when all hosts have applied the last. This file asks the hosts which step they
+// have (Rule "detect", model/detect.pml).
+//
+// Comparing the numbers would be wrong. A downgrade can erase the steps from a host's identity and snapshots, and a
+// snapshot passes the gap on to lagging hosts. A leader that has forgotten them can then use a number again for other
+// values. So the leader compares whole steps.
 
-// hostTiming is what a host says about its detect.
+// hostTiming is what a host says about its detect. The leader fills in the unexported fields.
 type hostTiming struct {
-	Latest  cluster.Timing `json:"latest"`  // see [Host.latest]
-	Applied cluster.Timing `json:"applied"` // see [Host.Applied]
+	// Latest is the newest step that the host knows, from its replicated state or its disk.
+	Latest cluster.Timing `json:"latest"`
+	// Applied is the last step that is on its disk and fully in effect. It lags behind Latest during a change.
+	Applied cluster.Timing `json:"applied"`
 
-	name  string
-	err   error // the host has not answered
-	fixed bool  // its release cannot change detect
+	name  string // of the host, for messages
+	err   error  // the host has not answered, and the steps mean nothing
+	fixed bool   // its release cannot change detect
 }
 
-// survey asks all hosts, including non-voters, for their steps. own is this host's.
+// survey asks all hosts for their steps. That includes the non-voters, which may get a vote at any time. own is this
+// host's step.
 func (c *Changer) survey(ctx context.Context, own cluster.Timing) []hostTiming {
 	servers := slices.DeleteFunc(slices.Clone(c.group.View.Configuration().Servers), group.IsStored)
 	hosts := make([]hostTiming, len(servers))
@@ -63,6 +72,7 @@ func (c *Changer) askEarlierRelease(ctx context.Context, s raft.Server, own clus
 	}
 	info, err := rpc.ClusterCall.Call(ctx, c.peers, string(s.Address), rpc.None{})
 	step := cluster.Timing{Number: number, Detect: info.Detect}
+	// With this host's number and the detect that follows from its step, the host is taken to have that step.
 	if number == own.Number && info.Detect == own.Shorter() {
 		step = own
 	}
@@ -126,10 +136,13 @@ func (c *Changer) agreedTiming(ctx context.Context) (cluster.Timing, error) {
 			continue
 		}
 		highest = max(highest, h.Latest.Number)
+		// That host has seen the end of the change that this one takes to be in progress, so its value is the one in
+		// force.
 		if own.Next != 0 && (h.Latest.Number > own.Number || h.Latest == cluster.Timing{Detect: own.Next}) {
 			step = cluster.Timing{Detect: h.Latest.Detect}
 			agreed = false
 		}
+		// A release that cannot change detect would ignore a repeated step too.
 		agreed = agreed && h.fixed
 	}
 	if agreed {
