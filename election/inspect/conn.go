@@ -10,6 +10,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// This file checks the bytes of Raft's connections before they are decoded. Raft trusts its peers, so one corrupt or
+// truncated message could exhaust the memory or block the group.
+//
+// A request is one byte for its type and one MessagePack value. A response is two values: an error string and the
+// result. Two wrappers lie on each connection: [parts] limits the size and the duration of a message, and
+// [validatingConn] above it checks its structure and its sender.
+
 // MaxCall is the maximum size of a Raft request or response in bytes. Snapshots
 // are the largest.
 const MaxCall = 8 << 20
@@ -26,7 +33,7 @@ type Layer struct {
 	Patience time.Duration // timeout for each read within a request
 }
 
-// Accept waits for the next connection from a member.
+// Accept waits for the next connection from a member, and checks the requests on it.
 func (l Layer) Accept() (net.Conn, error) {
 	conn, err := l.StreamLayer.Accept()
 	if err != nil {
@@ -39,7 +46,7 @@ func (l Layer) Accept() (net.Conn, error) {
 	return b, nil
 }
 
-// Dial connects to a member. Raft sets the response timeout itself.
+// Dial connects to a member, and checks its responses. Raft sets the response timeout itself.
 func (l Layer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	conn, err := l.StreamLayer.Dial(address, timeout)
 	if err != nil {
@@ -59,18 +66,20 @@ const maxKeptBuffer = 8 << 10
 // MessagePack values, followed by snapshot data if there is any.
 type validatingConn struct {
 	*parts
+	// bytes and values say of how many raw bytes and MessagePack values an incoming message consists.
 	bytes, values int64
-	caller        string        // the client's ID; "" on the client side
+	caller        string        // the client's authenticated ID; "" on the client side, or if it is unknown
 	in            *bufio.Reader // reads from [parts]
 	seen          bytes.Buffer  // validated by [validatingConn.validate] but not yet read by Raft
-	validated     bool
+	validated     bool          // the present message has been checked; the next write resets it
 }
 
 func newValidatingConn(p *parts, bytes, values int64) *validatingConn {
 	return &validatingConn{parts: p, bytes: bytes, values: values, in: bufio.NewReader(p)}
 }
 
-// Read reads part of a request or response.
+// Read reads part of a request or response. The first call for a message blocks until all of it has arrived and been
+// checked, except for snapshot data.
 func (c *validatingConn) Read(b []byte) (int, error) {
 	if !c.validated {
 		if err := c.validate(); err != nil {
@@ -84,6 +93,8 @@ func (c *validatingConn) Read(b []byte) (int, error) {
 	return c.in.Read(b)
 }
 
+// validate reads the next message into seen, and returns an error if it is malformed or names another sender than the
+// caller.
 func (c *validatingConn) validate() error {
 	c.seen.Reset()
 	if c.seen.Cap() > maxKeptBuffer {
@@ -112,21 +123,21 @@ const rpcTimeoutNow = 3
 // request. The prefix is the term in which the sender abdicated.
 const StampSize = 8
 
-// Write writes a request or response.
+// Write writes a request or response. Whatever is read next begins a new message.
 func (c *validatingConn) Write(b []byte) (int, error) {
 	c.validated = false
 	return c.parts.Write(b)
 }
 
-// parts is a connection that limits the size and the read timeout of each
-// incoming message.
+// parts is a connection that limits the size of each incoming message, and the wait for each of its parts.
 type parts struct {
 	net.Conn
-	timeout time.Duration // 0: the reader sets deadlines itself
+	timeout time.Duration // for each read within a message; 0 if the reader sets deadlines itself
 	read    int           // bytes read since the last write
 }
 
-// Read reads part of a message. The timeout applies to all reads but the first.
+// Read reads part of a message. The timeout applies to all reads but the first, since a connection may be idle between
+// messages for any time.
 func (p *parts) Read(b []byte) (int, error) {
 	if p.read >= MaxCall {
 		return 0, fmt.Errorf("a call or an answer of %s is longer than %d bytes", p.RemoteAddr(), MaxCall)
@@ -141,7 +152,7 @@ func (p *parts) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Write writes a request or response.
+// Write writes a request or response. That ends the incoming message, and so resets its limits.
 func (p *parts) Write(b []byte) (int, error) {
 	if p.timeout > 0 && p.read > 0 {
 		if err := p.SetReadDeadline(time.Time{}); err != nil {

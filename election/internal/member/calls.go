@@ -9,18 +9,31 @@ import (
 	"github.com/vipd/vipd/election/internal/rpc"
 )
 
-// The peer calls of this package. Paths and bodies are the wire format, which must stay compatible with earlier releases.
+// This file declares the calls with which hosts ask for a change of the members, and connects them to their handlers.
+// An operator may run a command on any host, so most calls go to the leader. Those that change members have no timeout
+// of their own, since they take several steps that are a failure detection timeout apart.
+
+// Paths and bodies are the wire format, which must stay compatible with earlier releases.
 //
 //nolint:gochecknoglobals // never changed
 var (
-	JoinCall         = rpc.Endpoint[cluster.Member, JoinResponse]{Path: "/join", Callers: rpc.Certified, Leader: true, Timeout: rpc.NoTimeout}
-	RemoveCall       = rpc.Command[string]{Path: "/remove", Leader: true, Timeout: rpc.NoTimeout}      // a name or an ID
-	RemovableCall    = rpc.Command[string]{Path: "/removable", Leader: true}                           // the same, as a dry run
-	LeaveCall        = rpc.Command[string]{Path: "/leave", Leader: true, Timeout: rpc.NoTimeout}       // the caller's ID
-	RemovedCall      = rpc.Command[raft.ServerID]{Path: "/removed"}                                    // the recipient's ID
-	apiAddWitness    = rpc.Command[string]{Path: "/witness/add", Leader: true, Timeout: rpc.NoTimeout} // the store's URL
+	// JoinCall asks the leader to admit the caller, which has a certificate but is no member yet.
+	JoinCall = rpc.Endpoint[cluster.Member, JoinResponse]{Path: "/join", Callers: rpc.Certified, Leader: true, Timeout: rpc.NoTimeout}
+	// RemoveCall removes the member with a name or an ID.
+	RemoveCall = rpc.Command[string]{Path: "/remove", Leader: true, Timeout: rpc.NoTimeout}
+	// RemovableCall is a dry run of RemoveCall.
+	RemovableCall = rpc.Command[string]{Path: "/removable", Leader: true}
+	// LeaveCall removes the caller, whose ID it has.
+	LeaveCall = rpc.Command[string]{Path: "/leave", Leader: true, Timeout: rpc.NoTimeout}
+	// RemovedCall tells a host that it was removed. It has the recipient's ID, because another member may have taken
+	// over the address.
+	RemovedCall = rpc.Command[raft.ServerID]{Path: "/removed"}
+	// apiAddWitness adds a witness in the object store at a URL, or the casting vote of a pair.
+	apiAddWitness = rpc.Command[string]{Path: "/witness/add", Leader: true, Timeout: rpc.NoTimeout}
+	// apiRemoveWitness removes either.
 	apiRemoveWitness = rpc.Command[rpc.None]{Path: "/witness/remove", Leader: true, Timeout: rpc.NoTimeout}
-	apiServers       = rpc.Endpoint[rpc.None, []raft.Server]{Path: "/servers", Scope: rpc.PerGroup, Leader: true}
+	// apiServers returns a group's members from its leader. It fails while a change is not complete on all of them.
+	apiServers = rpc.Endpoint[rpc.None, []raft.Server]{Path: "/servers", Scope: rpc.PerGroup, Leader: true}
 )
 
 // JoinResponse is the response to a join request.
@@ -28,7 +41,8 @@ type JoinResponse struct {
 	Waiting bool `json:"waiting"` // the new member stays a non-voter until a third host joins
 }
 
-// Route registers the peer calls of the host.
+// Route registers the calls that concern the whole cluster. Every host serves them, and a follower refers the caller to
+// the leader where that is needed.
 func (r *Roster) Route(router *rpc.Router) {
 	JoinCall.Handle(router, r.Admit)
 	RemoveCall.Handle(router, r.remove)

@@ -21,8 +21,25 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// Casting is one group's casting vote on this host: it decides whether the vote counts here, and gives it away.
-// casting_wire.go answers Raft for it. Its methods run on every host, and do nothing outside a pair.
+// This file decides whether a group's casting vote counts on this host. The casting vote is the third voter of a pair.
+// It agrees with the one host that keeps it according to the ledger, which so has a quorum alone. It has no log or term
+// of its own, so the rules of docs/design.md stand in for those of a real voter:
+//
+//   - The keeper gives the vote to its peer when that leads, and only after its own lease no longer rests on it
+//     (Rule "give").
+//   - The receiver uses it only with a log as new as the giver's, and in no earlier term (Rule "receive").
+//
+// In the mode available, a peer takes over as soon as nobody answers its probes for the VIPs. Two more rules then
+// apply:
+//
+//   - The vote extends a running lease. Once that has ended, the vote has lapsed: the peer may have taken over
+//     unnoticed, so only a takeover by this host lets it start another (Rule "lapse").
+//   - A host that removes its VIPs first takes the vote out of its lease (Rule "release").
+//
+// T is the failure detection timeout, and [group.LeftOut] is false except in mutation tests.
+
+// Casting is one group's casting vote on this host. casting_wire.go answers Raft for it. Every group has one, which
+// does nothing outside a pair.
 type Casting struct {
 	group      *group.Group
 	pairing    *Pairing
@@ -31,18 +48,31 @@ type Casting struct {
 	reporter   recordReporter
 	tenures    tenureSource
 
-	mu      lease.Mutex // held while the vote is cast
-	mayHold bool        // see [Casting.SetEligible]; guarded by mu
-	giving  atomic.Bool
-	reached atomic.Pointer[pair.Vote] // the last vote whose log this host has matched
-	skipped atomic.Bool               // the vote has sent Raft to a later term
-	// peerTerm is the term with which the peer has last deposed this host. Raft does not enter it, and the next election
-	// does not wait for the peer's answer.
+	// mu is held from checking that the vote counts until it has extended the lease or voted. [Casting.cut] takes it
+	// too, so no such use is still under way when that returns.
+	mu lease.Mutex
+	// mayHold says that this host is eligible to hold. mu guards it.
+	mayHold bool
+	// giving stops the use of the vote while it is being given away, before the ledger says so. It stays set in a group
+	// that has ended.
+	giving atomic.Bool
+	// reached is the last state of the vote whose log this host has matched. It saves reading the log at each
+	// heartbeat.
+	reached atomic.Pointer[pair.Vote]
+	// skipped says that the vote has sent Raft to a later term. Raft is then a follower without a leader, and
+	// [Casting.Run] makes it campaign at once.
+	skipped atomic.Bool
+	// peerTerm is the last term that the peer is known to have reached above this host's. Raft does not enter the term
+	// of a response that deposes it, and with the vote its next election would not wait for the peer's answer. So the
+	// vote elects this host only above that term.
 	peerTerm atomic.Uint64
 
-	allowed  atomic.Int64                // the [lease.Instant] of the last takeover that lets the vote start a lease; else 0
-	released atomic.Pointer[voteRelease] // nil if this process has never given a lease up to its peer
-	peerMACs atomic.Pointer[[]string]    // see [Casting.loadPeerMACs]
+	// allowed is the [lease.Instant] of the last takeover that lets the vote start a lease; else 0.
+	allowed atomic.Int64
+	// released says why this host last gave up a lease; nil if this process never has.
+	released atomic.Pointer[voteRelease]
+	// peerMACs has the peer's MAC addresses from the log at the start; nil if that had none.
+	peerMACs atomic.Pointer[[]string]
 }
 
 // recordReporter knows this host's state in a group.
@@ -61,7 +91,8 @@ type tenureSource interface {
 	LastTenure() tenure.Past
 }
 
-// NewVote returns the casting vote of a group that is being opened.
+// NewVote returns the casting vote of a group that is being opened. It forgets where an earlier instance of the group
+// has ended.
 func (p *Pairing) NewVote(g *group.Group, replicator *group.Replicator, peers *rpc.Peers, reporter recordReporter, tenures tenureSource) *Casting {
 	p.ended.Delete(g.Info.ID)
 	return &Casting{group: g, pairing: p, peers: peers, replicator: replicator, reporter: reporter, tenures: tenures}
@@ -98,6 +129,7 @@ func (c *Casting) kept() (pair.Vote, bool) {
 		return v, false
 	}
 	if r := c.reached.Load(); r == nil || *r != v {
+		// The giver may have committed entries with the vote alone, and a real voter would have them.
 		if v.Log.After(c.Position()) && !group.LeftOut(ruleReceive) {
 			return v, false
 		}
@@ -134,7 +166,8 @@ func (c *Casting) isConfigured() bool {
 	return slices.ContainsFunc(c.group.View.Voters(), pair.IsVoter)
 }
 
-// reliesOnProbes reports whether only this host's answers for the VIPs keep a silent peer from taking over.
+// reliesOnProbes reports whether the pair is in the mode available, where only this host's answers for the VIPs keep a
+// silent peer from taking over.
 func (c *Casting) reliesOnProbes() bool {
 	return pair.ModeOf(c.pairing.state.Load().Ledger.Voter) == pair.Available && len(c.group.View.Voters()) >= 3
 }
@@ -156,6 +189,7 @@ func (c *Casting) hasReleased() bool {
 	return !c.mayHold && c.reliesOnProbes() && !group.LeftOut(ruleRelease)
 }
 
+// holds reports whether this host has the group's lease.
 func (c *Casting) holds() bool {
 	_, until := c.group.Protocol.Current()
 	return until != 0
@@ -194,7 +228,7 @@ func (c *Casting) raiseTerm(floor uint64) {
 	}
 }
 
-// release lets the vote lapse at once.
+// release ends the part of the lease that rests on the vote. In the mode available, the vote so lapses at once.
 func (c *Casting) release(reason string) {
 	c.noteRelease(reason)
 	c.cut()
@@ -216,7 +250,7 @@ func (c *Casting) WhyReleased() string {
 	return ""
 }
 
-// macsOf returns the hardware addresses of the peer.
+// macsOf returns the MAC addresses with which the peer answers for the VIPs.
 func (c *Casting) macsOf(peer raft.ServerID) []string {
 	if m, _ := c.group.Machine.State().Member(string(peer)); len(m.Reach.MACs) > 0 {
 		return m.Reach.MACs
@@ -227,7 +261,8 @@ func (c *Casting) macsOf(peer raft.ServerID) []string {
 	return nil
 }
 
-// loadPeerMACs reads them from the log, which a host that starts alone cannot apply.
+// loadPeerMACs reads the peer's MAC addresses from the log. A host that starts alone has no leader, and so does not
+// apply its log, but needs them for its probes.
 func (c *Casting) loadPeerMACs() {
 	if !c.isConfigured() {
 		return
@@ -254,6 +289,7 @@ func (c *Casting) lacks() bool {
 	return c.pairing.state.Load().Ledger.SamePair(own) && (!kept || c.hasLapsed() || c.group.Restored())
 }
 
+// hasVIPs reports whether the group has anything to hold on this host: VIPs, or a service without an address.
 func (c *Casting) hasVIPs() bool {
 	s := c.group.Settings.Load()
 	return len(s.Addresses) > 0 || s.NoAddress
@@ -295,8 +331,10 @@ func (c *Casting) Run(ctx context.Context) {
 	}
 }
 
-// give moves the vote to the peer if this host has it and due says so (Rule "give"). Whatever the vote has
-// acknowledged is in the log by the time of the cut.
+// give moves the vote to the peer if this host has it and due says so (Rule "give"). It stops using the vote, cuts the
+// lease, stores the move, and only then lets the peer know. In any other order, a crash or a delay would let both hosts
+// use it. Whatever the vote has acknowledged is in the log by the time of the cut, so the move names a log that has it
+// all.
 func (c *Casting) give(due func(v pair.Vote, peer raft.ServerID) bool) error {
 	p := c.pairing
 	gives := func(s *pairState) bool {
@@ -304,6 +342,7 @@ func (c *Casting) give(due func(v pair.Vote, peer raft.ServerID) bool) error {
 		v := s.Ledger.Vote(c.group.Info.ID)
 		return s.Ledger.SamePair(own) && v.Keeper == string(c.group.Self) && due(v, p.peer(s.Ledger))
 	}
+	// This runs after every change, so a first check avoids the lock, which a hung write may hold.
 	if !gives(p.state.Load()) {
 		return nil
 	}

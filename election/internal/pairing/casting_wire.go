@@ -16,6 +16,13 @@ import (
 	"github.com/vipd/vipd/internal/pair"
 )
 
+// This file makes a pair's casting vote look like a member to Raft. The casting vote is a third voter without a
+// process: the host that keeps it answers Raft's requests to it locally, and agrees with all of them. The other host
+// gets errors and refusals, as from a member that is unreachable.
+//
+// The vote counts only from a certain term on, that of its last move or takeover. Raft has no call to skip terms, so
+// the vote answers a request from an earlier one with that term, and Raft enters it as it would for any member.
+
 // castingWire answers Raft's calls to the casting vote, and passes on all others. The vote stores nothing: Raft has
 // written each term and entry on this host before it calls.
 type castingWire struct {
@@ -32,7 +39,8 @@ func castingHeader(id raft.ServerID) raft.RPCHeader {
 	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: []byte(witness.Address)}
 }
 
-// AppendEntries implements [raft.Transport].
+// AppendEntries implements [raft.Transport]. For the vote, it answers as a follower that has the whole log. For the
+// peer, it notes a later term in the response, which the next election must exceed.
 func (w castingWire) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if !pair.IsVoter(id) {
 		err := w.Wire.AppendEntries(id, target, args, resp)
@@ -57,7 +65,8 @@ func (w castingWire) AppendEntries(id raft.ServerID, target raft.ServerAddress, 
 	return nil
 }
 
-// InstallSnapshot implements [raft.Transport]. A snapshot has only what is committed.
+// InstallSnapshot implements [raft.Transport]. The vote always accepts, since a snapshot has only what is committed
+// already, and its response extends no lease.
 func (w castingWire) InstallSnapshot(
 	id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest,
 	resp *raft.InstallSnapshotResponse, data io.Reader,
@@ -69,7 +78,8 @@ func (w castingWire) InstallSnapshot(
 	return nil
 }
 
-// RequestPreVote implements [raft.WithPreVote]. It sends a candidate to the vote's term, or to the peer's.
+// RequestPreVote implements [raft.WithPreVote]. The vote grants it if this host may use the vote, and the term is above
+// both the vote's and the peer's. A candidate in too low a term gets the one that it must skip to.
 func (w castingWire) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	if !pair.IsVoter(id) {
 		if first := w.vote.firstTerm(); args.Term < first && !w.vote.isConfigured() { // or the vote's return deposes the holder
@@ -93,7 +103,8 @@ func (w castingWire) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
 	return nil
 }
 
-// RequestVote implements [raft.Transport].
+// RequestVote implements [raft.Transport]. The vote elects its keeper only in a term after the one in which it was
+// given (Rule "receive").
 func (w castingWire) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	if !pair.IsVoter(id) {
 		return w.Wire.RequestVote(id, target, args, resp)
@@ -109,6 +120,7 @@ func (w castingWire) RequestVote(id raft.ServerID, target raft.ServerAddress, ar
 // acknowledge answers the leader of term, and extends its lease. It waits for a vote that is on its way, since Raft
 // backs off after an error.
 func (c *Casting) acknowledge(id raft.ServerID, term uint64, wait time.Duration) error {
+	// A non-voter's acknowledgement counts for nothing, but Raft promotes only a member that answers.
 	if !c.group.IsVoter(id) {
 		return nil
 	}
@@ -124,6 +136,7 @@ func (c *Casting) acknowledge(id raft.ServerID, term uint64, wait time.Duration)
 	if !c.counts(term) {
 		return errNotKept
 	}
+	// A vote that may not support a lease still acknowledges, so the group keeps its leader and can commit.
 	if !c.hasLapsed() && !c.hasReleased() {
 		c.group.Protocol.Stored.Cast(id, term, sent)
 	}
@@ -143,6 +156,8 @@ func (c *Casting) accept(id raft.ServerID, args *raft.AppendEntriesRequest) erro
 	lags := func(host raft.ServerID) bool {
 		return host != c.group.Self && host != id && c.group.Guard.Matched(host) < last
 	}
+	// These entries take the vote away, or it has none. It acknowledges them only after all hosts have, or one host
+	// could end the pair alone while the other still uses the vote.
 	if !slices.Contains(voters, id) && !group.LeftOut(ruleMembers) {
 		if !c.await(args.Term, time.Hour, func() bool { return !slices.ContainsFunc(voters, lags) }) {
 			return errNotKept
@@ -152,6 +167,7 @@ func (c *Casting) accept(id raft.ServerID, args *raft.AppendEntriesRequest) erro
 	c.await(args.Term, min(c.group.Detect(), group.BriefTimeout)/2, func() bool {
 		return group.LeftOut(ruleMembers) || !slices.ContainsFunc(voters, func(host raft.ServerID) bool { return lags(host) && c.group.Reachable(host) })
 	})
+	// An error would make Raft back off, so this waits for the vote for as long as this host leads.
 	c.await(args.Term, time.Hour, func() bool { return c.counts(args.Term) || !c.group.IsVoter(id) })
 	if !c.group.IsVoter(id) && !group.LeftOut(ruleMembers) {
 		return errNotKept // Raft repeats the call

@@ -20,8 +20,22 @@ import (
 	"github.com/vipd/vipd/internal/pair"
 )
 
-// The hosts of a pair exchange their ledgers after a start, after a change, and while Raft is quiet.
+// This file exchanges ledgers between the two hosts of a pair. A ledger says which host keeps each group's casting
+// vote, the third vote that gives its keeper a quorum alone, and which takeover of all votes was the last.
+//
+// An exchange is one call, in which each host sends a report. The hosts make one after a start, after a change, and
+// while Raft is quiet. What a host does with the peer's ledger depends on their takeovers:
+//
+//   - With the same takeover, it merges the moves of single votes, and the hosts have met. A host that has started uses
+//     no vote before a meeting or a takeover of its own (Rule "meet").
+//   - If the peer's takeover is lower, it keeps its ledger, and the peer yields.
+//   - If the peer's is higher, it yields, or takes over again because it has served the clients (Rule "outbid").
+//
+// Reports can be late or repeated. A meeting therefore needs proof that the report is recent: it answers this host's
+// own call, or repeats this host's random nonce. T is the failure detection timeout.
 
+// apiPair is the exchange. A host that has discarded its log knows no members, so a certificate is enough to call it.
+//
 //nolint:gochecknoglobals // never changed
 var apiPair = rpc.Endpoint[pairCall, pairReport]{Path: "/pair", Callers: rpc.Certified, Timeout: rpc.RetryTimeout, SurvivesElection: true}
 
@@ -31,22 +45,33 @@ type pairCall struct {
 	Report pairReport    `json:"report"`
 }
 
-// pairReport is what a host tells its peer. It has the marks, so that a restored host knows that before it uses a vote.
+// pairReport is what a host tells its peer. Hosts of different releases exchange it.
 type pairReport struct {
-	Ledger  pair.Ledger            `json:"ledger"`
-	Marks   restore.MarkReport     `json:"marks"`
-	Tenures map[string]tenure.Past `json:"tenures,omitempty"` // by the ID of the group; only with [pair.Ledger.Forks]
-	// Unable has the IDs of the groups whose logs the host could not give to its peer: it is not running them, as if they
-	// are dormant, or has not caught up itself.
+	// Ledger is the sender's, as on its disk.
+	Ledger pair.Ledger `json:"ledger"`
+	// Marks let a host that was restored from a backup learn that before it uses a vote. They also have the terms of
+	// the sender's logs.
+	Marks restore.MarkReport `json:"marks"`
+	// Tenures has the sender's last time as the holder, by the ID of the group. It is sent only until the peer has
+	// adopted the sender's takeover, so that the loser can tell for how long both have held.
+	Tenures map[string]tenure.Past `json:"tenures,omitempty"`
+	// Unable has the IDs of the groups whose logs the sender could not give to its peer: it is not running them, as
+	// when they are dormant, or has not caught up itself. A peer that yields keeps its own.
 	Unable []string `json:"unable,omitempty"`
-	Whole  bool     `json:"whole,omitempty"` // the host can use all votes, and is not about to give one away
-	Mute   bool     `json:"mute,omitempty"`  // see [Pairing.isMute]; the report has nothing else
-	// Echo is the last Nonce that the host has got from its peer. 0.6.0 sends neither, nor Standing.
-	Nonce    string         `json:"nonce,omitempty"`
-	Echo     string         `json:"echo,omitempty"`
+	// Whole says that the sender can use all votes, and is not about to give one away.
+	Whole bool `json:"whole,omitempty"`
+	// Mute says that the sender's disk hangs and that it uses no vote, so the peer may count it as silent. The report
+	// has nothing else.
+	Mute bool `json:"mute,omitempty"`
+	// Nonce is the sender's, and Echo the last Nonce that it has got from its peer. 0.6.0 sends neither.
+	Nonce string `json:"nonce,omitempty"`
+	Echo  string `json:"echo,omitempty"`
+	// Standing describes the sender's service, to decide which of two holders stays. 0.6.0 sends none.
 	Standing *pair.Standing `json:"standing,omitempty"`
-	Carried  dirty.Record   `json:"carried,omitzero"` // see record.go
-	Parts    bool           `json:"parts,omitempty"`  // the host's daemon stops, and Carried is its last record
+	// Carried says what may run on the sender, if the peer's log may lack that (Rule "carry").
+	Carried dirty.Record `json:"carried,omitzero"`
+	// Parts says that the sender's daemon is stopping, and that Carried is its last record.
+	Parts bool `json:"parts,omitempty"`
 }
 
 // Run keeps the ledgers of the two hosts alike until ctx is done. It may block on a hung disk.
@@ -54,6 +79,7 @@ func (p *Pairing) Run(ctx context.Context) {
 	var calls sync.WaitGroup
 	defer calls.Wait()
 	n := p.host.Cluster
+	// urgent asks for an exchange at once, and next is the earliest time for any other.
 	urgent := false
 	wasPair := false
 	next := n.Now()
@@ -75,6 +101,8 @@ func (p *Pairing) Run(ctx context.Context) {
 		}
 		if isPair {
 			changed = nil
+			// quiet is the time left until the peer has been silent for T/2. Before that, Raft's heartbeats show that
+			// it is up, and an exchange is needed only for news.
 			quiet := n.Detect()/2 - p.silentFor(s)
 			pause = quiet
 			switch {
@@ -122,7 +150,8 @@ func (p *Pairing) countedExchange(ctx context.Context) {
 	p.talking.Add(-1)
 }
 
-// noteCall keeps [pairState.calling]. Calls to a silent peer say nothing about the way to it.
+// noteCall records since when this host has been calling a peer that it hears. Calls to a silent peer say nothing about
+// the way to it.
 func (p *Pairing) noteCall() {
 	n := p.host.Cluster
 	now := n.Now()
@@ -150,7 +179,8 @@ func (p *Pairing) isSettled(s *pairState) bool {
 	return agreed && bothWays && !hasQuietGroup && !awaitsWholePeer
 }
 
-// callInterval is short where two holders may be waiting to meet.
+// callInterval returns the time between calls. It is T/4 where two holders may be waiting to meet. It is at least a
+// second for a peer of an earlier release, and outside the mode available for one that has long been silent.
 func (p *Pairing) callInterval(s *pairState) time.Duration {
 	detect := p.host.Cluster.Detect()
 	if (s.earlier && p.silentFor(s) < detect/2) || (pair.ModeOf(s.Ledger.Voter) != pair.Available && p.silentFor(s) > 4*detect) {
@@ -161,7 +191,7 @@ func (p *Pairing) callInterval(s *pairState) time.Duration {
 
 var errCannotVote = errors.New("a host cannot vote while its disk hangs")
 
-// exchange calls the peer.
+// exchange sends this host's report to the peer, and acts on the peer's.
 func (p *Pairing) exchange(ctx context.Context) error {
 	if p.isMute() {
 		return errCannotVote
@@ -197,6 +227,7 @@ func (p *Pairing) exchange(ctx context.Context) error {
 	if p.state.Load().nonce != before.nonce || p.state.Load().echo != before.echo { // one of the two may need another call to meet
 		p.due.Send()
 	}
+	// The answer was made after this call was sent, so it stands for an echo of the nonce of that moment.
 	if p.meet(theirs.Ledger, before.nonce) {
 		p.update(func(s *pairState) {
 			s.whole = 0
@@ -220,8 +251,9 @@ func (p *Pairing) noteMute(sent lease.Instant) {
 	})
 }
 
-// meet activates this host if the peer has had the same takeover after it has heard this host's present nonce (Rule
-// "meet"). An earlier ledger may be older than the peer's takeover. The caller must hold p.writing.
+// meet makes this host active if the peer has reported the same takeover after it has heard this host's present nonce
+// (Rule "meet"). heard is the nonce that the peer had by then. An earlier report proves nothing, since the peer may
+// have taken over after it. The caller must hold p.writing.
 func (p *Pairing) meet(theirs pair.Ledger, heard string) (met bool) {
 	before := p.state.Load()
 	if !before.Ledger.SamePair(theirs) || before.Ledger.Takeover != theirs.Takeover || before.Discard {
@@ -232,6 +264,7 @@ func (p *Pairing) meet(theirs pair.Ledger, heard string) (met bool) {
 		s.active = s.active || met
 	})
 	p.announce()
+	// This host's own takeover was waiting for the peer to record it, and can be used now (Rule "consent").
 	awaitedConsent := !before.active && before.tookOver != 0 && before.tookOver == before.decided
 	if met && awaitedConsent {
 		p.campaign()
@@ -245,6 +278,8 @@ func (p *Pairing) answer(ctx context.Context, call pairCall) (pairReport, error)
 	if call.To != p.host.Cluster.Self {
 		return pairReport{}, rpc.ErrUnexpectedPeer
 	}
+	// This precedes the lock, which a hung write may hold. 0.6.0 would take a report with Mute for an empty ledger, and
+	// so gets an error.
 	switch mute := p.isMute(); {
 	case mute && call.Report.Standing == nil:
 		return pairReport{}, errCannotVote
@@ -265,6 +300,7 @@ func (p *Pairing) answer(ctx context.Context, call pairCall) (pairReport, error)
 	return p.report(from), nil
 }
 
+// report returns this host's report for its peer.
 func (p *Pairing) report(to raft.ServerID) pairReport {
 	s := p.state.Load()
 	r := pairReport{Ledger: s.Ledger, Marks: p.marks.FullReport(to), Nonce: s.nonce, Echo: s.echo, Standing: new(p.standing(s))}
@@ -281,7 +317,8 @@ func (p *Pairing) report(to raft.ServerID) pairReport {
 	return r
 }
 
-// learn merges the peer's ledger, and counts as a contact even if that fails. The caller must hold p.writing.
+// learn records the peer's report, and then merges, outbids or yields. The report counts as a contact even if that
+// fails, and so voids a takeover that the daemon is preparing. The caller must hold p.writing.
 func (p *Pairing) learn(from raft.ServerID, theirs pairReport) error {
 	s := p.state.Load()
 	if s.Ledger.Voter == "" || from != p.peer(s.Ledger) {
@@ -326,6 +363,7 @@ func (p *Pairing) learn(from raft.ServerID, theirs pairReport) error {
 // merge takes what is new in a ledger that does not win against this host's. The caller must hold p.writing.
 func (p *Pairing) merge(theirs pairReport) error {
 	s := p.state.Load()
+	// The peer had not adopted this host's takeover yet, and may have reached higher terms alone.
 	if s.Ledger.Forks != nil {
 		p.passTerms(theirs)
 	}
@@ -346,7 +384,9 @@ func (p *Pairing) Greeting() restore.PairGreeting {
 
 var errNotYielded = errors.New("one of the two hosts has taken over, and the other has not recorded that yet")
 
-// CheckGreeting keeps Raft from mixing the logs of two takeovers (Rule "yield").
+// CheckGreeting refuses a connection for Raft while the two hosts have different takeovers, or one has yet to repair
+// its logs (Rule "yield"). Each may have committed entries alone, and Raft, which assumes that committed entries never
+// conflict, would mix the two logs.
 func (p *Pairing) CheckGreeting(theirs restore.PairGreeting) error {
 	if own := p.Greeting(); own.Voter == theirs.Voter && (own != theirs || own.Discard) && !group.LeftOut(ruleYield) {
 		return errNotYielded

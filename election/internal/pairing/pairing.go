@@ -24,7 +24,21 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// The rules of a pair, see docs/design.md, model/pair.pml and [group.LeftOut].
+// This file has a host's state in a pair, and stores it. A pair is two hosts without a witness. Its terms are:
+//
+//   - The casting vote is the third voter of each group. It has no process and no log, and agrees with the one host
+//     that keeps it, which so has a quorum alone.
+//   - The ledger says which host keeps each group's vote. Each host stores a copy, and they exchange and merge them.
+//   - In a takeover, a host takes all votes without its peer. The peer yields when it learns of that: it adopts the
+//     winner's ledger, and removes the log entries that the winner lacks.
+//   - A host is active once it has met its peer or taken over since its start. Only then does it use its votes, since
+//     its ledger may be older than a takeover by the peer.
+//
+// The two hosts must never use one vote at the same time. So a host stops using a vote before it stores the change, and
+// stores a change before it acts on it or tells its peer. model/pair.pml checks these rules.
+
+// The names of the rules in docs/design.md. A mutation test disables one at a time through [group.LeftOut], which is
+// always false in production.
 const (
 	ruleGive     = "pair: give"
 	ruleReceive  = "pair: receive"
@@ -39,69 +53,111 @@ const (
 	ruleCarry    = "pair: carry"
 )
 
-// Pairing keeps this host's ledger, and implements [pair.Votes]. meet.go exchanges the ledger with the peer, and
-// each group's [Casting] votes by it. Its methods run on every host.
+// Pairing keeps this host's ledger, and implements [pair.Votes] for the daemon. meet.go exchanges the ledger with the
+// peer, and each group's [Casting] votes by it. Every host has one, which does nothing outside a pair.
 type Pairing struct {
 	host        *group.Host
-	marks       *restore.Marks
-	clusterVote *Casting // that of the default group
-	namedVotes  sync.Map // the *casting of each named group that runs, by its *raftGroup
-	port        *link.Port
-	records     recordSource
+	marks       *restore.Marks  // tell whether this host was restored from a backup
+	clusterVote *Casting        // that of the default group
+	namedVotes  sync.Map        // the *Casting of each named group that runs, by its *group.Group
+	port        *link.Port      // its connections are closed after a takeover
+	records     recordSource    // where a service may run; this host's record must survive a yield
 	background  *sync.WaitGroup // for goroutines that may hang with the disk
 
-	started   lease.Instant
+	// started is when this process started. The peer's silence counts from then at the earliest.
+	started lease.Instant
+	// timeOfDay gives a takeover a term above those that the peer has reached alone. Safety does not depend on it.
 	timeOfDay func() time.Time
-	boot      string
-	ended     sync.Map     // the [pair.Log] of each group that has ended beside a silent peer, by ID
+	// boot identifies the present boot of this host, and may be empty.
+	boot string
+	// ended has the [pair.Log] of each group that has ended while the peer was silent, by ID. The last report of the
+	// daemon can then still give its vote away.
+	ended     sync.Map
 	rewinding wait.Signal  // ends the node once the disk says that its logs must be rewound
 	due       wait.Signal  // asks [Pairing.Run] for an exchange
 	talking   atomic.Int32 // the calls of [Pairing.Run] that have reached the peer, and wait for it
 
-	writing lease.Mutex // held from a decision until it is stored
-	mu      lease.Mutex // orders the replacements of state
-	state   atomic.Pointer[pairState]
+	// writing is held from a decision about the ledger until it is stored, so that no decision rests on a ledger that
+	// another is replacing. It stays locked while the disk hangs, so nothing on the path of a lease may take it.
+	writing lease.Mutex
+	// mu orders the replacements of state, and is never held during I/O.
+	mu lease.Mutex
+	// state is read without a lock, and is never nil.
+	state atomic.Pointer[pairState]
 }
 
-// pairState is replaced, never modified.
+// pairState is what this host knows about its pair at one moment. It is replaced, never modified.
 type pairState struct {
+	// Stored is the part that is on the disk.
 	Stored
-	active bool   // see [pair.Status]
-	nonce  string // changes whenever this host stops using its votes, see [pairReport]
-	echo   string // the peer's
-	sight  pair.Sight
-	told   pair.Sight // the last one that has reached the peer
+	// active says that this host may use the votes that its ledger gives it. It is false after each start except
+	// `vipd restart`, until the host has met its peer or taken over.
+	active bool
+	// nonce is random, and changes whenever this host stops being active. A report that repeats it was made after that,
+	// and so cannot hide an earlier takeover by the peer.
+	nonce string
+	// echo is the peer's last nonce, which this host repeats in its reports.
+	echo string
+	// sight is what the daemon has last seen on the networks of the VIPs, for the peer's decisions.
+	sight pair.Sight
+	// told is the last sight that is known to have reached the peer.
+	told pair.Sight
 
-	heard    lease.Instant // the last exchange, in either direction
-	theirs   pair.Ledger   // the peer's, from that exchange
-	standing pair.Standing // the same
-	consents bool          // the peer has sent that, and so knows Rule "consent"
-	calling  lease.Instant // since when no own call has reached a peer that is heard; else 0
-	mute     bool          // the peer has said that it cannot vote
-	earlier  bool          // the peer runs a release without pairs
-	whole    lease.Instant // when the last call was sent, if its answer had [pairReport.Whole]; else 0
+	// heard is the time of the last exchange of reports, in either direction, or else of the start of a new ledger. It
+	// is 0 if this process has seen neither.
+	heard lease.Instant
+	// theirs is the peer's ledger from that exchange.
+	theirs pair.Ledger
+	// standing is what the peer has said there about its service: which groups it holds, and for how long.
+	standing pair.Standing
+	// consents says that the peer has sent a standing. Its release then knows Rule "consent", which 0.6.0 does not.
+	consents bool
+	// calling is since when this host's calls have not reached the peer, although the peer is heard; else 0. It reveals
+	// a network that passes calls in one direction only.
+	calling lease.Instant
+	// mute says that the peer cannot vote because its disk hangs. Its acknowledgements then do not count as contact.
+	mute bool
+	// earlier says that the peer runs a release without pairs.
+	earlier bool
+	// whole is the send time of the last call, if the peer has answered that it can use all votes; else 0. Such a peer
+	// has no reason to fence this host.
+	whole lease.Instant
 
-	carried, peerCarried dirty.Record // see record.go
-	parts, peerParts     bool         // see [pairReport]
+	// carried and peerCarried say what may run on each host, in case the log has lost that in a yield or the peer lacks
+	// it. Their Number is 0 if there is no such record.
+	carried, peerCarried dirty.Record
+	// parts and peerParts say that the daemon of this host, or that of the peer, is stopping and has made its last
+	// report.
+	parts, peerParts bool
 
-	tookOver lease.Instant // when this process last did; 0 if never
-	reason   string        // and why
-	outbid   uint64        // see [pair.Standing]
-	decided  lease.Instant // when this process last stored a takeover of either host; 0 if never
+	// tookOver is when this process last took over; 0 if never.
+	tookOver lease.Instant
+	// reason says why it did, for the history.
+	reason string
+	// outbid is the term of the peer's last takeover that this host has overruled with one of its own; 0 if none.
+	outbid uint64
+	// decided is when this process last stored a takeover of either host; 0 if never.
+	decided lease.Instant
 }
 
-// Stored has a key of its own, which earlier releases leave alone.
+// Stored is the state of the pair on this host's disk. It has a key of its own, which earlier releases leave alone. It
+// is written in one piece, so a host cannot adopt the winner's ledger and forget to repair its logs.
 type Stored struct {
-	Ledger pair.Ledger              `json:"ledger"`
-	Splits map[string]cluster.Split `json:"splits,omitempty"` // not in the history yet, by the ID of the group
-	// Discard says that the logs have diverged from those of the ledger's takeover, until the next [election.Open] has repaired them.
-	Discard bool     `json:"discard,omitempty"`
-	Keep    []string `json:"keep,omitempty"` // with Discard: except those of these groups, by ID
+	// Ledger says which host keeps each vote. It is the zero value until this host has been in a pair.
+	Ledger pair.Ledger `json:"ledger"`
+	// Splits says what this host has lost in a yield, by the ID of the group, until that group's history has it.
+	Splits map[string]cluster.Split `json:"splits,omitempty"`
+	// Discard says that the logs have entries that the winner of the ledger's takeover lacks. The host takes no part in
+	// Raft until the node has been opened again and has repaired them.
+	Discard bool `json:"discard,omitempty"`
+	// Keep has the IDs of the groups whose logs a discard must spare, because the winner could not send them again.
+	Keep []string `json:"keep,omitempty"`
 	// Rewind has the last index to keep of each log that has diverged, by the ID of the group. Without it, and on
 	// 0.6.0, Discard empties the logs.
 	Rewind map[string]uint64 `json:"rewind,omitempty"`
 
-	rewound bool // the node was opened for that
+	// rewound says that this start has carried out a rewind. It is not stored.
+	rewound bool
 }
 
 // Kept returns the groups whose logs outlast the pending discard.
@@ -112,6 +168,7 @@ func (p Stored) Kept() []string {
 	return p.Keep
 }
 
+// with returns a copy with another ledger.
 func (p Stored) with(l pair.Ledger) Stored {
 	p.Ledger = l
 	return p
@@ -120,7 +177,8 @@ func (p Stored) with(l pair.Ledger) Stored {
 // KeyPair is the key of [Stored] on this host's disk.
 const KeyPair = "vipd/pair"
 
-// Load fails on a ledger that it cannot read, since a new one would claim votes that were given away.
+// Load reads the state of the pair, which is the zero value on a host that has never been in one. It fails on a ledger
+// that it cannot read, since a new one would claim votes that were given away.
 func Load(st *datadir.Store) (p Stored, err error) {
 	b, err := st.Get([]byte(KeyPair))
 	if err == nil {
@@ -226,7 +284,8 @@ func (p *Pairing) update(change func(*pairState)) {
 	p.mu.Unlock()
 }
 
-// store writes to the disk, and only then updates the state. The caller must hold p.writing.
+// store writes stored to the disk, and only then puts it into the state, together with change. The caller must hold
+// p.writing.
 func (p *Pairing) store(stored Stored, change func(*pairState)) error {
 	if err := Save(p.host.Cluster.Data, stored); err != nil {
 		return err
@@ -253,7 +312,8 @@ func (p *Pairing) current() (*pairState, bool) {
 	return s, s.Ledger.SamePair(voters)
 }
 
-// begin starts a ledger if the cluster's voters are a new pair. The caller must hold p.writing.
+// begin starts a ledger if the cluster's voters are a new pair. Both hosts derive the same one from the voters. The
+// host is not active in the new pair, and forgets what it knew of the old one. The caller must hold p.writing.
 func (p *Pairing) begin() error {
 	first, isPair := pair.New(p.host.Cluster.View.Voters())
 	if !isPair || p.state.Load().Ledger.SamePair(first) || !slices.Contains(first.Hosts[:], string(p.host.Cluster.Self)) {

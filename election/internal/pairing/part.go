@@ -14,7 +14,14 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// A host leaves the votes that it does not need with its peer, which then has no reason to fence it.
+// This file leaves a pair's casting votes with the host that needs them. A casting vote is the third vote of a group,
+// and a host that lacks it cannot go on alone without a takeover, which may mean fencing its peer. There are two cases:
+//
+//   - A daemon that stops gives its votes to its peer, which is called parting. Outside the mode available, its last
+//     report also says what may still run on the host (Rule "part").
+//   - If the peer holds all groups, it gets the cluster's log too, so that it needs nothing from its standby.
+//
+// T is the failure detection timeout.
 
 // Part gives the vote of a group that ends to a peer that is up. The default group ends last, and also gives those of the
 // groups that have ended while the peer was silent. It blocks for a second and 2 T at most.
@@ -24,6 +31,8 @@ func (c *Casting) Part(ctx context.Context) {
 	if !isPair {
 		return
 	}
+	// A vote that was given to a silent peer would be lost to both hosts. So it stays, but is no longer used: the
+	// position that is recorded here must remain the end of the log.
 	if p.silentFor(s) > c.group.Detect() {
 		c.giving.Store(true)
 		c.cut()
@@ -48,6 +57,7 @@ func (c *Casting) Part(ctx context.Context) {
 	}
 }
 
+// giveAtEnd gives the vote away, and tells the peer. It may block on a hung disk.
 func (c *Casting) giveAtEnd(ctx context.Context) {
 	p := c.pairing
 	err := c.give(func(pair.Vote, raft.ServerID) bool { return true })
@@ -67,7 +77,8 @@ func (c *Casting) giveAtEnd(ctx context.Context) {
 	}
 }
 
-// prepareLastReport prepares this process's last report (Rule "part").
+// prepareLastReport gives away the votes of the groups that have ended, and adds this host's last dirty record to its
+// reports (Rule "part").
 func (p *Pairing) prepareLastReport() error {
 	p.writing.Lock()
 	defer p.writing.Unlock()
@@ -87,8 +98,8 @@ func (p *Pairing) prepareLastReport() error {
 	})
 }
 
-// hasPeerParted is [pair.Status.Parted]. A late report of an earlier process does no harm: its ledger agrees only while
-// the peer has had no vote since.
+// hasPeerParted reports whether the peer's daemon has stopped, and has left all votes and its dirty record with this
+// host. A late report of an earlier process does no harm: its ledger agrees only while the peer has had no vote since.
 func (p *Pairing) hasPeerParted(s *pairState) bool {
 	for _, c := range p.votes() {
 		if s.Ledger.Vote(c.group.Info.ID).Keeper != string(c.group.Self) {
@@ -131,6 +142,8 @@ func (p *Pairing) handLogOver(ctx context.Context, mover leaderMover) error {
 	return mover.HandOver(ctx, peer, 0)
 }
 
+// isLogLeftBehind reports whether this host leads a cluster's log without VIPs, while a healthy peer in contact leads
+// all groups that have some. It never does in the mode available.
 func (p *Pairing) isLogLeftBehind() (isLeft bool) {
 	n := p.host.Cluster
 	if p.clusterVote.hasVIPs() || !n.Leading() {

@@ -14,22 +14,29 @@ import (
 	"github.com/vipd/vipd/internal/dirty"
 )
 
-// A host's dirty record must survive the part of the log in which it stands (Rule "carry", model/fence.pml). So a host
-// that yields or stops carries it in its reports, and both hosts commit it before they next read the log.
+// This file keeps a host's dirty record from being lost in a pair (Rule "carry", model/fence.pml). That record, in the
+// cluster's log, says which services may run on the host, and no other host starts them while it does.
+//
+// The loser of a takeover removes the entries that the winner lacks. If its record is among them, the winner would take
+// it for clean while its service may still run. So it stores the record outside the log, and carries it: it sends it
+// with each report to its peer. A daemon that stops does the same with its last record. Both hosts commit the carried
+// records before they next read the log.
 
-// keyCarried is the key of that record on this host's disk. Earlier releases leave it alone.
+// keyCarried is the key of the carried record on this host's disk. Earlier releases leave it alone.
 const keyCarried = "vipd/carried-record"
 
-// carriedLead puts a carried record above all proofs that the winner has written for an earlier version of it.
+// carriedLead is added to the number of a carried record. The log keeps the version with the highest number, and the
+// winner may have written several meanwhile, as when it has declared an earlier version clean.
 const carriedLead = 1 << 20
 
+// loadCarried returns the record that this host carries; the zero value if there is none.
 func loadCarried(st *datadir.Store) (r dirty.Record) {
 	text, _ := st.Get([]byte(keyCarried))
 	_ = json.Unmarshal(text, &r) // usually there is none
 	return r
 }
 
-// reporter returns this host's newest record among some; the zero value if there is none.
+// ownRecord returns this host's newest record among some; the zero value if there is none.
 func (p *Pairing) ownRecord(records []dirty.Record) (newest dirty.Record) {
 	for _, r := range records {
 		if r.ID == string(p.host.Cluster.Self) && r.Number > newest.Number {
@@ -54,8 +61,10 @@ func (p *Pairing) carry(after uint64) error {
 		return nil
 	}
 	r.Number += carriedLead
+	// The record counts as the host's own report, and not as another host's proof about it.
 	r.Report = r.Number
 	hasBooted := r.Boot != p.boot && r.Boot != "" && p.boot != ""
+	// Nothing that an earlier boot has started still runs.
 	if hasBooted {
 		r.Runs = nil
 	}

@@ -16,10 +16,16 @@ import (
 	"github.com/vipd/vipd/internal/pair"
 )
 
-// The loser of a takeover removes the entries that only it has, and keeps the rest of its log, with which it can take over
-// at any time (Rule "yield"). Raft cannot undo what it has applied, so that happens before the next start of each log.
+// After a takeover in a pair, the loser's logs may end with entries that it has committed alone. This file removes
+// them, which is called a rewind (Rule "yield", model/pair.pml). Raft would not: it assumes that committed entries
+// never conflict, and cannot undo what it has applied. So a rewind happens before the next start of each log.
+//
+// Discarding the whole log would be simpler, but the host could then not take over until it has caught up, and the
+// winner may fail before that. A rewind is impossible once a snapshot covers the entries, so this file also delays
+// snapshots while the peer is away. In the maps, "" is the ID of the cluster's log.
 
-// RewindCluster carries out a pending rewind of the cluster's log. If that is impossible, votes.Discard stays set.
+// RewindCluster carries out a pending rewind of the cluster's log. If that is impossible, votes.Discard stays set, and
+// the caller must discard the logs. The request is cleared last, so a crash repeats the work.
 func RewindCluster(st *datadir.Store, id *datadir.Identity, votes *Stored) error {
 	if !votes.Discard || len(votes.Rewind) == 0 {
 		return nil
@@ -29,6 +35,8 @@ func RewindCluster(st *datadir.Store, id *datadir.Identity, votes *Stored) error
 			votes.Rewind = nil
 			return nil
 		}
+		// The identity must forget what rests on those entries: the groups that they have created, and the grants of
+		// this host's VIPs. It is written first, while the log still shows which they are.
 		for _, c := range commandsAfter(st, after) {
 			if c.Group != nil {
 				id.Begun = slices.DeleteFunc(slices.Clone(id.Begun), func(g cluster.Group) bool { return g.ID == c.Group.ID })
@@ -52,7 +60,8 @@ func RewindCluster(st *datadir.Store, id *datadir.Identity, votes *Stored) error
 	return Save(st, *votes)
 }
 
-// RewindGroup carries out a pending rewind of a named group's log. Rule "one history" covers one that is impossible.
+// RewindGroup carries out a pending rewind of a named group's log. If that is impossible, the comparison with the next
+// leader's log has it discarded (Rule "one history").
 func (p *Pairing) RewindGroup(g cluster.Group, st *datadir.Store) error {
 	after, due := p.state.Load().Rewind[g.ID]
 	if !due {
@@ -77,11 +86,12 @@ func canRewind(st *datadir.Store, after uint64) bool {
 	return err == nil && after > 0 && (len(snapshots) == 0 || snapshots[0].Index <= after)
 }
 
-// rewind removes the entries after an index, and the terms and the run that this host has had since: a later term would
-// depose a holder on 0.6.0. It can be repeated.
+// rewind removes the entries after an index. It also sets Raft's term back to that of the last entry, since a later one
+// would depose a holder on 0.6.0, and forgets the time that this host has served in later terms. It can be repeated.
 func rewind(st *datadir.Store, after uint64) error {
 	last, err := st.LastIndex()
 	if err == nil && last > after {
+		// This bypasses the store, which would expect Raft to replace the entries at once.
 		err = st.Disk.DeleteRange(after+1, last)
 	}
 	term := termAt(st, after)
@@ -119,7 +129,8 @@ func commandsAfter(st *datadir.Store, index uint64) (commands []cluster.Command)
 	return commands
 }
 
-// MaxRewind is how many entries a host of a pair keeps out of its snapshots for a rewind.
+// MaxRewind is how many entries a host of a pair keeps out of its snapshots for a rewind. Beyond that, the size of the
+// log matters more, and a yield discards it.
 const MaxRewind = 1000
 
 // rewindable is a group's state machine, which takes no snapshot of entries that the other host of a pair may lack.
@@ -131,7 +142,8 @@ type rewindable struct {
 // StateMachine returns the group's state machine as Raft must see it, so that the log can be rewound.
 func (c *Casting) StateMachine() raft.FSM { return rewindable{c.group.Machine, c} }
 
-// Snapshot implements [raft.FSM]. Raft tries again after a few minutes.
+// Snapshot implements [raft.FSM]. It refuses while the peer is out of contact, and Raft tries again after a few
+// minutes.
 func (r rewindable) Snapshot() (raft.FSMSnapshot, error) {
 	c := r.vote
 	own, isPair := pair.New(c.group.View.Voters())

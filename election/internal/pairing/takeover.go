@@ -17,8 +17,19 @@ import (
 	"github.com/vipd/vipd/internal/report/event"
 )
 
-// A host takes all votes of its pair: from a silent peer, with the consent of one that cannot vote, or back from one that
-// has not served.
+// This file lets one host of a pair take all casting votes without its peer. A casting vote is the third vote of a
+// group, and gives the host that keeps it a quorum alone. A host takes over in three cases:
+//
+//   - The peer is silent, and the daemon has what the pair's mode demands: an operator's confirmation, a fence, or
+//     unanswered probes for the VIPs (Rule "take over").
+//   - Calls pass in one direction only. The votes then count only once the peer has recorded the takeover
+//     (Rule "consent").
+//   - The peer has taken over, but this host has served the clients better. It outbids the peer with a higher takeover,
+//     and keeps its lease (Rule "outbid").
+//
+// The daemon decides on the first two, and this file only checks that its facts are still current. A takeover is stored
+// in the ledger before any vote is used. It has a term above all that this host knows, and of two takeovers the higher
+// one wins. The file also has the calls that stop the use of the votes.
 
 var (
 	// ErrPeerAnswers refuses a takeover because the peer is not silent.
@@ -49,7 +60,9 @@ func (p *Pairing) hasDiscarded() bool {
 	return r.Discards() || (r.All && r.Yielded)
 }
 
-// TakeOver implements [pair.Votes] (Rules "take over" and "consent").
+// TakeOver takes all votes (Rules "take over" and "consent"). contact is the time of the last contact with the peer
+// when the daemon began to seek its proof, from [pair.Status.Contact]. reason is for the history. In the mode
+// available, the votes start no lease in the groups that except names, because the peer still serves those.
 func (p *Pairing) TakeOver(contact int64, reason string, except ...string) error {
 	p.writing.Lock()
 	defer p.writing.Unlock()
@@ -58,6 +71,7 @@ func (p *Pairing) TakeOver(contact int64, reason string, except ...string) error
 	if !isPair || p.host.IsRemoved() {
 		return errors.New("this host is not in a pair")
 	}
+	// Any later contact voids the proof: the peer may have started again since it was found to be off.
 	heard := int64(p.lastContact(s)) > contact || p.silentFor(s) < pair.ModeOf(s.Ledger.Voter).SilenceLimit(n.Detect())
 	needsConsent := heard && !group.LeftOut(ruleTakeOver)
 	if needsConsent && !p.isOneWay(s) {
@@ -66,6 +80,8 @@ func (p *Pairing) TakeOver(contact int64, reason string, except ...string) error
 	if err := p.checkAble(s); err != nil {
 		return err
 	}
+	// A takeover that needs consent is stored, but not used until the next meeting. Only a holder in the mode available
+	// goes on, since that mode puts service first.
 	keepsServing := pair.ModeOf(s.Ledger.Voter) == pair.Available && len(p.heldGroups()) > 0
 	active := !needsConsent || keepsServing
 	if !active {
@@ -84,6 +100,7 @@ func (p *Pairing) TakeOver(contact int64, reason string, except ...string) error
 		if wasRestored {
 			c.reporter.Wake()
 		}
+		// A group without VIPs has nothing that two hosts could both serve.
 		if !slices.Contains(except, c.group.Info.Name) || !c.hasVIPs() {
 			c.allowLease()
 		}
@@ -95,7 +112,8 @@ func (p *Pairing) TakeOver(contact int64, reason string, except ...string) error
 	return nil
 }
 
-// takeVotes stores a takeover above that of a ledger. The caller must hold p.writing.
+// takeVotes stores a takeover above that of a ledger, and applies change with it. The takeover records where each log
+// stands, so that the peer can tell which of its entries this host lacks. The caller must hold p.writing.
 func (p *Pairing) takeVotes(above pair.Ledger, change func(*pairState)) error {
 	n := p.host.Cluster
 	logs := make(map[string]pair.Log)
@@ -110,7 +128,8 @@ func (p *Pairing) takeVotes(above pair.Ledger, change func(*pairState)) error {
 	})
 }
 
-// campaign lets each group whose term is too old for its vote elect this host at once.
+// campaign makes each group elect this host at once, instead of after Raft's timeout. A group that this host has led
+// moves straight to the term of its vote, and keeps a running lease.
 func (p *Pairing) campaign() {
 	var campaigns sync.WaitGroup
 	defer campaigns.Wait()
@@ -126,7 +145,8 @@ func (p *Pairing) campaign() {
 	}
 }
 
-// outbid takes the votes back from a peer that has taken over (Rule "outbid"). The caller must hold p.writing.
+// outbid takes the votes back from a peer that has taken over (Rule "outbid"). The caller must hold p.writing. The new
+// takeover is above the peer's, and above all terms that the peer has reached since.
 func (p *Pairing) outbid(theirs pairReport) error {
 	above := p.state.Load().Ledger
 	above.Takeover = theirs.Ledger.Takeover
@@ -148,7 +168,8 @@ func (p *Pairing) outbid(theirs pairReport) error {
 	return nil
 }
 
-// passTerms moves the winner's groups above all terms that the loser has reached alone, so that VIPD_TERM does not fall.
+// passTerms moves the winner's groups above all terms that the loser has reached alone. Hooks get the term as a fencing
+// token in VIPD_TERM, so it must not fall. A group that this host does not lead skips them in its next election.
 func (p *Pairing) passTerms(loser pairReport) {
 	l := p.state.Load().Ledger
 	var campaigns sync.WaitGroup
@@ -169,10 +190,12 @@ func (p *Pairing) passTerms(loser pairReport) {
 	}
 }
 
-// deactivate stops using the votes, and cuts the leases that rest on them.
+// deactivate stops using the votes, and cuts the leases that rest on them. In the other order, a heartbeat in between
+// could extend a lease again. It writes nothing, and so works while the disk hangs.
 func (p *Pairing) deactivate() {
 	p.update(func(s *pairState) {
 		if s.active {
+			// A report from before this moment must not make the host active again.
 			s.nonce = datadir.NewID()
 		}
 		s.active = false
@@ -182,7 +205,8 @@ func (p *Pairing) deactivate() {
 	}
 }
 
-// Suspend implements [pair.Votes].
+// Suspend ends all leases, also those that rest on the peer, and stops using the votes until the next meeting or
+// takeover.
 func (p *Pairing) Suspend() {
 	p.deactivate()
 	for _, c := range p.votes() {
@@ -192,7 +216,8 @@ func (p *Pairing) Suspend() {
 	}
 }
 
-// Release implements [pair.Votes].
+// Release ends the part of a group's lease that rests on its vote, in the mode available. The next lease needs a
+// takeover or the peer.
 func (p *Pairing) Release(group, reason string) {
 	for _, c := range p.votes() {
 		if c.group.Info.Name == group {

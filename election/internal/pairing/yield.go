@@ -18,8 +18,18 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// The loser of a takeover gives up its votes and what it has committed alone, and tells the history (Rule "yield").
+// This file has the losing side of a takeover in a pair (Rule "yield", model/pair.pml). The peer has taken all casting
+// votes, and has gone on with its own logs. This host may have held VIPs and committed entries meanwhile. To yield, it
+// takes these steps:
+//
+//  1. It stops using its votes, which closes the gates that rest on them. That needs no disk, and comes first.
+//  2. It stores the winner's ledger, together with the index after which each of its logs has diverged.
+//  3. If a log has diverged, the node ends, and its next start removes those entries.
+//  4. It reports a split to each group's history: for how long both hosts have held, and which of the operator's
+//     commands were undone.
 
+// apiSplit adds a split to the history of a group.
+//
 //nolint:gochecknoglobals // never changed
 var apiSplit = rpc.Command[cluster.Split]{Path: "/split", Scope: rpc.PerGroup, Leader: true, Timeout: rpc.RetryTimeout}
 
@@ -33,6 +43,7 @@ func (p *Pairing) yield(winner pairReport) error {
 		c.noteRelease("the other host has taken over")
 	}
 	p.deactivate()
+	// The gates are closed, and the next exchange repeats the yield.
 	if p.awaitsGroups() {
 		return nil
 	}
@@ -46,6 +57,7 @@ func (p *Pairing) yield(winner pairReport) error {
 	}
 	maps.Copy(next.Splits, s.Splits)
 	maps.Copy(next.Rewind, s.Rewind)
+	// A pending discard without any index empties all logs. A second yield must not weaken that.
 	discardsAll := s.Discard && len(s.Rewind) == 0
 	for _, c := range p.votes() {
 		id := c.group.Info.ID
@@ -61,6 +73,7 @@ func (p *Pairing) yield(winner pairReport) error {
 			next.Splits[id] = split
 		}
 	}
+	// This host's record of what may run here is saved before the log can lose it.
 	if after, due := next.Rewind[""]; due && !s.Discard {
 		if err := p.carry(after); err != nil {
 			return err
@@ -69,6 +82,7 @@ func (p *Pairing) yield(winner pairReport) error {
 	if discardsAll {
 		next.Rewind = nil
 	}
+	// A log that is about to lose entries must not go on leading.
 	if next.Discard {
 		p.Suspend()
 	}
@@ -89,7 +103,7 @@ func (p *Pairing) AwaitRewind(ctx context.Context) error {
 	}
 }
 
-// unavailableLogs returns [pairReport.Unable].
+// unavailableLogs returns the IDs of the groups whose logs this host could not send to a peer that discards its own.
 func (p *Pairing) unavailableLogs() []string {
 	ids := slices.Clone(p.host.Restore().Groups)
 	for _, g := range slices.Concat(p.host.Identity.Get().Begun, p.host.Cluster.Machine.State().Groups) {
@@ -157,7 +171,8 @@ func (c *Casting) reportSplit(ctx context.Context) error {
 	return p.store(next, func(*pairState) {}) // the history takes it only once
 }
 
-// recordSplit runs on the leader.
+// recordSplit commits a split on the leader. It refuses one until the history has the winner's tenure, to which the
+// split belongs; the loser then repeats it.
 func (c *Casting) recordSplit(ctx context.Context, s cluster.Split) error {
 	if c.group.Machine.State().History.Last().Term < s.Term {
 		return errors.New("the holder of that term is not in the history yet")

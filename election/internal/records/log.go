@@ -165,7 +165,7 @@ func (l *Log) EndedClean() string {
 }
 
 // SetEndedClean notes on the disk that a process has stopped all its services, for a next one that finds the record
-// still dirty. It does not wait for the write: without the note, that process only has to stop them again.
+// still dirty. It does not wait for the write: without the note, that process inherits the record, which is safe.
 func (l *Log) SetEndedClean(process string) {
 	l.background.Go(func() { // the disk may hang
 		if err := l.group.Data.Set([]byte(keyEndedClean), []byte(process)); err != nil {
