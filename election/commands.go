@@ -13,8 +13,6 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// The methods in this file run on every host.
-
 // SetPaused persists whether an operator has excluded this host from holding.
 // It does nothing else; the caller reports the pause in its next Condition. On
 // the default group's node, it also covers groups that are not running on this

@@ -11,8 +11,6 @@ import (
 	"github.com/vipd/vipd/internal/report/event"
 )
 
-// The methods in this file run on every host.
-
 // Lease returns this member's current lease.
 func (n *Node) Lease() cluster.Lease {
 	term, until := n.group.Protocol.Current()

@@ -109,7 +109,7 @@ type Node struct {
 
 	handlers   atomic.Pointer[Handlers]
 	applied    wait.Broadcast // sent after each change of the replicated state
-	watched    wait.Signal    // see Changed
+	watched    wait.Signal    // wakes the one reader of [Node.Changed]
 	background sync.WaitGroup // goroutines that end soon after Raft does
 }
 

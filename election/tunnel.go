@@ -8,8 +8,6 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// The methods in this file run on every host.
-
 // Tunnel returns the sorted IPv4 node addresses of the other members that can
 // hold, and a tunnel key that only members know. The key changes with the CA,
 // and is 0 on a host without a cluster.

@@ -44,7 +44,7 @@ type Group struct {
 	Resumed      resumption
 	Compared     atomic.Uint64 // the last term in which this log was found to agree with the leader's
 	BoundIn      atomic.Uint64 // the last term in which this host has held the VIPs
-	Overwritten  atomic.Bool   // see [overwriteGuard]
+	Overwritten  atomic.Bool   // Raft has replaced applied entries, so the log must be discarded
 	Admitted     sync.Map      // raft.ServerID → lease.Instant: when this leader admitted the member
 }
 
