@@ -1,5 +1,5 @@
 // Package pki manages the cluster's CA, the members' certificates and the join tokens. On each host, a [Keeper] renews
-// the certificate. On the leader, the [Registrar] issues certificates and tokens, and replaces the CA. Package trust
+// the certificate. On the leader, the [registrar] issues certificates and tokens, and replaces the CA. Package trust
 // has the cryptography.
 //
 // [Keeper.Maintain] runs in one goroutine, and all other methods are safe for concurrent use.
