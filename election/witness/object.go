@@ -14,9 +14,9 @@ import (
 // This file has the state of the witness, and the steps of a Raft follower on its log. They are plain computations on a
 // copy; change.go makes them atomic by writing the copy back conditionally.
 //
-// The witness needs a log although it applies nothing. It must refuse its vote to a host that lacks committed entries,
-// and may be the only voter left that has them. Each write transfers the whole object, so the log is kept short by
-// folding old entries into a snapshot.
+// The witness needs a log although it never holds the VIPs. It must refuse its vote to a host that lacks committed
+// entries, and may be the only voter left that has them. Each write transfers the whole object, so the log is kept
+// short by folding old entries into a snapshot.
 
 // object is the witness's entire state. A version is immutable once it may have
 // been shared.
