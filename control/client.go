@@ -51,7 +51,8 @@ const restartWait = time.Second
 // socket before, it retries for [restartWait].
 func dial(ctx context.Context, socket string) (net.Conn, error) {
 	const pause = 50 * time.Millisecond
-	for began := time.Now(); ; {
+	began := time.Now()
+	for {
 		conn, err := new(net.Dialer).DialContext(ctx, "unix", socket)
 		if _, never := os.Stat(socket + lockSuffix); !isNotListening(err) || never != nil || time.Since(began) >= restartWait {
 			return conn, err

@@ -30,7 +30,8 @@ type Environment interface {
 func runSessions(ctx context.Context, env Environment, h *host, g cluster.Group) error {
 	defer env.Close()
 	var drillSteps []cluster.DrillStep
-	for left := false; ; {
+	left := false
+	for {
 		cfg, err := env.Equip(ctx, h == nil || h.node.HasBegun(g))
 		if err != nil {
 			return err

@@ -87,7 +87,8 @@ func (p *linuxProcess) Replace(record func() ([]byte, error)) error {
 		defer l.Pause()()
 		addDescriptor(files, ports.ListenerName(l.Address), l.TCPListener)
 	}
-	for began := time.Now(); slices.ContainsFunc(public, (*ports.Listener).IsServing) && time.Since(began) < requestTimeout; {
+	began := time.Now()
+	for slices.ContainsFunc(public, (*ports.Listener).IsServing) && time.Since(began) < requestTimeout {
 		time.Sleep(requestTimeout / 40)
 	}
 	text, err := record()

@@ -41,7 +41,8 @@ func (h *host) runNamedGroups(ctx context.Context) {
 // restarts whenever a reload adds it to this host's file or removes it, and pauses while it is dormant.
 // After a failure it starts again, and the other groups are not affected.
 func (h *host) runNamedGroup(ctx context.Context, g cluster.Group) {
-	for failures := 0; ctx.Err() == nil; {
+	failures := 0
+	for ctx.Err() == nil {
 		if h.dormant(g) {
 			h.failures.remove(g.Name)
 		}

@@ -70,7 +70,8 @@ func (h *host) Restart(ctx context.Context, order control.Restart) (control.Rest
 		return outcome, nil
 	}
 	h.cfg.Log.Info("restarting", zap.String("version", plan.Version))
-	for began := time.Now(); ; {
+	began := time.Now()
+	for {
 		err := h.replace(ctx, plan, outcome)
 		if _, busy := errors.AsType[busyError](err); busy && h.stops.Load() == 0 && time.Since(began) < idleTimeout && wait.Sleep(ctx, 50*time.Millisecond) {
 			continue
@@ -289,7 +290,12 @@ func suspend(ctx context.Context, groups []*group) ([]groupRecord, error) {
 func awaitRenewal(ctx context.Context, n *election.Node) {
 	detect := n.Detect()
 	enough := min(detect*72/100, time.Second)
-	for began := time.Now(); n.Lease().Left < enough && time.Since(began) < min(detect/5, suspendTimeout/4) && wait.Sleep(ctx, detect/250); {
+	began := time.Now()
+	limit := min(detect/5, suspendTimeout/4)
+	for n.Lease().Left < enough && time.Since(began) < limit {
+		if !wait.Sleep(ctx, detect/250) {
+			return
+		}
 	}
 }
 

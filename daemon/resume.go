@@ -148,7 +148,8 @@ func (h *host) awaitResumption(ctx context.Context) error {
 		groups := h.all()
 		return len(groups) >= len(in.Groups) && !slices.ContainsFunc(groups, func(g *group) bool { return g.node.Resuming() })
 	}
-	for began := time.Now(); !resumed() && time.Since(began) < uncheckedTimeout && wait.Sleep(ctx, uncheckedTimeout/100); {
+	began := time.Now()
+	for !resumed() && time.Since(began) < uncheckedTimeout && wait.Sleep(ctx, uncheckedTimeout/100) {
 	}
 	return nil
 }

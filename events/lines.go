@@ -21,7 +21,8 @@ func Write(w io.Writer, all []Event) error {
 // Read reads what [Write] has written. On error, it returns the events before
 // the first invalid line.
 func Read(r io.Reader) (found []Event, err error) {
-	for decoder := json.NewDecoder(r); ; {
+	decoder := json.NewDecoder(r)
+	for {
 		var e Event
 		if err := decoder.Decode(&e); errors.Is(err, io.EOF) {
 			return found, nil

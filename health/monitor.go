@@ -261,7 +261,8 @@ func (m *Monitor) runLoop(ctx context.Context, w, old *checkState, outcomes chan
 	r, end := w.runner.following(ctx)
 	defer end()
 	passing := false
-	for passed := (time.Time{}); ctx.Err() == nil; {
+	var passed time.Time
+	for ctx.Err() == nil {
 		next := time.After(r.check.nextDelay())
 		changed := r.changed()
 		began := time.Now()

@@ -222,7 +222,8 @@ func (l *addressList) add(line *statement, ip netip.Addr, link string) string {
 // addressOptions sets the options of an address that vipd has, and reports the others.
 func addressOptions(m mapping, line *statement, link string, v4 bool) {
 	const maxLabel = 15
-	for words := line.Words[1:]; len(words) > 0 && !strings.HasPrefix(words[0], "//"); {
+	words := line.Words[1:]
+	for len(words) > 0 && !strings.HasPrefix(words[0], "//") {
 		word := words[0]
 		value := ""
 		words = words[1:]

@@ -140,7 +140,8 @@ func (t *trial) replace(ctx context.Context) error {
 
 func (t *trial) measure(ctx context.Context) error {
 	var reads, writes []time.Duration
-	for began := time.Now(); len(writes) < minWrites || (len(writes) < rounds && time.Since(began) < measureFor); {
+	began := time.Now()
+	for len(writes) < minWrites || (len(writes) < rounds && time.Since(began) < measureFor) {
 		start := time.Now()
 		if err := t.next(ctx); err != nil {
 			return err

@@ -36,12 +36,14 @@ func WatchClaimants(ctx context.Context, ip netip.Addr) (seen Claimants, err err
 		return seen, err
 	}
 	defer q.conn.Close()
-	for shared := 0; ctx.Err() == nil; {
+	shared := 0
+	for ctx.Err() == nil {
 		if err := q.send(nil); err != nil {
 			return seen, fmt.Errorf("ask who has %s on %s: %w", ip, q.link, err)
 		}
 		var now []string
-		for deadline := time.Now().Add(probeInterval); len(now) < maxClaimants; {
+		deadline := time.Now().Add(probeInterval)
+		for len(now) < maxClaimants {
 			host := q.nextReply(nil, deadline)
 			if host.MAC == nil {
 				break

@@ -33,7 +33,8 @@ func ResolvePeers(ctx context.Context, peers func() ([]netip.Addr, time.Duration
 	defer socket.Close()
 	defer context.AfterFunc(ctx, func() { _ = socket.Close() })() // ends Read
 	buffer := make([]byte, maxMessageSize)
-	for left := 0; ; {
+	left := 0
+	for {
 		n, err := socket.Read(buffer)
 		due := errors.Is(err, os.ErrDeadlineExceeded)
 		switch {

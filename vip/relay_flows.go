@@ -96,7 +96,8 @@ func keysOf(table *ebpf.Map) (map[[bpf.FlowSize]byte]bool, error) {
 	all := make(map[[bpf.FlowSize]byte]bool)
 	keys := make([][bpf.FlowSize]byte, batch)
 	values := make([]uint64, batch)
-	for cursor := new(ebpf.MapBatchCursor); ; {
+	cursor := new(ebpf.MapBatchCursor)
+	for {
 		n, err := table.BatchLookup(cursor, keys, values, nil)
 		for _, key := range keys[:n] {
 			all[key] = true

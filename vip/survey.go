@@ -116,7 +116,8 @@ func Resolve(some []Address, enough func([]Owner) bool) ([]Owner, error) {
 		}
 	}
 	for _, q := range asked {
-		for deadline := time.Now().Add(lan.Timeout); !enough(found) && len(found) < maxClaimants*len(some); {
+		deadline := time.Now().Add(lan.Timeout)
+		for !enough(found) && len(found) < maxClaimants*len(some) {
 			host := q.nextReply(nil, deadline)
 			if host.MAC == nil {
 				break

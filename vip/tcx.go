@@ -261,7 +261,8 @@ func detachAll(index int, earlier []*netlink.BpfFilter) error {
 // it addresses them by position: first, or after another program. The revision
 // ensures that the position is still valid.
 func detach(index int, d direction, ids ...ebpf.ProgramID) error {
-	for stale := 0; ; {
+	stale := 0
+	for {
 		found, err := programsOn(index, d)
 		if err != nil {
 			return err

@@ -20,7 +20,8 @@ const hostInterval = 500 * time.Millisecond
 // awaitHost repeats load while the host lacks something that may still come, such as node.address. It calls waits with
 // each new reason, and keeps systemd waiting for the start.
 func awaitHost(ctx context.Context, load func() error, waits func(error)) error {
-	for said := ""; ; {
+	said := ""
+	for {
 		err := load()
 		problems, _ := errors.AsType[*config.Errors](err)
 		if problems == nil || problems.Prevents() != config.StartingNow {

@@ -16,7 +16,8 @@ import (
 // daemon restart. On a terminal it redraws the screen; otherwise it prints a
 // line for each change.
 func watchStatus(ctx context.Context, c *cobra.Command, daemon *control.Client) error {
-	for last := ""; ctx.Err() == nil; {
+	last := ""
+	for ctx.Err() == nil {
 		text, line, err := fetchStatusText(ctx, c, daemon)
 		switch screen, ok := terminal.ScreenOf(c.OutOrStdout()); {
 		case ctx.Err() != nil:

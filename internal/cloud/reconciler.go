@@ -137,7 +137,8 @@ func (r *Reconciler) current() (Driver, bool) {
 
 // watch returns when the role has changed. Meanwhile it signals each member that returns, whose calls may be late.
 func (r *Reconciler) watch(ctx context.Context, ro role, returned chan<- struct{}) {
-	for before := r.cfg.View(); ; {
+	before := r.cfg.View()
+	for {
 		changed := r.cfg.Changed()
 		bound := r.cfg.Bound()
 		v := r.cfg.View()
@@ -171,7 +172,8 @@ func (r *Reconciler) hold(ctx context.Context, ro role, returned <-chan struct{}
 	for {
 		r.reconcile(ctx, ro)
 		ended := time.Now()
-		for waiting := true; waiting; {
+		waiting := true
+		for waiting {
 			var wait time.Duration
 			if !r.update(ctx, ro, func() { wait = r.tenure.pause(ended, ro.interval) }) {
 				return

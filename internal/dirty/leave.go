@@ -32,7 +32,8 @@ func (g *Group) Leave(ctx context.Context, urgent func() bool) {
 	ctx, cancel := context.WithTimeout(ctx, leaveLimit)
 	defer cancel()
 	q := Question{Leaver: k.log.Self().ID}
-	for q.EndsQuorum = g.endsQuorum(g.askAll(ctx, q)); !urgent(); {
+	q.EndsQuorum = g.endsQuorum(g.askAll(ctx, q))
+	for !urgent() {
 		waits := k.isAwaited()
 		if q.EndsQuorum {
 			for _, a := range g.askAll(ctx, q) {

@@ -304,7 +304,8 @@ func (i *Instance) note(r result) {
 
 // act runs the start or the stop action. It waits for the script runner if the resource may run.
 func (i *Instance) act(ctx context.Context, c Call, insist bool) result {
-	for began := time.Now(); ; {
+	began := time.Now()
+	for {
 		r := call(ctx, &i.runs, i.set.host, i.view().resource, c)
 		i.logOutput(r)
 		if r.Code != codeNotRun || !insist || time.Since(began) >= c.Timeout {

@@ -81,7 +81,8 @@ func (m *Manager) Supervise(ctx context.Context) (shutdown bool) {
 
 // startEach starts the units for which due is true, after those that a reload has removed have stopped.
 func (m *Manager) startEach(ctx context.Context, due func(*unit) bool) error {
-	for tried := make(map[*unit]bool); ; {
+	tried := make(map[*unit]bool)
+	for {
 		if err := m.stopRemoved(ctx); err != nil {
 			return err
 		}

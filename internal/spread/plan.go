@@ -32,7 +32,8 @@ func Plan(groups []Group) (moves []Move) {
 	for _, g := range groups {
 		load[g.Holder]++
 	}
-	for groups = slices.Clone(groups); ; {
+	groups = slices.Clone(groups)
+	for {
 		best := Move{FromLoad: 1} // a difference of one is even
 		at := -1
 		for i, g := range groups {

@@ -93,7 +93,8 @@ func (s *System) kernelLog() string {
 	}
 	defer unix.Close(fd)
 	var log strings.Builder
-	for record := make([]byte, 8<<10); ; {
+	record := make([]byte, 8<<10)
+	for {
 		n, err := unix.Read(fd, record)
 		if err != nil || n == 0 {
 			return log.String()

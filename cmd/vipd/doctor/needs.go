@@ -153,7 +153,8 @@ func (h *Host) listeners(table string) (rows [][]string) {
 		return nil // as without IPv6
 	}
 	defer file.Close()
-	for lines := bufio.NewScanner(file); lines.Scan(); {
+	lines := bufio.NewScanner(file)
+	for lines.Scan() {
 		switch f := strings.Fields(lines.Text()); {
 		case len(f) <= socketInode || f[socketState] == "st": // the heading
 		case f[socketState] == "0A":

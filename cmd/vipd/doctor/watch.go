@@ -86,7 +86,8 @@ func watchPeers(ctx context.Context, own netip.Addr, peers []peer, detects []tim
 
 // sendRequests sends requests for d. Missed intervals are not made up for.
 func (w *watch) sendRequests(ctx context.Context, conns []*ping.Conn, d time.Duration) {
-	for next := time.Duration(0); next < d; {
+	next := time.Duration(0)
+	for next < d {
 		select {
 		case <-ctx.Done():
 			return

@@ -71,7 +71,8 @@ func (g *Group) StartService(ctx context.Context) error {
 // unmanaged. It waits for a stop in progress, such as that of an item which a reload has just removed.
 func (g *Group) checkNoCopy(ctx context.Context) error {
 	progress.Set(ctx, "the hosts to say where the service runs")
-	for since := time.Now(); g.Node.Maintenance().Halted(); {
+	since := time.Now()
+	for g.Node.Maintenance().Halted() {
 		found, err := g.findCopies(ctx, since)
 		if err != nil && !errors.Is(err, dirty.ErrEarlierRelease) {
 			return convert.WithExitCode(err)
@@ -100,7 +101,8 @@ func (g *Group) UnmanageService(ctx context.Context) error {
 	if err := g.Service.SetPaused(ctx, true); err != nil {
 		return err
 	}
-	for end := time.Now().Add(g.Settings().DrainTime + g.Service.StopTime()); ; {
+	end := time.Now().Add(g.Settings().DrainTime + g.Service.StopTime())
+	for {
 		s := g.Agent.State()
 		idle := (!s.Lease.Held && !s.Orders.Unrelieved) || s.Orders.Halted
 		hookDone := !s.Hook.Running && s.Hook.Role == s.Hook.Wanted

@@ -38,7 +38,8 @@ func (h *Host) awaitPair(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, pairTimeout+10*h.Cluster.Detect())
 	defer cancel()
 	at := h.File().Witness.URL
-	for began := time.Now(); ; {
+	began := time.Now()
+	for {
 		s := h.Cluster.Status()
 		switch {
 		case len(s.Hosts()) > 2, h.isPaired(s):

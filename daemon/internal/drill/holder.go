@@ -48,7 +48,8 @@ func (r *Runner) begin(ctx context.Context, c election.DrillCall) (election.Dril
 			r.record(ctx, d)
 			return
 		}
-		for late := time.Now().Add(control.DrillLimit); time.Now().Before(late) && wait.Sleep(ctx, pollInterval); {
+		late := time.Now().Add(control.DrillLimit)
+		for time.Now().Before(late) && wait.Sleep(ctx, pollInterval) {
 			if l := r.Node.Lease(); !l.Held || l.Term != d.Term {
 				return
 			}

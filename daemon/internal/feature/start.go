@@ -28,7 +28,8 @@ func (l List) Start(ctx context.Context, running *errgroup.Group, log *zap.Logge
 		}
 	}
 	running.Go(func() error {
-		for limit := time.After(readyTimeout); len(starting) > 0; {
+		limit := time.After(readyTimeout)
+		for len(starting) > 0 {
 			select {
 			case name := <-ready:
 				starting = slices.DeleteFunc(starting, func(other string) bool { return other == name })

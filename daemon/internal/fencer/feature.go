@@ -26,7 +26,8 @@ func (f *Fencer) run(ctx context.Context) error {
 	defer tasks.Wait()
 	outdated := make(chan struct{})
 	tasks.Go(func() { f.keepPosted(ctx, outdated) })
-	for wasTargeted := false; ctx.Err() == nil; {
+	wasTargeted := false
+	for ctx.Err() == nil {
 		changed := f.Board.Changed()
 		f.reviewOwn()
 		for _, host := range f.takeInquiries() {

@@ -28,7 +28,8 @@ func (k *Linux) sweepFlows(ctx context.Context) {
 		rest = time.Minute
 	)
 	var last time.Time
-	for left := 0; k.Config().Relay != nil && wait.Sleep(ctx, coalesce.Wait(look)); {
+	left := 0
+	for k.Config().Relay != nil && wait.Sleep(ctx, coalesce.Wait(look)) {
 		g := k.gate.Load()
 		u := k.RelayUsage()
 		justSwept := u.Connections < left+u.Limit/8 && time.Since(last) < rest

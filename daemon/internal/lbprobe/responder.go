@@ -51,7 +51,8 @@ const holderWait = time.Second // how long a probe response is delayed while no 
 // response waits up to holderWait for the next one. So it does on a holder that is restarting.
 func (r *Responder) Role(ctx context.Context) control.Role {
 	r.DelayAnswer(ctx)
-	for began := time.Now(); ; {
+	began := time.Now()
+	for {
 		now := r.roleNow()
 		awaited := r.relaysAsStandby() || r.State().Restart.InProgress()
 		if now != control.RoleStandby || !awaited || time.Since(began) >= holderWait || !wait.Sleep(ctx, holderWait/100) {

@@ -208,7 +208,8 @@ func (p *schedule) send(to Sender, cfg vip.Config, next time.Duration) error {
 		p.refreshed = nil
 		return to.Refresh(cfg.Addresses)
 	}
-	for n := len(cfg.Addresses); len(p.refreshed) < n; { // the first turns come early, which spreads them over the interval
+	n := len(cfg.Addresses)
+	for len(p.refreshed) < n { // the first turns come early, which spreads them over the interval
 		p.refreshed = append(p.refreshed, p.last.Add(-cfg.AnnounceInterval/time.Duration(n)*time.Duration(n-1-len(p.refreshed))))
 	}
 	var due []vip.Address

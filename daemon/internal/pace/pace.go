@@ -127,7 +127,8 @@ func (s *Sender) Run(ctx context.Context) {
 	h.mu.Lock()
 	h.senders = append(slices.Clone(h.senders), s)
 	h.mu.Unlock()
-	for failure := ""; ; {
+	failure := ""
+	for {
 		select {
 		case <-s.wake:
 		case <-ctx.Done():

@@ -166,7 +166,8 @@ func (c *vipClaim) granted(addresses []string) error {
 // watchGrants keeps the gate in line with the grants, and makes the agent retry
 // as soon as the VIPs are granted.
 func (g *Group) watchGrants(ctx context.Context) error {
-	for refused := false; ; {
+	refused := false
+	for {
 		changed := g.Cluster.NextChange()
 		err := g.grants.check()
 		if refused && err == nil {

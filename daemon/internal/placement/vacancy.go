@@ -50,7 +50,8 @@ func (slowProbeError) Pending() {}
 
 // await returns nil if this host may take the VIPs, after a probe if necessary.
 func (k *vacancy) await() error {
-	for timeout := time.After(verdictTimeout); ; {
+	timeout := time.After(verdictTimeout)
+	for {
 		verdict := k.verdicts.Next()
 		if k.permit.Vacant() {
 			k.timeouts.Store(0)

@@ -26,7 +26,8 @@ func ListenForPeers(ctx context.Context, p *restart.Process, address netip.AddrP
 		timeout = 5 * time.Second
 		pause   = 100 * time.Millisecond
 	)
-	for began := time.Now(); ; {
+	began := time.Now()
+	for {
 		listener, err := link.Listen(ctx, address)
 		if err == nil {
 			return listener, nil

@@ -101,8 +101,10 @@ func (m *Monitor) Run(ctx context.Context) error {
 		s := m.cfg.Status()
 		for id, l := range m.due(s, m.cfg.Parts()) {
 			running.Go(func() {
-				for again := true; again; {
-					again = m.exchange(ctx, s, id, l)
+				for {
+					if again := m.exchange(ctx, s, id, l); !again {
+						return
+					}
 				}
 			})
 		}

@@ -17,12 +17,14 @@ func (m *Monitor) runProbe(ctx context.Context, i int) {
 		defer m.mu.Unlock()
 		m.problems[i] = problems
 	}
-	for suspect := false; ; {
+	suspect := false
+	for {
 		done := make(chan []readiness.Problem, 1)
 		go func() { done <- p.Run(ctx) }() // abandoned if it hangs on a disk
 		var found []readiness.Problem
 		overdue := time.After(readiness.Interval)
-		for waiting := true; waiting; {
+		waiting := true
+		for waiting {
 			select {
 			case found = <-done:
 				waiting = false

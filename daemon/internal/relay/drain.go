@@ -115,7 +115,8 @@ func (d *Drain) Done() bool {
 func (d *Drain) Await(ctx context.Context, draining func() bool) {
 	ctx, cancel := context.WithTimeout(ctx, slowestProbe+propagation)
 	defer cancel()
-	for last := time.Now(); !d.Done() && time.Since(last) < holderGap && wait.Sleep(ctx, 20*time.Millisecond); {
+	last := time.Now()
+	for !d.Done() && time.Since(last) < holderGap && wait.Sleep(ctx, 20*time.Millisecond) {
 		if draining() {
 			last = time.Now()
 		}

@@ -167,7 +167,8 @@ func (t *transaction) acquireGrants(ctx context.Context) error {
 // acquirePorts moves the listeners. A group may need a port that a later group
 // gives up, so it retries as long as any group makes progress.
 func (t *transaction) acquirePorts(ctx context.Context) error {
-	for left := t.staying(); len(left) > 0; {
+	left := t.staying()
+	for len(left) > 0 {
 		var failed []*groupChange
 		var failures error
 		for _, c := range left {

@@ -112,7 +112,8 @@ const claimDelay = time.Second
 
 // afterClaims repeats a check that depends on the claims of other members until it passes, for claimDelay at most.
 func afterClaims(ctx context.Context, check func() error) error {
-	for deadline := time.Now().Add(claimDelay); ; {
+	deadline := time.Now().Add(claimDelay)
+	for {
 		if err := check(); err == nil || time.Now().After(deadline) || !wait.Sleep(ctx, claimDelay/20) {
 			return err
 		}

@@ -50,7 +50,8 @@ func (g *Group) confirmHere(ctx context.Context) error {
 
 // hears reports whether the cluster's leader goes on hearing a member for a whole detect. In doubt it says so.
 func (h *Host) hears(ctx context.Context, id string) bool {
-	for began := time.Now(); ; {
+	began := time.Now()
+	for {
 		s := h.Cluster.Ask(ctx)
 		if !slices.ContainsFunc(s.Members, func(m cluster.MemberStatus) bool {
 			return m.ID == id && m.Contact >= 0 && m.Contact < s.Detect/2

@@ -67,7 +67,8 @@ func (g *Group) RequestFencing(ctx context.Context, file *config.Config, mayRun 
 
 // requestFencingIn repeats the request to one group, which may be restarting, until ctx ends.
 func (h *Host) requestFencingIn(ctx context.Context, name string) error {
-	for err := errors.New("the group does not run"); ; {
+	err := errors.New("the group does not run")
+	for {
 		if node := h.NodeOf(name); node != nil {
 			attempt, cancel := context.WithTimeout(ctx, time.Second)
 			err = node.RequestFencing(attempt)

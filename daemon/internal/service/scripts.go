@@ -133,7 +133,8 @@ func (g *Group) watchScripts(ctx context.Context) error {
 	due := time.After(0)
 	var failed <-chan struct{}
 	threatened := g.Host.Fencer.Changed()
-	for changed := g.Units.Changed(); ; {
+	changed := g.Units.Changed()
+	for {
 		select {
 		case <-due:
 			due = nil

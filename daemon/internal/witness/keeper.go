@@ -66,7 +66,8 @@ func (w *Keeper) Try(ctx context.Context, at string) error {
 // store costs hundreds of requests, so retries back off, up to a minute.
 func (w *Keeper) Run(ctx context.Context) error {
 	var next, asked time.Time
-	for attempts := 0; wait.Poll(ctx, w.Node.NextChange, w.isInUse); {
+	attempts := 0
+	for wait.Poll(ctx, w.Node.NextChange, w.isInUse) {
 		now := w.Node.Witness.Status()
 		at := w.Settings().Witness.URL
 		if since := time.Since(asked); since > witnessCheckInterval || (w.peerWarning.Load() != nil && since > queryTimeout) {
@@ -156,7 +157,8 @@ type Logger struct {
 func (w Logger) Run(ctx context.Context) error {
 	var before cluster.WitnessStatus
 	hasWitness := func() bool { return before.ID != "" || w.Node.Witness.Status().ID != "" }
-	for promised := ""; wait.Poll(ctx, w.Node.NextChange, hasWitness); {
+	promised := ""
+	for wait.Poll(ctx, w.Node.NextChange, hasWitness) {
 		now := w.Node.Witness.Status()
 		if now.Lost && !now.Voter { // a group's leader creates the object just before making it a voter
 			continue

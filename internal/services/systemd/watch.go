@@ -45,7 +45,8 @@ func (c *conn) watch(ctx context.Context, unit string, processes *vitality, repo
 	if err := c.subscribe(ctx); err != nil {
 		return err
 	}
-	for last := (State{}); ; {
+	var last State
+	for {
 		v := c.survey()
 		s := v.whole(ctx, id)
 		s.Emptied = processes.emptied(ctx, &v.reader, id)

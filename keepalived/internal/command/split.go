@@ -14,7 +14,8 @@ func split(text string, unescape bool) ([]string, error) {
 	var word []byte
 	var quote byte
 	begun := false
-	for text += " "; text != ""; {
+	text += " "
+	for text != "" {
 		c := text[0]
 		length := 1
 		switch {

@@ -182,7 +182,8 @@ var alternatives = regexp.MustCompile(`\{([^{}]*)\}`)
 // than MaxIncludes patterns.
 func expandBraces(pattern string) []string {
 	all := []string{pattern}
-	for i := 0; i < len(all) && len(all) <= MaxIncludes; {
+	i := 0
+	for i < len(all) && len(all) <= MaxIncludes {
 		m := alternatives.FindStringSubmatchIndex(all[i])
 		if m == nil {
 			i++
