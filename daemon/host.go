@@ -249,6 +249,9 @@ func (h *host) nodeOf(name string) *election.Node {
 
 func (h *host) isStopping() bool { return h.stops.Load() > 0 }
 
+// mustExitNow reports whether the third stop signal has arrived, after which the daemon waits for nothing more.
+func (h *host) mustExitNow() bool { return h.stops.Load() >= 3 }
+
 // openNamedGroup opens a named group, which is listed in [host.groups] while it
 // runs.
 func (h *host) openNamedGroup(cfg Config) (*Session, error) {
@@ -335,7 +338,7 @@ func (h *host) runAgents(ctx context.Context, tasks *errgroup.Group) {
 	h.main.service.End(false, nil)
 	h.services.Close(ctx)
 	if h.isStopping() {
-		h.main.service.Dirty.Leave(ctx, func() bool { return h.stops.Load() > 2 })
+		h.main.service.Dirty.Leave(ctx, h.mustExitNow)
 	}
 }
 
