@@ -190,7 +190,7 @@ func (g *group) forTakeover() *takeover.Group {
 func (g *group) elect(ctx context.Context) error {
 	return g.node.Run(ctx, election.Handlers{
 		Move: g.agent.Transfer, Prepare: g.agent.Prepare, Timing: g.probes.Schedule, Inherit: g.tickles.Inherit, Pause: g.service.SetPaused,
-		Drill: g.drills.Handle, TryStore: g.host.witness.Try, Holding: g.holding, Events: g.cfg.Events, Verifier: g.host.verifier, Dirty: g.service.Dirty,
+		Drill: g.drills.Handle, TryStore: g.host.witness.Try, Holding: g.holding, Events: g.cfg.Events, Verifier: g.host.verifier, Dirty: g.service.Handler(),
 		Listing: g.host.verifier.ListingChunk, Reload: g.host.reloader.ObeyMember,
 	})
 }

@@ -1,14 +1,10 @@
 package dirty
 
 import (
-	"context"
-	"errors"
 	"reflect"
 	"slices"
 	"testing"
 	"time"
-
-	"github.com/vipd/vipd/internal/wait"
 )
 
 // The tests in this file are about hosts that have been seen clean, and about the age of what a host has seen.
@@ -69,14 +65,9 @@ func TestFenceIsGivenUpOnceTheHostHasRecordedItsStop(t *testing.T) {
 		s.held(fenced(serving()))
 		s.vm1.silent = true
 		s.vm2.finds("", marked(), "vm1 silent")
-		g := s.vm2.in("")
-		g.cfg.Fence = func(ctx context.Context, _ Order) error { // a slow device
-			s.vm1.tell("", fenced(clean()))
-			wait.Sleep(ctx, time.Minute)
-			return ctx.Err()
-		}
-		if err := g.Fence(s.t.Context(), Order{Host: s.vm1.identity()}); !errors.Is(err, ErrProved) {
-			t.Errorf("got %v", err)
+		time.AfterFunc(time.Second, func() { s.vm1.tell("", fenced(clean())) })
+		if !s.vm2.awaitProof(s.vm1, time.Minute) {
+			t.Error("the fence has gone on")
 		}
 	})
 }

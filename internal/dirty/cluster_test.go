@@ -39,14 +39,12 @@ type site struct {
 	contends         bool       // another write always comes first
 	late             []Record   // writes that have timed out, and may still arrive
 	unreleased       []Identity // of each group
-	fences           []string   // "vm2>vm1" for each attempt
 
 	noLeader, earlierLeader, delays bool
 	outage                          time.Duration
 	elected                         time.Time
 	leader                          string
 	voters                          []string
-	needed                          string // the ID of the voter that the quorum needs
 }
 
 // machine is a host with one process of the daemon.
@@ -63,9 +61,6 @@ type machine struct {
 	witness, absent                  bool
 	earlier                          map[string]Unstopped // not nil: it runs an earlier release
 	stateErr, confirmErr, releaseErr error
-	reserved                         []time.Duration
-	fenceErr                         error
-	fenceTakes                       time.Duration // unless it is cancelled
 	confirmations, questionsSent     int
 	doubted                          []string
 	probes                           []probe
@@ -116,7 +111,7 @@ func (m *machine) identity() Identity { return Identity{m.ID, m.Name, m.Address}
 func (m *machine) in(name string) *Group {
 	if m.groups[name] == nil {
 		m.groups[name] = m.keeper.Group(name, m, Config{
-			FenceTime: func() time.Duration { return time.Minute }, StopTime: func() time.Duration { return stopTime },
+			StopTime: func() time.Duration { return stopTime },
 			CanFence: func() bool { return !m.noDevice }, Watchdog: func() (s watchdog.Settings) { m.with(func() { s = m.watchdog }); return s },
 			Lease:   func() (term uint64) { m.with(func() { term = m.leases[name] }); return term },
 			Defers:  func(_ Identity, lasted, led time.Duration) bool { return led < lasted },
@@ -125,13 +120,8 @@ func (m *machine) in(name string) *Group {
 				m.with(func() { m.probes = append(m.probes, probe{since, all}) })
 				return m.doubted
 			},
-			Runs:    func(_ context.Context, id string) bool { return !m.find(id).silent },
-			Confirm: func(context.Context) error { return m.confirm(name) },
-			Fence: func(ctx context.Context, o Order) error {
-				m.fences = append(m.fences, m.Name+">"+o.Host.Name+map[bool]string{true: " if tested"}[o.Tested])
-				wait.Sleep(ctx, m.fenceTakes)
-				return m.fenceErr
-			},
+			Runs:      func(_ context.Context, id string) bool { return !m.find(id).silent },
+			Confirm:   func(context.Context) error { return m.confirm(name) },
 			Readiness: func(_ context.Context, id string) (map[string]Unstopped, error) { return m.find(id).earlier, nil },
 		})
 	}
@@ -321,19 +311,23 @@ func (m *machine) Ask(_ context.Context, id string, q Question) (Answer, error) 
 	return (&Group{keeper: o.keeper, members: o}).Answer(q), nil
 }
 
-func (m *machine) Reserve(_ context.Context, id string, d time.Duration) error {
-	if m.reserved = append(m.reserved, d); id == m.needed {
-		return ErrNeeded
-	}
-	return nil
+// Reserve and FenceFrom are for the fencer. The records start no fence.
+func (m *machine) Reserve(context.Context, string, time.Duration) error {
+	m.t.Error("the records have reserved a fence")
+	return errDown
 }
 
-func (m *machine) FenceFrom(ctx context.Context, id string, order Order) error {
-	o, err := m.reach(id)
-	if err != nil {
-		return err
-	}
-	return o.in("").FenceHere(ctx, order)
+func (m *machine) FenceFrom(context.Context, string, Order) error {
+	m.t.Error("the records have asked for a fence")
+	return errDown
+}
+
+// awaitProof waits for other proof about a host, as the fence of a dead device does. It reports whether that came.
+func (m *machine) awaitProof(other *machine, limit time.Duration) bool {
+	ctx, stop := m.in("").CancelOnProof(m.t.Context(), other.ID)
+	defer stop()
+	wait.Sleep(ctx, limit)
+	return errors.Is(context.Cause(ctx), ErrProved)
 }
 
 func (m *machine) ConfirmOn(ctx context.Context, id string) error {

@@ -1,12 +1,8 @@
 package dirty
 
 import (
-	"context"
-	"errors"
 	"testing"
 	"time"
-
-	"github.com/vipd/vipd/internal/wait"
 )
 
 func TestFenceIsGivenUpAfterAConfirmation(t *testing.T) {
@@ -14,12 +10,8 @@ func TestFenceIsGivenUpAfterAConfirmation(t *testing.T) {
 		s.vm1.tell("", serving())
 		s.vm1.silent, s.unreleased = true, []Identity{s.vm1.identity()}
 		s.vm2.finds("", marked(), "vm1 silent")
-		g, result := s.vm2.in(""), make(chan error, 1)
-		g.cfg.Fence = func(ctx context.Context, _ Order) error { // a dead device
-			wait.Sleep(ctx, time.Minute)
-			return errDown
-		}
-		go func() { result <- g.Fence(s.t.Context(), Order{Host: s.vm1.identity()}) }()
+		result := make(chan bool, 1)
+		go func() { result <- s.vm2.awaitProof(s.vm1, time.Minute) }()
 		if time.Sleep(10 * time.Second); len(result) > 0 {
 			t.Fatalf("the fence has ended without proof: %v", <-result)
 		}
@@ -27,22 +19,18 @@ func TestFenceIsGivenUpAfterAConfirmation(t *testing.T) {
 			t.Fatal(err)
 		}
 		confirmed := time.Now()
-		if err := <-result; !errors.Is(err, ErrProved) || time.Since(confirmed) > time.Second || len(s.fences) > 0 {
-			t.Errorf("got %v after %v, and the calls %q", err, time.Since(confirmed), s.fences)
+		if proved := <-result; !proved || time.Since(confirmed) > time.Second {
+			t.Errorf("proved is %t after %v", proved, time.Since(confirmed))
 		}
 		s.vm2.finds("", marked(), "")
 	})
 }
 
-func TestFenceThatIsVoidIsNotPassedToOtherMembers(t *testing.T) {
-	for _, void := range []error{ErrProved, ErrNotDue} {
-		inSite(t, func(s *site) {
-			s.vm2.fenceErr = void
-			err := s.vm2.in("").Fence(s.t.Context(), Order{Host: s.vm1.identity()})
-			if !errors.Is(err, void) || len(s.fences) != 1 {
-				s.t.Errorf("got %v after the calls %q, want %v", err, s.fences, void)
-			}
-		})
+func TestFenceIsVoidOnlyIfItIsProvedOrNotDue(t *testing.T) {
+	for err, want := range map[error]bool{ErrProved: true, ErrNotDue: true, ErrNeeded: false, ErrWrongDevice: false} {
+		if got := IsVoid(err); got != want {
+			t.Errorf("%v: got %t", err, got)
+		}
 	}
 }
 
@@ -66,15 +54,8 @@ func TestFenceIsNeededUntilTheLeaderHasOtherProof(t *testing.T) {
 			}
 			s.vm2.lags = c.lags
 			s.noLeader = c.noLeader
-			var needed bool
-			g := s.vm2.in("")
-			g.cfg.Fence = func(ctx context.Context, o Order) error {
-				needed = o.IsNeeded(ctx)
-				return nil
-			}
-			err := g.Fence(s.t.Context(), Order{Host: s.vm1.identity()})
-			if err != nil || needed != c.needed {
-				s.t.Errorf("%s: got %v, and needed is %t", name, err, needed)
+			if needed := !s.vm2.in("").IsProvedSinceSurvey(s.t.Context(), s.vm1.ID); needed != c.needed {
+				s.t.Errorf("%s: needed is %t", name, needed)
 			}
 		})
 	}

@@ -17,12 +17,9 @@ import (
 
 // Config holds what a [Group] needs of its daemon.
 type Config struct {
-	// Fence runs this host's fence hook or agent, within FenceTime.
-	Fence     func(context.Context, Order) error
-	FenceTime func() time.Duration
 	// Defers reports whether a silent host is not to be fenced yet, given [Members.Outage]. It does not block.
 	Defers func(host Identity, lasted, led time.Duration) bool
-	// CanFence reports whether this host has such a hook or agent.
+	// CanFence reports whether this host has a fence hook or agent.
 	CanFence func() bool
 	// Watchdog returns the group's watchdog, and Lease the term of its lease on this host, or 0. Neither may block.
 	Watchdog func() watchdog.Settings

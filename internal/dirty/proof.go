@@ -118,38 +118,30 @@ var ErrNotDue = errors.New("the fence is not due")
 // IsVoid reports whether the error of a fence is no failure, and only calls for a new survey.
 func IsVoid(err error) bool { return errors.Is(err, ErrProved) || errors.Is(err, ErrNotDue) }
 
-// Fence fences a host, unless the quorum needs it. If this host fails to, it asks the others that have the group. It
-// gives up once there is other proof: a dead device would hold the service up, and could hit the repaired host.
-func (g *Group) Fence(ctx context.Context, o Order) error {
-	defer func() { // its last acknowledgement counts for a while
-		ctx, cancel := context.WithTimeout(ctx, briefAnswer)
-		defer cancel()
-		_ = g.members.Reserve(ctx, o.Host.ID, g.members.Scope().Detect) // or else the reservation expires
-	}()
+// CancelOnProof returns a context that ends with the cause [ErrProved] once this host's copies of the logs have lost
+// what they have against a host now. If they have nothing, they may only lag, and the context does not end by itself.
+// The caller must call stop.
+func (g *Group) CancelOnProof(ctx context.Context, id string) (_ context.Context, stop func()) {
 	var watching sync.WaitGroup
-	defer watching.Wait()
-	fencing, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	if g.onRecord(o.Host.ID) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	if g.onRecord(id) {
 		watching.Go(func() {
-			for wait.Sleep(fencing, briefAnswer) {
+			for wait.Sleep(ctx, briefAnswer) {
 				g.expire()
-				if !g.onRecord(o.Host.ID) {
+				if !g.onRecord(id) {
 					cancel(ErrProved)
 				}
 			}
 		})
 	}
-	o.IsNeeded = func(ctx context.Context) bool { return !g.isProvedSinceSurvey(ctx, o.Host.ID) }
-	err := g.fenceByAny(fencing, o)
-	if err != nil && errors.Is(context.Cause(fencing), ErrProved) {
-		return ErrProved
+	return ctx, func() {
+		cancel(nil)
+		watching.Wait()
 	}
-	return err
 }
 
-// isProvedSinceSurvey reports whether the log has lost what the last survey found against a host.
-func (g *Group) isProvedSinceSurvey(ctx context.Context, id string) bool {
+// IsProvedSinceSurvey reports whether the log has lost what the last survey found against a host.
+func (g *Group) IsProvedSinceSurvey(ctx context.Context, id string) bool {
 	g.mu.Lock()
 	surveyed := g.surveyed[id]
 	g.mu.Unlock()
@@ -170,38 +162,3 @@ func (g *Group) onRecord(id string) bool {
 		return s.ID == id && s.onRecord() && !s.stoppedInTenure(g.name)
 	})
 }
-
-// fenceByAny tries this host, and then each of the others.
-func (g *Group) fenceByAny(ctx context.Context, o Order) error {
-	var own error
-	for _, p := range append([]Peer{{}}, g.members.Peers()...) {
-		cannotFence := p.ID == o.Host.ID || !p.Candidate || !p.Heard
-		if p.ID != "" && (cannotFence || ctx.Err() != nil) {
-			continue
-		}
-		limit := g.cfg.FenceTime() + time.Second + 2*g.members.Scope().Detect
-		if err := g.members.Reserve(ctx, o.Host.ID, limit); err != nil {
-			return errors.Join(own, err)
-		}
-		if p.ID == "" {
-			own = g.cfg.Fence(ctx, o)
-			o.Tested = errors.Is(own, ErrWrongDevice)
-		}
-		if IsVoid(own) {
-			return own
-		}
-		if own == nil || (p.ID != "" && g.fenceFrom(ctx, p.ID, o, limit) == nil) {
-			return nil
-		}
-	}
-	return own
-}
-
-func (g *Group) fenceFrom(ctx context.Context, id string, o Order, limit time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	return g.members.FenceFrom(ctx, id, o)
-}
-
-// FenceHere implements [Handler].
-func (g *Group) FenceHere(ctx context.Context, o Order) error { return g.cfg.Fence(ctx, o) }

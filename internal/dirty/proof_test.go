@@ -3,7 +3,6 @@ package dirty
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -128,51 +127,15 @@ func TestHolderMarksItselfAgainAfterAWrongProof(t *testing.T) {
 	})
 }
 
-func TestFenceFallsBackToOtherMembers(t *testing.T) {
-	errBlind := errors.New("no route to the device")
-	for name, c := range map[string]struct {
-		before func(s *site)
-		calls  string
-		err    error
-	}{
-		"it works":         {func(*site) {}, "vm2>vm1", nil},
-		"another works":    {func(s *site) { s.vm2.fenceErr = errBlind }, "vm2>vm1 vm3>vm1", nil},
-		"none works":       {func(s *site) { s.vm2.fenceErr, s.vm3.fenceErr = errBlind, errDown }, "vm2>vm1 vm3>vm1", errBlind},
-		"a wrong device":   {func(s *site) { s.vm2.fenceErr = ErrWrongDevice }, "vm2>vm1 vm3>vm1 if tested", nil},
-		"only a witness":   {func(s *site) { s.vm2.fenceErr, s.vm3.witness = errBlind, true }, "vm2>vm1", errBlind},
-		"the quorum needs": {func(s *site) { s.needed = s.vm1.ID }, "", ErrNeeded},
-	} {
-		t.Run(name, func(t *testing.T) {
-			inSite(t, func(s *site) {
-				c.before(s)
-				err := s.vm2.in("").Fence(s.t.Context(), Order{Host: s.vm1.identity()})
-				if got := strings.Join(s.fences, " "); got != c.calls || !errors.Is(err, c.err) {
-					t.Errorf("got %q, %v; want %q, %v", got, err, c.calls, c.err)
-				}
-			})
-		})
-	}
-}
-
 func TestFenceEndsOnceThereIsOtherProof(t *testing.T) {
-	const slow = time.Hour
-	stops := func(m func(*site) *machine) func(*site) {
-		return func(s *site) { m(s).tell("", clean()) }
-	}
-	vm1, vm3 := func(s *site) *machine { return s.vm1 }, func(s *site) *machine { return s.vm3 }
 	for name, c := range map[string]struct {
-		recorded  bool
-		meanwhile func(*site)
-		device    error
-		calls     string
-		err       error
-		early     bool
+		recorded bool
+		stops    string
+		proved   bool
 	}{
-		"the host stops":           {true, stops(vm1), errDown, "vm2>vm1", ErrProved, true},
-		"the fence works too":      {true, stops(vm1), nil, "vm2>vm1", nil, true},
-		"another host stops":       {true, stops(vm3), errDown, "vm2>vm1 vm3>vm1", errDown, false},
-		"this copy has no record":  {false, stops(vm3), errDown, "vm2>vm1 vm3>vm1", errDown, false},
-		"it works without a proof": {true, func(*site) {}, nil, "vm2>vm1", nil, false},
+		"the host stops":          {true, "id-vm1", true},
+		"another host stops":      {true, "id-vm3", false},
+		"this copy has no record": {false, "id-vm3", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inSite(t, func(s *site) {
@@ -180,14 +143,12 @@ func TestFenceEndsOnceThereIsOtherProof(t *testing.T) {
 					s.vm1.tell("", stopping())
 				}
 				s.vm2.tell("", marked())
-				s.vm2.fenceTakes, s.vm2.fenceErr, s.vm3.fenceErr = slow, c.device, errDown
-				began, done := time.Now(), make(chan error)
-				go func() { done <- s.vm2.in("").Fence(s.t.Context(), Order{Host: s.vm1.identity()}) }()
+				done := make(chan bool)
+				go func() { done <- s.vm2.awaitProof(s.vm1, time.Hour) }()
 				time.Sleep(time.Minute + time.Millisecond)
-				c.meanwhile(s)
-				err := <-done
-				if got := strings.Join(s.fences, " "); got != c.calls || !errors.Is(err, c.err) || time.Since(began) < slow != c.early {
-					t.Errorf("got %q and %v after %v", got, err, time.Since(began))
+				s.find(c.stops).tell("", clean())
+				if proved := <-done; proved != c.proved {
+					t.Errorf("proved is %t", proved)
 				}
 			})
 		})
@@ -272,16 +233,6 @@ func TestConfirmationFailsWhereItHasNoEffect(t *testing.T) {
 		}
 		if changed, err := g.Confirm(s.t.Context(), ""); changed || err != nil || s.vm2.confirmations != 1 {
 			t.Errorf("this host, which is clean: %t, %v", changed, err)
-		}
-	})
-}
-
-func TestFenceShortensItsReservationAndAsksNoSilentMember(t *testing.T) {
-	inSite(t, func(s *site) {
-		s.vm2.fenceErr, s.vm3.silent = errDown, true
-		err := s.vm2.in("").Fence(s.t.Context(), Order{Host: s.vm1.identity()})
-		if want := []time.Duration{time.Minute + time.Second + 2*detect, detect}; err == nil || !slices.Equal(s.vm2.reserved, want) {
-			t.Errorf("it has reserved for %v, want %v (%v)", s.vm2.reserved, want, err)
 		}
 	})
 }

@@ -315,13 +315,13 @@ func TestWatchdogKeepsItsTimeoutWhileAnyRunIsGuarded(t *testing.T) {
 func TestWatchdogEndsTheWaitForADeadFenceDevice(t *testing.T) {
 	withWatchdogs(t, func(s *site, _ func()) {
 		s.takeOver()
-		s.vm2.noDevice, s.vm2.fenceTakes, s.vm2.fenceErr = false, time.Hour, errDown
+		s.vm2.noDevice = false
 		go s.vm2.in("").Run(s.t.Context())
 		began := time.Now()
 		s.vm2.finds("", marked(), "vm1 silent")
-		err := s.vm2.in("").Fence(s.t.Context(), Order{Host: s.vm1.identity()})
-		if late := time.Since(began) - watchdog.Wait(rounded); !errors.Is(err, ErrProved) || late < 0 || late > time.Second {
-			s.t.Errorf("got %v, %s after the wait", err, late)
+		proved := s.vm2.awaitProof(s.vm1, time.Hour)
+		if late := time.Since(began) - watchdog.Wait(rounded); !proved || late < 0 || late > time.Second {
+			s.t.Errorf("proved is %t, %s after the wait", proved, late)
 		}
 	})
 }

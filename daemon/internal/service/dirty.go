@@ -34,12 +34,11 @@ func (g *Group) openDirty() {
 	_, members := g.Node.Dirty()
 	g.Units.Permit(nil)
 	g.Dirty = g.Host.Keeper.Group(g.Name, questioned{members, &g.questions}, dirty.Config{
-		Fence: g.fenceHere, Defers: g.defers, Readiness: g.Host.fetchUnstopped,
+		Defers: g.defers, Readiness: g.Host.fetchUnstopped,
 		Confirm: g.confirmHere, Probe: g.Units.Probe, Runs: g.Host.hears,
-		FenceTime: func() time.Duration { return fenceTimeout(g.Active()) },
-		CanFence:  func() bool { return conf.HasFenceDevice(g.Active()) },
-		StopTime:  g.StopTime,
-		Watchdog:  func() watchdog.Settings { return g.Active().Watchdog }, Lease: g.leaseTerm,
+		CanFence: func() bool { return conf.HasFenceDevice(g.Active()) },
+		StopTime: g.StopTime,
+		Watchdog: func() watchdog.Settings { return g.Active().Watchdog }, Lease: g.leaseTerm,
 		Expired: func(host string) {
 			g.Log.Warn("the watchdog of the previous holder has expired, so it counts as fenced", zap.String("previous", host))
 		},

@@ -37,8 +37,14 @@ func (h Holders) Claim(ctx context.Context) (election.Claim, error) {
 
 // Fence implements [agent.Hooks].
 func (x *Hooks) Fence(ctx context.Context, m cluster.Member, term uint64, reason string) error {
-	return x.g.Dirty.Fence(ctx, dirty.Order{Host: dirty.Identity{ID: m.ID, Name: m.Name, Address: m.Address}, Term: term, Reason: reason})
+	_, members := x.g.Node.Dirty()
+	group := fencer.Group{Members: members, Evidence: x.g.Dirty, Local: x.g}
+	host := dirty.Identity{ID: m.ID, Name: m.Name, Address: m.Address}
+	return group.Fence(ctx, dirty.Order{Host: host, Term: term, Reason: reason})
 }
+
+// FenceTime implements [fencer.Local].
+func (g *Group) FenceTime() time.Duration { return fenceTimeout(g.Active()) }
 
 // fenceTimeout returns how long one call of the fence script or agent may take.
 func fenceTimeout(c *config.Config) time.Duration {
@@ -76,8 +82,8 @@ func (g *Group) checkTarget(o dirty.Order) error {
 	return nil
 }
 
-// fenceHere fences with this host's script or agent, for itself or for the group's leader.
-func (g *Group) fenceHere(ctx context.Context, o dirty.Order) error {
+// FenceHere fences with this host's script or agent, for itself or for the group's leader.
+func (g *Group) FenceHere(ctx context.Context, o dirty.Order) error {
 	if err := g.checkTarget(o); err != nil {
 		return err
 	}

@@ -89,5 +89,14 @@ func New(c Config) *Group {
 // Record returns the record for the group's agent.
 func (g *Group) Record() Record { return Record{g} }
 
+// handler answers other members: the record takes their questions and confirmations, and the device their fences.
+type handler struct {
+	*dirty.Group
+	fencer.Local
+}
+
+// Handler returns this host's end of the other members' calls about the group's service.
+func (g *Group) Handler() dirty.Handler { return handler{g.Dirty, g} }
+
 // Holders returns the holders for the group's agent.
 func (g *Group) Holders(of agent.Holders) Holders { return Holders{of, g} }

@@ -81,7 +81,10 @@ var leaseTargets = []target{
 		files: []string{"ledger.go", "standing.go", "term.go"},
 		tests: []string{"ledger_test.go", "standing_test.go", "term_test.go"},
 	},
-	{dir: "daemon/internal/fencer", plain: true, files: []string{"decide.go", "contest.go"}, tests: []string{"decide_test.go"}},
+	{
+		dir: "daemon/internal/fencer", plain: true,
+		files: []string{"decide.go", "contest.go", "group.go"}, tests: []string{"decide_test.go", "group_test.go"},
+	},
 	{dir: "daemon/internal/takeover", plain: true, files: []string{"decide.go", "release.go"}, tests: []string{"decide_test.go", "takeover_test.go"}},
 	{dir: "daemon/internal/permit", wiring: true, plain: true, files: []string{"permit.go"}, tests: []string{"permit_test.go"}},
 	{
