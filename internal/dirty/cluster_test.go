@@ -110,22 +110,41 @@ func (m *machine) identity() Identity { return Identity{m.ID, m.Name, m.Address}
 
 func (m *machine) in(name string) *Group {
 	if m.groups[name] == nil {
-		m.groups[name] = m.keeper.Group(name, m, Config{
-			StopTime: func() time.Duration { return stopTime },
-			CanFence: func() bool { return !m.noDevice }, Watchdog: func() (s watchdog.Settings) { m.with(func() { s = m.watchdog }); return s },
-			Lease:   func() (term uint64) { m.with(func() { term = m.leases[name] }); return term },
-			Defers:  func(_ Identity, lasted, led time.Duration) bool { return led < lasted },
-			Expired: func(host string) { m.expired = append(m.expired, host) },
-			Probe: func(since time.Time, all bool) []string {
-				m.with(func() { m.probes = append(m.probes, probe{since, all}) })
-				return m.doubted
-			},
-			Runs:      func(_ context.Context, id string) bool { return !m.find(id).silent },
-			Confirm:   func(context.Context) error { return m.confirm(name) },
-			Readiness: func(_ context.Context, id string) (map[string]Unstopped, error) { return m.find(id).earlier, nil },
-		})
+		m.groups[name] = m.keeper.Group(name, m, groupDaemon{m, name})
 	}
 	return m.groups[name]
+}
+
+// groupDaemon implements [Daemon] for one group of a machine.
+type groupDaemon struct {
+	m     *machine
+	group string
+}
+
+func (groupDaemon) Defers(_ Identity, lasted, led time.Duration) bool { return led < lasted }
+func (groupDaemon) StopTime() time.Duration                           { return stopTime }
+func (d groupDaemon) CanFence() bool                                  { return !d.m.noDevice }
+func (d groupDaemon) Expired(host string)                             { d.m.expired = append(d.m.expired, host) }
+func (d groupDaemon) Confirm(context.Context) error                   { return d.m.confirm(d.group) }
+func (d groupDaemon) Runs(_ context.Context, id string) bool          { return !d.m.find(id).silent }
+
+func (d groupDaemon) Watchdog() (s watchdog.Settings) {
+	d.m.with(func() { s = d.m.watchdog })
+	return s
+}
+
+func (d groupDaemon) Lease() (term uint64) {
+	d.m.with(func() { term = d.m.leases[d.group] })
+	return term
+}
+
+func (d groupDaemon) Probe(since time.Time, all bool) []string {
+	d.m.with(func() { d.m.probes = append(d.m.probes, probe{since, all}) })
+	return d.m.doubted
+}
+
+func (d groupDaemon) Readiness(_ context.Context, id string) (map[string]Unstopped, error) {
+	return d.m.find(id).earlier, nil
 }
 
 func (s *site) find(id string) *machine {

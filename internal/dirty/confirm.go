@@ -70,7 +70,7 @@ func (g *Group) confirmOn(ctx context.Context, s suspect, p proof) (done bool, e
 	a, earlier, err := g.ask(ctx, s, Question{})
 	switch {
 	case err != nil:
-		return g.cfg.Runs(ctx, s.ID), hint.New("vipd runs on "+s.Name+", and does not answer this host", there+", or power it off")
+		return g.daemon.Runs(ctx, s.ID), hint.New("vipd runs on "+s.Name+", and does not answer this host", there+", or power it off")
 	case earlier:
 		return slices.ContainsFunc(a.Runs, runs), hint.New("vipd runs on "+s.Name+", and still tries to stop the resource", there)
 	}
@@ -89,7 +89,7 @@ func (g *Group) confirmOn(ctx context.Context, s suspect, p proof) (done bool, e
 func (g *Group) ConfirmHere(ctx context.Context) error {
 	concerns := g.concerns()
 	runs := filter(g.keeper.answer(Question{}).Runs, func(r Run) bool { return concerns(r) && !r.Serves })
-	if err := g.cfg.Confirm(ctx); err != nil {
+	if err := g.daemon.Confirm(ctx); err != nil {
 		return err
 	}
 	g.keeper.change(func(o *own) {

@@ -144,10 +144,18 @@ func TestConfirmationLeavesOtherGroupsAlone(t *testing.T) {
 	})
 }
 
+// fallsMute stops answering instead of applying a confirmation.
+type fallsMute struct{ groupDaemon }
+
+func (d fallsMute) Confirm(context.Context) error {
+	d.m.mute = true
+	return nil
+}
+
 func TestConfirmationReleasesNoHostThatFallsSilentMeanwhile(t *testing.T) {
 	inSite(t, func(s *site) {
 		s.vm1.tell("", failedAboveDisk())
-		s.vm1.in("").cfg.Confirm = func(context.Context) error { s.vm1.mute = true; return nil }
+		s.vm1.in("").daemon = fallsMute{groupDaemon{s.vm1, ""}}
 		if s.vm3.confirms("vm1", ""); s.releases > 0 {
 			t.Error("vm1 counts as released")
 		}

@@ -39,7 +39,7 @@ type Unstopped map[string]string
 
 // askEarlier returns the answer of a member without records. It has a run, which may be empty, for each group that is up.
 func (g *Group) askEarlier(ctx context.Context, id string) (a Answer, err error) {
-	groups, err := g.cfg.Readiness(ctx, id)
+	groups, err := g.daemon.Readiness(ctx, id)
 	for _, group := range slices.Sorted(maps.Keys(groups)) {
 		r := Run{Group: group, Items: slices.Sorted(maps.Keys(groups[group])), Hosts: g.members.Scope().Hosts, Serves: group != g.name}
 		for _, name := range r.Items {

@@ -42,7 +42,7 @@ func (s suspect) timeout(group string) (longest time.Duration) {
 // watch begins or continues the wait for each suspect with a watchdog. The list must come from the leader's log. A holder
 // that has recorded its stop and not its release is recorded as released.
 func (g *Group) watch(ctx context.Context, list []*suspect, want Run) {
-	term := g.cfg.Lease()
+	term := g.daemon.Lease()
 	expiries := make(map[string]expiry)
 	for _, s := range list {
 		if s.stoppedInTenure(g.name) {
@@ -68,7 +68,7 @@ func (g *Group) watch(ctx context.Context, list []*suspect, want Run) {
 // expire turns the waits that are over into proofs. No other host can have had the lease within one term.
 func (g *Group) expire() {
 	now := time.Now()
-	term := g.cfg.Lease() // read after the time
+	term := g.daemon.Lease() // read after the time
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for id, e := range g.expiries {
@@ -76,7 +76,7 @@ func (g *Group) expire() {
 			g.proofs = append(g.proofs, &e.proof)
 			delete(g.expiries, id)
 			g.proved.Send()
-			g.cfg.Expired(e.record.Name)
+			g.daemon.Expired(e.record.Name)
 		}
 	}
 }
@@ -86,7 +86,7 @@ func (g *Group) awaitReset(h *Host) {
 	g.mu.Lock()
 	e, watched := g.expiries[h.ID]
 	g.mu.Unlock()
-	if watched && h.Finding != Serving && !g.cfg.CanFence() {
+	if watched && h.Finding != Serving && !g.daemon.CanFence() {
 		h.Finding = Resetting
 		h.Failure = ""
 		h.Limit = time.Until(e.due)

@@ -15,28 +15,29 @@ import (
 	"github.com/vipd/vipd/internal/watchdog"
 )
 
-// Config holds what a [Group] needs of its daemon.
-type Config struct {
+// Daemon is what a [Group] needs of the daemon that it runs in. Package daemon/internal/service implements it.
+type Daemon interface {
 	// Defers reports whether a silent host is not to be fenced yet, given [Members.Outage]. It does not block.
-	Defers func(host Identity, lasted, led time.Duration) bool
-	// CanFence reports whether this host has a fence hook or agent.
-	CanFence func() bool
-	// Watchdog returns the group's watchdog, and Lease the term of its lease on this host, or 0. Neither may block.
-	Watchdog func() watchdog.Settings
-	Lease    func() uint64
-	// Expired is told of each host whose watchdog has been waited out.
-	Expired func(host string)
+	Defers(host Identity, lasted, led time.Duration) bool
+	// CanFence reports whether this host has a fence hook or agent for the group.
+	CanFence() bool
+	// Watchdog returns the group's watchdog, whose Device is "" if it has none. It does not block.
+	Watchdog() watchdog.Settings
+	// Lease returns the term of the group's lease on this host, or 0 without a lease. It does not block.
+	Lease() uint64
+	// Expired is told the name of each host whose watchdog has been waited out.
+	Expired(host string)
 	// StopTime returns how long the service may take to stop.
-	StopTime func() time.Duration
+	StopTime() time.Duration
 	// Confirm makes the failed stops on this host count as done. It fails for an item that is seen running.
-	Confirm func(context.Context) error
+	Confirm(context.Context) error
 	// Probe returns the items that no probe has found stopped since a time, and has them probed. Unless all is set, it
 	// does so only for those that an operator may have started. It does not block.
-	Probe func(since time.Time, all bool) []string
+	Probe(since time.Time, all bool) []string
 	// Runs reports whether the cluster's leader hears a member.
-	Runs func(ctx context.Context, id string) bool
-	// Readiness fetches the report of a member, by group.
-	Readiness func(ctx context.Context, id string) (map[string]Unstopped, error)
+	Runs(ctx context.Context, id string) bool
+	// Readiness fetches the report of a member of an earlier release, by group.
+	Readiness(ctx context.Context, id string) (map[string]Unstopped, error)
 }
 
 // Group is one group's access to the records. Its methods are safe for concurrent use.
@@ -44,7 +45,7 @@ type Group struct {
 	name    string
 	keeper  *Keeper
 	members Members
-	cfg     Config
+	daemon  Daemon
 
 	mu       sync.Mutex
 	surveyed map[string]proof  // by ID: what a fence of that host would prove
@@ -54,23 +55,23 @@ type Group struct {
 }
 
 // Group adds a group, which [Group.End] must remove before another of that name is added.
-func (k *Keeper) Group(name string, members Members, cfg Config) *Group {
+func (k *Keeper) Group(name string, members Members, daemon Daemon) *Group {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.groups[name] = &Group{name: name, keeper: k, members: members, cfg: cfg, proved: wait.NewSignal()}
+	k.groups[name] = &Group{name: name, keeper: k, members: members, daemon: daemon, proved: wait.NewSignal()}
 	return k.groups[name]
 }
 
 // Report records what the agent knows about this host. It does not block.
 func (g *Group) Report(r Report) { g.keeper.change(func(o *own) { o.update(g.name, r) }, g.name) }
 
-// Reconfigured says that [Config].Watchdog may have changed. It does not block.
+// Reconfigured says that [Daemon.Watchdog] may have changed. It does not block.
 func (g *Group) Reconfigured() { g.keeper.guard.due.Send() }
 
 // Mark returns once the log has the last report of a group with a watchdog. It precedes the entry that makes this host the
 // holder, since a successor has no proof for a holder without a record.
 func (g *Group) Mark(ctx context.Context) error {
-	if g.cfg.Watchdog().Device == "" {
+	if g.daemon.Watchdog().Device == "" {
 		return nil
 	}
 	if _, err := g.publish(ctx); !errors.Is(err, ErrEarlierRelease) {
@@ -92,7 +93,7 @@ func (g *Group) publish(ctx context.Context) ([]Record, error) {
 	if errors.Is(err, ErrEarlierRelease) && g.keeper.outdated() {
 		r := g.keeper.ownIn(g.keeper.Records())
 		fenceable := slices.ContainsFunc(r.Runs, func(run Run) bool { return run.Group == g.name && run.Watchdog == 0 })
-		if term, watched := r.Tenures[g.name]; watched && term == g.cfg.Lease() && !fenceable {
+		if term, watched := r.Tenures[g.name]; watched && term == g.daemon.Lease() && !fenceable {
 			return nil, errOldPromise
 		}
 	}

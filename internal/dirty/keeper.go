@@ -381,7 +381,7 @@ func (k *Keeper) reprobe(q Question) (all []Run) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, group := range slices.Sorted(maps.Keys(k.own.parts)) {
-		if items := k.groups[group].cfg.Probe(since, q.Probe); items != nil {
+		if items := k.groups[group].daemon.Probe(since, q.Probe); items != nil {
 			all = append(all, Run{Group: group, Items: items, Hosts: k.own.parts[group].hosts})
 		}
 	}

@@ -17,7 +17,7 @@ type Finding int
 // The findings. With all but Unverified, the host is dirty.
 const (
 	Silent     Finding = iota // it neither answers nor acknowledges heartbeats, or is no member
-	Returning                 // it is silent, and gets more time, see [Config].Defers
+	Returning                 // it is silent, and gets more time, see [Daemon.Defers]
 	Mute                      // it acknowledges heartbeats, and does not answer
 	Stopping                  // it answers, and has not stopped yet
 	Failed                    // it answers that its stop has failed
@@ -265,7 +265,7 @@ func (g *Group) examine(ctx context.Context, s suspect, want Run, since time.Tim
 		h.Finding = Earlier
 	case len(runs) > 0, s.unreleased && slices.ContainsFunc(answer.Unprobed, blocks), doubted && !probe:
 		h.Finding = Stopping
-		h.Limit += g.cfg.StopTime()
+		h.Limit += g.daemon.StopTime()
 	case doubted, slices.ContainsFunc(answer.Unprobed, blocks):
 		h.Finding = Unverified
 	default:
@@ -292,7 +292,7 @@ func (g *Group) unanswered(s suspect, h *Host) *Host {
 		h.Finding = Unverified
 	case !s.onRecord():
 		return nil
-	case g.cfg.Defers(s.Identity, lasted, led):
+	case g.daemon.Defers(s.Identity, lasted, led):
 		h.Finding = Returning
 	}
 	return h

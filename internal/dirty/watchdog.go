@@ -115,7 +115,7 @@ func (k *Keeper) syncWatchdog() (again time.Duration, err error) {
 	fed, failed := g.timer.Feed(func() bool {
 		return !slices.ContainsFunc(guarded, func(r Run) bool {
 			owner := groups[r.Group]
-			return owner == nil || owner.cfg.Lease() == 0
+			return owner == nil || owner.daemon.Lease() == 0
 		})
 	})
 	g.note(cmp.Or(failed, err))
@@ -217,7 +217,7 @@ func (k *Keeper) reviewGuards(armed watchdog.Settings) (needed []string, setting
 	tenures := len(k.own.tenures)
 	for _, group := range slices.Sorted(maps.Keys(k.own.parts)) {
 		p := k.own.parts[group]
-		wanted := k.groups[group].cfg.Watchdog()
+		wanted := k.groups[group].daemon.Watchdog()
 		if wanted != armed && slices.ContainsFunc(guarded, func(r Run) bool { return r.Group == group }) {
 			releasing[group] = true
 		}
@@ -249,7 +249,7 @@ func (k *Keeper) endReleases() {
 
 // guard returns nil if the group may start its service as far as the watchdog is concerned.
 func (g *Group) guard() error {
-	if _, err := g.keeper.syncWatchdog(); g.cfg.Watchdog().Device == "" {
+	if _, err := g.keeper.syncWatchdog(); g.daemon.Watchdog().Device == "" {
 		return nil
 	} else if err != nil {
 		return err
@@ -266,7 +266,7 @@ func (g *Group) guard() error {
 // Obstacle returns why this host could not arm the group's watchdog, or nil.
 func (g *Group) Obstacle() error {
 	k := g.keeper
-	device := g.cfg.Watchdog().Device
+	device := g.daemon.Watchdog().Device
 	if device == "" {
 		return nil
 	}

@@ -33,24 +33,41 @@ func (h *Host) OpenRecord(boot, clean string, dog watchdog.Host, log *zap.Logger
 func (g *Group) openDirty() {
 	_, members := g.Node.Dirty()
 	g.Units.Permit(nil)
-	g.Dirty = g.Host.Keeper.Group(g.Name, questioned{members, &g.questions}, dirty.Config{
-		Defers: g.defers, Readiness: g.Host.fetchUnstopped,
-		Confirm: g.confirmHere, Probe: g.Units.Probe, Runs: g.Host.hears,
-		CanFence: func() bool { return conf.HasFenceDevice(g.Active()) },
-		StopTime: g.StopTime,
-		Watchdog: func() watchdog.Settings { return g.Active().Watchdog }, Lease: g.leaseTerm,
-		Expired: func(host string) {
-			g.Log.Warn("the watchdog of the previous holder has expired, so it counts as fenced", zap.String("previous", host))
-		},
-	})
+	g.Dirty = g.Host.Keeper.Group(g.Name, questioned{members, &g.questions}, recordDaemon{g})
 }
 
-// leaseTerm returns the term of this host's lease, or 0.
-func (g *Group) leaseTerm() uint64 {
-	if l := g.Node.Lease(); l.Held {
+// recordDaemon implements [dirty.Daemon] for a group.
+type recordDaemon struct{ g *Group }
+
+func (d recordDaemon) Defers(host dirty.Identity, lasted, led time.Duration) bool {
+	return d.g.defers(host, lasted, led)
+}
+
+func (d recordDaemon) CanFence() bool { return conf.HasFenceDevice(d.g.Active()) }
+
+func (d recordDaemon) Watchdog() watchdog.Settings { return d.g.Active().Watchdog }
+
+func (d recordDaemon) Lease() uint64 {
+	if l := d.g.Node.Lease(); l.Held {
 		return l.Term
 	}
 	return 0
+}
+
+func (d recordDaemon) Expired(host string) {
+	d.g.Log.Warn("the watchdog of the previous holder has expired, so it counts as fenced", zap.String("previous", host))
+}
+
+func (d recordDaemon) StopTime() time.Duration { return d.g.StopTime() }
+
+func (d recordDaemon) Confirm(ctx context.Context) error { return d.g.confirmHere(ctx) }
+
+func (d recordDaemon) Probe(since time.Time, all bool) []string { return d.g.Units.Probe(since, all) }
+
+func (d recordDaemon) Runs(ctx context.Context, id string) bool { return d.g.Host.hears(ctx, id) }
+
+func (d recordDaemon) Readiness(ctx context.Context, id string) (map[string]dirty.Unstopped, error) {
+	return d.g.Host.fetchUnstopped(ctx, id)
 }
 
 // StopTime returns how long the service may take to stop: a running hook, that of the state, notify, and the items.

@@ -142,7 +142,7 @@ func (g *Group) runFence(ctx context.Context, o dirty.Order) error {
 	return checkCanFence(g.Active(), o.Host) // a script that a reload has just removed succeeds without running
 }
 
-// defers implements [dirty.Config].Defers.
+// defers implements [dirty.Daemon.Defers].
 func (g *Group) defers(host dirty.Identity, lasted, led time.Duration) bool {
 	return g.Active().Fences() && g.Host.Fencer.Defers(host, lasted, led)
 }
