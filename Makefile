@@ -121,8 +121,9 @@ sbom: $(arches:%=bin/vipd-%)
 reproduce:
 	tools/reproduce '$(VERSION)' '$(SOURCE_DATE)'
 
+# PICTURE=docs/failover.svg also draws the crash for the README.
 demo: root deps-demo build ## as root: show failovers with three hosts, a load balancer and Apache in network namespaces
-	$(GO) run ./internal/test/demo -vipd $(CURDIR)/bin/vipd
+	$(GO) run ./internal/test/demo -vipd $(CURDIR)/bin/vipd $(if $(PICTURE),-picture $(PICTURE))
 
 # Migrate booted pairs with HAProxy and PostgreSQL from keepalived to vipd and back, and show the effect on clients.
 takeover: STEPS = ^cutover

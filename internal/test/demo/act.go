@@ -85,6 +85,8 @@ type outcome struct {
 	two       time.Duration
 	pageAfter time.Duration // from the last answer of the old holder to the first page of the new one
 	lost      int           // requests through the balancer that failed
+
+	timeline lab.Timeline // from shortly before the fault until the end of what was shown
 }
 
 // lead is how much time before the fault the timeline shows.
@@ -117,6 +119,7 @@ func (s *stage) perform(ctx context.Context, number int, a act) (outcome, error)
 	o := outcome{
 		title: a.title, from: holder.Name, to: heir.Name,
 		nobody: shown.Longest(), two: s.Prober.Timeline(from).Overlap(),
+		timeline: s.Prober.Timeline(from-lead).Between(from-lead, from+a.shown),
 	}
 	gone := began
 	if !a.pageFirst {

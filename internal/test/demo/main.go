@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"os"
 
 	"github.com/vipd/vipd/internal/test/lab"
 )
@@ -13,28 +14,32 @@ import (
 func main() { lab.Main(lab.ProgramOf("demo", &show{})) }
 
 // show is the command of the demo.
-type show struct{}
+type show struct {
+	picture string // the file for the picture of the crash; "" for none
+}
 
-func (*show) Flags(*flag.FlagSet) {}
+func (s *show) Flags(f *flag.FlagSet) {
+	f.StringVar(&s.picture, "picture", "", "also draw the crash of the leader into this SVG file")
+}
 
 func (*show) Check() error { return nil }
 
 // Do returns 0 if the address moved in each act and two hosts never answered at once.
-func (*show) Do(ctx context.Context, vipd string, stdout, _ io.Writer) (code int, err error) {
+func (s *show) Do(ctx context.Context, vipd string, stdout, _ io.Writer) (code int, err error) {
 	on, err := newStage(vipd, newScreen(stdout))
 	if err != nil {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, on.Close()) }()
-	safe, err := on.faults(ctx)
+	safe, err := on.faults(ctx, s.picture)
 	if !safe {
 		code = 1
 	}
 	return code, errors.Join(err, on.Prober.Stop())
 }
 
-// faults forms a cluster, and lets one fault follow another.
-func (s *stage) faults(ctx context.Context) (safe bool, err error) {
+// faults forms a cluster, and lets one fault follow another. Unless picture is "", it draws the first one there.
+func (s *stage) faults(ctx context.Context, picture string) (safe bool, err error) {
 	if err := s.cluster(ctx); err != nil {
 		return false, err
 	}
@@ -46,5 +51,9 @@ func (s *stage) faults(ctx context.Context) (safe bool, err error) {
 		}
 		outcomes = append(outcomes, o)
 	}
-	return s.conclude(0, outcomes), nil
+	safe = s.conclude(0, outcomes)
+	if picture == "" {
+		return safe, nil
+	}
+	return safe, os.WriteFile(picture, []byte(drawCrash(outcomes[0])), 0o644) //nolint:gosec // a page of the manual
 }
