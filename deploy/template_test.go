@@ -110,7 +110,7 @@ func (e *expression) skip(want string) bool {
 	return true
 }
 
-// term reads a text, a number or a call, with the .name and [index] behind it.
+// term reads a text, a number or a call, with the `.name` and `[index]` behind it.
 func (e *expression) term() any {
 	var v any
 	word := e.take()

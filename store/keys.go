@@ -31,7 +31,7 @@ const groupOtherBits = 0o077
 //	aws_access_key_id = AKIAIOSFODNN7EXAMPLE
 //
 // It may also be an AWS credentials file, of which the only profile or
-// [default] is used. The file must be accessible to its owner only.
+// `[default]` is used. The file must be accessible to its owner only.
 func readKeys(file string) (keys, error) {
 	info, err := os.Stat(file)
 	if err != nil {

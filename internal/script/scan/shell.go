@@ -104,7 +104,7 @@ func withoutMessages(stages []string) string {
 	return strings.Join(kept, " | ")
 }
 
-// wordsOf splits a command into words, without the marks of quoting and of patterns such as [k]eepalived.
+// wordsOf splits a command into words, without the marks of quoting and of patterns such as `[k]eepalived`.
 func wordsOf(text string) []string {
 	text = strings.NewReplacer("[", "", "]", "", `\<`, " ", `\>`, " ", `\b`, " ", `\`, "").Replace(text)
 	return strings.FieldsFunc(text, func(c rune) bool { return c <= ' ' || strings.ContainsRune("\"'`(){}|<>,;&=$^", c) })
