@@ -9,6 +9,13 @@ import (
 	"github.com/vipd/vipd/internal/dirty"
 )
 
+// This file decides when this host may start the service. A host is dirty while the service may run on it.
+//
+// The agent first marks this host as dirty, and then issues a [Claim], which commits the mark and returns the other
+// hosts that may be dirty. Each of those is either awaited, because it may still give proof of its stop, or due to be
+// fenced. The claim is repeated until none is awaited, and the clearance is then granted. A claim counts only if the
+// term, the mark and the policy have stayed the same since it was issued.
+
 // The pause between two claims is a tenth of the wait so far, within these limits.
 const (
 	shortestPoll = 50 * time.Millisecond
@@ -26,11 +33,13 @@ type Clearance struct {
 	Granted bool // the last claim was made with the mark, and left no host to wait for
 	Yields  bool // another group has a resource of this one, and this host leaves it unmarked
 
-	Awaited   []Awaited
-	Began     time.Time // the first claim for this start, or for a dirty standby; zero if there is none
-	Next      time.Time // of the next claim
-	Long      bool      // the wait has lasted for [longWait]
-	Suspected bool      // see [Observed]
+	// Awaited has the hosts that the last claim has found, and that get more time.
+	Awaited []Awaited
+	Began   time.Time // the first claim for this start, or for a dirty standby; zero if there is none
+	Next    time.Time // of the next claim
+	Long    bool      // the wait has lasted for [longWait]
+	// Suspected says that the log has another host as dirty for a resource of the group.
+	Suspected bool
 }
 
 // Awaited is a host whose proof this one waits for.
@@ -74,9 +83,10 @@ func (c *Clearance) outdate() {
 // withdraw gives up the mark. From then on others may take this host for clean, so no earlier claim counts.
 func (c *Clearance) withdraw() { *c = Clearance{Suspected: c.Suspected} }
 
-// endTerm keeps only the mark.
+// endTerm keeps only the mark. The proofs do not carry over, since another host may have held between two terms.
 func (c *Clearance) endTerm() { *c = Clearance{Marked: c.Marked, Suspected: c.Suspected} }
 
+// suspect records whether the log has another host as dirty.
 func (c *Clearance) suspect(suspected bool) { c.Suspected = suspected }
 
 // hurry makes the next claim due.
@@ -118,6 +128,8 @@ func (d *decision) updateClearance() {
 		c.withdraw()
 		return
 	}
+	// A claim is needed before the VIPs are first bound in a term with fencing, and for as long as the service lacks
+	// its clearance.
 	open := !c.Granted || len(f.Unfenced) > 0 || (p.Fence && c.Suspected)
 	unclaimed := f.Claimed != d.Lease.Term || d.isReleased()
 	needed := (p.Fence && unclaimed) || (p.Service && open)
@@ -133,6 +145,8 @@ func (d *decision) updateClearance() {
 	if !needed || busy || leaving || early {
 		return
 	}
+	// A host that yields asks without the mark. Otherwise two groups that want the same item would wait for each other
+	// for ever.
 	c.Marked = !c.Yields
 	c.Current = true
 	if c.Began.IsZero() {
@@ -172,6 +186,7 @@ func (d *decision) noteClaimed(e Claimed) {
 		default:
 		}
 	}
+	// A claim without the mark grants nothing, since the other hosts may have taken this one for clean meanwhile.
 	c.Granted = marked && len(awaited) == 0
 	d.surveyed = true
 	d.planFencing(due, c.Granted)
@@ -180,6 +195,7 @@ func (d *decision) noteClaimed(e Claimed) {
 	}
 }
 
+// claimAgainIn schedules the next claim. A group without a service only repeats a failed one, at the next tick.
 func (d *decision) claimAgainIn(pause time.Duration) {
 	if d.Policy.Service {
 		d.Clearance.Next = d.now.Add(pause)
@@ -194,6 +210,8 @@ func (d *decision) judge(e Claimed) (due []dirty.Host, awaited []Awaited) {
 		hosts = append(hosts, dirty.Host{Identity: identityOf(m)})
 	}
 	for _, h := range hosts {
+		// A host's time runs from the first claim that found it. One that was already due with the same finding gets no
+		// new time.
 		since := d.now
 		if i := slices.IndexFunc(d.Clearance.Awaited, func(a Awaited) bool { return a.ID == h.ID && a.Finding != dirty.Serving }); i >= 0 {
 			since = d.Clearance.Awaited[i].Since

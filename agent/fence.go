@@ -10,10 +10,15 @@ import (
 	"github.com/vipd/vipd/internal/dirty"
 )
 
+// This file decides which hosts this one has fenced, and whether the VIPs must wait for that. Each [Claim] returns the
+// hosts on which the service may still run. Those that get no more time to prove their stop are fenced, one at a time,
+// and each after a new claim. The daemon's fencer then chooses the moment and the member that calls the device.
+
 // fenceRetryInterval is the retry interval of a failing fence hook.
 const fenceRetryInterval = 5 * time.Second
 
-// Fencing tracks the fencing of the dirty hosts that get no more time, see [Clearance].
+// Fencing tracks the fences of the dirty hosts that get no more time. With fencing, the VIPs are bound only when
+// Claimed is the present term. Unfenced must be empty too, unless Kept is set.
 type Fencing struct {
 	Claiming bool             // a [Claim] is in progress
 	ClaimErr string           // why the last Claim failed
@@ -23,6 +28,7 @@ type Fencing struct {
 	Err      string           // why that last failed in this term; empty on success
 	Again    time.Time        // when to retry
 
+	// Target is the host of the running or the last fence.
 	Target   cluster.Member           `json:"-"`
 	Findings map[string]dirty.Finding `json:"-"` // for Unfenced, by ID; never changed in place
 	Kept     bool                     `json:"-"` // the VIPs have been cleared, so a later finding does not remove them
@@ -81,6 +87,8 @@ func (s State) FenceFailure() string {
 // planFencing applies the result of a claim. granted says that no host but those that are due keeps this one from starting.
 func (d *decision) planFencing(due []dirty.Host, granted bool) {
 	f := &d.Fencing
+	// A holder that already serves keeps its VIPs when a standby becomes dirty: it fences that host, and does not
+	// interrupt its own service.
 	f.Kept = d.cleared()
 	if d.Policy.Fence {
 		d.Release.revoke(d.Lease.Term)
@@ -138,6 +146,8 @@ func (d *decision) noteFenced(e Fenced) {
 		return
 	}
 	f.Running = false
+	// If the file says to proceed, a failed fence counts as a successful one. A void fence was given up, and proves
+	// nothing.
 	failed := e.Err != "" && !d.Policy.FenceProceeds
 	if !e.Void && !failed {
 		d.do(RecordFenced{f.Target, e.Term})

@@ -4,6 +4,13 @@ import (
 	"context"
 )
 
+// This file implements vip_after, which puts the VIPs between two units: for example after a database, and before a
+// proxy that must listen at them.
+//
+// A start or a stop then runs in two parts. After the first, it reports [ReachedVIP] and blocks. The agent binds or
+// removes the VIPs, and lets it go on with [Proceed]. So the agent still makes every change of the VIPs itself, and can
+// refuse if the lease has ended meanwhile.
+
 // Place gives the VIPs a place among the [Units]. Both methods block like those of Units.
 type Place interface {
 	StartBefore(ctx context.Context) error // starts the units that come before the VIPs
@@ -38,8 +45,9 @@ func (d *decision) placeVIPs() {
 // placedUnits are the [Units] of one hook, which wait for the agent at the place of the VIPs.
 type placedUnits struct {
 	Units
-	place   Place
-	agent   *Agent
+	place Place
+	agent *Agent
+	// proceed is how the agent lets the second part begin.
 	proceed <-chan struct{}
 }
 
@@ -51,6 +59,7 @@ func (u placedUnits) Stop(ctx context.Context) error {
 	return u.inTwoParts(ctx, u.place.StopAfter, u.Units.Stop)
 }
 
+// inTwoParts runs first, waits until the agent has dealt with the VIPs, and runs second.
 func (u placedUnits) inTwoParts(ctx context.Context, first, second func(context.Context) error) error {
 	if err := first(ctx); err != nil {
 		return err

@@ -9,6 +9,10 @@ import (
 	"github.com/vipd/vipd/internal/dirty"
 )
 
+// This file tracks what may run on this host, and reports it to the host's record in the cluster's log. Other hosts
+// start the service on the strength of that record, so doubt always counts as "may run": from before a start until a
+// stop has been verified, and also after a stop that has failed.
+
 // The pause before a hook that has failed to stop the service runs again doubles from the first to the longest.
 const (
 	firstStopRetry   = 5 * time.Second
@@ -21,14 +25,18 @@ type Run struct {
 	Failure string                // why the hook has failed to stop it
 	Items   map[string]dirty.Item // the units and OCF resources
 	Left    bool                  // the record has a service of the group that no hook here knows
-	Awaited bool                  // see [Observed]
-	Retry   time.Time             // when that hook runs again; zero if it need not
-	Pause   time.Duration         // before the last retry
-	Told    SetRun
+	// Awaited says that another host waits for the stop of what runs here.
+	Awaited bool
+	Retry   time.Time     // when that hook runs again; zero if it need not
+	Pause   time.Duration // before the last retry
+	// Told is the last report that was issued, so that only changes are reported.
+	Told SetRun
 
 	Hooked   bool // a hook has started the service that may run, so only a hook can verify its stop
 	Verified bool // a hook has stopped the service since the agent began
-	Presumed bool // see [dirty.Report]
+	// Presumed says that the host became the holder while the group had no service. If a reload adds one, it may run
+	// here although nothing has started it.
+	Presumed bool
 }
 
 // WithRun returns s, which an earlier process has recorded, with what follows from its hook. mayRun says that no hook
@@ -59,6 +67,7 @@ func (r *Run) start(service bool) {
 	r.Presumed = !service
 }
 
+// set records a new state of the service, and forgets the failure of the old one.
 func (r *Run) set(service dirty.State) {
 	r.Service = service
 	r.Failure = ""
@@ -93,6 +102,7 @@ func (d *decision) noteStopResult() {
 	}
 }
 
+// noteObserved takes the state of the items, and what the records say about this host and others.
 func (d *decision) noteObserved(e Observed) {
 	r := &d.Run
 	r.Items = e.Items
@@ -158,6 +168,8 @@ func (s State) retriedFailure() string {
 	return s.Run.Failure
 }
 
+// noteConfirmed applies an operator's confirmation. It only excuses a stop that has failed, and not a service that
+// nobody has tried to stop.
 func (d *decision) noteConfirmed(e StopConfirmed) {
 	if d.Run.Failure != "" {
 		d.Run.set(dirty.Stopped)
@@ -178,7 +190,8 @@ func (d *decision) noteRemoved(e ServiceRemoved) {
 	d.do(Reply{Request: e.Request})
 }
 
-// reportRun says what may run here, ahead of all other actions but [StopChecks], if that has changed.
+// reportRun says what may run here, ahead of all other actions but [StopChecks], if that has changed. The order
+// matters: the record must know of a start before the action that makes it.
 func (d *decision) reportRun() {
 	x := SetRun{Report: dirty.Report{Items: d.Run.Items}}
 	if p := d.Policy; p.Service {

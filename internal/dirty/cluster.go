@@ -7,6 +7,13 @@ import (
 	"github.com/vipd/vipd/internal/fence"
 )
 
+// This file declares what the records need from the rest of the cluster, and the messages that hosts exchange about
+// them. The messages are sent as JSON, so their tags must not change.
+//
+// Two logs are involved. The cluster's log has the records of all hosts. Each group's own log lists its unreleased
+// holders: the hosts that have held the group, and have not logged a clean stop since. Both are evidence that a host
+// may be dirty.
+
 // Log is the cluster's log, as one host sees it. The election implements it.
 type Log interface {
 	// Self returns this host's ID, name, address, machine and version.
@@ -20,6 +27,8 @@ type Log interface {
 	Write(ctx context.Context, r *Record) ([]Record, error)
 	// EndedClean returns the last argument of SetEndedClean on this host, which survives the process.
 	EndedClean() (process string)
+	// SetEndedClean notes on this host's disk that a process has ended with nothing running, although the log may still
+	// have it as dirty.
 	SetEndedClean(process string)
 	// Fences returns the fences whose outcome is not known yet.
 	Fences() fence.Board
@@ -30,13 +39,16 @@ type Log interface {
 type Members interface {
 	// Peers returns the other hosts. It does not block, like the next two.
 	Peers() []Peer
+	// Scope returns the group's present state.
 	Scope() Scope
 	// Outage returns how long this host had heard no leader when it was elected, beyond an ordinary failover, and how long
 	// it has led since.
 	Outage() (lasted, led time.Duration)
-	// AwaitState blocks until this leader has applied the entries of earlier terms.
+	// AwaitState blocks until this leader has applied the entries of earlier terms. Before that, its list of unreleased
+	// holders may be incomplete.
 	AwaitState(ctx context.Context) error
 
+	// Ask puts a question to the member id.
 	Ask(ctx context.Context, id string, q Question) (Answer, error)
 	// Reserve announces that this host is fencing a member for the given time. It fails with [ErrNeeded] if
 	// the quorum needs that member.
@@ -66,8 +78,9 @@ type Identity struct {
 // Peer is another member.
 type Peer struct {
 	Identity
-	Version     string
-	StopFailure string // from its member record
+	Version string
+	// StopFailure is the failed stop in its member record, where releases up to 0.4.0 report one.
+	StopFailure string
 	Held        uint64 // the last term in which it has held the group; 0 if the history has none
 	Candidate   bool   // it has the group in its file
 	Heard       bool   // it has acknowledged a heartbeat of this leader within detect
@@ -78,14 +91,17 @@ type Peer struct {
 
 // Scope describes a group on this host.
 type Scope struct {
-	Claimed    []string // the VIPs, sorted; a group that ends gives them up only after its stop
-	Bound      []string // those of them that a start would serve
-	Hosts      []string // the names of the hosts that have the group
+	Claimed []string // the VIPs, sorted; a group that ends gives them up only after its stop
+	Bound   []string // those of them that a start would serve
+	Hosts   []string // the names of the hosts that have the group
+	// Unreleased lists the earlier holders that the group's log has without a clean stop.
 	Unreleased []Identity
 	Voters     []string // IDs, also that of a witness in a store
 	Leader     string   // ID
-	Term       uint64
-	Detect     time.Duration
+	// Term is the group's Raft term on this host.
+	Term uint64
+	// Detect is the failure detection time that is in effect.
+	Detect time.Duration
 }
 
 // Question asks a host what may run there.
@@ -99,28 +115,33 @@ type Question struct {
 	// Age is how long ago the caller began to ask. On an unmanaged host, and with Probe on any, older probes do not count.
 	Age   time.Duration `json:"age,omitempty"`
 	Probe bool          `json:"probe,omitempty"`
-	// Leaver is the ID of a caller that shuts down, and EndsQuorum says that the quorum ends with it; see [Group.Leave].
-	Leaver     string `json:"leaver,omitempty"`
-	EndsQuorum bool   `json:"deserts,omitempty"`
+	// Leaver is the ID of a caller that shuts down. The callee then fills in only the fields of [Answer] for that case.
+	Leaver string `json:"leaver,omitempty"`
+	// EndsQuorum says that the quorum ends with that caller, so that a holder with fencing must stop its service while
+	// the log can still record the stop.
+	EndsQuorum bool `json:"deserts,omitempty"`
 }
 
 // Answer is a host's present knowledge of itself.
 type Answer struct {
-	Runs     []Run `json:"runs,omitempty"`
+	// Runs is all that may run on the host, including what its record leaves out.
+	Runs []Run `json:"runs,omitempty"`
+	// Unprobed has the items whose state the host has not found out since its start.
 	Unprobed []Run `json:"unprobed,omitempty"`
 	Doubted  []Run `json:"doubted,omitempty"` // no probe within [Question].Age has found them stopped
 
 	// These answer a member that leaves.
-	Leaves   bool     `json:"leaves,omitempty"`
-	Absent   []string `json:"absent,omitempty"`   // IDs, see [Peer]
+	Leaves   bool     `json:"leaves,omitempty"`   // the callee shuts down too
+	Absent   []string `json:"absent,omitempty"`   // the IDs of the members that it knows to be down
 	Stopping bool     `json:"stopping,omitempty"` // the log will soon have a stop for which this host would be fenced
 }
 
 // Order says whom to fence, and why.
 type Order struct {
-	Host   Identity `json:"host"`
-	Term   uint64   `json:"term"`
-	Reason string   `json:"reason"`
+	Host Identity `json:"host"`
+	// Term is the term of the leader that needs the proof. A fence hook gets it, together with Reason.
+	Term   uint64 `json:"term"`
+	Reason string `json:"reason"`
 	// Tested is set if a device for that host is known to be wrong. Then only one that has passed its test will do.
 	Tested bool `json:"tested,omitempty"`
 	// IsNeeded reports false once another group's fence is in the log. It is nil on a member that fences for the leader.
@@ -129,7 +150,10 @@ type Order struct {
 
 // Handler is a group's end of the calls of [Members].
 type Handler interface {
+	// Answer says what may run on this host. It does not block.
 	Answer(Question) Answer
+	// FenceHere fences with this host's device, for a leader whose own attempt has failed.
 	FenceHere(context.Context, Order) error
+	// ConfirmHere applies an operator's confirmation that is about this host.
 	ConfirmHere(context.Context) error
 }

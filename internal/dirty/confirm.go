@@ -9,6 +9,10 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
+// This file applies `vipd confirm-stopped`: an operator's statement that the service does not run on a host. That is
+// the weakest proof, so the host's own knowledge comes first. A host on which vipd runs applies the confirmation
+// itself, and only to its failed stops. Another host writes it into the record only if that host is down.
+
 // ErrUnknownHost is the error of [Group.Confirm] for a host that is no member, and not on record.
 var ErrUnknownHost = errors.New("no such host")
 
@@ -32,6 +36,7 @@ func (g *Group) Confirm(ctx context.Context, who string) (changed bool, err erro
 		if (s.Name != who && s.ID != who) || (s.ID == self.ID && slices.ContainsFunc(g.keeper.ownRuns(), concerns)) {
 			continue
 		}
+		// The group's leader may be running the service rightfully, so its present run is never confirmed away.
 		covers := func(r Run) bool { return concerns(r) && (r.Group != g.name || r.Left || s.ID != scope.Leader) }
 		known = true
 		if s.unreleased || s.peer.Unmanaged || Untag(s.peer.StopFailure) != "" || slices.ContainsFunc(s.record.Runs, covers) {
@@ -69,6 +74,8 @@ func (g *Group) confirmOn(ctx context.Context, s suspect, p proof) (done bool, e
 	there := "run the command on " + s.Name
 	a, earlier, err := g.ask(ctx, s, Question{})
 	switch {
+	// A host that the cluster's leader hears is not down, even if this one cannot reach it. The confirmation is then
+	// refused.
 	case err != nil:
 		return g.daemon.Runs(ctx, s.ID), hint.New("vipd runs on "+s.Name+", and does not answer this host", there+", or power it off")
 	case earlier:

@@ -8,6 +8,8 @@ import (
 	"strings"
 )
 
+// This file translates between the records and what members of earlier releases report.
+//
 // Releases up to 0.4.0 have no records. They know three things instead, which this release keeps telling them and
 // counts as evidence: the unreleased holders in each group's log, a failed OCF stop in the member's record, and the OCF
 // resources in the readiness report.

@@ -7,11 +7,16 @@ import (
 	"github.com/vipd/vipd/internal/watchdog"
 )
 
-// This file has the successor's part of the proof by watchdog; see watchdog.go.
+// This file has the successor's part of the proof by watchdog (model/watchdog.pml); watchdog.go has the dirty host's.
+//
+// A record with a timeout promises that its host feeds the watchdog only while it has the group's lease. So if this
+// host has had that lease for [watchdog.Wait] of the timeout, the other has stopped the service or has been reset. An
+// expiry is the wait for that moment.
 
 // expiry is the wait for the watchdog of a host. It holds for one version of that host's record, and one term.
 type expiry struct {
 	proof
+	// due is when the proof becomes valid.
 	due time.Time
 }
 
@@ -57,6 +62,8 @@ func (g *Group) watch(ctx context.Context, list []*suspect, want Run) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	// A wait goes on only in the same term and for the same report. Otherwise the host may have had the lease in
+	// between, and fed its watchdog.
 	for id, e := range expiries {
 		if begun := g.expiries[id]; begun.term == e.term && begun.record.Report == e.record.Report {
 			expiries[id] = begun
@@ -68,7 +75,8 @@ func (g *Group) watch(ctx context.Context, list []*suspect, want Run) {
 // expire turns the waits that are over into proofs. No other host can have had the lease within one term.
 func (g *Group) expire() {
 	now := time.Now()
-	term := g.daemon.Lease() // read after the time
+	// The lease is read after the time, which shows that it was still held when the wait was over.
+	term := g.daemon.Lease()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for id, e := range g.expiries {

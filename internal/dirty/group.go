@@ -15,6 +15,12 @@ import (
 	"github.com/vipd/vipd/internal/watchdog"
 )
 
+// This file is the interface of the records to one group: its agent reports what may run on this host, and asks what
+// keeps it from starting. The record itself belongs to the host, and so to the [Keeper].
+//
+// To mark a host is to record it as dirty for all that it is about to start. A group is exclusive if the log has all
+// that may run in it; otherwise the log has only its failed stops.
+
 // Daemon is what a [Group] needs of the daemon that it runs in. Package daemon/internal/service implements it.
 type Daemon interface {
 	// Defers reports whether a silent host is not to be fenced yet, given [Members.Outage]. It does not block.
@@ -42,16 +48,22 @@ type Daemon interface {
 
 // Group is one group's access to the records. Its methods are safe for concurrent use.
 type Group struct {
+	// name is "" for the default group.
 	name    string
 	keeper  *Keeper
 	members Members
 	daemon  Daemon
 
-	mu       sync.Mutex
-	surveyed map[string]proof  // by ID: what a fence of that host would prove
-	proofs   []*proof          // not recorded yet
-	expiries map[string]expiry // by ID
-	proved   wait.Signal
+	mu sync.Mutex
+	// surveyed has, by ID, what a fence of each host of the last survey would prove. It is fixed before the fence,
+	// because what the host records afterwards may be from a later boot.
+	surveyed map[string]proof
+	// proofs has the fences and expired watchdogs that are not in the logs yet.
+	proofs []*proof
+	// expiries has, by ID, the running waits for other hosts' watchdogs.
+	expiries map[string]expiry
+	// proved wakes [Group.Run] for a new element of proofs.
+	proved wait.Signal
 }
 
 // Group adds a group, which [Group.End] must remove before another of that name is added.
@@ -86,10 +98,13 @@ var errOldPromise = hint.New("the cluster's leader runs an earlier version of vi
 
 // publish arms the watchdog, if the group has one, and writes the last report to the log.
 func (g *Group) publish(ctx context.Context) ([]Record, error) {
+	// The device comes first: a successor trusts a timeout in the record, so it must be true once it is there.
 	if err := g.guard(); err != nil {
 		return nil, err
 	}
 	all, err := g.keeper.sync(ctx)
+	// A leader of an earlier release takes no write. Without a record for this term, successors go by the group's log,
+	// and the start is safe. A record for this term is believed, so it must not say "stopped" or promise a reset.
 	if errors.Is(err, ErrEarlierRelease) && g.keeper.outdated() {
 		r := g.keeper.ownIn(g.keeper.Records())
 		fenceable := slices.ContainsFunc(r.Runs, func(run Run) bool { return run.Group == g.name && run.Watchdog == 0 })

@@ -2,6 +2,9 @@ package dirty
 
 import "errors"
 
+// This file has the types in which a host describes its own resources. A resource is an item of the key services (a
+// systemd unit or an OCF resource), or else whatever the hooks start.
+
 // State is what a host knows about a resource of its own.
 type State int
 
@@ -16,7 +19,9 @@ const (
 type Item struct {
 	State   State
 	Failure string // why its last stop has failed, as a sentence that names it; only with MayRun
-	OCF     bool
+	// OCF says that the item is an OCF resource. Nothing announces the start of one, so its state is only known from
+	// probes.
+	OCF bool
 }
 
 // ErrNoHook is the result of a change of role for which no hook has run. A reload may have removed it at the last moment.

@@ -18,28 +18,51 @@ import (
 	"github.com/vipd/vipd/internal/watchdog"
 )
 
+// This file keeps this host's record in the cluster's log up to date, and writes proofs into the records of others.
+//
+// Every write is a compare-and-set on [Record.Number]. A write that has timed out may still be committed later, so the
+// keeper never assumes that it has failed. Before a start, it needs a committed record that no write in flight can
+// replace: otherwise an old "clean" could arrive after the mark, and let another host start too.
+
 // Keeper keeps this host's record in the log in line with what its groups report. Its methods are safe for concurrent
 // use.
 type Keeper struct {
-	log           Log
+	log Log
+	// boot and process identify this boot and this process in the records that it writes.
 	boot, process string
 	turn          chan struct{} // semaphore: held while the own record is written
-	due           wait.Signal
-	guard         *watchdogGuard
-	obstacles     wait.Broadcast // see [Group.Obstacle]
-	off           atomic.Pointer[Off]
+	// due wakes [Keeper.Run] after a change of own.
+	due wait.Signal
+	// guard is the host's watchdog, which all groups share.
+	guard *watchdogGuard
+	// obstacles is sent when the watchdog has failed, which makes this host ineligible.
+	obstacles wait.Broadcast
+	// off is the last proof that the peer in a pair has been off; nil if there was none.
+	off atomic.Pointer[Off]
 
-	mu        sync.Mutex
-	own       own
-	groups    map[string]*Group
-	seen      []Record // from the leader and from callers; newer than the local copy, or else ignored
-	basis     Record   // the last own record that own reflects
-	read      bool     // the leader has answered this process
-	attempted uint64   // the highest Number that this process has sent
+	mu sync.Mutex
+	// own is what may run on this host. The log's record follows from it.
+	own own
+	// groups has the groups by name. Each group that has a part in own is among them.
+	groups map[string]*Group
+	// seen has records from the leader's answers and from callers. One counts only while it is newer than this host's
+	// copy of the log, which may lag.
+	seen []Record
+	// basis is the last version of the own record that was applied to own. Its Number only grows.
+	basis Record
+	// read says that the leader has answered this process. Until then the keeper writes nothing, since it could
+	// overwrite what an earlier process has left running.
+	read bool
+	// attempted is the highest Number that this process has sent. While the record has a lower one, that write may
+	// still arrive.
+	attempted uint64
 
-	endedClean string // the log's note may not be on the disk yet
+	// endedClean names an earlier process that has ended with nothing running. It repeats the note in [Log.EndedClean],
+	// which may not be on the disk yet.
+	endedClean string
 
-	leaving        bool                 // see [Group.Leave]
+	// leaving says that this host shuts down, and has begun [Group.Leave].
+	leaving        bool
 	leavers        map[string]time.Time // when each member has last said that it leaves
 	quorumEndHeard time.Time            // when a leaving member has last said that the quorum ends with it
 }
@@ -70,6 +93,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 	scope := time.NewTicker(scopeInterval)
 	defer scope.Stop()
 	for ctx.Err() == nil {
+		// The channel is taken first, so that a change during the writes below is not missed.
 		changed := k.log.Changed()
 		var later <-chan time.Time
 		if k.outdated() {
@@ -143,7 +167,8 @@ func (k *Keeper) flush(ctx context.Context) error {
 	return nil
 }
 
-// change calls f under the lock, and has the result written.
+// change calls f under the lock, and has the result written. It reads the VIPs and hosts of the groups in only, or of
+// all, before and after: f may end a group, whose left run needs the last ones, or add a group that has none yet.
 func (k *Keeper) change(f func(*own), only ...string) {
 	k.mu.Lock()
 	k.rescope(only...)
@@ -220,6 +245,7 @@ func (k *Keeper) next(r Record) *Record {
 	runs := k.own.runs(false)
 	k.own.noteTenures(runs)
 	unchanged := reflect.DeepEqual(runs, r.Runs) && maps.Equal(k.own.tenures, r.Tenures)
+	// Equal contents are not enough while something may run: an outstanding write could still replace the record.
 	final := r.Process == k.process && k.attempted <= r.Number
 	if unchanged && (len(runs) == 0 || final) {
 		return nil
@@ -227,6 +253,7 @@ func (k *Keeper) next(r Record) *Record {
 	self := k.log.Self()
 	self.Boot = k.boot
 	self.Process = k.process
+	// The machine has joined again. The groups' logs still know it by its old ID.
 	if r.ID != self.ID {
 		r.Former = r.ID
 	}
@@ -245,10 +272,12 @@ func (k *Keeper) follow(r Record) {
 	}
 	k.basis = r
 	switch {
+	// The host has not written since, so whatever is missing was removed by another host's proof.
 	case r.Report == before.Report:
 		proved := func(run Run) bool {
 			return slices.ContainsFunc(before.Runs, run.sameTenure) && !slices.ContainsFunc(r.Runs, run.sameTenure)
 		}
+		// A confirmation or an expired watchdog may be mistaken, so it does not excuse what this host sees running.
 		if r.Presumed > before.Number {
 			k.own.acceptProof(proved)
 		} else {
@@ -265,6 +294,7 @@ func (k *Keeper) inherit(r Record) {
 		k.own.tenures[group] = cmp.Or(k.own.tenures[group], term)
 	}
 	k.guard.due.Send() // it drops those of the groups without fencing
+	// That process has stopped everything, and only lacked a quorum to say so.
 	if r.Process == cmp.Or(k.endedClean, k.log.EndedClean()) {
 		return
 	}
@@ -303,6 +333,8 @@ func (k *Keeper) sync(ctx context.Context) ([]Record, error) {
 			}
 		}
 		k.mu.Unlock()
+		// The first attempt always asks the leader, even with nothing to write. A survey relies on that: it must read
+		// the other records after its own mark is committed.
 		if next == nil && attempt > 0 {
 			return all, nil
 		}
@@ -326,6 +358,8 @@ func (k *Keeper) clear(ctx context.Context, p proof) error {
 	covers := p.covers
 	covered := filter(read.Runs, covers)
 	proved := func(r Run) bool { return covers(r) && slices.ContainsFunc(covered, r.sameTenure) }
+	// A lost compare-and-set returns the newer record. The proof is applied to that as long as it is of the same boot
+	// and, for an exact proof, has no new report.
 	r := read
 	for attempt := 0; r.sameBoot(read.Writer) && (!p.exact || r.Report == read.Report) && slices.ContainsFunc(r.Runs, proved); attempt++ {
 		if attempt == maxWrites {
@@ -360,6 +394,8 @@ func (k *Keeper) answer(q Question) (a Answer) {
 		if k.log.Self().owns(q.Yours) {
 			k.follow(q.Yours)
 		}
+		// The group's log has this host as an unreleased holder, of which the record may know nothing: an earlier
+		// release may have run here. So the service counts as running until a stop is verified.
 		if q.Held != nil {
 			o.inherit([]Run{{Group: *q.Held, Service: true}}, false)
 		}

@@ -11,6 +11,9 @@ import (
 
 // This file lets a holder record its stop when a whole site shuts down (model/shutdown.pml). Without that record it
 // would be fenced if it booted late.
+//
+// A leaver is a member whose daemon is shutting down. Its vote may be the last that the log needs, so it asks the other
+// members first, and stays until the holders have stopped their services and have written that.
 
 const (
 	// leaveLimit is how long a member keeps its vote for the stops of others. It fits into the unit's TimeoutStopSec.
@@ -26,6 +29,7 @@ func (g *Group) Leave(ctx context.Context, urgent func() bool) {
 	k.mu.Lock()
 	k.leaving = true // before the first question, so that of two members that leave, one knows of the other
 	k.mu.Unlock()
+	// Without a tenure, no group has fencing, and a missing record costs nothing.
 	if !slices.ContainsFunc(k.Records(), func(r Record) bool { return len(r.Tenures) > 0 }) {
 		return
 	}

@@ -7,12 +7,19 @@ import (
 	"slices"
 )
 
-// A host that has been off is clean in all groups at once (model/fence.pml).
+// This file has the proof that a host has been switched off, which makes it clean in all groups at once
+// (model/fence.pml).
+//
+// Among three hosts, that proof is written to the log at once. A pair has no quorum until the survivor has taken over,
+// so the proof is kept in memory and written afterwards. It stays valid until the next contact with the peer, which
+// cannot start anything before that.
 
 // Off says that the other host of a pair has been off since its last contact, and so after all that it has recorded.
 type Off struct {
-	ID       string
-	Presumed bool        // see [Record]
+	// ID is the peer's member ID.
+	ID string
+	// Presumed says that the proof is an operator's confirmation, and not the word of a device.
+	Presumed bool
 	Holds    func() bool // there has been no contact since; it does not block
 }
 
@@ -60,6 +67,7 @@ func (k *Keeper) recordOff(ctx context.Context) (err error) {
 		return nil
 	}
 	for _, r := range k.dirtyRecords(off.ID) {
+		// This is checked after the record was read. A record from after a new contact must not be cleared.
 		if off.Holds() {
 			err = errors.Join(err, k.clear(ctx, proof{record: r, covers: anyRun, presumed: off.Presumed}))
 		}

@@ -8,9 +8,19 @@ import (
 	"time"
 )
 
+// This file computes what may run on this host from the reports of its groups' agents. It does no I/O, and the keeper's
+// lock guards all of it.
+//
+// Each running group has a part, which holds its agent's last report. A run that no agent reports on any more is called
+// left: its group has ended, a reload has moved its item, or an earlier process has recorded it. A left run stays on
+// record until an agent knows the state of its resources, or there is other proof. Forgetting it would let another host
+// start a resource that still runs here.
+
 // Report is what a group's agent knows about its own host.
 type Report struct {
-	Term    uint64
+	// Term is the term of the group's last lease on this host.
+	Term uint64
+	// Service is the state of what the hooks start.
 	Service State
 	Failure string          // why the hook that had to stop the service has failed
 	Items   map[string]Item // an item that is no longer in it was verified stopped
@@ -30,6 +40,7 @@ type Report struct {
 // part is the state of one group on this host.
 type part struct {
 	Report
+	// addresses and hosts identify the group's resources after a rename: some of its VIPs, and the sorted keys of seen.
 	addresses, hosts []string
 	seen             map[string]time.Time // when each of hosts last had the group
 	recorded         bool                 // what runs is for the log, even if the group is no longer exclusive
@@ -37,8 +48,11 @@ type part struct {
 	wasFenced        bool                 // this host was fenced for what runs, and has stayed on
 	awaited          bool                 // another host waits for the stop of what runs
 
-	watchdog time.Duration // see [Run]
-	markedAt time.Time     // of the last report that has found it unmarked
+	// watchdog is the timeout of the watchdog that is armed for the group; 0 if none is.
+	watchdog time.Duration
+	// markedAt is when the group was last marked, or while it is unmarked the time of its last report. Probes on other
+	// hosts count for a start only if they are newer.
+	markedAt time.Time
 }
 
 // running returns what the agent says may run.
@@ -57,7 +71,7 @@ func (p *part) running(group string) Run {
 	return r
 }
 
-// claimed is running, and all that a marked host may start.
+// claimed returns what may run, and for a marked host also all that it may start at any moment.
 func (p *part) claimed(group string) Run {
 	r := p.running(group)
 	if p.Marked {
@@ -80,11 +94,13 @@ type own struct {
 	left    []Run           // what no agent reports on: of an ended group, a moved item, or an earlier process
 	stopped map[string]bool // the items, and by [Run.serviceKey] the services, whose earlier runs are over
 
-	reset     map[string]bool   // the items after whose failed stop the watchdog has reset this host
-	releasing map[string]bool   // the groups whose guards the log must lose
-	tenures   map[string]uint64 // see [Record]
+	reset     map[string]bool // the items after whose failed stop the watchdog has reset this host
+	releasing map[string]bool // the groups whose guards the log must lose
+	// tenures has, for each group with fencing, the last term with a run on record. It becomes [Record.Tenures].
+	tenures map[string]uint64
 }
 
+// newOwn returns the state of a host that knows of no run.
 func newOwn() own {
 	return own{parts: make(map[string]*part), stopped: make(map[string]bool), reset: make(map[string]bool), tenures: make(map[string]uint64)}
 }
@@ -96,6 +112,7 @@ func (o *own) update(group string, r Report) {
 		p = &part{seen: make(map[string]time.Time)}
 		o.parts[group] = p
 	}
+	// What the new report no longer covers must be kept before the old report is replaced.
 	o.leave(group, r)
 	if !p.recorded { // only the failure keeps the run on record, and the earlier items stop after the failed one
 		p.inherited = p.running(group).Failure
@@ -104,6 +121,7 @@ func (o *own) update(group string, r Report) {
 		p.markedAt = time.Now()
 	}
 	p.Report = r
+	// Once nothing runs, or a new start is intended, all that was noted about the old run is over.
 	if idle := p.running(group).empty(); idle || r.Marked {
 		p.inherited = ""
 		p.wasFenced = false
@@ -176,6 +194,8 @@ func (p *part) takeOver(group string, r *Run) {
 		r.Items = filter(r.Items, func(name string) bool { return p.Items[name].State != Stopped })
 		return
 	}
+	// runs says whether the group has taken over anything that may still run. It then also takes over the left run's
+	// guard, its place in the log and its failure.
 	runs := false
 	renamed := p.Marked && p.Service == MayRun && !p.Presumed && overlap(r.Addresses, p.addresses)
 	sameGroup := r.Group == group
@@ -233,7 +253,8 @@ func (o *own) inherit(runs []Run, rebooted bool) {
 	o.settle()
 }
 
-// acceptFence accepts a fence for some runs. It does not count for a group whose lease this host has.
+// acceptFence accepts a fence for some runs. It does not count for a group whose lease this host has. A host that has
+// outlived its fence then stops reporting those runs, or it would be fenced again and again.
 func (o *own) acceptFence(proved func(Run) bool) {
 	for group, p := range o.parts {
 		if r := p.running(group); !r.empty() && !p.Serves && proved(r) {
@@ -259,7 +280,8 @@ func (o *own) lists(items []string) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(o.parts)), func(p *part) bool { return overlap(p.Listed, items) })
 }
 
-// runs returns what the log must have. With live, it says which groups serve, and leaves out nothing.
+// runs returns what the log must have. With live, it says which groups serve, and leaves out nothing. The guards that a
+// reload is releasing are left out, so that the log loses them before the device does.
 func (o *own) runs(live bool) []Run {
 	all := o.all(live)
 	for i, r := range all {
@@ -270,6 +292,8 @@ func (o *own) runs(live bool) []Run {
 	return all
 }
 
+// all returns the runs with the guards that are in force. Unless live is set, it leaves out what a group that is not
+// exclusive runs without a failure.
 func (o *own) all(live bool) (all []Run) {
 	for _, group := range slices.Sorted(maps.Keys(o.parts)) {
 		p := o.parts[group]
@@ -332,6 +356,7 @@ func (p *part) rescope(addresses, hosts []string) {
 	if len(addresses) > 0 {
 		p.addresses = addresses[:min(len(addresses), maxAddresses)]
 	}
+	// Hosts are forgotten only while nothing runs, since one of them may still have an item of the run in its file.
 	if p.running("").empty() {
 		maps.DeleteFunc(p.seen, func(_ string, at time.Time) bool { return time.Since(at) >= rolloutTime })
 	}

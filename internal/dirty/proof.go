@@ -11,16 +11,29 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
+// This file writes the proofs that other hosts are clean, and tells a fence in progress whether it is still needed.
+//
+// A proof is about the record as it was read before the fence or the confirmation. It must not clear the record as it
+// is afterwards: the host may have booted and started the service again in between.
+
 // proof is somebody else's proof that a host was clean when its record was read.
 type proof struct {
-	id     string
+	// id is the member ID of the host.
+	id string
+	// record is the host's record as it was read. Only its runs can be cleared.
 	record Record
+	// covers selects the runs that the proof is about.
 	covers func(Run) bool
 	term   uint64 // the group's term at that time
-	exact  bool   // it is void if the host has written since
+	// exact says that the proof is void if the host has written since. That is needed for a watchdog, whose guard the
+	// host may have released.
+	exact bool
 
-	former   string // see [suspect]
-	presumed bool   // see [Record]
+	// former is the ID under which the group's log has the host, if it has joined again since; otherwise "".
+	former string
+	// presumed says that nobody has seen the host go off: the proof is a confirmation or an expired watchdog. If the
+	// host returns and finds its resources running, it records them again.
+	presumed bool
 }
 
 // proof returns the proof that s is clean for what covers selects.
@@ -28,7 +41,8 @@ func (s suspect) proof(covers func(Run) bool, term uint64) proof {
 	return proof{id: s.ID, former: s.former, record: s.record, covers: covers, term: term}
 }
 
-// recordRelease removes a host from the group's unreleased holders.
+// recordRelease removes a host from the group's unreleased holders. It does so under both IDs of a machine that has
+// joined again.
 func (g *Group) recordRelease(ctx context.Context, p proof) error {
 	if p.former != "" {
 		if err := g.members.Acquit(ctx, p.former, p.term); err != nil {
@@ -140,7 +154,8 @@ func (g *Group) CancelOnProof(ctx context.Context, id string) (_ context.Context
 	}
 }
 
-// IsProvedSinceSurvey reports whether the log has lost what the last survey found against a host.
+// IsProvedSinceSurvey reports whether the log has lost what the last survey found against a host. It asks the cluster's
+// leader, since this host's copy may lag. In doubt it reports false.
 func (g *Group) IsProvedSinceSurvey(ctx context.Context, id string) bool {
 	g.mu.Lock()
 	surveyed := g.surveyed[id]

@@ -11,13 +11,20 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
+// This file finds the hosts that keep this one from starting a group's service.
+//
+// A survey first commits this host's own record as dirty, and then reads those of the others. Of two hosts that do so,
+// at least one sees the other. A host with evidence against it is a suspect. The survey asks each suspect, whose answer
+// about itself is newer than its record, and returns a finding for each that may still be dirty. The agent decides from
+// the findings whether to wait or to fence.
+
 // Finding is what a survey has found out about a host that may be dirty.
 type Finding int
 
 // The findings. With all but Unverified, the host is dirty.
 const (
 	Silent     Finding = iota // it neither answers nor acknowledges heartbeats, or is no member
-	Returning                 // it is silent, and gets more time, see [Daemon.Defers]
+	Returning                 // it is silent, and gets more time before it is fenced
 	Mute                      // it acknowledges heartbeats, and does not answer
 	Stopping                  // it answers, and has not stopped yet
 	Failed                    // it answers that its stop has failed
@@ -62,6 +69,7 @@ func (s suspect) failure() string {
 	return cmp.Or(firstFailure(s.runs), Untag(s.peer.StopFailure))
 }
 
+// onRecord reports whether any log has evidence that the host is dirty.
 func (s suspect) onRecord() bool { return s.unreleased || len(s.runs) > 0 || s.failure() != "" }
 
 // gather returns all other hosts that are members or on record. Unless all is set, only failed stops count.
@@ -75,6 +83,7 @@ func (g *Group) gather(records []Record, unreleased []Identity, want Run, all bo
 		return list[i]
 	}
 	self := g.keeper.log.Self()
+	// A holder that has joined again is one machine under two IDs. It is asked and fenced under the new one.
 	for _, id := range unreleased {
 		if i := slices.IndexFunc(records, func(r Record) bool { return r.Former == id.ID }); i < 0 {
 			of(id).unreleased = true
@@ -114,6 +123,8 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 	unreleased = slices.DeleteFunc(slices.Clone(unreleased), func(id Identity) bool { return !slices.Contains(scope.Unreleased, id) })
 	want, report := g.want()
 	records := g.keeper.Records()
+	// current says that records are the leader's, as of this host's mark. Only then do all runs count, and not just the
+	// failed stops.
 	current := false
 	if report.Exclusive {
 		if err := g.members.AwaitState(ctx); err != nil {
@@ -131,9 +142,12 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 	if err != nil {
 		return nil, err
 	}
+	// A wait for a watchdog must not begin on a stale record, whose host may have released the guard since.
 	if current {
 		g.watch(ctx, list, want)
 	}
+	// A member that is up is asked about OCF resources even with a clean record: one may run there, and not be probed
+	// yet.
 	list = slices.DeleteFunc(list, func(s *suspect) bool {
 		needsProbe := s.peer.ID != "" && !s.peer.Absent && report.Exclusive && hasOCF(report.Items)
 		return !s.onRecord() && !needsProbe
@@ -231,6 +245,7 @@ func hasOCF(items map[string]Item) bool {
 func (g *Group) examine(ctx context.Context, s suspect, want Run, since time.Time, probe bool) *Host {
 	scope := g.members.Scope()
 	h := &Host{Identity: s.Identity, Failure: s.failure(), Limit: answerLimit + scope.Detect}
+	// A host that is no member cannot be asked, and so is Silent.
 	if s.peer.ID == "" {
 		return h
 	}
@@ -256,6 +271,8 @@ func (g *Group) examine(ctx context.Context, s suspect, want Run, since time.Tim
 	case len(serving) > 0:
 		h.Finding = Serving
 		h.Limit = 0
+		// Two groups that want the same item each withdraw their mark. The one with the later name waits longer, so
+		// that they do not collide again.
 		if serving[0].Group < g.name {
 			h.Limit = briefAnswer
 		}
@@ -290,6 +307,7 @@ func (g *Group) unanswered(s suspect, h *Host) *Host {
 		h.Finding = Mute
 	case heard:
 		h.Finding = Unverified
+	// A silent host with a clean record needs no proof.
 	case !s.onRecord():
 		return nil
 	case g.daemon.Defers(s.Identity, lasted, led):

@@ -35,10 +35,12 @@ var errRearming = errors.New("the watchdog is getting its new settings")
 type watchdogGuard struct {
 	host watchdog.Host
 	log  *zap.Logger
-	due  wait.Signal
+	// due wakes [Keeper.RunWatchdog] after a change of the runs or the settings.
+	due wait.Signal
 
-	turn   chan struct{} // semaphore: held during a step; guards the next three
-	timer  *watchdog.Timer
+	turn  chan struct{} // semaphore: held during a step; guards the next three
+	timer *watchdog.Timer
+	// unfed says that the last step has withheld the feed for lack of a lease.
 	unfed  bool
 	logged string // the last failure in the log
 
@@ -112,6 +114,8 @@ func (k *Keeper) syncWatchdog() (again time.Duration, err error) {
 		}
 		return again, err
 	}
+	// There is one device for all groups. A single guarded run without its lease must lead to the reset, because that
+	// group's successor counts on it.
 	fed, failed := g.timer.Feed(func() bool {
 		return !slices.ContainsFunc(guarded, func(r Run) bool {
 			owner := groups[r.Group]
@@ -147,6 +151,7 @@ func (k *Keeper) placeGuards() error {
 	var refusal error
 	switch note := g.timer.Note(); {
 	case len(needed) == 0 || (note.Actual > 0 && note.Settings == settings):
+	// Arming with other settings stops the device for a moment, which would break the promise of the guards in force.
 	case !idle:
 		needed = nil
 		refusal = errRearming
@@ -169,6 +174,8 @@ func (k *Keeper) placeGuards() error {
 	if len(runs) == 0 {
 		return refusal
 	}
+	// The note is written before the runs count as guarded, so that the next process knows of each guard that the log
+	// may have.
 	text, _ := json.Marshal(runs) // it has nothing that could fail
 	if err := g.timer.Keep(text); err != nil || len(needed) == 0 {
 		return cmp.Or(err, refusal)
@@ -236,7 +243,8 @@ func (k *Keeper) reviewGuards(armed watchdog.Settings) (needed []string, setting
 	return needed, settings, len(guarded) == 0
 }
 
-// endReleases lifts the released guards once the log no longer has them.
+// endReleases lifts the released guards once the log no longer has them. It waits until no write is outstanding, since
+// a late one could bring a guard back.
 func (k *Keeper) endReleases() {
 	latest := k.ownIn(k.Records())
 	k.mu.Lock()

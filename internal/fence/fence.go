@@ -18,14 +18,17 @@ import (
 
 // Device is the key fencing of one group. It is not modified once it is in use.
 type Device struct {
-	Agent   string              `json:"agent"` // an absolute path
+	Agent string `json:"agent"` // an absolute path
+	// Common has the parameters for all targets. Those of a target override them.
 	Common  Settings            `json:"common"`
 	Targets map[string]Settings `json:"targets"` // by member name
 
-	// Timeout is as the file has it; see [Device.CallTimeout].
+	// Timeout is fencing.timeout. If the file does not set it, IsDefaultTimeout is true, and an agent that allows
+	// itself more time gets that.
 	Timeout          time.Duration `json:"-"`
 	IsDefaultTimeout bool          `json:"-"`
-	PriorityDelay    time.Duration `json:"-"` // 0 unless it is set
+	// PriorityDelay is the pause between the turns in which the hosts of a pair may fence; 0 unless it is set.
+	PriorityDelay time.Duration `json:"-"`
 	// AgentLimit returns the longest [Metadata.Limit] of the targets, once the metadata has been read. It may be nil.
 	AgentLimit func() time.Duration `json:"-"`
 }
@@ -100,6 +103,7 @@ func (c Call) Input() (input string, clean func(output string) string, err error
 	}
 	var lines strings.Builder
 	for i, p := range all {
+		// Each parameter is checked again here, since a line break in a value could add an action of its own.
 		if err := cmp.Or(CheckName(p.Name), p.CheckValue()); err != nil {
 			return "", nil, fmt.Errorf("a parameter of the fence agent %w", err)
 		}

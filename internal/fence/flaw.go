@@ -6,6 +6,9 @@ import (
 	"strings"
 )
 
+// This file recognizes the fence agents whose success does not mean that the host is off. vipd takes a fence as proof
+// that the service has stopped, and never sends the action on, so it cannot rely on those.
+
 // Flaw is why an agent is unfit for vipd.
 type Flaw int
 

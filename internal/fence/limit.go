@@ -5,6 +5,10 @@ import (
 	"time"
 )
 
+// This file estimates for how long a fence can take effect. An agent that is killed at a timeout may already have sent
+// its request, so the time that matters is the one that the agent allows the device. It follows from the standard
+// timeout parameters, and their defaults in the agent's metadata.
+
 // Limit returns how long the agent allows itself for an [Off] with those parameters, of which later ones prevail.
 // It is 0 for an agent without the usual timeouts.
 func (m Metadata) Limit(params []Param) time.Duration {
@@ -16,6 +20,7 @@ func (m Metadata) Limit(params []Param) time.Duration {
 	return seconds("delay") + seconds("login_timeout") + seconds("power_wait") + seconds("power_timeout")*3/2
 }
 
+// valueOf returns the last value that params give a parameter, or else the agent's default.
 func (m Metadata) valueOf(name string, params []Param) (value string) {
 	for _, p := range m.Parameters {
 		if spelling(p.Name) == name {

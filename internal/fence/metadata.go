@@ -10,6 +10,10 @@ import (
 	"github.com/vipd/vipd/internal/services/agentxml"
 )
 
+// This file checks the configured parameters against an agent's metadata, the XML in which it lists its parameters and
+// actions. An agent ignores a name that it does not know, so a typing error would only show when a fence fails or hits
+// the wrong machine. Many parameters have an old and a present name, and both are accepted.
+
 // Metadata is what an agent says about itself.
 type Metadata agentxml.Metadata
 

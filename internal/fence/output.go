@@ -10,6 +10,9 @@ import (
 	"strings"
 )
 
+// This file interprets what a fence agent prints, and makes it safe to show. The output goes into the log and the
+// status, and agents often repeat their parameters in it, including passwords.
+
 // Hidden replaces a value that must not be shown.
 const Hidden = "…"
 

@@ -13,6 +13,10 @@ import (
 	"github.com/vipd/vipd/internal/services/paramfile"
 )
 
+// This file says which parameters may be passed to a fence agent. They become name=value lines on its standard input,
+// where the action is just another line. So it refuses all that could change the action, or make the agent succeed
+// while the host stays on.
+
 // Param is a parameter of an agent.
 type Param struct {
 	Name  string `json:"name"`
@@ -74,8 +78,8 @@ func (p Param) CheckValue() error {
 // bare returns a value as the agents' library reads it.
 func bare(value string) string { return strings.Trim(value, `" `) }
 
-// Identity returns what selects a machine among a target's parameters, in a form that is equal for the same
-// machine. It is empty if nothing does.
+// Identity returns what selects a machine among a target's parameters, in a form that is equal for the same machine. It
+// is empty if nothing does. Two targets with the same identity are a mistake, since one fence would hit the wrong host.
 func Identity(params []Param) string {
 	var parts []string
 	for _, p := range params {

@@ -6,18 +6,26 @@ import (
 	"time"
 )
 
+// This file declares how hosts tell each other of fences that may still take effect. A device can carry out a request
+// after its agent has failed or was killed. Until that is ruled out, the target must not take over a service. Package
+// daemon/internal/fencer keeps the requests, and acts on them.
+
 // Request is a fence whose outcome is not known yet. Its JSON is stored. It has durations, since the hosts' clocks differ.
 type Request struct {
+	// ID is random.
 	ID      string `json:"id"`
 	By      string `json:"by"`   // the name of the member that has made it
 	Host    string `json:"host"` // the ID of the target, whose name and address follow
 	Name    string `json:"name"`
 	Address string `json:"address"`
 
-	CutsPower bool          `json:"cuts_power,omitempty"`
-	Ended     bool          `json:"ended,omitempty"` // its agent or hook has
-	Age       time.Duration `json:"age"`
-	Left      time.Duration `json:"left"` // until it can no longer take effect
+	// CutsPower says that the device switches the host off, so that its success is proof for all groups.
+	CutsPower bool `json:"cuts_power,omitempty"`
+	// Ended says that the agent or hook has ended without an outcome. Otherwise it is still running.
+	Ended bool `json:"ended,omitempty"`
+	// Age is the time since the request was made, as of when it was written.
+	Age  time.Duration `json:"age"`
+	Left time.Duration `json:"left"` // until it can no longer take effect
 }
 
 // Requests has the requests of each member that has any, by its ID.

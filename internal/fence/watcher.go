@@ -8,6 +8,9 @@ import (
 	"time"
 )
 
+// This file schedules the tests of the fence devices. A test asks a device for the power state of its host, and changes
+// nothing. It finds a device that is unreachable or belongs to another machine before a failover depends on it.
+
 const (
 	// StatusInterval is the time between two tests of a device that works. A BMC is slow, and has few sessions.
 	StatusInterval = 10 * time.Minute
@@ -25,23 +28,32 @@ var ErrOff = errors.New("the target is off")
 // Watcher tests devices in the background, for as long as somebody asks for the results. Its methods are safe for
 // concurrent use.
 type Watcher struct {
+	// wake tells [Watcher.Run] that a test is waiting.
 	wake chan struct{}
 
-	mu      sync.Mutex
+	mu sync.Mutex
+	// devices has the state of each device, by the key that the caller has chosen.
 	devices map[string]*watched
 }
 
+// watched is the state of one device.
 type watched struct {
-	test     func(context.Context) error
-	asked    time.Time
-	due      time.Time
+	// test is the test that waits to be started; nil if none does.
+	test func(context.Context) error
+	// asked is when somebody last wanted the result. After [StatusInterval] without that, the device is forgotten.
+	asked time.Time
+	// due is the earliest time of the next test.
+	due time.Time
+	// busy says that a test is running.
 	busy     bool
 	again    bool // the running test began before a recheck
 	failures int  // in a row
-	retry    time.Duration
-	tested   bool
-	failure  string
-	found    Identification
+	// retry is the present pause between tests, which doubles; 0 after a test has passed.
+	retry time.Duration
+	// tested says that there is a result, and failure is its error or "". A single failure is no result yet.
+	tested  bool
+	failure string
+	found   Identification
 }
 
 // Identification says whether a device belongs to its host.
@@ -136,6 +148,7 @@ func (w *Watcher) Run(ctx context.Context) {
 	}
 }
 
+// record applies the result of a test, and schedules the next.
 func (w *Watcher) record(d *watched, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -145,6 +158,8 @@ func (w *Watcher) record(d *watched, err error) {
 		d.found = Wrong
 	}
 	switch {
+	// Once the host is silent, "off" looks plausible. It must not clear a device that has said the same of the running
+	// host.
 	case errors.Is(err, ErrOff) && d.found == Wrong:
 	case err == nil:
 		wait = StatusInterval

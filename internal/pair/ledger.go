@@ -7,36 +7,53 @@ import (
 	"time"
 )
 
+// This file has the ledger of a pair, and the pure functions that change it. Each group has a casting vote, and the
+// host that keeps it is a quorum alone. So the two hosts must never both believe that they keep the same vote.
+//
+// Each host stores its own ledger, and merges the peer's into it whenever they are in contact. Ledgers are ordered:
+// first by the term of the last takeover, and then for each vote by the number of its moves. A merge keeps the higher,
+// so a lost, late or repeated message cannot bring a vote back.
+
 // Ledger says which host keeps the casting vote of each group. It is stored and sent as JSON. Its maps are by the ID of
 // the group, and are replaced, never modified.
 type Ledger struct {
-	Voter    string          `json:"voter"` // the member ID of the casting vote
-	Hosts    [2]string       `json:"hosts"` // member IDs, sorted
-	Takeover Takeover        `json:"takeover,omitzero"`
-	Votes    map[string]Vote `json:"votes,omitempty"`
-	// Forks is set on a host whose takeover the peer has not adopted yet.
+	Voter string    `json:"voter"` // the member ID of the casting vote
+	Hosts [2]string `json:"hosts"` // member IDs, sorted
+	// Takeover is the last takeover that this host knows of. It voids all earlier moves.
+	Takeover Takeover `json:"takeover,omitzero"`
+	// Votes has the votes that differ from the default of [Ledger.Vote].
+	Votes map[string]Vote `json:"votes,omitempty"`
+	// Forks says where each log stood when this host took over. It is set until the peer has adopted that takeover, and
+	// tells which of the peer's entries must then be removed.
 	Forks map[string]Fork `json:"forks,omitempty"`
-	// Lead is how many terms a takeover adds to the time of day, see term.go. 0.6.0 drops it, and the next meeting of
-	// later releases computes it again.
+	// Lead is how many terms a takeover adds to the time of day, because the groups' terms have got ahead of the clock.
+	// 0.6.0 drops it, and the next meeting of later releases computes it again.
 	Lead uint64 `json:"lead,omitempty"`
 }
 
 // Takeover is the last time that a host took all votes. The zero value means never.
 type Takeover struct {
+	// Term orders the takeovers. One host uses odd terms and the other even ones, so two are never equal.
 	Term uint64 `json:"term"`
-	By   string `json:"by"`
+	// By is the member ID of the host that took over.
+	By string `json:"by"`
 }
 
 // Vote is the state of one casting vote since the last takeover.
 type Vote struct {
-	Moves  uint64   `json:"moves"`
-	Keeper string   `json:"keeper"`
-	Term   uint64   `json:"term"`         // it does not count in an earlier one
-	Log    Position `json:"log,omitzero"` // nor with an older log
+	// Moves counts how often the vote was given away. Of two versions, the one with more moves is the newer.
+	Moves uint64 `json:"moves"`
+	// Keeper is the member ID of the host that may use it.
+	Keeper string `json:"keeper"`
+	// Term and Log are where the giver stood. The keeper must not use the vote in an earlier term or with an older log,
+	// since the giver may have committed entries alone that would then be lost.
+	Term uint64   `json:"term"`
+	Log  Position `json:"log,omitzero"` // nor with an older log
 }
 
 // Fork is where a group's log stood at a takeover.
 type Fork struct {
+	// Log is the last entry that the host had when it took over.
 	Log  Position `json:"log"`
 	Term uint64   `json:"term"` // the host that took over has led from this term on
 }
@@ -108,9 +125,10 @@ func (l Ledger) Give(group string, term uint64, log Position) Ledger {
 
 // Log is the state of a group on this host.
 type Log struct {
-	Last    Position
-	Term    uint64
-	Leading bool // and it stays in Term
+	Last Position
+	Term uint64
+	// Leading says that this host leads the group, and stays in Term.
+	Leading bool
 }
 
 // TakeOver gives all votes to a host with those logs (Rule "take over"). A group that it leads keeps its term, and so
@@ -127,6 +145,7 @@ func (l Ledger) TakeOver(by string, logs map[string]Log, now time.Time) Ledger {
 		if log.Leading {
 			l.Votes = with(l.Votes, group, Vote{Keeper: by, Term: log.Term})
 		}
+		// After several takeovers without contact, the logs still part at the first.
 		if _, earlier := l.Forks[group]; !earlier {
 			l.Forks = with(l.Forks, group, Fork{Log: log.Last, Term: l.Vote(group).Term})
 		}
@@ -145,6 +164,8 @@ func (l Ledger) Merge(peer Ledger) Ledger {
 		l.Takeover = peer.Takeover
 		l.Votes = peer.Votes
 		l.Forks = nil
+	// The peer has adopted this takeover, so the forks are no longer needed. If the peer's takeover is older, its moves
+	// are void, and nothing changes.
 	case l.Takeover == peer.Takeover:
 		l.Forks = nil
 		for group, v := range peer.Votes {
@@ -160,6 +181,7 @@ func (l Ledger) Merge(peer Ledger) Ledger {
 // which index they begin. Without such entries the winner could have had this host's vote.
 func (l Ledger) Diverged(winner Ledger, group string, last Position) (after uint64, diverged bool) {
 	fork, known := winner.Forks[group]
+	// Both hosts have taken over. Their logs then agree only up to the earlier of the two forks.
 	if own, tookOver := l.Forks[group]; tookOver {
 		if !known || fork.Log.After(own.Log) {
 			return own.Log.Index, last.After(own.Log)
@@ -169,6 +191,7 @@ func (l Ledger) Diverged(winner Ledger, group string, last Position) (after uint
 	return fork.Log.Index, last.After(fork.Log) && last.Term < fork.Term // later terms are the winner's own
 }
 
+// with returns a copy of m in which key has the value v. Copies of a ledger share their maps.
 func with[Value Vote | Fork](m map[string]Value, key string, v Value) map[string]Value {
 	next := make(map[string]Value, len(m)+1)
 	maps.Copy(next, m)

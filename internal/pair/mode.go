@@ -1,5 +1,9 @@
 // Package pair has the rules of two hosts without a witness; model/pair.pml has the same. The third voter of each group
 // is a casting vote, which one of the two hosts keeps. The [Ledger] says which.
+//
+// The keeper of a vote is a quorum alone. The vote changes hands in two ways: its keeper gives it to the peer, or a
+// host takes all votes from a silent peer, which is a takeover. The [Mode] says what a host must know before it may do
+// that. The package does no I/O.
 package pair
 
 import (
@@ -43,6 +47,7 @@ func ParseMode(name string) (Mode, error) {
 }
 
 const (
+	// scheme begins the URL by which a pair is configured in place of a witness.
 	scheme = "pair://"
 	// idPrefix begins like the ID of a witness in a store, which earlier releases know not to call or count on.
 	idPrefix = "store-pair-"

@@ -7,6 +7,13 @@ import (
 	"time"
 )
 
+// This file has what the hosts of a pair tell each other about their service, and the rule that uses it when both have
+// served during a split.
+//
+// The takeover with the higher term would win, but that is usually the host that has merely lost sight of the other. So
+// the host that has served the clients better outbids it: it takes over again in a still higher term, and keeps its
+// VIPs and its connections.
+
 // Standing is what a host tells its peer about its service. It is sent as JSON, and names the groups as the file does.
 type Standing struct {
 	Holds   []string      `json:"holds,omitempty"`   // the groups with VIPs whose lease it has
@@ -55,6 +62,7 @@ func (s Sight) Equal(o Sight) bool {
 	return s.Rank == o.Rank && s.Unsure == o.Unsure && s.CutOff == o.CutOff && sameLists && sameMisses
 }
 
+// holdsHealthy reports whether the host is healthy in at least one group that it holds.
 func (s Standing) holdsHealthy() bool {
 	return slices.ContainsFunc(s.Holds, func(group string) bool { return slices.Contains(s.Healthy, group) })
 }

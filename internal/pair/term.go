@@ -2,8 +2,12 @@ package pair
 
 import "time"
 
+// This file chooses the Raft term in which a takeover begins (Rule "lead", model/terms.pml).
+//
 // Hooks use the term as a fencing token, so a takeover should begin above the terms that the peer has reached alone.
-// Only the time of day can tell about those (Rule "lead", model/terms.pml).
+// The silent peer cannot be asked for those. So a takeover skips to the time of day in seconds, which grows faster than
+// elections use up terms. If the terms are ahead of the clock anyway, the hosts agree on a lead to add to it. A wrong
+// clock can spoil the order of the tokens, but cannot give a vote to both hosts.
 
 // missedTerms is more elections than a peer can have won alone in less than as many seconds.
 const missedTerms = 16

@@ -2,6 +2,11 @@ package pair
 
 import "time"
 
+// This file declares what the daemon sees of a pair, and what it can do with it. The election keeps the casting votes,
+// one for each group, whose keeper is a quorum alone. The daemon decides when to take them from a silent peer. For that
+// it needs a ground, which depends on the mode: an operator's confirmation, a fence, or probes that the peer has not
+// answered.
+
 // Votes is a host's part in its pair. The election implements it.
 type Votes interface {
 	// Status does not block.
@@ -31,12 +36,15 @@ type Status struct {
 	LastAnswer time.Time
 	Groups     []Group // the running groups with VIPs
 
-	Silent   time.Duration // since the last contact with the peer, or else since the start
-	Contact  int64         // the time of that contact, for TakeOver
-	Restarts bool          // the peer has announced `vipd restart`, which may still be in progress
+	Silent time.Duration // since the last contact with the peer, or else since the start
+	// Contact is the time of that contact. It identifies the silence: a ground is valid only while Contact has not
+	// changed.
+	Contact  int64
+	Restarts bool // the peer has announced `vipd restart`, which may still be in progress
 	// OneWay means that calls pass in one direction only, so the hosts cannot elect each other. Theirs is then current.
 	OneWay bool
 
+	// DiskHangs says that a write to this host's disk is overdue, so that it can neither vote nor give a vote away.
 	DiskHangs bool
 	Unable    error // why this host cannot take over, whatever its peer does; nil if it can
 	Behind    bool  // its log was restored from a backup, and has not caught up
@@ -59,10 +67,11 @@ type Status struct {
 
 // Group is this host's part in a group.
 type Group struct {
-	Name      string
-	Holds     bool // it has the lease
-	Keeps     bool // its ledger gives it the vote
-	Lacks     bool // see [Status.Lacks]
+	Name  string
+	Holds bool // it has the lease
+	Keeps bool // its ledger gives it the vote
+	// Lacks says that this host cannot lead the group without its peer.
+	Lacks     bool
 	Gains     bool // it is eligible, and would serve more after a takeover
 	PeerLeads bool
 	Healthy   bool

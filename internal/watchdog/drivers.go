@@ -10,6 +10,9 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
+// This file has what is known about particular watchdog drivers. A successor starts the service once the recorded
+// timeout has passed, so a driver that resets later than it says, or not at all, would put the service on two hosts.
+
 // The names that drivers give themselves.
 const (
 	softdogIdentity = "Software Watchdog"
@@ -57,6 +60,7 @@ func (s *System) checkITCO(device, name string) error {
 			"as listed by `grep . /sys/class/watchdog/*/identity`")
 }
 
+// attribute returns a sysfs attribute of the watchdog with that kernel name, or "".
 func (s *System) attribute(name, key string) string {
 	return s.read("/sys/class/watchdog/" + name + "/" + key)
 }

@@ -11,8 +11,9 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// A driver that predates the kernel's watchdog core has only /dev/watchdog, and no attributes. Of those, vipd uses
-// ipmi_watchdog, which shows its settings as parameters of the module.
+// This file supports ipmi_watchdog. A driver that predates the kernel's watchdog core has only /dev/watchdog, and no
+// attributes in sysfs, so vipd cannot tell whether it is safe to use. ipmi_watchdog is the exception, since it shows
+// its settings as parameters of the module.
 
 const ipmiParameters = "/sys/module/ipmi_watchdog/parameters/"
 

@@ -16,6 +16,10 @@ import (
 	"github.com/vipd/vipd/program"
 )
 
+// This file checks softdog, the kernel's software watchdog. Two of its module options make it do something other than
+// reset the host at once, which would void the proof by watchdog. Neither is visible in sysfs, so they are read from
+// the kernel's log.
+
 // softdogOption is an option with which softdog does not reset its host in time.
 type softdogOption struct {
 	name, effect string

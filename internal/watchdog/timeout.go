@@ -9,6 +9,9 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
+// This file sets a watchdog's timeout. The driver may round it, and may have a pretimeout: an interrupt that comes some
+// seconds before the reset.
+
 // exchange is an ioctl that takes or returns a number.
 type exchange func(request uintptr, value int32) (int32, error)
 

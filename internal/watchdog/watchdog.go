@@ -2,6 +2,9 @@
 // when it is armed and fed; model/watchdog.pml has the rule.
 //
 // It uses no library: the interface is a few ioctls, and what matters is when the device is opened and closed.
+//
+// To arm a watchdog is to start its countdown, and to feed it is to restart that. Opening the device arms it. Closing
+// it, also by the death of the process, feeds it once more and leaves it running, unless it was disarmed first.
 package watchdog
 
 import (
@@ -44,6 +47,7 @@ type Host interface {
 	Load() Note
 	// Save fails if another instance has a note for the device.
 	Save(Note) error
+	// Remove deletes the note of this instance, if there is one.
 	Remove() error
 }
 
@@ -51,6 +55,7 @@ type Host interface {
 type File interface {
 	// SetTimeout also feeds. It returns the longest time from a feed to the reset.
 	SetTimeout(time.Duration) (time.Duration, error)
+	// Feed restarts the countdown.
 	Feed() error
 	// Disarm stops the watchdog and closes the file. After a failure the file is still open.
 	Disarm() error
@@ -61,6 +66,7 @@ type File interface {
 // Timer is the watchdog of one instance. It is not safe for concurrent use.
 type Timer struct {
 	host Host
+	// note is the present state. Its Device is set from before the device is opened until it is known to be stopped.
 	note Note
 	file File // nil while the device is closed
 }
@@ -77,6 +83,8 @@ func (t *Timer) Arm(s Settings) error {
 	if err := t.host.Check(s.Device); err != nil {
 		return err
 	}
+	// The note comes first. After a crash just behind the open, the next process would otherwise not know that it has
+	// to disarm the device, and the host would be reset for nothing.
 	if err := t.save(Note{Settings: s}); err != nil {
 		return err
 	}
@@ -119,6 +127,7 @@ func (t *Timer) open() (err error) {
 // Feed feeds the watchdog if leased says so, and returns that answer. After a feed that a stall has delayed it closes
 // the device, which uses up the kernel's extra feed at once.
 func (t *Timer) Feed(leased func() bool) (bool, error) {
+	// The time is taken before the leases are read. The process may be frozen at any point from there to the feed.
 	began := time.Now()
 	if !leased() {
 		return false, nil
@@ -153,6 +162,7 @@ func (t *Timer) Disarm() error {
 	return nil
 }
 
+// stop disarms the device. After a failure it feeds it, since nothing is guarded and a reset would be needless.
 func (t *Timer) stop() error {
 	if err := t.open(); err != nil {
 		return err

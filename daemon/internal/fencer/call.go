@@ -13,6 +13,14 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
+// This file makes one fence from this host. It has three steps:
+//
+// First the fence waits for any other call for the same target, so that several groups share one run of the agent. Then
+// it announces a request, so that the target starts nothing and other members do not call the device too. Last it calls
+// the device, and turns the result into a proof or into a request that stays open.
+//
+// Each step can take long, so whether the fence is still due is checked again just before the call.
+
 const (
 	// briefTimeout limits a write that a fence can do without.
 	briefTimeout = time.Second
@@ -21,6 +29,7 @@ const (
 
 // call is one run of an agent, for which the other groups wait.
 type call struct {
+	// key is the [Device.Key] of the call.
 	key  string
 	done chan struct{}
 	err  error // set before done is closed
@@ -34,6 +43,7 @@ func (f *Fencer) Fence(ctx context.Context, device Device, o dirty.Order) error 
 		return err
 	}
 	err := f.fenceAlone(ctx, device, o)
+	// A cancelled call says nothing about the device, so the groups that wait make their own.
 	if ctx.Err() == nil {
 		own.err = err
 	}
@@ -59,6 +69,7 @@ func (f *Fencer) enter(ctx context.Context, own *call, host dirty.Identity) erro
 	}
 }
 
+// tryEnter registers own, or returns the call that it has to wait for.
 func (f *Fencer) tryEnter(own *call, host dirty.Identity) (other *call, _ error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -76,6 +87,7 @@ func (f *Fencer) tryEnter(own *call, host dirty.Identity) (other *call, _ error)
 	return nil, nil
 }
 
+// leave ends a call that [Fencer.enter] has admitted, and wakes those that wait for it.
 func (f *Fencer) leave(own *call, host dirty.Identity) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -94,6 +106,8 @@ func (f *Fencer) fenceAlone(ctx context.Context, device Device, o dirty.Order) e
 		}
 		id, others := f.announce(ctx, device, o.Host)
 		ahead := slices.IndexFunc(others, func(r request) bool { return r.Host == o.Host.ID && r.CutsPower && !r.Ended })
+		// The member that is ahead is only waited for while it answers. One that fences for the leader, and so has no
+		// IsNeeded, does not wait at all.
 		if ahead < 0 || o.IsNeeded == nil || !f.answers(ctx, others[ahead].by) {
 			return f.request(ctx, id, device, o)
 		}
@@ -102,6 +116,7 @@ func (f *Fencer) fenceAlone(ctx context.Context, device Device, o dirty.Order) e
 	}
 }
 
+// checkDue returns nil if the host is to be fenced now, and otherwise why not.
 func (f *Fencer) checkDue(ctx context.Context, host dirty.Identity) error {
 	switch {
 	case f.Records.IsOff(host.ID):
@@ -112,6 +127,7 @@ func (f *Fencer) checkDue(ctx context.Context, host dirty.Identity) error {
 	return context.Cause(ctx)
 }
 
+// answers reports whether a member responds within [briefTimeout].
 func (f *Fencer) answers(ctx context.Context, id string) bool {
 	ctx, cancel := context.WithTimeout(ctx, briefTimeout)
 	defer cancel()
@@ -145,6 +161,7 @@ func (f *Fencer) request(ctx context.Context, id string, device Device, o dirty.
 		f.withdraw(id)
 		return err
 	}
+	// The state is taken before the call: the result proves nothing about what the host does after it has booted again.
 	before := f.expect(o.Host)
 	interrupted, err := f.callDevice(ctx, before.pair, device, o)
 	if err == nil {
@@ -176,6 +193,7 @@ func (f *Fencer) callDevice(ctx context.Context, before pair.Status, device Devi
 	return false, err
 }
 
+// awaitNeedless returns an error once the peer is in contact again or known to be off, and nil when ctx ends.
 func (f *Fencer) awaitNeedless(ctx context.Context, before pair.Status) error {
 	for wait.Sleep(ctx, pollInterval) {
 		if !f.isSilentSince(before) {

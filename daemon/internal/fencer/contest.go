@@ -8,15 +8,24 @@ import (
 	"github.com/vipd/vipd/internal/pair"
 )
 
+// This file keeps the two hosts of a pair from switching each other off. In a split, each sees the other fall silent,
+// and they can no longer agree on anything. So both compute the same schedule from their ranks, which they have
+// exchanged before, and each begins a fence only in its own turn.
+
 // Contest is a silence in which each host of a pair may want to fence the other (model/fence.pml). Their last contact is
 // the only moment that both know, so they take turns from then on. Between two turns, any request has taken effect.
 type Contest struct {
 	Agreed bool // the peer has the same schedule
 	First  bool // this host has the first turn
+	// Silent is the time since the last contact, on which the schedule is measured.
 	Silent time.Duration
+	// Detect is the failure detection time, after which the first turn begins.
 	Detect time.Duration
 
-	OwnWait  time.Duration // before each turn of this host
+	// OwnWait is the pause before each later turn of this host. By default it is the peer's horizon, so that a request
+	// from the peer's turn has taken effect.
+	OwnWait time.Duration
+	// PeerWait is the same for the peer's turns.
 	PeerWait time.Duration
 }
 

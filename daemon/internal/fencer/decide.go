@@ -2,6 +2,10 @@ package fencer
 
 import "time"
 
+// This file has the rule that says whether a silent host is fenced now. Silence alone does not show which side has
+// failed, and a needless fence takes down a service that works. So each fact of a [Case] can only forbid or delay a
+// fence.
+
 // Case is all that decides whether a silent host is fenced now.
 type Case struct {
 	Needless  bool          // this host has nothing to start
@@ -14,7 +18,8 @@ type Case struct {
 	Unhealthy bool  // in all groups that it would start
 	CutOff    bool  // it has lost the clients' network
 	Device    error // why the fence device does not answer; else nil
-	Contest   *Contest
+	// Contest has the turns of the two hosts; nil if the other host would not fence this one.
+	Contest *Contest
 }
 
 // Verdict says why a host is not fenced now. Meanwhile, a device that reports it as off is proof.
@@ -52,6 +57,7 @@ func Decide(c Case) Verdict {
 		return Targeted
 	case c.Device != nil:
 		return NoDevice
+	// After a common outage, such as a restart of the switch, hosts do not all return at once.
 	case c.Recovered < min(c.Outage, returnLimit):
 		return Returning
 	case c.Contest == nil:

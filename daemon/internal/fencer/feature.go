@@ -13,6 +13,10 @@ import (
 	"github.com/vipd/vipd/internal/fence"
 )
 
+// This file has the fencer's background work. It runs the inquiries of the devices, closes the requests whose horizon
+// has passed, and keeps the cluster's log in line with the open ones. The log is written by a goroutine of its own,
+// since a write blocks while there is no quorum.
+
 // Feature returns the loop that asks the devices and follows the open requests.
 func (f *Fencer) Feature() feature.Feature {
 	return feature.Feature{Name: "fences", Run: f.run, Diagnose: feature.Local(f.diagnose)}
@@ -34,6 +38,7 @@ func (f *Fencer) run(ctx context.Context) error {
 			tasks.Go(func() { f.answerInquiry(ctx, host) })
 		}
 		isTargeted := f.isTargeted()
+		// A threat ends by the passing of time alone, so its watchers are woken in each round, and once more after it.
 		if isTargeted || wasTargeted {
 			f.changes.Send()
 		}
@@ -122,6 +127,7 @@ func (f *Fencer) differs(posted []fence.Request) bool {
 	return hasClosed || lacksEnded
 }
 
+// diagnose returns a warning for each open request that an operator would not otherwise know of.
 func (f *Fencer) diagnose() (all []diag.Diagnostic) {
 	for _, r := range f.open() {
 		d := diag.FencePending(r.Name, r.By)

@@ -1,5 +1,9 @@
 // Package fencer owns the fences of a host, for all its groups and for a pair's votes: whether one is due, the one call
 // of the device, its proof, and the requests whose outcome is unknown. Its callers only say that they need proof.
+//
+// To fence a host is to switch it off, or to cut it off from its storage, so that its service counts as stopped. A
+// device is the script or fence agent that does so. A request is one call of a device, and its horizon is the time for
+// which it can still take effect. In a pair, a silence is the time since the two hosts' last contact.
 package fencer
 
 import (
@@ -20,48 +24,67 @@ import (
 type Device struct {
 	Key       string // equal for the groups that would make the same call; empty for a hook
 	CutsPower bool   // its success is proof for all groups
-	Horizon   time.Duration
-	Off       func(context.Context, dirty.Order) error
-	IsOff     func(context.Context) (bool, error) // nil for a hook
+	// Horizon is for how long after a request the device may still carry it out, even if its agent has ended.
+	Horizon time.Duration
+	// Off fences the host, and returns nil only if that is done.
+	Off func(context.Context, dirty.Order) error
+	// IsOff asks the device whether the host is off. It is nil for a hook, which cannot be asked.
+	IsOff func(context.Context) (bool, error)
 }
 
 // Records takes the proofs. [dirty.Keeper] implements it.
 type Records interface {
+	// ExpectOff is called before the device. Its result writes the proof for the records as they were then.
 	ExpectOff(id string) (record func(context.Context))
+	// NoteOff keeps the proof for a pair's peer, which is valid until the next contact.
 	NoteOff(dirty.Off)
+	// IsOff reports whether there is such a proof for a host, and it is still valid.
 	IsOff(id string) bool
+	// IsClean reports whether no host could have this one on record as dirty.
 	IsClean() bool
 }
 
 // Config holds the dependencies of a [Fencer]. All fields are required.
 type Config struct {
-	Self     func() dirty.Writer
-	Pair     func() pair.Status
-	Detect   func() time.Duration
-	File     func() *config.Config
-	Records  Records
-	Board    fence.Board
+	Self func() dirty.Writer
+	// Pair returns this host's view of its pair, whose Mode is "" in any other cluster.
+	Pair    func() pair.Status
+	Detect  func() time.Duration
+	File    func() *config.Config
+	Records Records
+	// Board stores the open requests, on this host's disk and in the cluster's log.
+	Board fence.Board
+	// Responds reports whether a member answers a call now.
 	Responds func(ctx context.Context, id string) bool
 	// Agent returns the device of any group that has a fence agent.
 	Agent func(dirty.Identity) (_ Device, exists bool)
 	Log   *zap.Logger
 }
 
-// Fencer is safe for concurrent use.
+// Fencer fences for all groups of a host. It is safe for concurrent use.
 type Fencer struct {
 	Config
-	due     wait.Signal
+	// due wakes the loop of [Fencer.Feature].
+	due wait.Signal
+	// changes is the source of [Fencer.Changed].
 	changes wait.Broadcast
 	posting chan struct{} // semaphore: held while the own requests are written to the log
 
-	mu        sync.Mutex
-	targets   map[string]*target // by ID
-	own       []request
-	firstSeen map[sighting]time.Time // of the other hosts' requests
-	calls     int                    // in progress
+	mu      sync.Mutex
+	targets map[string]*target // by ID
+	// own has this host's open requests. Each change is passed to the board.
+	own []request
+	// firstSeen has the time at which this host first saw each of the other hosts' requests. Their durations count from
+	// then, which can only make them last longer.
+	firstSeen map[sighting]time.Time
+	// calls counts the fences in progress.
+	calls int
+	// postponed refuses new fences during `vipd restart`. It is set only while calls is 0.
 	postponed bool
-	network   Network
-	reason    string // see [Fencer.Proof]
+	// network is the last argument of [Fencer.NoteNetwork].
+	network Network
+	// reason says for operators how the last proof for the peer came about.
+	reason string
 }
 
 // New returns a fencer whose feature has yet to run.
@@ -78,6 +101,7 @@ func New(cfg Config) *Fencer {
 
 // Network is what a host of a pair knows of the clients' networks.
 type Network struct {
+	// CutOff says that this host has lost them, and so is probably the one that has failed.
 	CutOff   bool
 	Troubled time.Time // when it was last cut off or stalled
 }
@@ -92,6 +116,8 @@ func (f *Fencer) NoteNetwork(n Network) {
 // PeerCase returns what this host knows about fencing its silent peer in the mode fence. It does not block.
 func (f *Fencer) PeerCase(s pair.Status) Case {
 	c := Case{Targeted: f.isTargeted(), Unmet: !s.Active}
+	// Turns are needed only if the peer could want to fence too. It cannot if its daemon has ended, and has no reason
+	// to if it has all votes and this host is clean.
 	isUnopposed := s.Parted || (s.PeerIsWhole && f.Records.IsClean())
 	if !isUnopposed {
 		c.Contest = contestOf(s, f.Detect(), f.File())
@@ -107,6 +133,8 @@ func (f *Fencer) PeerCase(s pair.Status) Case {
 			troubled = t.returned
 		}
 	}
+	// This host or its path to the device has been down during the silence. The peer may have had the same outage, and
+	// gets time to return from it.
 	if troubled.After(began) {
 		c.Outage = max(troubled.Sub(began), f.Detect())
 		c.Recovered = time.Since(troubled)

@@ -8,6 +8,10 @@ import (
 	"github.com/vipd/vipd/internal/pair"
 )
 
+// This file turns what a device reports into proof that a host is clean. There are two sources: a fence that has
+// succeeded, and an inquiry, which only asks the device for the host's power state. Inquiries run while a fence is not
+// due, so that a host that is off anyway delays nothing.
+
 // inquiryInterval is the time between two questions to a device.
 const inquiryInterval = 2 * time.Second
 
@@ -17,13 +21,19 @@ type target struct {
 	call *call // of an agent, while it runs
 
 	wanted bool // somebody waits for the device's status
+	// asking says that an inquiry is wanted or running, so that there is only one at a time.
 	asking bool
-	asked  time.Time
+	// asked is when the last inquiry ended.
+	asked time.Time
 
-	contact  int64     // the silence that the next three are about, see [pair.Status]
-	failure  error     // of the last call
-	isAway   bool      // that only asked for the status
-	returned time.Time // when the device answered again after that
+	// contact is the [pair.Status.Contact] at the last call. The next three fields count only in that silence.
+	contact int64
+	// failure is the error of that call; nil if the device has answered.
+	failure error
+	// isAway says that the call was an inquiry and has failed, so the device is probably unreachable.
+	isAway bool
+	// returned is when the next call after that ended. It counts as the end of an outage of this host.
+	returned time.Time
 }
 
 // target returns the state for a host. The caller holds f.mu.
@@ -82,6 +92,7 @@ func (f *Fencer) takeInquiries() (hosts []dirty.Identity) {
 	return hosts
 }
 
+// answerInquiry makes one inquiry, and allows the next after [inquiryInterval].
 func (f *Fencer) answerInquiry(ctx context.Context, host dirty.Identity) {
 	f.askDevice(ctx, host)
 	f.mu.Lock()
@@ -110,9 +121,10 @@ func (f *Fencer) askDevice(ctx context.Context, host dirty.Identity) {
 
 // expectation is the state before a call of a device. Only that is covered by its result.
 type expectation struct {
-	host   dirty.Identity
-	at     time.Time
-	pair   pair.Status
+	host dirty.Identity
+	at   time.Time
+	pair pair.Status
+	// record writes the proof for the host's records as they were before the call.
 	record func(context.Context)
 }
 
@@ -124,6 +136,8 @@ func (f *Fencer) expect(host dirty.Identity) expectation {
 func (f *Fencer) prove(ctx context.Context, before expectation, device Device, how string) {
 	isPeer := before.pair.Peer.ID == before.host.ID && f.isSilentSince(before.pair)
 	allowsTakeover := device.CutsPower || (device.IsOff != nil && before.pair.Mode == pair.Fence)
+	// A pair has no quorum to write a proof with, so it is kept in memory. A device that cuts no power, such as a hook,
+	// is proof only for its own group, which records that itself.
 	if isPeer && allowsTakeover {
 		f.notePeerOff(before.pair, how, false)
 	} else if device.CutsPower {
@@ -131,9 +145,11 @@ func (f *Fencer) prove(ctx context.Context, before expectation, device Device, h
 		defer cancel()
 		before.record(recording)
 	}
+	// The earlier requests without an outcome now have one.
 	f.forget(func(r request) bool { return r.Host == before.host.ID && r.Ended && !r.began.After(before.at) })
 }
 
+// isSilentSince reports whether there has been no contact with the peer since a status was taken.
 func (f *Fencer) isSilentSince(before pair.Status) bool {
 	s := f.Pair()
 	return s.Peer.ID == before.Peer.ID && s.Contact <= before.Contact

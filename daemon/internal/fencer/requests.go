@@ -13,16 +13,23 @@ import (
 	"github.com/vipd/vipd/internal/fence"
 )
 
-// A request is open from before the call of its device until its outcome is known, or the device's horizon has passed.
-// Its host keeps it on the disk, since a pair fences without a log, and in the cluster's log as soon as it can.
+// This file keeps track of the fences whose outcome is unknown. A device may switch a host off long after its agent has
+// failed or was killed. If that host had taken over the service meanwhile, the fence would cause a second outage.
+//
+// So a request is open from before the call of its device until its outcome is known, or the device's horizon has
+// passed. Meanwhile its target starts nothing and fences nobody. The host that makes a request keeps it on the disk,
+// since a pair fences without a log, and in the cluster's log as soon as it can.
 
 // request is a [fence.Request] on this host's clock.
 type request struct {
 	fence.Request
-	by           string // ID
+	// by is the ID of the member that has made it.
+	by string
+	// began and until are when it was made, and when it can no longer take effect.
 	began, until time.Time
 }
 
+// requestAt converts the durations of a request that were true at the time seen.
 func requestAt(r fence.Request, by string, seen time.Time) request {
 	return request{Request: r, by: by, began: seen.Add(-r.Age), until: seen.Add(r.Left)}
 }
@@ -33,7 +40,8 @@ func (r request) target() dirty.Identity {
 	return dirty.Identity{ID: r.Host, Name: r.Name, Address: r.Address}
 }
 
-// sighting identifies one state of a request.
+// sighting identifies one state of a request. A request whose agent has ended gets a new horizon, which counts from
+// when that state was first seen.
 type sighting struct {
 	id    string
 	ended bool
@@ -85,6 +93,7 @@ func (f *Fencer) announce(ctx context.Context, device Device, host dirty.Identit
 	f.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, briefTimeout)
 	defer cancel()
+	// A pair whose hosts are apart cannot commit anything, and the attempt would only use up the turn.
 	if !f.isApart(f.Pair(), host.ID) {
 		all, _ := f.post(ctx)
 		others = slices.DeleteFunc(f.ofOthers(all), request.isOver)
@@ -96,7 +105,8 @@ func (f *Fencer) announce(ctx context.Context, device Device, host dirty.Identit
 	return r.ID, others
 }
 
-// post writes the own requests to the log.
+// post writes the own requests to the log. Only one write runs at a time, and it reads the requests in its turn, so
+// that an older list does not replace a newer one.
 func (f *Fencer) post(ctx context.Context) (fence.Requests, error) {
 	select {
 	case f.posting <- struct{}{}:
@@ -126,10 +136,12 @@ func (f *Fencer) keepOpen(id string, horizon time.Duration) {
 	f.Log.Warn("a fence has ended without a result, and may still take effect", zap.String("member", ended.Name), zap.Duration("within", horizon))
 }
 
+// withdraw closes a request that has its outcome, or was never passed to the device.
 func (f *Fencer) withdraw(id string) {
 	f.forget(func(r request) bool { return r.ID == id })
 }
 
+// forget closes the own requests that isClosed selects.
 func (f *Fencer) forget(isClosed func(request) bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -13,8 +13,10 @@ import (
 	"github.com/vipd/vipd/internal/pair"
 )
 
-// This file says whether another host may fence this one.
+// This file says whether another host may fence this one. Such a host must not start a service, which would be switched
+// off a moment later. It must not fence either, or both could end up off.
 
+// isTargeted reports whether any open request is aimed at this host.
 func (f *Fencer) isTargeted() bool { return f.Threat(time.Now(), true) != nil }
 
 // Threat returns an error if a fence of this host may still take effect that was requested before some time, or before the
@@ -53,6 +55,7 @@ func (f *Fencer) CheckStart(ctx context.Context) error {
 	return nil
 }
 
+// mayPeerFence reports whether this host has a peer that is able to fence it.
 func (f *Fencer) mayPeerFence(s pair.Status) bool {
 	return s.Mode == pair.Fence && !s.Parted && !f.Records.IsOff(s.Peer.ID)
 }

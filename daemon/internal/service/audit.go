@@ -14,6 +14,9 @@ import (
 	"github.com/vipd/vipd/internal/services"
 )
 
+// This file looks for mistakes in the set-up of the group's units, such as a unit that also starts at boot, or one that
+// does not listen at the VIPs. It only reports them, and stops nothing.
+
 // auditUnits examines the files and the ports of the group's units until ctx ends. It begins when the group first has one.
 func (g *Group) auditUnits(ctx context.Context) error {
 	for next := g.configured.Next(); len(g.Active().Services) == 0; next = g.configured.Next() {

@@ -15,6 +15,10 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
+// This file carries out `vipd confirm-stopped`, by which an operator declares that the service does not run on a host.
+// The statement is refused where vipd knows better: for an item that is seen running, and for a host that is alive and
+// cannot be asked.
+
 // ConfirmStopped records an operator's word about a member, by default this host; see [dirty.Group.Confirm].
 func (g *Group) ConfirmStopped(ctx context.Context, member string) error {
 	g.Node.StatusOfAll(ctx) // catches up with the leader
@@ -48,7 +52,8 @@ func (g *Group) confirmHere(ctx context.Context) error {
 	return nil
 }
 
-// hears reports whether the cluster's leader goes on hearing a member for a whole detect. In doubt it says so.
+// hears reports whether the cluster's leader goes on hearing a member for a whole detect. In doubt it says so. One look
+// would not do, since the last heartbeat of a host that has just died is still recent.
 func (h *Host) hears(ctx context.Context, id string) bool {
 	began := time.Now()
 	for {

@@ -16,7 +16,9 @@ import (
 	"github.com/vipd/vipd/internal/watchdog"
 )
 
-// This file connects a group's agent, which decides about the service, with the record of the dirty hosts.
+// This file connects a group's agent, which decides about the service, with the record of the dirty hosts. A host is
+// dirty while the service may run on it. Before a start, the agent has this host marked as dirty, and then has the
+// other hosts surveyed. It starts once there is proof that each of them is clean.
 
 // OpenRecord opens this host's record. dog may be nil. clean is what the previous process has passed on, see
 // [dirty.Keeper.CleanProcess].
@@ -84,6 +86,7 @@ func (g *Group) End(stopped bool, err error) {
 
 // finalReport adds the result of those STOP hooks to the agent's last report.
 func finalReport(last dirty.Report, stopped bool, err error) dirty.Report {
+	// Without an agent nothing can start, so only what may still run stays on record.
 	last.Marked = false
 	last.Serves = false
 	if stopped && last.Service == dirty.MayRun {
@@ -123,7 +126,8 @@ func (r Record) Report(x agent.SetRun) { r.g.report(x) }
 // ConfirmUnits applies an operator's confirmation to the items.
 func (r Record) ConfirmUnits() { r.g.Units.Confirm() }
 
-// Survey first waits for the VIPs if the service starts before them.
+// Survey returns the hosts that may be dirty for the group's service. It fails while this host must start nothing:
+// during maintenance, or while a fence may still hit it.
 func (r Record) Survey(ctx context.Context, unreleased []dirty.Identity) ([]dirty.Host, error) {
 	if r.g.Node.Maintenance().Halted() || r.g.Units.Unmanaged() { // the agent learns of it in a moment
 		return nil, errHalted
@@ -133,6 +137,8 @@ func (r Record) Survey(ctx context.Context, unreleased []dirty.Identity) ([]dirt
 			return nil, err
 		}
 	}
+	// With vip_after, items start before the VIPs are bound. So the wait that otherwise precedes the binding must come
+	// here, or they would start while another group or machine still serves.
 	if r.g.Active().VIPAfter != "" {
 		if err := r.g.AwaitVIPs(ctx); err != nil {
 			return nil, err

@@ -22,7 +22,8 @@ const unstoppedRetry = 50 * time.Millisecond
 // recordTimeout limits the wait for the member's record.
 const recordTimeout = 10 * time.Second
 
-// KeepStopFailure makes the first report of a new agent repeat the failed stop of an OCF resource.
+// KeepStopFailure makes the first report of a new agent repeat the failed stop of an OCF resource. Otherwise that
+// report would erase it, and a member of an earlier release would start the resource.
 func (g *Group) KeepStopFailure() {
 	c := g.Agent.State().Told
 	c.StopFailure = cmp.Or(dirty.Tagged(g.Units.Items()), c.StopFailure)

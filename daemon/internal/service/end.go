@@ -9,6 +9,10 @@ import (
 	"github.com/vipd/vipd/config"
 )
 
+// This file stops the service of a group that ends while the daemon goes on. Normally the group's agent does so before
+// it ends. If it has been cancelled instead, the STOP hooks are run from here, and their result goes into the host's
+// record, so that other hosts do not start while the service may still run.
+
 // EndNamed is called when a named group has ended. If its agent was cancelled, it stops the service, since the group
 // may not start again for a long time.
 func (g *Group) EndNamed(ctx context.Context) {

@@ -8,6 +8,9 @@ import (
 	"github.com/vipd/vipd/internal/readiness"
 )
 
+// This file registers the service with the daemon: its background loops, and what it adds to the status, the metrics
+// and the failover readiness.
+
 // Features returns the loops and the reports of the service.
 func (g *Group) Features() feature.List {
 	return feature.List{
@@ -30,6 +33,7 @@ func (g *Group) measure(_ cluster.Status, s *control.Scrape) {
 	}
 }
 
+// verify fills in this host's readiness report, from which the other hosts judge whether it could take over.
 func (g *Group) verify(p *readiness.Part) {
 	c := g.Settings()
 	p.Notifies = c.Hooks.Notifies()
@@ -39,6 +43,7 @@ func (g *Group) verify(p *readiness.Part) {
 	p.ByHand = g.runByHand()
 }
 
+// obstacles returns the reasons to doubt that the scripts would work in a failover.
 func (g *Group) obstacles() []readiness.Problem {
 	if c := g.Settings(); len(c.ScriptDiagnostics()) > 0 {
 		return feature.Doubt(c.Node.Name, "runs its scripts in the sandbox, where they may fail")

@@ -17,13 +17,21 @@ import (
 	"github.com/vipd/vipd/internal/fence"
 )
 
+// This file connects a group's fence script or fence agent to the fencer, which decides when and by which member a host
+// is fenced.
+//
+// A fence that succeeds is taken as proof that the service has stopped there. So most of this file refuses the calls
+// that would succeed without that effect: a script that a reload has removed, or a target that now stands for another
+// machine. The checks are repeated just before the call, since the fencer may have waited.
+
 // Holders delays the query for hosts to fence, see [Config.AwaitVIPs].
 type Holders struct {
 	agent.Holders
 	g *Group
 }
 
-// Claim implements [agent.Holders].
+// Claim implements [agent.Holders]. A claim logs this host as the holder, and returns the earlier holders without a
+// release. It waits for the VIPs, so that a group which cannot serve fences nobody.
 func (h Holders) Claim(ctx context.Context) (election.Claim, error) {
 	if err := h.g.AwaitVIPs(ctx); err != nil {
 		return election.Claim{}, err
@@ -106,6 +114,7 @@ func (g *Group) Device(host dirty.Identity) fencer.Device {
 	}
 }
 
+// isOff asks the fence agent whether a host is off. That is proof too, so it needs the same checks as a fence.
 func (g *Group) isOff(ctx context.Context, device *fence.Device, host dirty.Identity) (bool, error) {
 	if err := g.checkTarget(dirty.Order{Host: host}); err != nil {
 		return false, err
@@ -124,6 +133,7 @@ func (g *Group) runAgent(ctx context.Context, o dirty.Order) error {
 	return g.runFence(ctx, o)
 }
 
+// runFence calls the fence script or agent once. After a failure, it has all devices tested again.
 func (g *Group) runFence(ctx context.Context, o dirty.Order) error {
 	if err := g.checkTarget(o); err != nil {
 		return err
@@ -142,7 +152,8 @@ func (g *Group) runFence(ctx context.Context, o dirty.Order) error {
 	return checkCanFence(g.Active(), o.Host) // a script that a reload has just removed succeeds without running
 }
 
-// defers implements [dirty.Daemon.Defers].
+// defers reports whether the fence of a silent host has to wait. lasted is how long this host was without a leader
+// before its election, and led how long it has led since.
 func (g *Group) defers(host dirty.Identity, lasted, led time.Duration) bool {
 	return g.Active().Fences() && g.Host.Fencer.Defers(host, lasted, led)
 }

@@ -13,6 +13,10 @@ import (
 	"github.com/vipd/vipd/internal/readiness"
 )
 
+// This file makes sure that a fence would hit the right machine. Each host regularly asks its fence agent for the power
+// state of every other member. That finds a wrong password before a failover needs it, and it finds a wrong target: a
+// device that calls a running host off belongs to another machine.
+
 // checkIdentified returns an error if the tests of a device rule it out for an order.
 func checkIdentified(found fence.Identification, o dirty.Order) error {
 	switch {

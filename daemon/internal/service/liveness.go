@@ -15,7 +15,10 @@ import (
 	"github.com/vipd/vipd/internal/services/liveness"
 )
 
-// This file connects the key liveness to the checks, the other hosts and the disk. services.Manager decides.
+// This file connects the key liveness to the checks, the other hosts and the disk. That key lets vipd kill a unit whose
+// processes are frozen, although systemd calls it active. [services.Manager.CheckLiveness] decides. It needs to know of
+// kills on other hosts and before a restart, so that a mistaken diagnosis does not kill the service on one host after
+// another.
 
 // livenessCheck returns the holder check of a unit with that key. One failed run is proof, since it has watched the
 // processes for [liveness.Patience]. killedOn is as for services.Manager.CheckLiveness.

@@ -5,11 +5,18 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
+// This file passes the agent's reports to the host's record, and its permission to start to the items. The mark is the
+// part of a report that says "this host may start the service at any moment". The order matters: the record must have
+// the mark before an item may start, and no item may start any more when the record loses it.
+
 // mark keeps a host with fencing off the record while it only waits for its VIPs. Another group may have those for good,
 // and would fence this host as soon as it fell silent.
 type mark struct {
-	mu       lease.Mutex
-	last     agent.SetRun
+	mu lease.Mutex
+	// last is the agent's last report.
+	last agent.SetRun
+	// inEffect says that the record has been given the mark of that report. With fencing, that is delayed until the
+	// first survey.
 	inEffect bool
 }
 
@@ -30,7 +37,8 @@ func (g *Group) report(x agent.SetRun) {
 	}
 }
 
-// applyMark must precede each survey.
+// applyMark puts a delayed mark into effect. It must precede each survey, which is only valid if this host was marked
+// before it read the other records.
 func (g *Group) applyMark() {
 	m := &g.mark
 	m.mu.Lock()

@@ -14,6 +14,12 @@ import (
 	"github.com/vipd/vipd/internal/dirty"
 )
 
+// This file pauses and resumes a host. A paused host does not take the group. If it is also unmanaged, vipd leaves the
+// items on it alone, so that an operator can run them by hand.
+//
+// Both states are stored before they take effect, and only a paused host can be unmanaged. The other members are told,
+// because they must not take the silence of an unmanaged host for proof that nothing runs there.
+
 // SetPaused pauses or resumes this host.
 func (g *Group) SetPaused(_ context.Context, paused bool) error {
 	g.pausing <- struct{}{}
@@ -54,6 +60,7 @@ func (g *Group) manage() error {
 	return nil
 }
 
+// setUnmanaged applies the stored state to the items, and reports it to the other members.
 func (g *Group) setUnmanaged(unmanaged bool) {
 	g.Units.Unmanage(unmanaged)
 	_, members := g.Node.Dirty()
@@ -89,4 +96,5 @@ func (g *Group) RunsByHand(ctx context.Context, id string) bool {
 	return len(parts[g.Name].ByHand) > 0
 }
 
+// errHalted is the error of a survey while an operator has stopped the service or has taken it over.
 var errHalted = errors.New(diag.HaltReason)

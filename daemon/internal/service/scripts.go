@@ -18,6 +18,10 @@ import (
 	"github.com/vipd/vipd/internal/services"
 )
 
+// This file runs the operator's hooks and the items of the key services when the agent asks for it. It also tells the
+// agent whether this host could start them, so that a host with a missing script or a broken watchdog is not chosen as
+// the holder.
+
 // Hooks runs the operator's scripts and units for the agent.
 type Hooks struct {
 	g         *Group
@@ -66,7 +70,8 @@ func (x *Hooks) Run(ctx context.Context, role, previous agent.Role, term uint64,
 	return err
 }
 
-// notify runs the notify hooks, or returns [dirty.ErrNoHook]. The caller holds x.notifying.
+// notify runs the notify hooks, or returns [dirty.ErrNoHook]. The caller holds x.notifying. The error matters, because
+// a change of role without a hook proves no stop. While keepalived still decides about the service, no hook runs.
 func (x *Hooks) notify(ctx context.Context, e hooks.Event) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx) // no script would run, so none knows of this state

@@ -1,5 +1,9 @@
 // Package service carries out an agent's decisions about the service: hooks, units, fencing, and the record of the
 // hosts on which it may run.
+//
+// It decides nothing itself. The agent says what to start and stop and which hosts need proof, package dirty keeps the
+// record of where the service may run, and the fencer fences. This package implements the interfaces by which they
+// reach each other, the scripts and systemd.
 package service
 
 import (
@@ -24,32 +28,38 @@ import (
 // Host is what the services of all groups share. The caller sets the fields above Keeper, calls OpenRecord, and sets
 // Fencer.
 type Host struct {
-	Cluster   *election.Node        // of the default group
-	File      func() *config.Config // of all groups
+	Cluster *election.Node        // of the default group
+	File    func() *config.Config // of all groups
+	// Devices has the results of the periodic tests of the fence devices.
 	Devices   *fence.Watcher
 	Terminate func()                            // stops the daemon; may be nil
 	NodeOf    func(group string) *election.Node // nil if the group does not run
 	// Fetch asks a member for its readiness report.
 	Fetch func(ctx context.Context, id string) (map[string]readiness.Part, error)
 
+	// Keeper writes this host's record, for all groups.
 	Keeper *dirty.Keeper
 	Fencer *fencer.Fencer
+	// owners says which group looks after each item, so that two groups never act on the same one.
 	owners services.Owners
 }
 
 // Config holds the dependencies of a [Group]. All fields are required.
 type Config struct {
-	Host     *Host
-	Name     string
-	Node     *election.Node
+	Host *Host
+	Name string
+	Node *election.Node
+	// Settings returns the group's present configuration.
 	Settings func() *config.Config
 	Active   func() *config.Config // the part of Settings that is in effect
 	Claimed  func() []string       // the VIPs that the group claims on this host
-	Scripts  *hooks.Runner
-	Monitor  *health.Monitor
-	Systemd  services.Systemd
-	OCF      ocf.Host
-	Log      *zap.Logger
+	// Scripts runs the operator's hooks and the fence agent.
+	Scripts *hooks.Runner
+	// Monitor runs the group's health checks.
+	Monitor *health.Monitor
+	Systemd services.Systemd
+	OCF     ocf.Host
+	Log     *zap.Logger
 	// AwaitVIPs blocks until the VIPs are granted and no other machine serves them.
 	AwaitVIPs func(context.Context) error
 	// InTrial reports whether keepalived still decides about the service; see package cutover.
@@ -63,15 +73,20 @@ type Group struct {
 	Config
 	Agent *agent.Agent // set by the caller before anything runs
 	Hooks *Hooks
+	// Units starts, stops and watches the items of the key services.
 	Units *services.Manager
+	// Dirty is the group's access to the records of all hosts.
 	Dirty *dirty.Group
 
+	// audit has the last findings about the units' files and ports.
 	audit      services.Audit
 	configured wait.Broadcast // is sent after each change of the active configuration
-	mark       mark
-	questions  questions
-	resources  *ocf.Set      // the OCF resources among Units
-	pausing    chan struct{} // semaphore: held while a pause is recorded and reported to the agent
+	// mark has the agent's last report, and whether its mark is passed on to the record yet.
+	mark mark
+	// questions has the members that the running survey waits for.
+	questions questions
+	resources *ocf.Set      // the OCF resources among Units
+	pausing   chan struct{} // semaphore: held while a pause is recorded and reported to the agent
 }
 
 // New returns a service that may not start yet.

@@ -12,6 +12,10 @@ import (
 	"github.com/vipd/vipd/health"
 )
 
+// This file connects the items of the key services, here called units, to the rest of a group: it turns them into
+// health checks, passes reloads on to them, and restores their state after `vipd restart`. A holder check is a check
+// that runs only where the service has been started.
+
 // unitChecks returns a holder check for each unit of c.
 func (g *Group) unitChecks(c *config.Config) (all []health.Check) {
 	for _, s := range c.Services {
@@ -33,7 +37,8 @@ func (g *Group) configure(_, active *config.Config) {
 	g.configured.Send()
 }
 
-// unitsOfOthers returns the units that the other groups have in file.
+// unitsOfOthers returns the units that the other groups have in file. They show whether a unit that has left this group
+// was removed, or has only moved.
 func unitsOfOthers(file *config.Config, group string) (all []config.Service) {
 	for _, part := range file.All() {
 		if part.Group != group {

@@ -12,7 +12,8 @@ import (
 	"github.com/vipd/vipd/internal/dirty"
 )
 
-// This file says what a start of the service is waiting for. It decides nothing.
+// This file says what a start of the service is waiting for. It decides nothing. A start needs clearance: a survey must
+// have asked each host that may still run the service, and each must have given proof of its stop.
 
 // describeWait returns the diagnostic for a start that has no clearance yet.
 func (g *Group) describeWait(c agent.Clearance) diag.Diagnostic {
