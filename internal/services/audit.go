@@ -12,6 +12,10 @@ import (
 	"github.com/vipd/vipd/internal/services/sockets"
 )
 
+// This file repeats the inspection of a group's units while the daemon runs, since their files can change without a
+// reload. On the holder it also compares their sockets with the VIPs: a unit that listens only on localhost is active
+// for systemd, and serves no client. The findings are warnings, and cause no failover.
+
 const (
 	// auditInterval is the time between two looks at the units' files and sockets.
 	auditInterval = 30 * time.Second
@@ -82,6 +86,7 @@ func (a *Audit) Run(ctx context.Context, host Systemd, subject func() Subject) {
 	}
 }
 
+// examine returns the warnings about a subject, and its ports.
 func examine(ctx context.Context, host Systemd, s Subject) (warnings []diag.Diagnostic, ports []uint16) {
 	for _, item := range s.Items {
 		found, err := Inspect(ctx, host, item, s.Listed)

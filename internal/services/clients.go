@@ -37,7 +37,8 @@ type clientWatch struct {
 	misses  int
 	mistake diag.Diagnostic // of the last miss
 	full    diag.Diagnostic // of the last look at which a client had waited for long
-	fullAt  time.Time
+	// fullAt is when that look was.
+	fullAt time.Time
 }
 
 // WatchClients keeps the warnings up to date while this host serves, until ctx is done.
@@ -106,6 +107,7 @@ func (w *clientWatch) look(ctx context.Context, host Systemd) (warnings []diag.D
 	return warnings
 }
 
+// readListeners renews the unit's ports, and counts a miss if it does not listen at the address of its key.
 func (w *clientWatch) readListeners(ctx context.Context, host Systemd) {
 	listeners, known := listenersOf(ctx, host, []Service{w.Service})
 	listeners = slices.DeleteFunc(slices.Clone(listeners), func(l sockets.Listener) bool { return l.UDP })

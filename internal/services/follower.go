@@ -6,13 +6,18 @@ import (
 	"time"
 )
 
+// This file keeps the verdict of one item up to date. One goroutine receives the item's states from systemd or the
+// agent's monitor. Another passes them to a [judge], and wakes it when one of its time limits expires, since nothing
+// announces that.
+
 // Follower judges one item from its observations. Its methods are safe for concurrent use.
 type Follower struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 	known   chan struct{} // closed by the first verdict
 
-	mu      sync.Mutex
+	mu sync.Mutex
+	// service has the present timeouts, which a reload may change.
 	service Service
 	verdict Verdict
 }
@@ -40,11 +45,14 @@ func followFrom(ctx context.Context, host Systemd, item Item, s Service, last Ph
 	return f
 }
 
+// answer is one report of [Item.Watch].
 type answer struct {
 	state Observation
 	err   error
 }
 
+// run judges each answer until ctx is done. It asks about a shutdown or an upgrade only while those could explain an
+// outage.
 func (f *Follower) run(ctx context.Context, host Systemd, j judge, answers <-chan answer, changed func()) {
 	markKnown := sync.OnceFunc(func() { close(f.known) })
 	defer markKnown()

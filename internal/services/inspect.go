@@ -12,6 +12,10 @@ import (
 	"github.com/vipd/vipd/internal/services/systemd"
 )
 
+// This file examines whether a systemd unit is suitable for the key services. vipd must be able to start it, see it run
+// and stop all of it, and nothing else should start it. What makes that impossible is an error, and what only puts it
+// at risk is a warning.
+
 // inspectTimeout limits the wait for systemd's answers about one unit.
 const inspectTimeout = 10 * time.Second
 
@@ -19,7 +23,7 @@ const inspectTimeout = 10 * time.Second
 // error if vipd cannot run it. Every command and the daemon judge a unit with it.
 func Inspect(ctx context.Context, host Systemd, item Service, listed []Service) ([]diag.Diagnostic, error) {
 	name := item.Unit
-	if !item.IsUnit() { // see [Validate]
+	if !item.IsUnit() { // an OCF resource is examined by its agent, in [Validate]
 		return nil, nil
 	}
 	d, err := inspect(ctx, host, name)
@@ -77,6 +81,7 @@ func inspect(ctx context.Context, host Systemd, unit string) (systemd.Definition
 	return host.Inspect(ctx, unit)
 }
 
+// lists reports whether a list has an item of that name.
 func lists(list []Service, unit string) bool {
 	return slices.ContainsFunc(list, func(s Service) bool { return s.Unit == unit })
 }

@@ -7,6 +7,10 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 )
 
+// This file declares what the manager needs of an item of the key services, so that it can treat systemd units and OCF
+// resources alike. An item is verified stopped when it is inactive, its stop commands have succeeded, and none of its
+// processes is left. Only that lets another host start it.
+
 // Item is a unit or an OCF resource. A [Manager] runs a list of them.
 type Item interface {
 	// Start returns nil once the item runs. It ends within the item's timeout.
@@ -38,12 +42,13 @@ type Observation struct {
 	Activity Activity
 	Text     string // completes "the item is"
 	Failed   bool   // it is inactive after a failure
-	// Commanded says that its supervisor has a job for it, and Stopping that this job is a stop.
+	// Commanded says that its supervisor, which is systemd, has a job for it. Stopping says that this job is a stop.
 	Commanded, Stopping bool
 	Restarts            uint32 // by its supervisor, since the last start by a command
 	Words               string // its last error line before the last of them
-	// Unverified says that it is inactive, and is not verified stopped. FailedStop is the stop command that has failed, if any.
+	// Unverified says that it is inactive, but that something speaks against its stop, such as a remaining process.
 	Unverified bool
+	// FailedStop is the stop command that has failed; zero if none has.
 	FailedStop failure
 	// Obstacle is why it cannot run on this host. Missing says that an earlier item may provide what it lacks.
 	Obstacle diag.Diagnostic

@@ -11,6 +11,10 @@ import (
 	"github.com/vipd/vipd/internal/ocf"
 )
 
+// This file tells the host's record which items may run here, and takes the record's permission to start them. Other
+// hosts start an item as soon as this one reports it as stopped. So an item that systemd calls inactive still counts as
+// running while a stop command has failed or a process is left.
+
 // Items returns the state of each item by name. It does not block. A removed item may run until it is verified
 // stopped. One that has moved to another group is unknown.
 func (m *Manager) Items() map[string]dirty.Item {
@@ -112,12 +116,14 @@ func (m *Manager) Probe(since time.Time, all bool) (doubted []string) {
 // observe updates the state of u from its verdict. The caller holds Manager.mu.
 func (u *unit) observe() {
 	v := u.verdict()
+	// During a job, the result of the job decides, and not what the unit passes through.
 	if u.job.Running || v.State.Activity == Unseen {
 		return
 	}
 	inactive := v.State.isInactive()
 	clean := inactive && !v.State.Unverified && u.failedStop(v.State) == failure{}
 	notStartedSince := !v.State.runs() && (inactive || !u.seenInactive)
+	// The remains of a failed stop do not undo its confirmation. Only a new start does.
 	if u.confirmed && !clean && notStartedSince {
 		u.seenInactive = inactive
 		return
@@ -126,6 +132,7 @@ func (u *unit) observe() {
 	switch {
 	case !clean:
 		u.state = dirty.MayRun
+	// A unit that this host has started stays dirty while it is inactive, since systemd may restart it.
 	case !u.started:
 		u.state = dirty.Stopped
 		u.failure = ""

@@ -14,6 +14,12 @@ import (
 	"github.com/vipd/vipd/internal/report/event"
 )
 
+// This file runs a single start or stop, called a job, and serializes the jobs of a manager: a series of them holds the
+// turn, a semaphore.
+//
+// A start is not cancelled together with its caller. Whatever it has begun could then come up after the following stop,
+// on a host that has reported itself as clean. So the start runs to its end with the turn, and the stop waits for it.
+
 // Job is a start or a stop of a unit.
 type Job struct {
 	Unit    string
@@ -59,6 +65,7 @@ func (m *Manager) detached(ctx context.Context, f func() error) error {
 	}
 }
 
+// takeTurn blocks until the caller has the turn. A free turn is taken even if ctx is done.
 func (m *Manager) takeTurn(ctx context.Context) error {
 	select {
 	case m.turn <- struct{}{}:
@@ -99,6 +106,7 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 	do := u.item.Stop
 	if start {
 		do = u.item.Start
+		// A start makes systemd forget how the last stop has ended, so a failure is remembered here.
 		u.erased = u.failedStop(before)
 	}
 	erased := u.failedStop(before)
@@ -131,6 +139,7 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 	if err == nil || start {
 		u.failures = 0
 	}
+	// A new follower judges the unit from here on, so that the state from before the job is not taken for a crash.
 	u.unfollow()
 	u.disturbed = time.Now()
 	u.heldUp = false

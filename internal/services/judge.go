@@ -9,6 +9,13 @@ import (
 	"github.com/vipd/vipd/internal/services/systemd"
 )
 
+// This file decides whether a unit that does not run has failed. Not every outage is a failure: systemd may be
+// restarting the unit, an operator may have asked for a restart, a package upgrade may be replacing it, or the host may
+// be shutting down. A failover for those would interrupt the service for longer than they do.
+//
+// An outage is the time from when a running unit stops running until it runs again. Each cause has its own time limit,
+// after which the unit is down.
+
 // Phase is what the state of a unit means for the service.
 type Phase int
 
@@ -105,6 +112,7 @@ func (j *judge) update(host situation, now time.Time) (again time.Time) {
 	return again
 }
 
+// decide returns the unit's phase, the reason for it, and when that may change without a new state.
 func (j *judge) decide(host situation, now time.Time) (Phase, string, time.Time) {
 	s := j.State
 	never := time.Time{}
@@ -127,6 +135,7 @@ func (j *judge) decide(host situation, now time.Time) (Phase, string, time.Time)
 		return Shutdown, "stopping with the host", never
 	case j.Phase == Abandoned && s.isInactive():
 		return Abandoned, s.Text, never
+	// A unit that has not been seen running gets no time to come back.
 	case j.Phase != Abandoned && !j.isCommanded():
 		return Down, s.Text, never
 	}
@@ -169,6 +178,7 @@ func (j *judge) decideOutage(host situation, now time.Time) (Phase, string, time
 	return Restarting, "restarting", again
 }
 
+// allowedCrashes returns the number of crashes in a row at which a unit is down. A restart_timeout of 0 tolerates none.
 func (j *judge) allowedCrashes() int {
 	if j.RestartTimeout == 0 {
 		return 1

@@ -6,6 +6,10 @@ import (
 	"github.com/vipd/vipd/internal/dirty"
 )
 
+// This file applies a new list of items after a reload. An item whose predecessors have changed must be restarted,
+// since it may depend on them. Its old entry then goes to the removed ones, which are stopped first, and a new entry
+// takes its place in the list. So one item can be both removed and listed for a while.
+
 // Set replaces the list. Each item depends on those before it, so all that may run from the first difference on will
 // be stopped, and started again if they are listed. Those in elsewhere, the list of another manager, are dropped without
 // a stop. Set does not block, and has no effect on systemd before [Manager.Wake] or a job.

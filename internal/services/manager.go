@@ -14,32 +14,53 @@ import (
 	"github.com/vipd/vipd/internal/report/event"
 )
 
+// This file has the state of a [Manager]; the other files have its operations.
+//
+// A unit here is any item of the list, also an OCF resource. A job is one start or stop of one unit, and only the
+// goroutine that has the turn runs jobs. A follower watches a unit, and turns what it sees into a verdict, such as up,
+// restarting or down.
+//
+// The invariant that other hosts rely on is that a unit's state is [dirty.MayRun] from before its start until its stop
+// is verified. The mutex is never held during a job.
+
 // Manager starts and stops the units of one group, one job at a time. It starts a unit only within
 // [Manager.Start] and [Manager.Supervise], so the caller decides when units may run. Its methods are safe
 // for concurrent use.
 type Manager struct {
 	host      Systemd
 	resources *ocf.Set
-	owners    *Owners
-	log       *zap.Logger
-	turn      chan struct{} // semaphore: held during a series of jobs
+	// owners is shared by the managers of all groups on this host.
+	owners *Owners
+	log    *zap.Logger
+	turn   chan struct{} // semaphore: held during a series of jobs
 
-	mu         sync.Mutex
-	units      []*unit   // in the order of their start
-	removed    []*unit   // yet to be stopped, in the order of their start; they may depend on the listed ones
-	moved      []Service // to another group
-	restricted bool      // Permit has been called
-	permitted  []string
-	halted     bool               // by StopAfter, until the next start
-	through    *unit              // the last that StartThrough has started, until the next series of jobs
-	standby    bool               // the units must not run
-	unmanaged  bool               // see [Manager.Unmanage]
-	managedAt  time.Time          // when it last was
-	placed     bool               // Start, Stop or Allow has been called
-	abort      context.CancelFunc // ends the last start
-	closed     bool
-	next       chan struct{} // closed at the next change
-	work       chan struct{} // see woken
+	mu sync.Mutex
+	// units is the present list, in the order of the start.
+	units   []*unit
+	removed []*unit // yet to be stopped, in the order of their start; they may depend on the listed ones
+	// moved has the items that a reload has given to another group, whose manager looks after them.
+	moved      []Service
+	restricted bool // Permit has been called
+	// permitted names the items that may be started, since no other host is dirty for them. It counts only if
+	// restricted is set.
+	permitted []string
+	halted    bool  // by StopAfter, until the next start
+	through   *unit // the last that StartThrough has started, until the next series of jobs
+	standby   bool  // the units must not run
+	// unmanaged says that an operator has taken over the items on this host, so that none is stopped.
+	unmanaged bool
+	// managedAt is when that last ended; zero if it never began. A probe from before then proves nothing.
+	managedAt time.Time
+	// placed says that Start, Stop or Allow has been called. Before that, a unit that runs was not started by this
+	// manager.
+	placed bool
+	abort  context.CancelFunc // ends the last start
+	// closed says that [Manager.Run] has ended. No follower is created after that.
+	closed bool
+	// next is closed and replaced at each change, for the observers.
+	next chan struct{}
+	// work is closed and replaced when the manager's own loops are to look at the units again.
+	work chan struct{}
 
 	killed         []string          // the units that were killed, and have not run since; some may not be listed any more
 	clientWarnings []diag.Diagnostic // the present result of [Manager.WatchClients]
@@ -48,25 +69,29 @@ type Manager struct {
 // unit is the entry of an item in the list. Manager.mu guards its fields.
 type unit struct {
 	Service
-	item         Item
-	instance     *ocf.Instance // nil unless it is an OCF resource; never changed
-	follower     *Follower     // replaced after each job, so that it knows no earlier state; nil until Run needs one
-	started      bool          // its start was tried, and no stop since
-	resumed      Phase         // as the previous process has left it, until it is followed
-	job          Job           // the running or the last one
-	stray        time.Time     // when it was last found running on this standby
-	disturbed    time.Time     // when it was last seen not to be up
-	heldUp       bool          // its stop has had to wait for a failed one, or for another manager
-	restarting   bool          // at the last change of its verdict
-	freeze       freeze        // the findings of its liveness check
-	previous     *unit         // listed before it
-	failures     int           // of the stop, in a row
-	state        dirty.State
-	failure      string  // why its last stop has failed
-	remedy       string  // the hint for failure
-	erased       failure // a failed stop command, which systemd has forgotten at a start
-	confirmed    bool    // see [Manager.Confirm]
-	seenInactive bool    // it was seen not to run since the confirmation
+	item       Item
+	instance   *ocf.Instance // nil unless it is an OCF resource; never changed
+	follower   *Follower     // replaced after each job, so that it knows no earlier state; nil until Run needs one
+	started    bool          // its start was tried, and no stop since
+	resumed    Phase         // as the previous process has left it, until it is followed
+	job        Job           // the running or the last one
+	stray      time.Time     // when it was last found running on this standby
+	disturbed  time.Time     // when it was last seen not to be up
+	heldUp     bool          // its stop has had to wait for a failed one, or for another manager
+	restarting bool          // at the last change of its verdict
+	freeze     freeze        // the findings of its liveness check
+	// previous is the unit that was listed before it, on which it may depend.
+	previous *unit
+	failures int // of the stop, in a row
+	// state is what this host reports about the unit to the others.
+	state   dirty.State
+	failure string  // why its last stop has failed
+	remedy  string  // the hint for failure
+	erased  failure // a failed stop command, which systemd has forgotten at a start
+	// confirmed says that an operator has declared the failed stop as done. It lasts until the unit is started or seen
+	// to start.
+	confirmed    bool
+	seenInactive bool // it was seen not to run since the confirmation
 }
 
 // NewManager returns the manager of the units in list. Call [Manager.Run] next.
@@ -86,6 +111,7 @@ func (m *Manager) Wake() {
 	m.signal()
 }
 
+// signal wakes the manager's loops and the observers. The caller holds m.mu.
 func (m *Manager) signal() {
 	close(m.work)
 	m.work = make(chan struct{})
@@ -172,6 +198,7 @@ func (m *Manager) follow(ctx context.Context, u *unit) *Follower {
 	return u.follower
 }
 
+// noteChange is called by the follower of u after each change of its verdict.
 func (m *Manager) noteChange(u *unit) {
 	m.mu.Lock()
 	u.observe()

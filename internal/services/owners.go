@@ -6,10 +6,15 @@ import (
 	"sync"
 )
 
+// This file keeps two groups on one host from acting on the same item. Each group has its own manager, which stops the
+// items of its list while the host is a standby. Without an owner, the group that a reload has given an item could stop
+// it under the other items of the group that still uses it.
+
 // Owners says which of a host's managers may stop an item. A reload can give an item to a new group while the old one is
 // still stopping what uses it, so the manager that had it first keeps it until then. The zero value is ready for use.
 type Owners struct {
-	mu    sync.Mutex
+	mu sync.Mutex
+	// of has the owner of each item, by name.
 	of    map[string]*Manager
 	freed chan struct{} // closed when a manager next gives an item up
 }

@@ -11,6 +11,9 @@ import (
 	"github.com/vipd/vipd/internal/services/systemd"
 )
 
+// This file answers questions about the items without changing them: for the status, for the health checks, and for the
+// decision whether this host could start the service.
+
 // The states of a unit in a [Report].
 const (
 	StateRunning    = "running"
@@ -118,6 +121,7 @@ func (m *Manager) Check(name string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, u := range m.units {
+		// A unit that is restarting is no failure yet.
 		if v := u.verdict(); u.Unit == name && u.started && v.Phase == Down {
 			return errors.New(v.Reason)
 		}

@@ -11,6 +11,10 @@ import (
 	"github.com/vipd/vipd/internal/ocf"
 )
 
+// This file adapts an OCF resource to the interface [Item]. Such a resource is run by an agent, a script with the
+// actions start, stop and monitor. No supervisor restarts it or announces its changes, so all that is known about it
+// comes from the last monitor. Package ocf runs the agent.
+
 // Of returns the item of an OCF resource. Nothing restarts it; the other timeouts limit its absence during a package upgrade.
 func Of(r *ocf.Resource) Service {
 	s := Default(r.Name)
@@ -36,6 +40,8 @@ func (resource) IsOut(context.Context) bool { return false }
 
 func (r resource) StopTime(Job) time.Duration { return cmp.Or(r.Instance.StopTime(), r.fallback) }
 
+// observeResource translates the status of a resource. One that still owes a stop is Unverified, even if its monitor
+// finds it stopped.
 func observeResource(name string, s ocf.Status) Observation {
 	o := map[ocf.Phase]Observation{
 		ocf.Starting: {Activity: Unready, Text: "activating"},

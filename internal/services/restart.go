@@ -6,6 +6,9 @@ import (
 	"github.com/vipd/vipd/internal/dirty"
 )
 
+// This file carries the items over `vipd restart`. They keep running while the daemon is replaced, and the new process
+// learns only whether they were started. So the old process first waits until there is nothing more to know about them.
+
 // Resume makes the manager continue where that of a previous process has ended, without a job. started says
 // whether that has started the units; otherwise it has stopped them. Call it before [Manager.Run].
 func (m *Manager) Resume(started bool) {
@@ -15,6 +18,7 @@ func (m *Manager) Resume(started bool) {
 	m.standby = !started
 	m.placed = true
 	for _, u := range m.units {
+		// An item that has to be stopped in its former place is not taken as started, and neither are those after it.
 		started = started && !slices.ContainsFunc(m.removed, func(old *unit) bool { return old.Unit == u.Unit })
 		u.started = started
 		if started {

@@ -1,5 +1,9 @@
 // Package services runs the systemd units and OCF resources of a group on its holder, and keeps them stopped
 // elsewhere.
+//
+// Both kinds are called items, and the key services lists them in the order of their start. Each item may depend on all
+// before it. A [Manager] runs the list of one group: it starts and stops the items, and reports for each whether it may
+// be running, which is what other hosts wait for. Start reading at manager.go.
 package services
 
 import (
@@ -42,7 +46,7 @@ func Default(unit string) Service {
 // IsUnit reports whether systemd runs the item.
 func (s Service) IsUnit() bool { return s.OCF == nil }
 
-// isOCF reports whether releases up to 0.4.0 are told of the item, see dirty.Tagged.
+// isOCF reports whether the item is an OCF resource. Releases up to 0.4.0 are told of a failed stop only for those.
 func (s Service) isOCF() bool { return s.OCF != nil }
 
 // Same reports whether two items differ at most in their timeouts and their check level.
@@ -57,7 +61,8 @@ func (s Service) Identity() []string {
 	return []string{"unit " + s.Unit}
 }
 
-// Exclusive reports whether each start of the item must be on record, see [IsExclusive].
+// Exclusive reports whether the item must never run on two hosts, so that each start must be on record even without
+// fencing. That holds for mounts, swap space and OCF resources, which commonly use a shared disk.
 func (s Service) Exclusive() bool {
 	return s.OCF != nil || strings.HasSuffix(s.Unit, ".mount") || strings.HasSuffix(s.Unit, ".swap")
 }
@@ -140,7 +145,7 @@ func Validate(ctx context.Context, agents ocf.Host, s Service, first bool) []dia
 	return nil
 }
 
-// Systemd is the service manager of a host; see [systemd.Host].
+// Systemd is the service manager of a host. [systemd.Host] implements it, and describes the methods.
 type Systemd interface {
 	State(ctx context.Context, unit string) (systemd.State, error)
 	Watch(ctx context.Context, unit string, report func(systemd.State, error))

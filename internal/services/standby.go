@@ -12,6 +12,10 @@ import (
 	"github.com/vipd/vipd/internal/report/event"
 )
 
+// This file has the manager's background loop, which keeps the items stopped on a standby. A stray is an item that may
+// run there anyway: the boot, a package upgrade or an operator has started it, or its stop has failed. Each stray is
+// stopped, again and again if necessary, because the holder runs the same service.
+
 // stopRetryDelay is the pause after a stop in the background has failed or was put off.
 const stopRetryDelay = time.Second
 
@@ -25,6 +29,7 @@ func (m *Manager) Run(ctx context.Context) error {
 		var retry <-chan time.Time
 		if m.needsStop(ctx) && m.inTurn(ctx, func() error { return m.stopStrays(ctx) }) != nil {
 			m.noteHoldUp(ctx)
+			// A failed stop is itself a change, which would repeat it without a pause.
 			changed = nil
 			retry = time.After(m.retryDelay())
 		}
@@ -68,6 +73,7 @@ func (m *Manager) stopStrays(ctx context.Context) error {
 		m.mu.Lock()
 		s := u.verdict().State
 		stray := m.isStray(u)
+		// Only a unit that somebody else has started is worth a warning.
 		known := u.started || u.heldUp || u.failures > 0 || s.isInactive()
 		m.mu.Unlock()
 		if !stray {
@@ -109,6 +115,7 @@ func (m *Manager) logStray(u *unit) {
 	event.UnitOnStandby.Warn(m.log, zap.String("unit", d.Subject), zap.String("code", string(d.Code)), zap.String("hint", d.Hint))
 }
 
+// close gives up all items, and ends the followers and any start in flight.
 func (m *Manager) close() {
 	m.mu.Lock()
 	defer m.mu.Unlock()

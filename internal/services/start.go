@@ -12,6 +12,10 @@ import (
 	"github.com/vipd/vipd/internal/report/event"
 )
 
+// This file starts the items of a group on its holder, one at a time and in the order of the list. An item that already
+// runs is adopted, and not restarted. The list may change with a reload at any moment, so the next item is chosen again
+// after each job.
+
 // ErrNotPermitted says that [Manager.Permit] keeps an item from starting.
 var ErrNotPermitted = dirty.ErrNotPermitted
 

@@ -10,6 +10,10 @@ import (
 	"github.com/vipd/vipd/internal/report/event"
 )
 
+// This file stops the items of a group in the reverse order of their start. A stop ends at the first failure and leaves
+// the earlier items running: a file system must not be unmounted under a database that still runs. The manager's loop
+// then retries in the background.
+
 // Stop stops the units in reverse order, and keeps them stopped. After a failure the earlier units run on, until the
 // failed one has stopped.
 func (m *Manager) Stop(ctx context.Context) error {
@@ -47,6 +51,8 @@ func (m *Manager) StopAfter(ctx context.Context, name string) error {
 	})
 }
 
+// stopLater stops the removed units, and then the listed ones after the one of that name, or all. The caller has the
+// turn.
 func (m *Manager) stopLater(ctx context.Context, name string) error {
 	m.mu.Lock()
 	units := slices.Clone(m.units[m.place(name)+1:])

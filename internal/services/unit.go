@@ -10,6 +10,9 @@ import (
 	"github.com/vipd/vipd/internal/services/systemd"
 )
 
+// This file adapts a systemd unit to the interface [Item]: it adds the timeouts of the configuration to its jobs, and
+// translates systemd's states.
+
 // systemdUnit is the [Item] of a unit.
 type systemdUnit struct {
 	Service
@@ -30,6 +33,7 @@ func (u systemdUnit) Stop(ctx context.Context) error {
 	return u.host.Stop(ctx, u.Unit, u.spare()...)
 }
 
+// withLimit returns a context whose expiry names the configuration key that has set it.
 func withLimit(ctx context.Context, key string, timeout time.Duration) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(ctx, timeout, fmt.Errorf("its %s of %v has expired", key, timeout))
 }
@@ -50,6 +54,7 @@ func (u systemdUnit) StopTime(last Job) time.Duration {
 	return u.StopTimeout
 }
 
+// observeUnit translates the state of a unit. One that is inactive with remains, such as a process, is Unverified.
 func observeUnit(name string, s systemd.State) Observation {
 	o := Observation{
 		Activity: Unready, Text: s.String(), Failed: s.Active == "failed", Commanded: s.Job != "", Stopping: s.Job == "stop",

@@ -9,6 +9,9 @@ import (
 	"github.com/vipd/vipd/internal/services/sockets"
 )
 
+// This file proposes a value for the key liveness when a host is set up: the address at which a unit serves its
+// clients. It also names the resulting check.
+
 var webServer = regexp.MustCompile(`^(apache2|caddy|haproxy|httpd|lighttpd|nginx|varnish)[@.]`)
 
 // Find returns the key liveness for a running unit, or the zero value. Only a web server or proxy gets one, since

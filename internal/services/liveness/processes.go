@@ -8,6 +8,9 @@ import (
 	"strings"
 )
 
+// This file reads from /proc and the cgroup file system which processes of a unit are not allowed to run. Only the
+// workers count: in a server such as nginx, the parent only supervises, and keeps running while no client is served.
+
 // process is what the kernel says about one process of a unit (proc_pid_status(5), cgroups(7)).
 type process struct {
 	parent   string // its ID

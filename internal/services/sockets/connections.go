@@ -11,6 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// This file finds out from the kernel whether a server keeps its clients waiting. A request of vipd's own would show
+// that too, but would appear in the server's log and add to its load.
+
 // Traffic is what the kernel knows about the clients of a server. Reading it is invisible to the server.
 type Traffic struct {
 	// Wait is how long the most patient client has been waiting for the server to begin with it: its connection is

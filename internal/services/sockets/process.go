@@ -8,6 +8,9 @@ import (
 	"slices"
 )
 
+// This file finds the sockets of a service by the open files of its processes. It is the fallback for kernels that do
+// not say which control group has created a socket.
+
 // OpenIn returns the listeners that some processes have open. That needs the right to trace them.
 func OpenIn(pids []uint32, all []Listener) ([]Listener, error) {
 	open := make(map[string]bool)

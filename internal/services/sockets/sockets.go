@@ -17,12 +17,14 @@ var _ = nl.NativeEndian()
 
 // Listener is a listening TCP socket, or a UDP socket that is not connected.
 type Listener struct {
-	At     netip.AddrPort
-	UDP    bool
+	At  netip.AddrPort
+	UDP bool
+	// V6Only says that an IPv6 wildcard socket accepts no IPv4 clients.
 	V6Only bool
-	User   uint32
-	Inode  uint32
-	Group  uint64 // the ID of the control group that has created it; 0 if the kernel does not say
+	// User and Inode identify the socket's owner, and the socket in /proc/PID/fd.
+	User  uint32
+	Inode uint32
+	Group uint64 // the ID of the control group that has created it; 0 if the kernel does not say
 }
 
 // Accepts reports whether clients reach l at ip.
@@ -83,6 +85,7 @@ const (
 	groupAttribute  = 21
 )
 
+// parse decodes a struct inet_diag_msg with its attributes.
 func parse(m []byte, udp bool) Listener {
 	ip := netip.AddrFrom16([16]byte(m[addressAt:]))
 	if m[0] == unix.AF_INET {

@@ -5,6 +5,10 @@ import (
 	"slices"
 )
 
+// This file decides whether a unit in the state "failed" has failed to stop. systemd uses that one state for a crash, a
+// failed start and a failed stop command. Only the last may have left something behind that keeps another host from
+// starting, and taking a crash for it would fence a host needlessly. So the exit status of each command is examined.
+
 // command is an entry of a property such as ExecStop. Its times are in microseconds, and 0 if there is none.
 type command struct {
 	Path                 string
@@ -36,14 +40,18 @@ func (c command) failure(timeout uint64) string {
 
 // lastRun is what systemd recalls of a service or a socket that has failed.
 type lastRun struct {
-	result         string
-	start          []command // in their order
+	// result is the property Result, such as exit-code.
+	result string
+	start  []command // in their order
+	// stop and stopPost are the commands of stopKey and of ExecStopPost=.
 	stop, stopPost []command
 	stopKey        string // the name of stop
 	timeout        uint64 // of each stop command
-	wasActive      bool
-	mainEnded      uint64 // when the main process ended the unit's run, if it has
-	mainFailed     bool
+	// wasActive says that the start had completed in this run.
+	wasActive bool
+	mainEnded uint64 // when the main process ended the unit's run, if it has
+	// mainFailed says that the main process explains the result: it has failed, or has ended by itself.
+	mainFailed bool
 }
 
 // failedStop names the stop command that has failed; "" if none has.

@@ -45,8 +45,9 @@ type Host struct{}
 
 // conn is a connection that ends with the context that it was opened with.
 type conn struct {
-	bus     *dbus.Conn
-	direct  bool // to systemd itself, which sends it all signals
+	bus    *dbus.Conn
+	direct bool // to systemd itself, which sends it all signals
+	// signals is nil until [conn.subscribe].
 	signals chan *dbus.Signal
 	units   []string // whose signals it gets
 }

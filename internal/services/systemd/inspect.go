@@ -7,6 +7,9 @@ import (
 	"strings"
 )
 
+// This file reads how a unit is defined, as opposed to what it is doing. The caller judges from that whether vipd alone
+// would control it. The members of a unit are those that it stands for, such as the services that are PartOf= a target.
+
 // Definition is what the files of a unit and of its neighbours say about it.
 type Definition struct {
 	State State // without its members
@@ -46,6 +49,7 @@ type reader struct {
 	err error
 }
 
+// read returns a property of a unit. After a failure it returns the zero value, and r has the error.
 func read[T bool | string | uint64 | []string](ctx context.Context, r *reader, unit, iface, name string) T {
 	value, err := property[T](ctx, r.conn, unitPath(unit), iface, name)
 	r.err = cmp.Or(r.err, err)

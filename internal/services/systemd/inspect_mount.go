@@ -8,6 +8,9 @@ import (
 	"github.com/vipd/vipd/internal/services/mount"
 )
 
+// This file finds out what a mount or swap unit mounts. A block device must never be mounted on two hosts, so the
+// configuration is checked for one that has no fencing.
+
 // IsMountUnit reports whether a unit mounts a file system or activates swap space.
 func IsMountUnit(unit string) bool {
 	return strings.HasSuffix(unit, ".mount") || strings.HasSuffix(unit, ".automount") || strings.HasSuffix(unit, ".swap")

@@ -16,6 +16,13 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
+// This file starts and stops units. systemd queues each request as a job, and signals its result. That result is not
+// enough: a job is "done" also for a unit that has exited at once or has left processes behind, and another client can
+// replace it. So the unit's state is read afterwards, and only that counts.
+//
+// A unit's triggers are the sockets, timers and the like that start it. Its members are the units that it stands for,
+// such as the parts of a target.
+
 // ShippedStopTimeout is the TimeoutStopSec= of vipd.service, which covers the hooks.
 const ShippedStopTimeout = 2 * time.Minute
 
@@ -55,6 +62,7 @@ func (c *conn) restoreSockets(ctx context.Context, unit string) {
 	}
 }
 
+// start runs one start job, and returns the state that results from it.
 func (c *conn) start(ctx context.Context, unit string) (State, error) {
 	began := time.Now()
 	result, err := c.runJob(ctx, "StartUnit", unit)
@@ -104,6 +112,8 @@ func (Host) Stop(ctx context.Context, unit string, spare ...string) error {
 	return err
 }
 
+// stopWhole stops the triggers of a unit, the unit, and then its members. spare grows by each unit on the way, which
+// ends cycles.
 func (c *conn) stopWhole(ctx context.Context, unit string, spare []string) error {
 	r := &reader{conn: c}
 	spare = append(slices.Clone(spare), unit)
@@ -165,6 +175,7 @@ func notStopped(unit string, s State) error {
 	return errors.New("it is " + s.String())
 }
 
+// isDenial reports whether polkit or the bus has refused a call.
 func isDenial(err error) bool {
 	return errorName(err) == "AccessDenied" || errorName(err) == "InteractiveAuthorizationRequired"
 }

@@ -11,6 +11,9 @@ import (
 	"github.com/vipd/vipd/program"
 )
 
+// This file finds the line in the journal that explains why a unit has failed, so that the status can show it instead
+// of a bare exit code. These are called the unit's words. They are only for operators, and no decision depends on them.
+
 const (
 	// journalTimeout limits how long a failover waits for the words of a unit.
 	journalTimeout = 500 * time.Millisecond

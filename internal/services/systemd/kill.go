@@ -13,6 +13,9 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
+// This file has what the key liveness needs of the host: finding the processes of a unit, and killing a unit that is
+// frozen. The methods that only pass a call on exist so that a simulated host can replace them.
+
 // ControlGroups returns those of a unit and its members. A unit without processes may have none.
 func (Host) ControlGroups(ctx context.Context, unit string) (groups []string, err error) {
 	err = attempt(ctx, func(c *conn) error {

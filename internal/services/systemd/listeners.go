@@ -19,6 +19,10 @@ import (
 	"github.com/vipd/vipd/internal/services/sockets"
 )
 
+// This file finds the ports on which a unit serves. The kernel lists all listening sockets of the host, and they are
+// attributed to the unit by the best means that this process is allowed. The result says whether it is complete, so
+// that no warning rests on a guess.
+
 // Listeners returns the IP sockets on which a unit and its members listen. known is false if there may be others.
 func (Host) Listeners(ctx context.Context, unit string) (found []sockets.Listener, known bool, err error) {
 	all, err := sockets.Listeners()

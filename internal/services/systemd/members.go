@@ -7,6 +7,9 @@ import (
 	"slices"
 )
 
+// This file combines the states of several units into one, so that an active target with a dead service does not count
+// as running, nor an inactive one with a live service as stopped.
+//
 // Some units have no process of their own, and stand for others, their members:
 //
 //	a target, or a one-shot service    the units that are PartOf= it
@@ -66,6 +69,8 @@ func (c *conn) state(ctx context.Context, unit string) (State, error) {
 	return s, v.err
 }
 
+// whole returns the state of a unit with its members. For a running unit, that is the state of the first part that
+// should run and does not. For a stopped one, a member that has not stopped appears in its Remains.
 func (v *survey) whole(ctx context.Context, unit string) State {
 	s, err := v.ownState(ctx, unit)
 	v.own[unit] = s

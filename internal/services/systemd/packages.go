@@ -7,6 +7,9 @@ import (
 	"syscall"
 )
 
+// This file detects a running package upgrade, from the locks of the package managers. An upgrade may stop a unit and
+// start it again a few seconds later, which should not cause a failover.
+
 // Upgrading reports whether dpkg or rpm is changing packages. Some packages stop their unit while they are replaced.
 func (Host) Upgrading() bool {
 	locks, _ := os.ReadFile("/proc/locks") // without it, nothing is locked

@@ -14,6 +14,10 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
+// This file verifies the stop of a unit. That systemd calls it inactive or failed is no proof: a process can survive in
+// its control group, and a stop command can fail before it has undone anything. Another host must not start the service
+// in either case.
+
 // Remains is what speaks against the stop of a unit that systemd calls inactive or failed.
 type Remains struct {
 	Command string // says which stop command has failed, and how
@@ -90,6 +94,7 @@ func valueOf[T bool | string | int32 | uint64 | []command](all values, name stri
 	return value
 }
 
+// lastRun reads what systemd recalls of the last run of a failed service or socket.
 func (c *conn) lastRun(ctx context.Context, unit string) (lastRun, error) {
 	all, err := c.values(ctx, unit)
 	number := func(name string) uint64 { return valueOf[uint64](all, name) }

@@ -8,6 +8,9 @@ import (
 	"github.com/godbus/dbus/v5"
 )
 
+// This file reads the present state of a unit. Running and stopped are not opposites: a unit that starts, restarts or
+// stops is neither.
+
 // State is the state of a unit, in systemd's words. Of a running unit only Active, Restarts, Words and Emptied are set.
 type State struct {
 	Active   string  // active, reloading, inactive, failed, activating, deactivating, …
@@ -32,6 +35,7 @@ func (s State) Stopped() bool {
 	return (s.Active == "inactive" || s.Active == "failed") && s.Job != "start" && s.Job != "restart"
 }
 
+// exited reports whether the service has failed by its exit code, in which case its journal may say why.
 func (s State) exited() bool { return s.Active == "failed" && s.Result == "exit-code" }
 
 // Unusable reports whether systemd cannot start the unit from its files.

@@ -13,6 +13,10 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
+// This file follows the state of a unit by systemd's signals, so that a failure is noticed at once and an idle daemon
+// does not poll. Only the processes of a service with RemainAfterExit= are polled, since systemd says nothing when they
+// end.
+
 // Watch calls report with the state of a unit, at once and after each change, until ctx is done. While
 // systemd cannot be reached, it reports the error instead.
 //
@@ -37,6 +41,7 @@ func (Host) Watch(ctx context.Context, unit string, report func(State, error)) {
 	}
 }
 
+// watch reports the changes of a unit until the connection fails.
 func (c *conn) watch(ctx context.Context, unit string, processes *vitality, report func(State)) error {
 	id, err := property[string](ctx, c, unitPath(unit), "Unit", "Id") // signals never use an alias
 	if err != nil {
@@ -139,7 +144,8 @@ const (
 
 // vitality follows the processes of a service with RemainAfterExit=, which stays active without them.
 type vitality struct {
-	since  time.Time // when it was first seen with processes; zero if it has none, and has had no daemon
+	since time.Time // when it was first seen with processes; zero if it has none, and has had no daemon
+	// daemon says that it has had processes for [daemonAge]. Shorter ones may have been its start commands.
 	daemon bool
 }
 
