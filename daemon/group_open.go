@@ -23,7 +23,15 @@ import (
 	units "github.com/vipd/vipd/internal/services/systemd"
 )
 
-// openGroup prepares the kernel, and opens the election with openNode.
+// This file builds a group from its parts, and decides nothing else. Three things here matter for safety.
+//
+// The kernel is prepared first, so that the gate is closed, or is the inherited one, before the election runs. The
+// election does not get the gate itself, but the group's permit, which passes a deadline on only while the VIPs are
+// granted and no other machine has them. And the agent gets the service's wrappers of the holders and the record, by
+// which each start waits for proof that the service has stopped elsewhere.
+
+// openGroup prepares the kernel, and opens the election with openNode. The group does not run yet. Some parts refer to
+// each other, so they get closures that read fields which are set later.
 func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.Node, error)) (*group, error) {
 	previous := h.prepareKernel(&cfg)
 	c := cfg.settings()
@@ -95,6 +103,7 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	return g, nil
 }
 
+// openService creates the part that runs the hooks and units, by default with the real systemd and OCF agents.
 func (g *group) openService() {
 	cfg := &g.cfg
 	if cfg.Systemd == nil {

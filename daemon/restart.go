@@ -25,6 +25,11 @@ import (
 // This file has the old process's part of `vipd restart`; resume.go has the new one's. The old process shuts nothing
 // down. It waits until no hook or switchover is in progress, suspends its groups, and is replaced as abruptly as in a
 // crash. Until that instant it can continue as if nothing had happened.
+//
+// The VIPs stay bound and the gates stay open until their deadlines, so clients notice nothing if the new process
+// regains the leases in time. Everything that can fail or take long therefore comes first: the new binary's plan for
+// the file, and a reload. The elections are suspended last, and their state goes into the record for the new process
+// (Rule "restart").
 
 // Process is the daemon's process, as far as a restart concerns it.
 type Process interface {
@@ -104,6 +109,7 @@ func (h *host) checkPlan(p restart.Plan) error {
 	next.Node.Address = p.Address
 	next.DataDir = p.DataDir
 	next.Socket = p.Socket
+	// Until the cluster has changed detect once, the file says which value is in force.
 	if h.node.Timing().Number == 0 && h.node.Status().Cluster != "" {
 		next.Detect = p.Detect
 	}
@@ -196,6 +202,7 @@ func (g *group) busyError(reason string) error {
 
 // replace makes one attempt to replace the process, and undoes its preparations if that fails.
 func (h *host) replace(ctx context.Context, plan restart.Plan, outcome control.Restarted) error {
+	// From here on, no reload runs and no group starts, so that the list of groups stays complete.
 	end, err := h.reloads.Begin(ctx)
 	if err != nil {
 		return err
@@ -227,6 +234,7 @@ func (h *host) replace(ctx context.Context, plan restart.Plan, outcome control.R
 	if !timeout.Stop() {
 		return busyError{errors.New("the kernel or a check does not answer")}
 	}
+	// The checks are repeated, since the agents could still act until they were suspended.
 	if err = errors.Join(err, ctx.Err()); err == nil {
 		err = errors.Join(h.checkLayouts(plan), firstError(groups, (*group).busy))
 	}
@@ -245,6 +253,7 @@ func (h *host) replace(ctx context.Context, plan restart.Plan, outcome control.R
 		}
 		r := record{Outcome: outcome, Made: h.cfg.Now(), Detect: h.node.Detect(), Groups: make(map[string]*groupRecord), Clean: h.services.Keeper.CleanProcess()}
 		for i, g := range groups {
+			// The protocol must make no promise after its record is taken, or the new process would not know of it.
 			election, resume := g.node.Suspend()
 			records[i].Election = election
 			r.Groups[g.name] = &records[i]
@@ -299,6 +308,7 @@ func awaitRenewal(ctx context.Context, n *election.Node) {
 	}
 }
 
+// firstError returns the first error of f among the groups, or nil.
 func firstError(groups []*group, f func(*group) error) error {
 	for _, g := range groups {
 		if err := f(g); err != nil {

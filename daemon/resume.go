@@ -22,26 +22,43 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// record is what a process passes on to the one that replaces it, which may be of a later release; see
-// Format in internal/restart. The types without JSON tags are released API, so their fields keep their names.
-type record struct {
-	Outcome control.Restarted       `json:"outcome"` // as far as the old process knows it
-	Made    lease.Instant           `json:"made"`
-	Detect  time.Duration           `json:"detect"` // in force, which the file may not say
-	Groups  map[string]*groupRecord `json:"groups"` // by name
+// This file has the new process's part of `vipd restart`; restart.go has the old one's. The new process finds the VIPs
+// bound, the service running and the gates open until their old deadlines. With the old process's record, each group
+// continues from that state instead of cleaning up.
+//
+// A group that cannot use its record starts as after a crash: with a closed gate, without VIPs, and in quarantine. That
+// is always safe, so every doubt here leads to it.
 
-	Clean string `json:"clean,omitempty"` // see [dirty.Keeper.CleanProcess]; without a quorum, the log cannot say so
+// record is what a process passes on to the one that replaces it, which may be of a later release. So fields may only
+// be added, and their zero value must be safe. The types without JSON tags are released API, so their fields keep their
+// names.
+type record struct {
+	Outcome control.Restarted `json:"outcome"` // as far as the old process knows it
+	// Made is when the record was written, on the boot clock, which both processes share.
+	Made   lease.Instant           `json:"made"`
+	Detect time.Duration           `json:"detect"` // in force, which the file may not say
+	Groups map[string]*groupRecord `json:"groups"` // by name
+
+	// Clean names the old process if nothing of any service runs on this host, and is otherwise "". Without a quorum,
+	// the log cannot say so.
+	Clean string `json:"clean,omitempty"`
 }
 
+// groupRecord is one group's part of a [record].
 type groupRecord struct {
-	Layout       string          `json:"layout"`
-	Election     election.Record `json:"election"`
-	Agent        agent.State     `json:"agent"`
-	Checks       []health.Result `json:"checks"`
-	Accounted    bool            `json:"accounted"`     // see [permit.Permit.SetVacant]
-	HookStarted  bool            `json:"hook_started"`  // no hook has stopped the service since its start
-	UnitsStarted bool            `json:"units_started"` // the same for the units
+	// Layout describes the group's VIPs, routes and units. The rest is valid only for the same layout.
+	Layout string `json:"layout"`
+	// Election has the promises and the lease.
+	Election election.Record `json:"election"`
+	Agent    agent.State     `json:"agent"`
+	// Checks has the last results of the health checks, so that the host does not begin as unhealthy.
+	Checks []health.Result `json:"checks"`
+	// Accounted says that no machine outside the cluster has the VIPs, so that the next lease needs no probe.
+	Accounted    bool `json:"accounted"`
+	HookStarted  bool `json:"hook_started"`  // no hook has stopped the service since its start
+	UnitsStarted bool `json:"units_started"` // the same for the units
 
+	// Cloud is what the cloud has last confirmed about the VIPs.
 	Cloud cloud.Confirmation `json:"cloud,omitzero"`
 }
 
@@ -57,8 +74,10 @@ func (r record) encode() ([]byte, error) {
 // inheritance is the record in the new process. The zero value is that of a process without one.
 type inheritance struct {
 	record
-	until   time.Time     // when a holder's service stops waiting for the lease
-	settled chan struct{} // see awaitResumption
+	until time.Time // when a holder's service stops waiting for the lease
+	// settled is closed once the groups have leaders again, or after [uncheckedTimeout]. Until then the gates' programs
+	// are not replaced, which is slow. It is nil without a record.
+	settled chan struct{}
 
 	mu    sync.Mutex
 	taken map[string]bool // the groups that have used their record
@@ -87,6 +106,7 @@ func (in *inheritance) take(cfg *Config) *groupRecord {
 	if r == nil || in.taken[cfg.Group.Name] {
 		return nil
 	}
+	// A group that starts a second time in this process may have made promises that its record lacks.
 	in.taken[cfg.Group.Name] = true
 	if r.Layout != conf.Layout(cfg.settings()) {
 		return nil
@@ -174,7 +194,8 @@ func (g *group) resume(r *groupRecord) *agent.State {
 	return &state
 }
 
-// Restarted implements [control.Restarter].
+// Restarted implements [control.Restarter]. It tells the waiting command which groups this host has kept, and whether
+// that may still change.
 func (h *host) Restarted(context.Context) (control.Restarted, error) {
 	in := &h.inherited
 	outcome := in.Outcome

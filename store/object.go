@@ -13,6 +13,11 @@ import (
 	"time"
 )
 
+// This file implements a [Register] as an object that is read and written with conditional HTTP requests.
+//
+// Only an answer that proves that a write was not made may become [ErrConflict]. For the same reason a write is never
+// repeated: if the first attempt had succeeded and only its answer were lost, the second would report a conflict.
+
 // object is a register in a store. All stores use the same headers and status
 // codes for conditional requests (RFC 9110 §13.1); a version is an ETag.
 type object struct {
@@ -69,6 +74,7 @@ func (o object) Swap(ctx context.Context, is Version, content []byte) (Version, 
 func (o object) put(ctx context.Context, is Version, u upload) (Version, error) {
 	condition := "If-Match"
 	value := string(is)
+	// An object is created only if none exists, so that of two first writers only one succeeds.
 	if is == "" {
 		condition = "If-None-Match"
 		value = "*"
@@ -163,7 +169,8 @@ func (a answer) skew() time.Duration {
 	return 0
 }
 
-// notFound reports whether the bucket exists but the object does not.
+// notFound reports whether the bucket exists but the object does not. A missing bucket has the same status, and must
+// not look like a register that is yet to be created.
 func (a answer) notFound() bool {
 	return a.status == http.StatusNotFound && (a.code == "NoSuchKey" || a.code == "BlobNotFound")
 }
@@ -177,6 +184,7 @@ func (a answer) conflict() bool {
 	return a.notFound() || otherVersion || lostRace
 }
 
+// version returns the ETag of an answer. Without one, the next write could not be conditional.
 func (a answer) version() (Version, error) {
 	if tag := a.header.Get("Etag"); tag != "" {
 		return Version(tag), nil

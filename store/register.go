@@ -5,6 +5,10 @@ import (
 	"errors"
 )
 
+// This file states what the election may assume of an object store. A witness in a store is one such register, and its
+// vote is safe only because two hosts cannot both replace the same version. A read may be stale without harm, since a
+// write that is computed from it fails.
+
 // Version identifies one content of a register. Different contents have
 // different versions. Equal contents may share one, as in S3, so writers must
 // make each content unique. The empty Version means no content.

@@ -16,6 +16,11 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
+// This file tests a store before a cluster relies on it. Some servers that call themselves compatible with S3 ignore
+// the condition of a write, or check it only when the upload begins. Two hosts could then both get the witness's vote.
+// So the test makes writers race for one version, and lets a quick write overtake a slow one. It can show that a store
+// is faulty, but cannot prove that it is correct.
+
 // Speed is a store's latency as seen from this host.
 type Speed struct {
 	Read, Write  time.Duration // medians

@@ -18,14 +18,22 @@ import (
 	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
+// This file binds the VIPs, which means adding them to their interfaces, and unbinds them. It does not make the VIPs
+// exclusive; the gate does. The caller must bind only behind an armed gate, and unbind before it removes that gate.
+//
+// A VIP is bound with a limited lifetime. So the kernel removes it some time after a daemon has died, even from a host
+// whose gate has been bypassed since.
+
 // Binder adds the VIPs to their interfaces and removes them. The kernel's state
 // decides whether a VIP is bound, whatever the Binder did before.
 type Binder struct {
-	cfg       atomic.Pointer[Config]
-	renewal   atomic.Pointer[renewal]    // the last one; nil if the kernel's state is unknown
-	stations  atomic.Pointer[stationsAt] // see RecallStations
-	announced atomic.Uint64              // see Announced
-	dumps     *dumps                     // connection dumps, which several Binders may share
+	cfg     atomic.Pointer[Config]
+	renewal atomic.Pointer[renewal] // the last one; nil if the kernel's state is unknown
+	// stations caches the result of [Binder.RecallStations].
+	stations atomic.Pointer[stationsAt]
+	// announced counts the announcements that were sent.
+	announced atomic.Uint64
+	dumps     *dumps // connection dumps, which several Binders may share
 }
 
 // NewBinder returns a Binder for cfg.Addresses. It does not touch the kernel.
@@ -140,6 +148,7 @@ func scopeOf(name string) (netlink.Scope, error) {
 // usableLinks caches the interface lookups of one call.
 type usableLinks map[usage]usable
 
+// usage is the key of a lookup: an interface may be able to carry IPv4 and not IPv6.
 type usage struct {
 	link string
 	is6  bool
@@ -216,6 +225,7 @@ func unbind(addrs []netip.Addr, stays func(netlink.Addr) bool) (removed []netip.
 	var problems []error
 	requests := make([]*nl.NetlinkRequest, 0, len(found))
 	for _, addr := range found {
+		// Removing the primary address of a subnet would take the subnet's other addresses with it.
 		if err := keepSecondaries(addr); err != nil {
 			problems = append(problems, fmt.Errorf("unbind %s: %w", describe(addr), explainNetlink(err)))
 		}
@@ -231,6 +241,7 @@ func unbind(addrs []netip.Addr, stays func(netlink.Addr) bool) (removed []netip.
 			problems = append(problems, fmt.Errorf("unbind %s: %w", describe(found[i]), explainNetlink(err)))
 		}
 	}
+	// The kernel's state decides, and not its answers: a deletion also fails if the address has just expired.
 	left, err := present(addrs)
 	if err != nil {
 		return nil, err

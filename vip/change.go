@@ -8,6 +8,9 @@ import (
 	"github.com/vishvananda/netlink"
 )
 
+// This file changes the VIPs of a running gate in a reload. They are constants in its programs, so new programs are
+// loaded. Those read the same deadline as the old ones, and are attached before the old ones are removed.
+
 // Change makes the gate guard the VIPs of cfg instead of its current ones. The
 // deadline stays in effect, every interface has gate programs at all times, and
 // no packet is lost for a VIP that stays. Unbind the VIPs that cfg lacks first,

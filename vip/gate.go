@@ -11,6 +11,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// This file has the gate, which enforces the lease in the kernel. A daemon that is killed or frozen cannot remove its
+// VIPs, so the kernel must stop using them by itself when the lease ends. To arm a gate is to install it, closed. The
+// caller must serialize Check, Change and Close, but any goroutine may move the deadline.
+
 // Gate blocks all traffic of the VIPs unless now < deadline, in this host's
 // CLOCK_BOOTTIME nanoseconds.
 //
@@ -128,6 +132,7 @@ func arm(cfg Config, log *zap.Logger, hasTCX func() (bool, error)) (*Gate, error
 // Relay returns the relay; nil if none is configured.
 func (g *Gate) Relay() *Relay { return g.relay }
 
+// arm tests the loaded programs, and attaches them in the place of an earlier run's.
 func (g *Gate) arm() error {
 	if err := g.selfTest(); err != nil {
 		return err
@@ -140,6 +145,7 @@ func (g *Gate) arm() error {
 	if err != nil {
 		return err
 	}
+	// A VIP that only the old programs cover would be without a gate once those are replaced.
 	if err := unbindOthers(g.cfg, earlier); err != nil {
 		return err
 	}

@@ -12,6 +12,10 @@ import (
 	"github.com/vipd/vipd/vip/internal/bpf"
 )
 
+// This file creates the page: the memory that holds the gate's deadline, and that both this process and the eBPF
+// programs access. It is the value of a map, mapped into the process. So a renewal of the lease is a single atomic
+// store, and needs no system call that could block or fail.
+
 // page is the memory that this process shares with the programs.
 type page bpf.Page
 
@@ -31,6 +35,7 @@ func newPage() (*ebpf.Map, *page, error) {
 	return table, page, err
 }
 
+// unmap releases the mapping. No goroutine may use the page any more.
 func (p *page) unmap() {
 	_ = unix.Munmap(unsafe.Slice((*byte)(unsafe.Pointer(p)), os.Getpagesize())) //nolint:gosec // can't fail: newPage mapped the page
 }

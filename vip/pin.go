@@ -8,6 +8,9 @@ import (
 	"github.com/cilium/ebpf"
 )
 
+// This file pins the gate's programs, which gives each a path in the BPF file system, so that the next daemon can
+// replace them quickly.
+//
 // Detaching a tcx program waits for an RCU grace period of 8 to 20 ms, with the lock that all changes of interfaces
 // need; on most kernels, attaching does too. Replacing a program does not, but takes its descriptor. Without
 // CAP_SYS_ADMIN, a process can open the programs of an earlier one only if they are pinned.
@@ -17,6 +20,7 @@ import (
 // pinDir is where the attached programs are pinned, if it exists. The units create it.
 const pinDir = "/sys/fs/bpf/vipd"
 
+// pinPrefix returns how the paths of an instance's pins begin. The program's ID follows.
 func pinPrefix(instance string) string {
 	return filepath.Join(pinDir, fmt.Sprintf("%08x-", handle(instance, 0)))
 }

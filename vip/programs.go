@@ -6,6 +6,10 @@ import (
 	"github.com/vipd/vipd/vip/internal/bpf"
 )
 
+// This file connects this package to package bpf, which generates the eBPF programs. The VIPs are constants in those
+// programs, so each change of them needs new ones.
+
+// direction says whether a program sees the incoming or the outgoing packets of an interface.
 type direction = bpf.Direction
 
 const (
@@ -36,6 +40,7 @@ func forPrograms(cfg Config) bpf.Config {
 	return c
 }
 
+// addresses returns the VIPs of cfg without their prefix lengths.
 func addresses(cfg Config) []netip.Addr {
 	var addrs []netip.Addr
 	for _, a := range cfg.Addresses {

@@ -10,6 +10,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// This file passes a gate from one process to the next in `vipd restart`. The gate's programs stay attached, and read
+// their deadline from a map. The new process inherits the descriptor of that map, so it can move the deadline at once,
+// and replaces the programs with its own later.
+
 // The names of a gate's descriptors. Change the number whenever the layout or the meaning of the map changes: a
 // process must not adopt what it would misread.
 const (
@@ -61,6 +65,7 @@ func Adopt(cfg Config, take func(name string) int, log *zap.Logger) (*Gate, erro
 	return g, nil
 }
 
+// inheritedMap opens a map by its descriptor, which is -1 if none was passed on.
 func inheritedMap(fd int) (*ebpf.Map, error) {
 	if fd < 0 {
 		return nil, ErrNotInherited

@@ -13,6 +13,15 @@ import (
 	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
+// This file attaches the gate's programs as tc filters, for kernels before 6.6, and finds the filters that earlier runs
+// have left.
+//
+// A filter stays when its process ends. Its name is a label with the instance of vipd and the VIPs that it covers, so
+// that the next process knows what was gated even if the file has changed. Many VIPs need several labels, and so
+// several filters with the same program. The gate's filters must run first, since an earlier one could let a packet
+// skip them.
+
+// parentOf returns the hook of the clsact queueing discipline for a direction.
 func parentOf(d direction) uint32 {
 	return [...]uint32{ingress: netlink.HANDLE_MIN_INGRESS, egress: netlink.HANDLE_MIN_EGRESS}[d]
 }
@@ -179,6 +188,7 @@ func linkAt(index int) netlink.Link {
 	return &netlink.GenericLink{LinkAttrs: netlink.LinkAttrs{Index: index}}
 }
 
+// filtersOn lists all filters of an interface for one direction.
 func filtersOn(link netlink.Link, d direction) ([]netlink.Filter, error) {
 	return retryDump(func() ([]netlink.Filter, error) { return netlink.FilterList(link, parentOf(d)) })
 }

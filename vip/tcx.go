@@ -16,6 +16,14 @@ import (
 	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
+// This file attaches the gate's programs by tcx, the hook of Linux 6.6 and later, and keeps them first on each
+// interface.
+//
+// A tcx program has no name that could say whose it is. So each also has a label: a tc filter on lo that names the
+// program, the instance of vipd and its VIPs. By the labels, a later process finds the programs of an earlier run, and
+// tells other instances of vipd from foreign programs. Whenever programs are exchanged, the new one is attached before
+// the old one is detached.
+
 // loopback is the index of lo in every network namespace (LOOPBACK_IFINDEX).
 const loopback = 1
 
@@ -209,6 +217,7 @@ func (g *Gate) verifyTCX(index int) error {
 	return nil
 }
 
+// isAttached reports whether a program is still on an interface. After an error it reports true.
 func isAttached(index int, d direction, id ebpf.ProgramID) bool {
 	found, err := programsOn(index, d)
 	return err != nil || slices.ContainsFunc(found.Programs, func(p bpflink.AttachedProgram) bool { return p.ID == id })

@@ -1,6 +1,9 @@
 // Package restart replaces the daemon's process with the installed binary, and passes a record and open files on to
 // it. Both travel as descriptors across execve(2), so they outlive neither the process nor the boot, and no other
 // process can use them (Rule "restart").
+//
+// The process ID stays the same, so systemd sees no restart, and the service and the VIPs are not touched. Since execve
+// cannot be undone, the running daemon first asks the new binary for its [Plan].
 package restart
 
 import (
@@ -18,6 +21,8 @@ type Plan struct {
 	Formats []int  `json:"formats"`           // of the records that it can read
 	Refusal string `json:"refusal,omitempty"` // why it would not start; the other fields may then be missing
 
+	// Address, DataDir, Socket and Detect are the settings that identify the member or its timing, and that a restart
+	// must not change.
 	Address netip.AddrPort `json:"address"`
 	DataDir string         `json:"data_dir"`
 	Socket  string         `json:"socket"`

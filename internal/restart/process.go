@@ -22,6 +22,13 @@ import (
 	"github.com/vipd/vipd/program"
 )
 
+// This file has both ends of the execve(2). The old process writes a manifest into a memfd, and names that descriptor
+// in an environment variable. The manifest has the daemon's record, which this package does not interpret, and the
+// numbers of the other inherited descriptors.
+//
+// The record replaces the quarantine of a normal start, so an old one must never be used: it would lack the promises
+// made since. It is therefore bound to the process ID, erased when it is read, and handed out only once.
+
 const (
 	// PlanCommand is the hidden command that prints a binary's [Plan].
 	PlanCommand = "successor"
@@ -32,11 +39,14 @@ const (
 
 // manifest is what a process passes on.
 type manifest struct {
-	PID    int             `json:"pid"`
-	Format int             `json:"format"`
+	// PID is that of the writer. execve keeps it, so any other process has got the manifest by mistake.
+	PID    int `json:"pid"`
+	Format int `json:"format"`
+	// Files has the inherited descriptors by name.
 	Files  map[string]int  `json:"files"`
 	Record json.RawMessage `json:"record"`
 
+	// Children lists the scripts that still run, which the new process must wait for.
 	Children []children.Child `json:"children,omitempty"`
 }
 
@@ -49,7 +59,8 @@ type Process struct {
 	path      string                 // of the binary, as it was started: a symbolic link may lead elsewhere after an upgrade
 	inspected map[string]os.FileInfo // the binary and the file of the last plan, by path
 
-	mu        sync.Mutex
+	mu sync.Mutex
+	// inherited is what the previous process has passed on. Each part is removed when it is taken.
 	inherited manifest
 }
 
@@ -85,6 +96,7 @@ func readManifest(number string) (m manifest, err error) {
 	if err != nil {
 		return m, err
 	}
+	// The variable may be left over, and name any file. Only a sealed memfd is read and truncated.
 	if seals, err := unix.FcntlInt(uintptr(fd), unix.F_GET_SEALS, 0); err != nil || seals&unix.F_SEAL_GROW == 0 {
 		return m, fmt.Errorf("descriptor %d is no record", fd)
 	}
@@ -202,6 +214,7 @@ func (p *Process) Inspect(ctx context.Context, file string) (plan Plan, err erro
 
 // Exec replaces this process with the binary that Inspect has run. It returns only on failure, which changes nothing.
 func (p *Process) Exec(record []byte, files map[string]int) error {
+	// The plan is only valid for the binary and the file that it was made from.
 	for path, was := range p.inspected {
 		if now, err := os.Stat(path); err != nil || !os.SameFile(now, was) || !now.ModTime().Equal(was.ModTime()) {
 			return hint.New(path+" was changed during the restart", "run the command again")
@@ -218,6 +231,7 @@ func (p *Process) Exec(record []byte, files map[string]int) error {
 		}
 	}()
 	for name, fd := range files {
+		// A duplicate lacks close-on-exec. The original keeps it, so that nothing has to be undone after a failure.
 		inheritable, err := unix.Dup(fd)
 		if err != nil {
 			return fmt.Errorf("pass on %s: %w", name, err)

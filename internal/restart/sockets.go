@@ -7,6 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// This file shortens the execve(2) of a restart, during which nobody renews the leases.
+
 // addPacketSockets adds inheritable duplicates of this process's packet sockets to files. The next process only closes
 // them. The kernel takes two RCU grace periods to close one, and would do that during execve(2), while the leases run out.
 func addPacketSockets(files map[string]int) {

@@ -20,6 +20,10 @@ import (
 	"github.com/vipd/vipd/store"
 )
 
+// This file has the server's HTTP interface: GET, PUT and DELETE of /CLUSTER/REGISTER, with the conditions and the
+// error codes of Amazon S3. Each request is authenticated by its cluster's token before it can use any of that
+// cluster's quota.
+
 const (
 	maxConnections  = 1000
 	maxHeader       = 8 << 10 // bytes
@@ -32,9 +36,11 @@ const (
 type server struct {
 	directory Directory
 	log       *zap.Logger
-	stop      context.CancelCauseFunc
+	// stop ends [Serve] after a failed sync, when the content of the disk is no longer known.
+	stop context.CancelCauseFunc
 
-	mu      sync.Mutex
+	mu sync.Mutex
+	// tenants has the state of each cluster that has made a request, by name.
 	tenants map[string]*tenant
 }
 

@@ -15,6 +15,12 @@ import (
 	"time"
 )
 
+// This file stores the registers of one cluster, each in a file, and makes their conditional writes atomic and durable.
+//
+// A write is first received into a temporary file, without the lock, so that a slow client blocks nobody. Under the
+// lock, its condition is checked, the file is renamed into place, and the directory is synced. Reads take the same
+// lock, so no client sees a version that a crash could undo.
+
 // Per-cluster quotas. A witness needs one register for the cluster and one for
 // each group, 33 at most, and a removed witness leaves its registers behind.
 // While the hosts are partitioned, they make 5.3 requests per second per
@@ -92,7 +98,8 @@ func (t *tenant) open(register string) (version string, content io.ReadCloser, e
 	}{r, file}, nil
 }
 
-// receive writes a request body to a temporary file with a new version.
+// receive writes a request body to a temporary file with a new version. The version is random, so none is ever used
+// again, not even for equal content or after a deletion.
 func (t *tenant) receive(content io.Reader) (upload, version string, err error) {
 	file, err := os.CreateTemp(t.folder, "*"+uploadSuffix)
 	if err != nil {
@@ -173,6 +180,7 @@ func (t *tenant) syncAndRelease() error {
 // syncError is a failed sync, after which the server must restart.
 type syncError struct{ error }
 
+// hasRoom returns an error if the cluster may not create another register.
 func (t *tenant) hasRoom() error {
 	files, err := os.ReadDir(t.folder)
 	n := 0

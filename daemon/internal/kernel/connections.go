@@ -13,6 +13,10 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
+// This file ends the clients' TCP connections when the VIPs move, so that they reconnect at once instead of waiting for
+// a timeout. A holder that leaves in time resets them itself. After a crash, the new holder sends each client a tickle
+// ACK: the client answers it, and gets a reset in return.
+
 // ResetConnections resets the connections to the VIPs, and blocks new ones
 // until the next Bind: a client that reconnected immediately would hang once
 // the VIPs are removed.

@@ -12,6 +12,10 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
+// This file maintains the relay's table of connections. With a relay, standbys tunnel the clients' packets to the
+// holder, which notes for each connection through which host its replies must return. An entry for an open connection
+// is never evicted, and stays if the relay does not see the connection end.
+
 // RelayUsage returns the state of the relay's table; zero without a relay.
 func (k *Linux) RelayUsage() vip.RelayUsage {
 	if g := k.gate.Load(); g != nil && g.Relay() != nil {
@@ -32,6 +36,8 @@ func (k *Linux) sweepFlows(ctx context.Context) {
 	for k.Config().Relay != nil && wait.Sleep(ctx, coalesce.Wait(look)) {
 		g := k.gate.Load()
 		u := k.RelayUsage()
+		// left is what the last sweep could not remove. A table that is full of live connections is not swept again and
+		// again.
 		justSwept := u.Connections < left+u.Limit/8 && time.Since(last) < rest
 		if g == nil || g.Relay() == nil || u.Connections < u.Limit/2 || justSwept {
 			continue

@@ -12,6 +12,10 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
+// This file installs and removes gates on behalf of a daemon that is not running: at boot, and for `vipd release`. A
+// gate outlives its process, so that a crashed daemon's VIPs stay blocked. It belongs to an instance, which is named by
+// the path of its control socket. Locking that socket ensures that no running daemon loses its gate.
+
 // CloseGate installs a closed gate while no daemon runs, and leaves it in the kernel.
 func CloseGate(cfg vip.Config) (err error) {
 	if len(cfg.Addresses) == 0 && cfg.Routing.Empty() && len(journaledRoutes(cfg.Instance)) == 0 { // as on a witness

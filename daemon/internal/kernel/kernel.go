@@ -1,4 +1,8 @@
 // Package kernel is the daemon's platform on a real host: the VIPs, the gates, the routes and the connections.
+//
+// The gate is the eBPF filter that drops the VIPs' packets after a deadline. To arm it is to install it, closed. It is
+// broken if it may not be in effect on every interface, for example because another program has removed it. The package
+// keeps one order: a VIP is bound only behind an armed gate, and is removed before its gate is.
 package kernel
 
 import (
@@ -38,15 +42,18 @@ type Linux struct {
 
 	settling atomic.Bool // the gate is adopted, and Check must not replace its programs yet
 
-	binds     atomic.Uint64  // calls of Bind
+	// binds counts the calls of Bind. A reset of connections ends when it changes, or it would hit those of the new
+	// tenure.
+	binds     atomic.Uint64
 	resetting sync.WaitGroup // resets that have outlasted the open gate, and prepareResets
 	prepared  *sync.Once     // prepareResets, for all groups
 
 	added  atomic.Pointer[[]vip.Address] // by the last Change that added any
 	copies atomic.Pointer[string]        // other programs' copies of the VIPs, as Present last found them
 
-	mu     sync.Mutex            // serializes Check, Arm, Change and Close
-	broken atomic.Pointer[error] // why the gate is inactive, as of the last Check
+	mu sync.Mutex // serializes Check, Arm, Change and Close
+	// broken points to why the gate is inactive, as of the last Check, or to nil if it works. It is never nil itself.
+	broken atomic.Pointer[error]
 
 	withheldGate *vip.Gate     // a gate that never opens, see Withhold; nil if no VIP is withheld
 	withheld     []vip.Address // the VIPs behind that gate
@@ -156,6 +163,7 @@ func (k *Linux) installGate(cfg vip.Config) error {
 	if err != nil {
 		return err
 	}
+	// The new programs have replaced the old ones in the kernel, so only this process's references are left to drop.
 	if old := k.gate.Swap(g); old != nil {
 		old.Detach()
 	}
@@ -218,6 +226,7 @@ func (k *Linux) Close() error {
 	defer k.resetting.Wait()
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	// The gate stays in effect after Detach, so whether it worked decides what has to be removed.
 	gated := k.Broken() == nil
 	k.broken.Store(&errNeverArmed)
 	if g := k.gate.Swap(nil); g != nil {
@@ -240,7 +249,8 @@ func (k *Linux) Clear() error {
 	return errors.Join(err, k.Withhold(nil))
 }
 
-// Change applies a changed configuration.
+// Change applies a changed configuration, and binds its new VIPs for validFor, unless that is 0. After an error it
+// restores the old one, as far as it can.
 func (k *Linux) Change(next vip.Config, validFor time.Duration) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -262,6 +272,8 @@ func (k *Linux) Change(next vip.Config, validFor time.Duration) error {
 	return nil
 }
 
+// reconfigure changes the VIPs in the order that leaves none without a gate: it unbinds those that go, changes the
+// gate, and then binds the new ones.
 func (k *Linux) reconfigure(before, next vip.Config, validFor time.Duration) error {
 	if err := k.unbindChanged(before, next); err != nil {
 		return err

@@ -17,10 +17,14 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
+// This file passes the daemon's questions about the network on to the packages that answer them. The daemon asks only
+// through its platform, so that the simulator can put its own network in the place of the real one.
+
 // Routes returns the state of the group's routes and rules.
 func (k *Linux) Routes() route.Status { return k.routes.Status() }
 
-// Stations is [vip.Binder.RecallStations].
+// Stations returns the machines that this host knows on the VIPs' networks, from a cache that any change of the
+// interfaces voids.
 func (k *Linux) Stations() ([]vip.Station, error) { return k.RecallStations(k.changes) }
 
 // StaticRoutes lists the routes that vipd does not manage.
@@ -32,7 +36,8 @@ func (*Linux) InSubnet(a vip.Address) bool { return vip.InSubnet(a) }
 // Neighbours is [vip.Neighbours].
 func (*Linux) Neighbours(link string) ([]string, error) { return vip.Neighbours(link) }
 
-// Owners logs when the probe cannot tell.
+// Owners probes for other machines that answer for the VIPs. It logs when the probe cannot tell, because a proxy
+// answers for every address.
 func (k *Linux) Owners(questions int) ([]vip.Owner, error) {
 	owners, proxied, err := k.Probe(questions)
 	if len(proxied) > 0 && len(owners) == 0 {

@@ -6,7 +6,11 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// Adopt continues with the gate of the previous process. If this one cannot use that gate, a new one replaces it.
+// This file carries a group's gate and routes over `vipd restart`. Arming a new gate would close it until the next
+// lease. So the new process inherits the map with the deadline, and the old programs keep running on it.
+
+// Adopt continues with the gate of the previous process. If this one cannot use that gate, a new one replaces it. Until
+// settled is closed, Check leaves the old programs in place: replacing them can take longer than the lease has left.
 func (k *Linux) Adopt(settled <-chan struct{}) error {
 	cfg := k.Config()
 	if len(cfg.Addresses) > 0 {
@@ -27,7 +31,8 @@ func (k *Linux) Adopt(settled <-chan struct{}) error {
 	return nil
 }
 
-// HandOverRoutes prepares the routes for the next process, see [route.Manager.HandOver].
+// HandOverRoutes leaves the routes in a form that a process of any release can delete. They cannot be changed until
+// undo is called.
 func (k *Linux) HandOverRoutes() (undo func()) { return k.routes.HandOver() }
 
 // Descriptors returns the gate's descriptors by the names under which [Linux.Adopt] looks for them.

@@ -14,6 +14,10 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
+// This file keeps a group's routes and policy rules in step with its VIPs. They are added after the VIPs, which a route
+// may name as its source. Each group writes a journal of them, so that they can be removed after a crash even if the
+// file has changed.
+
 // installRoutes adds the missing routes and rules. A route may fail because another program has just deleted
 // a VIP. That is drift and no reason for a failover: the agent sees the deletion, and binds again.
 func (k *Linux) installRoutes() error {

@@ -6,6 +6,10 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
+// This file blocks the VIPs that a group has in its file but may not serve, because another group or machine has them.
+// Such a VIP is withheld. It cannot stay behind the group's gate, which opens for the other VIPs. Nor can it be left
+// without a gate, since another program may have added it to this host.
+
 // withheldSuffix is appended to a group's instance name to name its second
 // gate.
 const withheldSuffix = ".withheld"

@@ -1,5 +1,9 @@
 // Package permit stands between a group's lease and its gate. The lease excludes the other members of the group. The
 // permit keeps the gate closed while something else forbids the VIPs on this host.
+//
+// The gate is the kernel's filter, which passes the VIPs' packets until a deadline. There are two conditions. The VIPs
+// are granted if the cluster's log gives them to this group and to no other. They are vacant if no machine outside the
+// cluster answers for them. The permit never gives the gate a later deadline than the lease's.
 package permit
 
 import "github.com/vipd/vipd/election/lease"
@@ -11,10 +15,13 @@ type Permit struct {
 	probe   func() // asks for a probe
 	changed func()
 
-	mu       lease.Mutex
-	deadline int64 // the last one of the lease
-	granted  bool
-	vacant   bool
+	mu lease.Mutex
+	// deadline is the last one of the lease; 0 without a lease. It is kept, so that the gate opens as soon as the
+	// conditions hold.
+	deadline int64
+	// granted and vacant are the last arguments of their setters.
+	granted bool
+	vacant  bool
 }
 
 // New returns the permit for a gate. It calls probe when a lease waits for [Permit.SetVacant], and changed when
@@ -23,7 +30,7 @@ func New(gate lease.Gate, probe, changed func()) *Permit {
 	return &Permit{gate: gate, probe: probe, changed: changed}
 }
 
-// SetDeadline implements [lease.Gate].
+// SetDeadline implements [lease.Gate]. A deadline of 0 always reaches the gate, since closing it needs no permission.
 func (p *Permit) SetDeadline(boottime int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -62,7 +69,8 @@ func (p *Permit) SetVacant(vacant bool) {
 	p.changed()
 }
 
-// open passes the deadline on if nothing forbids that.
+// open passes the deadline on if nothing forbids that. The caller holds p.mu, so that an older deadline cannot overtake
+// a closing.
 func (p *Permit) open() {
 	switch {
 	case p.deadline == 0 || !p.granted:

@@ -15,11 +15,20 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
+// This file keeps a VIP in one group at a time (Rule "one group", model/grants.pml). Groups have separate leases, so
+// two hosts whose files put a VIP into different groups could both serve it.
+//
+// A host therefore claims its VIPs for each group in the cluster's log, and the leader grants those that no other group
+// claims. The gate opens only while all VIPs that it covers are granted.
+
 // grants checks that no other group, on this or another host, may have a VIP that the group's gate covers. Such a VIP
 // is never bound. Its gate does not open either, because some hosts have the address configured outside vipd.
 type grants struct {
-	granted  func(*config.Config) error
-	allow    func(granted bool) // see [permit.Permit.SetGranted]
+	// granted returns nil if all VIPs of a configuration are granted.
+	granted func(*config.Config) error
+	// allow passes the result of each check to the permit, which closes the gate at once if it is false.
+	allow func(granted bool)
+	// imminent tells a grant that is about to arrive from one that is refused.
 	imminent imminentGrant
 
 	checking lease.Mutex      // serializes grant checks, so that a stale result cannot overwrite a newer one
@@ -73,10 +82,12 @@ func (k *grants) obstacle() error {
 // expects no grant.
 type imminentGrant struct {
 	pending func(refusal error) bool // the refusal only says that the cluster has not answered yet
-	await   func() (completed bool)  // see [Group.awaitGrant]
-	missed  atomic.Bool              // Bind has failed for lack of the grant that is still missing
+	// await blocks until the grant arrives or is overdue. It reports false if the end of the lease has interrupted it.
+	await  func() (completed bool)
+	missed atomic.Bool // Bind has failed for lack of the grant that is still missing
 }
 
+// grantTimeout is how long a grant may take before its absence counts as a fault.
 const grantTimeout = 2 * time.Second
 
 // excuses reports whether the result of a check is a refusal that is about to end.
@@ -131,10 +142,11 @@ func (g *Group) awaitGrant() (completed bool) {
 
 // vipClaim is one group's claim on its VIPs in the cluster's log.
 type vipClaim struct {
-	node   *election.Node // the host's
-	group  string
-	own    atomic.Pointer[[]string] // sorted
-	unused atomic.Bool              // a reload has given the group its first VIPs, and no other group had them
+	node  *election.Node // the host's
+	group string
+	// own has the claimed VIPs, sorted. It changes before the log does.
+	own    atomic.Pointer[[]string]
+	unused atomic.Bool // a reload has given the group its first VIPs, and no other group had them
 }
 
 // Claim sets the VIPs that this host may have for the group. If the gate still

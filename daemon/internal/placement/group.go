@@ -1,5 +1,9 @@
 // Package placement decides which of a group's VIPs this host may have, given the grants and the other machines on the
 // network, and says how far the host has come in its term.
+//
+// A lease only excludes the other members of the same group. Two more things can forbid a VIP. Another group may have
+// it: so a host claims its VIPs in the cluster's log, and waits for the grant. Or a machine outside the cluster may
+// have it: so the network is probed before the group first serves. The gate opens only if neither is the case.
 package placement
 
 import (
@@ -31,19 +35,24 @@ import (
 type Kernel interface {
 	lease.Gate
 	Bindable() error
+	// Change makes the gate cover the VIPs of next. It also binds the new ones for validFor, unless that is 0.
 	Change(next vip.Config, validFor time.Duration) error
+	// Withhold puts exactly these VIPs behind a second gate that never opens.
 	Withhold([]vip.Address) error
+	// Foreign lists the copies of the VIPs that another program has added to this host.
 	Foreign() ([]string, error)
+	// Owners and OwnersOf probe the network for other machines that answer for all or some of the VIPs.
 	Owners(questions int) ([]vip.Owner, error)
 	OwnersOf([]vip.Address) ([]vip.Owner, error)
 }
 
 // Config holds the dependencies of a [Group]. All fields are required.
 type Config struct {
-	Name       string
-	Settings   func() *config.Config // of the group
-	File       func() *config.Config // of all groups
-	Kernel     Kernel
+	Name     string
+	Settings func() *config.Config // of the group
+	File     func() *config.Config // of all groups
+	Kernel   Kernel
+	// Pace limits the rate of this host's probes and announcements.
 	Pace       *pace.Host
 	SecondGate bool // Kernel can withhold VIPs
 	Lock       Lock
@@ -66,17 +75,28 @@ type Group struct {
 	Node, Cluster *election.Node // of this group and of the default group; see Attach
 	Agent         *agent.Agent   // set by the caller before anything runs
 
-	grants  *grants
+	// grants opens and closes the permit as the grants come and go.
+	grants *grants
+	// claimed is what this host asks the cluster for.
 	claimed vipClaim
+	// vacancy tells the permit whether another machine may have the VIPs.
 	vacancy *vacancy
+	// tenures is sent when the result of [Group.Tenure] may have changed.
 	tenures *wait.Broadcast
-	taken   atomic.Pointer[taken]     // nil if no VIP is
-	placed  atomic.Pointer[Placement] // changed only under the Lock
-	blocked atomic.Pointer[error]     // see Block
-	cutOff  atomic.Pointer[error]     // see SetCutOff
+	// taken has the VIPs that are left to other machines; nil if there are none.
+	taken  atomic.Pointer[taken]
+	placed atomic.Pointer[Placement] // changed only under the Lock
+	// blocked is the refusal that a reload has frozen, so that the group does not begin to serve in the middle of it;
+	// else nil.
+	blocked atomic.Pointer[error]
+	// cutOff is the last argument of [Group.SetCutOff]; nil before the first.
+	cutOff atomic.Pointer[error]
+	// recheck makes [Group.followGrants] compute the placement again.
 	recheck wait.Signal
 
-	awaitsFirstGrant func() bool // see ExpectFirstGrant; may be nil
+	// awaitsFirstGrant reports whether the cluster has yet to answer this host's first claim. It is nil except in the
+	// default group.
+	awaitsFirstGrant func() bool
 }
 
 // New returns a group whose gate stays closed. Open the election with its Permit, and then call Attach.
@@ -102,6 +122,7 @@ func (g *Group) Attach(node, cluster *election.Node) {
 	g.Claim(conf.Addresses(g.Active()))
 }
 
+// granted returns nil if the VIPs of a configuration may be bound, and otherwise why not.
 func (g *Group) granted(part *config.Config) error {
 	if reason := g.blocked.Load(); reason != nil {
 		return *reason

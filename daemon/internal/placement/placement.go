@@ -17,16 +17,26 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
+// This file computes which part of a group's configuration can be in effect, and applies it to the gates, the
+// interfaces and the agent.
+//
+// A VIP is granted if the cluster's log gives it to this group on this host. One without a grant is disputed if another
+// group claims it, usually because the hosts' files differ during a reload. Otherwise its claim has only not been
+// answered yet.
+
 // Placement is the part of a group's configuration that is in effect, given the
 // grants. A gate never opens while it covers a VIP without a grant. So that
 // such a VIP does not block the rest of its group, it is withheld: placed
 // behind a second gate that never opens.
 type Placement struct {
-	Want      *config.Config // what the group is configured to have
-	Active    *config.Config // what its gate, agent and hooks have
-	Withheld  []vip.Address
-	Taken     []vip.Address // those of Withheld that are granted, and that another machine has
-	Postponed bool          // the group's first hooks wait for a grant, see [Group.mayDisturb]
+	Want   *config.Config // what the group is configured to have
+	Active *config.Config // what its gate, agent and hooks have
+	// Withheld has the VIPs of Want that Active lacks.
+	Withheld []vip.Address
+	Taken    []vip.Address // those of Withheld that are granted, and that another machine has
+	// Postponed says that the group's first hooks and units wait for a grant, since they could act on the service of
+	// the group that still has the VIPs.
+	Postponed bool
 }
 
 // Idle reports whether the hooks that the group has on other hosts are not in effect here.
@@ -35,6 +45,8 @@ func (p *Placement) Idle() bool { return p.Postponed || !p.Active.HasVIP() }
 // place returns the placement of want under the current grants, and beside other machines.
 func (g *Group) place(want *config.Config) *Placement { return g.withoutTaken(g.placeGranted(want)) }
 
+// placeGranted returns the placement of want under the current grants. If a grant is missing and nothing can be
+// withheld, Active keeps the VIP, and so the whole gate stays closed.
 func (g *Group) placeGranted(want *config.Config) *Placement {
 	before := g.placed.Load()
 	p := &Placement{Want: want, Active: want}
@@ -60,6 +72,8 @@ func (g *Group) placeGranted(want *config.Config) *Placement {
 		}
 	}
 	needed := len(disputed) > 0 || g.Node.Lease().Held // otherwise the grant is imminent
+	// Serving with the remaining VIPs starts the service. That is wrong for a group that is another one under a new
+	// name, whose service still runs on the old holder.
 	safe := established || (len(disputed) == len(missing) && g.sourcesRemain(disputed))
 	someGranted := len(missing) < len(want.VIP.Addresses)
 	mayWithhold := func() bool { return len(before.Withheld) > 0 || (needed && safe && g.canWithhold()) }
@@ -133,6 +147,7 @@ func (g *Group) Activate(ctx context.Context, want *config.Config) error {
 		if s := g.Agent.State(); s.Addresses.Bound && s.Move.Stage != agent.Staying && displacesVIPs(now, next) {
 			return agent.PolicyChanged{}, errDisplacedInMove
 		}
+		// During the change the gate covers VIPs of both configurations, so it needs the grants of both.
 		g.grants.cover(now, next)
 		if err := g.changeKernel(before, after, validFor); err != nil {
 			g.grants.cover(now)
@@ -181,6 +196,8 @@ func (g *Group) changeKernel(before, after *Placement, validFor time.Duration) e
 	if slices.Equal(before.Withheld, after.Withheld) {
 		return change(after)
 	}
+	// A VIP can be behind only one gate. So those that return leave the second gate first, and the newly withheld ones
+	// enter it last.
 	staying := slices.DeleteFunc(slices.Clone(before.Withheld), func(a vip.Address) bool { return !slices.Contains(after.Withheld, a) })
 	move := func(to *Placement) error {
 		if err := k.Withhold(staying); err != nil {

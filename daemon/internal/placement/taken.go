@@ -12,15 +12,18 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// If the probe finds another machine with only some of a group's VIPs, those are withheld, see [Placement]. The
-// [vacancy] then asks only for the others.
+// This file lets a group serve some of its VIPs while a machine outside the cluster answers for the others, as during a
+// migration. Those are called taken. They are withheld behind a second gate that never opens, and the [vacancy] then
+// asks only for the rest. They are probed each second, and return to the group when their owners have gone.
 
 // taken is the VIPs that a group leaves to other machines.
 type taken struct {
+	// owners has each taken VIP with the machine that answers for it.
 	owners []vip.Owner
 	since  time.Time // when all last answered
 }
 
+// addresses returns the taken VIPs. t may be nil.
 func (t *taken) addresses() (all []string) {
 	if t != nil {
 		for _, o := range t.owners {
@@ -93,6 +96,7 @@ func (g *Group) watchTaken(ctx context.Context) error {
 			return !slices.ContainsFunc(found, func(f vip.Owner) bool { return f.String() == o.String() })
 		})
 		switch {
+		// A short silence proves nothing: the owner may be another cluster in the middle of a failover.
 		case len(still) < len(was.owners) && time.Since(was.since) <= ownerSilence:
 		case len(still) == 0:
 			g.taken.CompareAndSwap(was, nil)

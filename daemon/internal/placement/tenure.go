@@ -5,6 +5,10 @@ import (
 	"time"
 )
 
+// This file says how far this host has come as the holder. Winning the lease is only the first step: the gate must
+// open, earlier holders may have to be fenced, and the VIPs must be bound. A tenure is one host's time as the holder in
+// one term.
+
 // Stage says how far this host has come in a term. Each stage includes those before it.
 type Stage int
 
@@ -61,6 +65,7 @@ func (g *Group) AwaitTenure(ctx context.Context, done func() bool) bool {
 	}
 }
 
+// ended reports whether the group's features have been cancelled.
 func (g *Group) ended() bool {
 	select {
 	case <-g.Ending:

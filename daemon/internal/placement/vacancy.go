@@ -17,6 +17,10 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
+// This file runs the duplicate address check before a group serves. The VIPs are vacant if no machine outside the
+// cluster has them, such as a keepalived that is still running. A probe is an ARP request or a neighbour solicitation
+// for the VIPs, and a machine that answers it is an owner.
+
 // vacancy keeps this host from taking VIPs that another machine serves. A lease only excludes the other members. So
 // unless this host has recently seen its cluster serve the VIPs, the gate stays closed until a probe has found no
 // other owner. An ordinary failover does not wait for that.
@@ -30,7 +34,7 @@ type vacancy struct {
 }
 
 const (
-	// vacancyDetects is how long a group may be without a holder before the next one probes.
+	// vacancyDetects is for how many times detect a group may be without a holder before the next one probes.
 	vacancyDetects = 5
 	// ownerSilence is how long another owner must have been silent. It may be a cluster in the middle of a failover.
 	ownerSilence = 5 * time.Second
@@ -100,8 +104,11 @@ func (g *Group) watchVacancy(ctx context.Context) error {
 		case cleared && v.since.IsZero():
 		case cleared && time.Since(v.since) < limit:
 			pause = limit - time.Since(v.since)
+		// The group has been without a holder for longer than a failover takes. Another machine may have got the VIPs
+		// meanwhile.
 		case cleared:
 			g.Permit.SetVacant(false)
+		// While a member serves the VIPs, a probe would only find that member. Its service is the evidence instead.
 		case g.Vouched() || g.servedByPeer(ctx, s):
 			g.noteOwners(nil)
 			g.Permit.SetVacant(true)
@@ -119,6 +126,7 @@ func (g *Group) watchVacancy(ctx context.Context) error {
 		}
 		asked := k.wanted
 		wanted = false
+		// With a known owner the probe repeats each second. Each renewal of the lease would otherwise start another.
 		if k.owner.Load() != nil {
 			asked = nil
 		}

@@ -20,6 +20,13 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
+// This file applies a reload so that no VIP is ever served by two groups (Rule "one group", model/grants.pml).
+//
+// Each group has its own lease, and the hosts reload at different times. So a lease does not keep a VIP that the file
+// moves to another group from being on two hosts. For that, a host claims its VIPs for a group in the cluster's log,
+// and the leader grants those that no other group claims. A claim must therefore be made before a VIP is bound, and be
+// kept until the VIP is unbound and its service has stopped.
+
 // transaction applies a configuration file to all of its groups or to none.
 // [transaction.prepare] gives up no claim, so a rollback needs no new grant, and
 // removes no VIP or route before [transaction.move], so clients do not notice one.
@@ -27,11 +34,13 @@ import (
 // after the hooks of a removed group have stopped its service. The caller holds
 // [Host.Lock].
 type transaction struct {
-	host    *Host
-	file    *config.Config
+	host *Host
+	file *config.Config
+	// changes has one element for each group that the file is applied to.
 	changes []*groupChange
 	moving  []string // the VIPs that the file moves to another group
-	undo    []func(context.Context) error
+	// undo reverts the steps of prepare so far. A rollback calls it in reverse order.
+	undo []func(context.Context) error
 }
 
 // The rules of a transaction that the simulator's mutants leave out.
@@ -43,6 +52,7 @@ const (
 // groupChange is one group's part of a transaction.
 type groupChange struct {
 	*Group
+	// now and next are the group's configuration before and after the reload.
 	now, next *config.Config
 	// restarts says that the group stops and starts again with the file, since the file adds or removes it.
 	// It keeps its hooks and its claim until then, so that no other group starts the service earlier.
@@ -84,6 +94,7 @@ func (t *transaction) staying() []*groupChange {
 	return slices.DeleteFunc(slices.Clone(t.changes), func(c *groupChange) bool { return c.restarts })
 }
 
+// prepare makes all steps that can fail, and records how to undo each. The ones that clients could notice come last.
 func (t *transaction) prepare(ctx context.Context) error {
 	if len(t.moving) > 0 && t.host.Stopping() { // the new group may have ended already
 		return hint.New(t.moving[0]+" can't move to another group while vipd stops", "the next start applies the file")
@@ -211,6 +222,7 @@ func (c *groupChange) setVIP(ctx context.Context, to vip.Config) error {
 	return c.VIPs.Activate(ctx, &step)
 }
 
+// rollback undoes prepare. If a step fails, it goes on with the others, and leaves the rest to the groups' own retries.
 func (t *transaction) rollback(ctx context.Context) error {
 	var failures error
 	for _, undo := range slices.Backward(t.undo) {

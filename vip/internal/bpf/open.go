@@ -7,6 +7,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// This file generates what an open gate does with a VIP's packet. It passes all but two kinds, and neither concerns
+// safety. Just before the VIPs move, it drops incoming SYNs, so that the client's retransmission reaches the next
+// holder. With [Config.Quiet], it drops the RST for a port on which nothing listens yet.
+
 // TCP headers (RFC 9293 §3.1).
 const (
 	TCPSize     = 20

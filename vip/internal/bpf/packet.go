@@ -8,6 +8,9 @@ import (
 	"github.com/vishvananda/netlink"
 )
 
+// This file has the offsets of the packet formats, and the pieces of code that all programs use to read a header and to
+// end. A header is always copied into the buffer on the stack first, and read from there.
+
 // Offsets and constants for the programs, from linux/bpf.h, linux/if_arp.h, RFC
 // 791, RFC 8200 and RFC 4861 §4.3, §4.4.
 const (
@@ -20,8 +23,10 @@ const (
 	offsetSegment  = 176 // __sk_buff.gso_size; 0 unless this is a GSO packet
 	headerStartMAC = 0   // BPF_HDR_START_MAC
 	headerStartNet = 1   // BPF_HDR_START_NET
-	pulled         = 128
-	vlanIDMask     = 0xfff // the VLAN ID bits of a tag
+	// pulled is how many bytes [loadHeader] pulls into the linear part of a packet, which is enough for all its
+	// headers.
+	pulled     = 128
+	vlanIDMask = 0xfff // the VLAN ID bits of a tag
 
 	ARPSender     = 14
 	IPv4Size      = 20
@@ -90,6 +95,7 @@ func loadBytes(offset asm.Instruction, size int16, start int32) asm.Instructions
 	}
 }
 
+// section gives the first instruction of code a label, as a target for jumps.
 func section(name string, code asm.Instructions) asm.Instructions {
 	code[0] = code[0].WithSymbol(name)
 	return code
@@ -109,6 +115,7 @@ func discard(page int) asm.Instructions {
 	}, Exit(Drop)...)
 }
 
+// otherwise ends a section whose comparisons have not matched, by passing the packet.
 func otherwise() asm.Instructions {
 	return asm.Instructions{asm.Ja.Label("pass")}
 }

@@ -5,17 +5,22 @@ import (
 	"unsafe"
 )
 
+// This file defines the layout of the page, which the daemon and the programs access at the same time. Each field is
+// read and written atomically, and none has a lock. The programs use the offsets below. `vipd restart` passes the page
+// to a process of another release, so a change of the layout needs a new name for its descriptor in package vip.
+
 // Page is the memory that this process shares with the BPF programs. All times
 // are CLOCK_BOOTTIME nanoseconds.
 type Page struct {
 	Deadline atomic.Int64 // the gate is open before this time
 
-	NoNew atomic.Uint32 // nonzero: block new TCP connections, see vip.Gate.StopAdmitting
-	Open  atomic.Int32  // entries in the relay's table of open connections
+	// NoNew is nonzero while an open gate blocks new TCP connections, because the VIPs are about to move.
+	NoNew atomic.Uint32
+	Open  atomic.Int32 // entries in the relay's table of open connections
 
-	// The relay's state, see vip.Relay. Only the kernel writes what it learns from
-	// keepalives.
-	Held      atomic.Uint64    // the last term in which this host sent a keepalive
+	// Held is the last term in which this host has sent a keepalive. It and the fields up to Keys are the relay's: the
+	// holder sends keepalives through the tunnel, and only the kernel writes what it learns from them.
+	Held      atomic.Uint64
 	Room      atomic.Uint32    // the largest frame that fits into one tunnel packet
 	Overflows atomic.Uint32    // packets whose connection did not fit into the table of open connections
 	Until     atomic.Int64     // the holder is known until this time
@@ -26,9 +31,11 @@ type Page struct {
 
 	Dropped atomic.Uint64 // dropped packets, counted by the kernel
 
-	// See matchZoned.
-	Zoned atomic.Uint32           // nonzero: link-local VIPs are gated only on lo and in zones
-	Zones [MaxZones]atomic.Uint64 // keys, see ZoneKey
+	// Zoned is nonzero if link-local VIPs are gated only on lo and on the interfaces in Zones. On another interface,
+	// the same link-local address is a different one.
+	Zoned atomic.Uint32
+	// Zones has a [ZoneKey] for each pair of such a VIP and its interface.
+	Zones [MaxZones]atomic.Uint64
 }
 
 // The offsets of the fields.

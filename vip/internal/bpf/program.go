@@ -9,6 +9,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// This file generates the gate: one program for the incoming packets of an interface, and one for the outgoing ones.
+// Each first finds out whether a packet involves a VIP, and passes it if not. Otherwise it compares the clock with the
+// deadline. Before the deadline the gate is open. After it, the gate drops all that would let this host act as the VIP,
+// but still passes what the host only forwards for others.
+//
+// A packet whose IP header cannot be read counts as one that involves a VIP.
+
 // Direction is the way of a packet through an interface.
 type Direction int
 
@@ -151,6 +158,8 @@ func assembleTagged(d Direction) asm.Instructions {
 	)
 }
 
+// assembleIPv4 checks the destination of an incoming packet, and the source in both directions. An outgoing packet to a
+// VIP passes, since this host may be a client of the holder.
 func assembleIPv4(d Direction, addrs []netip.Addr, fromVIP string) asm.Instructions {
 	if !slices.ContainsFunc(addrs, netip.Addr.Is4) {
 		return otherwise()

@@ -7,6 +7,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// This file generates the code that remembers through which member each client's packets came, so that the holder's
+// replies can take the same way back. A flow is the addresses, ports and protocol of such a conversation.
+//
 // The relay has two tables of flows. Open has the established TCP connections, and evicts nothing. Flows has all
 // others, and evicts the least recently used: so handshakes, closed connections and UDP never displace an open
 // connection.

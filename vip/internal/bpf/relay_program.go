@@ -8,6 +8,14 @@ import (
 	"github.com/vishvananda/netlink"
 )
 
+// This file generates the relay's programs. The relay serves networks where a load balancer may send a VIP's packets to
+// any host: a standby tunnels them to the holder over VXLAN, and the replies return the same way.
+//
+// The uplink is the interface that has this host's node IP. A flow is one client's connection or conversation with a
+// VIP. The standbys learn who holds from the holder's keepalives, which the kernel handles without the daemon. A
+// tunnelled packet enters through the uplink again, and so meets the holder's gate. A wrong or stale holder therefore
+// only loses packets.
+
 // Fields and sizes in the programs of the relay.
 const (
 	// Offsets in struct bpf_tunnel_key (linux/bpf.h).
@@ -16,6 +24,8 @@ const (
 	keyTTL    = 21
 	keySize   = 28 // the 28 bytes that every kernel supports
 
+	// Offsets in the key of a flow: the client's address, the VIP, their ports and the protocol. IPv4 addresses are
+	// mapped.
 	FlowClient   = 0
 	FlowFloating = 16
 	FlowPorts    = 32
@@ -61,8 +71,11 @@ func (h Place) String() string { return [...]string{"from_tunnel", "from_uplink"
 // RelayPrograms assembles the programs of a relay.
 type RelayPrograms struct {
 	Config Config
-	Page   int // file descriptors of the maps
-	Peers  int
+	// Page is the descriptor of the map with the [Page]. The next three are descriptors of maps too.
+	Page int
+	// Peers has the node IPs of the members, each with the time of its last reply.
+	Peers int
+	// Open has the established TCP connections, and Flows all other flows.
 	Open   int
 	Flows  int
 	Uplink int    // interface index

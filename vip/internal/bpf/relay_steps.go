@@ -8,7 +8,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The building blocks of the programs of the relay.
+// This file has the building blocks of the relay's programs, which tunnel a VIP's packets between the standbys and the
+// holder. Most work on the flow on the stack: the client's address, the VIP, the ports and the protocol of the present
+// packet. [RelayPrograms.match] puts it there, in the same form for both directions, and it is the key of the relay's
+// tables. The label "end" leaves the program with its default verdict.
 
 // storeBytes copies size bytes from the output into the frame. The instruction offset writes the
 // place in the frame to R2.

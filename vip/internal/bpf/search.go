@@ -10,6 +10,10 @@ import (
 	"github.com/cilium/ebpf/asm"
 )
 
+// This file generates the code that tests whether an address is a VIP. The VIPs are constants in the program, and are
+// compared in a binary search, so that a packet costs few instructions even with a thousand of them. Each function
+// returns code that jumps to the label hit on a match, and otherwise falls through.
+
 // match4 jumps to hit if the register [regIPv4] equals any of the IPv4 addresses.
 func match4(addrs []netip.Addr, hit string) asm.Instructions {
 	var values []uint32

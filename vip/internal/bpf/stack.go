@@ -14,6 +14,9 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
+// This file lays out the stack of the programs, and loads them in a form that the verifiers of all supported kernels
+// accept. A slot is 8 aligned bytes of the stack, and a helper is a kernel function that a program calls.
+
 // The stack of the programs, as offsets from the frame pointer.
 //
 // For a process without CAP_PERFMON the verifier has two rules that pull in opposite directions

@@ -8,6 +8,10 @@ import (
 	"github.com/cilium/ebpf/asm"
 )
 
+// This file matches link-local IPv6 VIPs. Such an address, for example fe80::1, is unique only on its own link, its
+// zone. The host may use the same one on another interface, where the gate must not block it. Interfaces come and go,
+// so the zones are in the page, and not constants in the code.
+
 const loopback = 1 // LOOPBACK_IFINDEX
 
 func isLinkLocal(ip netip.Addr) bool { return ip.Is6() && ip.IsLinkLocalUnicast() }
@@ -40,6 +44,7 @@ func matchZoned(name string, offset int16, addrs []netip.Addr, hit string, page 
 		asm.Ja.Label(name+"_end"),
 		asm.LoadMapValue(asm.R1, page, 0).WithSymbol(name),
 		asm.LoadMem(asm.R0, asm.R1, pageZoned, asm.Word),
+		// Without a list of zones, the address is gated on every interface.
 		asm.JEq.Imm(asm.R0, 0, hit),
 		asm.LoadMem(asm.R0, skb, offsetLink, asm.Word),
 		asm.JEq.Imm(asm.R0, loopback, hit),
