@@ -12,6 +12,10 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
+// This file has `vipd release`. The gate is the filter in the kernel that blocks the VIPs on a host that does not hold
+// them. It stays after the daemon has ended, so that a crash cannot leave two hosts answering. This command removes it
+// on purpose, for a host on which another program is to have the VIPs.
+
 func releaseCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "release",
@@ -27,6 +31,7 @@ another host holds it. Refused while the daemon runs: stop it, or use vipd trans
 				return err
 			}
 			var removed []netip.Addr
+			// A failure in one group does not keep the others from being released.
 			for _, cfg := range all {
 				found, failure := daemon.Release(cfg)
 				removed = append(removed, found...)
@@ -41,6 +46,7 @@ another host holds it. Refused while the daemon runs: stop it, or use vipd trans
 			c.PrintErrln("vipd: no gate is left: this host answers for the VIP if another program configures it")
 			o.sayHowToGiveBack(c)
 			if o.format == formatJSON {
+				// The copy makes an empty result [] instead of null.
 				return o.show(c, append([]netip.Addr{}, removed...), "")
 			}
 			return nil

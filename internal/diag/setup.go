@@ -6,6 +6,11 @@ import (
 	"strings"
 )
 
+// This file has the problems that can come up in a setup: `vipd init` or `vipd join` with --vip, which writes the
+// configuration file, starts the daemon and forms the cluster in one command. Each has a code that programs can rely
+// on, and a function that words its text and its hint. The meanings given here are listed in docs/codes.md. A code that
+// is no longer raised stays, because it has been released.
+
 // The codes of vipd init and vipd join with --vip.
 var (
 	CodeSetupBadFlag = declare("setup_bad_flag",
@@ -48,6 +53,7 @@ var (
 		"a failed setup was not fully undone")
 )
 
+// setupProblem returns a diagnostic about a setup. subject is the flag, address, unit or file concerned, or "".
 func setupProblem(code Code, subject, text, hint string) Diagnostic {
 	return Diagnostic{Code: code, Severity: Warning, Subject: subject, Text: text, Hint: hint}
 }
@@ -92,7 +98,8 @@ func SetupInterfaceAmbiguous(vip netip.Addr, links []string) Diagnostic {
 		"choose one, as in --interface "+links[0])
 }
 
-// SetupAddressAmbiguous says that not exactly one address suits as the node address.
+// SetupAddressAmbiguous says that not exactly one address suits as the node address. candidates has the ones that do,
+// and is empty if there is none.
 func SetupAddressAmbiguous(candidates []netip.Addr) Diagnostic {
 	if len(candidates) == 0 {
 		return setupProblem(CodeSetupAddressAmbiguous, "", "this host has no suitable address of its own, or no such interface",
@@ -155,7 +162,8 @@ func SetupStartFailed(unit string) Diagnostic {
 // SetupInterrupted says that a signal ended a setup.
 func SetupInterrupted() Diagnostic { return setupProblem(CodeSetupInterrupted, "", "interrupted", "") }
 
-// SetupIncomplete says that a failed setup could not be undone.
+// SetupIncomplete says that a failed setup could not be undone. cause is why the setup has failed, and undoing why its
+// rollback has.
 func SetupIncomplete(cause error, causeHint string, undoing error) Diagnostic {
 	return setupProblem(CodeSetupIncomplete, "", fmt.Sprintf("%v; the setup was not fully undone: %v", cause, undoing),
 		strings.TrimPrefix(causeHint+"; repeat the command to complete the setup", "; "))

@@ -13,7 +13,12 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// Drill starts a drill.
+// This file answers `vipd drill`. A drill is a rehearsed failover: the holder gives up the VIPs in one of several ways,
+// while the other members measure the outage. This host first predicts the outcome, and refuses a drill in a cluster
+// that could not take the failure. It then passes the drill to its conductor, the member that coordinates it.
+
+// Drill has a drill conducted, and returns what the conductor reports. A dry run returns only the prediction. The
+// result is redacted, since it can quote a script's output.
 func (g *Group) Drill(ctx context.Context, o control.DrillOrder) (control.Drill, error) {
 	s := g.Node.StatusOfAll(ctx)
 	f, err := ForecastDrill(s, o.Kind, o.Node)
@@ -26,7 +31,7 @@ func (g *Group) Drill(ctx context.Context, o control.DrillOrder) (control.Drill,
 	return g.redactor().Drill(convert.Drill(answer.Drill, nil)), convert.WithExitCode(err)
 }
 
-// Drills returns the last drills.
+// Drills returns the last drills, the newest first.
 func (g *Group) Drills(context.Context) ([]control.Drill, error) {
 	var drills []control.Drill
 	history := g.Node.Status().History
@@ -36,7 +41,8 @@ func (g *Group) Drills(context.Context) ([]control.Drill, error) {
 	return drills, nil
 }
 
-// ForecastDrill predicts the outcome of a drill, or says why it is refused.
+// ForecastDrill predicts the outcome of a drill, or says why it is refused. to names the member that is to take over,
+// or is "" for the best candidate.
 func ForecastDrill(s cluster.Status, kind, to string) (agent.Forecast, error) {
 	if _, holds := s.Holder(); !holds {
 		return agent.Forecast{}, noHolderError(s)
