@@ -50,7 +50,8 @@ type groupRecord struct {
 	Layout string `json:"layout"`
 	// Election has the promises and the lease.
 	Election election.Record `json:"election"`
-	Agent    agent.State     `json:"agent"`
+	// Agent is the state in which the agent was suspended.
+	Agent agent.State `json:"agent"`
 	// Checks has the last results of the health checks, so that the host does not begin as unhealthy.
 	Checks []health.Result `json:"checks"`
 	// Accounted says that no machine outside the cluster has the VIPs, so that the next lease needs no probe.

@@ -27,6 +27,7 @@ import (
 // Binder adds the VIPs to their interfaces and removes them. The kernel's state
 // decides whether a VIP is bound, whatever the Binder did before.
 type Binder struct {
+	// cfg is replaced as a whole, so that a reload may change it while another method runs.
 	cfg     atomic.Pointer[Config]
 	renewal atomic.Pointer[renewal] // the last one; nil if the kernel's state is unknown
 	// stations caches the result of [Binder.RecallStations].

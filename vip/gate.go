@@ -68,6 +68,7 @@ import (
 //   - a packet that passed in time and then waited in a socket or a device
 //     queue.
 type Gate struct {
+	// cfg is the configuration that pairs were generated from.
 	cfg   Config
 	log   *zap.Logger
 	table *ebpf.Map            // the map that holds the page

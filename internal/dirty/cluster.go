@@ -78,6 +78,7 @@ type Identity struct {
 // Peer is another member.
 type Peer struct {
 	Identity
+	// Version is that of the daemon that the member has last reported.
 	Version string
 	// StopFailure is the failed stop in its member record, where releases up to 0.4.0 report one.
 	StopFailure string

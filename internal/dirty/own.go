@@ -90,6 +90,7 @@ func (p *part) needsGuard(group string) bool {
 
 // own is what may run on this host. Only a verified stop, a new boot or somebody else's proof removes anything from it.
 type own struct {
+	// parts has the groups whose agents have reported and have not ended, by name.
 	parts   map[string]*part
 	left    []Run           // what no agent reports on: of an ended group, a moved item, or an earlier process
 	stopped map[string]bool // the items, and by [Run.serviceKey] the services, whose earlier runs are over

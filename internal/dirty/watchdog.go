@@ -45,7 +45,8 @@ type watchdogGuard struct {
 	logged string // the last failure in the log
 
 	// guarded by [Keeper.mu]
-	failure  error // of the last attempt to arm, or of a later one to disarm
+	failure error // of the last attempt to arm, or of a later one to disarm
+	// failedAt is when failure was set. It makes the host ineligible for [armRetry] from then.
 	failedAt time.Time
 }
 

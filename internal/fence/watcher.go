@@ -53,7 +53,8 @@ type watched struct {
 	// tested says that there is a result, and failure is its error or "". A single failure is no result yet.
 	tested  bool
 	failure string
-	found   Identification
+	// found changes only when the device calls its host on, or calls the running host off.
+	found Identification
 }
 
 // Identification says whether a device belongs to its host.

@@ -126,6 +126,7 @@ func (l Ledger) Give(group string, term uint64, log Position) Ledger {
 // Log is the state of a group on this host.
 type Log struct {
 	Last Position
+	// Term is the group's present Raft term, which may be later than that of the Last entry.
 	Term uint64
 	// Leading says that this host leads the group, and stays in Term.
 	Leading bool

@@ -31,6 +31,7 @@ type Standing struct {
 
 // Sight is what a host has seen on the networks of the VIPs, and in its file.
 type Sight struct {
+	// Rank is its place in the order of fencing; zero without a fence agent.
 	Rank Rank `json:"rank,omitzero"`
 	// Unsure says that it could not tell whether it has lost the clients' network.
 	Unsure bool `json:"unsure,omitempty"`

@@ -71,14 +71,17 @@ type Group struct {
 	Holds bool // it has the lease
 	Keeps bool // its ledger gives it the vote
 	// Lacks says that this host cannot lead the group without its peer.
-	Lacks     bool
-	Gains     bool // it is eligible, and would serve more after a takeover
+	Lacks bool
+	Gains bool // it is eligible, and would serve more after a takeover
+	// PeerLeads says that this host knows the peer as the group's leader.
 	PeerLeads bool
-	Healthy   bool
-	Frozen    bool
-	Priority  int  // the effective one
-	Preempts  bool // it is configured to, and knows no reason why its service would not start
-	Weakened  bool // a check with a weight fails
+	// Healthy says that this host passes the group's health checks.
+	Healthy bool
+	// Frozen says that an operator has frozen the group.
+	Frozen   bool
+	Priority int  // the effective one
+	Preempts bool // it is configured to, and knows no reason why its service would not start
+	Weakened bool // a check with a weight fails
 	// Challenger means that it has got the group by a takeover of which the peer does not know.
 	Challenger bool
 }

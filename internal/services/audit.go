@@ -26,7 +26,8 @@ const (
 // Audit finds what the state of a group's units does not show: mistakes in their files, and on which ports they serve.
 // The zero value is ready for use, and its methods are safe for concurrent use.
 type Audit struct {
-	mu       sync.Mutex
+	mu sync.Mutex
+	// warnings and ports are the results of the last look. They are replaced, and never modified.
 	warnings []diag.Diagnostic
 	ports    []uint16
 }

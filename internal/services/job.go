@@ -22,12 +22,14 @@ import (
 
 // Job is a start or a stop of a unit.
 type Job struct {
-	Unit    string
+	Unit string
+	// Start is false for a stop.
 	Start   bool
 	Began   time.Time
 	Running bool
-	Took    time.Duration
-	Err     error // made from a [diag.Diagnostic]
+	// Took is set once the job is no longer Running.
+	Took time.Duration
+	Err  error // made from a [diag.Diagnostic]
 }
 
 func (j Job) String() string {
@@ -180,6 +182,8 @@ func (j Job) describe(err error) error {
 	return diag.StopFailed(j.Unit, err.Error(), hint.Of(err)).Err()
 }
 
+// logJob logs the result of a job. ran and wasInactive describe the unit before it, so that a job without an effect is
+// not logged as a start or a stop.
 func (m *Manager) logJob(j Job, ran, wasInactive bool) {
 	fields := []zap.Field{zap.String("unit", j.Unit), zap.Duration("took", j.Took)}
 	d, failed := diag.Of(j.Err)

@@ -46,7 +46,8 @@ type Verdict struct {
 	Phase  Phase
 	Since  time.Time // when Phase began
 	Reason string    // completes "the unit is"
-	State  Observation
+	// State is the last observation, on which the verdict rests.
+	State Observation
 	// Silence is why systemd cannot be reached; nil if it can. State is then the last that it reported.
 	Silence error
 }

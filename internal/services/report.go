@@ -27,12 +27,14 @@ const (
 
 // Report is the state of a unit for operators.
 type Report struct {
-	Unit   string
-	Agent  string // of an OCF resource
+	Unit  string
+	Agent string // of an OCF resource
+	// State is one of the constants above, and Since is when it began.
 	State  string
 	Since  time.Time
 	Reason string // why it has failed or restarts
-	Last   Job
+	// Last is the running job, or else the last one.
+	Last Job
 }
 
 // Reports returns the state of each unit. It does not block.
@@ -50,6 +52,8 @@ func (m *Manager) Reports() (all []Report) {
 	return all
 }
 
+// report returns the state of u. A job in progress and a failed stop come before what systemd says. The caller holds
+// Manager.mu.
 func (u *unit) report() Report {
 	v := u.verdict()
 	r := Report{Unit: u.Unit, Agent: u.agent(), Since: v.Since, Last: u.job}

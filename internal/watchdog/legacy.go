@@ -50,6 +50,7 @@ func oldDriver(device string) error {
 // ipmiFile is the open device of ipmi_watchdog, which has the magic close feature and does not announce it.
 type ipmiFile struct{ file }
 
+// SetTimeout makes sure that the driver is ipmi_watchdog, which only the open device can tell, and starts it.
 func (f ipmiFile) SetTimeout(timeout time.Duration) (time.Duration, error) {
 	var info unix.WatchdogInfo
 	err := f.ioctl(unix.WDIOC_GETSUPPORT, unsafe.Pointer(&info)) //nolint:gosec // the type of the request

@@ -25,6 +25,7 @@ func (f *Fencer) Feature() feature.Feature {
 // reviewInterval is the pace of that loop while a request is open. Otherwise it only wakes for changes.
 const reviewInterval = 250 * time.Millisecond
 
+// run makes one round after each change, and at [reviewInterval] while any request is open, until ctx is done.
 func (f *Fencer) run(ctx context.Context) error {
 	var tasks sync.WaitGroup
 	defer tasks.Wait()

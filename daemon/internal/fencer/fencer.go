@@ -46,10 +46,13 @@ type Records interface {
 
 // Config holds the dependencies of a [Fencer]. All fields are required.
 type Config struct {
+	// Self identifies this host.
 	Self func() dirty.Writer
 	// Pair returns this host's view of its pair, whose Mode is "" in any other cluster.
-	Pair    func() pair.Status
-	Detect  func() time.Duration
+	Pair func() pair.Status
+	// Detect returns the failure detection time that is in effect.
+	Detect func() time.Duration
+	// File returns the configuration of all groups.
 	File    func() *config.Config
 	Records Records
 	// Board stores the open requests, on this host's disk and in the cluster's log.

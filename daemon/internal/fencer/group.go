@@ -16,15 +16,20 @@ import (
 
 // Members is the part of [dirty.Members] that a fence needs.
 type Members interface {
+	// Peers returns the other hosts, and Scope the group's present state.
 	Peers() []dirty.Peer
 	Scope() dirty.Scope
+	// Reserve announces a fence to the cluster's leader, or fails with [dirty.ErrNeeded].
 	Reserve(ctx context.Context, id string, during time.Duration) error
+	// FenceFrom has the member id fence with its own device.
 	FenceFrom(ctx context.Context, id string, o dirty.Order) error
 }
 
 // Evidence tells a fence that other proof has made it unnecessary. [dirty.Group] implements it.
 type Evidence interface {
+	// CancelOnProof returns a context that ends with [dirty.ErrProved] once the host is no longer on record.
 	CancelOnProof(ctx context.Context, id string) (_ context.Context, stop func())
+	// IsProvedSinceSurvey asks the cluster's leader the same, and reports false in doubt.
 	IsProvedSinceSurvey(ctx context.Context, id string) bool
 }
 

@@ -122,7 +122,9 @@ func (f *Fencer) askDevice(ctx context.Context, host dirty.Identity) {
 // expectation is the state before a call of a device. Only that is covered by its result.
 type expectation struct {
 	host dirty.Identity
-	at   time.Time
+	// at is when the call began. Its success closes only the requests from before then.
+	at time.Time
+	// pair shows by its Contact whether the peer has been heard during the call, which voids the proof.
 	pair pair.Status
 	// record writes the proof for the host's records as they were before the call.
 	record func(context.Context)

@@ -30,6 +30,7 @@ import (
 // else.
 type Linux struct {
 	*vip.Binder
+	// routes installs the group's routes and rules while the VIPs are bound.
 	routes  *route.Manager
 	log     *zap.Logger
 	process *restart.Process // has the inherited gate; may be nil

@@ -34,6 +34,7 @@ import (
 // Kernel is the part of the platform that a [Group] uses.
 type Kernel interface {
 	lease.Gate
+	// Bindable returns why the interfaces could not carry the VIPs, or nil.
 	Bindable() error
 	// Change makes the gate cover the VIPs of next. It also binds the new ones for validFor, unless that is 0.
 	Change(next vip.Config, validFor time.Duration) error
@@ -55,12 +56,14 @@ type Config struct {
 	// Pace limits the rate of this host's probes and announcements.
 	Pace       *pace.Host
 	SecondGate bool // Kernel can withhold VIPs
-	Lock       Lock
-	All        func() []*Group // the groups on this host
-	Vouched    func() bool     // the first lease needs no probe
-	Stopping   func() bool
-	Ending     <-chan struct{} // closed when the group's features are cancelled
-	Log        *zap.Logger
+	// Lock is shared by all groups and by the reload.
+	Lock    Lock
+	All     func() []*Group // the groups on this host
+	Vouched func() bool     // the first lease needs no probe
+	// Stopping reports whether the group was asked to stop. Its placement then stays as it is.
+	Stopping func() bool
+	Ending   <-chan struct{} // closed when the group's features are cancelled
+	Log      *zap.Logger
 
 	// Configure passes a placement on to the group's features while the agent waits. Applied is called when
 	// the agent has its new policy.

@@ -31,6 +31,8 @@ func IsFrozen(ctx context.Context, groups []string, at netip.AddrPort, span time
 	return isFrozen(ctx, func() processes { return processesIn(groups) }, at, span)
 }
 
+// isFrozen is [IsFrozen] for the processes that list returns. The same workers must be stopped at both ends of the
+// span, and must not have run in between.
 func isFrozen(ctx context.Context, list func() processes, at netip.AddrPort, span time.Duration) bool {
 	before := list()
 	stopped := before.stoppedWorkers()

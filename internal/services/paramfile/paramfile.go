@@ -47,6 +47,8 @@ func Read(path string) (entries []Entry, err error) {
 	return entries, nil
 }
 
+// readRegular returns the content of a regular file of at most [maxSize] bytes. Anything else could block the daemon,
+// or fill its memory.
 func readRegular(path string) (string, error) {
 	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a FIFO would block
 	if err != nil {

@@ -56,6 +56,8 @@ func read[T bool | string | uint64 | []string](ctx context.Context, r *reader, u
 	return value
 }
 
+// definition reads the properties of a unit and of its neighbours. The result is incomplete if r has an error
+// afterwards.
 func (r *reader) definition(ctx context.Context, unit string) (d Definition) {
 	d.State, r.err = r.ownState(ctx, unit)
 	d.ID = read[string](ctx, r, unit, "Unit", "Id")
