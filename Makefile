@@ -31,7 +31,7 @@ TOOL := $(GO) tool -modfile=tools/go.mod
 # A recipe stops at its first failing command, also in the middle of a loop.
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
-.PHONY: first-build suites ci services workloads clouds kernels watchdogs recipes templates help build install package repository image sbom reproduce demo takeover test stress race verify simulate steady mutate mutants fuzz bench chaos attack upgrade operations fixtures acceptance azure selinux storage stores evidence model check deps clean
+.PHONY: first-build suites ci services workloads clouds kernels watchdogs kubernetes drbd recipes templates help build install package repository image sbom reproduce demo takeover test stress race verify simulate steady mutate mutants fuzz bench chaos attack upgrade operations fixtures acceptance azure selinux storage stores evidence model check deps clean
 
 # "make help" lists the targets with a comment after "##". CONTRIBUTING.md has the others.
 help:
@@ -225,6 +225,14 @@ kernels: root deps-kernels
 # Fencing by four watchdogs, on two guests with a shared disk under QEMU; RUN=…
 watchdogs: root deps-kernels
 	$(GO) run ./internal/test/remains tools/watchdogs 6.1
+
+# The recipes for Kubernetes and for DRBD, partly in guests under QEMU; RUN=… Kubernetes needs micromamba.
+# They build a Debian root file system in ~/.cache/vipd-setups the first time.
+kubernetes: TESTS = Kubernetes
+kubernetes: deps-kubernetes
+drbd: TESTS = DRBD
+kubernetes drbd: root deps-setups package image
+	$(GO) run ./internal/test/remains tools/setups "$$(ls -t dist/vipd_*_amd64.deb | head -1)" 'dist/vipd-$(VERSION).oci.tar' '^Test$(TESTS).*$(RUN)'
 
 # Install, use, upgrade and purge the package on three booted Debian hosts, following the docs.
 # It builds a Debian root file system in ~/.cache/vipd-acceptance the first time.

@@ -43,7 +43,9 @@ contents:
   - {src: deploy/examples/vipd.yaml, dst: /usr/share/doc/vipd/examples/vipd.yaml, file_info: {mode: 0644}}
   - {src: deploy/examples/bgp/*, dst: /usr/share/doc/vipd/examples/bgp/, file_info: {mode: 0644}}
   - {src: deploy/examples/conntrackd/*, dst: /usr/share/doc/vipd/examples/conntrackd/, file_info: {mode: 0644}}
+  - {src: deploy/examples/drbd/*, dst: /usr/share/doc/vipd/examples/drbd/, file_info: {mode: 0644}}
   - {src: deploy/examples/haproxy/*, dst: /usr/share/doc/vipd/examples/haproxy/, file_info: {mode: 0644}}
+  - {src: deploy/examples/kubernetes/*, dst: /usr/share/doc/vipd/examples/kubernetes/, file_info: {mode: 0644}}
   - {src: deploy/examples/lvs/*, dst: /usr/share/doc/vipd/examples/lvs/, file_info: {mode: 0644}}
   - {src: deploy/examples/nat-gateway/*, dst: /usr/share/doc/vipd/examples/nat-gateway/, file_info: {mode: 0644}}
   - {src: deploy/examples/shared-disk/*, dst: /usr/share/doc/vipd/examples/shared-disk/, file_info: {mode: 0644}}
@@ -75,7 +77,9 @@ contents:
   - {dst: /usr/share/doc/vipd/examples, type: dir, file_info: {mode: 0755}, packager: rpm}
   - {dst: /usr/share/doc/vipd/examples/bgp, type: dir, file_info: {mode: 0755}, packager: rpm}
   - {dst: /usr/share/doc/vipd/examples/conntrackd, type: dir, file_info: {mode: 0755}, packager: rpm}
+  - {dst: /usr/share/doc/vipd/examples/drbd, type: dir, file_info: {mode: 0755}, packager: rpm}
   - {dst: /usr/share/doc/vipd/examples/haproxy, type: dir, file_info: {mode: 0755}, packager: rpm}
+  - {dst: /usr/share/doc/vipd/examples/kubernetes, type: dir, file_info: {mode: 0755}, packager: rpm}
   - {dst: /usr/share/doc/vipd/examples/lvs, type: dir, file_info: {mode: 0755}, packager: rpm}
   - {dst: /usr/share/doc/vipd/examples/nat-gateway, type: dir, file_info: {mode: 0755}, packager: rpm}
   - {dst: /usr/share/doc/vipd/examples/patroni, type: dir, file_info: {mode: 0755}, packager: rpm}

@@ -63,5 +63,7 @@ var suites = []suite{
 	{name: "simulator-mutants-other", tier: tierVerify, tags: "mutants", dirs: simulator, flags: "-v -timeout=0"},
 	{name: "kernels", tier: tierVerify, tags: "integration,kernels", dirs: []string{"internal/test/kernels"}, external: true},
 	{name: "watchdogs", tier: tierVerify, tags: "kernels", dirs: []string{"internal/test/guests"}, external: true},
+	{name: "kubernetes", tier: tierVerify, tags: "kernels", dirs: []string{"internal/test/setups"}, names: named("Kubernetes.*"), external: true},
+	{name: "drbd", tier: tierVerify, tags: "kernels", dirs: []string{"internal/test/setups"}, names: named("DRBD.*"), external: true},
 	{name: "fixtures", tier: notATest, tags: "integration,upgrade,record", dirs: lab, names: named("RecordFixture", "RecordIncidents"), external: true},
 }
