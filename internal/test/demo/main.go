@@ -55,5 +55,5 @@ func (s *stage) faults(ctx context.Context, picture string) (safe bool, err erro
 	if picture == "" {
 		return safe, nil
 	}
-	return safe, os.WriteFile(picture, []byte(drawCrash(outcomes[0])), 0o644) //nolint:gosec // a page of the manual
+	return safe, os.WriteFile(picture, []byte(drawCrash(outcomes[0])), 0o644)
 }
