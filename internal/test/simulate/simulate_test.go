@@ -158,16 +158,12 @@ func regrouping(seed uint64) Profile {
 
 var mutexWaiter = regexp.MustCompile(`(?s)goroutine [^\n]*\[sync\.(RW)?Mutex.*?\n\n`)
 
-// seedTimeout is a real time that no seed should take, even on a busy machine.
-const seedTimeout = 20 * time.Minute
-
 // runSeed runs one seed. It seeds all sources of random numbers that can be seeded: raft uses
 // math/rand, and the ids of members come from crypto/rand.
 func runSeed(t *testing.T, seed uint64, p Profile) Result {
-	still := time.AfterFunc(seedTimeout, func() {
-		panic(fmt.Sprintf("seed %d stands still: somebody holds a sync.Mutex while virtual time should pass, see package simulate", seed))
-	})
-	defer still.Stop()
+	ended := make(chan struct{})
+	defer close(ended)
+	go watchProgress(seed, ended)
 	setRandom(t, seed)
 	return Run(t, seed, p)
 }
