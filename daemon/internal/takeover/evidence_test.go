@@ -241,8 +241,8 @@ func TestBridgeWithoutItsCableCountsAsDowntimeAndKeepsTheVIP(t *testing.T) {
 			w.noCable = c.noCable
 			w.noGateway = c.noGateway
 			w.after(time.Minute, func() {
-				if (w.unplugged != "") != c.want {
-					t.Errorf("%s: the reason for downtime is %q", name, w.unplugged)
+				if (w.unplugged != "") != c.want || w.attached.Equal(w.began) != c.want {
+					t.Errorf("%s: the reason for downtime is %q, from %s on", name, w.unplugged, w.attached.Sub(w.began))
 				}
 				w.noCable = false
 				w.noGateway = false

@@ -145,7 +145,7 @@ func (h *Host) endSearch() {
 		}
 		w.network = unknown
 		w.endListening()
-		w.setUnplugged(nil)
+		w.clearUnplugged()
 		for _, p := range w.probes {
 			p.endSearch()
 		}
@@ -211,7 +211,7 @@ func (h *Host) stepApart(ctx context.Context, s pair.Status) time.Duration {
 	f := h.facts(s)
 	h.release(f)
 	for _, w := range h.watches {
-		h.noteUnplugged(w)
+		h.noteUnplugged(w, s.Silent)
 		if f.isApart() {
 			w.clearCutOff() // nobody could take its place
 			w.mayHaveRival = w.status.Holds

@@ -10,26 +10,29 @@ import (
 
 // noteUnplugged looks for such a bridge among a group's networks. Neither sign would do alone. The other machines may
 // merely be off, and spanning tree may have another path than the port without a carrier.
-func (h *Host) noteUnplugged(w *watch) {
+func (h *Host) noteUnplugged(w *watch, peerSilence time.Duration) {
 	i := slices.IndexFunc(w.segments, func(s *segment) bool {
 		return s.cable != "" && s.evidence() == lost && !h.links.state(s.cable).Carrier
 	})
 	if i < 0 {
-		w.setUnplugged(nil)
+		w.clearUnplugged()
 		return
 	}
-	w.setUnplugged(w.segments[i])
+	if w.unplugged {
+		return
+	}
+	s := w.segments[i]
+	attached := s.answered // up to [auditInterval] before the failure, if the hosts were in contact
+	if !h.isSeparate(s.segmentKey) {
+		attached = later(attached, time.Now().Add(-peerSilence))
+	}
+	w.unplugged = true
+	w.SetUnplugged(s.cable+" has no carrier, and no other machine answers on "+s.link, attached)
 }
 
-// setUnplugged reports a change; nil means that all networks work.
-func (w *watch) setUnplugged(s *segment) {
-	if s == w.unplugged {
-		return
-	}
-	w.unplugged = s
-	if s == nil {
+func (w *watch) clearUnplugged() {
+	if w.unplugged {
+		w.unplugged = false
 		w.SetUnplugged("", time.Time{})
-		return
 	}
-	w.SetUnplugged(s.cable+" has no carrier, and no other machine answers on "+s.link, s.answered)
 }

@@ -38,7 +38,7 @@ type watch struct {
 	blind     bool      // the peer serves, and has never answered a probe, so that probes prove nothing
 	quiet     bool      // this host does not repeat its announcements
 	cutOff    *segment  // the network for which this host has made itself unhealthy; else nil
-	unplugged *segment  // the bridge whose lost cable counts as downtime; else nil
+	unplugged bool      // a bridge has lost its cable, and that counts as downtime
 	sightings
 
 	// checksChanged is when this host's health or priority last changed. The cause may have hit the peer too, so its
@@ -147,7 +147,7 @@ func (w *watch) setStatus(status pair.Group) {
 func (w *watch) end() {
 	w.endListening()
 	w.clearCutOff()
-	w.setUnplugged(nil)
+	w.clearUnplugged()
 	w.SetQuiet(false)
 }
 

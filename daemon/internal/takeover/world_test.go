@@ -147,6 +147,13 @@ func (w *world) setCutOff(err error, attached time.Time) {
 	})
 }
 
+func (w *world) setUnplugged(reason string, attached time.Time) {
+	w.change(func() {
+		w.unplugged = reason
+		w.attached = attached
+	})
+}
+
 func (w *world) hold()        { w.own = pair.Group{Holds: true, Keeps: true, Healthy: true} }
 func (w *world) beUnhealthy() { w.own.Healthy = false }
 
@@ -290,7 +297,7 @@ func newWorld(mode pair.Mode) *world {
 		Announce:     func() { w.change(func() { w.announced = time.Since(w.began) }) },
 		SetQuiet:     func(quiet bool) { w.change(func() { w.quiet = quiet }) },
 		SetCutOff:    w.setCutOff,
-		SetUnplugged: func(reason string, _ time.Time) { w.change(func() { w.unplugged = reason }) },
+		SetUnplugged: w.setUnplugged,
 		IsStopped:    func() bool { return false },
 		MayStart:     func() bool { return true },
 	}
