@@ -79,7 +79,7 @@ func runCell(t *testing.T, n topology, m mishap) {
 	a := newArena(t, n, m.disks)
 	a.startVipd()
 	ours := a.suffer(m)
-	a.compareHistory(ours)
+	a.compareHistory(m, ours)
 	oracle.Wait()
 	t.Logf("%-48s vipd: %v, then %v; keepalived: %v, then %v", n.name+"/"+m.name, ours.during, ours.after, theirs.during, theirs.after)
 
