@@ -19,9 +19,11 @@ import (
 // as a client. A missing answer may be the standby's own fault, so the holder lets go only if it can confirm that (Rules
 // "let go" and "serve"). The probes then go unanswered, and the standby takes over as after any failure.
 
-// offerOn returns the offer for the next probe on a network; nil if this host would not take the group over.
+// offerOn returns the offer for the next probe on a network; nil if the holder should stay whatever it says.
 func (h *Host) offerOn(w *watch, p *probe, s pair.Status) *lan.Offer {
-	if s.Mode == pair.Confirm || !w.status.Healthy || w.status.Holds || w.blocked {
+	// A fence ends all groups, so the holder needs an offer for each, even for one that this host would not take.
+	wouldFence := s.Mode == pair.Fence && slices.ContainsFunc(h.watches, (*watch).couldTakeOver)
+	if s.Mode == pair.Confirm || w.status.Holds || (!w.couldTakeOver() && !wouldFence) {
 		return nil
 	}
 	bid := w.bid()
@@ -43,6 +45,8 @@ func (h *Host) offerOn(w *watch, p *probe, s pair.Status) *lan.Offer {
 	}
 	return offer
 }
+
+func (w *watch) couldTakeOver() bool { return w.status.Healthy && !w.status.Holds && !w.blocked }
 
 // bid says when this host would replace the group's holder.
 func (w *watch) bid() pair.Bid {

@@ -14,6 +14,17 @@ func TestPairReplacesAHolderThatDropsAllIP(t *testing.T) {
 	}
 }
 
+// The holder lets go only of all groups at once, so it needs the standby's evidence for that group too.
+func TestPairFencesAHolderThatDropsAllIPWhileTheStandbyIsUnhealthyInOneGroup(t *testing.T) {
+	staged(t, pairOf(pair.Fence), invPairTakesOver, func(n *nemesis, holder *host) {
+		holder = n.gather(holder)
+		part := holder.peer().parts()[1]
+		part.unhealthy.Store(true)
+		defer part.unhealthy.Store(false)
+		n.deafen(holder)
+	})
+}
+
 func TestRestoredStandbyReplacesADeadHolder(t *testing.T) {
 	inEachMode(t, invNoDeadEnd, (*nemesis).loseHolderOfRestored)
 }

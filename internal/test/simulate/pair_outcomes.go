@@ -202,9 +202,12 @@ func (n *nemesis) closeStandbysFirewall(holder *host) {
 // deafenHolder lets the firewall of the holder of all groups drop all IP. It still answers ARP.
 func (n *nemesis) deafenHolder(holder *host) {
 	holder = n.gather(holder)
-	if holder == nil || n.pairing.wanted() == pair.Confirm {
-		return
+	if holder != nil && n.pairing.wanted() != pair.Confirm {
+		n.deafen(holder)
 	}
+}
+
+func (n *nemesis) deafen(holder *host) {
 	const audit = 10 * time.Second // the standby must have seen its pings answered
 	time.Sleep(audit)
 	n.timeline.add(holder.name, "its firewall drops all IP")
