@@ -212,7 +212,15 @@ func (n *nemesis) deafen(holder *host) {
 	time.Sleep(audit)
 	n.timeline.add(holder.name, "its firewall drops all IP")
 	n.recable(func(c *cabling) { c.deaf = holder.address })
-	n.checkTakeover(holder.peer(), n.takeoverTime()+2*n.detect+audit, "its peer began to drop all IP")
+	limit := n.takeoverTime() + 2*n.detect + audit
+	lacksGroup := slices.ContainsFunc(holder.peer().parts(), func(part *host) bool { return part.settings.Node.Witness })
+	if n.pairing.wanted() == pair.Fence && lacksGroup { // a fence would end a group that the peer can neither test nor serve
+		check := n.checkNoneFenced()
+		time.Sleep(limit)
+		check()
+		return
+	}
+	n.checkTakeover(holder.peer(), limit, "its peer began to drop all IP")
 }
 
 // loseHolderOfRestored cuts the holder's power after its standby has heard that it was restored, and could not catch up.
