@@ -124,7 +124,7 @@ type groupDaemon struct {
 func (groupDaemon) Defers(_ Identity, lasted, led time.Duration) bool { return led < lasted }
 func (groupDaemon) StopTime() time.Duration                           { return stopTime }
 func (d groupDaemon) CanFence() bool                                  { return !d.m.noDevice }
-func (d groupDaemon) Expired(host string) { d.m.expired = append(d.m.expired, host) }
+func (d groupDaemon) Expired(host string)                             { d.m.expired = append(d.m.expired, host) }
 
 func (d groupDaemon) Confirm(context.Context) error { return d.m.confirm(d.group) }
 
