@@ -87,8 +87,8 @@ var (
 	})
 	exFailedDisk = exempt(exemption{
 		name:   "failed disk",
-		reason: "Raft can't go on after a write to its log has failed or hangs. The daemon exits, and systemd restarts it.",
-		limit:  "vipd exits if a write to its Raft log fails or hangs",
+		reason: "Raft can't go on after a write to its log has failed. The daemon exits, and systemd restarts it.",
+		limit:  "vipd exits if a write to its Raft log fails",
 	})
 	exStuckAtLeave = exempt(exemption{
 		name:   "leave that can't remove the address",
@@ -129,7 +129,7 @@ var (
 	exSlowClock = exempt(exemption{
 		name:   "takeover by a slow clock",
 		reason: "Until the hosts of a pair meet, only the time of day tells one of them about the other's terms.",
-		limit:  "`VIPD_TERM` can fall until the hosts meet",
+		limit:  "`VIPD_TERM` can fall or repeat until the hosts meet",
 	})
 	exTakeoverUndoes = exempt(exemption{
 		name:   "takeover in a pair",
