@@ -17,7 +17,6 @@ var failedSeeds = []struct {
 	{"pair", 726801039},    // a stopped process kept a lock that the simulator cannot wait for
 	{"pair", 726801046},    // a delayed heartbeat hid the downtime after its sender's end
 	{"pair", 133003144},    // a fence was expected although it would have ended a group that only the holder has
-	{"pair", 741998540},    // both sides of a split reached the same term, which was taken for a changed history
 	{"", 646675087},        // as 133003144
 	{"", 620661968},        // a missing route counted as downtime
 	{"fencing", 460539833}, // the final check failed a host while a device was about to switch off another

@@ -82,17 +82,6 @@ func amends(c, earlier *cluster.Change) bool {
 	return (c.Overlap > 0 || c.Undone != "") && strings.HasPrefix(c.Reason, earlier.Reason)
 }
 
-// forgetRivals forgets the terms that only one host has shown, and for which history names another holder. In a split
-// of a pair both hosts elect on their own, and can reach the same term. Only the winner's history then remains.
-func (l *ledger) forgetRivals(history cluster.History) {
-	for _, c := range history {
-		if known, ok := l.history[c.Term]; ok && known.To != c.To && !l.isShared(c.Term) {
-			delete(l.history, c.Term)
-			delete(l.onlyOn, c.Term)
-		}
-	}
-}
-
 // noteShown records that a host has a history.
 func (l *ledger) noteShown(h *host, history cluster.History) {
 	for i := range history {

@@ -14,7 +14,6 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/hooks"
-	"github.com/vipd/vipd/internal/pair"
 )
 
 // world is one run: the hosts, the network between them, and the invariants, which are checked at
@@ -332,9 +331,6 @@ func (w *world) checkStatus(d *vipd, s cluster.Status, asked time.Time) {
 	d.id, d.member = s.ID, s.Member
 	d.notePausedHolder(s)
 	if len(s.History) > 0 {
-		if d.host.machine().world.pairing.wanted() == pair.Available {
-			w.ledger.forgetRivals(s.History)
-		}
 		changes := w.ledger.compareHistory(s.History)
 		w.ledger.noteShown(d.host, s.History)
 		w.judgeLocked(invHistoryStays, changes == "").unless(exRolledBack, w.rolledBack).orFail("%s: %s", d.host.name, changes)
