@@ -216,7 +216,7 @@ func (a *arena) suffer(m mishap) (o outcome) {
 
 // compareHistory compares vipd's downtime with the client's. A check takes up to a second to fail, a silent host's period
 // begins at the last contact, and the client has to learn of the new holder.
-func (a *arena) compareHistory(m mishap, o outcome) {
+func (a *arena) compareHistory(o outcome) {
 	saw := o.during.outage + o.after.outage
 	tolerance := time.Second + a.detect()
 	s, err := statusOf(a.t.Context(), a.standby)
@@ -232,11 +232,7 @@ func (a *arena) compareHistory(m mishap, o outcome) {
 	if slices.ContainsFunc(s.Downtime, func(d control.Downtime) bool { return d.Measured == "about" }) {
 		most += time.Minute // both daemons were down; see docs/monitoring.md
 	}
-	least := saw - tolerance
-	if m.hangs { // no holder check shows the failure, so the service counts as up until the switchover gives up its write
-		least -= max(a.detect(), time.Second)
-	}
-	if said < least || said > most {
+	if said < saw-tolerance || said > most {
 		a.t.Errorf("the history has %s of downtime, and the client saw %s: %+v", said, saw, s.Downtime)
 	}
 }

@@ -15,7 +15,6 @@ type mishap struct {
 	harmless bool                // it concerns neither the holder nor its clients, who must not notice it
 	peerOff  bool                // the standby was shut down before
 	disks    bool                // the hosts need disks that can fail
-	hangs    bool                // the holder's disk does
 	applies  func(topology) bool // nil means on all
 }
 
@@ -26,7 +25,6 @@ func mishaps() []mishap {
 		name  string
 		begin func(*arena, *Host) func()
 		disks bool
-		hangs bool
 	}{
 		{name: "crash", begin: (*arena).crash},
 		{name: "shutdown", begin: (*arena).shutDown},
@@ -37,11 +35,11 @@ func mishaps() []mishap {
 		{name: "firewall", begin: (*arena).closeFirewall},
 		{name: "drops all", begin: (*arena).dropAll},
 		{name: "late port", begin: (*arena).bootBehindLatePort},
-		{name: "hung disk", begin: func(a *arena, h *Host) func() { return a.breakDisk(h, (*Disk).Hang) }, disks: true, hangs: true},
+		{name: "hung disk", begin: func(a *arena, h *Host) func() { return a.breakDisk(h, (*Disk).Hang) }, disks: true},
 		{name: "read-only disk", begin: func(a *arena, h *Host) func() { return a.breakDisk(h, (*Disk).Fail) }, disks: true},
 	} {
 		all = append(all,
-			mishap{name: "holder " + f.name, begin: func(a *arena) func() { return f.begin(a, a.holder) }, disks: f.disks, hangs: f.hangs},
+			mishap{name: "holder " + f.name, begin: func(a *arena) func() { return f.begin(a, a.holder) }, disks: f.disks},
 			mishap{name: "standby " + f.name, begin: func(a *arena) func() { return f.begin(a, a.standby) }, disks: f.disks, harmless: true},
 		)
 	}

@@ -79,7 +79,7 @@ func runCell(t *testing.T, n topology, m mishap) {
 	a := newArena(t, n, m.disks)
 	a.startVipd()
 	ours := a.suffer(m)
-	a.compareHistory(m, ours)
+	a.compareHistory(ours)
 	oracle.Wait()
 	t.Logf("%-48s vipd: %v, then %v; keepalived: %v, then %v", n.name+"/"+m.name, ours.during, ours.after, theirs.during, theirs.after)
 
@@ -102,11 +102,7 @@ func compareOutcomes(m mishap, detect time.Duration, ours, theirs outcome) (loss
 		}
 	}
 	lose(theirs.during.served && !ours.during.served, "only keepalived serves during the fault")
-	allowed := 3 * detect
-	if m.hangs { // vipd gives a write at least 1 s, so that a slow disk moves no VIP
-		allowed = max(detect, time.Second) + 2*detect
-	}
-	lose(ours.during.outage > theirs.during.outage+allowed, "the fault costs over "+allowed.String()+" more")
+	lose(ours.during.outage > theirs.during.outage+3*detect, "the fault costs over 3 × detect more")
 	lose(ours.after.outage > theirs.after.outage+3*detect, "the repair costs over 3 × detect more")
 	lose(ours.during.overlap > 0 && theirs.during.overlap == 0, "only vipd has two holders during the fault")
 	lose(ours.after.overlap > 0 && theirs.after.overlap == 0 && !theirs.bothBound, "only vipd has two holders after the repair")
