@@ -152,7 +152,7 @@ func (p *Port) serveConn(caller *unauthenticated, conn *trackedConn) {
 		return
 	}
 	_ = conn.SetDeadline(time.Time{})
-	// The client has a certificate, so the limits for strangers end, and its place among the handshakes is freed.
+	// The client has a certificate, so the limits for unauthenticated clients end, and its handshake slot is freed.
 	if trust.IsRaft(peer.Protocol) || peer.Protocol == trust.Members {
 		caller.liftLimits()
 		conn.release()

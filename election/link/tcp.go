@@ -38,7 +38,7 @@ func Listen(ctx context.Context, address netip.AddrPort) (net.Listener, error) {
 }
 
 // DialFrom returns a Dialer that uses this host's node IP as the source address. The kernel might choose another one,
-// and the peer would then limit the connection's handshake like that of a stranger.
+// and the peer would then limit the connection's handshake like that of an unauthenticated client.
 func DialFrom(own netip.Addr) Dialer {
 	d := net.Dialer{LocalAddr: &net.TCPAddr{IP: own.AsSlice()}, Control: setSocketOptions, KeepAliveConfig: keepAlive()}
 	return func(ctx context.Context, address string) (net.Conn, error) { return d.DialContext(ctx, "tcp", address) }

@@ -18,7 +18,7 @@ import (
 // it is a member. Neither may take part in Raft (model/lag.pml).
 //
 // The configuration is Raft's list of members. This host's copy may be out of date, so a host that is missing from it
-// is not necessarily a stranger.
+// is not necessarily outside the cluster.
 
 // Access authorizes incoming and outgoing peer connections. Its methods do not block.
 type Access struct {
