@@ -191,7 +191,7 @@ func (g *group) resume(r *groupRecord) *agent.State {
 	state := r.Agent.WithRun(r.HookStarted).Resumed(g.host.inherited.until)
 	g.vips.Permit.SetVacant(r.Accounted && time.Now().Before(g.host.inherited.until))
 	g.cfg.Monitor.Resume(r.Checks)
-	g.service.Resume(state.Hook, r.UnitsStarted)
+	g.service.Resume(state.Hook, r.UnitsStarted, r.Checks)
 	return &state
 }
 

@@ -25,11 +25,11 @@ type Follower struct {
 // Follow follows a unit until ctx is done or [Follower.Close] is called. It calls changed, which must not
 // block, after each change of the verdict. A unit must be seen running before a restart is tolerated.
 func Follow(ctx context.Context, host Systemd, s Service, changed func()) *Follower {
-	return followFrom(ctx, host, systemdUnit{Service: s, host: host}, s, Unknown, changed)
+	return followFrom(ctx, host, systemdUnit{Service: s, host: host}, s, judge{}, changed)
 }
 
-// followFrom is like [Follow] for an item that was last seen in a phase.
-func followFrom(ctx context.Context, host Systemd, item Item, s Service, last Phase, changed func()) *Follower {
+// followFrom is like [Follow] with a judge that may know something about the item already.
+func followFrom(ctx context.Context, host Systemd, item Item, s Service, j judge, changed func()) *Follower {
 	ctx, cancel := context.WithCancel(ctx)
 	f := &Follower{cancel: cancel, known: make(chan struct{}), service: s}
 	answers := make(chan answer)
@@ -41,7 +41,8 @@ func followFrom(ctx context.Context, host Systemd, item Item, s Service, last Ph
 			}
 		})
 	})
-	f.running.Go(func() { f.run(ctx, host, judge{Verdict: Verdict{Phase: last, Since: time.Now()}}, answers, changed) })
+	j.Since = time.Now()
+	f.running.Go(func() { f.run(ctx, host, j, answers, changed) })
 	return f
 }
 

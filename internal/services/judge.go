@@ -62,7 +62,7 @@ type judge struct {
 	silent   time.Time // since when systemd cannot be reached; zero if it can
 	crashed  bool      // the present outage began without a command
 	aborted  bool      // it has failed only because a stop command has interrupted it, as in its ExecStartPost=
-	upgraded bool      // a package upgrade was seen in the present outage
+	upgraded bool      // a package upgrade was seen in the present outage, or may have been missed
 	crashes  int       // in a row
 	crash    time.Time // when the last was counted
 }

@@ -73,7 +73,7 @@ type unit struct {
 	instance   *ocf.Instance // nil unless it is an OCF resource; never changed
 	follower   *Follower     // replaced after each job, so that it knows no earlier state; nil until Run needs one
 	started    bool          // its start was tried, and no stop since
-	resumed    Phase         // as the previous process has left it, until it is followed
+	resumed    judge         // what the previous process has known of it, until it is followed
 	job        Job           // the running or the last one
 	stray      time.Time     // when it was last found running on this standby
 	disturbed  time.Time     // when it was last seen not to be up
@@ -193,7 +193,7 @@ func (m *Manager) verdictOf(ctx context.Context, u *unit) Verdict {
 func (m *Manager) follow(ctx context.Context, u *unit) *Follower {
 	if u.follower == nil && !m.closed && (slices.Contains(m.units, u) || slices.Contains(m.removed, u)) {
 		u.follower = followFrom(context.WithoutCancel(ctx), m.host, u.item, u.Service, u.resumed, func() { m.noteChange(u) })
-		u.resumed = Unknown
+		u.resumed = judge{}
 	}
 	return u.follower
 }

@@ -7,11 +7,12 @@ import (
 )
 
 // This file carries the items over `vipd restart`. They keep running while the daemon is replaced, and the new process
-// learns only whether they were started. So the old process first waits until there is nothing more to know about them.
+// learns only whether they were started and healthy. So the old process first waits until there is no more to know.
 
 // Resume makes the manager continue where that of a previous process has ended, without a job. started says
-// whether that has started the units; otherwise it has stopped them. Call it before [Manager.Run].
-func (m *Manager) Resume(started bool) {
+// whether that has started the units; otherwise it has stopped them. healthy names those that passed their last
+// check. Call it before [Manager.Run].
+func (m *Manager) Resume(started bool, healthy ...string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	defer m.signal()
@@ -23,7 +24,9 @@ func (m *Manager) Resume(started bool) {
 		u.started = started
 		if started {
 			u.state = dirty.MayRun
-			u.resumed = Up // so that a restart of the unit between the two processes is no failure
+			u.resumed.Phase = Up // so that a restart of the unit between the two processes is no failure
+			// Nobody has watched the package manager meanwhile, so a clean stop is no proof of a failure either.
+			u.resumed.upgraded = u.instance == nil && slices.Contains(healthy, u.Unit)
 		}
 	}
 }

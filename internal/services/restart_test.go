@@ -14,7 +14,7 @@ import (
 // resume replaces the manager with that of a new process.
 func (f *fixture) resume(started bool, units ...string) {
 	f.m = NewManager(f, ocf.NewSet(new(ocftest.Host), zap.NewNop()), list(units...), zap.NewNop())
-	f.m.Resume(started)
+	f.m.Resume(started, units...)
 	go f.m.Run(f.Context())
 	synctest.Wait()
 }
@@ -43,6 +43,38 @@ func TestResumedHolderKeepsAndChecksItsUnits(t *testing.T) {
 		f.Crash("b", false)
 		if failure, _ := f.failure(time.Minute); failure != "failed" {
 			f.Errorf("after a crash, the check says %q", failure)
+		}
+	})
+}
+
+func TestResumedHolderStartsAUnitThatAnUnseenUpgradeHasStopped(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.Queue("b", true)
+		time.Sleep(time.Second)
+		f.Upgrade("b", time.Second) // between the processes
+		time.Sleep(2 * time.Second)
+		f.resume(true, "b")
+		go f.m.Supervise(f.Context())
+		f.wantJobs("start b")
+		if failure, _ := f.failure(time.Minute); failure != "" {
+			f.Errorf("the check says %q", failure)
+		}
+		f.Queue("b", false)
+		if failure, _ := f.failure(time.Minute); failure != "deactivating" {
+			f.Errorf("after a later stop, the check says %q", failure)
+		}
+	})
+}
+
+func TestResumedHolderDoesNotStartAUnitThatHadFailedItsCheck(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.m = NewManager(f, ocf.NewSet(new(ocftest.Host), zap.NewNop()), list("b"), zap.NewNop())
+		f.m.Resume(true)
+		go f.m.Run(f.Context())
+		go f.m.Supervise(f.Context())
+		f.wantJobs()
+		if failure, _ := f.failure(time.Minute); failure != "inactive" {
+			f.Errorf("the check says %q", failure)
 		}
 	})
 }

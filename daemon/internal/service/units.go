@@ -74,10 +74,17 @@ func (g *Group) Environment() []string {
 	}
 }
 
-// Resume continues after `vipd restart` from the role of the last hook.
-func (g *Group) Resume(hook agent.Hook, unitsStarted bool) {
+// Resume continues after `vipd restart` from the role of the last hook, and the last results of the checks.
+func (g *Group) Resume(hook agent.Hook, unitsStarted bool, checks []health.Result) {
 	g.Hooks.last = string(hook.LastNotified())
-	if hook.Role != "" {
-		g.Units.Resume(unitsStarted && hook.Role == agent.Master)
+	if hook.Role == "" {
+		return
 	}
+	var healthy []string
+	for _, check := range checks {
+		if check.Known && check.Healthy {
+			healthy = append(healthy, check.Name)
+		}
+	}
+	g.Units.Resume(unitsStarted && hook.Role == agent.Master, healthy...)
 }
