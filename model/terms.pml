@@ -10,6 +10,10 @@
  * pair.pml shows that safety needs neither.
  *
  * Property: each holder has a higher term than the last.
+ *
+ * With -DSPLIT, both hosts take over at any time and by any clocks, and are elected once after each takeover. Property:
+ * they never hold in the same term, because each skips only to every second one until they meet. Not modelled:
+ * `vipd restart`, which continues a lease in the very next term.
  */
 
 #define TICKS	7
@@ -63,6 +67,36 @@ inline take_over(i) {
 #endif
 }
 
+#ifdef SPLIT
+
+#define LAST	14
+
+bit due[2];		/* the host has taken over, and is not elected yet */
+short held[2];		/* the set of terms in which the host has held */
+
+inline elect(i) {
+	term[i]++;
+#ifndef WITHOUT_OWN_TERMS	/* only the takeovers differ, and an election uses the next term */
+	term[i] = term[i] + (term[i] % 2 == i);
+#endif
+	printf("| %c holds in term %d\n", 'a' + i, term[i]);
+	held[i] = held[i] | 1 << term[i];
+	assert(!(held[0] & held[1]))
+}
+
+active [2] proctype host() {
+	do
+	:: d_step { term[_pid] < LAST - 4 ->
+		term[_pid]++; term[_pid] = term[_pid] + (term[_pid] % 2 != _pid); due[_pid] = 1;
+		printf("| %c takes over in term %d\n", 'a' + _pid, term[_pid]) }
+	:: d_step { term[_pid] < LAST - 4 -> term[_pid]++; printf("| %c skips a term\n", 'a' + _pid) }
+	:: d_step { term[_pid] < LAST - 2 && due[_pid] -> elect(_pid); due[_pid] = 0 }
+	:: break
+	od
+}
+
+#else
+
 init {
 	meet(0);
 	do
@@ -79,3 +113,5 @@ init {
 	:: else -> break
 	od
 }
+
+#endif

@@ -15,7 +15,7 @@ const missedTerms = 16
 // takeoverTerm returns the term in which a host takes over whose groups have reached a term.
 func (l Ledger) takeoverTerm(by string, reached uint64, now time.Time) uint64 {
 	margin := uint64(missedTerms)
-	if l.Takeover.By == by && l.Forks != nil { // its last takeover has added the margin, and more would outrun the clock
+	if l.isUnadopted(by) { // its last takeover has added the margin, and more would outrun the clock
 		margin = 1
 	}
 	term := max(l.Takeover.Term, reached) + margin
@@ -25,6 +25,21 @@ func (l Ledger) takeoverTerm(by string, reached uint64, now time.Time) uint64 {
 	}
 	return term
 }
+
+// ElectionTerm returns the first term above a given one to which a host may skip for an election. Until the peer has
+// adopted that host's takeover, the peer may have taken over too. Each then skips only to every second term, beginning with
+// the one after its takeover, so that the two holders get different tokens. `vipd restart` skips nothing: the service
+// stays only if the very next term continues the lease.
+func (l Ledger) ElectionTerm(host string, above uint64) uint64 {
+	term := above + 1
+	if l.isUnadopted(host) && term%2 == l.Takeover.Term%2 {
+		term++
+	}
+	return term
+}
+
+// isUnadopted reports whether the last takeover is a host's own, and its peer has not adopted it.
+func (l Ledger) isUnadopted(host string) bool { return l.Takeover.By == host && l.Forks != nil }
 
 // NeededLead returns the least [Ledger.Lead] with which the time of day decides the term of the next takeover, if the
 // groups have reached a term. It is 0 for a clock that has evidently not been set.

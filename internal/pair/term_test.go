@@ -57,3 +57,20 @@ func TestTakeoverAddsItsMarginOncePerMeeting(t *testing.T) {
 		}
 	}
 }
+
+func TestElectionTermsOfHostsThatHaveBothTakenOverDiffer(t *testing.T) {
+	logs := map[string]Log{"": {Term: 7}}
+	a := first(t).TakeOver("a", logs, time.Unix(1000, 0))
+	b := first(t).TakeOver("b", logs, time.Unix(1000, 0))
+	for above := uint64(1000); above < 1004; above++ {
+		if a.ElectionTerm("a", above) == b.ElectionTerm("b", above) {
+			t.Errorf("above %d, both are elected in %d", above, a.ElectionTerm("a", above))
+		}
+		if adopted := a.Merge(a); adopted.ElectionTerm("a", above) != above+1 {
+			t.Errorf("after the meeting, the term after %d is skipped", above)
+		}
+	}
+	if got := a.ElectionTerm("a", a.Takeover.Term); got != a.Takeover.Term+1 {
+		t.Errorf("the takeover in %d is followed by an election in %d", a.Takeover.Term, got)
+	}
+}

@@ -217,8 +217,14 @@ func (c *Casting) keepsTerm() bool {
 	return c.group.Leading() && !mayBeReplaced
 }
 
+// electionTerm returns the first term above a given one to which this host may skip for an election.
+func (c *Casting) electionTerm(above uint64) uint64 {
+	return c.pairing.state.Load().Ledger.ElectionTerm(string(c.group.Self), above)
+}
+
 // raiseTerm elects this host above a term. A running lease continues.
-func (c *Casting) raiseTerm(floor uint64) {
+func (c *Casting) raiseTerm(above uint64) {
+	floor := c.electionTerm(max(above, c.group.Raft.CurrentTerm())) - 1
 	err := inspect.Term(floor, c.group.Raft.CurrentTerm())
 	if err == nil {
 		err = c.group.Guard.RaiseTerm(floor)

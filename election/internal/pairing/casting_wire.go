@@ -94,7 +94,8 @@ func (w castingWire) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
 	past := max(v.Term, w.vote.peerTerm.Load())
 	*resp = raft.RequestPreVoteResponse{RPCHeader: castingHeader(id), Term: args.Term, Granted: kept && args.Term > past}
 	if kept && !resp.Granted {
-		resp.Term = past + 1
+		// Raft enters a response's term only if that is above the request's, and then campaigns in the next.
+		resp.Term = w.vote.electionTerm(max(past, args.Term+1)) - 1
 		w.vote.skipped.Store(true)
 	} else if first := w.vote.firstTerm(); args.Term < first { // or the keeper elects it, and never gives it the vote
 		resp.Term = first
