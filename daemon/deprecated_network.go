@@ -57,6 +57,12 @@ func (platformNetwork) AwaitOffer(context.Context, string, []netip.Addr) (lan.Of
 	return lan.Offer{}, nil, errors.ErrUnsupported
 }
 
+func (platformNetwork) SendIntent(lan.Intent) error { return errors.ErrUnsupported }
+
+func (platformNetwork) HearIntents(context.Context, string, bool, func(net.HardwareAddr)) error {
+	return errors.ErrUnsupported
+}
+
 func (platformNetwork) Ping(lan.Ping) (port uint16, answered bool) { return 0, false }
 
 func (platformNetwork) Ports([]netip.Addr) []uint16 { return nil }

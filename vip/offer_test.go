@@ -44,3 +44,35 @@ func TestOfferReachesTheHolder(t *testing.T) {
 		})
 	}
 }
+
+func TestIntentReachesAHostWithoutTheVIP(t *testing.T) {
+	for _, addr := range []string{float4, float6} {
+		t.Run(addr, func(t *testing.T) {
+			sender, peer := neighbours(t)
+			ip := netip.MustParseAddr(addr)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			intent := lan.Intent{Link: "eth0", VIP: ip}
+			peer.in(func() { intent.To = peer.link("eth0").Attrs().HardwareAddr })
+			var from net.HardwareAddr
+			heard := func(mac net.HardwareAddr) {
+				from = mac
+				cancel()
+			}
+			var listening sync.WaitGroup
+			listening.Go(func() {
+				peer.in(func() { _ = lan.Linux{}.HearIntents(ctx, "eth0", ip.Is6(), heard) })
+			})
+			sender.in(func() {
+				for ctx.Err() == nil {
+					must(t, lan.Linux{}.SendIntent(intent))
+					time.Sleep(10 * time.Millisecond)
+				}
+				listening.Wait()
+				if own := sender.link("eth0").Attrs().HardwareAddr; from.String() != own.String() {
+					t.Errorf("the intent of %s came from %q", own, from)
+				}
+			})
+		})
+	}
+}

@@ -61,12 +61,11 @@ func (Linux) Ask(q Question) (net.HardwareAddr, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listen on %s: %w", q.Link, err)
 	}
-	defer func() { go conn.Close() }() // that takes an RCU grace period; nothing is buffered
+	defer closeLater(conn)
 	if q.To == nil {
 		q.To = r.Destination()
 	}
-	_ = conn.SetWriteDeadline(time.Now().Add(Timeout)) // can't fail on an open socket
-	if _, err := conn.WriteTo(r.Packet(), &packet.Addr{HardwareAddr: q.To}); err != nil {
+	if err := send(conn, r, q.To); err != nil {
 		return nil, fmt.Errorf("ask for %s on %s: %w", q.Target, q.Link, err)
 	}
 	_ = conn.SetReadDeadline(time.Now().Add(Timeout))
@@ -79,21 +78,20 @@ func (Linux) Ask(q Question) (net.HardwareAddr, error) {
 	return mac, err
 }
 
+// closeLater does not wait, since closing a packet socket takes an RCU grace period. Nothing is buffered.
+func closeLater(conn *packet.Conn) { go conn.Close() }
+
+func send(conn *packet.Conn, r Request, to net.HardwareAddr) error {
+	_ = conn.SetWriteDeadline(time.Now().Add(Timeout)) // can't fail on an open socket
+	_, err := conn.WriteTo(r.Packet(), &packet.Addr{HardwareAddr: to})
+	return err
+}
+
 // AwaitOffer implements [Network].
 func (Linux) AwaitOffer(ctx context.Context, name string, vips []netip.Addr) (Offer, net.HardwareAddr, error) {
-	link, err := ethernet(name)
-	if err != nil {
-		return Offer{}, nil, err
-	}
 	is6 := vips[0].Is6()
-	conn, err := Listen(link.Index, is6, requestFilter(is6))
-	if err != nil {
-		return Offer{}, nil, fmt.Errorf("listen on %s: %w", name, err)
-	}
-	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // ends receive
 	var offer Offer
-	from, err := receive(conn, func(request []byte, _ net.HardwareAddr) bool {
+	from, err := awaitRequest(ctx, name, is6, func(request []byte, _ net.HardwareAddr) bool {
 		var target netip.Addr
 		offer, target = offered(request, is6)
 		return slices.Contains(vips, target)
@@ -101,8 +99,26 @@ func (Linux) AwaitOffer(ctx context.Context, name string, vips []netip.Addr) (Of
 	return offer, from, err
 }
 
+// wantedFunc chooses among the packets that arrive.
+type wantedFunc func(payload []byte, from net.HardwareAddr) bool
+
+// awaitRequest returns the sender of the first request that is wanted, or an error once ctx is done.
+func awaitRequest(ctx context.Context, name string, is6 bool, wanted wantedFunc) (net.HardwareAddr, error) {
+	link, err := ethernet(name)
+	if err != nil {
+		return nil, err
+	}
+	conn, err := Listen(link.Index, is6, requestFilter(is6))
+	if err != nil {
+		return nil, fmt.Errorf("listen on %s: %w", name, err)
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // ends receive
+	return receive(conn, wanted)
+}
+
 // receive returns the sender of the first packet that is wanted.
-func receive(conn *packet.Conn, wanted func(payload []byte, from net.HardwareAddr) bool) (net.HardwareAddr, error) {
+func receive(conn *packet.Conn, wanted wantedFunc) (net.HardwareAddr, error) {
 	buffer := make([]byte, 256)
 	for {
 		n, from, err := conn.ReadFrom(buffer)

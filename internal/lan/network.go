@@ -25,6 +25,10 @@ type Network interface {
 	// AwaitOffer blocks until a [Question] with an offer arrives for one of some VIPs of one family. It returns that and
 	// its sender.
 	AwaitOffer(ctx context.Context, link string, vips []netip.Addr) (Offer, net.HardwareAddr, error)
+	// SendIntent does not wait for an answer.
+	SendIntent(Intent) error
+	// HearIntents calls heard for each [Intent] of one family that arrives on an interface, until ctx is done or it fails.
+	HearIntents(ctx context.Context, link string, is6 bool, heard func(from net.HardwareAddr)) error
 	// Ping returns the first of the ports that has answered within [Timeout], and whether any has.
 	Ping(Ping) (port uint16, answered bool)
 	// Ports lists the TCP ports on which this host accepts connections to any of some VIPs, the lowest first.

@@ -50,6 +50,7 @@ type Request struct {
 	From   netip.Addr // the zero value makes it duplicate address detection
 	Target netip.Addr
 	Offer  *Offer // nil for an ordinary request
+	Intent bool   // it is an [Intent], and has no offer
 }
 
 // Destination returns the hardware address at which any owner of the target listens.
@@ -70,6 +71,9 @@ func (r Request) Packet() []byte {
 	if r.From.IsValid() {
 		from = r.From
 	}
+	if r.Intent {
+		return ARP(ARPRequest, r.MAC, from, [6]byte([]byte(intentMark)), r.Target)
+	}
 	if r.Offer == nil {
 		return ARP(ARPRequest, r.MAC, from, [6]byte{}, r.Target)
 	}
@@ -86,6 +90,9 @@ func (r Request) solicitation() []byte {
 	if r.From.IsValid() {
 		from = r.From
 		message = slices.Concat(message, []byte{optionSourceMAC, 1}, r.MAC[:])
+	}
+	if r.Intent {
+		message = slices.Concat(message, []byte{optionNonce, 1}, []byte(intentMark))
 	}
 	if r.Offer != nil {
 		message = slices.Concat(message, []byte{optionNonce, 2}, r.Offer.details(), []byte(offerMark))

@@ -27,6 +27,8 @@ type facts struct {
 	fence    fencer.Case   // in the mode fence, without what depends on the groups
 	proof    string        // how this host knows that the peer has been off since their last contact; else ""
 	due      time.Duration // for how long there has been something to take over
+
+	peerIntends bool // the peer has just said that it is about to take over
 }
 
 // order is an operator's command that asks for a takeover.
@@ -46,6 +48,7 @@ type groupFacts struct {
 	wanted bool     // this host would serve more of the group after a takeover
 	idle   bool     // it has nothing to start there, so the group is no reason to fence or to ask for a confirmation
 	peer   sighting // whether the peer answers for the VIPs
+	missed bool     // it has not answered the last probe
 	// hasUnknownOwner says that an unknown machine answers for a VIP in the peer's place, and may be the peer.
 	hasUnknownOwner bool
 
@@ -214,7 +217,8 @@ func (f facts) decideAvailable(free []groupFacts) decision {
 		}
 		return g.network != fading && g.intactFor >= f.detect // the hosts need a moment to meet
 	})
-	if len(ready) == 0 {
+	// A peer whose takeovers keep failing must not keep the service down.
+	if len(ready) == 0 || (f.peerIntends && f.due < handOverTime(f.detect)) {
 		return decision{}
 	}
 	d := decision{action: takeOver, reason: peer + " was silent, and did not answer for the VIPs"}
@@ -276,6 +280,18 @@ func forecast(f facts, g groupFacts) error {
 	f.OneWay = false
 	f.Restarts = false
 	return decide(f).blocked
+}
+
+// intends reports whether this host will take over if the peer stays silent, and answers no further probe.
+func intends(f facts) bool {
+	f.Silent = forever
+	f.groups = slices.Clone(f.groups)
+	for i, g := range f.groups {
+		if g.peer == unsure || (g.peer == seen && g.missed) {
+			f.groups[i].peer = absent
+		}
+	}
+	return decide(f).action == takeOver
 }
 
 const forever = time.Duration(1 << 62)

@@ -22,6 +22,7 @@ func (h *Host) facts(s pair.Status) facts {
 		f.fence = h.Fencer.PeerCase(s)
 		f.proof = h.Fencer.Proof(s.Peer.ID)
 	}
+	f.peerIntends = h.intents.isPending(s.Lower)
 	if !h.search.due.IsZero() {
 		f.due = time.Since(h.search.due)
 	}
@@ -36,6 +37,7 @@ func (h *Host) groupFacts(w *watch, s pair.Status) groupFacts {
 		Group:           w.status,
 		wanted:          w.isWanted(s),
 		peer:            h.sighting(w, s),
+		missed:          w.misses > 0,
 		hasUnknownOwner: slices.ContainsFunc(w.probes, (*probe).hasUnknownOwner),
 		linkDown:        w.linkDown,
 		downFor:         time.Since(w.downSince),

@@ -35,6 +35,7 @@ type search struct {
 	rounds   int             // in a row, without a pause
 	ended    time.Time       // when the last round has
 	hurry    bool            // the next round asks again for all that this host is about to take
+	intends  bool            // the last round has told the peer that this host is about to take over
 	doubtful bool            // the peer has answered for a VIP when a dead one's gate would have closed
 	due      time.Time       // since when there has been something to take over; zero if there is nothing
 	turn     int             // chooses the group whose probe stands for all, where the packet rate is limited
@@ -122,6 +123,7 @@ func (h *Host) round(ctx context.Context, s pair.Status) {
 		return !again && time.Now().Before(w.next)
 	})
 	a := asker{Host: h, peerMACs: s.PeerMACs, silentPeer: &s, urgent: h.search.hurry || s.Silent < 3*h.Detect()}
+	h.sendIntents(ctx, h.intentsOfRound(s))
 	if len(due) == 0 && !h.search.hurry {
 		h.checkSegments(ctx, a, s, false)
 		return

@@ -75,12 +75,15 @@ type Host struct {
 	watches   []*watch                // one for each group with VIPs
 	links     links                   // the interfaces as last read
 	segments  map[segmentKey]*segment // the clients' networks, which the groups share
-	listening sync.WaitGroup          // the goroutines that hear offers
+	intents   intents                 // of the peer, to take over as well
+	listening sync.WaitGroup          // the goroutines that hear offers and intents, or send the latter
 }
 
 // New returns a host whose feature has yet to run.
 func New(cfg Config) *Host {
-	return &Host{Config: cfg, links: links{network: cfg.Network}, segments: make(map[segmentKey]*segment)}
+	h := &Host{Config: cfg, links: links{network: cfg.Network}, segments: make(map[segmentKey]*segment)}
+	h.intents.listeners = make(map[segmentKey]context.CancelFunc)
+	return h
 }
 
 // Feature returns the feature of the host.
@@ -138,6 +141,8 @@ func (h *Host) step(ctx context.Context, s pair.Status) time.Duration {
 // endSearch forgets all that was observed during a silence, so that none of it counts as evidence in the next.
 func (h *Host) endSearch() {
 	h.search = search{}
+	h.intents.listenOnly(nil)
+	h.intents.last.Store(nil)
 	for _, w := range h.watches {
 		w.sightings = sightings{}
 		if w.network == lost {
@@ -192,6 +197,7 @@ func (h *Host) stepApart(ctx context.Context, s pair.Status) time.Duration {
 	for _, w := range h.watches {
 		h.listen(ctx, w, s)
 	}
+	h.listenForIntents(ctx, s)
 	if early := firstProbeAt(s.Mode, detect) - s.Silent; early > 0 && !s.OneWay {
 		h.release(h.facts(s))
 		return min(early, pause)
@@ -222,7 +228,7 @@ func (h *Host) stepApart(ctx context.Context, s pair.Status) time.Duration {
 		h.Fencer.Inquire(dirty.Identity(f.Peer))
 	}
 	switch {
-	case d.action != stay && h.search.isFresh():
+	case d.action != stay && h.search.isFresh() && (h.search.intends || f.Mode != pair.Available):
 		return h.act(ctx, f, d)
 	case d.action != stay, h.isInconclusive(s): // the probes are too old or too few to act on
 		h.search.hurry = true
@@ -231,6 +237,9 @@ func (h *Host) stepApart(ctx context.Context, s pair.Status) time.Duration {
 		return 0
 	}
 	h.search.hurry = false
+	if f.peerIntends {
+		pause = min(pause, lan.Timeout)
+	}
 	for _, w := range h.probed(s) {
 		pause = min(pause, time.Until(w.next))
 	}
@@ -269,7 +278,7 @@ func (h *Host) act(ctx context.Context, f facts, d decision) (pause time.Duratio
 		pause = retryInterval
 	}
 	if err == nil {
-		err = h.Votes.TakeOver(f.Contact, d.reason, d.except...)
+		err = h.takeOver(ctx, f, d)
 	}
 	if err == nil || dirty.IsVoid(err) {
 		h.search.due = time.Time{}
@@ -279,6 +288,15 @@ func (h *Host) act(ctx context.Context, f facts, d decision) (pause time.Duratio
 	h.search.failure = diag.TakeoverFailed(f.Peer.Name, hint.Text(err))
 	h.publish(f, h.search.failure)
 	return pause
+}
+
+func (h *Host) takeOver(ctx context.Context, f facts, d decision) error {
+	withdraw := h.extendIntent(ctx, f, d)
+	err := h.Votes.TakeOver(f.Contact, d.reason, d.except...)
+	if err != nil {
+		withdraw()
+	}
+	return err
 }
 
 // fence asks the fencer for proof that the peer is off.

@@ -50,6 +50,8 @@ type world struct {
 	device  fencer.Device
 	changed wait.Broadcast
 
+	election time.Duration // how long a takeover needs to start the lease
+
 	mu     sync.Mutex
 	status pair.Status
 	own    pair.Group
@@ -78,6 +80,7 @@ type world struct {
 	legDead   bool       // nobody answers on eth2
 	peerNoLeg bool       // the peer does not
 	offer     *lan.Offer // that the peer sends
+	intends   bool       // it sends intents
 	lastOffer lan.Offer  // that this host has sent on eth0
 
 	fenced    time.Duration // when, like the next three; 0 if not
@@ -90,6 +93,7 @@ type world struct {
 	unplugged string
 	attached  time.Time
 	sent      []time.Time
+	intents   []time.Duration // when this host has sent them
 }
 
 func (w *world) change(f func()) {
@@ -122,10 +126,9 @@ func (w *world) Status() pair.Status {
 func (w *world) Silence() (time.Duration, bool) { return w.Status().Silent, true }
 
 func (w *world) TakeOver(int64, string, ...string) error {
-	w.change(func() {
-		w.tookOver = time.Since(w.began)
-		w.hold()
-	})
+	w.change(func() { w.tookOver = time.Since(w.began) })
+	time.Sleep(w.election)
+	w.change(w.hold)
 	return nil
 }
 
@@ -204,6 +207,21 @@ func (w *world) AwaitOffer(ctx context.Context, link string, _ []netip.Addr) (la
 		}
 	}
 	return lan.Offer{}, nil, ctx.Err()
+}
+
+func (w *world) SendIntent(lan.Intent) error {
+	w.change(func() { w.intents = append(w.intents, time.Since(w.began)) })
+	return nil
+}
+
+func (w *world) HearIntents(ctx context.Context, _ string, _ bool, heard func(net.HardwareAddr)) error {
+	for wait.Sleep(ctx, lan.Timeout) {
+		heard(otherMAC)
+		if w.is(&w.intends) {
+			heard(peerMAC)
+		}
+	}
+	return ctx.Err()
 }
 
 // Ping has a peer whose firewall leaves only port 80 open besides echo requests.

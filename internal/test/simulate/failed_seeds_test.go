@@ -20,6 +20,10 @@ var failedSeeds = []struct {
 	{"", 646675087},        // as 133003144
 	{"", 620661968},        // a missing route counted as downtime
 	{"fencing", 460539833}, // the final check failed a host while a device was about to switch off another
+	{"pair", 644673872},    // both hosts took over after an interrupted switchover, although ARP passed
+	{"pair", 741998540},    // two simultaneous takeovers led to the same term
+	{"pair", 644673884},    // as 741998540
+	{"", 887550600},        // `vipd restart` forgot that a unit was stopped for its upgrade
 }
 
 func TestSeedsThatHaveFailed(t *testing.T) {

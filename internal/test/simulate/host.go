@@ -16,6 +16,7 @@ import (
 	"github.com/vipd/vipd/daemon"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -85,9 +86,10 @@ type host struct {
 	generation atomic.Int64             // how often another machine has taken this one's place
 	losses     atomic.Int64             // how often it was destroyed before a `vipd recover`, less the confirmations of that
 
-	offSegment    atomic.Bool  // a router separates the host from the network of the VIPs
-	offers        sync.Map     // the last [offer] for each VIP
-	notifications atomic.Int64 // calls of the notify script that have succeeded
+	offSegment    atomic.Bool    // a router separates the host from the network of the VIPs
+	intents       wait.Broadcast // of the peer
+	offers        sync.Map       // the last [offer] for each VIP
+	notifications atomic.Int64   // calls of the notify script that have succeeded
 
 	weightedFailed atomic.Bool // it has failed at some time
 

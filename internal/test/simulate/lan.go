@@ -83,6 +83,26 @@ func (e ethernet) AwaitOffer(ctx context.Context, _ string, vips []netip.Addr) (
 	return lan.Offer{}, nil, ctx.Err()
 }
 
+func (e ethernet) SendIntent(i lan.Intent) error {
+	e.process.pass()
+	peer := e.host.peer()
+	if !e.host.isApartFrom(peer) && !e.process.dead.Load() && slices.Equal(i.To, peer.mac()) {
+		peer.intents.Send()
+	}
+	return nil
+}
+
+func (e ethernet) HearIntents(ctx context.Context, _ string, _ bool, heard func(net.HardwareAddr)) error {
+	for {
+		select {
+		case <-e.host.intents.Next():
+			heard(e.host.peer().mac())
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
 func (e ethernet) Ping(p lan.Ping) (port uint16, answered bool) {
 	e.process.pass()
 	defer e.process.pass()

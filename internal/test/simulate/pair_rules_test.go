@@ -1,9 +1,11 @@
 package simulate
 
 import (
+	"context"
 	"testing"
 	"time"
 
+	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/internal/pair"
 )
 
@@ -83,4 +85,52 @@ func answerLate(n *nemesis, holder *host) {
 	n.setSplit(true)
 	holder.scripts.device.dead.Store(true)
 	time.Sleep(hookTimeout)
+}
+
+func TestPairTakesOverOnceIfBothHostsBootBehindABlockedPort(t *testing.T) {
+	for _, lag := range []time.Duration{0, 50 * time.Millisecond, 150 * time.Millisecond, 350 * time.Millisecond} {
+		staged(t, withoutGroups(pairOf(pair.Available)), invOneGate, func(n *nemesis, holder *host) {
+			holder.retire()
+			holder.peer().retire()
+			n.cutLink(holder, holder.peer())
+			holder.reinstate()
+			time.Sleep(lag)
+			holder.peer().reinstate()
+			time.Sleep(5 * n.detect)
+			if !holder.isServing() && !holder.peer().isServing() {
+				t.Errorf("with a lag of %s, nobody serves", lag)
+			}
+		})
+	}
+}
+
+func TestPairTakesOverOnceIfABlockedPortInterruptsASwitchover(t *testing.T) {
+	staged(t, withoutGroups(pairOf(pair.Available)), invOneGate, func(n *nemesis, holder *host) {
+		interruptSwitchover(n, holder, func() { n.cutLink(holder, holder.peer()) })
+		if !holder.isServing() && !holder.peer().isServing() {
+			t.Error("nobody serves")
+		}
+	})
+}
+
+func TestPairHoldsInDifferentTermsIfASplitInterruptsASwitchover(t *testing.T) {
+	staged(t, withoutGroups(pairOf(pair.Available)), invOneGate, func(n *nemesis, holder *host) {
+		interruptSwitchover(n, holder, func() { n.setSplit(true) })
+		own := holder.session().node.Lease()
+		other := holder.peer().session().node.Lease()
+		if !own.Held || !other.Held || own.Term%2 == other.Term%2 {
+			t.Errorf("the leases are %+v and %+v, want one in an odd term and one in an even term", own, other)
+		}
+	})
+}
+
+// interruptSwitchover starts a fault when the holder has begun to stop its service, so that nobody holds.
+func interruptSwitchover(n *nemesis, holder *host, fault func()) {
+	d := holder.session()
+	n.running.Go(func() { _, _ = d.operators.Transfer(context.Background(), control.Transfer{}) })
+	for holder.isServing() {
+		time.Sleep(100 * time.Microsecond)
+	}
+	fault()
+	time.Sleep(8 * n.detect)
 }
