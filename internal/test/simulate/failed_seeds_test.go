@@ -23,6 +23,7 @@ var failedSeeds = []struct {
 	{"pair", 644673872},    // both hosts took over after an interrupted switchover, although ARP passed
 	{"pair", 741998540},    // two simultaneous takeovers led to the same term
 	{"pair", 644673884},    // as 741998540
+	{"pair", 937996655},    // the simulated operator did not follow the hint of unit_killed
 	{"", 887550600},        // `vipd restart` forgot that a unit was stopped for its upgrade
 }
 

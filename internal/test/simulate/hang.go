@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // server returns the unit with the key liveness, or "".
@@ -85,4 +87,30 @@ func (c unitCalls) checkNotHung(unit string) {
 	if unit == h.server() {
 		h.world.judgeLocked(invHungUnitIsKilled, !c.Hangs(unit)).unlessStalled(h).orFail("%s waits for the stop of %s, which hangs", h.name, unit)
 	}
+}
+
+// testKilledUnits moves a group to a standby that has killed a unit, as the warning asks, and reports whether there was one.
+func (w *world) testKilledUnits() bool {
+	for _, h := range w.hosts {
+		for _, part := range h.parts() {
+			d := part.session()
+			if d != nil && len(d.node.KilledUnits()) > 0 && !d.node.Lease().Held && d.testKilledUnit() {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (d *vipd) testKilledUnit() (tried bool) {
+	w := d.host.world
+	ctx, cancel := context.WithTimeout(context.Background(), w.commandTimeout())
+	defer cancel()
+	s, err := d.operators.Status(ctx)
+	if err != nil || !diag.Has(s.Complete().Diagnostics, diag.UnitKilled) {
+		return false
+	}
+	_, err = d.operators.Transfer(ctx, control.Transfer{Node: d.host.name})
+	w.timeline.add(d.host.name, "operator: tests the killed unit with a transfer: %v", err)
+	return true
 }

@@ -100,7 +100,7 @@ func (h *host) restart() {
 
 // repair does what the warnings of the faults ask an operator to do, and reports whether there was anything.
 func (w *world) repair() bool {
-	if w.resumeSessions() || w.forgiveClaims() || w.confirmOrphans() {
+	if w.resumeSessions() || w.forgiveClaims() || w.confirmOrphans() || w.testKilledUnits() {
 		return true
 	}
 	if d := w.serving(false); d != nil && w.profile.Stored && !d.hasWitness() {
