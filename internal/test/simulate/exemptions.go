@@ -129,7 +129,7 @@ var (
 	exSlowClock = exempt(exemption{
 		name:   "takeover by a slow clock",
 		reason: "Until the hosts of a pair meet, only the time of day tells one of them about the other's terms.",
-		limit:  "`VIPD_TERM` can fall or repeat until the hosts meet",
+		limit:  "`VIPD_TERM` can fall until the hosts meet",
 	})
 	exTakeoverUndoes = exempt(exemption{
 		name:   "takeover in a pair",
