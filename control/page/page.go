@@ -108,10 +108,18 @@ func (p *Page) of(group string) *Page {
 // hash returns the CSP hash source for the content of an element of the
 // document; see https://www.w3.org/TR/CSP3/#grammardef-hash-source.
 func hash(element string) string {
-	_, text, _ := strings.Cut(document, "<"+element+">")
-	text, _, _ = strings.Cut(text, "</"+element+">")
+	var served strings.Builder // a template removes the comments
+	source := "<" + element + ">" + contentOf(element, document) + "</" + element + ">"
+	_ = template.Must(template.New(element).Parse(source)).Execute(&served, nil) // it has no action that could fail
+	text := contentOf(element, served.String())
 	sum := sha256.Sum256([]byte(text))
 	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
+}
+
+func contentOf(element, html string) string {
+	_, text, _ := strings.Cut(html, "<"+element+">")
+	text, _, _ = strings.Cut(text, "</"+element+">")
+	return text
 }
 
 // ServeHTTP implements [http.Handler].

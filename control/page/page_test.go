@@ -3,6 +3,8 @@ package page
 import (
 	"bufio"
 	"context"
+	"crypto/sha256"
+	"encoding/base64"
 	"encoding/json"
 	"net"
 	"net/http"
@@ -177,6 +179,19 @@ func TestThePageNeedsNoOtherFileAndAllowsNone(t *testing.T) {
 	policy := header.Get("Content-Security-Policy")
 	for _, want := range []string{"default-src 'none'", "frame-ancestors 'none'", "script-src 'sha256-", "style-src 'sha256-"} {
 		if !strings.Contains(policy, want) {
+			t.Errorf("the policy lacks %q: %s", want, policy)
+		}
+	}
+}
+
+func TestThePolicyAllowsTheStyleAndTheScriptAsServed(t *testing.T) {
+	text, header := get(t, well())
+	for _, element := range []string{"style", "script"} {
+		_, content, _ := strings.Cut(text, "<"+element+">")
+		content, _, _ = strings.Cut(content, "</"+element+">")
+		sum := sha256.Sum256([]byte(content))
+		want := element + "-src 'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
+		if policy := header.Get("Content-Security-Policy"); !strings.Contains(policy, want) {
 			t.Errorf("the policy lacks %q: %s", want, policy)
 		}
 	}
