@@ -35,18 +35,8 @@ func RewindCluster(st *datadir.Store, id *datadir.Identity, votes *Stored) error
 			votes.Rewind = nil
 			return nil
 		}
-		// The identity must forget what rests on those entries: the groups that they have created, and the grants of
-		// this host's VIPs. It is written first, while the log still shows which they are.
-		for _, c := range commandsAfter(st, after) {
-			if c.Group != nil {
-				id.Begun = slices.DeleteFunc(slices.Clone(id.Begun), func(g cluster.Group) bool { return g.ID == c.Group.ID })
-			}
-			if c.Claim != nil && c.Claim.ID == id.ID {
-				id.Granted = nil
-				id.Established = nil
-			}
-		}
-		if err := st.SetIdentity(*id); err != nil {
+		// The identity is written first, while the log still shows what it must forget.
+		if err := forgetAfter(st, id, after); err != nil {
 			return err
 		}
 		if err := rewind(st, after); err != nil {
@@ -58,6 +48,59 @@ func RewindCluster(st *datadir.Store, id *datadir.Identity, votes *Stored) error
 	votes.Keep = nil
 	delete(votes.Rewind, "")
 	return Save(st, *votes)
+}
+
+// forgetAfter removes from the identity what rests on the entries after an index: the groups that they have created, and
+// the grants of this host's VIPs.
+func forgetAfter(st *datadir.Store, id *datadir.Identity, after uint64) error {
+	older, err := groupsUpTo(st, after)
+	if err != nil {
+		return fmt.Errorf("read the groups of the cluster: %w", err)
+	}
+	for _, c := range commandsAfter(st, after) {
+		// The same command marks an existing group as dormant, or wakes it. Its log has votes and entries that the peer
+		// relies on, and must not begin again.
+		if c.Group != nil && !slices.Contains(older, c.Group.ID) {
+			id.Begun = slices.DeleteFunc(slices.Clone(id.Begun), func(g cluster.Group) bool { return g.ID == c.Group.ID })
+		}
+		if c.Claim != nil && c.Claim.ID == id.ID {
+			id.Granted = nil
+			id.Established = nil
+		}
+	}
+	return st.SetIdentity(*id)
+}
+
+// groupsUpTo returns the IDs of the groups in the last snapshot, and in the entries up to an index.
+func groupsUpTo(st *datadir.Store, index uint64) (ids []string, _ error) {
+	state, err := lastSnapshot(st)
+	if err != nil {
+		return nil, err
+	}
+	for _, g := range state.Groups {
+		ids = append(ids, g.ID)
+	}
+	for _, c := range commandsBetween(st, 0, index) {
+		if c.Group != nil {
+			ids = append(ids, c.Group.ID)
+		}
+	}
+	return ids, nil
+}
+
+// lastSnapshot returns the zero state if there is none.
+func lastSnapshot(st *datadir.Store) (cluster.State, error) {
+	snapshots, err := st.List()
+	if err != nil || len(snapshots) == 0 {
+		return cluster.State{}, err
+	}
+	_, content, err := st.Open(snapshots[0].ID)
+	if err != nil {
+		return cluster.State{}, err
+	}
+	machine := cluster.NewMachine(nil)
+	err = machine.Restore(content) // which closes it
+	return machine.State(), err
 }
 
 // RewindGroup carries out a pending rewind of a named group's log. If that is impossible, the comparison with the next
@@ -116,10 +159,15 @@ func termAt(st *datadir.Store, index uint64) uint64 {
 }
 
 // commandsAfter returns the commands in a log after an index.
-func commandsAfter(st *datadir.Store, index uint64) (commands []cluster.Command) {
+func commandsAfter(st *datadir.Store, index uint64) []cluster.Command {
+	last, _ := st.LastIndex() // Raft itself reports log errors
+	return commandsBetween(st, index, last)
+}
+
+// commandsBetween returns the commands after one index, up to and including another.
+func commandsBetween(st *datadir.Store, after, last uint64) (commands []cluster.Command) {
 	first, _ := st.FirstIndex() // Raft itself reports log errors
-	last, _ := st.LastIndex()
-	for i := max(first, index+1); i <= last; i++ {
+	for i := max(first, after+1); i <= last; i++ {
 		var entry raft.Log
 		var c cluster.Command
 		if st.GetLog(i, &entry) == nil && entry.Type == raft.LogCommand && json.Unmarshal(entry.Data, &c) == nil {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/internal/grouptest"
 )
 
@@ -36,6 +37,32 @@ func TestNoRewindReachesIntoASnapshot(t *testing.T) {
 		}
 		if canRewind(l.Group.Data, covered-1) || !canRewind(l.Group.Data, covered) {
 			t.Errorf("the limit of a rewind is not the snapshot at %d", covered)
+		}
+	})
+}
+
+func TestRewindForgetsOnlyTheGroupsThatItsEntriesHaveCreated(t *testing.T) {
+	grouptest.Run(t, func(t *testing.T, l grouptest.Leader) {
+		groups := []cluster.Group{{ID: "1", Name: "in-snapshot"}, {ID: "2", Name: "in-log"}, {ID: "3", Name: "undone"}}
+		l.Commit(t, cluster.Command{Group: &groups[0]})
+		if err := l.Group.Raft.Snapshot().Error(); err != nil {
+			t.Fatal(err)
+		}
+		compacted := l.Group.Raft.LastIndex()
+		l.Commit(t, cluster.Command{Group: &groups[1]})
+		shared := l.Group.Raft.LastIndex()
+		for _, g := range groups { // the command that creates a group also wakes one
+			l.Commit(t, cluster.Command{Group: &g})
+		}
+		data := l.Group.Data
+		id := datadir.Identity{ID: string(l.Group.Self), Begun: groups}
+		votes := Stored{Discard: true, Rewind: map[string]uint64{"": shared}}
+		err := errors.Join(l.Group.Raft.Shutdown().Error(), data.Disk.DeleteRange(1, compacted), RewindCluster(data, &id, &votes))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(id.Begun) != 2 || id.Begun[0].ID != "1" || id.Begun[1].ID != "2" {
+			t.Errorf("the host keeps the logs of %+v", id.Begun)
 		}
 	})
 }

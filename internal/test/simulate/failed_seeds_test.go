@@ -24,6 +24,7 @@ var failedSeeds = []struct {
 	{"pair", 741998540},    // two simultaneous takeovers led to the same term
 	{"pair", 644673884},    // as 741998540
 	{"pair", 937996655},    // the simulated operator did not follow the hint of unit_killed
+	{"pair", 937996661},    // a yield erased the logs of groups that the loser had only woken
 	{"", 887550600},        // `vipd restart` forgot that a unit was stopped for its upgrade
 }
 
