@@ -2,6 +2,7 @@
 # Example cloud.script for Hetzner Cloud. It assigns a floating IP to the holder. It has run only against a stub.
 #
 #   cloud: {script: /etc/vipd/cloud-hetzner.sh /etc/vipd/hetzner.token FLOATING_IP_ID THIS_SERVERS_ID}
+#   may_differ: [cloud.script.arguments]
 #
 # The file has an API token with write access, and mode 0600. List the floating IP in vip.addresses.
 # A project may make 3,600 requests an hour. With the default interval, each host makes 120 for each group.

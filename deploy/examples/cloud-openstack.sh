@@ -4,6 +4,7 @@
 #
 #   vip: {addresses: none}
 #   cloud: {script: /etc/vipd/cloud-openstack.sh CLOUD FLOATING_IP THIS_HOSTS_PORT_ID}
+#   may_differ: [cloud.script.arguments]
 #
 # CLOUD names an entry in /etc/openstack/clouds.yaml, which should have mode 0600 and an application credential.
 # A private VIP needs no script: add it to the allowed address pairs of each host's port.

@@ -173,7 +173,8 @@ func TestCloudsOpenStack(t *testing.T) {
 		r.must(err)
 		script, err := h.WriteFile("cloud.sh", r.example(h, "cloud-openstack.sh"), 0o755)
 		r.must(err)
-		return fmt.Sprintf("cloud: {script: /usr/bin/env HOME=%s OS_CLIENT_CONFIG_FILE=%s %s lab %s %s, timeout: 8m}", h.Dir, clouds, script, floating, ports[h])
+		command := fmt.Sprintf("/usr/bin/env HOME=%s OS_CLIENT_CONFIG_FILE=%s %s lab %s %s", h.Dir, clouds, script, floating, ports[h])
+		return "cloud: {script: " + command + ", timeout: 8m}\nmay_differ: [cloud.script.arguments]"
 	})
 	path := "floatingips/" + floating
 	r.follows(func() *Host { return hosts[r.neutron("port_id", "GET", path, "")] }, func(by *Host) {
