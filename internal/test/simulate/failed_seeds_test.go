@@ -25,6 +25,7 @@ var failedSeeds = []struct {
 	{"pair", 644673884},    // as 741998540
 	{"pair", 937996655},    // the simulated operator did not follow the hint of unit_killed
 	{"pair", 937996661},    // a yield erased the logs of groups that the loser had only woken
+	{"pair", 744039214},    // the simulator took the default priority for 0, and so a preemption for a disturbance
 	{"", 887550600},        // `vipd restart` forgot that a unit was stopped for its upgrade
 }
 

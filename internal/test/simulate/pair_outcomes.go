@@ -1,11 +1,13 @@
 package simulate
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/pair"
 )
 
@@ -33,7 +35,8 @@ func (h *host) watchService() (undisturbed func() bool) {
 
 func (h *host) isPreempted() bool {
 	other := h.peer().in(h.settings.Group).settings
-	return other.Preempt && other.Node.Priority > h.settings.Node.Priority || h.machine().world.profile.Spread
+	outranks := cmp.Or(other.Node.Priority, cluster.DefaultPriority) > cmp.Or(h.settings.Node.Priority, cluster.DefaultPriority)
+	return other.Preempt && outranks || h.machine().world.profile.Spread
 }
 
 // gather moves all groups to one host, h if possible, so that the other is only a standby. It returns nil if they do not
