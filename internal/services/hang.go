@@ -108,17 +108,22 @@ func (m *Manager) readGroups(ctx context.Context, u *unit, old []string) []strin
 // killTimeout limits the wait for the end of a killed unit's main process.
 const killTimeout = time.Second
 
-// killIfFrozen precedes the stop of u, and reports whether it has tried to kill it.
-func (m *Manager) killIfFrozen(ctx context.Context, u *unit) (killed bool) {
+// killIfFrozen precedes the stop of u, and reports whether it has tried to kill it. It fails if ctx is done before it can
+// tell, and the stop must then not begin.
+func (m *Manager) killIfFrozen(ctx context.Context, u *unit) (killed bool, _ error) {
 	m.mu.Lock()
 	name := u.Unit
+	hasKey := u.Liveness.IsValid()
 	span := liveness.Patience
 	if u.freeze.frozen { // the check has waited already, but the unit may have been continued since
 		span = 0
 	}
 	m.mu.Unlock()
+	if !hasKey {
+		return false, nil
+	}
 	if !m.isFrozen(ctx, u, span) {
-		return false
+		return false, context.Cause(ctx)
 	}
 	m.log.Warn("killing a unit whose processes are stopped or frozen", zap.String("unit", name))
 	ctx, cancel := context.WithTimeout(ctx, killTimeout)
@@ -127,7 +132,7 @@ func (m *Manager) killIfFrozen(ctx context.Context, u *unit) (killed bool) {
 		m.log.Warn("cannot kill the unit, so its stop may take long",
 			zap.String("unit", name), zap.Error(err), zap.String("hint", hint.Of(err)))
 	}
-	return true
+	return true, nil
 }
 
 // Killed returns the units that vipd has killed on this host, and that have not run here since. A killed program

@@ -61,6 +61,23 @@ func TestStopKillsAUnitThatHasFrozenSinceItsLastCheck(t *testing.T) {
 	})
 }
 
+func TestStopEndsWithoutAJobIfItIsCancelledWhileItWatchesAFrozenUnit(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.startWithLiveness()
+		f.Hang("b")
+		ctx, cancel := context.WithTimeout(f.Context(), liveness.Patience/2)
+		defer cancel()
+		if f.m.Stop(ctx) == nil {
+			f.Error("the stop has succeeded")
+		}
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		if len(f.jobs) > 0 {
+			f.Errorf("the jobs are %q", f.jobs)
+		}
+	})
+}
+
 func TestStopKillsNoUnitThatWasContinued(t *testing.T) {
 	for name, freeze := range map[string]func(*fixture){
 		"after its check has failed": func(f *fixture) {

@@ -114,8 +114,14 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 	erased := u.failedStop(before)
 	m.signal()
 	m.mu.Unlock()
-	killed := !start && m.killIfFrozen(ctx, u)
-	err := do(ctx)
+	var killed bool
+	var err error
+	if !start {
+		killed, err = m.killIfFrozen(ctx, u)
+	}
+	if err == nil {
+		err = do(ctx)
+	}
 	if err == nil && !start && erased != before.FailedStop {
 		err = hint.New(erased.why, erased.remedy)
 	}
