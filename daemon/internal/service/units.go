@@ -77,14 +77,17 @@ func (g *Group) Environment() []string {
 // Resume continues after `vipd restart` from the role of the last hook, and the last results of the checks.
 func (g *Group) Resume(hook agent.Hook, unitsStarted bool, checks []health.Result) {
 	g.Hooks.last = string(hook.LastNotified())
-	if hook.Role == "" {
-		return
+	if hook.Role != "" {
+		g.Units.Resume(unitsStarted && hook.Role == agent.Master, passedChecks(checks)...)
 	}
-	var healthy []string
+}
+
+// passedChecks names the checks that have run, and are healthy.
+func passedChecks(checks []health.Result) (names []string) {
 	for _, check := range checks {
 		if check.Known && check.Healthy {
-			healthy = append(healthy, check.Name)
+			names = append(names, check.Name)
 		}
 	}
-	g.Units.Resume(unitsStarted && hook.Role == agent.Master, healthy...)
+	return names
 }

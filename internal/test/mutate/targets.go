@@ -85,7 +85,10 @@ var leaseTargets = []target{
 		dir: "daemon/internal/fencer", plain: true,
 		files: []string{"decide.go", "contest.go", "group.go"}, tests: []string{"decide_test.go", "group_test.go"},
 	},
-	{dir: "daemon/internal/takeover", plain: true, files: []string{"decide.go", "release.go"}, tests: []string{"decide_test.go", "takeover_test.go"}},
+	{
+		dir: "daemon/internal/takeover", plain: true,
+		files: []string{"decide.go", "release.go"}, tests: []string{"decide_test.go", "takeover_test.go", "intent_test.go"},
+	},
 	{dir: "daemon/internal/permit", wiring: true, plain: true, files: []string{"permit.go"}, tests: []string{"permit_test.go"}},
 	{
 		dir: "agent", files: []string{

@@ -32,7 +32,7 @@ var daemonTargets = []target{
 		files: []string{"dirty.go", "fence.go", "fence_devices.go", "scripts.go", "units.go"},
 		tests: []string{"dirty_test.go", "fence_devices_test.go", "scripts_test.go", "units_test.go", "fence_test.go", "start_test.go"},
 		functions: []string{
-			"checkNotReplaced", "notify", "unitsOfOthers", "finalReport", "fenceTimeout", "checkCanFence", "checkIdentified", "deviceKey",
+			"checkNotReplaced", "notify", "unitsOfOthers", "passedChecks", "finalReport", "fenceTimeout", "checkCanFence", "checkIdentified", "deviceKey",
 			"Claim", "Survey", "checkTarget", "Device", "isOff", "runAgent", "runFence", "defers", "started", "fenceObstacle",
 		},
 	},
@@ -60,7 +60,7 @@ var daemonTargets = []target{
 		},
 		except: []string{
 			// The targets above have these.
-			"checkNotReplaced", "load", "take", "notify", "unitsOfOthers", "finalReport", "fenceTimeout", "checkCanFence", "checkIdentified", "deviceKey",
+			"checkNotReplaced", "load", "take", "notify", "unitsOfOthers", "passedChecks", "finalReport", "fenceTimeout", "checkCanFence", "checkIdentified", "deviceKey",
 			"Claim", "Survey", "checkTarget", "Device", "isOff", "runAgent", "runFence", "defers", "started", "fenceObstacle",
 			"stopAfterAgent",
 			// These only report.

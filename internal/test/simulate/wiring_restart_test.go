@@ -55,6 +55,19 @@ func TestRestartTwiceKeepsTheUnitsRunning(t *testing.T) {
 	})
 }
 
+func TestRestartStartsAUnitThatAnUpgradeHasStoppedBetweenTheProcesses(t *testing.T) {
+	wired(t, Profile{Nodes: 1, Units: true}, func(r *rig) {
+		unit := r.vm1.unitNames()[0]
+		r.mu.Lock()
+		r.vm1.restarted.startTime = r.detect / 2
+		r.vm1.units.touched = time.Now()
+		r.mu.Unlock()
+		time.AfterFunc(r.detect/8, func() { r.vm1.units.systemd.Upgrade(unit, r.detect/8) })
+		r.restart(r.vm1)
+		r.within(r.detect, "the units run", r.vm1.unitsRun)
+	})
+}
+
 func TestRestartAppliesTheFileFirst(t *testing.T) {
 	var b binary
 	wired(t, alone, func(r *rig) {
