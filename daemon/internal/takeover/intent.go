@@ -67,7 +67,7 @@ func (h *Host) listenForIntents(ctx context.Context, s pair.Status) {
 	h.intents.listenOnly(keys)
 	for _, key := range keys {
 		if h.intents.listeners[key] == nil {
-			ctx, stop := context.WithCancel(ctx) //nolint:gosec // listenOnly calls it
+			ctx, stop := context.WithCancel(ctx)
 			h.intents.listeners[key] = stop
 			h.listening.Go(func() { h.hearIntents(ctx, key, s.PeerMACs) })
 		}

@@ -60,7 +60,8 @@ var daemonTargets = []target{
 		},
 		except: []string{
 			// The targets above have these.
-			"checkNotReplaced", "load", "take", "notify", "unitsOfOthers", "passedChecks", "finalReport", "fenceTimeout", "checkCanFence", "checkIdentified", "deviceKey",
+			"checkNotReplaced", "load", "take", "notify", "unitsOfOthers", "passedChecks", "finalReport", "fenceTimeout", "checkCanFence",
+			"checkIdentified", "deviceKey",
 			"Claim", "Survey", "checkTarget", "Device", "isOff", "runAgent", "runFence", "defers", "started", "fenceObstacle",
 			"stopAfterAgent",
 			// These only report.
