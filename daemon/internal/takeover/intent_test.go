@@ -1,11 +1,13 @@
 package takeover
 
 import (
+	"context"
 	"testing"
 	"time"
 
 	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 func TestIntentsPrecedeATakeoverAndDoNotDelayIt(t *testing.T) {
@@ -67,6 +69,17 @@ func TestIntentsLastUntilTheLease(t *testing.T) {
 		held := w.tookOver + election
 		if last := w.intents[len(w.intents)-1]; last < held-lan.Timeout || last > held {
 			t.Errorf("intents at %v, and the lease at %s", w.intents, held)
+		}
+	})
+}
+
+func TestIntentsUnderARateLimitDoNotPreventATakeover(t *testing.T) {
+	limitRate := func(w *world) {
+		w.Pace = func(ctx context.Context, _ string, _ bool) bool { return wait.Sleep(ctx, lan.Timeout) }
+	}
+	run(t, pair.Available, limitRate, func(w *world) {
+		if w.tookOver == 0 || w.tookOver > 3*detect {
+			t.Errorf("the takeover is at %s", w.tookOver)
 		}
 	})
 }

@@ -123,7 +123,7 @@ func (h *Host) round(ctx context.Context, s pair.Status) {
 		return !again && time.Now().Before(w.next)
 	})
 	a := asker{Host: h, peerMACs: s.PeerMACs, silentPeer: &s, urgent: h.search.hurry || s.Silent < 3*h.Detect()}
-	h.sendIntents(ctx, h.intentsOfRound(s))
+	intents := h.intentsOfRound(s)
 	if len(due) == 0 && !h.search.hurry {
 		h.checkSegments(ctx, a, s, false)
 		return
@@ -131,6 +131,7 @@ func (h *Host) round(ctx context.Context, s pair.Status) {
 	if time.Since(h.search.ended) > lan.Timeout/2 || !h.search.hurry {
 		h.search.rounds = 0
 	}
+	h.sendIntents(ctx, intents) // its wait under vip.announce_rate is part of the round, and no pause
 	found := h.lookAll(ctx, a, s, due)
 	h.search.rounds++
 	for _, w := range due {
