@@ -38,7 +38,9 @@ func (h Host) Problems(s cluster.Status, st cluster.State) []diag.Diagnostic {
 	if h.Timing.Next != 0 {
 		all = append(all, diag.DetectChanging(h.Timing.Detect, h.Timing.Next))
 	}
-	if other, taken := st.Namesake(cluster.Member{ID: s.ID, Name: h.Name}); taken {
+	// A host that starts without a leader has the state of its last snapshot, which may list the member that it has replaced.
+	_, isListed := st.Member(s.ID)
+	if other, taken := st.Namesake(cluster.Member{ID: s.ID, Name: h.Name}); taken && isListed {
 		all = append(all, diag.NameTaken(other.Name, other.Address))
 	}
 	if s.Removed {
