@@ -17,7 +17,7 @@
 #define BIND	3	/* and from there to the first answer for the VIP */
 #define LIMIT	45
 
-#ifdef WITHOUT_PRECEDENCE	/* both hosts wait equally long */
+#ifdef WITHOUT_UNEQUAL_WAITS	/* both hosts wait equally long */
 #define WAIT(i)	6
 #else
 #define WAIT(i)	((i) -> 15 : 6)
