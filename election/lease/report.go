@@ -136,7 +136,7 @@ func (p *Protocol) AliveIn(term uint64) Instant {
 	defer p.mu.Unlock()
 	for _, h := range p.report.terms {
 		isBurst := h.first != 0 && h.at.Sub(h.first) < p.Detect()/2
-		hasEnded := p.now().Sub(h.at) > p.Detect()/2
+		hasEnded := p.now().Sub(h.at) > p.Detect()/2 || max(p.voted, p.promised.term) > term
 		if h.term == term && !(isBurst && hasEnded) {
 			return h.at
 		}

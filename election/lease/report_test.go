@@ -119,3 +119,23 @@ func TestAliveInIgnoresOneBurstAfterALongSilence(t *testing.T) {
 		}
 	}
 }
+
+func TestAliveInIgnoresARecentBurstOnceALaterTermHasBegun(t *testing.T) {
+	for name, c := range map[string]struct {
+		then func(*bench)
+		want Instant
+	}{
+		"the contact may last": {func(*bench) {}, 20_000},
+		"a vote":               {func(b *bench) { b.voted = 10 }, 0},
+		"another leader":       {func(b *bench) { b.promised.term = 10 }, 0},
+	} {
+		b := newBench(t)
+		b.noteHeard(8, 10_000)
+		b.noteHeard(9, 20_000)
+		b.clock = 20_100
+		c.then(b)
+		if got := b.AliveIn(9); got != c.want {
+			t.Errorf("%s: got %d, want %d", name, got, c.want)
+		}
+	}
+}
