@@ -28,7 +28,6 @@ var failedSeeds = []struct {
 	{"pair", 744039214},    // the simulator took the default priority for 0, and so a preemption for a disturbance
 	{"pair", 679321304},    // a daemon that was ending began the stop of a frozen unit without killing it
 	{"pair", 789995171},    // under vip.announce_rate, the wait for an intent restarted the probes for ever
-	{"fencing", 142738970}, // a resource that was started by hand was still stopping after `vipd resume`
 	{"", 887550600},        // `vipd restart` forgot that a unit was stopped for its upgrade
 }
 

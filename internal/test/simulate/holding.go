@@ -104,9 +104,8 @@ func (w *world) checkRelease(d *vipd) {
 		orFail("%s says that it has let go, and has not", h.name)
 	if w.profile.Units {
 		item := h.runningItem()
-		leftToOperator := h.units.unmanaged || h.units.justTouched() // after `vipd resume`, its stop takes a moment
 		w.judgeLocked(invReleaseOfUnits, item == "").unless(exUnitsTouched, h.units.justTouched() && h.unitRuns() == "").
-			unless(exStartedByHand, leftToOperator && h.isStartedByHand(strings.Split(item, ":")[0])).
+			unless(exStartedByHand, h.units.unmanaged && h.isStartedByHand(strings.Split(item, ":")[0])).
 			orFail("%s says that it has stopped the service, and %s runs", h.name, item)
 	}
 	h.unreleased = false
