@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -462,9 +463,11 @@ func TestKeptConnectionsDoNotHoldUpTheHookThatASuccessorWaitsFor(t *testing.T) {
 			h.other = &cluster.Member{Name: "vm2", Healthy: true}
 		})
 		h.agent.Report(HealthChanged{Healthy: true, Excluded: "not the primary"})
-		if did := h.since(); !strings.HasPrefix(did, "unbind") || !strings.HasSuffix(did, "reset") {
-			t.Errorf("while the hook runs: %s", did)
-		}
+		did := strings.Split(h.since(), ", ")
+		// The hook and the switchover run side by side, so their steps come in any order.
+		want(t, did[0], "unbind")
+		slices.Sort(did)
+		want(t, strings.Join(did, ", "), "hook BACKUP, intend: an exclusive check does not pass here: not the primary, reset, unbind")
 		h.set(func() { h.open = 0 })
 		time.Sleep(time.Second)
 		want(t, h.since(), "hook done, hand over to vm2, tell vm2 of 2 connections, reset")
