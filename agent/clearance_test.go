@@ -36,6 +36,9 @@ func (s *scenario) service(t *testing.T, word, rest string) Event {
 		if strings.Contains(rest, "failed") {
 			e.Items = map[string]dirty.Item{"disk": {State: dirty.MayRun, Failure: "disk did not stop", OCF: true}}
 		}
+		if rest == "stray" {
+			e.Items = map[string]dirty.Item{"disk": {State: dirty.MayRun, OCF: true}}
+		}
 		return e
 	case "needed":
 		return Fenced{Term: s.fencing, Err: dirty.ErrNeeded.Error(), Needed: true}

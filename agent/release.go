@@ -32,12 +32,13 @@ func (s State) owesRelease() bool {
 	return (s.Policy.Fence || s.Fencing.Claimed == s.Release.Term) && s.Release.Term > s.Release.Recorded
 }
 
-// recordRelease records the release of a leader that has no successor.
+// recordRelease records the release of a leader that has no successor. It waits while an item may run, such as one that
+// an operator has started since the stop: hosts of earlier releases take the record for proof that nothing runs here.
 func (d *decision) recordRelease() {
 	r := &d.Release
 	noSuccessor := d.Lease.Leading && d.Search.Alone && d.Move.Stage == Staying
 	idle := d.fitness() == lease.Unable && !d.Fencing.Claiming
-	due := d.Policy.Fence && d.owesRelease() && d.hasStopped()
+	due := d.Policy.Fence && d.owesRelease() && d.hasStopped() && !d.MayRun()
 	mayTry := !r.Running && (!r.Failed || d.retry)
 	if noSuccessor && idle && due && mayTry {
 		r.Running = true

@@ -29,6 +29,7 @@ var failedSeeds = []struct {
 	{"pair", 679321304},    // a daemon that was ending began the stop of a frozen unit without killing it
 	{"pair", 789995171},    // under vip.announce_rate, the wait for an intent restarted the probes for ever
 	{"", 887550600},        // `vipd restart` forgot that a unit was stopped for its upgrade
+	{"fencing", 142738970}, // a leader recorded its release while it stopped a resource that an operator had started
 }
 
 func TestSeedsThatHaveFailed(t *testing.T) {
