@@ -199,9 +199,13 @@ func (s *site) unnoticed(ctx context.Context, upgrade func(holder *lab.System) e
 
 // reached waits until all voters are reachable, as the manual says before the next host.
 func (s *site) reached(ctx context.Context) error {
+	check := "vipd status | grep '^3 voters reachable'"
+	if len(s.hosts) == 2 { // the status of a pair counts no voters
+		check = "vipd status | grep -c '^vm[12] .* healthy ' | grep -x 2"
+	}
 	return eventually(ctx, 20*time.Second, func() error {
 		for _, host := range s.hosts {
-			if _, err := run(ctx, host, "vipd status | grep '^3 voters reachable'"); err != nil {
+			if _, err := run(ctx, host, check); err != nil {
 				return err
 			}
 		}
