@@ -71,8 +71,8 @@ type Casting struct {
 	allowed atomic.Int64
 	// released says why this host last gave up a lease; nil if this process never has.
 	released atomic.Pointer[voteRelease]
-	// peerMACs has the peer's MAC addresses from the log at the start; nil if that had none.
-	peerMACs atomic.Pointer[[]string]
+	// loggedMACs has the MAC addresses that were in the log at the start; nil if the group was no pair then.
+	loggedMACs atomic.Pointer[memberMACs]
 }
 
 // recordReporter knows this host's state in a group.
@@ -256,30 +256,6 @@ func (c *Casting) WhyReleased() string {
 	return ""
 }
 
-// macsOf returns the MAC addresses with which the peer answers for the VIPs.
-func (c *Casting) macsOf(peer raft.ServerID) []string {
-	if m, _ := c.group.Machine.State().Member(string(peer)); len(m.Reach.MACs) > 0 {
-		return m.Reach.MACs
-	}
-	if logged := c.peerMACs.Load(); logged != nil {
-		return *logged
-	}
-	return nil
-}
-
-// loadPeerMACs reads the peer's MAC addresses from the log. A host that starts alone has no leader, and so does not
-// apply its log, but needs them for its probes.
-func (c *Casting) loadPeerMACs() {
-	if !c.isConfigured() {
-		return
-	}
-	for command := range c.group.Data.Logged() {
-		if m := command.Member; m != nil && m.ID != string(c.group.Self) && len(m.Reach.MACs) > 0 {
-			c.peerMACs.Store(&m.Reach.MACs)
-		}
-	}
-}
-
 // awaitsTakeover reports whether this host could hold, but not on its lapsed vote. As the leader it would keep its term
 // through the takeover, and that may be below one in which the peer has held. A peer in contact rules a takeover out,
 // and may need a leader to get its log back.
@@ -310,7 +286,9 @@ func (c *Casting) cut() {
 
 // Run lets the vote follow the group's leader until ctx is done. It may block on a hung disk.
 func (c *Casting) Run(ctx context.Context) {
-	c.loadPeerMACs()
+	if c.isConfigured() {
+		c.loadMACs()
+	}
 	for {
 		changed := c.group.Changed.Next()
 		if c.group.Raft.State() == raft.Follower && c.skipped.Swap(false) {
