@@ -172,6 +172,20 @@ func TestBindBringsBackWhatWasRemoved(t *testing.T) {
 	}
 }
 
+func TestRenewBindsAgainAfterUnbindBeforeTheWatchHasNoticed(t *testing.T) {
+	a, _ := neighbours(t)
+	b := NewBinder(Config{Addresses: []Address{{Prefix: netip.MustParsePrefix("198.51.100.7/32"), Interface: "eth0"}}})
+	changes := NewChanges()
+	a.in(func() {
+		must(t, b.Renew(longLifetime, changes))
+		must(t, b.Unbind())
+		must(t, b.Renew(longLifetime, changes))
+	})
+	if !a.bound(b) {
+		t.Errorf("the VIP is missing: %s", a.shown())
+	}
+}
+
 // TestReleaseFindsTheAddressesWhereverTheyAre puts the addresses on other links, with other prefix
 // lengths, scopes and peers.
 func TestReleaseFindsTheAddressesWhereverTheyAre(t *testing.T) {

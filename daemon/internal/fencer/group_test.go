@@ -126,6 +126,17 @@ func TestFenceReservesEachAttemptAndThenShortensTheReservation(t *testing.T) {
 	}
 }
 
+func TestFenceThatIsCancelledReturnsOnlyItsDevicesError(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	s := newSite()
+	s.ownErr = errors.New("no route to the device")
+	s.meanwhile = cancel
+	if err := s.fence(ctx); !errors.Is(err, s.ownErr) || errors.Is(err, context.Canceled) {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestOrderSaysWhetherItIsStillNeeded(t *testing.T) {
 	for _, isProved := range []bool{false, true} {
 		s := newSite()

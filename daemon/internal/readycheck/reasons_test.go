@@ -164,3 +164,27 @@ func TestNoServiceNamesAHostOnlyOnceItIsAMember(t *testing.T) {
 		t.Errorf("a host that joins: %q", got)
 	}
 }
+
+func TestForeseeNamesOnlyWhatIsKnownToFail(t *testing.T) {
+	s := newScene()
+	s.Members[0].Contact = time.Hour
+	delete(s.Reports["vm2"].Links, "vm3")
+	if p, reasons := Foresee(s.Status, "", s.Knowledge); p.Winner.Name != "vm2" || reasons != nil {
+		t.Errorf("with an untested link: %s wins, but %+v", p.Winner.Name, reasons)
+	}
+	s.problem("vm2", readiness.NoService)
+	if _, reasons := Foresee(s.Status, "", s.Knowledge); len(reasons) != 1 || reasons[0].Code != diag.CodeOutOfDescriptors {
+		t.Errorf("with a successor that would fail: %+v", reasons)
+	}
+}
+
+func TestAssessReadsTheReportsOfANamedGroup(t *testing.T) {
+	s := newScene()
+	for _, r := range s.Reports {
+		clear(r.Groups)
+		r.Groups["web"] = readiness.Part{}
+	}
+	if v := Assess(s.Status, "web", s.Knowledge); v.State != Ready {
+		t.Errorf("got %+v", v)
+	}
+}

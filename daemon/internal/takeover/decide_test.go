@@ -208,6 +208,7 @@ func TestWhyRelease(t *testing.T) {
 		"a rival in contact":           {all(rival(0), inContact), false},
 		"a rival without a lease":      {all(rival(0), inA(func(g *groupFacts) { g.Holds = false })), false},
 		"an offer":                     {inA(offered), false},
+		"outranked, and an offer":      {all(inA(func(g *groupFacts) { g.outranked = true }), inA(offered)), true},
 		"unhealthy":                    {inA(unhealthy), false},
 		"unhealthy, and an offer":      {all(inA(unhealthy), inA(offered)), true},
 		"the same in a frozen cluster": {all(inA(unhealthy), inA(offered), inA(func(g *groupFacts) { g.Frozen = true })), false},
@@ -258,6 +259,61 @@ func TestWhySuspendWithAHungDisk(t *testing.T) {
 			if (whySuspend(f) != "") != want {
 				t.Errorf("%s in the mode %s: want %t", name, mode, want)
 			}
+		}
+	}
+}
+
+func TestWhySuspendWhenClientsAreNotServed(t *testing.T) {
+	unserved := func(g *groupFacts) { g.unserved = "the firewall drops all IP" }
+	for name, c := range map[string]struct {
+		change   change
+		suspends bool
+	}{
+		"in any group":     {inBoth(unserved), true},
+		"in one of two":    {inA(unserved), false},
+		"in a frozen one":  {all(inBoth(unserved), inB(func(g *groupFacts) { g.Frozen = true })), false},
+		"while in contact": {all(inBoth(unserved), inContact), false},
+	} {
+		for _, mode := range pair.Modes() {
+			f := crashed(mode)
+			all(inBoth(holding), c.change)(&f)
+			if why := whySuspend(f); (why != "") != (c.suspends && mode == pair.Fence) {
+				t.Errorf("%s in the mode %s: %q", name, mode, why)
+			}
+		}
+	}
+}
+
+func TestIntendsCountsOnlyAMissedOrPendingProbeAsUnanswered(t *testing.T) {
+	missed := func(g *groupFacts) { g.missed = true }
+	for name, c := range map[string]struct {
+		change change
+		want   bool
+	}{
+		"too few probes":                   {inBoth(sighted(unsure)), true},
+		"a peer that answers":              {inBoth(sighted(seen)), false},
+		"one that has missed a probe":      {all(inBoth(sighted(seen)), inBoth(missed)), true},
+		"it answers, and no probe can say": {all(inA(sighted(seen)), inB(sighted(unchecked)), inB(missed)), false},
+	} {
+		f := crashed(pair.Available)
+		all(inContact, c.change)(&f)
+		before := f.groups[0].peer
+		if intends(f) != c.want {
+			t.Errorf("%s: want %t", name, c.want)
+		}
+		if f.groups[0].peer != before {
+			t.Errorf("%s: the caller's facts have changed", name)
+		}
+	}
+}
+
+func TestDecideWaitsForThePeersIntentOnlyForAWhile(t *testing.T) {
+	for due, want := range map[time.Duration]string{handOverTime(detect) - 1: "soon", handOverTime(detect): "take"} {
+		f := crashed(pair.Available)
+		f.peerIntends = true
+		f.due = due
+		if got := decide(f).brief(); got != want {
+			t.Errorf("after %s: %s, want %s", due, got, want)
 		}
 	}
 }

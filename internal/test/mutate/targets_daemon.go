@@ -24,7 +24,9 @@ var daemonTargets = []target{
 	},
 	{
 		dir: "daemon/internal/readycheck", wiring: true, plain: true, files: []string{"assess.go", "fencing.go", "monitor.go"},
-		tests:  []string{"assess_test.go", "reasons_test.go", "fencing_test.go", "pair_test.go", "monitor_test.go", "exchange_test.go"},
+		tests: []string{
+			"assess_test.go", "reasons_test.go", "fencing_test.go", "pair_test.go", "monitor_test.go", "exchange_test.go", "publish_test.go",
+		},
 		except: []string{"Run", "due", "exchange", "Answer", "receive"}, // these say when reports travel
 	},
 	{
