@@ -52,6 +52,7 @@ func TestJudgeTellsWhatBecomesOfAUnit(t *testing.T) {
 		"active silent 1m silent 1h":                                        Up,
 		"active activating/start silent 1m silent 30s":                      Down,
 		"active silent 1m active silent 1m":                                 Up,
+		"active silent 1m active activating/start silent 1m":                Restarting,
 		"crash crash crash crash crash active":                              Up,
 		loop + "59s":                                                        Down,
 		loop + "failed command active":                                      Up,

@@ -9,6 +9,7 @@ import (
 
 	"github.com/vipd/vipd/internal/ocf"
 	"github.com/vipd/vipd/internal/test/ocftest"
+	"github.com/vipd/vipd/internal/test/systemdtest"
 )
 
 // resume replaces the manager with that of a new process.
@@ -75,6 +76,24 @@ func TestResumedHolderDoesNotStartAUnitThatHadFailedItsCheck(t *testing.T) {
 		f.wantJobs()
 		if failure, _ := f.failure(time.Minute); failure != "inactive" {
 			f.Errorf("the check says %q", failure)
+		}
+	})
+}
+
+func TestResumedHolderTakesNoStoppedResourceForAnUpgrade(t *testing.T) {
+	withResources(t, disks("a:/1"), func(r *resourceRig) {
+		r.expect(r.Start(r.Context()), "")
+		r.agents.Calls()
+		r.crash()
+		r.agents.Set("a:/1", false)
+		m := NewManager(new(systemdtest.Host), ocf.NewSet(&r.agents, zap.NewNop()), disks("a:/1"), zap.NewNop())
+		m.Resume(true, "a")
+		go m.Run(r.Context())
+		go m.Supervise(r.Context())
+		time.Sleep(time.Minute)
+		r.calls()
+		if m.Check("a") == nil {
+			r.Error("the check passes")
 		}
 	})
 }

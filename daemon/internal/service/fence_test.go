@@ -141,14 +141,15 @@ func TestFenceIsNoProofIfAReloadRemovesItsScriptMeanwhile(t *testing.T) {
 func TestSilentHostGetsTimeAfterAnOutageOnlyIfItWouldBeFenced(t *testing.T) {
 	const outage = 5 * time.Second
 	withRig(t, withScript(), func(r *rig) {
-		if !r.defers(vm2, outage, time.Second) {
+		d := recordDaemon{r.Group}
+		if !d.Defers(vm2, outage, time.Second) {
 			r.t.Error("the host gets no time to return")
 		}
-		if r.defers(vm2, outage, outage) {
+		if d.Defers(vm2, outage, outage) {
 			r.t.Error("the wait is longer than the outage")
 		}
 		r.reload(withoutFencing())
-		if r.defers(vm2, outage, time.Second) {
+		if d.Defers(vm2, outage, time.Second) {
 			r.t.Error("a group without fencing waits")
 		}
 	})

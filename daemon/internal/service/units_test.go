@@ -1,12 +1,21 @@
 package service
 
 import (
+	"net/netip"
 	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/daemon/internal/conftest"
 	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/internal/ocf"
+	"github.com/vipd/vipd/internal/services"
+	"github.com/vipd/vipd/internal/services/liveness"
+	"github.com/vipd/vipd/internal/test/systemdtest"
 )
 
 func TestUnitsOfOthersLackTheGroupsOwn(t *testing.T) {
@@ -15,6 +24,47 @@ func TestUnitsOfOthersLackTheGroupsOwn(t *testing.T) {
 	if got := unitsOfOthers(file, "web"); !slices.Equal(got, file.Services) {
 		t.Errorf("got %+v", got)
 	}
+}
+
+func TestUnitChecksWatchLivenessOnlyWithThatKey(t *testing.T) {
+	port := netip.MustParseAddrPort("127.0.0.1:80")
+	c := conftest.Serving("", "192.0.2.1/24", "a.service", "b.service")
+	c.Services[1].Liveness = port
+	g := &Group{Units: services.NewManager(new(systemdtest.Host), ocf.NewSet(ocf.System{}, zap.NewNop()), c.Services, zap.NewNop())}
+	var names []string
+	for _, check := range g.unitChecks(c) {
+		names = append(names, check.Name)
+		probe, _ := check.Probe.(health.Own)
+		if !check.Holder || check.Interval == 0 || check.Timeout == 0 || probe.What == "" || probe.Try == nil {
+			t.Errorf("%s is no complete holder check: %+v", check.Name, check)
+		}
+		if isOfUnit := check.Name != liveness.CheckName("b.service", port); isOfUnit && probe.Changed == nil {
+			t.Errorf("%s does not run when its unit changes", check.Name)
+		}
+	}
+	if want := []string{"a.service", "b.service", liveness.CheckName("b.service", port)}; !slices.Equal(names, want) {
+		t.Errorf("the checks are %q, want %q", names, want)
+	}
+}
+
+func TestUnitCheckFailsOnceItsUnitHasDied(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		host := new(systemdtest.Host)
+		defer host.PowerOff()
+		c := conftest.Serving("", "192.0.2.1/24", "a.service")
+		g := &Group{Units: services.NewManager(host, ocf.NewSet(ocf.System{}, zap.NewNop()), c.Services, zap.NewNop())}
+		go g.Units.Run(t.Context())
+		if err := g.Units.Start(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		probe, _ := g.unitChecks(c)[0].Probe.(health.Own)
+		before := probe.Try(t.Context())
+		host.Crash("a.service", false)
+		time.Sleep(time.Minute)
+		if after := probe.Try(t.Context()); before != nil || after == nil {
+			t.Errorf("the check ends with %v before the crash, and with %v after it", before, after)
+		}
+	})
 }
 
 func TestPassedChecksAreKnownAndHealthy(t *testing.T) {

@@ -36,6 +36,7 @@ var daemonTargets = []target{
 		functions: []string{
 			"checkNotReplaced", "notify", "unitsOfOthers", "passedChecks", "finalReport", "fenceTimeout", "checkCanFence", "checkIdentified", "deviceKey",
 			"Claim", "Survey", "checkTarget", "Device", "isOff", "runAgent", "runFence", "defers", "started", "fenceObstacle",
+			"Defers", "unitChecks",
 		},
 	},
 	{
@@ -65,7 +66,7 @@ var daemonTargets = []target{
 			"checkNotReplaced", "load", "take", "notify", "unitsOfOthers", "passedChecks", "finalReport", "fenceTimeout", "checkCanFence",
 			"checkIdentified", "deviceKey",
 			"Claim", "Survey", "checkTarget", "Device", "isOff", "runAgent", "runFence", "defers", "started", "fenceObstacle",
-			"stopAfterAgent",
+			"Defers", "unitChecks", "stopAfterAgent",
 			// These only report.
 			"dirtyDiagnostics", "Complete", "cloudDiagnostics", "obstacles", "measure",
 			"fencing", "testFenceDevice", "MissingTargets", "Restarted", "hasRecordedTerm", "restartRefusal",
