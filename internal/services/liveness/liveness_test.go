@@ -1,6 +1,7 @@
 package liveness
 
 import (
+	"context"
 	"io"
 	"net"
 	"net/netip"
@@ -90,6 +91,14 @@ func TestIsFrozenSparesAProcessThatIsContinuedInTime(t *testing.T) {
 			t.Error("a brief stop counts as frozen")
 		}
 	})
+}
+
+func TestIsFrozenSparesAStoppedProcessIfTheWaitIsCancelled(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if isFrozen(ctx, func() processes { return processes{"10": {stopped: true}} }, netip.AddrPort{}, Patience) {
+		t.Error("a process counts as frozen before the span has passed")
+	}
 }
 
 func TestIsFrozenSparesAFullServerThatSends(t *testing.T) {
