@@ -56,6 +56,16 @@ func (l Leader) Commit(t *testing.T, commands ...cluster.Command) {
 	}
 }
 
+// Restart starts Raft and the state machine again. The state is then that of the last snapshot, until the test lets
+// enough time pass for an election.
+func (l Leader) Restart(t *testing.T) {
+	t.Helper()
+	g := l.Group
+	check(t, g.Raft.Shutdown().Error())
+	g.Machine = cluster.NewMachine(g.Changed.Send)
+	l.openRaft(t)
+}
+
 // CalledBy returns the context in which a handler serves a call of the member with an ID.
 func CalledBy(ctx context.Context, id string) context.Context {
 	return rpc.WithCaller(ctx, rpc.Caller{Peer: trust.Peer{ID: id}})
@@ -90,23 +100,30 @@ func newGroup(t *testing.T) *group.Group {
 	return g
 }
 
+// startRaft founds the cluster, and waits until the host leads it.
 func (l Leader) startRaft(t *testing.T) {
+	t.Helper()
+	g := l.Group
+	t.Cleanup(l.Replicator.End)
+	l.openRaft(t)
+	g.View.Attach(g.Raft)
+	self := raft.Server{ID: g.Self, Address: raft.ServerAddress(g.Address.String())}
+	check(t, g.Raft.BootstrapCluster(raft.Configuration{Servers: []raft.Server{self}}).Error())
+	g.Changed.Until(t.Context(), g.Leading)
+}
+
+// openRaft runs Raft on the group's data until the test ends.
+func (l Leader) openRaft(t *testing.T) {
 	t.Helper()
 	g := l.Group
 	c := raft.DefaultConfig()
 	c.LocalID = g.Self
 	c.Logger = raftlog.New(g.Log)
-	address, wire := raft.NewInmemTransport(raft.ServerAddress(g.Address.String()))
+	_, wire := raft.NewInmemTransport(raft.ServerAddress(g.Address.String()))
 	r, err := raft.NewRaft(c, g.Machine, g.Data, g.Data, g.Data, wire)
 	check(t, err)
-	t.Cleanup(func() {
-		check(t, r.Shutdown().Error())
-		l.Replicator.End()
-	})
+	t.Cleanup(func() { check(t, r.Shutdown().Error()) })
 	g.Raft = r
-	g.View.Attach(r)
-	check(t, r.BootstrapCluster(raft.Configuration{Servers: []raft.Server{{ID: g.Self, Address: address}}}).Error())
-	g.Changed.Until(t.Context(), g.Leading)
 }
 
 // serve answers the calls that the host makes to itself. They need no network.

@@ -71,8 +71,8 @@ type Casting struct {
 	allowed atomic.Int64
 	// released says why this host last gave up a lease; nil if this process never has.
 	released atomic.Pointer[voteRelease]
-	// loggedMACs has the MAC addresses that were in the log at the start; nil if the group was no pair then.
-	loggedMACs atomic.Pointer[memberMACs]
+	// loggedMACs has the MAC addresses that were only in the log at the start; nil if the group was no pair then.
+	loggedMACs atomic.Pointer[unappliedMACs]
 }
 
 // recordReporter knows this host's state in a group.

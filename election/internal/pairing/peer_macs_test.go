@@ -3,32 +3,95 @@ package pairing
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/internal/grouptest"
 )
 
+const (
+	firstMAC  = "02:00:00:00:00:01"
+	secondMAC = "02:00:00:00:00:02"
+	thirdMAC  = "02:00:00:00:00:03"
+)
+
+// macReport is the command with which a member reports a MAC address.
+func macReport(id, mac string) cluster.Command {
+	return cluster.Command{Member: &cluster.Member{ID: id, Name: "vm" + id, Reach: cluster.Reach{MACs: []string{mac}}}}
+}
+
+// startAlone restarts the host, which then has no leader and has applied none of its log.
+func startAlone(t *testing.T, l grouptest.Leader) *Casting {
+	t.Helper()
+	l.Restart(t)
+	c := &Casting{group: l.Group}
+	c.loadMACs()
+	return c
+}
+
+func takeSnapshot(t *testing.T, l grouptest.Leader) {
+	t.Helper()
+	if err := l.Group.Raft.Snapshot().Error(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// expectPeerMAC checks the MAC address of the member 2.
+func expectPeerMAC(t *testing.T, c *Casting, want string) {
+	t.Helper()
+	if macs := c.macsOf("2"); !slices.Equal(macs, []string{want}) {
+		t.Errorf("the peer's MAC addresses are %q, want %s from its last report", macs, want)
+	}
+}
+
 func TestPeerMACsFromTheLogAreNotThoseOfARemovedMember(t *testing.T) {
 	grouptest.Run(t, func(t *testing.T, l grouptest.Leader) {
-		report := func(id, mac string) cluster.Command {
-			return cluster.Command{Member: &cluster.Member{ID: id, Name: "vm" + id, Reach: cluster.Reach{MACs: []string{mac}}}}
-		}
-		l.Commit(t, report("2", "02:00:00:00:00:01"), report("2", "02:00:00:00:00:02"))
-		l.Commit(t, report("3", "02:00:00:00:00:03"), cluster.Command{Forget: "3"})
+		l.Commit(t, macReport("2", firstMAC), macReport("2", secondMAC))
+		l.Commit(t, macReport("3", thirdMAC), cluster.Command{Forget: "3"})
 
-		// A host that starts alone has applied none of its log.
-		if err := l.Group.Raft.Shutdown().Error(); err != nil {
-			t.Fatal(err)
-		}
-		l.Group.Machine = cluster.NewMachine(func() {})
-		c := &Casting{group: l.Group}
-		c.loadMACs()
+		c := startAlone(t, l)
 
-		if macs := c.macsOf("2"); !slices.Equal(macs, []string{"02:00:00:00:00:02"}) {
-			t.Errorf("the peer's MAC addresses are %q, want those of its last report", macs)
-		}
+		expectPeerMAC(t, c, secondMAC)
 		if macs := c.macsOf("4"); len(macs) > 0 {
 			t.Errorf("a peer that has reported none has the MAC addresses %q", macs)
 		}
+	})
+}
+
+func TestPeerMACsFromTheLogReplaceOlderOnesInTheSnapshot(t *testing.T) {
+	grouptest.Run(t, func(t *testing.T, l grouptest.Leader) {
+		l.Commit(t, macReport("2", firstMAC))
+		takeSnapshot(t, l)
+		l.Commit(t, macReport("2", secondMAC))
+
+		expectPeerMAC(t, startAlone(t, l), secondMAC)
+	})
+}
+
+// A follower that is sent a snapshot keeps its old entries, and lacks those between them and the snapshot.
+func TestPeerMACsFromTheSnapshotReplaceOlderOnesInTheLog(t *testing.T) {
+	grouptest.Run(t, func(t *testing.T, l grouptest.Leader) {
+		l.Commit(t, macReport("2", firstMAC), macReport("2", secondMAC))
+		missing := l.Group.Raft.LastIndex()
+		takeSnapshot(t, l)
+		l.Commit(t, macReport("3", thirdMAC))
+		if err := l.Group.Data.DeleteRange(missing, missing); err != nil {
+			t.Fatal(err)
+		}
+
+		expectPeerMAC(t, startAlone(t, l), secondMAC)
+	})
+}
+
+func TestPeerMACsThatAreReportedAfterTheStartReplaceThoseInTheLog(t *testing.T) {
+	grouptest.Run(t, func(t *testing.T, l grouptest.Leader) {
+		l.Commit(t, macReport("2", firstMAC))
+		c := startAlone(t, l)
+
+		<-l.Group.Raft.LeaderCh()
+		l.Commit(t, macReport("2", secondMAC))
+		synctest.Wait() // Raft advances its applied index concurrently with its answer to the commit
+
+		expectPeerMAC(t, c, secondMAC)
 	})
 }
