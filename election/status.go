@@ -107,7 +107,7 @@ func (n *Node) StatusOfAll(ctx context.Context) cluster.Status {
 	asked := make(map[string]int) // by leader
 	for range maxQueries {
 		asked[s.Leader.ID]++
-		s = n.completeStatus(ctx, applied)
+		s = n.completeStatus(ctx, n.askTimeout(), applied)
 		if !s.Unanswered() || asked[s.Leader.ID] == 2 {
 			break
 		}
@@ -120,15 +120,34 @@ func (n *Node) StatusOfAll(ctx context.Context) cluster.Status {
 // for at most T or one second, whichever is shorter. Without a response, those
 // fields stay unknown.
 func (n *Node) Ask(ctx context.Context) cluster.Status {
-	return n.completeStatus(ctx, func(context.Context, cluster.LeaderView) {})
+	return n.completeStatus(ctx, n.askTimeout(), noWait)
 }
 
-func (n *Node) completeStatus(ctx context.Context, wait func(context.Context, cluster.LeaderView)) cluster.Status {
+// slowAnswerTimeout is how long AskPatiently waits for the second answer.
+const slowAnswerTimeout = 5 * time.Second
+
+// AskPatiently is like Ask, but gives a leader whose heartbeats arrive a second, longer try. It is for commands that
+// poll for an outcome. Each query opens a new connection, so on slow links or with a starved leader every short one
+// would time out.
+func (n *Node) AskPatiently(ctx context.Context) cluster.Status {
+	if s := n.Ask(ctx); !s.Unanswered() {
+		return s
+	}
+	return n.completeStatus(ctx, slowAnswerTimeout, noWait)
+}
+
+func (n *Node) askTimeout() time.Duration { return min(n.group.Detect(), group.BriefTimeout) }
+
+func noWait(context.Context, cluster.LeaderView) {}
+
+// completeStatus returns the status with the leader's answer, if that comes within the timeout. It calls wait with the
+// answer before it reads this host's part.
+func (n *Node) completeStatus(ctx context.Context, timeout time.Duration, wait func(context.Context, cluster.LeaderView)) cluster.Status {
 	s := n.Status()
 	if s.Leading || s.Leader.ID == "" {
 		return s
 	}
-	ctx, cancel := context.WithTimeout(ctx, min(n.group.Detect(), group.BriefTimeout))
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	l, err := n.peers.AskLeader(ctx)
 	if err != nil {

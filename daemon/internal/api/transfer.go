@@ -36,7 +36,7 @@ func (g *Group) Transfer(ctx context.Context, t control.Transfer) (control.Moved
 		return g.scheduleTransfer(ctx, t, s)
 	case t.Node == s.Leader.Name || t.Node == s.Leader.ID:
 		if _, holds := s.Holder(); holds && awaitsCloud(s) && !t.DryRun {
-			return handOver{from: s.Leader.Name, to: s.Leader.Name, term: s.Term - 1, began: began, cloudTimeout: g.cloudTimeout()}.awaitOutcome(ctx, g.Node.Ask)
+			return handOver{from: s.Leader.Name, to: s.Leader.Name, term: s.Term - 1, began: began, cloudTimeout: g.cloudTimeout()}.awaitOutcome(ctx, g.Node.AskPatiently)
 		}
 		return alreadyLeader(s)
 	case t.DryRun:
@@ -52,7 +52,7 @@ func (g *Group) Transfer(ctx context.Context, t control.Transfer) (control.Moved
 		return control.Moved{}, convert.WithExitCode(g.ExplainRefusal(ctx, err))
 	}
 	m := handOver{from: s.Leader.Name, to: moved.To, term: s.Term, began: began, cloudTimeout: g.cloudTimeout()}
-	answer, err := m.awaitOutcome(ctx, g.Node.Ask)
+	answer, err := m.awaitOutcome(ctx, g.Node.AskPatiently)
 	if err == nil && moved.HookErr != "" {
 		err = &control.Error{
 			Message: fmt.Sprintf("%s holds now, but %s has failed to stop the service: %s", answer.To, answer.From, moved.HookErr),

@@ -250,7 +250,7 @@ func (r *Runner) watchers(d cluster.Drill) (ids []string) {
 // service. It returns that member's name, or what went wrong.
 func (r *Runner) awaitMove(ctx context.Context, d cluster.Drill) (to, failure string) {
 	for {
-		st := r.Node.Ask(ctx)
+		st := r.Node.AskPatiently(ctx)
 		for _, known := range r.Node.Drills() {
 			if known.Time.Equal(d.Time) && known.Failure != "" {
 				return "", known.Failure
@@ -294,7 +294,7 @@ func (r *Runner) awaitHealthy(ctx context.Context, limit time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for {
-		st := r.Node.Ask(ctx)
+		st := r.Node.AskPatiently(ctx)
 		if _, holds := st.Holder(); holds && agent.Whole(st) == nil {
 			return true
 		}
@@ -314,7 +314,7 @@ func (r *Runner) moveBack(ctx context.Context, d cluster.Drill) string {
 		if err == nil {
 			return d.From + " holds again"
 		}
-		if m, holds := r.Node.Ask(ctx).Holder(); !holds || m.Name != d.To || !wait.Sleep(ctx, pollInterval) {
+		if m, holds := r.Node.AskPatiently(ctx).Holder(); !holds || m.Name != d.To || !wait.Sleep(ctx, pollInterval) {
 			return "the VIPs have not moved back: " + hint.Text(err)
 		}
 	}
