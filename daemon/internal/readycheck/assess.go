@@ -102,7 +102,12 @@ func (v view) judge(p successor.Prediction) Verdict {
 		return Verdict{State: NotReady, Reasons: p.Reasons}
 	}
 	unfenced, unsure := v.fencing(m)
-	if found := slices.Concat(v.failures(m), v.failingChecks(m), unfenced); len(found) > 0 {
+	failing := v.failingChecks(m)
+	if v.isPreempted(m) { // the clients would depend on m only until another standby takes over from it
+		unsure = slices.Concat(unsure, failing)
+		failing = nil
+	}
+	if found := slices.Concat(v.failures(m), failing, unfenced); len(found) > 0 {
 		return Verdict{State: NotReady, Successor: m.Name, Reasons: found}
 	}
 	if doubts := slices.Concat(v.doubts(m), unsure, p.Doubts); len(doubts) > 0 {

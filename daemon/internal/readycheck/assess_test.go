@@ -51,6 +51,16 @@ func (s *scene) passes(holder, standby readiness.Evidence) {
 	s.set("vm3", readiness.Part{Port: 80, Passes: map[string]readiness.Evidence{"vm1": holder, "vm2": standby}})
 }
 
+// demotePreferred lets vm2 win the election with a failing weighted check, because the last run of the service has
+// failed on vm3, which has the higher priority.
+func (s *scene) demotePreferred(preempts bool) {
+	s.Members[1].Checks = []cluster.Check{{Name: "web", Weight: 2, Reason: "refused"}}
+	preferred := &s.Members[2]
+	preferred.Priority = 200
+	preferred.ServiceFailed = true
+	preferred.Preempt = preempts
+}
+
 func TestAssessJudgesOnlyWhatTheReportsShow(t *testing.T) {
 	const yes, no = readiness.Yes, readiness.No
 	type segment = readiness.Segment
@@ -119,6 +129,16 @@ func TestAssessJudgesOnlyWhatTheReportsShow(t *testing.T) {
 			func(s *scene) { s.Members[2].Checks = []cluster.Check{{Name: "web", Weight: 2, Reason: "refused"}} },
 			Ready, "vm2", diag.CodeStandbyCheckFails,
 		},
+		"another standby would preempt that successor": {
+			func(s *scene) { s.demotePreferred(true) }, Unknown, "vm2", diag.CodeStandbyCheckFails,
+		},
+		"the other standby does not preempt": {
+			func(s *scene) { s.demotePreferred(false) }, NotReady, "vm2", diag.CodeStandbyCheckFails,
+		},
+		"a freeze prevents the preemption": {func(s *scene) {
+			s.demotePreferred(true)
+			s.Frozen = &cluster.Freeze{}
+		}, NotReady, "vm2", diag.CodeStandbyCheckFails},
 		"a weighted check has not run yet": {
 			func(s *scene) { s.Members[1].Checks = []cluster.Check{{Name: "web", Weight: 2}} },
 			Unknown, "vm2", "",
