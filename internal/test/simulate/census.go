@@ -126,6 +126,25 @@ func (h *host) noteAddresses() {
 	h.note(func(t *tenure) {
 		t.provides = slices.DeleteFunc(slices.Clone(vips), func(a string) bool { return !open && !slices.Contains(t.provides, a) })
 	})
+	if open {
+		h.adoptLeftServices()
+	}
+}
+
+// adoptLeftServices records that a running service has got the VIP of one that a dead daemon has left on this machine,
+// in a group that is no longer in the file. As in [world.judgeRegrouping], it is then the same service.
+func (h *host) adoptLeftServices() {
+	own := h.tenure()
+	if !own.service {
+		return
+	}
+	for _, part := range h.machine().parts() {
+		left := part.tenure()
+		_, same := shared(left.provides, own.provides)
+		if same && part.isOrphan() && left.service && left.starter.dead.Load() {
+			part.note((*tenure).endService)
+		}
+	}
 }
 
 // runsItem reports whether systemd or the agent has anything left of a unit or OCF resource, with whichever parameters.

@@ -37,6 +37,32 @@ func TestResourceOnTwoHostsIsAViolation(t *testing.T) {
 	}
 }
 
+func TestCensusCountsALeftServiceUntilAGroupOfItsHostServesItsVIP(t *testing.T) {
+	wired(t, Profile{Nodes: 3}, func(r *rig) {
+		web := r.vm1.in("web")
+		r.place(web)
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		// The default group has left the file while the daemon was dead, and its hook's service runs on.
+		before, was := r.vm1.layout.Swap(&layout{"web": {inside}}), r.vm1.tenure()
+		defer r.vm1.layout.Store(before)
+		defer r.vm1.note(func(t *tenure) { *t = was })
+		dead := &process{}
+		dead.dead.Store(true)
+
+		for _, c := range []struct {
+			vips []string
+			runs bool
+		}{{[]string{another}, true}, {web.provides(), false}} {
+			r.vm1.note(func(t *tenure) { *t = tenure{service: true, unstopped: true, starter: dead, provides: c.vips} })
+			web.noteAddresses()
+			if runs := r.vm1.tenure().service; runs != c.runs {
+				r.t.Errorf("the left service of %v counts as running: %t, want %t", c.vips, runs, c.runs)
+			}
+		}
+	}, twoGroups)
+}
+
 func TestUnitOverlapIsExcusedAfterACrashButNotAfterATransfer(t *testing.T) {
 	monitored(t, Profile{Nodes: 3, Units: true}, defaults, func(t *testing.T, w *world, first *host) {
 		if _, err := w.daemonOf(first).operators.Transfer(t.Context(), control.Transfer{}); err != nil {
