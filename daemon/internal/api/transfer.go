@@ -36,7 +36,8 @@ func (g *Group) Transfer(ctx context.Context, t control.Transfer) (control.Moved
 		return g.scheduleTransfer(ctx, t, s)
 	case t.Node == s.Leader.Name || t.Node == s.Leader.ID:
 		if _, holds := s.Holder(); holds && awaitsCloud(s) && !t.DryRun {
-			return handOver{from: s.Leader.Name, to: s.Leader.Name, term: s.Term - 1, began: began, cloudTimeout: g.cloudTimeout()}.awaitOutcome(ctx, g.Node.AskPatiently)
+			pending := handOver{from: s.Leader.Name, to: s.Leader.Name, term: s.Term - 1, began: began, cloudTimeout: g.cloudTimeout()}
+			return pending.awaitOutcome(ctx, g.Node.AskPatiently)
 		}
 		return alreadyLeader(s)
 	case t.DryRun:
