@@ -79,6 +79,32 @@ func (p plan) order() order {
 
 // apply binds the VIPs and adds their routes, or renews their lifetimes.
 func (o order) apply() error {
+	if err := o.bindAddresses(); err != nil {
+		return err
+	}
+	return o.completeWithRoutes()
+}
+
+// maxRebinds is how often an order binds its VIPs again for a route. `ip address flush` removes them up to ten times.
+const maxRebinds = 10
+
+// completeWithRoutes adds the routes after the VIPs were bound. The kernel refuses a route whose source is no local
+// address. Another program may have removed the VIP just now, which is no reason for a failover, so it is bound again.
+func (o order) completeWithRoutes() error {
+	err := o.addRoutes()
+	for n := 0; n < maxRebinds && errors.Is(err, unix.EINVAL); n++ {
+		if err := o.bindAddresses(); err != nil {
+			return err
+		}
+		err = o.addRoutes()
+	}
+	if err != nil {
+		return fmt.Errorf("bind the VIPs: add the route to the network: %w", explainNetlink(err))
+	}
+	return nil
+}
+
+func (o order) bindAddresses() error {
 	answers, err := o.addresses.send()
 	if err != nil {
 		return fmt.Errorf("bind the VIPs: %w", explainNetlink(err))
@@ -88,10 +114,15 @@ func (o order) apply() error {
 			return cannotBind(o.bindings[i].vip, err)
 		}
 	}
-	answers, err = o.routes.send()
+	return nil
+}
+
+// addRoutes returns the kernel's first refusal.
+func (o order) addRoutes() error {
+	answers, err := o.routes.send()
 	for _, err := range append(answers, err) {
 		if err != nil && !errors.Is(err, unix.EEXIST) && !errors.Is(err, unix.ESRCH) { // nothing to add or delete
-			return fmt.Errorf("bind the VIPs: add the route to the network: %w", explainNetlink(err))
+			return err
 		}
 	}
 	return nil
