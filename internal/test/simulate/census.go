@@ -132,10 +132,11 @@ func (h *host) noteAddresses() {
 }
 
 // adoptLeftServices records that a running service has got the VIP of one that a dead daemon has left on this machine,
-// in a group that is no longer in the file. As in [world.judgeRegrouping], it is then the same service.
+// in a group that is no longer in the file. As in [world.judgeRegrouping], it is then the same service. A service that
+// a watchdog guards stays with its own group.
 func (h *host) adoptLeftServices() {
 	own := h.tenure()
-	if !own.service {
+	if !own.service || h.machine().world.profile.Watchdog {
 		return
 	}
 	for _, part := range h.machine().parts() {

@@ -41,26 +41,39 @@ func TestCensusCountsALeftServiceUntilAGroupOfItsHostServesItsVIP(t *testing.T) 
 	wired(t, Profile{Nodes: 3}, func(r *rig) {
 		web := r.vm1.in("web")
 		r.place(web)
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		// The default group has left the file while the daemon was dead, and its hook's service runs on.
-		before, was := r.vm1.layout.Swap(&layout{"web": {inside}}), r.vm1.tenure()
-		defer r.vm1.layout.Store(before)
-		defer r.vm1.note(func(t *tenure) { *t = was })
-		dead := &process{}
-		dead.dead.Store(true)
-
-		for _, c := range []struct {
-			vips []string
-			runs bool
-		}{{[]string{another}, true}, {web.provides(), false}} {
-			r.vm1.note(func(t *tenure) { *t = tenure{service: true, unstopped: true, starter: dead, provides: c.vips} })
-			web.noteAddresses()
-			if runs := r.vm1.tenure().service; runs != c.runs {
-				r.t.Errorf("the left service of %v counts as running: %t, want %t", c.vips, runs, c.runs)
-			}
+		if !r.countsLeftService(web, []string{another}) {
+			r.t.Error("a left service at another VIP does not count as running")
+		}
+		if r.countsLeftService(web, web.provides()) {
+			r.t.Error("a left service at the group's VIP still counts as running")
 		}
 	}, twoGroups)
+}
+
+func TestCensusKeepsCountingALeftServiceThatAWatchdogGuards(t *testing.T) {
+	wired(t, watchedThree, func(r *rig) {
+		web := r.vm1.in("web")
+		r.place(web)
+		if !r.countsLeftService(web, web.provides()) {
+			r.t.Error("another group has adopted a guarded service")
+		}
+	}, twoGroups)
+}
+
+// countsLeftService lets the default group leave the file of vm1 while the daemon is dead, so that its hook's service
+// runs on at vips. It reports whether the census still counts that service once it has seen the VIPs of web.
+func (r *rig) countsLeftService(web *host, vips []string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	before, was := r.vm1.layout.Swap(&layout{"web": {inside}}), r.vm1.tenure()
+	defer r.vm1.layout.Store(before)
+	defer r.vm1.note(func(t *tenure) { *t = was })
+	dead := &process{}
+	dead.dead.Store(true)
+
+	r.vm1.note(func(t *tenure) { *t = tenure{service: true, unstopped: true, starter: dead, provides: vips} })
+	web.noteAddresses()
+	return r.vm1.tenure().service
 }
 
 func TestUnitOverlapIsExcusedAfterACrashButNotAfterATransfer(t *testing.T) {
