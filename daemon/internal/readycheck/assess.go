@@ -103,7 +103,7 @@ func (v view) judge(p successor.Prediction) Verdict {
 	}
 	unfenced, unsure := v.fencing(m)
 	failing := v.failingChecks(m)
-	if v.isPreempted(m) { // the clients would depend on m only until another standby takes over from it
+	if v.isRelieved(m) { // the clients would depend on m only until another standby takes over from it
 		unsure = slices.Concat(unsure, failing)
 		failing = nil
 	}

@@ -135,6 +135,10 @@ func TestAssessJudgesOnlyWhatTheReportsShow(t *testing.T) {
 		"the other standby does not preempt": {
 			func(s *scene) { s.demotePreferred(false) }, NotReady, "vm2", diag.CodeStandbyCheckFails,
 		},
+		"the preempting standby fails a weighted check too": {func(s *scene) {
+			s.demotePreferred(true)
+			s.Members[2].Checks = []cluster.Check{{Name: "db", Weight: 2, Reason: "refused"}}
+		}, NotReady, "vm2", diag.CodeStandbyCheckFails},
 		"a freeze prevents the preemption": {func(s *scene) {
 			s.demotePreferred(true)
 			s.Frozen = &cluster.Freeze{}

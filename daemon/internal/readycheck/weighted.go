@@ -33,10 +33,12 @@ func (v view) failingChecks(m cluster.MemberStatus) []diag.Diagnostic {
 	return nil
 }
 
-// isPreempted reports whether another standby would take over from the winner of the election at once. Such a standby
-// has the higher priority, and yet can lose the election: for example, if its last run of the service has failed.
-func (v view) isPreempted(winner cluster.MemberStatus) bool {
+// isRelieved reports whether a standby that is not known to fail would take over from the winner of the election at once.
+// Such a standby has the higher priority, and yet can lose the election: for example, if its last run of the service
+// has failed.
+func (v view) isRelieved(winner cluster.MemberStatus) bool {
 	return v.Frozen == nil && slices.ContainsFunc(v.running, func(m cluster.MemberStatus) bool {
-		return m.ID != v.Leader.ID && m.Preempt && m.Preempts(winner.Member, !m.HoldDown.IsZero())
+		preempts := m.ID != v.Leader.ID && m.Preempt && m.Preempts(winner.Member, !m.HoldDown.IsZero())
+		return preempts && len(v.failures(m)) == 0 && len(v.failingChecks(m)) == 0
 	})
 }
