@@ -168,6 +168,15 @@ func TestAssessJudgesOnlyWhatTheReportsShow(t *testing.T) {
 	}
 }
 
+func TestAssessNamesTheFailingCheckOfASuccessorThatWouldBePreempted(t *testing.T) {
+	s := newScene()
+	s.demotePreferred(true)
+	reasons := Assess(s.Status, "", s.Knowledge).Reasons
+	if !slices.ContainsFunc(reasons, func(d diag.Diagnostic) bool { return d.Code == diag.CodeStandbyCheckFails }) {
+		t.Errorf("the reasons lack the check's failure: %v", reasons)
+	}
+}
+
 func TestNoServiceNamesEveryKnownReasonOfThisHost(t *testing.T) {
 	const yes, no = readiness.Yes, readiness.No
 	for want, change := range map[string]func(*scene){
