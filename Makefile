@@ -148,7 +148,7 @@ verify: root deps ## as root, hours: all other checks, before a release; STAGES=
 # ~/.cache/vipd-releases; FROM selects one release, or names another commit. The clouds need micromamba or moto_server.
 export FROM ?=
 stress: SUITES = race-quick attacks
-race: SUITES = race-unit race-election race-kernel race-simulator-1 race-simulator-2
+race: SUITES = race-unit race-election race-kernel race-simulator-1 race-simulator-2 race-simulator-3
 upgrade: SUITES = upgrade downgrade
 mutants: SUITES = simulator-mutants-lease simulator-mutants-other
 mutants: mutate

@@ -38,17 +38,27 @@ race_kernel() {
 	raced kernel -tags integration "${one_thread[@]}" -p 3 -parallel 2 -run "$tests" "${dirs[@]}"
 }
 
+# The seeds that have once failed take about two minutes each under the race detector, so they have their own stage.
+failed_seeds='^TestSeedsThatHaveFailed$'
+
 # race_simulator PART runs every fourth test of the simulator, from that one on.
 race_simulator() {
 	local tests
 	tests=$(printf '%s\n' $simulator/*_test.go | tests_in | sed -n "$1~4p" | paste -sd '|')
-	raced "simulator-$1" "${one_thread[@]}" -run "$tests" $simulator
+	raced "simulator-$1" "${one_thread[@]}" -run "$tests" -skip "$failed_seeds" $simulator
 }
 
 # race_simulators PART PART runs two parts side by side, since each uses one thread.
 race_simulators() {
 	race_simulator "$1" &
 	race_simulator "$2"
+	wait $!
+}
+
+# race_failed_seeds runs those seeds in two processes, divided by their last digit.
+race_failed_seeds() {
+	raced seeds-1 "${one_thread[@]}" -run "$failed_seeds/[0-3]\$" $simulator &
+	raced seeds-2 "${one_thread[@]}" -run "$failed_seeds/[4-9]\$" $simulator
 	wait $!
 }
 
@@ -65,6 +75,7 @@ race() {
 	kernel) race_kernel ;;
 	simulator-1) race_simulators 1 2 ;;
 	simulator-2) race_simulators 3 4 ;;
+	simulator-3) race_failed_seeds ;;
 	*) echo "tools/test has no suite race-$1: see tools/race.sh" >&2 && exit 2 ;;
 	esac
 }
