@@ -34,9 +34,12 @@ func stopBehindBlockedPort(n *nemesis, holder *host) {
 	holder.reinstate()
 }
 
-// flapBehindBlockedPort lets the holder's exclusive check fail after some detect times, until the standby serves.
+// flapBehindBlockedPort lets the holder's exclusive check fail after some detect times, until the standby serves. The
+// standby is unhealthy: a healthy one would offer to take over, and the holder would give up its lease for that reason too.
 func flapBehindBlockedPort(after float64) stage {
 	return func(n *nemesis, holder *host) {
+		holder.peer().unhealthy.Store(true)
+		defer holder.peer().unhealthy.Store(false)
 		n.cutLink(holder, holder.peer())
 		time.Sleep(n.times(after))
 		holder.replica.Store(true)
