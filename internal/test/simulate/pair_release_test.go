@@ -11,7 +11,7 @@ import (
 var releases = map[string]stage{
 	"stop":                                 stopBehindBlockedPort,
 	"check flaps under the peer's promise": flapBehindBlockedPort(0),
-	"check flaps under the casting vote":   flapBehindBlockedPort(2),
+	"check flaps under the casting vote":   withoutOffer(flapBehindBlockedPort(2)),
 }
 
 // slowPair has leases that outlast the probes of a takeover.
@@ -25,6 +25,20 @@ func TestPairClosesTheGateOfAnIneligibleHolder(t *testing.T) {
 	}
 }
 
+func TestPairClosesTheGateOfAnIneligibleHolderWhoseStandbyOffersToTakeOver(t *testing.T) {
+	staged(t, slowPair(false), invOneGate, flapBehindBlockedPort(2))
+}
+
+// withoutOffer plays s with an unhealthy standby. A healthy one offers to take over, and the holder gives up its lease
+// for that reason too, which hides a missing Rule "release".
+func withoutOffer(s stage) stage {
+	return func(n *nemesis, holder *host) {
+		holder.peer().unhealthy.Store(true)
+		defer holder.peer().unhealthy.Store(false)
+		s(n, holder)
+	}
+}
+
 // stopBehindBlockedPort stops the holder early enough that its exit waits for an attempt to give a vote away.
 func stopBehindBlockedPort(n *nemesis, holder *host) {
 	n.cutLink(holder, holder.peer())
@@ -34,12 +48,9 @@ func stopBehindBlockedPort(n *nemesis, holder *host) {
 	holder.reinstate()
 }
 
-// flapBehindBlockedPort lets the holder's exclusive check fail after some detect times, until the standby serves. The
-// standby is unhealthy: a healthy one would offer to take over, and the holder would give up its lease for that reason too.
+// flapBehindBlockedPort lets the holder's exclusive check fail after some detect times, until the standby serves.
 func flapBehindBlockedPort(after float64) stage {
 	return func(n *nemesis, holder *host) {
-		holder.peer().unhealthy.Store(true)
-		defer holder.peer().unhealthy.Store(false)
 		n.cutLink(holder, holder.peer())
 		time.Sleep(n.times(after))
 		holder.replica.Store(true)
