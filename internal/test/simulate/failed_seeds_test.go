@@ -37,7 +37,7 @@ func TestSeedsThatHaveFailed(t *testing.T) {
 	for _, c := range failedSeeds {
 		t.Run(fmt.Sprint(c.profile, c.seed), func(t *testing.T) {
 			if r := runSeed(t, c.seed, profileOf(c.profile, c.seed)); len(r.Broken) > 0 {
-				t.Errorf("%q\n%s", r.Broken, r.Timeline)
+				t.Errorf("%q\n%s%s", r.Broken, r.Timeline, r.events.save(c.seed))
 			}
 		})
 	}
