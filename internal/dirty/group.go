@@ -58,6 +58,8 @@ type Group struct {
 	// surveyed has, by ID, what a fence of each host of the last survey would prove. It is fixed before the fence,
 	// because what the host records afterwards may be from a later boot.
 	surveyed map[string]proof
+	// cleanAnswers has, by ID, the hosts that have answered that they are clean although their records are dirty.
+	cleanAnswers map[string]cleanAnswer
 	// proofs has the fences and expired watchdogs that are not in the logs yet.
 	proofs []*proof
 	// expiries has, by ID, the running waits for other hosts' watchdogs.

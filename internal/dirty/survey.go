@@ -159,6 +159,9 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 		asking.Go(func() { found[i] = g.examine(ctx, *s, want, since, false) })
 	}
 	asking.Wait()
+	if current && report.Marked {
+		g.applyCleanAnswers(list, found, want, since)
+	}
 	g.remember(list, want)
 	var hosts []Host
 	for _, h := range slices.Concat(found, []*Host{g.examineSelf(want)}) {
