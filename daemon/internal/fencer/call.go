@@ -38,11 +38,12 @@ type call struct {
 // Fence fences a host. It returns [dirty.ErrProved] if another group or member has done so meanwhile, and
 // [dirty.ErrNotDue] if the caller must decide again.
 func (f *Fencer) Fence(ctx context.Context, device Device, o dirty.Order) error {
+	decided := f.Pair()
 	own := &call{key: device.Key, done: make(chan struct{})}
 	if err := f.enter(ctx, own, o.Host); err != nil {
 		return err
 	}
-	err := f.fenceAlone(ctx, device, o)
+	err := f.fenceAlone(ctx, decided, device, o)
 	// A cancelled call says nothing about the device, so the groups that wait make their own.
 	if ctx.Err() == nil {
 		own.err = err
@@ -98,10 +99,10 @@ func (f *Fencer) leave(own *call, host dirty.Identity) {
 	close(own.done)
 }
 
-// fenceAlone announces a request, and makes it unless another member is ahead.
-func (f *Fencer) fenceAlone(ctx context.Context, device Device, o dirty.Order) error {
+// fenceAlone announces a request, and makes it unless another member is ahead. For decided, see [Fencer.checkDue].
+func (f *Fencer) fenceAlone(ctx context.Context, decided pair.Status, device Device, o dirty.Order) error {
 	for {
-		if err := f.checkDue(ctx, o.Host); err != nil {
+		if err := f.checkDue(ctx, decided, o.Host); err != nil {
 			return err
 		}
 		id, others := f.announce(ctx, device, o.Host)
@@ -109,19 +110,22 @@ func (f *Fencer) fenceAlone(ctx context.Context, device Device, o dirty.Order) e
 		// The member that is ahead is only waited for while it answers. One that fences for the leader, and so has no
 		// IsNeeded, does not wait at all.
 		if ahead < 0 || o.IsNeeded == nil || !f.answers(ctx, others[ahead].by) {
-			return f.request(ctx, id, device, o)
+			return f.request(ctx, decided, id, device, o)
 		}
 		f.withdraw(id)
 		f.awaitEnd(ctx, others[ahead])
 	}
 }
 
-// checkDue returns nil if the host is to be fenced now, and otherwise why not.
-func (f *Fencer) checkDue(ctx context.Context, host dirty.Identity) error {
+// checkDue returns nil if the host is to be fenced now, and otherwise why not. decided is this host's view of its pair
+// when the fence was asked for.
+func (f *Fencer) checkDue(ctx context.Context, decided pair.Status, host dirty.Identity) error {
+	// isDue cannot tell this: a peer that is in contact is due if it has failed to stop.
+	hasReturned := f.isApart(decided, host.ID) && !f.isSilentSince(decided)
 	switch {
 	case f.Records.IsOff(host.ID):
 		return dirty.ErrProved
-	case !f.isDue(host.ID, 0, 0):
+	case hasReturned, !f.isDue(host.ID, 0, 0):
 		return dirty.ErrNotDue
 	}
 	return context.Cause(ctx)
@@ -152,10 +156,10 @@ func (f *Fencer) awaitEnd(ctx context.Context, other request) {
 }
 
 // request calls the device for an announced request, and keeps that on record if the device may still act on it.
-func (f *Fencer) request(ctx context.Context, id string, device Device, o dirty.Order) error {
+func (f *Fencer) request(ctx context.Context, decided pair.Status, id string, device Device, o dirty.Order) error {
 	err := dirty.ErrProved
 	if o.IsNeeded == nil || o.IsNeeded(ctx) {
-		err = f.checkDue(ctx, o.Host) // the announcement took time
+		err = f.checkDue(ctx, decided, o.Host) // the announcement took time
 	}
 	if err != nil {
 		f.withdraw(id)

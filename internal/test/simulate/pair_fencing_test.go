@@ -37,6 +37,38 @@ func bootBesideBootingPeer(n *nemesis, holder *host) {
 	check()
 }
 
+func TestPairDoesNotFenceAStandbyThatHasAnsweredThatItIsClean(t *testing.T) {
+	staged(t, withoutGroups(pairOf(pair.Fence)), invCleanHostStaysOn, func(n *nemesis, holder *host) {
+		check := n.checkNoneFenced()
+		successor := holder.peer()
+		holder.retire()
+		n.closeFirewall(successor) // the old holder can answer, but not record its stop
+		holder.reinstate()
+		n.checkTakeover(successor, n.takeoverTime(), "a reboot")
+		time.Sleep(5 * n.detect) // until it has the casting vote
+		n.cutLink(holder, successor)
+		time.Sleep(n.takeoverTime())
+		check()
+	})
+}
+
+func TestPairDoesNotFenceAPeerThatReturnsWhileTheRequestIsStored(t *testing.T) {
+	staged(t, withoutGroups(pairOf(pair.Fence)), invCleanHostStaysOn, func(n *nemesis, holder *host) {
+		check := n.checkNoneFenced()
+		d := holder.session()
+		holder.peer().disk.set(diskFaults{delay: 10 * time.Second})
+		holder.hangDaemon()
+		if !n.waitUntil(func() bool { return strings.Contains(n.timeline.whole(), "switching the other host off") }) {
+			t.Error("the standby has not decided to fence")
+		}
+		d.process.resume()
+		time.Sleep(n.detect / 2)
+		holder.peer().disk.set(diskFaults{})
+		time.Sleep(n.takeoverTime())
+		check()
+	})
+}
+
 func TestPairLeavesOneHostOnWheneverItsDevicesReturn(t *testing.T) {
 	tier.CI(t)
 	for _, second := range []time.Duration{0, 14 * time.Second, 30 * time.Second} {
