@@ -48,3 +48,47 @@ func TestCleanAnswerDoesNotLetBothHostsStart(t *testing.T) {
 		s.vm1.finds("", marked(), "vm2 stopping") // its record stays the same
 	})
 }
+
+func TestCleanAnswerDoesNotLastWithoutAMarkInTheLog(t *testing.T) {
+	for name, report := range map[string]Report{"unmarked": clean(), "not exclusive": plain(marked())} {
+		t.Run(name, func(t *testing.T) {
+			inSite(t, func(s *site) {
+				s.vm1.tell("", failed())
+				s.vm1.in("").Report(clean())
+				s.vm2.finds("", report, "")
+				s.vm1.silent = true
+				s.vm2.finds("", report, "vm1 silent: busy")
+			})
+		})
+	}
+}
+
+func TestCleanAnswerOutlastsEachKindOfSilence(t *testing.T) {
+	for name, silence := range map[string]func(*site){
+		"it only acknowledges": func(s *site) { s.vm1.mute = true },
+		"all were silent":      func(s *site) { s.vm1.silent, s.outage = true, time.Minute },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSite(t, func(s *site) {
+				s.vm1.tell("", serving())
+				s.vm1.in("").Report(clean())
+				s.vm2.finds("", marked(), "")
+				silence(s)
+				s.vm2.finds("", marked(), "")
+			})
+		})
+	}
+}
+
+func TestSilenceOfADowngradedHostIsNoCleanAnswer(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", serving())
+		version := s.vm1.Version
+		s.vm1.Version = "1"
+		s.vm1.held = 4 // which supersedes its record
+		s.vm1.silent = true
+		s.vm2.finds("", withOCF(marked()), "")
+		s.vm1.Version = version
+		s.vm2.finds("", withOCF(marked()), "vm1 silent")
+	})
+}
