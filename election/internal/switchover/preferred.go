@@ -35,6 +35,17 @@ func (v *Mover) AwaitPreferred(ctx context.Context) (best cluster.Member) {
 	return best
 }
 
+// preferredSuccessor returns the result of [Mover.AwaitPreferred], if that member can still take over. It is asked for
+// by name, since a search for the best would pass it over for an entry that it has yet to receive.
+func (v *Mover) preferredSuccessor(ctx context.Context) (_ cluster.Member, found bool) {
+	preferred := v.AwaitPreferred(ctx)
+	if preferred.ID == "" {
+		return cluster.Member{}, false
+	}
+	m, err := v.searchBriefly(ctx, preferred.ID, lease.Ready)
+	return m, err == nil
+}
+
 // hasPreferred reports whether a voter that may be ready soon has a higher priority than best, and than this member if that
 // is healthy. A record from before the start says that its member is healthy, or that it has stopped.
 func (v *Mover) hasPreferred(best cluster.Member) bool {

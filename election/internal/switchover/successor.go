@@ -37,7 +37,9 @@ const (
 // quarantine is over and it has the log, at most 1.2 T or 12 s, whichever is longer.
 func (v *Mover) Successor(ctx context.Context, target string, least lease.Fitness) (cluster.Member, error) {
 	if target == "" {
-		v.AwaitPreferred(ctx)
+		if m, found := v.preferredSuccessor(ctx); found {
+			return m, nil
+		}
 	}
 	end := v.group.Now().Add(max(v.group.Protocol.Bound()*6/5, catchUpTimeout))
 	for {

@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -13,6 +14,12 @@ func prefersVM2(h *host) {
 		if part.settings.Node.Priority = 100; h.name == "vm2" {
 			part.settings.Node.Priority = 150
 		}
+	}
+}
+
+func witnessOnVM3(h *host) {
+	if h.name == "vm3" {
+		h.settings.Node.Witness = true
 	}
 }
 
@@ -41,11 +48,7 @@ func TestColdStartGivesTheServiceToTheHighestPriority(t *testing.T) {
 		"fencing":     {Profile{Nodes: 3, Units: true, OCF: true, Fenced: true}, func(*host) {}},
 		"groups":      {Profile{Nodes: 3}, twoGroups},
 		"a store":     {Profile{Nodes: 2, Stored: true}, func(*host) {}},
-		"a witness": {Profile{Nodes: 3}, func(h *host) {
-			if h.name == "vm3" {
-				h.settings.Node.Witness = true
-			}
-		}},
+		"a witness":   {Profile{Nodes: 3}, witnessOnVM3},
 	}
 	for name, c := range clusters {
 		for way, before := range map[string]func(*rig){
@@ -70,6 +73,29 @@ func TestColdStartGivesTheServiceToTheHighestPriority(t *testing.T) {
 				}, c.setUp, prefersVM2)
 			})
 		}
+	}
+}
+
+// A witness that wins the election chooses its successor while entries are committed, which reach vm2 late.
+func TestColdStartPrefersAHostThatLagsByAnEntry(t *testing.T) {
+	for interval := 70 * time.Millisecond; interval <= 150*time.Millisecond; interval += 20 * time.Millisecond {
+		t.Run(interval.String(), func(t *testing.T) {
+			wired(t, Profile{Nodes: 3}, func(r *rig) {
+				r.cutAllPower()
+				r.network.change(r.vm3.address, r.vm2.address, func(l *link) { l.delay = 40 * time.Millisecond })
+				r.vm3.reinstate()
+				time.Sleep(2 * r.detect)
+				r.startAllBut(r.vm3)
+				log, _ := r.await(r.vm3.session).node.Dirty()
+				for end := time.Now().Add(4 * r.detect); time.Now().Before(end); time.Sleep(interval) {
+					_, _ = log.Write(r.t.Context(), nil) // it fails until there is a leader
+				}
+				if !strings.Contains(r.timeline.whole(), "vm3       handing over") {
+					r.t.Error("the witness has not won the election")
+				}
+				r.within(time.Minute, "vm2 serves", r.vm2.isServing)
+			}, witnessOnVM3, prefersVM2)
+		})
 	}
 }
 
