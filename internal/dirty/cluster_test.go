@@ -66,6 +66,7 @@ type machine struct {
 	probes                           []probe
 	follows                          bool // it does not know who is absent
 	formerID                         string
+	staleCopy                        []Record // not nil: its copy of the log stays at these records
 
 	dog      watchdogtest.Kernel
 	process  *watchdogtest.Process
@@ -255,6 +256,9 @@ func (m *machine) Records() []Record {
 	if m.lags {
 		return nil
 	}
+	if m.staleCopy != nil {
+		return slices.Clone(m.staleCopy)
+	}
 	return slices.Clone(m.records)
 }
 
@@ -280,7 +284,11 @@ func (m *machine) Write(_ context.Context, r *Record) ([]Record, error) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return slices.Clone(m.records), nil
+	// Like a real leader, it leaves out the clean records of IDs that are no longer in use.
+	return filter(m.records, func(o Record) bool {
+		isInUse := slices.Contains([]string{m.vm1.ID, m.vm2.ID, m.vm3.ID}, o.ID)
+		return isInUse || len(o.Runs) > 0 || (r != nil && o.Key == r.Key)
+	}), nil
 }
 
 func (m *machine) Peers() (all []Peer) {

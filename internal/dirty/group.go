@@ -108,7 +108,7 @@ func (g *Group) publish(ctx context.Context) ([]Record, error) {
 	// A leader of an earlier release takes no write. Without a record for this term, successors go by the group's log,
 	// and the start is safe. A record for this term is believed, so it must not say "stopped" or promise a reset.
 	if errors.Is(err, ErrEarlierRelease) && g.keeper.outdated() {
-		r := g.keeper.ownIn(g.keeper.Records())
+		r := g.keeper.ownRecord()
 		fenceable := slices.ContainsFunc(r.Runs, func(run Run) bool { return run.Group == g.name && run.Watchdog == 0 })
 		if term, watched := r.Tenures[g.name]; watched && term == g.daemon.Lease() && !fenceable {
 			return nil, errOldPromise
@@ -225,7 +225,7 @@ func (g *Group) Flush(ctx context.Context) {
 	limit := cleanFlush
 	if failed {
 		limit = failedFlush
-	} else if !slices.ContainsFunc(g.keeper.ownIn(g.keeper.Records()).Runs, own) {
+	} else if !slices.ContainsFunc(g.keeper.ownRecord().Runs, own) {
 		return
 	}
 	flushing, cancel := context.WithTimeout(ctx, limit)
@@ -239,7 +239,7 @@ func (g *Group) Flush(ctx context.Context) {
 	defer telling.Wait()
 	for _, p := range g.members.Peers() {
 		if p.Candidate && !p.Absent {
-			telling.Go(func() { _, _ = g.members.Ask(ctx, p.ID, Question{Own: g.keeper.ownIn(g.keeper.Records())}) }) // it learns from the log too
+			telling.Go(func() { _, _ = g.members.Ask(ctx, p.ID, Question{Own: g.keeper.ownRecord()}) }) // it learns from the log too
 		}
 	}
 }

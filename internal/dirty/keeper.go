@@ -48,13 +48,13 @@ type Keeper struct {
 	// seen has records from the leader's answers and from callers. One counts only while it is newer than this host's
 	// copy of the log, which may lag.
 	seen []Record
-	// basis is the last version of the own record that was applied to own. Its Number only grows.
+	// key is that of the own record in the leader's last answer, or "" before the first. The keeper writes to no other
+	// key, and so never overwrites unread what an earlier process has left running.
+	key string
+	// basis is the last version of that record that was applied to own. Its Number only grows while key stays.
 	basis Record
-	// read says that the leader has answered this process. Until then the keeper writes nothing, since it could
-	// overwrite what an earlier process has left running.
-	read bool
-	// attempted is the highest Number that this process has sent. While the record has a lower one, that write may
-	// still arrive.
+	// attempted is the highest Number that this process has sent for key. While the record has a lower one, that write
+	// may still arrive.
 	attempted uint64
 
 	// endedClean names an earlier process that has ended with nothing running. It repeats the note in [Log.EndedClean],
@@ -216,6 +216,15 @@ func Newest(all []Record, others ...Record) []Record {
 	return all
 }
 
+// ownRecord returns the newest version of this host's record. Once the leader has named that record, no other counts:
+// a copy of the log that lags may have a dirty one of the machine's former ID, which has become clean since.
+func (k *Keeper) ownRecord() Record {
+	all := k.Records()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.ownIn(filter(all, func(r Record) bool { return k.key == "" || r.Key == k.key }))
+}
+
 // ownIn returns this host's record in all, or the one that comes before its first.
 func (k *Keeper) ownIn(all []Record) Record {
 	self := k.log.Self()
@@ -227,7 +236,7 @@ func (k *Keeper) ownIn(all []Record) Record {
 
 // outdated reports whether the log may lack something about this host.
 func (k *Keeper) outdated() bool {
-	latest := k.ownIn(k.Records())
+	latest := k.ownRecord()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.next(latest) != nil
@@ -322,12 +331,13 @@ func (k *Keeper) sync(ctx context.Context) ([]Record, error) {
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
-	all := k.Records()
+	var all []Record
+	latest := k.ownRecord()
 	for attempt := range maxWrites {
 		var next *Record
 		k.mu.Lock()
-		if k.read {
-			next = k.next(k.ownIn(all))
+		if latest.Key == k.key {
+			next = k.next(latest)
 			if next != nil {
 				k.attempted = max(k.attempted, next.Number)
 			}
@@ -342,13 +352,26 @@ func (k *Keeper) sync(ctx context.Context) ([]Record, error) {
 		if all, err = k.log.Write(ctx, next); err != nil {
 			return nil, err
 		}
-		k.mu.Lock()
-		k.seen = all
-		k.read = true
-		k.follow(k.ownIn(all))
-		k.mu.Unlock()
+		latest = k.applyAnswer(all)
 	}
 	return nil, errContended
+}
+
+// applyAnswer takes the records that the leader has returned, and returns the own one.
+func (k *Keeper) applyAnswer(all []Record) Record {
+	r := k.ownIn(all)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	// A proof has cleared the record of the machine's former ID, and so has voided all writes to it that are in flight.
+	// The new record has its own numbers.
+	if k.key != "" && k.key != r.Key {
+		k.basis = Record{}
+		k.attempted = 0
+	}
+	k.key = r.Key
+	k.seen = all
+	k.follow(r)
+	return r
 }
 
 // clear writes a proof. What the host has written since under another boot or another term stays, because it may have

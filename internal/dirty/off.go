@@ -48,7 +48,7 @@ func (k *Keeper) ExpectOff(id string) (record func(context.Context)) {
 
 // IsClean reports whether no host could have this one on record as dirty. It does not block.
 func (k *Keeper) IsClean() bool {
-	latest := k.ownIn(k.Records())
+	latest := k.ownRecord()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return len(latest.Runs) == 0 && k.attempted <= latest.Number && len(k.own.runs(false)) == 0

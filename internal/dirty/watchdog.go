@@ -247,10 +247,10 @@ func (k *Keeper) reviewGuards(armed watchdog.Settings) (needed []string, setting
 // endReleases lifts the released guards once the log no longer has them. It waits until no write is outstanding, since
 // a late one could bring a guard back.
 func (k *Keeper) endReleases() {
-	latest := k.ownIn(k.Records())
+	latest := k.ownRecord()
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if len(k.own.releasing) > 0 && k.read && k.next(latest) == nil {
+	if len(k.own.releasing) > 0 && latest.Key == k.key && k.next(latest) == nil {
 		k.own.liftReleased()
 		k.guard.due.Send()
 	}

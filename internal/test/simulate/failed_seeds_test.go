@@ -30,6 +30,7 @@ var failedSeeds = []struct {
 	{"pair", 789995171},    // under vip.announce_rate, the wait for an intent restarted the probes for ever
 	{"", 887550600},        // `vipd restart` forgot that a unit was stopped for its upgrade
 	{"fencing", 142738970}, // a leader recorded its release while it stopped a resource that an operator had started
+	{"pair", 115433035},    // a host that had joined again took a stale record of its former ID for its own
 }
 
 func TestSeedsThatHaveFailed(t *testing.T) {
