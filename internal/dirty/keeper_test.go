@@ -71,6 +71,20 @@ func TestMarkIsRepeatedAfterALateWriteHasWon(t *testing.T) {
 	})
 }
 
+func TestHostIsNotCleanWhileItsMarkMayStillArrive(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", marked())
+		s.vm1.tell("", clean())
+		s.delays = true
+		s.vm1.tell("", marked())
+		s.delays = false
+		s.vm1.finds("", clean(), "")
+		if s.vm1.keeper.IsClean() {
+			t.Error("an answer of the leader has made the host forget its outstanding write")
+		}
+	})
+}
+
 func TestNewProcessInheritsWhatMayRun(t *testing.T) {
 	serviceStopped, itemStopped := unprobed(), clean()
 	serviceStopped.Service, itemStopped.Service = Stopped, Unknown
@@ -109,6 +123,22 @@ func TestHostAnswersForItsEarlierProcessWithoutALeader(t *testing.T) {
 		s.vm2.finds("new", marked(), "vm1 stopping")
 		if !s.vm1.inherits("old") || s.vm1.inherits("new") {
 			t.Error("only the old group has inherited the service")
+		}
+	})
+}
+
+func TestHostAcceptsAProofForWhatItHasInheritedFromAQuestion(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("old", hooksOnly(serving()))
+		s.vm1.start("first")
+		s.vm2.finds("new", marked(), "vm1 stopping")
+		proof := s.records[0]
+		proof.Number++
+		proof.Runs = nil
+		s.apply(proof)
+		s.vm1.tell("new", clean())
+		if s.vm1.inherits("old") {
+			t.Error("the service still counts as left running")
 		}
 	})
 }
