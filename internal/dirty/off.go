@@ -46,7 +46,8 @@ func (k *Keeper) ExpectOff(id string) (record func(context.Context)) {
 	}
 }
 
-// IsClean reports whether no host could have this one on record as dirty. It does not block.
+// IsClean reports whether this process knows of nothing for which a host could have this one on record as dirty. It may
+// not know yet what an earlier process has left. It does not block.
 func (k *Keeper) IsClean() bool {
 	latest := k.ownRecord()
 	k.mu.Lock()

@@ -56,7 +56,7 @@ type Status struct {
 	Yielded bool
 	// Lacks names the groups that this host cannot lead without its peer; "" is the default group.
 	Lacks []string
-	// PeerIsWhole means that the peer lacks no vote, and so has no reason to fence this host for one.
+	// PeerIsWhole means that the peer lacks no vote and has found this host clean, and so has no reason to fence it.
 	PeerIsWhole bool
 	// Parted means that the peer's daemon has stopped, and has left all votes and its dirty record with this host.
 	Parted bool

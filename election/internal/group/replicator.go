@@ -83,11 +83,14 @@ func (r *Replicator) Barrier(ctx context.Context) error {
 // AwaitState blocks until this leader has applied the entries of earlier terms. Before that, its state is
 // stale, and empty after a restart. It needs a commit at most once in a term.
 func (r *Replicator) AwaitState(ctx context.Context) error {
-	if r.applied.Load() == r.group.Raft.CurrentTerm() {
+	if r.HasState() {
 		return nil
 	}
 	return r.Barrier(ctx)
 }
+
+// HasState reports whether this member has been elected in the present term, and has applied the entries of earlier ones.
+func (r *Replicator) HasState() bool { return r.applied.Load() == r.group.Raft.CurrentTerm() }
 
 // AwaitFuture waits for f to commit, for at most CommitTimeout.
 func (r *Replicator) AwaitFuture(ctx context.Context, f raft.Future) error {

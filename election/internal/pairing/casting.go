@@ -298,7 +298,7 @@ func (c *Casting) Run(ctx context.Context) {
 		err := c.give(func(v pair.Vote, peer raft.ServerID) bool {
 			return c.group.Leader() == peer && c.group.Raft.CurrentTerm() > v.Term
 		})
-		if err = errors.Join(err, c.reportSplit(ctx)); err != nil {
+		if err = errors.Join(err, c.reportSplit(ctx), c.awaitState(ctx)); err != nil {
 			c.group.Log.Debug("the ledger of the pair is not updated yet", zap.Error(err))
 			wait.Sleep(ctx, min(c.group.Detect()/2, time.Second)) // the attempt itself has woken this loop
 		}
@@ -313,6 +313,16 @@ func (c *Casting) Run(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// awaitState has a leader that keeps the vote apply its log, even if the group has nothing to start. [Pairing.isWhole]
+// needs that in the mode fence.
+func (c *Casting) awaitState(ctx context.Context) error {
+	fences := pair.ModeOf(c.pairing.state.Load().Ledger.Voter) == pair.Fence
+	if !fences || c.group.Raft.State() != raft.Leader || !c.IsKept() {
+		return nil
+	}
+	return c.replicator.AwaitState(ctx)
 }
 
 // give moves the vote to the peer if this host has it and due says so (Rule "give"). It stops using the vote, cuts the

@@ -58,7 +58,7 @@ type pairReport struct {
 	// Unable has the IDs of the groups whose logs the sender could not give to its peer: it is not running them, as
 	// when they are dormant, or has not caught up itself. A peer that yields keeps its own.
 	Unable []string `json:"unable,omitempty"`
-	// Whole says that the sender can use all votes, and is not about to give one away.
+	// Whole says that the sender has no reason to fence its peer, see [Pairing.isWhole].
 	Whole bool `json:"whole,omitempty"`
 	// Mute says that the sender's disk hangs and that it uses no vote, so the peer may count it as silent. The report
 	// has nothing else.
@@ -307,7 +307,7 @@ func (p *Pairing) report(to raft.ServerID) pairReport {
 	r.Carried = s.carried
 	r.Parts = s.parts
 	r.Unable = p.unavailableLogs()
-	r.Whole = !slices.ContainsFunc(p.votes(), func(c *Casting) bool { return c.lacks() || c.group.Leader() == to })
+	r.Whole = p.isWhole(to)
 	if r.Ledger.Forks != nil {
 		r.Tenures = make(map[string]tenure.Past)
 		for _, c := range p.votes() {

@@ -119,8 +119,8 @@ type pairState struct {
 	mute bool
 	// earlier says that the peer runs a release without pairs.
 	earlier bool
-	// whole is the send time of the last call, if the peer has answered that it can use all votes; else 0. Such a peer
-	// has no reason to fence this host.
+	// whole is the send time of the last call, if the peer has answered that it has no reason to fence this host;
+	// else 0.
 	whole lease.Instant
 
 	// carried and peerCarried say what may run on each host, in case the log has lost that in a yield or the peer lacks

@@ -4,8 +4,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/internal/dirtylog"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/pair"
 )
 
@@ -110,6 +114,22 @@ func (p *Pairing) Tell(sight pair.Sight) {
 // keepsNone reports whether the ledger has all votes with the peer.
 func (p *Pairing) keepsNone(s *pairState) bool {
 	return !slices.ContainsFunc(p.votes(), func(c *Casting) bool { return s.Ledger.Vote(c.group.Info.ID).Keeper == string(c.group.Self) })
+}
+
+// isWhole reports whether this host would have no reason to fence its peer in a split: it can use all votes, is not about
+// to give one away, and has no evidence that a service may run there. The peer cannot tell the last by itself, since its
+// copies of the logs may lag, and are not applied after a start.
+func (p *Pairing) isWhole(peer raft.ServerID) bool {
+	isPeer := func(h cluster.Holder) bool { return h.ID == string(peer) }
+	for _, c := range p.votes() {
+		if c.lacks() || c.group.Leader() == peer || !c.replicator.HasState() {
+			return false
+		}
+		if slices.ContainsFunc(dirtylog.Unreleased(c.group.Machine.State()), isPeer) {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(p.records.Records(), func(r dirty.Record) bool { return r.ID == string(peer) && len(r.Runs) > 0 })
 }
 
 // isPeerWhole is [pair.Status.PeerIsWhole]. The own ledger does not show that the peer lacks no vote, since a move may be

@@ -31,6 +31,7 @@ var failedSeeds = []struct {
 	{"", 887550600},        // `vipd restart` forgot that a unit was stopped for its upgrade
 	{"fencing", 142738970}, // a leader recorded its release while it stopped a resource that an operator had started
 	{"pair", 115433035},    // a host that had joined again took a stale record of its former ID for its own
+	{"pair", 452617267},    // a host that had not applied its log took itself for clean, and fenced out of turn
 }
 
 func TestSeedsThatHaveFailed(t *testing.T) {

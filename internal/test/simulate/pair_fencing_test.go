@@ -69,6 +69,42 @@ func TestPairDoesNotFenceAPeerThatReturnsWhileTheRequestIsStored(t *testing.T) {
 	})
 }
 
+// The old holder's copy of the log is not applied after its boot, and so does not show that it is still dirty.
+func TestPairLeavesOneHostOnInASplitBeforeItsFirstElection(t *testing.T) {
+	for name, swaps := range map[string]bool{"one holder": false, "the other": true} {
+		t.Run(name, func(t *testing.T) {
+			staged(t, withoutGroups(pairOf(pair.Fence)), invOneStaysOn, func(n *nemesis, holder *host) {
+				if swaps {
+					holder = holder.peer()
+					n.moveTo(holder)
+					time.Sleep(5 * n.detect)
+				}
+				splitAfterUnrecordedFence(n, holder)
+			})
+		})
+	}
+}
+
+// splitAfterUnrecordedFence lets the standby lose its power between its takeover and the record of its proof. Both hosts
+// then boot, and are split as soon as they have met.
+func splitAfterUnrecordedFence(n *nemesis, holder *host) {
+	peer := holder.peer()
+	peer.disk.set(diskFaults{delay: n.detect / 10})
+	holder.retire()
+	if !n.waitUntil(func() bool { return strings.Contains(n.timeline.whole(), "takes over without the other") }) {
+		n.fail("the standby has not taken over")
+	}
+	peer.retire()
+	peer.disk.set(diskFaults{})
+	for _, h := range n.hosts {
+		h.scripts.device.takes.Store(int64(n.fenceHorizon() / 2))
+		h.reinstate()
+	}
+	time.Sleep(n.detect / 2)
+	n.cutLink(holder, peer)
+	time.Sleep(n.takeoverTime())
+}
+
 func TestPairLeavesOneHostOnWheneverItsDevicesReturn(t *testing.T) {
 	tier.CI(t)
 	for _, second := range []time.Duration{0, 14 * time.Second, 30 * time.Second} {
@@ -121,6 +157,18 @@ func wiredNamed(t *testing.T, web int, test func(*rig), setUp ...func(*host)) {
 		test(r)
 	}
 	wired(t, fencingPair, arrange, append(setUp, namedGroups)...)
+}
+
+func TestPairStandbyOfAllGroupsNeedsNoTurn(t *testing.T) {
+	wiredNamed(t, 0, func(r *rig) {
+		for _, holder := range []*host{r.vm1, r.vm2} {
+			r.place(holder.in("db"), holder.in("web"))
+			time.Sleep(10 * r.detect)
+			if !holder.peer().session().node.Pair().Status().PeerIsWhole {
+				r.t.Errorf("the standby of %s would wait for its turn to fence", holder.name)
+			}
+		}
+	})
 }
 
 func (r *rig) place(parts ...*host) {
