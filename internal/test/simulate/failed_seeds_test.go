@@ -32,6 +32,7 @@ var failedSeeds = []struct {
 	{"fencing", 142738970}, // a leader recorded its release while it stopped a resource that an operator had started
 	{"pair", 115433035},    // a host that had joined again took a stale record of its former ID for its own
 	{"pair", 452617267},    // a host that had not applied its log took itself for clean, and fenced out of turn
+	{"", 406923116},        // the simulated operator did not confirm an unmanaged host that had lost its data
 }
 
 func TestSeedsThatHaveFailed(t *testing.T) {

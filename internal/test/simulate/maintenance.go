@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/vipd/vipd/control"
@@ -55,8 +56,24 @@ func (w *world) startEverywhere() bool {
 		if err == nil {
 			return true
 		}
+		d.confirmOutsiders(control.ErrorOf(err).Advice)
 	}
 	return false
+}
+
+// confirmOutsiders follows the advice of a refused start about an unmanaged host that has lost its data. Its daemon
+// runs, but cannot answer for the member that it was.
+func (d *vipd) confirmOutsiders(advice string) {
+	for _, other := range d.host.machine().world.alive() {
+		m := other.host
+		if len(other.node.Status().Members) > 0 || !strings.Contains(advice, "`vipd confirm-stopped "+m.name+"`") {
+			continue
+		}
+		for _, part := range m.parts() {
+			part.stopByHand()
+		}
+		d.confirm(m)
+	}
 }
 
 // checkNotHalted is called when vipd starts something. The caller holds w.mu.

@@ -70,6 +70,21 @@ func TestServiceStartIsRefusedWhileAnUnmanagedHostIsSilent(t *testing.T) {
 	}
 }
 
+func TestServiceStartsAfterAnUnmanagedHostHasLostItsData(t *testing.T) {
+	wired(t, maintainedClusters["three"], func(r *rig) {
+		r.stopService()
+		r.must(r.vm2.session().maintainer().UnmanageService(r.t.Context()))
+		r.vm2.retire()
+		r.vm2.wipe()
+		r.vm2.reinstate()
+		time.Sleep(10 * r.detect)
+		if !r.waitUntil(r.startEverywhere) {
+			r.t.Fatal("the hint of the refused start does not help")
+		}
+		r.within(10*r.detect, "a host serves", func() bool { return r.serving(true) != nil })
+	}, withoutPreemption)
+}
+
 func TestServiceStartWorksInAPairAfterTheLeadersDeath(t *testing.T) {
 	tier.CI(t)
 	for _, mode := range []string{"fence", "available"} {
