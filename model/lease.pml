@@ -221,12 +221,19 @@ inline send(msg) {	/* lost if there is no room */
 #define WORTHLESS(x)	(LEFT(x) == 0)
 #endif
 
+/* A heartbeat of an earlier term than Raft's may still be acknowledged, see HEARS. */
+#ifdef WITHOUT_WRITE_TERM
+#define MAY_BE_HEARD(x)	(KIND(x) == APPEND)
+#else
+#define MAY_BE_HEARD(x)	(KIND(x) == APPEND && (m[TO(x)].promisedTerm == TERM(x) || TERM(busy[TO(x)]) == TERM(x)))
+#endif
+
 /* Drop the messages that would be ignored on arrival. */
 inline tidied() {
 	for (x : 0 .. 2) {
 		h = net[x];
 		if
-		:: h != 0 && (HAS_TERM(h) && TERM(h) < m[TO(h)].term && !(KIND(h) == APPEND && m[TO(h)].promisedTerm == TERM(h)) || KIND(h) == ACK && WORTHLESS(h) ||
+		:: h != 0 && (HAS_TERM(h) && TERM(h) < m[TO(h)].term && !MAY_BE_HEARD(h) || KIND(h) == ACK && WORTHLESS(h) ||
 			KIND(h) == VOTE && (TERM(h) != m[TO(h)].term || m[TO(h)].role != CANDIDATE)) -> net[x] = 0
 		:: else
 		fi
@@ -385,7 +392,7 @@ inline write(i, append) {	/* the log becomes that of the leader */
 #define TOLD(i)			0
 #endif
 
-/* RPCs reach Raft one at a time: a busy member accepts none. */
+/* RPCs reach Raft one at a time: a busy member passes none on. See HEARS for heartbeats. */
 #ifdef WITHOUT_SERIAL
 #define TAKES(i, msg)	(ALIVE(i) && (busy[i] == 0 || KIND(msg) > APPEND))
 #define LEAVES(i, term)	(m[i].promisedTerm <= (term))
@@ -471,11 +478,20 @@ inline judge(i) {	/* check Raft's response against the rules, then send it */
 }
 
 /*
- * A heartbeat from the leader that member i last acknowledged may be answered
- * without Raft. By then Raft may be in a later term, possibly as a candidate that
- * has not yet requested votes. The response says nothing about the log.
+ * A heartbeat may be answered without Raft, and beside any RPC that Raft is busy
+ * with, so that it waits for no disk. Its term must be one that Raft has entered
+ * since the member's start: that of the leader last acknowledged, or of the entries
+ * being written. By then Raft may be in a later term, as a candidate that has not
+ * yet requested votes, or with a vote that the rules have yet to check. The response
+ * says nothing about the log.
  */
-#define HEARS(i, x)	(KIND(x) == APPEND && m[i].promisedTerm == TERM(x) && m[i].promisedTo == FROM(x) && LEAVES(i, TERM(x)) && \
+#ifdef WITHOUT_WRITE_TERM
+#define WRITES_FOR(i, x)	(KIND(busy[i]) == APPEND)
+#else
+#define WRITES_FOR(i, x)	(KIND(busy[i]) == APPEND && TERM(busy[i]) == TERM(x))
+#endif
+#define PROMISED_TO(i, x)	(m[i].promisedTerm == TERM(x) && m[i].promisedTo == FROM(x))
+#define HEARS(i, x)	(ALIVE(i) && KIND(x) == APPEND && (PROMISED_TO(i, x) || WRITES_FOR(i, x)) && LEAVES(i, TERM(x)) && \
 	(FAULTS || m[i].term == TERM(x)))
 #ifdef MEMBERSHIP
 #define WITHOUT_LOG	1
@@ -690,7 +706,7 @@ inline calmed() {
 #define MESSAGE(n) \
 	:: d_step { net[n] != 0 && TAKES(TO(net[n]), net[n]) -> h = net[n]; net[n] = 0; sorted(); receive(h); DONE } \
 	:: d_step { net[n] != 0 && TAKES(TO(net[n]), net[n]) && !FULL && FAULTS -> receive(net[n]); DONE } \
-	:: d_step { net[n] != 0 && TAKES(TO(net[n]), net[n]) && HEARS(TO(net[n]), net[n]) -> h = net[n]; net[n] = 0; sorted(); hear(h); DONE } \
+	:: d_step { net[n] != 0 && HEARS(TO(net[n]), net[n]) -> h = net[n]; net[n] = 0; sorted(); hear(h); DONE } \
 	:: d_step { net[n] != 0 && FAULTS -> net[n] = 0; DONE }
 
 #define TICK(clocks)	:: d_step { QUIET -> tick(clocks); DONE }
