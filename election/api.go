@@ -72,6 +72,7 @@ func (n *Node) routes() *rpc.Router {
 		Timing:  func(of switchover.Rhythm) time.Duration { return n.handlers.Load().Timing(Rhythm(of)) },
 		Inherit: func(c []cluster.Connection) { n.handlers.Load().Inherit(c) },
 	})
+	n.disks.Route(r)
 	n.orders.Route(r)
 	n.membership.Route(r)
 	n.checker.Route(r)

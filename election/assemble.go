@@ -10,6 +10,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/internal/claims"
+	"github.com/vipd/vipd/election/internal/disks"
 	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/internal/holders"
 	"github.com/vipd/vipd/election/internal/join"
@@ -34,8 +35,8 @@ import (
 func (h *localHost) newNode(info cluster.Group, cfg Config) *Node {
 	detect, bound := h.timing.Current()
 	n := &Node{host: h, version: cfg.Version, identity: h.shared.Identity, watched: wait.NewSignal()}
-	n.store = datadir.NewStore(cfg.Disk, bound, cfg.Log, func(hangs bool) { // called inside a write
-		n.group.Protocol.SetHanging(hangs)
+	n.store = datadir.NewStore(cfg.Disk, bound, cfg.Log, func(bool) { // called inside a write
+		n.disks.Apply()
 		n.watched.Send()
 		n.reporter.Wake()
 	})
@@ -73,6 +74,7 @@ func (n *Node) assemble(cfg Config) {
 		ID: string(g.Self), Name: cfg.Name, Address: cfg.Address.String(), Version: cfg.Version, Witness: cfg.Witness,
 	})
 	n.store.OnFull(n.reporter.ApplyFitness)
+	n.disks = disks.New(g, n.peers, n.reporter.IsFailing, &n.background)
 	n.orders = maintenance.New(g, n.replicator, n.peers, cfg.Version)
 	n.checker = restore.NewChecker(g, n.peers, h.marks, n.reporter)
 
@@ -87,7 +89,7 @@ func (n *Node) assemble(cfg Config) {
 	n.witness = storevote.New(g, n.peers, n.casting, n.checker.OwnLog, tryStore)
 	g.WitnessFails = n.witness.Fails
 	n.membership = member.NewMembership(g, n.replicator, n.peers, n.witness)
-	n.mover = switchover.New(g, n.replicator, n.peers, n.reporter, n.orders)
+	n.mover = switchover.New(g, n.replicator, n.peers, n.reporter, n.orders, n.disks)
 	n.holders = holders.New(g, n.replicator, n.peers, h.pairing)
 
 	n.Mover = &Mover{group: g, mover: n.mover}

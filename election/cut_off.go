@@ -62,7 +62,7 @@ func (n *Node) stayIneligible(ctx context.Context) {
 // releaseAndMakeWay ends the term of a leader whose lease is running out. If nothing runs here by then, it records a
 // release, since the successor may be unable to ask.
 //
-//nolint:contextcheck // each commit takes a second at most
+//nolint:contextcheck // each commit has a timeout of its own
 func (n *Node) releaseAndMakeWay(ctx context.Context) {
 	term := n.group.Raft.CurrentTerm()
 	lapsing, cancel := context.WithTimeout(ctx, group.BriefTimeout+2*n.group.Detect())

@@ -25,6 +25,7 @@
 // These subjects do not import one another:
 //
 //   - claims: which group may have a VIP.
+//   - disks: when a leader makes way for its hung disk.
 //   - holders: the history of holders, and whom to fence.
 //   - maintenance: stopped services, freezes and scheduled switchovers.
 //   - records: on which hosts a service may run, and requests for fences.
@@ -40,8 +41,8 @@
 //   - rpc: peer calls, and who may connect.
 //   - group: one Raft group with its state, members and commits, and what the groups know of their host.
 //
-// The remaining packages there hold data and pure functions (claimrecord, diagnose, dirtylog, downtime, eventquery,
-// lineage), or serve the tests (grouptest).
+// The remaining packages there hold data and pure functions (claimrecord, crowd, diagnose, dirtylog, downtime,
+// eventquery, lineage), or serve the tests (grouptest).
 //
 // # Files
 //

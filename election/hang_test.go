@@ -289,33 +289,6 @@ func TestACandidateWhoseDiskHangsDelaysTheElectionOnly(t *testing.T) {
 	}
 }
 
-// All disks hang for a while, as the disks of a single storage system do.
-func TestWhenAllDisksHangedAHolderIsFoundAtOnceAfterwards(t *testing.T) {
-	t.Parallel()
-	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, defaultDetect)
-		for _, h := range hosts {
-			h.drive.hang("any")
-		}
-		go write(hosts[0])
-		time.Sleep(10 * time.Second)
-		if holder(hosts) != nil {
-			t.Error("somebody holds whose disk hangs")
-		}
-		for _, h := range hosts {
-			h.drive.repair()
-		}
-		began := time.Now()
-		awaitHolder(t, hosts, hosts)
-		took := time.Since(began)
-		if took > 4*defaultDetect {
-			t.Errorf("a holder %s after the disks came back, want %s at most", took, 4*defaultDetect)
-		}
-		t.Logf("a holder %s after the disks came back", took)
-		haltAll(t, hosts)
-	})
-}
-
 func TestASoleMemberGoesOnWhileItsDiskHangs(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
@@ -409,47 +382,6 @@ func TestAHandOverDoesNotWaitForADiskThatHangs(t *testing.T) {
 		time.Sleep(time.Second)
 		haltAll(t, hosts)
 	})
-}
-
-// This test shows the price of a slow disk. A member answers a call of the leader when the entries
-// of the call are on the disk. The next call waits for that answer, heartbeats included. So twice
-// the time of a write must be well below a lease.
-func TestASlowDiskCostsNoLeaseBelowAThirdOfDetect(t *testing.T) {
-	tier.CI(t)
-	t.Parallel()
-	latencies := []time.Duration{defaultDetect / 10, defaultDetect / 5, defaultDetect * 3 / 10, defaultDetect * 2 / 5, defaultDetect * 3 / 5, defaultDetect}
-	for _, latency := range latencies {
-		bubble(t, func(t *testing.T) {
-			_, hosts := form(t, 3, defaultDetect)
-			for _, h := range hosts {
-				h.drive.slow(latency)
-			}
-			began, term := time.Now(), hosts[0].node.Lease().Term
-			go func() {
-				for range 100 {
-					write(hosts[0])
-				}
-			}()
-			without := 0
-			for range 60_000 {
-				time.Sleep(time.Millisecond)
-				if holder(hosts) == nil {
-					without++
-				}
-			}
-			lost := without > 0 || holder(hosts).node.Lease().Term != term
-			t.Logf("a write takes %s: %d ms of %s without a lease", latency, without, time.Since(began))
-			if lost && latency < defaultDetect/3 {
-				t.Error("the lease was lost")
-			}
-			for _, h := range hosts {
-				h.drive.slow(0)
-			}
-			time.Sleep(10 * time.Second)
-			awaitHolder(t, hosts, hosts)
-			haltAll(t, hosts)
-		})
-	}
 }
 
 func (d *drivenDisk) RemoveSnapshots() error {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/internal/claims"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/internal/report"
 	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
@@ -38,23 +39,27 @@ func TestWhatAMemberSaysReachesTheNextLeaderWhenTheOneThatWasToldIsLost(t *testi
 	})
 }
 
-// The leader is there, but its answers are lost.
+// A call that its caller repeats ends soon, unless the leader is in contact and so is only slow.
 func TestACallToAMemberEndsWithoutAnAnswer(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 2, defaultDetect)
-		for r, want := range map[rpc.Route]time.Duration{
-			rpc.Route(report.ReportCall): 2 * time.Second,
-			rpc.Route(claims.ClaimCall):  2 * time.Second,
-			rpc.Route(rpc.LeadCall):      rpc.CallTimeout,
-		} {
-			ctx, cancel := hosts[1].node.peers.AsMember().CallContext(t.Context(), hosts[0].cfg.Address.String(), r)
-			began := time.Now()
-			<-ctx.Done()
-			if took := time.Since(began); took != want {
-				t.Errorf("%s ends after %s, want %s", r.Path, took, want)
+		w, hosts := form(t, 2, defaultDetect)
+		leader := hosts[0].cfg.Address.String()
+		for _, retry := range []time.Duration{group.CommitTimeout, 2 * time.Second} {
+			for r, want := range map[rpc.Route]time.Duration{
+				rpc.Route(report.ReportCall): retry,
+				rpc.Route(claims.ClaimCall):  retry,
+				rpc.Route(rpc.LeadCall):      rpc.CallTimeout,
+			} {
+				ctx, cancel := hosts[1].node.peers.AsMember().CallContext(t.Context(), leader, r)
+				began := time.Now()
+				<-ctx.Done()
+				if took := time.Since(began); took != want {
+					t.Errorf("%s ends after %s, want %s", r.Path, took, want)
+				}
+				cancel()
 			}
-			cancel()
+			w.isolate(leader, true)
 		}
 		haltAll(t, hosts)
 	})

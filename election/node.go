@@ -18,6 +18,7 @@ import (
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/inspect"
 	"github.com/vipd/vipd/election/internal/diagnose"
+	"github.com/vipd/vipd/election/internal/disks"
 	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/internal/holders"
 	"github.com/vipd/vipd/election/internal/maintenance"
@@ -97,6 +98,7 @@ type Node struct {
 	replicator *group.Replicator
 
 	reporter     *report.Reporter
+	disks        *disks.Monitor
 	orders       *maintenance.Orders
 	tenures      *tenure.Tracker
 	casting      *pairing.Casting
@@ -195,16 +197,18 @@ func (n *Node) start() error {
 	n.group.Protocol.SetRestored(n.Restored(), "")
 	timeout := group.RaftCallTimeout(n.group.Detect())
 	calls := transport.New(inspect.Layer{StreamLayer: n.peers.Port.Raft(), Patience: timeout}, timeout, n.group.Log)
+	calls.Crowd = n.host.shared.Crowd
 	n.background.Go(calls.Serve)
 	n.group.Calls = calls
 	wire := n.casting.Wire(witness.Wire{Network: calls, Voter: n.witness.Voter})
-	ranking := lease.Ranking{Order: n.group.Order, Handicap: n.reporter.CampaignDelay, Grace: n.group.Grace}
+	ranking := lease.Ranking{Order: n.group.Order, Handicap: n.reporter.CampaignDelay, Grace: n.group.Grace, Crowd: n.host.shared.Crowd}
 	n.group.Guard = lease.NewGuard(wire, n.group.Protocol, n.group.View, ranking, n.host.beat, n.group.Log)
 	var r *raft.Raft
 	err := inspect.Contain(func() (err error) { // Raft panics if entries are missing
 		n.role.load()
 		journal := &lease.Journal{LogStore: n.group.LogStore(), Guard: n.group.Guard}
-		r, err = raft.NewRaft(n.raftConfig(), n.casting.StateMachine(), journal, &lease.Ballot{StableStore: n.store}, n.store, n.group.Guard)
+		ballot := &lease.Ballot{StableStore: n.store, Guard: n.group.Guard}
+		r, err = raft.NewRaft(n.raftConfig(), n.casting.StateMachine(), journal, ballot, n.store, n.group.Guard)
 		return err
 	})
 	if err != nil {
@@ -218,8 +222,13 @@ func (n *Node) start() error {
 	n.store.Started()
 	n.group.Raft = r
 	// Raft calls the filter synchronously, so no observation is dropped.
-	r.RegisterObserver(raft.NewObserver(nil, false, func(*raft.Observation) bool {
-		n.group.Changed.Send()
+	r.RegisterObserver(raft.NewObserver(nil, false, func(o *raft.Observation) bool {
+		// Requests for pre-votes and failed heartbeats change nothing, and come most often when the host is busiest.
+		switch o.Data.(type) {
+		case raft.FailedHeartbeatObservation, raft.RequestPreVoteRequest:
+		default:
+			n.group.Changed.Send()
+		}
 		return false
 	}))
 	n.group.View.Attach(r)
@@ -283,6 +292,7 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 	n.background.Go(func() { n.tenures.NoteServedAlone(ctx) })
 	n.background.Go(func() { n.reporter.KeepServiceFailed(ctx) })
 	n.background.Go(func() { n.keepConnected(ctx) })
+	n.background.Go(func() { n.disks.Run(ctx) })
 	n.background.Go(func() { n.checker.CatchUp(ctx) })
 	n.background.Go(func() { n.compactAtStart(ctx) })
 	n.background.Go(func() { n.checker.CompareLogs(ctx) })

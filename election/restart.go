@@ -128,7 +128,9 @@ func (n *Node) resume(ctx context.Context) {
 	// with a barrier; a follower can only give it some time.
 	applied := false
 	if n.group.Leading() {
-		n.group.AfterElections(ctx, func() { applied = n.replicator.Barrier(ctx) == nil })
+		turn, cancel := context.WithTimeout(ctx, group.BriefTimeout) // commands wait for the end of the restart
+		n.group.AfterElections(turn, func() { applied = n.replicator.Barrier(ctx) == nil })
+		cancel()
 	}
 	if !applied {
 		wait.Sleep(ctx, applyDelay)

@@ -223,8 +223,11 @@ func (n *Node) Figures() Figures {
 	return f
 }
 
-// DiskFails reports whether writes to the data directory fail, hang or were
-// recently slow.
+// DiskSpeed says how long writes to the data directory take. It does not block.
+func (n *Node) DiskSpeed() datadir.Speed { return n.store.Speed() }
+
+// DiskFails reports whether writes to the data directory fail, hang or have
+// recently hung.
 func (n *Node) DiskFails() bool { return len(n.store.Trouble()) > 0 }
 
 // Leading reports whether this member is the leader, with or without a lease. A leader that waits

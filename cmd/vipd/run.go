@@ -47,6 +47,7 @@ the configuration.`,
 				return final(err)
 			}
 			raiseProcessors(len(cfg.Groups), process.HasRecord())
+			collectRarely(len(cfg.Groups), process.HasRecord())
 			process.Shield = caught().shield
 			level := zap.NewAtomicLevelAt(cfg.Log.Level)
 			json := new(atomic.Bool)
@@ -57,6 +58,7 @@ the configuration.`,
 				log.Warn("starting as after a crash", zap.Error(unusable))
 			}
 			logHostProblems(hostProblems, log)
+			lockProgram(log)
 			addHostProblemChecks(cfg, hostProblems)
 			ctx := caught().handle(restart.With(withAWS(c.Context()), process), log, reloadOnHangup(cfg, log), lines.Last)
 			return final(daemon.Run(ctx, cfg, programVersion(), log, level, json))

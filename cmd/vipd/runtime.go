@@ -5,6 +5,10 @@ import (
 	"runtime"
 	"runtime/debug"
 	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/internal/resident"
 )
 
 // minProcessors is the least number of goroutines that may run at once. Starting a script and the first moments of a write
@@ -23,6 +27,34 @@ func raiseProcessors(groups int, restarted bool) {
 	if os.Getenv("GOMAXPROCS") == "" && runtime.GOMAXPROCS(0) < wanted {
 		runtime.GOMAXPROCS(wanted)
 	}
+}
+
+const (
+	// manyGroups is the number of named groups from which a garbage collection can cost a lease. Each collection stops all
+	// processors twice, and on a busy host each stop waits until the kernel has run every one of their threads.
+	manyGroups = 4
+	// manyGroupsPercent is the collector's setting then.
+	manyGroupsPercent = 400
+)
+
+// collectRarely trades memory for fewer collections during a failover of many groups.
+func collectRarely(groups int, restarted bool) {
+	switch {
+	case groups < manyGroups || os.Getenv("GOGC") != "":
+	case restarted: // [pauseCollector] restores the earlier setting first
+		time.AfterFunc(2*resumeTime, func() { debug.SetGCPercent(manyGroupsPercent) })
+	default:
+		debug.SetGCPercent(manyGroupsPercent)
+	}
+}
+
+// lockProgram keeps the daemon's code in memory. It does not block, and begins after the start, since it reads the whole file.
+func lockProgram(log *zap.Logger) {
+	time.AfterFunc(resumeTime, func() {
+		if err := resident.Lock(); err != nil {
+			log.Debug("vipd's code is not locked in memory, and memory pressure can cost the VIP", zap.Error(err))
+		}
+	})
 }
 
 // resumeTime covers the start after `vipd restart`, in which the heap grows while the inherited leases run out.

@@ -236,6 +236,10 @@ func (b *Beat) connect(member raft.ServerID, address string) {
 		return
 	}
 	b.mu.Lock()
+	if slices.ContainsFunc(b.conns, func(other *peerConn) bool { return other.to == member }) { // an earlier dial was slow
+		b.mu.Unlock()
+		return
+	}
 	b.count++
 	l.number = b.count
 	b.conns = append(slices.Clone(b.conns), l)

@@ -95,7 +95,9 @@ func (l *peerConn) send(groups []group, now lease.Instant) bool {
 // miss handles a tick at which the previous batch is still unanswered.
 func (l *peerConn) miss() {
 	l.missed++
-	if l.missed == l.maxMissed {
+	// A member with many groups whose kernel has the batch is busy, and a handshake would make it busier.
+	isSlow := len(l.batch) > smallBatch && l.missed < slowBatchFactor*l.maxMissed && l.delivered()
+	if l.missed >= l.maxMissed && !isSlow {
 		_ = l.conn.Close() // the member may be reachable on a new connection
 	}
 	if len(l.batch) <= smallBatch || (l.missed > 1 && !l.delivered()) {
@@ -107,6 +109,9 @@ func (l *peerConn) miss() {
 // smallBatch is the most heartbeats that are repeated after one interval. A batch of many groups is more often late because
 // a host is busy, and one RPC for each would make that worse. So it gets two intervals, and is repeated only if it may be lost.
 const smallBatch = 5
+
+// slowBatchFactor is how much longer the answer to a large batch is awaited once that has been delivered.
+const slowBatchFactor = 5
 
 // delivered reports whether the member's kernel is known to have the batch in flight.
 func (l *peerConn) delivered() bool {

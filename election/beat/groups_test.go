@@ -128,8 +128,13 @@ func TestLargeBatchIsNotRepeatedToABusyMemberThatHasIt(t *testing.T) {
 				t.Errorf("%d groups: repeated %d times", groups, leaders[0].late)
 			}
 			leaders[0].mu.Unlock()
-			if pause(2 * interval); p.a.Line("b", "") != 0 {
-				t.Errorf("%d groups: the batches still go to a member that is silent for detect", groups)
+			pause(2 * interval)
+			if closed := p.a.Line("b", "") == 0; closed != repeats {
+				t.Errorf("%d groups: the connection to a member that is silent for detect is closed: %t", groups, closed)
+			}
+			pause((slowBatchFactor - 1) * 6 * interval)
+			if p.a.Line("b", "") != 0 {
+				t.Errorf("%d groups: the batches still go to a member that has long been silent", groups)
 			}
 		})
 	}

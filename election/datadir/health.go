@@ -11,7 +11,7 @@ import (
 
 // This file tells the rest of the daemon how the disk of a [Store] is doing. It distinguishes three problems:
 //
-//   - A write hangs. It may still complete, so the member only makes way as the leader.
+//   - A write hangs. It may still complete, so the member only makes way as the leader, if others can write.
 //   - The disk is full. The files are intact, and the member goes on without new entries.
 //   - A write has failed in any other way. The disk is lost: its content is unknown, and the daemon must exit.
 //
@@ -68,6 +68,13 @@ func (h *health) extended(err error) error {
 
 // Writes returns the write statistics. It does not wait for pending writes.
 func (s *Store) Writes() Writes { return s.health.watchdog.writes() }
+
+// Speed says how long writes take. It does not wait for pending writes.
+func (s *Store) Speed() Speed { return s.health.watchdog.speed() }
+
+// Late returns a channel that is signalled when writes have stalled for half of [Speed.Limit]. It supports one reader, which
+// may also get a signal for a stall that has ended.
+func (s *Store) Late() <-chan struct{} { return s.health.watchdog.late }
 
 // Trouble lists the problems of the disk, the worst first.
 func (s *Store) Trouble() []string {

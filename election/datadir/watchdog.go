@@ -6,22 +6,25 @@ import (
 	"time"
 )
 
-// This file notices disk writes that hang. Raft sends heartbeats from other goroutines than the one that writes, so a
-// leader with a hung disk would keep its role for ever, and commit nothing. A write cannot be interrupted; the watchdog
-// only reports it. It has nothing to do with the watchdog device that resets a host.
+// This file times the writes to the disk, and notices when they hang. Raft sends heartbeats from other goroutines than
+// the one that writes, so a leader with a hung disk would keep its role for ever, and commit nothing. A write cannot be
+// interrupted; the watchdog only reports it. It has nothing to do with the watchdog device that resets a host.
+//
+// Writes to one file queue up, so a write may last long on a disk that is only slow. What counts is therefore the stall:
+// the time in which writes are pending and none completes.
 
-// recoveryPeriod is how long after a slow write the disk is considered healthy again.
+// recoveryPeriod is how long after a hang the disk is considered healthy again.
 const recoveryPeriod = 10 * time.Second
 
-// hangLimit returns the time after which a write counts as hung. It is long
-// enough for a busy disk, and at least the failure detection timeout.
-func hangLimit(detect time.Duration) time.Duration { return max(detect, time.Second) }
+// hangLimit returns the stall after which a write counts as hung. It is long enough for the three flushes of a write that
+// grows the file on a slow disk, and at least the failure detection timeout.
+func hangLimit(detect time.Duration) time.Duration { return max(detect, 2*time.Second) }
 
 // Condition says whether disk writes complete in time. The zero value means
 // healthy.
 type Condition struct {
 	Hangs   bool   // a write is overdue
-	Trouble string // empty if healthy; if Hangs is false, a recent write was slow
+	Trouble string // empty if healthy; if Hangs is false, a write has recently hung
 }
 
 // Writes holds the disk write statistics since startup.
@@ -31,25 +34,38 @@ type Writes struct {
 	Hangs int           // how often a write was overdue
 }
 
+// Speed says how long writes take, without the time in which they wait for each other.
+type Speed struct {
+	Stalled time.Time     // since when writes have been pending and none has completed; zero if none is pending
+	Limit   time.Duration // the stall after which a write counts as hung
+	Slowest time.Duration // the longest among the last three writes and the present stall, but at most Limit
+	Typical time.Duration // the median of the last three writes
+	Last    time.Time     // when the last write completed
+}
+
 // watchdog detects hung writes. It costs nothing while the disk is idle, and so
 // cannot detect that an idle disk hangs.
 type watchdog struct {
 	limit    time.Duration   // after which a write counts as hung; guarded by lock
 	onChange func(Condition) // called for each change, in order; must not block
+	late     chan struct{}   // gets a token while a stall has lasted for half the limit; buffered
 
 	// A channel used as the lock for the fields below. A sync.Mutex would stop
 	// virtual time (testing/synctest) while [watchdog.onChange] waits.
-	lock    chan struct{}
-	pending []*time.Time  // start times of the pending writes, oldest first
-	ended   time.Time     // when the last slow write completed
-	took    time.Duration // how long the last slow write took
-	last    Condition     // as last passed to onChange
-	count   Writes
-	timer   *time.Timer // calls [watchdog.check] at the next time-based change of condition
+	lock      chan struct{}
+	pending   int              // writes that have begun and not completed
+	stalled   time.Time        // see [Speed.Stalled]
+	recent    [3]time.Duration // the stalls that the last writes have ended, in no order
+	completed time.Time        // when the last write completed
+	ended     time.Time        // when the last hang ended
+	took      time.Duration    // how long that hang lasted
+	last      Condition        // as last passed to onChange
+	count     Writes
+	timer     *time.Timer // calls [watchdog.check] at the next time-based change
 }
 
 func newWatchdog(limit time.Duration, tell func(Condition)) *watchdog {
-	w := &watchdog{limit: limit, onChange: tell, lock: make(chan struct{}, 1)}
+	w := &watchdog{limit: limit, onChange: tell, late: make(chan struct{}, 1), lock: make(chan struct{}, 1)}
 	w.timer = time.AfterFunc(time.Hour, w.check)
 	w.timer.Stop()
 	return w
@@ -61,25 +77,46 @@ func (w *watchdog) watch() (ended func()) {
 	began := time.Now()
 	w.lock <- struct{}{}
 	defer func() { <-w.lock }()
-	w.pending = append(w.pending, &began)
+	w.pending++
+	if w.pending == 1 {
+		w.stalled = began
+	}
 	w.update(began)
-	return func() { w.finish(&began) }
+	return func() { w.finish(began) }
 }
 
-// finish records the end of a write. The pointer identifies it, since two writes may begin at the same time.
-func (w *watchdog) finish(began *time.Time) {
-	now := time.Now()
+// finish records the end of a write, which ends the stall. Any other pending write begins a new one.
+func (w *watchdog) finish(began time.Time) {
 	w.lock <- struct{}{}
 	defer func() { <-w.lock }()
-	w.pending = slices.DeleteFunc(w.pending, func(b *time.Time) bool { return b == began })
-	took := now.Sub(*began)
-	if took >= w.limit {
+	now := time.Now()
+	stall := now.Sub(w.stalled)
+	if stall >= w.limit {
 		w.ended = now
-		w.took = took
+		w.took = stall
 	}
+	w.recent[w.count.Ended%len(w.recent)] = stall
+	w.completed = now
 	w.count.Ended++
-	w.count.Took += took
+	w.count.Took += now.Sub(began)
+	w.pending--
+	w.stalled = time.Time{}
+	if w.pending > 0 {
+		w.stalled = now
+	}
 	w.update(now)
+}
+
+func (w *watchdog) speed() Speed {
+	w.lock <- struct{}{}
+	defer func() { <-w.lock }()
+	sorted := w.recent
+	slices.Sort(sorted[:])
+	slowest := sorted[len(sorted)-1]
+	if w.pending > 0 {
+		slowest = max(slowest, time.Since(w.stalled))
+	}
+	return Speed{Stalled: w.stalled, Limit: w.limit, Slowest: min(slowest, w.limit), Typical: sorted[len(sorted)/2], Last: w.completed}
 }
 
 // check runs when the timer fires.
@@ -108,22 +145,38 @@ func (w *watchdog) update(now time.Time) {
 		}
 		w.onChange(c)
 	}
+	if w.pending > 0 {
+		next = w.signalIfLate(now, next)
+	}
 	w.timer.Stop()
 	if next > 0 {
 		w.timer.Reset(next)
 	}
 }
 
+// signalIfLate signals a stall that has lasted for half the limit. It returns the time until the timer must fire, which is
+// next unless the signal is due before that. The caller must hold the lock.
+func (w *watchdog) signalIfLate(now time.Time, next time.Duration) time.Duration {
+	if rest := w.stalled.Add(w.limit / 2).Sub(now); rest > 0 {
+		return min(next, rest)
+	}
+	select {
+	case w.late <- struct{}{}:
+	default: // the reader has yet to take the last token
+	}
+	return next
+}
+
 // condition returns the disk's condition and the time until it may change on
 // its own, or 0 if only a write can change it.
 func (w *watchdog) condition(now time.Time) (c Condition, next time.Duration) {
-	if len(w.pending) > 0 {
-		next = w.pending[0].Add(w.limit).Sub(now)
+	if w.pending > 0 {
+		next = w.stalled.Add(w.limit).Sub(now)
 		if next <= 0 {
-			return Condition{true, "data directory: a write hangs since " + w.pending[0].Format(time.TimeOnly)}, 0
+			return Condition{true, "data directory: a write hangs since " + w.stalled.Format(time.TimeOnly)}, 0
 		}
 	}
-	// A disk counts as troubled for a while after a slow write, so that its host's health does not flap.
+	// A disk counts as troubled for a while after a hang, so that its host's health does not flap.
 	if rest := w.ended.Add(recoveryPeriod).Sub(now); rest > 0 {
 		if next == 0 || rest < next {
 			next = rest

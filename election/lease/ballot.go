@@ -2,6 +2,7 @@ package lease
 
 import (
 	"encoding/json"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -20,6 +21,10 @@ import (
 type Ballot struct {
 	// StableStore gets all other keys unchanged, and the vote as one JSON value under [VoteKey].
 	raft.StableStore
+	// Guard learns of the writes of terms and votes, which a slow disk draws out. It may be nil.
+	Guard *Guard
+	// current is the last current term that was written; 0 before the first.
+	current uint64
 	// term is the term of the vote that Raft is writing. Losing it in a crash is harmless, since Raft sends the vote
 	// only after it has written the candidate.
 	term uint64
@@ -28,9 +33,10 @@ type Ballot struct {
 // VoteKey is the key of the vote in the underlying store.
 const VoteKey = "vipd/vote"
 
-// The keys under which raft keeps the two halves of a vote (keyLastVoteTerm and keyLastVoteCand in
-// hashicorp/raft's raft.go).
+// The keys under which raft keeps its term and the two halves of a vote (keyCurrentTerm, keyLastVoteTerm and
+// keyLastVoteCand in hashicorp/raft's raft.go).
 const (
+	currentTerm   = "CurrentTerm"
 	voteTerm      = "LastVoteTerm"
 	voteCandidate = "LastVoteCand"
 )
@@ -43,11 +49,28 @@ type vote struct {
 
 // SetUint64 writes a number. The term of a vote is kept in memory until Set writes the candidate.
 func (b *Ballot) SetUint64(key []byte, value uint64) error {
-	if string(key) != voteTerm {
-		return b.StableStore.SetUint64(key, value)
+	switch string(key) {
+	case voteTerm:
+		b.term = value
+		return nil
+	case currentTerm:
+		return b.setCurrent(value)
 	}
-	b.term = value
-	return nil
+	return b.StableStore.SetUint64(key, value)
+}
+
+// setCurrent writes the current term if it has changed. A candidate that hears its leader again writes the same term once
+// more, and that heartbeat must not wait for the disk.
+func (b *Ballot) setCurrent(term uint64) error {
+	if term != 0 && term == b.current {
+		return nil
+	}
+	defer b.Guard.noteTerm(time.Now())
+	err := b.StableStore.SetUint64([]byte(currentTerm), term)
+	if err == nil {
+		b.current = term
+	}
+	return err
 }
 
 // Set writes a value. The candidate of a vote is written together with the term.
@@ -59,7 +82,11 @@ func (b *Ballot) Set(key, value []byte) error {
 	if err != nil {
 		return err
 	}
-	return b.StableStore.Set([]byte(VoteKey), whole)
+	err = b.StableStore.Set([]byte(VoteKey), whole)
+	if err == nil {
+		b.Guard.noteVote(b.term)
+	}
+	return err
 }
 
 // GetUint64 reads a number. The term of a vote comes from the disk, never from the buffer.

@@ -45,8 +45,9 @@ func decodeBound(field []byte) time.Duration {
 func (p *Protocol) learnBound(field []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.callerBound = decodeBound(field)
-	p.coverBound(p.callerBound)
+	bound := decodeBound(field)
+	p.callerBound.Store(int64(bound))
+	p.coverBound(bound)
 }
 
 // mayCount records the bound in a vote for this member, and returns nil if the vote may count. It may not while this

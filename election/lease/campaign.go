@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/vipd/vipd/election/internal/crowd"
 	"github.com/vipd/vipd/hint"
 )
 
@@ -17,6 +18,7 @@ type Ranking struct {
 	Order    func() []raft.ServerID // the voters except the failed leader, best candidate first
 	Handicap func() time.Duration   // extra delay before this member campaigns, if it is unhealthy
 	Grace    func() time.Duration   // how long the old leader waits to regain its lease; 0 if it does not
+	Crowd    *crowd.Crowd           // the other groups of this host; may be nil
 }
 
 // campaign staggers the candidates after a leader failure. All followers detect
@@ -30,6 +32,8 @@ type campaign struct {
 	now    func() Instant
 	heard  func() (Instant, raft.ServerID) // see [Protocol.LastHeard]
 	lost   func() (Instant, raft.ServerID) // see [Protocol.Lost]
+
+	voting voting // the election that follows a successful campaign
 
 	mu           Mutex
 	grantedTo    raft.ServerID // the last candidate granted a pre-vote
@@ -134,12 +138,24 @@ func (c *campaign) grant(candidate raft.ServerID, longerLog bool) bool {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.isRecent(c.acceptedAt) {
+	// On slow disks the request has waited for an election that is about to have a winner, whom it would depose.
+	if v := c.voting.state(); c.isRecent(c.acceptedAt) || c.isRecent(v.votedAt) || v.busy > 0 {
 		return false
 	}
 	c.grantedTo = candidate
 	c.grantedAt = c.now()
+	c.Crowd.Support(candidate)
 	return true
+}
+
+// awaitsBusyBest reports whether the best candidate is still working through the elections of this host's other groups. A
+// second candidate would slow it down, and could split the vote. A campaign that began at start waits for at most T.
+func (c *campaign) awaitsBusyBest(start Instant) bool {
+	if !c.Crowd.IsLarge() || c.now().Sub(start) > c.detect() {
+		return false
+	}
+	order := c.Order()
+	return len(order) > 0 && order[0] != c.self && c.Crowd.IsCampaigning(order[0], c.detect()*2/5)
 }
 
 // recentlyGranted reports whether this member has just granted a pre-vote. It then delays
@@ -264,12 +280,14 @@ func (g *Guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args
 			return cmp.Or(failure, errors.New("no longer a candidate"))
 		}
 		wait = preVoteInterval(p.Detect())
-		if g.campaign.recentlyGranted() || p.mayVote(args.Term, p.self, false) != nil || p.awaitsRestart(p.self) {
+		yields := g.campaign.recentlyGranted() || g.campaign.awaitsBusyBest(start) || p.awaitsRestart(p.self)
+		if yields || p.mayVote(args.Term, p.self, false) != nil {
 			continue
 		}
 		sent := p.now()
 		*resp, failure = g.preVote(id, target, args)
 		switch {
+		case isBusy(failure): // the peer is up, and has made this request wait already
 		case failure != nil && !g.worthRetrying(sent, failure):
 			return failure
 		case failure != nil:
@@ -277,9 +295,13 @@ func (g *Guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args
 			failures++
 		case resp.Granted && g.campaign.takeFrom(id, preferredIn(resp)):
 			g.stages.preVoted(p.now())
+			g.campaign.voting.update(func(s *votingState) { s.supporter = id })
+			g.suspendForOwnWrites()
 			return nil
 		case !resp.Granted && resp.Term > args.Term:
 			return nil
+		case g.campaign.Crowd.IsLarge(): // the longer the campaign and the answers take, the less often it asks
+			wait = max(wait, min(p.now().Sub(start)/4, p.Detect()/5), p.now().Sub(sent))
 		}
 	}
 }
@@ -298,10 +320,14 @@ func (g *Guard) preVote(id raft.ServerID, target raft.ServerAddress, args *raft.
 }
 
 // RequestVote sends a hedged vote request. For up to T it retries a quick error,
-// which would otherwise cost an election timeout. An object-store witness has
-// its own retries.
+// which would otherwise cost an election timeout. It goes on while another voter
+// is busy, whose disk may hang. An object-store witness has its own retries.
 func (g *Guard) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) (err error) {
 	p := g.protocol
+	if g.expectsVoteOf(id, args.LeadershipTransfer) {
+		defer g.SuspendElectionTimeout()()
+	}
+	g.awaitOwnVote(args.Term)
 	start := p.now()
 	if p.isRaised(args.Term) {
 		ordinary := *args
@@ -311,12 +337,17 @@ func (g *Guard) RequestVote(id raft.ServerID, target raft.ServerAddress, args *r
 	g.stages.campaigned(args.Term, args.LeadershipTransfer)
 	for failures := 0; ; failures++ {
 		sent := p.now()
-		*resp, err = hedgedLate(&g.hedge, func() (raft.RequestVoteResponse, error) { return g.vote(id, target, args) })
+		*resp, err = hedgedLate(&g.hedge, func() (raft.RequestVoteResponse, error) { return g.awaitVote(id, target, args) })
+		if err == nil {
+			g.campaign.voting.noteAnswer(args.Term)
+		}
 		if err == nil && resp.Granted {
 			g.stages.voted(args.Term, p.now())
 		}
-		retriable := err != nil && !IsStored(id) && g.worthRetrying(sent, err)
-		if !retriable || !g.isCandidateIn(args.Term) || p.now().Sub(start) > p.Detect() {
+		failedQuickly := g.worthRetrying(sent, err) && p.now().Sub(start) <= p.Detect()
+		awaitsOthers := g.campaign.voting.state().busy > 0 && hint.Of(err) == "" && g.mayRepeat(start)
+		retriable := err != nil && !IsStored(id) && (failedQuickly || awaitsOthers)
+		if !retriable || !g.isCandidateIn(args.Term) {
 			return err
 		}
 		if sleep(retryDelay(p.Detect(), failures), g.ending) != nil || !g.isCandidateIn(args.Term) {

@@ -26,32 +26,31 @@ import (
 // Rule names refer to docs/design.md. leftOut, stallPoint and bypass do nothing in production; mutation tests use them
 // to disable a rule or to stall a goroutine.
 
-// handleSerially handles incoming RPCs serially: the next one starts only after the
-// previous response has been checked against the rules. No acknowledgement, not
-// even of a heartbeat, can therefore overtake a vote (Rule "serial").
+// handleSerially passes incoming RPCs to Raft one at a time: the next one starts only after the previous response has
+// been checked against the rules (Rule "serial").
 func (g *Guard) handleSerially(call raft.RPC) (any, error) {
 	g.serial.Lock()
 	defer g.serial.Unlock()
 	return g.handle(call)
 }
 
-// HearNow acknowledges a batched heartbeat without waiting for Raft or for another RPC, and reports whether it did.
-// Otherwise the caller must use [Guard.Hear]. The acknowledgement is serialized (Rule "serial") and makes a
-// promise (Rule "promise") like any other. Raft gets every third heartbeat afterwards, so that it does not campaign.
+// HearNow acknowledges a heartbeat without waiting for Raft, for another RPC or for the disk, and reports whether it did.
+// Otherwise the caller must use [Guard.Hear]. Raft gets every third heartbeat afterwards, so that it does not campaign.
+//
+// The acknowledgement makes a promise like any other (Rule "promise"). It cannot overtake a vote, although Raft may be
+// granting one: promises and votes are checked under the protocol's lock, and each rules the other out (Rule "serial").
 func (g *Guard) HearNow(c *raft.AppendEntriesRequest) bool {
-	if !g.serial.tryLock() {
-		return false
-	}
-	defer g.serial.Unlock()
 	p := g.protocol
-	p.learnBound(c.Leader)
-	age := p.now().Sub(g.lastAck.at)
-	// Only Raft may accept a leader, so the shortcut needs a recent acknowledgement by Raft itself in this term. A Raft
-	// that has begun to campaign must see the heartbeat to become a follower again.
-	if g.lastAck.term != c.Term || age >= p.Length() || g.raft.Term() != c.Term || g.raft.Campaigning(c.Term+1) {
+	// Only Raft may accept a leader, since the protocol has forgotten the votes from before the start. So Raft must be in
+	// the heartbeat's term, and have just acknowledged that leader or be storing what it has sent. A Raft that has begun
+	// to campaign must see the heartbeat to become a follower again.
+	acked, storing := g.following.state()
+	age := p.now().Sub(acked.at)
+	isAccepted := storing == c.Term || (acked.term == c.Term && age < p.Length())
+	if c.Term == 0 || !isAccepted || g.raft.Term() != c.Term || g.raft.Campaigning(c.Term+1) {
 		return false
 	}
-	if p.promise(c.Term, p.internID(c.ID)) != nil {
+	if p.promiseCovering(c.Term, p.internID(c.ID), decodeBound(c.Leader)) != nil {
 		return false
 	}
 	// Heartbeats are 0.15 T apart, so this is the third since Raft has seen one.
@@ -98,14 +97,16 @@ func (g *Guard) handleAppend(call raft.RPC, c *raft.AppendEntriesRequest, pass p
 		return nil, fmt.Errorf("refused: %w", err)
 	}
 	g.protocol.learnBound(c.Leader)
+	if len(c.Entries) > 0 {
+		defer g.following.store(c.Term)()
+	}
 	response, err := g.appendAfterSnapshot(call, c, pass)
 	stallPoint()
 	if a, ok := response.(*raft.AppendEntriesResponse); err == nil && ok && a.Success && a.Term == c.Term {
 		if err := g.protocol.promise(c.Term, leader); err != nil {
 			return nil, fmt.Errorf("withdrawn: %w", err)
 		}
-		g.lastAck.term = c.Term
-		g.lastAck.at = g.protocol.now()
+		g.following.noteAck(c.Term, g.protocol.now())
 	}
 	return response, err
 }
@@ -135,6 +136,7 @@ func (g *Guard) handleVote(call raft.RPC, c *raft.RequestVoteRequest) (any, erro
 		if err := g.protocol.vote(c.Term, candidate, c.LeadershipTransfer); err != nil {
 			return nil, fmt.Errorf("withdrawn: %w", err)
 		}
+		g.campaign.Crowd.Support(candidate)
 		v.Peers = EncodeBound(g.protocol.Bound())
 		event.Voted.Debug(g.log, zap.String("member", string(candidate)), zap.Uint64("term", c.Term))
 	}

@@ -52,7 +52,7 @@ func (g *Guard) Hear(call *raft.AppendEntriesRequest) (Answer, error) {
 }
 
 // remindRaft queues a heartbeat that the guard has answered by itself, for [Guard.serve] to pass to Raft. Raft would
-// otherwise miss its leader and campaign. It never blocks, because the caller holds the lock that serve needs.
+// otherwise miss its leader and campaign. It never blocks, since Raft may be waiting for the disk.
 func (g *Guard) remindRaft(call raft.AppendEntriesRequest) {
 	select {
 	case g.reminders <- call:

@@ -349,7 +349,7 @@ func TestRaftHearsEachThirdHeartbeat(t *testing.T) {
 			h.clock += 150
 		}
 		for after, want := range map[Instant]bool{399: false, 400: true} {
-			h.Guard.lastAck.at = h.clock - after
+			h.Guard.following.acked.at = h.clock - after
 			if got := h.hears(); got != want {
 				t.Errorf("after %d: raft hears it: %v", after, got)
 			}
@@ -368,12 +368,14 @@ func TestAcknowledgementDoesNotWaitForRaft(t *testing.T) {
 		if !h.HearNow(call) || h.promised.until != h.clock+950 {
 			t.Errorf("no acknowledgement; promised %+v", h.promised)
 		}
-		if synctest.Wait(); h.HearNow(call) {
-			t.Error("an acknowledgement has overtaken the RPC that Raft is handling")
+		synctest.Wait()
+		if !h.HearNow(call) {
+			t.Error("an acknowledgement waits for the RPC that Raft is handling")
 		}
-		free <- struct{}{}
-		if synctest.Wait(); h.asked != 2 || !h.HearNow(call) {
-			t.Errorf("Raft has got %d heartbeats, or the next is not acknowledged", h.asked)
+		close(free)
+		synctest.Wait()
+		if h.asked != 3 {
+			t.Errorf("Raft has got %d heartbeats, want both reminders too", h.asked)
 		}
 	})
 }
@@ -383,7 +385,7 @@ func TestRaftAnswersTheNextHeartbeatItself(t *testing.T) {
 		"after 0.75 T":                      func(h *ear) { h.clock += 750 },
 		"when raft stands":                  func(h *ear) { h.guarded.raft.stands = true },
 		"in a later term":                   func(h *ear) { h.guarded.raft.term = 8 },
-		"if raft has not heard this leader": func(h *ear) { h.Guard.lastAck.term = 6 },
+		"if raft has not heard this leader": func(h *ear) { h.Guard.following.acked.term = 6 },
 	}
 	for when, happens := range tests {
 		t.Run(when, func(t *testing.T) {
@@ -412,7 +414,7 @@ func TestNobodyAnswersInPlaceOfRaftAgainstTheRules(t *testing.T) {
 			_, _ = h.Hear(&raft.AppendEntriesRequest{RPCHeader: from("a", "10.0.0.1:7600"), Term: 7})
 			h.clock += 950
 			h.want(happens(h), nil)
-			h.Guard.lastAck.at = h.clock // raft has just answered: only the rules are in the way
+			h.Guard.following.acked.at = h.clock // raft has just answered: only the rules are in the way
 			if h.HearNow(&raft.AppendEntriesRequest{RPCHeader: from("a", "10.0.0.1:7600"), Term: 7}) {
 				t.Error("a heartbeat of the earlier term is answered")
 			}

@@ -3,6 +3,8 @@ package lease
 import (
 	"sync"
 	"time"
+
+	"github.com/vipd/vipd/election/internal/crowd"
 )
 
 // hedge sends a second copy of a slow request. TCP waits at least 200 ms before
@@ -14,6 +16,7 @@ import (
 // An abandoned attempt runs until its response arrives or its connection ends.
 type hedge struct {
 	after    func() time.Duration // delay before the second attempt
+	crowd    *crowd.Crowd         // lengthens that delay for requests that no lease waits for; may be nil
 	attempts sync.WaitGroup
 }
 
@@ -37,7 +40,7 @@ func hedged[R any](h *hedge, call func() (R, error)) (R, error) {
 // hedgedLate is [hedged] for a request that no lease waits for, and that may be slow for good reasons. The second attempt
 // may need a handshake, which would slow a busy host down further.
 func hedgedLate[R any](h *hedge, call func() (R, error)) (R, error) {
-	return hedgedAfter(h, 4*h.after(), call)
+	return hedgedAfter(h, 4*h.after()*h.crowd.Factor(), call)
 }
 
 func hedgedAfter[R any](h *hedge, delay time.Duration, call func() (R, error)) (R, error) {

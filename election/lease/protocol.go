@@ -66,7 +66,12 @@ type Protocol struct {
 	// not be reassigned.
 	Stored *Stored
 
+	// callerBound is the longest T that the sender of the request in Raft's hands may use; 0 if it has not said. The
+	// promise to it must cover that T.
+	callerBound atomic.Int64
+
 	timers     Mutex        // held while Raft's timeouts are changed
+	suspended  int          // the waits for a disk that keep Raft's election timeout from running; guarded by timers
 	raftDetect atomic.Int64 // a minimum for Raft's timeouts on a slow network, or 0; no lease depends on it
 
 	// mu guards all fields below. The gate is written only under it, so that a check and the deadline that follows from
@@ -112,9 +117,6 @@ type Protocol struct {
 	// forgotten extends the quarantine for votes. Other members may use a longer T than this one knows, and promises
 	// from before the start may then run until this time. It only grows.
 	forgotten Instant
-	// callerBound is the longest T that the sender of the request being answered may use; 0 if it has not said. The
-	// promise to it must cover that T.
-	callerBound time.Duration
 
 	// restored says that the disk comes from a backup and has not caught up. The member then holds no lease, and votes
 	// only for sponsor, which is empty until all voters have been asked for their logs.
@@ -312,15 +314,21 @@ func (p *Protocol) close(now Instant) {
 // promise binds this member to the leader of term before an acknowledgement is
 // sent (Rule "promise"). If it fails, the acknowledgement must not be sent.
 func (p *Protocol) promise(term uint64, leader raft.ServerID) error {
+	return p.promiseCovering(term, leader, time.Duration(p.callerBound.Load()))
+}
+
+// promiseCovering is [Protocol.promise] for a leader that may use a T of up to bound, or has not said if that is 0.
+func (p *Protocol) promiseCovering(term uint64, leader raft.ServerID, bound time.Duration) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.coverBound(bound)
 	if err := p.checkLeader(term, leader); err != nil {
 		return err
 	}
 	now := p.now()
 	// The promise covers the leader's T as well as this member's. It never ends sooner than the last one, which may
 	// have been made under a longer T.
-	until := max(now.Add(p.times.Load().promise), now.Add(promiseFor(p.callerBound)), p.promised.until)
+	until := max(now.Add(p.times.Load().promise), now.Add(promiseFor(bound)), p.promised.until)
 	if leftOut(rulePromise) {
 		until = p.promised.until
 	}

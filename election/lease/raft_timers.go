@@ -32,7 +32,7 @@ func (p *Protocol) SetRaftTimers(r *raft.Raft) error {
 		return errRaftLayout
 	}
 	p.Timers(&c)
-	c.ElectionTimeout = electionTimeout(c.HeartbeatTimeout, p.raft.Configuration())
+	c.ElectionTimeout = p.electionTimeout(c.HeartbeatTimeout)
 	if err := raft.ValidateConfig(&c); err != nil {
 		return err
 	}
@@ -43,7 +43,7 @@ func (p *Protocol) SetRaftTimers(r *raft.Raft) error {
 var errRaftLayout = errors.New("this build's version of hashicorp/raft cannot change its timeouts")
 
 // raftField returns a field of r, if it has the expected type.
-func raftField[T sync.Mutex | atomic.Value](r *raft.Raft, name string) (*T, bool) {
+func raftField[T sync.Mutex | atomic.Value | chan struct{}](r *raft.Raft, name string) (*T, bool) {
 	field := reflect.ValueOf(r).Elem().FieldByName(name)
 	if !field.IsValid() || field.Type() != reflect.TypeFor[T]() {
 		return nil, false
@@ -75,4 +75,72 @@ func (p *Protocol) Timers(c *raft.Config) {
 	c.ElectionTimeout = electionTimeout(timeout, raft.Configuration{})
 	c.LeaderLeaseTimeout = timeout
 	c.CommitTimeout = min(max(p.RaftDetect()/2, 25*time.Millisecond), 500*time.Millisecond)
+}
+
+// suspendedTimeout is an election timeout that never expires in practice.
+const suspendedTimeout = 24 * time.Hour
+
+// electionTimeout returns the election timeout that Raft should have now. The caller must hold p.timers.
+func (p *Protocol) electionTimeout(heartbeatTimeout time.Duration) time.Duration {
+	if p.suspended > 0 {
+		return suspendedTimeout
+	}
+	return electionTimeout(heartbeatTimeout, p.raft.Configuration())
+}
+
+// SuspendElectionTimeout keeps Raft from giving up an election or a transfer of the leadership, until resume is called.
+// A candidate's timeout then starts again. Neither call waits for Raft, and resume is idempotent.
+func (g *Guard) SuspendElectionTimeout() (resume func()) {
+	g.protocol.addSuspension(1)
+	var resumed atomic.Bool
+	return func() {
+		if !resumed.Swap(true) {
+			g.protocol.addSuspension(-1)
+		}
+	}
+}
+
+// addSuspension changes the number of suspensions, and tells Raft. A candidate restarts its timer when it is told of another
+// election timeout, which [raft.Raft.ReloadConfig] does only together with a lower heartbeat timeout.
+func (p *Protocol) addSuspension(n int) {
+	p.timers.Lock()
+	defer p.timers.Unlock()
+	p.suspended += n
+	r, told := p.timerSignal()
+	if r == nil {
+		return
+	}
+	c := r.ReloadableConfig()
+	c.ElectionTimeout = p.electionTimeout(c.HeartbeatTimeout)
+	_ = r.ReloadConfig(c) // it refuses only an election timeout below the heartbeat timeout
+	select {
+	case told <- struct{}{}:
+	default: // Raft has yet to take the last signal
+	}
+}
+
+// awaitTimers blocks until Raft has taken the last signal of [Protocol.addSuspension], or ending is closed. The channel
+// holds one signal, so there is room for another only then.
+func (p *Protocol) awaitTimers(ending <-chan struct{}) {
+	if r, told := p.timerSignal(); r != nil {
+		select {
+		case told <- struct{}{}:
+		case <-ending:
+		}
+	}
+}
+
+// timerSignal returns Raft, and the unexported channel that makes a follower or a candidate read its timeouts again. Both
+// are nil before Raft runs.
+func (p *Protocol) timerSignal() (*raft.Raft, chan<- struct{}) {
+	view, ok := p.raft.(*View)
+	if !ok || view.raft.Load() == nil {
+		return nil, nil
+	}
+	r := view.raft.Load()
+	told, ok := raftField[chan struct{}](r, "followerNotifyCh")
+	if !ok {
+		return nil, nil
+	}
+	return r, *told
 }

@@ -74,7 +74,7 @@ func (p *Protocol) triggerLeaderCheck(r *raft.Raft, log *zap.Logger) {
 	defer p.timers.Unlock()
 	c := r.ReloadableConfig()
 	detect := c.HeartbeatTimeout
-	c.ElectionTimeout = electionTimeout(detect, p.raft.Configuration())
+	c.ElectionTimeout = p.electionTimeout(detect)
 	for _, timeout := range []time.Duration{detect + time.Microsecond, detect} {
 		c.HeartbeatTimeout = timeout
 		if err := r.ReloadConfig(c); err != nil {

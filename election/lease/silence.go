@@ -11,13 +11,13 @@ import "errors"
 
 // silence records why a leader sends no RPCs. The protocol's mutex guards it.
 type silence struct {
-	// hanging says that a disk write hangs right now, which blocks Raft's main loop.
+	// hanging says that a disk write hangs right now, which blocks Raft's main loop, and that others should lead instead.
 	hanging bool
 	// term is the highest term in which a hung write, a fault or [Protocol.StepAside] has stopped the RPCs. It never
 	// falls, so a disk that recovers does not bring the leader back in the middle of the others' election.
 	term uint64
-	// since is when this member last abdicated, that is, gave up its lease for good. It goes on sending for 2 T,
-	// because its successor needs the last entries and the request to take over.
+	// since is when this member last abdicated, that is, gave up its lease for good, or last postponed its silence. It
+	// goes on sending for 2 T, because its successor needs the last entries and the request to take over.
 	since Instant
 }
 
@@ -25,7 +25,7 @@ var errSilent = errors.New("this leader makes way for a new term")
 
 // SetHanging sets whether a disk write is hanging. While one is, this member
 // rejects TimeoutNow. A leader also stops sending RPCs for the rest of its
-// term, so its lease expires.
+// term, so its lease expires. So set it on a leader only if other members can write.
 func (p *Protocol) SetHanging(hanging bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -38,6 +38,16 @@ func (p *Protocol) StepAside(term uint64) {
 	defer p.mu.Unlock()
 	p.silence.term = max(p.silence.term, term)
 	p.close(p.now())
+}
+
+// PostponeSilence gives the successor of this member, which has abdicated in term, another 2 T from now. A silence that has
+// begun goes on, since the others may be electing.
+func (p *Protocol) PostponeSilence(term uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.abdicated == term && !p.silent(term) {
+		p.silence.since = p.now()
+	}
 }
 
 // maySend must be called before sending an RPC as the leader of term. If it

@@ -59,6 +59,7 @@ var errNotStored = errors.New("this member cannot store the entries")
 func (g *Guard) handleSnapshot(call raft.RPC, c *raft.InstallSnapshotRequest) (any, error) {
 	view, ok := g.raft.(*View) // replica is part of the released API, and cannot get another method
 	if !ok || !view.isPast(c.LastLogIndex, c.LastLogTerm) {
+		defer g.following.store(c.Term)()
 		return g.pass(call, c)
 	}
 	if _, err := io.Copy(io.Discard, call.Reader); err != nil {

@@ -229,7 +229,7 @@ func (s *Stored) Timers(r *raft.Raft) error {
 	s.protocol.timers.Lock()
 	defer s.protocol.timers.Unlock()
 	c := r.ReloadableConfig()
-	c.ElectionTimeout = electionTimeout(c.HeartbeatTimeout, s.protocol.raft.Configuration())
+	c.ElectionTimeout = s.protocol.electionTimeout(c.HeartbeatTimeout)
 	return r.ReloadConfig(c)
 }
 

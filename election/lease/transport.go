@@ -40,8 +40,8 @@ type replica interface {
 // Guard is the transport given to Raft. It wraps the real transport and passes
 // only the RPCs that the protocol allows. The methods that enforce the rules
 // are in guard.go. The rest is in this file, campaign.go (elections), hedge.go
-// (hedged requests), snapshot.go (snapshot workarounds) and pacer.go
-// (suppressed heartbeats).
+// (hedged requests), snapshot.go (snapshot workarounds), pacer.go (suppressed
+// heartbeats), and incoming.go and slow_disk.go (requests that wait for a disk).
 type Guard struct {
 	wire     wire      // the real transport; closed by Close
 	protocol *Protocol // decides what may pass
@@ -57,14 +57,16 @@ type Guard struct {
 	// responses receives Raft's response to that RPC. One channel is enough, since there is only one RPC at a time.
 	// serial guards the field.
 	responses chan raft.RPCResponse
-	// lastAck has the term and time of the last acknowledgement by Raft itself. For a short while after that,
-	// [Guard.HearNow] may acknowledge heartbeats without Raft. serial guards it.
-	lastAck termContact
+	// following tells [Guard.HearNow] whose heartbeats it may acknowledge without Raft.
+	following following
+	// writes maps a peer's raft.ServerID to the [peerWrite] of the last request that has brought it entries.
+	writes sync.Map
 	// progress maps a peer's raft.ServerID to the uint64 index of the last entry that it has acknowledged. Raft keeps
 	// its own copy private.
 	progress sync.Map
 	// snapshots maps a peer's raft.ServerID to the [snapshotProgress] of the last snapshot that was sent to it.
 	snapshots sync.Map
+	turns     chan raft.RPC                  // the incoming RPCs, each when its turn has come; unbuffered
 	calls     chan raft.RPC                  // the RPCs that Raft may see; unbuffered
 	reminders chan raft.AppendEntriesRequest // a heartbeat that was answered without Raft, for Raft to see
 	ending    chan struct{}                  // closed by End
@@ -88,11 +90,13 @@ func NewGuard(w wire, p *Protocol, own replica, ranking Ranking, beat Beat, log 
 	g := &Guard{
 		wire: w, protocol: p, raft: own, campaign: newCampaign(p, ranking), hedge: hedgeFor(p.Detect), log: log,
 		responses: make(chan raft.RPCResponse, 1), calls: make(chan raft.RPC), ending: make(chan struct{}), done: make(chan struct{}),
-		reminders: make(chan raft.AppendEntriesRequest, 1),
+		reminders: make(chan raft.AppendEntriesRequest, 1), turns: make(chan raft.RPC),
 	}
+	g.hedge.crowd = ranking.Crowd
 	g.pacer = &pacer{
 		detect: p.Detect, now: p.now, maySend: p.maySend, raft: own, beat: beat, hedge: &g.hedge, ending: g.ending, done: g.done, wakeRaft: make(chan struct{}, 1),
 	}
+	g.workers.Go(g.takeRequests)
 	g.workers.Go(g.serve)
 	g.workers.Go(g.pacer.callAgain)
 	return g
@@ -112,7 +116,7 @@ func (g *Guard) AppendEntries(id raft.ServerID, target raft.ServerAddress, args 
 	call := func() (raft.AppendEntriesResponse, error) { return g.append(id, target, &own) }
 	switch {
 	case len(own.Entries) > 0:
-		*resp, err = call()
+		*resp, err = g.awaitStored(id, own.Term, call)
 	case IsStored(id): // heartbeat batches do not reach an object store
 		*resp, err = hedged(&g.hedge, call)
 	default:
@@ -156,21 +160,6 @@ func (g *Guard) Matched(id raft.ServerID) uint64 {
 // answered.
 func (g *Guard) Receive(command any, data io.Reader) (any, error) {
 	return g.handleSerially(raft.RPC{Command: command, Reader: data})
-}
-
-// serve handles incoming RPCs from the transport. Batched heartbeats arrive
-// through Hear instead.
-func (g *Guard) serve() {
-	for {
-		select {
-		case call := <-g.wire.Consumer():
-			answer(g, call)
-		case call := <-g.reminders:
-			_, _ = hearing(g, raft.RPC{Command: &call}) // like a duplicate whose response is lost
-		case <-g.done:
-			return
-		}
-	}
 }
 
 // pass hands an RPC to Raft and waits for the response. The caller must hold
@@ -232,9 +221,13 @@ func (g *Guard) Drain() { g.hedge.attempts.Wait() }
 // isBroken reports whether err means that the connection was closed, as happens
 // to a pooled connection when the peer restarts. Timeouts do not count.
 func isBroken(err error) bool {
-	var timeout interface{ Timeout() bool }
-	if err == nil || (errors.As(err, &timeout) && timeout.Timeout()) {
+	if err == nil || isTimeout(err) {
 		return false
 	}
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+}
+
+func isTimeout(err error) bool {
+	var timeout interface{ Timeout() bool }
+	return errors.As(err, &timeout) && timeout.Timeout()
 }

@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"reflect"
 	"strconv"
 	"sync/atomic"
 
@@ -26,6 +27,7 @@ type ownRaft interface {
 type View struct {
 	raft  atomic.Pointer[raft.Raft]           // nil until Attach
 	log   raft.LogStore                       // the log of that instance, readable before Attach
+	queue reflect.Value                       // Raft's unexported channel for [View.CallAgain], of which only the length is read; set before raft
 	known atomic.Pointer[cachedConfiguration] // the last result of Configuration; nil before the first
 }
 
@@ -40,7 +42,10 @@ type cachedConfiguration struct {
 func NewView(log raft.LogStore) *View { return &View{log: log} }
 
 // Attach connects the view to r once it has been constructed.
-func (v *View) Attach(r *raft.Raft) { v.raft.Store(r) }
+func (v *View) Attach(r *raft.Raft) {
+	v.queue = reflect.ValueOf(r).Elem().FieldByName("verifyCh")
+	v.raft.Store(r)
+}
 
 // Configuration returns the latest configuration, committed or not. The caller
 // must not modify it.
@@ -114,11 +119,15 @@ func (v *View) Leading(term uint64) bool {
 	return r != nil && r.State() == raft.Leader && r.CurrentTerm() == term
 }
 
+// maxQueuedCalls is how many requests of [View.CallAgain] may wait for Raft. Their queue has room for 64, and also takes
+// their results. If a hung write let it fill up, the goroutines that send the heartbeats would block on it.
+const maxQueuedCalls = 8
+
 // CallAgain makes Raft send each peer the next heartbeat as soon as the current
-// one returns, rather than T/10 to T/5 later. It blocks while Raft has 64 such
-// requests queued, for example because a write hangs.
+// one returns, rather than T/10 to T/5 later. It does nothing while Raft has not
+// taken the earlier such requests, for example because a write hangs.
 func (v *View) CallAgain() {
-	if r := v.raft.Load(); r != nil {
+	if r := v.raft.Load(); r != nil && v.queue.Len() < maxQueuedCalls {
 		r.VerifyLeader()
 	}
 }
@@ -154,13 +163,13 @@ func (v *View) LastEntry() (index, term uint64) {
 	return index, term
 }
 
-// isPast reports whether this member has a later snapshot than the entry, or the entry and a later one. A snapshot that
+// isPast reports whether this member has a snapshot that includes the entry, or the entry and a later one. A snapshot that
 // ends with that entry would then bring nothing new.
 func (v *View) isPast(index, term uint64) bool {
 	snapshot, snapshotTerm := v.Snapshot()
 	var e raft.Log
-	has := (snapshot == index && snapshotTerm == term) || (v.log.GetLog(index, &e) == nil && e.Term == term)
-	return snapshot > index || (has && v.LastIndex() > index)
+	isInstalled := snapshot > index || (snapshot == index && snapshotTerm == term)
+	return isInstalled || (v.LastIndex() > index && v.log.GetLog(index, &e) == nil && e.Term == term)
 }
 
 // Forget deletes the log entries up to index, which the snapshot must cover. It

@@ -51,6 +51,9 @@ func (t *Transport) TimeoutNow(_ raft.ServerID, target raft.ServerAddress, args 
 	return t.call(target, timeoutNow, args, resp)
 }
 
+// maxCrowdFactor limits how much longer many groups wait for a member that may have lost its power.
+const maxCrowdFactor = 5
+
 // call sends a request and waits for the response. An error that the peer has returned leaves the connection in step,
 // so it is reused.
 func (t *Transport) call(target raft.ServerAddress, kind byte, args, answer any) error {
@@ -58,7 +61,9 @@ func (t *Transport) call(target raft.ServerAddress, kind byte, args, answer any)
 	if err != nil {
 		return err
 	}
-	refusal, err := l.roundTrip(kind, args, nil, answer, t.timeout())
+	// A timeout costs the connection, and a member that is only slow then has another handshake to do.
+	timeout := t.timeout() * min(t.Crowd.Factor(), maxCrowdFactor)
+	refusal, err := l.roundTrip(kind, args, nil, answer, timeout)
 	if err != nil {
 		_ = l.Close()
 		return networkError(err)
@@ -75,9 +80,16 @@ func networkError(err error) error {
 		if inner, ok := errors.AsType[*net.OpError](wrapped.Cause()); ok {
 			return inner
 		}
+		if errors.Is(wrapped.Cause(), os.ErrDeadlineExceeded) {
+			return wrapped.Cause()
+		}
 	}
 	return err
 }
+
+// snapshotWrites is the time that a member gets to store a snapshot, which takes several flushes. Unlike a request with
+// entries, a repetition would send all the data again.
+const snapshotWrites = 5 * time.Second
 
 // InstallSnapshot sends a snapshot. The timeout grows with its size.
 func (t *Transport) InstallSnapshot(
@@ -89,7 +101,8 @@ func (t *Transport) InstallSnapshot(
 	}
 	defer l.Close() // the member may not have read all of the snapshot
 	const unit = 256 << 10
-	refusal, err := l.roundTrip(installSnapshot, args, data, resp, t.timeout()*time.Duration(max(1, args.Size/unit)))
+	timeout := snapshotWrites + t.timeout()*time.Duration(max(1, args.Size/unit))
+	refusal, err := l.roundTrip(installSnapshot, args, data, resp, timeout)
 	return errors.Join(err, refusal)
 }
 

@@ -10,6 +10,8 @@ import (
 	"github.com/hashicorp/go-msgpack/v2/codec"
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/election/internal/crowd"
 )
 
 // This file has the state that sending (call.go, pool.go) and receiving (serve.go) share. The transport only moves
@@ -18,6 +20,9 @@ import (
 
 // Transport is a [raft.Transport]. The caller runs [Transport.Serve].
 type Transport struct {
+	// Crowd lengthens the wait for a response on a host with many groups. It may be nil, and is set before the first RPC.
+	Crowd *crowd.Crowd
+
 	layer raft.StreamLayer // makes and accepts the connections
 	limit atomic.Int64     // the time.Duration that an RPC may take, and a wait for a connection too
 	log   *zap.Logger

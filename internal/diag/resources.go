@@ -1,10 +1,20 @@
 package diag
 
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
 // The codes about this host's disk and other resources.
 var (
 	CodeDiskTrouble = declare("disk_trouble",
-		"writes to the data directory [fail, hang or were late](design.md#disk-failures); check the disk and `dmesg`",
+		"writes to the data directory [fail, hang or were late](design.md#slow-and-failing-disks); check the disk and `dmesg`",
 		hidesSubject(CodeMemberUnhealthy))
+	CodeDiskSlow = declare("disk_slow",
+		"a member's disk is [so slow](design.md#slow-and-failing-disks) that a failover takes at least three times `detect`; the text says how long")
+	CodeLogStalled = declare("log_stalled",
+		"the disk of the leader hangs, or those of so many members that the log cannot advance; the holder keeps the VIP, but commands and failovers wait")
 	CodeDiskSpaceLow = declare("disk_space_low",
 		"the data directory's file system is almost full")
 	CodeInodesLow = declare("inodes_low",
@@ -18,6 +28,24 @@ var (
 // DiskTrouble says what is wrong with the writes of this host, self.
 func DiskTrouble(self, trouble string) Diagnostic {
 	return Diagnostic{CodeDiskTrouble, Warning, self, trouble, ""}
+}
+
+// DiskSlow says that a write of a member's log takes long, and how long a failover would take because of that.
+func DiskSlow(member string, write, failover time.Duration) Diagnostic {
+	return Diagnostic{
+		CodeDiskSlow, Warning, member,
+		fmt.Sprintf("the disk of %s is slow: a write takes %s, so a failover that needs this host takes about %s", member, write, failover),
+		"`iostat -x 1` there shows which disk is busy; put data_dir on a faster one",
+	}
+}
+
+// LogStalled says that no entry can be committed, because the disks of those members hang.
+func LogStalled(members []string) Diagnostic {
+	return Diagnostic{
+		CodeLogStalled, Warning, "",
+		"the log cannot advance, because writes hang on " + strings.Join(members, ", ") + ": commands and failovers wait, and the holder keeps the VIP",
+		"see `dmesg` and `iostat -x 1` there",
+	}
 }
 
 // DiskSpaceLow says that the file system of the data directory is almost full.

@@ -18,14 +18,16 @@ const writeInterval = time.Minute
 // DataDir returns the probe of the data directory, to which an idle member does not write. member is this host's name.
 func DataDir(member, dir string) Probe {
 	var wrote time.Time
+	timer := new(WriteTimer)
 	return Probe{
+		Timer:   timer,
 		Overdue: []Problem{{Diagnostic: diag.DataDirUnwritable(member, dir, "a write hangs"), Effect: NoVote}},
 		Run: func(context.Context) []Problem {
-			if time.Since(wrote) < writeInterval && seemsWritable(dir) {
+			if time.Since(wrote) < writeInterval && !timer.isDue() && seemsWritable(dir) {
 				return nil
 			}
 			effect := NoVote
-			err := writeTo(dir)
+			err := timer.measure(func() error { return writeTo(dir) })
 			switch {
 			case err == nil:
 				wrote = time.Now()

@@ -21,4 +21,6 @@ type Probe struct {
 	Every time.Duration
 	// Overdue is reported while a run takes longer than [Interval].
 	Overdue []Problem
+	// Timer has the speed of the disk, if the probe measures that; else nil.
+	Timer *WriteTimer
 }

@@ -27,6 +27,8 @@ type Report struct {
 	Links    map[string]Link `json:"links,omitempty"` // by member ID; an untested link is missing
 	Problems []Problem       `json:"problems,omitempty"`
 	Groups   map[string]Part `json:"groups,omitempty"` // by name; "" is the default group
+	// WriteTime is [Part.WriteTime] according to the last test write.
+	WriteTime time.Duration `json:"write_time,omitempty"`
 }
 
 // Link is the result of trying to use another voter.
@@ -65,6 +67,11 @@ type Part struct {
 	Exclusive   []string  `json:"exclusive,omitempty"` // names of the exclusive checks
 	Probed      Evidence  `json:"probed,omitempty"`    // a load balancer probes this host
 	Fencing     *Fencing  `json:"fencing,omitempty"`   // nil without a fence agent
+
+	// DiskHangs says that a write hangs right now.
+	DiskHangs bool `json:"disk_hangs,omitempty"`
+	// WriteTime is how long the last writes of the log have taken, as [SlowWrite] returns it; 0 if there were none lately.
+	WriteTime time.Duration `json:"write_time,omitempty"`
 
 	// Listing is the ID of the settings that must agree between the hosts, see package drift; "" up to 0.7.0.
 	Listing string `json:"listing,omitempty"`

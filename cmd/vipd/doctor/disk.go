@@ -34,19 +34,20 @@ func disk(_ context.Context, h *Host) ([]Finding, error) {
 			Remedy: fmt.Sprintf("`findmnt -T %s` shows whether it is read-only, and `dmesg` shows errors of the disk", hint.Quote(h.cfg.DataDir)),
 		}}, nil
 	}
-	if took <= h.detect()/10 {
+	// An election waits for four writes of two flushes each.
+	const flushes = 8
+	if flushes*took <= h.detect() {
 		return nil, nil
 	}
 	return []Finding{{
 		What: fmt.Sprintf("a synced write to %s takes %s", h.cfg.DataDir, control.Span(took)),
-		Why: fmt.Sprintf("that is more than a tenth of detect, %s: each change in the cluster may cost the holder its lease",
-			config.FormatDuration(h.detect())),
-		Remedy: "put data_dir on a faster disk: `iostat -x 1` shows which disk is busy; " + changeDetect,
+		Why: fmt.Sprintf("a failover waits for %d of them, and so takes about %s instead of %s",
+			flushes, control.Span(h.detect()+flushes*took), config.FormatDuration(h.detect())),
+		Remedy: "put data_dir on a faster disk: `iostat -x 1` shows which disk is busy",
 	}}, nil
 }
 
-// changeDetect is the alternative remedy if the network or the disk cannot be
-// improved.
+// changeDetect is the alternative remedy if the network cannot be improved.
 const changeDetect = "or raise detect with `vipd detect DURATION`"
 
 // syncedWrite returns the median time of some writes to a new file, which it removes.

@@ -139,7 +139,7 @@ func illnesses() map[string]illness {
 				}()
 			}
 		},
-		"disk: slower than a tenth of detect": func(_ *testing.T, h *Host) func() {
+		"disk: doubles the time of a failover": func(_ *testing.T, h *Host) func() {
 			h.status.Cluster.Detect = 10 // nanoseconds
 			return func() { h.status.Cluster.Detect = control.Millis(time.Minute) }
 		},

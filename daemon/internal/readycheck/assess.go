@@ -43,7 +43,8 @@ func Assess(s cluster.Status, group string, k Knowledge) Verdict {
 	holder, led := leader(s)
 	v := newView(s, group, k)
 	if !led || !holder.Able || (s.Holding != nil && !s.Holding.Held) {
-		return Verdict{State: Unknown, Reasons: []diag.Diagnostic{diag.FailoverUnverified("", "no holder is known")}, Warnings: v.copies()}
+		warnings := slices.Concat(v.slowDisks(), v.stalledLog(), v.copies())
+		return Verdict{State: Unknown, Reasons: []diag.Diagnostic{diag.FailoverUnverified("", "no holder is known")}, Warnings: warnings}
 	}
 	verdict := v.judge(v.facts.Predict())
 	if self, outdated := v.outdated(); outdated && !slices.ContainsFunc(verdict.Reasons, func(d diag.Diagnostic) bool { return d.Subject == self }) {
@@ -156,7 +157,7 @@ func (v view) warnings() (all []diag.Diagnostic) {
 			all = slices.Concat(all, v.failures(m), v.failingChecks(m))
 		}
 	}
-	return slices.Concat(all, v.itemWarnings(), v.copies(), v.severalPrimaries(), v.unfenceable())
+	return slices.Concat(all, v.slowDisks(), v.stalledLog(), v.itemWarnings(), v.copies(), v.severalPrimaries(), v.unfenceable())
 }
 
 func (v view) runs(id string) bool {

@@ -68,6 +68,7 @@ func (g *Group) verify(p *readiness.Part) {
 	cfg := g.Settings()
 	p.Store = storeLink(g.Node.Witness.Status())
 	p.DiskTrouble = g.Node.DiskFails()
+	p.DiskHangs, p.WriteTime = diskState(g.Node)
 	p.Settings = sharedSettings(cfg)
 	if segments := g.segments.Load(); segments != nil {
 		p.Segments = *segments

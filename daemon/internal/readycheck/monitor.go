@@ -184,6 +184,7 @@ func (m *Monitor) report(parts map[string]readiness.Part) readiness.Report {
 			r.Links[id] = *l.result
 		}
 	}
+	r.WriteTime = testedWriteTime(m.cfg.Probes, parts)
 	return r
 }
 

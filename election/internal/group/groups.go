@@ -23,6 +23,13 @@ func (g *Set) All() []*Group {
 	return slices.Clone(g.open)
 }
 
+// Len returns the number of groups.
+func (g *Set) Len() int {
+	g.mu.RLock()
+	defer g.mu.RUnlock()
+	return len(g.open)
+}
+
 // IsOpen reports whether a group is running on this host.
 func (g *Set) IsOpen(group cluster.Group) bool {
 	return slices.ContainsFunc(g.All(), func(m *Group) bool { return m.Info.ID == group.ID })

@@ -5,6 +5,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/crowd"
 	"github.com/vipd/vipd/store"
 )
 
@@ -12,6 +13,7 @@ import (
 type Host struct {
 	Cluster  *Group // the default group, whose log carries the cluster-wide state
 	Groups   *Set
+	Crowd    *crowd.Crowd
 	Identity *Identity
 	Restore  func() RestoreState
 
@@ -20,17 +22,21 @@ type Host struct {
 	removed atomic.Int64 // the [lease.Instant] of the last call of NoteRemoved; 0 if none
 	Leaving atomic.Bool  // see [join.Joiner.Leave]
 
-	turns chan struct{} // semaphore, see [Group.AwaitTurn]
+	turns   queue // see [Group.AwaitTurn]
+	reports queue // see [Group.AwaitReportTurn]
 }
 
 // NewHost returns the state of a host with an identity. The caller sets the default group, the identity's
 // store and the source of the restore state before any group starts.
 func NewHost(id datadir.Identity, openStore func(url string) (store.Register, error)) *Host {
+	groups := new(Set)
 	return &Host{
-		Groups:    new(Set),
+		Groups:    groups,
+		Crowd:     crowd.New(func() int { return 1 + groups.Len() }),
 		Identity:  &Identity{id: id},
 		OpenStore: openStore,
-		turns:     make(chan struct{}, maxTurns),
+		turns:     newQueue(),
+		reports:   newQueue(),
 	}
 }
 

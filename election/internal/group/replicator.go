@@ -22,13 +22,23 @@ const maxEntry = 64 << 10
 // ErrCommitTimeout says that an entry was not committed in time. It may still take effect.
 var ErrCommitTimeout = errors.New("not confirmed by a majority within " + BriefTimeout.String())
 
+// ErrNotConfirmed is [ErrCommitTimeout] after the full [CommitTimeout].
+var ErrNotConfirmed = hint.New(fmt.Sprintf("not confirmed by a majority within %s", CommitTimeout),
+	"it may still take effect; `vipd status` shows which members are unreachable or unhealthy")
+
+// ErrOwnDisk says that the leader cannot store an entry itself.
+var ErrOwnDisk = hint.New("a write to the holder's data directory hangs", "`vipd status` shows whether the other members can write")
+
+// hangPoll is how often a commit looks whether the disk hangs.
+const hangPoll = 20 * time.Millisecond
+
 // Replicator commits entries to the replicated log. Its methods fail with
 // [cluster.ErrNoLeader] on any member but the leader, except [Replicator.End],
 // which runs on every host.
 type Replicator struct {
 	group   *Group
 	ended   chan struct{}  // closed when Raft has shut down
-	late    sync.WaitGroup // commits that may outlive CommitBriefly
+	late    sync.WaitGroup // commits that may outlive CommitUnlessHung
 	applied atomic.Uint64  // the term of the last barrier that has succeeded
 }
 
@@ -56,16 +66,23 @@ func (r *Replicator) Commit(ctx context.Context, c cluster.Command) error {
 	return nil
 }
 
-// CommitBriefly is like [Replicator.Commit], but blocks for at most a second.
-// After ErrCommitTimeout, c may still take effect.
-func (r *Replicator) CommitBriefly(c cluster.Command) error {
+// CommitUnlessHung is like [Replicator.Commit], but fails with [ErrOwnDisk] once this member's own disk hangs, or it has
+// made way for that reason. c may then still take effect.
+func (r *Replicator) CommitUnlessHung(c cluster.Command) error {
+	term := r.group.Raft.CurrentTerm()
 	done := make(chan error, 1)
 	r.late.Go(func() { done <- r.Commit(context.Background(), c) })
-	select {
-	case err := <-done:
-		return err
-	case <-time.After(BriefTimeout):
-		return ErrCommitTimeout
+	poll := time.NewTicker(hangPoll)
+	defer poll.Stop()
+	for {
+		select {
+		case err := <-done:
+			return err
+		case <-poll.C:
+			if r.group.Data.Condition().Hangs || r.group.Protocol.IsSilent(term) {
+				return ErrOwnDisk
+			}
+		}
 	}
 }
 
@@ -106,8 +123,7 @@ func (r *Replicator) AwaitFuture(ctx context.Context, f raft.Future) error {
 		}
 		return err
 	case <-ctx.Done():
-		return hint.New(fmt.Sprintf("not confirmed by a majority within %s", CommitTimeout),
-			"it may still take effect; `vipd status` shows which members are unreachable or unhealthy")
+		return ErrNotConfirmed
 	}
 }
 

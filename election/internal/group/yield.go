@@ -44,42 +44,6 @@ func (g *Group) Yield(ctx context.Context, limit time.Duration) {
 	}
 }
 
-const (
-	// maxTurns is how many groups on a host may do deferrable work at once. Go's scheduler has no priorities, so the
-	// heartbeats wait for all work that has begun.
-	maxTurns = 2
-	// turnTime is how long a group that waits for a silent member or a hung disk keeps the others waiting.
-	turnTime = 250 * time.Millisecond
-)
-
-// AwaitTurn blocks until this group may do work that no VIP waits for, or ctx is done. Call end after the work.
-func (g *Group) AwaitTurn(ctx context.Context) (end func()) {
-	select {
-	case g.Host.turns <- struct{}{}:
-	case <-ctx.Done():
-		return func() {}
-	}
-	expiry := time.AfterFunc(turnTime, func() { <-g.Host.turns })
-	return func() {
-		if expiry.Stop() {
-			<-g.Host.turns
-		}
-	}
-}
-
-// AfterElections calls commit when the other groups have had the time to bind their VIPs, and this one has a turn. It
-// waits for at most 3 T, and 1.5 s.
-func (g *Group) AfterElections(ctx context.Context, commit func()) {
-	step := min(g.Detect()/5, 100*time.Millisecond)
-	ctx, cancel := context.WithTimeout(ctx, 15*step)
-	defer cancel()
-	for g.othersFailOver() && ctx.Err() == nil {
-		wait.Sleep(ctx, step)
-	}
-	defer g.AwaitTurn(ctx)()
-	commit()
-}
-
 // othersFailOver asks the candidates first. Each question takes the lock of a lease, and many groups ask at once.
 func (g *Group) othersFailOver() bool {
 	others := slices.DeleteFunc(g.Host.Logs(), func(other *Group) bool { return other == g })

@@ -38,11 +38,11 @@ func (h *History) holdAgain(ctx context.Context, term uint64) error {
 func (h *History) commitRelease(term uint64) error {
 	h.releases.attempted.Store(term)
 	if h.releases.revoked.Load() == term {
-		if err := h.replicator.CommitBriefly(cluster.Command{Fenced: h.own(), Term: term}); err != nil {
+		if err := h.replicator.CommitUnlessHung(cluster.Command{Fenced: h.own(), Term: term}); err != nil {
 			return err
 		}
 	}
-	return h.replicator.CommitBriefly(cluster.Command{Released: true, Term: term})
+	return h.replicator.CommitUnlessHung(cluster.Command{Released: true, Term: term})
 }
 
 func (h *History) own() *cluster.Holder {

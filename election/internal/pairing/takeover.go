@@ -80,6 +80,15 @@ func (p *Pairing) TakeOver(contact int64, reason string, except ...string) error
 	if err := p.checkAble(s); err != nil {
 		return err
 	}
+	// A group without VIPs has nothing that two hosts could both serve.
+	wanted := slices.DeleteFunc(p.votes(), func(c *Casting) bool { return c.hasVIPs() && slices.Contains(except, c.group.Info.Name) })
+	if !heard && p.isElecting(s, wanted) {
+		for _, c := range wanted {
+			c.allowLease()
+		}
+		p.announce()
+		return nil
+	}
 	// A takeover that needs consent is stored, but not used until the next meeting. Only a holder in the mode available
 	// goes on, since that mode puts service first.
 	keepsServing := pair.ModeOf(s.Ledger.Voter) == pair.Available && len(p.heldGroups()) > 0
@@ -100,16 +109,35 @@ func (p *Pairing) TakeOver(contact int64, reason string, except ...string) error
 		if wasRestored {
 			c.reporter.Wake()
 		}
-		// A group without VIPs has nothing that two hosts could both serve.
-		if !slices.Contains(except, c.group.Info.Name) || !c.hasVIPs() {
-			c.allowLease()
-		}
+	}
+	for _, c := range wanted {
+		c.allowLease()
 	}
 	p.campaign()
 	p.due.Send()
 	_, m, _ := n.Find(string(p.peer(s.Ledger)))
 	event.PairTookOver.Warn(n.Log, zap.String("member", m.Name), zap.String("reason", reason))
 	return nil
+}
+
+// takeoverWrites is how many writes may lie between a stored takeover and the lease: the term that it skips to, the next
+// term and the vote, and as many others that come in between.
+const takeoverWrites = 6
+
+// isElecting reports whether the elections after this host's last takeover may still be waiting for the disk in the wanted
+// groups. On a slow disk they outlast the 2 T for which unanswered probes allow a lease (Rule "lapse"). New probes then
+// only renew that permission: another takeover would start the elections again, and so would the next.
+func (p *Pairing) isElecting(s *pairState, wanted []*Casting) bool {
+	isCurrent := s.active && s.tookOver != 0 && s.tookOver == s.decided && p.lastContact(s) < s.tookOver
+	write := p.host.Cluster.Data.Speed().Slowest
+	for _, c := range wanted {
+		isUsed := c.group.Protocol.ExtendedSince(s.tookOver) && !c.holds() // the peer may have held since, in a later term
+		if isUsed || c.allowed.Load() == 0 || !c.IsKept() {
+			return false
+		}
+		write = max(write, c.group.Data.Speed().Slowest)
+	}
+	return isCurrent && p.host.Cluster.Now().Sub(s.tookOver) < takeoverWrites*write
 }
 
 // takeVotes stores a takeover above that of a ledger, and applies change with it. The takeover records where each log

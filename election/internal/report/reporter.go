@@ -217,6 +217,13 @@ func (r *Reporter) HasTurn() bool {
 	return me.Cloud.Turn
 }
 
+// IsFailing reports whether this host is unhealthy for another reason than its disk or an operator's pause.
+func (r *Reporter) IsFailing() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.condition.Fitness != lease.Ready && !r.condition.Paused
+}
+
 // Reported returns this host's current member record.
 func (r *Reporter) Reported() cluster.Member { return r.record(r.group.Restored()) }
 
@@ -319,19 +326,27 @@ func (r *Reporter) ReportLoop(ctx context.Context) {
 		if r.restoreCloud(ctx) != nil {
 			continue // there is nobody to report to
 		}
-		me := r.Reported()
-		st := r.group.Machine.State()
-		known, _ := st.Member(me.ID)
-		next := sentReport{me, known, st.Versions(), r.group.Now()}
-		if !next.needsSending(last) || !r.group.IsMember() {
+		if !r.nextReport().needsSending(last) || !r.group.IsMember() {
 			continue
 		}
-		if err := ReportCall.CallLeader(ctx, r.peers, me); err != nil {
+		end := r.group.AwaitReportTurn(ctx)
+		next := r.nextReport() // the record may have changed during the wait
+		err := ReportCall.CallLeader(ctx, r.peers, next.me)
+		end()
+		if err != nil {
 			r.group.Log.Debug("the cluster does not know this host's state yet", zap.Error(err))
 			continue
 		}
 		last = next
 	}
+}
+
+// nextReport returns the report that this host would send now.
+func (r *Reporter) nextReport() sentReport {
+	me := r.Reported()
+	st := r.group.Machine.State()
+	known, _ := st.Member(me.ID)
+	return sentReport{me, known, st.Versions(), r.group.Now()}
 }
 
 // sentReport is a record that this host sent, along with the replicated record at

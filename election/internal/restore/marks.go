@@ -129,6 +129,9 @@ type markCall struct {
 const (
 	markInterval      = time.Second // how often a host looks for progress
 	markRetryInterval = 5 * time.Second
+	maxYield          = 8 * time.Second // four writes that just do not count as hung
+	restFactor        = 4               // the marks take a fifth of the disk's time at most
+	yieldPoll         = 20 * time.Millisecond
 )
 
 // LoadMarks treats marks that it cannot read as missing. The peers then report a restore.
@@ -175,6 +178,7 @@ func (m *Marks) Keep(ctx context.Context) {
 	var calls sync.WaitGroup
 	defer calls.Wait()
 	var marked uint64
+	var restUntil time.Time
 	for next := m.host.Cluster.Now().Add(markInterval); ; {
 		select {
 		case <-m.due:
@@ -182,10 +186,13 @@ func (m *Marks) Keep(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
+		m.yieldToLogs(ctx, restUntil)
 		progress := m.progress()
 		now := m.host.Cluster.Now()
 		renew := progress != marked && now >= next && m.host.Cluster.IsMember()
-		if err := m.save(renew); err != nil {
+		err := m.save(renew)
+		took := m.host.Cluster.Now().Sub(now)
+		if err != nil {
 			m.host.Cluster.Log.Debug("cannot store the marks", zap.Error(err))
 		} else if renew {
 			marked = progress
@@ -193,6 +200,26 @@ func (m *Marks) Keep(ctx context.Context) {
 		}
 		for _, peer := range m.duePeers(now) {
 			calls.Go(func() { m.sendMark(ctx, peer) })
+		}
+		// Each entry causes a mark on every host, and each mark a write on the others. A slow disk would do little else.
+		restUntil = time.Now().Add(min(restFactor*took, maxYield))
+	}
+}
+
+// yieldToLogs waits until restUntil, and then while the file of the marks is being written, for at most maxYield in all.
+// The writes of an election follow each other with hardly a gap, and on a slow disk each mark in between would lengthen the
+// outage. A restore that has been detected does not wait.
+func (m *Marks) yieldToLogs(ctx context.Context, restUntil time.Time) {
+	ctx, cancel := context.WithTimeout(ctx, maxYield)
+	defer cancel()
+	mustYield := func() bool {
+		speed := m.host.Cluster.Data.Speed()
+		isWritten := !speed.Stalled.IsZero() || time.Since(speed.Last) < speed.Slowest/4
+		return (isWritten || time.Now().Before(restUntil)) && !m.RestoreState().Pending()
+	}
+	for mustYield() {
+		if !wait.Sleep(ctx, yieldPoll) {
+			return
 		}
 	}
 }

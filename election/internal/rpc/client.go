@@ -18,6 +18,7 @@ import (
 	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/link"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/trust"
 )
 
@@ -131,12 +132,12 @@ const CallTimeout = 2 * group.CommitTimeout
 func (c Client) CallContext(ctx context.Context, address string, r Route) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	end := func() { cancel(nil) }
-	if r.Timeout != NoTimeout {
-		timeout := CallTimeout
-		if r.Timeout == RetryTimeout {
-			timeout = group.BriefTimeout + 2*c.group.Detect()
-		}
-		limit := time.AfterFunc(timeout, func() { cancel(context.DeadlineExceeded) })
+	switch r.Timeout {
+	case NoTimeout:
+	case RetryTimeout:
+		go c.limitRetry(ctx, cancel, address, r)
+	default:
+		limit := time.AfterFunc(CallTimeout, func() { cancel(context.DeadlineExceeded) })
 		end = func() {
 			limit.Stop()
 			cancel(nil)
@@ -146,6 +147,25 @@ func (c Client) CallContext(ctx context.Context, address string, r Route) (conte
 		go c.watchLeader(ctx, cancel, address)
 	}
 	return ctx, end
+}
+
+// limitRetry cancels an RPC with [RetryTimeout] when its caller should try again. A call to the leader goes on, as long
+// as a commit may take, while that member stays in contact in the same term. It has then not lost its power and is only slow, so a
+// repetition would add another handshake and another commit to its work.
+func (c Client) limitRetry(ctx context.Context, cancel context.CancelCauseFunc, address string, r Route) {
+	defer cancel(context.DeadlineExceeded)
+	g := c.group
+	term := g.View.Term()
+	end := time.Now().Add(group.CommitTimeout)
+	isOnlySlow := func() bool {
+		heard, _ := g.Protocol.LastHeard()
+		inContact := g.View.Leading(term) || g.Now().Sub(heard) < g.Detect()
+		return r.Leader && inContact && g.View.Leader() == address && g.View.Term() == term
+	}
+	pause := group.BriefTimeout + 2*g.Detect()
+	for wait.Sleep(ctx, pause) && time.Now().Before(end) && isOnlySlow() {
+		pause = g.Detect() / 2
+	}
 }
 
 // watchLeader cancels an RPC when the leader changes, unless the new leader is

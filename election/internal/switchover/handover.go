@@ -14,7 +14,9 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/internal/rpc"
+	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // Mover performs switchovers: it moves the lease from the leader to another
@@ -25,6 +27,7 @@ type Mover struct {
 	replicator *group.Replicator
 	reporter   reporter
 	orders     haltSource
+	disk       disk
 	peers      *rpc.Peers
 	// unhealthyTerm is the term in which this member last agreed to take over while
 	// unhealthy; 0 if it was healthy then.
@@ -32,13 +35,14 @@ type Mover struct {
 }
 
 // New returns the mover of a group.
-func New(g *group.Group, replicator *group.Replicator, peers *rpc.Peers, reporter reporter, orders haltSource) *Mover {
+func New(g *group.Group, replicator *group.Replicator, peers *rpc.Peers, reporter reporter, orders haltSource, d disk) *Mover {
 	return &Mover{
 		group:      g,
 		replicator: replicator,
 		peers:      peers,
 		reporter:   reporter,
 		orders:     orders,
+		disk:       d,
 	}
 }
 
@@ -52,6 +56,14 @@ type reporter interface {
 type haltSource interface {
 	// Halt returns who has stopped the service on all hosts, or nil.
 	Halt() *cluster.Freeze
+}
+
+// disk knows whether the members can write.
+type disk interface {
+	// TestWrite fails if this member could not store a vote.
+	TestWrite(ctx context.Context) error
+	// IsReplaceable reports whether another host could take over from this leader although its disk hangs.
+	IsReplaceable() bool
 }
 
 // Move is a switchover request.
@@ -68,8 +80,8 @@ type Moved struct {
 	HookErr string `json:"hook_error,omitempty"` // error of the script that stops the service
 }
 
-// Prepare makes the successor warm up the service before this member stops it,
-// and waits for that.
+// Prepare makes the successor test its disk and warm up the service before this
+// member stops it, and waits for that.
 func (v *Mover) Prepare(ctx context.Context, to cluster.Member) error {
 	err := PrepareCall.Call(ctx, v.peers, to.Address, rpc.None{})
 	if err == nil {
@@ -116,27 +128,32 @@ func (v *Mover) SendConnections(ctx context.Context, to cluster.Member, connecti
 	return nil
 }
 
-// Intend records the reason and the initiator of the coming switchover, without
-// affecting the lease. It blocks for one commit, at most a second, and fails
-// only if this member is no longer the leader. If a hung or full disk prevents
-// the record, it logs that and returns nil so that the switchover proceeds.
+// Intend records the reason and the initiator of the coming switchover, without affecting the lease. It blocks for one
+// commit, which also shows that a quorum can write, as the successor's election needs. Without that proof it fails, since
+// nobody would hold. If only this member's own disk is full or hangs, it logs that and lets the switchover proceed.
 func (v *Mover) Intend(reason string, cause cluster.Cause) error {
 	reason = cluster.Brief(diag.WithoutHints(reason)) // a hint would be stale in the history
-	err := v.replicator.CommitBriefly(cluster.Command{Intent: &cluster.Intent{Term: v.group.Raft.CurrentTerm(), Reason: reason, Cause: cause}})
-	if err == nil || (errors.Is(err, cluster.ErrNoLeader) && !errors.Is(err, raft.ErrLeadershipTransferInProgress)) {
+	err := v.replicator.CommitUnlessHung(cluster.Command{Intent: &cluster.Intent{Term: v.group.Raft.CurrentTerm(), Reason: reason, Cause: cause}})
+	switch {
+	case err == nil, errors.Is(err, cluster.ErrNoLeader) && !errors.Is(err, raft.ErrLeadershipTransferInProgress):
 		return err
+	case errors.Is(err, group.ErrNotConfirmed), errors.Is(err, group.ErrOwnDisk) && !v.disk.IsReplaceable():
+		return errLogStalled
 	}
 	v.group.Log.Warn("cannot record the reason for the switchover; continuing", zap.String("reason", reason), zap.Error(err))
 	return nil
 }
+
+var errLogStalled = hint.New("too few members can write to their disks to elect a successor, so the holder stays",
+	"`vipd status` shows whose disk hangs")
 
 // HandOver permanently gives up the lease of term, closes the gate, and only
 // then tells the successor to take over. A term of 0 means the current one. If
 // the term has changed, it fails without giving anything up.
 //
 // It blocks until another member is the leader. It fails if Raft cannot
-// transfer the leadership or nobody takes over within 2 T; this member then
-// stops sending heartbeats, which forces an election. Either way, this member
+// transfer the leadership or nobody takes over within 2 T plus the time for the
+// writes; this member then stops sending heartbeats, which forces an election. Either way, this member
 // no longer holds the lease of that term. It also fails as soon as this member
 // leads a later one, in which the caller must serve again.
 func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) error {
@@ -147,9 +164,11 @@ func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) er
 		return fmt.Errorf("hand over to %s: the lease was of term %d, and this is term %d", to.Name, term, now)
 	}
 	v.group.StepDown(term, "switchover to "+to.Name)
+	defer v.group.Guard.SuspendElectionTimeout()() // Raft would give the transfer up after T
 	failed := v.replicator.Outcome(v.group.Raft.LeadershipTransferToServer(raft.ServerID(to.ID), raft.ServerAddress(to.Address)))
-	ctx, cancel := context.WithTimeout(ctx, 2*v.group.Detect())
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() { cancel(v.awaitTimeout(ctx, raft.ServerID(to.ID), term)) }()
 	for {
 		changed := v.group.Changed.Next()
 		if leader := v.group.Leader(); leader != v.group.Self && leader != "" {
@@ -169,6 +188,30 @@ func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) er
 			return fmt.Errorf("hand over to %s: nobody has taken over: %w", to.Name, context.Cause(ctx))
 		}
 	}
+}
+
+// handOverWrites is how many writes one after the other a switchover may wait for after the abdication: the last entry on
+// both hosts, and the term and the vote on the successor and on a voter.
+const handOverWrites = 6
+
+// awaitTimeout returns when a switchover to a member that has begun now has taken too long, or ctx is done. Its 2 T start
+// again for as long as the writes may take at the speed of the slower of the two disks, and this leader of term goes on
+// sending. That speed is looked at again and again, since a write that is under way may be the first slow one.
+func (v *Mover) awaitTimeout(ctx context.Context, to raft.ServerID, term uint64) error {
+	detect := v.group.Detect()
+	began := time.Now()
+	end := began.Add(2 * detect)
+	for time.Now().Before(end) && wait.Sleep(ctx, min(time.Until(end), detect/4)) {
+		own := v.group.Data.Speed()
+		write := min(max(own.Slowest, v.group.Guard.WriteTime(to)), own.Limit)
+		_, successor, _ := v.group.Find(string(to))
+		isHopeless := v.group.Data.Condition().Hangs || !successor.Able
+		if time.Since(began) < handOverWrites*write && !isHopeless {
+			v.group.Protocol.PostponeSilence(term)
+			end = time.Now().Add(2 * detect)
+		}
+	}
+	return context.DeadlineExceeded
 }
 
 // Move asks the leader for a switchover and blocks until another member leads.

@@ -10,7 +10,7 @@ import (
 
 func TestHandOverOfAnEarlierTermGivesNothingUp(t *testing.T) {
 	grouptest.Run(t, func(t *testing.T, l grouptest.Leader) {
-		mover := New(l.Group, l.Replicator, l.Peers, nil, nil)
+		mover := New(l.Group, l.Replicator, l.Peers, nil, nil, nil)
 		if mover.HandOver(t.Context(), cluster.Member{Name: "vm2"}, l.Group.Raft.CurrentTerm()-1) == nil {
 			t.Error("the handover has succeeded")
 		}
@@ -22,7 +22,7 @@ func TestHandOverOfAnEarlierTermGivesNothingUp(t *testing.T) {
 
 func TestConnectionsReachTheSuccessorInCallsOfLimitedSize(t *testing.T) {
 	grouptest.Run(t, func(t *testing.T, l grouptest.Leader) {
-		mover := New(l.Group, l.Replicator, l.Peers, nil, nil)
+		mover := New(l.Group, l.Replicator, l.Peers, nil, nil, nil)
 		var sizes []int
 		mover.Route(l.Router, Handlers{Inherit: func(c []cluster.Connection) { sizes = append(sizes, len(c)) }})
 		to := cluster.Member{Name: l.Group.Name, Address: l.Group.Address.String()}

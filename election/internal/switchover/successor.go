@@ -108,12 +108,12 @@ func (v *Mover) expectsSuccessor(ctx context.Context, target string) bool {
 }
 
 // callTime returns how long it may take to call those of the members that are reachable, one after the other. A call
-// takes three round trips with its handshakes, and gets twice that, but at most T.
+// takes three round trips with its handshakes, and gets twice that, but at most 2 T.
 func (v *Mover) callTime(members ...raft.ServerID) (total time.Duration) {
 	roundTrips := v.group.Protocol.Figures().RoundTrips
 	for _, id := range members {
 		if v.group.Reachable(id) {
-			total += min(6*roundTrips[id], v.group.Detect())
+			total += min(6*roundTrips[id], 2*v.group.Detect())
 		}
 	}
 	return total

@@ -74,7 +74,9 @@ func (w *Tracker) measureAfter(ctx context.Context) bool {
 	if w.group.Leader() == w.group.Self {
 		return false
 	}
+	end := w.group.AwaitTurn(ctx)
 	l, err := rpc.LeadCall.CallLeader(ctx, w.peers, rpc.None{})
+	end()
 	if err != nil || !l.Holding.Held || l.Term <= last.term {
 		return errors.Is(err, rpc.ErrLegacyPeer) // release 0.1.0 does not report how long it has held
 	}

@@ -207,9 +207,11 @@ func (w *Tracker) dropDiscardedRuns() {
 
 // reportRun converts the times of r to the leader's clock, and sends it.
 func (w *Tracker) reportRun(ctx context.Context, r downtime.Run) error {
+	end := w.group.AwaitTurn(ctx) // before the clock is read, since the wait is no part of the round trip
 	asked := time.Now()
 	clock, err := apiClock.CallLeader(ctx, w.peers, rpc.None{})
 	took := time.Since(asked)
+	end()
 	if err != nil {
 		return err
 	}

@@ -29,7 +29,7 @@ var messages = map[Type]string{ //nolint:gochecknoglobals // a constant table
 	WitnessLost:          "the witness is lost",
 	PairTookOver:         "this host takes over without the other",
 	WitnessAwaited:       "this host waits for the vote of the witness",
-	DiskHangs:            "a write to the data directory hangs; this host does not hold the VIPs until it completes",
+	DiskHangs:            "a write to the data directory hangs; this host takes over no VIP until it completes",
 	OperatorCommand:      "an operator ran a command",
 	Started:              "vipd is running",
 	UnitFailed:           "unit did not start or stop",

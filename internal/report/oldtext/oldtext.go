@@ -74,6 +74,7 @@ var reworded = map[string]event.Type{ //nolint:gochecknoglobals // a constant ta
 	"fencing a holder before":                                                                           event.Fencing,
 	"member is silent":                                                                                  event.MemberSilent,
 	"the other hosts answer: this host needs the vote of the witness no more":                           event.WitnessNotNeeded,
+	"a write to the data directory hangs; this host does not hold the VIPs until it completes":          event.DiskHangs,
 	"a write to the data directory hangs; this host does not hold the addresses until it has come back": event.DiskHangs,
 	"an operator gives an order":                                                                        event.OperatorCommand,
 }

@@ -15,6 +15,7 @@ const truthsFile = "../simulate/diagnostics_truths_test.go"
 
 // raisedBy names the codes for which that table has no cause, by the test that raises them.
 var raisedBy = map[string]string{
+	"TestLogIsStalledOnlyWithoutTheLeaderOrAQuorum":      "log_stalled",
 	"TestHostSaysWhatItWaitsFor":                         "pair_waits",
 	"TestHostWarnsIfItCouldNotTellThatItIsCutOff":        "pair_no_reference",
 	"TestRequestedFenceIsShownAndKeepsTheServiceAway":    "fence_pending",

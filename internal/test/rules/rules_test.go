@@ -34,9 +34,10 @@ var daemonLayers = [][]string{
 
 // electionLayers lists the packages in election/internal that use one another, the lowest layer first.
 var electionLayers = [][]string{
+	{"crowd"},
 	{"claimrecord", "diagnose", "eventquery", "group", "lineage"},
 	{"dirtylog", "downtime", "rpc"},
-	{"claims", "holders", "maintenance", "records", "report", "restore", "storevote", "switchover", "tenure", "timing"},
+	{"claims", "disks", "holders", "maintenance", "records", "report", "restore", "storevote", "switchover", "tenure", "timing"},
 	{"member", "pairing", "pki"},
 	{"join", "recovery"},
 	{"grouptest"},
@@ -108,11 +109,12 @@ var rules = []rule{
 		},
 	},
 	{
-		reason: "election/lease may import election/inspect, internal/diag, internal/report/event, coalesce, " +
+		reason: "election/lease may import election/inspect, election/internal/crowd, internal/diag, internal/report/event, coalesce, " +
 			"hint and nothing else of ours: whether two hosts can hold must not depend on who uses it",
 		forbids: func(importer, imported string) bool {
 			own, ours := strings.CutPrefix(imported, module)
-			return ours && within(importer, "election/lease") && !within(own, "election/inspect", "internal/diag", "internal/report/event", "coalesce", "hint")
+			allowed := []string{"election/inspect", "election/internal/crowd", "internal/diag", "internal/report/event", "coalesce", "hint"}
+			return ours && within(importer, "election/lease") && !within(own, allowed...)
 		},
 	},
 	{

@@ -1,0 +1,125 @@
+package disks
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/internal/rpc"
+	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/wait"
+)
+
+// This file decides when a member with a stalled disk makes way. A stall is a time in which writes are pending and none
+// completes, and after H it counts as a hang. A follower then refuses to take over, which costs nobody anything. A leader
+// would give up the VIPs, so it needs more:
+//
+//  1. At H/2 it asks the other voters for a test write.
+//  2. If a quorum of them completes one, it waits for another H/2, and for as long as the test has taken. Disks that share
+//     their storage stall together, and do not recover at quite the same moment.
+//  3. If its own write has still not completed, it stops sending heartbeats, and the others elect one of them.
+//
+// A leader whose service has failed skips step 2, since its clients have nothing to lose.
+
+const (
+	// pollInterval is how often a stall is looked at. Nothing is polled while writes complete in time.
+	pollInterval = 50 * time.Millisecond
+	// maxTestPause limits the pause between two tests of other disks that stall too.
+	maxTestPause = 10 * time.Second
+)
+
+// Monitor watches the disk of one group on this host.
+type Monitor struct {
+	group      *group.Group
+	peers      *rpc.Peers
+	isFailing  func() bool     // this host's service has failed, whatever its disk does
+	background *sync.WaitGroup // takes the goroutines that may hang with the disk
+
+	proven   atomic.Bool // during the present stall, a quorum without this leader has completed a test write
+	makesWay atomic.Bool // and this leader has waited for long enough since
+}
+
+// New returns the monitor of a group. The caller must call [Monitor.Apply] whenever the condition of the disk changes.
+func New(g *group.Group, peers *rpc.Peers, isFailing func() bool, background *sync.WaitGroup) *Monitor {
+	return &Monitor{group: g, peers: peers, isFailing: isFailing, background: background}
+}
+
+// Apply tells the lease protocol whether this member must make way for its disk. It may be called inside a write.
+func (m *Monitor) Apply() {
+	leads := m.group.View.Leading(m.group.View.Term())
+	m.group.Protocol.SetHanging(m.makesWay.Load() || (m.group.Data.Condition().Hangs && !leads))
+}
+
+// IsReplaceable reports whether another host could take over from this leader although its disk hangs. The peer of a pair
+// needs no other vote.
+func (m *Monitor) IsReplaceable() bool {
+	return m.proven.Load() || slices.ContainsFunc(m.group.View.Voters(), pair.IsVoter)
+}
+
+// Run watches each long stall until ctx is done.
+func (m *Monitor) Run(ctx context.Context) {
+	for {
+		select {
+		case <-m.group.Data.Late():
+			m.watch(ctx)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// watch follows the present stall until it ends.
+func (m *Monitor) watch(ctx context.Context) {
+	speed := m.group.Data.Speed()
+	if speed.Stalled.IsZero() || time.Since(speed.Stalled) < speed.Limit/2 { // the signal was for an earlier stall
+		return
+	}
+	lasts := func() bool { return m.group.Data.Speed().Stalled.Equal(speed.Stalled) }
+	stall, end := context.WithCancel(ctx)
+	var proving sync.WaitGroup
+	proving.Go(func() {
+		if m.awaitProof(stall, speed.Limit) && lasts() {
+			m.makesWay.Store(true)
+			m.Apply()
+		}
+	})
+	for wait.Sleep(ctx, pollInterval) && lasts() {
+		m.Apply() // the member may have stopped leading
+	}
+	// The proof ends first, or it could set the flags again.
+	end()
+	proving.Wait()
+	m.proven.Store(false)
+	m.makesWay.Store(false)
+	m.Apply()
+}
+
+// awaitProof runs steps 1 and 2, and reports whether they have ended before ctx. limit is H.
+func (m *Monitor) awaitProof(ctx context.Context, limit time.Duration) bool {
+	for attempt := 0; ; attempt++ {
+		asked := time.Now()
+		if m.group.Raft.State() == raft.Leader && m.othersCanWrite(ctx) {
+			m.proven.Store(true)
+			return m.awaitOwnDisk(ctx, limit/2+time.Since(asked))
+		}
+		if !wait.Sleep(ctx, wait.Backoff(attempt, limit/4, max(limit, maxTestPause))) {
+			return false
+		}
+	}
+}
+
+// awaitOwnDisk gives this host's disk the time to recover too, unless its service fails. It reports whether ctx has lasted.
+func (m *Monitor) awaitOwnDisk(ctx context.Context, grace time.Duration) bool {
+	end := time.Now().Add(grace)
+	for time.Now().Before(end) && !m.isFailing() {
+		if !wait.Sleep(ctx, min(pollInterval, time.Until(end))) {
+			return false
+		}
+	}
+	return ctx.Err() == nil
+}

@@ -1,0 +1,164 @@
+package election
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/test/tier"
+)
+
+// mustKeepLease fails if a host is without its present lease at any moment of the next d.
+func mustKeepLease(t *testing.T, h *host, d time.Duration) {
+	t.Helper()
+	term := h.node.Lease().Term
+	for began := time.Now(); time.Since(began) < d; time.Sleep(10 * time.Millisecond) {
+		if l := h.node.Lease(); !l.Held || l.Term != term {
+			t.Errorf("%s has lost its lease after %s", h.cfg.Name, time.Since(began))
+			return
+		}
+	}
+}
+
+func TestHolderKeepsItsLeaseWhileDisksStall(t *testing.T) {
+	t.Parallel()
+	for name, first := range map[string]int{"of all hosts": 0, "of the standbys": 1} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				_, hosts := form(t, 3, defaultDetect)
+				for _, h := range hosts[first:] {
+					h.drive.hang("any")
+				}
+				refused := make(chan error, 1)
+				go func() { refused <- hosts[0].node.Mover.Intend("a test", cluster.ByOperator) }()
+				mustKeepLease(t, hosts[0], 70*time.Second)
+				if <-refused == nil {
+					t.Error("a switchover may begin, although nobody could be elected")
+				}
+				// The holder's disk recovers last.
+				hosts[1].drive.repair()
+				hosts[2].drive.repair()
+				mustKeepLease(t, hosts[0], 900*time.Millisecond)
+				hosts[0].drive.repair()
+				mustKeepLease(t, hosts[0], 15*time.Second)
+				if err := hosts[0].node.Mover.Intend("a test", cluster.ByOperator); err != nil {
+					t.Errorf("the log does not advance again: %v", err)
+				}
+				haltAll(t, hosts)
+			})
+		})
+	}
+}
+
+func TestHolderIsReplacedWhenOnlyItsOwnDiskGoesOnStalling(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		_, hosts := form(t, 3, defaultDetect)
+		for _, h := range hosts {
+			h.drive.hang("any")
+		}
+		go write(hosts[0])
+		mustKeepLease(t, hosts[0], 5*time.Second)
+		hosts[1].drive.repair()
+		hosts[2].drive.repair()
+		awaitHolder(t, hosts, hosts[1:])
+		hosts[0].drive.repair()
+		haltAll(t, hosts)
+	})
+}
+
+func TestHolderKeepsItsLeaseOnSlowDisks(t *testing.T) {
+	tier.CI(t)
+	t.Parallel()
+	for _, slow := range [][]int{{0}, {1, 2}, {0, 1, 2}} {
+		for _, latency := range []time.Duration{450 * time.Millisecond, 1800 * time.Millisecond} {
+			t.Run(fmt.Sprint(slow, latency), func(t *testing.T) {
+				bubble(t, func(t *testing.T) {
+					_, hosts := form(t, 3, defaultDetect)
+					for _, i := range slow {
+						hosts[i].drive.slow(latency)
+					}
+					go func() {
+						for range 5 {
+							write(hosts[0])
+						}
+					}()
+					mustKeepLease(t, hosts[0], 30*time.Second)
+					haltAll(t, hosts)
+				})
+			})
+		}
+	}
+}
+
+func TestFailoverOnSlowDisksTakesTwelveFlushesAtMost(t *testing.T) {
+	t.Parallel()
+	for _, flush := range []time.Duration{75 * time.Millisecond, 150 * time.Millisecond, 600 * time.Millisecond} {
+		t.Run(flush.String(), func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				_, hosts := form(t, 3, defaultDetect)
+				time.Sleep(3 * time.Second)
+				hosts[1].drive.slow(2 * flush)
+				hosts[2].drive.slow(2 * flush)
+				began := time.Now()
+				if err := hosts[0].halt(); err != nil {
+					t.Fatal(err)
+				}
+				next := awaitHolder(t, hosts[1:], hosts[1:])
+				if took, bound := time.Since(began), defaultDetect+12*flush; took > bound {
+					t.Errorf("the failover took %s, want %s at most", took, bound)
+				}
+				mustKeepLease(t, next, 15*time.Second)
+				haltAll(t, hosts[1:])
+			})
+		})
+	}
+}
+
+func TestSwitchoverOnSlowDisksReachesItsTarget(t *testing.T) {
+	t.Parallel()
+	for _, slow := range [][]int{{0}, {2}, {0, 1, 2}} {
+		t.Run(fmt.Sprint(slow), func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				_, hosts := form(t, 3, defaultDetect)
+				mover := hosts[0].node.Mover
+				to, err := mover.Successor(t.Context(), "vm3", lease.Ready)
+				if err != nil {
+					t.Fatal(err)
+				}
+				for _, i := range slow {
+					hosts[i].drive.slow(1200 * time.Millisecond)
+				}
+				write(hosts[0])
+				if err := mover.HandOver(t.Context(), to, 0); err != nil {
+					t.Error(err)
+				}
+				if next := awaitHolder(t, hosts, hosts); next != hosts[2] {
+					t.Errorf("%s holds", next.cfg.Name)
+				}
+				mustKeepLease(t, hosts[2], 15*time.Second)
+				haltAll(t, hosts)
+			})
+		})
+	}
+}
+
+func TestSuccessorWhoseIdleDiskHangsFailsToPrepare(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		_, hosts := form(t, 3, defaultDetect)
+		time.Sleep(3 * time.Second)
+		to, err := hosts[0].node.Mover.Successor(t.Context(), "vm2", lease.Ready)
+		if err != nil {
+			t.Fatal(err)
+		}
+		hosts[1].drive.hang("any")
+		if hosts[0].node.Mover.Prepare(t.Context(), to) == nil {
+			t.Error("the holder would stop its service for it")
+		}
+		hosts[1].drive.repair()
+		haltAll(t, hosts)
+	})
+}
