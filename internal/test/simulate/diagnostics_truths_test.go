@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"net/netip"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // truths returns what the simulator knows about each code. Every truth is checked in every scene. A code without
@@ -303,6 +305,19 @@ func hostTruths() map[diag.Code]truth {
 			}),
 			holds: local(diag.CodeDiskTrouble),
 		},
+		diag.CodeDiskSlow: {
+			ofMember: true, lag: 2 * usualLag,
+			cause: marking(diag.CodeDiskSlow, func(s *scene, h *host) func() {
+				h.disk.setLatency(s.detect * 3 / 4)
+				stop := s.keepWriting()
+				return func() {
+					stop()
+					h.disk.setLatency(0)
+				}
+			}),
+			holds: func(s *scene, _, h *host) verdict { return judged(s.marked(diag.CodeDiskSlow, h), false) },
+		},
+		diag.CodeLogStalled: never(), // see invSlownessIsShown
 		diag.CodeRelayFailing: {
 			profile: Profile{Relay: true},
 			cause: marking(diag.CodeRelayFailing, func(s *scene, h *host) func() {
@@ -537,6 +552,21 @@ func marking(code diag.Code, c cause) cause {
 			s.mark(code, h, false)
 		}
 	}
+}
+
+// keepWriting has the holder write an entry every few seconds, until stop is called.
+func (s *scene) keepWriting() (stop func()) {
+	d := s.serving(false)
+	ctx, stop := context.WithCancel(context.Background())
+	s.running.Go(func() {
+		for wait.Sleep(ctx, 2*time.Second) {
+			_, err := d.node.CommittedStatus(ctx)
+			if ctx.Err() == nil {
+				s.must(err)
+			}
+		}
+	})
+	return stop
 }
 
 func onAll(c cause) cause {

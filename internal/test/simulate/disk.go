@@ -22,6 +22,9 @@ type disk struct {
 	mu     sync.Mutex
 	data   *data
 	faults diskFaults
+	// latency is what each write takes beside the faults, after the earlier ones: bbolt has one writer at a time.
+	latency time.Duration
+	idleAt  time.Time // when the last of those writes ends
 }
 
 // diskFaults says how the disk of a host behaves at present.
@@ -64,6 +67,24 @@ func (d *disk) set(f diskFaults) {
 		close(d.faults.hang)
 	}
 	d.faults = f
+}
+
+func (d *disk) setLatency(latency time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.latency = latency
+}
+
+// enqueue returns how long a write that begins now takes because of the latency.
+func (d *disk) enqueue() time.Duration {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.latency == 0 {
+		return 0
+	}
+	wait := max(0, time.Until(d.idleAt)) + d.latency
+	d.idleAt = time.Now().Add(wait)
+	return wait
 }
 
 func (d *disk) wipe() {
@@ -132,6 +153,9 @@ func (h *handle) write(do func(*data)) error {
 	h.mu.Unlock()
 	if faults.hang != nil && !h.process.dead.Load() {
 		<-faults.hang
+	}
+	if !h.process.dead.Load() {
+		time.Sleep(h.disk.enqueue())
 	}
 	if faults.delay > 0 && !h.process.dead.Load() {
 		time.Sleep(h.disk.random.upTo(faults.delay))

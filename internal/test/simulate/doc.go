@@ -14,6 +14,7 @@
 // backups, and another machine serves the VIPs during an outage. In the profile [Fencing] a fenced host stays off
 // until an operator repairs it. In the profile [Pairs] two hosts have a casting vote, in one of the three modes. Between
 // the rounds it stages the failures for which a mode makes a promise, and in the end the pair gets a third vote.
+// In the profile [Slowness] disks, processors and links stay slow, and staged events must cost no more than they have to.
 //
 // The rule for the service is judged from a census of what really runs on each host, in all groups (census.go).
 //

@@ -133,6 +133,15 @@ var (
 	invDetectRises   = declare("A detect that is too short for the network can be raised again", draws("detect too short"))
 )
 
+// Slowness that lasts, see slowness.go.
+var (
+	invSlowHolderStays  = declare("A holder that serves keeps its VIP while disks are slow, and while the standbys' disks or all disks stall", isSlow)
+	invHungHolderYields = declare("If only the holder's disk hangs, a host that can write takes over", isSlow, isNoPair)
+	invSlowFailover     = declare("On slow disks, a failover takes at most detect plus twelve flushes, and no second outage follows", isSlow)
+	invSlowProcedures   = declare("On slow disks, a switchover, a start of all hosts and a join finish", isSlow)
+	invSlownessIsShown  = declare("The status of each host warns of a slow disk, and of a log that cannot advance", isSlow)
+)
+
 // Majorities that lack one link or the witness.
 var (
 	invCutLinkServes     = declare("While only one link is cut, each group is served", survivesCutLink)
@@ -202,6 +211,7 @@ func hasMode(m pair.Mode) func(Profile) bool { return func(p Profile) bool { ret
 // isForecast reports whether a run compares the forecast of the next failover with what then happens.
 func isForecast(p Profile) bool { return p.Varied || p.Staged || hasPairProcedures(p) }
 
+func isSlow(p Profile) bool        { return p.Slow }
 func isPair(p Profile) bool        { return p.Pair != "" }
 func isNoPair(p Profile) bool      { return p.Pair == "" }
 func isVaried(p Profile) bool      { return p.Varied }

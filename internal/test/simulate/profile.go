@@ -53,6 +53,7 @@ type Profile struct {
 	Singleton    bool        // in the end an operator renames a group without an address, see singleton.go
 	Loss         float64     // the share of lost segments on every good link
 	Starvation   *Starvation // of every host; nil: none
+	Slow         bool        // disks, processors and links stay slow, and staged events replace the faults, see [Slowness]
 }
 
 // Everything returns a profile with all faults, drawn from seed: three or five hosts, near to each

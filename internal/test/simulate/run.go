@@ -63,6 +63,10 @@ var currentWorld atomic.Pointer[world]
 
 // play founds a cluster and runs the rounds, until an invariant fails.
 func (w *world) play(n *nemesis) {
+	if w.profile.Slow {
+		n.playSlowly()
+		return
+	}
 	if !w.formCluster() {
 		return
 	}

@@ -29,7 +29,7 @@ var (
 	detect    = flag.Duration("detect", 0, "the detect time; 0: another for each seed")
 	rule      = flag.String("rule", "",
 		`the profile that looks for what this rule prevents, or "store", "timing", "restore", "fencing", "watchdog", `+
-			`"pair", "regrouping" or "operations"; by default a mix`)
+			`"pair", "slow", "regrouping" or "operations"; by default a mix`)
 	child = flag.Uint64("child", 0, "used by the test itself: it is one of so many processes")
 )
 
@@ -134,6 +134,8 @@ func profileOf(name string, seed uint64) Profile {
 		p = Pairs(seed)
 	case name == "" && seed%16 == 15:
 		p = Pairs(seed / 16) // it goes by the lowest bits too
+	case name == "slow":
+		p = Slowness(seed)
 	case name == "regrouping":
 		p = regrouping(seed)
 	case name == "operations", name == "" && seed%8 == 6:
