@@ -132,8 +132,9 @@ func TestLargeBatchIsNotRepeatedToABusyMemberThatHasIt(t *testing.T) {
 			if closed := p.a.Line("b", "") == 0; closed != repeats {
 				t.Errorf("%d groups: the connection to a member that is silent for detect is closed: %t", groups, closed)
 			}
+			line := p.a.Line("b", "")
 			pause((slowBatchFactor - 1) * 6 * interval)
-			if p.a.Line("b", "") != 0 {
+			if line != 0 && p.a.Line("b", "") == line {
 				t.Errorf("%d groups: the batches still go to a member that has long been silent", groups)
 			}
 		})

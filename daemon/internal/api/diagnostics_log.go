@@ -20,7 +20,10 @@ const diagnosticsInterval = 2 * time.Second
 // host, so only the leader logs the state of its service and its contact with the members.
 func (h *Host) LogDiagnostics(ctx context.Context, stopping func() bool) {
 	var before []groupDiagnostic
-	for wait.Sleep(ctx, coalesce.Wait(diagnosticsInterval)) && !stopping() {
+	var took time.Duration
+	// A busy host looks less often, and leaves the CPU to the heartbeats.
+	for wait.Sleep(ctx, coalesce.Wait(max(diagnosticsInterval, restFactor*took))) && !stopping() {
+		began := time.Now()
 		var all []control.Status
 		for _, g := range h.Groups() {
 			all = append(all, g.describeNow(g.Node.Status()))
@@ -30,8 +33,12 @@ func (h *Host) LogDiagnostics(ctx context.Context, stopping func() bool) {
 		softenTransitions(before, now)
 		logChanges(h.Log, before, now)
 		before = now
+		took = min(time.Since(began), diagnosticsInterval)
 	}
 }
+
+// restFactor is the least ratio of the pause to the time that describing all groups has taken.
+const restFactor = 10
 
 // groupDiagnostic is a diagnostic and the name of the group that has it.
 type groupDiagnostic struct {

@@ -27,6 +27,10 @@ func (g *Group) reporting() feature.List {
 	return g.Features()
 }
 
+// groupsTimeout limits the wait for the leaders of several groups. An overloaded host needs the rest of the client's
+// patience to describe them all, and is then the host whose status is needed most.
+const groupsTimeout = 2 * time.Second
+
 // Status returns the group's status. The default group's includes those of all
 // named groups, which are queried concurrently.
 func (g *Group) Status(ctx context.Context) (control.Status, error) {
@@ -37,6 +41,11 @@ func (g *Group) Status(ctx context.Context) (control.Status, error) {
 		return status, nil
 	}
 	groups := g.Groups()
+	if len(groups) > 1 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, groupsTimeout)
+		defer cancel()
+	}
 	all := make([]control.Status, len(groups))
 	var wg sync.WaitGroup
 	for i, part := range groups {

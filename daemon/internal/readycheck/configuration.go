@@ -29,11 +29,19 @@ func (v view) listingOf(m cluster.Member) (_ drift.Listing, complete bool) {
 // differences compares the running hosts, in the order of their names.
 func (v view) differences() []drift.Difference {
 	var sides []drift.Side
+	ids := make(map[string]bool)
+	allComplete := true
 	for _, m := range v.Hosts() {
 		if v.runs(m.ID) {
-			listing, _ := v.listingOf(m.Member)
+			listing, complete := v.listingOf(m.Member)
 			sides = append(sides, drift.Side{Host: m.Name, Listing: listing})
+			ids[v.part(m.Member).Listing] = true
+			allComplete = allComplete && complete
 		}
+	}
+	// This runs every second for each group, and the hosts nearly always have the same listing.
+	if allComplete && len(ids) == 1 {
+		return nil
 	}
 	slices.SortFunc(sides, func(a, b drift.Side) int { return strings.Compare(a.Host, b.Host) })
 	return drift.Compare(sides)

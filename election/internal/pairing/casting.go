@@ -258,10 +258,13 @@ func (c *Casting) WhyReleased() string {
 
 // awaitsTakeover reports whether this host could hold, but not on its lapsed vote. As the leader it would keep its term
 // through the takeover, and that may be below one in which the peer has held. A peer in contact rules a takeover out,
-// and may need a leader to get its log back.
+// and may need a leader to get its log back. An election that a takeover has just begun goes on, since only its lease
+// needs new probes.
 func (c *Casting) awaitsTakeover() bool {
-	silent := c.pairing.silentFor(c.pairing.state.Load()) > c.group.Detect()*3/4
-	return silent && c.hasLapsed() && c.hasVIPs() && c.reporter.Reported().Able
+	s := c.pairing.state.Load()
+	silent := c.pairing.silentFor(s) > c.group.Detect()*3/4
+	couldHold := c.hasVIPs() && c.reporter.Reported().Able
+	return silent && c.hasLapsed() && couldHold && !c.pairing.isElecting(s, []*Casting{c})
 }
 
 // lacks reports whether the group has the voters of the pair, and this host cannot hold it alone.

@@ -121,8 +121,8 @@ func (p *Pairing) TakeOver(contact int64, reason string, except ...string) error
 }
 
 // takeoverWrites is how many writes may lie between a stored takeover and the lease: the term that it skips to, the next
-// term and the vote, and as many others that come in between.
-const takeoverWrites = 6
+// term and the vote, and plenty of others that come in between.
+const takeoverWrites = 10
 
 // isElecting reports whether the elections after this host's last takeover may still be waiting for the disk in the wanted
 // groups. On a slow disk they outlast the 2 T for which unanswered probes allow a lease (Rule "lapse"). New probes then

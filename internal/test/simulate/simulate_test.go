@@ -136,6 +136,8 @@ func profileOf(name string, seed uint64) Profile {
 		p = Pairs(seed / 16) // it goes by the lowest bits too
 	case name == "slow":
 		p = Slowness(seed)
+	case name == "" && seed%32 == 20:
+		p = Slowness(seed / 32) // it goes by the lowest bits too
 	case name == "regrouping":
 		p = regrouping(seed)
 	case name == "operations", name == "" && seed%8 == 6:
