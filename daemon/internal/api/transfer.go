@@ -23,6 +23,9 @@ import (
 // take minutes.
 const settleTimeout = 10 * time.Second
 
+// startWrites is how many writes, on either host, a new holder with fencing may wait for before it starts its service.
+const startWrites = 12
+
 // Transfer performs or schedules a switchover, and returns the outcome.
 func (g *Group) Transfer(ctx context.Context, t control.Transfer) (control.Moved, error) {
 	s := g.Node.Ask(ctx)
@@ -53,6 +56,7 @@ func (g *Group) Transfer(ctx context.Context, t control.Transfer) (control.Moved
 		return control.Moved{}, convert.WithExitCode(g.ExplainRefusal(ctx, err))
 	}
 	m := handOver{from: s.Leader.Name, to: moved.To, term: s.Term, began: began, cloudTimeout: g.cloudTimeout()}
+	m.diskTime = startWrites * g.Node.DiskSpeed().Slowest
 	answer, err := m.awaitOutcome(ctx, g.Node.AskPatiently)
 	if err == nil && moved.HookErr != "" {
 		err = &control.Error{
@@ -116,12 +120,13 @@ type handOver struct {
 	began time.Time // when the hand-over was requested
 
 	cloudTimeout time.Duration
+	diskTime     time.Duration // what slow disks add to the wait
 }
 
 // awaitOutcome polls the status until the new holder has started its service and the cloud provider has confirmed, or
-// something has failed. After [settleTimeout], which the wait for the provider extends, it returns the outcome so far.
+// something has failed. After [settleTimeout], which slow disks and the wait for the provider extend, it returns the outcome so far.
 func (h handOver) awaitOutcome(ctx context.Context, ask func(context.Context) cluster.Status) (control.Moved, error) {
-	late := time.After(settleTimeout)
+	late := time.After(settleTimeout + h.diskTime)
 	handedOver := time.Now()
 	for n := 0; ; n++ {
 		s := ask(ctx)

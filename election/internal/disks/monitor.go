@@ -19,7 +19,7 @@ import (
 // completes, and after H it counts as a hang. A follower then refuses to take over, which costs nobody anything. A leader
 // would give up the VIPs, so it needs more:
 //
-//  1. At H/2 it asks the other voters for a test write.
+//  1. At H/2, or later if its writes usually take that long, it asks the other voters for a test write.
 //  2. If a quorum of them completes one, it waits for another H/2, and for as long as the test has taken. Disks that share
 //     their storage stall together, and do not recover at quite the same moment.
 //  3. If its own write has still not completed, it stops sending heartbeats, and the others elect one of them.
@@ -83,7 +83,9 @@ func (m *Monitor) watch(ctx context.Context) {
 	stall, end := context.WithCancel(ctx)
 	var proving sync.WaitGroup
 	proving.Go(func() {
-		if m.awaitProof(stall, speed.Limit) && lasts() {
+		// On a disk that is slow anyway, a test for each write would only keep the other disks busy.
+		usual := time.Until(speed.Stalled.Add(min(speed.Typical*3/2, speed.Limit)))
+		if wait.Sleep(stall, usual) && m.awaitProof(stall, speed.Limit) && lasts() {
 			m.makesWay.Store(true)
 			m.Apply()
 		}

@@ -21,7 +21,7 @@ func (r slowRound) holder() *host { return r.holders()[0] }
 // operate runs an operator's command on a host, and waits for its result.
 func (r slowRound) operate(h *host, what string, command func(context.Context, *vipd) error) error {
 	d := r.world.await(func() *vipd { return r.daemonOf(h) })
-	ctx, cancel := context.WithTimeout(context.Background(), r.commandTimeout())
+	ctx, cancel := context.WithTimeout(context.Background(), r.commandTimeout()+r.patience())
 	defer cancel()
 	r.timeline.add(h.name, "operator: %s", what)
 	err := command(ctx, d)
