@@ -74,7 +74,7 @@ func (n *Node) assemble(cfg Config) {
 		ID: string(g.Self), Name: cfg.Name, Address: cfg.Address.String(), Version: cfg.Version, Witness: cfg.Witness,
 	})
 	n.store.OnFull(n.reporter.ApplyFitness)
-	n.disks = disks.New(g, n.peers, n.reporter.IsFailing, &n.background)
+	n.disks = disks.New(g, n.peers, &n.background)
 	n.orders = maintenance.New(g, n.replicator, n.peers, cfg.Version)
 	n.checker = restore.NewChecker(g, n.peers, h.marks, n.reporter)
 

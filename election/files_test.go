@@ -27,7 +27,7 @@ const (
 const calmTime = 10 * time.Second
 
 // hangTime is H of docs/design.md: how long a write may take.
-func hangTime(detect time.Duration) time.Duration { return max(detect, 2*time.Second) }
+func hangTime(detect time.Duration) time.Duration { return max(detect, 4*time.Second) }
 
 // votes writes a vote for the member at an address, as raft does.
 func votes(s *datadir.Store, term uint64, address string) error {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/internal/pairing"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/test/tier"
@@ -310,7 +309,7 @@ func TestASoleMemberGoesOnWhileItsDiskHangs(t *testing.T) {
 // step may wait for the disk for ever, or systemd could not start the daemon again.
 func TestAMemberIsStoppedWhileItsDiskHangs(t *testing.T) {
 	t.Parallel()
-	for _, after := range []time.Duration{100 * time.Millisecond, 3 * time.Second} { // before and after the hang is noticed
+	for _, after := range []time.Duration{100 * time.Millisecond, 6 * time.Second} { // before and after the hang is noticed
 		bubble(t, func(t *testing.T) {
 			_, hosts := form(t, 3, defaultDetect)
 			old := hosts[0]
@@ -374,7 +373,7 @@ func TestAHandOverDoesNotWaitForADiskThatHangs(t *testing.T) {
 		if err := old.node.Mover.HandOver(t.Context(), to, 0); err == nil && old.node.Status().Leader.Name == "vm1" {
 			t.Error("handed over to nobody")
 		}
-		if took, bound := time.Since(began), group.BriefTimeout+2*defaultDetect+time.Second; took > bound {
+		if took, bound := time.Since(began), hangTime(defaultDetect)+2*defaultDetect+time.Second; took > bound {
 			t.Errorf("it took %s, want %s at most", took, bound)
 		}
 		awaitHolder(t, hosts, hosts[1:])

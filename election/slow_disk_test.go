@@ -60,10 +60,26 @@ func TestHolderIsReplacedWhenOnlyItsOwnDiskGoesOnStalling(t *testing.T) {
 			h.drive.hang("any")
 		}
 		go write(hosts[0])
-		mustKeepLease(t, hosts[0], 5*time.Second)
+		mustKeepLease(t, hosts[0], 10*time.Second)
 		hosts[1].drive.repair()
 		hosts[2].drive.repair()
 		awaitHolder(t, hosts, hosts[1:])
+		hosts[0].drive.repair()
+		haltAll(t, hosts)
+	})
+}
+
+func TestHolderWhoseServiceHasFailedWaitsASecondForItsDisk(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		_, hosts := form(t, 3, defaultDetect)
+		hosts[0].drive.hang("any")
+		began := time.Now()
+		hosts[0].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "a check fails", Checks: []cluster.Check{{Name: "web"}}})
+		awaitHolder(t, hosts, hosts[1:])
+		if took, bound := time.Since(began), time.Second+2*defaultDetect; took > bound {
+			t.Errorf("another host holds after %s, want %s at most", took, bound)
+		}
 		hosts[0].drive.repair()
 		haltAll(t, hosts)
 	})
@@ -73,7 +89,7 @@ func TestHolderKeepsItsLeaseOnSlowDisks(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
 	for _, slow := range [][]int{{0}, {1, 2}, {0, 1, 2}} {
-		for _, latency := range []time.Duration{450 * time.Millisecond, 1800 * time.Millisecond} {
+		for _, latency := range []time.Duration{450 * time.Millisecond, 3 * time.Second} {
 			t.Run(fmt.Sprint(slow, latency), func(t *testing.T) {
 				bubble(t, func(t *testing.T) {
 					_, hosts := form(t, 3, defaultDetect)

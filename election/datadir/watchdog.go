@@ -16,9 +16,12 @@ import (
 // recoveryPeriod is how long after a hang the disk is considered healthy again.
 const recoveryPeriod = 10 * time.Second
 
-// hangLimit returns the stall after which a write counts as hung. It is long enough for the three flushes of a write that
-// grows the file on a slow disk, and at least the failure detection timeout.
-func hangLimit(detect time.Duration) time.Duration { return max(detect, 2*time.Second) }
+// hangLimit returns the stall after which a write counts as hung. It is at least the failure detection timeout, and covers a
+// write that grows the file on a slow disk: with the journal of ext4, that takes five flushes of up to 600 ms.
+func hangLimit(detect time.Duration) time.Duration { return max(detect, 4*time.Second) }
+
+// urgentLimit replaces the limit while clients wait for a switchover, see [Store.SetUrgent].
+const urgentLimit = time.Second
 
 // Condition says whether disk writes complete in time. The zero value means
 // healthy.
@@ -46,13 +49,14 @@ type Speed struct {
 // watchdog detects hung writes. It costs nothing while the disk is idle, and so
 // cannot detect that an idle disk hangs.
 type watchdog struct {
-	limit    time.Duration   // after which a write counts as hung; guarded by lock
+	patience time.Duration   // the result of hangLimit; guarded by lock
 	onChange func(Condition) // called for each change, in order; must not block
 	late     chan struct{}   // gets a token while a stall has lasted for half the limit; buffered
 
 	// A channel used as the lock for the fields below. A sync.Mutex would stop
 	// virtual time (testing/synctest) while [watchdog.onChange] waits.
 	lock      chan struct{}
+	urgent    bool             // see [Store.SetUrgent]
 	pending   int              // writes that have begun and not completed
 	stalled   time.Time        // see [Speed.Stalled]
 	recent    [3]time.Duration // the stalls that the last writes have ended, in no order
@@ -65,7 +69,7 @@ type watchdog struct {
 }
 
 func newWatchdog(limit time.Duration, tell func(Condition)) *watchdog {
-	w := &watchdog{limit: limit, onChange: tell, late: make(chan struct{}, 1), lock: make(chan struct{}, 1)}
+	w := &watchdog{patience: limit, onChange: tell, late: make(chan struct{}, 1), lock: make(chan struct{}, 1)}
 	w.timer = time.AfterFunc(time.Hour, w.check)
 	w.timer.Stop()
 	return w
@@ -91,7 +95,7 @@ func (w *watchdog) finish(began time.Time) {
 	defer func() { <-w.lock }()
 	now := time.Now()
 	stall := now.Sub(w.stalled)
-	if stall >= w.limit {
+	if stall >= w.limit() {
 		w.ended = now
 		w.took = stall
 	}
@@ -107,16 +111,29 @@ func (w *watchdog) finish(began time.Time) {
 	w.update(now)
 }
 
+// limit returns the stall after which a write counts as hung now. The caller must hold the lock.
+func (w *watchdog) limit() time.Duration {
+	if !w.urgent {
+		return w.patience
+	}
+	return min(max(urgentLimit, 3*w.typical()), w.patience)
+}
+
+// typical is [Speed.Typical]. The caller must hold the lock.
+func (w *watchdog) typical() time.Duration {
+	sorted := w.recent
+	slices.Sort(sorted[:])
+	return sorted[len(sorted)/2]
+}
+
 func (w *watchdog) speed() Speed {
 	w.lock <- struct{}{}
 	defer func() { <-w.lock }()
-	sorted := w.recent
-	slices.Sort(sorted[:])
-	slowest := sorted[len(sorted)-1]
+	slowest := slices.Max(w.recent[:])
 	if w.pending > 0 {
 		slowest = max(slowest, time.Since(w.stalled))
 	}
-	return Speed{Stalled: w.stalled, Limit: w.limit, Slowest: min(slowest, w.limit), Typical: sorted[len(sorted)/2], Last: w.completed}
+	return Speed{Stalled: w.stalled, Limit: w.limit(), Slowest: min(slowest, w.limit()), Typical: w.typical(), Last: w.completed}
 }
 
 // check runs when the timer fires.
@@ -157,7 +174,7 @@ func (w *watchdog) update(now time.Time) {
 // signalIfLate signals a stall that has lasted for half the limit. It returns the time until the timer must fire, which is
 // next unless the signal is due before that. The caller must hold the lock.
 func (w *watchdog) signalIfLate(now time.Time, next time.Duration) time.Duration {
-	if rest := w.stalled.Add(w.limit / 2).Sub(now); rest > 0 {
+	if rest := w.stalled.Add(w.limit() / 2).Sub(now); rest > 0 {
 		return min(next, rest)
 	}
 	select {
@@ -171,7 +188,7 @@ func (w *watchdog) signalIfLate(now time.Time, next time.Duration) time.Duration
 // its own, or 0 if only a write can change it.
 func (w *watchdog) condition(now time.Time) (c Condition, next time.Duration) {
 	if w.pending > 0 {
-		next = w.stalled.Add(w.limit).Sub(now)
+		next = w.stalled.Add(w.limit()).Sub(now)
 		if next <= 0 {
 			return Condition{true, "data directory: a write hangs since " + w.stalled.Format(time.TimeOnly)}, 0
 		}
@@ -191,5 +208,20 @@ func (s *Store) SetDetect(detect time.Duration) {
 	w := s.health.watchdog
 	w.lock <- struct{}{}
 	defer func() { <-w.lock }()
-	w.limit = hangLimit(detect)
+	w.patience = hangLimit(detect)
+}
+
+// SetUrgent says whether this host holds although its service has failed. Clients then lose by waiting for the disk, and
+// have nothing to lose by a failover. So a write counts as hung after a second, or three times the usual if that is longer.
+func (s *Store) SetUrgent(urgent bool) {
+	if s.health == nil {
+		return
+	}
+	w := s.health.watchdog
+	w.lock <- struct{}{}
+	defer func() { <-w.lock }()
+	if w.urgent != urgent {
+		w.urgent = urgent
+		w.update(time.Now())
+	}
 }

@@ -24,20 +24,20 @@ import (
 //     their storage stall together, and do not recover at quite the same moment.
 //  3. If its own write has still not completed, it stops sending heartbeats, and the others elect one of them.
 //
-// A leader whose service has failed skips step 2, since its clients have nothing to lose.
+// H is shorter while the leader's service has failed, and can so change during a stall.
 
 const (
 	// pollInterval is how often a stall is looked at. Nothing is polled while writes complete in time.
 	pollInterval = 50 * time.Millisecond
-	// maxTestPause limits the pause between two tests of other disks that stall too.
-	maxTestPause = 10 * time.Second
+	// The pause between two tests of other disks that stall too grows from the first to the second.
+	firstTestPause = 500 * time.Millisecond
+	maxTestPause   = 10 * time.Second
 )
 
 // Monitor watches the disk of one group on this host.
 type Monitor struct {
 	group      *group.Group
 	peers      *rpc.Peers
-	isFailing  func() bool     // this host's service has failed, whatever its disk does
 	background *sync.WaitGroup // takes the goroutines that may hang with the disk
 
 	proven   atomic.Bool // during the present stall, a quorum without this leader has completed a test write
@@ -45,8 +45,8 @@ type Monitor struct {
 }
 
 // New returns the monitor of a group. The caller must call [Monitor.Apply] whenever the condition of the disk changes.
-func New(g *group.Group, peers *rpc.Peers, isFailing func() bool, background *sync.WaitGroup) *Monitor {
-	return &Monitor{group: g, peers: peers, isFailing: isFailing, background: background}
+func New(g *group.Group, peers *rpc.Peers, background *sync.WaitGroup) *Monitor {
+	return &Monitor{group: g, peers: peers, background: background}
 }
 
 // Apply tells the lease protocol whether this member must make way for its disk. It may be called inside a write.
@@ -85,7 +85,7 @@ func (m *Monitor) watch(ctx context.Context) {
 	proving.Go(func() {
 		// On a disk that is slow anyway, a test for each write would only keep the other disks busy.
 		usual := time.Until(speed.Stalled.Add(min(speed.Typical*3/2, speed.Limit)))
-		if wait.Sleep(stall, usual) && m.awaitProof(stall, speed.Limit) && lasts() {
+		if wait.Sleep(stall, usual) && m.awaitProof(stall) && lasts() {
 			m.makesWay.Store(true)
 			m.Apply()
 		}
@@ -101,27 +101,31 @@ func (m *Monitor) watch(ctx context.Context) {
 	m.Apply()
 }
 
-// awaitProof runs steps 1 and 2, and reports whether they have ended before ctx. limit is H.
-func (m *Monitor) awaitProof(ctx context.Context, limit time.Duration) bool {
+// awaitProof runs steps 1 and 2, and reports whether they have ended before ctx.
+func (m *Monitor) awaitProof(ctx context.Context) bool {
 	for attempt := 0; ; attempt++ {
 		asked := time.Now()
 		if m.group.Raft.State() == raft.Leader && m.othersCanWrite(ctx) {
 			m.proven.Store(true)
-			return m.awaitOwnDisk(ctx, limit/2+time.Since(asked))
+			return m.awaitOwnDisk(ctx, time.Since(asked))
 		}
-		if !wait.Sleep(ctx, wait.Backoff(attempt, limit/4, max(limit, maxTestPause))) {
+		if !wait.Sleep(ctx, wait.Backoff(attempt, firstTestPause, maxTestPause)) {
 			return false
 		}
 	}
 }
 
-// awaitOwnDisk gives this host's disk the time to recover too, unless its service fails. It reports whether ctx has lasted.
-func (m *Monitor) awaitOwnDisk(ctx context.Context, grace time.Duration) bool {
-	end := time.Now().Add(grace)
-	for time.Now().Before(end) && !m.isFailing() {
-		if !wait.Sleep(ctx, min(pollInterval, time.Until(end))) {
+// awaitOwnDisk gives this host's disk the time to recover too, after a test that has just taken so long. It reports whether
+// ctx has lasted.
+func (m *Monitor) awaitOwnDisk(ctx context.Context, test time.Duration) bool {
+	proven := time.Now()
+	for {
+		rest := m.group.Data.Speed().Limit/2 + test - time.Since(proven)
+		if rest <= 0 {
+			return ctx.Err() == nil
+		}
+		if !wait.Sleep(ctx, min(pollInterval, rest)) {
 			return false
 		}
 	}
-	return ctx.Err() == nil
 }

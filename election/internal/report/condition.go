@@ -2,6 +2,7 @@ package report
 
 import (
 	"reflect"
+	"slices"
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
@@ -45,3 +46,9 @@ func (c Condition) Of(m cluster.Member) cluster.Member {
 
 // Equal reports whether c and o are identical.
 func (c Condition) Equal(o Condition) bool { return reflect.DeepEqual(c, o) }
+
+// isFailing reports whether the service or a check has made this host unhealthy, and no operator's order.
+func (c Condition) isFailing() bool {
+	checkFails := slices.ContainsFunc(c.Checks, func(check cluster.Check) bool { return !check.Healthy && check.Weight == 0 })
+	return c.Fitness != lease.Ready && (c.ServiceFailed || checkFails)
+}

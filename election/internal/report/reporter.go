@@ -114,6 +114,7 @@ func (r *Reporter) SetCondition(c Condition) {
 	}
 	r.condition = c
 	r.mu.Unlock()
+	r.store.SetUrgent(c.isFailing() && r.group.View.Leading(r.group.View.Term()))
 	r.ApplyFitness()
 }
 
@@ -215,13 +216,6 @@ func (r *Reporter) KnowsCloud() bool {
 func (r *Reporter) HasTurn() bool {
 	me, _ := r.group.Machine.State().Member(string(r.group.Self))
 	return me.Cloud.Turn
-}
-
-// IsFailing reports whether this host is unhealthy for another reason than its disk or an operator's pause.
-func (r *Reporter) IsFailing() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.condition.Fitness != lease.Ready && !r.condition.Paused
 }
 
 // Reported returns this host's current member record.

@@ -129,7 +129,7 @@ type markCall struct {
 const (
 	markInterval      = time.Second // how often a host looks for progress
 	markRetryInterval = 5 * time.Second
-	maxYield          = 8 * time.Second // four writes that just do not count as hung
+	maxYield          = 8 * time.Second // longer than an election with flushes of 600 ms
 	restFactor        = 4               // the marks take a fifth of the disk's time at most
 	yieldPoll         = 20 * time.Millisecond
 )

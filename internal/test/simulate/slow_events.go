@@ -13,7 +13,7 @@ import (
 // and its operator may see while disks, processors and links are slow.
 
 // hangLimit is H of docs/design.md.
-func (r slowRound) hangLimit() time.Duration { return max(r.detect, 2*time.Second) }
+func (r slowRound) hangLimit() time.Duration { return max(r.detect, 4*time.Second) }
 
 // holder returns the host that serves the default group.
 func (r slowRound) holder() *host { return r.holders()[0] }
