@@ -34,3 +34,27 @@ func TestAFreshBallotSaysNotFoundInTheWordsThatRaftExpects(t *testing.T) {
 		}
 	}
 }
+
+// countedStore counts the numbers that are written.
+type countedStore struct {
+	raft.StableStore
+	writes int
+}
+
+func (s *countedStore) SetUint64(key []byte, value uint64) error {
+	s.writes++
+	return s.StableStore.SetUint64(key, value)
+}
+
+func TestBallotWritesEachTermOnce(t *testing.T) {
+	store := &countedStore{StableStore: raft.NewInmemStore()}
+	b := &Ballot{StableStore: store}
+	for _, term := range []uint64{7, 7, 8, 8} {
+		if err := b.SetUint64([]byte(currentTerm), term); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if term, err := b.GetUint64([]byte(currentTerm)); term != 8 || store.writes != 2 {
+		t.Errorf("the term is %d after %d writes: %v", term, store.writes, err)
+	}
+}

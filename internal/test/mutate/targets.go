@@ -53,7 +53,7 @@ var leaseTargets = []target{
 		},
 		tests: []string{
 			"protocol_test.go", "stored_test.go", "guard_test.go", "heartbeat_test.go", "view_test.go",
-			"restart_test.go", "property_test.go", "report_test.go",
+			"restart_test.go", "property_test.go", "report_test.go", "incoming_test.go",
 		},
 		functions: []string{
 			"NewProtocol", "Acknowledged", "extend", "voters", "majority", "open", "fault", "promise", "mayFollow", "checkLeader", "mayVote", "vote", "recordCandidacy",
@@ -61,7 +61,7 @@ var leaseTargets = []target{
 			"acceptTimeoutNow", "checkMayTakeOver", "SetFitness", "Current",
 			"handleAppend", "handleVote", "eligible", "handleTimeoutNow", "checkResponse", "append", "TimeoutNow",
 			"handleSerially", "Hear", "HearNow", "recordResponse", "Speak", "Answered", "Configuration", "decodeBound", "learnBound", "SetRestored",
-			"mayCount", "coverBound", "checkForgotten", "Suspend", "ResumeProtocol", "carried",
+			"mayCount", "coverBound", "checkForgotten", "Suspend", "ResumeProtocol", "carried", "promiseCovering",
 		},
 	},
 	{
