@@ -76,7 +76,7 @@ func TestHeartbeatWaitsForAnyOtherRequestOfAnUnknownLeader(t *testing.T) {
 					t.Error("it is acknowledged")
 				}
 				g.raft.term = 0
-				if g.HearNow(heartbeatIn(0)) {
+				if g.HearNow(new(raft.AppendEntriesRequest)) {
 					t.Error("a heartbeat without a term is acknowledged")
 				}
 			})
