@@ -84,7 +84,7 @@ func (m *Manager) isFrozen(ctx context.Context, u *unit, span time.Duration) boo
 	if len(known.groups) == 0 || time.Since(known.groupsRead) > groupsLifetime {
 		known.groups = m.readGroups(ctx, u, known.groups)
 	}
-	return m.host.IsFrozen(ctx, known.groups, s.Liveness, span)
+	return m.host.IsFrozen(ctx, known.groups, span)
 }
 
 // readGroups renews the control groups of u. It returns the old ones if systemd does not answer at once.

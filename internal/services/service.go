@@ -152,7 +152,7 @@ type Systemd interface {
 	Start(ctx context.Context, unit string) error
 	Stop(ctx context.Context, unit string, spare ...string) error
 	ControlGroups(ctx context.Context, unit string) ([]string, error)
-	IsFrozen(ctx context.Context, groups []string, at netip.AddrPort, span time.Duration) bool
+	IsFrozen(ctx context.Context, groups []string, span time.Duration) bool
 	Traffic(ports []uint16) (sockets.Traffic, error)
 	Kill(ctx context.Context, unit string) error
 	Inspect(ctx context.Context, unit string) (systemd.Definition, error)

@@ -12,7 +12,10 @@ import (
 // This file proposes a value for the key liveness when a host is set up: the address at which a unit serves its
 // clients. It also names the resulting check.
 
-var webServer = regexp.MustCompile(`^(apache2|caddy|haproxy|httpd|lighttpd|nginx|varnish)[@.]`)
+var webServer = regexp.MustCompile(`^(apache2|caddy|haproxy|httpd|lighttpd|nginx|tomcat\d*|varnish)[@.]`)
+
+// IsWebServer reports whether a unit has the name of a well-known web server or proxy.
+func IsWebServer(unit string) bool { return webServer.MatchString(unit) }
 
 // Find returns the key liveness for a running unit, or the zero value. Only a web server or proxy gets one, since
 // another program, such as a database, may lose more by a kill than its clients gain.
@@ -29,7 +32,7 @@ func Find(unit string, listeners []sockets.Listener, vip netip.Addr) netip.AddrP
 			return at
 		}
 	}
-	if webServer.MatchString(unit) && len(targets) > 0 {
+	if IsWebServer(unit) && len(targets) > 0 {
 		return targets[0]
 	}
 	return netip.AddrPort{}

@@ -8,13 +8,11 @@ import (
 	"strings"
 )
 
-// This file reads from /proc and the cgroup file system which processes of a unit are not allowed to run. Only the
-// workers count: in a server such as nginx, the parent only supervises, and keeps running while no client is served.
+// This file reads from /proc and the cgroup file system which processes of a unit are not allowed to run.
 
 // process is what the kernel says about one process of a unit (proc_pid_status(5), cgroups(7)).
 type process struct {
-	parent   string // its ID
-	stopped  bool   // by a signal, a debugger or the freezer
+	stopped  bool   // by a signal or the freezer
 	switches uint64 // how often its main thread has left the CPU; constant while it does not run
 }
 
@@ -28,25 +26,6 @@ func (all processes) anyRuns() bool {
 		}
 	}
 	return false
-}
-
-// stoppedWorkers returns the workers, which are the processes without a child, if all of them are stopped.
-func (all processes) stoppedWorkers() processes {
-	parents := make(map[string]bool)
-	for _, p := range all {
-		parents[p.parent] = true
-	}
-	workers := make(processes)
-	for id, p := range all {
-		switch {
-		case parents[id]:
-		case !p.stopped:
-			return nil
-		default:
-			workers[id] = p
-		}
-	}
-	return workers
 }
 
 // processesIn reads the processes of some control groups, and of those below them.
@@ -89,7 +68,7 @@ func (all processes) addGroup(dir string) {
 	}
 }
 
-// readProcess returns a running process without a parent if its status cannot be read.
+// readProcess returns a running process if its status cannot be read.
 func readProcess(id string) (p process) {
 	status, _ := os.ReadFile("/proc/" + id + "/status")
 	for line := range strings.Lines(string(status)) {
@@ -97,9 +76,8 @@ func readProcess(id string) (p process) {
 		value = strings.TrimSpace(value)
 		switch key {
 		case "State":
-			p.stopped = strings.HasPrefix(value, "T") || strings.HasPrefix(value, "t")
-		case "PPid":
-			p.parent = value
+			// "t" is the stop of a traced process. An operator is then at work, with a debugger or gcore.
+			p.stopped = strings.HasPrefix(value, "T")
 		case "voluntary_ctxt_switches", "nonvoluntary_ctxt_switches":
 			count, _ := strconv.ParseUint(value, 10, 64) // the kernel writes a number
 			p.switches += count

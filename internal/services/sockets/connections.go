@@ -21,8 +21,6 @@ type Traffic struct {
 	Wait time.Duration
 	// Port is the one at which that client waits.
 	Port uint16
-	// Sends says that the server has sent data to a client within the last second.
-	Sends bool
 }
 
 // TrafficAt examines the TCP connections to some ports of the calling thread's network namespace. Its cost grows with
@@ -48,7 +46,6 @@ func TrafficAt(ports []uint16) (t Traffic, err error) {
 // The attribute INET_DIAG_INFO, and the layout of the struct tcp_info in it (linux/tcp.h).
 const (
 	infoAttribute   = 2
-	lastSentAt      = 44
 	lastReceivedAt  = 52
 	bytesAckedAt    = 120
 	bytesReceivedAt = 128
@@ -72,9 +69,6 @@ func (t *Traffic) add(m []byte) {
 		if (queued || ignored) && !answered && wait > t.Wait {
 			t.Wait = wait
 			t.Port = binary.BigEndian.Uint16(m[portAt:])
-		}
-		if answered && milliseconds(info[lastSentAt:]) < time.Second {
-			t.Sends = true
 		}
 	}
 }

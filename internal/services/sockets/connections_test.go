@@ -50,7 +50,7 @@ func TestTrafficCountsOnlyClientsThatTheServerIgnores(t *testing.T) {
 			time.Sleep(pause)
 			got, err := TrafficAt([]uint16{port})
 			must(err)
-			if waits := got.Wait > pause/2 && got.Port == port; waits != c.waits || got.Sends {
+			if waits := got.Wait > pause/2 && got.Port == port; waits != c.waits {
 				t.Errorf("got %+v", got)
 			}
 			if other, _ := TrafficAt([]uint16{1}); other != (Traffic{}) {

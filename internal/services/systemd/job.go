@@ -156,6 +156,7 @@ func (c *conn) stop(ctx context.Context, unit string) error {
 		case result != "" && !wait.Sleep(ctx, reconnectDelay): // somebody starts it again
 			return ctx.Err()
 		}
+		c.thaw(ctx, unit)
 		result, err = c.runJob(ctx, "StopUnit", unit)
 		if isDenial(err) && s.Job == "stop" { // as for a part, which stops with its unit
 			result = "done"

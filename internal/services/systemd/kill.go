@@ -2,7 +2,6 @@ package systemd
 
 import (
 	"context"
-	"net/netip"
 	"path"
 	"time"
 
@@ -34,8 +33,8 @@ func (Host) ControlGroups(ctx context.Context, unit string) (groups []string, er
 }
 
 // IsFrozen is [liveness.IsFrozen].
-func (Host) IsFrozen(ctx context.Context, groups []string, at netip.AddrPort, span time.Duration) bool {
-	return liveness.IsFrozen(ctx, groups, at, span)
+func (Host) IsFrozen(ctx context.Context, groups []string, span time.Duration) bool {
+	return liveness.IsFrozen(ctx, groups, span)
 }
 
 // Traffic is [sockets.TrafficAt].
@@ -45,6 +44,7 @@ func (Host) Traffic(ports []uint16) (sockets.Traffic, error) { return sockets.Tr
 // failed stop.
 func (Host) Kill(ctx context.Context, unit string) error {
 	return explainDenial(unit, retry(ctx, func(c *conn) error {
+		c.thaw(ctx, unit)
 		before, err := c.ownState(ctx, unit)
 		if err != nil {
 			return err
@@ -60,4 +60,14 @@ func (Host) Kill(ctx context.Context, unit string) error {
 		}
 		return ctx.Err()
 	}))
+}
+
+// thaw undoes `systemctl freeze`. It precedes a kill and a stop: recent releases of systemd refuse to stop a frozen unit,
+// and cannot thaw it any more once its processes have been killed.
+func (c *conn) thaw(ctx context.Context, unit string) {
+	state, err := property[string](ctx, c, unitPath(unit), "Unit", "FreezerState")
+	if err != nil || state == "running" { // systemd before 246 has no freezer
+		return
+	}
+	_ = c.manager().CallWithContext(ctx, manager+".ThawUnit", 0, unit).Err // the stop reports a unit that stays frozen
 }

@@ -32,7 +32,7 @@ func Root(ctx context.Context, script, cache string, progress io.Writer) (root s
 	if _, err := exec.LookPath("debootstrap"); err != nil {
 		return "", hint.Add(errors.New("debootstrap is not installed"), "apt-get install debootstrap")
 	}
-	fmt.Fprintf(progress, "making a Debian 12 in %s; that takes minutes, once\n", root)
+	fmt.Fprintf(progress, "making a Debian in %s; that takes minutes, once\n", root)
 	cmd := exec.CommandContext(ctx, "bash", "-c", script, "debian", root)
 	cmd.WaitDelay = time.Second
 	if out, err := cmd.CombinedOutput(); err != nil {

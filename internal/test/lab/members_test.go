@@ -5,7 +5,6 @@ package lab
 import (
 	"context"
 	"fmt"
-	"net/netip"
 	"os"
 	"os/exec"
 	"strings"
@@ -34,7 +33,7 @@ func memberFiles() map[string]string {
 		"app.socket":      "[Socket]\nListenStream=8000\n[Install]\nWantedBy=sockets.target\n",
 		"app.service":     idleUnit,
 		"local.service":   "[Service]\nUser=nobody\nExecStart=python3 -m http.server -b 127.0.0.1 -d /etc 8001\n",
-		"frozen.service":  "[Service]\nExecStart=sh -c 'sleep infinity; true'\nExecStop=true\n",
+		"frozen.service":  frozenUnit,
 		"wrapper.service": "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=sh -c 'sleep infinity &'\n",
 		"media.mount":     "[Unit]\nDefaultDependencies=no\n[Mount]\nWhat=tmpfs\nWhere=/media\nType=tmpfs\n",
 	}
@@ -168,27 +167,4 @@ func (f *followed) withMember(member string) {
 	f.becomes("dirty", func(s systemd.State) bool { return s.Stopped() && s.Remains.Unit == member })
 	f.job(false)
 	f.becomes("clean", isClean)
-}
-
-// freezes stops the unit's processes in both ways. Each time it must count as frozen, and end by a kill.
-func (f *followed) freezes() {
-	const freezer = "/sys/fs/cgroup$(test -d /sys/fs/cgroup/unified && echo /unified)/system.slice/frozen.service"
-	for _, command := range []string{"systemctl kill -s STOP frozen", "echo 1 >" + freezer + "/cgroup.freeze"} {
-		f.job(true)
-		groups, err := f.ControlGroups(f.Context(), f.unit)
-		isFrozen := func() (bool, error) {
-			return f.IsFrozen(f.Context(), groups, netip.AddrPort{}, 50*time.Millisecond), err
-		}
-		if frozen, _ := isFrozen(); frozen {
-			f.Fatal("a running unit counts as frozen")
-		}
-		f.shell(command)
-		if err := WaitFor(long, isFrozen); err != nil {
-			f.Fatalf("after %s, the groups %q are not frozen: %v", command, groups, err)
-		}
-		if err := f.Kill(f.Context(), f.unit); err != nil {
-			f.Fatal(err)
-		}
-		f.job(false)
-	}
 }

@@ -134,6 +134,12 @@ func delayCalls(t *testing.T, method string, delay time.Duration) {
 // runBooted runs the test in a system that has these units, once with each of the environments.
 func runBooted(t *testing.T, unitFiles map[string]string, environments ...string) {
 	t.Helper()
+	runBootedFrom(t, "/", unitFiles, environments...)
+}
+
+// runBootedFrom is runBooted with another file system than that of this machine.
+func runBootedFrom(t *testing.T, root string, unitFiles map[string]string, environments ...string) {
+	t.Helper()
 	files := map[string]string{
 		"etc/systemd/system/lab.target": "[Unit]\nWants=dbus.socket\n",
 		"usr/bin/lab.test":              testkit.Read(t, "/proc/self/exe"),
@@ -142,7 +148,7 @@ func runBooted(t *testing.T, unitFiles map[string]string, environments ...string
 	for name, text := range unitFiles {
 		files["etc/systemd/system/"+name] = text
 	}
-	system, err := newTestLab(t, Config{Hosts: 1}).Hosts[0].Boot(SystemConfig{Root: "/", Unit: "lab.target", Files: files})
+	system, err := newTestLab(t, Config{Hosts: 1}).Hosts[0].Boot(SystemConfig{Root: root, Unit: "lab.target", Files: files})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -23,7 +23,7 @@ var internalTargets = []target{
 	},
 	{
 		dir: "internal/services/liveness", wiring: true, plain: true, files: []string{"liveness.go", "processes.go"},
-		functions: []string{"isFrozen", "serves", "anyRuns", "stoppedWorkers"}, tests: []string{"liveness_test.go"},
+		functions: []string{"isFrozen", "anyRuns"}, tests: []string{"liveness_test.go"},
 	},
 	{
 		dir: "internal/dirty", wiring: true, plain: true,

@@ -2,7 +2,6 @@ package systemdtest
 
 import (
 	"context"
-	"net/netip"
 	"slices"
 	"time"
 
@@ -58,7 +57,7 @@ func (h *Host) ControlGroups(ctx context.Context, name string) ([]string, error)
 }
 
 // IsFrozen reports whether a unit hangs, and still does after span.
-func (h *Host) IsFrozen(ctx context.Context, groups []string, _ netip.AddrPort, span time.Duration) bool {
+func (h *Host) IsFrozen(ctx context.Context, groups []string, span time.Duration) bool {
 	return slices.ContainsFunc(groups, h.Hangs) && wait.Sleep(ctx, span) && slices.ContainsFunc(groups, h.Hangs)
 }
 
