@@ -16,10 +16,13 @@ import (
 // at the running services. The others take its result from the cluster, so that all have the same.
 
 const (
-	// startTimeout is how long the first host waits for the start of a service, on top of detect.
+	// startTimeout is how long the first host waits until vipd begins to start a service, on top of detect.
 	startTimeout = 15 * time.Second
-	// portTimeout is how long a service that has just started may take to open its port.
-	portTimeout  = 3 * time.Second
+	// slowTimeout is how long a unit may take to become active, and a well-known web server to open its port. Varnish
+	// first compiles its VCL, and Tomcat loads a JVM.
+	slowTimeout = time.Minute
+	// portTimeout is how long another service may take to open its first socket. It may have none.
+	portTimeout  = 15 * time.Second
 	pollInterval = 100 * time.Millisecond
 )
 
@@ -60,28 +63,49 @@ func (s *setup) writeLiveness(ctx context.Context, flags string) error {
 	return nil
 }
 
+// noteLiveness looks at a unit that still runs as the operator has started it, which saves the wait for its next start.
+func (s *setup) noteLiveness(ctx context.Context, name string) {
+	if s.Listeners == nil {
+		return
+	}
+	found, _, _ := s.Listeners(ctx, name) // without them, findLiveness waits
+	s.running[name] = liveness.Find(name, found, s.plan.vips[0].prefix.Addr())
+}
+
 func (s *setup) findLiveness(ctx context.Context, name string) netip.AddrPort {
-	if s.Peer.IsValid() {
+	switch {
+	case s.Peer.IsValid():
 		return liveness.AddressIn(s.Daemon.Checks(ctx), name)
-	}
-	if s.Listeners == nil || !s.awaitStart(ctx, name) {
+	case s.Listeners == nil || !s.awaitStart(ctx, name):
 		return netip.AddrPort{}
+	case s.running[name].IsValid():
+		return s.running[name]
 	}
+	// A web server may open a port for its management first.
+	isWebServer := liveness.IsWebServer(name)
 	end := time.Now().Add(portTimeout)
+	if isWebServer {
+		end = time.Now().Add(slowTimeout)
+	}
 	for {
 		found, _, _ := s.Listeners(ctx, name) // without them there is no check
-		if len(found) > 0 || time.Now().After(end) || !wait.Sleep(ctx, pollInterval) {
-			return liveness.Find(name, found, s.plan.vips[0].prefix.Addr())
+		at := liveness.Find(name, found, s.plan.vips[0].prefix.Addr())
+		isFinal := at.IsValid() || (len(found) > 0 && !isWebServer)
+		if isFinal || time.Now().After(end) || !wait.Sleep(ctx, pollInterval) {
+			return at
 		}
 	}
 }
 
 // awaitStart reports whether vipd starts a unit in time.
 func (s *setup) awaitStart(ctx context.Context, name string) bool {
-	ctx, cancel := context.WithTimeout(ctx, startTimeout+s.plan.detect)
-	defer cancel()
+	began := time.Now()
 	for s.Run.systemctl(ctx, "is-active", name) != nil {
-		if !wait.Sleep(ctx, pollInterval) {
+		limit := startTimeout + s.plan.detect
+		if u, _ := s.Run.unit(ctx, name); u["ActiveState"] == "activating" { // after an error it is not
+			limit += slowTimeout
+		}
+		if time.Since(began) > limit || !wait.Sleep(ctx, pollInterval) {
 			return false
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/vipd/vipd/internal/services/sockets"
 )
@@ -44,9 +46,52 @@ func TestSetupWritesLivenessForAWebServer(t *testing.T) {
 }
 
 func TestSetupSaysThatAHangGoesUnnoticed(t *testing.T) {
-	m := newMachine(t)
-	m.startsAt(sockets.Listener{At: netip.MustParseAddrPort("0.0.0.0:53"), UDP: true})
-	m.requireServices(t, "nginx.service", "will go unnoticed")
+	synctest.Test(t, func(t *testing.T) {
+		m := newMachine(t)
+		m.startsAt(sockets.Listener{At: netip.MustParseAddrPort("0.0.0.0:53"), UDP: true})
+		m.requireServices(t, "nginx.service", "will go unnoticed")
+	})
+}
+
+func TestSetupFindsThePortOfAServerThatStartsSlowly(t *testing.T) {
+	management := sockets.Listener{At: netip.MustParseAddrPort("127.0.0.1:6082")}
+	web := sockets.Listener{At: netip.MustParseAddrPort("0.0.0.0:6081")}
+	for name, c := range map[string]struct {
+		first         []sockets.Listener
+		active, opens time.Duration // after the bootstrap
+		ranBefore     bool
+	}{
+		"its management port comes first": {first: []sockets.Listener{management}, opens: 5 * time.Second},
+		"it loads a JVM":                  {opens: 40 * time.Second},
+		"it tells systemd late":           {active: 40 * time.Second},
+		"only its earlier run shows it":   {opens: time.Hour, ranBefore: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				m := newMachine(t)
+				var started time.Time
+				m.enter = func(context.Context) error {
+					started = time.Now()
+					m.units["nginx.service"]["ActiveState"] = "activating"
+					return nil
+				}
+				run := m.Run
+				m.Run = func(ctx context.Context, argv ...string) (string, error) {
+					if !started.IsZero() && time.Since(started) >= c.active {
+						m.units["nginx.service"]["ActiveState"] = "active"
+					}
+					return run(ctx, argv...)
+				}
+				m.Listeners = func(context.Context, string) ([]sockets.Listener, bool, error) {
+					if (started.IsZero() && c.ranBefore) || (!started.IsZero() && time.Since(started) >= c.opens) {
+						return []sockets.Listener{management, web}, true, nil
+					}
+					return c.first, true, nil
+				}
+				m.requireServices(t, `{unit: nginx.service, liveness: "127.0.0.1:6081"}`, "vipd kills it")
+			})
+		})
+	}
 }
 
 func newJoiner(t *testing.T) *machine {

@@ -57,7 +57,7 @@ type Daemon interface {
 // is as it was, unless the error says otherwise. On a member that was set up with the same flags, Run
 // only makes sure that vipd runs, and enters again.
 func Run(ctx context.Context, r Request, h Host) (changes []string, err error) {
-	s := &setup{Host: h}
+	s := &setup{Host: h, running: make(map[string]netip.AddrPort)}
 	if err = s.prepare(ctx, r.effective()); err == nil {
 		err = s.apply(ctx)
 	}
@@ -81,6 +81,7 @@ type setup struct {
 	vipd      unit
 	services  []unit
 	umbrellas []unit
+	running   map[string]netip.AddrPort // the key liveness that fitted each unit before it was stopped
 
 	changes []string
 	undo    []func(context.Context) error
@@ -247,6 +248,7 @@ func (s *setup) takeOverServices(ctx context.Context) error {
 			done = append(done, "disabled")
 		}
 		if u.running() {
+			s.noteLiveness(ctx, u.name())
 			if err := s.change(ctx, "stop", "start", u); err != nil {
 				return err
 			}

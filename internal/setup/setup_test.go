@@ -99,7 +99,7 @@ func (m *machine) run(_ context.Context, argv ...string) (out string, err error)
 				out += key + "=" + value + "\n"
 			}
 		case "is-active":
-			if !u.running() {
+			if u["ActiveState"] != "active" {
 				return "", errors.New("inactive")
 			}
 		case "enable", "disable":
