@@ -86,6 +86,8 @@ type Config struct {
 	CheckService func(ctx context.Context, x StartChecks)
 	// LastHolder, if set, returns the member that has had the lease last, unless that is this host.
 	LastHolder func() (cluster.Member, bool)
+	// OtherHosts, if set, returns the other members that can hold.
+	OtherHosts func() []cluster.Member
 	HookEnded  func(Hook) // optional; called after each hook and its units' jobs, before the next hook starts
 	Alive      func()     // feeds the watchdog about once a second; see [Agent.callWithWatchdog] for the exception
 	Log        *zap.Logger
@@ -106,6 +108,7 @@ type Agent struct {
 	state        atomic.Pointer[State]
 	expiry       atomic.Pointer[time.Time]            // when the kernel will have removed the VIPs by itself
 	dropped      atomic.Pointer[[]cluster.Connection] // by [DropConnections], until they are sent
+	kept         atomic.Pointer[[]cluster.Connection] // by [Agent.noteKept], until they are sent or resume
 	stages       stageTimer
 
 	// Used only by the Run goroutine:
@@ -244,6 +247,9 @@ func (a *Agent) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
+	}
+	if a.State().Connections.Kept {
+		a.bequeathToAll(ctx)
 	}
 }
 

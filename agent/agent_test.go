@@ -452,6 +452,44 @@ func TestKeptConnectionsGoToTheHostThatTakesOver(t *testing.T) {
 	})
 }
 
+func TestKeptConnectionsAreRememberedUntilTheyResume(t *testing.T) {
+	for resumes, told := range map[bool]string{false: "tell vm2 of 2 connections, reset", true: ""} {
+		inBubble(t, func(t *testing.T, h *host) {
+			h.elect(3, true)
+			h.since()
+			h.set(func() { h.open = 2 })
+			h.elect(3, false)
+			h.since()
+			h.set(func() { h.open = 0 })
+			if resumes {
+				h.elect(4, true)
+				h.since()
+				h.elect(4, false)
+				h.since()
+			}
+			h.set(func() { h.lease.Replaced = true })
+			h.changed <- struct{}{}
+			want(t, h.since(), told)
+		})
+	}
+}
+
+func TestKeptConnectionsGoToAllHostsWhenTheDaemonStops(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := startWith(t.Context(), Policy{})
+		h.elect(3, true)
+		h.since()
+		h.set(func() { h.open = 2 })
+		h.elect(3, false)
+		h.since()
+		h.agent.Report(StopAsked{})
+		<-h.ended
+		if did := h.since(); !strings.HasSuffix(did, "tell vm3 of 2 connections") {
+			t.Errorf("did %s", did)
+		}
+	})
+}
+
 // The hook may wait for the last client, which cannot finish without the VIPs.
 func TestKeptConnectionsDoNotHoldUpTheHookThatASuccessorWaitsFor(t *testing.T) {
 	inBubble(t, func(t *testing.T, h *host) {

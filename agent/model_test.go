@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"strings"
 	"sync"
 	"testing"
@@ -63,6 +64,7 @@ func startWith(ctx context.Context, p Policy) *host {
 		AwaitProbes: func(_ context.Context, to cluster.Member) { h.note("appoint " + to.Name); time.Sleep(5 * time.Second) },
 		Alive:       func() { h.set(func() { h.alive++ }) }, Log: zap.NewNop(),
 		BeforeBind: h.awaitGrant, LastHolder: func() (cluster.Member, bool) { return cluster.Member{Name: "vm2"}, true },
+		OtherHosts: func() []cluster.Member { return []cluster.Member{{Name: "vm3"}} },
 	})
 	go func() {
 		h.agent.Run(ctx)
@@ -207,6 +209,9 @@ type kernelModel struct{ *host }
 
 func (k kernelModel) Connections() (open []cluster.Connection, _ error) {
 	k.set(func() { open = make([]cluster.Connection, k.open) })
+	for i := range open {
+		open[i].Client = netip.AddrPortFrom(netip.IPv6Loopback(), uint16(i))
+	}
 	return open, nil
 }
 

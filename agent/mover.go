@@ -1,8 +1,11 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
@@ -98,11 +101,7 @@ const (
 // no reset reaches the clients. The switchover does not wait, since the kernel
 // walks all sockets of the host for the list.
 func (a *Agent) sendConnections(ctx context.Context, to cluster.Member) {
-	connections, err := a.cfg.Kernel.Connections()
-	a.logResetError(err)
-	if dropped := a.dropped.Swap(nil); dropped != nil {
-		connections = append(connections, *dropped...)
-	}
+	connections := a.takeConnections()
 	if len(connections) == 0 {
 		return
 	}
@@ -115,6 +114,57 @@ func (a *Agent) sendConnections(ctx context.Context, to cluster.Member) {
 	if !a.cfg.Election.Lease().Held { // otherwise the VIPs are back, with new connections
 		a.logResetError(a.cfg.Kernel.ResetConnections())
 	}
+}
+
+// takeConnections returns the connections that clients may still believe in, also those whose sockets have gone since the
+// VIPs were removed.
+func (a *Agent) takeConnections() []cluster.Connection {
+	connections, err := a.cfg.Kernel.Connections()
+	a.logResetError(err)
+	for _, earlier := range []*[]cluster.Connection{a.dropped.Swap(nil), a.kept.Swap(nil)} {
+		if earlier != nil {
+			connections = append(connections, *earlier...)
+		}
+	}
+	slices.SortFunc(connections, func(x, y cluster.Connection) int {
+		return cmp.Or(x.Client.Compare(y.Client), x.Address.Compare(y.Address))
+	})
+	return slices.Compact(connections)
+}
+
+// noteKept follows an action on the kernel. It lists the connections that are kept without a successor, since the service
+// may abort them behind the closed gate, which drops the resets.
+func (a *Agent) noteKept(after Action) {
+	switch s := a.State(); after.(type) {
+	case Bind:
+		a.kept.Store(nil)
+	case Unbind:
+		if s.Connections.Kept && s.Move.To == nil {
+			a.background.Go(func() {
+				connections, _ := a.cfg.Kernel.Connections() // [Agent.takeConnections] reports any lasting failure
+				a.kept.Store(&connections)
+			})
+		}
+	}
+}
+
+// bequeathToAll sends the list of the kept connections to all other hosts, because this daemon ends before it knows its
+// successor. That resets nothing on a guess: a host uses the list only once it holds, and the sockets stay.
+func (a *Agent) bequeathToAll(ctx context.Context) {
+	if a.cfg.OtherHosts == nil {
+		return
+	}
+	connections := a.takeConnections()
+	if len(connections) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, sendConnectionsAtExit+time.Duration(len(connections))*timePerConnection)
+	defer cancel()
+	var sending sync.WaitGroup
+	for _, to := range a.cfg.OtherHosts() {
+		sending.Go(func() { a.logResetError(a.cfg.Mover.Bequeath(ctx, to, connections)) })
+	}
+	sending.Wait()
 }
 
 // dropConnections closes the sockets of the connections, and keeps their list for [Agent.sendConnections].

@@ -16,6 +16,7 @@ import (
 func (a *Agent) perform(ctx context.Context, action Action) Event {
 	switch x := action.(type) {
 	case Bind, ResetConnections, Unbind, Announce, AnnounceAdded, Arm:
+		defer a.noteKept(action)
 		return a.callWithWatchdog(ctx, func() Event { return a.performKernel(action) })
 	case SetCondition:
 		a.cfg.Election.SetCondition(x.Condition)

@@ -120,3 +120,14 @@ func (e agentElection) lastHolder() (cluster.Member, bool) {
 	}
 	return cluster.Member{}, false
 }
+
+// otherHosts returns the running members besides this host that can hold.
+func (e agentElection) otherHosts() (others []cluster.Member) {
+	s := e.Status()
+	for _, m := range s.Hosts() {
+		if m.ID != s.ID && !m.Witness && !m.Stopped {
+			others = append(others, m.Member)
+		}
+	}
+	return others
+}

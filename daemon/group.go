@@ -99,9 +99,12 @@ func (g *group) holding() cluster.Holding {
 // awaitService waits until the notify script has started the service, and reports false if that
 // takes longer than the script may take.
 func (g *group) awaitService(ctx context.Context) bool {
+	bound := g.vips.Has(placement.Bound)
+	if !g.vips.AwaitTenure(ctx, bound) { // a host that stops gives its connections to all others
+		return false
+	}
 	ctx, cancel := context.WithTimeout(ctx, g.cfg.settings().Hooks.Timeout+time.Second)
 	defer cancel()
-	bound := g.vips.Has(placement.Bound)
 	return g.vips.AwaitTenure(ctx, func() bool { return bound() && g.agent.State().Holding(time.Now()).Starting == 0 })
 }
 

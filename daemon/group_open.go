@@ -238,6 +238,7 @@ func (g *group) openAgent(previous *groupRecord) {
 		ValidFor:      k.lifetime,
 		AwaitProbes:   g.probes.AwaitProbes,
 		LastHolder:    agentElection{Node: node}.lastHolder,
+		OtherHosts:    agentElection{Node: node}.otherHosts,
 		Lease:         node.Changed(),
 		Drift:         cfg.Kernel.Changed(),
 		Alive:         g.noteAlive,

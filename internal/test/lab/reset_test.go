@@ -108,33 +108,64 @@ func connectTo(t *testing.T, l *Lab) (conn net.Conn, name string) {
 	return conn, string(sent)
 }
 
-// An exclusive check fails, and no other host can take over at first.
-func TestAConnectionIsResetOnlyOnceAnotherHostTakesOver(t *testing.T) {
-	t.Parallel()
+// primaries is a cluster whose VIP is with the host that has a file, by an exclusive check.
+type primaries struct{ files }
+
+func newPrimaries(t *testing.T) primaries {
+	t.Helper()
 	f := newFiles(t, func(h *Host) string {
 		return fmt.Sprintf(`vip: {interface: eth0, addresses: [42.159.241.126]}
 hooks: {notify: [/bin/true]}
 checks: [{name: primary, exclusive: true, file: %s/primary, interval: 100ms, timeout: 10s}]`, h.Dir)
 	})
-	promote := func(h *Host) (demote func()) {
-		path, err := h.WriteFile("primary", "", 0o644)
-		if err != nil {
-			t.Fatal(err)
-		}
-		awaitVIP(t, []*Host{h}, f.Floating)
-		return func() {
-			gone := func() (bool, error) { return withVIP(t, []*Host{h}, f.Floating) == nil, nil }
-			if err := errors.Join(os.Remove(path), WaitFor(long, gone)); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
-	first, second := f.Hosts[0], f.Hosts[1]
-	sayName(t, first)
 	if err := f.Client.IP("route replace " + f.Floating.String() + "/32 dev eth0"); err != nil {
 		t.Fatal(err)
 	}
-	demote := promote(first)
+	return primaries{f}
+}
+
+func (f primaries) promote(h *Host) (demote func()) {
+	t := f.t
+	path, err := h.WriteFile("primary", "", 0o644)
+	if err != nil {
+		t.Fatal(err)
+	}
+	awaitVIP(t, []*Host{h}, f.Floating)
+	return func() {
+		gone := func() (bool, error) { return withVIP(t, []*Host{h}, f.Floating) == nil, nil }
+		if err := errors.Join(os.Remove(path), WaitFor(long, gone)); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestAKeptConnectionIsResetAlthoughItsDaemonAndItsSocketHaveGone(t *testing.T) {
+	t.Parallel()
+	f := newPrimaries(t)
+	first, second := f.Hosts[0], f.Hosts[1]
+	sayName(t, first)
+	demote := f.promote(first)
+	idle, _ := connectTo(t, f.Lab)
+	demote()
+	time.Sleep(time.Second) // the list is made in the background
+	_, err := first.Run(t.Context(), "ss", "--kill", "--tcp", "src", f.Floating.String())
+	if err := errors.Join(err, f.daemons[first].Stop()); err != nil {
+		t.Fatal(err)
+	}
+	f.promote(second)
+	_ = idle.SetReadDeadline(time.Now().Add(long))
+	if _, err := idle.Read(make([]byte, 1)); !errors.Is(err, unix.ECONNRESET) {
+		t.Errorf("another host has taken over, and the client gets: %v", err)
+	}
+}
+
+// An exclusive check fails, and no other host can take over at first.
+func TestAConnectionIsResetOnlyOnceAnotherHostTakesOver(t *testing.T) {
+	t.Parallel()
+	f := newPrimaries(t)
+	first, second := f.Hosts[0], f.Hosts[1]
+	sayName(t, first)
+	demote := f.promote(first)
 	idle, _ := connectTo(t, f.Lab)
 	read := func(limit time.Duration) error {
 		_ = idle.SetReadDeadline(time.Now().Add(limit))
@@ -143,14 +174,14 @@ checks: [{name: primary, exclusive: true, file: %s/primary, interval: 100ms, tim
 	}
 
 	demote()
-	demote = promote(first)
+	demote = f.promote(first)
 	_, err := idle.Write([]byte("x")) // a host that has dropped the connection would reset it now
 	if err := cmp.Or(err, read(time.Second)); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Fatalf("the VIP has returned to its host, and the client gets: %v", err)
 	}
 
 	demote()
-	promote(second)
+	f.promote(second)
 	if err := read(long); !errors.Is(err, unix.ECONNRESET) {
 		t.Errorf("another host has taken over, and the client gets: %v", err)
 	}
