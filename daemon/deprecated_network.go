@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/vipd/vipd/internal/lan"
+	"github.com/vipd/vipd/internal/services/sockets"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -63,8 +64,8 @@ func (platformNetwork) HearIntents(context.Context, string, bool, func(net.Hardw
 	return errors.ErrUnsupported
 }
 
-func (platformNetwork) Ping(lan.Ping) (port uint16, answered bool) { return 0, false }
+func (platformNetwork) Ping(lan.Ping) bool { return false }
 
-func (platformNetwork) Ports([]netip.Addr) []uint16 { return nil }
+func (platformNetwork) Listeners() []sockets.Listener { return nil }
 
 func (platformNetwork) IgnoresClients(context.Context, lan.Clients) bool { return false }

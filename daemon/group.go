@@ -31,6 +31,7 @@ import (
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/lan"
 )
 
 // group is a set of VIPs that move together, with its Raft log, lease, gate and agent. It only connects its parts, none
@@ -177,6 +178,8 @@ func (g *group) forTakeover() *takeover.Group {
 			_, held := g.node.Ask(ctx).Holder()
 			return held
 		},
+		Answers:      func(p lan.Ping) bool { return g.readiness.Outside.Answers(p) },
+		ServicePorts: func() []uint16 { return g.service.Ports() },
 		Announce:     func() { _ = g.sender.Announce(g.cfg.Platform.Config().Addresses) }, // the announcer repeats it
 		SetQuiet:     g.sender.SetQuiet,
 		SetCutOff:    g.setCutOff,

@@ -185,6 +185,7 @@ func (g *group) connectNetwork() {
 		Settings: cfg.settings,
 		All:      g.allFeatures,
 		Network:  cfg.Platform,
+		Outside:  &netcheck.Outside{Ping: h.cfg.network().Ping, Once: cfg.Platform.ProbeOnce},
 		Pace:     &h.queues,
 		Log:      cfg.Log,
 	}

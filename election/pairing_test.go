@@ -195,6 +195,27 @@ func TestPairHostCallsASlowPeerOnceAtATime(t *testing.T) {
 	})
 }
 
+func TestPairHostResumesOnlyVotesThatItHasSuspended(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		w, a, b := formPair(t, pair.Confirm)
+		w.isolate(a.cfg.Address.String(), true)
+		time.Sleep(2 * defaultDetect)
+		a.node.Pair().Suspend()
+		stays(t, "nobody holds", func() bool { return !a.holds() && !b.holds() })
+		a.node.Pair().Resume()
+		await(t, "the host holds again", a.holds)
+
+		a.mustHalt()
+		b.takeOver()
+		a.start()
+		a.node.Pair().Suspend()
+		a.node.Pair().Resume()
+		stays(t, "only the host that took over holds", func() bool { return !a.holds() && b.holds() })
+		haltAll(t, []*host{a, b})
+	})
+}
+
 func TestPairTakeoverIsVoidAfterAContact(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {

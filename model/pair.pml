@@ -17,7 +17,8 @@
  *   -DPROBE      with AVAILABLE: never two open gates, if the probe sees the gate of a
  *                peer that is eligible, one host probes at a time, and the peer's takeover
  *                has led to a lease or is too old by then.
- *   -DONEWAY     a host also takes over from a running peer, with its consent: never two open gates.
+ *   -DONEWAY     a host also takes over from a running peer, with its consent, and suspends and
+ *                resumes its votes at any time: never two open gates.
  *   -DGROW       the vote is removed, and a third host joins.
  *   -DLOG        terms and entries instead of gates: only a takeover loses a committed
  *                entry, and the hosts never both discard their logs. The loser rewinds its log
@@ -56,6 +57,7 @@ typedef Host {
 	bit released;	/* it is ineligible and has removed the VIPs, so no probe sees its gate */
 	/* in memory */
 	bit met;	/* it has met its peer or taken over */
+	bit suspended;	/* it has given that up by itself, and nothing else has happened to its takeover */
 	bit giving;
 	byte answer;	/* on the way: to its own call, or the peer's call that echoes its nonce */
 	byte ground;
@@ -131,7 +133,7 @@ inline store(k, v) {
 }
 
 inline stop(k) {
-	h[k].up = 0; h[k].met = 0; h[k].giving = 0; h[k].ground = 0; h[k].recent = 0; h[k].used = 0; h[k].follows = 0; h[k].leads = 0;
+	h[k].up = 0; h[k].met = 0; h[k].suspended = 0; h[k].giving = 0; h[k].ground = 0; h[k].recent = 0; h[k].used = 0; h[k].follows = 0; h[k].leads = 0;
 #ifndef WITHOUT_OWN_CALL	/* an answer to an earlier process is a meeting */
 	h[k].answer = 0;
 #endif
@@ -148,7 +150,7 @@ inline merge(k, v) {
 #ifndef WITHOUT_LOSER_CLOSES		/* the loser's lease runs out */
 		h[k].gate = 0;
 #endif
-		h[k].giving = 0; h[k].leads = 0;
+		h[k].giving = 0; h[k].leads = 0; h[k].suspended = 0;
 #ifndef WITHOUT_LOSER_DISCARDS	/* Raft is left to reconcile the logs */
 		h[k].doomed = h[k].doomed | h[k].log & ~lastLog[v - MOVE(v)];
 #endif
@@ -164,7 +166,7 @@ inline merge(k, v) {
 }
 
 inline meet() {
-	me.met = MEETS;
+	me.met = MEETS; me.suspended = 0;
 #ifdef WITHOUT_OWN_TAKEOVER	/* a meeting lets the vote start a lease too, although its answer can be old */
 	me.recent = 1
 #endif
@@ -272,6 +274,14 @@ inline propose(t) {
 	me.gate = me.gate & ~ON_VOTE
 }
 
+/* The rule "resume". */
+
+#ifdef WITHOUT_SUSPENDED	/* any host that does not use its votes may resume them */
+#define SUSPENDED	(me.up && !me.met)
+#else
+#define SUSPENDED	me.suspended
+#endif
+
 /* The rules of the mode fence. */
 
 #ifdef WITHOUT_FENCE_MET	/* a host fences right after its start */
@@ -377,7 +387,8 @@ active [2] proctype host() {
 #ifdef ONEWAY
 	:: d_step { me.up && ABOVE(1) && takeovers < TAKEOVERS -> propose(1) }
 	:: d_step { me.up && ABOVE(2) && takeovers < TAKEOVERS -> propose(2) }
-	:: d_step { me.met -> me.met = 0; me.answer = 0; me.gate = 0; printf("| %c's disk hangs, and it suspends its votes\n", NAME) }
+	:: d_step { me.met -> me.met = 0; me.suspended = 1; me.answer = 0; me.gate = 0; printf("| %c suspends its votes\n", NAME) }
+	:: d_step { SUSPENDED -> meet(); printf("| %c resumes its votes\n", NAME) }
 #endif
 
 #ifndef LOG

@@ -38,9 +38,6 @@ func TestPingAndTheHoldersOwnViewFollowItsFirewall(t *testing.T) {
 					l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", ":80")
 					must(t, err)
 					t.Cleanup(func() { _ = l.Close() })
-					if ports := (lan.Linux{}).Ports([]netip.Addr{ip}); !slices.Equal(ports, []uint16{80}) {
-						t.Errorf("the holder listens on %v", ports)
-					}
 				})
 				holder.nft("table inet f { chain i { type filter hook input priority 0; " + firewall.rule + "; }; }")
 				ping := lan.Ping{Link: "eth0", Target: ip}
@@ -48,12 +45,17 @@ func TestPingAndTheHoldersOwnViewFollowItsFirewall(t *testing.T) {
 				if got := answeredPorts(standby, ping); !slices.Equal(got, firewall.answered) {
 					t.Errorf("the ports %v answer, want %v", got, firewall.answered)
 				}
-				ping.Ports = []uint16{lan.Echo, 80}
+				ping.Port = 80
 				if got := ignoresPings(t, standby, holder, ping, false); got != (firewall.answered == nil) {
 					t.Errorf("the holder ignores its client: %t", got)
 				}
 				if ignoresPings(t, standby, holder, ping, true) {
 					t.Error("the holder takes its peer for a client")
+				}
+				for _, ping.Port = range []uint16{lan.Echo, 81} {
+					if firewall.answered == nil && ignoresPings(t, standby, holder, ping, false) {
+						t.Errorf("the holder takes a packet for port %d for a client's", ping.Port)
+					}
 				}
 			})
 		}
@@ -64,10 +66,10 @@ func TestPingAndTheHoldersOwnViewFollowItsFirewall(t *testing.T) {
 func answeredPorts(from *host, ping lan.Ping) (ports []uint16) {
 	from.in(func() {
 		for _, port := range []uint16{lan.Echo, 80, 81} {
-			ping.Ports = []uint16{port}
+			ping.Port = port
 			for range Questions {
-				if got, answered := (lan.Linux{}).Ping(ping); answered {
-					ports = append(ports, got)
+				if (lan.Linux{}).Ping(ping) {
+					ports = append(ports, port)
 					break
 				}
 			}
@@ -91,6 +93,7 @@ func ignoresPings(t *testing.T, from, holder *host, ping lan.Ping, isPeer bool) 
 		})
 	})
 	clients := lan.Clients{Link: "eth0", VIPs: []netip.Addr{ping.Target}, Timeout: time.Second}
+	clients.IsService = func(at netip.AddrPort) bool { return at == netip.AddrPortFrom(ping.Target, 80) }
 	clients.IsPeer = func(net.HardwareAddr) bool { return isPeer }
 	holder.in(func() { ignores = lan.Linux{}.IgnoresClients(ctx, clients) })
 	return ignores

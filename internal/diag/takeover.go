@@ -2,6 +2,7 @@ package diag
 
 import (
 	"fmt"
+	"net/netip"
 	"time"
 )
 
@@ -33,6 +34,19 @@ func PeerStillHolds(peer string) Diagnostic {
 		PairWaits, Warning, "", peer + " is silent, but answers for the VIP, so this host does not take over",
 		"let the two hosts reach each other on the port of vipd (TCP)",
 	}
+}
+
+// PeerDropsIP says that a silent peer keeps a VIP at which it may serve nobody.
+func PeerDropsIP(peer string, at netip.Addr) Diagnostic {
+	return Diagnostic{
+		CodeVIPUnreachable, Critical, "", fmt.Sprintf("%s is silent and holds %s, but answers nothing there except ARP", peer, at),
+		"open the firewall of " + peer + " for the service, the port of vipd (TCP) and ping; or, if clients are not served, " + confirmHint(peer),
+	}
+}
+
+// VotesSuspended says that this host has given its VIPs up for its peer.
+func VotesSuspended(peer string) Diagnostic {
+	return pairWaits(peer, "this host has given up its VIPs for it; it serves again unless "+peer+" takes over", "wait; or "+confirmHint(peer))
 }
 
 // AwaitsConfirmation is for the mode confirm.

@@ -2,6 +2,7 @@ package lan
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"net"
 	"net/netip"
@@ -17,7 +18,8 @@ import (
 )
 
 // A packet socket sees what arrives before the firewall does, and what leaves after it. So a holder can watch whether its
-// clients get answers, whatever the protocol, and also where it only forwards their packets.
+// clients get answers. Few packets must get one, so only an attempt to connect to the service counts as a request. Any
+// packet counts as an answer, whatever its protocol, and also one that this host only forwards.
 
 // Clients describes those of a group on one network.
 type Clients struct {
@@ -25,7 +27,9 @@ type Clients struct {
 	VIPs []netip.Addr // of one family
 	// IsPeer recognizes the other host. Its packets are no client's: a firewall may single it out.
 	IsPeer func(net.HardwareAddr) bool
-	// Timeout is how long to wait for a client's packet, and then for any answer.
+	// IsService reports whether the service listens at an address and TCP port, or answers echo requests at [Echo].
+	IsService func(netip.AddrPort) bool
+	// Timeout is how long to wait for a client's request, and then for any answer.
 	Timeout time.Duration
 }
 
@@ -36,14 +40,13 @@ func (Linux) IgnoresClients(ctx context.Context, c Clients) bool {
 		return false
 	}
 	is6 := c.VIPs[0].Is6()
-	fixed := fixedAddresses(link.Index, is6)
 	// Two sockets, since a flood of requests would push an answer out of a shared buffer.
-	answers, err := listenFor(unix.ETH_P_ALL, 0, answerFilter(link.Index, c.VIPs, fixed))
+	answers, err := listenFor(unix.ETH_P_ALL, 0, answerFilter(link.Index, c.VIPs, fixedAddresses(link.Index, is6)))
 	if err != nil {
 		return false
 	}
 	defer answers.Close()
-	requests, err := listenFor(ipProtocol(is6), link.Index, requestsFilter(c.VIPs, fixed))
+	requests, err := listenFor(ipProtocol(is6), link.Index, requestsFilter(c.VIPs))
 	if err != nil {
 		return false
 	}
@@ -52,7 +55,10 @@ func (Linux) IgnoresClients(ctx context.Context, c Clients) bool {
 	asked := make(chan error, 1)
 	go func() {
 		_ = requests.SetReadDeadline(time.Now().Add(c.Timeout)) // can't fail on an open socket
-		_, err := receive(requests, func(_ []byte, from net.HardwareAddr) bool { return !c.IsPeer(from) })
+		_, err := receive(requests, func(ip []byte, from net.HardwareAddr) bool {
+			to, isRequest := requested(ip, is6)
+			return isRequest && !c.IsPeer(from) && c.IsService(to)
+		})
 		asked <- err
 		limitWait(answers, c.Timeout, err == nil)
 	}()
@@ -87,15 +93,33 @@ func addressOf(ip net.IP) netip.Addr {
 	return address.Unmap()
 }
 
-// requestsFilter takes what is sent to this host for a VIP, or to be forwarded.
-func requestsFilter(vips, fixed []netip.Addr) []bpf.Instruction {
-	is6 := vips[0].Is6()
+// requested returns where an IP packet opens a TCP connection, or with the port [Echo] asks for an echo.
+func requested(ip []byte, is6 bool) (to netip.AddrPort, isRequest bool) {
+	protocol, message := payload(ip, is6)
+	port := uint16(Echo)
+	switch protocol {
+	case unix.IPPROTO_TCP:
+		port = binary.BigEndian.Uint16(message[2:])
+		isRequest = port != Echo && len(message) > tcpFlags && message[tcpFlags]&(tcpSYN|tcpACK) == tcpSYN
+	case unix.IPPROTO_ICMP:
+		isRequest = message[0] == echoRequest4
+	case unix.IPPROTO_ICMPV6:
+		isRequest = message[0] == echoRequest6
+	default:
+		return netip.AddrPort{}, false
+	}
+	if is6 {
+		return netip.AddrPortFrom(netip.AddrFrom16([16]byte(ip[ipv6Destination:])), port), isRequest
+	}
+	return netip.AddrPortFrom(netip.AddrFrom4([4]byte(ip[ipv4Destination:])), port), isRequest
+}
+
+// requestsFilter takes what is sent to this host for a VIP.
+func requestsFilter(vips []netip.Addr) []bpf.Instruction {
 	return slices.Concat(
 		leaveIf(bpf.ExtType, bpf.JumpNotEqual, unix.PACKET_HOST),
-		leaveControlMessages(is6),
-		ifAddress(destinationAt(is6), vips, take),
-		ifAddress(destinationAt(is6), fixed, leave),
-		[]bpf.Instruction{verdict(take)},
+		ifAddress(destinationAt(vips[0].Is6()), vips, take),
+		[]bpf.Instruction{verdict(leave)},
 	)
 }
 

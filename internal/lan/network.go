@@ -5,6 +5,8 @@ import (
 	"net"
 	"net/netip"
 	"time"
+
+	"github.com/vipd/vipd/internal/services/sockets"
 )
 
 // Timeout is how long a request waits for its reply. A machine on the link replies within a millisecond.
@@ -29,12 +31,12 @@ type Network interface {
 	SendIntent(Intent) error
 	// HearIntents calls heard for each [Intent] of one family that arrives on an interface, until ctx is done or it fails.
 	HearIntents(ctx context.Context, link string, is6 bool, heard func(from net.HardwareAddr)) error
-	// Ping returns the first of the ports that has answered within [Timeout], and whether any has.
-	Ping(Ping) (port uint16, answered bool)
-	// Ports lists the TCP ports on which this host accepts connections to any of some VIPs, the lowest first.
-	Ports(vips []netip.Addr) []uint16
-	// IgnoresClients reports whether a client's packet arrives, and this host answers nobody. It blocks for up to twice
-	// [Clients.Timeout], and sends nothing.
+	// Ping reports whether the answer has come within [Timeout].
+	Ping(Ping) bool
+	// Listeners lists the sockets on which this host listens; none after an error.
+	Listeners() []sockets.Listener
+	// IgnoresClients reports whether a client's attempt to connect arrives, and this host answers nobody. It blocks for
+	// up to twice [Clients.Timeout], and sends nothing.
 	IgnoresClients(context.Context, Clients) bool
 }
 

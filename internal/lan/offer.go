@@ -12,9 +12,11 @@ import (
 //
 // 0.7.0 sends and reads only the mark, which stands for the zero value.
 type Offer struct {
-	// Unanswered says that the holder answers this request, but no longer the sender's pings on this network.
+	// Unanswered says that the holder answers this request, but not the sender's pings on this network. It is
+	// sent only in the mode available.
 	Unanswered bool
 	// MissedElsewhere says that the holder no longer answers on another network of the group, where other machines do.
+	// In the mode fence it also says that the sender will switch off a holder that lets go.
 	MissedElsewhere bool
 	// Priority is the sender's effective one if it preempts, after Delay; else 0.
 	Priority int

@@ -21,12 +21,12 @@ type Ping struct {
 	Link   string
 	Target netip.Addr
 	To     net.HardwareAddr
-	// Ports each get a TCP SYN, except that [Echo] stands for an ICMP echo request. A reset is an answer too. The server
-	// sees no connection, since this host's kernel resets what it has not opened.
-	Ports []uint16
+	// Port gets a TCP SYN, except that [Echo] stands for an ICMP echo request. A reset is an answer too. The server sees no
+	// connection, since this host's kernel resets what it has not opened.
+	Port uint16
 }
 
-// Echo is in [Ping.Ports] for an echo request.
+// Echo is in place of a port for an echo request.
 const Echo = 0
 
 // Offsets, sizes and values in IP packets.
@@ -44,7 +44,9 @@ const (
 	echoReply6   = 129
 
 	hopLimit = 64
+	tcpFlags = 13
 	tcpSYN   = 2
+	tcpACK   = 16
 	// firstFreePort is above the ports that Linux gives to connections by default.
 	firstFreePort = 61000
 )
@@ -58,40 +60,37 @@ func ipProtocol(is6 bool) int {
 }
 
 // Ping implements [Network]. A host that cannot send gets no answer.
-func (Linux) Ping(p Ping) (port uint16, answered bool) {
+func (Linux) Ping(p Ping) bool {
 	link, err := ethernet(p.Link)
 	if err != nil {
-		return 0, false
+		return false
 	}
 	x := exchange{own: Source(link.Index, []netip.Addr{p.Target}), target: p.Target}
 	x.id = firstFreePort + rand.N[uint16](1<<12)
 	if !x.own.IsValid() {
-		return 0, false
+		return false
 	}
 	fromTarget := slices.Concat(ifAddress(sourceAt(p.Target.Is6()), []netip.Addr{p.Target}, take), []bpf.Instruction{verdict(leave)})
 	conn, err := listenFor(ipProtocol(p.Target.Is6()), link.Index, fromTarget)
 	if err != nil {
-		return 0, false
+		return false
 	}
 	defer func() { go conn.Close() }()            // that takes an RCU grace period; nothing is buffered
 	_ = conn.SetDeadline(time.Now().Add(Timeout)) // can't fail on an open socket
-	for _, to := range p.Ports {
-		_, _ = conn.WriteTo(x.request(to), &packet.Addr{HardwareAddr: p.To})
+	if _, err := conn.WriteTo(x.request(p.Port), &packet.Addr{HardwareAddr: p.To}); err != nil {
+		return false
 	}
-	_, err = receive(conn, func(reply []byte, from net.HardwareAddr) bool {
-		port, answered = x.parseReply(reply)
-		return answered && slices.Equal(from, p.To)
-	})
-	return port, err == nil
+	_, err = receive(conn, func(reply []byte, from net.HardwareAddr) bool { return x.isReply(reply) && slices.Equal(from, p.To) })
+	return err == nil
 }
 
 // exchange is one [Ping] on the wire.
 type exchange struct {
 	own, target netip.Addr
-	id          uint16 // of the echo request, and the source port of each SYN
+	id          uint16 // of the echo request, and the source port of a SYN
 }
 
-// request returns the IP packet for one of [Ping.Ports].
+// request returns the IP packet for [Ping.Port].
 func (x exchange) request(port uint16) []byte {
 	id := binary.BigEndian.AppendUint16(nil, x.id)
 	switch {
@@ -124,38 +123,36 @@ func (x exchange) packet(protocol byte, message []byte, checksumAt int) []byte {
 	return slices.Concat(header, message)
 }
 
-// parseReply returns which request a packet from the target answers. An ICMP error answers none: a firewall that rejects
+// isReply reports whether a packet from the target answers the request. An ICMP error does not: a firewall that rejects
 // everything sends those too.
-func (x exchange) parseReply(reply []byte) (port uint16, isReply bool) {
-	protocolAt := ipv4Protocol
-	size := ipv4Size
-	if x.target.Is6() {
-		protocolAt = ipv6Next
-		size = ipv6Size
-	}
-	if len(reply) < size+8 {
-		return 0, false
-	}
-	message := reply[size:]
-	switch reply[protocolAt] {
+func (x exchange) isReply(reply []byte) bool {
+	switch protocol, message := payload(reply, x.target.Is6()); protocol {
 	case unix.IPPROTO_TCP:
-		return binary.BigEndian.Uint16(message), binary.BigEndian.Uint16(message[2:]) == x.id
+		return binary.BigEndian.Uint16(message[2:]) == x.id
 	case unix.IPPROTO_ICMP:
-		return Echo, message[0] == echoReply4 && binary.BigEndian.Uint16(message[4:]) == x.id
+		return message[0] == echoReply4 && binary.BigEndian.Uint16(message[4:]) == x.id
 	case unix.IPPROTO_ICMPV6:
-		return Echo, message[0] == echoReply6 && binary.BigEndian.Uint16(message[4:]) == x.id
+		return message[0] == echoReply6 && binary.BigEndian.Uint16(message[4:]) == x.id
 	}
-	return 0, false
+	return false
 }
 
-// Ports implements [Network].
-func (Linux) Ports(vips []netip.Addr) (ports []uint16) {
-	listeners, _ := sockets.Listeners() // none after an error
-	for _, l := range listeners {
-		if !l.UDP && slices.ContainsFunc(vips, l.Accepts) {
-			ports = append(ports, l.At.Port())
-		}
+// payload returns what follows the header of an IP packet, which is at least eight bytes. The protocol is 0 for a packet
+// that is shorter, or has options.
+func payload(ip []byte, is6 bool) (protocol byte, message []byte) {
+	const shortest = 8
+	const plainIPv4 = 0x45
+	switch {
+	case is6 && len(ip) >= ipv6Size+shortest:
+		return ip[ipv6Next], ip[ipv6Size:]
+	case !is6 && len(ip) >= ipv4Size+shortest && ip[0] == plainIPv4:
+		return ip[ipv4Protocol], ip[ipv4Size:]
 	}
-	slices.Sort(ports)
-	return slices.Compact(ports)
+	return 0, nil
+}
+
+// Listeners implements [Network].
+func (Linux) Listeners() []sockets.Listener {
+	all, _ := sockets.Listeners()
+	return all
 }

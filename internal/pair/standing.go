@@ -43,8 +43,11 @@ type Sight struct {
 	Misses map[netip.Addr]netip.Addr `json:"misses,omitempty"`
 	// LastAnswer is when the peer last answered for any of those VIPs, by this host's clock; zero if it never has.
 	LastAnswer time.Time `json:"-"`
-	// Ports has some TCP ports on which it listens at the VIPs that it holds, for a peer whose pings get no answer.
-	Ports []uint16 `json:"ports,omitempty"`
+	// ServicePorts has a TCP port on which its service listens, for the first VIP of each group and network that it holds.
+	// A peer whose pings get no answer tries that port.
+	ServicePorts map[netip.Addr]uint16 `json:"service_ports,omitempty"`
+	// References has the machines that it knows on each of the clients' networks, by the first VIP of a group there.
+	References map[netip.Addr][]netip.Addr `json:"references,omitempty"`
 	// Bids has the groups in which it preempts.
 	Bids map[string]Bid `json:"bids,omitempty"`
 }
@@ -59,8 +62,9 @@ type Bid struct {
 // Equal reports whether two sights are the same.
 func (s Sight) Equal(o Sight) bool {
 	sameMisses := maps.Equal(s.Misses, o.Misses) && s.LastAnswer.Equal(o.LastAnswer)
-	sameLists := slices.Equal(s.Blind, o.Blind) && slices.Equal(s.Ports, o.Ports) && maps.Equal(s.Bids, o.Bids)
-	return s.Rank == o.Rank && s.Unsure == o.Unsure && s.CutOff == o.CutOff && sameLists && sameMisses
+	sameNetworks := maps.Equal(s.ServicePorts, o.ServicePorts) && maps.EqualFunc(s.References, o.References, slices.Equal)
+	sameGroups := slices.Equal(s.Blind, o.Blind) && maps.Equal(s.Bids, o.Bids)
+	return s.Rank == o.Rank && s.Unsure == o.Unsure && s.CutOff == o.CutOff && sameGroups && sameNetworks && sameMisses
 }
 
 // holdsHealthy reports whether the host is healthy in at least one group that it holds.

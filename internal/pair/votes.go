@@ -17,8 +17,10 @@ type Votes interface {
 	// It fails if the peer has been in contact since, unless that is [Status.OneWay]: then the votes count once the peer
 	// has yielded. reason is for the history. In the mode available, they start no lease in the groups except.
 	TakeOver(contact int64, reason string, except ...string) error
-	// Suspend ends all leases, and stops using the votes until the next meeting or takeover.
+	// Suspend ends all leases, and stops using the votes until the next meeting, takeover or Resume.
 	Suspend()
+	// Resume does nothing unless this host is [Status.Suspended].
+	Resume()
 	// Release ends a lease that rests on a group's vote, in the mode available. The next one needs a takeover or the peer.
 	Release(group, reason string)
 	// Tell passes a sight on to the peer.
@@ -52,6 +54,8 @@ type Status struct {
 
 	// Active means that this host has met its peer or taken over since it started, and so may use its votes.
 	Active bool
+	// Suspended means that it was active until [Votes.Suspend], and has not learned of a takeover since.
+	Suspended bool
 	// Yielded means that this host has discarded its logs after the peer's takeover, and has not caught up.
 	Yielded bool
 	// Lacks names the groups that this host cannot lead without its peer; "" is the default group.

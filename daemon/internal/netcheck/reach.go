@@ -10,7 +10,6 @@ import (
 
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/readiness"
@@ -33,6 +32,7 @@ type Reach struct {
 	Report   func(cluster.Reach)                  // to all members
 	Segments func([]readiness.Segment)            // for failover readiness
 	Network  Network
+	Outside  *Outside
 	Log      *zap.Logger
 
 	shared     map[vip.Address]bool // members are known to be on the segment of these
@@ -48,14 +48,13 @@ type Reach struct {
 	subnetsRead time.Time
 }
 
-// Network is how a [Reach] sees the network; see the functions of the same names in packages vip and health.
+// Network is how a [Reach] sees the network; see the functions of the same names in package vip.
 type Network struct {
 	Stations   func() ([]vip.Station, error)
 	InSubnet   func(vip.Address) bool
 	OwnSubnet  func(vip.Address) bool
 	Neighbours func(link string) ([]string, error)
 	Resolve    func([]vip.Address, func([]vip.Owner) bool) ([]vip.Owner, error)
-	Once       func(context.Context, health.Probe) error
 }
 
 const (
@@ -105,6 +104,9 @@ func (r *Reach) round(ctx context.Context) time.Duration {
 	r.reportSegments(vips, stations)
 	newTerm := s.Term != r.term
 	r.term = s.Term
+	if newTerm {
+		r.Outside.Forget()
+	}
 	if failure != "" && (!serves(r.Ask(ctx), s.Term) || ctx.Err() != nil) {
 		failure = "" // the status already reports a missing or starting holder
 	}
@@ -151,7 +153,7 @@ func (r *Reach) check(ctx context.Context, s cluster.Status, vips []vip.Address,
 	if i < 0 || ip.IsLinkLocalUnicast() || !r.shared[vips[i]] || !r.Network.InSubnet(vips[i]) {
 		return "" // a URL has no zone, and a router or load balancer need not carry a member's packets back
 	}
-	if err := r.Network.Once(ctx, probe); err != nil {
+	if err := r.Outside.Try(ctx, probe, ip); err != nil {
 		r.Log.Debug("drill.probe fails", zap.String("error", hint.Text(err)))
 		r.probeFails = true
 		return "drill.probe fails on " + ip.String() // the error may differ each time, and quote the URL

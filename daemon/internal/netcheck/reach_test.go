@@ -52,12 +52,12 @@ func (n *segment) check() *Reach {
 		Status:  n.status, Ask: func(context.Context) cluster.Status { return n.status() },
 		Report: func(r cluster.Reach) { n.reported = r }, Log: zap.NewNop(), shared: make(map[vip.Address]bool),
 		Segments: func(s []readiness.Segment) { n.segments = s }, absent: make(map[vip.Address]absence),
+		Outside: &Outside{Once: func(context.Context, health.Probe) error { return n.serviceErr }},
 		Network: Network{
 			OwnSubnet:  func(vip.Address) bool { return !n.otherSubnet },
 			Stations:   func() ([]vip.Station, error) { return []vip.Station{{Interface: "eth0", Carrier: !n.noCarrier}}, nil },
 			InSubnet:   func(vip.Address) bool { return !n.otherSubnet },
 			Neighbours: func(string) ([]string, error) { return n.neighbours, nil },
-			Once:       func(context.Context, health.Probe) error { return n.serviceErr },
 			Resolve: func([]vip.Address, func([]vip.Owner) bool) (found []vip.Owner, _ error) {
 				for _, text := range n.answers {
 					mac, _ := net.ParseMAC(text)

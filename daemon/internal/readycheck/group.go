@@ -17,7 +17,6 @@ import (
 	"github.com/vipd/vipd/daemon/internal/pace"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/readiness"
@@ -33,7 +32,6 @@ type Network interface {
 	OwnSubnet(a vip.Address, isVIP func(netip.Addr) bool) bool
 	Neighbours(link string) ([]string, error)
 	Resolve(some []vip.Address, enough func([]vip.Owner) bool) ([]vip.Owner, error)
-	ProbeOnce(context.Context, health.Probe) error
 }
 
 // Group is one group as a [Verifier] sees it. All exported fields are required.
@@ -44,6 +42,7 @@ type Group struct {
 	Settings func() *config.Config
 	All      func() feature.List // the group's features
 	Network  Network
+	Outside  *netcheck.Outside
 	Pace     *pace.Host
 	Log      *zap.Logger
 
@@ -167,10 +166,10 @@ func (g *Group) runEndToEnd(ctx context.Context) error {
 			}
 			return nil, ""
 		},
-		Status: g.Node.Outline, Ask: g.Node.Ask, Report: g.Node.SetReach, Log: g.Log,
+		Status: g.Node.Outline, Ask: g.Node.Ask, Report: g.Node.SetReach, Outside: g.Outside, Log: g.Log,
 		Segments: func(s []readiness.Segment) { g.segments.Store(&s) },
 		Network: netcheck.Network{
-			Stations: k.Stations, InSubnet: k.InSubnet, Neighbours: k.Neighbours, Once: k.ProbeOnce,
+			Stations: k.Stations, InSubnet: k.InSubnet, Neighbours: k.Neighbours,
 			Resolve: func(some []vip.Address, enough func([]vip.Owner) bool) ([]vip.Owner, error) {
 				return g.Pace.Ask(ctx, some, false, func(part []vip.Address) ([]vip.Owner, error) { return k.Resolve(part, enough) })
 			},

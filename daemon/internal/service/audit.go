@@ -11,6 +11,7 @@ import (
 	"github.com/vipd/vipd/daemon/internal/conf"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/readiness"
 	"github.com/vipd/vipd/internal/services"
 )
 
@@ -75,4 +76,16 @@ func (g *Group) DrillTarget() string {
 		learned = "tcp://" + netip.AddrPortFrom(c.VIP.Addresses[0].Prefix.Addr(), ports[0]).String()
 	}
 	return cmp.Or(c.DrillProbe, learned)
+}
+
+// Ports returns the TCP ports that are known to be the service's, the best one first: that of drill.probe or of a check,
+// those of the key liveness, and those on which the units listen.
+func (g *Group) Ports() (ports []uint16) {
+	c := g.Settings()
+	ports = append(ports, readiness.Target(c.DrillProbe).Port())
+	for _, item := range c.Services {
+		ports = append(ports, item.Liveness.Port())
+	}
+	ports = append(ports, g.audit.Ports()...)
+	return slices.DeleteFunc(ports, func(port uint16) bool { return port == 0 })
 }

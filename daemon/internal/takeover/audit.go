@@ -23,6 +23,9 @@ func (h *Host) audit(ctx context.Context, s pair.Status) bool {
 		if w.linkDown != nil {
 			continue
 		}
+		for _, p := range w.probes {
+			p.segment.hearOf(s.Theirs.References[p.vips[0]])
+		}
 		for _, segment := range w.segments {
 			if h.auditSegment(ctx, a, s, w, segment) {
 				return true
@@ -55,7 +58,12 @@ func (h *Host) auditSegment(ctx context.Context, a asker, s pair.Status, w *watc
 	if s.Mode == pair.Confirm && !h.isSeparate(segment.segmentKey) {
 		return false
 	}
+	// The network is known to work only if the peer has been heard on it since the last request.
+	if !h.isSeparate(segment.segmentKey) && s.Silent < time.Since(segment.asked) {
+		segment.forgetDeparted(h.Network)
+	}
 	reference, missed := w.missedOn(segment.segmentKey, s)
+	w.noteMissed(segment, missed)
 	segment.expect(reference)
 	interval := auditInterval
 	switch {
@@ -70,11 +78,8 @@ func (h *Host) auditSegment(ctx context.Context, a asker, s pair.Status, w *watc
 		if missed && segment.evidence() == lost { // only this host's references may have failed
 			segment.try(ctx, a, lan.Neighbour{Addr: reference})
 		}
-		if missed && segment.evidence() == lost {
+		if missed && h.isLostAlone(segment, w.missedSince[segment], time.Now()) {
 			h.cutOff(s, segment)
-		}
-		if !h.isSeparate(segment.segmentKey) {
-			segment.forgetDeparted(h.Network)
 		}
 	case time.Now().After(segment.nextSurvey):
 		segment.survey(ctx, a, h.isOwn(s))
@@ -82,6 +87,39 @@ func (h *Host) auditSegment(ctx context.Context, a asker, s pair.Status, w *watc
 		return false
 	}
 	return true
+}
+
+// isLostAlone reports whether this host reaches nobody on a segment, while its peer says that it reaches somebody there,
+// but not this host. The peer has said so from first to last.
+//
+// If this host has had an answer since the first time, the peer misses it for another cause, such as isolated ports. The
+// last machine may then merely have left the network, so the peer gets the time to notice that.
+func (h *Host) isLostAlone(s *segment, first, last time.Time) bool {
+	betweenChecks := time.Second + max(probeInterval(h.Detect()), time.Duration(len(h.watches))*packetGap)
+	peerWouldKnow := last.Sub(s.answered) > 2*betweenChecks+(vip.Questions+1)*lan.Timeout
+	return s.evidence() == lost && (s.answered.Before(first) || peerWouldKnow)
+}
+
+// references returns [pair.Sight.References].
+func (h *Host) references() map[netip.Addr][]netip.Addr {
+	all := make(map[netip.Addr][]netip.Addr)
+	for _, w := range h.watches {
+		for _, p := range w.probes {
+			if len(p.segment.references) > 0 {
+				all[p.vips[0]] = slices.SortedFunc(slices.Values(p.segment.references), netip.Addr.Compare)
+			}
+		}
+	}
+	return all
+}
+
+// noteMissed keeps the time since which [watch.missedOn] has been true.
+func (w *watch) noteMissed(s *segment, missed bool) {
+	if !missed {
+		delete(w.missedSince, s)
+	} else if w.missedSince[s].IsZero() {
+		w.missedSince[s] = time.Now()
+	}
 }
 
 // missedOn reports whether the peer gets no answer for a VIP that this host holds on a segment, and from whom it gets one.
@@ -107,9 +145,6 @@ func (h *Host) auditProbe(ctx context.Context, a asker, s pair.Status, w *watch,
 	case answered:
 		w.blind = false
 		segment.hasWorked = true
-		if s.Mode != pair.Confirm {
-			p.auditPing(a, s.Theirs.Ports)
-		}
 		segment.forgetDeparted(h.Network)
 		if w.cutOff == segment {
 			w.clearCutOff()
@@ -180,7 +215,8 @@ func (h *Host) sight(s pair.Status) (sight pair.Sight) {
 	if s.Silent < h.Detect()/4 || !s.RankIsKnown { // a silent peer goes by the old one
 		sight.Rank = fencer.RankOf(h.File())
 	}
-	sight.Ports = h.heldPorts(s)
+	sight.ServicePorts = h.servicePorts()
+	sight.References = h.references()
 	sight.Bids = h.bids(s)
 	for _, w := range h.watches {
 		sight.CutOff = sight.CutOff || w.wasCutOff(h.Detect())

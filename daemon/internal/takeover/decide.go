@@ -29,6 +29,9 @@ type facts struct {
 	due      time.Duration // for how long there has been something to take over
 
 	peerIntends bool // the peer has just said that it is about to take over
+
+	forsakenFor time.Duration // since this host had a reason to expect that its peer takes over from it
+	resumedFor  time.Duration // since it has taken suspended votes back in this silence
 }
 
 // order is an operator's command that asks for a takeover.
@@ -100,9 +103,10 @@ type decision struct {
 }
 
 var (
-	errNoAgent = hint.New("no group has a fence agent on this host", "add the key fencing, or choose another mode with `vipd pair`")
-	errUnmet   = hint.New("it has not met the other host since vipd started", "open the peer port in both directions")
-	errCutOff  = hint.New("no other machine answers on the clients' network", "see `ip route` and `ip neigh` there")
+	errNoAgent   = hint.New("no group has a fence agent on this host", "add the key fencing, or choose another mode with `vipd pair`")
+	errUnmet     = hint.New("it has not met the other host since vipd started", "open the peer port in both directions")
+	errSuspended = hint.New("it has suspended its votes", "see its log")
+	errCutOff    = hint.New("no other machine answers on the clients' network", "see `ip route` and `ip neigh` there")
 )
 
 // isApart reports whether the hosts cannot elect each other.
@@ -170,6 +174,8 @@ func (f facts) decideByMode(free []groupFacts) decision {
 		return decision{waits: diag.PortClosedOneWay(f.Peer.Name, false)}
 	case f.Parted: // its last report gave all votes away, which is better evidence than any other
 		return decision{action: takeOver, reason: "vipd was stopped on " + f.Peer.Name}
+	case f.Suspended && f.Mode != pair.Available && f.proof == "":
+		return f.decideSuspended()
 	case f.Mode == pair.Confirm && len(filter(free, groupFacts.starts)) == 0:
 		return decision{waits: diag.NothingToStart(f.Peer.Name)}
 	case f.Mode == pair.Confirm:
@@ -180,6 +186,11 @@ func (f facts) decideByMode(free []groupFacts) decision {
 		return f.decideFence(free)
 	}
 	return f.decideAvailable(free)
+}
+
+// decideSuspended waits for [mayResume], or in the mode fence for the device to report the peer as off.
+func (f facts) decideSuspended() decision {
+	return decision{asksDevice: f.Mode == pair.Fence, waits: diag.VotesSuspended(f.Peer.Name), blocked: errSuspended}
 }
 
 // refusedBy is the decision of a host that not even a confirmation lets take over, so its status offers none.
@@ -292,6 +303,20 @@ func intends(f facts) bool {
 		}
 	}
 	return decide(f).action == takeOver
+}
+
+// wouldFence reports whether this host would fence a peer that let go of all VIPs, at the latest in its next turn.
+func wouldFence(f facts) bool {
+	f.Silent = forever
+	f.fence.Outage = 0
+	if f.fence.Contest != nil && f.fence.Contest.Agreed {
+		f.fence.Contest = nil
+	}
+	f.groups = slices.Clone(f.groups)
+	for i := range f.groups {
+		f.groups[i].peer = absent
+	}
+	return decide(f).action == fencePeer
 }
 
 const forever = time.Duration(1 << 62)

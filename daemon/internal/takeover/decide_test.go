@@ -19,7 +19,7 @@ var errTest = errors.New("a test's cause")
 func crashed(mode pair.Mode) facts {
 	f := facts{
 		Status: pair.Status{Mode: mode, Peer: pair.Host{Name: "vm1"}, Silent: detect, Active: true, Lacks: []string{"a", "b"}},
-		detect: detect, canFence: true,
+		detect: detect, canFence: true, resumedFor: secondChance,
 	}
 	for _, name := range f.Lacks {
 		f.groups = append(f.groups, groupFacts{
@@ -264,21 +264,50 @@ func TestWhySuspendWithAHungDisk(t *testing.T) {
 }
 
 func TestWhySuspendWhenClientsAreNotServed(t *testing.T) {
-	unserved := func(g *groupFacts) { g.unserved = "the firewall drops all IP" }
+	unserved := func(g *groupFacts) { g.unserved = "no other machine answers on eth2" }
 	for name, c := range map[string]struct {
 		change   change
 		suspends bool
 	}{
-		"in any group":     {inBoth(unserved), true},
-		"in one of two":    {inA(unserved), false},
-		"in a frozen one":  {all(inBoth(unserved), inB(func(g *groupFacts) { g.Frozen = true })), false},
-		"while in contact": {all(inBoth(unserved), inContact), false},
+		"in any group":              {inBoth(unserved), true},
+		"in one of two":             {inA(unserved), false},
+		"in a frozen one":           {all(inBoth(unserved), inB(func(g *groupFacts) { g.Frozen = true })), false},
+		"just after it has resumed": {all(inBoth(unserved), func(f *facts) { f.resumedFor-- }), false},
+		"while in contact":          {all(inBoth(unserved), inContact), false},
 	} {
 		for _, mode := range pair.Modes() {
 			f := crashed(mode)
 			all(inBoth(holding), c.change)(&f)
 			if why := whySuspend(f); (why != "") != (c.suspends && mode == pair.Fence) {
 				t.Errorf("%s in the mode %s: %q", name, mode, why)
+			}
+		}
+	}
+}
+
+func TestMayResume(t *testing.T) {
+	for name, c := range map[string]struct {
+		change change
+		want   bool
+	}{
+		"nobody has taken over":       {all(), true},
+		"no probe can tell":           {inA(sighted(unchecked)), true},
+		"the peer holds its own":      {inB(sighted(seen)), true},
+		"the peer has taken over":     {inA(sighted(seen)), false},
+		"too few probes":              {inA(sighted(unsure)), false},
+		"none, as it could not serve": {all(inA(sighted(unsure)), inA(unwanted)), true},
+		"the peer may still fence":    {func(f *facts) { f.forsakenFor-- }, false},
+		"the disk still hangs":        {unable, false},
+		"vipd has just started":       {func(f *facts) { f.Suspended = false }, false},
+	} {
+		for _, mode := range pair.Modes() {
+			f := crashed(mode)
+			f.Suspended = true
+			f.forsakenFor = detect + fencePatience
+			f.groups[0].Keeps = true
+			c.change(&f)
+			if got := mayResume(f); got != (c.want && mode != pair.Available) {
+				t.Errorf("%s in the mode %s: %t", name, mode, got)
 			}
 		}
 	}

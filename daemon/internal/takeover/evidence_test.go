@@ -32,7 +32,7 @@ func TestStandbyOffersWhatItMissesAndTakesNothing(t *testing.T) {
 		"and no ping":                  {unchanged, func(w *world) { w.noPing = true }, lan.Offer{}},
 		"no IP at all":                 {unchanged, dropAll, lan.Offer{Unanswered: true}},
 		"the same, with ping blocked":  {func(w *world) { w.noPing = true }, dropAll, lan.Offer{Unanswered: true}},
-		"a holder that never answered": {dropAll, unchanged, lan.Offer{}},
+		"a holder that never answered": {dropAll, unchanged, lan.Offer{Unanswered: true}},
 		"the holder's other leg":       {withSecondLeg, func(w *world) { w.peerNoLeg = true }, lan.Offer{MissedElsewhere: true}},
 		"this host's other leg":        {withSecondLeg, func(w *world) { w.legDead = true }, lan.Offer{}},
 		"a leg that never showed it": {
@@ -64,24 +64,16 @@ func TestStandbyOffersWhatItMissesAndTakesNothing(t *testing.T) {
 	}
 }
 
-// The holder would let go of all its networks, and the standby could take none of them.
-func TestStandbyReportsNoMissesWhileItCannotFence(t *testing.T) {
-	for fenceFails, want := range map[bool]lan.Offer{false: {MissedElsewhere: true}, true: {}} {
-		runWith(t, pair.Fence, withSecondLeg, func(w *world) {
-			w.answered = true
-			w.peerNoLeg = true
-			w.fenceFails = fenceFails
-		}, func(w *world) {
-			if w.lastOffer != want || w.fenced != 0 {
-				t.Errorf("the device fails: %t; offered %+v, and fenced after %s", fenceFails, w.lastOffer, w.fenced)
-			}
-		})
-	}
-}
-
 func TestHolderLetsGoOnlyIfItConfirmsTheOffer(t *testing.T) {
 	const never = 0
 	ignore := func(w *world) { w.ignores = true }
+	ignoreAt := func(port uint16, known ...uint16) func(*world) {
+		return func(w *world) {
+			w.ignores = true
+			w.asksFor = port
+			w.ports = known
+		}
+	}
 	killLeg := func(w *world) { w.legDead = true }
 	weaken := func(w *world) { w.own.Weakened = true }
 	for name, c := range map[string]struct {
@@ -89,7 +81,11 @@ func TestHolderLetsGoOnlyIfItConfirmsTheOffer(t *testing.T) {
 		fault            func(*world)
 		available, fence time.Duration // the earliest release
 	}{
-		"no answer to anybody":       {lan.Offer{Unanswered: true}, ignore, detect, fenceAnswerTimeout},
+		"no answer to anybody":       {lan.Offer{Unanswered: true}, ignore, detect, never},
+		"only none to ping":          {lan.Offer{Unanswered: true}, ignoreAt(lan.Echo), never, never},
+		"or to a closed port":        {lan.Offer{Unanswered: true}, ignoreAt(23), never, never},
+		"or to another program":      {lan.Offer{Unanswered: true}, ignoreAt(22, 80), never, never},
+		"none to the known service":  {lan.Offer{Unanswered: true}, ignoreAt(80, 80), detect, never},
 		"only none to the peer":      {lan.Offer{Unanswered: true}, unchanged, never, never},
 		"only none to some client":   {lan.Offer{}, ignore, never, never},
 		"a dead leg":                 {lan.Offer{MissedElsewhere: true}, killLeg, limit, limit},

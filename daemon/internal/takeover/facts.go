@@ -29,6 +29,8 @@ func (h *Host) facts(s pair.Status) facts {
 	for _, w := range h.watches {
 		f.groups = append(f.groups, h.groupFacts(w, s))
 	}
+	f.forsakenFor = min(s.Silent, time.Since(h.search.fenceExpected))
+	f.resumedFor = time.Since(h.search.resumed)
 	return f
 }
 

@@ -21,29 +21,32 @@ import (
 
 // offerOn returns the offer for the next probe on a network; nil if the holder should stay whatever it says.
 func (h *Host) offerOn(w *watch, p *probe, s pair.Status) *lan.Offer {
-	// A fence ends all groups, so the holder needs an offer for each, even for one that this host would not take.
-	wouldFence := s.Mode == pair.Fence && slices.ContainsFunc(h.watches, (*watch).couldTakeOver)
-	if s.Mode == pair.Confirm || w.status.Holds || (!w.couldTakeOver() && !wouldFence) {
+	missedElsewhere := slices.ContainsFunc(w.probes, func(other *probe) bool {
+		return other.link != p.link && other.service.missed >= vip.Questions
+	})
+	switch {
+	case s.Mode == pair.Confirm, w.status.Holds:
+		return nil
+	case s.Mode == pair.Fence && missedElsewhere && h.promisesFence(s):
+		// A fence ends all groups, so the holder needs an offer for each, even for one that this host would not take.
+		return &lan.Offer{MissedElsewhere: true}
+	case s.Mode == pair.Fence, !w.couldTakeOver():
 		return nil
 	}
 	bid := w.bid()
-	offer := &lan.Offer{
-		Unanswered: p.service.unanswered >= vip.Questions,
-		MissedElsewhere: slices.ContainsFunc(w.probes, func(other *probe) bool {
-			return other.link != p.link && other.service.missed >= vip.Questions
-		}),
-		Priority: bid.Priority,
-		Delay:    bid.Delay,
+	return &lan.Offer{
+		Unanswered:      p.service.unanswered >= vip.Questions && time.Since(w.madeWay) >= secondChance,
+		MissedElsewhere: missedElsewhere,
+		Priority:        bid.Priority,
+		Delay:           bid.Delay,
 	}
-	if s.Mode == pair.Fence && (offer.Unanswered || offer.MissedElsewhere) {
-		// The holder would give up even the networks that it still serves, and this host could take none of them
-		// without the device.
-		h.Fencer.Inquire(dirty.Identity(s.Peer))
-		if !h.Fencer.DeviceAnswers(s) {
-			return new(lan.Offer)
-		}
-	}
-	return offer
+}
+
+// promisesFence reports whether this host will fence a holder that lets go. That gives up even the networks that it
+// still serves, and this host could take none of them without the device.
+func (h *Host) promisesFence(s pair.Status) bool {
+	h.Fencer.Inquire(dirty.Identity(s.Peer))
+	return h.search.wouldFence && !h.search.fenceFailed && h.Fencer.DeviceAnswers(s)
 }
 
 func (w *watch) couldTakeOver() bool { return w.status.Healthy && !w.status.Holds && !w.blocked }
@@ -78,18 +81,21 @@ type listener struct {
 
 	last    atomic.Pointer[heardOffer] // nil before the first
 	heard   chan struct{}              // has a value after each offer
-	ignores atomic.Bool                // at the last look, a client's request got no answer from this host
+	ignores atomic.Bool                // at the last look, a client's attempt to connect got no answer from this host
 }
 
 // heardOffer is an offer with its time of arrival.
 type heardOffer struct {
 	lan.Offer
 	at time.Time
+	// missedSince is when the first of the offers in a row with MissedElsewhere has arrived.
+	missedSince time.Time
 }
 
-// listen lets a holder hear the offers of a peer that it cannot reach.
+// listen lets a holder hear the offers of a peer that it cannot reach, also while it waits to be fenced.
 func (h *Host) listen(ctx context.Context, w *watch, s pair.Status) {
-	if s.Mode == pair.Confirm || !w.status.Holds {
+	awaitsFence := s.Mode == pair.Fence && s.Suspended
+	if s.Mode == pair.Confirm || (!w.status.Holds && !awaitsFence) {
 		w.endListening()
 		return
 	}
@@ -97,20 +103,15 @@ func (h *Host) listen(ctx context.Context, w *watch, s pair.Status) {
 		return
 	}
 	ctx, w.stopListening = context.WithCancel(ctx)
-	timeout := h.Detect()
-	if s.Mode == pair.Fence {
-		timeout = max(timeout, fenceAnswerTimeout)
-	}
 	for _, p := range w.probes {
 		l := &listener{link: p.link, vips: p.vips, peerMACs: s.PeerMACs, heard: make(chan struct{}, 1)}
 		w.listeners = append(w.listeners, l)
 		h.listening.Go(func() { l.hearOffers(ctx, h.Network) })
-		h.listening.Go(func() { l.watchClients(ctx, h.Network, timeout) })
+		if s.Mode == pair.Available {
+			h.listening.Go(func() { l.watchClients(ctx, h.Network, w.Group, h.Detect()) })
+		}
 	}
 }
-
-// fenceAnswerTimeout is for how long at least a client must get no answer before a holder lets itself be switched off.
-const fenceAnswerTimeout = 5 * time.Second
 
 func (w *watch) endListening() {
 	if w.stopListening != nil {
@@ -131,7 +132,11 @@ func (l *listener) hearOffers(ctx context.Context, network lan.Network) {
 			wait.Sleep(ctx, time.Second)
 			continue
 		}
-		l.last.Store(&heardOffer{offer, time.Now()})
+		heard := &heardOffer{Offer: offer, at: time.Now(), missedSince: time.Now()}
+		if last := l.last.Load(); last != nil && last.MissedElsewhere {
+			heard.missedSince = last.missedSince
+		}
+		l.last.Store(heard)
 		select {
 		case l.heard <- struct{}{}:
 		default:
@@ -140,14 +145,17 @@ func (l *listener) hearOffers(ctx context.Context, network lan.Network) {
 }
 
 // watchClients looks once after each offer, so the holder of a dead peer pays nothing.
-func (l *listener) watchClients(ctx context.Context, network lan.Network, timeout time.Duration) {
+func (l *listener) watchClients(ctx context.Context, network lan.Network, g *Group, timeout time.Duration) {
 	for {
 		select {
 		case <-l.heard:
 		case <-ctx.Done():
 			return
 		}
-		l.ignores.Store(network.IgnoresClients(ctx, lan.Clients{Link: l.link, VIPs: l.vips, IsPeer: l.isPeer, Timeout: timeout}))
+		own := network.Listeners()
+		isService := func(at netip.AddrPort) bool { return g.isService(own, at) }
+		clients := lan.Clients{Link: l.link, VIPs: l.vips, IsPeer: l.isPeer, IsService: isService, Timeout: timeout}
+		l.ignores.Store(network.IgnoresClients(ctx, clients))
 		wait.Sleep(ctx, 2*lan.Timeout)
 	}
 }
@@ -167,7 +175,10 @@ func (h *Host) weighOffers(w *watch, s pair.Status, g *groupFacts) {
 		}
 		g.offered = true
 		bid = pair.Bid{Priority: offer.Priority, Delay: offer.Delay}
-		if why := w.whyUnserved(l, offer.Offer); why != "" {
+		if offer.MissedElsewhere {
+			h.search.fenceExpected = later(h.search.fenceExpected, offer.at)
+		}
+		if why := h.whyUnserved(w, l, offer); why != "" {
 			g.unserved = why + ", and " + s.Peer.Name + " gets no answer there either"
 		}
 	}
@@ -181,13 +192,12 @@ func (h *Host) weighOffers(w *watch, s pair.Status, g *groupFacts) {
 }
 
 // whyUnserved returns how this host confirms what an offer misses, or "" if it does not.
-func (w *watch) whyUnserved(l *listener, offer lan.Offer) string {
+func (h *Host) whyUnserved(w *watch, l *listener, offer *heardOffer) string {
 	if offer.Unanswered && l.ignores.Load() {
 		return "this host answers no client on " + l.link
 	}
 	for _, s := range w.segments {
-		isSilent := s.evidence() == lost || s.evidence() == unknown
-		if offer.MissedElsewhere && s.link != l.link && isSilent {
+		if offer.MissedElsewhere && s.link != l.link && h.isLostAlone(s, offer.missedSince, offer.at) {
 			return "no other machine answers on " + s.link
 		}
 	}

@@ -72,8 +72,7 @@ type probe struct {
 // endSearch forgets what only counts during one silence of the peer.
 func (p *probe) endSearch() {
 	p.unknownOwner = unknownOwner{}
-	p.service.unanswered = 0
-	p.service.missed = 0
+	p.service = service{}
 }
 
 // interceptionTime is how long a probe trusts its finding about the network while the peer is in contact.

@@ -62,18 +62,36 @@ func mustBeQuiet(f facts, g groupFacts) bool {
 	return f.Mode == pair.Available && f.isApart() && g.network == lost
 }
 
-// whySuspend says why this host ends all its leases until it meets its peer again, or returns "".
+// secondChance is for how long a host that has made way in vain, or for a peer that serves no better, does not repeat
+// that. A fault of both hosts would otherwise stop and start the service every few seconds.
+const secondChance = time.Minute
+
+// whySuspend says why this host ends all its leases, so that its peer can take over, or returns "".
 func whySuspend(f facts) string {
 	held := filter(f.groups, func(g groupFacts) bool { return g.Holds })
 	served := filter(held, func(g groupFacts) bool { return g.unserved == "" || g.Frozen })
 	switch {
 	case isStuck(f):
 		return "it cannot hand over while its disk hangs"
-	case f.Mode == pair.Fence && f.isApart() && len(held) > 0 && len(served) == 0:
+	case f.Mode == pair.Fence && f.isApart() && len(held) > 0 && len(served) == 0 && f.resumedFor >= secondChance:
 		// The peer fences nobody who answers for a VIP. A fence ends all groups, so none may still be served.
 		return held[0].unserved
 	}
 	return ""
+}
+
+// fencePatience is how long a suspended host waits, beyond detect, for a peer that no longer says that it will fence.
+// The peer sends nothing while its fence agent runs.
+const fencePatience = 10 * time.Second
+
+// mayResume reports whether this host takes its suspended votes back, because its peer has not taken over (Rule
+// "resume"). Otherwise each host could wait for the other. In the mode available, it takes over like any host.
+func mayResume(f facts) bool {
+	if !f.Suspended || f.Mode == pair.Available || f.Unable != nil || f.forsakenFor < f.detect+fencePatience {
+		return false
+	}
+	// A fence that cuts no power, or a wrong confirmation, lets the peer take over from a host that still runs.
+	return !slices.ContainsFunc(f.groups, func(g groupFacts) bool { return g.Keeps && g.wanted && (g.peer == seen || g.peer == unsure) })
 }
 
 // isStuck reports whether this host keeps a vote that it can neither use nor give away (Rule

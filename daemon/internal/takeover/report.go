@@ -10,6 +10,7 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/pair"
 	"github.com/vipd/vipd/internal/readiness"
+	"github.com/vipd/vipd/vip"
 )
 
 // This file tells operators and the peer what the host's loop has found: what a takeover waits for, and what would
@@ -17,15 +18,17 @@ import (
 
 // findings are what the last step has found for others to read.
 type findings struct {
-	waits     diag.Diagnostic     // what a takeover waits for; the zero value if none is due
-	unchecked []diag.Diagnostic   // warnings that a host cannot test the VIPs or its own network
-	obstacles []readiness.Problem // why this host would not take over if its peer crashed now
+	waits      diag.Diagnostic     // what a takeover waits for; the zero value if none is due
+	unanswered []diag.Diagnostic   // VIPs for which the silent peer answers only ARP
+	unchecked  []diag.Diagnostic   // warnings that a host cannot test the VIPs or its own network
+	obstacles  []readiness.Problem // why this host would not take over if its peer crashed now
 }
 
 // publish replaces the findings, and tells the peer what this host sees.
 func (h *Host) publish(f facts, waits diag.Diagnostic) {
 	name := h.File().Node.Name
-	found := findings{waits: waits}
+	found := findings{waits: waits, unanswered: h.unanswered(f.Status)}
+	h.search.wouldFence = f.Mode == pair.Fence && wouldFence(f)
 	for i, g := range f.groups {
 		err := forecast(f, g)
 		h.watches[i].blocked = err != nil
@@ -52,6 +55,16 @@ func (h *Host) publish(f facts, waits diag.Diagnostic) {
 	h.Votes.Tell(sight)
 }
 
+// unanswered returns a diagnostic for each group whose holder no longer answers this host's pings on some network.
+func (h *Host) unanswered(s pair.Status) (all []diag.Diagnostic) {
+	for _, w := range h.probed(s) {
+		if i := slices.IndexFunc(w.probes, func(p *probe) bool { return p.service.unanswered >= vip.Questions }); i >= 0 {
+			all = append(all, diag.PeerDropsIP(s.Peer.Name, w.probes[i].vips[0]))
+		}
+	}
+	return all
+}
+
 // expectsProbes reports whether the file suggests that the probes work for one of some groups. Behind a load balancer or
 // in a cloud they cannot, and nothing can be done about a warning.
 func (h *Host) expectsProbes(mode pair.Mode, groups []string) bool {
@@ -66,7 +79,7 @@ func (h *Host) diagnose() []diag.Diagnostic {
 		return nil
 	}
 	if found.waits.Code != "" && h.stillWaits() {
-		return append([]diag.Diagnostic{found.waits}, found.unchecked...)
+		return slices.Concat(found.unanswered, []diag.Diagnostic{found.waits}, found.unchecked)
 	}
 	return slices.Clone(found.unchecked)
 }

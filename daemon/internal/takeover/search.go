@@ -39,6 +39,12 @@ type search struct {
 	doubtful bool            // the peer has answered for a VIP when a dead one's gate would have closed
 	due      time.Time       // since when there has been something to take over; zero if there is nothing
 	turn     int             // chooses the group whose probe stands for all, where the packet rate is limited
+
+	wouldFence  bool // the last result of [wouldFence]
+	fenceFailed bool // a fence of the peer has
+	// fenceExpected is when this host has suspended its votes, or the peer has last said that it will fence this host.
+	fenceExpected time.Time
+	resumed       time.Time // when this host has taken suspended votes back
 }
 
 // isFresh reports whether the probes are recent enough to act on.
@@ -190,8 +196,8 @@ func (w *watch) look(ctx context.Context, a asker, s pair.Status, maxAge time.Du
 	for i, p := range w.probes {
 		looking.Go(func() {
 			answered[i] = p.look(ctx, a, offers[i], maxAge)
-			if offers[i] != nil {
-				p.testService(a, answered[i], s.Theirs.Ports)
+			if !w.status.Holds {
+				w.testService(p, answered[i], s)
 			}
 		})
 	}

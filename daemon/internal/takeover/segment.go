@@ -14,7 +14,8 @@ import (
 
 // Silence alone does not tell a host whether its peer has failed or its own switch port. This file keeps references,
 // which are other machines on the clients' network, and asks them by ARP or neighbour discovery. If one answers, this
-// host is connected. A host that is not connected fences nobody.
+// host is connected. A host that is not connected fences nobody. A standby may never have heard of a client, so the
+// hosts tell each other their references. Each counts only those that have answered itself.
 
 // evidence says whether this host reaches other machines on a network.
 type evidence int
@@ -52,8 +53,9 @@ type segment struct {
 	hasWorked  bool         // since this process started, a machine beyond this host's cable has answered, be it the peer
 	router     netip.Addr   // the gateway that the kernel names, whether or not it has answered
 
-	surveys    int       // how often this host has looked for more references
-	nextSurvey time.Time // when it looks again
+	theirs     []netip.Addr // the peer's references, as last told
+	surveys    int          // how often this host has looked for more references
+	nextSurvey time.Time    // when it looks again
 }
 
 func (s *segment) evidence() evidence {
@@ -140,14 +142,31 @@ func (s *segment) expect(ip netip.Addr) {
 	}
 }
 
-// survey tries one more of the kernel's neighbours, while the references are few or silent.
+// hearOf takes the peer's references. A host that reaches nobody tries new ones at once.
+func (s *segment) hearOf(theirs []netip.Addr) {
+	if len(theirs) == 0 || slices.Equal(theirs, s.theirs) {
+		return
+	}
+	s.theirs = theirs
+	if s.evidence() != reachable {
+		s.nextSurvey = time.Time{}
+	}
+}
+
+// survey tries one more of the kernel's neighbours and the peer's references, while the references are few or silent.
 func (s *segment) survey(ctx context.Context, a asker, isOwn func(netip.Addr) bool) {
 	longest := auditInterval
 	if !s.hasWorked && !a.hasMet { // this host stays quiet until a machine answers
 		longest = time.Second
+	} else if len(s.references) == 0 { // the first client may come at any time
+		longest = 2 * time.Second
 	}
 	s.nextSurvey = time.Now().Add(wait.Backoff(s.surveys, time.Second, longest))
-	candidates := slices.DeleteFunc(a.Network.Neighbours(s.link, s.is6), func(n lan.Neighbour) bool {
+	candidates := a.Network.Neighbours(s.link, s.is6)
+	for _, ip := range s.theirs {
+		candidates = append(candidates, lan.Neighbour{Addr: ip})
+	}
+	candidates = slices.DeleteFunc(candidates, func(n lan.Neighbour) bool {
 		isKnown := n.Addr == s.gateway || (!n.Gateway && slices.Contains(s.references, n.Addr))
 		isNeeded := n.Gateway || len(s.references) < maxReferences || s.misses > 0
 		return isKnown || !isNeeded || isOwn(n.Addr) || a.isPeer(n.MAC)

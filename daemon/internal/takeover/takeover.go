@@ -31,11 +31,15 @@ import (
 
 // Group is what a takeover needs of a group. It stays the same while the group runs.
 type Group struct {
-	Active   func() *config.Config      // the configuration in effect
-	Led      func() bool                // the group has a leader
-	Served   func(context.Context) bool // that leader says that it has bound the VIPs
-	Announce func()                     // sends one announcement of the VIPs
-	SetQuiet func(bool)                 // stops and resumes the repeated announcements
+	Active func() *config.Config      // the configuration in effect
+	Led    func() bool                // the group has a leader
+	Served func(context.Context) bool // that leader says that it has bound the VIPs
+	// Answers reports whether the holder answers above ARP; see netcheck.Outside.
+	Answers func(lan.Ping) bool
+	// ServicePorts returns a new list of the TCP ports that are known to be the service's, the best one first.
+	ServicePorts func() []uint16
+	Announce     func()     // sends one announcement of the VIPs
+	SetQuiet     func(bool) // stops and resumes the repeated announcements
 	// SetCutOff makes this host unhealthy, as a lost carrier would, until it is called with nil. Clients may have
 	// been without this host ever since attached.
 	SetCutOff func(err error, attached time.Time)
@@ -71,7 +75,7 @@ type Host struct {
 	search    search                  // of the present silence; zero while the hosts are in contact
 	stalled   time.Time               // when this process last resumed after a stall, in which it may have missed reports
 	hasMet    bool                    // this process has been in contact with the peer
-	ports     ports                   // on which this host's service listens, for the peer's pings
+	sockets   ownSockets              // for the peer's pings
 	watches   []*watch                // one for each group with VIPs
 	links     links                   // the interfaces as last read
 	segments  map[segmentKey]*segment // the clients' networks, which the groups share
@@ -149,6 +153,7 @@ func (h *Host) endSearch() {
 			w.troubled = time.Now()
 		}
 		w.network = unknown
+		w.madeWay = time.Time{}
 		w.endListening()
 		w.clearUnplugged()
 		for _, p := range w.probes {
@@ -307,6 +312,7 @@ func (h *Host) fence(ctx context.Context, peer dirty.Identity) (proof string, _ 
 	}
 	h.Log.Warn("switching the other host off", zap.String("member", peer.Name))
 	if err := h.Fencer.Fence(ctx, device, dirty.Order{Host: peer, Reason: peer.Name + " is silent"}); err != nil {
+		h.search.fenceFailed = true
 		h.Fencer.Inquire(peer)
 		return "", fmt.Errorf("its fence has failed: %w", err)
 	}
@@ -317,11 +323,17 @@ func (h *Host) fence(ctx context.Context, peer dirty.Identity) (proof string, _ 
 	return proof, nil
 }
 
-// release gives up what this host should not keep.
+// release gives up what this host should not keep, and takes back what its peer has not taken.
 func (h *Host) release(f facts) {
+	if mayResume(f) {
+		h.Log.Warn("the other host has not taken over, so this host serves again")
+		h.Votes.Resume()
+		h.search.resumed = time.Now()
+	}
 	if reason := whySuspend(f); reason != "" {
 		h.Log.Warn("this host gives up its VIPs so that the other can take over", zap.String("reason", reason))
 		h.Votes.Suspend()
+		h.search.fenceExpected = time.Now()
 	}
 	for i, g := range f.groups {
 		reason := whyRelease(f, g)
@@ -333,6 +345,9 @@ func (h *Host) release(f facts) {
 		h.Votes.Release(g.Name, reason)
 		if g.offered {
 			w.released = time.Now()
+		}
+		if reason == g.unserved {
+			w.madeWay = time.Now()
 		}
 	}
 }

@@ -34,12 +34,15 @@ type watch struct {
 	wasLost   bool      // one of the networks was lost at the last look
 	lostAt    time.Time // when that was last so
 	released  time.Time // when this host last left the group to a healthy peer
+	madeWay   time.Time // when it last did so in this silence because it served nobody
 	blocked   bool      // the last [forecast] says that this host would not take over
 	blind     bool      // the peer serves, and has never answered a probe, so that probes prove nothing
 	quiet     bool      // this host does not repeat its announcements
 	cutOff    *segment  // the network for which this host has made itself unhealthy; else nil
 	unplugged bool      // a bridge has lost its cable, and that counts as downtime
 	sightings
+
+	missedSince map[*segment]time.Time // since when the peer, in contact, gets no answer for the VIPs there
 
 	// checksChanged is when this host's health or priority last changed. The cause may have hit the peer too, so its
 	// earlier offers no longer count.
@@ -126,7 +129,7 @@ func (h *Host) watchOf(g *Group) *watch {
 			return w
 		}
 	}
-	return &watch{Group: g}
+	return &watch{Group: g, missedSince: make(map[*segment]time.Time)}
 }
 
 func (w *watch) setStatus(status pair.Group) {

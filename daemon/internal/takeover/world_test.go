@@ -1,6 +1,7 @@
 package takeover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -15,10 +16,12 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/daemon/internal/fencer"
+	"github.com/vipd/vipd/daemon/internal/netcheck"
 	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/fence"
 	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/services/sockets"
 	"github.com/vipd/vipd/internal/test/watchdogtest"
 	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
@@ -71,29 +74,36 @@ type world struct {
 	off        bool
 	fenceFails bool
 
-	squatter  bool       // an unknown machine answers for the VIP
-	macMoved  bool       // and for the peer's own address
-	proxy     bool       // the gateway answers for all addresses
-	noPing    bool       // the peer answers no echo request
-	noTCP     bool       // and no SYN
-	ignores   bool       // this host answers no client
-	legDead   bool       // nobody answers on eth2
-	peerNoLeg bool       // the peer does not
-	offer     *lan.Offer // that the peer sends
-	intends   bool       // it sends intents
-	lastOffer lan.Offer  // that this host has sent on eth0
+	squatter     bool       // an unknown machine answers for the VIP
+	macMoved     bool       // and for the peer's own address
+	proxy        bool       // the gateway answers for all addresses
+	noPing       bool       // the peer answers no echo request
+	noTCP        bool       // and no SYN
+	ignores      bool       // this host answers no client
+	asksFor      uint16     // the port to which such a client connects
+	ports        []uint16   // that are known to be the service's
+	noNeighbours bool       // the kernel knows no machine
+	offRefused   bool       // the fence device answers, and switches nothing off
+	legDead      bool       // nobody answers on eth2
+	peerNoLeg    bool       // the peer does not
+	offer        *lan.Offer // that the peer sends
+	intends      bool       // it sends intents
+	lastOffer    lan.Offer  // that this host has sent on eth0
 
-	fenced    time.Duration // when, like the next three; 0 if not
-	tookOver  time.Duration
-	released  time.Duration
-	announced time.Duration
-	quiet     bool
-	sight     pair.Sight
-	cutOff    error
-	unplugged string
-	attached  time.Time
-	sent      []time.Time
-	intents   []time.Duration // when this host has sent them
+	fenced      time.Duration // when, like the next three; 0 if not
+	tookOver    time.Duration
+	released    time.Duration
+	announced   time.Duration
+	resumed     time.Duration
+	suspensions int
+	pinged      []uint16 // the port of each ping
+	quiet       bool
+	sight       pair.Sight
+	cutOff      error
+	unplugged   string
+	attached    time.Time
+	sent        []time.Time
+	intents     []time.Duration // when this host has sent them
 }
 
 func (w *world) change(f func()) {
@@ -132,7 +142,24 @@ func (w *world) TakeOver(int64, string, ...string) error {
 	return nil
 }
 
-func (w *world) Suspend() { w.Release("", "") }
+func (w *world) Suspend() {
+	w.change(func() {
+		w.released = time.Since(w.began)
+		w.suspensions++
+		w.own = pair.Group{Keeps: true, Lacks: true, Gains: true, Healthy: true}
+		w.status.Active = false
+		w.status.Suspended = true
+	})
+}
+
+func (w *world) Resume() {
+	w.change(func() {
+		w.resumed = time.Since(w.began)
+		w.hold()
+		w.status.Active = true
+		w.status.Suspended = false
+	})
+}
 
 func (w *world) Release(string, string) {
 	w.change(func() {
@@ -180,6 +207,9 @@ func (w *world) Paths(netip.Addr) (uplink, toPeer string) {
 }
 
 func (w *world) Neighbours(string, bool) []lan.Neighbour {
+	if w.is(&w.noNeighbours) {
+		return nil
+	}
 	all := []lan.Neighbour{{Addr: gateway, Gateway: true}}
 	if w.is(&w.bridged) {
 		all = append(all, lan.Neighbour{Addr: guest, MAC: guestMAC})
@@ -224,22 +254,27 @@ func (w *world) HearIntents(ctx context.Context, _ string, _ bool, heard func(ne
 	return ctx.Err()
 }
 
-// Ping has a peer whose firewall leaves only port 80 open besides echo requests.
-func (w *world) Ping(p lan.Ping) (port uint16, answered bool) {
-	switch {
-	case !w.is(&w.noPing) && slices.Contains(p.Ports, lan.Echo):
-		return lan.Echo, true
-	case !w.is(&w.noTCP) && slices.Contains(p.Ports, 80):
-		return 80, true
+// ping has a peer whose firewall leaves only port 80 open besides echo requests.
+func (w *world) ping(p lan.Ping) bool {
+	w.change(func() { w.pinged = append(w.pinged, p.Port) })
+	if (p.Port == lan.Echo && !w.is(&w.noPing)) || (p.Port == 80 && !w.is(&w.noTCP)) {
+		return true
 	}
 	time.Sleep(lan.Timeout)
-	return 0, false
+	return false
 }
 
-func (*world) Ports([]netip.Addr) []uint16 { return []uint16{80} }
+// Ping is not for this package, which must ask [Group].Answers.
+func (*world) Ping(lan.Ping) bool { panic("a ping past its owner") }
+
+func (*world) Listeners() []sockets.Listener {
+	return []sockets.Listener{{At: netip.MustParseAddrPort("0.0.0.0:22")}, {At: netip.MustParseAddrPort("0.0.0.0:80")}}
+}
 
 func (w *world) IgnoresClients(ctx context.Context, c lan.Clients) bool {
-	return w.is(&w.ignores) && wait.Sleep(ctx, c.Timeout)
+	var port uint16
+	w.change(func() { port = w.asksFor })
+	return w.is(&w.ignores) && c.IsService(netip.AddrPortFrom(theVIP, port)) && wait.Sleep(ctx, c.Timeout)
 }
 
 func (w *world) Ask(q lan.Question) (net.HardwareAddr, error) {
@@ -257,8 +292,8 @@ func (w *world) replyTo(q lan.Question) net.HardwareAddr {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.sent = append(w.sent, time.Now())
-	if q.Offer != nil && q.Link == "eth0" {
-		w.lastOffer = *q.Offer
+	if q.VIP && q.Link == "eth0" {
+		w.lastOffer = *cmp.Or(q.Offer, new(lan.Offer))
 	}
 	switch {
 	case q.Link == "eth2" && (w.legDead || (q.VIP && w.peerNoLeg)):
@@ -288,7 +323,7 @@ func (w *world) file() (cfg *config.Config) {
 
 func (w *world) fence(context.Context, dirty.Order) error {
 	w.change(func() { w.fenced = time.Since(w.began) })
-	if w.is(&w.fenceFails) {
+	if w.is(&w.fenceFails) || w.is(&w.offRefused) {
 		return errors.New("no route to the BMC")
 	}
 	return nil
@@ -303,7 +338,8 @@ func newWorld(mode pair.Mode) *world {
 		own: pair.Group{Lacks: true, Gains: true, Healthy: true},
 		cfg: new(config.Config),
 	}
-	w.status.Theirs.Ports = []uint16{80}
+	w.asksFor = 80
+	w.status.Theirs.ServicePorts = map[netip.Addr]uint16{theVIP: 80}
 	w.cfg.VIP = vip.Config{Announce: true, Addresses: []vip.Address{{Prefix: netip.PrefixFrom(theVIP, 24), Interface: "eth0"}}}
 	if mode == pair.Fence {
 		w.cfg.Hooks.Agent = &fence.Device{Timeout: fenceTimeout}
@@ -312,6 +348,8 @@ func newWorld(mode pair.Mode) *world {
 		Active:       w.file,
 		Led:          func() bool { return true },
 		Served:       func(context.Context) bool { return true },
+		Answers:      (&netcheck.Outside{Ping: w.ping}).Answers,
+		ServicePorts: func() []uint16 { return slices.Clone(w.ports) },
 		Announce:     func() { w.change(func() { w.announced = time.Since(w.began) }) },
 		SetQuiet:     func(quiet bool) { w.change(func() { w.quiet = quiet }) },
 		SetCutOff:    w.setCutOff,

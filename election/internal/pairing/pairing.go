@@ -93,6 +93,9 @@ type pairState struct {
 	// active says that this host may use the votes that its ledger gives it. It is false after each start except
 	// `vipd restart`, until the host has met its peer or taken over.
 	active bool
+	// suspended says that this host was active until [Pairing.Suspend], and has not been deactivated for another cause
+	// since. It means nothing while the host is active.
+	suspended bool
 	// nonce is random, and changes whenever this host stops being active. A report that repeats it was made after that,
 	// and so cannot hide an earlier takeover by the peer.
 	nonce string

@@ -172,6 +172,7 @@ func (p *Pairing) Status() pair.Status {
 		Theirs:    s.standing,
 		Lower:     n.Self < peer,
 		Active:    s.active,
+		Suspended: s.suspended && !s.active,
 		Yielded:   p.host.Restore().Yielded,
 		DiskHangs: p.diskHangs(),
 		Unable:    p.checkAble(s),

@@ -190,10 +190,14 @@ func (p *Pairing) passTerms(loser pairReport) {
 	}
 }
 
-// deactivate stops using the votes, and cuts the leases that rest on them. In the other order, a heartbeat in between
+// deactivate stops using the votes until the next meeting or takeover.
+func (p *Pairing) deactivate() { p.stopVoting(false) }
+
+// stopVoting stops using the votes, and cuts the leases that rest on them. In the other order, a heartbeat in between
 // could extend a lease again. It writes nothing, and so works while the disk hangs.
-func (p *Pairing) deactivate() {
+func (p *Pairing) stopVoting(mayResume bool) {
 	p.update(func(s *pairState) {
+		s.suspended = mayResume && (s.active || s.suspended)
 		if s.active {
 			// A report from before this moment must not make the host active again.
 			s.nonce = datadir.NewID()
@@ -205,15 +209,22 @@ func (p *Pairing) deactivate() {
 	}
 }
 
-// Suspend ends all leases, also those that rest on the peer, and stops using the votes until the next meeting or
-// takeover.
+// Suspend ends all leases, also those that rest on the peer, and stops using the votes until the next meeting,
+// takeover or [Pairing.Resume].
 func (p *Pairing) Suspend() {
-	p.deactivate()
+	p.stopVoting(true)
 	for _, c := range p.votes() {
 		if c.group.Leader() == c.group.Self {
 			c.group.Protocol.StepAside(c.group.Raft.CurrentTerm())
 		}
 	}
+}
+
+// Resume undoes [Pairing.Suspend] (Rule "resume"). This process has run throughout, so its peer has had no true ground
+// for a takeover outside the mode available. In that mode the votes have lapsed, and start no lease.
+func (p *Pairing) Resume() {
+	p.update(func(s *pairState) { s.active = s.active || s.suspended })
+	p.announce()
 }
 
 // Release ends the part of a group's lease that rests on its vote, in the mode available. The next lease needs a

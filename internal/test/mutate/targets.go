@@ -87,7 +87,7 @@ var leaseTargets = []target{
 	},
 	{
 		dir: "daemon/internal/takeover", plain: true,
-		files: []string{"decide.go", "release.go"}, tests: []string{"decide_test.go", "order_test.go", "takeover_test.go", "intent_test.go"},
+		files: []string{"decide.go", "release.go"}, tests: []string{"decide_test.go", "order_test.go", "takeover_test.go", "intent_test.go", "suspend_test.go"},
 	},
 	{dir: "daemon/internal/permit", wiring: true, plain: true, files: []string{"permit.go"}, tests: []string{"permit_test.go"}},
 	{

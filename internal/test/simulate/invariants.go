@@ -161,6 +161,8 @@ var (
 	invWinnerHasHighestTerm  = declare("After the hosts of a pair have met, the holder's term is above every earlier one", isPair)
 	invRivalsBecomeOne       = declare("Two holders that see each other behind a blocked port become one within 5 × detect", hasMode(pair.Available))
 	invNoDeadEnd             = declare("A healthy host of a pair serves: by itself in the mode available, else after one confirmation", isPair)
+	invSilenceOnlyWarns      = declare("Outside the mode available, a holder that drops all IP stays, and its peer's status is critical", hasMode(pair.Fence))
+	invSuspendedResumes      = declare("A host that has suspended its votes serves again if its peer does not take over", hasMode(pair.Fence))
 	invPairGrows             = declare("A pair gets a third host or a witness without an outage, and then has no casting vote", isPair)
 )
 

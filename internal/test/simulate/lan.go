@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/lan"
+	"github.com/vipd/vipd/internal/services/sockets"
 	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
 )
@@ -103,20 +104,20 @@ func (e ethernet) HearIntents(ctx context.Context, _ string, _ bool, heard func(
 	}
 }
 
-func (e ethernet) Ping(p lan.Ping) (port uint16, answered bool) {
+func (e ethernet) Ping(p lan.Ping) bool {
 	e.process.pass()
 	defer e.process.pass()
 	isOwner := slices.ContainsFunc(e.owners(p.Target), func(mac net.HardwareAddr) bool { return slices.Equal(mac, p.To) })
 	if isOwner && e.host.world.network.passesPings() {
-		return p.Ports[0], true
+		return true
 	}
 	time.Sleep(lan.Timeout)
-	return 0, false
+	return false
 }
 
-func (ethernet) Ports([]netip.Addr) []uint16 { return nil }
+func (ethernet) Listeners() []sockets.Listener { return nil }
 
-// IgnoresClients has clients that ask all the time.
+// IgnoresClients has clients that connect all the time.
 func (e ethernet) IgnoresClients(ctx context.Context, c lan.Clients) bool {
 	return e.host.dropsIP() && wait.Sleep(ctx, c.Timeout) && e.host.dropsIP()
 }

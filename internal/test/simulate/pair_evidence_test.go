@@ -8,21 +8,18 @@ import (
 	"github.com/vipd/vipd/internal/test/tier"
 )
 
-func TestPairReplacesAHolderThatDropsAllIP(t *testing.T) {
-	for _, mode := range []pair.Mode{pair.Available, pair.Fence} {
-		t.Run(string(mode), func(t *testing.T) { staged(t, pairOf(mode), invPairTakesOver, (*nemesis).deafenHolder) })
+func TestPairReplacesAHolderThatDropsAllIPOnlyInTheModeAvailable(t *testing.T) {
+	for mode, judges := range map[pair.Mode]*invariant{
+		pair.Available: invPairTakesOver, pair.Fence: invSilenceOnlyWarns, pair.Confirm: invSilenceOnlyWarns,
+	} {
+		t.Run(string(mode), func(t *testing.T) { staged(t, pairOf(mode), judges, (*nemesis).deafenHolder) })
 	}
 }
 
-// The holder lets go only of all groups at once, so it needs the standby's evidence for that group too.
-func TestPairFencesAHolderThatDropsAllIPWhileTheStandbyIsUnhealthyInOneGroup(t *testing.T) {
-	staged(t, pairOf(pair.Fence), invPairTakesOver, func(n *nemesis, holder *host) {
-		holder = n.gather(holder)
-		part := holder.peer().parts()[1]
-		part.unhealthy.Store(true)
-		defer part.unhealthy.Store(false)
-		n.deafen(holder)
-	})
+func TestPairHostServesAgainIfItsPeerDoesNotTakeOver(t *testing.T) {
+	for _, mode := range []pair.Mode{pair.Confirm, pair.Fence} {
+		t.Run(string(mode), func(t *testing.T) { staged(t, pairOf(mode), invSuspendedResumes, (*nemesis).abandonSuspendedHolder) })
+	}
 }
 
 func TestRestoredStandbyReplacesADeadHolder(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/pair"
 )
 
@@ -202,28 +203,64 @@ func (n *nemesis) closeStandbysFirewall(holder *host) {
 	n.checkNoDeadEnd(pick(n.rng, n.hosts), "a reboot of both hosts, one with a closed firewall")
 }
 
-// deafenHolder lets the firewall of the holder of all groups drop all IP. It still answers ARP.
+// deafenHolder lets the firewall of the holder of all groups drop all IP. It still answers ARP. Only the mode available
+// replaces it, and does so again after it has got the VIPs back from a peer that has rebooted.
 func (n *nemesis) deafenHolder(holder *host) {
 	holder = n.gather(holder)
-	if holder != nil && n.pairing.wanted() != pair.Confirm {
-		n.deafen(holder)
+	if holder == nil {
+		return
 	}
-}
-
-func (n *nemesis) deafen(holder *host) {
-	const audit = 10 * time.Second // the standby must have seen its pings answered
-	time.Sleep(audit)
+	peer := holder.peer()
+	check := n.checkNoneFenced()
+	undisturbed := holder.watchService()
 	n.timeline.add(holder.name, "its firewall drops all IP")
 	n.recable(func(c *cabling) { c.deaf = holder.address })
-	limit := n.takeoverTime() + 2*n.detect + audit
-	lacksGroup := slices.ContainsFunc(holder.peer().parts(), func(part *host) bool { return part.settings.Node.Witness })
-	if n.pairing.wanted() == pair.Fence && lacksGroup { // a fence would end a group that the peer can neither test nor serve
-		check := n.checkNoneFenced()
+	limit := n.takeoverTime() + 4*n.detect + 5*time.Second
+	if n.pairing.wanted() != pair.Available {
 		time.Sleep(limit)
+		ctx, cancel := context.WithTimeout(context.Background(), n.commandTimeout())
+		defer cancel()
+		status, _ := peer.session().operators.Status(ctx) // without one, nothing is critical
+		isCritical := slices.ContainsFunc(status.Diagnostics, func(d diag.Diagnostic) bool {
+			return d.Code == diag.CodeVIPUnreachable && d.Severity == diag.Critical
+		})
+		n.judge(invSilenceOnlyWarns, n.failed() || (undisturbed() && isCritical)).
+			orFail("%s drops all IP; it is undisturbed: %t, and its peer is critical: %t", holder.name, undisturbed(), isCritical)
 		check()
 		return
 	}
-	n.checkTakeover(holder.peer(), limit, "its peer began to drop all IP")
+	n.checkTakeover(peer, limit, "its peer began to drop all IP")
+	peer.retire()
+	time.Sleep(limit + 2*n.detect)
+	peer.reinstate()
+	n.checkTakeover(peer, limit+2*n.detect, "its reboot beside a peer that drops all IP")
+}
+
+// abandonSuspendedHolder hangs the holder's disk until it has suspended its votes, and then cuts it off from a peer that
+// cannot take over.
+func (n *nemesis) abandonSuspendedHolder(holder *host) {
+	holder = n.gather(holder)
+	if holder == nil || n.pairing.wanted() == pair.Available {
+		return
+	}
+	for _, h := range n.hosts {
+		h.scripts.device.cutOff.Store(true)
+		defer h.scripts.device.cutOff.Store(false)
+	}
+	for _, part := range holder.parts() {
+		part.disk.set(diskFaults{hang: make(chan struct{})})
+		part.unhealthy.Store(true)
+	}
+	isSuspended := n.waitUntil(func() bool { return holder.session().node.Pair().Status().Suspended })
+	n.cutLink(holder, holder.peer())
+	for _, part := range holder.parts() {
+		part.disk.set(diskFaults{})
+		part.unhealthy.Store(false)
+	}
+	if isSuspended {
+		n.judge(invSuspendedResumes, holder.awaitAlone(n.takeoverTime()+n.noticeTime()+6*n.detect+time.Minute)).
+			orFail("nobody has taken over from %s, and it does not serve again", holder.name)
+	}
 }
 
 // loseHolderOfRestored cuts the holder's power after its standby has heard that it was restored, and could not catch up.

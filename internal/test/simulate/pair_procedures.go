@@ -45,6 +45,7 @@ var pairProcedures = []struct {
 	{"fail a group's disk", (*nemesis).failGroupsDisk},
 	{"drop all IP on the holder", (*nemesis).deafenHolder},
 	{"lose the holder of a restored standby", (*nemesis).loseHolderOfRestored},
+	{"abandon a suspended holder", (*nemesis).abandonSuspendedHolder},
 }
 
 func hasPairProcedures(p Profile) bool { return isPair(p) && !p.Operated }
