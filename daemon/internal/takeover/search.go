@@ -264,7 +264,8 @@ func (h *Host) checkSegments(ctx context.Context, a asker, s pair.Status, now bo
 			if w.linkDown == nil && (isOld || isFading) {
 				segment.check(ctx, a)
 			}
-			if (w.status.Holds || isUntried) && time.Now().After(segment.nextSurvey) {
+			needsMore := w.status.Holds || isUntried || segment.evidence() == lost
+			if needsMore && time.Now().After(segment.nextSurvey) {
 				segment.survey(ctx, a, h.isOwn(s))
 			}
 		}

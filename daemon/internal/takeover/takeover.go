@@ -312,7 +312,7 @@ func (h *Host) fence(ctx context.Context, peer dirty.Identity) (proof string, _ 
 	}
 	h.Log.Warn("switching the other host off", zap.String("member", peer.Name))
 	if err := h.Fencer.Fence(ctx, device, dirty.Order{Host: peer, Reason: peer.Name + " is silent"}); err != nil {
-		h.search.fenceFailed = true
+		h.search.fenceFailed = h.search.fenceFailed || !dirty.IsVoid(err)
 		h.Fencer.Inquire(peer)
 		return "", fmt.Errorf("its fence has failed: %w", err)
 	}
