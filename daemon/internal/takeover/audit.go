@@ -33,7 +33,7 @@ func (h *Host) audit(ctx context.Context, s pair.Status) bool {
 		}
 		for _, p := range w.probes {
 			if w.canProbe(s) && w.status.PeerLeads && time.Now().After(p.due) {
-				h.auditProbe(ctx, a, s, w, p)
+				h.auditProbe(ctx, a, w, p)
 				return true
 			}
 		}
@@ -135,7 +135,7 @@ func (w *watch) missedOn(key segmentKey, s pair.Status) (reference netip.Addr, m
 }
 
 // auditProbe tests whether this standby sees the holder answer.
-func (h *Host) auditProbe(ctx context.Context, a asker, s pair.Status, w *watch, p *probe) {
+func (h *Host) auditProbe(ctx context.Context, a asker, w *watch, p *probe) {
 	interval := auditInterval
 	if h.isSeparate(p.segmentKey) {
 		interval = max(2*probeInterval(h.Detect()), time.Duration(len(h.watches))*packetGap)
