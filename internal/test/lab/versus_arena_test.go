@@ -48,6 +48,7 @@ func newArena(t *testing.T, n topology, withDisks bool) *arena {
 	}
 	for _, h := range l.Hosts {
 		a.servers[h] = a.startServer(h)
+		a.acceptTCP(h)
 		if withDisks {
 			disk, err := h.InstallDisk("disk", 16)
 			a.must(err)
@@ -55,6 +56,9 @@ func newArena(t *testing.T, n topology, withDisks bool) *arena {
 		}
 	}
 	a.client = a.startClient()
+	if !n.cloud {
+		a.repeat(a.connect)
+	}
 	return a
 }
 
@@ -184,13 +188,30 @@ func (a *arena) hasVIP(h *Host) bool {
 // outcome is what a fault has done.
 type outcome struct {
 	during, after experience
-	bothBound     bool // at the end of the fault, whether or not the client reached both
-	hooks         int  // on the holder
+	bothBound     bool          // at the end of the fault, whether or not the client reached both
+	hooks         int           // on the holder
+	first         time.Duration // the outage of an earlier failure
+}
+
+// awaitService waits until a first failure has had its effect, and names the host that serves as the holder.
+func (a *arena) awaitService() {
+	time.Sleep(phase)
+	if a.state(a.standby) == "MASTER" {
+		a.holder, a.standby = a.standby, a.holder
+	}
 }
 
 func (a *arena) suffer(m mishap) (o outcome) {
 	if m.peerOff {
 		a.shutDown(a.standby)
+	}
+	repairFirst := func() {}
+	if m.first != nil {
+		time.Sleep(2 * a.detect())
+		began := time.Now()
+		repairFirst = m.first(a)
+		a.awaitService()
+		o.first = a.client.between(began, time.Now().Add(-a.client.late)).outage
 	}
 	time.Sleep(2 * a.detect())
 	calls := len(notified(a.t, a.holder))
@@ -198,8 +219,14 @@ func (a *arena) suffer(m mishap) (o outcome) {
 	if before := a.client.between(began.Add(-a.detect()), began.Add(-a.detect()/2)); !before.served || a.state(a.holder) != "MASTER" {
 		a.t.Fatalf("%s does not serve before the fault: %v", a.holder, before)
 	}
-	repair := m.begin(a)
-	time.Sleep(time.Until(began.Add(phase)))
+	if m.quiet {
+		a.client.quiet.Store(true)
+		time.AfterFunc(quietTime, func() { a.client.quiet.Store(false) })
+		a.monitor(a.holder)
+		time.Sleep(4 * echoInterval) // the last requests are answered
+	}
+	repair := inOrder(m.begin(a), repairFirst)
+	time.Sleep(time.Until(began.Add(m.lasts())))
 	o.bothBound = a.hasVIP(a.holder) && a.hasVIP(a.standby)
 	repaired := time.Now()
 	repair()
@@ -214,21 +241,34 @@ func (a *arena) suffer(m mishap) (o outcome) {
 	return o
 }
 
-// compareHistory compares vipd's downtime with the client's. A check takes up to a second to fail, a silent host's period
-// begins at the last contact, and the client has to learn of the new holder.
-func (a *arena) compareHistory(o outcome) {
-	saw := o.during.outage + o.after.outage
-	tolerance := time.Second + a.detect()
+// history returns vipd's status, from a host that is on.
+func (a *arena) history() control.Status {
 	s, err := statusOf(a.t.Context(), a.standby)
-	if err != nil { // it is off
+	if err != nil {
 		s, err = statusOf(a.t.Context(), a.holder)
 	}
 	a.must(err)
 	if s.Availability == nil {
 		a.t.Fatal("the status has no downtime")
 	}
+	return s
+}
+
+// compareHistory compares vipd's downtime with the client's. A check takes up to a second to fail, a silent host's period
+// begins at the last contact, and the client has to learn of the new holder.
+func (a *arena) compareHistory(m mishap, o outcome) {
+	saw := o.first + o.during.outage + o.after.outage
+	tolerance := time.Second + a.detect()
+	if m.first != nil {
+		tolerance *= 2
+	}
+	s := a.history()
 	said := s.Availability.ServiceDown.Duration()
+	a.t.Logf("the history has %s, and the client saw %s", said, saw)
 	most := saw + tolerance
+	if m.quiet {
+		most += quietTime
+	}
 	if slices.ContainsFunc(s.Downtime, func(d control.Downtime) bool { return d.Measured == "about" }) {
 		most += time.Minute // both daemons were down; see docs/monitoring.md
 	}

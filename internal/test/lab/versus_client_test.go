@@ -14,11 +14,15 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/internal/lan"
 )
 
 const (
 	echoPort     = 7
 	echoInterval = 25 * time.Millisecond
+	// connectInterval is the time between two TCP connections of the client, and between two pings of a monitor.
+	connectInterval = 100 * time.Millisecond
 )
 
 // listenUDP opens a socket on a machine, with one option.
@@ -56,6 +60,55 @@ func (a *arena) startServer(h *Host) *echoServer {
 	return s
 }
 
+// acceptTCP gives the service a TCP port, as a name server has.
+func (a *arena) acceptTCP(h *Host) {
+	var l net.Listener
+	a.must(h.Within(func() (err error) {
+		l, err = new(net.ListenConfig).Listen(a.t.Context(), "tcp", fmt.Sprint(":", echoPort))
+		return err
+	}))
+	a.t.Cleanup(func() { _ = l.Close() })
+	go func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			_ = conn.Close()
+		}
+	}()
+}
+
+// repeat runs a step on the client at connectInterval, until the test ends.
+func (a *arena) repeat(step func()) {
+	ended := make(chan struct{})
+	a.t.Cleanup(func() { <-ended })
+	go func() {
+		defer close(ended)
+		_ = a.Client.Within(func() error { // the lab has just made that namespace
+			for ctx := a.t.Context(); ctx.Err() == nil; {
+				next := time.Now().Add(connectInterval)
+				step()
+				Pause(ctx, time.Until(next))
+			}
+			return nil
+		})
+	}()
+}
+
+// connect opens and closes a connection, if the service answers in time. The outage is measured over UDP.
+func (a *arena) connect() {
+	if a.client.quiet.Load() {
+		return
+	}
+	dialer := net.Dialer{Timeout: connectInterval}
+	if conn, err := dialer.DialContext(a.t.Context(), "tcp", netip.AddrPortFrom(a.vip(), echoPort).String()); err == nil {
+		_ = conn.Close()
+	}
+}
+
+// monitor pings the VIP at a host, as a monitoring system would.
+func (a *arena) monitor(h *Host) {
+	mac := h.MAC()
+	a.repeat(func() { lan.Linux{}.Ping(lan.Ping{Link: "eth0", Target: a.vip(), To: mac[:]}) })
+}
+
 // The ways of a request, which are also the marks of their sockets.
 const (
 	byNeighbourCache = iota
@@ -74,6 +127,8 @@ type echoRound struct {
 type echoClient struct {
 	cloud bool
 	late  time.Duration // an answer that takes so long counts as none
+
+	quiet atomic.Bool // it sends nothing
 
 	mu     sync.Mutex
 	rounds []echoRound
@@ -104,6 +159,9 @@ func (a *arena) startClient() *echoClient {
 
 func (c *echoClient) send(ctx context.Context, conns []*net.UDPConn, to netip.AddrPort) {
 	for number := uint32(0); ctx.Err() == nil; number++ {
+		for c.quiet.Load() && ctx.Err() == nil {
+			Pause(ctx, echoInterval)
+		}
 		c.mu.Lock()
 		c.rounds = append(c.rounds, echoRound{sent: time.Now()})
 		c.mu.Unlock()

@@ -4,6 +4,7 @@ package lab
 
 import (
 	"fmt"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -16,6 +17,17 @@ type mishap struct {
 	peerOff  bool                // the standby was shut down before
 	disks    bool                // the hosts need disks that can fail
 	applies  func(topology) bool // nil means on all
+	quiet    bool                // at first no client asks, and only a monitor pings the VIP
+	// first is an earlier failure, which lasts until the repair. The host that serves after it is the holder.
+	first func(*arena) (repair func())
+}
+
+// lasts returns the time until the repair.
+func (m mishap) lasts() time.Duration {
+	if m.quiet || m.first != nil {
+		return phase + quietTime
+	}
+	return phase
 }
 
 // mishaps returns the faults of the table.
@@ -44,6 +56,8 @@ func mishaps() []mishap {
 		)
 	}
 	hasRouter := func(n topology) bool { return !n.cloud }
+	crash := func(a *arena) func() { return a.crash(a.holder) }
+	dropAll := func(a *arena) func() { return a.dropAll(a.holder) }
 	return append(all,
 		mishap{name: "both firewalls", begin: (*arena).closeFirewalls, harmless: true},
 		mishap{name: "only the service is open", begin: (*arena).openOnlyService, harmless: true},
@@ -53,6 +67,13 @@ func mishaps() []mishap {
 		mishap{name: "switch, peer off", begin: (*arena).rebootSwitch, peerOff: true},
 		mishap{name: "peer link", begin: (*arena).cutPeerLink, harmless: true, applies: func(n topology) bool { return n.peerLink }},
 		mishap{name: "holder crash, standby read-only", begin: (*arena).crashBesideFailedDisk, disks: true},
+		mishap{name: "quiet, only the service is open", begin: (*arena).openOnlyService, quiet: true, harmless: true},
+		mishap{name: "quiet, holder drops all", begin: dropAll, quiet: true},
+		mishap{name: "quiet, holder crash", begin: crash, quiet: true},
+		mishap{name: "both firewalls, then holder crash", first: (*arena).closeFirewalls, begin: crash},
+		mishap{name: "reboot, then successor crash", first: (*arena).reboot, begin: crash},
+		mishap{name: "drops all, then successor reboots", first: dropAll, begin: (*arena).reboot},
+		mishap{name: "drops all, then successor is unhealthy", first: dropAll, begin: (*arena).failBriefly},
 	)
 }
 
@@ -84,6 +105,27 @@ func (a *arena) cutPower(h *Host) (boot func()) {
 		a.ifup(h)
 		a.must(a.daemons[h].Restart())
 	}
+}
+
+// briefly is for how long a host is away in a reboot or a restart of its service.
+const briefly = 3 * time.Second
+
+// reboot leaves nothing to repair.
+func (a *arena) reboot() func() {
+	boot := a.crash(a.holder)
+	time.Sleep(briefly)
+	boot()
+	return func() {}
+}
+
+// failBriefly restarts the holder's service, and leaves nothing to repair.
+func (a *arena) failBriefly() func() {
+	a.servers[a.holder].broken.Store(true)
+	a.must(a.holder.Sicken())
+	time.Sleep(briefly)
+	a.servers[a.holder].broken.Store(false)
+	a.must(a.holder.Cure())
+	return func() {}
 }
 
 // bootBehindLatePort reboots a host whose switch port forwards only after the repair, as with spanning tree.
@@ -139,7 +181,7 @@ func (a *arena) dropAll(h *Host) func() {
 // openOnlyService closes ping and all ports on both hosts, except that of the service. Neighbour discovery passes.
 func (a *arena) openOnlyService() func() {
 	closeAll := func(h *Host) func() {
-		return a.drop(h.ns, "inet firewall", "input", "meta l4proto { tcp, icmp, 112 }", "icmpv6 type echo-request")
+		return a.drop(h.ns, "inet firewall", "input", fmt.Sprint("tcp dport != ", echoPort), "meta l4proto { icmp, 112 }", "icmpv6 type echo-request")
 	}
 	return inOrder(closeAll(a.holder), closeAll(a.standby))
 }

@@ -11,14 +11,15 @@ import (
 
 // topology is a network on which two hosts serve a client. The lab's balancer is the router.
 type topology struct {
-	name      string
-	route     string // the gateway of the hosts' default route; "" if they have none
-	is6       bool
-	peerLink  bool // vipd's hosts talk on eth1. VRRP stays on the clients' network, as is usual.
-	cloud     bool // the VIP is on lo, and a load balancer sends the client to any host that answers
-	secondLeg bool // the group has a VIP on eth1 too, as a router has. The client and the peer link are on eth0.
-	isQuick   bool // it has the default detect
-	wire      func(*arena)
+	name        string
+	route       string // the gateway of the hosts' default route; "" if they have none
+	is6         bool
+	peerLink    bool // vipd's hosts talk on eth1. VRRP stays on the clients' network, as is usual.
+	cloud       bool // the VIP is on lo, and a load balancer sends the client to any host that answers
+	secondLeg   bool // the group has a VIP on eth1 too, as a router has. The client and the peer link are on eth0.
+	knowsNobody bool // the hosts learn of the client only by serving it
+	isQuick     bool // it has the default detect
+	wire        func(*arena)
 }
 
 var topologies = []topology{
@@ -27,6 +28,7 @@ var topologies = []topology{
 	{name: "pair is gateway", route: "10.11.12.20"},
 	{name: "management", route: "10.0.0.2", peerLink: true, wire: (*arena).addManagementNetwork},
 	{name: "crossover", route: "10.11.12.2", peerLink: true, wire: (*arena).addCrossover},
+	{name: "crossover, no gateway", peerLink: true, knowsNobody: true, wire: (*arena).addCrossover},
 	{name: "IPv6", route: "fd00::2", is6: true},
 	{name: "anti-spoofing", route: "10.11.12.2", wire: (*arena).filterSpoofing},
 	{name: "cloud", route: "10.11.12.2", cloud: true, wire: (*arena).answerAllARP},
@@ -47,6 +49,9 @@ func (n topology) detect() time.Duration {
 
 // phase is how long a fault lasts, and for how long the client is watched after the repair.
 const phase = 6 * time.Second
+
+// quietTime is for how long no client asks after a fault of a quiet service.
+const quietTime = 4 * time.Second
 
 // address returns one on the clients' network.
 func (n topology) address(last byte) netip.Addr {
@@ -80,7 +85,9 @@ func (a *arena) ifup(h *Host) {
 	}
 	lines := []string{"link set eth0 up", "addr replace " + address}
 	if h != a.Client && h != a.Balancer {
-		lines = append(lines, neighbourLine(a.addressOf(a.Client), a.Client))
+		if !a.knowsNobody {
+			lines = append(lines, neighbourLine(a.addressOf(a.Client), a.Client))
+		}
 		if a.route != "" {
 			lines = append(lines, "route replace default via "+a.route)
 		}
