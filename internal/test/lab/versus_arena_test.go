@@ -193,11 +193,16 @@ type outcome struct {
 	first         time.Duration // the outage of an earlier failure
 }
 
-// awaitService waits until a first failure has had its effect, and names the host that serves as the holder.
-func (a *arena) awaitService() {
-	time.Sleep(phase)
-	if a.state(a.standby) == "MASTER" {
+// replaced returns a fault of the holder that ends once the standby has taken over. The two then swap their names.
+func replaced(begin func(*arena) func()) func(*arena) func() {
+	return func(a *arena) func() {
+		repair := begin(a)
+		a.must(WaitFor(long, func() (bool, error) {
+			time.Sleep(a.detect() / 10)
+			return a.state(a.standby) == "MASTER", nil
+		}))
 		a.holder, a.standby = a.standby, a.holder
+		return repair
 	}
 }
 
@@ -210,7 +215,7 @@ func (a *arena) suffer(m mishap) (o outcome) {
 		time.Sleep(2 * a.detect())
 		began := time.Now()
 		repairFirst = m.first(a)
-		a.awaitService()
+		time.Sleep(phase) // keepalived repeats its announcements after 5 s
 		o.first = a.client.between(began, time.Now().Add(-a.client.late)).outage
 	}
 	time.Sleep(2 * a.detect())

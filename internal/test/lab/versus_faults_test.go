@@ -18,7 +18,7 @@ type mishap struct {
 	disks    bool                // the hosts need disks that can fail
 	applies  func(topology) bool // nil means on all
 	quiet    bool                // at first no client asks, and only a monitor pings the VIP
-	// first is an earlier failure, which lasts until the repair. The host that serves after it is the holder.
+	// first is an earlier failure, which lasts until the repair.
 	first func(*arena) (repair func())
 }
 
@@ -56,6 +56,7 @@ func mishaps() []mishap {
 		)
 	}
 	hasRouter := func(n topology) bool { return !n.cloud }
+	isProbed := hasRouter // in a cloud, a holder that drops all IP never lets go
 	crash := func(a *arena) func() { return a.crash(a.holder) }
 	dropAll := func(a *arena) func() { return a.dropAll(a.holder) }
 	return append(all,
@@ -71,9 +72,9 @@ func mishaps() []mishap {
 		mishap{name: "quiet, holder drops all", begin: dropAll, quiet: true},
 		mishap{name: "quiet, holder crash", begin: crash, quiet: true},
 		mishap{name: "both firewalls, then holder crash", first: (*arena).closeFirewalls, begin: crash},
-		mishap{name: "reboot, then successor crash", first: (*arena).reboot, begin: crash},
-		mishap{name: "drops all, then successor reboots", first: dropAll, begin: (*arena).reboot},
-		mishap{name: "drops all, then successor is unhealthy", first: dropAll, begin: (*arena).failBriefly},
+		mishap{name: "reboot, then successor crash", first: replaced((*arena).reboot), begin: crash},
+		mishap{name: "drops all, then successor reboots", first: replaced(dropAll), begin: (*arena).reboot, applies: isProbed},
+		mishap{name: "drops all, then successor is unhealthy", first: replaced(dropAll), begin: (*arena).failBriefly, applies: isProbed},
 	)
 }
 
