@@ -93,7 +93,8 @@ func sayName(t *testing.T, h *Host) {
 func connectTo(t *testing.T, l *Lab) (conn net.Conn, name string) {
 	t.Helper()
 	err := l.Client.ns.within(func() (err error) {
-		conn, err = net.DialTimeout("tcp", net.JoinHostPort(l.Floating.String(), "80"), long)
+		dialer := net.Dialer{Timeout: long, KeepAlive: -1} // a keepalive would get a reset without vipd
+		conn, err = dialer.DialContext(t.Context(), "tcp", net.JoinHostPort(l.Floating.String(), "80"))
 		return err
 	})
 	if err != nil {
