@@ -185,6 +185,7 @@ func (g *group) connectNetwork() {
 		Settings: cfg.settings,
 		All:      g.allFeatures,
 		Network:  cfg.Platform,
+		Outside:  &netcheck.Outside{Ping: h.cfg.network().Ping, Once: cfg.Platform.ProbeOnce},
 		Pace:     &h.queues,
 		Log:      cfg.Log,
 	}
@@ -238,6 +239,7 @@ func (g *group) openAgent(previous *groupRecord) {
 		ValidFor:      k.lifetime,
 		AwaitProbes:   g.probes.AwaitProbes,
 		LastHolder:    agentElection{Node: node}.lastHolder,
+		OtherHosts:    agentElection{Node: node}.otherHosts,
 		Lease:         node.Changed(),
 		Drift:         cfg.Kernel.Changed(),
 		Alive:         g.noteAlive,
