@@ -17,6 +17,9 @@ func main() {
 		code, err := runAsInit()
 		os.Exit(max(code, report(os.Stderr, err)))
 	}
+	if survivesTerminal(os.Args[1:]) {
+		outliveTerminal()
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	if !slices.Contains(os.Args, "run") { // the daemon handles a second signal by itself
