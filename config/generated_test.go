@@ -144,3 +144,12 @@ func TestAnEventHookNeedsNoOther(t *testing.T) {
 		}
 	}
 }
+
+func TestDetachYieldsToATimeout(t *testing.T) {
+	for more, want := range map[string]bool{"": false, ", detach: true": true, ", detach: true, timeout: 30s": false} {
+		c, err := Vet("-", strings.NewReader(minimalFile+"hooks: {notify: /bin/n, ignore_failure: true"+more+"}\n"))
+		if err != nil || c.Hooks.Detach != want {
+			t.Errorf("with %q: %v, want Detach %t", more, err, want)
+		}
+	}
+}

@@ -66,6 +66,9 @@ func (r *reader) hooks(v value, c *Config) {
 	r.places.fenceFailure = m.get("fence_failure")
 	c.Hooks.User.Name = r.user(r.places.user)
 	r.hooksAndFencing(m, c)
+	if m.get("timeout").node != nil { // the file asks for a wait and a kill
+		c.Hooks.Detach = false
+	}
 }
 
 // hooksAndFencing rejects the keys of hooks that contradict fencing, or need it.
@@ -90,6 +93,10 @@ func (r *reader) hooksAndFencing(m mapping, c *Config) {
 	if c.Hooks.IgnoreFailure {
 		r.refuse(m.get("ignore_failure"), "remove ignore_failure, and end the scripts with exit 0 where a failure is harmless",
 			"would hide a failed stop, after which %s must run", key)
+	}
+	if c.Hooks.Detach {
+		r.refuse(m.get("detach"), "remove detach, and set a timeout that suits the slowest script",
+			"lets a script go on after the VIPs have moved, and %s is for services that must not run on two hosts", key)
 	}
 }
 

@@ -234,6 +234,10 @@ func hookKeys() []key {
 			field: boolField(func(c *Config) *bool { return &c.Hooks.IgnoreFailure }),
 		},
 		{
+			path: "hooks.detach", kind: "true or false", example: "true", hosts: sameValue(),
+			field: boolField(func(c *Config) *bool { return &c.Hooks.Detach }),
+		},
+		{
 			path: "hooks.prepare", kind: "a command", example: "/etc/vipd/prepare.sh",
 			hosts: sameCommand(func(c *Config) []string { return c.Hooks.Prepare }),
 			field: shown(func(c *Config) string { return commandText(c.Hooks.Prepare) }),

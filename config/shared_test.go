@@ -94,7 +94,7 @@ groups:
   cloud:
     vip: {interface: lo, addresses: [192.0.2.30], announce: <true|false>}
     probe: {listen: "0.0.0.0:763", threshold: <1|2>}
-    hooks: {notify: /bin/a, stop_last: <true|false>, ignore_failure: <true|false>}
+    hooks: {notify: /bin/a, stop_last: <true|false>, ignore_failure: <true|false>, detach: <true|false>}
     cloud: {<script: /bin/a|aws: {}>, interval: <5s|6s>, timeout: <5s|6s>}
   aws:
     vip: {interface: lo, addresses: [192.0.2.31]}

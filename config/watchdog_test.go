@@ -24,6 +24,7 @@ func TestWatchdogKeys(t *testing.T) {
 		alone + "grace: 10s":                                                              "lower grace",
 		alone + "hooks: {stop_last: true}":                                                "remove stop_last",
 		alone + "hooks: {ignore_failure: true}":                                           "remove ignore_failure",
+		alone + "hooks: {detach: true}":                                                   "remove detach",
 		alone + "hooks: {fence_failure: proceed}":                                         "has no effect",
 		"fencing: {watchdog: true}":                                                       "watchdog: /dev/watchdog",
 		"fencing: {watchdog_timeout: 5s}":                                                 "has no effect without watchdog",

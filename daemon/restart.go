@@ -287,6 +287,7 @@ func suspend(ctx context.Context, groups []*group) ([]groupRecord, error) {
 			records[i] = groupRecord{
 				Layout: conf.Layout(g.cfg.settings()), Agent: state, Checks: g.cfg.Monitor.Verdict().Checks,
 				Accounted: g.vips.Permit.Vacant(), Cloud: g.cloud.Reconciler.Confirmation(), HookStarted: state.Run.Service == dirty.MayRun, UnitsStarted: state.MayRun(),
+				HookKilled: g.cfg.Scripts.Killed(),
 			}
 			return nil
 		})

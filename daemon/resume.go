@@ -58,6 +58,8 @@ type groupRecord struct {
 	Accounted    bool `json:"accounted"`
 	HookStarted  bool `json:"hook_started"`  // no hook has stopped the service since its start
 	UnitsStarted bool `json:"units_started"` // the same for the units
+	// HookKilled is the error of a MASTER hook that was killed, if hooks.ignore_failure hides it from Agent.
+	HookKilled string `json:"hook_killed,omitempty"`
 
 	// Cloud is what the cloud has last confirmed about the VIPs.
 	Cloud cloud.Confirmation `json:"cloud,omitzero"`
@@ -191,6 +193,7 @@ func (g *group) resume(r *groupRecord) *agent.State {
 	state := r.Agent.WithRun(r.HookStarted).Resumed(g.host.inherited.until)
 	g.vips.Permit.SetVacant(r.Accounted && time.Now().Before(g.host.inherited.until))
 	g.cfg.Monitor.Resume(r.Checks)
+	g.cfg.Scripts.SetKilled(r.HookKilled)
 	g.service.Resume(state.Hook, r.UnitsStarted, r.Checks)
 	return &state
 }

@@ -1,6 +1,7 @@
 package hooks
 
 import (
+	"context"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,6 +36,8 @@ type Config struct {
 	Event []string
 	// IgnoreFailure makes [Runner.Notify] log the failure of a script and succeed, as keepalived does.
 	IgnoreFailure bool
+	// Detach makes [Runner.Notify] wait only a second for each script, and never kill one. It implies IgnoreFailure.
+	Detach bool
 	// User is the account that runs the scripts.
 	User program.User
 	// Vet validates a command and returns the account to run it as, overriding
@@ -65,6 +68,8 @@ type Script struct {
 	Name    string   // configuration key under hooks
 	Command []string // the program and its arguments; empty if not configured
 	plain   bool     // no keepalived arguments are appended
+	// started is called when the process of a detached run exists. It is nil for any other run.
+	started func()
 
 	// A fence agent has these in place of the hooks' settings.
 	agent *fence.Device
@@ -81,6 +86,15 @@ func (c Config) TimeoutOf(s Script) time.Duration {
 		return s.agent.CallTimeout()
 	}
 	return c.Timeout
+}
+
+// limit returns a context that ends with the timeout of a script.
+func (c Config) limit(ctx context.Context, s Script) (context.Context, context.CancelFunc) {
+	timeout := c.TimeoutOf(s)
+	if timeout <= 0 {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeoutCause(ctx, timeout, timeoutError(timeout))
 }
 
 // States lists the states that may have a script of their own.

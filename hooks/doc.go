@@ -13,6 +13,9 @@
 // If this process is killed, the kernel kills the script too. Otherwise an
 // orphaned script could start the service after the next vipd has stopped it.
 //
+// With [Config.Detach] the notify scripts run as under keepalived instead: they
+// start in order, may overlap, and are never killed.
+//
 // The caller decides which events to deliver and which to skip. A Runner is
 // safe for concurrent use.
 package hooks

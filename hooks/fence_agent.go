@@ -32,7 +32,7 @@ func (r *Runner) fenceWithAgent(ctx context.Context, s Script, e Event) error {
 	if err := e.Agent.Check(); err != nil {
 		return err
 	}
-	err := r.run(ctx, s, e)
+	err := r.run(ctx, s, e, r.runWithTimeout)
 	if _, timedOut := errors.AsType[timeoutError](err); timedOut {
 		return hint.Add(err, fmt.Sprintf("check the fence device of %s, or raise fencing.timeout", e.OldHolder))
 	}

@@ -29,8 +29,9 @@ func (e timeoutError) Error() string {
 
 // Runner calls the scripts, one call at a time.
 type Runner struct {
-	mu            sync.Mutex // guards cfg
+	mu            sync.Mutex // guards cfg and killed
 	cfg           Config
+	killed        string // see [Runner.Killed]
 	log           *zap.Logger
 	running       chan struct{} // semaphore: held while a script runs
 	call          func(ctx context.Context, s Script, e Event) error
@@ -38,7 +39,8 @@ type Runner struct {
 	files         script.Guard
 	runs          run.Runner
 
-	tallies tallies
+	tallies  tallies
+	detached detachedRuns
 }
 
 // NewRunner returns a Runner that calls the scripts of cfg and writes the output of the scripts to
@@ -68,7 +70,12 @@ func (r *Runner) config() Config {
 // once ctx is done. Call RunInstead before any other method.
 func (r *Runner) RunInstead(f func(context.Context, Event) error) {
 	r.checkRunnable = func(Script) error { return nil }
-	r.call = func(ctx context.Context, _ Script, e Event) error { return f(ctx, e) }
+	r.call = func(ctx context.Context, s Script, e Event) error {
+		if s.started != nil {
+			s.started()
+		}
+		return f(ctx, e)
+	}
 }
 
 // Notify runs the script for e.State, then the notify script, and blocks until
@@ -85,7 +92,7 @@ func (r *Runner) RunInstead(f func(context.Context, Event) error) {
 // group is killed. The error includes the last line of output, so that other
 // members can show the reason. The second script runs even if the first fails.
 // With no script configured, Notify does nothing. With Config.IgnoreFailure, it
-// fails only if ctx is done.
+// fails only if ctx is done. With Config.Detach, it leaves a slow script running.
 func (r *Runner) Notify(ctx context.Context, e Event) error {
 	_, err := r.TryNotify(ctx, e)
 	return err
@@ -96,18 +103,46 @@ func (r *Runner) TryNotify(ctx context.Context, e Event) (configured bool, err e
 	c := r.config()
 	first := c.forState(e.State)
 	second := c.notify()
-	err = errors.Join(r.run(ctx, first, e), r.run(ctx, second, e))
-	if err != nil && c.IgnoreFailure && ctx.Err() == nil {
-		event.HookFailed.Warn(r.log, zap.String("state", e.State), zap.String("error", err.Error()), zap.Bool("ignored", true))
+	how := r.runWithTimeout
+	if c.Detach {
+		how = r.runDetached
+	}
+	r.SetKilled("")
+	err = errors.Join(r.run(ctx, first, e, how), r.run(ctx, second, e, how))
+	ignores := c.IgnoreFailure || c.Detach
+	if err != nil && ignores && ctx.Err() == nil {
+		r.logIgnored(e, err)
+		if _, timedOut := errors.AsType[timeoutError](err); timedOut && e.State == "MASTER" {
+			r.SetKilled(hint.Text(err))
+		}
 		err = nil
 	}
 	return len(first.Command)+len(second.Command) > 0, err
 }
 
+func (r *Runner) logIgnored(e Event, err error) {
+	event.HookFailed.Warn(r.log, zap.String("state", e.State), zap.String("error", err.Error()), zap.Bool("ignored", true))
+}
+
+// Killed returns the error that Config.IgnoreFailure has hidden if the last Notify was for MASTER, and has killed a
+// script. The service may then be half started. Otherwise it returns "".
+func (r *Runner) Killed() string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.killed
+}
+
+// SetKilled sets the result of [Runner.Killed], for a Runner that continues the work of another.
+func (r *Runner) SetKilled(failure string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.killed = failure
+}
+
 // Prepare is like Notify, but runs the prepare script with the state PREPARE.
 func (r *Runner) Prepare(ctx context.Context, e Event) error {
 	e.State = "PREPARE"
-	return r.run(ctx, r.config().prepare(), e)
+	return r.run(ctx, r.config().prepare(), e, r.runWithTimeout)
 }
 
 // Fence is like Notify, but runs the fence script with the state FENCE, or the fence agent. It
@@ -119,7 +154,7 @@ func (r *Runner) Fence(ctx context.Context, e Event) error {
 	if s.IsAgent() {
 		return r.fenceWithAgent(ctx, s, e)
 	}
-	return r.run(ctx, s, e)
+	return r.run(ctx, s, e, r.runWithTimeout)
 }
 
 // Tell runs the event script with the state EVENT. Unlike Notify, it neither
@@ -129,7 +164,10 @@ func (r *Runner) Tell(ctx context.Context, e Event) error {
 		return nil
 	}
 	e.State = "EVENT"
-	return r.runWithTimeout(ctx, r.config().event(), e)
+	s := r.config().event()
+	ctx, cancel := r.config().limit(ctx, s)
+	defer cancel()
+	return r.runAndTally(ctx, s, e) // a success is not logged, since that would be the next event
 }
 
 // Runnable checks that the scripts a holder needs can be started: all except
@@ -162,7 +200,8 @@ func (r *Runner) inspect(s Script) error {
 	return found
 }
 
-func (r *Runner) run(ctx context.Context, s Script, e Event) error {
+// run waits for the previous script, and then calls how.
+func (r *Runner) run(ctx context.Context, s Script, e Event, how func(context.Context, Script, Event) error) error {
 	if len(s.Command) == 0 {
 		return nil
 	}
@@ -173,21 +212,28 @@ func (r *Runner) run(ctx context.Context, s Script, e Event) error {
 		return fmt.Errorf("wait for the previous hook: %w", context.Cause(ctx))
 	}
 	event.HookStarted.Debug(r.log, zap.String("state", e.State))
-	began := time.Now()
-	if err := r.runWithTimeout(ctx, s, e); err != nil {
-		return err
-	}
-	event.HookFinished.Info(r.log, zap.String("state", e.State), zap.Duration("took", time.Since(began)))
-	return nil
+	return how(ctx, s, e)
 }
 
-// runWithTimeout runs a script under the timeout and records the outcome.
+// runWithTimeout runs a script, and kills it after the timeout.
 func (r *Runner) runWithTimeout(ctx context.Context, s Script, e Event) error {
-	if timeout := r.config().TimeoutOf(s); timeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, timeout, timeoutError(timeout))
-		defer cancel()
+	ctx, cancel := r.config().limit(ctx, s)
+	defer cancel()
+	return r.runToEnd(ctx, s, e)
+}
+
+// runToEnd is runAndTally, and logs a success.
+func (r *Runner) runToEnd(ctx context.Context, s Script, e Event) error {
+	began := time.Now()
+	err := r.runAndTally(ctx, s, e)
+	if err == nil {
+		event.HookFinished.Info(r.log, zap.String("state", e.State), zap.Duration("took", time.Since(began)))
 	}
+	return err
+}
+
+// runAndTally runs a script until it exits or ctx is done, and records the outcome.
+func (r *Runner) runAndTally(ctx context.Context, s Script, e Event) error {
 	began := time.Now()
 	err := r.call(ctx, s, e)
 	r.tallies.add(s.Name, time.Since(began), err)
@@ -224,7 +270,8 @@ func (r *Runner) execute(ctx context.Context, s Script, e Event) error {
 	log := r.log.With(zap.String("state", e.State))
 	lastLine := make(chan string, 1)
 	job := script.Job{
-		Command: program.Command{Argv: cfg.argv(s, e), Env: r.env(e), User: cfg.User},
+		Command: program.Command{Argv: cfg.argv(s, e), Env: r.env(e), User: cfg.User, Detached: s.started != nil},
+		Started: s.started,
 		Read:    func(output io.Reader) { lastLine <- logLines(output, log) },
 	}
 	if cfg.Vet != nil {

@@ -8,5 +8,5 @@
 // On timeout vipd sends SIGTERM and, 50 ms later, SIGKILL to the whole process
 // group, and does not wait for a process stuck in uninterruptible sleep. If vipd
 // itself is killed, the kernel kills the program too (PR_SET_PDEATHSIG,
-// prctl(2)), but not the program's children.
+// prctl(2)), but not the program's children, and not a [Command] that is Detached.
 package program

@@ -38,11 +38,13 @@ type Command struct {
 	User User
 	// Input is the program's standard input.
 	Input string
+	// Detached lets the program outlive this process.
+	Detached bool
 }
 
 // Start starts a program as the leader of a new process group, with standard
 // output and standard error going to out. A file without a #! line is run by
-// /bin/sh, as execvp(3) and keepalived do.
+// /bin/sh, as execvp(3) does.
 //
 // Processes that the program leaves running are not killed. If out is an
 // [*os.File], they can keep writing to it. Otherwise their output is closed
@@ -106,8 +108,9 @@ func (c Command) start(out io.Writer) (*Process, error) {
 		cmd.Stdin = strings.NewReader(c.Input)
 	}
 	cmd.WaitDelay = OutputGrace // for the input
-	cmd.SysProcAttr = &syscall.SysProcAttr{
-		Setpgid: true, Pdeathsig: syscall.SIGKILL, Credential: c.User.Credential,
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Credential: c.User.Credential}
+	if !c.Detached {
+		cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
 	}
 	var killing sync.Once
 	kill := func() { killing.Do(func() { killGroup(cmd.Process.Pid) }) }
@@ -122,11 +125,11 @@ func (c Command) start(out io.Writer) (*Process, error) {
 		// (prctl(2)), so keep this thread until the child has exited.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
-		reaped, err := children.Start(func() (c children.Child, err error) {
-			if err = cmd.Start(); err == nil {
-				c.PID = cmd.Process.Pid
+		reaped, err := children.Start(func() (children.Child, error) {
+			if err := cmd.Start(); err != nil {
+				return children.Child{}, err
 			}
-			return c, err
+			return children.Child{PID: cmd.Process.Pid, Outlives: c.Detached}, nil
 		})
 		started <- err
 		if err != nil {

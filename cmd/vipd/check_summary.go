@@ -177,6 +177,13 @@ func probeText(p config.Probe) string {
 	return text
 }
 
+func hookLimit(c hooks.Config) string {
+	if c.Detach {
+		return "detached"
+	}
+	return "timeout " + config.FormatDuration(c.Timeout)
+}
+
 func hookRows(c *config.Config) [][]string {
 	if !c.RunsService() {
 		return [][]string{{"notify", "none"}}
@@ -185,7 +192,7 @@ func hookRows(c *config.Config) [][]string {
 	for i, script := range slices.DeleteFunc(c.Hooks.Scripts(), hooks.Script.IsAgent) {
 		text := strings.Join(script.Command, " ")
 		if i == 0 {
-			text += "; timeout " + config.FormatDuration(c.Hooks.Timeout) + asUser(c.Hooks.User.Name)
+			text += "; " + hookLimit(c.Hooks) + asUser(c.Hooks.User.Name)
 		}
 		if script.Name == "fence" {
 			text += fenceFailureText(c)

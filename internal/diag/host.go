@@ -114,6 +114,25 @@ func HookSlow(state string, since time.Time, holds bool) Diagnostic {
 	return Diagnostic{CodeHookSlow, Warning, state, text, ""}
 }
 
+// HookDetached says that a notify script, which vipd no longer waits for, has been running with a state since a time.
+// isOutdated says that the host has left that state.
+func HookDetached(state string, since time.Time, isOutdated bool) Diagnostic {
+	d := HookSlow(state, since, false)
+	d.Hint = "vipd never ends it (hooks.detach); a script that is meant to go on should do so in the background, with &"
+	if isOutdated {
+		d.Text = "the notify script (" + state + ") has been running since " + since.Format(time.DateTime) + ", and this host has left that state"
+		d.Hint = "vipd never ends it (hooks.detach), so it may undo the work of a later script: check the service on this host"
+	}
+	return d
+}
+
+// HookKilled says that the notify script for MASTER was killed, and that hooks.ignore_failure has kept the VIPs here.
+func HookKilled(why string) Diagnostic {
+	d := HookFailed("MASTER", why)
+	d.Hint = "the service may be half started, so check it; then raise hooks.timeout, or replace it with `detach: true`. This warning ends when the VIP moves"
+	return d
+}
+
 // HookFailed says how the last run of the notify script, for a state, failed.
 func HookFailed(state, why string) Diagnostic {
 	d := caused(CodeHookFailed, state, "the last run of the notify script ("+state+") failed", why)

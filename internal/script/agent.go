@@ -14,7 +14,7 @@ import (
 // RunAgent is [Route.Run] for an OCF agent, which never runs in a sandbox: there its stop could do nothing, and its
 // monitor could fail to see that. Outside a daemon it runs as a child of this process.
 func (r Route) RunAgent(ctx context.Context, j Job) error {
-	return capture(j.Read, func(out *os.File) error {
+	return capture(false, j.Read, func(out *os.File) error {
 		if r.remote() {
 			req := request{Op: opRun, Args: j.Command.Argv[len(r.Spec.Command):], Env: j.Command.Env}
 			if taken, err := r.Dispatcher.ask(ctx, 2*maxAcceptTimeout, req, out, r.Spec); taken {

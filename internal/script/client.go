@@ -29,6 +29,7 @@ var errSilent = errors.New("it does not respond")
 // has not run to its end. When ctx is done, ask has the script killed and waits for that.
 //
 // A request that loses its runner is repeated, since systemd starts another: checks and hooks tolerate a second call.
+// A detached script that has started is the exception, because it outlives its runner.
 func ask(ctx context.Context, socket string, acceptTimeout time.Duration, req request, out *os.File) (failed, unavailable error) {
 	const attempts = 3
 	for n := 1; ; n++ {
@@ -68,8 +69,17 @@ func exchange(ctx context.Context, socket string, acceptTimeout time.Duration, r
 	if err == nil {
 		err = json.NewEncoder(conn).Encode(req)
 	}
-	if err != nil || json.NewDecoder(conn).Decode(&r) != nil {
+	replies := json.NewDecoder(conn)
+	if err != nil || replies.Decode(&r) != nil {
 		return r, fence.ErrLost
 	}
-	return r, nil
+	if !r.Started {
+		return r, nil
+	}
+	req.started()
+	var last reply
+	if replies.Decode(&last) != nil {
+		last.Failed = &failure{Text: "the script runner has ended, so the result is unknown"}
+	}
+	return last, nil
 }

@@ -70,13 +70,15 @@ func (r Route) remote() bool {
 // it through program.Call. timeout is the time that the caller allows.
 func (r Route) Run(ctx context.Context, timeout time.Duration, j Job) error {
 	if r.Dispatcher == nil {
-		return capture(j.Read, func(out *os.File) error { return j.execute(ctx, out) })
+		return capture(j.Command.Detached, j.Read, func(out *os.File) error { return j.execute(ctx, out) })
 	}
 	var seen denials
 	confined := false
-	err := capture(func(output io.Reader) { j.Read(io.TeeReader(output, &seen)) }, func(out *os.File) error {
+	err := capture(j.Command.Detached, func(output io.Reader) { j.Read(io.TeeReader(output, &seen)) }, func(out *os.File) error {
 		if r.remote() {
 			req := request{Op: opRun, Args: j.Command.Argv[min(len(r.Spec.Command), len(j.Command.Argv)):], Env: j.Command.Env}
+			req.Detached = j.Command.Detached
+			req.started = j.Started
 			if j.Fence != nil {
 				req.Args = []string{string(j.Fence.Action), j.Fence.Host}
 			}

@@ -20,6 +20,8 @@ type Job struct {
 	Read func(io.Reader)
 	// Fence is the call, if the script is a fence agent.
 	Fence *fence.Call
+	// Started is called once the script runs, if Command is Detached. From then on nothing kills the script.
+	Started func()
 }
 
 // StartError is the error of a script that could not be started.
@@ -29,8 +31,8 @@ func (e StartError) Error() string { return e.Err.Error() }
 
 func (e StartError) Unwrap() error { return e.Err }
 
-// execute validates and runs the script as a child of this process. When ctx is done it kills the script.
-// It returns only when nothing of the run is left, which on a dead file system may be never.
+// execute validates and runs the script as a child of this process. When ctx is done it kills the script,
+// unless that is detached. It returns only when nothing of the run is left, which on a dead file system may be never.
 func (j Job) execute(ctx context.Context, out *os.File) (err error) {
 	if j.Vet != nil {
 		if j.Command.User, err = j.Vet(); err != nil {
@@ -51,6 +53,10 @@ func (j Job) start(ctx context.Context, out io.Writer) error {
 	p, err := program.Start(j.Command, out)
 	if err != nil {
 		return StartError{err}
+	}
+	if j.Command.Detached {
+		j.Started()
+		ctx = context.WithoutCancel(ctx)
 	}
 	return p.Wait(ctx, math.MaxInt64)
 }

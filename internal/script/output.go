@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -20,8 +22,9 @@ const pipeSize = 1 << 20
 // got all of that, and at most [program.OutputGrace] for other writers.
 //
 // A service that the script leaves running inherits the pipe. It never gets SIGPIPE, because its end is
-// also open for reading, and the pipe is drained for as long as the service lives.
-func capture(read func(io.Reader), run func(out *os.File) error) error {
+// also open for reading, and the pipe is drained for as long as the service lives. The same goes
+// for a detached script, which may outlive this process.
+func capture(detached bool, read func(io.Reader), run func(out *os.File) error) error {
 	r, w, err := os.Pipe()
 	if err != nil {
 		return err
@@ -33,10 +36,14 @@ func capture(read func(io.Reader), run func(out *os.File) error) error {
 	_ = w.Chmod(0o622) // a script of another user may open /dev/stderr
 	_, _ = unix.FcntlInt(w.Fd(), unix.F_SETPIPE_SZ, pipeSize)
 	consumer := pipe.Consume(r, read)
+	drain := sync.OnceFunc(func() { drainAfterExit(r, consumer.Ended()) })
+	if detached {
+		defer time.AfterFunc(program.OutputGrace, drain).Stop()
+	}
 	err = run(w)
 	_ = w.Close()
 	if !consumer.Wait(program.OutputGrace) {
-		go drainAfterExit(r, consumer.Ended())
+		go drain()
 	}
 	return err
 }

@@ -12,7 +12,8 @@ import (
 //  1. The runner sends one byte. A daemon that gives up before that knows that nothing will run.
 //  2. The daemon sends one byte, with the script's output attached (SCM_RIGHTS) for a run, and then a request as JSON.
 //  3. The runner sends a reply as JSON once nothing of the run is left. If the daemon closes its side first, the
-//     runner kills the script.
+//     runner kills the script. For a detached script it first sends a reply that only says that the script has started,
+//     and kills nothing.
 //
 // After an upgrade, the daemon and the runner may be of different releases.
 
@@ -32,11 +33,16 @@ type request struct {
 	Scripts []string `json:"scripts"` // see [Spec.id]
 	Args    []string `json:"args,omitempty"`
 	Env     []string `json:"env,omitempty"`
+	// Detached is that of the [Job]'s command.
+	Detached bool `json:"detached,omitempty"`
+
+	started func() // the daemon's [Job.Started]
 }
 
 type reply struct {
 	Refused *failure `json:"refused,omitempty"` // why the runner did not accept the request
 	Failed  *failure `json:"failed,omitempty"`  // why the script failed
+	Started bool     `json:"started,omitempty"` // a detached script runs, and another reply will follow
 }
 
 // failure is an error of the runner's process.

@@ -76,7 +76,8 @@ func (r runner) serve(ctx context.Context, listener *net.UnixListener) error {
 	}
 }
 
-// handle serves a connection. It calls done after the reply, or earlier if a killed script hangs in the kernel.
+// handle serves a connection. It calls done after the reply, or earlier if the daemon has hung up and the script
+// goes on, because it is detached or hangs in the kernel.
 func (r runner) handle(ctx context.Context, conn *net.UnixConn, done func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -137,7 +138,11 @@ func (r runner) answer(ctx context.Context, conn *net.UnixConn, req request, out
 		call, _ := specs[0].fenceCall(req.Args) // admit has checked it
 		err = Job{Command: program.Command{Argv: specs[0].Command}, Vet: vet, Fence: call}.execute(ctx, out)
 	default:
-		err = Job{Command: program.Command{Argv: slices.Concat(specs[0].Command, req.Args), Env: slices.Concat(specs[0].Agent, req.Env)}, Vet: vet}.execute(ctx, out)
+		command := program.Command{
+			Argv: slices.Concat(specs[0].Command, req.Args), Env: slices.Concat(specs[0].Agent, req.Env), Detached: req.Detached,
+		}
+		started := func() { _ = json.NewEncoder(conn).Encode(reply{Started: true}) } // the script runs even if the daemon is gone
+		err = Job{Command: command, Vet: vet, Started: started}.execute(ctx, out)
 	}
 	return reply{Failed: failureOf(err)}
 }

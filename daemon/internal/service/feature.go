@@ -1,10 +1,16 @@
 package service
 
 import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/daemon/internal/convert"
 	"github.com/vipd/vipd/daemon/internal/feature"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/readiness"
 )
 
@@ -15,7 +21,7 @@ import (
 func (g *Group) Features() feature.List {
 	return feature.List{
 		{Name: "proofs", Run: g.Dirty.Run, Diagnose: g.dirtyDiagnostics},
-		{Name: "scripts", Run: g.watchScripts, Measure: g.measure, Obstacles: g.obstacles},
+		{Name: "scripts", Run: g.watchScripts, Diagnose: g.diagnoseHooks, Measure: g.measure, Obstacles: g.obstacles},
 		{Name: "units", Run: g.Units.Run, Configure: g.configure, Checks: g.unitChecks, Describe: g.describe, Verify: g.verify},
 		{Name: "killed units", Run: g.storeKills, Obstacles: g.killObstacles},
 		{Name: "unit audit", Run: g.auditUnits, Diagnose: feature.Local(g.unitDiagnostics)},
@@ -37,7 +43,7 @@ func (g *Group) measure(_ cluster.Status, s *control.Scrape) {
 func (g *Group) verify(p *readiness.Part) {
 	c := g.Settings()
 	p.Notifies = c.Hooks.Notifies()
-	p.Warnings = g.unitDiagnostics()
+	p.Warnings = slices.Concat(g.unitDiagnostics(), g.hookDiagnostics(readiness.Interval)) // a report is shown that long
 	p.Fencing = g.fencing()
 	p.Resources = g.resources.Unstopped()
 	p.ByHand = g.runByHand()
@@ -63,7 +69,29 @@ func (g *Group) hooksStatus() control.Hooks {
 	if state.Hook.Running && !state.Hook.AtVIPs && !g.Units.Busy() {
 		h.Running = h.LastState
 	}
+	if _, goesOn := g.Scripts.Detached()[h.LastState]; goesOn {
+		h.Running = h.LastState
+	}
+	h.LastError = cmp.Or(h.LastError, g.Scripts.Killed())
 	return h
+}
+
+func (g *Group) diagnoseHooks(cluster.Status) []diag.Diagnostic { return g.hookDiagnostics(0) }
+
+// hookDiagnostics reports the scripts that the agent counts as done: those that have been running for a minimum time, and a
+// start that was killed.
+func (g *Group) hookDiagnostics(minimum time.Duration) (all []diag.Diagnostic) {
+	role := string(g.Agent.State().Hook.Role)
+	detached := g.Scripts.Detached()
+	for _, state := range slices.Sorted(maps.Keys(detached)) {
+		if time.Since(detached[state]) >= minimum {
+			all = append(all, diag.HookDetached(state, detached[state], state != role))
+		}
+	}
+	if failure := g.Scripts.Killed(); failure != "" {
+		all = append(all, diag.HookKilled(failure))
+	}
+	return all
 }
 
 func (g *Group) unitsStatus() (all []control.Unit) {
