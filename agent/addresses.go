@@ -22,6 +22,8 @@ type Addresses struct {
 	Obstacle  string    // why Bind would fail, such as a missing interface; empty if no cause is known
 	// OfRoutes says that Obstacle concerns only a route or a rule. Clients may then reach the VIPs nonetheless.
 	OfRoutes bool
+	// IsWait says that Obstacle is only a wait for the cluster's answer. That makes this host ineligible, and is no fault.
+	IsWait bool
 }
 
 // areUnreachable reports whether an obstacle, such as a lost carrier, is known to keep clients from bound VIPs.
@@ -60,6 +62,7 @@ func (d *decision) noteBound(e Bound) {
 	d.Connections.settle()
 	d.noteObstacle(&a.Obstacle, e.Obstacle)
 	a.OfRoutes = e.ObstacleOfRoutes
+	a.IsWait = e.ObstacleIsWait
 	switch {
 	case e.Err != "" && e.Obstacle == "":
 		d.backOff("the VIPs can't be bound: "+e.Err, false)
@@ -91,6 +94,7 @@ func (d *decision) noteBindable(e Bindable) {
 	}
 	d.noteObstacle(&d.Addresses.Obstacle, e.Err)
 	d.Addresses.OfRoutes = e.OfRoutes
+	d.Addresses.IsWait = e.IsWait
 }
 
 func (d *decision) noteDrift(e Drifted) {

@@ -89,7 +89,7 @@ func (a *Agent) inspect(s State) []Event {
 		}
 	}
 	obstacle := a.cfg.Kernel.Bindable()
-	events = append(events, Bindable{Err: hint.Text(obstacle), Tolerate: tolerance(obstacle), OfRoutes: isOfRoutes(obstacle)})
+	events = append(events, Bindable{Err: hint.Text(obstacle), Tolerate: tolerance(obstacle), OfRoutes: isOfRoutes(obstacle), IsWait: isWait(obstacle)})
 	bound, err := a.cfg.Kernel.Bound()
 	if err != nil {
 		a.cfg.Log.Warn("cannot read the VIPs", zap.String("error", hint.Text(err)))

@@ -40,6 +40,7 @@ type (
 		Err      string
 		Tolerate time.Duration // if Err is a fault of the network, how long it may last without consequences
 		OfRoutes bool          // Err concerns only a route or a rule
+		IsWait   bool          // Err only says that the cluster has yet to answer
 	}
 	// Runnable reports why the operator's scripts would fail to start. Err is
 	// empty if no cause is known.
@@ -51,6 +52,8 @@ type (
 		Tolerate      time.Duration // for Obstacle, see [Bindable]
 		// ObstacleOfRoutes says that Obstacle concerns only a route or a rule.
 		ObstacleOfRoutes bool
+		// ObstacleIsWait says that Obstacle is only a wait for the cluster's answer.
+		ObstacleIsWait bool
 	}
 	// Unbound is the result of [Unbind].
 	Unbound struct {

@@ -16,7 +16,7 @@ type Role string
 const (
 	Master Role = "MASTER" // holds the VIPs
 	Backup Role = "BACKUP" // standby: ready to take over, paused, or a witness
-	Fault  Role = "FAULT"  // ineligible or unhealthy
+	Fault  Role = "FAULT"  // unhealthy, or unable to hold
 	Stop   Role = "STOP"   // shutting down, or see [Removal]
 )
 
@@ -192,6 +192,9 @@ func (s State) RoleForChecks() Role {
 // roleWithoutLease returns this host's role when it does not hold the lease. It
 // is empty until every check has reported a result.
 func (s State) roleWithoutLease() Role {
+	if s.Addresses.IsWait {
+		s.Addresses.ignoreObstacle()
+	}
 	switch {
 	case s.Orders.Stopping:
 		return Stop

@@ -96,6 +96,17 @@ func isOfRoutes(err error) bool {
 	return is
 }
 
+// waitError is an error of [Kernel].Bindable that ends by itself once the cluster has answered.
+type waitError interface {
+	error
+	AwaitsCluster()
+}
+
+func isWait(err error) bool {
+	_, is := errors.AsType[waitError](err)
+	return is
+}
+
 // pendingError is an error of [Config].BeforeBind that is no failure: its answer is not known yet.
 type pendingError interface {
 	error
@@ -128,12 +139,12 @@ func (a *Agent) bind() Event {
 		obstacle := k.Bindable()
 		return Bound{
 			Err: hint.Text(err), OfRoutes: isOfRoutes(err),
-			Obstacle: hint.Text(obstacle), ObstacleOfRoutes: isOfRoutes(obstacle), Tolerate: tolerance(obstacle),
+			Obstacle: hint.Text(obstacle), ObstacleOfRoutes: isOfRoutes(obstacle), ObstacleIsWait: isWait(obstacle), Tolerate: tolerance(obstacle),
 		}
 	}
 	if a.State().Addresses.Obstacle != "" { // Bind succeeds on an interface without a carrier
 		obstacle := k.Bindable()
-		return Bound{Obstacle: hint.Text(obstacle), ObstacleOfRoutes: isOfRoutes(obstacle)}
+		return Bound{Obstacle: hint.Text(obstacle), ObstacleOfRoutes: isOfRoutes(obstacle), ObstacleIsWait: isWait(obstacle)}
 	}
 	return Bound{}
 }

@@ -268,7 +268,7 @@ func (h *host) openNamedGroup(cfg Config) (*Session, error) {
 	g.node.SetCloud(cluster.Cloud{})
 	runAgent := func(ctx context.Context, _ *errgroup.Group) {
 		soon, cancel := context.WithTimeout(ctx, time.Second)
-		// Without this wait, the hook would get FAULT whenever a group is added.
+		// Without this wait, the host would be reported as unhealthy whenever a group is added.
 		_ = h.node.AwaitGrant(soon, g.name, conf.Addresses(g.cfg.settings()))
 		cancel()
 		g.agent.Run(ctx)

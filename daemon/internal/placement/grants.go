@@ -172,8 +172,20 @@ func (c *vipClaim) granted(addresses []string) error {
 			return errUnclaimed
 		}
 	}
-	return c.node.Granted(c.group, addresses)
+	err := c.node.Granted(c.group, addresses)
+	if _, disputed := errors.AsType[cluster.Dispute](err); err == nil || disputed {
+		return err
+	}
+	return unansweredError{err}
 }
+
+// unansweredError says that the cluster has not answered a claim yet. The host is ineligible meanwhile, but not at fault.
+type unansweredError struct{ error }
+
+func (e unansweredError) Unwrap() error { return e.error }
+
+// AwaitsCluster marks the error for the agent.
+func (unansweredError) AwaitsCluster() {}
 
 // watchGrants keeps the gate in line with the grants, and makes the agent retry
 // as soon as the VIPs are granted.

@@ -174,7 +174,8 @@ func (g *Group) SetCutOff(err error) {
 func (g *Group) reportBindable() {
 	err := g.Bindable()
 	_, ofRoutes := errors.AsType[route.Failure](err)
-	g.Agent.Report(agent.Bindable{Err: hint.Text(err), OfRoutes: ofRoutes})
+	_, isWait := errors.AsType[unansweredError](err)
+	g.Agent.Report(agent.Bindable{Err: hint.Text(err), OfRoutes: ofRoutes, IsWait: isWait})
 }
 
 // AwaitVIPs blocks until the VIPs are granted and no other machine serves them. That may be the previous holder, in
