@@ -16,15 +16,18 @@ const DefaultFile = "/etc/keepalived/keepalived.conf"
 // that text, so they do not see what variables and loops compute.
 type Conf string
 
+// statementStart precedes a keyword. Elsewhere the same word is an argument, as in "/etc/init.d/nftables reload".
+const statementStart = `(?m)(?:^|[{}])[ \t]*(?:@\S+[ \t]+)?`
+
 var (
 	comment      = regexp.MustCompile(`(?m)(^|\s)[#!].*$`)
 	include      = regexp.MustCompile(`(?m)^\s*(?:@\S+\s+)?include[rmwba]?\s+"?([^"\s]+)"?`)
 	instance     = regexp.MustCompile(`\bvrrp_instance\s`)
 	addressBlock = regexp.MustCompile(`\bvirtual_ipaddress(?:_excluded)?\s*\{([^}]*)`)
 	peerBlock    = regexp.MustCompile(`\bunicast_peer\s*\{([^}]*)`)
-	groupLine    = regexp.MustCompile(`\b(?:vrrp_mcast_group[46]|mcast_dst_ip)[ \t]+(\S+)`)
-	tableLine    = regexp.MustCompile(`\bnftables[ \t]+"?([^"\s}]+)`)
-	dropKeyword  = regexp.MustCompile(`\b(no_accept|vrrp_strict|strict_mode)\b`)
+	groupLine    = regexp.MustCompile(statementStart + `(?:vrrp_mcast_group[46]|mcast_dst_ip)[ \t]+(\S+)`)
+	tableLine    = regexp.MustCompile(statementStart + `nftables[ \t]+"?([^"\s}]+)`)
+	dropKeyword  = regexp.MustCompile(statementStart + `(no_accept|vrrp_strict|strict_mode)\b`)
 )
 
 // ReadConf reads a file as a keepalived does whose root directory is root.
@@ -72,6 +75,11 @@ func (c Conf) VIPs() (all []netip.Addr) {
 	return all
 }
 
+// computesVIPs reports whether a variable or a loop yields addresses, which [Conf.VIPs] then lacks.
+func (c Conf) computesVIPs() bool {
+	return slices.ContainsFunc(addressBlock.FindAllString(string(c), -1), func(block string) bool { return strings.Contains(block, "$") })
+}
+
 // Peers returns the longest list of unicast peers, without this host's own addresses.
 func (c Conf) Peers(own []netip.Addr) (longest []netip.Addr) {
 	for _, block := range peerBlock.FindAllStringSubmatch(string(c), -1) {
@@ -103,7 +111,12 @@ func (c Conf) Table() string {
 }
 
 // DropKeyword returns a keyword that can make a master drop packets for its VIPs, or "".
-func (c Conf) DropKeyword() string { return dropKeyword.FindString(string(c)) }
+func (c Conf) DropKeyword() string {
+	if line := dropKeyword.FindStringSubmatch(string(c)); line != nil {
+		return line[1]
+	}
+	return ""
+}
 
 func addressesIn(text string) (found []netip.Addr) {
 	isSeparator := func(r rune) bool { return !strings.ContainsRune("0123456789abcdefABCDEF.:", r) }

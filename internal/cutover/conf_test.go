@@ -56,3 +56,19 @@ include /etc/missing.conf
 		t.Errorf("the default table is %q", table)
 	}
 }
+
+func TestConfTakesNoArgumentForAKeyword(t *testing.T) {
+	const scripts = `notify_master "/etc/init.d/nftables reload"
+notify "/usr/local/bin/log no_accept mcast_dst_ip 224.0.0.99"
+`
+	for text, want := range map[string]string{
+		scripts:                                  "keepalived",
+		scripts + "global_defs { nftables own }": "own",
+		scripts + "global_defs {\n\t@vm1 nftables \"own\"\n}": "own",
+	} {
+		c := Conf(text)
+		if c.Table() != want || c.DropKeyword() != "" || len(c.multicastGroups()) != 2 {
+			t.Errorf("table %q, keyword %q, groups %v in\n%s", c.Table(), c.DropKeyword(), c.multicastGroups(), text)
+		}
+	}
+}

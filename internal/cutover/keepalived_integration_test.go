@@ -188,20 +188,75 @@ func TestTableOfAKilledKeepalivedIsRemoved(t *testing.T) {
 	}
 }
 
-func TestListenersAreThoseThatClientsReachAtAVIP(t *testing.T) {
+func TestListenersAreOneForEachServiceThatCanEndWithKeepalived(t *testing.T) {
+	tier.CI(t)
 	ownLink(t)
-	for _, address := range []string{"0.0.0.0:80", "10.11.12.5:443", "10.11.12.4:22", "127.0.0.1:25"} {
-		listener, err := net.Listen("tcp4", address)
-		must(t, err)
-		defer listener.Close()
-	}
-	for _, address := range []string{":53", ":40000"} {
+	stranger, err := net.ListenPacket("udp4", ":1058") // as of a DNS forwarder's query
+	must(t, err)
+	defer stranger.Close()
+	// The script passes these sockets on to two services, the second of which has a child.
+	var files []*os.File
+	for _, address := range []string{":1059", ":53", ":5060", ":1060"} {
 		conn, err := net.ListenPacket("udp4", address)
 		must(t, err)
-		defer conn.Close()
+		file, err := conn.(*net.UDPConn).File()
+		must(t, errors.Join(err, conn.Close()))
+		files = append(files, file)
 	}
-	got, err := Listeners(addresses("10.11.12.5"), Keepalived{})
-	if want := []string{"0.0.0.0:53 (UDP)", "0.0.0.0:80", "10.11.12.5:443"}; err != nil || !slices.Equal(got, want) {
-		t.Errorf("%q, %v; want %q", got, err, want)
+	const script = `sleep 60 5<&- 6<&- & exec 3<&- 4<&-
+(sleep 60 5<&- & exec sleep 60 6<&-) & exec sleep 61 5<&- 6<&-`
+	parent := exec.Command("sh", "-c", script) // in place of keepalived
+	parent.ExtraFiles = files
+	parent.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	must(t, parent.Start())
+	defer syscall.Kill(-parent.Process.Pid, syscall.SIGKILL)
+	for _, file := range files {
+		file.Close()
+	}
+	k := Keepalived{PID: parent.Process.Pid}
+	are := func(ports ...string) func() bool {
+		return func() bool {
+			got, err := Listeners(addresses("10.11.12.5"), k)
+			must(t, err)
+			return slices.EqualFunc(got, ports, func(name, port string) bool { return name == "0.0.0.0:"+port+" (UDP)" })
+		}
+	}
+	testkit.Eventually(t, "the main sockets are watched", are("5060", "53"))
+	must(t, parent.Process.Kill())
+	parent.Wait()
+	testkit.Eventually(t, "the services are found without their parent", are("1058", "1059", "1060", "5060", "53"))
+}
+
+func TestManagesIsTrueOnlyOfAKeepalivedForTheSameVIPsOnThisHost(t *testing.T) {
+	tier.CI(t)
+	ownLink(t)
+	manages := func(id int) bool {
+		return Manages(addresses(fmt.Sprint("10.11.12.", id)), func() bool { return id == 23 })
+	}
+	startKeepalived(t, 22, "", "unshare", "--net", "sh", "-c", `ip link add eth0 type veth; exec "$@"`, "sh")
+	dir, _ := startKeepalived(t, 20, "unicast_peer {\n10.11.12.21\n}")
+	testkit.Eventually(t, "keepalived is the master", func() bool { return isBound(20) })
+	for id, want := range map[int]bool{20: true, 21: false, 22: false, 23: false} {
+		if got := manages(id); got != want {
+			t.Errorf("10.11.12.%d: %t", id, got)
+		}
+	}
+	must(t, os.Remove(dir+"/keepalived.conf"))
+	if !manages(23) || manages(21) {
+		t.Error("without its file, the bound VIP does not decide")
+	}
+}
+
+func TestStopHookIsFoundUntilItEnds(t *testing.T) {
+	ownLink(t)
+	hook := exec.Command("sleep", "60")
+	hook.Env = []string{"VIPD_STATE=STOP"}
+	hook.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	must(t, hook.Start())
+	running := CheckStopHooksEnded()
+	must(t, hook.Process.Kill())
+	hook.Wait()
+	if ended := CheckStopHooksEnded(); running == nil || ended != nil {
+		t.Errorf("while it runs: %v; afterwards: %v", running, ended)
 	}
 }

@@ -1,30 +1,69 @@
 package cutover
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 
 	"github.com/vipd/vipd/internal/services/sockets"
 )
 
-// firstEphemeralPort is Linux's default. From there on, a UDP socket is probably a client's, and short-lived.
-const firstEphemeralPort = 32768
-
-// Listeners names the sockets at which clients reach a service on one of the VIPs, except those of keepalived itself.
+// Listeners names sockets at which clients reach a service on one of the VIPs. While k runs, there is one for each
+// service that could end with it. Once k has ended, there are all, since such a service has a new parent by then.
 func Listeners(vips []netip.Addr, k Keepalived) (names []string, _ error) {
-	all, err := sockets.Listeners()
+	if k.PID == 0 {
+		return nil, nil
+	}
+	found, err := sockets.Listeners()
 	if err != nil {
 		return nil, err
 	}
-	own, _ := openIn(k.Processes(), all) // it has none once it has ended
-	for _, l := range all {
-		isClient := l.UDP && l.At.Port() >= firstEphemeralPort
-		if slices.ContainsFunc(vips, l.Accepts) && !isClient && !slices.Contains(own, l) {
-			names = append(names, l.String())
+	found = slices.DeleteFunc(found, func(l sockets.Listener) bool { return !slices.ContainsFunc(vips, l.Accepts) })
+	if isRunning(k.PID) {
+		if found, err = k.dependentSockets(found); err != nil {
+			return nil, err
 		}
+	}
+	for _, l := range found {
+		names = append(names, l.String())
 	}
 	slices.Sort(names)
 	return slices.Compact(names), nil
+}
+
+// dependentSockets returns the main socket of each service that descends from keepalived, or is in its unit. A service's
+// other sockets, and those of its children, may be for one query, call or transfer, so their end proves nothing.
+func (k Keepalived) dependentSockets(listening []sockets.Listener) (main []sockets.Listener, _ error) {
+	all, err := processes()
+	if err != nil {
+		return nil, err
+	}
+	open := make(map[int][]sockets.Listener) // by the process
+	for _, p := range all {
+		isInUnit := k.Service != "" && p.service() == k.Service
+		isDependent := isInUnit || p.descendsFrom(all, func(ancestor process) bool { return ancestor.pid == k.PID })
+		if isDependent && !isKeepalived(p) {
+			open[p.pid], _ = openIn([]int{p.pid}, listening) // it has none once it has ended
+		}
+	}
+	listens := func(p process) bool { return len(open[p.pid]) > 0 }
+	for _, p := range all {
+		if listens(p) && !p.descendsFrom(all, listens) {
+			main = append(main, slices.MinFunc(open[p.pid], byPermanence))
+		}
+	}
+	return main, nil
+}
+
+// byPermanence orders the sockets that are likely to last first: TCP before UDP, and low ports before high ones.
+func byPermanence(a, b sockets.Listener) int {
+	switch {
+	case a.UDP == b.UDP:
+		return cmp.Or(cmp.Compare(a.At.Port(), b.At.Port()), a.At.Compare(b.At))
+	case a.UDP:
+		return 1
+	}
+	return -1
 }
 
 func openIn(pids []int, all []sockets.Listener) ([]sockets.Listener, error) {

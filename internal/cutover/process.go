@@ -18,22 +18,27 @@ type process struct {
 }
 
 // processes lists those in the calling thread's network namespace, except zombies. That needs root.
-func processes() ([]process, error) {
-	entries, err := os.ReadDir("/proc")
-	if err != nil {
-		return nil, fmt.Errorf("look for keepalived: %w", err)
-	}
-	var all []process
-	for _, entry := range entries {
-		pid, err := strconv.Atoi(entry.Name())
-		if err != nil {
-			continue
-		}
+func processes() (all []process, _ error) {
+	pids, err := processIDs()
+	for _, pid := range pids {
 		if p, runs := readProcess(pid); runs && p.shares("ns/net") {
 			all = append(all, p)
 		}
 	}
-	return all, nil
+	return all, err
+}
+
+func processIDs() (pids []int, _ error) {
+	entries, err := os.ReadDir("/proc")
+	if err != nil {
+		return nil, fmt.Errorf("look for keepalived: %w", err)
+	}
+	for _, entry := range entries {
+		if pid, err := strconv.Atoi(entry.Name()); err == nil {
+			pids = append(pids, pid)
+		}
+	}
+	return pids, nil
 }
 
 func readProcess(pid int) (_ process, runs bool) {
@@ -103,4 +108,16 @@ func (p process) descendsFrom(all []process, is func(process) bool) bool {
 		}
 	}
 	return false
+}
+
+// CheckStopHooksEnded returns an error while a script runs that vipd has started for the state STOP. Such a script leads
+// its process group, unlike what it has left in the background.
+func CheckStopHooksEnded() error {
+	all, err := processes()
+	for _, p := range all {
+		if p.pid == p.group && slices.Contains(strings.Split(p.read("environ"), "\x00"), "VIPD_STATE=STOP") {
+			return fmt.Errorf("vipd's STOP hook still runs as process %d, and may undo what keepalived's scripts do", p.pid)
+		}
+	}
+	return err
 }
