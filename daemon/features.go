@@ -153,6 +153,9 @@ func (h *host) listFeatures() feature.List {
 			{Name: "restart", Run: h.awaitResumption},
 		},
 	)
+	if h.cfg.isContested != nil {
+		all = append(all, h.keepalivedFeature())
+	}
 	if h.azure == nil {
 		return all
 	}

@@ -140,6 +140,9 @@ func onFirstReady(notify func(state string), ready func()) func(string) {
 func (l *linux) Equip(ctx context.Context, begun bool) (cfg Config, err error) {
 	cfg = l.base
 	now := cfg.settings()
+	if l.main == nil && AwaitsCutover(now) {
+		return cfg, errKeepalived
+	}
 	l.kernel = kernel.New(now.VIP, l.process.Process, l.process.clouds, cfg.Log)
 	cfg.Platform = linuxPlatform{l.kernel}
 	cfg.Monitor = health.NewMonitor(slices.Concat(now.Checks, l.ports.Checks()), cfg.Log)
@@ -152,6 +155,7 @@ func (l *linux) Equip(ctx context.Context, begun bool) (cfg Config, err error) {
 		return cfg, err
 	}
 	cfg.Record = l.process.Record()
+	cfg.isContested = func() bool { return preflight.IsContested(l.base.settings()) }
 	if cfg.Listener, err = ports.ListenForPeers(ctx, l.process.Process, now.Node.Address); err != nil {
 		return cfg, err
 	}

@@ -11,3 +11,10 @@ import (
 // could not run on this host or, when run as root, could not hold the VIPs. It
 // changes nothing.
 func Try(ctx context.Context, cfg *config.Config) error { return preflight.Try(ctx, cfg) }
+
+// AwaitsCutover reports whether a daemon with this configuration would only wait, because this host is in no cluster and
+// keepalived manages one of the VIPs here.
+func AwaitsCutover(cfg *config.Config) bool { return preflight.AwaitsCutover(cfg) }
+
+// StoredCluster returns the ID of the cluster in a data directory that no daemon has open, or "".
+func StoredCluster(dataDir string) (string, error) { return preflight.StoredCluster(dataDir) }

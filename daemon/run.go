@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"errors"
 	"os"
 	"os/signal"
 	"sync/atomic"
@@ -32,7 +33,8 @@ import (
 
 // Run runs vipd until ctx is done. Before it returns, the service is stopped,
 // the lease is handed over and the VIPs are removed. If this host leaves its
-// cluster, Run continues without one. level and json control the level and
+// cluster, Run continues without one. Outside a cluster it does nothing while
+// keepalived manages one of the VIPs on this host. level and json control the level and
 // format of log; operators can change both at run time.
 func Run(ctx context.Context, cfg *config.Config, version string, log *zap.Logger, level zap.AtomicLevel, json *atomic.Bool) error {
 	machine := datadir.MachineID()
@@ -75,12 +77,26 @@ func Run(ctx context.Context, cfg *config.Config, version string, log *zap.Logge
 		part.Store = whole.Store
 		return openLinux(ctx, part, settings, main, process)
 	}
-	main, err := openLinux(ctx, whole, cfg, nil, process)
-	if err != nil {
-		return err
+	isRestart := process.Process != nil && process.HasRecord() // then only a session can take the control socket over
+	mustWait := !isRestart && AwaitsCutover(cfg)
+	for {
+		if mustWait {
+			if err := awaitKeepalived(ctx, whole, cfg); err != nil || ctx.Err() != nil {
+				return err
+			}
+		}
+		var err error
+		if main, err = openLinux(ctx, whole, cfg, nil, process); err != nil {
+			return err
+		}
+		main.opened = func(h *host) { go h.escalateShutdown(ctx) }
+		err = runSessions(ctx, main, nil, cluster.Group{})
+		if !errors.Is(err, errKeepalived) {
+			return err
+		}
+		cfg = whole.Settings.Load()
+		mustWait = AwaitsCutover(cfg) // a join may have ended meanwhile
 	}
-	main.opened = func(h *host) { go h.escalateShutdown(ctx) }
-	return runSessions(ctx, main, nil, cluster.Group{})
 }
 
 // escalateShutdown waits until ctx is done, and then forwards each further signal to [Session.Stop], which

@@ -91,6 +91,8 @@ type Config struct {
 	Probers  *control.Probers // the clients of the health probe
 
 	portProblems func() []diag.Diagnostic // may be nil
+	// isContested reports whether keepalived manages one of the VIPs on this host. It may be nil.
+	isContested func() bool
 
 	// LostSize detects an MTU black hole. It returns the size of packets that do
 	// not get from own to peer although small ones do, or 0 if none are lost.

@@ -20,12 +20,16 @@ VIP even if another program has configured it. systemd runs this at boot, before
 network is up (vipd-close.service). The daemon adopts the gate when it starts and
 leaves it closed when it stops. vipd release removes it.`,
 		Args: noArguments,
-		RunE: func(*cobra.Command, []string) error {
+		RunE: func(c *cobra.Command, _ []string) error {
 			cfg, err := config.Load(o.config)
 			if err != nil {
 				return err
 			}
 			if cutover.TrialOf(cfg.Socket).IsOn() { // keepalived has the VIPs
+				return nil
+			}
+			if daemon.AwaitsCutover(cfg) {
+				c.PrintErrln("vipd: the gate stays open, because this host is in no cluster and keepalived manages the VIP")
 				return nil
 			}
 			var failures []error

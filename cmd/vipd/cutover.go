@@ -118,7 +118,7 @@ func (o *options) cutOver(c *cobra.Command, d *cutoverDaemon, backups []string) 
 	var outcome setup.Outcome
 	d.plan.Balancer, err = balancerFor(d.cfg)
 	if err == nil {
-		outcome, err = d.plan.Do(c.Context(), backups)
+		outcome, err = d.replace(c.Context(), backups)
 	}
 	for _, change := range outcome.Changes {
 		c.PrintErrln(change)
@@ -195,7 +195,8 @@ func (d *cutoverDaemon) CheckFile(ctx context.Context) error {
 	if err := daemon.Try(ctx, d.cfg); err != nil && !errors.Is(err, cutover.ErrForeignVIP) {
 		return err
 	}
-	for _, warning := range inspection.OfHost(d.cfg).Inspect(ctx) {
+	host := inspection.OfHost(d.cfg)
+	for _, warning := range slices.Concat(host.Inspect(ctx), host.DormantScripts()) {
 		d.plan.Host.Warn(warning)
 	}
 	return nil

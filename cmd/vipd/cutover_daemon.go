@@ -10,6 +10,7 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/daemon"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/cutover"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/setup"
 	"github.com/vipd/vipd/vip"
@@ -24,6 +25,24 @@ type cutoverDaemon struct {
 }
 
 func (d *cutoverDaemon) hasFormed() bool { return d.formed.Cluster != "" }
+
+// replace runs the cutover. A daemon that was started too early only waits for that, and makes way for the one of the trial.
+func (d *cutoverDaemon) replace(ctx context.Context, backups []string) (setup.Outcome, error) {
+	s, err := d.client.Status(ctx)
+	isWaiting := err == nil && s.Cluster.ID == "" && !s.Gate.Armed && daemon.AwaitsCutover(d.cfg)
+	if !isWaiting {
+		return d.plan.Do(ctx, backups)
+	}
+	host := d.plan.Host
+	if _, err := host.Run(context.WithoutCancel(ctx), "systemctl", "stop", host.Unit); err != nil {
+		return setup.Outcome{}, err
+	}
+	outcome, err := d.plan.Do(ctx, backups)
+	if err != nil && daemon.AwaitsCutover(d.cfg) {
+		_, _ = host.Run(context.WithoutCancel(ctx), "systemctl", "start", host.Unit) // it would only wait again
+	}
+	return outcome, err
+}
 
 // Settle waits for the checks. A backup may be in FAULT under keepalived too, as a database's replica often is.
 func (d *cutoverDaemon) Settle(ctx context.Context) error {
@@ -144,8 +163,13 @@ func (d *cutoverDaemon) TakeOver(ctx context.Context) error {
 	})
 }
 
-// Release removes only what a gate covers, since keepalived may have the VIPs.
+// Release removes only what a gate covers, since keepalived may have the VIPs. It first waits for a detached STOP hook,
+// which could otherwise stop the service after keepalived's script has started it.
 func (d *cutoverDaemon) Release() (err error) {
+	late := d.plan.Await(context.Background(), "the STOP hook", func(context.Context) error { return cutover.CheckStopHooksEnded() })
+	if late != nil {
+		d.plan.Host.Warn(diag.Diagnostic{Text: late.Error(), Hint: "check the service here once it has ended"})
+	}
 	for _, group := range d.cfg.All() {
 		_, failure := daemon.Release(vip.Config{Instance: group.Socket})
 		err = errors.Join(err, failure)

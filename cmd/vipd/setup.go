@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"net"
 	"net/netip"
 	"os"
@@ -13,13 +12,11 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/cmd/vipd/internal/inspection"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/daemon"
-	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/route"
@@ -242,16 +239,7 @@ func (d setupDaemon) Cluster(ctx context.Context) (string, error) {
 	if s, err := d.client.Status(ctx); err == nil {
 		return s.Cluster.ID, nil
 	}
-	if _, err := os.Stat(filepath.Join(d.defaults.DataDir, "raft.db")); errors.Is(err, fs.ErrNotExist) {
-		return "", nil
-	}
-	disk, err := datadir.Open(d.defaults.DataDir, zap.NewNop())
-	if err != nil {
-		return "", err
-	}
-	store := &datadir.Store{Disk: disk}
-	id, err := store.Identify(datadir.MachineID())
-	return id.Cluster, errors.Join(err, store.Close())
+	return daemon.StoredCluster(d.defaults.DataDir)
 }
 
 // Check does what vipd check does, and the checks of the entry. It omits [config.Config.CheckHost]: the

@@ -78,6 +78,15 @@ func ScriptExpectsSecondary(place string) Diagnostic {
 	}
 }
 
+// ScriptLacksInterpreter says that vipd may run a script which keepalived has skipped.
+func ScriptLacksInterpreter(script string) Diagnostic {
+	return Diagnostic{
+		CodeScriptUsesKeepalived, Warning, script,
+		script + " does not begin with #!, so keepalived may never have run it, as 2.2.7 does not; vipd runs it with /bin/sh",
+		"make sure that it should run, and add a #! line",
+	}
+}
+
 // CodeCutoverUnfinished is the code of [CutoverUnfinished].
 var CodeCutoverUnfinished = declare("cutover_unfinished", "`vipd cutover` has started vipd, and has not replaced keepalived yet")
 
@@ -86,5 +95,24 @@ func CutoverUnfinished() Diagnostic {
 	return Diagnostic{
 		Code: CodeCutoverUnfinished, Severity: Warning, Text: "the cutover is not finished: vipd leaves the VIPs and the service to keepalived",
 		Hint: "if `vipd cutover` was interrupted, repeat it, or run it with --rollback",
+	}
+}
+
+// AwaitsCutover is [NoCluster] for a daemon that leaves its host to keepalived. command is `vipd cutover` with its flags.
+func AwaitsCutover(command string) Diagnostic {
+	d := NoCluster()
+	d.Text += ", and keepalived manages the VIP here, so vipd does nothing"
+	d.Hint = "`" + command + "` replaces keepalived without a failover; see \"Cut over\" in /usr/share/doc/vipd/docs/keepalived.md"
+	return d
+}
+
+// CodeKeepalivedRuns is the code of [KeepalivedRuns].
+var CodeKeepalivedRuns = declare("keepalived_runs", "keepalived manages a VIP on this member too")
+
+// KeepalivedRuns says that keepalived has been started on a member, for one of its VIPs.
+func KeepalivedRuns() Diagnostic {
+	return Diagnostic{
+		Code: CodeKeepalivedRuns, Severity: Warning, Text: "keepalived runs on this host for a VIP of vipd, and its scripts may start or stop the service",
+		Hint: "`vipd cutover` ends and disables it without running its scripts, unlike `systemctl stop keepalived`; then check the service here",
 	}
 }

@@ -55,6 +55,11 @@ func (h Host) Scan(name string, argv []string) []Finding {
 	return s.found[:min(len(s.found), maxFound)]
 }
 
+// LacksInterpreter reports whether the start of a program is text without a #! line. vipd gives such a file to the shell.
+func LacksInterpreter(text string) bool {
+	return text != "" && !strings.HasPrefix(text, "#!") && !strings.Contains(text, "\x00")
+}
+
 type scan struct {
 	Host
 	variables variables       // of all files, since a sourced one shares them

@@ -21,6 +21,7 @@ var raisedBy = map[string]string{
 	"TestPairKeepsAChosenModeAgainstTheOneInTheFile":     "witness_ignored",
 	"TestDifferenceIsAWarningOnEveryHostUntilItEnds":     "checks_differ setting_missing config_differs",
 	"TestTrialLeavesTheVIPToItsOwnerUntilItEnds":         "cutover_unfinished",
+	"TestDaemonGivesWayToKeepalivedUnlessItIsAMember":    "keepalived_runs",
 	"TestForecastAgreesWithTheTakeover":                  "pair_blocked",
 	"TestHostWarnsOfABlindProbeUnlessItsFileExpectsThat": "pair_unchecked",
 	"TestFindings":                          "no_quorum bootstrapping versions_differ certificate_expiring certificate_expired vips_not_bound",

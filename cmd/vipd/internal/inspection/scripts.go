@@ -60,6 +60,29 @@ func (s Subject) Scripts() []diag.Diagnostic {
 	return <-result
 }
 
+// DormantScripts returns the checks and hooks that keepalived may have skipped. That matters only at a cutover, whose
+// import may not have seen the scripts.
+func (s Subject) DormantScripts() (found []diag.Diagnostic) {
+	var programs []string
+	for _, group := range s.Config.All() {
+		for _, check := range group.Checks {
+			if probe, isScript := check.Probe.(health.Script); isScript {
+				programs = append(programs, probe.Command[0])
+			}
+		}
+		for _, hook := range group.Hooks.Scripts() {
+			programs = append(programs, hook.Command[0])
+		}
+	}
+	slices.Sort(programs)
+	for _, program := range slices.Compact(programs) {
+		if scan.LacksInterpreter(readScript(s.Files, program)) {
+			found = append(found, diag.ScriptLacksInterpreter(program))
+		}
+	}
+	return found
+}
+
 // readScript returns the start of a regular file; "" if it cannot be read.
 func readScript(files fs.FS, path string) string {
 	name := strings.TrimPrefix(path, "/")
