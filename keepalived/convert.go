@@ -55,7 +55,7 @@ func Import(of []Host, o Options) (*Result, error) {
 	if err := c.vet(); err != nil {
 		return nil, err
 	}
-	c.allowOtherArguments()
+	c.allowDifferences()
 	var r report
 	for _, h := range hosts {
 		c.balancer(h)

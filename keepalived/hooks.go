@@ -43,6 +43,7 @@ func (s section) hooks() {
 	}
 	if len(all) > 0 {
 		hooks.set("ignore_failure", true, nil)
+		hooks.set("detach", true, nil)
 		// keepalived gives the VIP up before it starts a script. A script that talks to a hung service hangs too.
 		hooks.set("stop_last", true, nil)
 		s.hookUser(hooks, all)
@@ -106,9 +107,6 @@ func (s section) notifications(key string) []notification {
 			n.line.dropped("keepalived does not run it, because it reads %q as a user: an argument belongs within the quotes, "+
 				"and a remark after a #", n.Extra[0]).review()
 			continue
-		}
-		if key == "master" || key == "notify" {
-			n.line.changed("hooks.%s: the host's next script waits for it, and vipd kills it after 30s; as in keepalived, a failure does not move the VIP", key)
 		}
 		explainCommand(n.line, n.Command, "hooks."+key)
 		found = append(found, n)

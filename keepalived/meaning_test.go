@@ -5,10 +5,12 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/internal/drift"
 )
 
 // instanceText returns a vrrp_instance with the address 10.0.0.ID.
@@ -115,7 +117,7 @@ func TestTheMeaningIsKeptOrTheLineIsMarked(t *testing.T) {
 			lacks: "extra", todo: `without "extra"`,
 		}, {
 			name: "the word after a notify command is a user", text: instanceText("A", 100, "notify_master /bin/n start"),
-			has: "master: /bin/n ignore_failure: true stop_last: true user: start", todo: `"start" as a user`,
+			has: "master: /bin/n ignore_failure: true detach: true stop_last: true user: start", todo: `"start" as a user`,
 		}, {
 			name: "pgrep matches a part of a name", text: scriptText("a", `script "pgrep cache"`) + instanceText("A", 100, "track_script { a }"),
 			has: "script: /usr/bin/env pgrep cache",
@@ -379,15 +381,63 @@ func TestAPatternIsNotReadBeyondTheLimit(t *testing.T) {
 	}
 }
 
-func TestImportAcceptsOnlyOtherArgumentsOfTheSameScript(t *testing.T) {
+func TestImportAcceptsOnlyOtherArgumentsIfTheScriptIsTheSame(t *testing.T) {
 	const allowed = "may_differ: [hooks.master.arguments]"
 	for second, want := range map[string]bool{`"/bin/up b"`: true, `"/bin/up a"`: false, `"/bin/other a"`: false} {
 		first := instanceText("A", 100, `notify_master "/bin/up a"`)
 		r := importTexts(t, first, instanceText("A", 100, "notify_master "+second))
 		for _, f := range r.Files {
-			if strings.Contains(f.Text, allowed) != want || strings.Contains(f.Text, "may_differ") != want {
+			if strings.Contains(f.Text, allowed) != want {
 				t.Errorf("with %s, want %q: %t\n%s", second, allowed, want, f.Text)
 			}
+		}
+	}
+}
+
+func TestImportMarksAndAcceptsEachDifferenceThatTheHostsWouldReport(t *testing.T) {
+	const mail = "global_defs {\nnotification_email { a@example.org }\nsmtp_server 127.0.0.1\n}\n"
+	usual := scriptText("a") + instanceText("A", 100, "track_script { a }", "notify /bin/n")
+	other := instanceText("B", 101, "priority 50")
+	for key, texts := range map[string][2]string{
+		"hooks.event":        {usual, mail + strings.Replace(usual, "notify /", "smtp_alert\nnotify /", 1)},
+		"hooks.notify":       {usual, strings.Replace(usual, "/bin/n", "/bin/m", 1)},
+		"hooks.detach":       {usual, strings.Replace(usual, "notify /bin/n", "", 1)},
+		"checks[a]":          {usual, strings.Replace(usual, "track_script { a }", "", 1)},
+		"checks[a].interval": {usual, strings.Replace(usual, "/bin/a", "/bin/a\ninterval 7", 1)},
+		"groups.A.checks[a]": {usual + other, strings.Replace(usual, "track_script { a }", "", 1) + other},
+	} {
+		r := importTexts(t, texts[0], texts[1])
+		if !slices.ContainsFunc(r.Todo, func(todo string) bool { return strings.HasPrefix(todo, key+" differs: ") }) {
+			t.Errorf("%s is not marked: %q", key, r.Todo)
+		}
+		sides := make(map[string][]drift.Side)
+		for _, f := range r.Files {
+			file, _ := config.Vet("-", strings.NewReader(f.Text))
+			for _, group := range file.All() {
+				sides[group.Group] = append(sides[group.Group], drift.Side{Listing: group.Shared(drift.Host{})})
+			}
+		}
+		for _, group := range sides {
+			for _, d := range drift.Compare(group) {
+				if !d.Intended {
+					t.Errorf("with another %s, the hosts would warn of %s:\n%s", key, d.Key, r.Files[0].Text)
+				}
+			}
+		}
+	}
+}
+
+func TestImportMarksAScriptWithoutAnInterpreter(t *testing.T) {
+	for text, want := range map[string]int{"#/bin/bash\ntrue\n": 2, "\n#!/bin/sh\n": 2, "\ufeff#!/bin/sh\n": 2, "#!/bin/sh\n": 0, "\x7fELF\x00": 0} {
+		script := filepath.Join(t.TempDir(), "script")
+		if err := os.WriteFile(script, []byte(text), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		conf := "vrrp_script a {\nscript " + script + "\n}\n" +
+			instanceText("A", 100, "track_script { a }", "notify_master "+script, `notify_backup "/bin/sh `+script+`"`)
+		r := importTexts(t, conf, conf, conf)
+		if got := strings.Count(strings.Join(r.Todo, "\n"), "does not begin with #!"); got != want {
+			t.Errorf("%q: %q", text, r.Todo)
 		}
 	}
 }

@@ -17,7 +17,8 @@ import (
 // maxScans limits the scripts of a host that are read, and so the time for it.
 const maxScans = 500
 
-// scanScripts marks the lines whose scripts depend on keepalived, or on the prefix length of a VIP.
+// scanScripts marks the lines whose scripts depend on keepalived, or on the prefix length of a VIP, and those
+// that keepalived may not have run at all.
 func (h *host) scanScripts(files *includer) {
 	texts := make(map[string]string)
 	scanner := scan.Host{Balances: h.balances(), Read: func(path string) string {
@@ -43,8 +44,15 @@ func (h *host) scanScripts(files *includer) {
 			h.stopped = h.stopped || f.Use == diag.StopsKeepalived || f.Use == diag.RestartsKeepalived
 			line.changed("%s: %s", f.Text, f.Hint).review()
 		}
-		if _, builtin := c.Builtin(); !builtin && path.IsAbs(c.Words[0]) && scanner.Read(c.Words[0]) == "" {
+		if _, builtin := c.Builtin(); builtin || !path.IsAbs(c.Argv()[0]) {
+			continue
+		}
+		switch text := scanner.Read(c.Argv()[0]); {
+		case text == "" && path.IsAbs(c.Words[0]):
 			line.notes = append(line.notes, "the script is not here: `vipd check` reads it on the host")
+		case scan.LacksInterpreter(text):
+			d := diag.ScriptLacksInterpreter("it")
+			line.changed("%s: %s", d.Text, d.Hint).review()
 		}
 	}
 }

@@ -23,11 +23,11 @@ func importCommand(o *options) *cobra.Command {
 		GroupID: groupHost,
 		Short:   "Convert a keepalived configuration for vipd",
 		Long: `Read the keepalived.conf of each host of a service, all at once, and write a
-vipd.yaml for each host. For each line of the sources, stderr says whether vipd takes
-it over, changes it or drops it, and why. Nothing on this host is changed or started.
+vipd.yaml for each host. stderr names the lines of the sources that vipd changes or drops,
+and why; -o json reports every line. Nothing on this host is changed or started.
 
-Lines that begin with ! need your review. Instances that move independently become
-groups of one file. A host is named after its file, or after its directory if all files
+The last lines begin with !, and need your review. Instances that move independently
+become groups of one file. A host is named after its file, or after its directory if all files
 have one name; @host lines use that name. Scripts are searched for commands that need
 keepalived, if they are beside the file or at their path on this machine.
 
@@ -105,28 +105,38 @@ func (o *options) deliver(c *cobra.Command, r *keepalived.Result, to string) err
 	case o.format == formatText && len(r.Files) > 1:
 		return control.UsageError("add --to DIR", "there are %d files to write", len(r.Files))
 	}
-	if o.format == formatText {
-		c.PrintErr(linesText(r))
+	if o.format != formatText {
+		return o.show(c, r, text)
 	}
-	return o.show(c, r, text)
+	c.PrintErr(linesText(r.Lines))
+	err := o.show(c, r, text)
+	for _, todo := range r.Todo { // last, so that they are on the screen
+		c.PrintErrln("! " + control.Plain(todo))
+	}
+	return err
 }
 
 // longestPlace is the maximum width of the file:line column.
 const longestPlace = 200
 
-// linesText reports how each source line was handled, and what is left to do.
-func linesText(r *keepalived.Result) string {
-	var text strings.Builder
+// linesText reports the source lines that were changed or dropped. Those with the same keyword and reason are listed once,
+// since the hosts' files are mostly alike.
+func linesText(lines []keepalived.Line) string {
+	type kind struct{ keyword, why string }
+	listed := make(map[kind]bool)
 	var rows [][]string
-	for _, l := range r.Lines {
-		rows = append(rows, []string{fmt.Sprintf("%s:%d", l.File, l.Line), string(l.Fate), l.Text, l.Why})
+	for _, l := range lines {
+		keyword, _, _ := strings.Cut(l.Text, " ")
+		if l.Fate != keepalived.Taken && !listed[kind{keyword, l.Why}] {
+			listed[kind{keyword, l.Why}] = true
+			rows = append(rows, []string{fmt.Sprintf("%s:%d", l.File, l.Line), string(l.Fate), l.Text, l.Why})
+		}
 	}
+	var text strings.Builder
 	for _, line := range terminal.Table(rows, longestPlace, 10, 40) {
 		text.WriteString(control.Plain(line) + "\n")
 	}
-	for _, todo := range r.Todo {
-		text.WriteString("! " + control.Plain(todo) + "\n")
-	}
+	fmt.Fprintf(&text, "the other lines were taken over, or are like one of these; -o json lists all %d\n", len(lines))
 	return text.String()
 }
 

@@ -21,7 +21,7 @@ const (
 	passingStates difference = "Passing states" // only the last call of a script in a step is compared
 	priorityValue difference = "Priority"       // the fourth argument is not compared where it can differ
 	prefixLength  difference = "Prefix length"  // a script that expects it is changed as the import advises
-	scripts       difference = "Scripts"        // they run as root, and their calls are not compared while one hangs
+	scripts       difference = "Scripts"        // they run as root, start a little later, and outlive the daemon
 )
 
 func TestTheManualListsTheSameDifferences(t *testing.T) {

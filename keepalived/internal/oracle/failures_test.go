@@ -58,8 +58,8 @@ func (r *run) killKeepalived(host int) {
 	must(r.t, errors.Join(os.Remove(dir+"/vrrp.pid"), os.Remove(dir+"/keepalived.pid")))
 }
 
-// changeWhileScriptsHang changes a check on the master, whose notify scripts hang meanwhile. The VIPs must move as
-// under keepalived, and the limit of a comparison is shorter than hooks.timeout. Afterwards no call may be missing.
+// changeWhileScriptsHang changes a check on the master, whose notify scripts hang meanwhile. The VIPs must move, and
+// the next scripts must start, as under keepalived.
 func (r *run) changeWhileScriptsHang() error {
 	host := r.master()
 	if r.hang == "" || host < 0 {
@@ -67,16 +67,12 @@ func (r *run) changeWhileScriptsHang() error {
 	}
 	file := filepath.Join(r.dir, "hanging."+hostName(host))
 	must(r.t, os.WriteFile(file, nil, 0o644))
-	r.allow(scripts, "the next script of %s waits for the one that hangs", hostName(host))
-	r.ignores = func(log string) bool { return strings.HasPrefix(log, hostName(host)) }
 	r.toggle(result{host, r.hang})
 	err := r.compare(fmt.Sprintf("%s on %s, whose scripts hang", r.hang, hostName(host)))
 	must(r.t, os.Remove(file))
 	if err != nil {
 		return err
 	}
-	r.ignores = nil
-	r.expectsCalls = true // the delayed calls are no extra ones
 	return r.compare("the end of the hang")
 }
 
