@@ -112,6 +112,14 @@ func (s State) obstacle() string {
 	return s.Hook.Obstacle
 }
 
+// withoutWait returns s without an obstacle that is only a wait for the cluster, which must raise no alarm.
+func (s State) withoutWait() State {
+	if s.Addresses.IsWait {
+		s.Addresses.ignoreObstacle()
+	}
+	return s
+}
+
 // noteObstacle stores obstacle in *which. An empty string clears it.
 func (d *decision) noteObstacle(which *string, obstacle string) {
 	if (*which == "") != (obstacle == "") {

@@ -192,9 +192,7 @@ func (s State) RoleForChecks() Role {
 // roleWithoutLease returns this host's role when it does not hold the lease. It
 // is empty until every check has reported a result.
 func (s State) roleWithoutLease() Role {
-	if s.Addresses.IsWait {
-		s.Addresses.ignoreObstacle()
-	}
+	s = s.withoutWait()
 	switch {
 	case s.Orders.Stopping:
 		return Stop

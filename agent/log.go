@@ -76,7 +76,7 @@ func logProblems(log *zap.Logger, before, after State) {
 	if after.Addresses.UnbindErr != "" && before.Addresses.UnbindErr != after.Addresses.UnbindErr {
 		log.Error("the VIPs can't be removed; the gate stays closed", zap.String("error", after.Addresses.UnbindErr))
 	}
-	logObstacle(log, before.obstacle(), after.obstacle())
+	logObstacle(log, before.withoutWait().obstacle(), after.withoutWait().obstacle())
 	if after.Backoff.Failure != "" && before.Backoff.Failure != after.Backoff.Failure {
 		event.CannotHold.Error(log, zap.String("error", after.Backoff.Failure),
 			zap.Duration("backoff", after.Backoff.duration()), zap.Int("failures", after.Backoff.Failures))

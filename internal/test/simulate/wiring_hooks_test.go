@@ -35,8 +35,10 @@ func TestHealthyHostRunsNoFaultHookWhileItAwaitsItsGroups(t *testing.T) {
 		r.must(r.joinAll())
 		time.Sleep(3 * r.detect)
 		happened := r.timeline.String() // it has the scripts of all groups
-		if strings.Contains(happened, string(agent.Fault)) || !strings.Contains(happened, string(agent.Backup)) {
-			t.Error("a host has been in FAULT, or none in BACKUP")
+		for text, want := range map[string]bool{"notify BACKUP": true, "notify FAULT": false, "this host can't hold": false} {
+			if strings.Contains(happened, text) != want {
+				t.Errorf("%q has happened: %t", text, !want)
+			}
 		}
 	})
 }
