@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"go.uber.org/zap"
+
 	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/election/lease"
@@ -64,6 +66,9 @@ func (x *Hooks) Run(ctx context.Context, role, previous agent.Role, term uint64,
 	defer x.notifying.Unlock()
 	e := hooks.Event{State: string(role), Previous: string(previous), Term: term, Reason: reason, Leader: x.g.Node.Outline().Leader.Name}
 	err := x.notify(ctx, e)
+	if _, goesOn := x.g.Scripts.Detached()[string(agent.Master)]; goesOn && role == agent.Stop { // no status will say so
+		x.g.Log.Warn("the notify script for MASTER still runs, and may start the service after vipd has stopped", zap.String("hint", "end it"))
+	}
 	if role == agent.Stop && x.g.Agent.State().Removal.Active {
 		x.g.Units.Set(nil, nil) // so that the stop that follows is their last, and covers the unmanaged ones
 	}
