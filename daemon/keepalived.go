@@ -125,6 +125,7 @@ func waitingRoutes(base Config, cfg *config.Config, why diag.Diagnostic) http.Ha
 			State: control.StateBackup, Reason: errKeepalived.Error(), Since: base.Started, Uptime: control.Millis(time.Since(base.Started)),
 		}
 		s.Gate.Error = errKeepalived.Error()
+		s.Hooks.Configured = cfg.Hooks.Notifies()
 		s.VIP.Addresses = conf.Prefixes(cfg.VIP)
 		body, _ := json.Marshal(s.Complete()) // it has nothing that could fail
 		answer(w, http.StatusOK, body)
