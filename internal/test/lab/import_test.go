@@ -4,6 +4,8 @@ package lab
 
 import (
 	"context"
+	"regexp"
+	"slices"
 	"testing"
 	"time"
 
@@ -45,7 +47,7 @@ func TestFromKeepalivedToVipd(t *testing.T) {
 	}
 
 	made, err := keepalived.Import(sources, keepalived.Options{Witness: third.Address.String(), Read: keepalived.Files})
-	if err != nil || len(made.Files) != len(l.Hosts) || len(made.Todo) > 0 {
+	if err != nil || len(made.Files) != len(l.Hosts) || needsReview(made) {
 		t.Fatalf("Import = %+v, %v", made, err)
 	}
 	began := p.Now() // keepalived may have had two masters while it started
@@ -82,3 +84,11 @@ func TestFromKeepalivedToVipd(t *testing.T) {
 	}
 	t.Log(all.Summary())
 }
+
+// needsReview reports whether an import has marked more than the paths of the hooks. Those differ, because each host of a
+// lab has its own directory.
+func needsReview(made *keepalived.Result) bool {
+	return slices.ContainsFunc(made.Todo, func(todo string) bool { return !otherHook.MatchString(todo) })
+}
+
+var otherHook = regexp.MustCompile(`^hooks\.(notify|master|backup|fault|stop) differs: `)

@@ -229,7 +229,7 @@ func TestRecipeConntrackdImported(t *testing.T) {
 		sources = append(sources, keepalived.Host{Config: conf})
 	}
 	made, err := keepalived.Import(sources, keepalived.Options{Witness: g.Hosts[2].Address.String(), Read: keepalived.Files})
-	if err != nil || len(made.Todo) > 0 {
+	if err != nil || needsReview(made) {
 		t.Fatalf("Import = %+v, %v", made, err)
 	}
 	g.startVipd([]string{made.Files[0].Text, made.Files[1].Text, made.Files[2].Text})
