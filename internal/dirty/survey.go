@@ -323,10 +323,11 @@ func (g *Group) hears(id string) bool {
 	return slices.ContainsFunc(g.members.Peers(), func(p Peer) bool { return p.ID == id && p.Heard })
 }
 
-// ask asks a member until it answers. A new leader gives one that it has not heard yet up to a second.
+// ask asks a member until it answers. A new leader gives one that it has not heard yet up to a second, or two of the
+// longest round trips that detect allows for if that is more.
 func (g *Group) ask(ctx context.Context, s suspect, q Question) (a Answer, earlier bool, err error) {
 	detect := g.members.Scope().Detect
-	brief := max(briefAnswer, min(detect, time.Second))
+	brief := max(briefAnswer, min(detect, time.Second), detect*2/5)
 	q.Yours = s.record
 	q.Awaits = &g.name
 	if s.unreleased {
