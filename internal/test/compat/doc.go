@@ -14,11 +14,12 @@ const (
 	FifthRelease   = "7d6b0f7" // 0.5.0
 	SixthRelease   = "ff67d76" // 0.6.0
 	SeventhRelease = "12a00ac" // 0.7.0
+	EighthRelease  = "8d201c5" // 0.8.0
 )
 
 // Releases returns all released commits, the oldest first.
 func Releases() []string {
-	return []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease, SixthRelease, SeventhRelease}
+	return []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease, SixthRelease, SeventhRelease, EighthRelease}
 }
 
 // RestartReleases returns the releases that have `vipd restart`, the oldest first.

@@ -40,6 +40,8 @@ func scenarios(t *testing.T) []scenario {
 		{name: "witness", from: compat.SixthRelease, features: features{witness: true}, holderFirst: true},
 		{name: "groups and relay", from: compat.SeventhRelease, features: features{groups: true, relay: true}, holderFirst: true},
 		{name: "witness", from: compat.SeventhRelease, features: features{witness: true}},
+		{name: "groups and relay", from: compat.EighthRelease, features: features{groups: true, relay: true}},
+		{name: "witness", from: compat.EighthRelease, features: features{witness: true}, holderFirst: true},
 	}
 	from := os.Getenv("FROM")
 	if from == "" {
