@@ -3,6 +3,8 @@ package lab
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -11,20 +13,22 @@ import (
 // KeepalivedConfig has the settings that users of keepalived choose.
 type KeepalivedConfig struct {
 	Priority  int           // 1 … 255; usually 101 for the first host, 100 for the second, 99 for the third
-	AdvertInt time.Duration // 0 means keepalived's default, 1 s; shorter intervals need VRRP version 3
+	AdvertInt time.Duration // 0 means keepalived's default, 1 s; fractions need VRRP version 3
 	Notify    string        // path of the notify script, "" for none
 	Check     string        // path of the check script, run each second with rise 2; "" for none
 	Fall      int           // failures of the check in a row that count; 0 means 2
+	Groups    int           // how many instances there are in place of that for the floating address, see GroupAddress
+	Launcher  []string      // starts the daemon's command line, see [Cgroup.Launcher]
 }
 
-// StartKeepalived starts keepalived with one instance for the floating address and all other hosts
-// as unicast peers. As with Debian's unit, a dead keepalived is not restarted.
+// StartKeepalived starts keepalived with one instance for the floating address, or for each group, and all
+// other hosts as unicast peers. As with Debian's unit, a dead keepalived is not restarted.
 func (h *Host) StartKeepalived(cfg KeepalivedConfig) (*Daemon, error) {
-	return h.runKeepalived(h.keepalivedConf(cfg))
+	return h.runKeepalived(h.keepalivedConf(cfg), cfg.Launcher...)
 }
 
 // runKeepalived starts keepalived with a configuration file.
-func (h *Host) runKeepalived(text string) (*Daemon, error) {
+func (h *Host) runKeepalived(text string, launcher ...string) (*Daemon, error) {
 	if err := need("keepalived", "keepalived"); err != nil {
 		return nil, err
 	}
@@ -37,8 +41,8 @@ func (h *Host) runKeepalived(text string) (*Daemon, error) {
 	pid, vrrp := h.Dir+"/keepalived.pid", h.Dir+"/keepalived.vrrp.pid"
 	return h.StartService(Service{
 		Name: "keepalived",
-		Start: []string{"/bin/sh", "-c", `rm -f "$1" "$2"; exec keepalived --dont-fork --log-console --log-detail --vrrp ` +
-			`--pid "$1" --vrrp_pid "$2" --use-file "$3"`, "keepalived", pid, vrrp, conf},
+		Start: slices.Concat(launcher, []string{"/bin/sh", "-c", `rm -f "$1" "$2"; exec keepalived --dont-fork --log-console --log-detail --vrrp ` +
+			`--pid "$1" --vrrp_pid "$2" --use-file "$3"`, "keepalived", pid, vrrp, conf}),
 	})
 }
 
@@ -47,14 +51,30 @@ func (h *Host) keepalivedConf(cfg KeepalivedConfig) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
 	line("global_defs {\n router_id %s\n script_user root", h.Name)
-	if cfg.AdvertInt > 0 && cfg.AdvertInt < time.Second {
+	if cfg.AdvertInt%time.Second != 0 {
 		line(" vrrp_version 3")
 	}
 	line("}")
 	if cfg.Check != "" {
 		line("vrrp_script appsvc {\n script %q\n interval 1\n fall %d\n rise 2\n}", cfg.Check, cmp.Or(cfg.Fall, 2))
 	}
-	line("vrrp_instance vipd {\n interface eth0\n virtual_router_id 51\n priority %d", cfg.Priority)
+	if cfg.Groups == 0 {
+		b.WriteString(h.keepalivedInstance(cfg, "vipd", firstRouterID, h.lab.Floating))
+	}
+	for i := range cfg.Groups {
+		b.WriteString(h.keepalivedInstance(cfg, fmt.Sprintf("g%d", i+1), firstRouterID+i, GroupAddress(i)))
+	}
+	return b.String()
+}
+
+// firstRouterID is the virtual router ID of the first instance.
+const firstRouterID = 51
+
+// keepalivedInstance returns the block of one instance.
+func (h *Host) keepalivedInstance(cfg KeepalivedConfig, name string, routerID int, vip netip.Addr) string {
+	var b strings.Builder
+	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
+	line("vrrp_instance %s {\n interface eth0\n virtual_router_id %d\n priority %d", name, routerID, cfg.Priority)
 	line(" state %s", map[bool]string{true: "MASTER", false: "BACKUP"}[h == h.lab.Hosts[0]])
 	if cfg.AdvertInt > 0 {
 		line(" advert_int %s", strconv.FormatFloat(cfg.AdvertInt.Seconds(), 'f', -1, 64))
@@ -63,7 +83,7 @@ func (h *Host) keepalivedConf(cfg KeepalivedConfig) string {
 	for _, peer := range h.lab.Others(h) {
 		line("  %s", peer.Address)
 	}
-	line(" }\n virtual_ipaddress {\n  %s\n }", h.lab.Floating)
+	line(" }\n virtual_ipaddress {\n  %s\n }", vip)
 	if cfg.Check != "" {
 		line(" track_script {\n  appsvc\n }")
 	}

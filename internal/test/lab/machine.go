@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unsafe"
@@ -164,8 +165,8 @@ func StatFields(pid string) []string {
 }
 
 // Starve runs busy loops at normal priority until repair is called. All hosts share the processors of
-// the machine.
-func (l *Lab) Starve(loops int) (repair func() error, err error) {
+// the machine. A launcher puts the loops into a control group, see [Cgroup.Launcher].
+func (l *Lab) Starve(loops int, launcher ...string) (repair func() error, err error) {
 	var running []*exec.Cmd
 	repair = func() error {
 		for _, cmd := range running {
@@ -175,7 +176,8 @@ func (l *Lab) Starve(loops int) (repair func() error, err error) {
 		return nil
 	}
 	for range loops {
-		cmd := exec.Command("/bin/sh", "-c", "while :; do :; done")
+		args := slices.Concat(launcher, []string{"/bin/sh", "-c", "while :; do :; done"})
+		cmd := exec.Command(args[0], args[1:]...)
 		if err := l.wires.ns.start(cmd); err != nil {
 			return nil, errors.Join(fmt.Errorf("start a busy loop: %w", err), repair())
 		}

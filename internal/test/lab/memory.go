@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"unsafe"
@@ -49,7 +48,7 @@ const unified = "/sys/fs/cgroup"
 // findMemoryGroups returns the directory of the topmost control group for memory. If the kernel has
 // memory in version 1, that is at, where findMemoryGroups mounts the groups.
 func findMemoryGroups(at string) (root string, err error) {
-	if hasMemory(filepath.Join(unified, "cgroup.controllers")) {
+	if lists(filepath.Join(unified, "cgroup.controllers"), "memory") {
 		return unified, nil
 	}
 	if err := os.Mkdir(at, 0o755); err != nil {
@@ -68,7 +67,11 @@ func (h *Host) newMemoryGroup(pid, mebibytes int) (g memoryGroup, err error) {
 	if g.root, err = findMemoryGroups(filepath.Join(h.Dir, "memory")); err != nil {
 		return g, err
 	}
-	if g.home, err = groupOf(pid, g.root); err != nil {
+	controller := "memory"
+	if g.root == unified {
+		controller = ""
+	}
+	if g.home, err = groupOf(pid, g.root, controller); err != nil {
 		return g, err
 	}
 	parent := g.home
@@ -86,30 +89,10 @@ func (h *Host) newMemoryGroup(pid, mebibytes int) (g memoryGroup, err error) {
 	return g, errors.Join(err, g.set(g.limit, strconv.Itoa(mebibytes)+"M"))
 }
 
-func hasMemory(controllers string) bool {
-	text, _ := os.ReadFile(controllers) // no file: no such controllers
-	return slices.Contains(strings.Fields(string(text)), "memory")
-}
-
-// groupOf returns the directory of the group in which a process is.
-func groupOf(pid int, root string) (string, error) {
-	controller := "memory"
-	if root == unified {
-		controller = ""
-	}
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
-	for line := range strings.Lines(string(text)) {
-		if fields := strings.SplitN(strings.TrimSpace(line), ":", 3); fields[1] == controller {
-			return filepath.Join(root, fields[2]), nil
-		}
-	}
-	return "", errors.Join(err, fmt.Errorf("process %d is in no control group for memory", pid))
-}
-
 // distributor returns the nearest group, from home upwards, whose groups can have limits on memory.
 // In version 2 that is never a group with processes, but for the topmost group.
 func distributor(home string) string {
-	for home != unified && !hasMemory(filepath.Join(home, "cgroup.subtree_control")) {
+	for home != unified && !lists(filepath.Join(home, "cgroup.subtree_control"), "memory") {
 		home = filepath.Dir(home)
 	}
 	return home

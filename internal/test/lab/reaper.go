@@ -19,7 +19,7 @@ import (
 const namePrefix = "vipdlab"
 
 // reapScript waits for the end of its stdin. Then it kills the processes in the lab's namespaces,
-// and removes the namespaces, the control groups, the loop devices of a shared disk, the mounts below
+// and removes the namespaces, the control groups, the loop devices over its files, the mounts below
 // the lab's directory, and last the directory. As long as the directory exists, something is left. The arguments are the name of the
 // lab and the directory for temporary files.
 //
@@ -54,9 +54,11 @@ for group in $(find "$2/$1"/*/memory ` + unified + ` -type d -name "$1-*" 2>/dev
   done
   left=$group
 done
-if [ -e "$2/$1/shared/image" ]; then
-  losetup --noheadings --output NAME --associated "$2/$1/shared/image" | xargs -r losetup --detach
-fi
+for backing in /sys/block/loop*/loop/backing_file; do
+  read -r file 2>/dev/null <"$backing" || continue
+  device=${backing#/sys/block/}
+  case $file in "$2/$1"/*) losetup --detach "/dev/${device%%/*}" ;; esac
+done
 while read -r device path rest; do
   case $path in "$2/$1"/*) umount -l "$path" ;; esac
 done </proc/mounts

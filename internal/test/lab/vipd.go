@@ -1,12 +1,14 @@
 package lab
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
@@ -29,6 +31,10 @@ type VipdConfig struct {
 	Environment  []string      // as "GOMAXPROCS=1"
 	Pins         bool          // the gate can pin its programs, as under the units
 	FullRoot     bool          // all capabilities instead of the unit's, for releases that need them on some kernels
+	LocksMemory  bool          // may lock any amount, as under the unit; by CAP_IPC_LOCK, since a container cannot raise the limit
+	Launcher     []string      // starts the daemon's command line, see [Cgroup.Launcher]
+	Installed    string        // the copy of Binary that the daemon runs; "" means Binary
+	DataDir      string        // "" means vipd in the host's directory
 }
 
 // BuildVipd puts vipd into dir, and returns its path. It copies the program that VIPD_TEST_BINARY names, or else builds
@@ -77,8 +83,13 @@ func (h *Host) serve(cfg VipdConfig, text string) (*Daemon, error) {
 		cfg.RestartDelay = time.Second
 	}
 	start := h.vipdArgs("run")
+	start[0] = cmp.Or(cfg.Installed, binary)
+	capabilities := unitCapabilities
+	if cfg.LocksMemory {
+		capabilities += ",+ipc_lock"
+	}
 	if !cfg.FullRoot {
-		start = confined(unitCapabilities, start...)
+		start = confined(capabilities, start...)
 	}
 	if cfg.Pins {
 		if start, err = h.withPins(start); err != nil {
@@ -87,7 +98,7 @@ func (h *Host) serve(cfg VipdConfig, text string) (*Daemon, error) {
 	}
 	return h.StartService(Service{
 		Name: "vipd", Notify: true, Restart: true, RestartDelay: cfg.RestartDelay,
-		Start: start, Environment: cfg.Environment,
+		Start: slices.Concat(cfg.Launcher, start), Environment: cfg.Environment,
 	})
 }
 
@@ -138,7 +149,7 @@ func (h *Host) vipdYAML(cfg VipdConfig) string {
 	if cfg.More != "" {
 		line("%s", cfg.More)
 	}
-	line("data_dir: %s/vipd\nsocket: %s/vipd.sock", h.Dir, h.Dir)
+	line("data_dir: %s\nsocket: %s/vipd.sock", cmp.Or(cfg.DataDir, h.Dir+"/vipd"), h.Dir)
 	return b.String()
 }
 
