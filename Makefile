@@ -31,7 +31,7 @@ TOOL := $(GO) tool -modfile=tools/go.mod
 # A recipe stops at its first failing command, also in the middle of a loop.
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
-.PHONY: first-build suites ci services workloads clouds kernels watchdogs kubernetes drbd recipes templates help build install package repository image sbom reproduce demo takeover test stress race verify simulate steady mutate mutants fuzz bench chaos attack upgrade operations fixtures acceptance azure selinux storage stores evidence model check deps clean
+.PHONY: first-build suites ci services workloads slowness clouds kernels watchdogs kubernetes drbd recipes templates help build install package repository image sbom reproduce demo takeover test stress race verify simulate steady mutate mutants fuzz bench chaos attack upgrade operations fixtures acceptance azure selinux storage stores evidence model check deps clean
 
 # "make help" lists the targets with a comment after "##". CONTRIBUTING.md has the others.
 help:
@@ -184,11 +184,9 @@ FUZZ     ?= .
 fuzz:
 	@tools/fuzz '$(FUZZTIME)' '$(FUZZ)'
 
-# Measure vipd, keepalived and Pacemaker for about 50 minutes, and update the docs.
-# BASELINE names another build of vipd with which to compare the idle cost, such as one that "make upgrade" leaves.
-BASELINE ?=
+# Measure vipd, keepalived and Pacemaker for about an hour, and update the docs.
 bench: root deps-bench build
-	@code=0; $(GO) run ./internal/test/bench -vipd $(CURDIR)/bin/vipd -baseline '$(BASELINE)' || code=$$?; $(call give_back,dist docs); exit $$code
+	@code=0; $(GO) run ./internal/test/bench -vipd $(CURDIR)/bin/vipd || code=$$?; $(call give_back,dist docs); exit $$code
 
 # SEED determines the faults. Without it, a random seed is chosen and printed.
 MINUTES ?= 2
@@ -266,6 +264,14 @@ PACKAGE ?=
 workloads: root deps-acceptance $(if $(PACKAGE),,package)
 	$(GO) run ./internal/test/remains $(GO) run ./internal/test/workloads -rows '$(value ROWS)' -detect $(DETECT) \
 		-package "$(or $(PACKAGE),$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1))"
+
+# vipd and keepalived on hosts with slow disks, scarce memory or CPU time, or a full link. CELLS=regexp chooses by
+# CLUSTER/CONDITION/HOSTS/EVENT, DETECT=… replaces the detection time, and VIPD=… tests that program instead of this checkout.
+CELLS ?= .
+VIPD  :=
+slowness: root deps-slowness $(if $(VIPD),,build)
+	@code=0; $(GO) run ./internal/test/remains $(GO) run ./internal/test/slowness -cells '$(value CELLS)' -detect $(DETECT) \
+		-vipd '$(or $(VIPD),$(CURDIR)/bin/vipd)' || code=$$?; $(call give_back,dist); exit $$code
 
 # Test the object store clients against third-party servers in a temporary directory; needs npm and micromamba.
 # It installs servers from npm, conda-forge and the Go module proxy.
