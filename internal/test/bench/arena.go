@@ -34,6 +34,9 @@ type arena struct {
 	probers  []*lab.Prober             // one for each group
 	balancer *lab.Balancer
 	power    *lab.PowerSwitch // nil without fencing
+	// Of a weighted system: the parent of the daemons' groups, and its child for the busy loops. The probers are outside,
+	// so that the daemons' weight does not starve them.
+	resources, neighbour *lab.Cgroup
 }
 
 // openArena starts a system. The caller must close the arena.
@@ -52,6 +55,14 @@ func openArena(ctx context.Context, s system, vipd string) (*arena, error) {
 func (a *arena) build(ctx context.Context, vipd string) (err error) {
 	if a.system.fenced {
 		if a.power, err = a.StartPowerSwitch(fenceTimeout); err != nil {
+			return err
+		}
+	}
+	if a.system.weighted {
+		if a.resources, err = a.NewCgroup("machine"); err != nil {
+			return err
+		}
+		if a.neighbour, err = a.resources.Child("neighbour", lab.DefaultWeight); err != nil {
 			return err
 		}
 	}

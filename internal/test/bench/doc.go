@@ -2,7 +2,7 @@
 // into docs/benchmarks.md, docs/failover-times.svg and the READMEs. Run it as root in the repository's
 // root, on an otherwise idle machine.
 //
-//	go run ./internal/test/bench                          # everything, in about 50 minutes
+//	go run ./internal/test/bench                          # everything, in about an hour
 //	go run ./internal/test/bench -only crash,throughput   # repeat some sections
 //	go run ./internal/test/bench -scale 0.05 -docs=false  # a trial that only prints its results
 //

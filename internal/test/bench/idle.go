@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -19,32 +18,22 @@ const (
 	idleWindow   = time.Second
 	idleSamples  = 30
 	twentyGroups = "vipd, 20 groups"
-	ofBaseline   = " (baseline)" // ends the name of a system that runs [bench.baseline]
+	keepTwenty   = keepTuned + ", 20 instances"
 
 	idleCPU    = "idle CPU"    // percent of a core
 	idleMemory = "idle memory" // resident MiB
 )
 
-func idleSystems(withBaseline bool) (all []system) {
-	for _, s := range []system{groupedVipd(twentyGroups, 20), plainVipd()} {
-		all = append(all, s)
-		if withBaseline {
-			s.name += ofBaseline
-			all = append(all, s)
-		}
-	}
-	return append(all, defaultKeepalived())
+// idleSystems all have the same detection time.
+func idleSystems() []system {
+	return []system{plainVipd(), tunedKeepalived(), groupedVipd(twentyGroups, 20), groupedKeepalived(keepTwenty, 20)}
 }
 
 // measureIdle samples the holders' daemons while nothing happens. No prober runs.
 func measureIdle(ctx context.Context, b *bench, r *record) (err error) {
 	daemons := make(map[string]*lab.Daemon)
-	for _, s := range idleSystems(b.baseline != "") {
-		binary := b.vipd
-		if strings.HasSuffix(s.name, ofBaseline) {
-			binary = b.baseline
-		}
-		a, failure := openArena(ctx, s, binary)
+	for _, s := range idleSystems() {
+		a, failure := openArena(ctx, s, b.vipd)
 		if failure != nil {
 			return failure
 		}

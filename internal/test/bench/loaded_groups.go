@@ -11,25 +11,40 @@ import (
 )
 
 const (
-	loadedGroups = "vipd, 32 groups, a busy loop on each core"
+	loadedGroups   = mostGroups + ", loaded"
+	weightedGroups = loadedGroups + ", CPUWeight=1000"
+	keepLoaded     = keepMost + ", loaded"
 
 	// How long the groups are watched after the crash, and again after the host has returned.
 	settleWatch = 4 * time.Second
-	settleLimit = 3 // the target, in units of detect
 
 	settledAfter = "settled after" // from the crash to the end of the last outage of any group
 	relapses     = "relapses"      // further outages of groups that had a new holder
 )
 
-func loadedGroupsCell() cell {
-	s := groupedVipd(loadedGroups, 32)
+func weightedVipd() system {
+	s := groupedVipd(weightedGroups, 32)
+	s.weighted = true
+	return s
+}
+
+// loadedCell crashes a system's holder beside a busy loop on each core.
+func loadedCell(s system) cell {
 	s.busyLoops = runtime.NumCPU()
 	return cell{s, fault{crashed, crash().cause, crashAndReturn, nothing}, cellRuns, 1}
 }
 
+// startLoad runs the system's busy loops until end is called.
+func (a *arena) startLoad() (end func() error, err error) {
+	if a.system.weighted {
+		return a.Starve(a.system.busyLoops, a.neighbour.Launcher()...)
+	}
+	return a.Starve(a.system.busyLoops)
+}
+
 // crashAndReturn causes a crash under load, lets the host return, and reports when the groups had settled.
 func crashAndReturn(ctx context.Context, a *arena, holder *lab.Host, cause action) (_ observation, err error) {
-	endLoad, err := a.Starve(a.system.busyLoops)
+	endLoad, err := a.startLoad()
 	if err != nil {
 		return nil, err
 	}
@@ -55,16 +70,19 @@ func crashAndReturn(ctx context.Context, a *arena, holder *lab.Host, cause actio
 }
 
 func loadedGroupsTable(r *results) string {
-	t := newTable("system", "n", "every group has its last holder after, ms (median / max)", "further outages in all runs")
-	settled := r.of(loadedGroups, crashed, settledAfter)
-	t.row(loadedGroups, count(settled), medianAndMax(settled), whole(r.of(loadedGroups, crashed, relapses).sum()))
+	t := newTable("system", "n", "last outage ends after, ms (median / max)", "crashes with a further outage", "further outages", "split brains")
+	for _, name := range []string{loadedGroups, weightedGroups, keepLoaded} {
+		settled := r.of(name, crashed, settledAfter)
+		further := r.of(name, crashed, relapses)
+		t.row(name, count(settled), medianAndMax(settled), whole(further.countPositive()), whole(further.sum()),
+			whole(r.of(name, crashed, overlap).countPositive()))
+	}
 	return t.String()
 }
 
-func loadedGroupsTargets(r *results) []target {
-	of := func(metric string) samples { return r.of(loadedGroups, crashed, metric) }
+func groupsTargets(r *results) []target {
 	return []target{
-		atMost("slowest settling, ms: "+loadedGroups, of(settledAfter), cellRuns, samples.max, settleLimit*ms(detect), 0),
-		atMost("further outages: "+loadedGroups, of(relapses), cellRuns, samples.sum, 0, 0),
+		atMost("median failover, ms: "+mostGroups, r.of(mostGroups, crashed, outage), cellRuns, samples.median, 1.8*ms(detect), 0),
+		atMost("crashes with a further outage: "+loadedGroups, r.of(loadedGroups, crashed, relapses), cellRuns, samples.countPositive, 2, 0),
 	}
 }

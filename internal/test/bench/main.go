@@ -26,11 +26,10 @@ func main() {
 
 // bench is one run of the command.
 type bench struct {
-	only     string
-	scale    float64
-	docs     bool
-	out      string
-	baseline string // another build of vipd; may be empty
+	only  string
+	scale float64
+	docs  bool
+	out   string
 
 	vipd     string
 	progress io.Writer
@@ -42,7 +41,6 @@ func (b *bench) Flags(f *flag.FlagSet) {
 	f.StringVar(&b.only, "only", "", "measure only these sections, separated by commas: "+strings.Join(sectionNames(), ", "))
 	f.Float64Var(&b.scale, "scale", 1, "multiply the numbers of runs by this factor; below 1 it also shrinks the busy host")
 	f.BoolVar(&b.docs, "docs", true, "write the results into docs/ and the READMEs; without it, the saved results stay as they are")
-	f.StringVar(&b.baseline, "baseline", "", "the absolute path of another build of vipd, whose idle cost is measured at the same time")
 	f.StringVar(&b.out, "out", "dist/bench", "directory for the samples and logs")
 }
 

@@ -63,6 +63,13 @@ func count(s samples) string { return strconv.Itoa(len(s)) }
 
 func medianAndMax(s samples) string { return whole(s.median()) + " / " + whole(s.max()) }
 
+func withInterval(v, low, high float64) string {
+	if math.IsNaN(low) {
+		return number(v, 3)
+	}
+	return fmt.Sprintf("%.3f (%.3f to %.3f)", v, low, high)
+}
+
 func origin(r *results) string {
 	command := "sudo make bench"
 	if r.Scale != 1 {
@@ -87,7 +94,7 @@ func targetTable(r *results) string {
 		if x.atLeast {
 			relation = "≥ "
 		}
-		t.row(x.what, strconv.Itoa(x.n), x.result(), fmt.Sprintf("%s%.5g", relation, x.limit), x.verdict())
+		t.row(x.what, strconv.Itoa(x.n), number(x.value, x.decimals), fmt.Sprintf("%s%.5g", relation, x.limit), x.verdict())
 	}
 	return t.String()
 }
@@ -101,7 +108,7 @@ func problemList(r *results) string {
 
 // crashedSystems lists the systems whose holder crashes.
 func crashedSystems() []string {
-	return []string{plain, relayed, witnessed, tenGroups, mostGroups, keepTuned, keepDefault, paceTuned, paceDefault}
+	return []string{plain, relayed, witnessed, tenGroups, mostGroups, keepTuned, keepMost, keepDefault, paceTuned, paceDefault}
 }
 
 func failoverTable(r *results) string {
@@ -172,10 +179,9 @@ func programTable(r *results) string {
 
 func idleTable(r *results) string {
 	t := newTable("holder", "n", "mean CPU, % of a core", "max resident memory, MiB")
-	for _, name := range []string{plain, plain + ofBaseline, twentyGroups, twentyGroups + ofBaseline, keepDefault} {
-		if cpu := r.of(name, idleCPU); len(cpu) > 0 {
-			t.row(name, count(cpu), number(cpu.mean(), 2), whole(r.of(name, idleMemory).max()))
-		}
+	for _, s := range idleSystems() {
+		cpu := r.of(s.name, idleCPU)
+		t.row(s.name, count(cpu), number(cpu.mean(), 2), whole(r.of(s.name, idleMemory).max()))
 	}
 	return t.String()
 }

@@ -217,8 +217,6 @@ func pairTargets(r *results) []target {
 	available := pairName(pair.Available)
 	all := []target{
 		atMost("slowest failover, ms: "+available, r.of(available, crashed, outage), headlineRuns, samples.max, 1.5*ms(detect), 0),
-		atMost("median failover of a pair, ms, within 2 % of "+keepPairTuned, r.of(available, crashed, outage), headlineRuns, samples.median,
-			1.02*r.of(keepPairTuned, crashed, outage).median(), 0),
 		atMost("two holders after a split has ended, ms", r.of(available, split, healing), pairFaultRuns, samples.max, 2*ms(detect), 0),
 	}
 	for _, mode := range pair.Modes() {

@@ -182,6 +182,14 @@ func (s samples) positive() int {
 	return len(slices.DeleteFunc(slices.Clone(s), func(v float64) bool { return v <= 0 }))
 }
 
+// countPositive is positive as a statistic, which is NaN without samples.
+func (s samples) countPositive() float64 {
+	if len(s) == 0 {
+		return math.NaN()
+	}
+	return float64(s.positive())
+}
+
 // over divides each sample by the one that base has from the same round.
 func (s samples) over(base samples) (ratios samples) {
 	for i := range min(len(s), len(base)) {

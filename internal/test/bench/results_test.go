@@ -48,15 +48,15 @@ func TestIntervalOfTheMedianHasTheBinomialRanks(t *testing.T) {
 	}
 }
 
-func TestThroughputVerdictRestsOnTheInterval(t *testing.T) {
-	for want, middle := range map[string]float64{"met": 0.99, "cannot tell": 0.975, "**missed** by 0.020": 0.95} {
-		r := &record{Samples: map[string]samples{}}
-		for i := range 101 {
-			r.add(key(bare, offloaded), 2)
-			r.add(key(oneAddress+toVIP, offloaded), 2*(middle+float64(i-50)/1000))
-		}
-		if got := throughputTargets(&results{Sections: map[string]*record{"": r}})[0]; got.verdict() != want {
-			t.Errorf("%s is %q, want %q", got.result(), got.verdict(), want)
+func TestLoadedGroupsCountCrashesWithAFurtherOutageAndNotTheOutages(t *testing.T) {
+	for want, further := range map[string]samples{
+		"| 20 | 2 | ≤ 2 | met |":             {40, 7},
+		"| 20 | 3 | ≤ 2 | **missed** by 1 |": {1, 1, 1},
+	} {
+		all := append(make(samples, cellRuns-len(further)), further...)
+		r := &record{Samples: map[string]samples{key(loadedGroups, crashed, relapses): all}}
+		if got := targetTable(&results{Sections: map[string]*record{"": r}}); !strings.Contains(got, loadedGroups+" "+want) {
+			t.Errorf("want %s in\n%s", want, got)
 		}
 	}
 }

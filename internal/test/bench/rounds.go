@@ -132,7 +132,7 @@ func (l *lane) run(ctx context.Context) error {
 	l.record.observed(seen, l.system.name, l.fault.name)
 	slow := seen[outage] > slowest*ms(l.system.detection()) && l.fault.name != serviceDied && l.system.takesOverAtOnce()
 	if l.system.busyLoops > 0 {
-		slow = seen[settledAfter] > settleLimit*ms(detect)
+		slow = seen[relapses] > 0
 	} else if l.system.isVipd() && slow && l.fault.name == crashed {
 		l.record.noteSlow(l.explain(seen[outage], ended))
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The numbers of runs. They let the whole benchmark end within an hour.
+// The numbers of runs. They let the whole benchmark end in about an hour.
 const (
 	slowRuns     = 8 // of a system that takes seconds for each
 	cellRuns     = 20
@@ -31,9 +31,12 @@ func sections() []section {
 		{"stop", 100, headline(stop(), cellRuns)},
 		{"partition", 120, headline(partition(), cellRuns)},
 		{"idle", 70, measureIdle},
-		{"groups32-loaded", 330, inRounds(loadedGroupsCell())},
+		{"groups32-loaded", 330, inRounds(loadedCell(groupedVipd(loadedGroups, 32)))},
+		{"groups32-weighted", 330, inRounds(loadedCell(weightedVipd()))},
+		{"groups32-loaded-keepalived", 220, inRounds(loadedCell(groupedKeepalived(keepLoaded, 32)))},
 		{"groups", 75, inRounds(cell{groupedVipd(tenGroups, 10), crash(), cellRuns, 1})},
 		{"groups32", 100, inRounds(cell{groupedVipd(mostGroups, 32), crash(), cellRuns, 1})},
+		{"groups32-keepalived", 60, inRounds(cell{groupedKeepalived(keepMost, 32), crash(), cellRuns, 1})},
 		{"pair-crash", 550, measurePairCrashes},
 		{"pair", 100, measurePairs},
 		{"pair-faults", 160, measurePairFaults},

@@ -30,6 +30,7 @@ const (
 	witnessed   = "vipd, 2 hosts and a store witness"
 	keepDefault = "keepalived, defaults"
 	keepTuned   = "keepalived, advert_int 0.14"
+	keepMost    = keepTuned + ", 32 instances"
 	paceDefault = "Pacemaker, defaults"
 	paceTuned   = "Pacemaker, token 500"
 )
@@ -65,8 +66,9 @@ type system struct {
 	advert     time.Duration // 0 is keepalived's default
 
 	groups, addresses int
-	interfaces        int // further veth interfaces on the first host, which then holds all groups
-	busyLoops         int // run beside each fault
+	interfaces        int  // further veth interfaces on the first host, which then holds all groups
+	busyLoops         int  // run beside each fault
+	weighted          bool // the daemons have the CPU weight of their unit, and the busy loops that of another service
 	relay, witness    bool
 	votesOnly         bool // the last host is a witness
 	pair              pair.Mode
@@ -124,6 +126,14 @@ func tunedKeepalived() system {
 	return system{name: keepTuned, hosts: 3, phase: 5 * tunedInterval, keepalived: true, advert: tunedInterval}
 }
 
+func groupedKeepalived(name string, instances int) system {
+	s := tunedKeepalived()
+	s.name = name
+	s.groups = instances
+	s.probes = sparseProbes
+	return s
+}
+
 func shortKeepalived(advert time.Duration) system {
 	s := tunedKeepalived()
 	s.name, s.advert = fmt.Sprintf("keepalived, advert_int %v", advert.Seconds()), advert
@@ -173,11 +183,20 @@ func (a *arena) start(ctx context.Context, index int, vipd string) (_ *lab.Daemo
 		return a.startPacemaker(h, check)
 	case s.keepalived:
 		// With adjacent priorities, both backups would take over at once.
-		return h.StartKeepalived(lab.KeepalivedConfig{Priority: 150 - 50*index, AdvertInt: s.advert, Notify: notify, Check: check, Fall: 1})
+		return h.StartKeepalived(lab.KeepalivedConfig{
+			Priority: 150 - 50*index, AdvertInt: s.advert, Notify: notify, Check: check, Fall: 1, Groups: s.groups,
+		})
 	case s.votesOnly && index == s.hosts-1:
 		return h.StartWitness(lab.VipdConfig{Binary: vipd, Detect: s.detection()})
 	}
 	cfg := lab.VipdConfig{Binary: vipd, Notify: notify}
+	if s.weighted {
+		unit, err := a.resources.Child(h.Name, lab.UnitWeight)
+		if err != nil {
+			return nil, err
+		}
+		cfg.Launcher = unit.Launcher()
+	}
 	if a.power != nil {
 		cfg.More = a.power.Keys
 	}
