@@ -28,6 +28,13 @@ func weightedVipd() system {
 	return s
 }
 
+// loadedKeepalived takes its VIPs back only after the watch, since vipd's groups do not move back either.
+func loadedKeepalived() system {
+	s := groupedKeepalived(keepLoaded, 32)
+	s.preemptDelay = settleWatch + 2*time.Second
+	return s
+}
+
 // loadedCell crashes a system's holder beside a busy loop on each core.
 func loadedCell(s system) cell {
 	s.busyLoops = runtime.NumCPU()

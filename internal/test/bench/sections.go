@@ -33,7 +33,7 @@ func sections() []section {
 		{"idle", 70, measureIdle},
 		{"groups32-loaded", 330, inRounds(loadedCell(groupedVipd(loadedGroups, 32)))},
 		{"groups32-weighted", 330, inRounds(loadedCell(weightedVipd()))},
-		{"groups32-loaded-keepalived", 220, inRounds(loadedCell(groupedKeepalived(keepLoaded, 32)))},
+		{"groups32-loaded-keepalived", 270, inRounds(loadedCell(loadedKeepalived()))},
 		{"groups", 75, inRounds(cell{groupedVipd(tenGroups, 10), crash(), cellRuns, 1})},
 		{"groups32", 100, inRounds(cell{groupedVipd(mostGroups, 32), crash(), cellRuns, 1})},
 		{"groups32-keepalived", 60, inRounds(cell{groupedKeepalived(keepMost, 32), crash(), cellRuns, 1})},

@@ -62,8 +62,9 @@ type system struct {
 	pacemaker bool
 	token     time.Duration // 0 is Corosync's default
 
-	keepalived bool
-	advert     time.Duration // 0 is keepalived's default
+	keepalived   bool
+	advert       time.Duration // 0 is keepalived's default
+	preemptDelay time.Duration
 
 	groups, addresses int
 	interfaces        int  // further veth interfaces on the first host, which then holds all groups
@@ -184,7 +185,7 @@ func (a *arena) start(ctx context.Context, index int, vipd string) (_ *lab.Daemo
 	case s.keepalived:
 		// With adjacent priorities, both backups would take over at once.
 		return h.StartKeepalived(lab.KeepalivedConfig{
-			Priority: 150 - 50*index, AdvertInt: s.advert, Notify: notify, Check: check, Fall: 1, Groups: s.groups,
+			Priority: 150 - 50*index, AdvertInt: s.advert, Notify: notify, Check: check, Fall: 1, Groups: s.groups, PreemptDelay: s.preemptDelay,
 		})
 	case s.votesOnly && index == s.hosts-1:
 		return h.StartWitness(lab.VipdConfig{Binary: vipd, Detect: s.detection()})

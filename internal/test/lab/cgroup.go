@@ -92,8 +92,23 @@ func (g *Cgroup) mkdir(name string) (*Cgroup, error) {
 	return child, nil
 }
 
+// setControl writes a file of a group. It does not use package os, which takes EAGAIN as a reason to wait, here for ever.
 func setControl(dir, file, value string) error {
-	return os.WriteFile(filepath.Join(dir, file), []byte(value), 0)
+	path := filepath.Join(dir, file)
+	fd, err := unix.Open(path, unix.O_WRONLY|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return &os.PathError{Op: "open", Path: path, Err: err}
+	}
+	defer unix.Close(fd)
+	for {
+		_, err := unix.Write(fd, []byte(value))
+		if err == nil {
+			return nil
+		}
+		if !errors.Is(err, unix.EINTR) { // any signal interrupts a reclaim
+			return &os.PathError{Op: "write", Path: path, Err: err}
+		}
+	}
 }
 
 // Child makes a group below this one. Children that all want the CPU get it in the ratio of their weights.

@@ -12,13 +12,14 @@ import (
 
 // KeepalivedConfig has the settings that users of keepalived choose.
 type KeepalivedConfig struct {
-	Priority  int           // 1 … 255; usually 101 for the first host, 100 for the second, 99 for the third
-	AdvertInt time.Duration // 0 means keepalived's default, 1 s; fractions need VRRP version 3
-	Notify    string        // path of the notify script, "" for none
-	Check     string        // path of the check script, run each second with rise 2; "" for none
-	Fall      int           // failures of the check in a row that count; 0 means 2
-	Groups    int           // how many instances there are in place of that for the floating address, see GroupAddress
-	Launcher  []string      // starts the daemon's command line, see [Cgroup.Launcher]
+	Priority     int           // 1 … 255; usually 101 for the first host, 100 for the second, 99 for the third
+	AdvertInt    time.Duration // 0 means keepalived's default, 1 s; fractions need VRRP version 3
+	Notify       string        // path of the notify script, "" for none
+	Check        string        // path of the check script, run each second with rise 2; "" for none
+	Fall         int           // failures of the check in a row that count; 0 means 2
+	PreemptDelay time.Duration // how long a host that has started leaves the address with one of lower priority; whole seconds
+	Groups       int           // how many instances there are in place of that for the floating address, see GroupAddress
+	Launcher     []string      // starts the daemon's command line, see [Cgroup.Launcher]
 }
 
 // StartKeepalived starts keepalived with one instance for the floating address, or for each group, and all
@@ -37,11 +38,11 @@ func (h *Host) runKeepalived(text string, launcher ...string) (*Daemon, error) {
 		return nil, err
 	}
 	// Until a killed keepalived is reaped, a new keepalived takes its pid files for those of a
-	// running process.
+	// running process. Without a syslog daemon, each message for syslog would wait for the machine's console.
 	pid, vrrp := h.Dir+"/keepalived.pid", h.Dir+"/keepalived.vrrp.pid"
 	return h.StartService(Service{
 		Name: "keepalived",
-		Start: slices.Concat(launcher, []string{"/bin/sh", "-c", `rm -f "$1" "$2"; exec keepalived --dont-fork --log-console --log-detail --vrrp ` +
+		Start: slices.Concat(launcher, []string{"/bin/sh", "-c", `rm -f "$1" "$2"; exec keepalived --dont-fork --no-syslog --log-console --log-detail --vrrp ` +
 			`--pid "$1" --vrrp_pid "$2" --use-file "$3"`, "keepalived", pid, vrrp, conf}),
 	})
 }
@@ -75,9 +76,13 @@ func (h *Host) keepalivedInstance(cfg KeepalivedConfig, name string, routerID in
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
 	line("vrrp_instance %s {\n interface eth0\n virtual_router_id %d\n priority %d", name, routerID, cfg.Priority)
-	line(" state %s", map[bool]string{true: "MASTER", false: "BACKUP"}[h == h.lab.Hosts[0]])
+	if cfg.PreemptDelay > 0 {
+		line(" state BACKUP\n preempt_delay %.0f", cfg.PreemptDelay.Seconds())
+	} else {
+		line(" state %s", map[bool]string{true: "MASTER", false: "BACKUP"}[h == h.lab.Hosts[0]])
+	}
 	if cfg.AdvertInt > 0 {
-		line(" advert_int %s", strconv.FormatFloat(cfg.AdvertInt.Seconds(), 'f', -1, 64))
+		line(" advert_int %s", strconv.FormatFloat(cfg.AdvertInt.Seconds(), 'f', -1, 32))
 	}
 	line(" unicast_src_ip %s\n unicast_peer {", h.Address)
 	for _, peer := range h.lab.Others(h) {

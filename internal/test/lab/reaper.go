@@ -25,15 +25,16 @@ const namePrefix = "vipdlab"
 //
 // A program that waits for a disk can't be killed, so the script first aborts the FUSE connections
 // of the disks. The number of a connection is that of its device. The script repeats the kill until
-// a namespace has no processes, since a process may have started another just before its end.
+// a namespace has no processes, since a process may have started another just before its end. It does not read the
+// lists of mounts with the shell, which can skip lines while they change.
 const reapScript = `
 cat >/dev/null
 connections=$2/$1/connections
-while read -r id parent device root path rest; do
+grep -F " $2/$1/" /proc/self/mountinfo | while read -r id parent device root path rest; do
   case $path in "$2/$1"/*) ;; *) continue ;; esac
   [ -d "$connections" ] || { mkdir "$connections" && mount -t fusectl vipdlab "$connections"; }
   [ ! -e "$connections/${device#0:}" ] || echo 1 >"$connections/${device#0:}/abort"
-done </proc/self/mountinfo
+done
 for path in ` + netnsDir + `/"$1"-*; do
   [ -e "$path" ] || continue
   ns=${path##*/}
@@ -59,9 +60,10 @@ for backing in /sys/block/loop*/loop/backing_file; do
   device=${backing#/sys/block/}
   case $file in "$2/$1"/*) losetup --detach "/dev/${device%%/*}" ;; esac
 done
-while read -r device path rest; do
+mounts=$(grep -F " $2/$1/" /proc/mounts)
+echo "$mounts" | while read -r device path rest; do
   case $path in "$2/$1"/*) umount -l "$path" ;; esac
-done </proc/mounts
+done
 [ -n "$left" ] || ls -d ` + netnsDir + `/"$1"-* 2>/dev/null || rm -rf --one-file-system -- "$2/$1"
 `
 

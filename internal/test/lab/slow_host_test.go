@@ -63,7 +63,7 @@ func TestDriveIsAsSlowAsItsSpeedAndKeepsTheData(t *testing.T) {
 	const delay = 500 * time.Millisecond
 	h := newTestLab(t, Config{Hosts: 1}).Hosts[0]
 	d := newDrive(t, h)
-	timeOf(t, h, "head -c 1M /dev/urandom >original")
+	timeOf(t, h, "head -c 1048576 /dev/urandom >original")
 	for _, speed := range []DriveSpeed{{Flush: delay}, {Rate: 2 << 20}, {Stalled: true}} {
 		d.SetSpeed(speed)
 		began := time.Now()
