@@ -2,7 +2,6 @@ package lab
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -79,11 +78,7 @@ func (d *Drive) remove() {
 	_ = d.host.killAll()
 	_ = run("umount", "--lazy", d.Dir)
 	_ = os.Remove(d.Dir) // this also ends the copies of the mount in other mount namespaces
-	_ = run("losetup", "--detach", loopPath(d.loop))
-	_ = WaitFor(stopTimeout, func() (bool, error) {
-		err := controlLoop(unix.LOOP_CTL_REMOVE, d.loop)
-		return !errors.Is(err, unix.EBUSY), nil
-	})
+	_ = removeLoop(d.loop)
 }
 
 // serve mounts a directory whose only file is the medium, and returns the path of that file.
@@ -105,39 +100,4 @@ func (m *medium) serve(at string) (string, error) {
 	}
 	_, err = fusefs.Mount(connection, root, options)
 	return filepath.Join(at, name), err
-}
-
-// firstLoop is far above the numbers of the machine's loop devices. Other programs take the lowest free device, so they
-// get none of a lab's.
-const firstLoop = 1000
-
-// attachNewLoop adds a loop device for a file, and returns its number. A lab needs more devices than a machine has, and
-// removes its own again.
-func attachNewLoop(file string) (int, error) {
-	for number := firstLoop; ; number++ {
-		err := controlLoop(unix.LOOP_CTL_ADD, number)
-		if errors.Is(err, unix.EEXIST) {
-			continue
-		}
-		if err != nil {
-			return 0, hint.Add(fmt.Errorf("add a loop device: %w", err), "modprobe loop")
-		}
-		if err := run("losetup", loopPath(number), file); err != nil {
-			removal := controlLoop(unix.LOOP_CTL_REMOVE, number)
-			return 0, errors.Join(err, removal)
-		}
-		return number, nil
-	}
-}
-
-func loopPath(number int) string { return "/dev/loop" + strconv.Itoa(number) }
-
-// controlLoop adds or removes a loop device, see loop(4).
-func controlLoop(request uint, number int) error {
-	control, err := unix.Open("/dev/loop-control", unix.O_RDWR|unix.O_CLOEXEC, 0)
-	if err != nil {
-		return err
-	}
-	defer unix.Close(control)
-	return unix.IoctlSetInt(control, request, number)
 }

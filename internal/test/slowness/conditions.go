@@ -32,10 +32,11 @@ const (
 
 	reclaimInterval = 2 * time.Second
 
-	cpuQuota  = 10                    // percent of a core
-	cpuPause  = 90 * time.Millisecond // the rest of each period
-	linkQueue = 100 * time.Millisecond
-	// With this queue, one round trip is longer than the default lease.
+	cpuQuota = 10                    // percent of a core
+	cpuPause = 90 * time.Millisecond // the rest of each period
+
+	// If both hosts have a queue, a round trip takes twice as long. A lease must cover two round trips.
+	linkQueue    = 100 * time.Millisecond
 	bloatedQueue = 400 * time.Millisecond
 )
 
@@ -46,8 +47,8 @@ func conditions() []condition {
 		{name: "busy-disk", step: backupQueue, begin: runBackup},
 		{name: "memory", step: 100 * time.Millisecond, begin: evictPages},
 		{name: "cpu-quota", step: cpuPause, begin: exhaustQuota},
-		{name: "busy-link", step: 2 * linkQueue, begin: upload(linkQueue)},
-		{name: "bloated-link", step: 2 * bloatedQueue, begin: upload(bloatedQueue)},
+		{name: "busy-link", step: 2 * linkQueue, detect: time.Second, begin: upload(linkQueue)},
+		{name: "bloated-link", step: 2 * bloatedQueue, detect: 3 * time.Second, begin: upload(bloatedQueue)},
 	}
 }
 
