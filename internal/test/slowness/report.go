@@ -36,7 +36,11 @@ func (r *report) add(c cell, got result) {
 		return
 	}
 	path := filepath.Join(r.dir, strings.ReplaceAll(c.name(), "/", "_")+".log")
-	r.err = errors.Join(r.err, os.WriteFile(path, []byte(got.logs), 0o644))
+	logs := got.logs
+	if got.err != nil {
+		logs += fmt.Sprintf("--- error\n%v\n", got.err)
+	}
+	r.err = errors.Join(r.err, os.WriteFile(path, []byte(logs), 0o644))
 	fmt.Fprintf(r.stdout, "       %s\n       answered: %s\n       logs: %s\n", why, got.vipd.timeline, path)
 }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/vipd/vipd/internal/test/lab"
@@ -28,6 +29,7 @@ type experience struct {
 
 // experienceOf evaluates the probes from the start of the condition on.
 func experienceOf(t lab.Timeline, holder string, happened, repaired time.Duration) experience {
+	t = withoutUnsentEnds(t)
 	e := experience{outages: len(t.Outages(noticeable)), overlap: t.Overlap(), timeline: t.Summary()}
 	for _, s := range t.Spans() {
 		e.served = s.Answered != 0
@@ -42,6 +44,18 @@ func experienceOf(t lab.Timeline, holder string, happened, repaired time.Duratio
 		}
 	}
 	return e
+}
+
+// withoutUnsentEnds drops the rounds at both ends that a busy prober has left out. They would count as unanswered.
+func withoutUnsentEnds(t lab.Timeline) lab.Timeline {
+	for len(t.Ticks) > 0 && t.Ticks[0].Sent < 0 {
+		t.Ticks = t.Ticks[1:]
+		t.Start += t.Interval
+	}
+	for len(t.Ticks) > 0 && t.Ticks[len(t.Ticks)-1].Sent < 0 {
+		t.Ticks = t.Ticks[:len(t.Ticks)-1]
+	}
+	return t
 }
 
 func (e experience) String() string {
@@ -101,7 +115,8 @@ func (c cell) judge(r result) (verdict, string) {
 	}
 	switch {
 	case r.err != nil:
-		return broken, r.err.Error()
+		line, _, _ := strings.Cut(r.err.Error(), "\n")
+		return broken, line
 	case !theirs.served:
 		return broken, "keepalived does not serve at the end: " + theirs.timeline
 	case ours.overlap > 0 && (c.cluster == three || theirs.overlap == 0):

@@ -23,6 +23,9 @@ func seen(t *testing.T, text string) experience {
 			t.Fatal(err)
 		}
 		tick := lab.Tick{Answered: map[string]lab.Answers{"a": 1, "b": 2, "ab": 3}[who]}
+		if who == "unsent" {
+			tick.Sent = -1
+		}
 		line.Ticks = append(line.Ticks, slices.Repeat([]lab.Tick{tick}, ms/int(probeInterval.Milliseconds()))...)
 	}
 	return experienceOf(line, "a", time.Second, 12*time.Second)
@@ -41,6 +44,7 @@ func TestVerdictFollowsWhatTheClientSaw(t *testing.T) {
 		want                   verdict
 	}{
 		{"three/slow-disk/all/none", calm, calm, equal},
+		{"three/slow-disk/all/none", "unsent 200, a 14600, unsent 200", calm, equal},
 		{"three/slow-disk/all/command", "a 1000, - 200, a 13800", calm, lost},
 		{"three/slow-disk/holder/command", failover, calm, lost},
 		{"three/stalled-disk/holder/command", failover, calm, slower},
