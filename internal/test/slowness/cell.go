@@ -80,10 +80,14 @@ func (c cell) leadTime() time.Duration { return time.Second + c.detect }
 // and for a second outage after it.
 func (c cell) eventTime() time.Duration {
 	const watch = 5 * time.Second
-	if c.event == none || c.event == command {
+	switch c.event {
+	case crash:
+		return watch + 2*c.detect + c.moveAllowance()
+	case switchover: // its preparation has slow steps too, while the holder still serves
+		return watch + 2*c.detect + 2*c.moveAllowance()
+	default:
 		return watch + 2*c.detect
 	}
-	return watch + 2*c.detect + c.moveAllowance()
 }
 
 // recoveryTime is how long the client watches after the condition has ended.
