@@ -31,6 +31,7 @@ import (
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/lan"
 )
 
 // group is a set of VIPs that move together, with its Raft log, lease, gate and agent. It only connects its parts, none
@@ -99,9 +100,12 @@ func (g *group) holding() cluster.Holding {
 // awaitService waits until the notify script has started the service, and reports false if that
 // takes longer than the script may take.
 func (g *group) awaitService(ctx context.Context) bool {
+	bound := g.vips.Has(placement.Bound)
+	if !g.vips.AwaitTenure(ctx, bound) { // a host that stops gives its connections to all others
+		return false
+	}
 	ctx, cancel := context.WithTimeout(ctx, g.cfg.settings().Hooks.Timeout+time.Second)
 	defer cancel()
-	bound := g.vips.Has(placement.Bound)
 	return g.vips.AwaitTenure(ctx, func() bool { return bound() && g.agent.State().Holding(time.Now()).Starting == 0 })
 }
 
@@ -174,6 +178,8 @@ func (g *group) forTakeover() *takeover.Group {
 			_, held := g.node.Ask(ctx).Holder()
 			return held
 		},
+		Answers:      func(p lan.Ping) bool { return g.readiness.Outside.Answers(p) },
+		ServicePorts: func() []uint16 { return g.service.Ports() },
 		Announce:     func() { _ = g.sender.Announce(g.cfg.Platform.Config().Addresses) }, // the announcer repeats it
 		SetQuiet:     g.sender.SetQuiet,
 		SetCutOff:    g.setCutOff,
