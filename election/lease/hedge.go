@@ -40,7 +40,7 @@ func hedged[R any](h *hedge, call func() (R, error)) (R, error) {
 // hedgedLate is [hedged] for a request that no lease waits for, and that may be slow for good reasons. The second attempt
 // may need a handshake, which would slow a busy host down further.
 func hedgedLate[R any](h *hedge, call func() (R, error)) (R, error) {
-	return hedgedAfter(h, 4*h.after()*h.crowd.Factor(), call)
+	return hedgedAfter(h, 4*h.after()*time.Duration(h.crowd.Factor()), call)
 }
 
 func hedgedAfter[R any](h *hedge, delay time.Duration, call func() (R, error)) (R, error) {

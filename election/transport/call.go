@@ -62,7 +62,7 @@ func (t *Transport) call(target raft.ServerAddress, kind byte, args, answer any)
 		return err
 	}
 	// A timeout costs the connection, and a member that is only slow then has another handshake to do.
-	timeout := t.timeout() * min(t.Crowd.Factor(), maxCrowdFactor)
+	timeout := t.timeout() * time.Duration(min(t.Crowd.Factor(), maxCrowdFactor))
 	refusal, err := l.roundTrip(kind, args, nil, answer, timeout)
 	if err != nil {
 		_ = l.Close()

@@ -27,11 +27,11 @@ func New(count func() int) *Crowd {
 }
 
 // Factor returns how many times as long as for a single group a request may take without being lost.
-func (c *Crowd) Factor() time.Duration {
+func (c *Crowd) Factor() int {
 	if c == nil {
 		return 1
 	}
-	return time.Duration(1 + c.count()/groupsPerStep)
+	return 1 + c.count()/groupsPerStep
 }
 
 // IsLarge reports whether the groups are enough to delay each other.
