@@ -7,6 +7,7 @@ import (
 
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/vip"
 )
 
 // This file has the events of the profile [Slowness]. Each begins in a cluster that has settled, and says what its clients
@@ -149,6 +150,9 @@ func (r slowRound) hangHolder() {
 func (r slowRound) crashHolder() {
 	holder := r.holder()
 	bound := r.detect + 12*r.slowestFlush(r.others(holder)) + r.margin()
+	if r.profile.Pair != "" { // each round of its probes waits for vip.announce_rate, once for each group
+		bound += time.Duration(vip.Questions*len(r.worlds())) * time.Second / announceRate
+	}
 	if r.profile.Stored || r.profile.Fenced {
 		bound += r.patience() + time.Minute
 	}
