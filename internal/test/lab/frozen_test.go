@@ -60,11 +60,11 @@ mv "$1.part" "$1"
 
 // The systemd of Debian 13 refuses to stop a frozen unit, unlike that of Debian 12.
 func TestFrozenUnitIsStoppedOnDebian13(t *testing.T) {
+	tier.Verify(t)
 	if os.Getenv("LAB_BOOTED") != "" {
 		follow(t, "frozen.service").freezes()
 		return
 	}
-	tier.Verify(t)
 	root, err := debian.Root(t.Context(), debian13Script, debian.DefaultCache(), t.Output())
 	if err != nil {
 		t.Fatal(err)
