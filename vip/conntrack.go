@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -101,6 +102,54 @@ func explainConntrack(err error) error {
 		return fmt.Errorf("%w (the module nf_conntrack_netlink is needed)", err)
 	}
 	return explainNetlink(err)
+}
+
+// addUntranslated creates a short-lived entry without NAT in place of one that was removed. Otherwise the connection's next
+// packet would pass the firewall's NAT rules as a new one: a client's ACK would be redirected again, and a tickle masqueraded.
+func (c conntrack) addUntranslated(t translated) error {
+	const (
+		seconds   = 10
+		beLiberal = 0x08 // IP_CT_TCP_FLAG_BE_LIBERAL: the entry knows no sequence numbers, so none is invalid
+	)
+	info := nl.NewRtAttr(unix.NLA_F_NESTED|nl.CTA_PROTOINFO, nil)
+	tcp := info.AddRtAttr(unix.NLA_F_NESTED|nl.CTA_PROTOINFO_TCP, nil)
+	tcp.AddRtAttr(nl.CTA_PROTOINFO_TCP_STATE, []byte{nl.TCP_CONNTRACK_ESTABLISHED})
+	tcp.AddRtAttr(nl.CTA_PROTOINFO_TCP_FLAGS_ORIGINAL, []byte{beLiberal, beLiberal}) // value and mask
+	tcp.AddRtAttr(nl.CTA_PROTOINFO_TCP_FLAGS_REPLY, []byte{beLiberal, beLiberal})
+	body := slices.Concat(
+		[]byte{t.entry[0], nl.NFNETLINK_V0, 0, 0}, // the address family comes first
+		tupleAttribute(nl.CTA_TUPLE_ORIG, t.Client, t.Address),
+		tupleAttribute(nl.CTA_TUPLE_REPLY, t.Address, t.Client),
+		nl.NewRtAttr(nl.CTA_TIMEOUT, binary.BigEndian.AppendUint32(nil, seconds)).Serialize(),
+		info.Serialize(),
+	)
+	if zone := rtnl.Attribute(t.entry[nl.SizeofNfgenmsg:], nl.CTA_ZONE); len(zone) > 0 {
+		body = append(body, nl.NewRtAttr(nl.CTA_ZONE, zone).Serialize()...)
+	}
+	err := c.ask(nl.IPCTNL_MSG_CT_NEW, unix.NLM_F_CREATE|unix.NLM_F_EXCL|unix.NLM_F_ACK, body, func([]byte) bool { return true })
+	if err != nil && !errors.Is(err, unix.EEXIST) { // a packet was quicker
+		return fmt.Errorf("replace the translated connection of %s: %w", t.Client, explainConntrack(err))
+	}
+	return nil
+}
+
+// tupleAttribute encodes one direction of a TCP connection.
+func tupleAttribute(direction int, from, to netip.AddrPort) []byte {
+	source := nl.CTA_IP_V4_SRC
+	destination := nl.CTA_IP_V4_DST
+	if from.Addr().Is6() {
+		source = nl.CTA_IP_V6_SRC
+		destination = nl.CTA_IP_V6_DST
+	}
+	tuple := nl.NewRtAttr(unix.NLA_F_NESTED|direction, nil)
+	ips := tuple.AddRtAttr(unix.NLA_F_NESTED|nl.CTA_TUPLE_IP, nil)
+	ips.AddRtAttr(source, from.Addr().AsSlice())
+	ips.AddRtAttr(destination, to.Addr().AsSlice())
+	ports := tuple.AddRtAttr(unix.NLA_F_NESTED|nl.CTA_TUPLE_PROTO, nil)
+	ports.AddRtAttr(nl.CTA_PROTO_NUM, []byte{unix.IPPROTO_TCP})
+	ports.AddRtAttr(nl.CTA_PROTO_SRC_PORT, binary.BigEndian.AppendUint16(nil, from.Port()))
+	ports.AddRtAttr(nl.CTA_PROTO_DST_PORT, binary.BigEndian.AppendUint16(nil, to.Port()))
+	return tuple.Serialize()
 }
 
 // readTranslated reads the original direction of an entry; false unless it is an open TCP connection with DNAT.

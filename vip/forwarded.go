@@ -24,7 +24,7 @@ const tickleWait = 100 * time.Millisecond
 
 // ResetTranslated is like [Binder.ResetConnections] for connections that the
 // firewall has redirected (DNAT, REDIRECT), such as to a container. Their
-// sockets are out of reach, so it deletes their conntrack entries and sends
+// sockets are out of reach, so it replaces their conntrack entries and sends
 // tickle ACKs, whose replies this host's kernel then resets; see
 // [Binder.Tickle]. That takes a round trip, during which the VIPs must stay
 // bound and the gate open. It gives up after about 2 s, and does nothing while
@@ -33,7 +33,10 @@ func (b *Binder) ResetTranslated() error {
 	var open []Connection
 	err := b.eachTranslated(resetLimit, func(c conntrack, t translated) error {
 		open = append(open, t.Connection)
-		return c.remove(t)
+		if err := c.remove(t); err != nil {
+			return err
+		}
+		return c.addUntranslated(t)
 	})
 	if len(open) > 0 {
 		err = errors.Join(err, b.tickleAndWait(open))
