@@ -10,6 +10,7 @@
 PATH=/usr/sbin:/usr/bin:/sbin:/bin
 peer_is_down=5
 
+# Only the tools for DRBD 8 set DRBD_PEER. With DRBD 9, this handler always fails.
 case $DRBD_PEER in
 vm1) bmc=10.11.12.101 ;;
 vm2) bmc=10.11.12.102 ;;

@@ -1,9 +1,9 @@
 # /etc/vipd/vipd.yaml for PostgreSQL on DRBD, on two hosts with a witness; see docs/recipes.md. Only node.address
 # differs. Write your hosts' names and BMCs here and in switch-peer-off.sh, and their names, addresses and disk in
-# postgresql.res. Admit your clients in pg_hba.conf.
+# postgresql.res. The recipe needs DRBD 8.4, and does not work with DRBD 9.
 #
-# The data is only as safe as the fencing, which has not run against real devices. On both hosts, /etc/vipd/fence.key
-# has mode 0600 and the lines username=…, password=…, lanplus=1 and cipher=3.
+# The data is only as safe as the fencing, which has not run against real devices. docs/recipes.md has the steps before
+# and after those below: the BMCs' credentials, the cluster with its witness, and a test of the fencing.
 #
 # On both hosts, in this directory. The user postgres must have the same UID. This erases the disk:
 #   apt install drbd-utils postgresql fence-agents ipmitool
@@ -11,6 +11,7 @@
 #   echo manual >/etc/postgresql/15/main/start.conf
 #   pg_conftool 15 main set data_directory /srv/db/main
 #   pg_conftool 15 main set listen_addresses '*'
+#   install -m 644 vipd.yaml /etc/vipd/
 #   install -m 644 postgresql.res /etc/drbd.d/
 #   install switch-peer-off.sh /etc/drbd.d/
 #   install -m 644 srv-db.mount /etc/systemd/system/
@@ -28,8 +29,6 @@
 #   cp -a /var/lib/postgresql/15/main /srv/db/
 #   umount /srv/db
 #   drbdadm secondary 0
-#
-# Then start vipd, and form its cluster with `vipd init` and `vipd join`.
 node:
   address: 10.11.12.4
 vip:
