@@ -71,6 +71,7 @@ install: build ## install into DESTDIR/PREFIX (/usr/local); an existing configur
 	install -D -m 0755 -t $(DESTDIR)$(PREFIX)/share/doc/vipd/examples deploy/examples/*.sh
 	install -m 0644 -t $(DESTDIR)$(PREFIX)/share/doc/vipd/examples deploy/examples/*.conf deploy/examples/50-vipd.rules deploy/examples/vipd.yaml
 	for recipe in deploy/examples/*/; do install -D -m 0644 -t $(DESTDIR)$(PREFIX)/share/doc/vipd/$${recipe#deploy/} $$recipe*; done
+	install -m 0644 -t $(DESTDIR)$(PREFIX)/share/doc/vipd/examples/kubernetes deploy/container/vipd-pod.yaml
 	install -m 0644 deploy/prometheus/alerts.yml $(DESTDIR)$(PREFIX)/share/doc/vipd/examples/prometheus-alerts.yml
 	install -m 0644 deploy/grafana/vipd.json $(DESTDIR)$(PREFIX)/share/doc/vipd/examples/grafana-dashboard.json
 	install -D -m 0644 deploy/vipd.8 $(DESTDIR)$(PREFIX)/share/man/man8/vipd.8

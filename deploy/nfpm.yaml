@@ -46,6 +46,7 @@ contents:
   - {src: deploy/examples/drbd/*, dst: /usr/share/doc/vipd/examples/drbd/, file_info: {mode: 0644}}
   - {src: deploy/examples/haproxy/*, dst: /usr/share/doc/vipd/examples/haproxy/, file_info: {mode: 0644}}
   - {src: deploy/examples/kubernetes/*, dst: /usr/share/doc/vipd/examples/kubernetes/, file_info: {mode: 0644}}
+  - {src: deploy/container/vipd-pod.yaml, dst: /usr/share/doc/vipd/examples/kubernetes/vipd-pod.yaml, file_info: {mode: 0644}}
   - {src: deploy/examples/lvs/*, dst: /usr/share/doc/vipd/examples/lvs/, file_info: {mode: 0644}}
   - {src: deploy/examples/nat-gateway/*, dst: /usr/share/doc/vipd/examples/nat-gateway/, file_info: {mode: 0644}}
   - {src: deploy/examples/shared-disk/*, dst: /usr/share/doc/vipd/examples/shared-disk/, file_info: {mode: 0644}}
