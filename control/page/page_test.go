@@ -23,7 +23,7 @@ import (
 	"github.com/vipd/vipd/internal/test/tier"
 )
 
-// host answers with a status that a test may change.
+// fakeHost answers with a status that a test may change.
 type fakeHost struct {
 	mu     sync.Mutex
 	status control.Status

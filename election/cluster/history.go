@@ -60,7 +60,7 @@ type Change struct {
 	Undone  string        `json:"undone,omitempty"` // such as "freeze, service stop"
 	Healed  time.Time     `json:"healed,omitzero"`  // when that host reported them
 
-	// To reports when its service is up, which earlier releases do not.
+	// Tracked says that the new holder reports when its service is up, which earlier releases do not.
 	Tracked bool `json:"tracked,omitempty"`
 }
 

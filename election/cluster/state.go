@@ -68,8 +68,7 @@ type State struct {
 	// The last term whose holder gracefully stopped the service and released the
 	// VIPs.
 	Released uint64 `json:"released,omitempty"`
-	// Earlier holders that did not release gracefully and are not known to be
-	// fenced, oldest first.
+	// Unfenced lists the earlier holders that did not release gracefully and are not known to be fenced, oldest first.
 	Unfenced []Holder `json:"unfenced,omitempty"`
 }
 

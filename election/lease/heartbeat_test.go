@@ -35,7 +35,7 @@ func testBeating(t *testing.T, test func(h hedging, told func() int), replies ..
 	}, replies...)
 }
 
-// beat is one beat to member a, which is answered at once.
+// beats sends one heartbeat to member a, which answers at once.
 func (h hedging) beats(t *testing.T, answer Answer) {
 	t.Helper()
 	heartbeat, ok := h.Speak("a", h.protocol.now())

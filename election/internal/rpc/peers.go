@@ -55,7 +55,7 @@ func (p *Peers) As(protocol string, keys trust.Keys) Client {
 // AsMember returns a client with this host's own credentials.
 func (p *Peers) AsMember() Client { return p.As(trust.Members, p.Keys()) }
 
-// CallLeader calls the leader that this host knows.
+// callLeader calls the leader that this host knows.
 func (p *Peers) callLeader(ctx context.Context, r Route, in, out any) error {
 	if err := p.CheckMember(); err != nil {
 		return err
