@@ -67,6 +67,7 @@ func (b *Ballot) setCurrent(term uint64) error {
 	}
 	defer b.Guard.noteTerm(time.Now())
 	err := b.StableStore.SetUint64([]byte(currentTerm), term)
+	// The term is remembered only after the write, so that a failed write is not skipped when Raft repeats it.
 	if err == nil {
 		b.current = term
 	}

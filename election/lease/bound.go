@@ -50,11 +50,12 @@ func (p *Protocol) learnBound(field []byte) {
 	p.coverBound(bound)
 }
 
-// mayCount records the bound in a vote for this member, and returns nil if the vote may count. It may not while this
-// member's own vote could break a promise from before its start.
+// mayCount records the bound in a vote for this member, and returns nil if the vote may count. No vote may count while
+// this member's own vote could break a promise from before its start.
 func (p *Protocol) mayCount(field []byte, transfer bool) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	// The voter's bound comes first, because it may extend the quarantine that the next line checks.
 	p.coverBound(decodeBound(field))
 	return p.checkForgotten(transfer, p.now())
 }

@@ -19,8 +19,9 @@ import (
 //
 // An acknowledgement is a successful response to the leader. It includes a promise to vote for no other member for
 // 0.95 T, where T is the failure detection timeout, and the leader's lease rests on a majority of such promises. Raft
-// knows nothing of them, and a goroutine can stall between Raft's decision and the response. So the guard checks again
-// afterwards, and replaces a response that has become forbidden with an error. To the sender that is a lost message.
+// knows nothing of promises, and a goroutine can stall between Raft's decision and the response. So the guard checks
+// again afterwards, and replaces a response that has become forbidden with an error. To the sender, the error is a lost
+// message.
 //
 // Requests and votes also carry their sender's bound, the longest T that it may use, in fields that Raft does not read.
 // Rule names refer to docs/design.md. leftOut, stallPoint and bypass do nothing in production; mutation tests use them
@@ -50,6 +51,7 @@ func (g *Guard) HearNow(c *raft.AppendEntriesRequest) bool {
 	if c.Term == 0 || !isAccepted || g.raft.Term() != c.Term || g.raft.Campaigning(c.Term+1) {
 		return false
 	}
+	// The promise is recorded before the caller sends the acknowledgement, on which the leader's lease will rest.
 	if p.promiseCovering(c.Term, p.internID(c.ID), decodeBound(c.Leader)) != nil {
 		return false
 	}
@@ -90,19 +92,26 @@ func (g *Guard) handleAppend(call raft.RPC, c *raft.AppendEntriesRequest, pass p
 	if leader == "" {
 		return nil, errors.New("refused: a leader without an id")
 	}
+	// The first check keeps Raft from following a leader that this member must not acknowledge. The promise below
+	// repeats the check, because the member may vote or campaign while Raft works.
 	if err := g.protocol.mayFollow(c.Term, leader); err != nil {
 		if now := g.raft.Term(); now > c.Term { // tell the stale leader about the newer term
 			return &raft.AppendEntriesResponse{RPCHeader: g.header(), Term: now}, nil
 		}
 		return nil, fmt.Errorf("refused: %w", err)
 	}
+	// The leader's bound is recorded first, since the promise below must cover it.
 	g.protocol.learnBound(c.Leader)
+	// While Raft writes the entries, [Guard.HearNow] answers this leader's heartbeats, so that a slow disk costs no
+	// lease.
 	if len(c.Entries) > 0 {
 		defer g.following.store(c.Term)()
 	}
 	response, err := g.appendAfterSnapshot(call, c, pass)
 	stallPoint()
 	if a, ok := response.(*raft.AppendEntriesResponse); err == nil && ok && a.Success && a.Term == c.Term {
+		// The promise follows Raft's answer, so that only a leader whom Raft accepts gets one. The promise precedes the
+		// response, so that the leader never counts a promise that was not made.
 		if err := g.protocol.promise(c.Term, leader); err != nil {
 			return nil, fmt.Errorf("withdrawn: %w", err)
 		}
@@ -114,6 +123,7 @@ func (g *Guard) handleAppend(call raft.RPC, c *raft.AppendEntriesRequest, pass p
 // handleVote consults the protocol twice: before Raft sees the request, and
 // before a granted vote is sent (Rule "votes").
 func (g *Guard) handleVote(call raft.RPC, c *raft.RequestVoteRequest) (any, error) {
+	// The candidate's bound comes first, because it may extend the quarantine that the next line checks.
 	g.protocol.learnBound(c.Candidate)
 	candidate, ok := g.eligible(c.RPCHeader, c.Term, c.LeadershipTransfer)
 	if !ok {
@@ -176,6 +186,8 @@ func (g *Guard) handleTimeoutNow(call raft.RPC, c *raft.TimeoutNowRequest) (any,
 	if term != g.raft.Term() {
 		return nil, fmt.Errorf("refused: take-over call of term %d", term)
 	}
+	// The protocol accepts the request before Raft sees it. Raft campaigns at once, and the promise to the leader would
+	// still forbid that candidacy.
 	if err := g.protocol.acceptTimeoutNow(term, raft.ServerID(leader)); err != nil {
 		return nil, fmt.Errorf("refused: %w", err)
 	}
@@ -205,14 +217,15 @@ func stamp(term uint64, id []byte) []byte {
 	return append(binary.BigEndian.AppendUint64(nil, term), id...)
 }
 
-// append sends AppendEntries. It reads the clock before sending, and counts a
-// successful response in the same term towards the lease (Rule "send time").
+// append sends AppendEntries, and counts a successful response in the same term towards the lease (Rule "send time").
 func (g *Guard) append(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest) (resp raft.AppendEntriesResponse, err error) {
 	if err := g.protocol.maySend(args.Term); err != nil {
 		return resp, err
 	}
 	own := *args
 	own.Leader = EncodeBound(g.protocol.Bound())
+	// The clock is read before the request leaves. The peer's promise begins later, and so outlasts the lease, however
+	// long the request or the response is delayed.
 	sent := g.protocol.now()
 	err = g.wire.AppendEntries(id, target, &own, &resp)
 	if err = checkResponse(id, args.Term, resp.RPCHeader, resp.Term, err); err == nil {
@@ -258,6 +271,8 @@ func (g *Guard) Answered(by raft.ServerID, h Heartbeat, a Answer, err error) {
 // vote records the candidacy (Rule "serial") and then sends RequestVote. It
 // retries once if a pooled connection was broken.
 func (g *Guard) vote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest) (resp raft.RequestVoteResponse, err error) {
+	// The candidacy is this member's own vote. It is recorded before the request leaves, so that no leader of an
+	// earlier term is acknowledged once this election can be won.
 	if err := g.protocol.recordCandidacy(args.Term, args.LeadershipTransfer); err != nil {
 		return resp, fmt.Errorf("no candidacy: %w", err)
 	}
@@ -275,9 +290,8 @@ func (g *Guard) vote(id raft.ServerID, target raft.ServerAddress, args *raft.Req
 	return resp, err
 }
 
-// checkResponse validates a response. It must come from the member that was asked
-// (Rule "identity"): the address may since have passed to another member, with
-// a new disk and no record of the old one's promises and votes. own is the
+// checkResponse validates a response, which must come from the member that was asked (Rule "identity"): the address may
+// since have passed to another member, with a new disk and no record of the old one's promises and votes. own is the
 // request's term, and term the response's.
 func checkResponse(asked raft.ServerID, own uint64, by raft.RPCHeader, term uint64, err error) error {
 	if err == nil && raft.ServerID(by.ID) != asked {

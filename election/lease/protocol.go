@@ -141,6 +141,7 @@ func NewProtocol(self raft.ServerID, detect time.Duration, now func() Instant, o
 	}
 	p.times.Store(timingFor(detect, detect))
 	p.Stored = &Stored{protocol: p, epoch: 1}
+	// The gate closes first: a previous process may have left it open, and its promise to itself is forgotten.
 	gate.SetDeadline(0)
 	p.started = now()
 	p.quarantine = p.started.Add(detect)
@@ -150,9 +151,10 @@ func NewProtocol(self raft.ServerID, detect time.Duration, now func() Instant, o
 	return p
 }
 
-// Acknowledged records peer's successful response to a request in term, and extends the lease accordingly (Rule "send
-// time"). sent is the request's send time. It returns the round-trip time, or 0 if this member has left term. The lease
-// must not count from the arrival of the response: that may have been delayed until after the peer's promise has ended.
+// Acknowledged records peer's successful response to a request in term, and extends the lease accordingly (Rule
+// "send time"). sent is the request's send time. The result is the round-trip time, or 0 if this member has left term.
+// The lease must not count from the arrival of the response, which may have been delayed until after the peer's promise
+// has ended.
 func (p *Protocol) Acknowledged(term uint64, peer raft.ServerID, sent Instant) (took time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -160,10 +162,13 @@ func (p *Protocol) Acknowledged(term uint64, peer raft.ServerID, sent Instant) (
 		return 0
 	}
 	p.noteEnd(sent)
+	// A new term discards the old acknowledgements, so the term begins before this acknowledgement is recorded.
 	p.beginTerm(term)
 	if sent > p.held.acked[peer] {
 		p.held.acked[peer] = sent
 	}
+	// This acknowledgement may show that the others have a quorum. A leader whose disk hangs then steps aside before
+	// the lease is extended.
 	p.stepAsideIfHung(term)
 	now := p.now()
 	p.noteRoundTrip(peer, now.Sub(sent))
@@ -219,8 +224,8 @@ func (p *Protocol) extend(now Instant) {
 	}
 }
 
-// voters returns the voters of the latest configuration (Rule "send time"), or nil if Raft has left term. It reads the
-// configuration before the term, because Raft enters a term before it applies a configuration from that term. The
+// voters returns the voters of the latest configuration (Rule "send time"), or nil if Raft has left term. The
+// configuration is read before the term, because Raft enters a term before applying a configuration from that term. The
 // caller must have recorded the acknowledgements first. The result is only valid until the next call.
 //
 // The majorities of two successive configurations overlap, because a leader changes one member at a time (Raft
@@ -234,8 +239,8 @@ func (p *Protocol) voters(term uint64) []raft.ServerID {
 	return p.ids
 }
 
-// majority returns the k-th latest acknowledged send time among the voters, where k is the quorum size (Rule "send
-// time"). This member counts with now. It may, because [Protocol.open] makes it promise itself.
+// majority returns the k-th latest acknowledged send time among the voters, where k is the quorum size (Rule
+// "send time"). This member counts with now, which is safe because [Protocol.open] makes the member promise itself.
 func (p *Protocol) majority(voters []raft.ServerID, now Instant) Instant {
 	sent := make([]Instant, 0, 16) // stays on the stack for up to 16 voters
 	for _, id := range voters {
@@ -252,9 +257,8 @@ func (p *Protocol) majority(voters []raft.ServerID, now Instant) Instant {
 	return sent[(len(sent)-1)/2]
 }
 
-// open opens the gate until the given time (Rule "gate"); no other method does.
-// A lease is also the member's promise to itself (Rule "promise"). It does not
-// trust its callers: a deadline that the rules forbid is treated as a bug, see
+// open opens the gate until the given time (Rule "gate"); no other method does. A lease is also the member's promise to
+// itself (Rule "promise"). The callers are not trusted: a deadline that the rules forbid is treated as a bug, see
 // [Protocol.fault].
 func (p *Protocol) open(until, now Instant) {
 	switch {
@@ -286,9 +290,8 @@ func (p *Protocol) ExtendedSince(at Instant) bool {
 	return p.extended >= at
 }
 
-// fault handles a violated invariant: it closes the gate and makes Run fail,
-// which stops the daemon. The member's state can no longer be trusted, so it
-// stays in quarantine and does not lead until it exits.
+// fault handles a violated invariant. It closes the gate and makes Run fail, which stops the daemon. The member's state
+// can no longer be trusted, so the member stays in quarantine and does not lead until the process exits.
 func (p *Protocol) fault(now Instant, what string) {
 	p.quarantine = math.MaxInt64
 	p.silence.term = max(p.silence.term, p.held.term)
@@ -311,8 +314,8 @@ func (p *Protocol) close(now Instant) {
 	p.signal()
 }
 
-// promise binds this member to the leader of term before an acknowledgement is
-// sent (Rule "promise"). If it fails, the acknowledgement must not be sent.
+// promise binds this member to the leader of term before an acknowledgement is sent (Rule "promise"). After an error,
+// the acknowledgement must not be sent.
 func (p *Protocol) promise(term uint64, leader raft.ServerID) error {
 	return p.promiseCovering(term, leader, time.Duration(p.callerBound.Load()))
 }
@@ -326,8 +329,8 @@ func (p *Protocol) promiseCovering(term uint64, leader raft.ServerID, bound time
 		return err
 	}
 	now := p.now()
-	// The promise covers the leader's T as well as this member's. It never ends sooner than the last one, which may
-	// have been made under a longer T.
+	// The promise covers the leader's T as well as this member's. A promise never ends sooner than the previous
+	// promise, which may have been made under a longer T.
 	until := max(now.Add(p.times.Load().promise), now.Add(promiseFor(bound)), p.promised.until)
 	if leftOut(rulePromise) {
 		until = p.promised.until
@@ -377,15 +380,15 @@ func (p *Protocol) mayVote(term uint64, candidate raft.ServerID, transfer bool) 
 	return p.checkVote(term, candidate, transfer, p.now())
 }
 
-// vote records a vote for candidate in term (Rule "votes"). The guard calls it
-// after Raft has granted the vote and before sending the response. If it fails,
-// the response must not be sent.
+// vote records a vote for candidate in term (Rule "votes"). The guard calls vote after Raft has granted the vote and
+// before sending the response. After an error, the response must not be sent.
 func (p *Protocol) vote(term uint64, candidate raft.ServerID, transfer bool) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := p.checkVote(term, candidate, transfer, p.now()); err != nil {
 		return err
 	}
+	// The check and the record are one step under the lock. From here on, no leader of an earlier term gets a promise.
 	p.voted = max(p.voted, term)
 	return nil
 }
@@ -409,6 +412,7 @@ func (p *Protocol) recordCandidacy(term uint64, transfer bool) error {
 // checkVote returns why this member must not vote for candidate, which may be the
 // member itself (Rules "quarantine", "restore", "promise" and "take-over call").
 func (p *Protocol) checkVote(term uint64, candidate raft.ServerID, transfer bool, now Instant) error {
+	// The quarantine and a restore are checked first, because a transfer overrides neither.
 	if now < p.quarantine {
 		return ErrQuarantine
 	}
@@ -421,24 +425,23 @@ func (p *Protocol) checkVote(term uint64, candidate raft.ServerID, transfer bool
 	if !p.boundToOther(candidate, now) {
 		return nil
 	}
-	// A transfer overrides only a promise to a leader of an earlier term. It never overrides this member's own lease:
-	// that ends only when its gate closes.
+	// A transfer overrides only a promise to a leader of an earlier term. A transfer never overrides this member's own
+	// lease, which ends only when the gate closes.
 	if transfer && p.promised.to != p.self && p.promised.term < term {
 		return nil // that leader abdicated before it sent TimeoutNow
 	}
 	return errPromised
 }
 
-// boundToOther reports whether a promise to a member other than id is still in
-// force (Rule "promise"). Accepting a leader's TimeoutNow voids the promise to
-// it (Rule "take-over call").
+// boundToOther reports whether a promise to a member other than id is still in force (Rule "promise"). Accepting a
+// leader's TimeoutNow voids the promise to that leader (Rule "take-over call").
 func (p *Protocol) boundToOther(id raft.ServerID, now Instant) bool {
 	made := p.promised
 	return now < made.until && made.to != id && (made.to == p.self || made.term > p.obeyed)
 }
 
-// Abdicate permanently gives up the lease for term and closes the gate (Rule
-// "abdication"). TimeoutNow may be sent only after it has returned.
+// Abdicate permanently gives up the lease for term and closes the gate (Rule "abdication"). TimeoutNow may be sent only
+// after Abdicate has returned.
 func (p *Protocol) Abdicate(term uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -448,6 +451,8 @@ func (p *Protocol) Abdicate(term uint64) {
 		// A repeated call must not postpone the silence that follows a failed switchover.
 		p.silence.since = now
 	}
+	// The leader leaves degraded mode, so that its next write withdraws the witness's promise. The successor may need
+	// that vote.
 	p.Stored.invalidateWrites()
 	p.close(now)
 }

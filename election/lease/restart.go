@@ -13,9 +13,9 @@ import (
 // protocol, that is a member whose Raft has returned to the follower state, as it may at any time. An inherited lease
 // runs until its deadline, and only winning a new term extends it.
 
-// Record is the state of a suspended [Protocol]. It is valid only on the boot that made it, since its instants are
-// readings of that boot's clock. It is valid only once, and only if that Protocol never continues, since it would lack
-// any later promise. Other releases read its JSON.
+// Record is the state of a suspended [Protocol]. A record is valid only on the boot that made it, since its instants
+// are readings of that boot's clock. A record is valid only once, and only if the Protocol never continues, since the
+// record would lack any later promise. Other releases read its JSON.
 type Record struct {
 	Self       raft.ServerID `json:"self"`       // the member whose state this is
 	Started    Instant       `json:"started"`    // the last start without a record
@@ -57,7 +57,7 @@ type restart struct {
 }
 
 // Suspend returns the state, and blocks every other method until the process ends or calls abandon (Rule "restart").
-// After that call the record must not be used. It keeps the lock, because a promise made after the record was taken
+// After abandon, the record must not be used. Suspend keeps the lock, because a promise made after the record was taken
 // would be lost.
 func (p *Protocol) Suspend() (r Record, abandon func()) {
 	p.mu.Lock()
@@ -101,6 +101,7 @@ func ResumeProtocol(r Record, detect time.Duration, now func() Instant, own ownR
 		p.noteHeard(r.PromisedTerm, r.Heard)
 	}
 	p.report.lastQueried = now()
+	// The gate gets the record's deadline, which closes it if the record has no lease.
 	gate.SetDeadline(int64(r.Until))
 	return p
 }

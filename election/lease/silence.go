@@ -6,8 +6,8 @@ import "errors"
 // go on while its disk hangs. So the leader becomes silent: the guard refuses to send its RPCs for the rest of the
 // term, and the other members treat it as failed after T, the failure detection timeout.
 //
-// Silence only ever withholds messages, which a network may do too. It speeds up a failover, and safety does not depend
-// on it.
+// Silence only ever withholds messages, which a network may do too. Silence speeds up a failover, and safety does not
+// depend on it.
 
 // silence records why a leader sends no RPCs. The protocol's mutex guards it.
 type silence struct {
@@ -23,9 +23,9 @@ type silence struct {
 
 var errSilent = errors.New("this leader makes way for a new term")
 
-// SetHanging sets whether a disk write is hanging. While one is, this member
-// rejects TimeoutNow. A leader also stops sending RPCs for the rest of its
-// term, so its lease expires. So set it on a leader only if other members can write.
+// SetHanging sets whether a disk write is hanging. While a write hangs, this member rejects TimeoutNow. A leader also
+// stops sending RPCs for the rest of its term, so its lease expires. So pass true on a leader only if other members can
+// write.
 func (p *Protocol) SetHanging(hanging bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -50,11 +50,11 @@ func (p *Protocol) PostponeSilence(term uint64) {
 	}
 }
 
-// maySend must be called before sending an RPC as the leader of term. If it
-// fails, the RPC must not be sent.
+// maySend must be called before sending an RPC as the leader of term. After an error, the RPC must not be sent.
 func (p *Protocol) maySend(term uint64) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	// A write may have begun to hang since the last acknowledgement, so the silence is decided again before each RPC.
 	p.stepAsideIfHung(term)
 	if p.silent(term) {
 		return errSilent

@@ -29,6 +29,8 @@ func (g *Guard) appendAfterSnapshot(call raft.RPC, c *raft.AppendEntriesRequest,
 	}
 	own := *c
 	own.LeaderCommitIndex = min(c.LeaderCommitIndex, c.PrevLogEntry+uint64(len(c.Entries)))
+	// Raft gets the request first, so that the workaround deletes entries only after a rejection in the leader's own
+	// term.
 	response, err := pass(call, &own)
 	a, ok := response.(*raft.AppendEntriesResponse)
 	if err != nil || !ok || a.Success || a.Term != c.Term {
@@ -62,6 +64,7 @@ func (g *Guard) handleSnapshot(call raft.RPC, c *raft.InstallSnapshotRequest) (a
 		defer g.following.store(c.Term)()
 		return g.pass(call, c)
 	}
+	// The snapshot follows the request on the connection, and would be taken for the next request.
 	if _, err := io.Copy(io.Discard, call.Reader); err != nil {
 		return nil, err
 	}

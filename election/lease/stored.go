@@ -11,9 +11,9 @@ import (
 // This file lets a lease rest on a voter that is no host: a witness in an object store, or the casting vote of a pair.
 //
 // A host that acknowledges the leader promises not to vote for another member, and times that promise itself. An object
-// has no clock. Its promise is a field that the leader writes, and a rival may take the vote only after it has seen the
-// same version for 0.95 T'. T' is a longer form of T, the failure detection timeout. The leader counts each such write
-// for 0.75 T' from when it was sent.
+// has no clock. The object's promise is a field that the leader writes, and a rival may take the vote only after seeing
+// the same version for 0.95 T'. T' is a longer form of T, the failure detection timeout. The leader counts each such
+// write for 0.75 T' from when it was sent.
 //
 // The leader makes that promise only while it needs the witness's vote, which is called degraded mode. To cut is to
 // leave that mode: the leader first shortens its lease to what the hosts alone support, and only then withdraws the
@@ -140,6 +140,7 @@ func (s *Stored) record(witness raft.ServerID, term uint64, sent Instant) {
 	p := s.protocol
 	now := p.now()
 	p.noteEnd(now)
+	// A new term resets the time of the last promise, so the term begins before this promise is recorded.
 	p.beginTerm(term)
 	if witness != s.witness {
 		s.witness = witness
@@ -165,7 +166,7 @@ func (s *Stored) sent(witness raft.ServerID) Instant {
 		return wrote
 	}
 	// The caller adds the length of an ordinary lease, so the result may lie in the future. The gate still opens for
-	// only that length, because the leader's own vote counts from now.
+	// only an ordinary lease, because the leader's own vote counts from now.
 	return wrote.Add(s.protocol.times.Load().storedLease - s.protocol.Length())
 }
 
@@ -187,6 +188,8 @@ func (s *Stored) Cut() {
 	now := p.now()
 	until := Instant(0)
 	p.noteEnd(now)
+	// The writes are invalidated first, so that the majority below is that of the hosts alone. A write that is still in
+	// flight has the old epoch, and will not count.
 	s.invalidateWrites()
 	if leftOut(ruleCut) {
 		return
