@@ -21,11 +21,14 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// The methods in this file run on the leader and add members.
+// This file adds hosts, on the cluster's leader. A host first becomes a non-voter, which gets the log and does not
+// count towards the quorum. The vote comes last, because a voter that lacks the log would raise the quorum without
+// helping to reach it.
+//
+// A host repeats its request after any failure, so each step can be taken again. T is the failure detection timeout.
 
-// Admit adds m as a non-voter. It becomes a voter once it has caught up and its
-// vote does no harm, see [Membership.promote]. A dead member with the same name
-// is replaced.
+// Admit adds m as a non-voter. The member becomes a voter once its log has caught up and its vote does no harm, see
+// [Membership.promote]. A dead member with the same name is replaced.
 func (r *Roster) Admit(ctx context.Context, m cluster.Member) (JoinResponse, error) {
 	if err := m.Check(); err != nil {
 		return JoinResponse{}, err
@@ -41,11 +44,14 @@ func (r *Roster) Admit(ctx context.Context, m cluster.Member) (JoinResponse, err
 		if err := timing.CheckDetectCurrent(r.group, m); err != nil {
 			return err
 		}
+		// The refusals above come first, so that a host that cannot join displaces nobody. The old member must be gone
+		// before the addition, since Raft allows each address only once.
 		if err := r.Replace(ctx, m); err != nil {
 			return err
 		}
 		id := raft.ServerID(m.ID)
 		address := raft.ServerAddress(m.Address)
+		// A repeated request may find a promotion that is in the log and not committed yet.
 		if r.group.IsVoter(id) {
 			return r.replicator.Barrier(ctx)
 		}
@@ -55,17 +61,21 @@ func (r *Roster) Admit(ctx context.Context, m cluster.Member) (JoinResponse, err
 				return err
 			}
 		}
+		// The new member's silence counts from now, and not from the start of this leader's term.
 		r.group.Admitted.Store(id, r.group.Now())
 		if err := r.membership.step(ctx, func() raft.IndexFuture { return r.group.Raft.AddNonvoter(id, address, 0, group.CommitTimeout) }); err != nil {
 			return fmt.Errorf("add %s: %w", m.Name, err)
 		}
-		// Not before AddNonvoter: m would count as a removed member.
+		// The record follows the configuration. [Membership.finishRemovals] takes a record without a member for an
+		// unfinished removal.
 		if err := r.replicator.Commit(ctx, cluster.Command{Member: &m}); err != nil {
 			return err
 		}
 		if err := r.awaitCaughtUp(ctx, id); err != nil {
 			return r.promotionError(m, err)
 		}
+		// A third host gets no vote beside the casting vote of a pair. The pair ends only now that the new host has the
+		// log, so that a host which the leader cannot reach leaves the pair intact.
 		if err := r.endOutgrownPair(ctx); err != nil {
 			return err
 		}
@@ -95,9 +105,8 @@ func (r *Roster) promotionError(m cluster.Member, err error) error {
 	return hint.New(fmt.Sprintf("%s has not caught up with the others yet", m.Name), "it goes on, and gets its vote by itself: see `vipd status`")
 }
 
-// Replace removes the members that m supersedes: those with its name or address
-// but another ID, as left behind by a wiped disk. It fails if such a member is
-// alive, so that a host cannot displace another by claiming its name or
+// Replace removes the members that m supersedes: those with its name or address but another ID, as left behind by a
+// wiped disk. The call fails if such a member is alive, so that a host cannot displace another by claiming its name or
 // address.
 func (r *Roster) Replace(ctx context.Context, m cluster.Member) error {
 	for _, s := range r.group.View.Configuration().Servers {

@@ -41,6 +41,7 @@ func (r *Roster) BootstrapGroups(ctx context.Context) error {
 		}
 		voters := r.initialVoters()
 		for _, name := range r.group.Machine.State().Unfounded() {
+			// The witness's object precedes the group's record, see [Roster.newGroup].
 			g, err := r.newGroup(ctx, name, voters)
 			if err != nil {
 				// Bootstrap with the hosts alone and add the witness later. The failed
@@ -79,10 +80,9 @@ func (r *Roster) canElect(voters []raft.Server) bool {
 	return len(reachable) > len(voters)/2
 }
 
-// newGroup returns the record of a group with a new ID. If the voters include
-// an object-store witness, it creates the witness's object. That must happen
-// before the group is committed: afterwards, a missing object could be one that
-// was deleted after it voted.
+// newGroup returns the record of a group with a new ID. If the voters include an object-store witness, newGroup creates
+// the witness's object. The object must exist before the group is committed: afterwards, a missing object could be one
+// that was deleted after it voted.
 func (r *Roster) newGroup(ctx context.Context, name string, voters []raft.Server) (cluster.Group, error) {
 	g := cluster.Group{ID: datadir.NewID(), Name: name}
 	for _, s := range voters {

@@ -17,10 +17,15 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// The methods in this file run on the leader of the cluster, which tracks the groups and removes members from them.
+// This file keeps track of the named groups, on the cluster's leader. Each named group has its own log and its own list
+// of members, which only that group's leader can change. So the cluster's leader records what it wants in the cluster's
+// log, and waits until the groups have followed.
+//
+// A group that no member configures any more becomes dormant: no host runs the group, and its log stays on the disks. A
+// dormant group can follow no change, so it must have the cluster's members before it rests.
 
-// MarkDormantGroups marks the groups that no member configures any more as
-// dormant. Their logs are kept, and resumed if they are configured again, or while a member catches up.
+// MarkDormantGroups marks the groups that no member configures any more as dormant. Their logs are kept, and resumed if
+// the groups are configured again, or while a member catches up.
 func (r *Roster) MarkDormantGroups(ctx context.Context) error {
 	if r.votesAreChanging() {
 		return nil // a dormant group would miss the change
@@ -40,6 +45,7 @@ func (r *Roster) MarkDormantGroups(ctx context.Context) error {
 		if !isDue || !r.sameMembers(open[i]) || !r.leaderConfirms(ctx, open[i]) {
 			continue
 		}
+		// This check calls every reachable member, and so comes last.
 		if r.isCatchingUp(ctx, g, true) {
 			continue
 		}
@@ -53,8 +59,8 @@ func (r *Roster) MarkDormantGroups(ctx context.Context) error {
 }
 
 // isCatchingUp reports whether a member in contact has restored or discarded its log of a group, and has not caught up.
-// It does so only under a leader, and until then it cannot help to replace a lost member. Without ask, only members that
-// have said so are asked again.
+// A member catches up only under a leader, and until then cannot help to replace a lost member. Without ask, only
+// members that have said so are asked again.
 func (r *Roster) isCatchingUp(ctx context.Context, g cluster.Group, ask bool) bool {
 	return slices.ContainsFunc(r.group.View.Configuration().Servers, func(s raft.Server) bool {
 		if s.ID != r.group.Self && (lease.IsStored(s.ID) || !r.group.Reachable(s.ID)) {
@@ -80,11 +86,11 @@ func (r *Roster) leaderConfirms(ctx context.Context, g *group.Group) bool {
 	return err == nil && sameServers(r.group.View.Configuration().Servers, servers)
 }
 
-// settledServers returns the configuration of the group once it is committed and all voting hosts have it: an absent
-// one could not catch up with a dormant group, and might be unable to wake it.
+// settledServers returns the configuration of the group once it is committed and all voting hosts have it. An absent
+// host could not catch up with a dormant group, and might be unable to wake the group.
 //
-// It runs on the group's leader. It waits for a change in progress, and fails while this host knows of a removal: the
-// group may carry out one that the cluster has already cancelled.
+// The method runs on the group's leader. It waits for a change in progress, and fails while this host knows of a
+// removal: the group may carry out a removal that the cluster has already cancelled.
 func (r *Membership) settledServers(ctx context.Context, _ rpc.None) (servers []raft.Server, err error) {
 	err = r.Change(ctx, func() error {
 		if r.group.Host.Cluster.Machine.State().Leaving != "" {
@@ -144,16 +150,17 @@ func sameServers(own, its []raft.Server) bool {
 	return len(own) == len(its) && !slices.ContainsFunc(own, func(s raft.Server) bool { return !slices.Contains(its, s) })
 }
 
-// dropFromGroups removes a member from all groups before it is removed from the
-// cluster. Afterwards it could not acknowledge the change, and going from two
-// voters to one needs both.
+// dropFromGroups removes a member from all groups before the cluster removes that member. Afterwards the member could
+// not acknowledge the change, and going from two voters to one needs both.
 func (r *Roster) dropFromGroups(ctx context.Context, id raft.ServerID) error {
 	if len(r.group.Machine.State().Groups) == 0 {
 		return nil
 	}
+	// This refusal precedes the mark, so that no group drops a member that another group cannot drop.
 	if err := r.pair.CheckHasVotesOf(id); err != nil {
 		return err
 	}
+	// The leader of each group sees this mark in the cluster's state, and drops the member, see [Sync.syncMembers].
 	leaving := string(id)
 	if err := r.replicator.Commit(ctx, cluster.Command{Leaving: &leaving}); err != nil {
 		return err
@@ -168,6 +175,8 @@ func (r *Roster) dropFromGroups(ctx context.Context, id raft.ServerID) error {
 	if dropped && late != "" { // this host may lead again by the next step
 		return cluster.ErrNoLeader
 	}
+	// Some groups may have dropped the member, which stays in the cluster. The cancellation makes those groups add it
+	// again, and must be written although ctx has ended.
 	if !dropped {
 		err := hint.New(fmt.Sprintf("group %s has not removed that member yet", late),
 			"it needs a holder for that: see `vipd status`; start the members that are off, and repeat the command")

@@ -19,9 +19,9 @@ import (
 
 // This file serializes the changes of a group's members (Rule "identity" in docs/design.md).
 //
-// Raft's list of members and votes is its configuration, and a step changes it by one member. Raft needs only that,
-// because the majorities of two successive configurations overlap. A lease needs more: it rests on the majority of the
-// moment at which it was extended, and runs on for 0.75 T, where T is the failure detection timeout. After two quick
+// Raft's list of members and votes is its configuration, and a step changes it by one member. Raft needs no more,
+// because the majorities of two successive configurations overlap. A lease needs more, since it rests on the majority
+// at the time of its last extension, and runs on for 0.75 T, where T is the failure detection timeout. After two quick
 // steps, a majority of the newest configuration could elect a leader while that lease still runs. So steps are at least
 // T apart.
 //
@@ -119,6 +119,7 @@ func (r *Membership) Change(ctx context.Context, f func() error) error {
 // Change is [Membership.Change] with a state that f can decide on, see [group.Replicator.AwaitState].
 func (r *Roster) Change(ctx context.Context, f func() error) error {
 	return r.membership.Change(ctx, func() error {
+		// A new leader's state may lack the changes of earlier leaders, so it is brought up to date before f decides.
 		if err := r.replicator.AwaitState(ctx); err != nil {
 			return err
 		}
@@ -126,10 +127,9 @@ func (r *Roster) Change(ctx context.Context, f func() error) error {
 	})
 }
 
-// step performs one Raft configuration change, at least T after this member's
-// previous one. By then no lease depends on the configuration before the
-// current one, whose majorities need not overlap with the next one's. Any other
-// leader's lease has expired too.
+// step performs one Raft configuration change, at least T after this member's previous change. By then no lease depends
+// on the configuration before the current one, whose majorities need not overlap with those of the next configuration.
+// Any other leader's lease has expired too.
 func (r *Membership) step(ctx context.Context, f func() raft.IndexFuture) error {
 	// The guard otherwise delays Raft's idle requests, and Raft tells a member of its removal only if none is in
 	// flight.

@@ -43,7 +43,7 @@ func (r *Roster) endOutgrownPair(ctx context.Context) error {
 }
 
 // awaitCastingVotes waits until this host can use the votes of the groups that it leads. Until the two hosts have
-// exchanged their ledgers, neither may, and losing one would stop the other.
+// exchanged their ledgers, neither host may use a vote, and the loss of one host would stop the other.
 func (r *Roster) awaitCastingVotes(ctx context.Context) error {
 	err := r.membership.await(ctx, r.pair.CanUseOwnVotes)
 	if err != nil {

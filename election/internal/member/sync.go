@@ -20,8 +20,8 @@ import (
 // Raft log with its own list of members, which only its own leader can change. This file lets that leader copy the
 // cluster's changes.
 //
-// An addition follows the cluster's. A removal precedes it: the cluster first marks the member as leaving, so that the
-// groups can drop it while it still acknowledges entries.
+// An addition follows the cluster's. A removal precedes the cluster's: the cluster first marks the member as leaving,
+// so that the groups can drop the member while it still acknowledges entries.
 
 // Sync makes the members of the cluster members of a named group, one step at a time. It acts only on the group's leader.
 type Sync struct {
@@ -66,13 +66,12 @@ func (r *Sync) SyncMembersLoop(ctx context.Context) {
 	}
 }
 
-// syncMembers reconciles the group's membership with the cluster's, one step at a
-// time. It goes by the cluster's committed state, in which a member is recorded
-// after the step that added it, and recorded as removed after the step that
-// removed it. A leader that is about to be removed steps down.
+// syncMembers reconciles the group's membership with the cluster's, one step at a time. The model is the cluster's
+// committed state, which records each addition and each removal only after Raft's step. A leader that is about to be
+// removed steps down.
 //
-// That state may be stale, and show a removal that has been cancelled: after a restart it is
-// that of the last snapshot. So a removal waits for a leader of the cluster, and never costs the quorum.
+// This host's copy of that state may be stale, and show a removal that has been cancelled: after a restart, the copy is
+// the last snapshot. So a removal waits for a leader of the cluster, and never costs the quorum.
 func (r *Sync) syncMembers(ctx context.Context) error {
 	st := r.cluster.Machine.State()
 	if st.Leaving != "" && r.cluster.Leader() == "" {
@@ -82,6 +81,8 @@ func (r *Sync) syncMembers(ctx context.Context) error {
 		r.group.StepDown(r.group.Raft.CurrentTerm(), "this host is being removed from the cluster")
 		return nil
 	}
+	// Removals come before additions. A host that has joined again has the address of its former ID, and Raft allows
+	// each address only once.
 	for _, s := range r.group.View.Configuration().Servers {
 		if gone := slices.Contains(st.Removed, string(s.ID)) || string(s.ID) == st.Leaving; !gone || s.ID == r.group.Self {
 			continue
@@ -103,6 +104,7 @@ func (r *Sync) syncMembers(ctx context.Context) error {
 		if !r.cluster.InConfiguration(id) || m.ID == st.Leaving {
 			continue
 		}
+		// The witness's object must exist before the witness is a member, since a missing object counts as lost.
 		if lease.IsStored(id) {
 			if err := r.followWitness(ctx, id); err != nil {
 				return err
@@ -117,6 +119,7 @@ func (r *Sync) syncMembers(ctx context.Context) error {
 			return fmt.Errorf("add %s: %w", m.Name, err)
 		}
 	}
+	// The votes come last, because they depend on which hosts are left and on which have caught up.
 	if err := r.membership.demote(ctx, ""); err != nil {
 		return err
 	}

@@ -16,18 +16,18 @@ import (
 )
 
 // This file gives and takes votes, on the leader of a group. A new member starts as a non-voter, which gets the log but
-// does not count towards the quorum. Promoting it raises the quorum at once, so it must have caught up and be
+// does not count towards the quorum. A promotion raises the quorum at once, so the member must have caught up and be
 // reachable, or the leader would lose its own lease. A witness in an object store is demoted again when only one host
 // is left.
 //
 // T is the failure detection timeout. Each promotion or demotion is one [Membership.step].
 
-// promote makes voters of the members that have caught up or do so within T. A
-// second host stays a non-voter until there is a third host or an object-store
-// witness, unless the operator allows a pair. An object-store witness only
-// votes alongside two voting hosts; with a single host, it would just be
-// another point of failure (Rule "identity").
+// promote makes voters of the members that have caught up or do so within T. A second host stays a non-voter until
+// there is a third host or an object-store witness, unless the operator allows a pair. An object-store witness only
+// votes alongside two voting hosts; with a single host, the witness would just be another point of failure (Rule
+// "identity").
 func (r *Membership) promote(ctx context.Context) error {
+	// The target is fixed before the wait, or an entry that is committed meanwhile could leave no member caught up.
 	caughtUp := r.group.Raft.CommitIndex()
 	settling, cancel := context.WithTimeout(ctx, r.group.Detect())
 	_ = r.awaitReplicated(settling) // a member with a full disk never catches up, and must not block the others
@@ -51,6 +51,7 @@ func (r *Membership) promote(ctx context.Context) error {
 		}); err != nil {
 			return fmt.Errorf("give %s its vote: %w", m.Name, err)
 		}
+		// All reachable members learn of each new voter before the next one is added.
 		if err := r.awaitReplicated(ctx); err != nil {
 			return fmt.Errorf("tell all members of %s: %w", m.Name, err)
 		}
@@ -63,8 +64,8 @@ func (r *Membership) hostsWithout(gone raft.ServerID) int {
 	return len(slices.DeleteFunc(r.group.View.Voters(), func(id raft.ServerID) bool { return id == gone || lease.IsStored(id) }))
 }
 
-// redundantWitness returns the voting object-store witness if, without gone, it would be
-// left with a single voting host. Otherwise it returns "".
+// redundantWitness returns the voting object-store witness that would be left with a single voting host without gone,
+// or "" if there is no such witness.
 func (r *Membership) redundantWitness(gone raft.ServerID) raft.ServerID {
 	voters := r.group.View.Voters()
 	i := slices.IndexFunc(voters, lease.IsStored)
@@ -115,6 +116,7 @@ func (r *Roster) KeepPromoting(ctx context.Context) {
 			continue
 		}
 		if err := r.Change(ctx, func() error {
+			// The pair ends before the promotion, since a third host gets no vote beside a casting vote.
 			return errors.Join(r.membership.demote(ctx, ""), r.endOutgrownPair(ctx), r.membership.promote(ctx))
 		}); err != nil {
 			r.group.Log.Debug("a vote can't be given yet", zap.Error(err))

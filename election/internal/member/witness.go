@@ -20,8 +20,8 @@ import (
 	"github.com/vipd/vipd/internal/pair"
 )
 
-// witnessAdmin adds and removes the object-store witness. Its methods run on
-// the cluster's leader.
+// witnessAdmin adds and removes the voter that is no host: a witness in an object store, or the casting vote of a pair.
+// Both are recorded as the cluster's witness. The methods run on the cluster's leader.
 type witnessAdmin struct {
 	group      *group.Group
 	replicator *group.Replicator
@@ -34,7 +34,7 @@ func (r *Roster) witnessAdmin() witnessAdmin {
 	return witnessAdmin{group: r.group, replicator: r.replicator, peers: r.peers, vote: r.witness, roster: r}
 }
 
-// AddWitness creates a witness and promotes it once it has caught up. It replaces a casting vote.
+// addWitness creates a witness, and promotes it once its log has caught up. The new witness replaces a casting vote.
 func (w witnessAdmin) addWitness(ctx context.Context, at string) error {
 	return w.roster.Change(ctx, func() error {
 		now := w.group.Machine.State().Witness
@@ -45,6 +45,7 @@ func (w witnessAdmin) addWitness(ctx context.Context, at string) error {
 		if present && now.URL == at { // a switchover has interrupted this call, and the pair must not end for its repetition
 			return w.promoteWitness(ctx, now)
 		}
+		// The new witness is created and tested first, so that a store which does not work leaves the pair as it was.
 		made, err := w.create(ctx, at)
 		if err == nil && present {
 			err = w.drop(ctx)
@@ -63,6 +64,7 @@ func (w witnessAdmin) addWitness(ctx context.Context, at string) error {
 		if now.ID != "" { // it never became a member, or its removal was interrupted
 			w.empty(ctx, now)
 		}
+		// Like a host, the witness gets the log before it gets its vote.
 		id := raft.ServerID(made.ID)
 		add := func() raft.IndexFuture { return w.group.Raft.AddNonvoter(id, witness.Address, 0, group.CommitTimeout) }
 		if err := w.roster.membership.step(ctx, add); err != nil {
@@ -86,6 +88,8 @@ func (w witnessAdmin) promoteWitness(ctx context.Context, made cluster.Witness) 
 	} else {
 		w.group.Log.Info("the cluster has a witness in a store", zap.String("url", made.URL), zap.Bool("votes", w.group.IsVoter(id)))
 	}
+	// The named groups follow the cluster only after its promotion. An operator may stop a host as soon as the command
+	// has returned, so the command waits for the groups, and then for the votes of a pair.
 	if lagging := w.roster.awaitGroups(ctx, group.CommitTimeout); lagging != "" {
 		return hint.New(fmt.Sprintf("the witness was added, but group %s does not have it yet", lagging),
 			"vipd keeps trying; stop no host until `vipd status -g "+lagging+"` lists the witness")
@@ -115,6 +119,8 @@ func (w witnessAdmin) create(ctx context.Context, at string) (made cluster.Witne
 	if err := witness.Create(ctx, r, raft.ServerID(made.ID), made.Key); err != nil {
 		return made, fmt.Errorf("make the object %s: %w", made.URL, err)
 	}
+	// A host that cannot read the object could not be elected with the witness's vote. That must show now, and not in
+	// the first failover.
 	for _, s := range w.group.View.Configuration().Servers {
 		if s.ID == w.group.Self || pair.IsVoter(s.ID) {
 			continue
@@ -127,7 +133,7 @@ func (w witnessAdmin) create(ctx context.Context, at string) (made cluster.Witne
 	return made, nil
 }
 
-// AsMember returns the witness's member record.
+// asMember returns the witness's member record.
 func (w witnessAdmin) asMember(made cluster.Witness) *cluster.Member {
 	m := &cluster.Member{
 		ID: made.ID, Name: "witness", Address: string(witness.Address), Version: "-", Witness: true,
@@ -146,14 +152,16 @@ func (w witnessAdmin) removeWitness(ctx context.Context, _ rpc.None) error {
 	return w.roster.Change(ctx, func() error { return w.drop(ctx) })
 }
 
-// drop removes the witness from the groups and then from the cluster, and
-// empties its objects.
+// drop removes the witness from the groups and then from the cluster, and empties the witness's objects. The order is
+// that of [Roster.removeServer].
 func (w witnessAdmin) drop(ctx context.Context) error {
 	now := w.group.Machine.State().Witness
 	if now.ID == "" {
 		return cluster.Unknown("there is no witness in a store", "`vipd status` lists the members")
 	}
 	id := raft.ServerID(now.ID)
+	// Raft uses a configuration as soon as it is in the log. Without a quorum of the remaining hosts, the removal could
+	// not be committed, and would end the lease.
 	if rest := w.group.QuorumWithout(id); rest.Reachable < rest.Needed && pair.IsVoter(id) {
 		return hint.New("the other host can't be reached, and a pair ends only with both",
 			"bring it back first; a lost host is replaced by one that joins with its name")
@@ -175,6 +183,7 @@ func (w witnessAdmin) drop(ctx context.Context) error {
 		return nil
 	}
 	w.group.Log.Info("the cluster has no witness in a store any more", zap.String("url", now.URL))
+	// The objects are emptied last, since each is a voter until its group has dropped the witness.
 	w.empty(ctx, now)
 	return nil
 }
@@ -197,10 +206,9 @@ func (w witnessAdmin) empty(ctx context.Context, gone cluster.Witness) {
 	}
 }
 
-// AddWitness asks the leader to create a witness object in the store at a URL and make
-// it a voter. The leader first has each member read the object. It blocks
-// until the witness and the second host are voters in all groups, which takes a
-// few T and a few round trips to the store.
+// AddWitness asks the leader to create a witness object in the store at a URL and make the witness a voter. The leader
+// first has each member read the object. The call blocks until the witness and the second host are voters in all
+// groups, which takes a few T and a few round trips to the store.
 func (r *Membership) AddWitness(ctx context.Context, at string) error {
 	add := func() error { return apiAddWitness.CallLeader(ctx, r.peers, at) }
 	if pair.IsURL(at) { // a change of mode that stops halfway leaves two voters and no pair
@@ -209,8 +217,8 @@ func (r *Membership) AddWitness(ctx context.Context, at string) error {
 	return add()
 }
 
-// RemoveWitness asks the leader to remove the witness and empty its object. It blocks
-// for a few round trips to the store.
+// RemoveWitness asks the leader to remove the witness and empty its object. The call blocks for a few round trips to
+// the store.
 func (r *Membership) RemoveWitness(ctx context.Context) error {
 	return apiRemoveWitness.CallLeader(ctx, r.peers, rpc.None{})
 }
