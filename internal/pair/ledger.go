@@ -23,8 +23,8 @@ type Ledger struct {
 	Takeover Takeover `json:"takeover,omitzero"`
 	// Votes has the votes that differ from the default of [Ledger.Vote].
 	Votes map[string]Vote `json:"votes,omitempty"`
-	// Forks says where each log stood when this host took over. It is set until the peer has adopted that takeover, and
-	// tells which of the peer's entries must then be removed.
+	// Forks says where each log stood when this host took over. The map is set until the peer has adopted that
+	// takeover, and tells which of the peer's entries must then be removed.
 	Forks map[string]Fork `json:"forks,omitempty"`
 	// Lead is how many terms a takeover adds to the time of day, because the groups' terms have got ahead of the clock.
 	// 0.6.0 drops it, and the next meeting of later releases computes it again.
@@ -48,7 +48,7 @@ type Vote struct {
 	// Term and Log are where the giver stood. The keeper must not use the vote in an earlier term or with an older log,
 	// since the giver may have committed entries alone that would then be lost.
 	Term uint64   `json:"term"`
-	Log  Position `json:"log,omitzero"` // nor with an older log
+	Log  Position `json:"log,omitzero"`
 }
 
 // Fork is where a group's log stood at a takeover.
@@ -132,9 +132,9 @@ type Log struct {
 	Leading bool
 }
 
-// TakeOver gives all votes to a host with those logs (Rule "take over"). A group that it leads keeps its term, and so
-// its lease. The time of day puts the others above the terms that the peer has reached alone. Neither safety
-// nor the winner of a meeting depends on it, see [Ledger.Outbids].
+// TakeOver gives all votes to a host with those logs (Rule "take over"). A group that the host leads keeps its term,
+// and so its lease. The time of day puts the other groups above the terms that the peer has reached alone. Neither
+// safety nor the winner of a meeting depends on the clock, see [Ledger.Outbids].
 func (l Ledger) TakeOver(by string, logs map[string]Log, now time.Time) Ledger {
 	var reached uint64
 	for _, log := range logs {
@@ -143,6 +143,7 @@ func (l Ledger) TakeOver(by string, logs map[string]Log, now time.Time) Ledger {
 	l.Takeover = Takeover{Term: l.takeoverTerm(by, reached, now), By: by}
 	l.Votes = nil
 	for group, log := range logs {
+		// The vote is set before the fork, which takes its term from the vote.
 		if log.Leading {
 			l.Votes = with(l.Votes, group, Vote{Keeper: by, Term: log.Term})
 		}

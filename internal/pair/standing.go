@@ -11,8 +11,8 @@ import (
 // served during a split.
 //
 // The takeover with the higher term would win, but that is usually the host that has merely lost sight of the other. So
-// the host that has served the clients better outbids it: it takes over again in a still higher term, and keeps its
-// VIPs and its connections.
+// the host that has served the clients better outbids that takeover: the host takes over again in a still higher term,
+// and keeps its VIPs and its connections.
 
 // Standing is what a host tells its peer about its service. It is sent as JSON, and names the groups as the file does.
 type Standing struct {

@@ -20,6 +20,7 @@ func (l Ledger) takeoverTerm(by string, reached uint64, now time.Time) uint64 {
 	}
 	term := max(l.Takeover.Term, reached) + margin
 	term = max(term, unixSeconds(now)+l.Lead)
+	// The parity is set last, since the maximum with the clock could change it.
 	if odd := term%2 == 1; odd != (by == l.Hosts[0]) { // hosts that take over at once get different terms
 		term++
 	}

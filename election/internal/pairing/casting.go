@@ -22,18 +22,18 @@ import (
 )
 
 // This file decides whether a group's casting vote counts on this host. The casting vote is the third voter of a pair.
-// It agrees with the one host that keeps it according to the ledger, which so has a quorum alone. It has no log or term
-// of its own, so the rules of docs/design.md stand in for those of a real voter:
+// The vote agrees with the one host that keeps it according to the ledger, and that host is then a quorum alone. The
+// vote has no log or term of its own, so the rules of docs/design.md stand in for those of a real voter:
 //
-//   - The keeper gives the vote to its peer when that leads, and only after its own lease no longer rests on it
-//     (Rule "give").
-//   - The receiver uses it only with a log as new as the giver's, and in no earlier term (Rule "receive").
+//   - The keeper gives the vote to its peer when the peer leads, and only after its own lease no longer rests on the
+//     vote (Rule "give").
+//   - The receiver uses the vote only with a log as new as the giver's, and in no earlier term (Rule "receive").
 //
 // In the mode available, a peer takes over as soon as nobody answers its probes for the VIPs. Two more rules then
 // apply:
 //
-//   - The vote extends a running lease. Once that has ended, the vote has lapsed: the peer may have taken over
-//     unnoticed, so only a takeover by this host lets it start another (Rule "lapse").
+//   - The vote extends a running lease. Once the lease has ended, the vote has lapsed: the peer may have taken over
+//     unnoticed, so only a takeover by this host lets the vote start another (Rule "lapse").
 //   - A host that removes its VIPs first takes the vote out of its lease (Rule "release").
 //
 // T is the failure detection timeout, and [group.LeftOut] is false except in mutation tests.
@@ -48,8 +48,8 @@ type Casting struct {
 	reporter   recordReporter
 	tenures    tenureSource
 
-	// mu is held from checking that the vote counts until it has extended the lease or voted. [Casting.cut] takes it
-	// too, so no such use is still under way when that returns.
+	// mu is held from checking that the vote counts until it has extended the lease or voted. [Casting.cut] takes the
+	// mutex too, so no such use is still under way after a cut.
 	mu lease.Mutex
 	// mayHold says that this host is eligible to hold. mu guards it.
 	mayHold bool
@@ -236,6 +236,7 @@ func (c *Casting) raiseTerm(above uint64) {
 
 // release ends the part of the lease that rests on the vote. In the mode available, the vote so lapses at once.
 func (c *Casting) release(reason string) {
+	// The permission for another lease ends before the cut, or the next heartbeat could start a lease again.
 	c.noteRelease(reason)
 	c.cut()
 }
@@ -280,7 +281,7 @@ func (c *Casting) hasVIPs() bool {
 	return len(s.Addresses) > 0 || s.NoAddress
 }
 
-// cut ends the part of the lease that rests on the vote. The caller must have made sure that it no longer counts.
+// cut ends the part of the lease that rests on the vote. The caller must have made sure that the vote no longer counts.
 func (c *Casting) cut() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -293,6 +294,7 @@ func (c *Casting) Run(ctx context.Context) {
 		c.loadMACs()
 	}
 	for {
+		// The channel is taken first, so that a change during the steps below is not missed.
 		changed := c.group.Changed.Next()
 		if c.group.Raft.State() == raft.Follower && c.skipped.Swap(false) {
 			c.group.Protocol.StandAlone(c.group.Raft, c.group.Log)
@@ -301,6 +303,7 @@ func (c *Casting) Run(ctx context.Context) {
 		err := c.give(func(v pair.Vote, peer raft.ServerID) bool {
 			return c.group.Leader() == peer && c.group.Raft.CurrentTerm() > v.Term
 		})
+		// The steps that wait for a commit come last, so that they do not delay the campaign or the move of the vote.
 		if err = errors.Join(err, c.reportSplit(ctx), c.awaitState(ctx)); err != nil {
 			c.group.Log.Debug("the ledger of the pair is not updated yet", zap.Error(err))
 			wait.Sleep(ctx, min(c.group.Detect()/2, time.Second)) // the attempt itself has woken this loop
@@ -319,7 +322,12 @@ func (c *Casting) Run(ctx context.Context) {
 }
 
 // awaitState has a leader that keeps the vote apply its log, even if the group has nothing to start. [Pairing.isWhole]
-// needs that in the mode fence.
+// needs the applied state in the mode fence.
+//
+// The wait can last for [group.CommitTimeout], and withholds nothing that [Casting.Run] could do meanwhile. The vote
+// answers Raft and extends the lease in Raft's own goroutines. The loop campaigns or gives the vote away only once this
+// host has stopped leading, and Raft fails the barrier at that moment. The loop then pauses for at most T/2, as after
+// any error.
 func (c *Casting) awaitState(ctx context.Context) error {
 	fences := pair.ModeOf(c.pairing.state.Load().Ledger.Voter) == pair.Fence
 	if !fences || c.group.Raft.State() != raft.Leader || !c.IsKept() {
@@ -328,10 +336,9 @@ func (c *Casting) awaitState(ctx context.Context) error {
 	return c.replicator.AwaitState(ctx)
 }
 
-// give moves the vote to the peer if this host has it and due says so (Rule "give"). It stops using the vote, cuts the
-// lease, stores the move, and only then lets the peer know. In any other order, a crash or a delay would let both hosts
-// use it. Whatever the vote has acknowledged is in the log by the time of the cut, so the move names a log that has it
-// all.
+// give moves the vote to the peer if this host has it and due says so (Rule "give"). This host stops using the vote,
+// cuts the lease, stores the move, and only then lets the peer know. In any other order, a crash or a delay would let
+// both hosts use the vote.
 func (c *Casting) give(due func(v pair.Vote, peer raft.ServerID) bool) error {
 	p := c.pairing
 	gives := func(s *pairState) bool {
@@ -352,6 +359,8 @@ func (c *Casting) give(due func(v pair.Vote, peer raft.ServerID) bool) error {
 	c.giving.Store(true)
 	defer c.giving.Store(false)
 	c.cut()
+	// The position is read after the cut. Each entry that the vote has acknowledged is in the log by then, so the peer
+	// cannot use the vote without those entries.
 	next := s.with(s.Ledger.Give(c.group.Info.ID, c.group.Raft.CurrentTerm(), c.Position()))
 	if group.LeftOut(ruleGive) {
 		p.update(func(s *pairState) { s.Stored = next })

@@ -126,11 +126,13 @@ func (c *Casting) acknowledge(id raft.ServerID, term uint64, wait time.Duration)
 		return nil
 	}
 	if !c.counts(term) {
+		// The voters may have only just become a pair, whose ledger [Pairing.Run] has yet to begin.
 		if _, isPair := c.pairing.current(); !isPair {
 			c.pairing.due.Send()
 		}
 		c.await(term, wait, func() bool { return c.counts(term) })
 	}
+	// The wait above is outside the lock, which a cut must get at once. So the vote is checked again under the lock.
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	sent := c.group.Now() // before the checks, so that a stall after them extends nothing
@@ -144,8 +146,8 @@ func (c *Casting) acknowledge(id raft.ServerID, term uint64, wait time.Duration)
 	return nil
 }
 
-// accept acknowledges entries (Rule "members"). It gives a peer that is up the time to get them first, or a takeover
-// would lose the latest commands.
+// accept acknowledges entries (Rule "members"). A peer that is up first gets the time to store the entries, or a
+// takeover would lose the latest commands.
 func (c *Casting) accept(id raft.ServerID, args *raft.AppendEntriesRequest) error {
 	voters := c.group.View.Voters()
 	last := args.PrevLogEntry + uint64(len(args.Entries))
@@ -157,14 +159,15 @@ func (c *Casting) accept(id raft.ServerID, args *raft.AppendEntriesRequest) erro
 	lags := func(host raft.ServerID) bool {
 		return host != c.group.Self && host != id && c.group.Guard.Matched(host) < last
 	}
-	// These entries take the vote away, or it has none. It acknowledges them only after all hosts have, or one host
-	// could end the pair alone while the other still uses the vote.
+	// These entries take the vote away, or it has none. The vote acknowledges the entries only after all hosts have, or
+	// one host could end the pair alone while the other still uses the vote.
 	if !slices.Contains(voters, id) && !group.LeftOut(ruleMembers) {
 		if !c.await(args.Term, time.Hour, func() bool { return !slices.ContainsFunc(voters, lags) }) {
 			return errNotKept
 		}
 		return nil
 	}
+	// The wait for the peer is short, since this host must go on committing if the peer's disk is slow.
 	c.await(args.Term, min(c.group.Detect(), group.BriefTimeout)/2, func() bool {
 		return group.LeftOut(ruleMembers) || !slices.ContainsFunc(voters, func(host raft.ServerID) bool { return lags(host) && c.group.Reachable(host) })
 	})

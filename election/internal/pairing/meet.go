@@ -179,8 +179,8 @@ func (p *Pairing) isSettled(s *pairState) bool {
 	return agreed && bothWays && !hasQuietGroup && !awaitsWholePeer
 }
 
-// callInterval returns the time between calls. It is T/4 where two holders may be waiting to meet. It is at least a
-// second for a peer of an earlier release, and outside the mode available for one that has long been silent.
+// callInterval returns the time between calls. The interval is T/4 where two holders may be waiting to meet, and at
+// least a second for a peer of an earlier release, and outside the mode available for one that has long been silent.
 func (p *Pairing) callInterval(s *pairState) time.Duration {
 	detect := p.host.Cluster.Detect()
 	if (s.earlier && p.silentFor(s) < detect/2) || (pair.ModeOf(s.Ledger.Voter) != pair.Available && p.silentFor(s) > 4*detect) {
@@ -197,6 +197,8 @@ func (p *Pairing) exchange(ctx context.Context) error {
 		return errCannotVote
 	}
 	n := p.host.Cluster
+	// The state and the time are read before the call. The answer proves only that the peer has heard the nonce and the
+	// sight of this moment.
 	before := p.state.Load()
 	peer, _, _ := n.Find(string(p.peer(p.state.Load().Ledger)))
 	sent := n.Now()
@@ -221,6 +223,8 @@ func (p *Pairing) exchange(ctx context.Context) error {
 	})
 	p.writing.Lock()
 	defer p.writing.Unlock()
+	// The peer's ledger is applied before the meeting, so that this host becomes active only with the peer's moves and
+	// takeover on its disk.
 	if err := p.learn(peer.ID, theirs); err != nil {
 		return err
 	}
@@ -289,6 +293,7 @@ func (p *Pairing) answer(ctx context.Context, call pairCall) (pairReport, error)
 	p.writing.Lock()
 	defer p.writing.Unlock()
 	before := p.state.Load()
+	// The ledger of a new pair must exist before the report is learned, and the report be stored before the meeting.
 	if err := errors.Join(p.begin(), p.learn(from, call.Report)); err != nil {
 		p.host.Cluster.Log.Debug("cannot take the votes that the other host reports", zap.Error(err))
 	} else if from == p.peer(before.Ledger) {
@@ -297,6 +302,7 @@ func (p *Pairing) answer(ctx context.Context, call pairCall) (pairReport, error)
 	if s := p.state.Load(); !s.active && (before.theirs.Voter == "" || before.Ledger.Takeover != s.Ledger.Takeover) {
 		p.due.Send()
 	}
+	// The report is made last, so that the caller learns in the same call that this host has yielded or has outbid it.
 	return p.report(from), nil
 }
 
@@ -324,6 +330,7 @@ func (p *Pairing) learn(from raft.ServerID, theirs pairReport) error {
 	if s.Ledger.Voter == "" || from != p.peer(s.Ledger) {
 		return nil
 	}
+	// The marks come first. A host that was restored from a backup must know so before it acts on a vote.
 	p.marks.Learn(from, theirs.Marks)
 	standing := p.standingOf(theirs)
 	p.update(func(s *pairState) {

@@ -23,15 +23,15 @@ import (
 //
 // T is the failure detection timeout.
 
-// Part gives the vote of a group that ends to a peer that is up. The default group ends last, and also gives those of the
-// groups that have ended while the peer was silent. It blocks for a second and 2 T at most.
+// Part gives the vote of a group that ends to a peer that is up. The default group ends last, and also gives those of
+// the groups that have ended while the peer was silent. The call blocks for a second and 2 T at most.
 func (c *Casting) Part(ctx context.Context) {
 	p := c.pairing
 	s, isPair := p.current()
 	if !isPair {
 		return
 	}
-	// A vote that was given to a silent peer would be lost to both hosts. So it stays, but is no longer used: the
+	// A vote that was given to a silent peer would be lost to both hosts. So the vote stays, but is no longer used: the
 	// position that is recorded here must remain the end of the log.
 	if p.silentFor(s) > c.group.Detect() {
 		c.giving.Store(true)
@@ -60,6 +60,8 @@ func (c *Casting) Part(ctx context.Context) {
 // giveAtEnd gives the vote away, and tells the peer. It may block on a hung disk.
 func (c *Casting) giveAtEnd(ctx context.Context) {
 	p := c.pairing
+	// The moves are stored before the exchange, whose report has only what is on the disk. The default group ends last,
+	// so only its report can say that the daemon has parted.
 	err := c.give(func(pair.Vote, raft.ServerID) bool { return true })
 	if err == nil && c.group == p.host.Cluster && !c.reliesOnProbes() {
 		err = p.prepareLastReport()
@@ -132,8 +134,9 @@ func (p *Pairing) FollowHolder(ctx context.Context, mover leaderMover) {
 	}
 }
 
-// handLogOver asks the peer first. It can be healthy in all named groups, and yet be paused or unhealthy in the default
-// group. It would then refuse the log, which would have no leader for 2 T, or hand it straight back.
+// handLogOver asks the peer first. The peer can be healthy in all named groups, and yet be paused or unhealthy in the
+// default group. Such a peer would refuse the log, which would have no leader for 2 T, or would hand the log straight
+// back.
 func (p *Pairing) handLogOver(ctx context.Context, mover leaderMover) error {
 	peer, err := mover.SuccessorNow(ctx, string(p.peer(p.state.Load().Ledger)), lease.Ready)
 	if err != nil {

@@ -17,10 +17,10 @@ import (
 // This file keeps a host's dirty record from being lost in a pair (Rule "carry", model/fence.pml). That record, in the
 // cluster's log, says which services may run on the host, and no other host starts them while it does.
 //
-// The loser of a takeover removes the entries that the winner lacks. If its record is among them, the winner would take
-// it for clean while its service may still run. So it stores the record outside the log, and carries it: it sends it
-// with each report to its peer. A daemon that stops does the same with its last record. Both hosts commit the carried
-// records before they next read the log.
+// The loser of a takeover removes the entries that the winner lacks. If the loser's record is among them, the winner
+// would take the loser for clean while the service may still run there. So the loser stores the record outside the log,
+// and carries it, which means that each report to the peer includes the record. A daemon that stops does the same with
+// its last record. Both hosts commit the carried records before they next read the log.
 
 // keyCarried is the key of the carried record on this host's disk. Earlier releases leave it alone.
 const keyCarried = "vipd/carried-record"
@@ -30,6 +30,9 @@ const keyCarried = "vipd/carried-record"
 const carriedLead = 1 << 20
 
 // loadCarried returns the record that this host carries; the zero value if there is none.
+//
+// An error can only mean that there is no record. The database was verified when it was opened, and [Load] has just
+// read from it, so the read fails only for a missing key. A value is written in one transaction, and so is whole.
 func loadCarried(st *datadir.Store) (r dirty.Record) {
 	text, _ := st.Get([]byte(keyCarried))
 	_ = json.Unmarshal(text, &r) // usually there is none
@@ -88,8 +91,14 @@ func (p *Pairing) CarriedBeyond(logged []dirty.Record) (newer []dirty.Record) {
 	return newer
 }
 
-// AwaitCarried returns an error unless this host knows what its peer carries. The hosts' own votes can elect it before
-// they have met.
+// AwaitCarried returns an error unless this host knows what its peer carries. The two hosts' own votes can elect this
+// host before the hosts have met. Any one of four cases is enough:
+//
+//   - The cluster is no pair, so nothing is carried.
+//   - This host is active: it has met its peer, whose report has the carried record, or has taken over from the peer.
+//   - The peer runs a release without pairs, which carries nothing.
+//   - The peer's last report has the same takeover as this host's ledger, so the loser has stored and sent its record.
+//     Before the first report, this case applies only to a host that knows of no takeover.
 func (p *Pairing) AwaitCarried(ctx context.Context) error {
 	knows := func() bool {
 		s, isPair := p.current()

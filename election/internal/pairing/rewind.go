@@ -115,6 +115,7 @@ func (p *Pairing) RewindGroup(g cluster.Group, st *datadir.Store) error {
 			return err
 		}
 	}
+	// The request is cleared last, so a crash repeats the rewind.
 	p.writing.Lock()
 	defer p.writing.Unlock()
 	next := p.state.Load().Stored
@@ -129,8 +130,9 @@ func canRewind(st *datadir.Store, after uint64) bool {
 	return err == nil && after > 0 && (len(snapshots) == 0 || snapshots[0].Index <= after)
 }
 
-// rewind removes the entries after an index. It also sets Raft's term back to that of the last entry, since a later one
-// would depose a holder on 0.6.0, and forgets the time that this host has served in later terms. It can be repeated.
+// rewind removes the entries after an index. Raft's term goes back to the term of the last entry, since a later term
+// would depose a holder on 0.6.0. The time that this host has served in later terms is forgotten. A rewind can be
+// repeated.
 func rewind(st *datadir.Store, after uint64) error {
 	last, err := st.LastIndex()
 	if err == nil && last > after {

@@ -64,14 +64,14 @@ func (p *Pairing) heldGroups() (names []string) {
 	return names
 }
 
-// isMute reports whether this host takes part in no exchange, so that its peer can take over (Rule "contact"): it can
-// neither vote nor use a vote.
+// isMute reports whether this host takes part in no exchange, so that its peer can take over (Rule "contact"): with a
+// hung disk and no usable casting vote, this host can neither vote nor hold.
 func (p *Pairing) isMute() bool {
 	s := p.state.Load()
 	return p.diskHangs() && len(p.heldGroups()) == 0 && (!s.active || p.keepsNone(s))
 }
 
-// standing returns this host's own.
+// standing returns what this host tells its peer about its service.
 func (p *Pairing) standing(s *pairState) pair.Standing {
 	own := pair.Standing{Holds: p.heldGroups(), Outbid: s.outbid, Unanswered: p.isUnanswered(s), PeerRank: s.standing.Rank, Sight: s.sight}
 	if !s.sight.LastAnswer.IsZero() {
@@ -88,7 +88,7 @@ func (p *Pairing) standing(s *pairState) pair.Standing {
 	return own
 }
 
-// standingOf returns the peer's. That of 0.6.0 follows from its tenures.
+// standingOf returns the peer's standing. 0.6.0 sends none, so its standing is derived from its tenures.
 func (p *Pairing) standingOf(theirs pairReport) (peer pair.Standing) {
 	if theirs.Standing != nil {
 		return *theirs.Standing
@@ -116,9 +116,9 @@ func (p *Pairing) keepsNone(s *pairState) bool {
 	return !slices.ContainsFunc(p.votes(), func(c *Casting) bool { return s.Ledger.Vote(c.group.Info.ID).Keeper == string(c.group.Self) })
 }
 
-// isWhole reports whether this host would have no reason to fence its peer in a split: it can use all votes, is not about
-// to give one away, and has no evidence that a service may run there. The peer cannot tell the last by itself, since its
-// copies of the logs may lag, and are not applied after a start.
+// isWhole reports whether this host would have no reason to fence its peer in a split: this host can use all votes, is
+// not about to give one away, and has no evidence that a service may run on the peer. The peer cannot rule out such
+// evidence by itself, since its copies of the logs may lag, and are not applied after a start.
 func (p *Pairing) isWhole(peer raft.ServerID) bool {
 	isPeer := func(h cluster.Holder) bool { return h.ID == string(peer) }
 	for _, c := range p.votes() {

@@ -64,6 +64,7 @@ func (p *Pairing) hasDiscarded() bool {
 // when the daemon began to seek its proof, from [pair.Status.Contact]. reason is for the history. In the mode
 // available, the votes start no lease in the groups that except names, because the peer still serves those.
 func (p *Pairing) TakeOver(contact int64, reason string, except ...string) error {
+	// The lock precedes the checks, so that no exchange changes the ledger between the checks and the write.
 	p.writing.Lock()
 	defer p.writing.Unlock()
 	n := p.host.Cluster
@@ -96,6 +97,8 @@ func (p *Pairing) TakeOver(contact int64, reason string, except ...string) error
 	if !active {
 		p.deactivate()
 	}
+	// The takeover is on the disk before any vote is used. After a crash, this host would otherwise have entries that
+	// it has committed alone, and no record of where its logs have forked.
 	err := p.takeVotes(s.Ledger, func(s *pairState) {
 		s.active = active
 		s.reason = reason
@@ -104,6 +107,8 @@ func (p *Pairing) TakeOver(contact int64, reason string, except ...string) error
 		return err
 	}
 	p.port.DropAll() // new connections compare the takeovers
+	// A restored host may hold only now that the takeover is stored, which makes the peer give up the entries that this
+	// host lacks.
 	wasRestored := p.marks.KeepRestoredLogs()
 	for _, c := range p.votes() {
 		if wasRestored {
@@ -113,6 +118,7 @@ func (p *Pairing) TakeOver(contact int64, reason string, except ...string) error
 	for _, c := range wanted {
 		c.allowLease()
 	}
+	// The campaign follows the permission for a lease, since a lapsed vote does not elect a host that could hold.
 	p.campaign()
 	p.due.Send()
 	_, m, _ := n.Find(string(p.peer(s.Ledger)))
@@ -222,7 +228,7 @@ func (p *Pairing) passTerms(loser pairReport) {
 func (p *Pairing) deactivate() { p.stopVoting(false) }
 
 // stopVoting stops using the votes, and cuts the leases that rest on them. In the other order, a heartbeat in between
-// could extend a lease again. It writes nothing, and so works while the disk hangs.
+// could extend a lease again. Nothing is written, so the call works while the disk hangs.
 func (p *Pairing) stopVoting(mayResume bool) {
 	p.update(func(s *pairState) {
 		s.suspended = mayResume && (s.active || s.suspended)

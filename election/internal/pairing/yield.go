@@ -40,7 +40,7 @@ const groupsOpenTime = 2 * time.Second
 // yield adopts the winner's ledger, and has the logs rewound that have diverged. The caller must hold p.writing.
 func (p *Pairing) yield(winner pairReport) error {
 	for _, c := range p.votes() {
-		c.noteRelease("the other host has taken over")
+		c.noteRelease("the other host has taken over") // before the cut, while the lease still shows
 	}
 	p.deactivate()
 	// The gates are closed, and the next exchange repeats the yield.
@@ -86,6 +86,8 @@ func (p *Pairing) yield(winner pairReport) error {
 	if next.Discard {
 		p.Suspend()
 	}
+	// One write has the winner's ledger and the pending rewind, so that a crash cannot leave this host with the new
+	// ledger and its diverged logs. The node ends only after that write.
 	err := p.store(next, func(s *pairState) { s.decided = p.host.Cluster.Now() })
 	if err == nil && next.Discard {
 		p.rewinding.Send()
@@ -160,6 +162,8 @@ func (c *Casting) reportSplit(ctx context.Context) error {
 	if !due || c.group.Leader() == "" || c.group.Host.Restore().Discards() || p.state.Load().Discard {
 		return nil
 	}
+	// The split stays on the disk until the leader has committed it. The call is outside the lock, which the exchanges
+	// need.
 	if apiSplit.CallLeader(ctx, c.peers, split) != nil {
 		return nil // the next round tries again
 	}
