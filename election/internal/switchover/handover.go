@@ -19,9 +19,8 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// Mover performs switchovers: it moves the lease from the leader to another
-// member. Its methods run on the leader, except that Move and Preempt run on
-// any member, and answerReady and [Mover.Chosen] on the successor.
+// Mover performs switchovers, which move the lease from the leader to another member. The methods run on the leader,
+// except that Move and Preempt run on any member, and answerReady and [Mover.Chosen] on the successor.
 type Mover struct {
 	group      *group.Group
 	replicator *group.Replicator
@@ -80,8 +79,8 @@ type Moved struct {
 	HookErr string `json:"hook_error,omitempty"` // error of the script that stops the service
 }
 
-// Prepare makes the successor test its disk and warm up the service before this
-// member stops it, and waits for that.
+// Prepare makes the successor test its disk and warm up the service before this member stops the service, and waits for
+// the successor's answer.
 func (v *Mover) Prepare(ctx context.Context, to cluster.Member) error {
 	err := PrepareCall.Call(ctx, v.peers, to.Address, rpc.None{})
 	if err == nil {
@@ -128,9 +127,10 @@ func (v *Mover) SendConnections(ctx context.Context, to cluster.Member, connecti
 	return nil
 }
 
-// Intend records the reason and the initiator of the coming switchover, without affecting the lease. It blocks for one
-// commit, which also shows that a quorum can write, as the successor's election needs. Without that proof it fails, since
-// nobody would hold. If only this member's own disk is full or hangs, it logs that and lets the switchover proceed.
+// Intend records the reason and the initiator of the coming switchover, without affecting the lease. The call blocks
+// for one commit, which also shows that a quorum can write, as the successor's election needs. Without that proof the
+// call fails, since nobody would hold. If only this member's own disk is full or hangs, the error is logged and the
+// switchover proceeds.
 func (v *Mover) Intend(reason string, cause cluster.Cause) error {
 	reason = cluster.Brief(diag.WithoutHints(reason)) // a hint would be stale in the history
 	err := v.replicator.CommitUnlessHung(cluster.Command{Intent: &cluster.Intent{Term: v.group.Raft.CurrentTerm(), Reason: reason, Cause: cause}})
@@ -147,15 +147,13 @@ func (v *Mover) Intend(reason string, cause cluster.Cause) error {
 var errLogStalled = hint.New("too few members can write to their disks to elect a successor, so the holder stays",
 	"`vipd status` shows whose disk hangs")
 
-// HandOver permanently gives up the lease of term, closes the gate, and only
-// then tells the successor to take over. A term of 0 means the current one. If
-// the term has changed, it fails without giving anything up.
+// HandOver permanently gives up the lease of term, closes the gate, and only then tells the successor to take over. A
+// term of 0 means the current one. If the term has changed, the call fails without giving anything up.
 //
-// It blocks until another member is the leader. It fails if Raft cannot
-// transfer the leadership or nobody takes over within 2 T plus the time for the
-// writes; this member then stops sending heartbeats, which forces an election. Either way, this member
-// no longer holds the lease of that term. It also fails as soon as this member
-// leads a later one, in which the caller must serve again.
+// The call blocks until another member is the leader, and fails if Raft cannot transfer the leadership or nobody takes
+// over within 2 T plus the time for the writes; this member then stops sending heartbeats, which forces an election.
+// Either way, this member no longer holds the lease of that term. The call also fails as soon as this member leads a
+// later term, in which the caller must serve again.
 func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) error {
 	switch now := v.group.Raft.CurrentTerm(); {
 	case term == 0:
@@ -163,6 +161,8 @@ func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) er
 	case term != now:
 		return fmt.Errorf("hand over to %s: the lease was of term %d, and this is term %d", to.Name, term, now)
 	}
+	// The gate closes before the successor is told. The successor's election does not wait for the voters' promises, so
+	// its gate may open at once (Rule "abdication").
 	v.group.StepDown(term, "switchover to "+to.Name)
 	defer v.group.Guard.SuspendElectionTimeout()() // Raft would give the transfer up after T
 	failed := v.replicator.Outcome(v.group.Raft.LeadershipTransferToServer(raft.ServerID(to.ID), raft.ServerAddress(to.Address)))
@@ -170,6 +170,7 @@ func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) er
 	defer cancel(nil)
 	go func() { cancel(v.awaitTimeout(ctx, raft.ServerID(to.ID), term)) }()
 	for {
+		// The channel is taken before the state is read, so that no change in between is missed.
 		changed := v.group.Changed.Next()
 		if leader := v.group.Leader(); leader != v.group.Self && leader != "" {
 			return nil
@@ -182,6 +183,7 @@ func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) er
 			if err != nil {
 				return fmt.Errorf("hand over to %s: %w", to.Name, err)
 			}
+			// Raft reports success once this member has left its term, which may be before the successor is elected.
 			failed = nil
 		case <-changed:
 		case <-ctx.Done():
@@ -194,9 +196,9 @@ func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) er
 // both hosts, and the term and the vote on the successor and on a voter.
 const handOverWrites = 6
 
-// awaitTimeout returns when a switchover to a member that has begun now has taken too long, or ctx is done. Its 2 T start
-// again for as long as the writes may take at the speed of the slower of the two disks, and this leader of term goes on
-// sending. That speed is looked at again and again, since a write that is under way may be the first slow one.
+// awaitTimeout returns when a switchover to a member that has begun now has taken too long, or ctx is done. The 2 T
+// start again for as long as the writes may take at the speed of the slower of the two disks, and this leader of term
+// goes on sending. The speed is read in each round, since a write that is under way may be the first slow one.
 func (v *Mover) awaitTimeout(ctx context.Context, to raft.ServerID, term uint64) error {
 	detect := v.group.Detect()
 	began := time.Now()
@@ -220,6 +222,7 @@ func (v *Mover) awaitTimeout(ctx context.Context, to raft.ServerID, term uint64)
 func (v *Mover) Move(ctx context.Context, m Move) (Moved, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	// The term is read before the call, so that an election during the call is noticed.
 	term := v.group.View.Term()
 	go func() {
 		if v.group.Changed.Until(ctx, func() bool { return v.group.View.Term() != term }) {

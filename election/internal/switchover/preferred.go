@@ -12,8 +12,8 @@ import (
 )
 
 // AwaitPreferred waits, on a leader that has started cold and has no lease, while a member that is still starting has a
-// higher priority than those that are ready. One that runs at the election is out of quarantine 1.2 T later, which ends
-// the wait. It returns the best successor, or nothing if the priorities call for none.
+// higher priority than those that are ready. A member that runs at the election is out of quarantine 1.2 T later, which
+// ends the wait. The result is the best successor, or nothing if the priorities call for none.
 func (v *Mover) AwaitPreferred(ctx context.Context) (best cluster.Member) {
 	limit := v.group.Protocol.Bound() * 6 / 5
 	if led := v.group.Protocol.LedSince(); led != 0 {
@@ -21,6 +21,8 @@ func (v *Mover) AwaitPreferred(ctx context.Context) (best cluster.Member) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+	// The priorities are in the log, which no member has applied after a cold start. So AwaitState precedes the
+	// comparison, and is the last condition because it may need a commit.
 	if _, until := v.group.Protocol.Current(); until != 0 || limit <= 0 || !v.group.StartedCold() || v.replicator.AwaitState(ctx) != nil {
 		return best
 	}
@@ -35,8 +37,8 @@ func (v *Mover) AwaitPreferred(ctx context.Context) (best cluster.Member) {
 	return best
 }
 
-// preferredSuccessor returns the result of [Mover.AwaitPreferred], if that member can still take over. It is asked for
-// by name, since a search for the best would pass it over for an entry that it has yet to receive.
+// preferredSuccessor returns the result of [Mover.AwaitPreferred], if that member can still take over. The member is
+// asked for by name, since a search for the best would pass it over for an entry that it has yet to receive.
 func (v *Mover) preferredSuccessor(ctx context.Context) (_ cluster.Member, found bool) {
 	preferred := v.AwaitPreferred(ctx)
 	if preferred.ID == "" {

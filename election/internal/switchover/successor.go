@@ -30,11 +30,10 @@ const (
 // [lease.Unwell] and there is no such member, an unhealthy but eligible one
 // will do. Only the leader can choose a successor.
 //
-// It fails if no member can take over, or target cannot. Before that it retries
-// for 1.2 T, but at most one second; target has up to five to answer.
-// On slow links it is at least the time to ask each member once.
-// If least is [lease.Ready], a healthy leader goes on waiting for a member that has just started: until its
-// quarantine is over and it has the log, at most 1.2 T or 12 s, whichever is longer.
+// The call fails if no member can take over, or target cannot. Before failing, it retries for 1.2 T, but at most one
+// second; target has up to five to answer. On slow links the limit is at least the time to ask each member once. If
+// least is [lease.Ready], a healthy leader goes on waiting for a member that has just started: until its quarantine is
+// over and it has the log, at most 1.2 T or 12 s, whichever is longer.
 func (v *Mover) Successor(ctx context.Context, target string, least lease.Fitness) (cluster.Member, error) {
 	if target == "" {
 		if m, found := v.preferredSuccessor(ctx); found {
@@ -50,7 +49,7 @@ func (v *Mover) Successor(ctx context.Context, target string, least lease.Fitnes
 	}
 }
 
-// searchTimeout limits the time for answers. It is longer for a named target, since no other member will do.
+// searchTimeout limits the time for answers. The limit is longer for a named target, since no other member will do.
 func searchTimeout(target string) time.Duration {
 	if target != "" {
 		return namedTimeout
@@ -64,6 +63,7 @@ func (v *Mover) searchBriefly(ctx context.Context, target string, least lease.Fi
 	defer cancel()
 	began := v.group.Now()
 	if target == "" {
+		// This wait precedes the search, which takes the first member that has the whole log.
 		v.awaitBest(ctx, least)
 	}
 	settle := began.Add(v.group.Detect() / 4)
@@ -72,6 +72,7 @@ func (v *Mover) searchBriefly(ctx context.Context, target string, least lease.Fi
 	var earlier error
 	for n := 0; ; n++ {
 		m, err := v.SuccessorNow(ctx, target, lease.Ready)
+		// An unhealthy member is the second choice, and is not tried while a healthy one may only be lagging.
 		if err != nil && least == lease.Unwell && !expectsHealthy() {
 			m, err = v.SuccessorNow(ctx, target, lease.Unwell)
 		}
@@ -85,9 +86,9 @@ func (v *Mover) searchBriefly(ctx context.Context, target string, least lease.Fi
 	}
 }
 
-// expectsSuccessor reports whether target, or any voter if that is empty, needs only time to become a successor. It asks
-// them, since the record of a member that has just started is outdated. An unhealthy leader does not wait: it must be
-// free to hand over to any member.
+// expectsSuccessor reports whether target, or any voter if that is empty, needs only time to become a successor. It
+// asks them, since the record of a member that has just started is outdated. An unhealthy leader does not wait, because
+// it must be free to hand over to any member.
 func (v *Mover) expectsSuccessor(ctx context.Context, target string) bool {
 	names := []raft.ServerID{raft.ServerID(target)}
 	if target == "" {
@@ -180,6 +181,7 @@ func (v *Mover) SuccessorNow(ctx context.Context, target string, least lease.Fit
 	for _, id := range ids {
 		s, m, ok := v.group.Find(string(id))
 		m = m.Beside(me)
+		// The checks that need no call come first. The records may be stale, so the member itself has the last word.
 		if !ok || !Suffices(m, least) || !v.canSucceed(s) {
 			continue
 		}
@@ -232,12 +234,10 @@ func (v *Mover) namedSuccessor(ctx context.Context, name string, least lease.Fit
 // record. The leader asks before giving up the lease, because m's last report
 // may be stale.
 //
-// A leader without a lease, such as an elected witness, has nothing to lose. It
-// treats only an explicit refusal as a failure: on a slow network every request
-// might time out, and there would never be a holder. If such a leader is
-// eligible but unhealthy, it waits T instead of T/4 for the response. Otherwise
-// two unhealthy members with stale records of each other would pass the
-// leadership back and forth.
+// A leader without a lease, such as an elected witness, has nothing to lose. Such a leader treats only an explicit
+// refusal as a failure: on a slow network every request might time out, and there would never be a holder. If such a
+// leader is eligible but unhealthy, it waits T instead of T/4 for the response. Otherwise two unhealthy members with
+// stale records of each other would pass the leadership back and forth.
 func (v *Mover) Ready(ctx context.Context, m cluster.Member, least lease.Fitness) (cluster.Member, error) {
 	if v.orders.Halt() != nil { // m may not have applied that yet
 		return m, NoSuccessor(m.Name, diag.HaltReason, "run `vipd service start`")
@@ -268,9 +268,8 @@ func (v *Mover) Ready(ctx context.Context, m cluster.Member, least lease.Fitness
 	return now, nil
 }
 
-// answerReady answers the leader's readiness check before a switchover. If this
-// member is unhealthy and is told to take over anyway, it knows that there was
-// no better one.
+// answerReady answers the leader's readiness check before a switchover. An unhealthy member that is told to take over
+// anyway knows that there was no better successor.
 func (v *Mover) answerReady(context.Context, rpc.None) (cluster.Member, error) {
 	me := v.reporter.Reported()
 	me.Checks = nil
@@ -278,6 +277,7 @@ func (v *Mover) answerReady(context.Context, rpc.None) (cluster.Member, error) {
 	if !me.Healthy {
 		unhealthyTerm = v.group.Raft.CurrentTerm()
 	}
+	// The term is stored before the answer leaves, because the request to take over may follow at once.
 	v.unhealthyTerm.Store(unhealthyTerm)
 	return me, v.group.Protocol.MayObey()
 }
