@@ -15,8 +15,8 @@ import (
 // Silence proves nothing about a member, which may be partitioned and still run its service. The answers serve to
 // refuse an action that would cost the quorum, such as fencing a voter that is needed, and to inform operators.
 
-// Reachable reports whether a peer has acknowledged a request sent within the last T. On a follower, that soon holds
-// only for the member itself.
+// Reachable reports whether a peer has acknowledged a request sent within the last T. A follower sends no requests, and
+// so soon reaches only itself.
 func (g *Group) Reachable(id raft.ServerID) bool {
 	return id == g.Self || g.Now().Sub(g.Protocol.LastAcked(id)) < g.Detect()
 }
@@ -85,8 +85,8 @@ func (g *Group) HasLostQuorum() bool {
 }
 
 // HasQuorumWithout reports whether this leader would keep its quorum if those members were switched off. Unlike a
-// removal, that does not lower the quorum. Switching off members that are unreachable already costs nothing, and so is
-// always allowed.
+// removal, switching a member off does not lower the quorum. Switching off members that are unreachable already costs
+// nothing, and so is always allowed.
 func (g *Group) HasQuorumWithout(gone []string) bool {
 	q := g.QuorumWithout("")
 	lost := 0

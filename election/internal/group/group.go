@@ -78,6 +78,7 @@ func (g *Group) Leading() bool {
 // Raft still regards the member as the leader. Unless the caller hands the leadership over, the member stops sending
 // heartbeats after 2 T, which forces an election.
 func (g *Group) StepDown(term uint64, reason string) {
+	// After the abdication, Leading always reports false.
 	wasLeading := g.Leading()
 	g.Protocol.Abdicate(term)
 	if wasLeading {

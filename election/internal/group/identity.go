@@ -10,9 +10,9 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// This file shares the host's stored identity among its groups. Besides the member ID, that has the facts that must
-// survive a crash before the host acts on them, such as which logs it has begun and which VIPs it was granted. So a
-// change is visible only after it is on the disk.
+// This file shares the host's stored identity among its groups. Besides the member ID, the identity has the facts that
+// must survive a crash before the host acts on them, such as which logs the host has begun and which VIPs it was
+// granted. So a change is visible only after it is on the disk.
 
 // Identity is this host's identity, persisted on disk and cached in memory. It is safe for concurrent use.
 type Identity struct {
@@ -33,8 +33,8 @@ func (o *Identity) Get() datadir.Identity {
 // ruleOneLog names the rule that a mutation test disables to let a host begin a group's log again.
 const ruleOneLog = "one log"
 
-// HasBegun reports whether this host has initialized its log of a group. It must never do so again, because it would
-// forget its votes (Rule "one log").
+// HasBegun reports whether this host has initialized its log of a group. The host must never initialize that log again,
+// because the host would forget its votes (Rule "one log").
 func (o *Identity) HasBegun(g cluster.Group) bool {
 	return !LeftOut(ruleOneLog) && slices.ContainsFunc(o.Get().Begun, func(b cluster.Group) bool { return b.ID == g.ID })
 }

@@ -25,6 +25,7 @@ type changeGuard struct {
 
 // StoreLogs writes entries to the log.
 func (g changeGuard) StoreLogs(logs []*raft.Log) error {
+	// Leadership is read before the write, since a leader whose write has failed may step down at once.
 	own := slices.ContainsFunc(logs, func(l *raft.Log) bool { return l.Type == raft.LogConfiguration && g.view.Leading(l.Term) })
 	err := g.Store.StoreLogs(logs)
 	if err != nil && own {
@@ -50,6 +51,7 @@ func (g overwriteGuard) DeleteRange(from, to uint64) error {
 			m.Changed.Send()
 		}
 	}
+	// The deletion comes last, because the check above needs the old end of the log.
 	return g.LogStore.DeleteRange(from, to)
 }
 

@@ -71,6 +71,7 @@ func (r *Replicator) Commit(ctx context.Context, c cluster.Command) error {
 func (r *Replicator) CommitUnlessHung(c cluster.Command) error {
 	term := r.group.Raft.CurrentTerm()
 	done := make(chan error, 1)
+	// Nothing interrupts a commit that waits for the disk, so the commit runs beside the check for a hung write.
 	r.late.Go(func() { done <- r.Commit(context.Background(), c) })
 	poll := time.NewTicker(hangPoll)
 	defer poll.Stop()
@@ -89,6 +90,8 @@ func (r *Replicator) CommitUnlessHung(c cluster.Command) error {
 // Barrier is a Raft barrier: it blocks until all of this leader's entries,
 // including its configuration, are committed and applied locally.
 func (r *Replicator) Barrier(ctx context.Context) error {
+	// The term is read before the barrier. Read afterwards, it could be a later term, for which the barrier says
+	// nothing.
 	term := r.group.Raft.CurrentTerm()
 	err := r.AwaitFuture(ctx, r.group.Raft.Barrier(CommitTimeout))
 	if err == nil {
@@ -97,8 +100,8 @@ func (r *Replicator) Barrier(ctx context.Context) error {
 	return err
 }
 
-// AwaitState blocks until this leader has applied the entries of earlier terms. Before that, its state is
-// stale, and empty after a restart. It needs a commit at most once in a term.
+// AwaitState blocks until this leader has applied the entries of earlier terms. Until then, the leader's state is
+// stale, and empty after a restart. The call needs a commit at most once in a term.
 func (r *Replicator) AwaitState(ctx context.Context) error {
 	if r.HasState() {
 		return nil
@@ -133,6 +136,7 @@ func (r *Replicator) Outcome(f raft.Future) <-chan error { return outcome(f, r.e
 // End wakes all callers that are still waiting for Raft. Call it after Raft has
 // shut down.
 func (r *Replicator) End() {
+	// The late commits wait for futures that Raft has abandoned, and return only once the channel is closed.
 	close(r.ended)
 	r.late.Wait()
 }

@@ -26,9 +26,8 @@ var (
 	apiUnstopped = rpc.Command[cluster.Holder]{Path: "/unstopped", Scope: rpc.PerGroup, Leader: true}
 )
 
-// History maintains the history of holders. Its exported methods and
-// [History.Record] add to the history, and run on the leader that has the
-// lease. Changes and the remaining methods read it on any host.
+// History maintains the history of holders. [History.Record], [History.Claim], [History.Fenced] and [History.Released]
+// add to the history, and run on the leader. The other methods run on any host.
 type History struct {
 	group      *group.Group
 	replicator *group.Replicator
@@ -64,9 +63,8 @@ func (h *History) Route(r *rpc.Router) { apiUnstopped.Handle(r, h.recordUnstoppe
 // LogChangesAfter keeps the changes up to a term out of the log messages and the counts. Call it when Raft starts.
 func (h *History) LogChangesAfter(term uint64) { h.logged = term }
 
-// TakeoverReason explains, from local knowledge, why this host became the holder in
-// term after the change last. A reason that the previous holder recorded takes
-// precedence.
+// takeoverReason explains, from local knowledge, why this host became the holder in term after the change last. A
+// reason that the previous holder recorded takes precedence.
 func (h *History) takeoverReason(last cluster.Change, term uint64) (code, reason string) {
 	heard := h.group.Protocol.HeardIn(last.Term)
 	previous, _, known := h.group.Find(last.To)
@@ -108,6 +106,8 @@ type Claim struct {
 
 // Record records this member as the holder of term.
 func (h *History) Record(ctx context.Context, term uint64) error {
+	// The barrier comes first. A new leader may not have applied the last change of holder, which the new entry
+	// describes and must not repeat.
 	if err := h.replicator.Barrier(ctx); err != nil {
 		return err // this member is no longer the leader
 	}
@@ -154,19 +154,20 @@ func (h *History) markRestart(c *cluster.Change, last cluster.Change) {
 	}
 }
 
-// Claim records this member as the holder of its lease's term, and returns the
-// members that it must fence before binding the VIPs. If a holder calls Claim
-// before binding, all later holders know of it, whatever happens to it. Claim
-// blocks for two commits.
+// Claim records this member as the holder of its lease's term, and returns the members that it must fence before
+// binding the VIPs. If a holder calls Claim before binding, all later holders know of that holder, even if it crashes
+// at once. Claim blocks for two commits.
 func (h *History) Claim(ctx context.Context) (Claim, error) {
 	term, until := h.group.Protocol.Current()
 	if until == 0 {
 		return Claim{}, cluster.ErrNoLeader
 	}
+	// The record precedes the read. Applying the record is what adds the previous holder to the unfenced hosts.
 	if err := h.Record(ctx, term); err != nil {
 		return Claim{}, fmt.Errorf("claim the VIPs: %w", err)
 	}
 	st := h.group.Machine.State()
+	// Another holder has been recorded since, so the list belongs to that holder's term.
 	if st.History.Last().Term != term {
 		return Claim{}, fmt.Errorf("claim the VIPs: %w", cluster.ErrNoLeader)
 	}
@@ -206,14 +207,14 @@ func (h *History) Fenced(ctx context.Context, m cluster.Member, term uint64) err
 	return nil
 }
 
-// Released records that this holder has stopped the service and unbound the
-// VIPs that it held in term. Without that record, the next holder fences this
-// host. It blocks for one commit, or two after a regained lease, at most a
-// second each. It does nothing if fencing has been disabled throughout the term.
+// Released records that this holder has stopped the service and unbound the VIPs that it held in term. Without that
+// record, the next holder fences this host. The call blocks for one commit, or two after a regained lease, at most a
+// second each. Nothing is written if fencing has been disabled throughout the term.
 func (h *History) Released(term uint64) error {
 	if !h.group.Settings.Load().Fences && h.group.Machine.State().Holder == nil && h.releases.revoked.Load() != term {
 		return nil
 	}
+	// A release refers to the holder of its term, so that holder must be in the history first.
 	if h.group.Machine.State().History.Last().Term < term { // a lease that was regained is recorded in the background
 		ctx, cancel := context.WithTimeout(context.Background(), group.BriefTimeout)
 		defer cancel()

@@ -17,10 +17,10 @@ type releases struct {
 
 var errTermReleased = errors.New("this host has released the VIPs in this term, and holds again after an election")
 
-// holdAgain makes sure that the next holder fences this member although it may have released term. No command
-// that all releases of vipd know takes a release back, so the member gives up the term. The only voter can't be
-// elected again; it enters itself among the hosts to fence. So does a holder that enables fencing during its term,
-// whose switchover would otherwise count as a clean release.
+// holdAgain makes sure that the next holder fences this member, which may have released term. No command that all
+// releases of vipd know takes a release back, so the member gives up the term. The only voter cannot be elected again,
+// and enters itself among the hosts to fence instead. So does a holder that enables fencing during its term, whose
+// switchover would otherwise count as a clean release.
 func (h *History) holdAgain(ctx context.Context, term uint64) error {
 	released := h.releases.attempted.Load() == term
 	if st := h.group.Machine.State(); !released && (st.Holder != nil || slices.Contains(st.Unfenced, *h.own())) {
@@ -30,12 +30,15 @@ func (h *History) holdAgain(ctx context.Context, term uint64) error {
 		h.group.StepDown(term, "this host has released the VIPs in this term")
 		return errTermReleased
 	}
+	// The term is noted first, since a commit that fails may still take effect. The release must then undo the entry.
 	h.releases.revoked.Store(term)
 	return h.replicator.Commit(ctx, cluster.Command{Unstopped: h.own()})
 }
 
 // commitRelease records the release of term, and undoes the entry of [History.holdAgain].
 func (h *History) commitRelease(term uint64) error {
+	// The attempt is noted first, since a commit that fails may still take effect. If this member then held again in
+	// term, its successor would take the service for stopped.
 	h.releases.attempted.Store(term)
 	if h.releases.revoked.Load() == term {
 		if err := h.replicator.CommitUnlessHung(cluster.Command{Fenced: h.own(), Term: term}); err != nil {
