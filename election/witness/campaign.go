@@ -10,13 +10,13 @@ import (
 // the witness alone and then fails, the surviving host's log is behind, and Raft forbids the witness to vote for it.
 // The witness has the entries, but no process that could send them.
 //
-// So the surviving host plays both parts. It elects the witness by Raft's ordinary rules, and delivers the witness's
-// requests to itself. Afterwards its log is complete, and it wins the next election.
+// So the surviving host plays both parts. The host elects the witness by Raft's ordinary rules, and delivers the
+// witness's requests to itself. Afterwards the host's log is complete, and the host wins the next election.
 
 // campaign makes the witness campaign, and lead just long enough to send this host the entries that it lacks. args is
-// this host's own pre-vote request. The two must form a quorum, because this host may lack the entry that demoted it.
-// All voting rules still apply to this host, and a promise in the object must have expired as for any other candidate.
-// The witness never holds a lease (Rule "stored vote").
+// this host's own pre-vote request. The witness and this host must form a quorum, because this host may lack the entry
+// that demoted the witness. All voting rules still apply to this host, and a promise in the object must have expired as
+// for any other candidate. The witness never holds a lease (Rule "stored vote").
 func (v *Voter) campaign(args *raft.RequestPreVoteRequest) {
 	// The cut below would end a lease that rests on the witness.
 	if _, lease := v.Protocol.Current(); lease != 0 {
@@ -25,6 +25,8 @@ func (v *Voter) campaign(args *raft.RequestPreVoteRequest) {
 	v.Protocol.Stored.Cut() // so that the write withdraws any promise to this host
 	var o object
 	campaigns := false
+	// Like any candidate, the witness stores its term and its own vote before it asks for another vote. Otherwise the
+	// other host could get the witness's vote in the same term.
 	if _, err := v.change(0, func(next *object) bool {
 		campaigns = v.mayTakeVote(next) && next.isQuorum(v.ID, v.Self) && next.ahead(args.LastLogIndex, args.LastLogTerm)
 		if campaigns {
@@ -44,8 +46,8 @@ func (v *Voter) campaign(args *raft.RequestPreVoteRequest) {
 	}
 }
 
-// replicateToSelf replicates the witness's log to this host while the witness is the leader. Like any leader, it starts
-// at the last entry and goes back until the logs match. It commits nothing; this host does when it leads.
+// replicateToSelf replicates the witness's log to this host while the witness is the leader. Like any leader, the
+// witness starts at the last entry and goes back until the logs match. Nothing is committed until this host leads.
 func (v *Voter) replicateToSelf(o *object) {
 	h := v.header()
 	for next, _ := o.last(); ; {

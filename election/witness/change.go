@@ -12,13 +12,13 @@ import (
 )
 
 // This file reads and writes the witness's object, which has the whole state of a Raft voter. Several hosts change it,
-// and the store offers no lock. So each write names the version from which it was computed, and the store rejects it if
-// that is no longer the latest (Rule "condition"). After a rejection the change is computed again.
+// and the store offers no lock. So each write names the version from which it was computed, and the store rejects the
+// write if that version is no longer the latest (Rule "condition"). After a rejection the change is computed again.
 //
-// A write may also promise the witness's vote to this host, which lets its lease rest on the witness. It does so if
-// this host is degraded, which means that the other hosts do not answer it. Two times matter for that promise. The
-// writer counts it from before the write is sent, and a rival counts its wait from after its read has returned. So the
-// delays of the store can only make the promise safer.
+// A write may also promise the witness's vote to this host, which lets the host's lease rest on the witness. A write
+// makes that promise if this host is degraded, which means that the other hosts do not answer. Two times matter for the
+// promise. The writer counts the promise from before the write is sent, and a rival counts its wait from after its read
+// has returned. So the delays of the store can only make the promise safer.
 //
 // One goroutine performs all requests, so this host's writes never race each other.
 
@@ -85,6 +85,7 @@ func (v *Voter) work(ctx context.Context) {
 			case <-ctx.Done():
 			}
 		}
+		// The queue is emptied after the pause, so that the changes which have arrived meanwhile share this write.
 		for more := true; more; {
 			select {
 			case c := <-v.changes:
@@ -139,11 +140,14 @@ func (v *Voter) swap(ctx context.Context, is store.Version, next *object) (writt
 	if w.promised != 0 {
 		next.Promised = v.Self
 	}
+	// The count lets a reader tell an object that was rolled back from a new version.
 	next.Count++
 	sealed, err := next.seal(v.ID, v.Key)
 	if err != nil {
 		return w, err
 	}
+	// The promise counts from before the write is sent. A rival sees this version later, and so waits until after the
+	// lease has ended.
 	w.sent = v.Now()
 	version, err := v.Register.Swap(ctx, is, sealed)
 	now := v.Now()
@@ -159,9 +163,8 @@ func (v *Voter) swap(ctx context.Context, is store.Version, next *object) (writt
 	return w, nil
 }
 
-// newest returns the cached object, or reads it if the cache is too old for any
-// of the changes. Once the object was rolled back it fails permanently, because
-// nothing that it has said since can be trusted.
+// newest returns the cached object, or reads it if the cache is too old for any of the changes. Once the object was
+// rolled back the call fails permanently, because the witness may have forgotten a vote or a promise.
 func (v *Voter) newest(ctx context.Context, waiting []*change) (seen, error) {
 	if v.isRolledBack() {
 		return seen{}, errRolledBack
@@ -178,6 +181,8 @@ func (v *Voter) newest(ctx context.Context, waiting []*change) (seen, error) {
 // recordRead records the result of a read that was sent at sent. A version counts as
 // observed from the moment its read completes (Rule "stored vote").
 func (v *Voter) recordRead(sent lease.Instant, content []byte, version store.Version, err error) (seen, error) {
+	// The clock is read after the response. The version was written before then, so a wait from this time outlasts the
+	// writer's lease.
 	now := v.Now()
 	var o *object
 	if err == nil {
@@ -202,7 +207,7 @@ func (v *Voter) recordRead(sent lease.Instant, content []byte, version store.Ver
 	if err != nil || unchanged {
 		return v.seen, err
 	}
-	// Any new version restarts the wait, even if it has the same promise: the leader has renewed it.
+	// Any new version restarts the wait, even with the same promise: the leader has renewed that promise.
 	since := now
 	if leftOut(ruleVersion) && v.seen.object != nil && v.seen.Promised == o.Promised {
 		since = v.seen.since

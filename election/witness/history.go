@@ -13,8 +13,8 @@ import (
 //
 // Raft takes two entries with the same index and term for the same entry. But hosts that were restored from backups can
 // use a term again of which the witness has other entries, and the witness would then acknowledge entries that it
-// lacks. So a leader compares checksums of the two logs until it has written to the witness's, and empties that if they
-// contradict each other.
+// lacks. So a leader compares checksums of the two logs until it has written to the witness's log, and empties the
+// witness's log if the two contradict each other.
 
 // keptChecksums is how many of a snapshot's last entries can still be compared.
 const keptChecksums = 8

@@ -15,8 +15,8 @@ import (
 // for. T is the failure detection timeout.
 //
 // In normal mode the other hosts acknowledge the leader, and the object is hardly touched. In degraded mode they do
-// not. The leader then rewrites the object regularly, and each write promises it the witness's vote. It must change to
-// that mode early enough for the first write to complete before its lease ends.
+// not. The leader then rewrites the object regularly, and each write promises it the witness's vote. The leader must
+// change to that mode early enough for the first write to complete before its lease ends.
 //
 // The timing here affects only availability and cost. Safety needs one order: [lease.Stored.Cut] takes the promise out
 // of the lease before a write withdraws it.
@@ -51,9 +51,8 @@ func (v *Voter) maintain(ctx context.Context) {
 	}
 }
 
-// step does what is due and returns the delay until the next step. Raft may
-// enter a later term at any time, so it rechecks that the term is one that this
-// host leads: the witness's promise counts for the leader of a term (Rule
+// step does what is due and returns the delay until the next step. Raft may enter a later term at any time, so the term
+// is read before and after the check for leadership: the witness's promise counts for the leader of a term (Rule
 // "stored promise").
 func (k *keeper) step() time.Duration {
 	for {
@@ -139,6 +138,8 @@ func (k *keeper) degrade() {
 // enterNormalMode returns to normal mode and then withdraws the promise.
 func (k *keeper) enterNormalMode(why string) {
 	k.Log.Debug("the lease no longer depends on the witness", zap.String("reason", why))
+	// A rival may take the vote as soon as the promise is withdrawn, so the lease must have stopped resting on the
+	// promise by then (Rule "cut").
 	k.Protocol.Stored.Cut()
 	k.running.Go(func() { _ = k.withdraw() }) // the next step retries
 }
@@ -174,10 +175,9 @@ func (k *keeper) renew(term uint64) error {
 	}
 }
 
-// follow withdraws an obsolete promise to this host. It also reads the object
-// before the leader counts as failed, because the wait for another member's
-// promise to expire starts with that read. It returns the delay until the next
-// step.
+// follow withdraws an obsolete promise to this host. A follower also reads the object before the leader counts as
+// failed, because the wait for another member's promise to expire starts with that read. The result is the delay until
+// the next step.
 func (k *keeper) follow() time.Duration {
 	now := k.Now()
 	// A lease can outlast the leadership, as after `vipd restart`, and a candidate needs the promise that came with the

@@ -27,7 +27,7 @@ import (
 //
 //   - Only such a write is credited to the lease, never a response that this host has made up from its cache
 //     (Rule "stored promise").
-//   - The object has no clock, so a rival times the promise itself. It takes the vote only after it has seen the same
+//   - The object has no clock, so a rival times the promise itself, and takes the vote only after seeing the same
 //     version for 0.95 T' (Rule "stored vote"). T' is [lease.StoredDetect], a longer form of the failure detection
 //     timeout T.
 
@@ -139,6 +139,8 @@ func (v *Voter) last() seen {
 // the store. Such a response implies no promise.
 func (v *Voter) AppendEntries(args *raft.AppendEntriesRequest) (resp raft.AppendEntriesResponse, err error) {
 	resp = raft.AppendEntriesResponse{RPCHeader: v.header(), Term: args.Term}
+	// The vote's promise is credited before the answer from the cache below, so that a new leader has its lease with
+	// its first heartbeat.
 	v.creditVote(args.Term)
 	if len(args.Entries) == 0 {
 		if err := v.checkReachable(); err != nil {
@@ -153,6 +155,8 @@ func (v *Voter) AppendEntries(args *raft.AppendEntriesRequest) (resp raft.Append
 	w, err := v.change(0, func(o *object) bool {
 		// The request may have waited in the queue. If this host has left its term meanwhile, it must not write.
 		resp.Term = max(args.Term, o.Term, v.Raft.Term())
+		// The logs are compared before the match below, which goes by index and term alone and so cannot tell two
+		// histories apart.
 		refuted := resp.Term == args.Term && (o.isRefutedByCall(args) || v.hasDiverged(o, args.Term))
 		if refuted {
 			o.adoptTerm(args.Term)
@@ -172,6 +176,7 @@ func (v *Voter) AppendEntries(args *raft.AppendEntriesRequest) (resp raft.Append
 		o.compact(min(args.LeaderCommitIndex, args.PrevLogEntry+uint64(len(args.Entries))))
 		return true
 	})
+	// The lease and the comparison count only now that the store has confirmed the write.
 	if err == nil && resp.Success {
 		v.creditWrite(args.Term, w)
 		if len(args.Entries) > 0 {
@@ -223,6 +228,8 @@ func (v *Voter) RequestPreVote(args *raft.RequestPreVoteRequest) (resp raft.Requ
 		resp.Granted = free && !ahead && o.Term <= args.Term
 	})
 	resp.Granted = resp.Granted && err == nil
+	// The campaign is outside the read, whose function runs in the goroutine that would have to perform the campaign's
+	// write.
 	if err == nil && ahead {
 		v.campaign(args)
 	}
@@ -267,10 +274,9 @@ func (v *Voter) RequestVote(args *raft.RequestVoteRequest) (resp raft.RequestVot
 	}
 }
 
-// mayTakeVote reports whether this host may take the witness's vote (Rule "stored
-// vote"): it is promised to nobody else, or this host has observed this exact
-// version for longer than a promise lasts. It is called just before a write is
-// sent.
+// mayTakeVote reports whether this host may take the witness's vote (Rule "stored vote"): it is promised to nobody
+// else, or this host has observed this exact version for longer than a promise lasts. The check runs just before a
+// write is sent, and that write succeeds only on the same version.
 func (v *Voter) mayTakeVote(o *object) bool {
 	s := v.last()
 	unchanged := s.since != 0 && v.Now().Sub(s.since) >= v.promise(o)

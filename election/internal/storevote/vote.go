@@ -160,10 +160,9 @@ func (w *Vote) refresh(ctx context.Context, running *sync.WaitGroup) {
 	w.present.Store(p)
 }
 
-// Configured returns the witness that the Raft configuration names. A host that
-// has just started needs it to elect a leader, but only applies its log after
-// that, so it searches the log. The witness's entry always precedes the
-// configuration that names it.
+// Configured returns the witness that the Raft configuration names. A host that has just started needs the witness to
+// elect a leader, but applies its log only after the election, and so has to search the log. The witness's entry always
+// precedes the configuration that names it.
 func (w *Vote) Configured() cluster.Witness {
 	now := w.group.Machine.State().Witness
 	for _, s := range w.group.View.Configuration().Servers {
