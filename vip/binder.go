@@ -18,8 +18,9 @@ import (
 	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
-// This file binds the VIPs, which means adding them to their interfaces, and unbinds them. It does not make the VIPs
-// exclusive; the gate does. The caller must bind only behind an armed gate, and unbind before it removes that gate.
+// This file binds the VIPs, which means adding them to their interfaces, and unbinds them. Binding does not make the
+// VIPs exclusive; the gate does. The caller must bind only behind an armed gate, and unbind before it removes that
+// gate.
 //
 // A VIP is bound with a limited lifetime. So the kernel removes it some time after a daemon has died, even from a host
 // whose gate has been bypassed since.

@@ -21,11 +21,13 @@ import (
 // error, the gate guards what it did before; if even that fails, [Gate.Check]
 // reports it.
 func (g *Gate) Change(cfg Config) error {
+	// An adopted gate has no programs of its own, to which a failed change could return.
 	if g.adopted {
 		if err := g.replaceAdopted(); err != nil {
 			return err
 		}
 	}
+	// The new programs are loaded before anything is attached, so that a refusal of the kernel changes nothing.
 	next, err := loadPairs(cfg, g.table.FD())
 	if err != nil {
 		closePairs(next)
@@ -39,6 +41,7 @@ func (g *Gate) Change(cfg Config) error {
 		return fmt.Errorf("change the gate: %w", err)
 	}
 	closePairs(twins)
+	// The relay follows the gate, since a change that has failed must leave the relay as it was.
 	if g.relay != nil {
 		g.relay.change(cfg)
 	}

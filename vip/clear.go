@@ -11,16 +11,16 @@ import (
 	"github.com/vipd/vipd/internal/route/rtnl"
 )
 
-// Clear removes the kernel state of this or an earlier run of cfg.Instance. It
-// first removes the VIPs from all interfaces, both those of cfg and those that
-// the instance's gate guards, and only then the gate. If a VIP cannot be
-// removed, the gate stays. It returns the VIPs that it removed. Another
-// program's copy stays if this host answers no neighbour for it.
+// Clear removes the kernel state of this or an earlier run of cfg.Instance. The VIPs go first, from all interfaces:
+// both those of cfg and those that the instance's gate guards. The gate goes last, since a VIP without a gate would
+// answer beside the holder. If a VIP cannot be removed, the gate stays. Clear returns the VIPs that it has removed.
+// Another program's copy stays if this host answers no neighbour for it.
 //
 // Clear is idempotent and needs no Gate. It leaves other instances' gates and
 // other programs alone. It also leaves clsact qdiscs, since an empty one costs
 // nothing and another program may have started using it.
 func Clear(cfg Config) ([]netip.Addr, error) {
+	// The labels are read first, since they name the VIPs of an earlier run that cfg may lack.
 	earlier, err := filtersOf(cfg.Instance)
 	if err != nil {
 		return nil, fmt.Errorf("clear: %w", err)
@@ -36,7 +36,8 @@ func Clear(cfg Config) ([]netip.Addr, error) {
 	return removed, nil
 }
 
-// removeGate removes the programs first, and their labels last.
+// removeGate removes the programs first, and their labels last. Without its label, a program that a failure has left
+// attached could not be found again.
 func removeGate(earlier []*netlink.BpfFilter) error {
 	if slices.ContainsFunc(earlier, isLabel) {
 		links, err := rtnl.Links()

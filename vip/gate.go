@@ -18,12 +18,10 @@ import (
 // Gate blocks all traffic of the VIPs unless now < deadline, in this host's
 // CLOCK_BOOTTIME nanoseconds.
 //
-// It consists of an ingress and an egress BPF program on every interface in the
-// network namespace, including lo. Each is the interface's first tcx program,
-// or a tc filter before Linux 6.6. The kernel runs it for every packet, and it
-// decides from the packet, the clock, the routing table and the deadline, which
-// is in a page of memory shared with this process. Before the deadline, the
-// gate is open and passes everything (but see Config.Quiet and StopAdmitting).
+// The gate consists of an ingress and an egress BPF program on every interface in the network namespace, including lo.
+// Each is the interface's first tcx program, or a tc filter before Linux 6.6. The kernel runs it for every packet, and
+// it decides from the packet, the clock, the routing table and the deadline, which is in a page of memory shared with
+// this process. Before the deadline, the gate is open and passes everything (but see Config.Quiet and StopAdmitting).
 // From the deadline on, it is closed and drops:
 //
 //   - incoming IPv4 and IPv6 packets to a VIP that the kernel would not
@@ -31,9 +29,8 @@ import (
 //   - whatever this host sends as a VIP: IPv4 and IPv6 packets from it, ARP
 //     with it as the sender, and IPv6 neighbour advertisements for it.
 //
-// That needs no running process. The deadline is absolute, and the kernel keeps
-// the programs and the deadline even if this process is stopped, hangs or is
-// killed. Only SetDeadline moves the deadline.
+// The gate needs no running process. The deadline is absolute, and the kernel keeps the programs and the deadline even
+// if this process is stopped, hangs or is killed. Only SetDeadline moves the deadline.
 //
 // The same link-local IPv6 address on another interface of this host is a
 // different address, and passes there.
@@ -92,12 +89,10 @@ type Gate struct {
 // Arm installs a closed gate for cfg.Addresses on every interface in the
 // network namespace and verifies that it works.
 //
-// It first runs the programs on synthetic packets in the kernel, and then
-// attaches them. An earlier run of the same cfg.Instance may have left
-// programs, open or closed. They are replaced atomically, or removed after the new
-// ones are attached, so an interface is never ungated. Before that, Arm unbinds the VIPs
-// that the old programs gate and cfg lacks. If it cannot, it fails and the old
-// programs stay.
+// Arm first runs the programs on synthetic packets in the kernel, and then attaches them. An earlier run of the same
+// cfg.Instance may have left programs, open or closed. They are replaced atomically, or removed after the new ones are
+// attached, so an interface is never ungated. Before the replacement, Arm unbinds the VIPs that the old programs gate
+// and cfg lacks. If a VIP cannot be unbound, Arm fails and the old programs stay.
 //
 // Arm needs Linux 5.8, CAP_BPF and CAP_NET_ADMIN; the error says what is
 // missing. After an error, interfaces that already have the new programs stay
@@ -135,6 +130,7 @@ func (g *Gate) Relay() *Relay { return g.relay }
 
 // arm tests the loaded programs, and attaches them in the place of an earlier run's.
 func (g *Gate) arm() error {
+	// The test comes first, so that programs which do not work on this kernel never replace an earlier run's gate.
 	if err := g.selfTest(); err != nil {
 		return err
 	}
@@ -183,6 +179,7 @@ func (g *Gate) Admit() { g.page.NoNew.Store(0) }
 // programs stay until Arm replaces or Clear removes them. After Close, only SetDeadline,
 // Deadline and Dropped may be called.
 func (g *Gate) Close() {
+	// The programs stay attached after their descriptors are closed, and would pass packets until the last deadline.
 	g.SetDeadline(0)
 	closePairs(g.pairs)
 	if g.relay != nil {
@@ -196,6 +193,7 @@ func (g *Gate) Close() {
 // process exits. The closed gate stays in the kernel. SetDeadline, Deadline and
 // Dropped remain safe to call, but no longer reach it.
 func (g *Gate) Detach() {
+	// The gate is closed first, since the deadline is out of reach without the mapping.
 	g.Close()
 	g.page.detach()
 }

@@ -166,6 +166,7 @@ var errRelayClosed = errors.New("the relay is closed")
 func (r *Relay) close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	// The mark keeps later calls away from the descriptors, whose numbers may be reused.
 	r.broken = errRelayClosed
 	for _, p := range r.loaded {
 		_ = p.Close() // close(2) of a bpf descriptor has nothing to report
@@ -200,6 +201,8 @@ func (r *Relay) noteMembers(members []netip.Addr, key uint32) error {
 		if before == 0 {
 			before = key
 		}
+		// The old key is saved before it is replaced. The programs read both keys at any time, and would otherwise drop
+		// a packet with the old key in between.
 		r.page.Keys[1].Store(before)
 		r.page.Keys[0].Store(key)
 	}
@@ -217,6 +220,7 @@ func (r *Relay) noteMembers(members []netip.Addr, key uint32) error {
 			return fmt.Errorf("note member %s: %w", m, err)
 		}
 	}
+	// The question comes last, since the programs accept an answer only from a listed member and with a valid key.
 	if r.broken == nil {
 		_ = r.sendKeepalives(0, func(netip.Addr) uint32 { return bpf.KeepaliveQuery }) // a holder that is missed now sends a keepalive later
 	}

@@ -40,9 +40,9 @@ var ErrNotInherited = errors.New("no gate was inherited")
 // Adopt continues the gate of the process that this one has replaced, which must be for the same addresses. take
 // returns the descriptor of a name in [Gate.Descriptors], which then belongs to the gate, or -1.
 //
-// The deadline stays as it is, and SetDeadline moves it for the programs of that process too (Rule "restart"). Adopt
-// only maps it: the first Check or Change replaces the programs, which can take longer than a lease. Like Change, it
-// does not test them, so call [Try] first.
+// The deadline stays as it is, and SetDeadline moves the deadline for the programs of that process too (Rule
+// "restart"). Adopt only maps the deadline into memory: the first Check or Change replaces the programs, which can take
+// longer than a lease. Like Change, Adopt does not test the programs, so call [Try] first.
 func Adopt(cfg Config, take func(name string) int, log *zap.Logger) (*Gate, error) {
 	table, err := inheritedMap(take(filePage))
 	if err != nil {
@@ -125,6 +125,8 @@ func (g *Gate) replaceAdopted() error {
 		closePairs(pairs)
 		return fmt.Errorf("take over the gate: %w", explainBPF(err))
 	}
+	// Up to here a failure has changed nothing, and the next call tries again. The flag is cleared before the exchange,
+	// whose Check would otherwise call this method again.
 	g.adopted = false
 	if g.relay == nil {
 		if err := clearRelay(g.cfg.Instance); err != nil {

@@ -51,6 +51,7 @@ func (g *Gate) attach(link netlink.Link) error {
 			}
 			delete(before, handle(g.cfg.Instance, part))
 		}
+		// The surplus filters go last, when the new filters cover all VIPs.
 		for _, left := range before { // the earlier run had more addresses
 			if err := netlink.FilterDel(left); err != nil {
 				return explainTC(fmt.Errorf("remove an earlier %s filter: %w", direction(d), err))
@@ -80,9 +81,9 @@ func (g *Gate) verify(link netlink.Link) error {
 	return nil
 }
 
-// attached returns this instance's filters for one direction, by handle. It
-// fails if another program's filter runs first, since that could let packets
-// bypass the gate, or if another vipd gates one of this instance's VIPs.
+// attached returns this instance's filters for one direction, by handle. The call fails if another program's filter
+// runs first, since such a filter could let packets bypass the gate, or if another vipd gates one of this instance's
+// VIPs.
 func (g *Gate) attached(link netlink.Link, d direction) (map[uint32]*netlink.BpfFilter, error) {
 	filters, err := firstFilters(link, d)
 	if err != nil {

@@ -68,15 +68,16 @@ func programsOn(index int, d direction) (*bpflink.QueryResult, error) {
 	}
 }
 
-// replace attaches the gate's programs to all interfaces and removes those of
-// earlier runs. An old program is removed only where the new one is attached,
-// so an interface is never ungated. Its label is removed only once it is
-// attached nowhere.
+// replace attaches the gate's programs to all interfaces and removes those of earlier runs. An old program is removed
+// only where the new one is attached, so an interface is never ungated. A program's label is removed only once the
+// program is attached nowhere.
 func (g *Gate) replace(earlier []*netlink.BpfFilter) error {
 	if err := g.refuseShared(); err != nil {
 		return err
 	}
 	defer g.pin()
+	// The quick replacement in place comes first. Check then attaches the programs wherever the replacement has failed,
+	// and lists the interfaces that have them in g.gated.
 	g.swap(earlier)
 	problems := []error{g.Check()}
 	for index := range g.gated {
@@ -84,6 +85,7 @@ func (g *Gate) replace(earlier []*netlink.BpfFilter) error {
 			problems = append(problems, err)
 		}
 	}
+	// The kernel is asked which programs are left, because a program that has lost its label could never be removed.
 	running, err := g.programIDs()
 	if err != nil {
 		return errors.Join(append(problems, err)...)
@@ -223,8 +225,8 @@ func isAttached(index int, d direction, id ebpf.ProgramID) bool {
 	return err != nil || slices.ContainsFunc(found.Programs, func(p bpflink.AttachedProgram) bool { return p.ID == id })
 }
 
-// moveToFront moves the gate back to the front: it attaches the other copy of the
-// program first, and then detaches the current one.
+// moveToFront moves the gate back to the front. The other copy of the program is attached before the current copy is
+// detached, so that the interface is never without a gate.
 func (g *Gate) moveToFront(index int, d direction, ours, foreignID ebpf.ProgramID) error {
 	twin := g.pairs[0]
 	if twin.ids[d] == ours {
@@ -265,10 +267,9 @@ func detachAll(index int, earlier []*netlink.BpfFilter) error {
 	return errors.Join(detach(index, ingress, ids...), detach(index, egress, ids...))
 }
 
-// detach detaches any of the given programs from one direction of an interface.
-// Without CAP_SYS_ADMIN, this process cannot open a dead process's programs, so
-// it addresses them by position: first, or after another program. The revision
-// ensures that the position is still valid.
+// detach detaches any of the given programs from one direction of an interface. Without CAP_SYS_ADMIN, this process
+// cannot open a dead process's programs, and so addresses those programs by position: first, or after another program.
+// The revision ensures that the position is still valid.
 func detach(index int, d direction, ids ...ebpf.ProgramID) error {
 	stale := 0
 	for {
