@@ -9,16 +9,17 @@ import (
 	"github.com/vipd/vipd/hint"
 )
 
-// This file applies `vipd confirm-stopped`: an operator's statement that the service does not run on a host. That is
-// the weakest proof, so the host's own knowledge comes first. A host on which vipd runs applies the confirmation
-// itself, and only to its failed stops. Another host writes it into the record only if that host is down.
+// This file applies `vipd confirm-stopped`: an operator's statement that the service does not run on a host. A
+// confirmation is the weakest proof, so the host's own knowledge comes first. A host on which vipd runs applies the
+// confirmation itself, and only to its failed stops. Another host writes the confirmation into the record only if the
+// confirmed host is down.
 
 // ErrUnknownHost is the error of [Group.Confirm] for a host that is no member, and not on record.
 var ErrUnknownHost = errors.New("no such host")
 
-// Confirm takes an operator's word about a host, given by name or ID; "" is this host. If the host is silent, that covers
-// all resources of the group. Otherwise it covers the failed stops, and what no group looks after there. It reports
-// whether anything was on record.
+// Confirm takes an operator's word about a host, given by name or ID; "" is this host. If the host is silent, the
+// confirmation covers all resources of the group. Otherwise it covers the failed stops, and what no group looks after
+// there. changed reports whether anything was on record.
 func (g *Group) Confirm(ctx context.Context, who string) (changed bool, err error) {
 	self := g.keeper.log.Self()
 	scope := g.members.Scope()
@@ -50,8 +51,10 @@ func (g *Group) Confirm(ctx context.Context, who string) (changed bool, err erro
 	return changed, err
 }
 
-// confirmOther writes the proof for a host, unless that knows better.
+// confirmOther writes the proof for a host, unless the host knows better.
 func (g *Group) confirmOther(ctx context.Context, s suspect, p proof) error {
+	// The member itself is asked first, since a proof that this host writes could clear a run that the member sees
+	// running.
 	if s.peer.ID != "" {
 		if done, err := g.confirmOn(ctx, s, p); done {
 			return err
@@ -67,8 +70,8 @@ func (g *Group) confirmOther(ctx context.Context, s suspect, p proof) error {
 	return g.members.ForgetUnmanaged(ctx, s.ID)
 }
 
-// confirmOn leaves a confirmation to the member that it is about. It is not done if that is down, or has no group to
-// which it could pass it.
+// confirmOn leaves a confirmation to the member that it is about. done is false if the member is down, or has no group
+// to which it could pass the confirmation.
 func (g *Group) confirmOn(ctx context.Context, s suspect, p proof) (done bool, err error) {
 	runs := func(r Run) bool { return !r.empty() && !r.Left && p.covers(r) }
 	there := "run the command on " + s.Name
@@ -86,6 +89,8 @@ func (g *Group) confirmOn(ctx context.Context, s suspect, p proof) (done bool, e
 	if err := g.members.ConfirmOn(asking, s.ID); err != nil {
 		return slices.ContainsFunc(a.Runs, runs), err
 	}
+	// The member is asked again, because a confirmation covers only its failed stops. The release is recorded only if
+	// nothing else may run there.
 	if a, _, err = g.ask(ctx, s, Question{}); err != nil || slices.ContainsFunc(a.Runs, runs) {
 		return true, nil // the holder asks it until the rest has stopped
 	}
@@ -95,7 +100,9 @@ func (g *Group) confirmOn(ctx context.Context, s suspect, p proof) (done bool, e
 // ConfirmHere implements [Handler].
 func (g *Group) ConfirmHere(ctx context.Context) error {
 	concerns := g.concerns()
+	// The runs are read before the confirmation removes them, to tell the operator if none was a failed stop.
 	runs := filter(g.keeper.answer(Question{}).Runs, func(r Run) bool { return concerns(r) && !r.Serves })
+	// The daemon goes first, since it refuses the confirmation for an item that is seen running.
 	if err := g.daemon.Confirm(ctx); err != nil {
 		return err
 	}

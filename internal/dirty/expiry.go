@@ -13,15 +13,16 @@ import (
 // host has had that lease for [watchdog.Wait] of the timeout, the other has stopped the service or has been reset. An
 // expiry is the wait for that moment.
 
-// expiry is the wait for the watchdog of a host. It holds for one version of that host's record, and one term.
+// expiry is the wait for the watchdog of a host. The wait holds for one version of that host's record, and one term.
 type expiry struct {
 	proof
 	// due is when the proof becomes valid.
 	due time.Time
 }
 
-// recordedInTenure reports whether a member has written its record with fencing, and has not held since. It may have
-// started without a record in a later term: after a downgrade, or while the cluster's leader ran an earlier release.
+// recordedInTenure reports whether a member has written its record with fencing, and has not held since. A member that
+// has held since may have started without a record: after a downgrade, or while the cluster's leader ran an earlier
+// release.
 func (s suspect) recordedInTenure(group string) bool {
 	term, watched := s.record.Tenures[group]
 	coversLastTenure := s.peer.Held != 0 && term >= s.peer.Held
@@ -47,6 +48,7 @@ func (s suspect) timeout(group string) (longest time.Duration) {
 // watch begins or continues the wait for each suspect with a watchdog. The list must come from the leader's log. A holder
 // that has recorded its stop and not its release is recorded as released.
 func (g *Group) watch(ctx context.Context, list []*suspect, want Run) {
+	// The lease is read before a wait begins, so that the whole wait lies within this host's lease.
 	term := g.daemon.Lease()
 	expiries := make(map[string]expiry)
 	for _, s := range list {

@@ -82,8 +82,8 @@ func (g *Group) Report(r Report) { g.keeper.change(func(o *own) { o.update(g.nam
 // Reconfigured says that [Daemon.Watchdog] may have changed. It does not block.
 func (g *Group) Reconfigured() { g.keeper.guard.due.Send() }
 
-// Mark returns once the log has the last report of a group with a watchdog. It precedes the entry that makes this host the
-// holder, since a successor has no proof for a holder without a record.
+// Mark returns once the log has the last report of a group with a watchdog. The call must precede the entry that makes
+// this host the holder, since a successor has no proof for a holder without a record.
 func (g *Group) Mark(ctx context.Context) error {
 	if g.daemon.Watchdog().Device == "" {
 		return nil
@@ -100,13 +100,14 @@ var errOldPromise = hint.New("the cluster's leader runs an earlier version of vi
 
 // publish arms the watchdog, if the group has one, and writes the last report to the log.
 func (g *Group) publish(ctx context.Context) ([]Record, error) {
-	// The device comes first: a successor trusts a timeout in the record, so it must be true once it is there.
+	// The device comes first: a successor trusts a timeout in the record, so the device must be armed by the time the
+	// record is committed.
 	if err := g.guard(); err != nil {
 		return nil, err
 	}
 	all, err := g.keeper.sync(ctx)
 	// A leader of an earlier release takes no write. Without a record for this term, successors go by the group's log,
-	// and the start is safe. A record for this term is believed, so it must not say "stopped" or promise a reset.
+	// and the start is safe. A record for this term is believed, and so must not say "stopped" or promise a reset.
 	if errors.Is(err, ErrEarlierRelease) && g.keeper.outdated() {
 		r := g.keeper.ownRecord()
 		fenceable := slices.ContainsFunc(r.Runs, func(run Run) bool { return run.Group == g.name && run.Watchdog == 0 })
@@ -217,7 +218,7 @@ const (
 	failedFlush = 10 * time.Second
 )
 
-// Flush blocks until the log has this host's last report, for a limited time. After a failed stop it also tells the
+// Flush blocks until the log has this host's last report, for a limited time. After a failed stop, Flush also tells the
 // other hosts, whose copies of the log may lag.
 func (g *Group) Flush(ctx context.Context) {
 	own := func(r Run) bool { return r.Group == g.name }
@@ -230,6 +231,7 @@ func (g *Group) Flush(ctx context.Context) {
 	}
 	flushing, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+	// The write comes before the calls, which pass on only a committed record.
 	if g.keeper.flush(flushing) != nil || !failed {
 		return
 	}

@@ -21,8 +21,8 @@ import (
 // This file keeps this host's record in the cluster's log up to date, and writes proofs into the records of others.
 //
 // Every write is a compare-and-set on [Record.Number]. A write that has timed out may still be committed later, so the
-// keeper never assumes that it has failed. Before a start, it needs a committed record that no write in flight can
-// replace: otherwise an old "clean" could arrive after the mark, and let another host start too.
+// keeper never assumes that a write has failed. A start needs a committed record that no write in flight can replace:
+// otherwise an old "clean" could arrive after the mark, and let another host start too.
 
 // Keeper keeps this host's record in the log in line with what its groups report. Its methods are safe for concurrent
 // use.
@@ -104,6 +104,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 		if err := k.recordOff(ctx); err != nil {
 			later = time.After(retryInterval)
 		}
+		// The watchdog is relaxed last, once the write above has taken its timeout out of the log.
 		k.endReleases()
 		select {
 		case <-changed:
@@ -119,8 +120,8 @@ func (k *Keeper) Run(ctx context.Context) error {
 	return nil
 }
 
-// Close is called when all groups have ended. A clean host must say so, or it would be fenced once it is silent. If
-// the cluster does not record that before ctx is done, the next process on this host does.
+// Close is called when all groups have ended. A clean host must say so, or it would be fenced once it is silent. If the
+// cluster does not record the clean state before ctx is done, the next process on this host does.
 func (k *Keeper) Close(ctx context.Context) {
 	if k.flush(ctx) != nil {
 		k.NoteCleanEnd(k.CleanProcess())
@@ -128,7 +129,7 @@ func (k *Keeper) Close(ctx context.Context) {
 }
 
 // CleanProcess returns this process's name in the record if it has written one and nothing may run here, or else "".
-// That holds for the process's end only if no agent acts any more.
+// The result describes the process's end only if no agent acts any more.
 func (k *Keeper) CleanProcess() string {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -167,8 +168,9 @@ func (k *Keeper) flush(ctx context.Context) error {
 	return nil
 }
 
-// change calls f under the lock, and has the result written. It reads the VIPs and hosts of the groups in only, or of
-// all, before and after: f may end a group, whose left run needs the last ones, or add a group that has none yet.
+// change calls f under the lock, and has the result written. The VIPs and hosts of the groups in only, or of all
+// groups, are read before and after f: f may end a group, whose left run needs the last ones, or add a group that has
+// none yet.
 func (k *Keeper) change(f func(*own), only ...string) {
 	k.mu.Lock()
 	k.rescope(only...)
@@ -245,6 +247,8 @@ func (k *Keeper) outdated() bool {
 // next returns the write that must follow the record r, or nil. What this host may start needs a write that no earlier
 // attempt, its own or that of an earlier process, can replace. The caller holds k.mu.
 func (k *Keeper) next(r Record) *Record {
+	// Another host's proof in r is accepted before the comparison. Otherwise this host would write back the runs that
+	// the proof has removed.
 	if r.Process == k.process {
 		k.follow(r)
 	}
@@ -272,8 +276,8 @@ func (k *Keeper) next(r Record) *Record {
 	}
 }
 
-// follow applies a version of the own record that is no earlier than this process: it inherits what an earlier process
-// has left, and accepts the proofs of others. The caller holds k.mu.
+// follow applies a version of the own record that is no earlier than this process: this process inherits what an
+// earlier process has left, and accepts the proofs of other hosts. The caller holds k.mu.
 func (k *Keeper) follow(r Record) {
 	before := k.basis
 	if r.Number <= before.Number {
@@ -323,7 +327,7 @@ func unguarded(runs []Run) []Run {
 	return runs
 }
 
-// sync makes one attempt to write this host's state. It returns the records as of that write or later.
+// sync makes one attempt to write this host's state, and returns the records as of that write or later.
 func (k *Keeper) sync(ctx context.Context) ([]Record, error) {
 	select {
 	case k.turn <- struct{}{}:
@@ -336,15 +340,18 @@ func (k *Keeper) sync(ctx context.Context) ([]Record, error) {
 	for attempt := range maxWrites {
 		var next *Record
 		k.mu.Lock()
+		// Nothing is written before the leader has named this host's record. The first round of a process so only
+		// reads, and inherits what an earlier process has left.
 		if latest.Key == k.key {
 			next = k.next(latest)
 			if next != nil {
+				// The number is noted before the write is sent, since a write that fails may still be committed.
 				k.attempted = max(k.attempted, next.Number)
 			}
 		}
 		k.mu.Unlock()
-		// The first attempt always asks the leader, even with nothing to write. A survey relies on that: it must read
-		// the other records after its own mark is committed.
+		// The first attempt always asks the leader, even with nothing to write. A survey relies on the call, because a
+		// survey must read the other records after its own mark is committed.
 		if next == nil && attempt > 0 {
 			return all, nil
 		}
@@ -374,15 +381,15 @@ func (k *Keeper) applyAnswer(all []Record) Record {
 	return r
 }
 
-// clear writes a proof. What the host has written since under another boot or another term stays, because it may have
-// started that after the proof.
+// clear writes a proof. What the host has written since under another boot or another term stays, because the host may
+// have started those runs after the proof.
 func (k *Keeper) clear(ctx context.Context, p proof) error {
 	read := p.record
 	covers := p.covers
 	covered := filter(read.Runs, covers)
 	proved := func(r Run) bool { return covers(r) && slices.ContainsFunc(covered, r.sameTenure) }
-	// A lost compare-and-set returns the newer record. The proof is applied to that as long as it is of the same boot
-	// and, for an exact proof, has no new report.
+	// A lost compare-and-set returns the newer record. The proof is applied to the newer record as long as that record
+	// is of the same boot and, for an exact proof, has no new report.
 	r := read
 	for attempt := 0; r.sameBoot(read.Writer) && (!p.exact || r.Report == read.Report) && slices.ContainsFunc(r.Runs, proved); attempt++ {
 		if attempt == maxWrites {
@@ -425,6 +432,7 @@ func (k *Keeper) answer(q Question) (a Answer) {
 		if q.Awaits != nil {
 			o.await(*q.Awaits)
 		}
+		// The answer is computed last, so that it covers the evidence that the question has brought.
 		a.Runs = o.runs(true)
 		a.Unprobed = o.unprobed()
 	})

@@ -9,11 +9,11 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// This file lets a holder record its stop when a whole site shuts down (model/shutdown.pml). Without that record it
-// would be fenced if it booted late.
+// This file lets a holder record its stop when a whole site shuts down (model/shutdown.pml). Without that record, the
+// holder would be fenced if it booted late.
 //
-// A leaver is a member whose daemon is shutting down. Its vote may be the last that the log needs, so it asks the other
-// members first, and stays until the holders have stopped their services and have written that.
+// A leaver is a member whose daemon is shutting down. A leaver's vote may be the last that the log needs, so the leaver
+// asks the other members first, and stays until the holders have stopped their services and have recorded the stops.
 
 const (
 	// leaveLimit is how long a member keeps its vote for the stops of others. It fits into the unit's TimeoutStopSec.
@@ -22,8 +22,9 @@ const (
 	quorumEndHoldDown = 2 * time.Second
 )
 
-// Leave is called on the default group when this host shuts down, and all its groups have ended. If the quorum ends with
-// it, it has the others stop their services with fencing, and blocks until the log has those stops or urgent is true.
+// Leave is called on the default group when this host shuts down, and all its groups have ended. If the quorum ends
+// with this host, Leave has the others stop their services with fencing, and blocks until the log has those stops or
+// urgent is true.
 func (g *Group) Leave(ctx context.Context, urgent func() bool) {
 	k := g.keeper
 	k.mu.Lock()
@@ -36,6 +37,7 @@ func (g *Group) Leave(ctx context.Context, urgent func() bool) {
 	ctx, cancel := context.WithTimeout(ctx, leaveLimit)
 	defer cancel()
 	q := Question{Leaver: k.log.Self().ID}
+	// The first round only finds out who stays. No holder is told to stop unless the quorum really ends.
 	q.EndsQuorum = g.endsQuorum(g.askAll(ctx, q))
 	for !urgent() {
 		waits := k.isAwaited()
@@ -126,6 +128,7 @@ func (g *Group) answerLeaver(q Question) Answer {
 		}
 	}
 	k.mu.Unlock()
+	// The log is checked after the runs. A stop that ends in between then shows as a write that is still due.
 	a.Stopping = a.Stopping || k.outdated()
 	return a
 }

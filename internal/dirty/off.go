@@ -11,8 +11,8 @@ import (
 // (model/fence.pml).
 //
 // Among three hosts, that proof is written to the log at once. A pair has no quorum until the survivor has taken over,
-// so the proof is kept in memory and written afterwards. It stays valid until the next contact with the peer, which
-// cannot start anything before that.
+// so the proof is kept in memory and written afterwards. The proof stays valid until the next contact with the peer,
+// which cannot start anything before that contact.
 
 // Off says that the other host of a pair has been off since its last contact, and so after all that it has recorded.
 type Off struct {
@@ -38,6 +38,8 @@ func (k *Keeper) IsOff(id string) bool {
 // ExpectOff is called before a device switches a host off or says that it is. record then makes one attempt to write the
 // proof; after a failure, each group that needs it fences again.
 func (k *Keeper) ExpectOff(id string) (record func(context.Context)) {
+	// The records are read before the device acts. The host may boot and start the service again before the device's
+	// answer arrives, and the proof must not clear that later run.
 	before := k.dirtyRecords(id)
 	return func(ctx context.Context) {
 		for _, r := range before {
@@ -46,8 +48,8 @@ func (k *Keeper) ExpectOff(id string) (record func(context.Context)) {
 	}
 }
 
-// IsClean reports whether this process knows of nothing for which a host could have this one on record as dirty. It may
-// not know yet what an earlier process has left. It does not block.
+// IsClean reports whether this process knows of nothing for which a host could have this one on record as dirty. This
+// process may not know yet what an earlier process has left. The call does not block.
 func (k *Keeper) IsClean() bool {
 	latest := k.ownRecord()
 	k.mu.Lock()
@@ -68,7 +70,7 @@ func (k *Keeper) recordOff(ctx context.Context) (err error) {
 		return nil
 	}
 	for _, r := range k.dirtyRecords(off.ID) {
-		// This is checked after the record was read. A record from after a new contact must not be cleared.
+		// The silence is checked after the record was read. A record from after a new contact must not be cleared.
 		if off.Holds() {
 			err = errors.Join(err, k.clear(ctx, proof{record: r, covers: anyRun, presumed: off.Presumed}))
 		}

@@ -13,8 +13,8 @@ import (
 //
 // Each running group has a part, which holds its agent's last report. A run that no agent reports on any more is called
 // left: its group has ended, a reload has moved its item, or an earlier process has recorded it. A left run stays on
-// record until an agent knows the state of its resources, or there is other proof. Forgetting it would let another host
-// start a resource that still runs here.
+// record until an agent knows the state of its resources, or there is other proof. Forgetting a left run would let
+// another host start a resource that still runs here.
 
 // Report is what a group's agent knows about its own host.
 type Report struct {
@@ -134,6 +134,7 @@ func (o *own) update(group string, r Report) {
 	if p.claimed(group).empty() {
 		p.watchdog = 0
 	}
+	// The left runs are settled last, against the new report.
 	o.settle()
 }
 
@@ -254,8 +255,8 @@ func (o *own) inherit(runs []Run, rebooted bool) {
 	o.settle()
 }
 
-// acceptFence accepts a fence for some runs. It does not count for a group whose lease this host has. A host that has
-// outlived its fence then stops reporting those runs, or it would be fenced again and again.
+// acceptFence accepts a fence for some runs. A fence does not count for a group whose lease this host has. A host that
+// has outlived its fence stops reporting the other runs, or the host would be fenced again and again.
 func (o *own) acceptFence(proved func(Run) bool) {
 	for group, p := range o.parts {
 		if r := p.running(group); !r.empty() && !p.Serves && proved(r) {

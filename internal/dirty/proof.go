@@ -13,8 +13,8 @@ import (
 
 // This file writes the proofs that other hosts are clean, and tells a fence in progress whether it is still needed.
 //
-// A proof is about the record as it was read before the fence or the confirmation. It must not clear the record as it
-// is afterwards: the host may have booted and started the service again in between.
+// A proof is about the record as it was read before the fence or the confirmation. A proof must not clear the record as
+// it is afterwards: the host may have booted and started the service again in between.
 
 // proof is somebody else's proof that a host was clean when its record was read.
 type proof struct {
@@ -41,8 +41,8 @@ func (s suspect) proof(covers func(Run) bool, term uint64) proof {
 	return proof{id: s.ID, former: s.former, record: s.record, covers: covers, term: term}
 }
 
-// recordRelease removes a host from the group's unreleased holders. It does so under both IDs of a machine that has
-// joined again.
+// recordRelease removes a host from the group's unreleased holders. A machine that has joined again is removed under
+// both its IDs.
 func (g *Group) recordRelease(ctx context.Context, p proof) error {
 	if p.former != "" {
 		if err := g.members.Acquit(ctx, p.former, p.term); err != nil {
@@ -97,6 +97,8 @@ func (g *Group) recordProofs(ctx context.Context) error {
 	proofs := slices.Clone(g.proofs)
 	g.mu.Unlock()
 	for _, p := range proofs {
+		// A proof stays in the list until both logs have it, so that a failed write is repeated and costs no second
+		// fence.
 		if err := g.record(ctx, *p); err != nil {
 			return fmt.Errorf("record a fence: %w", err)
 		}
@@ -141,6 +143,7 @@ func (g *Group) CancelOnProof(ctx context.Context, id string) (_ context.Context
 	if g.onRecord(id) {
 		watching.Go(func() {
 			for wait.Sleep(ctx, briefAnswer) {
+				// A wait for a watchdog may end during the fence, and is proof too.
 				g.expire()
 				if !g.onRecord(id) {
 					cancel(ErrProved)
@@ -154,8 +157,8 @@ func (g *Group) CancelOnProof(ctx context.Context, id string) (_ context.Context
 	}
 }
 
-// IsProvedSinceSurvey reports whether the log has lost what the last survey found against a host. It asks the cluster's
-// leader, since this host's copy may lag. In doubt it reports false.
+// IsProvedSinceSurvey reports whether the log has lost what the last survey found against a host. The cluster's leader
+// is asked, since this host's copy may lag. In doubt the result is false.
 func (g *Group) IsProvedSinceSurvey(ctx context.Context, id string) bool {
 	g.mu.Lock()
 	surveyed := g.surveyed[id]

@@ -7,7 +7,7 @@ import (
 )
 
 // This file keeps concurrent fences from destroying the quorum. Before a member fences, it reserves the target with the
-// cluster's leader, which then counts that host as gone. Reservations are only in that leader's memory, and expire by
+// cluster's leader, which then counts the target as gone. Reservations are only in that leader's memory, and expire by
 // themselves, since the member that fences may fail too.
 
 // Reservations are the fences in progress in all groups, on the leader of the cluster. Without one place for them, two

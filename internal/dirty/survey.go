@@ -112,9 +112,11 @@ func (g *Group) gather(records []Record, unreleased []Identity, want Run, all bo
 }
 
 // Survey writes this host's last report to the log, and returns the other hosts that may be dirty for what it would
-// start. unreleased are the earlier holders without a release in the group's log. Unless the group is exclusive, it
+// start. unreleased are the earlier holders without a release in the group's log. Unless the group is exclusive, Survey
 // makes no call before a stop has failed.
 func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, error) {
+	// The proofs so far are written before the records are read. Otherwise a host that has just been fenced would be
+	// found dirty, and fenced again.
 	g.expire()
 	if err := g.recordProofs(ctx); err != nil {
 		return nil, err
@@ -127,9 +129,12 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 	// failed stops.
 	current := false
 	if report.Exclusive {
+		// gather reads the members' records and the history, which are stale until a new leader has applied the earlier
+		// terms.
 		if err := g.members.AwaitState(ctx); err != nil {
 			return nil, err
 		}
+		// Mark, then read: the write that commits this host's mark returns the other records.
 		switch all, err := g.publish(ctx); {
 		case err == nil:
 			records = all
@@ -138,6 +143,7 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 			return nil, err
 		}
 	}
+	// A pair's peer that is known to be off is cleared before the questions, which would only wait for it.
 	list, err := g.withoutOff(ctx, g.gather(records, unreleased, want, current))
 	if err != nil {
 		return nil, err
@@ -162,6 +168,7 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 	if current && report.Marked {
 		g.applyCleanAnswers(list, found, want, since)
 	}
+	// What a fence would prove is fixed before the agent gets the findings, and so before any fence begins.
 	g.remember(list, want)
 	var hosts []Host
 	for _, h := range slices.Concat(found, []*Host{g.examineSelf(want)}) {
@@ -173,8 +180,9 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 	return hosts, context.Cause(ctx)
 }
 
-// Running returns the hosts, this one included, on which a resource of the group may run. Unlike [Group.Survey] it needs
-// no lease, and asks every member that has the group. A host is Unverified until it has probed after since.
+// Running returns the hosts, this one included, on which a resource of the group may run. Unlike [Group.Survey],
+// Running needs no lease, and asks every member that has the group. A host is Unverified until it has probed after
+// since.
 func (g *Group) Running(ctx context.Context, since time.Time) (hosts []Host, err error) {
 	records, err := g.keeper.log.Write(ctx, nil)
 	if err != nil {
@@ -244,7 +252,7 @@ func hasOCF(items map[string]Item) bool {
 	return false
 }
 
-// examine asks one host. It returns nil if that is clean. For since and probe, see [Question].Age.
+// examine asks one host, and returns nil if the host is clean. For since and probe, see [Question].Age.
 func (g *Group) examine(ctx context.Context, s suspect, want Run, since time.Time, probe bool) *Host {
 	scope := g.members.Scope()
 	h := &Host{Identity: s.Identity, Failure: s.failure(), Limit: answerLimit + scope.Detect}
@@ -262,6 +270,7 @@ func (g *Group) examine(ctx context.Context, s suspect, want Run, since time.Tim
 	}
 	blocks := func(r Run) bool { return r.blocks(want) }
 	runs := filter(answer.Runs, func(r Run) bool { return !r.empty() && blocks(r) })
+	// A host's answer is newer than its record, and so replaces the recorded failure.
 	if !earlier {
 		h.Failure = ""
 	} else if slices.ContainsFunc(answer.Runs, func(r Run) bool { return r.Group == g.name }) { // it can't while the group is down there
@@ -323,8 +332,8 @@ func (g *Group) hears(id string) bool {
 	return slices.ContainsFunc(g.members.Peers(), func(p Peer) bool { return p.ID == id && p.Heard })
 }
 
-// ask asks a member until it answers. A new leader gives one that it has not heard yet up to a second, or two of the
-// longest round trips that detect allows for if that is more.
+// ask asks a member until it answers. A new leader gives a member that it has not heard yet up to a second, or two of
+// the longest round trips that detect allows for if that is more.
 func (g *Group) ask(ctx context.Context, s suspect, q Question) (a Answer, earlier bool, err error) {
 	detect := g.members.Scope().Detect
 	brief := max(briefAnswer, min(detect, time.Second), detect*2/5)

@@ -76,6 +76,7 @@ func (k *Keeper) RunWatchdog(ctx context.Context) error {
 
 // CloseWatchdog is called last. It leaves the watchdog running unless all guarded runs have ended.
 func (k *Keeper) CloseWatchdog() {
+	// The last step disarms the device if all guarded runs have ended. Closing the device alone would leave it running.
 	_, _ = k.syncWatchdog() // it logs a failure
 	k.guard.turn <- struct{}{}
 	defer func() { <-k.guard.turn }()
@@ -93,12 +94,13 @@ func (k *Keeper) Releasing() bool {
 	return len(k.own.releasing) > 0
 }
 
-// syncWatchdog brings the device in line with the runs. It returns when to do so again, or 0, and why a run that needs a guard
-// has none.
+// syncWatchdog brings the device in line with the runs. The results say when to do so again, or 0, and why a run that
+// needs a guard has none.
 func (k *Keeper) syncWatchdog() (again time.Duration, err error) {
 	g := k.guard
 	g.turn <- struct{}{}
 	defer func() { <-g.turn }()
+	// The guards are placed before they are counted, or the device would be disarmed just when a run needs it.
 	err = k.placeGuards()
 	k.mu.Lock()
 	guarded := k.own.guarded()
@@ -116,7 +118,7 @@ func (k *Keeper) syncWatchdog() (again time.Duration, err error) {
 		return again, err
 	}
 	// There is one device for all groups. A single guarded run without its lease must lead to the reset, because that
-	// group's successor counts on it.
+	// group's successor counts on the reset.
 	fed, failed := g.timer.Feed(func() bool {
 		return !slices.ContainsFunc(guarded, func(r Run) bool {
 			owner := groups[r.Group]
@@ -244,8 +246,8 @@ func (k *Keeper) reviewGuards(armed watchdog.Settings) (needed []string, setting
 	return needed, settings, len(guarded) == 0
 }
 
-// endReleases lifts the released guards once the log no longer has them. It waits until no write is outstanding, since
-// a late one could bring a guard back.
+// endReleases lifts the released guards once the log no longer has them. No write may be outstanding, since a late
+// write could bring a guard back.
 func (k *Keeper) endReleases() {
 	latest := k.ownRecord()
 	k.mu.Lock()
