@@ -80,8 +80,8 @@ func (c Call) Check() error {
 	return nil
 }
 
-// Input returns the agent's standard input, and a function that makes the agent's output fit to be shown. It reads
-// the parameter files, and so may block on disk I/O.
+// Input returns the agent's standard input, and a function that makes the agent's output fit to be shown. The call
+// reads the parameter files, and so may block on disk I/O.
 func (c Call) Input() (input string, clean func(output string) string, err error) {
 	if err := c.Check(); err != nil {
 		return "", nil, err
@@ -90,6 +90,7 @@ func (c Call) Input() (input string, clean func(output string) string, err error
 		return "action=" + string(Describe) + "\n", strings.TrimSpace, nil
 	}
 	var all []Param
+	// The last value of a parameter prevails. So the target follows the common settings, and each file its parameters.
 	for _, s := range []Settings{c.Device.Common, c.Device.Targets[c.Host]} {
 		stored, err := ReadFile(s.File)
 		if err != nil {

@@ -54,9 +54,9 @@ var ErrTimedOut = errors.New("timed out")
 // ErrLost is in the error of a script that has ended with its script runner.
 var ErrLost = errors.New("it ended during a request")
 
-// MayStillAct reports whether a device may yet carry out an [Off] that has failed with err. That is so whenever the agent
-// or hook has run. Its output is no evidence: agents report a failed login or a lost connection also after the device has
-// accepted the request.
+// MayStillAct reports whether a device may yet carry out an [Off] that has failed with err. A device may do so whenever
+// the agent or hook has run. The agent's output is no evidence: agents report a failed login or a lost connection also
+// after the device has accepted the request.
 func MayStillAct(err error) bool {
 	var exit interface{ ExitCode() int }
 	return errors.Is(err, ErrTimedOut) || errors.Is(err, ErrLost) || errors.As(err, &exit)

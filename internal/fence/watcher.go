@@ -82,8 +82,8 @@ func NewWatcher() *Watcher {
 	return &Watcher{wake: make(chan struct{}, 1), devices: make(map[string]*watched)}
 }
 
-// Result returns why the device with that key has failed twice in a row, or "". If a test is due, it has test called
-// in the background. It does not block.
+// Result returns why the device with that key has failed twice in a row, or "". If a test is due, test is called in the
+// background. Result does not block.
 func (w *Watcher) Result(key string, test func(context.Context) error) (failure string, tested bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -159,8 +159,8 @@ func (w *Watcher) record(d *watched, err error) {
 		d.found = Wrong
 	}
 	switch {
-	// Once the host is silent, "off" looks plausible. It must not clear a device that has said the same of the running
-	// host.
+	// Once the host is silent, "off" looks plausible. That answer must not clear a device that has said the same of the
+	// running host.
 	case errors.Is(err, ErrOff) && d.found == Wrong:
 	case err == nil:
 		wait = StatusInterval

@@ -16,8 +16,8 @@ import (
 // This file makes one fence from this host. It has three steps:
 //
 // First the fence waits for any other call for the same target, so that several groups share one run of the agent. Then
-// it announces a request, so that the target starts nothing and other members do not call the device too. Last it calls
-// the device, and turns the result into a proof or into a request that stays open.
+// the fence announces a request, so that the target starts nothing and other members do not call the device too. Last,
+// the fence calls the device, and turns the result into a proof or into a request that stays open.
 //
 // Each step can take long, so whether the fence is still due is checked again just before the call.
 
@@ -38,6 +38,7 @@ type call struct {
 // Fence fences a host. It returns [dirty.ErrProved] if another group or member has done so meanwhile, and
 // [dirty.ErrNotDue] if the caller must decide again.
 func (f *Fencer) Fence(ctx context.Context, device Device, o dirty.Order) error {
+	// The pair's state is taken before the wait for another call. A peer that returns during the wait voids the fence.
 	decided := f.Pair()
 	own := &call{key: device.Key, done: make(chan struct{})}
 	if err := f.enter(ctx, own, o.Host); err != nil {
@@ -48,6 +49,7 @@ func (f *Fencer) Fence(ctx context.Context, device Device, o dirty.Order) error 
 	if ctx.Err() == nil {
 		own.err = err
 	}
+	// The groups that wait read the result as soon as they are woken, so the call ends only now.
 	f.leave(own, o.Host)
 	return err
 }
@@ -105,13 +107,17 @@ func (f *Fencer) fenceAlone(ctx context.Context, decided pair.Status, device Dev
 		if err := f.checkDue(ctx, decided, o.Host); err != nil {
 			return err
 		}
+		// The request is announced before the others are read. Of two members that do so, the later in the log sees the
+		// earlier.
 		id, others := f.announce(ctx, device, o.Host)
 		ahead := slices.IndexFunc(others, func(r request) bool { return r.Host == o.Host.ID && r.CutsPower && !r.Ended })
-		// The member that is ahead is only waited for while it answers. One that fences for the leader, and so has no
-		// IsNeeded, does not wait at all.
+		// The member that is ahead is only waited for while it answers. A member that fences for the leader, and so has
+		// no IsNeeded, does not wait at all.
 		if ahead < 0 || o.IsNeeded == nil || !f.answers(ctx, others[ahead].by) {
 			return f.request(ctx, decided, id, device, o)
 		}
+		// The own request is withdrawn before the wait, so that no third member waits for a call that is not being
+		// made.
 		f.withdraw(id)
 		f.awaitEnd(ctx, others[ahead])
 	}
@@ -155,7 +161,7 @@ func (f *Fencer) awaitEnd(ctx context.Context, other request) {
 	}
 }
 
-// request calls the device for an announced request, and keeps that on record if the device may still act on it.
+// request calls the device for an announced request, and keeps the request open if the device may still act on it.
 func (f *Fencer) request(ctx context.Context, decided pair.Status, id string, device Device, o dirty.Order) error {
 	err := dirty.ErrProved
 	if o.IsNeeded == nil || o.IsNeeded(ctx) {
@@ -173,6 +179,8 @@ func (f *Fencer) request(ctx context.Context, decided pair.Status, id string, de
 	} else if !interrupted {
 		f.noteResult(o.Host, before.pair.Contact, false, err)
 	}
+	// A success is passed on as proof before the request is closed, so that a member which waits for the request finds
+	// the proof, and does not fence again.
 	if interrupted || fence.MayStillAct(err) {
 		f.keepOpen(id, device.Horizon)
 	} else {
@@ -181,7 +189,8 @@ func (f *Fencer) request(ctx context.Context, decided pair.Status, id string, de
 	return err
 }
 
-// callDevice ends the agent when a silent peer returns or is confirmed, since it may not have reached the device yet.
+// callDevice ends the agent when a silent peer returns or is confirmed, since the agent may not have reached the device
+// yet.
 func (f *Fencer) callDevice(ctx context.Context, before pair.Status, device Device, o dirty.Order) (interrupted bool, _ error) {
 	var watching sync.WaitGroup
 	defer watching.Wait()

@@ -33,6 +33,7 @@ func (f *Fencer) run(ctx context.Context) error {
 	tasks.Go(func() { f.keepPosted(ctx, outdated) })
 	wasTargeted := false
 	for ctx.Err() == nil {
+		// The channel is taken first, so that a change during the round is not missed.
 		changed := f.Board.Changed()
 		f.reviewOwn()
 		for _, host := range f.takeInquiries() {

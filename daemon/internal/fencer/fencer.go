@@ -119,8 +119,8 @@ func (f *Fencer) NoteNetwork(n Network) {
 // PeerCase returns what this host knows about fencing its silent peer in the mode fence. It does not block.
 func (f *Fencer) PeerCase(s pair.Status) Case {
 	c := Case{Targeted: f.isTargeted(), Unmet: !s.Active}
-	// Turns are needed only if the peer could want to fence too. It cannot if its daemon has ended, and has no reason
-	// to if it has all votes and this host is clean.
+	// Turns are needed only if the peer could want to fence too. The peer cannot fence if its daemon has ended, and has
+	// no reason to if it has all votes and this host is clean.
 	isUnopposed := s.Parted || (s.PeerIsWhole && f.Records.IsClean())
 	if !isUnopposed {
 		c.Contest = contestOf(s, f.Detect(), f.File())
@@ -168,8 +168,8 @@ func (f *Fencer) Defers(host dirty.Identity, outage, recovered time.Duration) bo
 	return true
 }
 
-// Postpone keeps this host from fencing until end is called. It returns false if a fence is in progress, whose agent
-// would outlive the process.
+// Postpone keeps this host from fencing until end is called. ok is false if a fence is in progress, whose agent would
+// outlive the process.
 func (f *Fencer) Postpone() (end func(), ok bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

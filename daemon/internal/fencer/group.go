@@ -9,10 +9,10 @@ import (
 )
 
 // This file chooses the member that fences for a group's leader. The leader tries its own device first, and then asks
-// the other members, because it may be the only one that cannot reach the device.
+// the other members, because the leader may be the only member that cannot reach the device.
 //
-// Each attempt begins with a reservation: the cluster's leader then counts the target as gone. Without that, two groups
-// could each switch off a host that the other needs for its quorum.
+// Each attempt begins with a reservation: the cluster's leader then counts the target as gone. Without reservations,
+// two groups could each switch off a host that the other needs for its quorum.
 
 // Members is the part of [dirty.Members] that a fence needs.
 type Members interface {
@@ -52,8 +52,8 @@ type Group struct {
 const shortenTimeout = 250 * time.Millisecond
 
 // Fence fences a host by any member, and fails with [dirty.ErrNeeded] if the quorum needs that host. Once there is
-// other proof, it gives up with [dirty.ErrProved]: a dead device would hold up the service, and a late call could hit
-// the repaired host.
+// other proof, Fence gives up with [dirty.ErrProved]: a dead device would hold up the service, and a late call could
+// hit the repaired host.
 func (g Group) Fence(ctx context.Context, o dirty.Order) error {
 	defer g.shortenReservation(ctx, o.Host.ID)
 	fencing, stop := g.Evidence.CancelOnProof(ctx, o.Host.ID)
@@ -66,7 +66,7 @@ func (g Group) Fence(ctx context.Context, o dirty.Order) error {
 	return err
 }
 
-// fenceByAny tries this host, and then each of the others. If all fail, it returns this host's error.
+// fenceByAny tries this host, and then each of the others. If all fail, the result is this host's error.
 func (g Group) fenceByAny(ctx context.Context, o dirty.Order) error {
 	peers := g.Members.Peers()
 	if _, err := g.reserve(ctx, o.Host.ID); err != nil {
@@ -83,6 +83,7 @@ func (g Group) fenceByAny(ctx context.Context, o dirty.Order) error {
 		if !canFence || ctx.Err() != nil {
 			continue
 		}
+		// The last reservation covered only one attempt, and the quorum may have changed since.
 		limit, err := g.reserve(ctx, o.Host.ID)
 		if err != nil {
 			return errors.Join(own, err)
@@ -106,8 +107,8 @@ func (g Group) fenceFrom(ctx context.Context, id string, o dirty.Order, limit ti
 	return g.Members.FenceFrom(ctx, id, o)
 }
 
-// shortenReservation lets a reservation end after detect. It must not end at once: for that long, the last
-// acknowledgement of the fenced host still makes it look like a part of the quorum.
+// shortenReservation lets a reservation end after detect. The reservation must not end at once: for that long, the last
+// acknowledgement of the fenced host still makes that host look like a part of the quorum.
 func (g Group) shortenReservation(ctx context.Context, id string) {
 	ctx, cancel := context.WithTimeout(ctx, shortenTimeout)
 	defer cancel()

@@ -108,6 +108,7 @@ func (f *Fencer) askDevice(ctx context.Context, host dirty.Identity) {
 	if !exists {
 		return
 	}
+	// The state is taken before the question: "off" proves nothing about what the host does after it has booted again.
 	before := f.expect(host)
 	off, err := device.IsOff(ctx)
 	if ctx.Err() != nil {
@@ -119,7 +120,7 @@ func (f *Fencer) askDevice(ctx context.Context, host dirty.Identity) {
 	}
 }
 
-// expectation is the state before a call of a device. Only that is covered by its result.
+// expectation is the state before a call of a device. The call's result covers only that state.
 type expectation struct {
 	host dirty.Identity
 	// at is when the call began. Its success closes only the requests from before then.
@@ -159,6 +160,7 @@ func (f *Fencer) isSilentSince(before pair.Status) bool {
 
 // notePeerOff keeps a proof until the next contact, since the peer's next daemon uses no vote before that.
 func (f *Fencer) notePeerOff(before pair.Status, how string, presumed bool) {
+	// The reason is set before the proof, so that whoever finds the proof also finds its reason.
 	f.mu.Lock()
 	f.reason = before.Peer.Name + " was silent, and " + how
 	f.mu.Unlock()

@@ -17,8 +17,8 @@ import (
 // failed or was killed. If that host had taken over the service meanwhile, the fence would cause a second outage.
 //
 // So a request is open from before the call of its device until its outcome is known, or the device's horizon has
-// passed. Meanwhile its target starts nothing and fences nobody. The host that makes a request keeps it on the disk,
-// since a pair fences without a log, and in the cluster's log as soon as it can.
+// passed. Meanwhile the request's target starts nothing and fences nobody. The host that makes a request keeps the
+// request on its disk, since a pair fences without a log, and in the cluster's log as soon as there is a quorum.
 
 // request is a [fence.Request] on this host's clock.
 type request struct {
@@ -98,6 +98,8 @@ func (f *Fencer) announce(ctx context.Context, device Device, host dirty.Identit
 		all, _ := f.post(ctx)
 		others = slices.DeleteFunc(f.ofOthers(all), request.isOver)
 	}
+	// The device is called only after the request is on the disk, so that the next process knows of the request if this
+	// one ends during the call. The two writes share one timeout.
 	select {
 	case <-onDisk:
 	case <-ctx.Done():
@@ -105,7 +107,7 @@ func (f *Fencer) announce(ctx context.Context, device Device, host dirty.Identit
 	return r.ID, others
 }
 
-// post writes the own requests to the log. Only one write runs at a time, and it reads the requests in its turn, so
+// post writes the own requests to the log. Only one write runs at a time, and reads the requests only in its turn, so
 // that an older list does not replace a newer one.
 func (f *Fencer) post(ctx context.Context) (fence.Requests, error) {
 	select {

@@ -14,7 +14,7 @@ import (
 )
 
 // This file says whether another host may fence this one. Such a host must not start a service, which would be switched
-// off a moment later. It must not fence either, or both could end up off.
+// off a moment later. Such a host must not fence either, or both hosts could end up off.
 
 // isTargeted reports whether any open request is aimed at this host.
 func (f *Fencer) isTargeted() bool { return f.Threat(time.Now(), true) != nil }
@@ -71,6 +71,7 @@ func (f *Fencer) CheckStop(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
+	// The device is asked before the refusal, since a peer that is off can fence nobody.
 	f.askDevice(ctx, dirty.Identity(s.Peer))
 	if !f.mayPeerFence(f.Pair()) {
 		return nil
