@@ -71,8 +71,8 @@ type Timer struct {
 	file File // nil while the device is closed
 }
 
-// New continues from the note of an earlier process. It does not open the device: the death of each process that has
-// it open feeds it, so a series of crashes would never end in a reset.
+// New continues from the note of an earlier process. The device is not opened: the death of each process that has the
+// device open feeds the watchdog, so a series of crashes would never end in a reset.
 func New(host Host) *Timer { return &Timer{host: host, note: host.Load()} }
 
 // Note returns the present state; the zero value while the watchdog is disarmed.
@@ -96,6 +96,7 @@ func (t *Timer) Arm(s Settings) error {
 	if err != nil {
 		return err
 	}
+	// The note promises a reset only now, and with the timeout that the driver has accepted.
 	return t.save(Note{Settings: s, Actual: actual})
 }
 
@@ -113,6 +114,7 @@ func (t *Timer) save(n Note) error {
 	if err := t.host.Save(n); err != nil {
 		return err
 	}
+	// The memory follows the file, so that this process relies on nothing that the next process would not find.
 	t.note = n
 	return nil
 }
@@ -124,8 +126,8 @@ func (t *Timer) open() (err error) {
 	return err
 }
 
-// Feed feeds the watchdog if leased says so, and returns that answer. After a feed that a stall has delayed it closes
-// the device, which uses up the kernel's extra feed at once.
+// Feed feeds the watchdog if leased says so, and returns that answer. After a feed that a stall has delayed, Feed
+// closes the device, which uses up the kernel's extra feed at once.
 func (t *Timer) Feed(leased func() bool) (bool, error) {
 	// The time is taken before the leases are read. The process may be frozen at any point from there to the feed.
 	began := time.Now()
@@ -142,12 +144,13 @@ func (t *Timer) Feed(leased func() bool) (bool, error) {
 	return true, err
 }
 
-// Disarm stops the watchdog, if this instance has started it. Nothing may be guarded. After a failure, call it again
-// within the timeout: each attempt feeds. The device may then be stopped or not, so the note promises no reset.
+// Disarm stops the watchdog, if this instance has started it. Nothing may be guarded. After a failure, call Disarm
+// again within the timeout: each attempt feeds. The device may then be stopped or not, so the note promises no reset.
 func (t *Timer) Disarm() error {
 	if t.note.Device == "" {
 		return nil
 	}
+	// The note goes last. Without a note, the next process would not know that the device still runs.
 	err := t.stop()
 	if err == nil {
 		err = t.host.Remove()
@@ -162,7 +165,8 @@ func (t *Timer) Disarm() error {
 	return nil
 }
 
-// stop disarms the device. After a failure it feeds it, since nothing is guarded and a reset would be needless.
+// stop disarms the device. After a failure, stop feeds the watchdog, since nothing is guarded and a reset would be
+// needless.
 func (t *Timer) stop() error {
 	if err := t.open(); err != nil {
 		return err
