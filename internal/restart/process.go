@@ -26,8 +26,8 @@ import (
 // in an environment variable. The manifest has the daemon's record, which this package does not interpret, and the
 // numbers of the other inherited descriptors.
 //
-// The record replaces the quarantine of a normal start, so an old one must never be used: it would lack the promises
-// made since. It is therefore bound to the process ID, erased when it is read, and handed out only once.
+// The record replaces the quarantine of a normal start, so an old record must never be used: it would lack the promises
+// made since. The record is therefore bound to the process ID, erased when it is read, and handed out only once.
 
 const (
 	// PlanCommand is the hidden command that prints a binary's [Plan].
@@ -64,8 +64,8 @@ type Process struct {
 	inherited manifest
 }
 
-// Receive takes over what the previous process has passed on. Call it before any program is started. The Process is
-// usable even after an error, and has then inherited nothing.
+// Receive takes over what the previous process has passed on. Call Receive before any program is started, which would
+// inherit the descriptors and the variable. The Process is usable even after an error, and has then inherited nothing.
 func Receive() (*Process, error) {
 	p := &Process{path: ownPath()}
 	number, passed := os.LookupEnv(manifestVariable)
@@ -77,6 +77,7 @@ func Receive() (*Process, error) {
 	if err != nil {
 		return p, fmt.Errorf("read the record of the previous process: %w", err)
 	}
+	// The descriptors have just crossed an execve, and so would be passed on to each script too.
 	for _, fd := range m.Files {
 		unix.CloseOnExec(fd)
 	}
@@ -103,6 +104,7 @@ func readManifest(number string) (m manifest, err error) {
 	file := os.NewFile(uintptr(fd), "record")
 	defer file.Close()
 	text, err := io.ReadAll(io.NewSectionReader(file, 0, 1<<30))
+	// The manifest is erased before it is used. A record that cannot be erased could be used twice, and so is refused.
 	if err := errors.Join(err, file.Truncate(0)); err != nil {
 		return m, err
 	}
@@ -187,6 +189,7 @@ func (p *Process) Inspect(ctx context.Context, file string) (plan Plan, err erro
 	}
 	var out bytes.Buffer
 	var child *program.Process
+	// The files are identified before the binary reads them, so that [Process.Exec] notices any change from here on.
 	p.inspected = make(map[string]os.FileInfo)
 	p.inspected[file], _ = os.Stat(file) // the plan reports the error
 	if p.inspected[p.path], err = os.Stat(p.path); err == nil {
@@ -212,7 +215,8 @@ func (p *Process) Inspect(ctx context.Context, file string) (plan Plan, err erro
 		"if `"+hint.Quote(p.path)+" version` shows the intended release, restart vipd with systemctl, which hands over first")
 }
 
-// Exec replaces this process with the binary that Inspect has run. It returns only on failure, which changes nothing.
+// Exec replaces this process with the binary that Inspect has run. The call returns only on failure, which changes
+// nothing.
 func (p *Process) Exec(record []byte, files map[string]int) error {
 	// The plan is only valid for the binary and the file that it was made from.
 	for path, was := range p.inspected {
@@ -220,6 +224,8 @@ func (p *Process) Exec(record []byte, files map[string]int) error {
 			return hint.New(path+" was changed during the restart", "run the command again")
 		}
 	}
+	// No script may start between this list and the execve, or the next process would not know of it. The freeze waits
+	// for the starts that are under way, which need the ForkLock, and so precedes that lock.
 	running, thaw := children.Freeze()
 	defer thaw()
 	syscall.ForkLock.Lock() // no script may inherit the descriptors
@@ -245,12 +251,14 @@ func (p *Process) Exec(record []byte, files map[string]int) error {
 	}
 	file := os.NewFile(uintptr(fd), "record")
 	defer file.Close()
+	// The seal forbids growth, and so follows the write. The next process recognizes the record by the seal.
 	if err = json.NewEncoder(file).Encode(m); err == nil {
 		_, err = unix.FcntlInt(file.Fd(), unix.F_ADD_SEALS, unix.F_SEAL_GROW)
 	}
 	if err != nil {
 		return fmt.Errorf("write the record: %w", err)
 	}
+	// The signals are ignored last, so that this process misses them for as short a time as possible.
 	if p.Shield != nil {
 		defer p.Shield()()
 	}
