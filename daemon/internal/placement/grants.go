@@ -112,8 +112,8 @@ func (g *Group) expectsGrant(refusal error) bool {
 	return !disputed && !errors.Is(refusal, errUnclaimed) && (g.Cluster.Established(g.Name) || g.claimed.unused.Load())
 }
 
-// awaitGrant blocks until the VIPs are granted, for at most grantTimeout. The end of the lease interrupts it, because
-// the agent must then stop the service.
+// awaitGrant blocks until the VIPs are granted, for at most grantTimeout. The end of the lease interrupts the wait,
+// because the agent must then stop the service.
 func (g *Group) awaitGrant() (completed bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), grantTimeout)
 	defer cancel()
@@ -149,9 +149,8 @@ type vipClaim struct {
 	unused atomic.Bool // a reload has given the group its first VIPs, and no other group had them
 }
 
-// Claim sets the VIPs that this host may have for the group. If the gate still
-// covers a VIP that is given up, it is closed before the cluster learns of the
-// change.
+// Claim sets the VIPs that this host may have for the group. If the gate still covers a VIP that is given up, the gate
+// closes before the cluster learns of the change. The cluster may grant that VIP to another group at once.
 func (g *Group) Claim(addresses []string) {
 	own := slices.Compact(slices.Sorted(slices.Values(addresses)))
 	if before := g.claimed.own.Swap(&own); before != nil && len(*before) == 0 {
@@ -209,7 +208,8 @@ func (g *Group) watchGrants(ctx context.Context) error {
 // Claimed returns the VIPs of the last call of Claim, sorted.
 func (g *Group) Claimed() []string { return *g.claimed.own.Load() }
 
-// Block keeps a group that lacks a grant from serving until Unblock is called. It reports whether this call has blocked it.
+// Block keeps a group that lacks a grant from serving until Unblock is called. The result says whether this call has
+// blocked the group.
 func (g *Group) Block() bool {
 	err := g.grants.check()
 	return err != nil && g.blocked.CompareAndSwap(nil, &err)

@@ -144,6 +144,8 @@ func (g *Group) Recheck() { g.recheck.Send() }
 
 // MayBind returns nil if the VIPs are granted and no other machine has them. It may wait for a grant and a probe.
 func (g *Group) MayBind() error {
+	// The grant comes first. Until then another group may rightly serve the VIPs, and a probe would only find its
+	// holder.
 	if err := g.grants.await(); err != nil {
 		return err
 	}

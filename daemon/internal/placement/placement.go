@@ -110,8 +110,8 @@ func (g *Group) isEstablished() bool {
 	return len(had) > 0 && g.Cluster.Established(g.Name)
 }
 
-// sourcesRemain reports whether all other groups that claim one of the addresses are still in this host's
-// file. Otherwise g may be such a group under a new name, and must not start the service before that has stopped it.
+// sourcesRemain reports whether all other groups that claim one of the addresses are still in this host's file.
+// Otherwise g may be such a group under a new name, and must not start the service before the old group has stopped it.
 func (g *Group) sourcesRemain(addresses []string) (remain bool) {
 	for _, m := range g.Cluster.Status().Hosts() {
 		for name, claimed := range g.Cluster.Claimed(m.ID) {
@@ -127,16 +127,14 @@ func (g *Group) sourcesRemain(addresses []string) (remain bool) {
 	return remain
 }
 
-// canWithhold reports whether VIPs may move between the two gates. They are
-// briefly behind neither, which is safe only if no other program has added them
-// to this host.
+// canWithhold reports whether VIPs may move between the two gates. The VIPs are briefly behind neither gate, which is
+// safe only if no other program has added them to this host.
 func (g *Group) canWithhold() bool {
 	return g.SecondGate && preflight.CheckNotForeign(g.Kernel) == nil
 }
 
-// Activate applies want, as far as it is granted. On error nothing has changed.
-// The caller holds the [Lock], and releases the claim on a VIP only
-// afterwards.
+// Activate applies want, as far as it is granted. On error nothing has changed. The caller holds the [Lock], and
+// releases the claim on a VIP only afterwards, since another group may bind the VIP as soon as the claim is gone.
 func (g *Group) Activate(ctx context.Context, want *config.Config) error {
 	before := g.placed.Load()
 	after := g.place(want)
@@ -147,12 +145,15 @@ func (g *Group) Activate(ctx context.Context, want *config.Config) error {
 		if s := g.Agent.State(); s.Addresses.Bound && s.Move.Stage != agent.Staying && displacesVIPs(now, next) {
 			return agent.PolicyChanged{}, errDisplacedInMove
 		}
-		// During the change the gate covers VIPs of both configurations, so it needs the grants of both.
+		// During the change the gate covers VIPs of both configurations, and so needs the grants of both. A missing
+		// grant closes the gate before the kernel gets the new VIP.
 		g.grants.cover(now, next)
 		if err := g.changeKernel(before, after, validFor); err != nil {
 			g.grants.cover(now)
 			return agent.PolicyChanged{}, err
 		}
+		// The old VIPs have left the gate, so their grants stop mattering only now. The placement is published last,
+		// since only the change in the kernel can fail.
 		g.grants.cover(next)
 		g.placed.Store(after)
 		g.Configure(want, next)
@@ -239,6 +240,8 @@ func (g *Group) followGrants(ctx context.Context) error {
 	for {
 		changed := g.Cluster.NextChange()
 		var retry <-chan time.Time
+		// This first check avoids the lock, which all groups and the reload share. Reconcile checks again under the
+		// lock.
 		if g.Outdated() {
 			end, err := g.Lock.Begin(ctx)
 			if err != nil {

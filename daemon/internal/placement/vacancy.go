@@ -56,6 +56,7 @@ func (slowProbeError) Pending() {}
 func (k *vacancy) await() error {
 	timeout := time.After(verdictTimeout)
 	for {
+		// The channel is taken before the state is read, so that a verdict in between is not missed.
 		verdict := k.verdicts.Next()
 		if k.permit.Vacant() {
 			k.timeouts.Store(0)
@@ -108,7 +109,8 @@ func (g *Group) watchVacancy(ctx context.Context) error {
 		// meanwhile.
 		case cleared:
 			g.Permit.SetVacant(false)
-		// While a member serves the VIPs, a probe would only find that member. Its service is the evidence instead.
+		// While a member serves the VIPs, a probe would only find that member. The member's service is the evidence
+		// instead.
 		case g.Vouched() || g.servedByPeer(ctx, s):
 			g.noteOwners(nil)
 			g.Permit.SetVacant(true)
@@ -177,6 +179,7 @@ func (g *Group) probeOwners(ctx context.Context, v *sightings) (cleared bool) {
 	case time.Since(v.answered) > ownerSilence:
 		g.noteOwners(nil)
 	}
+	// The permit is told last, since it wakes those that wait for the verdict, and they read the owner.
 	g.Permit.SetVacant(cleared)
 	return cleared
 }
