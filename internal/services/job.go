@@ -17,8 +17,9 @@ import (
 // This file runs a single start or stop, called a job, and serializes the jobs of a manager: a series of them holds the
 // turn, a semaphore.
 //
-// A start is not cancelled together with its caller. Whatever it has begun could then come up after the following stop,
-// on a host that has reported itself as clean. So the start runs to its end with the turn, and the stop waits for it.
+// A start is not cancelled together with its caller. Whatever the start has begun could then come up after the
+// following stop, on a host that has reported itself as clean. So the start runs to its end with the turn, and the stop
+// waits for the turn.
 
 // Job is a start or a stop of a unit.
 type Job struct {
@@ -56,6 +57,7 @@ func (m *Manager) detached(ctx context.Context, f func() error) error {
 	done := make(chan error, 1)
 	go func() {
 		err := f()
+		// The turn is returned before the result, so that the caller's next series of jobs finds the turn free.
 		<-m.turn
 		done <- err
 	}()
@@ -84,12 +86,16 @@ func (m *Manager) takeTurn(ctx context.Context) error {
 
 // runJob runs one job. The caller has the turn.
 func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
+	// The state is read before the job, which changes it. That read may wait, so ctx is checked afterwards: a start
+	// that has begun cannot be cancelled.
 	before := m.verdictOf(ctx, u).State
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	m.mu.Lock()
 	s := u.Service
+	// The permit is checked, and the unit marked as possibly running, in one step under the lock. A caller that
+	// withdraws the permit and then reads the items therefore sees each start that has been admitted.
 	if err := m.admit(u, start); err != nil || u.confirmed {
 		m.mu.Unlock()
 		return err
@@ -116,6 +122,7 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 	m.mu.Unlock()
 	var killed bool
 	var err error
+	// A frozen process cannot act on the stop, which would last until the unit's timeout. So the kill comes first.
 	if !start {
 		killed, err = m.killIfFrozen(ctx, u)
 	}
@@ -137,6 +144,7 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 		err = nil
 	}
 	if ctx.Err() == nil {
+		// A cancelled job says nothing about the unit, and above all proves no stop.
 		u.noteResult(start, err)
 	}
 	err = u.job.describe(err)
@@ -157,6 +165,7 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 	if ctx.Err() == nil && !repeated {
 		m.logJob(job, before.runs(), before.isInactive())
 	}
+	// The new follower gets its first verdict before the observers are woken to read it.
 	m.verdictOf(ctx, u)
 	m.Wake()
 	return err

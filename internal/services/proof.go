@@ -10,8 +10,8 @@ import (
 // each start in the cluster's log, so that the next holder waits for proof of the stop. What a hook has started, only
 // another hook can stop, so a state without a hook gives no such proof.
 
-// IsExclusive reports whether a group's start is on record even if no stop has failed. That costs a commit, which a group
-// of plain units or hooks without fencing does not wait for.
+// IsExclusive reports whether a group's start is on record even if no stop has failed. The record costs a commit, which
+// a group of plain units or hooks without fencing does not wait for.
 func IsExclusive(fences bool, vipAfter string, list []Service) bool {
 	return fences || vipAfter != "" || slices.ContainsFunc(list, Service.Exclusive)
 }

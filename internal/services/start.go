@@ -22,10 +22,11 @@ var ErrNotPermitted = dirty.ErrNotPermitted
 // errReloaded says that a reload has come between the choice of a unit and its start.
 var errReloaded = errors.New("the list has changed")
 
-// Start starts the units in order, or adopts those that run. It ends at the first failure. After
-// [Manager.StartThrough], it continues with the next unit. When ctx is done, it returns and starts no further unit, but
-// the start in flight goes on, and the next stop waits for it.
+// Start starts the units in order, or adopts those that run. The series ends at the first failure. After
+// [Manager.StartThrough], Start continues with the next unit. When ctx is done, Start returns and starts no further
+// unit, but the start in flight goes on, and the next stop waits for that start.
 func (m *Manager) Start(ctx context.Context) error {
+	// The manager leaves standby first, or its loop would stop the units as they come up.
 	m.Allow()
 	began := time.Now()
 	err := m.detached(ctx, func() error {
@@ -62,12 +63,13 @@ func (m *Manager) place(name string) int {
 
 func every(*unit) bool { return true }
 
-// Supervise starts the permitted units that a reload adds, and those that a package upgrade has left stopped, until
-// ctx is done. A unit that fails to start then fails its [Manager.Check]. It returns true, and earlier, if
-// the host shuts down and takes a unit with it.
+// Supervise starts the permitted units that a reload adds, and those that a package upgrade has left stopped, until ctx
+// is done. A unit that fails to start then fails its [Manager.Check]. Supervise returns true, and earlier, if the host
+// shuts down and takes a unit with it.
 func (m *Manager) Supervise(ctx context.Context) (shutdown bool) {
 	due := func(u *unit) bool { return !m.halted && len(m.removed) == 0 && u.isDue() } // Run stops the removed ones
 	for ctx.Err() == nil {
+		// The channel is taken before the units are read, so that no change in between is missed.
 		changed := m.woken()
 		if m.has(func(u *unit) bool { return u.verdict().Phase == Shutdown }) {
 			return true
@@ -87,6 +89,8 @@ func (m *Manager) Supervise(ctx context.Context) (shutdown bool) {
 func (m *Manager) startEach(ctx context.Context, due func(*unit) bool) error {
 	tried := make(map[*unit]bool)
 	for {
+		// The removed items stop before each start, and not only before the first. The list is an order of dependence,
+		// and a reload may have replaced an item whose successors still run.
 		if err := m.stopRemoved(ctx); err != nil {
 			return err
 		}

@@ -23,6 +23,7 @@ func (m *Manager) Stop(ctx context.Context) error {
 		if err == nil && m.has(every) {
 			event.UnitsStopped.Debug(m.log, zap.Duration("took", time.Since(began)))
 		}
+		// Standby begins after a failure too, since the manager's loop is what retries the stop.
 		m.standBy(ctx)
 		return err
 	})
@@ -60,6 +61,7 @@ func (m *Manager) stopLater(ctx context.Context, name string) error {
 	m.placed = true
 	m.through = nil
 	m.mu.Unlock()
+	// The removed items go first, as before a start. They may still use a listed item.
 	if err := m.stopRemoved(ctx); err != nil {
 		return err
 	}
@@ -93,6 +95,7 @@ func (m *Manager) stopRemoved(ctx context.Context) error {
 			}
 		}
 		m.mu.Lock()
+		// The item is forgotten only after its stop, so that a failure keeps it on record.
 		m.forget(u)
 		m.mu.Unlock()
 	}

@@ -52,8 +52,8 @@ func (g *Group) confirmHere(ctx context.Context) error {
 	return nil
 }
 
-// hears reports whether the cluster's leader goes on hearing a member for a whole detect. In doubt it says so. One look
-// would not do, since the last heartbeat of a host that has just died is still recent.
+// hears reports whether the cluster's leader goes on hearing a member for a whole detect. In doubt the result is true.
+// One look would not do, since the last heartbeat of a host that has just died is still recent.
 func (h *Host) hears(ctx context.Context, id string) bool {
 	began := time.Now()
 	for {

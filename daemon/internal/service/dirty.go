@@ -18,7 +18,7 @@ import (
 
 // This file connects a group's agent, which decides about the service, with the record of the dirty hosts. A host is
 // dirty while the service may run on it. Before a start, the agent has this host marked as dirty, and then has the
-// other hosts surveyed. It starts once there is proof that each of them is clean.
+// other hosts surveyed. The service starts once there is proof that each other host is clean.
 
 // OpenRecord opens this host's record. dog may be nil. clean is what the previous process has passed on, see
 // [dirty.Keeper.CleanProcess].
@@ -80,6 +80,7 @@ func (g *Group) StopTime() time.Duration {
 
 // End is called when the group's agent has ended. stopped says that the STOP hooks have run since, with the result err.
 func (g *Group) End(stopped bool, err error) {
+	// The last report comes first, since the end keeps on record whatever the last report has as running.
 	Record{g}.Report(agent.SetRun{Report: finalReport(g.Agent.State().Run.Told.Report, stopped, err)})
 	g.Dirty.End()
 }
@@ -126,8 +127,8 @@ func (r Record) Report(x agent.SetRun) { r.g.report(x) }
 // ConfirmUnits applies an operator's confirmation to the items.
 func (r Record) ConfirmUnits() { r.g.Units.Confirm() }
 
-// Survey returns the hosts that may be dirty for the group's service. It fails while this host must start nothing:
-// during maintenance, or while a fence may still hit it.
+// Survey returns the hosts that may be dirty for the group's service. The survey fails while this host must start
+// nothing: during maintenance, or while a fence may still hit it.
 func (r Record) Survey(ctx context.Context, unreleased []dirty.Identity) ([]dirty.Host, error) {
 	if r.g.Node.Maintenance().Halted() || r.g.Units.Unmanaged() { // the agent learns of it in a moment
 		return nil, errHalted
@@ -144,6 +145,8 @@ func (r Record) Survey(ctx context.Context, unreleased []dirty.Identity) ([]dirt
 			return nil, err
 		}
 	}
+	// The mark follows the refusals and the wait, so that a host which cannot start does not become dirty. The mark
+	// precedes the survey, so that of two hosts that want to start, at least one sees the other.
 	r.g.applyMark()
 	return r.g.survey(ctx, unreleased)
 }
@@ -186,8 +189,8 @@ func (g *Group) dirtyDiagnostics(s cluster.Status) (all []diag.Diagnostic) {
 	return append(all, g.HookWarnings(settings)...)
 }
 
-// CheckClean returns an error if this host must not leave: it could give no proof afterwards. One that was
-// removed can give none before it has left and joined again.
+// CheckClean returns an error if this host must not leave, because it could give no proof afterwards. A host that was
+// removed can give no proof before it has left and joined again.
 func (h *Host) CheckClean(ctx context.Context) error {
 	if s := h.Cluster.Status(); s.Removed || !s.Member {
 		return nil

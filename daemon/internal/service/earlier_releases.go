@@ -23,7 +23,7 @@ const unstoppedRetry = 50 * time.Millisecond
 const recordTimeout = 10 * time.Second
 
 // KeepStopFailure makes the first report of a new agent repeat the failed stop of an OCF resource. Otherwise that
-// report would erase it, and a member of an earlier release would start the resource.
+// report would erase the failure, and a member of an earlier release would start the resource.
 func (g *Group) KeepStopFailure() {
 	c := g.Agent.State().Told
 	c.StopFailure = cmp.Or(dirty.Tagged(g.Units.Items()), c.StopFailure)

@@ -31,11 +31,13 @@ type Holders struct {
 }
 
 // Claim implements [agent.Holders]. A claim logs this host as the holder, and returns the earlier holders without a
-// release. It waits for the VIPs, so that a group which cannot serve fences nobody.
+// release. The claim first waits for the VIPs, so that a group which cannot serve fences nobody.
 func (h Holders) Claim(ctx context.Context) (election.Claim, error) {
 	if err := h.g.AwaitVIPs(ctx); err != nil {
 		return election.Claim{}, err
 	}
+	// The mark precedes the entry that makes this host the holder. A successor that relies on a watchdog has no proof
+	// for a holder without a record.
 	h.g.applyMark()
 	if err := h.g.Dirty.Mark(ctx); err != nil {
 		return election.Claim{}, err
@@ -114,7 +116,7 @@ func (g *Group) Device(host dirty.Identity) fencer.Device {
 	}
 }
 
-// isOff asks the fence agent whether a host is off. That is proof too, so it needs the same checks as a fence.
+// isOff asks the fence agent whether a host is off. The answer is proof too, and so needs the same checks as a fence.
 func (g *Group) isOff(ctx context.Context, device *fence.Device, host dirty.Identity) (bool, error) {
 	if err := g.checkTarget(dirty.Order{Host: host}); err != nil {
 		return false, err
@@ -125,7 +127,7 @@ func (g *Group) isOff(ctx context.Context, device *fence.Device, host dirty.Iden
 	return true, nil
 }
 
-// runAgent does not let a script stand in for the agent after a reload: that may only cut off the storage.
+// runAgent does not let a script stand in for the agent after a reload, since a script may only cut off the storage.
 func (g *Group) runAgent(ctx context.Context, o dirty.Order) error {
 	if g.Active().Hooks.Agent == nil {
 		return dirty.ErrNotDue
@@ -133,7 +135,7 @@ func (g *Group) runAgent(ctx context.Context, o dirty.Order) error {
 	return g.runFence(ctx, o)
 }
 
-// runFence calls the fence script or agent once. After a failure, it has all devices tested again.
+// runFence calls the fence script or agent once. After a failure, all devices are tested again.
 func (g *Group) runFence(ctx context.Context, o dirty.Order) error {
 	if err := g.checkTarget(o); err != nil {
 		return err

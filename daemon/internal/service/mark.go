@@ -20,25 +20,27 @@ type mark struct {
 	inEffect bool
 }
 
-// report passes the agent's report on. It reads the items after it has withdrawn a permit, since a start may have begun
-// after the agent's last look.
+// report passes the agent's report on. The permit and the mark change in the order that keeps each start on record.
 func (g *Group) report(x agent.SetRun) {
 	m := &g.mark
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	// The permit is withdrawn before noteStart reads the items, since a start may have begun after the agent's last
+	// look. No item can start after that read.
 	if !x.Permit {
 		g.Units.Permit(nil)
 	}
 	m.last = x
 	m.inEffect = x.Marked && (m.inEffect || x.Permit || !x.Fenced)
 	g.noteStart()
+	// A permit is given only after the record has the mark.
 	if x.Permit {
 		g.Units.Permit(x.Listed)
 	}
 }
 
-// applyMark puts a delayed mark into effect. It must precede each survey, which is only valid if this host was marked
-// before it read the other records.
+// applyMark puts a delayed mark into effect. The call must precede each survey, which is only valid if this host was
+// marked before it read the other records.
 func (g *Group) applyMark() {
 	m := &g.mark
 	m.mu.Lock()

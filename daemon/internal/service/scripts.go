@@ -110,6 +110,8 @@ func (x *Hooks) stopAfterAgent(ctx context.Context, reason string) (ofHooks, ofU
 		ofHooks = fmt.Errorf("the STOP hook failed, so the service may still run on this host: %w", err)
 	}
 	ofHooks = cmp.Or(ofHooks, missing)
+	// The units stop even if the hook has failed. They are first taken off the list, so that this stop is their last,
+	// and covers the unmanaged ones.
 	x.g.Units.Set(nil, nil)
 	return ofHooks, x.Stop(ctx)
 }
