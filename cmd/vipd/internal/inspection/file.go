@@ -41,25 +41,29 @@ func stopTimeout(group *config.Config) []diag.Diagnostic {
 	return []diag.Diagnostic{diag.StopTimeoutShort(group.File, config.FormatDuration(longest), allowed)}
 }
 
-// longestStop returns the worst-case duration of a graceful stop: the drain
-// time or the wait for the load balancer, plus three hooks. These are a hook
-// that is already running, the successor's prepare hook, and the STOP hook. The
-// first and the last may each run two scripts, and the first may be the fence agent.
+// longestStop returns the worst-case duration of a graceful stop: the drain time or the wait for the load balancer, a
+// hook that is already running, the successor's prepare hook, and the hooks that stop the service. A change of state runs
+// the script of that state and then notify, and the running hook may be the fence agent.
 func longestStop(c *config.Config) time.Duration {
-	longest := c.DrainTime + c.LongestProbeWait()
-	var notify time.Duration
-	if c.Hooks.Notifies() {
+	var notify, prepare time.Duration
+	if len(c.Hooks.Notify) > 0 {
 		notify = c.Hooks.Timeout
-		longest += c.Hooks.Timeout
 	}
-	if len(c.Hooks.States) > 0 && len(c.Hooks.Notify) > 0 {
-		notify *= 2
+	if len(c.Hooks.Prepare) > 0 {
+		prepare = c.Hooks.Timeout
 	}
 	running := notify
+	if len(c.Hooks.States) > 0 {
+		running += c.Hooks.Timeout
+	}
+	stop := notify
+	if len(c.Hooks.States["BACKUP"])+len(c.Hooks.States["FAULT"])+len(c.Hooks.States["STOP"]) > 0 {
+		stop += c.Hooks.Timeout
+	}
 	for _, s := range c.Hooks.Scripts() {
 		if s.Name == "fence" {
 			running = max(running, c.Hooks.TimeoutOf(s))
 		}
 	}
-	return longest + running + notify
+	return c.DrainTime + c.LongestProbeWait() + running + prepare + stop
 }

@@ -50,3 +50,21 @@ func TestInspectionsRunWhereTheyHaveWhatTheyNeed(t *testing.T) {
 		})
 	}
 }
+
+func TestStopTimeoutCountsOnlyTheHooksThatTheFileHas(t *testing.T) {
+	const head = "node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [192.0.2.10]}\n"
+	for hooks, warns := range map[string]bool{
+		"master: /bin/true, notify: /bin/true":                                      false,
+		"master: /bin/true, stop: /bin/true, notify: /bin/true":                     false,
+		"master: /bin/true, stop: /bin/true, notify: /bin/true, prepare: /bin/true": true,
+		"notify: /bin/true, timeout: 61s":                                           true,
+	} {
+		cfg, err := config.Vet("-", strings.NewReader(head+"hooks: {"+hooks+"}"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if found := stopTimeout(cfg); len(found) > 0 != warns {
+			t.Errorf("%s: %v", hooks, found)
+		}
+	}
+}
