@@ -99,6 +99,10 @@ func illnesses() map[string]illness {
 			put(h, "etc/nginx/sites-enabled/shop", "server {\n  listen 42.159.241.126:80;\n}\n", "")
 			return put(h, "proc/sys/net/ipv4/ip_nonlocal_bind", "0\n", "1\n")
 		},
+		"services: a unit cannot run": func(t *testing.T, h *Host) func() {
+			h.cfg = load(t, "services: [not-installed.service]\n")
+			return func() { h.cfg = load(t, "") }
+		},
 		"witness: the store refuses this host": func(_ *testing.T, h *Host) func() {
 			h.status.Cluster.Witness = &control.Witness{URL: "azure://example/vipd"}
 			h.tryStore = func(context.Context, config.Witness) (store.Speed, error) {
@@ -114,6 +118,11 @@ func illnesses() map[string]illness {
 		"networks on lo: the peers are among them": func(t *testing.T, _ *Host) func() {
 			testkit.IP(t, "address", "add", "10.11.12.99/24", "dev", "lo")
 			return func() { testkit.IP(t, "address", "del", "10.11.12.99/24", "dev", "lo") }
+		},
+		"networks on lo: the clients are among them": func(t *testing.T, _ *Host) func() {
+			testkit.IP(t, "address", "add", "42.159.241.4/24", "dev", "eth0")
+			testkit.IP(t, "address", "add", "42.159.241.99/24", "dev", "lo")
+			return func() { testkit.IP(t, "address", "del", "42.159.241.99/24", "dev", "lo") }
 		},
 		"source check: clients behind a router": clientsBehindARouter,
 		"ARP: a load balancer in the same network": func(t *testing.T, h *Host) func() {
@@ -370,6 +379,14 @@ func TestFilesAreNotJudgedForRootWhereAnotherUserRunsVipd(t *testing.T) {
 	}
 	found, err := configuration(t.Context(), h)
 	if len(found) > 0 || err == nil || !strings.Contains(err.Error(), "sudo -u nobody vipd check") {
+		t.Errorf("found %+v, %v", found, err)
+	}
+}
+
+func TestCheckOfTheKernelLeavesTheUnitsToThatOfTheServices(t *testing.T) {
+	h := wellHost(t)
+	illnesses()["services: a unit cannot run"](t, h)
+	if found, err := kernel(t.Context(), h); len(found) > 0 || err != nil {
 		t.Errorf("found %+v, %v", found, err)
 	}
 }

@@ -93,7 +93,10 @@ type filter struct {
 
 // judge returns the findings if all ports of n are closed, nothing if one is open, and otherwise why that is unknown.
 func (f filter) judge(n need) (closed []Finding, doubt string) {
-	if len(n.ports) == 0 && !f.absent {
+	switch unknown := len(n.ports) == 0 && !f.absent; {
+	case unknown && n.holds:
+		return nil, "the service's port is not known: set drill.probe to it"
+	case unknown:
 		return nil, "the service's port is not known here: set drill.probe, or run this on the holder"
 	}
 	for _, number := range n.ports {

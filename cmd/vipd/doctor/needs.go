@@ -13,6 +13,7 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/hostcheck"
 	"github.com/vipd/vipd/internal/readiness"
 	"github.com/vipd/vipd/vip"
 )
@@ -25,6 +26,7 @@ type need struct {
 	from     caller
 	listens  bool // so a refusal comes from a firewall
 	inUse    bool // packets are known to arrive
+	holds    bool // the ports are those of a service that this host serves now
 	why      string
 	advice   string // added to the remedy
 }
@@ -96,6 +98,7 @@ func (h *Host) statusOf(group *config.Config) control.Status {
 // listening sockets. The members test them on the VIP if this host holds it on their network, else on the node IP.
 func (h *Host) service(group *config.Config, holds bool) need {
 	n := need{protocol: "tcp", at: h.cfg.Node.Address.Addr(), from: clients, why: "clients are not served while this host holds"}
+	n.holds = holds
 	target := readiness.Target(group.DrillProbe)
 	listening := h.listeningPorts(group)
 	if target.IsValid() {
@@ -119,8 +122,8 @@ func (h *Host) service(group *config.Config, holds bool) need {
 func (h *Host) onLink(a vip.Address) bool {
 	link, err := net.InterfaceByName(a.Interface)
 	ip := a.Prefix.Addr()
-	isItsSubnet := func(p netip.Prefix) bool { return p.Contains(ip) && !h.isVIP(p.Addr()) }
-	return err == nil && !ip.IsLinkLocalUnicast() && slices.ContainsFunc(prefixesOn(*link), isItsSubnet)
+	isItsSubnet := func(p netip.Prefix) bool { return p.Contains(ip) && !h.facts().IsVIP(p.Addr()) }
+	return err == nil && !ip.IsLinkLocalUnicast() && slices.ContainsFunc(hostcheck.PrefixesOn(*link), isItsSubnet)
 }
 
 // listeningPorts returns the TCP ports on which something listens on a VIP of the group, or one of its units on all

@@ -12,6 +12,7 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/hostcheck"
 )
 
 // probeQuiet is longer than the usual probe interval of load balancers.
@@ -38,7 +39,7 @@ func probe(_ context.Context, h *Host) (found []Finding, err error) {
 func remoteProbers(s control.Status) []control.Prober {
 	return slices.DeleteFunc(slices.Clone(s.Probe.Probers), func(p control.Prober) bool {
 		ip, err := netip.ParseAddr(p.Address)
-		return err != nil || linkOf(ip) != ""
+		return err != nil || hostcheck.LinkOf(ip) != ""
 	})
 }
 
@@ -69,7 +70,7 @@ func (h *Host) probeRemedy(listen string) string {
 		return remedy
 	}
 	remedy += "; on Azure it comes from 168.63.129.16"
-	if h.sysctl("ipv4/tcp_timestamps") > 0 { // "load-balancer-custom-probe-overview" in Azure's documentation, under Limitations
+	if h.facts().Sysctl("ipv4/tcp_timestamps") > 0 { // "load-balancer-custom-probe-overview" in Azure's documentation, under Limitations
 		remedy += ", and may fail with TCP timestamps: sysctl -w net.ipv4.tcp_timestamps=0"
 	}
 	return remedy

@@ -28,7 +28,7 @@ func otherPrograms(_ context.Context, h *Host) ([]Finding, error) {
 	add := func(pattern, remedy string) {
 		names, _ := fs.Glob(h.files, pattern) // the patterns are valid
 		for _, name := range names {
-			if line, ip := h.lineWith(name, givesAddress); line > 0 {
+			if line, ip := h.facts().LineWith(name, givesAddress); line > 0 {
 				found = append(found, Finding{
 					What: fmt.Sprintf("/%s:%d gives %s to this host", name, line, ip),
 					Why:  "only vipd may do that: the host would have the address also while another host holds it", Remedy: remedy,
@@ -60,7 +60,7 @@ func (h *Host) keepalivedFiles() []string {
 	}
 	names, _ := fs.Glob(h.files, "etc/keepalived/*.conf") // the pattern is valid
 	return slices.DeleteFunc(names, func(name string) bool {
-		line, _ := h.lineWith(name, givesAddress)
+		line, _ := h.facts().LineWith(name, givesAddress)
 		return line == 0 || !bindsAddresses.MatchString(h.read(name)) // a virtual_server only names the VIP
 	})
 }

@@ -94,6 +94,9 @@ func (h *Host) daemonUser() string {
 // host.
 func kernel(ctx context.Context, h *Host) ([]Finding, error) {
 	err := daemon.Try(ctx, h.cfg)
+	if _, ofItems := errors.AsType[*config.Errors](err); ofItems { // these would hide the other faults
+		err = daemon.Try(ctx, withoutServices(h.cfg))
+	}
 	if err == nil {
 		return nil, nil
 	}
@@ -102,4 +105,15 @@ func kernel(ctx context.Context, h *Host) ([]Finding, error) {
 		remedy = h.cutoverRemedy()
 	}
 	return []Finding{{What: err.Error(), Why: "vipd can't do its work on this host", Remedy: remedy}}, nil
+}
+
+// withoutServices returns a copy of cfg without the items of the key services, which the check of that name examines.
+func withoutServices(cfg *config.Config) *config.Config {
+	bare := *cfg
+	bare.Services = nil
+	bare.Groups = nil
+	for _, group := range cfg.Groups {
+		bare.Groups = append(bare.Groups, withoutServices(group))
+	}
+	return &bare
 }
