@@ -71,7 +71,7 @@ type Config struct {
 	Settings
 }
 
-// closeTimeout is how long [Node.Close] waits for the disk.
+// closeTimeout is how long [Node.Close] waits for a disk that completes no write.
 const closeTimeout = 5 * time.Second
 
 // ErrLeft is returned by [Node.Run] after an operator made this host leave its
@@ -195,8 +195,8 @@ func (n *Node) Set(s Settings) {
 // start creates the transport and starts Raft on top of it.
 func (n *Node) start() error {
 	n.group.Protocol.SetRestored(n.Restored(), "")
-	timeout := group.RaftCallTimeout(n.group.Detect())
-	calls := transport.New(inspect.Layer{StreamLayer: n.peers.Port.Raft(), Patience: timeout}, timeout, n.group.Log)
+	layer := inspect.Layer{StreamLayer: n.peers.Port.Raft(), Timeouts: n.group}
+	calls := transport.New(layer, n.group.CallTimeout(), n.group.Log)
 	calls.Crowd = n.host.shared.Crowd
 	n.background.Go(calls.Serve)
 	n.group.Calls = calls
@@ -329,21 +329,24 @@ func (n *Node) Part(ctx context.Context) {
 }
 
 // Close gives up the lease, stops Raft and closes all files. If this host has
-// left its cluster, it also deletes the host's data. It waits at most
-// closeTimeout for a hung disk and then fails, after which the process must
-// exit.
+// left its cluster, it also deletes the host's data. It waits for a slow disk,
+// but fails once no write has completed for closeTimeout, after which the
+// process must exit.
 func (n *Node) Close() error {
 	n.reporter.SetCondition(report.Condition{Fitness: lease.Unable, Reason: "stopping"})
 	n.group.StepDown(n.group.Raft.CurrentTerm(), "the group is stopping")
 	closed := make(chan error, 1)
 	go func() { closed <- n.shutDown() }()
-	select {
-	case err := <-closed:
-		return err
-	case <-time.After(closeTimeout):
-		reason := append(n.store.Trouble(), "data directory: it does not answer")[0]
-		return hint.New(fmt.Sprintf("stopped without closing the files: %s", reason), "check this host's disk; no data is lost, because the other members have it")
+	for left := closeTimeout; left > 0; left = closeTimeout - time.Since(n.store.Speed().Last) {
+		select {
+		case err := <-closed:
+			return err
+		case <-time.After(left):
+		}
 	}
+	reason := append(n.store.Trouble(), "data directory: it does not answer")[0]
+	return hint.New("stopped without closing the files: "+reason,
+		"check this host's disk; no data is lost, because the other members have it")
 }
 
 func (n *Node) shutDown() error {

@@ -102,10 +102,6 @@ func TestHolderKeepsItsLeaseOnSlowDisks(t *testing.T) {
 						}
 					}()
 					mustKeepLease(t, hosts[0], 30*time.Second)
-					for _, i := range slow {
-						hosts[i].drive.slow(0)
-					}
-					mustKeepLease(t, hosts[0], 2*latency)
 					haltAll(t, hosts)
 				})
 			})

@@ -49,9 +49,9 @@ type Speed struct {
 // watchdog detects hung writes. It costs nothing while the disk is idle, and so
 // cannot detect that an idle disk hangs.
 type watchdog struct {
-	patience time.Duration   // the result of hangLimit; guarded by lock
-	onChange func(Condition) // called for each change, in order; must not block
-	late     chan struct{}   // gets a token while a stall has lasted for half the limit; buffered
+	hungAfter time.Duration   // the result of hangLimit; guarded by lock
+	onChange  func(Condition) // called for each change, in order; must not block
+	late      chan struct{}   // gets a token while a stall has lasted for half the limit; buffered
 
 	// A channel used as the lock for the fields below. A sync.Mutex would stop
 	// virtual time (testing/synctest) while [watchdog.onChange] waits.
@@ -69,7 +69,7 @@ type watchdog struct {
 }
 
 func newWatchdog(limit time.Duration, tell func(Condition)) *watchdog {
-	w := &watchdog{patience: limit, onChange: tell, late: make(chan struct{}, 1), lock: make(chan struct{}, 1)}
+	w := &watchdog{hungAfter: limit, onChange: tell, late: make(chan struct{}, 1), lock: make(chan struct{}, 1)}
 	w.timer = time.AfterFunc(time.Hour, w.check)
 	w.timer.Stop()
 	return w
@@ -114,9 +114,9 @@ func (w *watchdog) finish(began time.Time) {
 // limit returns the stall after which a write counts as hung now. The caller must hold the lock.
 func (w *watchdog) limit() time.Duration {
 	if !w.urgent {
-		return w.patience
+		return w.hungAfter
 	}
-	return min(max(urgentLimit, 3*w.typical()), w.patience)
+	return min(max(urgentLimit, 3*w.typical()), w.hungAfter)
 }
 
 // typical is [Speed.Typical]. The caller must hold the lock.
@@ -208,7 +208,7 @@ func (s *Store) SetDetect(detect time.Duration) {
 	w := s.health.watchdog
 	w.lock <- struct{}{}
 	defer func() { <-w.lock }()
-	w.patience = hangLimit(detect)
+	w.hungAfter = hangLimit(detect)
 }
 
 // SetUrgent says whether this host holds although its service has failed. Clients then lose by waiting for the disk, and

@@ -31,6 +31,18 @@ const MaxCall = 8 << 20
 type Layer struct {
 	raft.StreamLayer
 	Patience time.Duration // timeout for each read within a request
+	// Timeouts, if set, replaces Patience with a value that may change, also for the open connections.
+	Timeouts Timeouts
+}
+
+// Timeouts tells how long a call may take at present.
+type Timeouts interface{ CallTimeout() time.Duration }
+
+func (l Layer) readTimeout() time.Duration {
+	if l.Timeouts == nil {
+		return l.Patience
+	}
+	return l.Timeouts.CallTimeout()
 }
 
 // Accept waits for the next connection from a member, and checks the requests on it.
@@ -39,7 +51,7 @@ func (l Layer) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := newValidatingConn(&parts{Conn: conn, timeout: l.Patience}, 1, 1)
+	b := newValidatingConn(&parts{Conn: conn, timeout: l.readTimeout}, 1, 1)
 	if known, ok := conn.(interface{ CallerID() string }); ok {
 		b.caller = known.CallerID()
 	}
@@ -52,7 +64,7 @@ func (l Layer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn
 	if err != nil {
 		return nil, err
 	}
-	return newValidatingConn(&parts{Conn: conn}, 0, 2), nil
+	return newValidatingConn(&parts{Conn: conn, timeout: func() time.Duration { return 0 }}, 0, 2), nil
 }
 
 // maxKeptBuffer is the largest buffer, in bytes, that a connection keeps between
@@ -132,8 +144,8 @@ func (c *validatingConn) Write(b []byte) (int, error) {
 // parts is a connection that limits the size of each incoming message, and the wait for each of its parts.
 type parts struct {
 	net.Conn
-	timeout time.Duration // for each read within a message; 0 if the reader sets deadlines itself
-	read    int           // bytes read since the last write
+	timeout func() time.Duration // for each read within a message; 0 if the reader sets deadlines itself
+	read    int                  // bytes read since the last write
 }
 
 // Read reads part of a message. The timeout applies to all reads but the first, since a connection may be idle between
@@ -142,8 +154,8 @@ func (p *parts) Read(b []byte) (int, error) {
 	if p.read >= MaxCall {
 		return 0, fmt.Errorf("a call or an answer of %s is longer than %d bytes", p.RemoteAddr(), MaxCall)
 	}
-	if p.timeout > 0 && p.read > 0 {
-		if err := p.SetReadDeadline(time.Now().Add(p.timeout)); err != nil {
+	if timeout := p.timeout(); timeout > 0 && p.read > 0 {
+		if err := p.SetReadDeadline(time.Now().Add(timeout)); err != nil {
 			return 0, err
 		}
 	}
@@ -154,7 +166,7 @@ func (p *parts) Read(b []byte) (int, error) {
 
 // Write writes a request or response. That ends the incoming message, and so resets its limits.
 func (p *parts) Write(b []byte) (int, error) {
-	if p.timeout > 0 && p.read > 0 {
+	if p.timeout() > 0 && p.read > 0 {
 		if err := p.SetReadDeadline(time.Time{}); err != nil {
 			return 0, err
 		}

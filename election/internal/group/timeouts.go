@@ -20,9 +20,12 @@ func (g *Group) NearEnd() time.Duration { return min(g.Detect()/25, 20*time.Mill
 // RaftCallTimeout returns how long one of Raft's own calls may take.
 func RaftCallTimeout(detect time.Duration) time.Duration { return max(2*detect, 500*time.Millisecond) }
 
+// CallTimeout is [RaftCallTimeout] for the present detection time.
+func (g *Group) CallTimeout() time.Duration { return RaftCallTimeout(g.Protocol.RaftDetect()) }
+
 // ApplyTimeouts passes new timeouts on to Raft and its transport.
 func (g *Group) ApplyTimeouts() {
-	g.Calls.SetTimeout(RaftCallTimeout(g.Protocol.RaftDetect()))
+	g.Calls.SetTimeout(g.CallTimeout())
 	if err := g.Protocol.SetRaftTimers(g.Raft); err != nil {
 		g.Log.Error("cannot change Raft's timeouts; restart vipd", zap.Error(err))
 	}
