@@ -133,5 +133,11 @@ func (platform) ProbeOnce(context.Context, health.Probe) error { return errKerne
 // announceInterval is the vip.announce_interval of all hosts.
 const announceInterval = 5 * time.Second
 
-// announceRate is the vip.announce_rate of all hosts. Most packets then wait in the queue.
-const announceRate = 20
+// announceRate returns the vip.announce_rate of all hosts. Most packets then wait in the queue. Half of the slow worlds
+// have the default, for which the time of a failover is promised.
+func (w *world) announceRate() int {
+	if w.profile.Slow && w.seed%2 == 1 {
+		return 0
+	}
+	return 20
+}

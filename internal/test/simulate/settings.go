@@ -26,7 +26,7 @@ func (w *world) settings(name, address string) config.Config {
 		Node: config.Node{Name: name, Address: netip.MustParseAddrPort(address)},
 		VIP: vip.Config{
 			Addresses: []vip.Address{{Prefix: netip.MustParsePrefix("42.159.241.126/32"), Interface: "eth0"}}, Relay: relay,
-			Announce: true, AnnounceInterval: announceInterval, AnnounceRate: announceRate,
+			Announce: true, AnnounceInterval: announceInterval, AnnounceRate: w.announceRate(),
 		},
 		Detect: w.detect, AllowTwoVoters: w.profile.TwoVoters,
 		Hooks: hooks.Config{Notify: []string{"notify"}, Fence: fences, Timeout: hookTimeout},

@@ -150,8 +150,8 @@ func (r slowRound) hangHolder() {
 func (r slowRound) crashHolder() {
 	holder := r.holder()
 	bound := r.detect + 12*r.slowestFlush(r.others(holder)) + r.margin()
-	if r.profile.Pair != "" { // each round of its probes waits for vip.announce_rate, once for each group
-		bound += time.Duration(vip.Questions*len(r.worlds())) * time.Second / announceRate
+	if rate := r.announceRate(); rate > 0 && r.profile.Pair != "" { // each group's probes wait for the operator's limit
+		bound += time.Duration(vip.Questions*len(r.worlds())) * time.Second / time.Duration(rate)
 	}
 	if r.profile.Stored || r.profile.Fenced {
 		bound += r.patience() + time.Minute
