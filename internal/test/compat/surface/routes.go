@@ -1,54 +1,107 @@
 package surface
 
 import (
+	"bytes"
+	"context"
 	"encoding/json"
-	"fmt"
+	"io"
+	"maps"
 	"net"
 	"net/http"
+	"net/netip"
+	"net/url"
 	"path/filepath"
 	"reflect"
-	"strings"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/vipd/vipd/control"
 )
 
-// Routes calls each method of [control.Daemon] through the client, and lists the route, its parameters and
-// the fields of its answer. A route counts only if the server at socket accepts it and its parameters.
+// Routes calls each method of [control.Client] that sends a request, and lists the route, its parameters and the fields
+// of its answer. A route counts only if the daemon at socket accepts it and its parameters. No command is executed.
 func Routes(t testing.TB, socket string) []string {
 	t.Helper()
 	recorder, requests := record(t)
+	client := reflect.ValueOf(control.NewClient(recorder, ""))
 	var lines []string
-	for method := range reflect.TypeFor[control.Daemon]().Methods() {
-		args := []reflect.Value{reflect.ValueOf(t.Context())}
-		for i := 1; i < method.Type.NumIn(); i++ {
-			args = append(args, filled(method.Type.In(i)))
-		}
-		call := func(socket string) string {
-			results := reflect.ValueOf(control.NewClient(socket, "")).MethodByName(method.Name).Call(args)
-			return fmt.Sprint(results[len(results)-1])
-		}
-		call(recorder)
-		r := <-requests
-		if refusal := call(socket); strings.HasPrefix(refusal, "vipd has no ") || strings.HasPrefix(refusal, "read the request") {
-			t.Errorf("%s: %s", r.route, refusal)
+	for method, call := range client.Methods() {
+		signature := call.Type()
+		if signature.NumIn() == 0 || signature.In(0) != reflect.TypeFor[context.Context]() {
 			continue
 		}
-		lines = append(lines, "route "+r.route)
-		for _, name := range r.parameters {
-			lines = append(lines, "route "+r.route+" parameter "+name)
+		args := []reflect.Value{reflect.ValueOf(t.Context())}
+		for i := 1; i < signature.NumIn(); i++ {
+			args = append(args, filled(signature.In(i)))
 		}
-		if method.Type.NumOut() == 2 {
-			lines = append(lines, JSON(r.route, method.Type.Out(0))...)
+		call.Call(args)
+		r := <-requests
+		if refusal := r.refusal(t, socket); refusal != "" {
+			t.Errorf("%s sends %s: %s", method.Name, r.route(), refusal)
+			continue
+		}
+		lines = append(lines, "route "+r.route())
+		for _, name := range r.parameters() {
+			lines = append(lines, "route "+r.route()+" parameter "+name)
+		}
+		if signature.NumOut() == 2 {
+			lines = append(lines, JSON(r.route(), signature.Out(0))...)
 		}
 	}
 	return append(lines, JSON("error", reflect.TypeFor[control.Error]())...)
 }
 
+// request is what the client has sent.
 type request struct {
-	route      string
-	parameters []string // in the query and in the body
+	method string
+	url    *url.URL
+	body   map[string]json.RawMessage
+}
+
+func (r request) route() string { return r.method + " " + r.url.Path }
+
+// parameters returns the names in the query and in the body.
+func (r request) parameters() []string {
+	return slices.AppendSeq(slices.Collect(maps.Keys(r.body)), maps.Keys(r.url.Query()))
+}
+
+// lastField is no parameter of any command, and sorts after all of them.
+const lastField = "~"
+
+// refusal sends r to a daemon, and returns the answer if that lacks the route or a parameter. A command gets a further
+// field. The daemon names the first field that it does not know, and does not act on the meaningless arguments.
+func (r request) refusal(t testing.TB, socket string) string {
+	t.Helper()
+	var body []byte
+	if r.method == http.MethodPost {
+		fields := map[string]json.RawMessage{lastField: json.RawMessage("0")}
+		maps.Copy(fields, r.body)
+		body, _ = json.Marshal(fields) // they have just been decoded
+	}
+	transport := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "unix", socket)
+	}}
+	defer transport.CloseIdleConnections()
+	sent, err := http.NewRequestWithContext(t.Context(), r.method, "http://vipd"+r.url.RequestURI(), bytes.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	response, err := transport.RoundTrip(sent)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	answer, err := io.ReadAll(response.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	lacksRoute := bytes.Contains(answer, []byte("vipd has no "+r.route()))
+	lacksParameter := r.method == http.MethodPost && !bytes.Contains(answer, []byte(lastField))
+	if lacksRoute || lacksParameter {
+		return string(answer)
+	}
+	return ""
 }
 
 // record serves a socket that notes each request, and answers nothing.
@@ -61,15 +114,8 @@ func record(t testing.TB) (socket string, requests <-chan request) {
 	}
 	seen := make(chan request, 1)
 	server := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		found := request{route: r.Method + " " + r.URL.Path}
-		var body map[string]json.RawMessage
-		_ = json.NewDecoder(r.Body).Decode(&body) // a question has no body
-		for name := range body {
-			found.parameters = append(found.parameters, name)
-		}
-		for name := range r.URL.Query() {
-			found.parameters = append(found.parameters, name)
-		}
+		found := request{method: r.Method, url: r.URL}
+		_ = json.NewDecoder(r.Body).Decode(&found.body) // a question has no body
 		seen <- found
 	})}
 	go func() { _ = server.Serve(l) }()
@@ -83,6 +129,8 @@ func filled(t reflect.Type) reflect.Value {
 	switch {
 	case t == reflect.TypeFor[time.Time]():
 		v.Set(reflect.ValueOf(time.Unix(1e9, 0)))
+	case t == reflect.TypeFor[netip.AddrPort]():
+		v.Set(reflect.ValueOf(netip.MustParseAddrPort("192.0.2.1:80")))
 	case t.Kind() == reflect.Struct:
 		for i := range t.NumField() {
 			v.Field(i).Set(filled(t.Field(i).Type))
