@@ -36,7 +36,7 @@ var failedSeeds = []struct {
 }
 
 func TestSeedsThatHaveFailed(t *testing.T) {
-	tier.CI(t)
+	tier.Verify(t)
 	for _, c := range failedSeeds {
 		t.Run(fmt.Sprint(c.profile, c.seed), func(t *testing.T) {
 			if r := runSeed(t, c.seed, profileOf(c.profile, c.seed)); len(r.Broken) > 0 {
