@@ -70,6 +70,9 @@ func send(sig unix.Signal) func(context.Context, *stage, *lab.Host) error {
 
 // resume shows the back-off of a host, and ends it.
 func resume(ctx context.Context, s *stage, h *lab.Host) error {
+	if err := s.awaitPageOfOther(ctx, h); err != nil { // on a busy machine, the switchover may still be under way
+		return err
+	}
 	if _, err := s.types(ctx, h, "status"); err != nil {
 		return err
 	}

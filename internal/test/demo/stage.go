@@ -3,10 +3,12 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/vipd/vipd/internal/test/lab"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // stage is the lab with all programs of the demo.
@@ -137,4 +139,17 @@ func (s *stage) whole(ctx context.Context) (*lab.Host, error) {
 		case <-time.After(20 * time.Millisecond):
 		}
 	}
+}
+
+// awaitPageOfOther waits until another host than h serves the page.
+func (s *stage) awaitPageOfOther(ctx context.Context, h *lab.Host) error {
+	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
+	defer cancel()
+	isOfOther := func(p lab.Poll) bool { return p.Err == nil && p.Page != h.Name }
+	for since := time.Now().Add(-time.Second); !slices.ContainsFunc(s.poller.Polls(since), isOfOther); {
+		if !wait.Sleep(ctx, 20*time.Millisecond) {
+			return fmt.Errorf("waiting for the page of another host than %s: %w", h, context.Cause(ctx))
+		}
+	}
+	return nil
 }
