@@ -20,7 +20,7 @@ var (
 	CodeOutOfDescriptors = declare("out_of_descriptors",
 		"a member has too few file descriptors for a failover")
 	CodeExclusiveViolated = declare("exclusive_violated",
-		"an exclusive check passes on several hosts")
+		"an exclusive check passes on several hosts or, if it has a weight, on all")
 	CodeStandbyCheckFails = declare("standby_check_fails",
 		"a [check with a weight](checks.md#checks-with-a-weight) fails on a standby")
 	CodeStandbysFailed = declare("standbys_failed",
@@ -99,13 +99,22 @@ func ExclusiveViolated(check string, members []string) Diagnostic {
 	}
 }
 
+// ExclusivePassesEverywhere says that a weighted check which should fail on some hosts fails on none.
+func ExclusivePassesEverywhere(check string) Diagnostic {
+	return Diagnostic{
+		Code: CodeExclusiveViolated, Severity: Warning, Subject: check,
+		Text: "the exclusive check " + check + " passes on all hosts, so the service may have several primaries, or none",
+		Hint: "compare the roles that the service has on the hosts, or correct the check",
+	}
+}
+
 // StandbyCheckFails says that a check fails on a standby without keeping it from taking over.
 func StandbyCheckFails(member, check, why string) Diagnostic {
 	return Diagnostic{
 		Code: CodeStandbyCheckFails, Severity: Warning, Subject: member,
 		Text: fmt.Sprintf("check %s fails on the standby %s (%s), and its weight lets that host take over all the same",
 			check, member, WithoutHints(why)),
-		Hint: "fix the cause there; if the check is meant to pass on one host only, add `exclusive: true` to it on all hosts",
+		Hint: "fix the cause there; if the check is meant to fail on some hosts, add `exclusive: true` to it on all hosts",
 	}
 }
 

@@ -151,6 +151,18 @@ func TestAssessJudgesOnlyWhatTheReportsShow(t *testing.T) {
 			s.Members[1].Checks = []cluster.Check{{Name: "primary", Weight: 2, Reason: "a replica"}}
 			s.set("vm2", readiness.Part{Exclusive: []string{"primary"}})
 		}, Ready, "vm2", ""},
+		"two replicas are preferred to the primary": {func(s *scene) {
+			for i := range 3 {
+				s.Members[i].Checks = []cluster.Check{{Name: "replica", Weight: 50, Healthy: i < 2}}
+				s.set(s.Members[i].Name, readiness.Part{Exclusive: []string{"replica"}})
+			}
+		}, Ready, "vm2", ""},
+		"a weighted exclusive check passes on all hosts": {func(s *scene) {
+			for i := range 3 {
+				s.Members[i].Checks = []cluster.Check{{Name: "primary", Weight: 50, Healthy: true}}
+				s.set(s.Members[i].Name, readiness.Part{Exclusive: []string{"primary"}})
+			}
+		}, Ready, "vm2", diag.CodeExclusiveViolated},
 		"two primaries": {func(s *scene) {
 			for i := range 2 {
 				s.Members[i].Checks = []cluster.Check{{Name: "primary", Healthy: true}}

@@ -91,18 +91,30 @@ func (v view) copies() (found []diag.Diagnostic) {
 	return found
 }
 
-// severalPrimaries reports the holder's exclusive checks that pass on other hosts too.
+// severalPrimaries reports the holder's exclusive checks that pass on other hosts too. One with a weight is only a
+// preference, such as for any of the replicas, and is reported only if it passes on all hosts.
 func (v view) severalPrimaries() (found []diag.Diagnostic) {
 	for _, name := range v.part(v.Leader).Exclusive {
 		var passing []string
+		hosts := 0
+		weighted := false
 		for _, m := range v.Members {
-			passes := slices.ContainsFunc(m.Checks, func(c cluster.Check) bool { return c.Name == name && c.Healthy })
-			if passes && v.runs(m.ID) && m.Able && slices.Contains(v.part(m.Member).Exclusive, name) {
+			i := slices.IndexFunc(m.Checks, func(c cluster.Check) bool { return c.Name == name })
+			if i < 0 {
+				continue
+			}
+			hosts++
+			weighted = weighted || m.Checks[i].Weight != 0
+			if m.Checks[i].Healthy && v.runs(m.ID) && m.Able && slices.Contains(v.part(m.Member).Exclusive, name) {
 				passing = append(passing, m.Name)
 			}
 		}
-		if len(passing) > 1 {
+		switch {
+		case len(passing) < 2:
+		case !weighted:
 			found = append(found, diag.ExclusiveViolated(name, passing))
+		case len(passing) == hosts:
+			found = append(found, diag.ExclusivePassesEverywhere(name))
 		}
 	}
 	return found
