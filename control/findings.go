@@ -250,7 +250,7 @@ func (s Status) memberFindings() []Diagnostic {
 		case len(missing)+len(more) > 0: // it only counts as unhealthy, and the daemon reports the difference
 		case !m.Self && s.leader() == nil: // its last report may be long out of date
 		case !m.Healthy && !m.Excluded:
-			found = append(found, s.withBackoff(diag.MemberUnhealthy(m.Name, m.Reason)))
+			found = append(found, s.withBackoff(diag.MemberUnhealthy(m.Name, m.Reason)).CriticalIf(s.isFailedHolder(m)))
 		}
 	}
 	for _, m := range s.Cluster.Members {
@@ -265,6 +265,17 @@ func (s Status) memberFindings() []Diagnostic {
 		found = append(found, diag.VersionsDiffer(v))
 	}
 	return found
+}
+
+// isFailedHolder reports whether m holds although one of its checks fails, and no other member is about to take over.
+func (s Status) isFailedHolder(m Member) bool {
+	holds := s.Holder != nil && s.Holder.Name == m.Name
+	fails := slices.ContainsFunc(m.Checks, func(c MemberCheck) bool { return c.Weight == 0 && !c.Healthy })
+	hasSuccessor := slices.ContainsFunc(s.Cluster.Members, func(other Member) bool {
+		gone := other.Stopped || (other.Contact != nil && *other.Contact > s.Cluster.Detect)
+		return other.Healthy && other.Able && !other.Witness && !other.Paused && !gone
+	})
+	return holds && fails && (!hasSuccessor || s.Cluster.Frozen != nil)
 }
 
 // withBackoff adds the end of its back-off to a diagnostic about an unhealthy member.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/diag"
 )
@@ -16,13 +17,35 @@ func (g *group) diagnoseHolding(s cluster.Status) (all []diag.Diagnostic) {
 		all = append(all, diag.Restored(name))
 	}
 	if state.Search.Alone && state.Addresses.Complete {
-		all = append(all, diag.NoSuccessor(name, state.Told.Reason))
+		// A failing check says that this host does not serve its clients, and nobody else will.
+		all = append(all, diag.NoSuccessor(name, state.Told.Reason).CriticalIf(!state.Health.Healthy))
+	}
+	if failure := g.unnoticedFailure(state); failure != "" {
+		all = append(all, diag.HolderFailing(name, failure))
 	}
 	all = slices.Concat(all, s.Diagnostics, state.Interference.Diagnostics(time.Now()))
 	if state.Addresses.UnbindErr != "" {
 		all = append(all, diag.VIPsNotRemoved(state.Addresses.UnbindErr))
 	}
 	return all
+}
+
+// unnoticedFailure describes the checks that fail on this holder while its agent has yet to learn of that, or returns
+// "". The agent can wait for seconds in the kernel, while another program creates or deletes interfaces.
+func (g *group) unnoticedFailure(state agent.State) string {
+	if !state.Addresses.Complete {
+		return ""
+	}
+	verdict := g.cfg.Monitor.Verdict()
+	ofService := verdict.Service
+	isCurrent := state.Service.Checking && ofService.ID == state.Service.ID
+	switch {
+	case isCurrent && ofService.Failure != "" && !ofService.Drill && state.Service.Failure == "":
+		return "a check of its service fails: " + ofService.Failure
+	case verdict.Known && !verdict.Healthy && state.Health.Healthy:
+		return "a check fails: " + verdict.Reason
+	}
+	return ""
 }
 
 // diagnoseInstallation returns the problems of the configuration and the binary.

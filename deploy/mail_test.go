@@ -62,6 +62,7 @@ func TestMailHookSendsOnlyAlerts(t *testing.T) {
 		"state_changed FAULT -n":  false,
 		"state_changed BACKUP -n": true,
 		"hook_failed MASTER":      true,
+		"status_critical MASTER":  true,
 		"lease_gained MASTER":     false,
 	} {
 		words := strings.Fields(event)

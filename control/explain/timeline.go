@@ -93,7 +93,7 @@ func (s memberEvent) sentence() string {
 		return "votes for " + d("member")
 	case event.LateAcknowledgement:
 		return fmt.Sprintf("%s answered late, after %s", d("member"), s.span("took"))
-	case event.DiagnosticRaised: // other events say it, and at the right time
+	case event.DiagnosticRaised, event.StatusCritical: // other events say it, and at the right time
 		return ""
 	case event.LateRenewal:
 		return "nearly lost the lease"

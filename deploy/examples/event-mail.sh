@@ -1,5 +1,5 @@
 #!/bin/sh
-# Event script (hooks.event) that mails state changes and failures through this host's sendmail.
+# Event script (hooks.event) that mails state changes, failures and a critical status through this host's sendmail.
 # It is installed as /usr/share/vipd/event-mail.sh, where `vipd import` expects it for smtp_alert:
 #
 #   hooks:
@@ -41,6 +41,9 @@ state_changed)
 	state=$(printf '%s\n' "$VIPD_JSON" | sed -n 's/.*[{,]"state":"\([A-Z]*\)".*/\1/p')
 	[ "$state.$faults" != FAULT.no ] || exit 0
 	subject="Entering $state state"
+	;;
+status_critical)
+	subject="CRITICAL: $(printf '%s\n' "$VIPD_JSON" | sed -n 's/.*[{,]"code":"\([a-z_]*\)".*/\1/p')"
 	;;
 hook_failed | unit_failed | cannot_hold | address_conflict | disk_hangs | member_silent) subject=$VIPD_EVENT ;;
 *) exit 0 ;; # other events need no alert

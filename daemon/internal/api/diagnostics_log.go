@@ -86,13 +86,22 @@ func logChanges(log *zap.Logger, before, now []groupDiagnostic) {
 	for d, groups := range onlyIn(before, now) {
 		event.DiagnosticCleared.Info(log, zap.String("code", string(d.Code)), zap.String("subject", d.Subject), zap.Strings("groups", groups))
 	}
-	for d, groups := range onlyIn(now, before) {
+	raised := onlyIn(now, before)
+	for d, groups := range raised {
 		level := zap.WarnLevel
 		if d.Severity == diag.Critical {
 			level = zap.ErrorLevel
 		}
 		event.DiagnosticRaised.Log(log, level, zap.String("code", string(d.Code)), zap.String("subject", d.Subject),
 			zap.String("text", d.Text), zap.String("hint", d.Hint), zap.Strings("groups", groups))
+	}
+	// One failure often raises several diagnostics, and should send one alert.
+	for _, d := range now {
+		if groups := raised[d.Diagnostic]; len(groups) > 0 && d.Severity == diag.Critical {
+			event.StatusCritical.Log(log, zap.ErrorLevel, zap.String("code", string(d.Code)),
+				zap.String("subject", d.Subject), zap.String("text", d.Text), zap.Strings("groups", groups))
+			break
+		}
 	}
 }
 

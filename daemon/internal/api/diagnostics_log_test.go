@@ -32,6 +32,7 @@ func TestDiagnosticIsLoggedOnceWhenRaisedAndOnceWhenCleared(t *testing.T) {
 		"warn diagnostic raised member_unhealthy [web db]",
 		"info diagnostic cleared member_unhealthy [web]",
 		"error diagnostic raised no_leader [db]",
+		"error the status is critical no_leader [db]",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)

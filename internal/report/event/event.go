@@ -54,6 +54,8 @@ const (
 const (
 	DiagnosticRaised  Type = "diagnostic_raised"
 	DiagnosticCleared Type = "diagnostic_cleared"
+	// StatusCritical follows the critical diagnostics that were raised together, and names the first of them.
+	StatusCritical Type = "status_critical"
 )
 
 // The types that only `vipd explain` reads.

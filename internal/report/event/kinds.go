@@ -46,6 +46,7 @@ func Kinds() []Kind {
 			WitnessAwaited, PairTookOver,
 		}},
 		{"disk_hangs", "1339d49bd0ca44caaceb44f976dd04ae", []Type{DiskHangs}},
+		{"status_critical", "3b540cf736454d7ba9445f8382004500", []Type{StatusCritical}},
 		{"order", "3aa3056002d543a5a429e6e1c253eba2", []Type{OperatorCommand}},
 		{"started", "479cebea27b742858bcafd470f418be2", []Type{Started}},
 		{"configuration_changed", "89e36c3e8b314604b5f10608a20ea84a", []Type{ConfigurationChanged}},

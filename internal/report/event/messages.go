@@ -38,6 +38,7 @@ var messages = map[Type]string{ //nolint:gochecknoglobals // a constant table
 	ConfigurationChanged: "the configuration has changed",
 	DiagnosticRaised:     "diagnostic raised",
 	DiagnosticCleared:    "diagnostic cleared",
+	StatusCritical:       "the status is critical",
 	CheckChanged:         "check changed",
 	SwitchoverStarted:    "handing over",
 	Draining:             "draining",

@@ -148,3 +148,26 @@ func TestLeaderWithFencingNamesTheHostWhoseAnswerItAwaits(t *testing.T) {
 		}
 	})
 }
+
+func TestVerdictIsCriticalOnceTheCheckFailsOnTheLastHealthyHost(t *testing.T) {
+	wired(t, Profile{Nodes: 3}, func(r *rig) {
+		r.vm2.unhealthy.Store(true)
+		r.vm3.unhealthy.Store(true)
+		time.Sleep(usualLag)
+		r.wantVerdict(view.Warning, r.hosts...)
+		r.vm1.unhealthy.Store(true)
+		time.Sleep(usualLag)
+		r.wantVerdict(view.Critical, r.hosts...)
+	})
+}
+
+func TestVerdictIsCriticalWhileTheAgentHasNotLearnedOfAFailedCheck(t *testing.T) {
+	var renewal snag
+	wired(t, Profile{Nodes: 3}, func(r *rig) {
+		time.Sleep(usualLag)
+		r.hangAgent(&renewal)
+		r.vm1.unhealthy.Store(true)
+		time.Sleep(3 * time.Second)
+		r.wantVerdict(view.Critical, r.hosts...)
+	}, renewal.inKernelOfVM1)
+}
