@@ -25,6 +25,10 @@ type Service struct {
 
 	Restarting bool      // the service is being stopped, to be started again
 	Restarted  time.Time // when the last restart began
+
+	// Renotified says that the service was up when a reload added a hook or the first items, and that the MASTER hook
+	// which runs for them, or the checks after it, have not finished yet. Nothing has stopped the service.
+	Renotified bool `json:"-"`
 }
 
 // ServiceVerdict is the combined result of the holder checks. While the service
@@ -42,6 +46,15 @@ const maxFailureLength = 220
 
 // isUp reports whether the service has been started, and passes the holder checks if there are any.
 func (s State) isUp() bool { return s.hasStarted() && (s.Service.Up || !s.Policy.HolderChecks) }
+
+// isUpForClients is isUp, except that a hook which only learns of the present role is no interruption.
+func (s State) isUpForClients() bool { return s.isUp() || s.Service.Renotified }
+
+// renotify repeats the hook of the present role, because a reload has added a hook or items that have not seen it.
+func (d *decision) renotify() {
+	d.Service.Renotified = d.isUpForClients()
+	d.Hook.repeat()
+}
 
 // serviceState returns the state of the service for the status. A service that has failed on this
 // host counts as down until it is up, so the status stays critical through the retries.
@@ -201,6 +214,9 @@ func (d *decision) superviseService() {
 	s := &d.Service
 	serves := d.serves() && d.Move.Stage < Hooking
 	s.Restarting = s.Restarting && serves
+	keepsRunning := serves && d.Hook.Wanted == Master && d.Hook.WantedTerm == d.Hook.Term && d.serviceFailure() == ""
+	upAgain := d.Hook.settled() && d.isUp()
+	s.Renotified = s.Renotified && keepsRunning && !upAgain
 	switch wanted := d.Policy.HolderChecks && serves && d.hasStarted() && d.Hook.settled(); {
 	case wanted && !s.Checking:
 		s.Checking = true

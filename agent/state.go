@@ -68,7 +68,7 @@ func (d *decision) notePolicy(e PolicyChanged) {
 		return // this host is about to transfer leadership
 	}
 	if e.Untold && d.Hook.Role != "" {
-		d.Hook.repeat()
+		d.renotify()
 	}
 	if e.Displaced && d.serves() && d.Move.Stage == Staying {
 		d.restartWithoutVIPs()
@@ -149,7 +149,7 @@ func (s State) condition() election.Condition {
 // again: the MASTER hook must come first.
 func (s State) Answering() bool {
 	wanted := s.Hook.Wanted == Master && s.Hook.WantedTerm == s.Lease.Term && s.Move.Stage < Draining
-	started := s.Hook.Role == Master && (!s.Policy.WaitForHook || s.isUp())
+	started := s.Hook.Role == Master && (!s.Policy.WaitForHook || s.isUpForClients())
 	return s.serves() && wanted && started
 }
 

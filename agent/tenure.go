@@ -17,8 +17,8 @@ func (s State) tenure() cluster.Tenure {
 		t.Term = s.Lease.Term
 	}
 	if t.Held {
-		t.Started = s.hasStarted()
-		t.Up = s.isUp() || (t.Started && s.Service.Drill) // a drill only fails the check
+		t.Started = s.hasStarted() || s.Service.Renotified
+		t.Up = s.isUpForClients() || (t.Started && s.Service.Drill) // a drill only fails the check
 		t.Up = t.Up && !s.Addresses.areUnreachable()
 	}
 	if !t.Up {
@@ -50,11 +50,11 @@ func (s State) interruption() (why string, planned bool) {
 	case s.Orders.Stopping:
 		return "vipd was stopped on the holder", true
 	case s.Service.Restarting && s.Backoff.Failure == "":
-		return "a reload restarted the service", true
+		return diag.ReloadRestartReason, true
 	case s.serves() && s.Addresses.areUnreachable():
 		return s.Addresses.Obstacle, false
 	case s.serves():
-		return "the service was being started", false
+		return diag.StartReason, false
 	}
 	return cmp.Or(problem, s.notServingReason()), false
 }

@@ -221,9 +221,10 @@ type Moved struct {
 	From string `json:"from"` // the name of the member that held
 	To   string `json:"to"`   // the name of the member that holds now
 	Term uint64 `json:"term"` // the term in which To holds
+	// Took is the time until To served its clients or, with Starting, until it had the VIPs.
 	Took Millis `json:"took_ms"`
-	// Starting reports that the notify script on To is still running, so the
-	// service may not be up yet.
+	// Starting reports that the notify script on To is still running, or that the
+	// service does not listen or pass its checks yet.
 	Starting bool `json:"starting"`
 }
 

@@ -18,7 +18,7 @@ func TestTheServiceOfTheHolderShowsInFindingsAndMetrics(t *testing.T) {
 	}{
 		"":              {},
 		ServiceUp:       {nil, one(1)},
-		ServiceStarting: {[]string{"the service is starting on vm1 and has not passed its checks yet"}, one(0)},
+		ServiceStarting: {[]string{"the service is starting on vm1 and is not up yet"}, one(0)},
 		ServiceDown:     {[]string{"THE SERVICE IS DOWN on vm1 (hint: fix the cause, and `vipd resume vm1` tries again at once)"}, one(0)},
 	} {
 		for _, host := range []string{"vm1", "vm2"} {

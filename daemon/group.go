@@ -32,6 +32,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/lan"
+	"github.com/vipd/vipd/internal/services"
 )
 
 // group is a set of VIPs that move together, with its Raft log, lease, gate and agent. It only connects its parts, none
@@ -88,6 +89,13 @@ func (g *group) holding() cluster.Holding {
 	if rivals := g.rivals(); h.Held && h.Failure == "" && len(rivals) > 0 {
 		h.Failure = rivals[0].String()
 		h.FailureCode = string(rivals[0].Code)
+	}
+	if h.Held && h.Failure == "" {
+		h.Failure = g.unnoticedFailure(state)
+	}
+	if i := g.service.Interruptions.Present(); i.Cause != services.Uninterrupted && h.Service == cluster.ServiceUp {
+		h.Service = cluster.ServiceStarting
+		h.Starting = max(1, time.Since(i.Since))
 	}
 	if !h.Held && state.AwaitsLog() {
 		if silent := g.service.Unanswered(); len(silent) > 0 {

@@ -113,20 +113,21 @@ func (g *group) openService() {
 		cfg.Agents = g.host.cfg.settings().AgentHost(g.name)
 	}
 	g.service = service.New(service.Config{
-		Host:        g.host.services,
-		Name:        g.name,
-		Node:        g.node,
-		Settings:    cfg.settings,
-		Active:      g.vips.Active,
-		Claimed:     g.vips.Claimed,
-		AwaitVIPs:   g.vips.AwaitVIPs,
-		Scripts:     cfg.Scripts,
-		InTrial:     func() bool { return inTrial(cfg.Platform) },
-		SetUnserved: g.setUnserved,
-		Monitor:     cfg.Monitor,
-		Systemd:     cfg.Systemd,
-		OCF:         cfg.Agents,
-		Log:         cfg.Log,
+		Host:           g.host.services,
+		Name:           g.name,
+		Node:           g.node,
+		Settings:       cfg.settings,
+		Active:         g.vips.Active,
+		Claimed:        g.vips.Claimed,
+		AwaitVIPs:      g.vips.AwaitVIPs,
+		Scripts:        cfg.Scripts,
+		InTrial:        func() bool { return inTrial(cfg.Platform) },
+		SetUnserved:    g.setUnserved,
+		SetInterrupted: g.setInterrupted,
+		Monitor:        cfg.Monitor,
+		Systemd:        cfg.Systemd,
+		OCF:            cfg.Agents,
+		Log:            cfg.Log,
 	})
 }
 

@@ -6,16 +6,19 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/services"
 )
 
 // tenureReport tells the election whether clients are served here. The agent does not know on which addresses the service
 // listens.
 type tenureReport struct {
-	mu        lease.Mutex
-	ofAgent   cluster.Tenure
-	unserved  string    // why clients do not reach the service that runs; else ""
-	unplugged string    // why outside clients do not reach the bridge that has the VIP; else ""
-	attached  time.Time // when a host that has lost the clients' network last had it for certain; else zero
+	mu          lease.Mutex
+	ofAgent     cluster.Tenure
+	unserved    string         // why clients do not reach the service that runs; else ""
+	interrupted services.Cause // why the items refuse their clients without having failed
+	unplugged   string         // why outside clients do not reach the bridge that has the VIP; else ""
+	attached    time.Time      // when a host that has lost the clients' network last had it for certain; else zero
 }
 
 func (g *group) setTenure(t cluster.Tenure) {
@@ -37,6 +40,14 @@ func (g *group) setUnserved(why string) {
 		g.tenure.unserved = why
 		g.reportTenure()
 	}
+}
+
+// setInterrupted says that the items refuse their clients without having failed, or that this has ended.
+func (g *group) setInterrupted(i services.Interruption) {
+	g.tenure.mu.Lock()
+	defer g.tenure.mu.Unlock()
+	g.tenure.interrupted = i.Cause
+	g.reportTenure()
 }
 
 // setCutOff tells the agent that this host has lost the clients' network, or has it back. The agent's next tenure
@@ -69,5 +80,21 @@ func (g *group) reportTenure() {
 		t.Up = false
 		t.Why = g.tenure.unplugged
 	}
+	if g.tenure.interrupted != services.Uninterrupted && t.Up {
+		t.Up = false
+		t.Why, t.Planned = describeInterruption(g.tenure.interrupted)
+	}
 	g.node.SetTenure(t)
+}
+
+// describeInterruption returns the reason for the history, and whether vipd has interrupted the service on request.
+func describeInterruption(cause services.Cause) (why string, planned bool) {
+	switch cause {
+	case services.ByReload:
+		return diag.ReloadRestartReason, true
+	case services.ByRestart:
+		return "a unit of the service was restarted", false
+	default:
+		return diag.StartReason, false
+	}
 }

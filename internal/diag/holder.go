@@ -19,7 +19,7 @@ var (
 		"the holder's hook, unit or holder check failed",
 		hidesSubject(CodeMemberUnhealthy))
 	CodeNoSuccessor = declare("no_successor",
-		"this host holds only because no other can",
+		"this host holds only because no other can; critical if one of its checks fails",
 		hidesSubject(CodeHostFault, CodeMemberUnhealthy))
 	CodeAddressConflict = declare("address_conflict",
 		"another machine answers for a VIP; find it by the MAC address in the text")
@@ -102,9 +102,9 @@ func ServiceDown(holder string) Diagnostic {
 	return Diagnostic{CodeServiceDown, Critical, holder, "THE SERVICE IS DOWN on " + holder, "fix the cause, and `vipd resume " + holder + "` tries again at once"}
 }
 
-// ServiceUnchecked says that the holder checks have not all passed yet.
+// ServiceUnchecked says that the holder checks have not all passed yet, or that the items do not listen yet.
 func ServiceUnchecked(holder string) Diagnostic {
-	return Diagnostic{CodeServiceStarting, Warning, holder, "the service is starting on " + holder + " and has not passed its checks yet", ""}
+	return Diagnostic{CodeServiceStarting, Warning, holder, "the service is starting on " + holder + " and is not up yet", ""}
 }
 
 // ServiceStarting says that the holder has been starting the service for some time.

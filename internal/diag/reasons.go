@@ -23,3 +23,9 @@ const (
 	LostDiskHung     = "disk_hung"
 	LostIneligible   = "ineligible"
 )
+
+// The reasons for downtime in which nothing has failed.
+const (
+	StartReason         = "the service was being started"
+	ReloadRestartReason = "a reload restarted the service"
+)

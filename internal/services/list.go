@@ -17,6 +17,7 @@ func (m *Manager) Set(list, elsewhere []Service) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	before := slices.Concat(slices.DeleteFunc(slices.Clone(m.units), m.isAlsoRemoved), m.removed)
+	leaving := slices.Clone(m.removed)
 	m.units = nil
 	var previous *unit
 	for _, s := range list {
@@ -39,6 +40,11 @@ func (m *Manager) Set(list, elsewhere []Service) {
 		return moved
 	})
 	m.moved = slices.DeleteFunc(m.moved, func(s Service) bool { return !lists(elsewhere, s.Unit) })
+	stops := slices.ContainsFunc(m.removed, func(u *unit) bool { return u.started && !slices.Contains(leaving, u) })
+	starts := slices.ContainsFunc(m.units, func(u *unit) bool { return !u.started })
+	if stops && starts {
+		m.restarts++
+	}
 	m.keepResources()
 	m.publish()
 }

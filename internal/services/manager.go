@@ -55,6 +55,8 @@ type Manager struct {
 	// manager.
 	placed bool
 	abort  context.CancelFunc // ends the last start
+	// restarts counts the reloads that have stopped items in order to start others.
+	restarts int
 	// closed says that [Manager.Run] has ended. No follower is created after that.
 	closed bool
 	// next is closed and replaced at each change, for the observers.

@@ -37,10 +37,7 @@ func (m *Manager) Settled() bool {
 	m.mu.Lock()
 	removing := len(m.removed) > 0
 	m.mu.Unlock()
-	return !removing && !m.Busy() && !m.has(func(u *unit) bool {
-		phase := u.verdict().Phase
-		return u.started && (phase == Restarting || phase == Abandoned)
-	})
+	return !removing && !m.Busy() && !m.has(isRestarting)
 }
 
 // AwaitsStart reports whether a holder has yet to start a unit that a reload has added. The manager of a new process

@@ -16,6 +16,7 @@ import (
 	"github.com/vipd/vipd/internal/cloud"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/report/progress"
+	"github.com/vipd/vipd/internal/services"
 	"github.com/vipd/vipd/internal/wait"
 )
 
@@ -121,10 +122,12 @@ type handOver struct {
 
 	cloudTimeout time.Duration
 	diskTime     time.Duration // what slow disks add to the wait
+	sawStart     bool          // the new holder has been seen starting the service
 }
 
 // awaitOutcome polls the status until the new holder has started its service and the cloud provider has confirmed, or
-// something has failed. After [settleTimeout], which slow disks and the wait for the provider extend, it returns the outcome so far.
+// something has failed. After [settleTimeout] it returns the outcome so far. Slow disks extend that time, and so do the
+// waits for the provider and for a service that has been started and is not up yet.
 func (h handOver) awaitOutcome(ctx context.Context, ask func(context.Context) cluster.Status) (control.Moved, error) {
 	late := time.After(settleTimeout + h.diskTime)
 	handedOver := time.Now()
@@ -134,8 +137,14 @@ func (h handOver) awaitOutcome(ctx context.Context, ask func(context.Context) cl
 			return h.outcome(s)
 		}
 		progress.Set(ctx, h.awaited(s))
-		if _, holds := s.Holder(); holds && awaitsCloud(s) && time.Since(handedOver) < h.cloudTimeout {
-			late = time.After(settleTimeout)
+		if _, holds := s.Holder(); holds {
+			h.sawStart = h.sawStart || (s.Term > h.term && s.Holding.Starting > 0)
+			waited := time.Since(handedOver)
+			cloudMayAnswer := awaitsCloud(s) && waited < h.cloudTimeout
+			serviceMayComeUp := s.Holding.Service == cluster.ServiceStarting && waited < services.ListenTimeout
+			if cloudMayAnswer || serviceMayComeUp {
+				late = time.After(settleTimeout)
+			}
 		}
 		select {
 		case <-time.After(wait.Backoff(n, time.Millisecond, 100*time.Millisecond)):
@@ -196,7 +205,10 @@ func (h handOver) outcome(s cluster.Status) (control.Moved, error) {
 		return failed("%s holds now, but %s", holder.Name, diag.Unconfirmed(holder.Name, s.Holding.CloudError))
 	}
 	took := time.Since(h.began)
-	if s.Holding.Cloud == "" { // otherwise clients arrive only with the confirmation
+	// If clients have had to wait for the provider or for the service, that wait has ended since the last question.
+	// Otherwise they have been served since the VIPs were bound.
+	waitedForService := h.sawStart && s.Holding.Starting == 0
+	if s.Holding.Cloud == "" && !waitedForService {
 		took -= s.Holding.For
 	}
 	return control.Moved{

@@ -36,6 +36,7 @@ import (
 	"github.com/vipd/vipd/internal/fence"
 	"github.com/vipd/vipd/internal/ocf"
 	"github.com/vipd/vipd/internal/route"
+	"github.com/vipd/vipd/internal/services"
 	"github.com/vipd/vipd/internal/test/testkit"
 	"github.com/vipd/vipd/internal/test/watchdogtest"
 	"github.com/vipd/vipd/trust/trusttest"
@@ -232,7 +233,7 @@ func (r *rig) addGroup(part *config.Config) (run func()) {
 	scripts.RunInstead(func(_ context.Context, e hooks.Event) error { return r.note(name, e.State) })
 	g.Service = service.New(service.Config{
 		Host: r.services, Name: g.Name, Node: r.Cluster, Settings: g.Current.Load, Active: g.VIPs.Active, Claimed: g.VIPs.Claimed, Scripts: scripts,
-		InTrial: func() bool { return false }, SetUnserved: func(string) {},
+		InTrial: func() bool { return false }, SetUnserved: func(string) {}, SetInterrupted: func(services.Interruption) {},
 		OCF: ocf.System{}, Log: r.Log,
 	})
 	g.VIPs.Attach(r.Cluster, r.Cluster)

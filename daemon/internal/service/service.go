@@ -66,6 +66,8 @@ type Config struct {
 	InTrial func() bool
 	// SetUnserved is told why clients do not reach the running service, or "".
 	SetUnserved func(why string)
+	// SetInterrupted is told when the items refuse their clients without having failed, and when that ends.
+	SetInterrupted func(services.Interruption)
 }
 
 // Group is one group's service on this host.
@@ -75,6 +77,8 @@ type Group struct {
 	Hooks *Hooks
 	// Units starts, stops and watches the items of the key services.
 	Units *services.Manager
+	// Interruptions knows when those items do not listen yet, or restart.
+	Interruptions *services.Interruptions
 	// Dirty is the group's access to the records of all hosts.
 	Dirty *dirty.Group
 
@@ -96,6 +100,7 @@ func New(c Config) *Group {
 	g.Units = services.NewManager(c.Systemd, g.resources, c.Active().Services, c.Log)
 	g.Units.SetKilled(c.Node.KilledUnits())
 	g.Units.Share(&c.Host.owners)
+	g.Interruptions = &services.Interruptions{Units: g.Units, Found: g.audit.Ports, Report: c.SetInterrupted}
 	g.setUnmanaged(c.Node.Paused() && c.Node.Maintenance().Unmanaged())
 	g.openDirty()
 	return g

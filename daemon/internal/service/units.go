@@ -52,6 +52,10 @@ func unitsOfOthers(file *config.Config, group string) (all []config.Service) {
 func (g *Group) CheckService(ctx context.Context, x agent.StartChecks) {
 	var supervising sync.WaitGroup
 	defer supervising.Wait()
+	if !x.Up && !g.Agent.State().Service.Renotified {
+		g.Interruptions.NoteStart() // before the checks run, whose success makes the service count as up
+	}
+	supervising.Go(func() { g.Interruptions.Run(ctx) })
 	supervising.Go(func() {
 		if g.Units.Supervise(ctx) && g.Host.Terminate != nil {
 			g.Host.Terminate()

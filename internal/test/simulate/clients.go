@@ -45,6 +45,7 @@ func (w *world) inspectClients() {
 		checked := slices.ContainsFunc(file.Checks, func(c health.Check) bool { return c.Holder })
 		switch {
 		case len(file.Hooks.Notify) > 0 && h.service.listens.IsZero() && !d.script.detached:
+		case len(file.Services) > 0 && time.Now().Before(h.units.listensFrom):
 		case checked && !h.service.answers(), slices.ContainsFunc(file.Services, h.hasFailed):
 			v.ailing = true
 		case v.failed:

@@ -36,11 +36,16 @@ func (h *host) hangUnit() {
 	}
 }
 
-// openPort makes the server listen where its key says.
+// openPort makes the server listen where its key says, once [units.warmUp] has passed.
 func (h *host) openPort(unit string) {
-	if unit == h.server() {
-		h.units.systemd.Listen(unit, netip.AddrPortFrom(netip.IPv4Unspecified(), livenessPort).String())
+	if unit != h.server() || h.units.systemd.Peek(unit).Running() {
+		return
 	}
+	h.world.mu.Lock()
+	from := time.Now().Add(h.units.warmUp)
+	h.units.listensFrom = from
+	h.world.mu.Unlock()
+	h.units.systemd.ListenFrom(from, unit, netip.AddrPortFrom(netip.IPv4Unspecified(), livenessPort).String())
 }
 
 // fillServer makes clients wait on every host, since load follows the VIP. No invariant makes room for that.

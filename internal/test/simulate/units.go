@@ -19,15 +19,17 @@ import (
 
 // units are the systemd units of a host in one group. world.mu guards the fields but systemd.
 type units struct {
-	systemd   systemdtest.Host
-	harmed    bool      // a unit has died or was broken, and vipd has not stopped the units since
-	broken    bool      // a unit fails to start
-	stuck     bool      // the stop of a unit leaves processes behind
-	hung      bool      // a unit has hung, and was not killed since
-	touched   time.Time // when an operator last did something to a unit
-	unmanaged bool      // `vipd service unmanage` has been given, and no resume has succeeded since
-	leftAlone time.Time // when it has succeeded; zero once a resume has begun
-	duties    [3]duty   // to keep each of unitNames in the right state
+	systemd     systemdtest.Host
+	harmed      bool          // a unit has died or was broken, and vipd has not stopped the units since
+	broken      bool          // a unit fails to start
+	stuck       bool          // the stop of a unit leaves processes behind
+	hung        bool          // a unit has hung, and was not killed since
+	touched     time.Time     // when an operator last did something to a unit
+	unmanaged   bool          // `vipd service unmanage` has been given, and no resume has succeeded since
+	leftAlone   time.Time     // when it has succeeded; zero once a resume has begun
+	warmUp      time.Duration // how long after its start the server opens its port
+	listensFrom time.Time     // when it does so after its last start
+	duties      [3]duty       // to keep each of unitNames in the right state
 }
 
 // unitNames returns all units that the file of h may list. A reload adds and removes the last.

@@ -3,6 +3,7 @@ package systemdtest
 import (
 	"context"
 	"net/netip"
+	"time"
 
 	"github.com/vipd/vipd/internal/services/sockets"
 	"github.com/vipd/vipd/internal/services/systemd"
@@ -27,18 +28,26 @@ func (h *Host) Inspect(_ context.Context, name string) (systemd.Definition, erro
 
 // Listen sets the TCP addresses on which a unit listens while it runs.
 func (h *Host) Listen(name string, addresses ...string) {
+	h.ListenFrom(time.Time{}, name, addresses...)
+}
+
+// ListenFrom is like [Host.Listen], for a unit that opens its ports only at the given time.
+func (h *Host) ListenFrom(from time.Time, name string, addresses ...string) {
 	var all []sockets.Listener
 	for _, at := range addresses {
 		all = append(all, sockets.Listener{At: netip.MustParseAddrPort(at)})
 	}
-	h.change(func() { h.unit(name).listeners = all })
+	h.change(func() {
+		h.unit(name).listeners = all
+		h.unit(name).listensFrom = from
+	})
 }
 
 // Listeners returns the sockets of a unit.
 func (h *Host) Listeners(_ context.Context, name string) (found []sockets.Listener, known bool, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if u := h.unit(name); u.state.Running() {
+	if u := h.unit(name); u.state.Running() && !time.Now().Before(u.listensFrom) {
 		found = u.listeners
 	}
 	return found, true, nil

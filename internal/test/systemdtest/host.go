@@ -38,8 +38,9 @@ type unit struct {
 	slow   time.Duration
 	leaves systemd.Remains // at each stop
 
-	define    func(*systemd.Definition)
-	listeners []sockets.Listener // while it runs
+	define      func(*systemd.Definition)
+	listeners   []sockets.Listener // while it runs
+	listensFrom time.Time          // before that time, it has none of them
 }
 
 func (h *Host) unit(name string) *unit {
