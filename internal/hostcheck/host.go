@@ -10,15 +10,15 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/internal/route/rtnl"
 	"github.com/vipd/vipd/vip"
 )
 
-// Host is this host with its configuration. The interfaces and their addresses are those of the calling thread.
+// Host is this host. The interfaces and their addresses are those of the calling thread.
 type Host struct {
-	Config *config.Config
-	Files  fs.FS // the host's file system, from its root
+	Node  netip.Addr    // the node IP
+	VIPs  []vip.Address // of all groups
+	Files fs.FS         // the host's file system, from its root
 }
 
 // Read returns the text of a file, and "" if it can't be read.
@@ -94,5 +94,5 @@ func notInAddress(r rune) bool { return !strings.ContainsRune("0123456789abcdefA
 
 // IsVIP reports whether ip is a VIP.
 func (h Host) IsVIP(ip netip.Addr) bool {
-	return slices.ContainsFunc(h.Config.Floating(), func(a vip.Address) bool { return a.Prefix.Addr() == ip })
+	return slices.ContainsFunc(h.VIPs, func(a vip.Address) bool { return a.Prefix.Addr() == ip })
 }

@@ -50,7 +50,7 @@ func (h Host) clientLinks(vips []vip.Address) []string {
 	for _, a := range vips {
 		link := a.Interface
 		if IsLoopback(link) {
-			link = LinkOf(h.Config.Node.Address.Addr())
+			link = LinkOf(h.Node)
 		}
 		if a.Prefix.Addr().Is4() && !slices.Contains(links, link) {
 			links = append(links, link)

@@ -51,10 +51,12 @@ func (h *Host) peers() ([]peer, error) {
 }
 
 // facts returns the part of the examination that the daemon shares.
-func (h *Host) facts() hostcheck.Host { return hostcheck.Host{Config: h.cfg, Files: h.files} }
+func (h *Host) facts() hostcheck.Host {
+	return hostcheck.Host{Node: h.cfg.Node.Address.Addr(), VIPs: h.cfg.Floating(), Files: h.files}
+}
 
 // read returns the text of a file, and "" if it can't be read.
-func (h *Host) read(name string) string { return h.facts().Read(name) }
+func (h *Host) read(name string) string { return hostcheck.Host{Files: h.files}.Read(name) }
 
 // members returns the names of the other hosts that can hold, by their node IPs.
 func (h *Host) members() map[netip.Addr]string {
