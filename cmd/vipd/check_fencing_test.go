@@ -9,7 +9,7 @@ import (
 )
 
 func TestCheckCountsTheFenceAgentInTheStopTimeout(t *testing.T) {
-	for timeout, warnings := range map[string]int{"1m": 0, "61s": 1} {
+	for timeout, warnings := range map[string]int{"90s": 0, "91s": 1} {
 		v := checkFile(t.Context(), "-", strings.NewReader("node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [10.11.12.20]}\n"+
 			"hooks: {notify: /bin/true}\nfencing: {agent: fence_x, targets: {vm1: {plug: 1}}, timeout: "+timeout+"}\n"))
 		if v.err != nil || len(v.Warnings) != warnings {
