@@ -130,23 +130,73 @@ func TestAdviceMayNameDetectionOrStart(t *testing.T) {
 	}
 }
 
+// chinesePages returns the translated pages.
+func chinesePages(t testing.TB) []string {
+	t.Helper()
+	found, err := filepath.Glob("*.zh-CN.md")
+	if err != nil || len(found) == 0 {
+		t.Fatalf("no translated pages: %v", err)
+	}
+	return append(found, "../README.zh-CN.md")
+}
+
+// inEnglish returns the name of a page, or a link to a page, without the mark of the translation.
+func inEnglish(page string) string { return strings.Replace(page, ".zh-CN", "", 1) }
+
 // TestTheChinesePagesShowTheSameCommands compares the blocks, but for comments.
 func TestTheChinesePagesShowTheSameCommands(t *testing.T) {
-	translated, err := filepath.Glob("*.zh-CN.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, page := range append(translated, "../README.zh-CN.md") {
+	for _, page := range chinesePages(t) {
 		plain := func(page string) (all []string) {
 			for _, b := range blocks(t, page) {
 				all = append(all, comment.ReplaceAllString(b.text, ""))
 			}
 			return all
 		}
-		if diff := cmp.Diff(plain(strings.Replace(page, ".zh-CN", "", 1)), plain(page)); diff != "" {
+		if diff := cmp.Diff(plain(inEnglish(page)), plain(page)); diff != "" {
 			t.Errorf("%s (-English +Chinese):\n%s", page, diff)
 		}
 	}
+}
+
+// TestTheChinesePagesHaveTheSameCodeSpansAndLinks notices a sentence that only one language has gained or lost,
+// provided that the sentence names a command, a key or another page.
+func TestTheChinesePagesHaveTheSameCodeSpansAndLinks(t *testing.T) {
+	for _, page := range chinesePages(t) {
+		if diff := cmp.Diff(references(t, inEnglish(page)), references(t, page)); diff != "" {
+			t.Errorf("%s (-English +Chinese):\n%s", page, diff)
+		}
+	}
+}
+
+var (
+	codeSpan   = regexp.MustCompile("`[^`]+`")
+	linkTarget = regexp.MustCompile(`\]\(([^)]*)\)`)
+	// otherLanguage is the paragraph in which a page links to its translation or to its original.
+	otherLanguage = regexp.MustCompile(`(?m)^(\[中文\]|本文译自).*\n`)
+)
+
+// references returns the code spans and links of each paragraph that has any. In the pages, a paragraph is one line,
+// and so is an item of a list or a row of a table. A translation may reorder and repeat words, so each result is
+// sorted and has no duplicates.
+func references(t testing.TB, page string) (all []string) {
+	t.Helper()
+	text := fence.ReplaceAllString(testkit.Read(t, page), "")
+	text = otherLanguage.ReplaceAllString(text, "")
+	for paragraph := range strings.Lines(text) {
+		found := codeSpan.FindAllString(paragraph, -1)
+		for _, link := range linkTarget.FindAllStringSubmatch(paragraph, -1) {
+			target := inEnglish(link[1])
+			if strings.HasPrefix(target, "#") {
+				target = "#" // the page's own headings are translated
+			}
+			found = append(found, target)
+		}
+		if len(found) > 0 {
+			slices.Sort(found)
+			all = append(all, strings.Join(slices.Compact(found), " "))
+		}
+	}
+	return all
 }
 
 // typed is a command in a block, with the output that the block shows.
