@@ -121,7 +121,12 @@ func detectionTables(r *results) string {
 	}
 	load := newTable(append(heads, "seconds of each")...)
 	for _, s := range loadedSystems() {
-		cells, seconds := []string{s.name}, math.Inf(1)
+		title := s.name
+		if s.name == plain { // the other rows name their detection time, too
+			title = shortVipd(s.detection()).name
+		}
+		cells := []string{title}
+		seconds := math.Inf(1)
 		for _, level := range loadLevels() {
 			of := func(metric string) float64 { return r.of(s.name, loadName(level), metric).sum() }
 			cells = append(cells, whole(of(falseFailovers))+" / "+whole(of(unanswered))+" / "+whole(of(anyOverlap)))

@@ -28,10 +28,10 @@ func blocks(r *results) []block {
 	}
 }
 
-// page returns the project's targets, the errors of the run, all generated parts and the slowest failovers as one text.
+// page returns the project's targets, all generated parts and the slowest failovers as one text.
 func page(r *results) string {
 	var b strings.Builder
-	b.WriteString(targetTable(r) + problemList(r) + "\n")
+	b.WriteString(targetTable(r) + "\n")
 	for _, part := range blocks(r) {
 		b.WriteString(part.text + "\n")
 	}
@@ -81,10 +81,7 @@ func origin(r *results) string {
 			text += fmt.Sprintf(" The section `%s` was repeated at %s.", name, s.Commit)
 		}
 	}
-	if n := len(r.problems()); n > 0 {
-		text += fmt.Sprintf(" Runs or sections that did not complete: %d. The column n counts the completed runs.", n)
-	}
-	return text + "\n"
+	return text + "\n" + problemList(r)
 }
 
 func targetTable(r *results) string {
@@ -99,11 +96,13 @@ func targetTable(r *results) string {
 	return t.String()
 }
 
+// problemList names each run that did not complete, so that a reader can tell whether vipd has failed in it.
 func problemList(r *results) string {
 	if len(r.problems()) == 0 {
 		return ""
 	}
-	return "\nRuns or sections that did not complete:\n\n- " + strings.Join(r.problems(), "\n- ") + "\n"
+	const heading = "These runs or sections did not complete, and the column n does not count them:"
+	return "\n" + heading + "\n\n- " + strings.Join(r.problems(), "\n- ") + "\n"
 }
 
 // crashedSystems lists the systems whose holder crashes.

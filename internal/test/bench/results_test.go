@@ -92,6 +92,25 @@ func TestBenchFailsOnlyForASplitBrainOrABrokenRun(t *testing.T) {
 	}
 }
 
+func TestOriginNamesEachRunThatDidNotComplete(t *testing.T) {
+	r := withCrashes(samples{470})
+	if got := origin(r); strings.Contains(got, "did not complete") {
+		t.Errorf("all runs have completed, and the page says\n%s", got)
+	}
+	r.Sections["crash"].fail(errors.New("vipd, holder crashes: no holder\nthe log"))
+	const want = "\n- crash: vipd, holder crashes: no holder\n"
+	if got := origin(r); !strings.HasSuffix(got, want) {
+		t.Errorf("want %q at the end of\n%s", want, got)
+	}
+}
+
+func TestLoadTableNamesTheDefaultDetect(t *testing.T) {
+	const want = "\n| vipd, detect 500ms | "
+	if got := detectionTables(withCrashes(samples{470})); !strings.Contains(got, want) {
+		t.Errorf("want %q in\n%s", want, got)
+	}
+}
+
 func TestPairTableSaysWhereNobodyTookOver(t *testing.T) {
 	r := &record{Samples: map[string]samples{}}
 	r.observed(observation{outage: 3000, overlap: 0, unserved: 1}, pairName(pair.Confirm), frozen)
