@@ -116,13 +116,13 @@ func holderRows(c *config.Config) [][]string {
 // hangText gives the worst case for a unit that hangs, and the remedy.
 func hangText(c *config.Config, s config.Service) string {
 	const remedy = "; a web server or proxy can have the key liveness"
-	frozen := "if " + s.Unit + " is stopped or frozen, it is killed and the VIP moves; "
+	frozen := "if " + s.Unit + " is suspended, as by SIGSTOP, it is killed and the VIP moves; "
 	waits := "clients wait for its stop, up to " + config.FormatDuration(s.StopTimeout) + ": shorten its TimeoutStopSec"
 	switch checked := len(c.Checks) > 0; {
 	case s.Liveness.IsValid() && checked:
 		return frozen + "if it deadlocks, " + waits
 	case s.Liveness.IsValid():
-		return frozen + "if it is full or deadlocked, vipd only warns"
+		return frozen + "if it has no free worker or deadlocks, vipd only warns"
 	case checked:
 		return "if " + s.Unit + " hangs, " + waits + remedy
 	}

@@ -9,13 +9,13 @@ import (
 // The codes for the units with the key liveness. Their subject is the unit.
 var (
 	ServiceFull = declare("service_full",
-		"clients have waited for over a second for a unit with `liveness` to begin with them")
+		"a unit with `liveness` has left a client waiting for over a second, as when it has no free worker")
 	LivenessPortUnused = declare("liveness_port_unused",
 		"a unit does not listen where its `liveness` says")
 	UnitKilled = declare("unit_killed",
 		"vipd has killed a unit, and it has not run on that host since")
 	UnitFrozenAgain = declare("unit_frozen_again",
-		"a unit is frozen soon after another host has killed it, so vipd leaves it alone")
+		"a unit is suspended soon after another host has killed it, so vipd leaves it alone")
 )
 
 // Full says that clients wait for a unit at a port.
@@ -60,7 +60,8 @@ func Killed(unit string) Diagnostic {
 // FrozenAgain says that a unit is frozen on the holder, as it was on the host that has killed it.
 func FrozenAgain(unit, other string) Diagnostic {
 	return Diagnostic{
-		UnitFrozenAgain, Critical, unit, unit + " is stopped or frozen, as it just was on " + other + ", so vipd leaves it here for now",
+		UnitFrozenAgain, Critical, unit,
+		unit + " is suspended, as it just was on " + other + ", so vipd leaves it here for now",
 		"find what stops it; `vipd resume " + other + "` lets vipd kill it and move the VIP",
 	}
 }

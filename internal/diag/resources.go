@@ -18,7 +18,7 @@ var (
 	CodeDiskSpaceLow = declare("disk_space_low",
 		"the data directory's file system is almost full")
 	CodeInodesLow = declare("inodes_low",
-		"that file system is almost out of inodes")
+		"the data directory's file system is almost out of inodes")
 	CodeDescriptorsLow = declare("descriptors_low",
 		"vipd is almost out of file descriptors")
 	CodeConntrackLow = declare("conntrack_low",

@@ -125,7 +125,7 @@ func (m *Manager) killIfFrozen(ctx context.Context, u *unit) (killed bool, _ err
 	if !m.isFrozen(ctx, u, span) {
 		return false, context.Cause(ctx)
 	}
-	m.log.Warn("killing a unit whose processes are stopped or frozen", zap.String("unit", name))
+	m.log.Warn("killing a unit whose processes are suspended", zap.String("unit", name))
 	ctx, cancel := context.WithTimeout(ctx, killTimeout)
 	defer cancel()
 	if err := m.host.Kill(ctx, name); err != nil {

@@ -37,7 +37,8 @@ func (s *setup) addLiveness(ctx context.Context, flags string) {
 		at := s.findLiveness(ctx, name)
 		if at.IsValid() {
 			s.plan.liveness[name] = at
-			lines = append(lines, "if "+name+" is stopped or frozen, vipd kills it and moves the VIP; if it is full, vipd only warns")
+			lines = append(lines, "if "+name+" is suspended, as by SIGSTOP, vipd kills it and moves the VIP; "+
+				"if it has no free worker, vipd only warns")
 		} else if !s.Peer.IsValid() {
 			lines = append(lines, "a hang of "+name+" will go unnoticed: vipd knows no check for it; "+
 				"see \"Notice a service that hangs\" in /usr/share/doc/vipd/docs/services.md")

@@ -19,7 +19,7 @@ import (
 const Patience = 2 * time.Second
 
 // ErrFrozen is the failure of the check.
-var ErrFrozen = errors.New("its processes have been stopped or frozen for " + Patience.String())
+var ErrFrozen = errors.New("its processes have been suspended for " + Patience.String())
 
 // IsFrozen reports whether no process in some control groups can run for a span of time. It returns at once if one
 // runs. What it cannot read counts as running.
