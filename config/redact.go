@@ -11,6 +11,7 @@ import (
 
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hooks"
+	"github.com/vipd/vipd/internal/urlsecret"
 )
 
 // hidden replaces redacted text.
@@ -23,12 +24,8 @@ const minSecretLength = 4
 // secretName matches the name of an option whose value is a secret.
 var secretName = regexp.MustCompile(`(?i)pass|pwd|secret|token|key|auth|cred`)
 
-// urlQuery matches an HTTP URL up to the end of its query, also inside a JSON string, where & is \u0026.
-// Punctuation after the query belongs to the sentence.
-var urlQuery = regexp.MustCompile(`(?i)(https?://[^\s?"\\]+)\?(?:[^\s"\\]|\\u[0-9a-f]{4})*(?:[^\s"\\:;,.)']|\\u[0-9a-f]{4})`)
-
 // Redact returns a function that removes possible secrets from a text, which may be JSON: the arguments of
-// this file's scripts, the values of their options such as --password, and the query of any HTTP URL,
+// this file's scripts, the values of their options such as --password, and the secrets of any HTTP URL,
 // including those of other hosts and of earlier configurations.
 func (c *Config) Redact() func(string) string {
 	var pairs []string
@@ -60,8 +57,8 @@ func (c *Config) Redact() func(string) string {
 			}
 		}
 		for _, url := range urls {
-			if _, query, ok := strings.Cut(url, "?"); ok && query != "" {
-				hide("?"+query, "?"+hidden)
+			for _, part := range urlsecret.Parts(url) {
+				hide(part.Text, part.Shown)
 			}
 		}
 	}
@@ -81,13 +78,7 @@ func (c *Config) Redact() func(string) string {
 		}
 	}
 	known := strings.NewReplacer(pairs...)
-	return func(text string) string {
-		text = known.Replace(text)
-		if !strings.Contains(text, "?") {
-			return text
-		}
-		return urlQuery.ReplaceAllString(text, "${1}?"+hidden)
-	}
+	return func(text string) string { return urlsecret.HideAll(known.Replace(text)) }
 }
 
 // secretValues returns the values of a command's options whose names suggest a
@@ -104,7 +95,7 @@ func secretValues(command []string) (found []string) {
 }
 
 // Redacted returns the file as YAML without potential secrets: script
-// arguments, the values of params and of fencing targets, URL queries and all comments.
+// arguments, the values of params and of fencing targets, the secrets of URLs and all comments.
 func (c *Config) Redacted() (string, error) {
 	var document yaml.Node
 	if err := yaml.Load([]byte(strings.Join(c.source.lines, "\n")), &document); err != nil {
@@ -151,8 +142,6 @@ func redactNode(n *yaml.Node, key string) {
 			n.Value = program + " " + hidden
 		}
 	case key == "url", strings.Contains(n.Value, "://"):
-		if page, _, more := strings.Cut(n.Value, "?"); more {
-			n.Value = page + "?" + hidden
-		}
+		n.Value = urlsecret.Hide(n.Value)
 	}
 }

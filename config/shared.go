@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/vipd/vipd/internal/drift"
+	"github.com/vipd/vipd/internal/urlsecret"
 )
 
 // The hosts compare their configurations. This file has the means by which each key declares its part in that, and
@@ -104,13 +105,9 @@ func commandValue(command []string) drift.Value {
 	return v
 }
 
-// urlValue shows a URL without its query.
+// urlValue shows a URL without its query, and without the secrets in its path.
 func urlValue(url string) drift.Value {
-	v := drift.Value{Text: url, Compared: withoutSecrets(url), IsTarget: true}
-	if page, _, hasQuery := strings.Cut(url, "?"); hasQuery {
-		v.Text = page + "?" + hidden
-	}
-	return v
+	return drift.Value{Text: urlsecret.Hide(url), Compared: withoutSecrets(url), IsTarget: true}
 }
 
 // secretInText matches a secret in a query, in mount options or in a command line, and the password in a URL. The

@@ -7,12 +7,13 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"html"
 	"io"
 	"net/http"
 	"os"
 	"slices"
 	"strings"
+
+	"github.com/vipd/vipd/internal/urlsecret"
 )
 
 // HTTP checks the response to a GET request. Each run opens a new connection
@@ -57,16 +58,16 @@ func (s StatusRange) String() string {
 	return fmt.Sprintf("%d-%d", s.First, s.Last)
 }
 
-// redact removes the URL's query, which may hold a secret, from text.
+// redact removes from text the parts of the URL that may hold a secret.
 func (h HTTP) redact(text string) string {
-	_, query, _ := strings.Cut(h.URL, "?")
-	if query == "" {
-		return text
+	var pairs []string
+	for _, part := range urlsecret.Parts(h.URL) {
+		pairs = append(pairs, part.Text, part.Shown)
 	}
-	return strings.NewReplacer("?"+query, "?…", "?"+html.EscapeString(query), "?…").Replace(text)
+	return strings.NewReplacer(pairs...).Replace(text)
 }
 
-// try makes one request. Its error never contains the query, even if the server echoes it.
+// try makes one request. Its error never contains those parts, even if the server echoes them.
 func (h HTTP) try(ctx context.Context) error {
 	err := h.get(ctx)
 	if err != nil && h.redact(err.Error()) != err.Error() {
@@ -151,7 +152,7 @@ func (h HTTP) checkBody(body io.Reader) error {
 	if bytes.Contains(text, []byte(h.Body)) {
 		return nil
 	}
-	text = []byte(h.redact(string(text))) // before the cut, which could leave half of the query
+	text = []byte(h.redact(string(text))) // before the cut, which could leave half of a secret
 	return fmt.Errorf("the body does not contain %q; it begins with %q", h.Body, text[:min(len(text), shown)])
 }
 
