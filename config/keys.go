@@ -30,7 +30,8 @@ const (
 // Hints for settings that a reload cannot apply.
 const (
 	restart  = "run `vipd restart`"
-	changeIt = "restore the old value; \"Changing the configuration\" in /usr/share/doc/vipd/docs/operations.md says how to change it"
+	changeIt = "restore this host's own address, as after copying a file; to give the host another, follow the steps " +
+		"in /usr/share/doc/vipd/docs/hosts.md"
 )
 
 // keyTable caches [keys]. With sync.OnceValue, the keys' readers would form an initialization cycle.
