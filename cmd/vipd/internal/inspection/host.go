@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/daemon"
@@ -26,29 +27,40 @@ func machineID(context.Context, Subject) []diag.Diagnostic {
 }
 
 func widePrefixes(_ context.Context, s Subject) (found []diag.Diagnostic) {
-	for _, a := range s.Config.Floating() {
-		if own, wider := networkOn(a); wider {
+	vips := s.Config.Floating()
+	for _, a := range vips {
+		if own, wider := narrowerSubnet(a.Prefix, prefixesOn(a.Interface), vips); wider {
 			found = append(found, diag.VIPPrefixWide(a.Prefix, a.Interface, own))
 		}
 	}
 	return found
 }
 
-// networkOn returns the host's own subnet on a VIP's interface, and whether the
-// VIP's prefix is wider.
-func networkOn(a vip.Address) (own netip.Prefix, wider bool) {
-	link, err := net.InterfaceByName(a.Interface)
-	if err != nil || a.Prefix.IsSingleIP() {
-		return own, false
+// prefixesOn returns the addresses of an interface; none if they cannot be read.
+func prefixesOn(name string) (all []netip.Prefix) {
+	link, err := net.InterfaceByName(name)
+	if err != nil {
+		return nil
 	}
 	addrs, _ := link.Addrs() // on error there is nothing to report
 	for _, addr := range addrs {
-		p, err := netip.ParsePrefix(addr.String())
-		if err == nil && p.Overlaps(a.Prefix) && (!own.IsValid() || p.Bits() < own.Bits()) { // take the widest: VIPs may be bound as /32
+		if p, err := netip.ParsePrefix(addr.String()); err == nil {
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
+// narrowerSubnet returns the host's own subnet among the addresses of a VIP's interface, and whether the VIP's prefix is
+// wider. The VIPs, which a holder has bound as single addresses, are no subnets of the host.
+func narrowerSubnet(prefix netip.Prefix, onLink []netip.Prefix, vips []vip.Address) (own netip.Prefix, wider bool) {
+	for _, p := range onLink {
+		isVIP := slices.ContainsFunc(vips, func(a vip.Address) bool { return a.Prefix.Addr() == p.Addr() })
+		if !isVIP && p.Overlaps(prefix) && (!own.IsValid() || p.Bits() < own.Bits()) {
 			own = p.Masked()
 		}
 	}
-	return own, own.Bits() > a.Prefix.Bits()
+	return own, own.Bits() > prefix.Bits()
 }
 
 // adminPort listens on an ephemeral port of admin.listen's address, since a running daemon may have the configured one.
