@@ -19,3 +19,6 @@ hooks:
   fault: /etc/conntrackd/primary-backup.sh fault
   stop: /etc/conntrackd/primary-backup.sh fault
   ignore_failure: true # without conntrackd, the gateway still serves new connections
+checks:
+  # Without conntrackd, a move breaks the open connections. With a weight, the check warns and moves nothing.
+  - {name: conntrackd, unit: conntrackd.service, weight: -10}

@@ -24,6 +24,7 @@ type storageStep struct {
 // then fail.
 var storageSteps = []storageStep{
 	{"install, as the recipe says", (*storage).install, nil},
+	{"find nothing wrong", (*storage).examine, nil},
 	{"switch over to each host", (*storage).switchOver, nil},
 	{"reboot the holder", (*storage).rebootHolder, nil},
 	{"freeze the daemon", (*storage).freezeDaemon, nil},
@@ -40,6 +41,7 @@ var storageSteps = []storageStep{
 // pairStorageSteps follow the same recipe on a pair in the mode fence.
 var pairStorageSteps = []storageStep{
 	{"install on a pair", (*storage).install, nil},
+	{"find nothing wrong", (*storage).examine, nil},
 	{"switch over to each host", (*storage).switchOver, nil},
 	{"reboot the holder", (*storage).rebootHolder, nil},
 	{"freeze the daemon", (*storage).freezeDaemon, nil},
@@ -54,6 +56,14 @@ var (
 	errRowsLost     = errors.New("acknowledged rows are lost")
 	errMountedTwice = errors.New("the file system is mounted twice")
 )
+
+// examine checks that the status and the doctor are quiet on each host of the healthy recipe.
+func (s *storage) examine(ctx context.Context) error {
+	if _, err := s.settle(ctx); err != nil {
+		return err
+	}
+	return s.doctor(ctx)
+}
 
 // acceptStorage tests the recipe on a pair, and then on three hosts.
 func acceptStorage(ctx context.Context, deb, cache string, stdout, stderr io.Writer) error {

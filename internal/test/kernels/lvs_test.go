@@ -34,6 +34,9 @@ func TestRecipeLVS(t *testing.T) {
 			d := startDirectors(t, suffix)
 			first, second, third := d.Hosts[0], d.Hosts[1], d.Hosts[2]
 			d.beginWith(first)
+			for _, h := range d.Hosts {
+				d.eventually("the status and the doctor are quiet", func() error { return h.Examine(t.Context()) })
+			}
 			d.move("switchover", first, func() { d.switchOver(second) })
 			d.move("crash", second, func() {
 				d.must(second.PullCable())
@@ -51,6 +54,9 @@ func TestRecipeLVS(t *testing.T) {
 				}
 				return d.request()
 			})
+			if err := d.vipd(next, "status", "--check"); err == nil || !strings.Contains(err.Error(), "lvs") {
+				t.Errorf("the status does not warn of the check: %v", err)
+			}
 		})
 	}
 }

@@ -184,8 +184,19 @@ func (g *gateways) surviveMovesAndACrash() {
 
 func TestRecipeConntrackd(t *testing.T) {
 	g := newGateways(t, 2)
-	const slower = "detect: 2s\n"
-	g.startVipd([]string{g.example(g.pair[0], "vipd.yaml") + slower, g.example(g.pair[1], "vipd.yaml") + slower})
+	var files []string
+	for _, h := range g.pair {
+		// These hosts have no systemd. conntrackd removes its socket when it stops.
+		file := g.example(h, "vipd.yaml", "unit: conntrackd.service", "file: /var/run/conntrackd.ctl")
+		files = append(files, file+"detect: 2s\n")
+	}
+	g.startVipd(files)
+	g.wantQuiet()
+	holder := awaitVIP(t, g.pair, g.Floating)
+	standby := g.Others(holder)[0]
+	g.must(g.synced[standby].Stop())
+	g.wantWarning("conntrackd")
+	g.must(g.synced[standby].Restart())
 	g.surviveMovesAndACrash()
 }
 

@@ -3,6 +3,7 @@
 package lab
 
 import (
+	"cmp"
 	"regexp"
 	"strings"
 	"testing"
@@ -32,6 +33,10 @@ func (r *recipe) boot(files map[string]string) *bootedRecipe {
 		for _, h := range r.Hosts {
 			b.eventually(h, "vipd status --check")
 		}
+	}
+	r.examine = func(h *Host) error {
+		typed, err := b.systems[h].Type(r.t.Context(), "vipd status --check >&2 && vipd doctor -o json")
+		return cmp.Or(err, DoctorFindings(h, typed.Stdout))
 	}
 	return b
 }
@@ -73,6 +78,7 @@ func TestRecipeNginx(t *testing.T) {
 	r.startHTTPClient("10.11.12.20", "")
 
 	holder := r.settle()
+	r.wantQuiet()
 	if sockets := r.shell(holder, "ss -Hltn sport :80"); !strings.Contains(sockets, "10.11.12.20:80") {
 		t.Errorf("nginx does not listen on the VIP:\n%s", sockets)
 	}
@@ -89,6 +95,9 @@ func TestRecipeNginx(t *testing.T) {
 
 	r.measure("vipd transfer", func(holder *Host) { r.shell(holder, "vipd transfer") })
 	old, _ := r.measure("nginx killed", func(holder *Host) { r.shell(holder, "systemctl kill --signal KILL nginx") })
+	for _, h := range r.Hosts {
+		r.eventually(h, "vipd status --check | grep 'WARNING.*nginx' && vipd doctor | grep nginx")
+	}
 	r.shell(old, "vipd resume")
 	r.measure("host crashed", r.crash)
 }

@@ -4,6 +4,7 @@ package lab
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -27,6 +28,8 @@ type recipe struct {
 	dir string
 
 	allOK func() // waits until each host reports OK
+	// examine returns what `vipd status --check` and `vipd doctor` object to on a host.
+	examine func(*Host) error
 
 	mu      sync.Mutex
 	served  []time.Time
@@ -51,6 +54,7 @@ func newRecipeIn(t *testing.T, size Config, dir string, programs map[string]stri
 	l := newTestLab(t, size)
 	r := &recipe{session: &session{Lab: l, daemons: map[*Host]*Daemon{}}, t: t, dir: dir}
 	r.allOK = func() { r.everyPluginSays(t, 0, "VIPD OK") }
+	r.examine = func(h *Host) error { return h.Examine(t.Context()) }
 	return r
 }
 
@@ -175,6 +179,32 @@ func (r *recipe) settle() *Host {
 	time.Sleep(time.Second) // a daemon that has just started or joined does not vote for one detect
 	r.awaitService()
 	return awaitVIP(r.t, r.Hosts, r.Floating)
+}
+
+// wantQuiet waits for the status, and then checks that it and the doctor find nothing on any host.
+func (r *recipe) wantQuiet() {
+	r.t.Helper()
+	r.allOK()
+	found := make([]error, len(r.Hosts))
+	var examining sync.WaitGroup
+	for i, h := range r.Hosts {
+		examining.Go(func() { found[i] = r.examine(h) })
+	}
+	examining.Wait()
+	if err := errors.Join(found...); err != nil {
+		r.t.Errorf("the healthy recipe raises an alarm:\n%v", err)
+	}
+}
+
+// wantWarning waits until the status of each host warns with the text. The doctor must then report it too.
+func (r *recipe) wantWarning(text string) {
+	r.t.Helper()
+	r.everyPluginSays(r.t, 1, text)
+	for _, h := range r.Hosts {
+		if out := r.types(r.t, h, 1, "doctor", "-o", "json"); !strings.Contains(out, text) {
+			r.t.Errorf("%s# vipd doctor does not mention %q:\n%s", h, text, out)
+		}
+	}
 }
 
 // measure calls fault with the holder, waits until the client is served after another host has taken the

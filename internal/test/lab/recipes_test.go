@@ -29,9 +29,10 @@ func TestRecipeHAProxy(t *testing.T) {
 	r.must(r.SkipBalancer())
 	r.startHTTPClient("10.11.12.20", "")
 
+	r.wantQuiet()
 	r.measure("vipd transfer", r.transfer)
 	old, _ := r.measure("HAProxy killed", func(holder *Host) { proxies[holder].Kill() })
-	r.everyPluginSays(t, 1, "haproxy")
+	r.wantWarning("haproxy")
 	r.must(proxies[old].Restart())
 	r.measure("host crashed", r.crash)
 }
@@ -53,9 +54,11 @@ func TestRecipePatroni(t *testing.T) {
 	bin := filepath.Dir(servers[len(servers)-1])
 	r.start(r.Balancer, "etcd", "etcd", "--data-dir", "etcd", "--listen-client-urls", "http://10.11.12.2:2379",
 		"--advertise-client-urls", "http://10.11.12.2:2379")
+	patronis := map[*Host]*Daemon{}
 	for _, h := range r.Hosts {
 		file := r.copyExample(h, "config.yml", "/usr/lib/postgresql/15/bin", bin)
-		r.start(h, "patroni", "unshare", "--ipc", "--mount", "sh", "-ec", asPostgres, "sh", "patroni", file)
+		patronis[h] = r.start(h, "patroni", "unshare", "--ipc", "--mount",
+			"sh", "-ec", asPostgres, "sh", "patroni", file)
 	}
 	r.startCluster()
 	r.must(r.SkipBalancer())
@@ -79,6 +82,12 @@ func TestRecipePatroni(t *testing.T) {
 	}
 
 	primary := r.settle()
+	awaitReplicas(primary)
+	r.wantQuiet()
+	replica := r.Others(primary)[0]
+	r.must(patronis[replica].Stop())
+	r.wantWarning("postgresql")
+	r.must(patronis[replica].Restart())
 	awaitReplicas(primary)
 	candidate := r.Others(primary)[1]
 	_, primary = r.measure("patronictl switchover", func(holder *Host) {
@@ -115,11 +124,13 @@ func TestRecipeNATGateway(t *testing.T) {
 	r.must(r.Client.IP("route del 10.11.12.1/32", "route add 198.51.100.0/24 via 10.11.12.1"))
 	r.startHTTPClient("198.51.100.1", "203.0.113.10")
 
+	r.wantQuiet()
 	old, _ := r.measure("vipd transfer", r.transfer)
 	awaitRouting(t, old)
 	old, _ = r.measure("vipd killed", func(holder *Host) { r.must(r.daemons[holder].Signal(unix.SIGKILL)) })
 	awaitRouting(t, old)
 	old, _ = r.measure("uplink lost", func(holder *Host) { r.must(provider.IP("link set " + holder.Name + " down")) })
+	r.wantWarning("eth1")
 	r.must(provider.IP("link set " + old.Name + " up"))
 	r.measure("host crashed", func(holder *Host) {
 		r.crash(holder)
@@ -163,11 +174,13 @@ func TestRecipeBGP(t *testing.T) {
 		})
 	}
 
+	r.wantQuiet()
 	measure("vipd transfer", r.transfer)
 	measure("vipd killed, and restarted by systemd", func(holder *Host) { r.must(r.daemons[holder].Signal(unix.SIGKILL)) })
 	measure("vipd killed, and not restarted", func(holder *Host) { r.daemons[holder].Kill() })
 	r.must(r.daemons[worst].Restart())
 	measure("BIRD killed", func(holder *Host) { birds[holder].Kill() })
+	r.wantWarning("bgp")
 	r.must(birds[worst].Restart())
 	measure("host crashed", r.crash)
 }

@@ -165,6 +165,8 @@ func (g *guest) breakLink() {
 // The faults share one pair of guests, which takes minutes to set up. Each must leave all acknowledged writes.
 func TestDRBDKeepsAcknowledgedWrites(t *testing.T) {
 	m := newMirror(t)
+	m.awaitDisks()
+	m.awaitQuiet([]*lab.Host{m.witness}, m.guests...)
 	for _, fault := range []func(primary, standby *guest){
 		m.switchOver,
 		m.stopStandby,
@@ -188,6 +190,7 @@ func (m *mirror) switchOver(primary, standby *guest) {
 // stopStandby stops DRBD as a shutdown does. The standby marks its disk as outdated, so it needs no fencing.
 func (m *mirror) stopStandby(_, standby *guest) {
 	m.measure("the standby stops DRBD", func() { standby.sh("systemctl stop drbd@0.service") })
+	m.awaitWarning(m.witness, "drbd")
 	standby.sh("systemctl start drbd@0.target")
 }
 

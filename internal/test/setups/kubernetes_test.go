@@ -124,8 +124,10 @@ func TestKubernetesServesThroughTheVIP(t *testing.T) {
 		_, err := s.command(holder, "transfer")
 		s.must(err)
 	}
+	s.awaitQuiet(s.Hosts)
 	move("switchover", transfer)
 	old := move("API server killed", func(holder *lab.Host) { servers[holder].Kill() })
+	s.awaitWarning(s.Others(old)[0], "apiserver")
 	s.must(servers[old].Restart())
 	old = move("crash", func(holder *lab.Host) { s.must(holder.Crash()) })
 	s.must(old.Reboot())

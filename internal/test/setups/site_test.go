@@ -3,6 +3,7 @@
 package setups
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -132,6 +133,33 @@ func (s *site) awaitHealth(h *lab.Host) (holder *lab.Host) {
 		return err
 	})
 	return holder
+}
+
+// awaitQuiet waits until the status and the doctor find nothing on these hosts and guests.
+func (s *site) awaitQuiet(hosts []*lab.Host, guests ...*guest) {
+	s.t.Helper()
+	for _, h := range hosts {
+		s.eventually("no alarm", func() error { return h.Examine(s.t.Context()) })
+	}
+	for _, g := range guests {
+		s.eventually("no alarm", func() error {
+			out, err := g.try("vipd status --check >/dev/null; vipd doctor -o json 2>/dev/null || true")
+			return cmp.Or(err, lab.DoctorFindings(g.Host, out))
+		})
+	}
+	s.note("the status and the doctor are quiet")
+}
+
+// awaitWarning waits until the status of a host that is no guest warns with the text.
+func (s *site) awaitWarning(h *lab.Host, text string) {
+	s.t.Helper()
+	s.eventually("a warning about "+text, func() error {
+		out, err := s.command(h, "status", "--check")
+		if err == nil || !strings.Contains(out, text) {
+			return fmt.Errorf("%s says: %s", h, out)
+		}
+		return nil
+	})
 }
 
 // startWriter makes one numbered write after the other.
