@@ -238,7 +238,7 @@ func (s Status) memberFindings() []Diagnostic {
 	steppedDown := s.leader() == nil && s.reports(s.Node.Name, diag.CodeDiskTrouble)
 	var found []Diagnostic
 	for _, m := range s.Cluster.Members {
-		switch missing, more := s.otherAddresses(m); {
+		switch {
 		case m.Store != "": // see witnessFindings
 		case m.Stopped:
 			found = append(found, diag.MemberStopped(m.Name))
@@ -247,7 +247,7 @@ func (s Status) memberFindings() []Diagnostic {
 				found = append(found, diag.MemberUnreachable(m.Name))
 			}
 		case m.Witness, m.Paused: // need not be healthy
-		case len(missing)+len(more) > 0: // it only counts as unhealthy, and the daemon reports the difference
+		case s.reports(m.Name, diag.CodeVIPsDiffer): // that warning says why the member counts as unhealthy
 		case !m.Self && s.leader() == nil: // its last report may be long out of date
 		case !m.Healthy && !m.Excluded:
 			found = append(found, s.withBackoff(diag.MemberUnhealthy(m.Name, m.Reason)).CriticalIf(s.isFailedHolder(m)))
@@ -305,16 +305,6 @@ func (s Status) standbyFindings() []Diagnostic {
 		return nil
 	}
 	return []Diagnostic{diag.StandbysFailed(failed)}
-}
-
-// otherAddresses returns the leader's VIPs that a member lacks, and those that only the member has. Both are
-// empty if that is unknown.
-func (s Status) otherAddresses(m Member) (missing, more []string) {
-	leader := s.leader()
-	if leader == nil || !leader.reportsAddresses() || !m.reportsAddresses() {
-		return nil, nil
-	}
-	return without(leader.Addresses, m.Addresses), without(m.Addresses, leader.Addresses)
 }
 
 // without returns the texts of list that other lacks.

@@ -215,8 +215,7 @@ func clusterMetrics() []metric {
 				if !m.reportsAddresses() || s.leader() == nil {
 					return nil
 				}
-				missing, more := s.otherAddresses(m)
-				return one(number(len(missing)+len(more) > 0), "member", m.Name)
+				return one(number(s.reports(m.Name, diag.CodeVIPsDiffer)), "member", m.Name)
 			})(s)
 		}},
 		{"vipd_member_silence_seconds", "gauge", "Time since the last contact with the member; " +

@@ -55,9 +55,11 @@ func HostsDiffer(code Code, member, other string, keys []DifferentKey) Diagnosti
 		named = append(named, fmt.Sprintf("and %d more", len(keys)-most))
 	}
 	what := "settings"
+	remedy := "make the files agree, or list an intended difference under may_differ, "
 	switch code {
 	case CodeVIPsDiffer:
 		what = "VIPs"
+		remedy = "list the same VIPs in all files, " // may_differ does not cover them
 	case CodeChecksDiffer:
 		what = "checks"
 	default:
@@ -66,8 +68,7 @@ func HostsDiffer(code Code, member, other string, keys []DifferentKey) Diagnosti
 		Code: code, Severity: Warning, Subject: member,
 		Text: fmt.Sprintf("%s and %s have different %s: %s", min(member, other), max(member, other), what,
 			strings.Join(named, ", ")),
-		Hint: "see `vipd diff`; make the files agree, or list an intended difference under may_differ, " +
-			"and run `vipd reload --all`",
+		Hint: "see `vipd diff`; " + remedy + "and run `vipd reload --all`",
 	}
 }
 

@@ -15,7 +15,7 @@ type Side struct {
 // Difference is a setting on which the hosts do not agree.
 type Difference struct {
 	Key      string  `json:"key"`
-	Intended bool    `json:"intended"` // may_differ lists the key on at least one host
+	Intended bool    `json:"intended"` // may_differ lists the key on at least one host, and may cover it
 	Hosts    []Entry `json:"hosts"`    // those to which the key applies
 }
 
@@ -49,6 +49,17 @@ func (d Difference) IsInArguments() bool {
 	hasArguments := slices.ContainsFunc(d.Hosts, func(e Entry) bool { return program(e) != e.Text })
 	hasOtherProgram := slices.ContainsFunc(d.Hosts, func(e Entry) bool { return program(e) != program(d.Hosts[0]) })
 	return hasArguments && !hasOtherProgram
+}
+
+// isAcceptedBy reports whether an entry of may_differ covers d. declared is the key as the manual names it.
+func (d Difference) isAcceptedBy(entry, declared string) bool {
+	if d.IsInVIPs() { // the election takes a host with other VIPs for unhealthy, whatever the files say
+		return false
+	}
+	if command, isOfArguments := strings.CutSuffix(entry, Arguments); isOfArguments {
+		return (command == d.Key || command == declared) && d.IsInArguments()
+	}
+	return Covers(entry, d.Key) || Covers(entry, declared)
 }
 
 // Report is the comparison of all groups, as one host sees it.
@@ -87,10 +98,7 @@ func Compare(sides []Side) (found []Difference) {
 			continue
 		}
 		d.Intended = slices.ContainsFunc(mayDiffer, func(entry string) bool {
-			if command, isOfArguments := strings.CutSuffix(entry, Arguments); isOfArguments {
-				return (command == key || command == declared[key]) && d.IsInArguments()
-			}
-			return Covers(entry, key) || Covers(entry, declared[key])
+			return d.isAcceptedBy(entry, declared[key])
 		})
 		found = append(found, d)
 		if list, _, _ := strings.Cut(key, "["); strings.HasSuffix(key, "]") {

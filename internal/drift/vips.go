@@ -2,11 +2,29 @@ package drift
 
 import (
 	"net/netip"
+	"regexp"
+	"slices"
 	"strconv"
 )
 
 // VIPKey is the key that lists a group's VIPs.
 const VIPKey = "vip.addresses"
+
+// vipListKey matches the keys that say which VIPs a group has, and where each VIP belongs. The other keys of a VIP,
+// such as its scope, do not match.
+var vipListKey = regexp.MustCompile(`^(groups\.[^.]+\.)?vip\.addresses(\[[^\]]*\](\.group)?)?$`)
+
+// IsInVIPs reports whether the hosts would bind different VIPs.
+func (d Difference) IsInVIPs() bool { return vipListKey.MatchString(d.Key) }
+
+// VIPTexts returns the group's VIPs with their prefix lengths, sorted.
+func (l Listing) VIPTexts() (all []string) {
+	for _, s := range l.Settings[VIPKey] {
+		all = append(all, s.Text)
+	}
+	slices.Sort(all)
+	return all
+}
 
 // VIPs returns the values of [VIPKey]. none says that the group is meant to have no address.
 func VIPs(prefixes []netip.Prefix, none bool) (all []Value) {
