@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/setup"
 	"github.com/vipd/vipd/internal/test/testkit"
 )
 
@@ -26,7 +27,7 @@ func FuzzTexts(f *testing.F) {
 		}
 		var joined control.Joined
 		if json.Unmarshal(answer, &joined) == nil {
-			testkit.Printable(t, joinedText(joined, ""))
+			testkit.Printable(t, joinedText(joined, setup.Request{}))
 		}
 		var moved control.Moved
 		if json.Unmarshal(answer, &moved) == nil {

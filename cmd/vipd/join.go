@@ -51,7 +51,7 @@ standard input or in VIPD_TOKEN. Resuming an interrupted join needs no token.`,
 		if err != nil {
 			return err
 		}
-		if err := o.show(c, joined, joinedText(joined, request.Store)); err != nil || joined.PairFailure == "" {
+		if err := o.show(c, joined, joinedText(joined, *request)); err != nil || joined.PairFailure == "" {
 			return err
 		}
 		return &control.Error{
@@ -153,8 +153,11 @@ func readToken(stdin io.Reader) (string, error) {
 
 func withoutSpace(text string) string { return strings.Join(strings.Fields(text), "") }
 
-// joinedText reports a join. store is the URL of a witness that the command has configured, or "".
-func joinedText(j control.Joined, store string) string {
+// afterThePair says what changes when a third host joins a pair.
+const afterThePair = "two of the three hosts are then needed; remove any witness.url with pair:// from the files"
+
+// joinedText reports a join. r is what the command has configured.
+func joinedText(j control.Joined, r setup.Request) string {
 	what := "joined"
 	if j.Already {
 		what = "already a member of"
@@ -166,10 +169,13 @@ func joinedText(j control.Joined, store string) string {
 	text := control.Plain(fmt.Sprintf("%s cluster %s: members %s; %s", what, j.Cluster, strings.Join(j.Members, ", "), leader))
 	switch {
 	case j.PairFailure != "": // the error follows
+	case r.Pair != "" && len(j.Members) > 2: // with the command that `vipd init` printed for the second host
+		text += "\na third host ends the pair: " + afterThePair
 	case j.Pair != "":
 		text += "\nthe two hosts are " + view.PairRule(pair.Mode(control.Plain(j.Pair)))
-	case j.Waiting && store != "":
-		text += "\nthis host gets its vote once the leader has added the witness in " + store + "; `vipd status` warns until then"
+	case j.Waiting && r.Store != "":
+		text += "\nthis host gets its vote once the leader has added the witness in " + r.Store +
+			"; `vipd status` warns until then"
 	case j.Waiting:
 		text += "\nthis host has no vote yet, and does not take over; let a third host join, or choose one of these:\n" + view.Choices
 	}

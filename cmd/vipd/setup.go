@@ -78,10 +78,13 @@ func (o *options) flagsForNewHost(ctx context.Context, client *control.Client) s
 	}
 	cfg, err := config.Load(o.config)
 	s, failed := client.Status(ctx)
-	switch {
-	case err != nil, failed != nil, cfg.Node.Witness:
+	if err != nil || failed != nil || cfg.Node.Witness {
 		return ""
-	case s.Cluster.Detect.Duration() != cfg.Detect: // vipd detect has overridden the file
+	}
+	if len(hostNames(s)) >= 2 { // the new host is at least the third
+		flags = setup.WithoutPair(flags)
+	}
+	if s.Cluster.Detect.Duration() != cfg.Detect { // vipd detect has overridden the file
 		return setup.WithDetect(flags, s.Cluster.Detect.Duration())
 	}
 	return flags

@@ -50,6 +50,9 @@ command sets the new host up in the same way. Otherwise it says what that host n
 		if flags == "" {
 			c.PrintErrln(o.stepsForNewHost())
 		}
+		if s, err := daemon.Status(ctx); err == nil && s.Cluster.Paired() && len(hostNames(s)) == 2 {
+			c.PrintErrln("a third host ends the pair: " + afterThePair)
+		}
 		return o.show(c, made, made.Text)
 	})
 	return o.withDaemonFlags(c)

@@ -63,7 +63,17 @@ func WitnessNotAdded(why, hint string) Diagnostic {
 }
 
 // CodeWitnessIgnored is the code of [WitnessIgnored].
-var CodeWitnessIgnored = declare("witness_ignored", "`witness.url` names another store or pair mode than the cluster has")
+var CodeWitnessIgnored = declare("witness_ignored",
+	"`witness.url` names another store or pair mode than the cluster has, or a pair that a third host has ended")
+
+// PairEnded says that a file's witness.url names the mode of a pair, although a third host has ended the pair.
+func PairEnded(file, written string) Diagnostic {
+	return Diagnostic{
+		Code: CodeWitnessIgnored, Severity: Warning,
+		Text: "witness.url is " + written + " in " + file + ", but a third host has ended the pair",
+		Hint: "remove the key witness from the files, and run `vipd reload --all`",
+	}
+}
 
 // WitnessIgnored says that a file's witness.url is not in effect, and which commands would apply it.
 func WitnessIgnored(file, written, actual string, commands ...string) Diagnostic {

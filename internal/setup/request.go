@@ -2,6 +2,7 @@ package setup
 
 import (
 	"net/netip"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -71,6 +72,12 @@ func WithDetect(flags string, detect time.Duration) string {
 	}
 	return flags
 }
+
+// pairFlag matches --pair in the result of [Request.Flags].
+var pairFlag = regexp.MustCompile(` --pair [a-z]+`)
+
+// WithoutPair returns the result of [Request.Flags] for a host that will not be one of a pair.
+func WithoutPair(flags string) string { return pairFlag.ReplaceAllString(flags, "") }
 
 // parseVIP reads IP or IP/LENGTH.
 func parseVIP(text string) (netip.Prefix, error) {

@@ -22,6 +22,9 @@ func (h *Host) witnessDiagnostics(file *config.Config, s cluster.Status) []diag.
 	if mode := s.PairMode(); mode != "" {
 		actual = mode.URL()
 	}
+	if actual == "" && pair.IsURL(written) && votingHosts(s) > 2 {
+		return []diag.Diagnostic{diag.PairEnded(file.File, written)}
+	}
 	withoutSlash := strings.TrimSuffix(strings.Replace(written, "/?", "?", 1), "/")
 	if actual == "" || actual == written || actual == withoutSlash {
 		return nil
@@ -35,4 +38,13 @@ func (h *Host) witnessDiagnostics(file *config.Config, s cluster.Status) []diag.
 		commands = []string{"vipd witness remove", command}
 	}
 	return []diag.Diagnostic{diag.WitnessIgnored(file.File, written, actual, commands...)}
+}
+
+func votingHosts(s cluster.Status) (n int) {
+	for _, m := range s.Hosts() {
+		if m.Voter {
+			n++
+		}
+	}
+	return n
 }

@@ -272,3 +272,13 @@ func TestWitnessURLIsAWarningOnlyIfItNamesAnotherStore(t *testing.T) {
 		}
 	})
 }
+
+func TestWitnessURLOfAPairIsAWarningWithThreeHosts(t *testing.T) {
+	wired(t, Profile{Nodes: 3}, func(r *rig) {
+		r.vm1.rewrites(func(c *config.Config) { c.Witness.URL = "pair://available" })
+		r.vm1.reloads(r.t)
+		if said := r.says(r.vm1, diag.CodeWitnessIgnored); !strings.Contains(said.Text, "ended the pair") {
+			t.Errorf("got %+v", said)
+		}
+	})
+}
