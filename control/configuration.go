@@ -30,9 +30,24 @@ type MemberReload rollout.Order
 // MemberReloaded is the response to [MemberReloader.ReloadMember].
 type MemberReloaded = rollout.Answer
 
+// ReloadPlanner is a [Daemon] that can say what a reload on all members would do.
+type ReloadPlanner interface {
+	// PlanReload has each member validate its own file, compares the files, and predicts whether the VIPs would move.
+	// It changes nothing.
+	PlanReload(context.Context) (ReloadPlan, error)
+}
+
+// ReloadPlan is the response to [ReloadPlanner.PlanReload].
+type ReloadPlan = rollout.Rollout
+
+// planRequest is the request for a [ReloadPlan], which has no arguments.
+type planRequest struct{}
+
+func (planRequest) check() error { return nil }
+
 func (r MemberReload) check() error { return Target{Node: r.Node}.check() }
 
-// routeConfiguration adds the routes of a [Comparer] and a [MemberReloader].
+// routeConfiguration adds the routes of a [Comparer], a [MemberReloader] and a [ReloadPlanner].
 func routeConfiguration(mux *http.ServeMux, g *accessGuard, d Daemon) {
 	if comparer, ok := d.(Comparer); ok {
 		mux.Handle("GET /v1/diff", queryHandler(g, comparer.Diff))
@@ -44,6 +59,10 @@ func routeConfiguration(mux *http.ServeMux, g *accessGuard, d Daemon) {
 		}
 		mux.Handle("POST /v1/reload-member", commandHandler(g, reload))
 	}
+	if planner, ok := d.(ReloadPlanner); ok { // a command, since the members read their files and try new checks
+		plan := func(ctx context.Context, _ planRequest) (ReloadPlan, error) { return planner.PlanReload(ctx) }
+		mux.Handle("POST /v1/reload-plan", commandHandler(g, plan))
+	}
 }
 
 // Diff implements [Comparer].
@@ -54,4 +73,9 @@ func (c *Client) Diff(ctx context.Context) (Diff, error) {
 // ReloadMember implements [MemberReloader].
 func (c *Client) ReloadMember(ctx context.Context, r MemberReload) (MemberReloaded, error) {
 	return exchange[MemberReloaded](ctx, c, http.MethodPost, "reload-member", r)
+}
+
+// PlanReload implements [ReloadPlanner].
+func (c *Client) PlanReload(ctx context.Context) (ReloadPlan, error) {
+	return exchange[ReloadPlan](ctx, c, http.MethodPost, "reload-plan", planRequest{})
 }

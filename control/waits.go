@@ -26,6 +26,10 @@ func usualWait(path string) string {
 		return "the other members to accept the removal"
 	case "reload":
 		return "the new checks and services to be tried, and the changes to be applied"
+	case "reload-plan":
+		return "all hosts to validate their files and try the new checks"
+	case "reload-member":
+		return "that host to reload its file"
 	case "restart":
 		return "the test of the binary and the file, and for running hooks"
 	case "detect":

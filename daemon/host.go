@@ -160,6 +160,7 @@ func (h *host) connect() {
 		Devices:      h.services.Devices,
 		TryProbe:     cfg.Platform.ProbeOnce,
 		Publish:      h.verifier.Publish,
+		Listings:     h.verifier,
 		Lock:         h.reloads,
 		Log:          cfg.Log,
 	}

@@ -23,9 +23,10 @@ func reloadCommand(o *options) *cobra.Command {
 the VIP moves only if the new settings require it, for example if a new check fails.
 --dry-run tries new checks, except scripts.
 
-With --all, every host validates its own file, and the command shows the changes and
-whether the VIP will move. If all files are valid, the hosts apply them in turn, the
-holder last. Edit or copy the files first: vipd never writes the file of another host.
+With --all, every host validates its own file, and the command shows the changes, the
+units that will restart and whether the VIP will move. If all files are valid and bring
+no new difference between the hosts, the hosts apply them in turn, the holder last.
+Edit or copy the files first: vipd never writes the file of another host.
 
 If the file is invalid or a change needs a restart, nothing is applied, all reasons are
 listed, and the exit code is 2. systemctl reload vipd and SIGHUP also reload.`,

@@ -11,15 +11,13 @@ import (
 
 	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/drift"
+	"github.com/vipd/vipd/internal/report/oldtext"
 	"github.com/vipd/vipd/internal/rollout"
 )
 
 // reloadAll is `vipd reload --all`. As text, it prints each step as soon as it is done.
 func (o *options) reloadAll(ctx context.Context, c *cobra.Command, daemon *control.Client, dryRun bool) error {
-	s, err := daemon.Status(ctx)
-	if err != nil {
-		return err
-	}
 	send := func(ctx context.Context, order rollout.Order) (rollout.Answer, error) {
 		return daemon.ReloadMember(ctx, control.MemberReload(order))
 	}
@@ -30,7 +28,10 @@ func (o *options) reloadAll(ctx context.Context, c *cobra.Command, daemon *contr
 			}
 		}
 	}
-	r := rollout.Validate(ctx, hostNames(s), send)
+	r, err := planReload(ctx, daemon, send)
+	if err != nil {
+		return err
+	}
 	say(planLines(r))
 	failure := validationFailure(r)
 	if failure == nil && !dryRun {
@@ -41,10 +42,30 @@ func (o *options) reloadAll(ctx context.Context, c *cobra.Command, daemon *contr
 	if o.format == formatJSON {
 		return cmp.Or(failure, o.show(c, r, ""))
 	}
-	if failure == nil && !dryRun {
-		say(remainingDifferences(ctx, daemon))
-	}
 	return failure
+}
+
+// planReload asks the daemon what a reload on all hosts would do.
+func planReload(ctx context.Context, daemon *control.Client, send rollout.Send) (*rollout.Rollout, error) {
+	plan, err := daemon.PlanReload(ctx)
+	if err == nil {
+		return &plan, nil
+	}
+	if !oldtext.IsUnsupportedRequest(control.ErrorOf(err).Message) {
+		return nil, err
+	}
+	// A daemon of 0.8.0, as between an upgrade and the restart, can only pass the orders on.
+	s, err := daemon.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	why := "the daemon on " + s.Node.Name + " runs an earlier release than this command"
+	r := rollout.Validate(ctx, hostNames(s), send)
+	for _, h := range r.Hosts {
+		r.Skipped = append(r.Skipped, drift.Skipped{Host: h.Name, Why: why})
+	}
+	r.Forecast(func(_, _ string) (rollout.Verdict, string) { return rollout.MayMove, why })
+	return r, nil
 }
 
 // hostNames returns the members that have a file. Outside a cluster, that is only this host.
@@ -84,10 +105,38 @@ func planLines(r *rollout.Rollout) (lines []string) {
 		}
 		lines = append(lines, hostLines(h.Name, headline, changes, h.Warnings)...)
 	}
+	lines = append(lines, comparisonLines(r)...)
 	for _, f := range r.Forecasts {
 		lines = append(lines, control.Plain(forecastLine(f)))
 	}
 	return lines
+}
+
+// comparisonLines shows in what the hosts would differ after the reload.
+func comparisonLines(r *rollout.Rollout) (lines []string) {
+	if len(r.NewDifferences) > 0 {
+		hosts := slices.Sorted(slices.Values(r.Named(rollout.Valid)))
+		lines = append(lines, "the files differ:")
+		for line := range strings.SplitSeq(diffText(control.Diff{Hosts: hosts, Differences: r.NewDifferences}), "\n") {
+			lines = append(lines, "  "+line)
+		}
+	}
+	if len(r.OldDifferences) > 0 {
+		lines = append(lines, "! the hosts will still differ in "+keyList(r.OldDifferences)+"; see `vipd diff`")
+	}
+	for _, skipped := range r.Skipped {
+		const format = "? the file of %s is not compared: %s; run `vipd diff` afterwards"
+		lines = append(lines, control.Plain(fmt.Sprintf(format, skipped.Host, skipped.Why)))
+	}
+	return lines
+}
+
+func keyList(differences []drift.Difference) string {
+	var keys []string
+	for _, d := range differences {
+		keys = append(keys, d.Key)
+	}
+	return terminal.Fit(control.Plain(strings.Join(keys, ", ")), 200)
 }
 
 // hidesSomething reports whether a change may differ from another that looks the same.
@@ -146,7 +195,7 @@ func outcomeLines(h rollout.Host, plan []rollout.Host) []string {
 	return hostLines(h.Name, "applied", nil, warnings)
 }
 
-// validationFailure returns an error unless all hosts have accepted their files.
+// validationFailure returns an error unless the hosts may apply their files.
 func validationFailure(r *rollout.Rollout) error {
 	if refused := r.Named(rollout.Refused); len(refused) > 0 {
 		return &control.Error{
@@ -160,7 +209,17 @@ func validationFailure(r *rollout.Rollout) error {
 			Advice:  "to go on without that, run `vipd reload` on each host, the holder last", Code: control.CodeFailed,
 		}
 	}
-	return nil
+	if len(r.NewDifferences) == 0 {
+		return nil
+	}
+	advice := "make the files agree, or list an intended difference under may_differ, and run the command again"
+	if slices.ContainsFunc(r.NewDifferences, drift.Difference.IsInVIPs) {
+		advice = "list the same VIPs in all files, and run the command again"
+	}
+	return &control.Error{
+		Message: "nothing was changed on any host: the files differ in " + keyList(r.NewDifferences),
+		Advice:  advice, Code: control.CodeUsage,
+	}
 }
 
 // applyFailure returns an error that says which hosts have changed, unless all have applied their files.
@@ -188,23 +247,4 @@ func applyFailure(r *rollout.Rollout) error {
 		Message: message, Code: control.CodeFailed,
 		Advice: "fix the cause, and run `vipd reload --all` again; `vipd diff` shows how the hosts differ now",
 	}
-}
-
-// remainingDifferences warns if the hosts' files disagree, as when one was forgotten.
-func remainingDifferences(ctx context.Context, daemon *control.Client) []string {
-	diff, err := daemon.Diff(ctx)
-	if err != nil { // as outside a cluster
-		return nil
-	}
-	var keys []string
-	for _, d := range diff.Differences {
-		if !d.Intended {
-			keys = append(keys, d.Key)
-		}
-	}
-	if len(keys) == 0 {
-		return nil
-	}
-	list := terminal.Fit(control.Plain(strings.Join(keys, ", ")), 200)
-	return []string{"! the hosts differ in " + list + "; `vipd diff` shows how"}
 }

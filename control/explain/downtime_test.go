@@ -48,6 +48,8 @@ func TestTimelineListsOnlyCommandsThatChangeSomething(t *testing.T) {
 		`{"order": "/v1/service/stop", "arguments": {}}`:             "an operator ran vipd service stop",
 		`{"order": "/v1/transfer", "arguments": {"dry_run": false}}`: "an operator ran vipd transfer",
 		`{"order": "/v1/transfer", "arguments": {"dry_run": true}}`:  "",
+		`{"order": "/v1/reload-member", "arguments": {"node": "a"}}`: "an operator ran vipd reload --all, reloading a",
+		`{"order": "/v1/reload-plan", "arguments": {}}`:              "",
 		`{"order": "/v1/test-ports", "arguments": {"targets": []}}`:  "",
 	} {
 		e := memberEvent{Event: events.Event{Type: string(event.OperatorCommand), Details: []byte(details)}}

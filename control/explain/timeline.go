@@ -104,16 +104,20 @@ func (s memberEvent) sentence() string {
 	}
 }
 
-// command describes an operator's command. It returns "" for a request that changes nothing: a dry run, or the port
-// test of `vipd doctor`.
+// command describes an operator's command. It returns "" for a request that changes nothing: a dry run, the plan of
+// a reload, or the port test of `vipd doctor`.
 func (s memberEvent) command() string {
 	var arguments struct {
-		DryRun bool `json:"dry_run"`
+		DryRun bool   `json:"dry_run"`
+		Node   string `json:"node"`
 	}
 	_ = json.Unmarshal([]byte(s.Detail("arguments")), &arguments) // some commands have none
 	route := strings.TrimPrefix(s.Detail("order"), "/v1/")
-	if arguments.DryRun || route == "test-ports" {
+	switch {
+	case arguments.DryRun, route == "test-ports", route == "reload-plan":
 		return ""
+	case route == "reload-member": // the command sends one such request for each host
+		return "an operator ran vipd reload --all, reloading " + cmp.Or(arguments.Node, "this host")
 	}
 	return "an operator ran vipd " + strings.ReplaceAll(route, "/", " ")
 }

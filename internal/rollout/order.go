@@ -1,8 +1,8 @@
 // Package rollout reloads the configuration on all hosts of a cluster, for `vipd reload --all`.
 //
-// It takes two rounds. First every host validates its own file, and says what would change. If all pass, the hosts
-// apply their files one after the other, the holders last. An [Order] carries no part of a file: a member that could
-// write another's file could run any command there.
+// It takes two rounds. First every host validates its own file, and says what would change. If all pass, and the
+// files bring no new difference, the hosts apply them one after the other, the holders last. An [Order] carries no part
+// of a file: a member that could write another's file could run any command there.
 package rollout
 
 import "time"
@@ -27,6 +27,14 @@ type Answer struct {
 	HalfApplied bool      `json:"half_applied,omitempty"`
 	Plan        string    `json:"plan"`   // identifies the changes
 	Groups      []Outlook `json:"groups"` // only after a dry run
+	// Listings names the host's settings, for the comparison of the files. Only a dry run has them, and none of 0.8.0.
+	Listings *Listings `json:"listings,omitempty"`
+}
+
+// Listings has the IDs under which a host offers its settings to the others, by group; see package drift.
+type Listings struct {
+	Running map[string]string `json:"running"`
+	InFile  map[string]string `json:"in_file"`
 }
 
 // Complete replaces the lists that are nil, which the API never returns.
@@ -45,25 +53,40 @@ type Change struct {
 	To   string `json:"to"`   // "" if the setting is gone
 }
 
-// Outlook is what one host expects in one group after its reload.
+// Outlook is what one host expects in one group after its reload. Release 0.8.0 neither sends nor reads Spreads, Best
+// and Worst. Its command forecasts from the other fields, so all of them must stay filled.
 type Outlook struct {
 	Group  string `json:"group"` // "" is the default group
 	Holds  bool   `json:"holds,omitempty"`
 	Frozen bool   `json:"frozen,omitempty"`
 
-	// Obstacle says why the host would not be eligible, as in "check web fails"; "" if it would be.
+	// Obstacle says why the host would not be healthy, as in "check web fails"; "" if it would be.
 	Obstacle string `json:"obstacle,omitempty"`
-	// Releases says that as the holder it would give the VIPs up for the obstacle, even if no host took them.
+	// Releases says that as the holder it would give the VIPs up for an obstacle, even if no host took them.
 	Releases bool `json:"releases,omitempty"`
 	// Leaves says that the file no longer has the group.
 	Leaves bool `json:"leaves,omitempty"`
-	// Doubt says what the host could not try, and what may change its eligibility or its priority.
+	// Doubt says what the host could not try, and what may change its health or its priority.
 	Doubt string `json:"doubt,omitempty"`
 	// Gains says that the group gets a VIP from another group. Its holder refuses that until the others have reloaded.
 	Gains bool `json:"gains,omitempty"`
+	// Spreads says that the reload may make the hosts even out their groups.
+	Spreads bool `json:"spreads,omitempty"`
 
 	Priority       int           `json:"priority"` // with the weights of the checks
 	PriorityBefore int           `json:"priority_before"`
 	Preempts       bool          `json:"preempts,omitempty"`
 	PreemptDelay   time.Duration `json:"preempt_delay_ns,omitempty"`
+
+	// Best and Worst are the host's condition if all that is in doubt ends well, and if it all ends badly.
+	Best  Condition `json:"best,omitzero"`
+	Worst Condition `json:"worst,omitzero"`
+}
+
+// Condition is what a host would report to the leader of a group.
+type Condition struct {
+	Obstacle   string   `json:"obstacle,omitempty"`   // why it would not be healthy; "" if it would be
+	Ineligible bool     `json:"ineligible,omitempty"` // it would not hold even as the last resort
+	Priority   int      `json:"priority"`             // with the weights of the checks
+	Failing    []string `json:"failing,omitempty"`    // the first few checks with a weight that would fail
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/drift"
 )
 
 // Send delivers an order to the host that it names. After an error, the host may or may not have obeyed.
@@ -36,21 +37,39 @@ type Host struct {
 // Rollout is the state of a reload on all hosts.
 type Rollout struct {
 	Hosts     []Host     `json:"hosts"`     // in the order in which they apply their files
-	Forecasts []Forecast `json:"forecasts"` // for each group that has a holder; none unless all hosts are valid
+	Forecasts []Forecast `json:"forecasts"` // for each group that has a holder; none unless [Rollout.MayApply]
+	// NewDifferences are those between the files that the running configurations do not have. They stop the rollout.
+	NewDifferences []drift.Difference `json:"new_differences"`
+	// OldDifferences are those that the hosts have now, and would keep. Neither list has what may_differ covers.
+	OldDifferences []drift.Difference `json:"old_differences"`
+	Skipped        []drift.Skipped    `json:"skipped"` // the hosts whose files were not compared in full
 }
 
-// Validate has each of the named hosts validate its file. It changes nothing.
+// MayApply reports whether all hosts have accepted their files, and the files bring no new difference.
+func (r *Rollout) MayApply() bool { return r.All(Valid) && len(r.NewDifferences) == 0 }
+
+// Outlook returns what a host expects in a group.
+func (h Host) Outlook(group string) (_ Outlook, found bool) {
+	i := slices.IndexFunc(h.Groups, func(o Outlook) bool { return o.Group == group })
+	if i < 0 {
+		return Outlook{}, false
+	}
+	return h.Groups[i], true
+}
+
+// Validate has each of the named hosts validate its file. It changes nothing. The caller compares the files, and
+// adds the forecasts.
 func Validate(ctx context.Context, names []string, send Send) *Rollout {
-	r := &Rollout{Hosts: make([]Host, len(names)), Forecasts: []Forecast{}}
+	r := &Rollout{
+		Hosts: make([]Host, len(names)), Forecasts: []Forecast{},
+		NewDifferences: []drift.Difference{}, OldDifferences: []drift.Difference{}, Skipped: []drift.Skipped{},
+	}
 	var asking sync.WaitGroup
 	for i, name := range names {
 		asking.Go(func() { r.Hosts[i] = validate(ctx, name, send) })
 	}
 	asking.Wait()
 	slices.SortStableFunc(r.Hosts, func(a, b Host) int { return cmp.Compare(a.turn(), b.turn()) })
-	if r.All(Valid) {
-		r.Forecasts = append(r.Forecasts, forecasts(r.Hosts)...)
-	}
 	return r
 }
 
@@ -93,10 +112,10 @@ func (r *Rollout) Named(states ...State) (names []string) {
 // All reports whether every host is in the state.
 func (r *Rollout) All(s State) bool { return len(r.Named(s)) == len(r.Hosts) }
 
-// Apply has the hosts apply their files in turn, provided that all are valid. It stops at the first that fails, or when
+// Apply has the hosts apply their files in turn, if [Rollout.MayApply]. It stops at the first that fails, or when
 // ctx ends. It calls done for each host that it has ordered to.
 func (r *Rollout) Apply(ctx context.Context, send Send, done func(Host)) {
-	if !r.All(Valid) {
+	if !r.MayApply() {
 		return
 	}
 	for i := range r.Hosts {

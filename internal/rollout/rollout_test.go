@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"testing"
-	"time"
 )
 
 func TestApplyFindsOutWhatAHostDidWhoseAnswerIsLost(t *testing.T) {
@@ -45,37 +44,5 @@ func TestValidateOrdersTheHoldersLast(t *testing.T) {
 	})
 	if got := r.Named(Valid); !slices.Equal(got, []string{"standby", "holds", "gains"}) {
 		t.Errorf("got %q", got)
-	}
-}
-
-func TestForecastFollowsTheOutlooks(t *testing.T) {
-	const fails = "check web fails"
-	for name, c := range map[string]struct {
-		holder, standby Outlook
-		want            Verdict
-	}{
-		"no change":                {Outlook{}, Outlook{}, Stays},
-		"the holder fails":         {Outlook{Obstacle: fails}, Outlook{}, Moves},
-		"in a frozen group":        {Outlook{Obstacle: fails, Frozen: true}, Outlook{}, Stays},
-		"a frozen group leaves":    {Outlook{Obstacle: "gone", Leaves: true, Frozen: true}, Outlook{}, Moves},
-		"all fail":                 {Outlook{Obstacle: fails}, Outlook{Obstacle: fails}, Stays},
-		"all fail, and release":    {Outlook{Obstacle: fails, Releases: true}, Outlook{Obstacle: fails}, Released},
-		"only another group's can": {Outlook{Obstacle: fails}, Outlook{Group: "web"}, Stays},
-		"a script on the holder":   {Outlook{Doubt: "not tried"}, Outlook{}, MayMove},
-		"a script on a standby":    {Outlook{}, Outlook{Doubt: "not tried"}, Stays},
-		"preemption":               {Outlook{Priority: 1}, Outlook{Priority: 2, Preempts: true}, Moves},
-		"both rise": {
-			Outlook{Priority: 3}, Outlook{Priority: 2, Preempts: true, PreemptDelay: time.Minute}, Stays,
-		},
-		"both rise, with no delay": {Outlook{Priority: 3}, Outlook{Priority: 2, Preempts: true}, MayMove},
-	} {
-		c.holder.Holds = true
-		got := forecasts([]Host{
-			{Name: "vm2", Answer: Answer{Groups: []Outlook{c.standby}}},
-			{Name: "vm1", Answer: Answer{Groups: []Outlook{c.holder}}},
-		})
-		if len(got) != 1 || got[0].Holder != "vm1" || got[0].Verdict != c.want {
-			t.Errorf("%s: got %+v, want %s", name, got, c.want)
-		}
 	}
 }

@@ -56,6 +56,7 @@ type Host struct {
 type Reloader interface {
 	control.Tuner
 	control.MemberReloader
+	control.ReloadPlanner
 	Reload(context.Context, control.Reload) (control.Reloaded, error)
 }
 
@@ -82,6 +83,7 @@ var _ interface {
 	control.Restarter
 	control.Comparer
 	control.MemberReloader
+	control.ReloadPlanner
 	control.PortTester
 	control.StopConfirmer
 	control.Maintainer

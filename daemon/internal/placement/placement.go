@@ -142,7 +142,7 @@ func (g *Group) Activate(ctx context.Context, want *config.Config) error {
 	next := after.Active
 	blocked := g.grants.check() != nil
 	err := g.Agent.Adopt(ctx, func(validFor time.Duration) (agent.PolicyChanged, error) {
-		if s := g.Agent.State(); s.Addresses.Bound && s.Move.Stage != agent.Staying && displacesVIPs(now, next) {
+		if s := g.Agent.State(); s.Addresses.Bound && s.Move.Stage != agent.Staying && DisplacesVIPs(now, next) {
 			return agent.PolicyChanged{}, errDisplacedInMove
 		}
 		// During the change the gate covers VIPs of both configurations, and so needs the grants of both. A missing
@@ -159,7 +159,7 @@ func (g *Group) Activate(ctx context.Context, want *config.Config) error {
 		g.Configure(want, next)
 		p := conf.Policy(next)
 		p.Replaces = before.Idle() && !after.Idle()
-		p.Displaced = displacesVIPs(now, next)
+		p.Displaced = DisplacesVIPs(now, next)
 		return agent.PolicyChanged{
 			Policy: p, Added: len(next.VIP.Without(now.VIP).Addresses) > 0,
 			Untold: (!now.Hooks.Notifies() && next.Hooks.Notifies()) || (!now.RunsService() && next.RunsService()),
@@ -178,8 +178,8 @@ func (g *Group) Activate(ctx context.Context, want *config.Config) error {
 // errDisplacedInMove keeps the changed items from stopping at once. A switchover removes the VIPs only at their old place.
 var errDisplacedInMove = hint.New("an item before the VIPs cannot change during a switchover", "vipd applies the change when that has ended")
 
-// displacesVIPs reports whether next changes the items that come before the VIPs, up to the one that vip_after names.
-func displacesVIPs(now, next *config.Config) bool {
+// DisplacesVIPs reports whether next changes the items that come before the VIPs, up to the one that vip_after names.
+func DisplacesVIPs(now, next *config.Config) bool {
 	n := 1 + slices.IndexFunc(next.Services, func(s config.Service) bool { return s.Unit == next.VIPAfter })
 	return !slices.EqualFunc(now.Services[:min(n, len(now.Services))], next.Services[:n], config.Service.Same)
 }

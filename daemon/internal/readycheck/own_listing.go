@@ -32,12 +32,7 @@ type ownListing struct {
 func (o *ownListing) get(
 	cfg *config.Config, hosts []cluster.MemberStatus, isVIP func(netip.Addr) bool,
 ) (string, storedListing) {
-	var members drift.Host
-	for _, m := range hosts {
-		address, _ := netip.ParseAddrPort(m.Address) // Raft dials it
-		members.PeerNames = append(members.PeerNames, m.Name)
-		members.PeerAddresses = append(members.PeerAddresses, address.Addr())
-	}
+	members := peersOf(hosts)
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if cfg == o.cfg && reflect.DeepEqual(members, o.members) && time.Since(o.made) < listingLifetime {
@@ -46,14 +41,29 @@ func (o *ownListing) get(
 	o.cfg = cfg
 	o.members = members
 	o.made = time.Now()
+	o.listing = newListing(cfg, members, isVIP)
+	o.id = drift.ID(o.listing.encoded)
+	return o.id, o.listing
+}
+
+// peersOf returns the names and the addresses that stand for the members in a setting.
+func peersOf(hosts []cluster.MemberStatus) (members drift.Host) {
+	for _, m := range hosts {
+		address, _ := netip.ParseAddrPort(m.Address) // Raft dials it
+		members.PeerNames = append(members.PeerNames, m.Name)
+		members.PeerAddresses = append(members.PeerAddresses, address.Addr())
+	}
+	return members
+}
+
+// newListing lists one group's configuration on this host. members comes from [peersOf].
+func newListing(cfg *config.Config, members drift.Host, isVIP func(netip.Addr) bool) storedListing {
 	local := sync.OnceValue(interfaceAddresses) // few values have an address
 	members.HasAddress = func(ip netip.Addr) bool {
 		return ip == cfg.Node.Address.Addr() || ip.IsLoopback() || (!isVIP(ip) && slices.Contains(local(), ip))
 	}
 	listing := cfg.Shared(members)
-	o.listing = storedListing{Listing: listing, encoded: listing.Encode()}
-	o.id = drift.ID(o.listing.encoded)
-	return o.id, o.listing
+	return storedListing{Listing: listing, encoded: listing.Encode()}
 }
 
 func interfaceAddresses() (all []netip.Addr) {

@@ -80,6 +80,7 @@ func (h *Host) obeyLocked(ctx context.Context, order rollout.Order) rollout.Answ
 	switch {
 	case order.DryRun:
 		answer.Groups, warnings, err = h.rehearse(ctx, next, changes)
+		answer.Listings = &rollout.Listings{Running: h.Listings.Offer(now), InFile: h.Listings.Offer(next)}
 	case order.Plan != "" && order.Plan != answer.Plan:
 		err = hint.New(next.File+" was changed after it was validated", "run the command again")
 	default:
@@ -108,5 +109,6 @@ func (h *Host) rehearse(
 		return nil, nil, err
 	}
 	outlooks, failures := h.outlooks(ctx, next)
-	return outlooks, append(h.advice(ctx, next), failures...), nil
+	// The interruptions come first, since the end of a long list of warnings is cut off.
+	return outlooks, slices.Concat(h.interruptions(next), h.advice(ctx, next), failures), nil
 }

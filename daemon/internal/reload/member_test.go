@@ -11,9 +11,15 @@ import (
 	"github.com/vipd/vipd/internal/rollout"
 )
 
+// noListings offers nothing to the other members.
+type noListings struct{ Listings }
+
+func (noListings) Offer(*config.Config) map[string]string { return nil }
+
 // rehearsed returns the answer to a dry run that another member has ordered, also as JSON.
 func (r *rig) rehearsed() (rollout.Answer, string) {
 	r.Helper()
+	r.Listings = noListings{}
 	answer, err := r.ObeyMember(r.Context(), "peer", rollout.Order{DryRun: true})
 	r.must(err)
 	encoded, err := json.Marshal(answer)

@@ -15,8 +15,10 @@ import (
 	"github.com/vipd/vipd/internal/rollout"
 )
 
-// A dry run says whether this host could still hold after the reload, and with which priority. For that it tries the
-// new and the changed checks once. It runs no script, since a dry run must have no effects.
+// A dry run says what this host would report to each group's leader after the reload: its health and its priority. It
+// does not say who would hold; see forecast.go. The host tries the new and the changed checks once. It runs no script,
+// since a dry run must have no effects. What the host cannot try is a doubt, for which it reports two conditions: the
+// best and the worst that may result.
 
 // outlooks returns the outlook of each running group, and a warning for each new check that fails.
 func (h *Host) outlooks(ctx context.Context, file *config.Config) (all []rollout.Outlook, warnings []string) {
@@ -36,7 +38,9 @@ func (h *Host) outlooks(ctx context.Context, file *config.Config) (all []rollout
 		}
 	}
 	for _, g := range groups {
-		o := g.outlook(file.In(g.Name), results[g.Name])
+		next := file.In(g.Name)
+		o := g.outlook(next, results[g.Name], h.doubtAbout(ctx, g, next))
+		o.Spreads = next.Spread && redistributes(h.File(), file)
 		for _, other := range groups {
 			moving := conf.Leaving(other.Current.Load(), file)
 			o.Gains = o.Gains || len(conf.Except(moving, conf.Addresses(file.In(g.Name)))) < len(moving)
@@ -107,59 +111,88 @@ func (h *Host) try(ctx context.Context, check health.Check) expectedResult {
 	return r
 }
 
-// outlook returns what this host expects in the group once next is applied.
-func (g *Group) outlook(next *config.Config, results []expectedResult) rollout.Outlook {
-	now := g.Current.Load()
+// outlook returns what this host expects in the group once next is applied. doubt is that about the changed keys other
+// than checks. Such a change may turn the result of any check.
+func (g *Group) outlook(next *config.Config, results []expectedResult, doubt string) rollout.Outlook {
 	s := g.Node.Outline()
 	var self cluster.Member
 	if i := slices.IndexFunc(s.Members, func(m cluster.MemberStatus) bool { return m.ID == s.ID }); i >= 0 {
 		self = s.Members[i].Member
 	}
+	if g.hasOtherTrouble() {
+		doubt = cmp.Or(doubt, "vipd is unhealthy now, which may end")
+	}
+	isCertain := func(r expectedResult) bool { return doubt == "" && r.doubt == "" }
+	likely := conditionWith(next, results, func(r expectedResult) bool { return r.fails })
 	o := rollout.Outlook{
-		Group: g.Name, Holds: g.VIPs.Serves(), Frozen: s.Frozen != nil, Releases: next.ReleaseUnwell,
-		Priority: expectedPriority(next, results), PriorityBefore: self.EffectivePriority(),
+		Group: g.Name, Holds: g.VIPs.Serves(), Frozen: s.Frozen != nil, Doubt: doubt,
+		Obstacle: likely.Obstacle, Releases: next.ReleaseUnwell || likely.Ineligible,
+		Priority: likely.Priority, PriorityBefore: self.EffectivePriority(),
 		Preempts: next.Preempt, PreemptDelay: next.PreemptDelay,
+		Best:  conditionWith(next, results, func(r expectedResult) bool { return r.fails && isCertain(r) }),
+		Worst: conditionWith(next, results, func(r expectedResult) bool { return r.fails || !isCertain(r) }),
 	}
 	for _, r := range results {
 		o.Doubt = cmp.Or(o.Doubt, r.doubt)
-		if r.fails && r.Weight == 0 {
-			o.Obstacle = cmp.Or(o.Obstacle, "check "+r.Name+" fails")
-			o.Releases = o.Releases || r.Exclusive
-		}
 	}
-	verdict := g.Monitor.Verdict()
-	checksPass := verdict.Healthy && verdict.Excluded == ""
-	switch {
-	case !next.HasVIP():
-		o.Obstacle = "the file no longer has this group"
-		o.Leaves = true
-		o.Releases = true
-	case self.Paused:
-		o.Obstacle = "vipd is paused"
-		o.Releases = false
-	case now.HasVIP() && !self.Healthy && checksPass: // no change of the checks would help
+	o.Worst.Obstacle = cmp.Or(o.Worst.Obstacle, doubt)
+	if g.hasOtherTrouble() {
 		o.Obstacle = cmp.Or(o.Obstacle, "vipd is unhealthy")
 	}
+	// The remaining obstacles hold whatever the checks say.
 	switch {
-	case o.Holds && !slices.EqualFunc(now.Services, next.Services, config.Service.Same):
-		o.Doubt = cmp.Or(o.Doubt, "the services change, and one of them may fail")
-	case next.Spread && !now.Spread:
-		o.Doubt = cmp.Or(o.Doubt, "spread is switched on")
+	case !next.HasVIP():
+		o.Leaves = true
+		o.Releases = true
+		return withObstacle(o, "the file no longer has this group", true)
+	case self.Paused:
+		o.Releases = o.Releases && likely.Obstacle != "" // a pause alone releases nothing
+		return withObstacle(o, "vipd is paused", !o.Holds)
+	case g.Current.Load().HasVIP() && !self.Able && g.Monitor.Verdict().Excluded == "":
+		return withObstacle(o, "vipd is ineligible", true)
 	}
 	return o
 }
 
-// expectedPriority adds the weights: a negative one while its check fails, a positive one while it passes.
-func expectedPriority(next *config.Config, results []expectedResult) int {
-	const (
-		lowest  = 1
-		highest = 254
-	)
-	priority := cluster.Member{Priority: next.Node.Priority}.EffectivePriority()
+// hasOtherTrouble reports whether something other than a check of the file makes this host unhealthy now.
+func (g *Group) hasOtherTrouble() bool {
+	inFile := g.Current.Load().Checks
+	ownCheckFails := slices.ContainsFunc(g.Monitor.Verdict().Checks, func(r health.Result) bool {
+		return !r.Healthy && !slices.ContainsFunc(inFile, func(c health.Check) bool { return c.Name == r.Name })
+	})
+	s := g.VIPs.Agent.State()
+	return ownCheckFails || cmp.Or(s.Addresses.Obstacle, s.Hook.Obstacle, s.Backoff.Failure) != ""
+}
+
+// withObstacle returns o with an obstacle that is certain.
+func withObstacle(o rollout.Outlook, obstacle string, ineligible bool) rollout.Outlook {
+	o.Obstacle = obstacle
+	for _, c := range []*rollout.Condition{&o.Best, &o.Worst} {
+		c.Obstacle = obstacle
+		c.Ineligible = c.Ineligible || ineligible
+	}
+	return o
+}
+
+// maxFailing limits [rollout.Condition.Failing], so that the outlooks of all groups fit into one peer call.
+const maxFailing = 3
+
+// conditionWith returns the host's condition under next, if exactly those checks fail for which fails is true.
+func conditionWith(
+	next *config.Config, results []expectedResult, fails func(expectedResult) bool,
+) (c rollout.Condition) {
+	var checks []cluster.Check
 	for _, r := range results {
-		if r.fails == (r.Weight < 0) {
-			priority += r.Weight
+		checks = append(checks, cluster.Check{Name: r.Name, Healthy: !fails(r), Weight: r.Weight})
+		switch {
+		case !fails(r):
+		case r.Weight == 0:
+			c.Obstacle = cmp.Or(c.Obstacle, "check "+r.Name+" fails")
+			c.Ineligible = c.Ineligible || r.Exclusive
+		case len(c.Failing) < maxFailing:
+			c.Failing = append(c.Failing, r.Name)
 		}
 	}
-	return min(max(priority, lowest), highest)
+	c.Priority = cluster.Priority(next.Node.Priority, checks)
+	return c
 }

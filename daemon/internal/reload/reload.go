@@ -37,6 +37,7 @@ type Host struct {
 	Devices      *fence.Watcher
 	TryProbe     func(context.Context, health.Probe) error // runs it once
 	Publish      func(context.Context)                     // tells the other hosts of a change; may wait a second
+	Listings     Listings
 	Lock         placement.Lock
 	Log          *zap.Logger
 
@@ -101,7 +102,7 @@ func (h *Host) reloadLocked(ctx context.Context, dryRun bool) (control.Reloaded,
 	answer, err := h.ReloadWith(ctx, next, config.Difference(h.File(), next), dryRun)
 	if err == nil && dryRun {
 		_, failures := h.outlooks(ctx, next)
-		answer.Warnings = append(answer.Warnings, failures...)
+		answer.Warnings = append(answer.Warnings, slices.Concat(h.interruptions(next), failures)...)
 	}
 	return answer, err
 }

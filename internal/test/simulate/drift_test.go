@@ -1,7 +1,6 @@
 package simulate
 
 import (
-	"context"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -180,18 +179,11 @@ func TestDifferenceIsKnownPastABlockedLinkAndWithManyVIPs(t *testing.T) {
 	})
 }
 
-// sendFrom returns the function with which `vipd reload --all` on h reaches the members.
-func sendFrom(h *host) rollout.Send {
-	return func(ctx context.Context, o rollout.Order) (rollout.Answer, error) {
-		return h.session().operators.(control.MemberReloader).ReloadMember(ctx, control.MemberReload(o))
-	}
-}
-
 // reloadAll does what `vipd reload --all` does on vm2, and calls between after the validation. It returns the states
 // of the hosts in their order, and the verdicts.
 func (r *rig) reloadAll(between func()) string {
 	send := sendFrom(r.vm2)
-	all := rollout.Validate(r.t.Context(), []string{"vm1", "vm2", "vm3"}, send)
+	all := r.planReload()
 	between()
 	all.Apply(r.t.Context(), send, func(rollout.Host) {})
 	var words []string
@@ -271,13 +263,9 @@ func TestReloadOfAllHostsForecastsWhetherTheVIPMoves(t *testing.T) {
 			r.must(r.vm1.session().operators.Freeze(r.t.Context()))
 		}, false},
 		"a weight lifts a standby that preempts": {func(r *rig) {
-			r.vm3.rewrites(func(c *config.Config) {
-				c.Preempt = true
-				c.Checks = append(c.Checks, health.Check{
-					Name: "lifts", Probe: health.Script{Command: []string{"lifts"}},
-					Interval: time.Second, Timeout: time.Second, Fall: 1, Rise: 1, Weight: 10,
-				})
-			})
+			r.allRewrite(addsReadyCheck(func(c *health.Check) { c.Weight = 10 }))
+			r.vm3.alsoWrites(func(c *config.Config) { c.Preempt = true })
+			r.vm1.notReady.Store(true)
 		}, true},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -74,6 +74,7 @@ type host struct {
 	noDescriptors atomic.Bool                          // the daemon can open no connection
 	unhealthy     atomic.Bool
 	replica       atomic.Bool // the exclusive check fails
+	notReady      atomic.Bool // see readyCheck
 	renamed       atomic.Bool // the operator has renamed the exclusive check
 	diskFull      atomic.Bool // for all groups; in a named group, only its log can't be created
 	fillsAtChange atomic.Bool // the disk has no space for the next write of a change of members

@@ -83,6 +83,9 @@ func (d *vipd) check(ctx context.Context, c health.Check) error {
 	if own, ofUnit := c.Probe.(health.Own); ofUnit && c.Holder {
 		return d.checkUnit(ctx, own)
 	}
+	if c.Name == readyCheck {
+		return d.host.checkReady()
+	}
 	if c.Exclusive && c.Weight == 0 {
 		return d.checkPrimary(ctx)
 	}

@@ -198,6 +198,7 @@ var (
 	invRefusalKeepsFile  = declare("A refused reload keeps the configuration", isOperated)
 	invRefusalKeepsVIPs  = declare("A refused reload removes no VIP or route, even for a moment", isOperated)
 	invRefusalKeepsGrant = declare("A refused reload loses no grant", isOperated)
+	invReloadForecast    = declare("The VIP stays, moves or is removed as `vipd reload --all` has said", isVaried)
 	invPlanApplies       = declare("Healthy hosts can all reload the same file", isOperated)
 	invConverges         = declare("A healthy cluster serves each VIP, and reports no warning", isOperated)
 	invMajorityServes    = declare("A healthy majority with the same files serves each VIP", isOperated)

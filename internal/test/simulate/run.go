@@ -117,6 +117,9 @@ func (w *world) play(n *nemesis) {
 	if w.profile.Varied {
 		w.stageRareCases(newRandom(n.seed, 47))
 		w.awaitBest()
+		if c := newRandom(n.seed, 109); c.in(2) {
+			w.checkReloadForecast(c)
+		}
 		w.promoteStandby()
 		w.awaitRelief()
 		if !w.checkFenceReadiness(newRandom(n.seed, 42)) {

@@ -127,8 +127,13 @@ func (p platform) Resolve(some []vip.Address, _ func([]vip.Owner) bool) (owners 
 	return owners, nil
 }
 
-// ProbeOnce is not called, since no host has a drill.probe.
-func (platform) ProbeOnce(context.Context, health.Probe) error { return errKernel }
+// ProbeOnce tries the operator's [readyCheck] for a dry run. Every other probe fails.
+func (p platform) ProbeOnce(_ context.Context, probe health.Probe) error {
+	if _, isReadyCheck := probe.(health.File); isReadyCheck {
+		return p.daemon.host.checkReady()
+	}
+	return errKernel
+}
 
 // announceInterval is the vip.announce_interval of all hosts.
 const announceInterval = 5 * time.Second

@@ -51,8 +51,8 @@ func prefixesOn(name string) (all []netip.Prefix) {
 	return all
 }
 
-// narrowerSubnet returns the host's own subnet among the addresses of a VIP's interface, and whether the VIP's prefix is
-// wider. The VIPs, which a holder has bound as single addresses, are no subnets of the host.
+// narrowerSubnet returns the host's own subnet among the addresses of a VIP's interface, and whether the VIP's prefix
+// is wider. The VIPs, which a holder has bound as single addresses, are no subnets of the host.
 func narrowerSubnet(prefix netip.Prefix, onLink []netip.Prefix, vips []vip.Address) (own netip.Prefix, wider bool) {
 	for _, p := range onLink {
 		isVIP := slices.ContainsFunc(vips, func(a vip.Address) bool { return a.Prefix.Addr() == p.Addr() })
