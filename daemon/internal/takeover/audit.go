@@ -162,7 +162,9 @@ func (h *Host) auditProbe(ctx context.Context, a asker, w *watch, p *probe) {
 			segment.expect(segment.router)
 		}
 		segment.check(ctx, a)
-		w.blind = !p.everSeen
+		// A host that reaches nobody there has a fault of its own, and cannot know whether probes would work.
+		missesOthers := segment.evidence() == lost || segment.evidence() == fading
+		w.blind = !p.everSeen && !missesOthers && h.links.check(p.link, false) == nil
 		if (p.everSeen || isUntried) && h.isSeparate(p.segmentKey) && segment.evidence() == lost {
 			w.setCutOff(segment, segment.answered)
 		}
@@ -224,7 +226,7 @@ func (h *Host) sight(s pair.Status) (sight pair.Sight) {
 			continue
 		}
 		sight.Unsure = sight.Unsure || (s.Mode == pair.Fence && w.lacksReference())
-		if w.blind && len(w.probes) > 0 {
+		if w.blind && len(w.probes) > 0 && w.linkDown == nil && w.cutOff == nil {
 			sight.Blind = append(sight.Blind, w.status.Name)
 		}
 		for _, p := range w.probes {

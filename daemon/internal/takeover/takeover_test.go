@@ -168,6 +168,23 @@ func TestHostWarnsOfABlindProbeUnlessItsFileExpectsThat(t *testing.T) {
 	}
 }
 
+func TestHostThatReachesNobodyDoesNotBlameItsProbes(t *testing.T) {
+	for name, fault := range map[string]func(*world){
+		"no cable":    func(w *world) { w.noCarrier = true },
+		"a dead port": func(w *world) { w.noGateway = true },
+	} {
+		run(t, pair.Available, func(w *world) {
+			w.heard = true
+			w.forged = true
+			time.AfterFunc(90*time.Second, func() { w.change(func() { fault(w) }) })
+		}, func(w *world) {
+			if all := w.diagnose(); diag.Has(all, diag.PairUnchecked) {
+				t.Errorf("%s: the status has %v", name, all)
+			}
+		})
+	}
+}
+
 func TestHolderLetsGoOnlyForItsOwnLinkOrARival(t *testing.T) {
 	for _, mode := range pair.Modes() {
 		for name, c := range map[string]struct {
