@@ -69,3 +69,9 @@ func (platformNetwork) Ping(lan.Ping) bool { return false }
 func (platformNetwork) Listeners() []sockets.Listener { return nil }
 
 func (platformNetwork) IgnoresClients(context.Context, lan.Clients) bool { return false }
+
+func (platformNetwork) Knock(lan.Knock) lan.Reply { return lan.Unsent }
+
+func (platformNetwork) AddressBeside(string, netip.Addr) netip.Addr { return netip.Addr{} }
+
+func (platformNetwork) WatchClients(context.Context, lan.Visit) lan.Reception { return lan.NoClient }

@@ -31,7 +31,6 @@ import (
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/services"
 )
 
@@ -186,7 +185,7 @@ func (g *group) forTakeover() *takeover.Group {
 			_, held := g.node.Ask(ctx).Holder()
 			return held
 		},
-		Answers:      func(p lan.Ping) bool { return g.readiness.Outside.Answers(p) },
+		Answers:      g.readiness.PeerAnswers,
 		ServicePorts: func() []uint16 { return g.service.Ports() },
 		Announce:     func() { _ = g.sender.Announce(g.cfg.Platform.Config().Addresses) }, // the announcer repeats it
 		SetQuiet:     g.sender.SetQuiet,

@@ -186,9 +186,13 @@ func (g *group) connectNetwork() {
 		Settings: cfg.settings,
 		All:      g.allFeatures,
 		Network:  cfg.Platform,
-		Outside:  &netcheck.Outside{Ping: h.cfg.network().Ping, Once: cfg.Platform.ProbeOnce},
+		Ports:    g.service.Ports,
+		Serves:   g.serves,
+		IsCutOff: g.vips.IsCutOff,
 		Pace:     &h.queues,
 		Log:      cfg.Log,
+
+		SetUnreachable: g.setUnreachable,
 	}
 	g.cloud = cloudclaim.New(cloudclaim.Config{
 		Name:        g.name,

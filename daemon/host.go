@@ -129,12 +129,15 @@ func (h *host) connect() {
 		TryStore: cfg.TryStore,
 		Log:      cfg.Log,
 	}
+	network := cfg.network()
 	h.verifier = &readycheck.Verifier{
 		Cluster:     h.node,
 		File:        cfg.settings,
 		Groups:      partsOf(h, func(g *group) *readycheck.Group { return g.readiness }),
 		Dial:        cfg.Dial,
 		DialService: cfg.Platform.DialService,
+		Network:     network,
+		Outside:     &netcheck.Outside{Ping: network.Ping, Knock: network.Knock, Once: cfg.Platform.ProbeOnce},
 	}
 	obstacles := func(ctx context.Context) []readiness.Problem { return h.takeover.Obstacles(ctx) }
 	h.verifier.Open(append(cfg.Platform.Probes(cfg.settings()), readiness.Probe{Run: obstacles}))

@@ -18,6 +18,7 @@ type tenureReport struct {
 	unserved    string         // why clients do not reach the service that runs; else ""
 	interrupted services.Cause // why the items refuse their clients without having failed
 	unplugged   string         // why outside clients do not reach the bridge that has the VIP; else ""
+	unreachable bool           // the test of the port shows that clients do not get through to the service
 	attached    time.Time      // when a host that has lost the clients' network last had it for certain; else zero
 }
 
@@ -48,6 +49,23 @@ func (g *group) setInterrupted(i services.Interruption) {
 	defer g.tenure.mu.Unlock()
 	g.tenure.interrupted = i.Cause
 	g.reportTenure()
+}
+
+// serves reports whether this host holds, and the service is up and does not start or restart.
+func (g *group) serves() bool {
+	g.tenure.mu.Lock()
+	defer g.tenure.mu.Unlock()
+	return g.tenure.ofAgent.Held && g.tenure.ofAgent.Up && g.tenure.interrupted == services.Uninterrupted
+}
+
+// setUnreachable says whether the test of the service's port shows that clients do not get through.
+func (g *group) setUnreachable(unreachable bool) {
+	g.tenure.mu.Lock()
+	defer g.tenure.mu.Unlock()
+	if unreachable != g.tenure.unreachable {
+		g.tenure.unreachable = unreachable
+		g.reportTenure()
+	}
 }
 
 // setCutOff tells the agent that this host has lost the clients' network, or has it back. The agent's next tenure
@@ -83,6 +101,10 @@ func (g *group) reportTenure() {
 	if g.tenure.interrupted != services.Uninterrupted && t.Up {
 		t.Up = false
 		t.Why, t.Planned = describeInterruption(g.tenure.interrupted)
+	}
+	if g.tenure.unreachable && t.Up {
+		t.Up = false
+		t.Why = "the VIP did not answer"
 	}
 	g.node.SetTenure(t)
 }

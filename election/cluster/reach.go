@@ -8,6 +8,8 @@ type Reach struct {
 	// Failure says how the VIPs fail when this member tries them; empty if they work, or it cannot judge.
 	Failure string `json:"failure,omitempty"`
 	Probe   bool   `json:"probe,omitempty"` // the VIPs answer, and it is drill.probe that fails
-	Term    uint64 `json:"term,omitempty"`  // of the holder that Failure is about
-	Seen    int64  `json:"seen,omitempty"`  // when Failure was last confirmed, roughly, in Unix seconds
+	// Isolated says that the member's gateway on that network does not answer either, so the fault is probably its own.
+	Isolated bool   `json:"isolated,omitempty"`
+	Term     uint64 `json:"term,omitempty"` // of the holder that Failure is about
+	Seen     int64  `json:"seen,omitempty"` // when Failure was last confirmed, roughly, in Unix seconds
 }

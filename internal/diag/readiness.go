@@ -8,13 +8,13 @@ import (
 // The codes of failover readiness that appear as warnings.
 var (
 	CodeVIPUnreachable = declare("vip_unreachable",
-		"a standby cannot reach the held VIP; critical if none can")
+		"a standby cannot reach the held VIP or the service's port there; critical if none can")
 	CodePeerLinkBlocked = declare("peer_link_blocked",
 		"a member cannot open new connections to another")
 	CodeMemberOffSegment = declare("member_off_segment",
-		"a member is not in the VIP's subnet or VLAN")
+		"a member is not in the VIP's subnet or VLAN, or reaches nobody there")
 	CodeServicePortBlocked = declare("service_port_blocked",
-		"a host's firewall blocks the port of `drill.probe`")
+		"a host's firewall blocks [the service's port](metrics.md#the-test-of-the-services-port), unlike another's")
 	CodeDataDirUnwritable = declare("data_dir_unwritable",
 		"a test write to a member's `data_dir` fails")
 	CodeOutOfDescriptors = declare("out_of_descriptors",

@@ -33,6 +33,12 @@ type Network interface {
 	HearIntents(ctx context.Context, link string, is6 bool, heard func(from net.HardwareAddr)) error
 	// Ping reports whether the answer has come within [Timeout].
 	Ping(Ping) bool
+	// Knock waits up to [KnockTimeout] for the reply.
+	Knock(Knock) Reply
+	// AddressBeside returns this host's own address in the subnet of a VIP on an interface, or the zero Addr.
+	AddressBeside(link string, vip netip.Addr) netip.Addr
+	// WatchClients returns when a client is served, or else after about [Visit.Timeout]. It sends nothing.
+	WatchClients(context.Context, Visit) Reception
 	// Listeners lists the sockets on which this host listens; none after an error.
 	Listeners() []sockets.Listener
 	// IgnoresClients reports whether a client's attempt to connect arrives, and this host answers nobody. It blocks for

@@ -42,11 +42,13 @@ const (
 	echoRequest4 = 8
 	echoRequest6 = 128
 	echoReply6   = 129
+	echoID       = 4
 
-	hopLimit = 64
-	tcpFlags = 13
-	tcpSYN   = 2
-	tcpACK   = 16
+	hopLimit       = 64
+	tcpDestination = 2
+	tcpFlags       = 13
+	tcpSYN         = 2
+	tcpACK         = 16
 	// firstFreePort is above the ports that Linux gives to connections by default.
 	firstFreePort = 61000
 )

@@ -43,3 +43,18 @@ func isSettled(a netlink.Addr) bool {
 	mayBeVIP := ones == bits && a.Flags&unix.IFA_F_NOPREFIXROUTE != 0 && a.ValidLft <= longestVIPLifetime
 	return !mayBeVIP && a.Flags&(unix.IFA_F_TENTATIVE|unix.IFA_F_DADFAILED) == 0
 }
+
+// AddressBeside implements [Network].
+func (Linux) AddressBeside(name string, vip netip.Addr) netip.Addr {
+	link, err := ethernet(name)
+	if err != nil || vip.IsLinkLocalUnicast() {
+		return netip.Addr{}
+	}
+	own, _ := rtnl.Addresses(0, link.Index, nil) // none after an error
+	for _, a := range own {
+		if ip := addressOf(a.IP); isSettled(a) && ip != vip && a.Contains(vip.AsSlice()) {
+			return ip
+		}
+	}
+	return netip.Addr{}
+}

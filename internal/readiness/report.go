@@ -83,7 +83,10 @@ type Part struct {
 	// Resources has the OCF resources that may run here, by name, with the failure of their stop or "".
 	Resources map[string]string `json:"resources,omitempty"`
 
-	Port   uint16              `json:"port,omitempty"`   // of the service; 0 if unknown
+	PortTest *PortTest `json:"port_test,omitempty"` // nil up to 0.8.0, and without a VIP
+	// Port and Passes repeat PortTest if drill.probe is set. Only then does a blocked port lower a host's rank, which a
+	// member of an earlier release would derive from any result here.
+	Port   uint16              `json:"port,omitempty"`
 	Passes map[string]Evidence `json:"passes,omitempty"` // by member ID: a connection to Port gets through to that host
 
 	CloudTerm uint64 `json:"cloud_term,omitempty"` // the term of the last verification for the key cloud; 0 if that failed

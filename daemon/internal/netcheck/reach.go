@@ -3,6 +3,8 @@ package netcheck
 import (
 	"context"
 	"fmt"
+	"net"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -12,6 +14,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/readiness"
 	"github.com/vipd/vipd/internal/report/oldtext"
 	"github.com/vipd/vipd/internal/wait"
@@ -33,6 +36,7 @@ type Reach struct {
 	Segments func([]readiness.Segment)            // for failover readiness
 	Network  Network
 	Outside  *Outside
+	IsCutOff func() bool // this host knows that it has lost the clients' network, and its health says so
 	Log      *zap.Logger
 
 	shared     map[vip.Address]bool // members are known to be on the segment of these
@@ -40,6 +44,7 @@ type Reach struct {
 	term       uint64               // of the last round
 	since      time.Time            // when the current failure was first seen; zero if there is none
 	probeFails bool                 // the failure in the last round was that of drill.probe
+	isolated   bool                 // in the last round, the gateway has failed together with a VIP
 	reported   cluster.Reach
 	logged     lastResult
 
@@ -55,6 +60,8 @@ type Network struct {
 	OwnSubnet  func(vip.Address) bool
 	Neighbours func(link string) ([]string, error)
 	Resolve    func([]vip.Address, func([]vip.Owner) bool) ([]vip.Owner, error)
+	// MissesGateway reports whether the interface of a VIP has a gateway that does not answer.
+	MissesGateway func(vip.Address) bool
 }
 
 const (
@@ -105,10 +112,15 @@ func (r *Reach) round(ctx context.Context) time.Duration {
 	newTerm := s.Term != r.term
 	r.term = s.Term
 	if newTerm {
-		r.Outside.Forget()
+		for _, a := range vips {
+			r.Outside.Forget(a.Prefix.Addr())
+		}
 	}
 	if failure != "" && (!serves(r.Ask(ctx), s.Term) || ctx.Err() != nil) {
 		failure = "" // the status already reports a missing or starting holder
+	}
+	if r.IsCutOff() {
+		failure = ""
 	}
 	r.report(stations, r.confirmed(failure, began))
 	switch {
@@ -136,6 +148,7 @@ func candidates(vips []vip.Address, stations []vip.Station, holder cluster.Membe
 // check returns what fails; "" if nothing does, or this host cannot judge. It stays with a failing sample.
 func (r *Reach) check(ctx context.Context, s cluster.Status, vips []vip.Address, service string) string {
 	r.probeFails = false
+	r.isolated = false
 	if len(vips) == 0 {
 		return ""
 	}
@@ -153,7 +166,8 @@ func (r *Reach) check(ctx context.Context, s cluster.Status, vips []vip.Address,
 	if i < 0 || ip.IsLinkLocalUnicast() || !r.shared[vips[i]] || !r.Network.InSubnet(vips[i]) {
 		return "" // a URL has no zone, and a router or load balancer need not carry a member's packets back
 	}
-	if err := r.Outside.Try(ctx, probe, ip); err != nil {
+	target := Target{Host: s.Leader.ID, At: readiness.Target(service), VIP: true}
+	if err := r.Outside.Try(ctx, probe, target); err != nil {
 		r.Log.Debug("drill.probe fails", zap.String("error", hint.Text(err)))
 		r.probeFails = true
 		return "drill.probe fails on " + ip.String() // the error may differ each time, and quote the URL
@@ -183,6 +197,7 @@ func (r *Reach) checkAddresses(s cluster.Status, sample []vip.Address) string {
 		case len(others) > 0:
 			return fmt.Sprintf("%s answers on %s from %s, which is not the holder", a.Prefix.Addr(), a.Interface, slices.Min(others))
 		default:
+			r.isolated = r.Network.MissesGateway(a)
 			return fmt.Sprintf("%s does not answer on %s", a.Prefix.Addr(), a.Interface)
 		}
 	}
@@ -239,6 +254,7 @@ func (r *Reach) report(stations []vip.Station, failure string) {
 	if failure != "" {
 		next.Failure = failure
 		next.Probe = r.probeFails
+		next.Isolated = r.isolated
 		next.Term = r.term
 		next.Seen = r.reported.Seen
 		if time.Since(time.Unix(next.Seen, 0)).Abs() >= refreshTime {
@@ -253,23 +269,50 @@ func (r *Reach) report(stations []vip.Station, failure string) {
 }
 
 // Unreachable returns a diagnostic for each member that reports a failure of the current holder. They are critical
-// if no standby that can judge disagrees. segments returns what a member has reported.
+// if no standby that can judge disagrees. A member that reaches nobody on that network cannot judge, and gets a warning
+// about itself. segments returns what a member has reported.
 func Unreachable(s cluster.Status, segments func(id string) []readiness.Segment) (found []diag.Diagnostic) {
-	severity := diag.Critical
+	var failing []cluster.MemberStatus
+	reaches := "" // the name of a standby that does
 	for _, m := range s.Members {
 		if s.Leader.ID == "" || m.Stopped || m.Contact > s.Detect {
 			continue
 		}
-		if current := m.Contact >= 0 || time.Since(time.Unix(m.Reach.Seen, 0)) < staleTime; m.Reach.Failure != "" && m.Reach.Term == s.Term && current {
-			found = append(found, diag.VIPUnreachable(s.Leader.Name, m.Name, cluster.Brief(m.Reach.Failure), reachHint(m.Reach)))
+		isCurrent := m.Reach.Term == s.Term && (m.Contact >= 0 || time.Since(time.Unix(m.Reach.Seen, 0)) < staleTime)
+		if m.Reach.Failure != "" && isCurrent {
+			failing = append(failing, m)
 		} else if m.ID != s.Leader.ID && m.Reach.Failure == "" && judges(m, segments(m.ID)) {
-			severity = diag.Warning
+			reaches = m.Name
 		}
 	}
-	for i := range found {
-		found[i].Severity = severity
+	for _, m := range failing {
+		failure := cluster.Brief(m.Reach.Failure)
+		switch {
+		case m.Reach.Isolated:
+			found = append(found, diag.MemberIsolated(m.Name, failure))
+		case reaches != "":
+			found = append(found, diag.StandbyMissesVIP(m.Name, reaches, failure))
+		default:
+			d := diag.VIPUnreachable(s.Leader.Name, m.Name, failure, reachHint(m.Reach))
+			found = append(found, d.CriticalIf(true))
+		}
 	}
 	return found
+}
+
+// MissesGateway implements [Network.MissesGateway]. A gateway that is a VIP fails with its holder, and shows nothing.
+func MissesGateway(network lan.Network, a vip.Address, isVIP func(netip.Addr) bool) bool {
+	neighbours := network.Neighbours(a.Interface, a.Prefix.Addr().Is6())
+	if len(neighbours) == 0 || !neighbours[0].Gateway || isVIP(neighbours[0].Addr) {
+		return false
+	}
+	q := lan.Question{Link: a.Interface, Target: neighbours[0].Addr, Counts: func(net.HardwareAddr) bool { return true }}
+	for range vip.Questions {
+		if mac, err := network.Ask(q); mac != nil || err != nil {
+			return false
+		}
+	}
+	return true
 }
 
 func reachHint(r cluster.Reach) string {

@@ -28,6 +28,8 @@ type segment struct {
 	noCarrier   bool
 	otherSubnet bool
 	starting    bool
+	cutOff      bool
+	noGateway   bool
 	service     string
 	serviceErr  error
 	reported    cluster.Reach
@@ -52,10 +54,14 @@ func (n *segment) check() *Reach {
 		Status:  n.status, Ask: func(context.Context) cluster.Status { return n.status() },
 		Report: func(r cluster.Reach) { n.reported = r }, Log: zap.NewNop(), shared: make(map[vip.Address]bool),
 		Segments: func(s []readiness.Segment) { n.segments = s }, absent: make(map[vip.Address]absence),
-		Outside: &Outside{Once: func(context.Context, health.Probe) error { return n.serviceErr }},
+		Outside:  &Outside{Once: func(context.Context, health.Probe) error { return n.serviceErr }},
+		IsCutOff: func() bool { return n.cutOff },
 		Network: Network{
-			OwnSubnet:  func(vip.Address) bool { return !n.otherSubnet },
-			Stations:   func() ([]vip.Station, error) { return []vip.Station{{Interface: "eth0", Carrier: !n.noCarrier}}, nil },
+			MissesGateway: func(vip.Address) bool { return n.noGateway },
+			OwnSubnet:     func(vip.Address) bool { return !n.otherSubnet },
+			Stations: func() ([]vip.Station, error) {
+				return []vip.Station{{Interface: "eth0", Carrier: !n.noCarrier}}, nil
+			},
 			InSubnet:   func(vip.Address) bool { return !n.otherSubnet },
 			Neighbours: func(string) ([]string, error) { return n.neighbours, nil },
 			Resolve: func([]vip.Address, func([]vip.Owner) bool) (found []vip.Owner, _ error) {
@@ -87,6 +93,8 @@ func TestTheEndToEndCheckReportsOnlyWhatItCanJudge(t *testing.T) {
 		"the probe would be routed":  {true, func(n *segment) { n.service, n.serviceErr, n.otherSubnet = "tcp://192.0.2.100:80", refused, true }, ""},
 		"a routed VIP":               {false, func(n *segment) { n.answers, n.neighbours, n.otherSubnet = nil, []string{holderMAC}, true }, ""},
 		"this host has no carrier":   {true, func(n *segment) { n.answers, n.noCarrier = nil, true }, ""},
+		"this host is cut off":       {true, func(n *segment) { n.answers, n.cutOff = nil, true }, ""},
+		"nor does the gateway":       {true, func(n *segment) { n.answers, n.noGateway = nil, true }, "vm2 is cut off"},
 		"the holder is an older one": {true, func(n *segment) { n.holderMACs = nil }, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -146,6 +154,7 @@ func TestAStaleReportIsNotShown(t *testing.T) {
 func noSegments(string) []readiness.Segment { return nil }
 
 func TestUnreachableIsCriticalUnlessAStandbyDisagrees(t *testing.T) {
+	isolated := cluster.Reach{Failure: "no answer", Term: 3, Isolated: true}
 	for name, c := range map[string]struct {
 		vm3      cluster.MemberStatus
 		segments []readiness.Segment
@@ -155,10 +164,12 @@ func TestUnreachableIsCriticalUnlessAStandbyDisagrees(t *testing.T) {
 		"vm3 reaches the VIP":    {segments: []readiness.Segment{{Shared: readiness.Yes}}, want: diag.Warning},
 		"vm3 is older":           {want: diag.Warning},
 		"vm3 is behind a router": {segments: []readiness.Segment{{Shared: readiness.No}}, want: diag.Critical},
+		"vm3 is cut off":         {vm3: cluster.MemberStatus{Member: cluster.Member{Reach: isolated}}, want: diag.Critical},
 		"vm3 is down":            {vm3: cluster.MemberStatus{Contact: 2 * detect}, want: diag.Critical},
 	} {
 		s := (&segment{holderMACs: []string{holderMAC}, reported: cluster.Reach{Failure: "no answer", Term: 3}}).status()
 		c.vm3.ID, c.vm3.Reach.MACs = "3", []string{otherMAC}
+		c.vm3.Name = "vm3"
 		s.Members = append(s.Members, c.vm3)
 		if got := Unreachable(s, func(string) []readiness.Segment { return c.segments }); len(got) == 0 || got[0].Severity != c.want {
 			t.Errorf("%s: %+v", name, got)

@@ -172,6 +172,12 @@ func (g *Group) SetCutOff(err error) {
 	g.reportBindable()
 }
 
+// IsCutOff reports whether the last call of [Group.SetCutOff] had an error.
+func (g *Group) IsCutOff() bool {
+	err := g.cutOff.Load()
+	return err != nil && *err != nil
+}
+
 // reportBindable tells the agent that an obstacle has come or gone.
 func (g *Group) reportBindable() {
 	err := g.Bindable()

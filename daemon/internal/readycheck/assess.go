@@ -27,6 +27,8 @@ type Verdict struct {
 	Reasons   []diag.Diagnostic // why State is not Ready
 	// Warnings has the problems of all members that only the reports show, whether or not they affect State.
 	Warnings []diag.Diagnostic
+	// UntestedPort is the service's port if the hosts' firewalls keep them from testing it; else 0.
+	UntestedPort uint16
 }
 
 // view is one group as this host sees it.
@@ -52,6 +54,7 @@ func Assess(s cluster.Status, group string, k Knowledge) Verdict {
 	}
 	verdict.Reasons = diag.Sorted(verdict.Reasons)
 	verdict.Warnings = v.warnings()
+	verdict.UntestedPort = v.untestedPort()
 	return verdict
 }
 
@@ -72,7 +75,13 @@ func NoService(s cluster.Status, group string, k Knowledge) string {
 	if i := slices.IndexFunc(s.Members, func(m cluster.MemberStatus) bool { return m.ID == s.ID }); i >= 0 {
 		self = s.Members[i]
 	}
-	if found := newView(s, group, k).failures(self); len(found) > 0 {
+	v := newView(s, group, k)
+	found := v.failures(self)
+	// The answer lowers this host's rank. The test of the port does that only where drill.probe asks for it.
+	if v.part(v.Leader).Port == 0 {
+		found = slices.DeleteFunc(found, func(d diag.Diagnostic) bool { return d.Code == diag.CodeServicePortBlocked })
+	}
+	if len(found) > 0 {
 		return found[0].Text
 	}
 	return ""

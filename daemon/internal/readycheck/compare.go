@@ -42,27 +42,6 @@ func (v view) model(m cluster.MemberStatus, test func(cluster.Member) bool) (_ c
 	return cluster.Member{}, "", false
 }
 
-// blockedPort reports a host to whose service port no host gets through, while all get through to another's.
-func (v view) blockedPort(m cluster.MemberStatus) []diag.Diagnostic {
-	port := v.part(v.Leader).Port
-	unanimous := func(id string, want readiness.Evidence) (seen bool) {
-		for _, observer := range v.running {
-			if p := v.part(observer.Member); p.Port == port && p.Passes[id] != "" {
-				seen = true
-				if p.Passes[id] != want {
-					return false
-				}
-			}
-		}
-		return seen
-	}
-	_, open, found := v.model(m, func(other cluster.Member) bool { return unanimous(other.ID, readiness.Yes) })
-	if port == 0 || !found || !unanimous(m.ID, readiness.No) {
-		return nil
-	}
-	return []diag.Diagnostic{diag.ServicePortBlocked(m.Name, open, port)}
-}
-
 // itemWarnings returns what the other hosts say about their items. A failed stop is known from the log.
 func (v view) itemWarnings() (all []diag.Diagnostic) {
 	for _, m := range v.Members {

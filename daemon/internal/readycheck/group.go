@@ -42,9 +42,13 @@ type Group struct {
 	Settings func() *config.Config
 	All      func() feature.List // the group's features
 	Network  Network
-	Outside  *netcheck.Outside
-	Pace     *pace.Host
-	Log      *zap.Logger
+	Ports    func() []uint16 // that may be the service's, the best one first
+	Serves   func() bool     // this host holds, and has started the service
+	IsCutOff func() bool     // this host knows that it has lost the clients' network
+	// SetUnreachable says on the holder whether the test of the port shows that clients are not served.
+	SetUnreachable func(bool)
+	Pace           *pace.Host
+	Log            *zap.Logger
 
 	segments atomic.Pointer[[]readiness.Segment]
 	port     netcheck.ServicePort
@@ -55,7 +59,8 @@ type Group struct {
 func (g *Group) Features() feature.List {
 	return feature.List{
 		{Name: "end-to-end check", Run: g.runEndToEnd, Diagnose: g.unreachable, Measure: func(s cluster.Status, scrape *control.Scrape) {
-			scrape.UnreachableFrom = len(g.unreachable(s))
+			isOther := func(d diag.Diagnostic) bool { return d.Code != diag.CodeVIPUnreachable }
+			scrape.UnreachableFrom = len(slices.DeleteFunc(g.unreachable(s), isOther))
 		}},
 		{Name: "service port", Run: g.watchServicePort},
 		{Name: "comparison", Diagnose: g.diagnoseConfig},
@@ -69,18 +74,23 @@ func (g *Group) verify(p *readiness.Part) {
 	p.DiskTrouble = g.Node.DiskFails()
 	p.DiskHangs, p.WriteTime = diskState(g.Node)
 	p.Settings = sharedSettings(cfg)
-	if segments := g.segments.Load(); segments != nil {
-		p.Segments = *segments
-	}
+	p.Segments = g.lastSegments()
 	id, listing := g.listing.get(cfg, g.Verifier.Cluster.Outline().Hosts(), g.Verifier.IsVIP)
 	g.Verifier.offer(id, listing)
 	p.Listing = id
-	p.Port, p.Passes = g.port.Result()
+	g.reportPort(p)
 	for _, c := range cfg.Checks {
 		if c.Exclusive {
 			p.Exclusive = append(p.Exclusive, c.Name)
 		}
 	}
+}
+
+func (g *Group) lastSegments() []readiness.Segment {
+	if segments := g.segments.Load(); segments != nil {
+		return *segments
+	}
+	return nil
 }
 
 func storeLink(w cluster.WitnessStatus) *readiness.Link {
@@ -115,15 +125,6 @@ func sharedSettings(cfg *config.Config) (keys []string) {
 	return keys
 }
 
-// watchServicePort tests the service's port on the other hosts.
-func (g *Group) watchServicePort(ctx context.Context) error {
-	g.port.Run(ctx, netcheck.PortConfig{
-		Service: func() string { return g.Settings().ExplicitDrillProbe() },
-		Status:  g.Node.Status, Connect: g.Verifier.Connect, Responds: g.Node.Responds,
-	})
-	return nil
-}
-
 // addReadiness completes a status with the failover readiness.
 func (g *Group) addReadiness(s cluster.Status, status *control.Status) {
 	if !s.Member || s.Removed {
@@ -151,10 +152,11 @@ func (g *Group) Foresee(s cluster.Status) (successor.Prediction, []diag.Diagnost
 	return Foresee(s, g.Name, g.Verifier.Knowledge(s.ID))
 }
 
-// unreachable returns a diagnostic for each standby whose end-to-end check fails.
+// unreachable returns a diagnostic for each standby whose end-to-end check or test of the port fails.
 func (g *Group) unreachable(s cluster.Status) []diag.Diagnostic {
 	k := g.Verifier.Knowledge(s.ID)
-	return netcheck.Unreachable(s, func(id string) []readiness.Segment { return k.Reports[id].Groups[g.Name].Segments })
+	segments := func(id string) []readiness.Segment { return k.Reports[id].Groups[g.Name].Segments }
+	return diag.Sorted(append(netcheck.Unreachable(s, segments), newView(s, g.Name, k).unreachablePort()...))
 }
 
 // runEndToEnd checks the holder's VIPs while this host is a standby.
@@ -167,12 +169,16 @@ func (g *Group) runEndToEnd(ctx context.Context) error {
 			}
 			return nil, ""
 		},
-		Status: g.Node.Outline, Ask: g.Node.Ask, Report: g.Node.SetReach, Outside: g.Outside, Log: g.Log,
+		Status: g.Node.Outline, Ask: g.Node.Ask, Report: g.Node.SetReach, Outside: g.Verifier.Outside, Log: g.Log,
+		IsCutOff: g.IsCutOff,
 		Segments: func(s []readiness.Segment) { g.segments.Store(&s) },
 		Network: netcheck.Network{
 			Stations: k.Stations, InSubnet: k.InSubnet, Neighbours: k.Neighbours,
 			Resolve: func(some []vip.Address, enough func([]vip.Owner) bool) ([]vip.Owner, error) {
 				return g.Pace.Ask(ctx, some, false, func(part []vip.Address) ([]vip.Owner, error) { return k.Resolve(part, enough) })
+			},
+			MissesGateway: func(a vip.Address) bool {
+				return netcheck.MissesGateway(g.Verifier.Network, a, g.Verifier.IsVIP)
 			},
 			OwnSubnet: func(a vip.Address) bool { return k.OwnSubnet(a, g.Verifier.IsVIP) },
 		},

@@ -7,7 +7,9 @@ import (
 	"slices"
 
 	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/daemon/internal/netcheck"
 	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/readiness"
 	"github.com/vipd/vipd/vip"
 )
@@ -20,10 +22,15 @@ type Verifier struct {
 	Groups      func() []*Group
 	Dial        func(ctx context.Context, address string) (net.Conn, error) // from the node's address
 	DialService func(ctx context.Context, address string) (net.Conn, error) // as a client would
+	Network     lan.Network
+	Outside     *netcheck.Outside // shared by all groups
+
+	sockets netcheck.Sockets
 }
 
 // Open creates the monitor, with the probes of the machine.
 func (v *Verifier) Open(machine []readiness.Probe) {
+	v.sockets.Read = v.Network.Listeners
 	v.Monitor = NewMonitor(Config{
 		Status: v.Cluster.Outline, Ask: v.Cluster.Ask, Exchange: v.Cluster.ExchangeReadiness, Parts: v.parts, Changed: v.rank,
 		FetchListing: v.Cluster.FetchListing, Probes: append(machine, readiness.Probe{Run: v.obstacles}),

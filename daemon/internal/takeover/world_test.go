@@ -267,6 +267,16 @@ func (w *world) ping(p lan.Ping) bool {
 // Ping is not for this package, which must ask [Group].Answers.
 func (*world) Ping(lan.Ping) bool { panic("a ping past its owner") }
 
+func answers(o *netcheck.Outside) func(lan.Ping) bool {
+	return func(p lan.Ping) bool { return o.Answers("peer", p) }
+}
+
+func (*world) Knock(lan.Knock) lan.Reply { panic("a knock past its owner") }
+
+func (*world) AddressBeside(string, netip.Addr) netip.Addr { return netip.Addr{} }
+
+func (*world) WatchClients(context.Context, lan.Visit) lan.Reception { return lan.NoClient }
+
 func (*world) Listeners() []sockets.Listener {
 	return []sockets.Listener{{At: netip.MustParseAddrPort("0.0.0.0:22")}, {At: netip.MustParseAddrPort("0.0.0.0:80")}}
 }
@@ -348,7 +358,7 @@ func newWorld(mode pair.Mode) *world {
 		Active:       w.file,
 		Led:          func() bool { return true },
 		Served:       func(context.Context) bool { return true },
-		Answers:      (&netcheck.Outside{Ping: w.ping}).Answers,
+		Answers:      answers(&netcheck.Outside{Ping: w.ping}),
 		ServicePorts: func() []uint16 { return slices.Clone(w.ports) },
 		Announce:     func() { w.change(func() { w.announced = time.Since(w.began) }) },
 		SetQuiet:     func(quiet bool) { w.change(func() { w.quiet = quiet }) },

@@ -21,6 +21,8 @@ type Listener struct {
 	UDP bool
 	// V6Only says that an IPv6 wildcard socket accepts no IPv4 clients.
 	V6Only bool
+	// Full says that the queue of connections that wait for accept(2) has no room, so the kernel drops new SYNs.
+	Full bool
 	// User and Inode identify the socket's owner, and the socket in /proc/PID/fd.
 	User  uint32
 	Inode uint32
@@ -79,6 +81,7 @@ const (
 	portAt          = 4
 	addressAt       = 8
 	unreadAt        = 56
+	backlogAt       = 60
 	userAt          = 64
 	inodeAt         = 68
 	v6OnlyAttribute = 11
@@ -93,6 +96,7 @@ func parse(m []byte, udp bool) Listener {
 	}
 	l := Listener{At: netip.AddrPortFrom(ip, binary.BigEndian.Uint16(m[portAt:])), UDP: udp, User: binary.NativeEndian.Uint32(m[userAt:])}
 	l.Inode = binary.NativeEndian.Uint32(m[inodeAt:])
+	l.Full = !udp && binary.NativeEndian.Uint32(m[unreadAt:]) > binary.NativeEndian.Uint32(m[backlogAt:])
 	attributes, _ := nl.ParseRouteAttr(m[messageSize:]) // both are optional
 	for _, a := range attributes {
 		switch {

@@ -24,6 +24,7 @@ func truths() map[diag.Code]truth {
 	all := make(map[diag.Code]truth)
 	for _, some := range []map[diag.Code]truth{
 		holderTruths(), serviceTruths(), memberTruths(), hostTruths(), settingTruths(), outsideTruths(), pairTruths(),
+		portTruths(),
 	} {
 		maps.Copy(all, some)
 	}

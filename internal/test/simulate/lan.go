@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/lan"
-	"github.com/vipd/vipd/internal/services/sockets"
 	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
 )
@@ -114,8 +113,6 @@ func (e ethernet) Ping(p lan.Ping) bool {
 	time.Sleep(lan.Timeout)
 	return false
 }
-
-func (ethernet) Listeners() []sockets.Listener { return nil }
 
 // IgnoresClients has clients that connect all the time.
 func (e ethernet) IgnoresClients(ctx context.Context, c lan.Clients) bool {
