@@ -108,3 +108,35 @@ END`
 func firewallBan(port uint16) condition {
 	return limited("firewall-ban", fmt.Sprintf(banRules, port), "nft delete table ip ban")
 }
+
+// strictRules drop all TCP from an address that has sent more than five SYNs to a port in a minute. That also cuts the
+// link between two hosts, so the status shows a ban of one. The last rule may close the port for some.
+const strictRules = `nft -f - <<'END'
+table ip ban {
+	set rates { type ipv4_addr; flags dynamic; timeout 1m; }
+	set banned { type ipv4_addr; flags dynamic; timeout 10m; }
+	chain input {
+		type filter hook input priority 0
+		tcp dport %d tcp flags syn update @rates { ip saddr limit rate over 5/minute burst 5 packets } \
+			add @banned { ip saddr }
+		meta l4proto tcp ip saddr @banned drop
+		%s
+	}
+}
+END`
+
+// strictly is a condition under strictRules. It lasts for several of the intervals at which the hosts test the port.
+func strictly(name string, port uint16, lastRule string) condition {
+	c := limited(name, fmt.Sprintf(strictRules, port, lastRule), "nft delete table ip ban")
+	c.load.pause = 80 * time.Second
+	return c
+}
+
+// hostBan bans a host that tests an open port too often.
+func hostBan(port uint16) condition { return strictly("host-ban", port, "") }
+
+// clientsOnly closes the port for all but the client, and bans a host that keeps trying it.
+func clientsOnly(port uint16) condition {
+	rule := fmt.Sprintf("tcp dport %d ip saddr != { %s, 127.0.0.1 } drop", port, clientAddress)
+	return strictly("clients-only", port, rule)
+}

@@ -1,8 +1,8 @@
 // Command workloads tests that a working service does not notice vipd, with keepalived as the control.
 //
 // A row of its table is a program of Debian under one condition, in which nothing is broken. Two sites of three booted
-// hosts run the row at the same time, one with vipd and one with keepalived. Their clients make the same requests, and
-// the row ends with a switchover. vipd loses the row if
+// hosts, or of two for a pair, run the row at the same time, one with vipd and one with keepalived. Their clients make
+// the same requests, and the row ends with a switchover. vipd loses the row if
 //
 //   - more requests fail, or more connections break, than under keepalived,
 //   - the VIP moves before the switchover,

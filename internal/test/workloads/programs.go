@@ -1,6 +1,9 @@
 package main
 
-import "context"
+import (
+	"context"
+	"slices"
+)
 
 // program is a server of Debian with its rows.
 type program struct {
@@ -14,6 +17,8 @@ type program struct {
 	// vipd manages the unit after `vipd init --service`, unless one of these is set.
 	onAllHosts  bool // the unit runs everywhere, and vipd only checks it
 	handWritten bool // the file is from the time of 0.7.0, and has the key liveness
+
+	isPair bool // the site has two hosts, in the mode available
 }
 
 // programs returns the table. The programs with the most rows come first, so that the last ones end together.
@@ -23,13 +28,21 @@ func programs() []program {
 		apache(), withFileOf070(apache()),
 		nginx(), withFileOf070(nginx()),
 		gunicorn(), withFileOf070(gunicorn()),
-		postgreSQL(), redis(), samba(), bind(), dnsmasq(), haproxyTCP(), ntpd(), chrony(),
+		asPair(haproxy()), postgreSQL(), redis(), samba(), bind(), dnsmasq(), haproxyTCP(), ntpd(), chrony(),
 	}
 }
 
 func withFileOf070(p program) program {
 	p.name += "-0.7.0"
 	p.handWritten = true
+	return p
+}
+
+// asPair keeps the rows that would notice what the hosts send to each other's port.
+func asPair(p program) program {
+	p.name += "-pair"
+	p.isPair = true
+	p.conditions = slices.DeleteFunc(p.conditions, func(c condition) bool { return c.limit == nil && !c.overflows })
 	return p
 }
 

@@ -54,7 +54,7 @@ func configureHAProxy(mode, rules string) string {
 func haproxy() program {
 	p := webServer("haproxy", 80, haproxySlots, haproxySlots)
 	p.configure = configureHAProxy("http", "")
-	p.conditions = append(p.conditions, fullOfSessions(haproxySlots))
+	p.conditions = append(p.conditions, fullOfSessions(haproxySlots), hostBan(p.port), clientsOnly(p.port))
 	for _, action := range []string{"reject", "silent-drop"} {
 		impose := configureHAProxy("http", fmt.Sprintf(haproxyBan, action)) + reloadIfActive(p.unit)
 		p.conditions = append(p.conditions, limited(action, impose, p.configure+reloadIfActive(p.unit)))

@@ -16,6 +16,9 @@ import (
 
 var vip = netip.MustParseAddr("10.11.12.20")
 
+// clientAddress is that of [lab.Lab.Client].
+const clientAddress = "10.11.12.100"
+
 // patience limits each wait for something that must happen. No verdict depends on how much of it is used.
 const patience = 45 * time.Second
 
@@ -37,7 +40,7 @@ type manager interface {
 	rejoin(ctx context.Context, host *lab.System) error
 }
 
-// site is a network without a way out, with three booted hosts, a client and a backend.
+// site is a network without a way out, with two or three booted hosts, a client and a backend.
 type site struct {
 	root    string // the file system of the hosts
 	program program
@@ -72,7 +75,12 @@ func (s *site) prepare(ctx context.Context) error {
 }
 
 func (s *site) boot(ctx context.Context) (err error) {
-	if s.lab, err = lab.New(lab.Config{Floating: vip}); err != nil {
+	cfg := lab.Config{Floating: vip}
+	if s.program.isPair {
+		cfg.Hosts = 2
+		cfg.Gateway = true // by which a host of a pair tells that it is attached
+	}
+	if s.lab, err = lab.New(cfg); err != nil {
 		return err
 	}
 	if err := s.lab.Client.IP("route del " + vip.String()); err != nil { // there is no load balancer

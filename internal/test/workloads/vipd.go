@@ -31,6 +31,8 @@ func (v vipd) setUp(ctx context.Context, s *site) error {
 		return v.setUpFromFile(ctx, s)
 	case p.onAllHosts:
 		return v.setUpWithCheck(ctx, s)
+	case p.isPair:
+		return form(ctx, s, v.initCommand()+" --pair available --service "+p.unit)
 	}
 	return form(ctx, s, v.initCommand()+" --service "+p.unit)
 }
