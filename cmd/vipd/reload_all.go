@@ -125,7 +125,7 @@ func comparisonLines(r *rollout.Rollout) (lines []string) {
 		lines = append(lines, "! the hosts will still differ in "+keyList(r.OldDifferences)+"; see `vipd diff`")
 	}
 	for _, skipped := range r.Skipped {
-		const format = "? the file of %s is not compared: %s; run `vipd diff` afterwards"
+		const format = "? the file of %s is not compared in full: %s; run `vipd diff` afterwards"
 		lines = append(lines, control.Plain(fmt.Sprintf(format, skipped.Host, skipped.Why)))
 	}
 	return lines

@@ -53,8 +53,8 @@ type Change struct {
 	To   string `json:"to"`   // "" if the setting is gone
 }
 
-// Outlook is what one host expects in one group after its reload. Release 0.8.0 neither sends nor reads Spreads, Best
-// and Worst. Its command forecasts from the other fields, so all of them must stay filled.
+// Outlook is what one host expects in one group after its reload. Release 0.8.0 neither sends nor reads Spreads and the
+// fields from Best on. Its command forecasts from the others, so they must stay filled.
 type Outlook struct {
 	Group  string `json:"group"` // "" is the default group
 	Holds  bool   `json:"holds,omitempty"`
@@ -81,6 +81,9 @@ type Outlook struct {
 	// Best and Worst are the host's condition if all that is in doubt ends well, and if it all ends badly.
 	Best  Condition `json:"best,omitzero"`
 	Worst Condition `json:"worst,omitzero"`
+	// Early and EarlyLowest are the best condition and the lowest priority before the new checks have their results.
+	Early       Condition `json:"early,omitzero"`
+	EarlyLowest int       `json:"early_lowest,omitempty"`
 }
 
 // Condition is what a host would report to the leader of a group.

@@ -48,12 +48,18 @@ func withBounds(o rollout.Outlook, hasChanges bool) rollout.Outlook {
 	const highestPriority = 254
 	o.Best = rollout.Condition{Obstacle: o.Obstacle, Ineligible: o.Leaves, Priority: o.Priority}
 	o.Worst = o.Best
+	o.Early = o.Best
+	o.EarlyLowest = o.Priority
 	if !hasChanges {
 		return o
+	}
+	if !o.Leaves {
+		o.Early = rollout.Condition{Priority: highestPriority}
 	}
 	if o.Doubt != "" {
 		o.Best.Priority = highestPriority
 	}
+	o.EarlyLowest = 1
 	o.Doubt = earlierRelease + ", which does not tell all effects, such as restarts of units"
 	o.Worst = rollout.Condition{Obstacle: cmp.Or(o.Obstacle, o.Doubt), Ineligible: true, Priority: 1}
 	return o
@@ -63,7 +69,9 @@ func withBounds(o rollout.Outlook, hasChanges bool) rollout.Outlook {
 type stage int
 
 const (
-	unchanged stage = iota // the host has not reloaded, or its new checks have no results yet
+	unchanged   stage = iota // the host has not reloaded
+	earlyAtBest              // it has, and its new checks have no results yet
+	earlyAtWorst
 	atBest
 	atWorst
 )
@@ -97,9 +105,11 @@ func (f forecaster) unlessDisturbed(why string) (rollout.Verdict, string) {
 			return rollout.MayMove, "the hosts may spread the groups anew"
 		}
 	}
-	for _, p := range []prediction{f.predict(unchanged, atBest, passing), f.predict(atWorst, unchanged, passing)} {
-		if p.verdict != rollout.Stays {
-			return rollout.MayMove, "the hosts do not change at the same instant, and in between " + p.why
+	for _, holder := range []stage{unchanged, earlyAtWorst} {
+		for _, standbys := range []stage{unchanged, earlyAtBest} {
+			if p := f.predict(holder, standbys, passing); p.verdict != rollout.Stays {
+				return rollout.MayMove, "the hosts do not change at the same instant, and in between " + p.why
+			}
 		}
 	}
 	return rollout.Stays, why
@@ -176,11 +186,18 @@ func (f forecaster) assume(holder, standbys stage, lasting time.Duration) cluste
 		switch assumed {
 		case atBest:
 			m.Member = reporting(m.Member, o, o.Best)
-			m.NoService = "" // both may end at any time, also through the reload
-			m.SlowHook = ""
 		case atWorst:
 			m.Member = reporting(m.Member, o, o.Worst)
+		case earlyAtBest:
+			m.Member = reporting(m.Member, o, o.Early)
+		case earlyAtWorst:
+			m.Member = reporting(m.Member, o, o.Worst)
+			m.Priority = min(m.Priority, o.EarlyLowest)
 		case unchanged:
+		}
+		if assumed == atBest || assumed == earlyAtBest { // both may end at any time, also through the reload
+			m.NoService = ""
+			m.SlowHook = ""
 		}
 		m.Preempt = m.Preempt && o.PreemptDelay < lasting
 		m.HoldDown = time.Time{} // it only delays a preemption

@@ -53,6 +53,7 @@ func (h *Host) outlooks(ctx context.Context, file *config.Config) (all []rollout
 // expectedResult is what a check of the new file is expected to say on this host.
 type expectedResult struct {
 	health.Check
+	isNew   bool // or changed, so the host assumes a result until its first run
 	fails   bool
 	failure error  // of the trial; nil if the check has not changed, was not tried or has passed
 	doubt   string // why the result is not certain; "" if it is
@@ -92,7 +93,7 @@ func (g *Group) resultOf(check health.Check) (health.Result, bool) {
 }
 
 func (h *Host) try(ctx context.Context, check health.Check) expectedResult {
-	r := expectedResult{Check: check}
+	r := expectedResult{Check: check, isNew: true}
 	if _, isScript := check.Probe.(health.Script); isScript {
 		r.doubt = "check " + check.Name + " is a script, which was not tried"
 		return r
@@ -123,6 +124,7 @@ func (g *Group) outlook(next *config.Config, results []expectedResult, doubt str
 		doubt = cmp.Or(doubt, "vipd is unhealthy now, which may end")
 	}
 	isCertain := func(r expectedResult) bool { return doubt == "" && r.doubt == "" }
+	isSettled := func(r expectedResult) bool { return isCertain(r) && !r.isNew }
 	likely := conditionWith(next, results, func(r expectedResult) bool { return r.fails })
 	o := rollout.Outlook{
 		Group: g.Name, Holds: g.VIPs.Serves(), Frozen: s.Frozen != nil, Doubt: doubt,
@@ -131,7 +133,10 @@ func (g *Group) outlook(next *config.Config, results []expectedResult, doubt str
 		Preempts: next.Preempt, PreemptDelay: next.PreemptDelay,
 		Best:  conditionWith(next, results, func(r expectedResult) bool { return r.fails && isCertain(r) }),
 		Worst: conditionWith(next, results, func(r expectedResult) bool { return r.fails || !isCertain(r) }),
+		Early: conditionWith(next, results, func(r expectedResult) bool { return r.fails && isSettled(r) }),
 	}
+	mayFailEarly := func(r expectedResult) bool { return r.fails || !isSettled(r) }
+	o.EarlyLowest = conditionWith(next, results, mayFailEarly).Priority
 	for _, r := range results {
 		o.Doubt = cmp.Or(o.Doubt, r.doubt)
 	}
@@ -167,7 +172,7 @@ func (g *Group) hasOtherTrouble() bool {
 // withObstacle returns o with an obstacle that is certain.
 func withObstacle(o rollout.Outlook, obstacle string, ineligible bool) rollout.Outlook {
 	o.Obstacle = obstacle
-	for _, c := range []*rollout.Condition{&o.Best, &o.Worst} {
+	for _, c := range []*rollout.Condition{&o.Best, &o.Worst, &o.Early} {
 		c.Obstacle = obstacle
 		c.Ineligible = c.Ineligible || ineligible
 	}

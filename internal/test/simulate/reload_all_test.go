@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/vipd/vipd/config"
@@ -179,6 +180,26 @@ func TestReloadPlanNamesTheUnitsThatThenStop(t *testing.T) {
 					if saysRestart != restarted || saysStop != (stopped[unit] && !restarted) {
 						t.Errorf("%s stopped: %t, restarted: %t; plan: %q", unit, stopped[unit], restarted, warnings)
 					}
+				}
+			})
+		})
+	}
+}
+
+// Each seed has other priorities, policies and edits. A run with faults gets to this step only once, if at all.
+func TestReloadForecastHoldsForRandomEdits(t *testing.T) {
+	for _, seed := range []uint64{0, 1, 2, 3, 4, 5, 6, 43} { // in 43, a host preempts before its new check has run
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			setRandom(t, seed)
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(seed, Profile{Nodes: 3 + 2*int(seed%2), Detect: time.Second, Varied: true})
+				defer w.stop()
+				if w.formCluster() {
+					w.awaitPlacement(t)
+					w.checkReloadForecast(newRandom(seed, 5))
+				}
+				if w.failed() {
+					t.Errorf("%q\n%s", w.broken, w.timeline)
 				}
 			})
 		})
