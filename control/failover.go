@@ -25,6 +25,9 @@ type Failover struct {
 	Reasons   []Diagnostic `json:"reasons"`   // why the state is not ready
 	// Condition says, in a pair, on what the takeover from a silent holder depends.
 	Condition string `json:"condition,omitempty"`
+	// LastRun and Waits qualify the state ready. LastRun is nil if that is not known.
+	LastRun *LastRun       `json:"last_run,omitempty"`
+	Waits   []FailoverWait `json:"waits,omitempty"`
 }
 
 // Word returns the state for people.

@@ -87,6 +87,7 @@ func (g *group) listFeatures() feature.List {
 			{Name: "installation", Diagnose: feature.Local(g.diagnoseInstallation)},
 		},
 		g.readiness.Features(),
+		g.selfChecks(),
 	)
 }
 
@@ -143,6 +144,7 @@ func (h *host) listFeatures() feature.List {
 				return nil
 			}},
 			{Name: "readiness", Run: h.verifier.Run},
+			h.selfCheck(),
 			{
 				Name: "diagnostics",
 				Run: func(ctx context.Context) error {

@@ -18,6 +18,7 @@ import (
 	"github.com/vipd/vipd/daemon/internal/feature"
 	"github.com/vipd/vipd/daemon/internal/preflight"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/readiness"
 	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
 )
@@ -71,12 +72,11 @@ func (h *host) keepalivedFeature() feature.Feature {
 				return nil
 			}
 		},
-		Diagnose: feature.Local(func() []diag.Diagnostic {
-			if !isContested.Load() {
-				return nil
+		Verify: func(p *readiness.Part) { // through the report, all hosts warn
+			if isContested.Load() {
+				p.SelfCheck.Notice(diag.KeepalivedRuns(h.cfg.settings().Node.Name))
 			}
-			return []diag.Diagnostic{diag.KeepalivedRuns()}
-		}),
+		},
 	}
 }
 

@@ -87,6 +87,9 @@ func newLayout(s control.Status, log []events.Event, story explain.Story) layout
 		v.NotReady = "next failover: " + control.Plain(s.Failover.Text())
 	} else if s.Failover != nil {
 		v.Quorum = strings.TrimPrefix(v.Quorum+"; next failover: "+control.Plain(s.Failover.Text()), "; ")
+		for _, note := range words.FailoverNotes() {
+			v.Quorum += "; " + control.Plain(note)
+		}
 	}
 	v.Lanes, v.Began = timeline(s)
 	for _, c := range s.History[:min(len(s.History), shownChanges)] {

@@ -107,12 +107,14 @@ func AwaitsCutover(command string) Diagnostic {
 }
 
 // CodeKeepalivedRuns is the code of [KeepalivedRuns].
-var CodeKeepalivedRuns = declare("keepalived_runs", "keepalived manages a VIP on this member too")
+var CodeKeepalivedRuns = declare("keepalived_runs", "keepalived manages a VIP on a member too")
 
 // KeepalivedRuns says that keepalived has been started on a member, for one of its VIPs.
-func KeepalivedRuns() Diagnostic {
+func KeepalivedRuns(member string) Diagnostic {
 	return Diagnostic{
-		Code: CodeKeepalivedRuns, Severity: Warning, Text: "keepalived runs on this host for a VIP of vipd, and its scripts may start or stop the service",
-		Hint: "`vipd cutover` ends and disables it without running its scripts, unlike `systemctl stop keepalived`; then check the service here",
+		Code: CodeKeepalivedRuns, Severity: Warning, Subject: member,
+		Text: "keepalived runs on " + member + " for a VIP of vipd, and its scripts may start or stop the service",
+		Hint: "`vipd cutover` there ends and disables it without running its scripts, unlike `systemctl stop keepalived`; " +
+			"then check the service",
 	}
 }

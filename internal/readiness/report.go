@@ -89,6 +89,11 @@ type Part struct {
 	Port   uint16              `json:"port,omitempty"`
 	Passes map[string]Evidence `json:"passes,omitempty"` // by member ID: a connection to Port gets through to that host
 
+	SelfCheck SelfCheck `json:"self_check,omitzero"`
+	// FenceTurn is the silence after which this host of a pair may fence its peer, if it must wait for its turn; else 0.
+	// Only the default group has it.
+	FenceTurn time.Duration `json:"fence_turn,omitempty"`
+
 	CloudTerm uint64 `json:"cloud_term,omitempty"` // the term of the last verification for the key cloud; 0 if that failed
 }
 

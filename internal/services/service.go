@@ -157,6 +157,9 @@ type Systemd interface {
 	Kill(ctx context.Context, unit string) error
 	Inspect(ctx context.Context, unit string) (systemd.Definition, error)
 	Listeners(ctx context.Context, unit string) (found []sockets.Listener, known bool, err error)
+	Sockets() ([]sockets.Listener, error)
+	Needs(ctx context.Context, unit string) (systemd.Needs, error)
+	IsLeftOutOfBoot(ctx context.Context, unit string) (bool, error)
 	ShuttingDown(ctx context.Context) bool
 	Upgrading() bool
 }

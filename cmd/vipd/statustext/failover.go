@@ -10,6 +10,7 @@ import (
 func (p *printer) failover() {
 	if f := p.s.Failover; f != nil {
 		p.wrap("", "next failover: "+f.Text())
+		p.failoverNotes(view.View{Status: p.s, Now: p.now}.FailoverNotes())
 	}
 }
 
@@ -31,5 +32,12 @@ func (p *printer) groupFailovers() {
 		p.wrap("", "next failover: ready in all groups"+condition)
 	} else if ready > 0 {
 		p.wrap("", "next failover: ready in the other groups"+condition)
+	}
+	p.failoverNotes(view.View{Status: p.s, Now: p.now}.GroupFailoverNotes())
+}
+
+func (p *printer) failoverNotes(notes []string) {
+	for _, note := range notes {
+		p.wrap("  ", note)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/fence"
+	"github.com/vipd/vipd/internal/readiness"
 )
 
 // This file has the fencer's background work. It runs the inquiries of the devices, closes the requests whose horizon
@@ -19,7 +20,8 @@ import (
 
 // Feature returns the loop that asks the devices and follows the open requests.
 func (f *Fencer) Feature() feature.Feature {
-	return feature.Feature{Name: "fences", Run: f.run, Diagnose: feature.Local(f.diagnose)}
+	verify := func(p *readiness.Part) { p.FenceTurn = f.Turn() }
+	return feature.Feature{Name: "fences", Run: f.run, Diagnose: feature.Local(f.diagnose), Verify: verify}
 }
 
 // reviewInterval is the pace of that loop while a request is open. Otherwise it only wakes for changes.

@@ -45,7 +45,7 @@ func Assess(s cluster.Status, group string, k Knowledge) Verdict {
 	holder, led := leader(s)
 	v := newView(s, group, k)
 	if !led || !holder.Able || (s.Holding != nil && !s.Holding.Held) {
-		warnings := slices.Concat(v.slowDisks(), v.stalledLog(), v.copies())
+		warnings := slices.Concat(v.slowDisks(), v.stalledLog(), v.copies(), v.foreseenWarnings())
 		return Verdict{State: Unknown, Reasons: []diag.Diagnostic{diag.FailoverUnverified("", "no holder is known")}, Warnings: warnings}
 	}
 	verdict := v.judge(v.facts.Predict())
@@ -53,7 +53,7 @@ func Assess(s cluster.Status, group string, k Knowledge) Verdict {
 		verdict = Verdict{State: Unknown, Reasons: []diag.Diagnostic{diag.FailoverUnverified(self, self+" cannot store the state of the other members")}}
 	}
 	verdict.Reasons = diag.Sorted(verdict.Reasons)
-	verdict.Warnings = v.warnings()
+	verdict.Warnings = append(v.warnings(), v.foreseenWarnings()...)
 	verdict.UntestedPort = v.untestedPort()
 	return verdict
 }
@@ -117,10 +117,10 @@ func (v view) judge(p successor.Prediction) Verdict {
 		unsure = slices.Concat(unsure, failing)
 		failing = nil
 	}
-	if found := slices.Concat(v.failures(m), failing, unfenced); len(found) > 0 {
+	if found := slices.Concat(v.failures(m), v.foreseenFailures(m), failing, unfenced); len(found) > 0 {
 		return Verdict{State: NotReady, Successor: m.Name, Reasons: found}
 	}
-	if doubts := slices.Concat(v.doubts(m), unsure, p.Doubts); len(doubts) > 0 {
+	if doubts := slices.Concat(v.doubts(m), v.foreseenDoubts(m), unsure, p.Doubts); len(doubts) > 0 {
 		return Verdict{State: Unknown, Successor: m.Name, Reasons: doubts}
 	}
 	return Verdict{State: Ready, Successor: m.Name}

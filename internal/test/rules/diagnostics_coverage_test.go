@@ -70,6 +70,8 @@ var raisedBy = map[string]string{
 	"TestInspectionsRunWhereTheyHaveWhatTheyNeed": "stop_timeout_short probe_port_unprivileged watchdog_timeout_short " +
 		"admin_unusable witness_slow",
 	"TestCheckWarnsOfANetworkThatCutsOffThePeers": "vip_prefix_wide",
+	"TestStatusKnowsWhateverDoctorFindsThatWouldBreakAFailover": "service_needs_vip clients_on_loopback " +
+		"member_is_real_server",
 	"TestDerive": "setup_bad_flag setup_vip_not_floating " +
 		"setup_vip_off_link setup_interface_ambiguous setup_address_ambiguous setup_peer_unreachable",
 	"TestSetupRefusesUnsuitableUnits":                            "setup_unit_unusable",

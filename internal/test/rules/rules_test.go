@@ -26,7 +26,7 @@ var daemonLayers = [][]string{
 	{"conf", "pace"},
 	{"feature", "permit", "ports", "witness"},
 	{"convert", "fencer", "netcheck", "relay"},
-	{"drill", "kernel", "lbprobe", "readycheck", "service", "takeover", "tickle"},
+	{"drill", "kernel", "lbprobe", "readycheck", "selfcheck", "service", "takeover", "tickle"},
 	{"preflight"},
 	{"placement"},
 	{"api", "cloudclaim", "reload"},

@@ -141,6 +141,16 @@ func serviceTruths() map[diag.Code]truth {
 			failed := runs(h) && h.daemon.script.failed && h.daemon.script.last != string(agent.Master)
 			return judged(v != h && failed && h.daemon.script.term > 0 && s.current(v, h), failed || s.stale(v, h) || h.unitRuns() != "" && !holdsVIP(h))
 		}},
+		diag.CodeUnitCannotStart: {
+			ofMember: true, profile: Profile{Units: true}, lag: selfCheckLag,
+			cause: marking(diag.CodeUnitCannotStart, removeExecutable), holds: seenByAll(diag.CodeUnitCannotStart),
+		},
+		diag.CodeDaemonDisabled: {
+			ofMember: true, lag: selfCheckLag,
+			cause: marking(diag.CodeDaemonDisabled, disableDaemon), holds: seenByAll(diag.CodeDaemonDisabled),
+		},
+		// No simulated host has the files that show these.
+		diag.CodeServiceNeedsVIP: never(), diag.CodeClientsOnLoopback: never(), diag.CodeMemberIsRealServer: never(),
 		diag.UnitOnStandby: {
 			profile: Profile{Units: true}, lag: time.Minute,
 			cause: marking(diag.UnitOnStandby, repeatedly(func(h *host) {

@@ -39,6 +39,8 @@ type unit struct {
 	leaves systemd.Remains // at each stop
 
 	define      func(*systemd.Definition)
+	needs       systemd.Needs
+	disabled    bool
 	listeners   []sockets.Listener // while it runs
 	listensFrom time.Time          // before that time, it has none of them
 }

@@ -1,0 +1,62 @@
+// Package selfcheck looks on this host for what would spoil a failover to it, and adds that to the host's readiness
+// report.
+//
+// The findings are only reported. Unlike a [readiness.Probe], they do not change how the election ranks this host,
+// because they foresee a start that has not been tried.
+package selfcheck
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/internal/readiness"
+	"github.com/vipd/vipd/internal/wait"
+)
+
+// watch repeats a look at this host, and keeps the result for the report.
+type watch struct {
+	interval time.Duration
+	look     func(context.Context) readiness.SelfCheck
+	last     atomic.Pointer[readiness.SelfCheck]
+}
+
+// run looks at intervals until ctx is done. It does not wait for a look to end, which may hang on a file system.
+func (w *watch) run(ctx context.Context) error {
+	go w.repeat(ctx)
+	<-ctx.Done()
+	return nil
+}
+
+// repeat reports findings only once two looks in a row have some, since a package upgrade removes files for a moment.
+func (w *watch) repeat(ctx context.Context) {
+	suspect := false
+	for {
+		seen := w.look(ctx)
+		found := len(seen.Findings) > 0
+		if !suspect {
+			seen.Findings = nil
+		}
+		w.last.Store(&seen)
+		suspect = found
+		pause := w.interval
+		if suspect {
+			pause /= 5 // so that the confirmation, and later the repair, soon shows
+		}
+		if !wait.Sleep(ctx, coalesce.Wait(pause)) {
+			return
+		}
+	}
+}
+
+// result returns the last look's; the zero value before the first.
+func (w *watch) result() readiness.SelfCheck {
+	if seen := w.last.Load(); seen != nil {
+		return *seen
+	}
+	return readiness.SelfCheck{}
+}
+
+// verify adds the result to a report.
+func (w *watch) verify(p *readiness.Part) { p.SelfCheck.Add(w.result()) }
