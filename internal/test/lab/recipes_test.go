@@ -54,10 +54,10 @@ func TestRecipePatroni(t *testing.T) {
 	bin := filepath.Dir(servers[len(servers)-1])
 	r.start(r.Balancer, "etcd", "etcd", "--data-dir", "etcd", "--listen-client-urls", "http://10.11.12.2:2379",
 		"--advertise-client-urls", "http://10.11.12.2:2379")
-	patronis := map[*Host]*Daemon{}
+	services := map[*Host]*Daemon{}
 	for _, h := range r.Hosts {
 		file := r.copyExample(h, "config.yml", "/usr/lib/postgresql/15/bin", bin)
-		patronis[h] = r.start(h, "patroni", "unshare", "--ipc", "--mount",
+		services[h] = r.start(h, "patroni", "unshare", "--ipc", "--mount",
 			"sh", "-ec", asPostgres, "sh", "patroni", file)
 	}
 	r.startCluster()
@@ -85,9 +85,9 @@ func TestRecipePatroni(t *testing.T) {
 	awaitReplicas(primary)
 	r.wantQuiet()
 	replica := r.Others(primary)[0]
-	r.must(patronis[replica].Stop())
+	r.must(services[replica].Stop())
 	r.wantWarning("postgresql")
-	r.must(patronis[replica].Restart())
+	r.must(services[replica].Restart())
 	awaitReplicas(primary)
 	candidate := r.Others(primary)[1]
 	_, primary = r.measure("patronictl switchover", func(holder *Host) {
