@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -116,5 +117,14 @@ func TestServicesKnowTheUnitOfTheExampleHook(t *testing.T) {
 	}
 	if ports := h.listeningPorts(h.cfg); len(ports) != 1 || ports[0] != 80 {
 		t.Errorf("it listens on %v", ports)
+	}
+}
+
+func TestServicePortOfAStandbyIsThatOfLiveness(t *testing.T) {
+	h := standby()
+	h.cfg.DrillProbe = ""
+	h.cfg.Services = []config.Service{{Unit: "apache2.service", Liveness: netip.MustParseAddrPort("127.0.0.1:80")}}
+	if got := h.service(h.cfg, false).ports; !slices.Equal(got, []uint16{80}) {
+		t.Errorf("the ports are %v", got)
 	}
 }

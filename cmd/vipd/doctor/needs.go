@@ -108,6 +108,11 @@ func (h *Host) service(group *config.Config, holds bool) need {
 		n.ports = slices.Compact(slices.Sorted(slices.Values(append(n.ports, listening...))))
 		n.advice = "; if clients use another port, set drill.probe to it"
 	}
+	for _, item := range group.Services { // on a standby, the units have no sockets
+		if len(n.ports) == 0 && item.Liveness.IsValid() {
+			n.ports = []uint16{item.Liveness.Port()}
+		}
+	}
 	for _, a := range group.VIP.Addresses {
 		if ip := a.Prefix.Addr(); holds && h.onLink(a) && (ip == target.Addr() || !target.IsValid()) {
 			n.at = ip
