@@ -28,6 +28,9 @@ type Failover struct {
 	// LastRun and Waits qualify the state ready. LastRun is nil if that is not known.
 	LastRun *LastRun       `json:"last_run,omitempty"`
 	Waits   []FailoverWait `json:"waits,omitempty"`
+	// UntestedPort is the service's port if firewalls keep the hosts from testing it on each other, as those do that
+	// admit only clients.
+	UntestedPort uint16 `json:"untested_port,omitempty"`
 }
 
 // Word returns the state for people.

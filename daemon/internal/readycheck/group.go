@@ -139,6 +139,7 @@ func (g *Group) addReadiness(s cluster.Status, status *control.Status) {
 	if s.PairMode() == pair.Available && conf.IsUnchecked(g.Settings()) {
 		status.Failover.Condition = "as soon as " + s.Leader.Name + " is silent; whether it still has the VIP is unchecked"
 	}
+	status.Failover.UntestedPort = v.UntestedPort
 	g.addOutlook(s, status.Failover)
 	if v.Reasons == nil {
 		status.Failover.Reasons = []control.Diagnostic{}

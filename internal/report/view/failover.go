@@ -20,12 +20,12 @@ func (v View) FailoverNotes() (notes []string) {
 	if run := s.Failover.LastRun; run != nil {
 		notes = append(notes, v.lastRun(s, *run)+trial(s, *run))
 	}
-	return append(notes, waits(s)...)
+	return slices.Concat(notes, untested(s), waits(s))
 }
 
 // GroupFailoverNotes is [View.FailoverNotes] for all groups. Those with the same sentence share a line.
 func (v View) GroupFailoverNotes() []string {
-	var runs, delays sentences
+	var runs, ports, delays sentences
 	for _, part := range v.Status.Parts() {
 		if !isReady(part) {
 			continue
@@ -33,11 +33,14 @@ func (v View) GroupFailoverNotes() []string {
 		if run := part.Failover.LastRun; run != nil {
 			runs.add(v.lastRun(part, *run), trial(part, *run), part.GroupName())
 		}
+		for _, note := range untested(part) {
+			ports.add(note, "", part.GroupName())
+		}
 		for _, wait := range waits(part) {
 			delays.add(wait, "", part.GroupName())
 		}
 	}
-	return append(runs.lines(), delays.lines()...)
+	return slices.Concat(runs.lines(), ports.lines(), delays.lines())
 }
 
 func isReady(s control.Status) bool {
@@ -76,6 +79,14 @@ func trial(s control.Status, run control.LastRun) string {
 		command += " --config /etc/vipd/" + s.Instance + ".yaml"
 	}
 	return "; `" + command + "` tries it"
+}
+
+// untested has a sentence if the hosts cannot test the service's port on each other.
+func untested(s control.Status) []string {
+	if s.Failover.UntestedPort == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("port %d is untested: a firewall does not admit the other hosts", s.Failover.UntestedPort)}
 }
 
 // waits has a sentence for each wait of a group's failover.

@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/report/view"
 	"github.com/vipd/vipd/internal/test/tier"
 )
 
@@ -144,6 +146,10 @@ func TestPortThatOnlyTheHostsCannotReachRaisesNothing(t *testing.T) {
 						s.fail("a false alarm: %q, %+v", status.Warnings, status.Downtime)
 						return
 					}
+				}
+				notes := view.View{Status: s.statusOn(holder), Now: time.Now()}.FailoverNotes()
+				if strings.Contains(strings.Join(notes, "\n"), "port 80 is untested") != c.untested {
+					s.fail("the notes on the next failover are %q", notes)
 				}
 			})
 		})
