@@ -124,6 +124,7 @@ func (g *group) openService() {
 		InTrial:        func() bool { return inTrial(cfg.Platform) },
 		SetUnserved:    g.setUnserved,
 		SetInterrupted: g.setInterrupted,
+		TestedPort:     func() uint16 { return g.readiness.TestedPort() },
 		Monitor:        cfg.Monitor,
 		Systemd:        cfg.Systemd,
 		OCF:            cfg.Agents,

@@ -38,10 +38,12 @@ type Subject struct {
 	Listed  []Service    // of all groups
 	VIPs    []netip.Addr // at which clients should reach the items now; none on a standby
 	Started time.Time    // a restart may change the sockets
+	// IsProbed says that the standbys test the service from outside, so that its sockets need no warning.
+	IsProbed bool
 }
 
 func (s Subject) equal(o Subject) bool {
-	sameRun := s.Started.Equal(o.Started) && slices.Equal(s.VIPs, o.VIPs)
+	sameRun := s.Started.Equal(o.Started) && s.IsProbed == o.IsProbed && slices.Equal(s.VIPs, o.VIPs)
 	return sameRun && slices.EqualFunc(s.Listed, o.Listed, Service.Same) && slices.EqualFunc(s.Items, o.Items, Service.Same)
 }
 
@@ -113,7 +115,7 @@ func ExaminePorts(ctx context.Context, host Systemd, s Subject) (warnings []diag
 			ports = append(ports, l.At.Port())
 		}
 	}
-	if known && len(listeners) > 0 && !reached {
+	if known && len(listeners) > 0 && !reached && !s.IsProbed {
 		var at []string
 		for _, l := range listeners {
 			at = append(at, l.String())

@@ -64,6 +64,14 @@ func (g *Group) runningParts(s cluster.Status) map[string]readiness.Part {
 	return parts
 }
 
+// TestedPort returns the TCP port that the last holder has named, or 0.
+func (g *Group) TestedPort() uint16 {
+	if test := g.port.Result(); test != nil && test.Port != lan.Echo {
+		return test.Port
+	}
+	return 0
+}
+
 // reportPort adds this host's results to its report.
 func (g *Group) reportPort(p *readiness.Part) {
 	p.PortTest = g.port.Result()

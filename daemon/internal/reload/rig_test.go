@@ -234,7 +234,8 @@ func (r *rig) addGroup(part *config.Config) (run func()) {
 	g.Service = service.New(service.Config{
 		Host: r.services, Name: g.Name, Node: r.Cluster, Settings: g.Current.Load, Active: g.VIPs.Active, Claimed: g.VIPs.Claimed, Scripts: scripts,
 		InTrial: func() bool { return false }, SetUnserved: func(string) {}, SetInterrupted: func(services.Interruption) {},
-		OCF: ocf.System{}, Log: r.Log,
+		TestedPort: func() uint16 { return 0 },
+		OCF:        ocf.System{}, Log: r.Log,
 	})
 	g.VIPs.Attach(r.Cluster, r.Cluster)
 	a := agent.New(agent.Config{

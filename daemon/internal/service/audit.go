@@ -31,8 +31,8 @@ func (g *Group) auditUnits(ctx context.Context) error {
 		g.SetUnserved(g.whyUnserved())
 		c := g.Active()
 		s := services.Subject{Items: c.Services, Listed: conf.Units(g.Host.File())}
-		// With drill.probe, the standbys test the service from outside.
-		if g.Agent.State().Holding(time.Now()).Service == cluster.ServiceUp && len(c.Services) > 0 && c.ExplicitDrillProbe() == "" {
+		if g.Agent.State().Holding(time.Now()).Service == cluster.ServiceUp && len(c.Services) > 0 {
+			s.IsProbed = c.ExplicitDrillProbe() != ""
 			s.Started = g.Units.LastDisturbed()
 			for _, a := range c.VIP.Addresses {
 				s.VIPs = append(s.VIPs, a.Prefix.Addr())
@@ -88,4 +88,17 @@ func (g *Group) Ports() (ports []uint16) {
 	}
 	ports = append(ports, g.audit.Ports()...)
 	return slices.DeleteFunc(ports, func(port uint16) bool { return port == 0 })
+}
+
+// portsOfUnits returns the TCP ports on which the units listen, or else the one on which they did on the last holder.
+// A port of drill.probe or of a check says nothing about the units, since another program or the kernel may serve it.
+func (g *Group) portsOfUnits() []uint16 {
+	if ports := g.audit.Ports(); len(ports) > 0 {
+		return ports
+	}
+	port := g.TestedPort()
+	if port == 0 || port == readiness.Target(g.Settings().DrillProbe).Port() {
+		return nil
+	}
+	return []uint16{port}
 }

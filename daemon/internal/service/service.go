@@ -68,6 +68,8 @@ type Config struct {
 	SetUnserved func(why string)
 	// SetInterrupted is told when the items refuse their clients without having failed, and when that ends.
 	SetInterrupted func(services.Interruption)
+	// TestedPort returns the service's TCP port as the last holder has named it, or 0.
+	TestedPort func() uint16
 }
 
 // Group is one group's service on this host.
@@ -100,7 +102,7 @@ func New(c Config) *Group {
 	g.Units = services.NewManager(c.Systemd, g.resources, c.Active().Services, c.Log)
 	g.Units.SetKilled(c.Node.KilledUnits())
 	g.Units.Share(&c.Host.owners)
-	g.Interruptions = &services.Interruptions{Units: g.Units, Found: g.audit.Ports, Report: c.SetInterrupted}
+	g.Interruptions = &services.Interruptions{Units: g.Units, Found: g.portsOfUnits, Report: c.SetInterrupted}
 	g.setUnmanaged(c.Node.Paused() && c.Node.Maintenance().Unmanaged())
 	g.openDirty()
 	return g

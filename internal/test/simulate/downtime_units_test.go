@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -73,6 +74,21 @@ func TestSwitchoverLastsUntilTheServerListens(t *testing.T) {
 		}
 		r.wantDowntime(warmUp, "planned", "asked for by")
 	})
+}
+
+func TestSwitchoverToAHostThatHasNeverServedWaitsForThePortOfItsPredecessor(t *testing.T) {
+	withoutKey := writing(func(c *config.Config) {
+		for i := range c.Services {
+			c.Services[i].Liveness = netip.AddrPort{}
+		}
+	})
+	wired(t, Profile{Nodes: 3, Units: true, Liveness: true}, func(r *rig) {
+		time.Sleep(time.Minute)
+		r.setWarmUp(r.vm2, warmUp)
+		r.moveTo(r.vm2)
+		time.Sleep(warmUp + time.Second)
+		r.wantDowntime(warmUp, "planned", "asked for by")
+	}, withoutKey)
 }
 
 func TestSwitchoverEndsIfTheServerNeverListens(t *testing.T) {
