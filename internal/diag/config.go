@@ -29,7 +29,7 @@ var (
 	CodeSettingMissing = declare("setting_missing",
 		"a host lacks another's fencing, `cloud` or relay, or lists other services")
 	CodeConfigDiffers = declare("config_differs",
-		"hosts differ in any other key that [must agree](configuration.md#what-must-agree)")
+		"hosts differ in a key that [must agree](configuration.md#what-must-agree) and has no code of its own")
 )
 
 // DifferentKey is a key in which two hosts differ.
