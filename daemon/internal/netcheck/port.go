@@ -12,6 +12,7 @@ import (
 
 	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/readiness"
 	"github.com/vipd/vipd/internal/wait"
@@ -94,6 +95,8 @@ type portRound struct {
 	others  []cluster.MemberStatus // the running hosts that could hold, except those that miss the VIP's network
 	tests   readiness.PortTests    // of those, and this host's last
 	own     readiness.PortTest     // the result so far
+	// isVIPMissed says that the VIP fails the check of [Reach] for all standbys that can judge. They do not knock then.
+	isVIPMissed bool
 }
 
 func (p *ServicePort) round(ctx context.Context) *readiness.PortTest {
@@ -140,6 +143,8 @@ func (p *ServicePort) begin(service Service) *portRound {
 	if last := p.last.Load(); last != nil {
 		r.tests[r.ID] = *last
 	}
+	missed := Unreachable(r.Status, func(id string) []readiness.Segment { return parts[id].Segments })
+	r.isVIPMissed = slices.ContainsFunc(missed, func(d diag.Diagnostic) bool { return d.Severity == diag.Critical })
 	return r
 }
 

@@ -129,7 +129,7 @@ func (p *ServicePort) judge(ctx context.Context, r *portRound, isPending bool) r
 	s := &p.tenure.suspicion
 	atVIP := r.tests.AtVIP(r.ID, p.port)
 	// Behind a load balancer or a router, the standbys reach only the holder's own address.
-	isSuspect := atVIP == readiness.PortClosed || (p.port != lan.Echo && r.isAloneClosed())
+	isSuspect := atVIP == readiness.PortClosed || r.isVIPMissed || (p.port != lan.Echo && r.isAloneClosed())
 	switch {
 	case !p.tenure.vip.IsValid(), r.tests.AnswersAtVIP(r.ID, p.port):
 		*s = suspicion{}
@@ -154,7 +154,7 @@ func (p *ServicePort) weigh(r *portRound, isPending bool) readiness.PortVerdict 
 	switch {
 	case t.reception == lan.Served:
 		return readiness.ClientsConnect
-	case t.reception == lan.Ignored:
+	case t.reception == lan.Ignored, r.isVIPMissed:
 		return readiness.Unreachable
 	case !r.isVIPClosed(): // the firewall may admit the port for the VIP alone
 		return readiness.Untested

@@ -120,6 +120,27 @@ func TestPortThatClosesOnTheHolderIsCriticalAndDowntime(t *testing.T) {
 	}
 }
 
+func TestVIPThatAnswersNoARPIsDowntime(t *testing.T) {
+	tier.CI(t)
+	inScene(t, 1, Profile{}, func(s *scene) {
+		s.namePort()
+		holder := s.serving(false).host
+		before := len(s.statusOn(holder).Downtime)
+		s.recable(func(cables *cabling) { cables.idle = true })
+		holder.offSegment.Store(true)
+		time.Sleep(30 * time.Second)
+		if status := s.statusOn(holder); !isCritical(status) || len(status.Downtime) != before+1 {
+			s.fail("the holder has %q and %+v", status.Warnings, status.Downtime)
+		}
+		holder.offSegment.Store(false)
+		time.Sleep(time.Minute)
+		isOpen := func(d control.Downtime) bool { return d.Open }
+		if status := s.statusOn(holder); len(status.Warnings) > 0 || slices.ContainsFunc(status.Downtime, isOpen) {
+			s.fail("at last the holder has %q and %+v", status.Warnings, status.Downtime)
+		}
+	})
+}
+
 func TestPortThatOnlyTheHostsCannotReachRaisesNothing(t *testing.T) {
 	tier.CI(t)
 	for name, c := range map[string]struct {
