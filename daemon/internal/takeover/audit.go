@@ -16,7 +16,7 @@ import (
 // While the hosts are in contact, they test what a takeover would need. If they talk over another network than that of
 // the clients, the standby also notices that the holder has lost the latter (Rule "cut off").
 
-// audit makes one test that is due, and reports whether there was one. More could delay a failover.
+// audit makes one test that is due, and reports whether there was one. More tests in one step could delay a failover.
 func (h *Host) audit(ctx context.Context, s pair.Status) bool {
 	a := asker{Host: h, peerMACs: s.PeerMACs}
 	for _, w := range h.watches {
@@ -52,8 +52,9 @@ func (h *Host) isOwn(s pair.Status) func(netip.Addr) bool {
 	}
 }
 
-// auditSegment asks a reference, which is another machine on the network, or looks for more. It reports whether either
-// was due. A holder counts as cut off only if the peer misses it, and it cannot reach the machine that the peer reaches.
+// auditSegment asks a reference, which is another machine on the network, or looks for more. The result says whether
+// either was due. A holder counts as cut off only if the peer misses the holder, and the holder cannot reach the
+// machine that the peer reaches.
 func (h *Host) auditSegment(ctx context.Context, a asker, s pair.Status, w *watch, segment *segment) bool {
 	if s.Mode == pair.Confirm && !h.isSeparate(segment.segmentKey) {
 		return false
@@ -78,6 +79,7 @@ func (h *Host) auditSegment(ctx context.Context, a asker, s pair.Status, w *watc
 		if missed && segment.evidence() == lost { // only this host's references may have failed
 			segment.try(ctx, a, lan.Neighbour{Addr: reference})
 		}
+		// The verdict comes last, because an answer from the peer's reference may just have cleared the misses.
 		if missed && h.isLostAlone(segment, w.missedSince[segment], time.Now()) {
 			h.cutOff(s, segment)
 		}
@@ -92,8 +94,8 @@ func (h *Host) auditSegment(ctx context.Context, a asker, s pair.Status, w *watc
 // isLostAlone reports whether this host reaches nobody on a segment, while its peer says that it reaches somebody there,
 // but not this host. The peer has said so from first to last.
 //
-// If this host has had an answer since the first time, the peer misses it for another cause, such as isolated ports. The
-// last machine may then merely have left the network, so the peer gets the time to notice that.
+// If this host has had an answer since the first time, the peer misses this host for another cause, such as isolated
+// ports. The last machine may then merely have left the network, so the peer gets the time to notice the departure.
 func (h *Host) isLostAlone(s *segment, first, last time.Time) bool {
 	betweenChecks := time.Second + max(probeInterval(h.Detect()), time.Duration(len(h.watches))*packetGap)
 	peerWouldKnow := last.Sub(s.answered) > 2*betweenChecks+(vip.Questions+1)*lan.Timeout

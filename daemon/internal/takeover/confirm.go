@@ -18,8 +18,9 @@ import (
 // electionTime is how long a confirmation waits for the groups' leaders, on top of a few detect.
 const electionTime = 5 * time.Second
 
-// Confirm takes an operator's word that neither vipd nor a service runs on a member, given by name or ID. It does nothing
-// unless that is this host's peer, and cannot elect this host. It succeeds only if all groups then have a leader.
+// Confirm takes an operator's word that neither vipd nor a service runs on a member, given by name or ID. Confirm does
+// nothing unless the member is this host's peer, and cannot elect this host. It succeeds only if all groups then have a
+// leader.
 func (h *Host) Confirm(ctx context.Context, member string) error {
 	s := h.Votes.Status()
 	isPeer := s.Mode != "" && (member == s.Peer.Name || member == s.Peer.ID)
@@ -34,6 +35,8 @@ func (h *Host) Confirm(ctx context.Context, member string) error {
 	if !wait.Sleep(ctx, h.Detect()) { // a gate outlives its daemon
 		return context.Cause(ctx)
 	}
+	// The takeover comes before the fencer is told. If the peer still answers for a VIP, the command fails here, and
+	// the operator's word must not remain as proof that the peer is off.
 	if _, err := h.obey(ctx, s, confirmed); err != nil {
 		return err
 	}

@@ -31,7 +31,7 @@ type facts struct {
 	peerIntends bool // the peer has just said that it is about to take over
 
 	forsakenFor time.Duration // since this host had a reason to expect that its peer takes over from it
-	resumedFor  time.Duration // since it has taken suspended votes back in this silence
+	resumedFor  time.Duration // since this host has taken suspended votes back in this silence
 }
 
 // order is an operator's command that asks for a takeover.
@@ -51,7 +51,7 @@ type groupFacts struct {
 	wanted bool     // this host would serve more of the group after a takeover
 	idle   bool     // it has nothing to start there, so the group is no reason to fence or to ask for a confirmation
 	peer   sighting // whether the peer answers for the VIPs
-	missed bool     // it has not answered the last probe
+	missed bool     // the peer has not answered the last probe
 	// hasUnknownOwner says that an unknown machine answers for a VIP in the peer's place, and may be the peer.
 	hasUnknownOwner bool
 
@@ -76,7 +76,7 @@ type sighting int
 
 const (
 	unsure    sighting = iota // too few probes have been sent
-	seen                      // it answers, and so holds
+	seen                      // the peer answers, and so holds
 	absent                    // enough probes in a row have failed
 	unchecked                 // no probe can tell
 )
@@ -130,6 +130,7 @@ func decide(f facts) decision {
 	if len(linked) == 0 {
 		return refusedBy(peer, wanted[0].linkDown)
 	}
+	// The probes are weighed before the mode, since no mode takes a group for which the peer still answers.
 	free := filter(linked, f.isFree)
 	switch {
 	case len(free) == 0 && f.OneWay:
@@ -172,7 +173,7 @@ func (f facts) decideByMode(free []groupFacts) decision {
 	switch {
 	case f.OneWay && (f.Mode != pair.Available || f.Behind): // the peer runs, and has the better log
 		return decision{waits: diag.PortClosedOneWay(f.Peer.Name, false)}
-	case f.Parted: // its last report gave all votes away, which is better evidence than any other
+	case f.Parted: // the peer's last report gave all votes away, which is the best evidence
 		return decision{action: takeOver, reason: "vipd was stopped on " + f.Peer.Name}
 	case f.Suspended && f.Mode != pair.Available && f.proof == "":
 		return f.decideSuspended()
@@ -216,7 +217,7 @@ func (f facts) isFree(g groupFacts) bool {
 	return !f.has(seen)
 }
 
-// decideAvailable never forbids a takeover. It only delays one that is likely to be needless.
+// decideAvailable never forbids a takeover. The function only delays a takeover that is likely to be needless.
 func (f facts) decideAvailable(free []groupFacts) decision {
 	peer := f.Peer.Name
 	ready := filter(free, func(g groupFacts) bool {
@@ -258,6 +259,8 @@ func (f facts) decideFence(free []groupFacts) decision {
 	case !f.canFence:
 		return blockedBy(f.Peer.Name, errNoAgent)
 	}
+	// Each list narrows the one before: a fence is of use only if one and the same group has something to start, is
+	// healthy here, and reaches its clients.
 	starting := filter(free, groupFacts.starts)
 	healthy := filter(starting, func(g groupFacts) bool { return g.Healthy })
 	connected := filter(healthy, func(g groupFacts) bool { return g.weakest != lost })
@@ -271,7 +274,7 @@ func (f facts) decideFence(free []groupFacts) decision {
 		return awaitOff(f.Peer.Name, c, verdict)
 	case slices.ContainsFunc(f.groups, func(g groupFacts) bool { return g.hasUnknownOwner }):
 		return decision{asksDevice: true, waits: diag.AwaitsOwner(f.Peer.Name)}
-	case slices.ContainsFunc(connected, func(g groupFacts) bool { return g.weakest == fading }): // it may be lost soon
+	case slices.ContainsFunc(connected, func(g groupFacts) bool { return g.weakest == fading }): // lost soon
 		return decision{}
 	}
 	return decision{action: fencePeer, waits: diag.FencingPeer(f.Peer.Name)}

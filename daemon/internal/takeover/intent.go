@@ -16,14 +16,14 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// If nobody holds while the peer port is blocked, the probes of both hosts go unanswered, and in the mode available both
-// would take over. So a host that is about to do so sends an intent beside its last probes, and goes on until it holds.
-// A host that hears one waits (Rule "intent", model/intent.pml). Each sends before it decides, so at least one of the
-// two hears the other in time. A dead peer sends none, and an ordinary failover does not wait.
+// If nobody holds while the peer port is blocked, the probes of both hosts go unanswered, and in the mode available
+// both would take over. So a host that is about to do so sends an intent beside its last probes, and goes on until it
+// holds. A host that hears an intent waits (Rule "intent", model/intent.pml). Each sends before it decides, so at least
+// one of the two hears the other in time. A dead peer sends none, and an ordinary failover does not wait.
 
-// intentWait returns for how long a host waits after its peer's last intent. The shorter time lets a peer that has got the
-// lease run the duplicate check and bind the VIPs. If both hosts wait, that with the lower ID tries again long before the
-// other, whose wait it thereby extends.
+// intentWait returns for how long a host waits after its peer's last intent. The shorter time lets a peer that has got
+// the lease run the duplicate check and bind the VIPs. If both hosts wait, the host with the lower ID tries again long
+// before the other, and its new intents extend the other's wait.
 func intentWait(isLower bool) time.Duration {
 	if isLower {
 		return 6 * lan.Timeout
@@ -33,7 +33,7 @@ func intentWait(isLower bool) time.Duration {
 
 // intents hears the peer's intents.
 type intents struct {
-	last      atomic.Pointer[time.Time]         // when one has arrived; nil if none has
+	last      atomic.Pointer[time.Time]         // when the last intent arrived; nil if none has
 	listeners map[segmentKey]context.CancelFunc // only [Host.run] uses them
 }
 
@@ -120,7 +120,7 @@ func (h *Host) sendIntents(ctx context.Context, all []lan.Intent) {
 	}
 }
 
-// intentsOfRound returns those for the next round of probes, and notes whether a takeover may follow that round.
+// intentsOfRound returns the intents for the next round of probes, and notes whether a takeover may follow that round.
 func (h *Host) intentsOfRound(s pair.Status) []lan.Intent {
 	h.search.intends = s.Mode == pair.Available && h.search.hurry && intends(h.facts(s))
 	if !h.search.intends {
@@ -131,8 +131,9 @@ func (h *Host) intentsOfRound(s pair.Status) []lan.Intent {
 	return intentsFor(unanswered, s)
 }
 
-// extendIntent keeps sending while a takeover is stored and its groups elect this host, which may take long. It ends when
-// they hold, when the takeover can no longer start a lease, or when stop is called.
+// extendIntent keeps sending while a takeover is stored and its groups elect this host, which may take long. The
+// sending ends when this host holds those groups, when the takeover can no longer start a lease, or when stop is
+// called.
 func (h *Host) extendIntent(ctx context.Context, f facts, d decision) (stop context.CancelFunc) {
 	ctx, stop = context.WithTimeout(ctx, 2*f.detect)
 	isTaken := func(g pair.Group) bool { return !g.Holds && !slices.Contains(d.except, g.Name) }

@@ -42,8 +42,8 @@ func (h *Host) offerOn(w *watch, p *probe, s pair.Status) *lan.Offer {
 	}
 }
 
-// promisesFence reports whether this host will fence a holder that lets go. That gives up even the networks that it
-// still serves, and this host could take none of them without the device.
+// promisesFence reports whether this host will fence a holder that lets go. Such a holder gives up even the networks
+// that it still serves, and this host could take none of them without the device.
 func (h *Host) promisesFence(s pair.Status) bool {
 	h.Fencer.Inquire(dirty.Identity(s.Peer))
 	return h.search.wouldFence && !h.search.fenceFailed && h.Fencer.DeviceAnswers(s)

@@ -57,12 +57,12 @@ type probe struct {
 	vips    []netip.Addr // the group's VIPs there; never empty
 	next    int          // the VIP to ask for, which changes after each miss: the peer may lack some
 
-	mac         net.HardwareAddr // that has answered last; nil after a miss
+	mac         net.HardwareAddr // of the last answer; nil after a miss
 	misses      int              // in a row
 	everSeen    bool             // the peer itself has answered here, so its silence means something
-	answered    time.Time        // when the peer last has
+	answered    time.Time        // when the peer last answered
 	verified    time.Time        // when the network was last found not to answer in the peer's name
-	intercepted time.Time        // when it was last found to do so
+	intercepted time.Time        // when the network was last found to answer in that name
 	due         time.Time        // of the next probe while the hosts are in contact
 
 	unknownOwner unknownOwner // a machine that answers in the peer's place
@@ -78,11 +78,13 @@ func (p *probe) endSearch() {
 // interceptionTime is how long a probe trusts its finding about the network while the peer is in contact.
 const interceptionTime = time.Minute
 
-// look reports whether the peer answers. It makes sure of that if it has not within maxAge.
+// look reports whether the peer answers. If the last verification is older than maxAge, look also makes sure that the
+// answer is the peer's own.
 func (p *probe) look(ctx context.Context, a asker, offer *lan.Offer, maxAge time.Duration) bool {
 	q := lan.Question{Link: p.link, Target: p.vips[p.next%len(p.vips)], VIP: true, Offer: offer}
 	q.Counts = func(mac net.HardwareAddr) bool { return a.isPeer(mac) || p.unknownOwner.isPeer(mac) }
 	p.mac = p.find(ctx, a, q)
+	// The verification comes before the counting, since it may turn the answer into a miss.
 	if p.mac != nil && time.Since(p.verified) > maxAge {
 		p.verify(ctx, a, q)
 	}

@@ -12,12 +12,13 @@ import (
 // holding. The peer's probes for the VIPs then go unanswered, and the peer takes over as after a crash. A rival is a
 // peer that holds the same VIP; an offer is the peer's word, in a probe, that it is healthy and would take over.
 
-// whyRelease says why this host gives a group up without a switchover, or returns "" (Rule "let go"). It does so only
-// for a cause of its own, or for a peer that can serve.
+// whyRelease says why this host gives a group up without a switchover, or returns "" (Rule "let go"). A host does so
+// only for a cause of its own, or for a peer that can serve.
 func whyRelease(f facts, g groupFacts) string {
 	switch {
 	case f.Mode != pair.Available, !g.Holds:
 		return ""
+	// The first two reasons need no offer: a host without a link serves nobody, and a rival already serves.
 	case g.linkDown != nil && min(g.downFor, f.Silent) >= f.detect/2:
 		return g.linkDown.Error()
 	case !f.isApart():
@@ -51,8 +52,9 @@ func turn(f facts, g groupFacts) time.Duration {
 	return time.Duration(turns) * probeInterval(f.detect) * 7 / 5
 }
 
-// mustBeQuiet reports whether a host announces a VIP only once, because it takes that over while it is cut off. When its
-// network returns, a repetition would draw the clients from the real holder before the next probe has found that.
+// mustBeQuiet reports whether a host announces a VIP only once, because it takes that over while it is cut off. When
+// its network returns, a repetition would draw the clients from the real holder before the next probe has found that
+// holder.
 func mustBeQuiet(f facts, g groupFacts) bool {
 	isUnprobed := g.network == lost || g.intactFor < probeInterval(f.detect)+2*lan.Timeout
 	peerMayHold := f.isApart() || slices.Contains(f.Theirs.Holds, g.Name) // in contact, its word replaces the probes

@@ -13,7 +13,7 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// While the peer is silent, a host looks for it on the networks of the VIPs, in rounds of [lan.Timeout]. A round
+// While the peer is silent, a host looks for the peer on the networks of the VIPs, in rounds of [lan.Timeout]. A round
 // sends one probe, an ARP or neighbour request, for each group that is due. The peer counts as absent from a group
 // after several unanswered probes in a row, and only the most recent rounds justify a takeover.
 
@@ -33,7 +33,7 @@ type search struct {
 	contact  int64           // identifies the last contact, and so this silence
 	failure  diag.Diagnostic // of the last attempt to take over
 	rounds   int             // in a row, without a pause
-	ended    time.Time       // when the last round has
+	ended    time.Time       // when the last round ended
 	hurry    bool            // the next round asks again for all that this host is about to take
 	intends  bool            // the last round has told the peer that this host is about to take over
 	doubtful bool            // the peer has answered for a VIP when a dead one's gate would have closed
@@ -41,7 +41,7 @@ type search struct {
 	turn     int             // chooses the group whose probe stands for all, where the packet rate is limited
 
 	wouldFence  bool // the last result of [wouldFence]
-	fenceFailed bool // a fence of the peer has
+	fenceFailed bool // a fence of the peer has failed in this silence
 	// fenceExpected is when this host has suspended its votes, or the peer has last said that it will fence this host.
 	fenceExpected time.Time
 	resumed       time.Time // when this host has taken suspended votes back
@@ -120,8 +120,8 @@ func (h *Host) probed(s pair.Status) []*watch {
 	})
 }
 
-// round sends the probes that are due. It takes [lan.Timeout] even if it cannot ask, so that a process that was stalled
-// hears from its peer first.
+// round sends the probes that are due. A round takes [lan.Timeout] even if this host cannot ask, so that a process that
+// was stalled hears from its peer first.
 func (h *Host) round(ctx context.Context, s pair.Status) {
 	probed := h.probed(s)
 	due := slices.DeleteFunc(slices.Clone(probed), func(w *watch) bool {
@@ -134,15 +134,19 @@ func (h *Host) round(ctx context.Context, s pair.Status) {
 		h.checkSegments(ctx, a, s, false)
 		return
 	}
+	// Only rounds without a pause between them count as a series; see [search.isFresh].
 	if time.Since(h.search.ended) > lan.Timeout/2 || !h.search.hurry {
 		h.search.rounds = 0
 	}
 	h.sendIntents(ctx, intents) // its wait under vip.announce_rate is part of the round, and no pause
+	// The intents have left before the probes, so the peer can hear them while this host waits for answers.
 	found := h.lookAll(ctx, a, s, due)
 	h.search.rounds++
 	for _, w := range due {
 		h.note(w, s, slices.Contains(found, w), len(probed))
 	}
+	// The networks are checked after the results are noted, so that the check can discard the misses of probes that
+	// were sent without a network.
 	h.checkSegments(ctx, a, s, h.search.hurry && h.search.rounds == 1)
 	h.search.ended = time.Now()
 }
@@ -159,6 +163,7 @@ func (h *Host) lookAll(ctx context.Context, a asker, s pair.Status, due []*watch
 	for i, w := range asked {
 		looking.Go(func() { answered[i] = w.look(ctx, a, s, maxAge) })
 	}
+	// The sleep runs beside the probes, and gives the round its length even if they fail at once.
 	wait.Sleep(ctx, lan.Timeout)
 	looking.Wait()
 	for i, w := range asked {
@@ -184,9 +189,11 @@ func (h *Host) sample(due []*watch) []*watch {
 	return []*watch{due[h.search.turn%len(due)]}
 }
 
-// look reports whether the peer still holds a group, which it does as long as it answers on any segment. Whether it
-// also serves is for it to judge, by what the offers tell it; see offer.go.
+// look reports whether the peer still holds a group, which it does as long as it answers on any segment. The peer
+// itself judges whether it also serves, by what the offers say; see offer.go.
 func (w *watch) look(ctx context.Context, a asker, s pair.Status, maxAge time.Duration) bool {
+	// All offers are made before the first probe leaves. An offer reads the counts of the other networks, which the
+	// goroutines below change.
 	offers := make([]*lan.Offer, len(w.probes))
 	for i, p := range w.probes {
 		offers[i] = a.offerOn(w, p, s)
@@ -230,7 +237,8 @@ func (h *Host) note(w *watch, s pair.Status, answered bool, groups int) {
 	}
 }
 
-// noteRival follows a peer that holds too. When that has gone, the neighbours may still point at it.
+// noteRival follows a peer that holds too. When the rival has gone, the neighbours may still have its MAC address, so
+// the first miss causes an announcement.
 func (h *Host) noteRival(w *watch, s pair.Status) {
 	switch {
 	case w.misses == 0 && w.rivalSince.IsZero():

@@ -15,7 +15,7 @@ import (
 // Silence alone does not tell a host whether its peer has failed or its own switch port. This file keeps references,
 // which are other machines on the clients' network, and asks them by ARP or neighbour discovery. If one answers, this
 // host is connected. A host that is not connected fences nobody. A standby may never have heard of a client, so the
-// hosts tell each other their references. Each counts only those that have answered itself.
+// hosts tell each other their references. Each host counts only the references that have answered its own requests.
 
 // evidence says whether this host reaches other machines on a network.
 type evidence int
@@ -43,19 +43,19 @@ type segmentKey struct {
 // and its own guests.
 type segment struct {
 	segmentKey
-	references []netip.Addr // the next one to ask is first
-	gateway    netip.Addr   // if that is among them
+	references []netip.Addr // the next to ask is first; a new one goes to the front, a silent one to the back
+	gateway    netip.Addr   // the reference that is the gateway; it is kept when others are dropped
 	uplink     string       // the port of a bridge on which the peer was last seen; "" if none
 	cable      string       // the port of a bridge on which a reference has last answered; "" without a bridge
 	misses     int          // unanswered requests in a row
 	asked      time.Time    // when a reference was last asked
-	answered   time.Time    // when any machine last has
+	answered   time.Time    // when a machine other than the peer or a guest last answered
 	hasWorked  bool         // since this process started, a machine beyond this host's cable has answered, be it the peer
-	router     netip.Addr   // the gateway that the kernel names, whether or not it has answered
+	router     netip.Addr   // the gateway that the kernel names; unlike gateway, it need never have answered
 
 	theirs     []netip.Addr // the peer's references, as last told
 	surveys    int          // how often this host has looked for more references
-	nextSurvey time.Time    // when it looks again
+	nextSurvey time.Time    // when this host looks again
 }
 
 func (s *segment) evidence() evidence {
@@ -70,7 +70,8 @@ func (s *segment) evidence() evidence {
 	return reachable
 }
 
-// check asks one reference.
+// check asks one reference. A silent reference goes to the back, so that the others are asked before the segment counts
+// as lost.
 func (s *segment) check(ctx context.Context, a asker) {
 	if len(s.references) == 0 {
 		return
@@ -101,7 +102,7 @@ func (s *segment) answers(ctx context.Context, a asker, ip netip.Addr) bool {
 }
 
 // isGuest reports whether the machines on a port are on this host's side of the cable, so that their answers say
-// nothing about the network. That is tested at each answer, since a VM can migrate to this host.
+// nothing about the network. The port is tested at each answer, since a VM can migrate to this host.
 func (s *segment) isGuest(a asker, port lan.Port) bool {
 	if !port.Virtual || port.Name == s.uplink {
 		return false
@@ -127,6 +128,7 @@ func (s *segment) try(ctx context.Context, a asker, n lan.Neighbour) {
 	}
 	others := slices.DeleteFunc(s.references, func(ip netip.Addr) bool { return ip == n.Addr })
 	if len(others) >= maxReferences {
+		// The list is not in the order of age. oldest is the reference that would be asked next, except the gateway.
 		oldest := slices.IndexFunc(others, func(ip netip.Addr) bool { return ip != s.gateway })
 		others = slices.Delete(others, oldest, oldest+1)
 	}
@@ -138,7 +140,7 @@ func (s *segment) try(ctx context.Context, a asker, n lan.Neighbour) {
 func (s *segment) expect(ip netip.Addr) {
 	if len(s.references) == 0 && ip.IsValid() {
 		s.references = []netip.Addr{ip}
-		s.misses = 1 // it has not answered yet
+		s.misses = 1 // the machine has not answered yet
 	}
 }
 
@@ -171,6 +173,7 @@ func (s *segment) survey(ctx context.Context, a asker, isOwn func(netip.Addr) bo
 		isNeeded := n.Gateway || len(s.references) < maxReferences || s.misses > 0
 		return isKnown || !isNeeded || isOwn(n.Addr) || a.isPeer(n.MAC)
 	})
+	// The router is noted before any request, because [Host.auditProbe] needs it where no machine has answered.
 	if len(candidates) > 0 && candidates[0].Gateway {
 		s.router = candidates[0].Addr
 	}

@@ -18,7 +18,7 @@ import (
 // service counts a standby's probes in a row on one network, during a search.
 type service struct {
 	unanswered int // the peer has answered ARP, and no ping
-	missed     int // it has not even answered ARP, while another machine has
+	missed     int // the peer has not even answered ARP, while another machine has
 }
 
 // testService follows a probe during a search.
@@ -33,7 +33,7 @@ func (w *watch) testService(p *probe, answered bool, s pair.Status) {
 	}
 }
 
-// ping returns the one for a peer that has just answered the probe.
+// ping returns the ping for a peer that has just answered the probe.
 func (p *probe) ping(s pair.Status) lan.Ping {
 	ping := lan.Ping{Link: p.link, Target: p.vips[p.next%len(p.vips)], To: p.mac}
 	if port, isTold := s.Theirs.ServicePorts[p.vips[0]]; isTold {
@@ -71,7 +71,7 @@ func (g *Group) isService(all []sockets.Listener, at netip.AddrPort) bool {
 	return listensAt(all, at)
 }
 
-// ownSockets caches those on which this host listens.
+// ownSockets caches the sockets on which this host listens.
 type ownSockets struct {
 	all  []sockets.Listener
 	read time.Time

@@ -64,7 +64,8 @@ type Config struct {
 }
 
 // Host watches the peer in one loop. While the two are in contact, it tests what a takeover would need (audit.go). Once
-// the peer is silent, it searches for it (search.go), and acts on what [decide] and [whyRelease] make of the results.
+// the peer is silent, the host searches for the peer (search.go), and acts on what [decide] and [whyRelease] make of
+// the results.
 type Host struct {
 	Config
 
@@ -98,6 +99,7 @@ func (h *Host) Feature() feature.Feature {
 func (h *Host) run(ctx context.Context) error {
 	defer h.listening.Wait()
 	for ctx.Err() == nil {
+		// The channels are taken before the status is read, so that no change in between is missed.
 		proved := h.Fencer.Changed()
 		changed := h.Changed()
 		s := h.Votes.Status()
@@ -112,6 +114,7 @@ func (h *Host) run(ctx context.Context) error {
 		case <-changed:
 		case <-ctx.Done():
 		}
+		// A late wakeup means that this process has stalled, and may have missed the peer's reports.
 		if time.Since(due) > h.Detect()/2 {
 			h.stalled = time.Now()
 		}
@@ -167,6 +170,8 @@ func (h *Host) stepInContact(ctx context.Context, s pair.Status) bool {
 	h.endSearch()
 	h.refresh(s, 2*time.Second)
 	h.release(h.facts(s))
+	// The release has come first, since a test may wait for an answer. The facts are collected again below, so that the
+	// peer and the status get the result of the test.
 	audited := h.audit(ctx, s)
 	for _, w := range h.watches {
 		if w.cutOff != nil && w.cutOff.evidence() != lost {
@@ -193,6 +198,7 @@ func suspectAfter(mode pair.Mode, detect time.Duration) time.Duration {
 func (h *Host) stepApart(ctx context.Context, s pair.Status) time.Duration {
 	detect := h.Detect()
 	pause := min(max(detect/4, lan.Timeout/2), time.Second)
+	// The peer has reported since the last step, so this is a new silence, and the old probes do not count.
 	if s.Contact != h.search.contact && !s.OneWay {
 		h.endSearch()
 		h.search.contact = s.Contact
@@ -202,6 +208,7 @@ func (h *Host) stepApart(ctx context.Context, s pair.Status) time.Duration {
 	for _, w := range h.watches {
 		h.listen(ctx, w, s)
 	}
+	// This host listens before its own probes begin, since the peer's search may be ahead.
 	h.listenForIntents(ctx, s)
 	if early := firstProbeAt(s.Mode, detect) - s.Silent; early > 0 && !s.OneWay {
 		h.release(h.facts(s))
@@ -213,7 +220,7 @@ func (h *Host) stepApart(ctx context.Context, s pair.Status) time.Duration {
 		wait.Sleep(ctx, limit-silent)
 	}
 
-	// The round took time. If the peer has reported meanwhile, its results are void.
+	// The round took time. If the peer has reported meanwhile, the results of the round are void.
 	s = h.Votes.Status()
 	if ctx.Err() != nil || s.Mode == "" || (s.Contact != h.search.contact && !s.OneWay) {
 		return 0
@@ -228,11 +235,13 @@ func (h *Host) stepApart(ctx context.Context, s pair.Status) time.Duration {
 			w.mayHaveRival = w.status.Holds
 		}
 	}
+	// The decision is published before it is carried out, because a fence may take long.
 	d := h.consider(f)
 	if d.asksDevice {
 		h.Fencer.Inquire(dirty.Identity(f.Peer))
 	}
 	switch {
+	// In the mode available, the last round must also have carried the intent: each host sends before it decides.
 	case d.action != stay && h.search.isFresh() && (h.search.intends || f.Mode != pair.Available):
 		return h.act(ctx, f, d)
 	case d.action != stay, h.isInconclusive(s): // the probes are too old or too few to act on
@@ -273,6 +282,7 @@ const retryInterval = 2 * time.Second
 
 // act takes over, once it has the proof that the decision needs.
 func (h *Host) act(ctx context.Context, f facts, d decision) (pause time.Duration) {
+	// The probes justify one attempt. The next attempt needs a new series.
 	h.search.rounds = 0
 	h.search.hurry = false
 	h.search.failure = diag.Diagnostic{}
@@ -296,6 +306,7 @@ func (h *Host) act(ctx context.Context, f facts, d decision) (pause time.Duratio
 }
 
 func (h *Host) takeOver(ctx context.Context, f facts, d decision) error {
+	// The intents go on from before the write, so that a slow disk leaves no gap in which the peer takes over too.
 	withdraw := h.extendIntent(ctx, f, d)
 	err := h.Votes.TakeOver(f.Contact, d.reason, d.except...)
 	if err != nil {
@@ -317,7 +328,7 @@ func (h *Host) fence(ctx context.Context, peer dirty.Identity) (proof string, _ 
 		return "", fmt.Errorf("its fence has failed: %w", err)
 	}
 	proof = h.Fencer.Proof(peer.ID)
-	if proof == "" { // it has answered meanwhile
+	if proof == "" { // the peer has answered meanwhile
 		return "", dirty.ErrNotDue
 	}
 	return proof, nil

@@ -59,6 +59,7 @@ func (p *probe) examine(ctx context.Context, a asker, mac net.HardwareAddr) {
 		isIt := func(from net.HardwareAddr) bool { return slices.Equal(from, mac) }
 		return a.ask(ctx, lan.Question{Link: p.link, Target: ip, To: mac, Counts: isIt}) != nil
 	}
+	// The test for a proxy comes first, because a proxy would answer for the peer's address too.
 	if references := p.segment.references; len(references) > 0 && claims(references[0]) {
 		return
 	}

@@ -32,9 +32,9 @@ type watch struct {
 	network   evidence  // at the end of the last round
 	troubled  time.Time // when the link was last down, or the network lost
 	wasLost   bool      // one of the networks was lost at the last look
-	lostAt    time.Time // when that was last so
+	lostAt    time.Time // when a network was last lost
 	released  time.Time // when this host last left the group to a healthy peer
-	madeWay   time.Time // when it last did so in this silence because it served nobody
+	madeWay   time.Time // when this host last let go in this silence because it served nobody
 	blocked   bool      // the last [forecast] says that this host would not take over
 	blind     bool      // the peer serves, and has never answered a probe, so that probes prove nothing
 	quiet     bool      // this host does not repeat its announcements
@@ -165,8 +165,8 @@ func (w *watch) setQuiet(quiet bool) {
 	}
 }
 
-// announceAfterSplit announces the VIPs once the peer is back, and says that it does not hold them. If it has held too, its
-// last announcement may have come after this host's.
+// announceAfterSplit announces the VIPs once the peer is back, and says that it does not hold them. If the peer has
+// held too, its last announcement may have come after this host's.
 func (w *watch) announceAfterSplit(s pair.Status) {
 	if !w.mayHaveRival || slices.Contains(s.Theirs.Holds, w.status.Name) {
 		return
@@ -248,6 +248,7 @@ func (w *watch) setProbes(vips map[segmentKey][]netip.Addr) {
 			continue
 		}
 		p := &probe{segmentKey: key, segment: segment}
+		// A network that stays keeps its probe, and with that its misses and whether the peer has ever answered.
 		if i := slices.IndexFunc(earlier, func(p *probe) bool { return p.segmentKey == key }); i >= 0 {
 			p = earlier[i]
 		}
