@@ -65,7 +65,7 @@ func (c *campaign) delay() time.Duration {
 // begin records that this member campaigns.
 func (c *campaign) begin() {
 	since, lost := c.lost()
-	c.wasInterrupted(since, lost) // before its evidence is replaced
+	c.wasInterrupted(since, lost) // judges the last campaign, before its start is overwritten
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.began = c.now()
@@ -96,9 +96,9 @@ func (c *campaign) noteRequest() (first Instant) {
 }
 
 // awaitsBetterCandidate reports whether candidate must wait for the better ones. Each gets T/5, which covers the skew
-// in detection between two members, or a round trip. It counts from the first request, because the better one's is
-// as slow as that. The best candidate does not claim that time if it is unlikely to win: it is unhealthy, or
-// candidate has a longer log and so refuses it.
+// in detection between two members, or a round trip. The time counts from the first request, because a better
+// candidate's request is just as slow. The best candidate does not claim that time if it is unlikely to win: it is
+// unhealthy, or candidate has a longer log and so refuses it.
 func (c *campaign) awaitsBetterCandidate(candidate raft.ServerID, longerLog bool, first Instant) bool {
 	order := c.Order()
 	detect := c.detect()
@@ -133,6 +133,7 @@ func (c *campaign) awaitsOldLeader(candidate raft.ServerID, first Instant) bool 
 // immediately. It returns false if this member or a better candidate may be
 // about to request votes.
 func (c *campaign) grant(candidate raft.ServerID, longerLog bool) bool {
+	// The request is noted even if it is refused, since both waits count from the first request of a series.
 	if first := c.noteRequest(); c.awaitsBetterCandidate(candidate, longerLog, first) || c.awaitsOldLeader(candidate, first) {
 		return false
 	}
@@ -245,6 +246,8 @@ func (g *Guard) handlePreVote(call raft.RPC, c *raft.RequestPreVoteRequest) (any
 	if g.protocol.sponsors(candidate) { // Raft would look for it in its configuration
 		return &raft.RequestPreVoteResponse{RPCHeader: g.header(), Term: max(c.Term, refused.Term), Granted: c.Term >= refused.Term}, nil
 	}
+	// Raft is asked before the ranking. [campaign.grant] holds back this member's own campaign, which must not happen
+	// for a candidate that Raft refuses.
 	response, err := g.pass(call, c)
 	if v, is := response.(*raft.RequestPreVoteResponse); err == nil && is && v.Granted {
 		// With a slow disk, this member's own vote requests may not have left yet.
@@ -276,6 +279,7 @@ func (g *Guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args
 		if err := sleep(wait, g.ending); err != nil {
 			return err
 		}
+		// The state is checked after each wait, in which a leader may have appeared.
 		if !g.raft.Campaigning(args.Term) || p.now().Sub(start) > max(3*p.RaftDetect(), 2*electionTimeout(p.RaftDetect(), p.raft.Configuration())) {
 			return cmp.Or(failure, errors.New("no longer a candidate"))
 		}
@@ -296,6 +300,7 @@ func (g *Guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args
 		case resp.Granted && g.campaign.takeFrom(id, preferredIn(resp)):
 			g.stages.preVoted(p.now())
 			g.campaign.voting.update(func(s *votingState) { s.supporter = id })
+			// This precedes the return, since Raft may start its timer and its writes as soon as it has the pre-vote.
 			g.suspendForOwnWrites()
 			return nil
 		case !resp.Granted && resp.Term > args.Term:
@@ -324,11 +329,13 @@ func (g *Guard) preVote(id raft.ServerID, target raft.ServerAddress, args *raft.
 // is busy, whose disk may hang. An object-store witness has its own retries.
 func (g *Guard) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) (err error) {
 	p := g.protocol
+	// This suspension begins before awaitOwnVote ends the one for the own writes, so that no gap lies between them.
 	if g.expectsVoteOf(id, args.LeadershipTransfer) {
 		defer g.SuspendElectionTimeout()()
 	}
 	g.awaitOwnVote(args.Term)
 	start := p.now()
+	// Raft shares args between the requests to all voters, so a copy is changed.
 	if p.isRaised(args.Term) {
 		ordinary := *args
 		ordinary.LeadershipTransfer = false

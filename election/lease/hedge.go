@@ -53,6 +53,7 @@ func hedgedAfter[R any](h *hedge, delay time.Duration, call func() (R, error)) (
 	timer := time.NewTimer(delay)
 	defer timer.Stop()
 	select {
+	// A quick error is returned too. The second attempt is meant for a lost segment, and is no retry.
 	case only := <-ended:
 		return only.response, only.err
 	case <-timer.C:
@@ -62,6 +63,7 @@ func hedgedAfter[R any](h *hedge, delay time.Duration, call func() (R, error)) (
 	if first.err == nil {
 		return first.response, nil
 	}
+	// One attempt has failed, but the other has a connection of its own, and may still succeed.
 	if second := <-ended; second.err == nil {
 		return second.response, nil
 	}

@@ -85,7 +85,7 @@ func (g *Guard) takeRequests() {
 	}
 }
 
-// awaitTurn passes an RPC to [Guard.serve] when that is free, unless it can be answered sooner.
+// awaitTurn passes an RPC to [Guard.serve] when serve is free, unless the RPC can be answered sooner.
 func (g *Guard) awaitTurn(call raft.RPC) {
 	if c, ok := call.Command.(*raft.AppendEntriesRequest); ok && isHeartbeat(c) && g.HearNow(c) {
 		call.Respond(&raft.AppendEntriesResponse{RPCHeader: g.header(), Term: c.Term, Success: true}, nil)

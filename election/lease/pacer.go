@@ -8,11 +8,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// pacer saves CPU time on an idle leader. It holds back Raft's empty
-// AppendEntries requests and answers them from the batched heartbeats, see
-// [Beat]. It has no access to the [Protocol], so its synthetic responses cannot
-// extend a lease: only [Guard.recordResponse] counts a response, and only a real one
-// from the peer.
+// pacer saves CPU time on an idle leader. It holds back Raft's empty AppendEntries requests and answers them from the
+// batched heartbeats, see [Beat]. The pacer has no access to the [Protocol], so its synthetic responses cannot extend a
+// lease: only [Guard.recordResponse] counts a response, and only a real one from the peer.
 type pacer struct {
 	detect  func() time.Duration
 	now     func() Instant
@@ -55,9 +53,9 @@ type outcome struct {
 	sendRPC  bool
 }
 
-// ackReportInterval is the minimum time between acknowledgements passed to Raft. Raft steps down 0.95 T
-// after the last one that it saw, which must not be before the lease from a later one expires.
-// Heartbeats leave every 0.15 T, so Raft sees every second.
+// ackReportInterval is the minimum time between acknowledgements passed to Raft. Raft steps down 0.95 T after the last
+// one that it saw, which must not be before the lease from a later one expires. Heartbeats leave every 0.15 T, so Raft
+// sees every second acknowledgement.
 func (pc *pacer) ackReportInterval() time.Duration {
 	return promiseFor(pc.detect()) - leaseFor(pc.detect())
 }
@@ -70,6 +68,7 @@ func (pc *pacer) awaitBatchedAck(id raft.ServerID, target raft.ServerAddress, ar
 	kept, _ := pc.heartbeats.LoadOrStore(id, new(peerHeartbeat))
 	p := kept.(*peerHeartbeat) //nolint:forcetypeassert // nothing else is stored
 	p.mu.Lock()
+	// A call of an earlier term must not replace the request of the present one.
 	if p.request.Term > args.Term {
 		p.mu.Unlock()
 		return outcome{sendRPC: true}
@@ -80,6 +79,7 @@ func (pc *pacer) awaitBatchedAck(id raft.ServerID, target raft.ServerAddress, ar
 	p.began = now
 	p.outcome = done
 	p.mu.Unlock()
+	// The call is registered by now, so that lost can complete it.
 	if pc.beat.Line(id, target) == 0 {
 		pc.lost(id)
 	} else {
@@ -223,7 +223,8 @@ func (pc *pacer) late(member raft.ServerID, call appendCall) {
 	})
 }
 
-// lost makes Raft contact member directly, see [Guard.Lost].
+// lost makes Raft contact member directly, see [Guard.Lost]. The last acknowledgement is reported first, since
+// invalidate would complete the pending call without it.
 func (pc *pacer) lost(member raft.ServerID) {
 	p := pc.heartbeatOf(member)
 	now := pc.now()

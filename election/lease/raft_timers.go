@@ -112,6 +112,7 @@ func (p *Protocol) addSuspension(n int) {
 	}
 	c := r.ReloadableConfig()
 	c.ElectionTimeout = p.electionTimeout(c.HeartbeatTimeout)
+	// The timeout is stored before the signal is sent, since Raft reads it when the signal arrives.
 	_ = r.ReloadConfig(c) // it refuses only an election timeout below the heartbeat timeout
 	select {
 	case told <- struct{}{}:

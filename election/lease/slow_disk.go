@@ -31,10 +31,10 @@ type votingState struct {
 	supporter raft.ServerID // the member whose pre-vote this one has last counted
 	termTook  time.Duration // how long the last write of the term has taken
 	votedIn   uint64        // the term of the last vote that has reached the disk, for this member or another
-	votedAt   Instant       // when it did
+	votedAt   Instant       // when that vote reached the disk
 	busy      int           // the vote requests that are being repeated for a busy voter
 	askedIn   uint64        // the last term in which a voter has answered this member's request
-	responses int           // how many have, with or without their vote
+	responses int           // how many voters have answered in askedIn, with or without their vote
 }
 
 func (v *voting) state() votingState {
@@ -104,8 +104,9 @@ func (g *Guard) suspendForOwnWrites() {
 	time.AfterFunc(g.protocol.Detect()/5, resume)
 }
 
-// expectsVoteOf reports whether a host has just asked for this member's candidacy: with its pre-vote, or as the leader that
-// hands over. It is up, so the election lasts as long as the request to it. A witness in a store has a timeout of its own.
+// expectsVoteOf reports whether a host has just asked for this member's candidacy: with its pre-vote, or as the leader
+// that hands over. Such a host is up, so the election lasts as long as the request to that host. A witness in a store
+// has a timeout of its own.
 func (g *Guard) expectsVoteOf(id raft.ServerID, transfer bool) bool {
 	expected := g.campaign.voting.state().supporter
 	if transfer {
@@ -115,8 +116,8 @@ func (g *Guard) expectsVoteOf(id raft.ServerID, transfer bool) bool {
 }
 
 // awaitOwnVote precedes a vote request in term, and ends the suspension for this candidate's own writes. Raft may ask
-// while it still writes its own vote, which saves time on fast disks. On a slow one, the request waits for that write: voters
-// with faster disks would otherwise miss a leader for too long after their votes, and depose the winner.
+// while it still writes its own vote, which saves time on fast disks. On a slow disk, the request waits for that write:
+// voters with faster disks would otherwise miss a leader for too long after their votes, and depose the winner.
 func (g *Guard) awaitOwnVote(term uint64) {
 	v := &g.campaign.voting
 	v.setResume(nil)
@@ -131,6 +132,7 @@ func (g *Guard) awaitOwnVote(term uint64) {
 // awaitVote sends a vote request, and repeats it while the voter is busy. Another attempt of the same hedged request is
 // usually what keeps the voter busy, and the repetition gets the vote as soon as that is written.
 func (g *Guard) awaitVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest) (raft.RequestVoteResponse, error) {
+	// The timeout is suspended only after the first answer, since only a busy voter has shown that it is up.
 	began := g.protocol.now()
 	resp, err := g.vote(id, target, args)
 	if !g.isWorthWaiting(args.Term, err) {
@@ -145,8 +147,8 @@ func (g *Guard) awaitVote(id raft.ServerID, target raft.ServerAddress, args *raf
 	return resp, err
 }
 
-// isWorthWaiting reports whether this candidate of term should wait for a voter that has answered with err. One whose disk
-// hangs is waited for only if the members that have answered are too few for another election.
+// isWorthWaiting reports whether this candidate of term should wait for a voter that has answered with err. A voter
+// whose disk hangs is waited for only if the members that have answered are too few for another election.
 func (g *Guard) isWorthWaiting(term uint64, err error) bool {
 	if !isBusy(err) || !g.isCandidateIn(term) {
 		return false
@@ -181,7 +183,9 @@ func (g *Guard) awaitStored(id raft.ServerID, term uint64, call func() (raft.App
 	p := g.protocol
 	began := p.now()
 	took := g.lastWrite(id).took
+	// The start is stored before the call, so that [Guard.WriteTime] grows while the follower writes.
 	g.writes.Store(id, peerWrite{took: took, began: began})
+	// A timeout alone may mean a dead follower. It counts as slowness only while heartbeats are acknowledged.
 	isSlow := func(err error) bool {
 		return isBusy(err) || (isTimeout(err) && p.now().Sub(p.LastAcked(id)) < p.Length())
 	}
@@ -202,8 +206,8 @@ func (g *Guard) lastWrite(id raft.ServerID) peerWrite {
 	return w
 }
 
-// WriteTime returns how long a peer has taken to store this leader's last entries, or has been taking for the present ones
-// if that is longer. It is 0 if this member has sent none.
+// WriteTime returns how long a peer has taken to store this leader's last entries, or has been taking for the present
+// ones if that is longer. The result is 0 if this member has sent no entries.
 func (g *Guard) WriteTime(id raft.ServerID) time.Duration {
 	w := g.lastWrite(id)
 	if w.began == 0 {
