@@ -27,8 +27,10 @@ import (
 func (c *Checker) CatchUp(ctx context.Context) {
 	var plan catchUpElection
 	for was := false; ; {
+		// The channel is taken before the state is read, so that no change in between is missed.
 		changed := c.marks.restoreChanged.Next()
 		state := c.marks.RestoreState()
+		// Another restore makes the sponsor and the skipped terms void.
 		if state.Count != plan.count {
 			plan = catchUpElection{count: state.Count}
 		}
@@ -128,13 +130,14 @@ func (c *Checker) chooseSponsor(ctx context.Context, plan *catchUpElection) {
 		}
 		plan.term = term
 	}
+	// The sponsor is named only after the terms are skipped, or this member could vote twice in one term.
 	plan.sponsor = sponsor
 	c.group.Protocol.SetRestored(true, sponsor)
 }
 
-// witnessTimeout returns how long a witness in a store counts as an intact voter. It may have entries that this member
-// has lost, so it comes first; but it may be gone, and only a leader can replace it. One that the intact hosts can read
-// gets the time for its promise to expire and for several elections.
+// witnessTimeout returns how long a witness in a store counts as an intact voter. The witness may have entries that
+// this member has lost, so it comes first; but it may be gone, and only a leader can replace it. A witness that the
+// intact hosts can read gets the time for its promise to expire and for several elections.
 func (c *Checker) witnessTimeout(logs map[raft.ServerID]logSummary) time.Duration {
 	timeout := lease.StoredDetect(c.group.Protocol.Bound())
 	for _, log := range logs {

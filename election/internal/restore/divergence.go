@@ -67,7 +67,8 @@ func (c *Checker) CompareLogs(ctx context.Context) {
 // hasDiverged compares this member's log with the leader's. It returns false if it cannot tell yet.
 func (c *Checker) hasDiverged(ctx context.Context) bool {
 	defer c.group.AwaitTurn(ctx)()
-	// The own log is read first. The leader's only grows, so it then has all that this member can have got from it.
+	// The own log is read first. The leader's log only grows, so it then has all that this member can have got from the
+	// leader.
 	own, snapshot := c.describeLog()
 	if !c.group.Leading() {
 		leader, err := apiLog.CallLeader(ctx, c.peers, rpc.None{})

@@ -27,9 +27,10 @@ import (
 // This file lets a host find out that its data directory was restored from a backup (Rule "restore",
 // model/restore.pml). The host cannot tell from its own disk, so its peers remember for it.
 //
-// A mark names a state of the disk. A host makes a new one about a second after any of its logs has advanced, stores
-// it, and then sends it to its peers, which store it too. Its lineage is the list of the marks that its disk has had.
-// If a peer shows it a mark that is not in its lineage, the disk has gone back in time.
+// A mark names a state of the disk. A host makes a new mark about a second after any of its logs has advanced, or later
+// on a slow disk. The host stores the mark, and then sends it to its peers, which store it too. A host's lineage is the
+// list of the marks that its disk has had. If a peer shows the host a mark that is not in the lineage, the disk has
+// gone back in time.
 //
 // The marks are also in the greeting, the first message of each connection. A connection carries no Raft request while
 // either host lacks the mark that the other has for it.
@@ -187,6 +188,7 @@ func (m *Marks) Keep(ctx context.Context) {
 			return
 		}
 		m.yieldToLogs(ctx, restUntil)
+		// The progress is read before the write, so that an entry that arrives during the write causes another mark.
 		progress := m.progress()
 		now := m.host.Cluster.Now()
 		renew := progress != marked && now >= next && m.host.Cluster.IsMember()
@@ -198,6 +200,7 @@ func (m *Marks) Keep(ctx context.Context) {
 			marked = progress
 			next = now.Add(markInterval / 2)
 		}
+		// The peers are called after the write, since only a stored mark becomes this host's own.
 		for _, peer := range m.duePeers(now) {
 			calls.Go(func() { m.sendMark(ctx, peer) })
 		}
@@ -243,6 +246,7 @@ func (m *Marks) save(renew bool) error {
 	next := StoredMarks{m.own, maps.Clone(m.peers), m.restore}
 	lost := m.lost
 	unsaved := m.unsaved
+	// The flag is cleared before the write, so that a change during the write sets it again.
 	m.unsaved = false
 	m.mu.Unlock()
 	switch {
@@ -305,6 +309,7 @@ func (m *Marks) resendToAll() {
 
 // sendMark sends this host's mark to a peer.
 func (m *Marks) sendMark(ctx context.Context, peer raft.Server) {
+	// The mark is read before the call. A newer one that is stored meanwhile must not count as sent.
 	mark := m.report(peer.ID).Own.Last()
 	_, err := m.Exchange(ctx, peer)
 	m.mu.Lock()
@@ -338,6 +343,7 @@ func (m *Marks) answer(ctx context.Context, call markCall) (MarkReport, error) {
 	case from.Joins && !n.InConfiguration(id):
 		return MarkReport{}, rpc.ErrNoMember
 	}
+	// The report is checked first, so that the answer already shows a restore that the caller has revealed.
 	m.Learn(id, call.Report)
 	return m.FullReport(id), nil
 }

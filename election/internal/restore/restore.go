@@ -19,9 +19,9 @@ import (
 // This file applies and lifts the restrictions of a host whose data directory was restored from a backup
 // (Rule "restore", model/restore.pml).
 //
-// The host learns of the restore from a peer that has a later mark, which names a state of its disk. It has then
-// forgotten votes and entries on which others rely. So it stops leading, and neither votes nor holds in a group until
-// its log there has caught up with a leader's.
+// The host learns of the restore from a peer that has a later mark, which names a state of its disk. The host has then
+// forgotten votes and entries on which others rely. So the host stops leading, and neither votes nor holds in a group
+// until its log there has caught up with a leader's.
 //
 // A log has diverged if it may have entries that the cluster never had. Raft cannot repair that, so the node ends with
 // [ErrDiverged], and its next start discards the log and gets the leader's.
@@ -105,13 +105,15 @@ func (m *Marks) noteRestored(theirs MarkReport) {
 		All: true, Shared: shared, Diverged: m.restore.Diverged || diverged, Discard: m.restore.Discard, Voters: theirs.Logs[""].Expected, Count: m.restore.Count + 1,
 	}
 	m.mu.Unlock()
+	// The state is set first, since withdraw wakes the goroutines that read and store it.
 	m.withdraw(m.host.Logs(), isNew)
 }
 
-// withdraw takes this host out of the elections of some groups. It closes their gates at once, and leaves the write to
+// withdraw takes this host out of the elections of some groups. Their gates close at once. The write is left to
 // [Marks.Keep], since the disk may hang. isNew says whether to log a warning.
 func (m *Marks) withdraw(groups []*group.Group, isNew bool) {
 	for _, g := range groups {
+		// The gate closes before the leader steps down, so that no successor finds it open.
 		g.Protocol.SetRestored(true, "")
 		if g.Raft.State() == raft.Leader && len(g.View.Voters()) > 1 { // nobody could replace the only voter
 			g.StepDown(g.Raft.CurrentTerm(), "the log of this host cannot be trusted")
