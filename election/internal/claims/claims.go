@@ -210,9 +210,8 @@ func containsSorted(sorted []string, address string) bool {
 	return found
 }
 
-// SyncLoop sends this host's claim to the cluster whenever it changes, until
-// ctx is done. It first waits T, because addresses from before the restart may
-// still be behind an open gate. It may block on a hung disk.
+// SyncLoop sends this host's claim to the cluster whenever it changes, until ctx is done. The loop first waits T,
+// because addresses from before the restart may still be behind an open gate. It may block on a hung disk.
 func (c *Claims) SyncLoop(ctx context.Context) {
 	if !wait.Sleep(ctx, c.group.Protocol.Bound()) {
 		return
@@ -232,9 +231,8 @@ func (c *Claims) SyncLoop(ctx context.Context) {
 	}
 }
 
-// submit drops the grants that are no longer claimed, and then submits the
-// claim to the leader. That costs a log entry, so it is skipped if the cluster
-// already has the claim and nothing more can be granted.
+// submit drops the grants that are no longer claimed, and then submits the claim to the leader. A submission costs a
+// log entry, so it is skipped if the cluster already has the claim and nothing more can be granted.
 func (c *Claims) submit(ctx context.Context, own cluster.Claim) error {
 	last, before, _ := c.loadStored()
 	known, _ := c.group.Machine.State().ClaimOf(own.ID)
@@ -264,6 +262,7 @@ func (c *Claims) submit(ctx context.Context, own cluster.Claim) error {
 			disputes = append(disputes, cluster.Dispute{Addresses: found[places], Places: places})
 		}
 	}
+	// The second write adds the new grants, which are known only now.
 	defer c.setDisputes(own, disputes)
 	return c.persist(own, granted(disputes))
 }
@@ -334,6 +333,7 @@ func (c *Claims) record(ctx context.Context, claim cluster.Claim) (map[string][]
 	if err != nil {
 		return nil, err
 	}
+	// The state is read after the commit or the barrier, so it has every claim that came before this one.
 	st := c.group.Machine.State()
 	// The log ignores a claim without a higher number, and then nothing may be granted for it.
 	if known, _ := st.ClaimOf(claim.ID); !known.Equal(claim) {
