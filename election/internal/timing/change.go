@@ -157,6 +157,8 @@ func (c *Changer) CompleteDetectChanges(ctx context.Context) {
 // completeDetectChange commits the second step of the change that step has begun. It does nothing if the change was
 // cancelled meanwhile.
 func (c *Changer) completeDetectChange(ctx context.Context, step cluster.Timing) error {
+	// The wait below may begin only when all hosts have the first step. Until then, a host can still begin a lease of
+	// the old length.
 	if err := c.appliedEverywhere(ctx, step); err != nil {
 		return err
 	}
@@ -169,11 +171,12 @@ func (c *Changer) completeDetectChange(ctx context.Context, step cluster.Timing)
 		return context.Cause(ctx)
 	}
 	return c.roster.Change(ctx, func() error {
+		// The wait held no lock, so an operator may have cancelled the change meanwhile.
 		if now, err := c.settledTiming(ctx); err != nil || now != step {
 			return err
 		}
 		// The network is checked again, since it may have slowed down. Too short a value would leave no leader to undo
-		// it.
+		// the change.
 		detect := step.Next
 		err := c.checkLowering(ctx, step.Detect, detect)
 		if d, slow := diag.Of(err); slow {

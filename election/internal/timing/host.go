@@ -93,6 +93,8 @@ func (t *Host) Follow(ctx context.Context) {
 			}
 			continue
 		}
+		// The disk comes first. approach reads the step from there, so this host never uses a value that a restart
+		// would forget.
 		if err := t.store(ctx); err != nil {
 			n.Log.Debug("the change of detect is not stored yet", zap.Error(err))
 		}
@@ -146,6 +148,7 @@ func (t *Host) approach() {
 		g.Data.SetDetect(t.bound)
 		g.ApplyTimeouts()
 	}
+	// The step counts as applied only after every group uses it, since the leader may then take the next step.
 	if t.detect == target && *t.applied.Swap(&step) != step && step.Next == 0 {
 		h.Cluster.Log.Info("detect has changed", zap.Duration("detect", target))
 	}

@@ -39,8 +39,8 @@ type hostTiming struct {
 	fixed bool   // its release cannot change detect
 }
 
-// survey asks all hosts for their steps. That includes the non-voters, which may get a vote at any time. own is this
-// host's step.
+// survey asks all hosts for their steps. The survey includes the non-voters, which may get a vote at any time. own is
+// this host's step.
 func (c *Changer) survey(ctx context.Context, own cluster.Timing) []hostTiming {
 	servers := slices.DeleteFunc(slices.Clone(c.group.View.Configuration().Servers), group.IsStored)
 	hosts := make([]hostTiming, len(servers))
@@ -151,8 +151,8 @@ func (c *Changer) agreedTiming(ctx context.Context) (cluster.Timing, error) {
 	return c.commitStep(ctx, highest, step.Detect, step.Next)
 }
 
-// commitStep commits a step whose number exceeds after. It also exceeds the last index of the log, which survives a
-// downgrade, and which the earlier steps' numbers have not passed.
+// commitStep commits a step whose number exceeds after. The number also exceeds the last index of the log, which
+// survives a downgrade, and which the earlier steps' numbers have not passed.
 func (c *Changer) commitStep(ctx context.Context, after uint64, detect, next time.Duration) (cluster.Timing, error) {
 	step := cluster.Timing{Number: max(after, c.group.Raft.LastIndex()) + 1, Detect: detect, Next: next}
 	return step, c.replicator.Commit(ctx, cluster.Command{Timing: &step})
