@@ -58,12 +58,15 @@ func (b *fenceBoard) Post(ctx context.Context, by string, requests []fence.Reque
 }
 
 func (b *fenceBoard) Keep(requests []fence.Request) <-chan struct{} {
+	// The requests are in memory first, so that peers can ask for them while the disk hangs.
 	b.kept.Store(&keptFences{time.Now(), requests})
 	onDisk := make(chan struct{})
 	b.background.Go(func() { // the disk may hang
 		defer close(onDisk)
 		b.saving.Lock()
 		defer b.saving.Unlock()
+		// The requests are loaded under the lock, so the last write has the newest ones in whatever order the
+		// goroutines run.
 		text, _ := json.Marshal(b.kept.Load()) // it has nothing that could fail
 		if err := b.cluster.Data.Set([]byte(keyFences), text); err != nil {
 			b.cluster.Log.Debug("cannot note the requested fences", zap.Error(err))
@@ -102,6 +105,7 @@ func (b *fenceBoard) commit(ctx context.Context, p postedFences) (fence.Requests
 	if b.cluster.HasLostQuorum() {
 		return nil, cluster.ErrNoLeader
 	}
+	// The command is built from the state, so a new leader must first have applied the earlier entries.
 	if err := b.replicator.AwaitState(ctx); err != nil {
 		return nil, err
 	}

@@ -42,8 +42,8 @@ var (
 	apiAskDirty = rpc.Endpoint[dirty.Question, dirty.Answer]{Path: "/dirty/ask", SurvivesElection: true}
 )
 
-// Reservation announces a fence to the cluster's leader. That counts the host as gone meanwhile, or two groups could
-// each switch off a host that the other's quorum needs.
+// Reservation announces a fence to the cluster's leader. The leader counts the host as gone meanwhile, or two groups
+// could each switch off a host that the other's quorum needs.
 type Reservation struct {
 	Host   string        `json:"host"`   // the ID of the member to be fenced
 	Group  string        `json:"group"`  // the name of the group that fences it
@@ -130,8 +130,8 @@ func (l *Log) Records() []dirty.Record {
 	return dirty.Newest(logged, l.pair.CarriedBeyond(logged)...)
 }
 
-// Write has the leader commit r, or nothing if r is nil, and returns the records as of that moment or later. It first
-// commits the records that the hosts of a pair carry, since a host that the log has lost would look clean.
+// Write has the leader commit r, or nothing if r is nil, and returns the records as of that moment or later. Write
+// first commits the records that the hosts of a pair carry, since a host that the log has lost would look clean.
 func (l *Log) Write(ctx context.Context, r *dirty.Record) ([]dirty.Record, error) {
 	if err := l.pair.AwaitCarried(ctx); err != nil {
 		return nil, err
@@ -207,6 +207,7 @@ func (l *Log) commit(ctx context.Context, r *dirty.Record) ([]dirty.Record, erro
 	if err != nil {
 		return nil, err
 	}
+	// The records are read only after the commit: mark, then read.
 	return slices.DeleteFunc(l.Records(), func(o dirty.Record) bool {
 		return len(o.Runs) == 0 && !l.group.InConfiguration(raft.ServerID(o.ID)) && (r == nil || o.Key != r.Key)
 	}), nil
