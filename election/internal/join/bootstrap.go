@@ -135,6 +135,7 @@ func (b *Bootstrap) attempt(ctx context.Context) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, bootstrapTimeout)
 	defer cancel()
+	// The secret is read before the test for membership, since a member needs it to answer the other hosts.
 	unread := b.readSecret(forms)
 	b.joiner.joinMu.Lock()
 	defer b.joiner.joinMu.Unlock()
@@ -151,6 +152,8 @@ func (b *Bootstrap) attempt(ctx context.Context) string {
 			return fmt.Sprintf("%s is in cluster %s, and %s in cluster %s: one of them has to leave", first.address, first.Cluster, o.address, o.Cluster)
 		}
 	}
+	// One member is enough to join. Creating a cluster needs an answer from every host, since a silent one may already
+	// be in a cluster.
 	if len(members) > 0 {
 		return b.join(ctx, members[0])
 	}

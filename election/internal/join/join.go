@@ -100,6 +100,8 @@ func (j *Joiner) createCluster(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// The identity is stored before the log begins. If a crash interrupts the steps below, [Joiner.ResumeBootstrap]
+	// takes the cluster's ID from the identity.
 	if err := j.SaveMembership(id, credentials, cluster.Claim{ID: string(j.group.Self), Number: 1, Addresses: j.claims.Addresses()}); err != nil {
 		return err
 	}
@@ -193,6 +195,7 @@ func (j *Joiner) Join(ctx context.Context, peer, token string) (already bool, er
 	if j.identity.Get().Credentials == nil {
 		return false, pki.ErrNoToken
 	}
+	// Only a resumed join needs this check. With a token, Enrol has just compared detect.
 	if token == "" {
 		if err := j.checkDetectUnchanged(ctx, peer); err != nil {
 			return false, err
@@ -229,6 +232,7 @@ func (j *Joiner) Enrol(ctx context.Context, as rpc.Client, peer string, a pki.En
 	if info.Cluster == "" {
 		return hint.New(peer+" belongs to no cluster itself", "name a host that is a member")
 	}
+	// This is checked before the enrolment, so that a host with the wrong detect gets no certificate.
 	if info.Detect != j.group.Detect() {
 		return timing.DetectDiffers(j.group.Detect(), info.Detect)
 	}
@@ -309,10 +313,9 @@ func (j *Joiner) Removable(ctx context.Context, name string) error {
 	return member.RemovableCall.CallLeader(ctx, j.peers, name)
 }
 
-// Leave removes this host from its cluster; [election.Node.Run] then returns [election.ErrLeft].
-// It first calls handOverAll, which must hand over every group that this host
-// leads. Until Leave returns, this host does not preempt, or it would take back
-// what it just handed over.
+// Leave removes this host from its cluster; [election.Node.Run] then returns [election.ErrLeft]. Leave first calls
+// handOverAll, which must hand over every group that this host leads. Until Leave returns, this host does not preempt,
+// or it would take back what it just handed over.
 func (j *Joiner) Leave(ctx context.Context, handOverAll func(context.Context) error) error {
 	if !j.group.IsMember() && j.identity.Get().Cluster == "" {
 		return cluster.ErrNotMember
@@ -322,13 +325,14 @@ func (j *Joiner) Leave(ctx context.Context, handOverAll func(context.Context) er
 	if err := handOverAll(ctx); err != nil {
 		return err
 	}
-	// Ask even if this host is no longer in the configuration, since that may not
-	// be committed.
+	// Ask even if this host is no longer in the configuration, since the removal may not be committed.
 	if len(j.group.View.Configuration().Servers) > 0 {
 		if err := j.askToLeave(ctx); err != nil {
 			return err
 		}
 	}
+	// The data goes last. After any failure above, this host may still be a member, and needs its log and its
+	// credentials.
 	j.forget()
 	return nil
 }
