@@ -16,8 +16,8 @@ import (
 )
 
 // This file decides when a member with a stalled disk makes way. A stall is a time in which writes are pending and none
-// completes, and after H it counts as a hang. A follower then refuses to take over, which costs nobody anything. A leader
-// would give up the VIPs, so it needs more:
+// completes, and after H it counts as a hang. A follower then refuses to take over, which costs nobody anything. A
+// leader would give up the VIPs, so a leader needs more evidence:
 //
 //  1. At H/2, or later if its writes usually take that long, it asks the other voters for a test write.
 //  2. If a quorum of them completes one, it waits for another H/2, and for as long as the test has taken. Disks that share
@@ -79,6 +79,7 @@ func (m *Monitor) watch(ctx context.Context) {
 	if speed.Stalled.IsZero() || time.Since(speed.Stalled) < speed.Limit/2 { // the signal was for an earlier stall
 		return
 	}
+	// A stall is identified by its start, so that the proof for one stall never counts for the next.
 	lasts := func() bool { return m.group.Data.Speed().Stalled.Equal(speed.Stalled) }
 	stall, end := context.WithCancel(ctx)
 	var proving sync.WaitGroup

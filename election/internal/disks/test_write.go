@@ -73,6 +73,7 @@ func (m *Monitor) othersCanWrite(ctx context.Context) bool {
 	if len(hosts) < missing {
 		return false
 	}
+	// The channel has room for all answers, since this function returns at the first quorum.
 	answers := make(chan error, len(hosts))
 	for _, id := range hosts {
 		server, _, _ := m.group.Find(string(id))

@@ -32,6 +32,7 @@ func (q queue) await(ctx context.Context, prepare func()) (end func()) {
 		return func() {}
 	}
 	prepare()
+	// The turn's time starts after prepare, so that the wait for other groups' elections does not use it up.
 	began := time.Now()
 	next := time.AfterFunc(turnTime, func() { <-q })
 	return func() {
@@ -56,8 +57,8 @@ func (g *Group) AwaitTurn(ctx context.Context) (end func()) {
 	})
 }
 
-// AwaitReportTurn is [Group.AwaitTurn] for the report of this host's health. The choice of a successor depends on that, so
-// it waits only for the reports of other groups.
+// AwaitReportTurn is [Group.AwaitTurn] for the report of this host's health. The choice of a successor depends on the
+// report, so the report waits only for the reports of other groups.
 func (g *Group) AwaitReportTurn(ctx context.Context) (end func()) {
 	if !g.Host.Crowd.IsLarge() {
 		return func() {}
