@@ -11,8 +11,8 @@ import (
 
 // This file generates the gate: one program for the incoming packets of an interface, and one for the outgoing ones.
 // Each first finds out whether a packet involves a VIP, and passes it if not. Otherwise it compares the clock with the
-// deadline. Before the deadline the gate is open. After it, the gate drops all that would let this host act as the VIP,
-// but still passes what the host only forwards for others.
+// deadline. Before the deadline the gate is open. After the deadline, the gate drops all that would let this host act
+// as the VIP, but still passes what the host only forwards for others.
 //
 // A packet whose IP header cannot be read counts as one that involves a VIP.
 
@@ -63,11 +63,14 @@ func Gate(d Direction, cfg Config, page int) asm.Instructions {
 			asm.JEq.Imm(asm.R0, ethertype(unix.ETH_P_8021AD), "tagged"),
 			asm.JNE.Imm(asm.R0, ethertype(unix.ETH_P_ARP), "pass"),
 		},
+		// ARP has no label, so its code must follow the jumps above.
 		assembleARP(addrs, fromVIP),
 		section("tagged", assembleTagged(d)),
 		section("ipv4", assembleIPv4(d, addrs, fromVIP)),
 		section("ipv6", assembleIPv6(d, addrs, fromVIP, page)),
 		assembleMark(d),
+		// The next three parts must stay in this order. An expired deadline falls through into the code of the closed
+		// gate, and a packet that this code does not pass falls through into "drop".
 		section("gated", assembleDeadline(page)),
 		assembleClosed(d, cfg.NoForward),
 		section("drop", assembleRelay(d, cfg.Relay, page)),
@@ -164,6 +167,7 @@ func assembleIPv4(d Direction, addrs []netip.Addr, fromVIP string) asm.Instructi
 	if !slices.ContainsFunc(addrs, netip.Addr.Is4) {
 		return otherwise()
 	}
+	// The destination is tested first. A packet from one VIP to another must be gated, and "known" would pass it.
 	code := loadHeader("ipv4_addresses", ipv4Src, 8, "gated")
 	if d == Ingress {
 		code = slices.Concat(code, asm.Instructions{asm.LoadMem(regIPv4, asm.RFP, buffer+4, asm.Word)}, match4(addrs, "gated"))
@@ -178,6 +182,8 @@ func assembleIPv6(d Direction, addrs []netip.Addr, fromVIP string, page int) asm
 	if !slices.ContainsFunc(addrs, netip.Addr.Is6) {
 		return otherwise()
 	}
+	// The destination is tested first, as for IPv4. The target comes last, since loading it overwrites the header in
+	// the buffer.
 	code := loadHeader("ipv6_header", 0, IPv6Size, "gated")
 	if d == Ingress {
 		code = slices.Concat(code, matchZoned("dst_zone", ipv6Dst, addrs, "gated", page))
@@ -197,11 +203,10 @@ func assembleIPv6(d Direction, addrs []netip.Addr, fromVIP string, page int) asm
 	)
 }
 
-// assembleDeadline handles every packet that involves a VIP, in both programs.
-// It continues with the code of assembleOpen if now < deadline, and with that
-// of assembleClosed otherwise (Rule "gate"). It reads the deadline before the
-// clock, so a stall between the two reads can only close the gate. The
-// comparison is signed, so a negative deadline is in the past.
+// assembleDeadline handles every packet that involves a VIP, in both programs. It continues with the code of
+// assembleOpen if now < deadline, and with that of assembleClosed otherwise (Rule "gate"). The program reads the
+// deadline before the clock, so a stall between the two reads can only close the gate. The comparison is signed, so a
+// negative deadline is in the past.
 func assembleDeadline(page int) asm.Instructions {
 	return asm.Instructions{
 		asm.LoadMapValue(asm.R1, page, uint32(pageDeadline)),
@@ -278,6 +283,7 @@ func assembleRoute() asm.Instructions {
 			asm.JEq.Imm(asm.R0, routeFound, "forwarded"),
 			asm.JEq.Imm(asm.R0, routeNoNeighbor, "forwarded"),
 			asm.JNE.Imm(asm.R0, routeFragment, "drop"),
+			// The lookup has replaced the incoming interface in this field with the outgoing one.
 			asm.LoadMem(asm.R1, asm.RFP, route+routeLink, asm.Word).WithSymbol("forwarded"),
 			asm.LoadMem(asm.R2, skb, offsetLink, asm.Word),
 			asm.JNE.Reg(asm.R1, asm.R2, "pass"),
