@@ -22,7 +22,8 @@ type Addresses struct {
 	Obstacle  string    // why Bind would fail, such as a missing interface; empty if no cause is known
 	// OfRoutes says that Obstacle concerns only a route or a rule. Clients may then reach the VIPs nonetheless.
 	OfRoutes bool
-	// IsWait says that Obstacle is only a wait for the cluster's answer. That makes this host ineligible, and is no fault.
+	// IsWait says that Obstacle is only a wait for the cluster's answer. The wait makes this host ineligible, and is no
+	// fault.
 	IsWait bool
 }
 
@@ -139,6 +140,8 @@ func (d *decision) renew() {
 // over.
 func (d *decision) hold() {
 	switch {
+	// The cases go from the reasons to let go to the steps of a start. Binding takes one step, and the service starts
+	// in a later one, when [Bound] has made the addresses complete. Only vip_after starts units before that.
 	case !d.mayHold():
 		d.release()
 	case !d.cleared():

@@ -302,6 +302,7 @@ func (a *Agent) process(ctx context.Context, e Event) {
 		if was != is {
 			a.cfg.Election.SetTenure(is)
 		}
+		// Scripts that must not go on are cancelled before the actions, which may wait for the kernel.
 		a.stopScripts(after)
 		a.logChanges(before, after, queue[0])
 		for _, action := range actions {

@@ -38,8 +38,8 @@ func (d *decision) leaveConnections() {
 // settle records that the kept connections have resumed, or are known to the new holder.
 func (c *Connections) settle() { *c = Connections{} }
 
-// dropConnections closes the sockets of the kept connections while a successor waits for the hook. That may wait for the
-// last client, and none can finish without the VIPs.
+// dropConnections closes the sockets of the kept connections while a successor waits for the hook. The hook may wait
+// for the last client, and none can finish without the VIPs.
 func (d *decision) dropConnections() {
 	c := &d.Connections
 	awaited := d.Move.Stage == Hooking && d.Move.To != nil && d.Hook.Running
@@ -49,8 +49,8 @@ func (d *decision) dropConnections() {
 	}
 }
 
-// bequeathConnections has the kept connections reset once another host has had the lease. A switchover does that by
-// itself, see [HandOver].
+// bequeathConnections has the kept connections reset once another host has had the lease. A switchover sends the list
+// by itself, see [HandOver].
 func (d *decision) bequeathConnections() {
 	if d.Connections.Kept && d.Lease.Replaced && d.Move.Stage != Moving {
 		d.Connections.settle()

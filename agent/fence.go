@@ -25,7 +25,7 @@ type Fencing struct {
 	Claimed  uint64           // last term in which a Claim has left no host to wait for
 	Unfenced []cluster.Member // the hosts still to fence in this term
 	Running  bool             // Target is being fenced
-	Err      string           // why that last failed in this term; empty on success
+	Err      string           // why the last fence failed in this term; empty on success
 	Again    time.Time        // when to retry
 
 	// Target is the host of the running or the last fence.
@@ -119,7 +119,8 @@ func (d *decision) mayFence() bool {
 	return due && staying && allowed && !busy
 }
 
-// advanceFencing fences the next host. It may have given proof since an earlier claim, so only a new one counts.
+// advanceFencing fences the next host. That host may have given proof since an earlier claim, so only a new claim
+// counts.
 func (d *decision) advanceFencing() {
 	if f := &d.Fencing; d.mayFence() && (d.surveyed || !d.Policy.Service) {
 		f.Running = true
@@ -133,7 +134,8 @@ func (d *decision) advanceFencing() {
 }
 
 // mayGoOnFencing reports whether a fence that has begun may run to its end. The end of the lease alone does not cancel
-// it, or its result would be lost. Under another leader, the target may be the holder. A stop must not wait for it.
+// the fence, or its result would be lost. Under another leader, the target may be the holder. A stop must not wait for
+// a fence.
 func (s State) mayGoOnFencing() bool {
 	stops := s.Hook.Role == Master && s.Hook.Wanted != Master
 	return !stops && (s.Lease.Held || (!s.Lease.Superseded && !s.Orders.Stopping))
@@ -152,6 +154,7 @@ func (d *decision) noteFenced(e Fenced) {
 	if !e.Void && !failed {
 		d.do(RecordFenced{f.Target, e.Term})
 	}
+	// The record has come first, since a fence from an earlier term has switched the host off all the same.
 	if e.Void || e.Term != d.Lease.Term {
 		return
 	}

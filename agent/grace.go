@@ -29,6 +29,7 @@ func (d *decision) updateGrace() {
 		g.Until = time.Time{}
 		return
 	}
+	// This is read before the hook's term is extended, which would hide that the term has changed.
 	regained := held && (d.inGrace() || d.Hook.Term != d.Lease.Term)
 	d.Hook.extendTo(d.Lease.Term)
 	d.Fencing.extendTo(d.Lease.Term)

@@ -24,7 +24,7 @@ type Move struct {
 // Stage is the progress of a switchover.
 type Stage int
 
-// The stages of a switchover, in order. It can be aborted before Moving.
+// The stages of a switchover, in order. A switchover can be aborted before Moving.
 const (
 	Staying   Stage = iota // no switchover in progress
 	Preparing              // the successor warms up the service; the holder keeps serving
@@ -183,6 +183,7 @@ func (d *decision) stopService() {
 // remove the VIPs, give up the lease.
 func (d *decision) advanceMove() {
 	d.cutDelaysShort()
+	// The stages follow as a series of ifs, so that one step passes every stage that has nothing to wait for.
 	if !d.mayBind() {
 		d.unbind() // no longer allowed to bind: remove the VIPs immediately
 	}
@@ -202,6 +203,7 @@ func (d *decision) advanceMove() {
 	if m.Stage == Unbinding && d.mayBind() {
 		d.unbind()
 	}
+	// The lease is given up only when no client can reach the VIPs here, since the successor binds them at once.
 	if m.Stage == Unbinding && d.silenced() {
 		d.want(m.Role, 0) // already done, unless Policy.StopLast is set
 		m.Stage = Moving

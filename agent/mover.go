@@ -55,6 +55,7 @@ func (a *Agent) prepareSuccessor(ctx context.Context, x Prepare) error {
 			return err
 		}
 	}
+	// The successor is checked after its warm-up, during which it may have failed.
 	if x.Recheck {
 		least := lease.Ready
 		if !x.To.Healthy {
@@ -71,6 +72,7 @@ func (a *Agent) prepareSuccessor(ctx context.Context, x Prepare) error {
 // holder may fence this host.
 func (a *Agent) handOver(ctx context.Context, x HandOver) error {
 	a.cfg.Record.Flush(ctx)
+	// The release is recorded before the lease goes, so that the successor finds the record when it decides on a fence.
 	if x.Released != 0 {
 		if err := a.cfg.Holders.Released(x.Released); err != nil {
 			a.cfg.Log.Warn("cannot record the clean release; the next holder may fence this host", zap.String("error", hint.Text(err)))
@@ -82,6 +84,7 @@ func (a *Agent) handOver(ctx context.Context, x HandOver) error {
 	if err := a.cfg.Mover.HandOver(ctx, *x.To, x.Term); err != nil {
 		return err
 	}
+	// The list is sent only after a successful handover. After a failure, the connections may resume here.
 	a.background.Go(func() { a.sendConnections(ctx, *x.To) })
 	return nil
 }
@@ -110,6 +113,7 @@ func (a *Agent) sendConnections(ctx context.Context, to cluster.Member) {
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { time.AfterFunc(sendConnectionsAtExit+extra, cancel) })
 	defer stop()
+	// The lease is read only after this call, which may take seconds.
 	a.logResetError(a.cfg.Mover.Bequeath(sending, to, connections))
 	if !a.cfg.Election.Lease().Held { // otherwise the VIPs are back, with new connections
 		a.logResetError(a.cfg.Kernel.ResetConnections())
@@ -132,8 +136,8 @@ func (a *Agent) takeConnections() []cluster.Connection {
 	return slices.Compact(connections)
 }
 
-// noteKept follows an action on the kernel. It lists the connections that are kept without a successor, since the service
-// may abort them behind the closed gate, which drops the resets.
+// noteKept follows an action on the kernel. After an unbind, noteKept lists the connections that are kept without a
+// successor, since the service may abort them behind the closed gate, which drops the resets.
 func (a *Agent) noteKept(after Action) {
 	switch s := a.State(); after.(type) {
 	case Bind:
@@ -149,7 +153,7 @@ func (a *Agent) noteKept(after Action) {
 }
 
 // bequeathToAll sends the list of the kept connections to all other hosts, because this daemon ends before it knows its
-// successor. That resets nothing on a guess: a host uses the list only once it holds, and the sockets stay.
+// successor. Nothing is reset on a guess: a host uses the list only once it holds, and the sockets stay.
 func (a *Agent) bequeathToAll(ctx context.Context) {
 	if a.cfg.OtherHosts == nil {
 		return
@@ -174,6 +178,7 @@ func (a *Agent) dropConnections() {
 	if len(connections) == 0 || a.State().Addresses.Bound { // the switchover has been aborted
 		return
 	}
+	// The list is kept first, since the kernel cannot name a connection whose socket has gone.
 	a.dropped.Store(&connections)
 	a.logResetError(a.cfg.Kernel.ResetConnections())
 }

@@ -122,6 +122,7 @@ func (a *Agent) bind() Event {
 	}
 	var err error
 	if a.cfg.BeforeBind != nil {
+		// BeforeBind may take long, so the lease is checked again afterwards.
 		err = a.cfg.BeforeBind()
 		if !a.mayBind() {
 			return a.lease()
@@ -134,6 +135,7 @@ func (a *Agent) bind() Event {
 	if err == nil {
 		validFor := a.cfg.validity()
 		err = k.Bind(validFor)
+		// The expiry moves after a failure too, since some of the VIPs may have been bound.
 		a.extendExpiry(validFor)
 	}
 	if err != nil {

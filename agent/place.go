@@ -7,9 +7,9 @@ import (
 // This file implements vip_after, which puts the VIPs between two units: for example after a database, and before a
 // proxy that must listen at them.
 //
-// A start or a stop then runs in two parts. After the first, it reports [ReachedVIP] and blocks. The agent binds or
-// removes the VIPs, and lets it go on with [Proceed]. So the agent still makes every change of the VIPs itself, and can
-// refuse if the lease has ended meanwhile.
+// A start or a stop then runs in two parts. After the first part, the job reports [ReachedVIP] and blocks. The agent
+// binds or removes the VIPs, and lets the job go on with [Proceed]. So the agent still makes every change of the VIPs
+// itself, and can refuse if the lease has ended meanwhile.
 
 // Place gives the VIPs a place among the [Units]. Both methods block like those of Units.
 type Place interface {

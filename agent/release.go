@@ -27,13 +27,14 @@ func (s State) hasStopped() bool {
 	return stopSucceeded && !s.Run.Left && s.silenced()
 }
 
-// owesRelease reports whether the next holder would fence this host for its last lease. It may have ended.
+// owesRelease reports whether the next holder would fence this host for its last lease. That lease may have ended.
 func (s State) owesRelease() bool {
 	return (s.Policy.Fence || s.Fencing.Claimed == s.Release.Term) && s.Release.Term > s.Release.Recorded
 }
 
-// recordRelease records the release of a leader that has no successor. It waits while an item may run, such as one that
-// an operator has started since the stop: hosts of earlier releases take the record for proof that nothing runs here.
+// recordRelease records the release of a leader that has no successor. The record waits while an item may run, such as
+// one that an operator has started since the stop: hosts of earlier releases take the record for proof that nothing
+// runs here.
 func (d *decision) recordRelease() {
 	r := &d.Release
 	noSuccessor := d.Lease.Leading && d.Search.Alone && d.Move.Stage == Staying
@@ -42,6 +43,7 @@ func (d *decision) recordRelease() {
 	mayTry := !r.Running && (!r.Failed || d.retry)
 	if noSuccessor && idle && due && mayTry {
 		r.Running = true
+		// The term is void from the attempt on, since a write that seems to fail may still reach the log.
 		r.Void = r.Term
 		d.do(RecordRelease{r.Term})
 	}

@@ -127,6 +127,7 @@ func (a *Agent) begin(ctx context.Context) {
 		a.process(ctx, a.lease())
 		return
 	}
+	// VIPs that an earlier run has left are removed before any step, since this process has no lease for them.
 	released := a.perform(ctx, Unbind{})
 	a.process(ctx, a.callWithWatchdog(ctx, func() Event { return GateChecked{Err: hint.Text(a.cfg.Kernel.Check())} }))
 	a.process(ctx, released)

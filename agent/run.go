@@ -134,8 +134,8 @@ func (d *decision) inherit(hooked bool) {
 	r.Hooked = r.Hooked || hooked
 }
 
-// retryStop repeats a hook that has failed to stop the service, since other hosts wait for that. The units are retried
-// in the background.
+// retryStop repeats a hook that has failed to stop the service, since other hosts wait for the stop. The units are
+// retried in the background.
 func (d *decision) retryStop() {
 	r := &d.Run
 	failed := r.Failure != "" && d.Policy.Service && d.Hook.settled()
@@ -168,8 +168,8 @@ func (s State) retriedFailure() string {
 	return s.Run.Failure
 }
 
-// noteConfirmed applies an operator's confirmation. It only excuses a stop that has failed, and not a service that
-// nobody has tried to stop.
+// noteConfirmed applies an operator's confirmation. A confirmation only excuses a stop that has failed, and not a
+// service that nobody has tried to stop.
 func (d *decision) noteConfirmed(e StopConfirmed) {
 	if d.Run.Failure != "" {
 		d.Run.set(dirty.Stopped)

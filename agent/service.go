@@ -253,6 +253,8 @@ func (a *Agent) startChecks(ctx context.Context, x StartChecks) {
 	a.background.Go(func() {
 		defer close(checks.ended)
 		defer stop()
+		// The last run may still be ending. The goroutine waits for it, so that runs never overlap and the agent does
+		// not block.
 		before.wait()
 		a.cfg.CheckService(ctx, x)
 	})

@@ -25,6 +25,8 @@ func Step(s State, e Event, now time.Time) (State, []Action) {
 	d := decision{State: s, now: now}
 	d.note(e)
 	d.reconcile()
+	// These two come last, since they depend on whether reconcile has started a hook. reportRun then moves its action
+	// ahead of that start.
 	d.updateHooked()
 	d.reportRun()
 	return d.State, d.actions
@@ -132,6 +134,7 @@ func (d *decision) reconcile() {
 	d.advanceRemoval()
 	d.updateRisks()
 	d.reportCondition()
+	// A stale switchover ends, and the grace period is brought up to date, before the switch below chooses by them.
 	d.abortMoveIfStale()
 	d.updateGrace()
 	d.updateRestart()
@@ -151,6 +154,8 @@ func (d *decision) reconcile() {
 	default:
 		d.hold()
 	}
+	// The switch has chosen the wanted role, and started no hook. startHook does that afterwards, so the hook follows
+	// the changes of the VIPs in this step. dropConnections follows startHook, since it acts only while a hook runs.
 	d.bequeathConnections()
 	d.preempt()
 	d.superviseService()
