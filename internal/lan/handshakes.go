@@ -95,7 +95,7 @@ func (v Visit) isService(at netip.AddrPort) bool {
 	return at == v.At || (v.At.Port() == Echo && at.Addr() == v.At.Addr())
 }
 
-// addressesOf returns those in the header of an IP packet.
+// addressesOf returns the addresses in the header of an IP packet.
 func addressesOf(ip []byte, is6 bool) (source, destination netip.Addr) {
 	if is6 {
 		return netip.AddrFrom16([16]byte(ip[ipv6Source:])), netip.AddrFrom16([16]byte(ip[ipv6Destination:]))

@@ -15,9 +15,9 @@ import (
 // Knock asks whether a new connection would get through another machine's firewall. It is one TCP SYN, which is never
 // repeated. The server sees no connection, since this host's kernel resets what it has not opened.
 //
-// Unlike a [Ping], it leaves through this host's routes and firewall. It therefore crosses routers, and a stateful
-// firewall here expects the reply, and neither logs nor counts it. The reply is read before that firewall, so that no
-// rule on this host can make the other one look closed.
+// Unlike a [Ping], a knock leaves through this host's routes and firewall. The SYN therefore crosses routers, and a
+// stateful firewall here expects the reply, and neither logs nor counts it. The reply is read before that firewall, so
+// that no rule on this host can make the other one look closed.
 type Knock struct {
 	From netip.Addr     // one of this host's addresses; if it is zero, the route chooses
 	To   netip.AddrPort // the port [Echo] stands for an ICMP echo request
@@ -48,6 +48,7 @@ func (Linux) Knock(k Knock) Reply {
 	if !x.own.IsValid() || x.own.Is6() != is6 || x.target.IsLinkLocalUnicast() {
 		return Unsent
 	}
+	// The socket opens before the request leaves, or a quick reply would be missed.
 	replies, err := listenFor(ipProtocol(is6), 0, x.replyFilter(k.To.Port()))
 	if err != nil {
 		return Unsent

@@ -14,14 +14,14 @@ import (
 )
 
 // Outside alone decides what this host sends to the service ports of the other hosts, and how often. A firewall takes
-// repeated attempts on closed ports for a scan, and its ban would cut the peer link too. It counts by sender, so all
-// groups and all who ask share one budget for each host:
+// repeated attempts on closed ports for a scan, and its ban would cut the peer link too. The firewall counts by sender,
+// so all groups and all callers share one budget for each host:
 //
 //   - [Outside.Test] is the regular test, for the status; see outside_routine.go.
 //   - [Outside.Try] runs drill.probe.
 //   - [Outside.Answers] is a pair's ping, for its takeover.
 //
-// It is safe for concurrent use.
+// An Outside is safe for concurrent use.
 type Outside struct {
 	Ping  func(lan.Ping) bool
 	Knock func(lan.Knock) lan.Reply
@@ -61,7 +61,8 @@ type record struct {
 	routine
 }
 
-// packet is one that counts against a budget. It counts as unanswered from the moment it is sent.
+// packet is a SYN or an echo request that counts against a budget. A packet counts as unanswered from the moment it is
+// sent.
 type packet struct {
 	to       Target
 	at       time.Time
@@ -85,12 +86,13 @@ const (
 
 var errUnanswered = errors.New("its last attempts got no answer")
 
-// Answers reports whether a host answers an echo request, or else a SYN to p.Port. That must be a port on which the
+// Answers reports whether a host answers an echo request, or else a SYN to p.Port. p.Port must be a port on which the
 // group's service listens, or [lan.Echo] if none is known. The server notices neither.
 //
-// A takeover waits for the result, so an answer to the regular test never stands in for it, and answered SYNs never
-// hold it back. The regular test pauses while the hosts are apart.
+// A takeover waits for the result, so an answer to the regular test never stands in for the ping, and answered SYNs
+// never hold the ping back. The regular test pauses while the hosts are apart.
 func (o *Outside) Answers(host string, p lan.Ping) bool {
+	// The echo request comes first, since an answer to it saves a SYN of the budget.
 	echo := p
 	echo.Port = lan.Echo
 	if o.Ping(echo) {
@@ -123,8 +125,9 @@ func (o *Outside) Answers(host string, p lan.Ping) bool {
 	return reply == lan.Accepted
 }
 
-// Try runs drill.probe, which is aimed at a target. While that answers, it runs as often as the caller asks. After a
-// timeout, knocks take its place until one is answered. They tell a firewall from a server that is slow.
+// Try runs drill.probe, which is aimed at a target. While the target answers, the probe runs as often as the caller
+// asks. After a timeout, knocks take the probe's place until one is answered. Knocks tell a firewall from a server that
+// is slow.
 func (o *Outside) Try(ctx context.Context, probe health.Probe, t Target) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -150,6 +153,8 @@ func (o *Outside) Try(ctx context.Context, probe health.Probe, t Target) error {
 		}
 	}
 	began := time.Now()
+	// The probe's SYN is charged beforehand, since other callers use the budget while o.mu is released. The charge is
+	// taken back below, unless the probe fails slowly.
 	if r.timeouts == 0 {
 		o.sent = append(o.sent, packet{to: t, at: began})
 	}
@@ -204,13 +209,15 @@ func (o *Outside) mayRetry(t Target, r *record) bool {
 	return len(unanswered) < budget && !isEarly
 }
 
-// send charges one packet to the budget, and releases o.mu while transmit waits for the reply.
+// send charges one packet to the budget, and releases o.mu while transmit waits for the reply. The charge comes first,
+// so that concurrent callers cannot all spend the last packet.
 func (o *Outside) send(t Target, transmit func() lan.Reply) lan.Reply {
 	sent := packet{to: t, at: time.Now()}
 	o.sent = append(o.sent, sent)
 	o.mu.Unlock()
 	reply := transmit()
 	o.mu.Lock()
+	// The packet is looked up again, because other callers may have changed the list meanwhile.
 	if i := slices.Index(o.sent, sent); i >= 0 {
 		o.sent[i].answered = reply != lan.Silence
 	}

@@ -15,7 +15,8 @@ import (
 const (
 	// testInterval is the time between two knocks at one target.
 	testInterval = 20 * time.Second
-	// restInterval replaces it for a closed port about which nothing is reported. Each knock may be a line in a log.
+	// restInterval replaces testInterval for a closed port about which nothing is reported. Each knock may be a line in
+	// a log.
 	restInterval = 2 * time.Minute
 	// confirmations is how many knocks in a row must fail before a port counts as closed.
 	confirmations = 3
@@ -28,7 +29,7 @@ const (
 // routine is the part of a [record] that schedules the regular test.
 type routine struct {
 	asked     time.Time // when anybody last wanted to know about the target
-	queued    time.Time // when [Outside.Test] last found it due, and could not send
+	queued    time.Time // when [Outside.Test] last found the target due, and could not send
 	isHurried bool      // the last result may be outdated, so the next knock does not wait for its interval
 	isRested  bool      // the last knock has been followed by restInterval
 	isUnsent  bool      // the last knock could not be sent
@@ -63,6 +64,7 @@ func (o *Outside) Test(order Order) Result {
 		interval = restInterval
 	}
 	switch idle := time.Since(r.tried); {
+	// An urgent knock passes the queue and the interval, but never exceeds the budget.
 	case o.isUrgent(t, r) && idle >= retryPause && len(o.spent(t)) < budget:
 		o.knock(order, r)
 	case idle >= interval && o.hasTurn(t, r):
@@ -78,6 +80,7 @@ func (o *Outside) knock(order Order, r *record) {
 	responds := true
 	reply := o.send(order.Target, func() lan.Reply {
 		reply := o.Knock(lan.Knock{From: order.From, To: order.At})
+		// The peer port is asked after the silence, so that a host that has just died is not taken for a firewall.
 		responds = reply != lan.Silence || order.Responds()
 		return reply
 	})
@@ -111,6 +114,7 @@ func (o *Outside) isClosed(t Target, r *record) bool {
 // hasTurn reports whether a routine knock may be sent now. Otherwise the target waits in the queue, in which the one
 // that was tried longest ago is first.
 func (o *Outside) hasTurn(t Target, r *record) bool {
+	// The target joins the queue before any refusal, so that it keeps its place while the budget is spent.
 	r.queued = time.Now()
 	spent := o.spent(t)
 	if len(spent) >= budget || (len(spent) > 0 && time.Since(spent[len(spent)-1].at) < silentInterval) {

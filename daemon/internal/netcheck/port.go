@@ -19,9 +19,9 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// ServicePort is this host's part in the test of a group's service port; see [readiness.PortTest]. It knocks at the
-// standbys' own addresses, where the service need not run, since a refusal has passed the firewall too. As a standby,
-// it also knocks at the VIP. The holder's part is in port_holder.go. It only reports. The zero value is ready for use.
+// ServicePort is this host's part in the test of a group's service port; see [readiness.PortTest]. A host knocks at the
+// standbys' own addresses, where the service need not run, since a refusal has passed the firewall too. A standby also
+// knocks at the VIP. The holder's part is in port_holder.go. The test only reports. The zero value is ready for use.
 type ServicePort struct {
 	last atomic.Pointer[readiness.PortTest]
 
@@ -58,7 +58,7 @@ type Service struct {
 	Ports []uint16       // that may be the service's, the best one first
 }
 
-// Result returns the last one; nil if this host takes no part.
+// Result returns the last result; nil if this host takes no part.
 func (p *ServicePort) Result() *readiness.PortTest { return p.last.Load() }
 
 // Run tests until ctx ends.
@@ -105,6 +105,7 @@ func (p *ServicePort) round(ctx context.Context) *readiness.PortTest {
 		return nil
 	}
 	r := p.begin(service)
+	// What was learned under another holder is dropped first, so that none of it enters this round's verdict.
 	if r.Leader.ID != p.holder {
 		p.holder = r.Leader.ID
 		p.tenure = tenure{}
@@ -118,11 +119,14 @@ func (p *ServicePort) round(ctx context.Context) *readiness.PortTest {
 		p.setPort(service.Probe.Port())
 	}
 	r.own = readiness.PortTest{Port: p.port, Holder: r.Leader.ID, VIP: p.tenure.vip}
+	// Without a holder, or without a network, silence says nothing about the port. The result then names only the
+	// target.
 	if r.Leader.ID == "" || p.cfg.IsCutOff() || r.missesVIP(r.self()) {
 		return &r.own
 	}
 	p.hasAnswered = p.hasAnswered || r.tests.AnswersAtVIP(r.Leader.ID, p.port)
 	r.own.Address = p.ownAddress(r)
+	// The knocks come before the verdict, which compares the VIP with this round's results at the standbys.
 	isPending := p.knock(ctx, r)
 	if isHolder {
 		r.own.Verdict = p.judge(ctx, r, isPending)
@@ -199,7 +203,7 @@ func (r *portRound) target() (a vip.Address, found bool) {
 	return vip.Address{}, false
 }
 
-// namedVIP returns the one at which the holder wants the standbys to knock; the zero Addr if there is none.
+// namedVIP returns the VIP at which the holder wants the standbys to knock; the zero Addr if there is none.
 func (r *portRound) namedVIP() netip.Addr {
 	if r.Leader.ID == r.ID {
 		return r.own.VIP
@@ -222,6 +226,7 @@ func (p *ServicePort) knock(ctx context.Context, r *portRound) (isPending bool) 
 	var knocking sync.WaitGroup
 	var mu sync.Mutex
 	hosts := make(map[string]readiness.PortState)
+	// Each host has a goroutine, so that one silent host does not delay the knocks at the others.
 	for _, m := range r.others {
 		orders := r.ordersFor(m.Member, p.hasAnswered)
 		knocking.Go(func() {
@@ -245,7 +250,7 @@ func (p *ServicePort) knock(ctx context.Context, r *portRound) (isPending bool) 
 	return isPending
 }
 
-// closedHosts returns the IDs of those that any host finds closed at their own address.
+// closedHosts returns the IDs of the hosts that any host finds closed at their own address.
 func (r *portRound) closedHosts() (ids []string) {
 	for _, t := range r.tests {
 		if t.Port != r.own.Port {

@@ -16,9 +16,9 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// This file is the holder's part in [ServicePort]. It names the VIP and the port at which the standbys knock, and says
-// what it means if none gets through. The standbys cannot tell an outage from a firewall that admits only clients, or
-// from a server whose queue is full. The holder can, by its sockets and by watching the clients.
+// This file is the holder's part in [ServicePort]. The holder names the VIP and the port at which the standbys knock,
+// and says what it means if none gets through. The standbys cannot tell an outage from a firewall that admits only
+// clients, or from a server whose queue is full. The holder can, by its sockets and by watching the clients.
 
 const (
 	// watchTime is how long the holder looks for clients in one round.
@@ -49,7 +49,7 @@ type suspicion struct {
 	reception lan.Reception // the best so far
 }
 
-// Sockets caches those on which this host listens, for all groups. It is safe for concurrent use.
+// Sockets caches the sockets on which this host listens, for all groups. It is safe for concurrent use.
 type Sockets struct {
 	Read func() []sockets.Listener
 
@@ -133,10 +133,12 @@ func (p *ServicePort) judge(ctx context.Context, r *portRound, isPending bool) r
 	switch {
 	case !p.tenure.vip.IsValid(), r.tests.AnswersAtVIP(r.ID, p.port):
 		*s = suspicion{}
+	// A full queue comes before any suspicion, since it explains the silence without a firewall.
 	case time.Since(p.tenure.fullAt) < fullMemory:
 		s.verdict = readiness.ServerFull
 	case !isSuspect: // that clients have connected stays true, for when a standby can tell again
 		s.verdict = ""
+	// A port that has never answered a standby may be meant for the clients alone.
 	case !p.hasAnswered && !r.isAloneClosed():
 		s.verdict = readiness.Untested
 	default:
@@ -148,7 +150,8 @@ func (p *ServicePort) judge(ctx context.Context, r *portRound, isPending bool) r
 	return s.verdict
 }
 
-// weigh returns the verdict on a port that should answer and does not.
+// weigh returns the verdict on a port that should answer and does not. What the holder has seen of real clients comes
+// first, since the knocks only stand in for clients.
 func (p *ServicePort) weigh(r *portRound, isPending bool) readiness.PortVerdict {
 	t := p.tenure
 	switch {
@@ -160,6 +163,7 @@ func (p *ServicePort) weigh(r *portRound, isPending bool) readiness.PortVerdict 
 		return readiness.Untested
 	case p.port != lan.Echo && !t.listens:
 		return readiness.Unreachable
+	// The last verdict stays until the knocks at the standbys are confirmed, because the next case depends on them.
 	case isPending:
 		return t.verdict
 	case r.areStandbysClosed(): // a new firewall on all hosts, which may admit the clients

@@ -24,9 +24,9 @@ import (
 // Reach is the end-to-end check: a standby verifies that the VIPs answer from the holder's hardware address,
 // and that the service answers there. It only reports. All exported fields are required.
 //
-// It judges a VIP only after it has seen that members share that VIP's segment: the VIP has answered from a
-// member's hardware address, or such an address is in the neighbour cache of an interface in the VIP's subnet.
-// Neither happens across a router, or in a cloud that answers all ARP requests itself.
+// A standby judges a VIP only after it has seen that members share that VIP's segment: the VIP has answered from a
+// member's hardware address, or such an address is in the neighbour cache of an interface in the VIP's subnet. Neither
+// happens across a router, or in a cloud that answers all ARP requests itself.
 type Reach struct {
 	// Targets returns the VIPs to check, and drill.probe if it is set.
 	Targets  func() (vips []vip.Address, service string)
@@ -116,6 +116,7 @@ func (r *Reach) round(ctx context.Context) time.Duration {
 			r.Outside.Forget(a.Prefix.Addr())
 		}
 	}
+	// The leader is asked after the check, so that a switchover during the check is not reported as a failure.
 	if failure != "" && (!serves(r.Ask(ctx), s.Term) || ctx.Err() != nil) {
 		failure = "" // the status already reports a missing or starting holder
 	}
@@ -161,6 +162,7 @@ func (r *Reach) check(ctx context.Context, s cluster.Status, vips []vip.Address,
 		return failure
 	}
 	r.next += sampleSize
+	// The service is tried only after the addresses have passed, so that a fault of ARP is not blamed on the service.
 	probe, ip := ServiceProbe(service)
 	i := slices.IndexFunc(vips, func(a vip.Address) bool { return a.Prefix.Addr() == ip })
 	if i < 0 || ip.IsLinkLocalUnicast() || !r.shared[vips[i]] || !r.Network.InSubnet(vips[i]) {
@@ -188,6 +190,7 @@ func (r *Reach) checkAddresses(s cluster.Status, sample []vip.Address) string {
 	}
 	failing := missing(answers)
 	for _, a := range sample {
+		// This is noted for the whole sample first, since the next loop ends at the first failure.
 		r.shared[a] = r.shared[a] || !slices.Contains(failing, a) || r.hasMemberAsNeighbour(s, a)
 	}
 	for _, a := range failing {
