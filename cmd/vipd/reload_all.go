@@ -35,6 +35,7 @@ func (o *options) reloadAll(ctx context.Context, c *cobra.Command, daemon *contr
 	say(planLines(r))
 	failure := validationFailure(r)
 	if failure == nil && !dryRun {
+		// Apply overwrites the hosts' warnings, so the ones that the plan has shown are copied first.
 		shown := slices.Clone(r.Hosts)
 		r.Apply(ctx, send, func(h rollout.Host) { say(outcomeLines(h, shown)) })
 		failure = applyFailure(r)

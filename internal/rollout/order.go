@@ -1,6 +1,6 @@
 // Package rollout reloads the configuration on all hosts of a cluster, for `vipd reload --all`.
 //
-// It takes two rounds. First every host validates its own file, and says what would change. If all pass, and the
+// A rollout takes two rounds. First every host validates its own file, and says what would change. If all pass, and the
 // files bring no new difference, the hosts apply them one after the other, the holders last. An [Order] carries no part
 // of a file: a member that could write another's file could run any command there.
 package rollout

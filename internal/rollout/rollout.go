@@ -19,18 +19,18 @@ type State string
 
 // The states. Only a host that is Applied or Unknown may have changed.
 const (
-	Valid       State = "valid"       // it has accepted its file, and not applied it
-	Refused     State = "refused"     // it cannot apply its file
-	Unreachable State = "unreachable" // it has not answered, or runs a release that does not know the order
+	Valid       State = "valid"       // the host has accepted its file, and not applied it
+	Refused     State = "refused"     // the host cannot apply its file
+	Unreachable State = "unreachable" // the host has not answered, or runs a release that does not know the order
 	Applied     State = "applied"
-	Unknown     State = "unknown" // it got the order to apply its file, and the outcome is not known
+	Unknown     State = "unknown" // the host got the order to apply its file, and the outcome is not known
 )
 
 // Host is one host in a rollout.
 type Host struct {
 	Name  string `json:"name"`
 	State State  `json:"state"`
-	Error string `json:"error,omitempty"` // why it has not answered
+	Error string `json:"error,omitempty"` // why the host has not answered
 	Answer
 }
 
@@ -69,6 +69,7 @@ func Validate(ctx context.Context, names []string, send Send) *Rollout {
 		asking.Go(func() { r.Hosts[i] = validate(ctx, name, send) })
 	}
 	asking.Wait()
+	// Only the answers say who holds, so the hosts are sorted afterwards.
 	slices.SortStableFunc(r.Hosts, func(a, b Host) int { return cmp.Compare(a.turn(), b.turn()) })
 	return r
 }
@@ -86,7 +87,8 @@ func validate(ctx context.Context, name string, send Send) Host {
 	return h
 }
 
-// turn orders the hosts: standbys, then holders, and last those that hold a group which gains a VIP from another.
+// turn orders the hosts: standbys, then holders, and last the holders of a group that gains a VIP from another. Such a
+// holder refuses its file until the other hosts have reloaded.
 func (h Host) turn() (turn int) {
 	for _, g := range h.Groups {
 		switch {
@@ -112,8 +114,9 @@ func (r *Rollout) Named(states ...State) (names []string) {
 // All reports whether every host is in the state.
 func (r *Rollout) All(s State) bool { return len(r.Named(s)) == len(r.Hosts) }
 
-// Apply has the hosts apply their files in turn, if [Rollout.MayApply]. It stops at the first that fails, or when
-// ctx ends. It calls done for each host that it has ordered to.
+// Apply has the hosts apply their files in turn, if [Rollout.MayApply]. Apply stops at the first host that fails, so
+// the holders keep their configuration if a standby fails. It also stops when ctx ends. done is called for each host
+// that got the order.
 func (r *Rollout) Apply(ctx context.Context, send Send, done func(Host)) {
 	if !r.MayApply() {
 		return
@@ -142,6 +145,7 @@ func (h *Host) apply(ctx context.Context, send Send) {
 	h.Refusals = answer.Complete().Refusals
 	h.HalfApplied = answer.HalfApplied
 	switch {
+	// A host that has applied half of its file has refusals too, but may have changed, so this case comes first.
 	case answer.HalfApplied:
 		h.State = Unknown
 	case len(answer.Refusals) > 0:

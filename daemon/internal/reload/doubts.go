@@ -12,8 +12,8 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// A dry run promises that a VIP stays only if it understands every changed key. This file sorts the keys. One that it
-// does not name is a doubt, so a new key makes the forecast vaguer, and never wrong.
+// A dry run promises that a VIP stays only if it understands every changed key. This file sorts the keys. A key that
+// this file does not name is a doubt, so a new key makes the forecast vaguer, and never wrong.
 
 // Keys and sections, as a group has them.
 const (
@@ -78,7 +78,7 @@ func (h *Host) doubtAboutVIPs(ctx context.Context, now, next *config.Config) str
 		return ""
 	case next.Cloud != nil:
 		return "the VIPs change, and the cloud may refuse them"
-	case slices.ContainsFunc(next.Checks, isScript): // it gets them as VIPD_ADDRESSES
+	case slices.ContainsFunc(next.Checks, isScript): // a script gets the VIPs as VIPD_ADDRESSES
 		return "the VIPs change, and a check's script may depend on them"
 	case len(removed) > 0 && len(next.Checks)+len(next.Services)+len(next.VIP.Routing.Routes) > 0:
 		return "a check, a service or a route may depend on " + removed[0].Prefix.Addr().String()

@@ -13,9 +13,9 @@ import (
 )
 
 // This file says whether `vipd reload --all` moves the VIPs of a group. It has no rules for switchovers or preemption.
-// It writes the conditions that the hosts expect into the group's status, and asks [agent.Suppose], as `vipd simulate`
-// does. It asks several times, for the best and the worst that may come of the hosts' doubts, and for the time in which
-// only some hosts have reloaded. A verdict is certain only if the answers agree.
+// A forecaster writes the conditions that the hosts expect into the group's status, and asks [agent.Suppose], as `vipd
+// simulate` does. The forecaster asks several times, for the best and the worst that may come of the hosts' doubts, and
+// for the time in which only some hosts have reloaded. A verdict is certain only if the answers agree.
 
 // forecaster has what is known about one group.
 type forecaster struct {
@@ -70,7 +70,7 @@ type stage int
 
 const (
 	unchanged   stage = iota // the host has not reloaded
-	earlyAtBest              // it has, and its new checks have no results yet
+	earlyAtBest              // the host has reloaded, and its new checks have no results yet
 	earlyAtWorst
 	atBest
 	atWorst
@@ -86,6 +86,7 @@ func (f forecaster) verdict() (rollout.Verdict, string) {
 		return rollout.MayMove, favourable.why
 	case favourable.verdict == rollout.Stays && adverse.verdict != rollout.Stays:
 		return rollout.MayMove, f.doubt(adverse.successor)
+	// Only a holder that stays in both end states needs the states in between to be examined.
 	case favourable.verdict == rollout.Stays:
 		return f.unlessDisturbed(favourable.why)
 	case favourable.verdict != adverse.verdict:
@@ -172,6 +173,7 @@ func (f forecaster) predict(holder, standbys stage, lasting time.Duration) predi
 // assume returns the group's status with the records that the hosts would report.
 func (f forecaster) assume(holder, standbys stage, lasting time.Duration) cluster.Status {
 	s := f.status
+	// All predictions start from the same status, so each changes a copy.
 	s.Members = slices.Clone(s.Members)
 	for i := range s.Members {
 		m := &s.Members[i]
@@ -200,7 +202,7 @@ func (f forecaster) assume(holder, standbys stage, lasting time.Duration) cluste
 			m.SlowHook = ""
 		}
 		m.Preempt = m.Preempt && o.PreemptDelay < lasting
-		m.HoldDown = time.Time{} // it only delays a preemption
+		m.HoldDown = time.Time{} // a hold-down only delays a preemption
 		m.Addresses = f.vips[m.Name]
 		m.NoAddress = false // the VIPs of a listing say that too
 		if m.ID == s.Leader.ID {

@@ -33,7 +33,7 @@ func (h *Host) interruptions(file *config.Config) (warnings []string) {
 }
 
 // stoppedItems returns the items of now that do not run on under next. Each item depends on those before it, so these
-// are all from the first difference on. If that comes before the VIPs, the whole service restarts.
+// are all from the first difference on. If the difference comes before the VIPs, the whole service restarts.
 func stoppedItems(now, next *config.Config) []config.Service {
 	if placement.DisplacesVIPs(now, next) {
 		return now.Services

@@ -62,6 +62,7 @@ func (h *Host) obey(ctx context.Context, order rollout.Order) (rollout.Answer, e
 	}
 	answer := h.obeyLocked(ctx, order)
 	end()
+	// The lock is released first, since Publish may wait for the other hosts.
 	if !order.DryRun && len(answer.Changes) > 0 {
 		h.Publish(ctx)
 	}
@@ -81,6 +82,7 @@ func (h *Host) obeyLocked(ctx context.Context, order rollout.Order) rollout.Answ
 	case order.DryRun:
 		answer.Groups, warnings, err = h.rehearse(ctx, next, changes)
 		answer.Listings = &rollout.Listings{Running: h.Listings.Offer(now), InFile: h.Listings.Offer(next)}
+	// The file has been read again, and somebody may have edited it since the dry run that the operator saw.
 	case order.Plan != "" && order.Plan != answer.Plan:
 		err = hint.New(next.File+" was changed after it was validated", "run the command again")
 	default:
@@ -97,8 +99,8 @@ func (h *Host) obeyLocked(ctx context.Context, order rollout.Order) rollout.Answ
 	return answer
 }
 
-// rehearse is the dry run of a reload that all hosts are about to make. It ignores that the other hosts still have a
-// VIP in another group, since they reload first. The real reload checks that.
+// rehearse is the dry run of a reload that all hosts are about to make. The dry run ignores that the other hosts still
+// have a VIP in another group, since they reload first. The real reload checks for such a VIP.
 func (h *Host) rehearse(
 	ctx context.Context, next *config.Config, changes []config.Change,
 ) ([]rollout.Outlook, []string, error) {

@@ -15,15 +15,17 @@ import (
 	"github.com/vipd/vipd/internal/rollout"
 )
 
-// A dry run says what this host would report to each group's leader after the reload: its health and its priority. It
-// does not say who would hold; see forecast.go. The host tries the new and the changed checks once. It runs no script,
-// since a dry run must have no effects. What the host cannot try is a doubt, for which it reports two conditions: the
-// best and the worst that may result.
+// A dry run says what this host would report to each group's leader after the reload: its health and its priority. The
+// outlook does not say who would hold; see forecast.go. The host tries the new and the changed checks once. The host
+// runs no script, since a dry run must have no effects. What the host cannot try is a doubt, for which it reports two
+// conditions: the best and the worst that may result.
 
 // outlooks returns the outlook of each running group, and a warning for each new check that fails.
 func (h *Host) outlooks(ctx context.Context, file *config.Config) (all []rollout.Outlook, warnings []string) {
 	results := make(map[string][]expectedResult)
 	groups := h.Groups()
+	// The checks of all groups in the file are tried first. A group that does not run yet gets no outlook, but its
+	// failing checks get their warnings.
 	for _, next := range file.All() {
 		var running *Group
 		if i := slices.IndexFunc(groups, func(g *Group) bool { return g.Name == next.Group }); i >= 0 {
@@ -112,8 +114,8 @@ func (h *Host) try(ctx context.Context, check health.Check) expectedResult {
 	return r
 }
 
-// outlook returns what this host expects in the group once next is applied. doubt is that about the changed keys other
-// than checks. Such a change may turn the result of any check.
+// outlook returns what this host expects in the group once next is applied. doubt concerns the changed keys other than
+// checks. Such a change may turn the result of any check.
 func (g *Group) outlook(next *config.Config, results []expectedResult, doubt string) rollout.Outlook {
 	s := g.Node.Outline()
 	var self cluster.Member
@@ -144,7 +146,7 @@ func (g *Group) outlook(next *config.Config, results []expectedResult, doubt str
 	if g.hasOtherTrouble() {
 		o.Obstacle = cmp.Or(o.Obstacle, "vipd is unhealthy")
 	}
-	// The remaining obstacles hold whatever the checks say.
+	// The remaining obstacles hold whatever the checks say, so they come last and replace the others.
 	switch {
 	case !next.HasVIP():
 		o.Leaves = true

@@ -15,8 +15,8 @@ import (
 	"github.com/vipd/vipd/internal/rollout"
 )
 
-// This file is the first round of `vipd reload --all`, on the host where the command runs. It has each member validate
-// its file, and compares the files with each other.
+// This file is the first round of `vipd reload --all`, on the host where the command runs. That host has each member
+// validate its file, and compares the files with each other.
 
 // Listings exchanges the settings that must agree between the hosts. Its maps are indexed by group.
 type Listings interface {
@@ -36,6 +36,8 @@ func (h *Host) PlanReload(ctx context.Context) (control.ReloadPlan, error) {
 		return h.ReloadMember(ctx, control.MemberReload(o))
 	})
 	var files []drift.File
+	// Each step needs the one before. The files are compared only if all hosts have accepted theirs, and the comparison
+	// may still stop the rollout, which then needs no forecast.
 	if r.All(rollout.Valid) {
 		files = h.compareFiles(ctx, r, ids)
 	}
@@ -84,6 +86,7 @@ func (h *Host) compareFiles(ctx context.Context, r *rollout.Rollout, ids map[str
 		next = append(next, drift.File{Host: host.Name, Groups: after})
 	}
 	slices.SortFunc(next, func(a, b drift.File) int { return strings.Compare(a.Host, b.Host) })
+	// The running configurations are compared too, so that a difference that the hosts already have stops no reload.
 	present := drift.CompareFiles(running)
 	for _, d := range drift.CompareFiles(next) {
 		switch {

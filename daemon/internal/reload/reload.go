@@ -114,6 +114,7 @@ func (h *Host) ReloadWith(ctx context.Context, next *config.Config, changes []co
 	}
 	answer := control.Reloaded{File: next.File, Changes: SettingsOf(changes), Warnings: []string{}}
 	if !dryRun && len(changes) > 0 {
+		// The routes are listed before the change, so that those that it removes can be named afterwards.
 		lostRoutes := h.watchStaticRoutes(next)
 		warnings, err := h.apply(ctx, h.Groups(), next)
 		if err != nil {

@@ -27,12 +27,10 @@ import (
 // and the leader grants those that no other group claims. A claim must therefore be made before a VIP is bound, and be
 // kept until the VIP is unbound and its service has stopped.
 
-// transaction applies a configuration file to all of its groups or to none.
-// [transaction.prepare] gives up no claim, so a rollback needs no new grant, and
-// removes no VIP or route before [transaction.move], so clients do not notice one.
-// Only [transaction.commit] removes the others. It releases the VIPs that leave a group
-// after the hooks of a removed group have stopped its service. The caller holds
-// [Host.Lock].
+// transaction applies a configuration file to all of its groups or to none. [transaction.prepare] gives up no claim, so
+// a rollback needs no new grant, and removes no VIP or route before [transaction.move], so clients do not notice one.
+// Only [transaction.commit] removes the others. The commit releases the VIPs that leave a group after the hooks of a
+// removed group have stopped its service. The caller holds [Host.Lock].
 type transaction struct {
 	host *Host
 	file *config.Config
@@ -54,8 +52,8 @@ type groupChange struct {
 	*Group
 	// now and next are the group's configuration before and after the reload.
 	now, next *config.Config
-	// restarts says that the group stops and starts again with the file, since the file adds or removes it.
-	// It keeps its hooks and its claim until then, so that no other group starts the service earlier.
+	// restarts says that the group stops and starts again with the file, since the file adds or removes it. The group
+	// keeps its hooks and its claim until then, so that no other group starts the service earlier.
 	restarts bool
 	checks   []health.Check // health checks of its ports
 }
@@ -117,8 +115,8 @@ func (t *transaction) prepare(ctx context.Context) error {
 	return nil
 }
 
-// move puts the VIPs that change groups behind their new gates. A VIP can be behind only one gate, so this step
-// has to remove first. It comes last, when nothing but a gate can fail.
+// move puts the VIPs that change groups behind their new gates. A VIP can be behind only one gate, so this step has to
+// remove first. The step comes last, when nothing but a gate can fail.
 func (t *transaction) move(ctx context.Context) error {
 	for _, c := range t.changes {
 		if err := t.setVIP(ctx, c, conf.Without(c.VIPs.Now().Want, t.moving).VIP); err != nil {
@@ -152,8 +150,8 @@ func (t *transaction) keepBlocked() {
 	}
 }
 
-// acquireGrants claims the addresses that are new to this host. A holder would bind them at once, so it
-// waits for the grant.
+// acquireGrants claims the addresses that are new to this host. A holder would bind them at once, so it waits for the
+// grant. All groups claim before any waits, so that the waits overlap.
 func (t *transaction) acquireGrants(ctx context.Context) error {
 	for _, c := range t.staying() {
 		c.VIPs.Claim(slices.Concat(conf.Addresses(c.now), conf.Except(conf.Addresses(c.next), t.moving)))
