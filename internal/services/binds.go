@@ -11,8 +11,8 @@ import (
 )
 
 // This file finds out whether another program has a port that the units need. Only the holder can see which ports those
-// are, so it tells the standbys. A port that the file names for another purpose, such as drill.probe, says nothing: it
-// may belong to a proxy that runs on all hosts.
+// are, so the holder tells the standbys. A port that the file names for another purpose, such as drill.probe, says
+// nothing: it may belong to a proxy that runs on all hosts.
 
 const (
 	// maxBinds keeps a host's report short.
@@ -44,6 +44,7 @@ func Binds(ctx context.Context, host Systemd, items []Service) (binds []readines
 			}
 		}
 	}
+	// The list is sorted before it is cut, so that duplicates go and the same ports remain each time.
 	slices.SortFunc(binds, func(a, b readiness.Bind) int {
 		return cmp.Or(cmp.Compare(a.At.Port(), b.At.Port()), a.At.Compare(b.At), cmp.Compare(a.Unit, b.Unit))
 	})
@@ -67,6 +68,7 @@ func takenPort(ctx context.Context, host Systemd, s Standby, yielding []string) 
 	listeners, _ := host.Sockets() // without them nothing is known
 	for _, b := range s.Binds {
 		for _, l := range listeners {
+			// mayOwn comes last, since it asks systemd.
 			if lists(s.Items, b.Unit) && collides(b, l) && !mayOwn(ctx, host, yielding, l) {
 				return diag.PortTaken(s.Name, b.Unit, l.At), true
 			}

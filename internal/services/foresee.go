@@ -10,9 +10,9 @@ import (
 	"github.com/vipd/vipd/internal/services/systemd"
 )
 
-// This file says whether a standby shows that the items would not start there. It starts nothing, and its result is
-// only reported. Whatever starts earlier may provide what is missing now, such as a disk with the executable. In doubt
-// it is silent.
+// This file says whether a standby shows that the items would not start there. Nothing is started, and the result is
+// only reported. Whatever starts earlier may provide what is missing now, such as a disk with the executable. In doubt,
+// nothing is reported.
 
 // Standby is a host on which a group's items are stopped.
 type Standby struct {
@@ -43,8 +43,10 @@ func Foresee(ctx context.Context, host Systemd, s Standby) (_ diag.Diagnostic, f
 		if lack, lacking := earlier.firstUnmet(needs); lacking {
 			return describeLack(s.Name, item.Unit, lack), true
 		}
+		// A unit joins the supply only after its own test, since it can provide only for the items after it.
 		earlier = earlier.with(needs, "")
 	}
+	// The ports come last, because any unit of the list may displace the program that has one.
 	return takenPort(ctx, host, s, yielding)
 }
 

@@ -12,7 +12,7 @@ import (
 
 // This file finds the times in which a holder's clients are refused although no item has failed: a server that systemd
 // calls active has not opened its port yet, or the server restarts. The result goes into the status and the history of
-// downtime. It stops nothing, and moves no VIP.
+// downtime. An interruption stops nothing, and moves no VIP.
 
 // Cause says why the items do not serve.
 type Cause int
@@ -76,7 +76,9 @@ func (w *Interruptions) Run(ctx context.Context) {
 	reloads := w.Units.restartingReloads()
 	cause := w.Present().Cause
 	for ctx.Err() == nil {
+		// The channel is taken before the units are read, so that no change in between is missed.
 		changed := w.Units.Changed()
+		// A reload is tested first, so that it is the cause even if systemd restarts a unit at the same time.
 		if now := w.Units.restartingReloads(); now != reloads {
 			reloads = now
 			cause = ByReload
@@ -125,7 +127,7 @@ func (w *Interruptions) follow(ctx context.Context, cause Cause, reloads int) Ca
 	return cause
 }
 
-// set begins or ends an interruption. One that lasts keeps its first cause.
+// set begins or ends an interruption. An interruption that lasts keeps its first cause.
 func (w *Interruptions) set(cause Cause) {
 	w.mu.Lock()
 	if (cause == Uninterrupted) == (w.present.Cause == Uninterrupted) {
@@ -195,7 +197,8 @@ func (m *Manager) livenessPort() uint16 {
 	return 0
 }
 
-// listensAt reports whether an item listens at a TCP port. known is false if that is neither seen nor ruled out.
+// listensAt reports whether an item listens at a TCP port. known is false if such a listener is neither seen nor ruled
+// out.
 func (m *Manager) listensAt(ctx context.Context, port uint16) (listens, known bool) {
 	if port == 0 {
 		return false, false

@@ -17,6 +17,7 @@ import (
 func (Host) IsLeftOutOfBoot(ctx context.Context, unit string) (leftOut bool, err error) {
 	err = attempt(ctx, func(c *conn) error {
 		r := &reader{conn: c}
+		// Only a disabled unit needs the further questions: another unit may still start it at boot.
 		if read[string](ctx, r, unit, "Unit", "UnitFileState") != "disabled" {
 			return r.err
 		}

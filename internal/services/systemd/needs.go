@@ -100,6 +100,7 @@ func (w *startWalk) visit(ctx context.Context, unit string, s stake) {
 	if w.visited == nil {
 		w.visited = make(map[string]stake)
 	}
+	// The unit is marked before its dependencies are visited, so that a cycle ends.
 	w.visited[unit] = s
 	if !seen {
 		w.noteStart(ctx, unit)
