@@ -89,7 +89,7 @@ func (v view) portTests() readiness.PortTests {
 	return tests
 }
 
-// portVerdict returns the holder's, unless its report is from before it held.
+// portVerdict returns the holder's verdict, unless the holder's report is from before its tenure.
 func (v view) portVerdict() readiness.PortVerdict {
 	if told := v.part(v.Leader).PortResults(); told.Holder == v.Leader.ID {
 		return told.Verdict

@@ -11,7 +11,7 @@ import (
 // The rules in this file read what the hosts have seen on themselves; see [readiness.SelfCheck]. They feed the verdict
 // and the warnings, and never [NoService], by which the election ranks a host.
 
-// findings returns those of a member for this group that have an effect.
+// findings returns a member's findings for this group that have the given effect.
 func (v view) findings(m cluster.MemberStatus, effect readiness.Effect) (found []diag.Diagnostic) {
 	parts := v.Reports[m.ID].Groups
 	all := parts[""].SelfCheck.Findings

@@ -34,6 +34,7 @@ func (w *watch) repeat(ctx context.Context) {
 	suspect := false
 	for {
 		seen := w.look(ctx)
+		// The findings are counted before they are withheld, so that the next look can confirm them.
 		found := len(seen.Findings) > 0
 		if !suspect {
 			seen.Findings = nil
@@ -50,7 +51,7 @@ func (w *watch) repeat(ctx context.Context) {
 	}
 }
 
-// result returns the last look's; the zero value before the first.
+// result returns what the last look has found; the zero value before the first.
 func (w *watch) result() readiness.SelfCheck {
 	if seen := w.last.Load(); seen != nil {
 		return *seen
