@@ -9,8 +9,8 @@ import (
 
 // This file runs the notify scripts under [Config.Detach].
 
-// detachDelay is how long the next script waits for one that is detached. It counts from the start of the process, so
-// that the scripts begin in order even on a host that is slow to start them.
+// detachDelay is how long the next script waits for one that is detached. The delay counts from the start of the
+// script's process, so that the scripts begin in order even on a host that is slow to start them.
 const detachDelay = time.Second
 
 // runDetached starts a script, and returns its error if it ends within detachDelay. A later failure is only logged.
