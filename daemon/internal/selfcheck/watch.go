@@ -7,6 +7,7 @@ package selfcheck
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -29,20 +30,21 @@ func (w *watch) run(ctx context.Context) error {
 	return nil
 }
 
-// repeat reports findings only once two looks in a row have some, since a package upgrade removes files for a moment.
+// repeat reports a finding only once two looks in a row have it, since a package upgrade removes files for a moment.
 func (w *watch) repeat(ctx context.Context) {
-	suspect := false
+	var suspected []readiness.Problem
 	for {
 		seen := w.look(ctx)
-		// The findings are counted before they are withheld, so that the next look can confirm them.
-		found := len(seen.Findings) > 0
-		if !suspect {
-			seen.Findings = nil
-		}
+		// The findings are copied before the new ones are withheld, so that the next look can confirm them.
+		found := slices.Clone(seen.Findings)
+		seen.Findings = slices.DeleteFunc(seen.Findings, func(p readiness.Problem) bool {
+			isSame := func(earlier readiness.Problem) bool { return earlier.Code == p.Code && earlier.Subject == p.Subject }
+			return !slices.ContainsFunc(suspected, isSame)
+		})
 		w.last.Store(&seen)
-		suspect = found
+		suspected = found
 		pause := w.interval
-		if suspect {
+		if len(suspected) > 0 {
 			pause /= 5 // so that the confirmation, and later the repair, soon shows
 		}
 		if !wait.Sleep(ctx, coalesce.Wait(pause)) {

@@ -44,3 +44,25 @@ func TestFindingIsReportedOnlyWhileItLasts(t *testing.T) {
 		}
 	})
 }
+
+func TestFindingThatLastsConfirmsNoOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		looks := 0
+		w := &watch{interval: unitsInterval, look: func(context.Context) (seen readiness.SelfCheck) {
+			seen.Notice(diag.DaemonDisabled("vm1", "vipd.service"))
+			looks++
+			if looks == 5 {
+				seen.Notice(diag.FileMissing("vm1", "app.service", "app.service", "/usr/bin/app", "is missing"))
+			}
+			return seen
+		}}
+		go w.repeat(t.Context())
+		most := 0
+		for end := time.Now().Add(3 * unitsInterval); time.Now().Before(end); time.Sleep(time.Second / 10) {
+			most = max(most, len(w.result().Findings))
+		}
+		if most != 1 {
+			t.Errorf("%d findings were reported at once", most)
+		}
+	})
+}
