@@ -128,9 +128,9 @@ func (s *segment) try(ctx context.Context, a asker, n lan.Neighbour) {
 	}
 	others := slices.DeleteFunc(s.references, func(ip netip.Addr) bool { return ip == n.Addr })
 	if len(others) >= maxReferences {
-		// The list is not in the order of age. oldest is the reference that would be asked next, except the gateway.
-		oldest := slices.IndexFunc(others, func(ip netip.Addr) bool { return ip != s.gateway })
-		others = slices.Delete(others, oldest, oldest+1)
+		// The list is not in the order of age, so the reference that would be asked next goes, except the gateway.
+		next := slices.IndexFunc(others, func(ip netip.Addr) bool { return ip != s.gateway })
+		others = slices.Delete(others, next, next+1)
 	}
 	s.references = slices.Insert(others, 0, n.Addr)
 	s.misses = 0
