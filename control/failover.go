@@ -25,11 +25,11 @@ type Failover struct {
 	Reasons   []Diagnostic `json:"reasons"`   // why the state is not ready
 	// Condition says, in a pair, on what the takeover from a silent holder depends.
 	Condition string `json:"condition,omitempty"`
-	// LastRun and Waits qualify the state ready. LastRun is nil if that is not known.
+	// LastRun and Waits qualify the state ready. LastRun is nil if the successor's last run is not known.
 	LastRun *LastRun       `json:"last_run,omitempty"`
 	Waits   []FailoverWait `json:"waits,omitempty"`
-	// UntestedPort is the service's port if firewalls keep the hosts from testing it on each other, as those do that
-	// admit only clients.
+	// UntestedPort is the service's port if firewalls keep the hosts from testing the port on each other, as a firewall
+	// does that admits only clients.
 	UntestedPort uint16 `json:"untested_port,omitempty"`
 }
 

@@ -8,9 +8,10 @@ import "time"
 // LastRun says when a successor last had the VIPs with its service up, by the history of the cluster. Exactly one field
 // is set.
 type LastRun struct {
-	Ended time.Time `json:"ended,omitzero"` // when its last run ended
+	Ended time.Time `json:"ended,omitzero"` // when the successor's last run ended
 	Never bool      `json:"never,omitempty"`
-	// NotSince is the beginning of a history that has no run of it, and does not reach back to the first holder.
+	// NotSince is the beginning of a history that has no run of the successor, and does not reach back to the first
+	// holder.
 	NotSince time.Time `json:"not_since,omitzero"`
 }
 

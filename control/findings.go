@@ -240,6 +240,7 @@ func (s Status) memberFindings() []Diagnostic {
 	for _, m := range s.Cluster.Members {
 		switch {
 		case m.Store != "": // see witnessFindings
+		// A member that has stopped is silent too, and a silent member's health is out of date, so health comes last.
 		case m.Stopped:
 			found = append(found, diag.MemberStopped(m.Name))
 		case m.Contact != nil && *m.Contact > s.Cluster.Detect:

@@ -52,12 +52,14 @@ func Import(of []Host, o Options) (*Result, error) {
 	if err := c.convert(groupsOf(hosts), o.Separate); err != nil {
 		return nil, err
 	}
+	// The files are validated before they are compared, since the comparison would skip an invalid file.
 	if err := c.vet(); err != nil {
 		return nil, err
 	}
 	c.allowDifferences()
 	var r report
 	for _, h := range hosts {
+		// The report marks each statement without a fate as dropped, so the balancer first marks those that it keeps.
 		c.balancer(h)
 		r.add(h)
 	}

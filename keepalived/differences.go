@@ -13,8 +13,8 @@ import (
 // Under keepalived, the hosts often have different scripts, arguments or checks. The hosts of vipd compare their
 // configurations, and would warn of each difference for as long as it lasts.
 
-// allowDifferences adds may_differ to the files of each cluster whose hosts differ, and has the operator review that.
-// The files must be valid.
+// allowDifferences adds may_differ to the files of each cluster whose hosts differ, and has the operator review the
+// entries. The files must be valid.
 func (c *conversion) allowDifferences() {
 	entries := make(map[string][]string) // by the name of the file, which is that of the cluster
 	for _, f := range c.Files {
@@ -52,7 +52,8 @@ func valuesText(d drift.Difference) string {
 }
 
 // differences returns what the hosts would report about the files of one name, with the group in each key. It omits the
-// VIPs: no setting lets hosts with different ones take over from each other, and [group.compareAddresses] marks them.
+// VIPs: no setting lets hosts with different VIPs take over from each other, and [group.compareAddresses] marks such
+// VIPs.
 func (c *conversion) differences(name string) (all []drift.Difference) {
 	var files []*config.Config
 	var names []string
@@ -67,6 +68,7 @@ func (c *conversion) differences(name string) (all []drift.Difference) {
 			host.PeerAddresses = append(host.PeerAddresses, file.Node.Address.Addr())
 		}
 	}
+	// The listings are made only now, since each needs the addresses of all hosts.
 	sides := make(map[string][]drift.Side) // by the start of a group's keys
 	for i, file := range files {
 		host.HasAddress = func(ip netip.Addr) bool { return ip == file.Node.Address.Addr() || ip.IsLoopback() }

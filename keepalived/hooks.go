@@ -23,6 +23,7 @@ type notification struct {
 func (s section) hooks() {
 	hooks := newMapping()
 	var all []notification
+	// The stop scripts are read ahead of their turn, since the hook for FAULT may run them too.
 	stops := s.notifications("stop")
 	for _, key := range []string{"master", "backup", "fault", "stop", "notify"} {
 		found := s.notifications(key)

@@ -17,8 +17,8 @@ import (
 // maxScans limits the scripts of a host that are read, and so the time for it.
 const maxScans = 500
 
-// scanScripts marks the lines whose scripts depend on keepalived, or on the prefix length of a VIP, and those
-// that keepalived may not have run at all.
+// scanScripts marks the lines whose scripts depend on keepalived, or on the prefix length of a VIP, and the lines whose
+// scripts keepalived may not have run at all.
 func (h *host) scanScripts(files *includer) {
 	texts := make(map[string]string)
 	scanner := scan.Host{Balances: h.balances(), Read: func(path string) string {
@@ -35,6 +35,7 @@ func (h *host) scanScripts(files *includer) {
 			}
 		}
 	}
+	// The VIPs of all instances are known by now, since a script of one instance may name the VIP of another.
 	for _, line := range h.commandLines() {
 		c, err := command.Parse(line.Raw)
 		if err != nil {

@@ -120,6 +120,7 @@ func (o *options) cutOver(c *cobra.Command, d *cutoverDaemon, backups []string) 
 	if err == nil {
 		outcome, err = d.replace(c.Context(), backups)
 	}
+	// The changes are printed before the error, since a member's cutover that fails undoes none of them.
 	for _, change := range outcome.Changes {
 		c.PrintErrln(change)
 	}
@@ -192,6 +193,7 @@ func (d *cutoverDaemon) CheckFile(ctx context.Context) error {
 	if err := checkFitsCutover(d.cfg); err != nil {
 		return err
 	}
+	// On the master, keepalived has the VIPs. Try looks for foreign VIPs last, so that error hides no other fault.
 	if err := daemon.Try(ctx, d.cfg); err != nil && !errors.Is(err, cutover.ErrForeignVIP) {
 		return err
 	}

@@ -26,20 +26,23 @@ type cutoverDaemon struct {
 
 func (d *cutoverDaemon) hasFormed() bool { return d.formed.Cluster != "" }
 
-// replace runs the cutover. A daemon that was started too early only waits for that, and makes way for the one of the trial.
+// replace runs the cutover. A daemon that was started too early only waits for the cutover, and makes way for the
+// daemon of the trial.
 func (d *cutoverDaemon) replace(ctx context.Context, backups []string) (setup.Outcome, error) {
 	s, err := d.client.Status(ctx)
 	isWaiting := err == nil && s.Cluster.ID == "" && !s.Gate.Armed && daemon.AwaitsCutover(d.cfg)
 	if !isWaiting {
 		return d.plan.Do(ctx, backups)
 	}
+	// The waiting daemon stops first, since the cutover begins no trial while vipd runs.
 	host := d.plan.Host
 	if _, err := host.Run(context.WithoutCancel(ctx), "systemctl", "stop", host.Unit); err != nil {
 		return setup.Outcome{}, err
 	}
 	outcome, err := d.plan.Do(ctx, backups)
+	// The host is examined again after a failure. The daemon returns only if it would wait again, and so close no gate.
 	if err != nil && daemon.AwaitsCutover(d.cfg) {
-		_, _ = host.Run(context.WithoutCancel(ctx), "systemctl", "start", host.Unit) // it would only wait again
+		_, _ = host.Run(context.WithoutCancel(ctx), "systemctl", "start", host.Unit)
 	}
 	return outcome, err
 }
@@ -163,10 +166,11 @@ func (d *cutoverDaemon) TakeOver(ctx context.Context) error {
 	})
 }
 
-// Release removes only what a gate covers, since keepalived may have the VIPs. It first waits for a detached STOP hook,
-// which could otherwise stop the service after keepalived's script has started it.
+// Release removes only what a gate covers, since keepalived may have the VIPs. Release first waits for a detached STOP
+// hook, which could otherwise stop the service after keepalived's script has started the service.
 func (d *cutoverDaemon) Release() (err error) {
 	late := d.plan.Await(context.Background(), "the STOP hook", func(context.Context) error { return cutover.CheckStopHooksEnded() })
+	// A hook that does not end is only a warning, since a gate that stayed would block keepalived's VIPs.
 	if late != nil {
 		d.plan.Host.Warn(diag.Diagnostic{Text: late.Error(), Hint: "check the service here once it has ended"})
 	}

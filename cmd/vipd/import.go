@@ -110,7 +110,7 @@ func (o *options) deliver(c *cobra.Command, r *keepalived.Result, to string) err
 	}
 	c.PrintErr(linesText(r.Lines))
 	err := o.show(c, r, text)
-	for _, todo := range r.Todo { // last, so that they are on the screen
+	for _, todo := range r.Todo { // the review items come last, so that they stay on the screen
 		c.PrintErrln("! " + control.Plain(todo))
 	}
 	return err
@@ -119,8 +119,8 @@ func (o *options) deliver(c *cobra.Command, r *keepalived.Result, to string) err
 // longestPlace is the maximum width of the file:line column.
 const longestPlace = 200
 
-// linesText reports the source lines that were changed or dropped. Those with the same keyword and reason are listed once,
-// since the hosts' files are mostly alike.
+// linesText reports the source lines that were changed or dropped. Lines with the same keyword and reason are listed
+// once, since the hosts' files are mostly alike.
 func linesText(lines []keepalived.Line) string {
 	type kind struct{ keyword, why string }
 	listed := make(map[kind]bool)

@@ -51,6 +51,7 @@ standard input or in VIPD_TOKEN. Resuming an interrupted join needs no token.`,
 		if err != nil {
 			return err
 		}
+		// The join is shown before the failure of the pair, since this host has become a member all the same.
 		if err := o.show(c, joined, joinedText(joined, *request)); err != nil || joined.PairFailure == "" {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 )
 
 func main() {
+	// This comes first, since any user can read a token for as long as it is among the arguments.
 	if err := hideToken(os.Args); err != nil {
 		os.Exit(report(os.Stderr, err))
 	}

@@ -41,6 +41,7 @@ func (o *options) reloadAll(ctx context.Context, c *cobra.Command, daemon *contr
 		failure = applyFailure(r)
 	}
 	if o.format == formatJSON {
+		// The JSON is printed after a failure too, since it says how far each host has come.
 		return cmp.Or(failure, o.show(c, r, ""))
 	}
 	return failure
@@ -55,7 +56,8 @@ func planReload(ctx context.Context, daemon *control.Client, send rollout.Send) 
 	if !oldtext.IsUnsupportedRequest(control.ErrorOf(err).Message) {
 		return nil, err
 	}
-	// A daemon of 0.8.0, as between an upgrade and the restart, can only pass the orders on.
+	// Only the refusal shows a daemon of 0.8.0, as between an upgrade and the restart. Such a daemon can only pass the
+	// orders on.
 	s, err := daemon.Status(ctx)
 	if err != nil {
 		return nil, err

@@ -30,6 +30,7 @@ the configuration.`,
 				caught() // a SIGHUP may announce an edit that the load below misses
 				pauseCollector()
 			}
+			// The memory is protected before the file and the cluster's keys are read into it.
 			if err := disableCoreDumps(); err != nil {
 				return err
 			}

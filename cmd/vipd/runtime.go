@@ -41,14 +41,16 @@ const (
 func collectRarely(groups int, restarted bool) {
 	switch {
 	case groups < manyGroups || os.Getenv("GOGC") != "":
-	case restarted: // [pauseCollector] restores the earlier setting first
+	case restarted:
+		// [pauseCollector] restores the earlier setting after resumeTime, and would overwrite a change before then.
 		time.AfterFunc(2*resumeTime, func() { debug.SetGCPercent(manyGroupsPercent) })
 	default:
 		debug.SetGCPercent(manyGroupsPercent)
 	}
 }
 
-// lockProgram keeps the daemon's code in memory. It does not block, and begins after the start, since it reads the whole file.
+// lockProgram keeps the daemon's code in memory. It does not block. The locking reads the program's whole file, and so
+// begins only after the start.
 func lockProgram(log *zap.Logger) {
 	time.AfterFunc(resumeTime, func() {
 		if err := resident.Lock(); err != nil {

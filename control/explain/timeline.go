@@ -93,7 +93,7 @@ func (s memberEvent) sentence() string {
 		return "votes for " + d("member")
 	case event.LateAcknowledgement:
 		return fmt.Sprintf("%s answered late, after %s", d("member"), s.span("took"))
-	case event.DiagnosticRaised, event.StatusCritical: // other events say it, and at the right time
+	case event.DiagnosticRaised, event.StatusCritical: // other events tell the same, and at the right time
 		return ""
 	case event.LateRenewal:
 		return "nearly lost the lease"
@@ -114,6 +114,7 @@ func (s memberEvent) command() string {
 	_ = json.Unmarshal([]byte(s.Detail("arguments")), &arguments) // some commands have none
 	route := strings.TrimPrefix(s.Detail("order"), "/v1/")
 	switch {
+	// This case comes first, since `vipd reload --all` may send its dry runs to reload-member too.
 	case arguments.DryRun, route == "test-ports", route == "reload-plan":
 		return ""
 	case route == "reload-member": // the command sends one such request for each host

@@ -7,12 +7,13 @@ import (
 	"slices"
 )
 
-// Manages reports whether a keepalived on this host speaks VRRP for one of the VIPs. Where its configuration cannot tell,
-// isBound decides, which reports whether another program than vipd has bound one.
+// Manages reports whether a keepalived on this host speaks VRRP for one of the VIPs. Where keepalived's configuration
+// cannot tell, isBound decides, which reports whether another program than vipd has bound a VIP.
 //
-// Unlike [Find], it works in the daemon's sandbox, which hides the executable, the directories and the sockets of
+// Unlike [Find], Manages works in the daemon's sandbox, which hides the executable, the directories and the sockets of
 // keepalived's processes.
 func Manages(vips []netip.Addr, isBound func() bool) bool {
+	// The daemon calls Manages for as long as it runs, so the cheap test of the sockets precedes the search of /proc.
 	if len(vips) == 0 || !SpeaksVRRP() {
 		return false
 	}
@@ -20,12 +21,13 @@ func Manages(vips []netip.Addr, isBound func() bool) bool {
 		switch {
 		case overlap(conf.VIPs(), vips):
 			return true
+		// A file that computes VIPs has instances too, so this case precedes the next, which trusts the listed VIPs.
 		case conf.computesVIPs():
 			return conf.Names(vips) || isBound()
 		case conf.HasVRRP():
 			return false
 		}
-		return isBound() // its file is out of reach, as in a container, or has changed since it was read
+		return isBound() // the file is out of reach, as in a container, or has changed since keepalived read it
 	})
 }
 

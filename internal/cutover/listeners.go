@@ -8,8 +8,9 @@ import (
 	"github.com/vipd/vipd/internal/services/sockets"
 )
 
-// Listeners names sockets at which clients reach a service on one of the VIPs. While k runs, there is one for each
-// service that could end with it. Once k has ended, there are all, since such a service has a new parent by then.
+// Listeners names sockets at which clients reach a service on one of the VIPs. While k runs, Listeners names one socket
+// for each service that could end with k. Once k has ended, Listeners names all sockets, since such a service has a new
+// parent by then.
 func Listeners(vips []netip.Addr, k Keepalived) (names []string, _ error) {
 	if k.PID == 0 {
 		return nil, nil
@@ -18,6 +19,7 @@ func Listeners(vips []netip.Addr, k Keepalived) (names []string, _ error) {
 	if err != nil {
 		return nil, err
 	}
+	// The other sockets are dropped first, so that a service's main socket is chosen among those that accept a VIP.
 	found = slices.DeleteFunc(found, func(l sockets.Listener) bool { return !slices.ContainsFunc(vips, l.Accepts) })
 	if isRunning(k.PID) {
 		if found, err = k.dependentSockets(found); err != nil {
@@ -43,9 +45,10 @@ func (k Keepalived) dependentSockets(listening []sockets.Listener) (main []socke
 		isInUnit := k.Service != "" && p.service() == k.Service
 		isDependent := isInUnit || p.descendsFrom(all, func(ancestor process) bool { return ancestor.pid == k.PID })
 		if isDependent && !isKeepalived(p) {
-			open[p.pid], _ = openIn([]int{p.pid}, listening) // it has none once it has ended
+			open[p.pid], _ = openIn([]int{p.pid}, listening) // a process that has ended has no sockets
 		}
 	}
+	// The sockets of all processes are collected first, since an ancestor may come later in the list than its child.
 	listens := func(p process) bool { return len(open[p.pid]) > 0 }
 	for _, p := range all {
 		if listens(p) && !p.descendsFrom(all, listens) {

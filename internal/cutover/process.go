@@ -17,7 +17,7 @@ type process struct {
 	program            string // the path of its executable
 }
 
-// processes lists those in the calling thread's network namespace, except zombies. That needs root.
+// processes lists the processes in the calling thread's network namespace, except zombies. It needs root.
 func processes() (all []process, _ error) {
 	pids, err := processIDs()
 	for _, pid := range pids {

@@ -53,7 +53,8 @@ func (d Difference) IsInArguments() bool {
 
 // isAcceptedBy reports whether an entry of may_differ covers d. declared is the key as the manual names it.
 func (d Difference) isAcceptedBy(entry, declared string) bool {
-	if d.IsInVIPs() { // the election takes a host with other VIPs for unhealthy, whatever the files say
+	// The VIPs come before any entry: the election takes a host with other VIPs for unhealthy, whatever the files say.
+	if d.IsInVIPs() {
 		return false
 	}
 	if command, isOfArguments := strings.CutSuffix(entry, Arguments); isOfArguments {
@@ -80,6 +81,7 @@ type Skipped struct {
 func Compare(sides []Side) (found []Difference) {
 	declared := make(map[string]string) // each key that is set somewhere, with its index in Listing.Settings
 	settings := make([]map[string]Setting, len(sides))
+	// All sides are read before a key is judged, since one host's may_differ is enough, and a host may lack a key.
 	var mayDiffer []string
 	for i, side := range sides {
 		mayDiffer = append(mayDiffer, side.MayDiffer...)
@@ -105,7 +107,8 @@ func Compare(sides []Side) (found []Difference) {
 			unevenLists[list] = true
 		}
 	}
-	// The setting of a list itself, such as the order of services, must differ if the lists have other items.
+	// The setting of a list itself, such as the order of services, must differ if the lists have other items. That
+	// setting is dropped only now, since its key sorts before the keys of the items.
 	return slices.DeleteFunc(found, func(d Difference) bool { return unevenLists[d.Key] })
 }
 

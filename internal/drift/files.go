@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// This file compares whole files, for `vipd reload --all`: first those that the hosts run, then those that they are
-// about to apply.
+// This file compares whole files, for `vipd reload --all`: first the files that the hosts run, then the files that the
+// hosts are about to apply.
 
 // File is the configuration of one host.
 type File struct {
@@ -74,7 +74,7 @@ func misplacedVIPs(files []File) (found []Difference) {
 	return found
 }
 
-// IsNew reports whether d separates two hosts that have agreed in its key so far. before has the earlier differences.
+// IsNew reports whether d separates two hosts that have agreed in d's key so far. before has the earlier differences.
 func (d Difference) IsNew(before []Difference) bool {
 	i := slices.IndexFunc(before, func(earlier Difference) bool { return earlier.Key == d.Key })
 	for _, a := range d.Hosts {
@@ -94,8 +94,8 @@ func (d Difference) separates(host, other string) bool {
 }
 
 // WithVIPs returns a listing of nothing but the VIPs of l, after a host of release 0.8.0 has applied changes to them.
-// Such a host tells no more of its file than these: changes has the new text by key, such as "192.0.2.1/24 on eth0",
-// or "" for a VIP that goes. Keys that are not those of the group's VIPs are ignored.
+// Such a host tells no more of its file than the changes: changes has the new text by key, such as "192.0.2.1/24 on
+// eth0", or "" for a VIP that goes. Keys that are not those of the group's VIPs are ignored.
 func (l Listing) WithVIPs(group string, changes map[string]string) Listing {
 	texts := make(map[string]string)
 	for _, s := range l.Settings[VIPKey] {

@@ -50,8 +50,8 @@ func (h Host) Findings(s Surroundings) (found []readiness.Problem) {
 	return found
 }
 
-// SourceChecks says for each group with VIPs whether this host drops what clients behind a router send to one. A group
-// with routes or rules is left out, since those change the answer once this host holds.
+// SourceChecks says for each group with VIPs whether this host drops what clients behind a router send to a VIP. A
+// group with routes or rules is left out, since those change the answer once this host holds.
 func (h Host) SourceChecks(groups []Group) map[string]readiness.Evidence {
 	gateways := h.GatewayLinks()
 	checks := make(map[string]readiness.Evidence)
@@ -98,7 +98,7 @@ func (h Host) clientsOnLoopback(s Surroundings, group Group, networks []Loopback
 }
 
 // strandedServices finds the services that the boot has failed to start without a VIP. A hook or an item of the group
-// might start one in a failover, so such a group is left alone.
+// might start such a service in a failover, so a group that has either is left alone.
 func (h Host) strandedServices(s Surroundings, group Group) (found []diag.Diagnostic) {
 	if group.StartsService {
 		return nil
@@ -107,6 +107,7 @@ func (h Host) strandedServices(s Surroundings, group Group) (found []diag.Diagno
 		if strings.HasPrefix(unit, "vipd") || !h.StartsAtBoot(unit) {
 			continue
 		}
+		// This test comes last, since it reads all files of the service's configuration.
 		if where, ip := h.NeedsVIP(strings.TrimSuffix(unit, ".service")); where != "" && hasVIP(group, ip) {
 			found = append(found, diag.ServiceNeedsVIP(s.Self, unit, ip, where))
 		}
@@ -126,6 +127,8 @@ func realServers(s Surroundings, group Group, routes []DirectRoute) (found []dia
 // shadowedPeers finds a member behind a router that the route of a VIP's wide prefix would put on the link. A route
 // with a longer prefix may still lead there, so this is only a doubt.
 func (h Host) shadowedPeers(s Surroundings, group Group) (found []diag.Diagnostic) {
+	// The peers are sorted, since [Host.Findings] reports only the first, and the warning should not vary between
+	// looks.
 	for _, peer := range slices.SortedFunc(maps.Keys(s.Members), netip.Addr.Compare) {
 		for _, a := range group.VIP.Addresses {
 			if !a.Prefix.Contains(peer) {

@@ -41,7 +41,8 @@ func (h Host) LinkSetting(link, name string) int {
 
 // LinkOf returns the name of the interface that has ip, or "".
 func LinkOf(ip netip.Addr) string {
-	found, _ := rtnl.Addresses(0, 0, func(own netip.Addr) bool { return own == ip }) // the check "configuration" reports a missing address
+	// The error is dropped, since the check "configuration" of `vipd doctor` reports a missing address.
+	found, _ := rtnl.Addresses(0, 0, func(own netip.Addr) bool { return own == ip })
 	for _, address := range found {
 		if link, err := net.InterfaceByIndex(address.LinkIndex); err == nil {
 			return link.Name

@@ -10,7 +10,7 @@ import (
 // DirectRoute is a real server to which IPVS forwards the packets of a service without NAT.
 type DirectRoute struct{ Service, Server netip.Addr }
 
-// DirectRoutes returns those whose service is a VIP.
+// DirectRoutes returns this host's direct routes whose service is a VIP.
 func (h Host) DirectRoutes() []DirectRoute {
 	routes := directRoutes(h.Read("proc/net/ip_vs"))
 	return slices.DeleteFunc(routes, func(r DirectRoute) bool { return !h.IsVIP(r.Service) })

@@ -18,7 +18,7 @@ type LoopbackNetwork struct {
 	Address netip.Prefix
 }
 
-// LoopbackNetworks returns those of this host, other than 127.0.0.0/8.
+// LoopbackNetworks returns the loopback networks of this host, other than 127.0.0.0/8.
 func LoopbackNetworks() (found []LoopbackNetwork, err error) {
 	links, err := net.Interfaces()
 	for _, link := range links {

@@ -27,7 +27,8 @@ type Answer struct {
 	HalfApplied bool      `json:"half_applied,omitempty"`
 	Plan        string    `json:"plan"`   // identifies the changes
 	Groups      []Outlook `json:"groups"` // only after a dry run
-	// Listings names the host's settings, for the comparison of the files. Only a dry run has them, and none of 0.8.0.
+	// Listings names the host's settings, for the comparison of the files. Only the answer to a dry run has listings,
+	// and no answer of 0.8.0 has.
 	Listings *Listings `json:"listings,omitempty"`
 }
 
@@ -54,7 +55,7 @@ type Change struct {
 }
 
 // Outlook is what one host expects in one group after its reload. Release 0.8.0 neither sends nor reads Spreads and the
-// fields from Best on. Its command forecasts from the others, so they must stay filled.
+// fields from Best on. The command of 0.8.0 forecasts from the other fields, so those must stay filled.
 type Outlook struct {
 	Group  string `json:"group"` // "" is the default group
 	Holds  bool   `json:"holds,omitempty"`
@@ -62,7 +63,7 @@ type Outlook struct {
 
 	// Obstacle says why the host would not be healthy, as in "check web fails"; "" if it would be.
 	Obstacle string `json:"obstacle,omitempty"`
-	// Releases says that as the holder it would give the VIPs up for an obstacle, even if no host took them.
+	// Releases says that as the holder the host would give the VIPs up for an obstacle, even if no other took them.
 	Releases bool `json:"releases,omitempty"`
 	// Leaves says that the file no longer has the group.
 	Leaves bool `json:"leaves,omitempty"`
@@ -88,8 +89,8 @@ type Outlook struct {
 
 // Condition is what a host would report to the leader of a group.
 type Condition struct {
-	Obstacle   string   `json:"obstacle,omitempty"`   // why it would not be healthy; "" if it would be
-	Ineligible bool     `json:"ineligible,omitempty"` // it would not hold even as the last resort
+	Obstacle   string   `json:"obstacle,omitempty"`   // why the host would not be healthy; "" if it would be
+	Ineligible bool     `json:"ineligible,omitempty"` // the host would not hold even as the last resort
 	Priority   int      `json:"priority"`             // with the weights of the checks
 	Failing    []string `json:"failing,omitempty"`    // the first few checks with a weight that would fail
 }

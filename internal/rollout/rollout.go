@@ -38,9 +38,11 @@ type Host struct {
 type Rollout struct {
 	Hosts     []Host     `json:"hosts"`     // in the order in which they apply their files
 	Forecasts []Forecast `json:"forecasts"` // for each group that has a holder; none unless [Rollout.MayApply]
-	// NewDifferences are those between the files that the running configurations do not have. They stop the rollout.
+	// NewDifferences are the differences between the files that the running configurations do not have. They stop the
+	// rollout.
 	NewDifferences []drift.Difference `json:"new_differences"`
-	// OldDifferences are those that the hosts have now, and would keep. Neither list has what may_differ covers.
+	// OldDifferences are the differences that the hosts have now, and would keep. Neither list has what may_differ
+	// covers.
 	OldDifferences []drift.Difference `json:"old_differences"`
 	Skipped        []drift.Skipped    `json:"skipped"` // the hosts whose files were not compared in full
 }

@@ -110,6 +110,7 @@ func (f filter) judge(n need) (closed []Finding, doubt string) {
 			return nil, ""
 		}
 	}
+	// A doubt outweighs the closed ports, since the port in doubt may be open, and one open port is enough.
 	if doubt != "" {
 		return nil, doubt
 	}

@@ -9,6 +9,7 @@ import (
 // directRouting finds IPVS real servers that are also members. With direct routing or tunneling a real server
 // must accept packets for the VIP, which the gate of a standby drops.
 func directRouting(_ context.Context, h *Host) ([]Finding, error) {
+	// The routes are read first, so that a host without any passes even if its daemon does not answer.
 	routes := h.facts().DirectRoutes()
 	if len(routes) > 0 && h.statusErr != nil {
 		return nil, errNoDaemon

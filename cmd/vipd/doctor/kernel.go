@@ -24,8 +24,8 @@ func loopbackNetworks(context.Context, *Host) ([]Finding, error) {
 	return found, err
 }
 
-// reversePathFilter finds interfaces on which strict reverse path filtering drops clients' packets. Such an interface may
-// serve only its own subnet, so it is reported only if packets have been dropped.
+// reversePathFilter finds interfaces on which strict reverse path filtering drops clients' packets. Such an interface
+// may serve only its own subnet, so it is reported only if packets have been dropped.
 func reversePathFilter(_ context.Context, h *Host) ([]Finding, error) {
 	facts := h.facts()
 	gateways := facts.GatewayLinks()

@@ -108,7 +108,8 @@ func (h *Host) service(group *config.Config, holds bool) need {
 		n.ports = slices.Compact(slices.Sorted(slices.Values(append(n.ports, listening...))))
 		n.advice = "; if clients use another port, set drill.probe to it"
 	}
-	for _, item := range group.Services { // on a standby, the units have no sockets
+	// A port of liveness is the last resort, for a standby, where the units have no sockets.
+	for _, item := range group.Services {
 		if len(n.ports) == 0 && item.Liveness.IsValid() {
 			n.ports = []uint16{item.Liveness.Port()}
 		}

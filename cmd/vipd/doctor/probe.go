@@ -70,7 +70,8 @@ func (h *Host) probeRemedy(listen string) string {
 		return remedy
 	}
 	remedy += "; on Azure it comes from 168.63.129.16"
-	if (hostcheck.Host{Files: h.files}).Sysctl("ipv4/tcp_timestamps") > 0 { // "load-balancer-custom-probe-overview" in Azure's documentation, under Limitations
+	// See "load-balancer-custom-probe-overview" in Azure's documentation, under Limitations.
+	if (hostcheck.Host{Files: h.files}).Sysctl("ipv4/tcp_timestamps") > 0 {
 		remedy += ", and may fail with TCP timestamps: sysctl -w net.ipv4.tcp_timestamps=0"
 	}
 	return remedy

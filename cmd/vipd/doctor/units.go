@@ -36,7 +36,7 @@ func (h *Host) unusableItems(ctx context.Context) (found []Finding) {
 	if !slices.ContainsFunc(h.cfg.All(), func(group *config.Config) bool { return len(group.Services) > 0 }) {
 		return nil
 	}
-	// Only the faults of the items have a place in the file, and they come before all others.
+	// Only the faults of the items have a place in the file. Try looks for them first, so no other fault hides them.
 	problems, ofItems := errors.AsType[*config.Errors](daemon.Try(ctx, h.cfg))
 	if !ofItems {
 		return nil

@@ -94,7 +94,8 @@ func (h *Host) daemonUser() string {
 // host.
 func kernel(ctx context.Context, h *Host) ([]Finding, error) {
 	err := daemon.Try(ctx, h.cfg)
-	if _, ofItems := errors.AsType[*config.Errors](err); ofItems { // these would hide the other faults
+	// Try stops at the faults of the items, so a second try without the items finds the other faults.
+	if _, ofItems := errors.AsType[*config.Errors](err); ofItems {
 		err = daemon.Try(ctx, withoutServices(h.cfg))
 	}
 	if err == nil {

@@ -60,8 +60,8 @@ func (s Subject) Scripts() []diag.Diagnostic {
 	return <-result
 }
 
-// DormantScripts returns the checks and hooks that keepalived may have skipped. That matters only at a cutover, whose
-// import may not have seen the scripts.
+// DormantScripts returns the checks and hooks that keepalived may have skipped. Such scripts matter only at a cutover,
+// whose import may not have seen them.
 func (s Subject) DormantScripts() (found []diag.Diagnostic) {
 	var programs []string
 	for _, group := range s.Config.All() {
