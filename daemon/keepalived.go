@@ -25,8 +25,8 @@ import (
 
 // This file deals with a keepalived that manages the same VIPs on this host, outside a cutover.
 //
-// A host in no cluster has promised nothing, so it gives way: the daemon runs no session, and so has no gate, hooks, checks,
-// units or ports. A member must keep its gate, because another member may hold. It only warns.
+// A host in no cluster has promised nothing, so it gives way: the daemon runs no session, and so has no gate, hooks,
+// checks, units or ports. A member must keep its gate, because another member may hold. It only warns.
 
 // errKeepalived ends the sessions of a host that is in no cluster.
 var errKeepalived = errors.New("keepalived manages the VIPs")
@@ -80,7 +80,8 @@ func (h *host) keepalivedFeature() feature.Feature {
 	}
 }
 
-// awaitKeepalived returns once the daemon may begin its sessions, or ctx is done. Meanwhile it tells operators why it waits.
+// awaitKeepalived returns once the daemon may begin its sessions, or ctx is done. Meanwhile it tells operators why it
+// waits.
 func awaitKeepalived(ctx context.Context, base Config, cfg *config.Config) error {
 	for _, group := range cfg.All() { // at boot, `vipd close` runs before keepalived does
 		if _, err := Release(vip.Config{Instance: group.Socket}); err != nil {

@@ -12,8 +12,8 @@ import (
 // changes nothing.
 func Try(ctx context.Context, cfg *config.Config) error { return preflight.Try(ctx, cfg) }
 
-// AwaitsCutover reports whether a daemon with this configuration would only wait, because this host is in no cluster and
-// keepalived manages one of the VIPs here.
+// AwaitsCutover reports whether a daemon with this configuration would only wait, because this host is in no cluster
+// and keepalived manages one of the VIPs here.
 func AwaitsCutover(cfg *config.Config) bool { return preflight.AwaitsCutover(cfg) }
 
 // StoredCluster returns the ID of the cluster in a data directory that no daemon has open, or "".

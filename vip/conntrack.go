@@ -104,8 +104,9 @@ func explainConntrack(err error) error {
 	return explainNetlink(err)
 }
 
-// addUntranslated creates a short-lived entry without NAT in place of one that was removed. Otherwise the connection's next
-// packet would pass the firewall's NAT rules as a new one: a client's ACK would be redirected again, and a tickle masqueraded.
+// addUntranslated creates a short-lived entry without NAT in place of one that was removed. Otherwise the connection's
+// next packet would pass the firewall's NAT rules as a new one: a client's ACK would be redirected again, and a tickle
+// masqueraded.
 func (c conntrack) addUntranslated(t translated) error {
 	const (
 		seconds   = 10

@@ -40,7 +40,7 @@ func (d *cutoverDaemon) replace(ctx context.Context, backups []string) (setup.Ou
 		return setup.Outcome{}, err
 	}
 	outcome, err := d.plan.Do(ctx, backups)
-	// The host is examined again after a failure. The daemon returns only if it would wait again, and so close no gate.
+	// The host is examined again, since the daemon may return only to wait: otherwise it would close its gate.
 	if err != nil && daemon.AwaitsCutover(d.cfg) {
 		_, _ = host.Run(context.WithoutCancel(ctx), "systemctl", "start", host.Unit)
 	}

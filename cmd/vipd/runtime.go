@@ -30,8 +30,8 @@ func raiseProcessors(groups int, restarted bool) {
 }
 
 const (
-	// manyGroups is the number of named groups from which a garbage collection can cost a lease. Each collection stops all
-	// processors twice, and on a busy host each stop waits until the kernel has run every one of their threads.
+	// manyGroups is the number of named groups from which a garbage collection can cost a lease. Each collection stops
+	// all processors twice, and on a busy host each stop waits until the kernel has run every one of their threads.
 	manyGroups = 4
 	// manyGroupsPercent is the collector's setting then.
 	manyGroupsPercent = 400

@@ -236,7 +236,8 @@ func (b *Beat) connect(member raft.ServerID, address string) {
 		return
 	}
 	b.mu.Lock()
-	if slices.ContainsFunc(b.conns, func(other *peerConn) bool { return other.to == member }) { // an earlier dial was slow
+	// The member has a connection already if an earlier dial was slow.
+	if slices.ContainsFunc(b.conns, func(other *peerConn) bool { return other.to == member }) {
 		b.mu.Unlock()
 		return
 	}

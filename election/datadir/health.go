@@ -72,8 +72,8 @@ func (s *Store) Writes() Writes { return s.health.watchdog.writes() }
 // Speed says how long writes take. It does not wait for pending writes.
 func (s *Store) Speed() Speed { return s.health.watchdog.speed() }
 
-// Late returns a channel that is signalled when writes have stalled for half of [Speed.Limit]. It supports one reader, which
-// may also get a signal for a stall that has ended.
+// Late returns a channel that is signalled when writes have stalled for half of [Speed.Limit]. It supports one reader,
+// which may also get a signal for a stall that has ended.
 func (s *Store) Late() <-chan struct{} { return s.health.watchdog.late }
 
 // Trouble lists the problems of the disk, the worst first.

@@ -10,14 +10,14 @@ import (
 // the one that writes, so a leader with a hung disk would keep its role for ever, and commit nothing. A write cannot be
 // interrupted; the watchdog only reports it. It has nothing to do with the watchdog device that resets a host.
 //
-// Writes to one file queue up, so a write may last long on a disk that is only slow. What counts is therefore the stall:
-// the time in which writes are pending and none completes.
+// Writes to one file queue up, so a write may last long on a disk that is only slow. What counts is therefore the
+// stall: the time in which writes are pending and none completes.
 
 // recoveryPeriod is how long after a hang the disk is considered healthy again.
 const recoveryPeriod = 10 * time.Second
 
-// hangLimit returns the stall after which a write counts as hung. It is at least the failure detection timeout, and covers a
-// write that grows the file on a slow disk: with the journal of ext4, that takes five flushes of up to 600 ms.
+// hangLimit returns the stall after which a write counts as hung. It is at least the failure detection timeout, and
+// covers a write that grows the file on a slow disk: with the journal of ext4, that takes five flushes of up to 600 ms.
 func hangLimit(detect time.Duration) time.Duration { return max(detect, 4*time.Second) }
 
 // urgentLimit replaces the limit while clients wait for a switchover, see [Store.SetUrgent].
@@ -171,8 +171,8 @@ func (w *watchdog) update(now time.Time) {
 	}
 }
 
-// signalIfLate signals a stall that has lasted for half the limit. It returns the time until the timer must fire, which is
-// next unless the signal is due before that. The caller must hold the lock.
+// signalIfLate signals a stall that has lasted for half the limit. It returns the time until the timer must fire, which
+// is next unless the signal is due before that. The caller must hold the lock.
 func (w *watchdog) signalIfLate(now time.Time, next time.Duration) time.Duration {
 	if rest := w.stalled.Add(w.limit() / 2).Sub(now); rest > 0 {
 		return min(next, rest)
@@ -211,8 +211,9 @@ func (s *Store) SetDetect(detect time.Duration) {
 	w.hungAfter = hangLimit(detect)
 }
 
-// SetUrgent says whether this host holds although its service has failed. Clients then lose by waiting for the disk, and
-// have nothing to lose by a failover. So a write counts as hung after a second, or three times the usual if that is longer.
+// SetUrgent says whether this host holds although its service has failed. Clients then lose by waiting for the disk,
+// and have nothing to lose by a failover. So a write counts as hung after a second, or three times the usual if that is
+// longer.
 func (s *Store) SetUrgent(urgent bool) {
 	if s.health == nil {
 		return

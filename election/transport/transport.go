@@ -20,7 +20,8 @@ import (
 
 // Transport is a [raft.Transport]. The caller runs [Transport.Serve].
 type Transport struct {
-	// Crowd lengthens the wait for a response on a host with many groups. It may be nil, and is set before the first RPC.
+	// Crowd lengthens the wait for a response on a host with many groups. It may be nil, and is set before the first
+	// RPC.
 	Crowd *crowd.Crowd
 
 	layer raft.StreamLayer // makes and accepts the connections

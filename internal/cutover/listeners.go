@@ -33,8 +33,9 @@ func Listeners(vips []netip.Addr, k Keepalived) (names []string, _ error) {
 	return slices.Compact(names), nil
 }
 
-// dependentSockets returns the main socket of each service that descends from keepalived, or is in its unit. A service's
-// other sockets, and those of its children, may be for one query, call or transfer, so their end proves nothing.
+// dependentSockets returns the main socket of each service that descends from keepalived, or is in its unit. A
+// service's other sockets, and those of its children, may be for one query, call or transfer, so their end proves
+// nothing.
 func (k Keepalived) dependentSockets(listening []sockets.Listener) (main []sockets.Listener, _ error) {
 	all, err := processes()
 	if err != nil {

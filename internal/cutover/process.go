@@ -110,8 +110,8 @@ func (p process) descendsFrom(all []process, is func(process) bool) bool {
 	return false
 }
 
-// CheckStopHooksEnded returns an error while a script runs that vipd has started for the state STOP. Such a script leads
-// its process group, unlike what it has left in the background.
+// CheckStopHooksEnded returns an error while a script runs that vipd has started for the state STOP. Such a script
+// leads its process group, unlike what it has left in the background.
 func CheckStopHooksEnded() error {
 	all, err := processes()
 	for _, p := range all {

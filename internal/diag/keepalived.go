@@ -98,7 +98,8 @@ func CutoverUnfinished() Diagnostic {
 	}
 }
 
-// AwaitsCutover is [NoCluster] for a daemon that leaves its host to keepalived. command is `vipd cutover` with its flags.
+// AwaitsCutover is [NoCluster] for a daemon that leaves its host to keepalived. command is `vipd cutover` with its
+// flags.
 func AwaitsCutover(command string) Diagnostic {
 	d := NoCluster()
 	d.Text += ", and keepalived manages the VIP here, so vipd does nothing"

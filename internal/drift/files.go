@@ -94,8 +94,8 @@ func (d Difference) separates(host, other string) bool {
 }
 
 // WithVIPs returns a listing of nothing but the VIPs of l, after a host of release 0.8.0 has applied changes to them.
-// Such a host tells no more of its file than the changes: changes has the new text by key, such as "192.0.2.1/24 on
-// eth0", or "" for a VIP that goes. Keys that are not those of the group's VIPs are ignored.
+// Such a host tells only the changes to its file. changes has the new text by key, such as "192.0.2.1/24 on eth0", or
+// "" for a VIP that goes. Keys that are not those of the group's VIPs are ignored.
 func (l Listing) WithVIPs(group string, changes map[string]string) Listing {
 	texts := make(map[string]string)
 	for _, s := range l.Settings[VIPKey] {

@@ -127,8 +127,7 @@ func realServers(s Surroundings, group Group, routes []DirectRoute) (found []dia
 // shadowedPeers finds a member behind a router that the route of a VIP's wide prefix would put on the link. A route
 // with a longer prefix may still lead there, so this is only a doubt.
 func (h Host) shadowedPeers(s Surroundings, group Group) (found []diag.Diagnostic) {
-	// The peers are sorted, since [Host.Findings] reports only the first, and the warning should not vary between
-	// looks.
+	// The peers are sorted, since [Host.Findings] reports only the first, and the warning should not vary.
 	for _, peer := range slices.SortedFunc(maps.Keys(s.Members), netip.Addr.Compare) {
 		for _, a := range group.VIP.Addresses {
 			if !a.Prefix.Contains(peer) {

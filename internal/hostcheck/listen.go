@@ -34,8 +34,7 @@ func (h Host) listensOnFloating(folder string) (where string, ip netip.Addr) {
 		if err != nil || entry.IsDir() {
 			return nil //nolint:nilerr // most services have no such folder
 		}
-		// The file is examined before it is read, since the read of a FIFO would block. Unlike entry, Stat follows
-		// links.
+		// Stat comes before the read, which would block on a FIFO. Unlike entry, Stat follows links.
 		if info, err := fs.Stat(h.Files, name); err != nil || !info.Mode().IsRegular() || info.Size() > largest {
 			return nil //nolint:nilerr // a link to nowhere
 		}

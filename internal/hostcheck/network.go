@@ -34,8 +34,8 @@ func LoopbackNetworks() (found []LoopbackNetwork, err error) {
 	return found, err
 }
 
-// StrictLinks lists the interfaces on which strict reverse path filtering drops what clients behind a router send to the
-// VIPs, because the reply would leave on one of the gateways (rp_filter in ip-sysctl, RFC 3704 §2.2).
+// StrictLinks lists the interfaces on which strict reverse path filtering drops what clients behind a router send to
+// the VIPs, because the reply would leave on one of the gateways (rp_filter in ip-sysctl, RFC 3704 §2.2).
 func (h Host) StrictLinks(vips []vip.Address, gateways []string) []string {
 	const strict = 1
 	return slices.DeleteFunc(h.clientLinks(vips), func(link string) bool {

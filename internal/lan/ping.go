@@ -21,8 +21,8 @@ type Ping struct {
 	Link   string
 	Target netip.Addr
 	To     net.HardwareAddr
-	// Port gets a TCP SYN, except that [Echo] stands for an ICMP echo request. A reset is an answer too. The server sees no
-	// connection, since this host's kernel resets what it has not opened.
+	// Port gets a TCP SYN, except that [Echo] stands for an ICMP echo request. A reset is an answer too. The server
+	// sees no connection, since this host's kernel resets what it has not opened.
 	Port uint16
 }
 
@@ -139,8 +139,8 @@ func (x exchange) isReply(reply []byte) bool {
 	return false
 }
 
-// payload returns what follows the header of an IP packet, which is at least eight bytes. The protocol is 0 for a packet
-// that is shorter, or has options.
+// payload returns what follows the header of an IP packet, which is at least eight bytes. The protocol is 0 for a
+// packet that is shorter, or has options.
 func payload(ip []byte, is6 bool) (protocol byte, message []byte) {
 	const shortest = 8
 	const plainIPv4 = 0x45

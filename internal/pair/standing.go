@@ -43,8 +43,8 @@ type Sight struct {
 	Misses map[netip.Addr]netip.Addr `json:"misses,omitempty"`
 	// LastAnswer is when the peer last answered for any of those VIPs, by this host's clock; zero if it never has.
 	LastAnswer time.Time `json:"-"`
-	// ServicePorts has a TCP port on which its service listens, for the first VIP of each group and network that it holds.
-	// A peer whose pings get no answer tries that port.
+	// ServicePorts has a TCP port on which its service listens, for the first VIP of each group and network that it
+	// holds. A peer whose pings get no answer tries that port.
 	ServicePorts map[netip.Addr]uint16 `json:"service_ports,omitempty"`
 	// References has the machines that it knows on each of the clients' networks, by the first VIP of a group there.
 	References map[netip.Addr][]netip.Addr `json:"references,omitempty"`

@@ -70,7 +70,8 @@ type Part struct {
 
 	// DiskHangs says that a write hangs right now.
 	DiskHangs bool `json:"disk_hangs,omitempty"`
-	// WriteTime is how long the last writes of the log have taken, as [SlowWrite] returns it; 0 if there were none lately.
+	// WriteTime is how long the last writes of the log have taken, as [SlowWrite] returns it; 0 if there were none
+	// lately.
 	WriteTime time.Duration `json:"write_time,omitempty"`
 
 	// Listing is the ID of the settings that must agree between the hosts, see package drift; "" up to 0.7.0.
@@ -90,8 +91,8 @@ type Part struct {
 	Passes map[string]Evidence `json:"passes,omitempty"` // by member ID: a connection to Port gets through to that host
 
 	SelfCheck SelfCheck `json:"self_check,omitzero"`
-	// FenceTurn is the silence after which this host of a pair may fence its peer, if it must wait for its turn; else 0.
-	// Only the default group has it.
+	// FenceTurn is the silence after which this host of a pair may fence its peer, if it must wait for its turn; else
+	// 0. Only the default group has it.
 	FenceTurn time.Duration `json:"fence_turn,omitempty"`
 
 	CloudTerm uint64 `json:"cloud_term,omitempty"` // the term of the last verification for the key cloud; 0 if that failed

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// This file says how slow a host's disk is. Real writes show that at once, but an idle member has none, so the probe of the
-// data directory times its test write too.
+// This file says how slow a host's disk is. Real writes show that at once, but an idle member has none, so the probe of
+// the data directory times its test write too.
 
 const (
 	// slowWrite is the time from which a write of the log is worth reporting.
@@ -15,8 +15,8 @@ const (
 	flushesPerWrite = 2
 )
 
-// SlowWrite returns the time of a write as reports have it: 0 for a fast one, and else rounded, so that a report does not
-// change with every write.
+// SlowWrite returns the time of a write as reports have it: 0 for a fast one, and else rounded, so that a report does
+// not change with every write.
 func SlowWrite(took time.Duration) time.Duration {
 	if took < slowWrite {
 		return 0

@@ -1,6 +1,6 @@
-// Package resident keeps the running program in memory. Under memory pressure the kernel drops the pages of a program's code
-// like any cached file, even without swap. A daemon that must read them back from a busy disk misses its heartbeats, and
-// with a stalled disk it stops altogether.
+// Package resident keeps the running program in memory. Under memory pressure the kernel drops the pages of a program's
+// code like any cached file, even without swap. A daemon that must read them back from a busy disk misses its
+// heartbeats, and with a stalled disk it stops altogether.
 package resident
 
 import (
@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Lock reads all pages of the program's file, and locks them. That includes the code that only a failover runs. It fails if
-// RLIMIT_MEMLOCK is too low, as in most containers.
+// Lock reads all pages of the program's file, and locks them. That includes the code that only a failover runs. It
+// fails if RLIMIT_MEMLOCK is too low, as in most containers.
 //
 // The heap stays unlocked: Go could not return its pages, and under a finite limit a later allocation would fail.
 func Lock() error {
@@ -50,8 +50,8 @@ func parse(maps string) (all []mapping) {
 	return all
 }
 
-// ofFileAt returns all mappings of the file that is mapped at an address. It does not go by the file's name, which an upgrade
-// may have given to another.
+// ofFileAt returns all mappings of the file that is mapped at an address. It does not go by the file's name, which an
+// upgrade may have given to another.
 func ofFileAt(all []mapping, address uintptr) (found []mapping) {
 	var file mapping
 	for _, m := range all {

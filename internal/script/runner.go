@@ -141,7 +141,8 @@ func (r runner) answer(ctx context.Context, conn *net.UnixConn, req request, out
 		command := program.Command{
 			Argv: slices.Concat(specs[0].Command, req.Args), Env: slices.Concat(specs[0].Agent, req.Env), Detached: req.Detached,
 		}
-		started := func() { _ = json.NewEncoder(conn).Encode(reply{Started: true}) } // the script runs even if the daemon is gone
+		// The script runs even if the daemon is gone.
+		started := func() { _ = json.NewEncoder(conn).Encode(reply{Started: true}) }
 		err = Job{Command: command, Vet: vet, Started: started}.execute(ctx, out)
 	}
 	return reply{Failed: failureOf(err)}

@@ -36,8 +36,8 @@ type Outside struct {
 type Target struct {
 	Host string // the member's ID
 	At   netip.AddrPort
-	// VIP says that the service listens there, so that a reset is a failure. At a host's own address, a reset has passed
-	// the firewall.
+	// VIP says that the service listens there, so that a reset is a failure. At a host's own address, a reset has
+	// passed the firewall.
 	VIP bool
 }
 

@@ -178,7 +178,8 @@ func (c *vipClaim) granted(addresses []string) error {
 	return unansweredError{err}
 }
 
-// unansweredError says that the cluster has not answered a claim yet. The host is ineligible meanwhile, but not at fault.
+// unansweredError says that the cluster has not answered a claim yet. The host is ineligible meanwhile, but not at
+// fault.
 type unansweredError struct{ error }
 
 func (e unansweredError) Unwrap() error { return e.error }

@@ -8,12 +8,12 @@ import (
 	"github.com/vipd/vipd/internal/readiness"
 )
 
-// This file warns of slow and hung disks on any member. Neither costs the holder its VIP, so nothing else would show them
-// before the next failover. The facts travel in the hosts' reports, which need no disk.
+// This file warns of slow and hung disks on any member. Neither costs the holder its VIP, so nothing else would show
+// them before the next failover. The facts travel in the hosts' reports, which need no disk.
 
 const (
-	// electionWrites is how many writes a failover waits for: the term and the vote, on the successor and on a voter. In a
-	// pair the successor makes as many alone.
+	// electionWrites is how many writes a failover waits for: the term and the vote, on the successor and on a voter.
+	// In a pair the successor makes as many alone.
 	electionWrites = 4
 	// writesLast is how long real writes tell the speed of the disk. The test writes take over by then.
 	writesLast = readiness.Interval * 3 / 2

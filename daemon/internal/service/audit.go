@@ -78,8 +78,8 @@ func (g *Group) DrillTarget() string {
 	return cmp.Or(c.DrillProbe, learned)
 }
 
-// Ports returns the TCP ports that are known to be the service's, the best one first: that of drill.probe or of a check,
-// those of the key liveness, and those on which the units listen.
+// Ports returns the TCP ports that are known to be the service's, the best one first: that of drill.probe or of a
+// check, those of the key liveness, and those on which the units listen.
 func (g *Group) Ports() (ports []uint16) {
 	c := g.Settings()
 	ports = append(ports, readiness.Target(c.DrillProbe).Port())

@@ -43,7 +43,8 @@ func (g *Group) measure(_ cluster.Status, s *control.Scrape) {
 func (g *Group) verify(p *readiness.Part) {
 	c := g.Settings()
 	p.Notifies = c.Hooks.Notifies()
-	p.Warnings = slices.Concat(g.unitDiagnostics(), g.hookDiagnostics(readiness.Interval)) // a report is shown that long
+	// A report is shown for readiness.Interval.
+	p.Warnings = slices.Concat(g.unitDiagnostics(), g.hookDiagnostics(readiness.Interval))
 	p.Fencing = g.fencing()
 	p.Resources = g.resources.Unstopped()
 	p.ByHand = g.runByHand()
@@ -78,8 +79,8 @@ func (g *Group) hooksStatus() control.Hooks {
 
 func (g *Group) diagnoseHooks(cluster.Status) []diag.Diagnostic { return g.hookDiagnostics(0) }
 
-// hookDiagnostics reports the scripts that the agent counts as done: those that have been running for a minimum time, and a
-// start that was killed.
+// hookDiagnostics reports the scripts that the agent counts as done: those that have been running for a minimum time,
+// and a start that was killed.
 func (g *Group) hookDiagnostics(minimum time.Duration) (all []diag.Diagnostic) {
 	role := string(g.Agent.State().Hook.Role)
 	detached := g.Scripts.Detached()

@@ -66,7 +66,8 @@ func (x *Hooks) Run(ctx context.Context, role, previous agent.Role, term uint64,
 	defer x.notifying.Unlock()
 	e := hooks.Event{State: string(role), Previous: string(previous), Term: term, Reason: reason, Leader: x.g.Node.Outline().Leader.Name}
 	err := x.notify(ctx, e)
-	if _, goesOn := x.g.Scripts.Detached()[string(agent.Master)]; goesOn && role == agent.Stop { // no status will say so
+	// After the stop, no status will report the script.
+	if _, goesOn := x.g.Scripts.Detached()[string(agent.Master)]; goesOn && role == agent.Stop {
 		x.g.Log.Warn("the notify script for MASTER still runs, and may start the service after vipd has stopped", zap.String("hint", "end it"))
 	}
 	if role == agent.Stop && x.g.Agent.State().Removal.Active {

@@ -91,8 +91,8 @@ func (h *Host) auditSegment(ctx context.Context, a asker, s pair.Status, w *watc
 	return true
 }
 
-// isLostAlone reports whether this host reaches nobody on a segment, while its peer says that it reaches somebody there,
-// but not this host. The peer has said so from first to last.
+// isLostAlone reports whether this host reaches nobody on a segment, while its peer says that it reaches somebody
+// there, but not this host. The peer has said so from first to last.
 //
 // If this host has had an answer since the first time, the peer misses this host for another cause, such as isolated
 // ports. The last machine may then merely have left the network, so the peer gets the time to notice the departure.

@@ -12,8 +12,8 @@ import (
 )
 
 // An answer to ARP shows that the peer holds, not that it serves: its firewall may drop all IP, or its port on another
-// network may be dead. While the peer is silent, the standby therefore also pings the VIP, and counts its misses on each
-// network. The results go into its offers, see offer.go, and into the status.
+// network may be dead. While the peer is silent, the standby therefore also pings the VIP, and counts its misses on
+// each network. The results go into its offers, see offer.go, and into the status.
 
 // service counts a standby's probes in a row on one network, during a search.
 type service struct {

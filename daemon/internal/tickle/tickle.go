@@ -18,7 +18,7 @@ type Config struct {
 	Tickle       func([]cluster.Connection) error
 	Held         func() bool                // this host has the lease
 	Introducing  func() bool                // a VIP still waits for its first announcement
-	AwaitService func(context.Context) bool // waits until this host serves; false if the service has not started in time
+	AwaitService func(context.Context) bool // waits until this host serves; false if the service is not up in time
 	Resets       *netcheck.Resets
 	Log          *zap.Logger
 }

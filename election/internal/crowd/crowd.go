@@ -1,6 +1,6 @@
-// Package crowd tells the election of one group how many others share its host. Groups fail over together, so each request
-// waits behind theirs. A timeout or a repetition that is meant for a lost packet would then only add to the work that has
-// caused the delay.
+// Package crowd tells the election of one group how many others share its host. Groups fail over together, so each
+// request waits behind theirs. A timeout or a repetition that is meant for a lost packet would then only add to the
+// work that has caused the delay.
 package crowd
 
 import (
@@ -47,7 +47,8 @@ func (c *Crowd) Support(candidate raft.ServerID) {
 	c.supported[candidate] = time.Now()
 }
 
-// IsCampaigning reports whether any group has supported a candidate within the last d. It is false unless the crowd is large.
+// IsCampaigning reports whether any group has supported a candidate within the last d. It is false unless the crowd is
+// large.
 func (c *Crowd) IsCampaigning(candidate raft.ServerID, d time.Duration) bool {
 	if !c.IsLarge() {
 		return false

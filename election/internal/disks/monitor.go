@@ -20,8 +20,8 @@ import (
 // leader would give up the VIPs, so a leader needs more evidence:
 //
 //  1. At H/2, or later if its writes usually take that long, it asks the other voters for a test write.
-//  2. If a quorum of them completes one, it waits for another H/2, and for as long as the test has taken. Disks that share
-//     their storage stall together, and do not recover at quite the same moment.
+//  2. If a quorum of them completes one, it waits for another H/2, and for as long as the test has taken. Disks that
+//     share their storage stall together, and do not recover at quite the same moment.
 //  3. If its own write has still not completed, it stops sending heartbeats, and the others elect one of them.
 //
 // H is shorter while the leader's service has failed, and can so change during a stall.
@@ -55,8 +55,8 @@ func (m *Monitor) Apply() {
 	m.group.Protocol.SetHanging(m.makesWay.Load() || (m.group.Data.Condition().Hangs && !leads))
 }
 
-// IsReplaceable reports whether another host could take over from this leader although its disk hangs. The peer of a pair
-// needs no other vote.
+// IsReplaceable reports whether another host could take over from this leader although its disk hangs. The peer of a
+// pair needs no other vote.
 func (m *Monitor) IsReplaceable() bool {
 	return m.proven.Load() || slices.ContainsFunc(m.group.View.Voters(), pair.IsVoter)
 }
@@ -116,8 +116,8 @@ func (m *Monitor) awaitProof(ctx context.Context) bool {
 	}
 }
 
-// awaitOwnDisk gives this host's disk the time to recover too, after a test that has just taken so long. It reports whether
-// ctx has lasted.
+// awaitOwnDisk gives this host's disk the time to recover too, after a test that has just taken so long. It reports
+// whether ctx has lasted.
 func (m *Monitor) awaitOwnDisk(ctx context.Context, test time.Duration) bool {
 	proven := time.Now()
 	for {

@@ -16,7 +16,8 @@ import (
 // This file finds out whether members can write. Their heartbeats do not show that, since those wait for no disk, and
 // nor does the log: Raft sends entries only after the leader has stored them.
 
-// apiWrite asks a member for a test write. Its path is the wire format, which must stay compatible with earlier releases.
+// apiWrite asks a member for a test write. Its path is the wire format, which must stay compatible with earlier
+// releases.
 //
 //nolint:gochecknoglobals // never changed
 var apiWrite = rpc.Command[rpc.None]{Path: "/write", Scope: rpc.PerGroup}
@@ -52,9 +53,10 @@ func (m *Monitor) TestWrite(ctx context.Context) error {
 	return errHangs
 }
 
-// othersCanWrite reports whether enough other voters complete a test write to elect a leader without this one. A witness
-// in a store has no disk that could hang with the hosts', and counts untested. So does a member of an earlier release,
-// which acknowledges no heartbeat while it writes. [lease.Protocol.SetHanging] checks that all of them are in contact.
+// othersCanWrite reports whether enough other voters complete a test write to elect a leader without this one. A
+// witness in a store has no disk that could hang with the hosts', and counts untested. So does a member of an earlier
+// release, which acknowledges no heartbeat while it writes. [lease.Protocol.SetHanging] checks that all of them are in
+// contact.
 func (m *Monitor) othersCanWrite(ctx context.Context) bool {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -66,8 +66,8 @@ func (r *Replicator) Commit(ctx context.Context, c cluster.Command) error {
 	return nil
 }
 
-// CommitUnlessHung is like [Replicator.Commit], but fails with [ErrOwnDisk] once this member's own disk hangs, or it has
-// made way for that reason. c may then still take effect.
+// CommitUnlessHung is like [Replicator.Commit], but fails with [ErrOwnDisk] once this member's own disk hangs, or it
+// has made way for that reason. c may then still take effect.
 func (r *Replicator) CommitUnlessHung(c cluster.Command) error {
 	term := r.group.Raft.CurrentTerm()
 	done := make(chan error, 1)

@@ -8,9 +8,10 @@ import (
 )
 
 // This file keeps the bookkeeping of many groups from delaying their heartbeats. Each lost lease causes calls for the
-// history, the downtime and the members' records, and each call needs a handshake. Go's scheduler has no priorities, so on
-// a busy host that work would cost further leases, and so cause more of itself. Therefore one group at a time does such
-// work, and the host then rests for as long as it has taken. Nobody gives up waiting, least of all when the host is slow.
+// history, the downtime and the members' records, and each call needs a handshake. Go's scheduler has no priorities, so
+// on a busy host that work would cost further leases, and so cause more of itself. Therefore one group at a time does
+// such work, and the host then rests for as long as it has taken. Nobody gives up waiting, least of all when the host
+// is slow.
 
 const (
 	// turnTime is how long a group that waits for a silent member or a hung disk keeps the others waiting.
@@ -42,8 +43,8 @@ func (q queue) await(ctx context.Context, prepare func()) (end func()) {
 	}
 }
 
-// AwaitTurn blocks until this group may do work that no VIP waits for, or ctx is done. The other groups first get the time
-// to elect their leaders and to bind their VIPs. Call end after the work.
+// AwaitTurn blocks until this group may do work that no VIP waits for, or ctx is done. The other groups first get the
+// time to elect their leaders and to bind their VIPs. Call end after the work.
 func (g *Group) AwaitTurn(ctx context.Context) (end func()) {
 	if g.Host.Groups.Len() == 0 { // there is nobody to take turns with
 		return func() {}

@@ -204,14 +204,15 @@ func (m *Marks) Keep(ctx context.Context) {
 		for _, peer := range m.duePeers(now) {
 			calls.Go(func() { m.sendMark(ctx, peer) })
 		}
-		// Each entry causes a mark on every host, and each mark a write on the others. A slow disk would do little else.
+		// Each entry causes a mark on every host, and each mark a write on the others. A slow disk would do little
+		// else.
 		restUntil = time.Now().Add(min(restFactor*took, maxYield))
 	}
 }
 
-// yieldToLogs waits until restUntil, and then while the file of the marks is being written, for at most maxYield in all.
-// The writes of an election follow each other with hardly a gap, and on a slow disk each mark in between would lengthen the
-// outage. A restore that has been detected does not wait.
+// yieldToLogs waits until restUntil, and then while the file of the marks is being written, for at most maxYield in
+// all. The writes of an election follow each other with hardly a gap, and on a slow disk each mark in between would
+// lengthen the outage. A restore that has been detected does not wait.
 func (m *Marks) yieldToLogs(ctx context.Context, restUntil time.Time) {
 	ctx, cancel := context.WithTimeout(ctx, maxYield)
 	defer cancel()

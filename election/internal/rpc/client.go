@@ -150,8 +150,8 @@ func (c Client) CallContext(ctx context.Context, address string, r Route) (conte
 }
 
 // limitRetry cancels an RPC with [RetryTimeout] when its caller should try again. A call to the leader goes on, as long
-// as a commit may take, while that member stays in contact in the same term. It has then not lost its power and is only slow, so a
-// repetition would add another handshake and another commit to its work.
+// as a commit may take, while that member stays in contact in the same term. It has then not lost its power and is only
+// slow, so a repetition would add another handshake and another commit to its work.
 func (c Client) limitRetry(ctx context.Context, cancel context.CancelCauseFunc, address string, r Route) {
 	defer cancel(context.DeadlineExceeded)
 	g := c.group

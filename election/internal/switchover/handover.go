@@ -192,8 +192,8 @@ func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) er
 	}
 }
 
-// handOverWrites is how many writes one after the other a switchover may wait for after the abdication: the last entry on
-// both hosts, and the term and the vote on the successor and on a voter.
+// handOverWrites is how many writes one after the other a switchover may wait for after the abdication: the last entry
+// on both hosts, and the term and the vote on the successor and on a voter.
 const handOverWrites = 6
 
 // awaitTimeout returns when a switchover to a member that has begun now has taken too long, or ctx is done. The 2 T

@@ -55,7 +55,8 @@ func (h Host) Scan(name string, argv []string) []Finding {
 	return s.found[:min(len(s.found), maxFound)]
 }
 
-// LacksInterpreter reports whether the start of a program is text without a #! line. vipd gives such a file to the shell.
+// LacksInterpreter reports whether the start of a program is text without a #! line. vipd gives such a file to the
+// shell.
 func LacksInterpreter(text string) bool {
 	return text != "" && !strings.HasPrefix(text, "#!") && !strings.Contains(text, "\x00")
 }

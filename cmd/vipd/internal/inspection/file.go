@@ -42,8 +42,8 @@ func stopTimeout(group *config.Config) []diag.Diagnostic {
 }
 
 // longestStop returns the worst-case duration of a graceful stop: the drain time or the wait for the load balancer, a
-// hook that is already running, the successor's prepare hook, and the hooks that stop the service. A change of state runs
-// the script of that state and then notify, and the running hook may be the fence agent.
+// hook that is already running, the successor's prepare hook, and the hooks that stop the service. A change of state
+// runs the script of that state and then notify, and the running hook may be the fence agent.
 func longestStop(c *config.Config) time.Duration {
 	var notify, prepare time.Duration
 	if len(c.Hooks.Notify) > 0 {
