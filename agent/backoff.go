@@ -33,8 +33,8 @@ func (d *decision) fail(failure string, service bool) {
 	d.backOff(failure, service)
 }
 
-// backOff starts a backoff after a failed attempt to hold. A failure during the
-// backoff extends it but is not counted.
+// backOff starts a backoff after a failed attempt to hold. A failure during the backoff extends the backoff, but is not
+// counted.
 func (d *decision) backOff(failure string, service bool) {
 	b := &d.Backoff
 	if b.Failure == "" {
@@ -116,8 +116,8 @@ func (d *decision) updateBackoff() {
 	}
 }
 
-// endBindBackoff is called when the VIPs are bound after a failure. The backoff goes on if the start has failed too, since
-// only its end repeats the start.
+// endBindBackoff is called when the VIPs are bound after a failure. The backoff goes on if the start has failed too,
+// since only the backoff's end repeats the start.
 func (d *decision) endBindBackoff() {
 	if h := d.Hook; h.Role != Master || h.Err == "" {
 		d.endBackoff()

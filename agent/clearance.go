@@ -24,14 +24,14 @@ const (
 	longWait = time.Second
 )
 
-// Clearance is the rule for the service (model/service.pml): this host starts it only after it has marked itself dirty,
-// has read the other hosts' records after that, and has proof for each that was dirty. This file decides for which hosts
-// it waits; fence.go fences the others.
+// Clearance is the rule for the service (model/service.pml): this host starts the service only after it has marked
+// itself dirty, has read the other hosts' records after the mark, and has proof for each host that was dirty. This file
+// decides which hosts to wait for; fence.go fences the others.
 type Clearance struct {
 	Marked  bool // this host reports itself as dirty, since it may start at any moment
 	Current bool // the running claim is for the present term, mark and policy
 	Granted bool // the last claim was made with the mark, and left no host to wait for
-	Yields  bool // another group has a resource of this one, and this host leaves it unmarked
+	Yields  bool // another group has a resource of this one, and this host claims without the mark
 
 	// Awaited has the hosts that the last claim has found, and that get more time.
 	Awaited []Awaited
@@ -45,7 +45,7 @@ type Clearance struct {
 // Awaited is a host whose proof this one waits for.
 type Awaited struct {
 	dirty.Host
-	Since time.Time // when its time began
+	Since time.Time // when the wait for the host began
 }
 
 // Names returns the names of the awaited hosts.
@@ -124,6 +124,8 @@ func (d *decision) updateClearance() {
 	f := d.Fencing
 	p := d.Policy
 	starts := p.Service && d.Hook.Wanted == Master
+	// The mark is withdrawn at once, even while a claim runs, since another host may be waiting for this one. The
+	// result of that claim is then ignored.
 	if !d.wantsToServe() || (!p.Fence && !starts) {
 		c.withdraw()
 		return
@@ -136,6 +138,7 @@ func (d *decision) updateClearance() {
 	if !needed {
 		c.Began = time.Time{}
 	}
+	// Long is updated ahead of the return below, since the wait also grows between two claims.
 	waiting := len(c.Awaited) > 0 || (!c.Granted && d.cleared())
 	c.Long = waiting && !c.Began.IsZero() && d.now.Sub(c.Began) >= longWait
 	busy := f.Claiming || f.Running || d.Release.Running || d.Restart.InProgress()
@@ -153,6 +156,7 @@ func (d *decision) updateClearance() {
 		c.Began = d.now
 	}
 	d.Fencing.claim()
+	// The claim must commit the mark, so [decision.reportRun] puts the report of the mark ahead of this action.
 	d.do(Claim{d.Lease.Term})
 }
 
@@ -160,6 +164,7 @@ func (d *decision) updateClearance() {
 func (d *decision) noteClaimed(e Claimed) {
 	c := &d.Clearance
 	current := c.Current && e.Term == d.Lease.Term
+	// A stale result ends the claim too, since no new claim begins while one is running.
 	d.Fencing.endClaim()
 	c.Current = false
 	if !current {
@@ -171,6 +176,7 @@ func (d *decision) noteClaimed(e Claimed) {
 		d.claimAgainIn(pause)
 		return
 	}
+	// judge takes the start of each wait from the last claim's lists, so Awaited and Unfenced are replaced afterwards.
 	due, awaited := d.judge(e)
 	marked := c.Marked
 	c.Awaited = awaited
@@ -195,7 +201,7 @@ func (d *decision) noteClaimed(e Claimed) {
 	}
 }
 
-// claimAgainIn schedules the next claim. A group without a service only repeats a failed one, at the next tick.
+// claimAgainIn schedules the next claim. A group without a service only repeats a failed claim, at the next tick.
 func (d *decision) claimAgainIn(pause time.Duration) {
 	if d.Policy.Service {
 		d.Clearance.Next = d.now.Add(pause)
@@ -210,8 +216,8 @@ func (d *decision) judge(e Claimed) (due []dirty.Host, awaited []Awaited) {
 		hosts = append(hosts, dirty.Host{Identity: identityOf(m)})
 	}
 	for _, h := range hosts {
-		// A host's time runs from the first claim that found it. One that was already due with the same finding gets no
-		// new time.
+		// A host's time runs from the first claim that found the host. A host that was already due with the same
+		// finding gets no new time.
 		since := d.now
 		if i := slices.IndexFunc(d.Clearance.Awaited, func(a Awaited) bool { return a.ID == h.ID && a.Finding != dirty.Serving }); i >= 0 {
 			since = d.Clearance.Awaited[i].Since
@@ -228,8 +234,8 @@ func (d *decision) judge(e Claimed) (due []dirty.Host, awaited []Awaited) {
 	return due, awaited
 }
 
-// waitsFor reports whether a host gets more time for its proof. One that does not is fenced. Without fencing it counts
-// as crashed, unless it has reported a failed stop.
+// waitsFor reports whether a host gets more time for its proof. A host that gets none is fenced, unless it is
+// [dirty.Unverified]. Without fencing, a silent host counts as crashed, unless it has reported a failed stop.
 func (p Policy) waitsFor(h dirty.Host, overdue bool) bool {
 	switch h.Finding {
 	case dirty.Serving, dirty.Resetting:

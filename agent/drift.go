@@ -20,14 +20,16 @@ type driftResult struct {
 }
 
 // startDriftCheck starts a drift check, which compares the kernel's state with the
-// agent's, unless one is running. It runs in the background: the kernel may
-// take seconds to answer while another program changes interfaces, and the loop
-// must be free to act on a newly gained lease.
+// agent's, unless one is running. The check runs in the background: the kernel
+// may take seconds to answer while another program changes interfaces, and the
+// loop must be free to act on a newly gained lease.
 func (a *Agent) startDriftCheck() {
 	if a.driftDone != nil {
 		return
 	}
 	looking := make(chan driftResult, 1)
+	// The state and the generation are read before the check begins, so that a bind or an unbind during the check makes
+	// its result stale.
 	s := a.State()
 	placed := a.bindGeneration
 	a.driftDone = looking
@@ -35,10 +37,9 @@ func (a *Agent) startDriftCheck() {
 	a.background.Go(func() { looking <- driftResult{placed, a.inspect(s)} })
 }
 
-// tick does the once-a-second work. If a drift check is needed, the [Tick] is
-// deferred until it ends, because renewing the VIPs would hide that another
-// program removed one. If the check takes more than a second, the next tick
-// does not wait for it.
+// tick does the once-a-second work. If a drift check is needed, the [Tick] is deferred until the check ends, because
+// renewing the VIPs would hide that another program removed one. If the check takes more than a second, the next tick
+// does not wait for the check, or the VIPs could expire.
 func (a *Agent) tick(ctx context.Context, changed bool) {
 	hindered := a.State().Addresses.Obstacle != "" // the kernel does not report every obstacle that clears
 	wanted := changed || hindered || time.Since(a.lastDriftCheck) >= driftCheckInterval
@@ -82,6 +83,8 @@ func (a *Agent) finishDriftCheck(ctx context.Context, v driftResult) {
 
 // inspect compares the gate, interfaces and VIPs in the kernel with s.
 func (a *Agent) inspect(s State) []Event {
+	// Each event gets a step of its own, and [Drifted] comes last because its step depends on the others: a missing VIP
+	// must not be bound again behind a broken gate, and one that has gone with its interface is no interference.
 	var events []Event
 	if s.Gate.Armed {
 		if err := a.cfg.Kernel.Check(); err != nil {
@@ -109,8 +112,8 @@ func (a *Agent) strays(s State) []string {
 	return found
 }
 
-// callWithWatchdog runs a kernel call and feeds the watchdog while it waits. If ctx is
-// done first, it returns nil and leaves the call running.
+// callWithWatchdog runs a kernel call and feeds the watchdog until the call ends. If ctx is done first,
+// callWithWatchdog returns nil and leaves the call running.
 //
 // A serving holder feeds the watchdog because being killed would cost it the
 // lease. A holder that is not serving yet does not, because another host may be

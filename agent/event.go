@@ -76,7 +76,7 @@ type (
 	Observed struct {
 		Items        map[string]dirty.Item
 		Inherited    bool // the service may run here from before the agent began
-		Hooked       bool // and a hook has started it
+		Hooked       bool // and a hook has started that service
 		QuorumEnding bool // the members that the quorum needs are shutting down
 		Suspects     bool // the log has another host as dirty
 		Halted       bool // an operator keeps the service stopped on all hosts, or has taken it over on this one
@@ -117,7 +117,7 @@ type (
 		Term uint64
 		election.Claim
 		Err string
-		// Dirty has the evidence on the hosts that may be dirty. One that is only in Unfenced counts as silent.
+		// Dirty has the evidence on the hosts that may be dirty. A host that is only in Unfenced counts as silent.
 		Dirty []dirty.Host
 		// CutOff says that Err comes from not reaching the cluster's leader.
 		CutOff bool
@@ -127,7 +127,7 @@ type (
 		Term   uint64
 		Err    string
 		Void   bool // the hook was cancelled, or other proof has come
-		Needed bool // it has not run, because the quorum needs that host
+		Needed bool // the fence has not run, because the quorum needs the target
 	}
 	// ReleaseRecorded is the result of [RecordRelease].
 	ReleaseRecorded struct {

@@ -18,12 +18,13 @@ func (s State) fitness() lease.Fitness {
 	return fitness
 }
 
-// fitnessAndReason returns this host's fitness and, unless it is Ready, the reason. An
-// unhealthy holder keeps the lease until a better host takes over. If there is
-// none, Policy.Release decides.
+// fitnessAndReason returns this host's fitness and, unless the fitness is Ready, the reason. An unhealthy holder keeps
+// the lease until a better host takes over. If there is no better host, Policy.Release decides.
 func (s State) fitnessAndReason() (lease.Fitness, string) {
 	problem := s.unhealthyReason()
 	switch {
+	// The cases that forbid holding come first, so that the lack of a successor cannot make such a host the last
+	// resort. The pause precedes Ready, since a paused holder must hand over even if it is healthy.
 	case s.Orders.Done, s.Orders.Stopping && !s.Lease.Held:
 		return lease.Unable, "stopping"
 	case s.Policy.Witness:
@@ -57,7 +58,7 @@ func (s State) fitnessAndReason() (lease.Fitness, string) {
 }
 
 // stopsUnderLease reports whether a holder that may not hold any more keeps its lease until the service has stopped. No
-// other host waits for the lease then, and without it a watchdog would cut the stop short.
+// other host waits for the lease then, and without the lease a watchdog would cut the stop short.
 func (s State) stopsUnderLease() bool {
 	stops := s.Hook.Role == Master || (s.Hook.Running && s.MayRun())
 	unwanted := (s.Orders.Halted || s.released()) && s.Health.Excluded == ""
@@ -77,7 +78,7 @@ func (s State) unhealthyReason() string {
 	return s.Backoff.Failure
 }
 
-// retryAt returns the end of the backoff as a Unix time, or 0 if that would not make this host healthy. Without a
+// retryAt returns the end of the backoff as a Unix time, or 0 if this host would still be unhealthy then. Without a
 // successor this host keeps trying anyway.
 func (s State) retryAt() int64 {
 	b := s.Backoff
@@ -90,8 +91,8 @@ func (s State) retryAt() int64 {
 	return b.Until.Unix()
 }
 
-// onlyExcluded reports whether nothing but an exclusive check or a halt keeps this host from holding. That is
-// the normal state of a standby host.
+// onlyExcluded reports whether nothing but an exclusive check or a halt keeps this host from holding. Such a host is a
+// normal standby.
 func (s State) onlyExcluded() bool {
 	return (s.Health.Excluded != "" || s.Orders.Halted) && s.Gate.Armed && s.unhealthyReason() == ""
 }
@@ -104,7 +105,7 @@ func (s State) released() bool {
 
 // obstacle returns a known reason why binding the VIPs or starting the hooks
 // would fail, or "". An obstacle makes this host ineligible as a successor;
-// unlike a backoff, its effect ends as soon as it clears.
+// unlike a backoff, the effect ends as soon as the obstacle clears.
 func (s State) obstacle() string {
 	if s.Addresses.Obstacle != "" {
 		return "the VIPs can't be bound: " + s.Addresses.Obstacle
@@ -120,7 +121,7 @@ func (s State) withoutWait() State {
 	return s
 }
 
-// noteObstacle stores obstacle in *which. An empty string clears it.
+// noteObstacle stores obstacle in *which. An empty string clears the obstacle.
 func (d *decision) noteObstacle(which *string, obstacle string) {
 	if (*which == "") != (obstacle == "") {
 		d.Search.restart()

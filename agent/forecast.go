@@ -55,13 +55,15 @@ func predictByStatus(s cluster.Status) (successor.Prediction, []diag.Diagnostic)
 }
 
 // ForecastWith is [Suppose.Forecast] for vipd's daemon, which also has the hosts' reports. If the holder fails in the
-// scenario, failover gets the resulting status. It returns who would be elected, and why clients would not be served.
+// scenario, failover gets the resulting status, and returns who would be elected and why clients would not be served.
 func (f Suppose) ForecastWith(
 	s cluster.Status, failover func(cluster.Status) (successor.Prediction, []diag.Diagnostic),
 ) (Forecast, error) {
 	if s.Reachable < 0 {
 		return Forecast{}, fmt.Errorf("this host does not know which members are reachable: %w", cluster.ErrNoLeader)
 	}
+	// The whole scenario is applied before any host reacts, so that the VIPs do not move to a host that the scenario
+	// also takes out.
 	then, err := f.after(s)
 	if err != nil {
 		return Forecast{}, err
@@ -253,10 +255,13 @@ func describeLostQuorum(s cluster.Status) string {
 // predictHolder predicts the next holder if the leader does not fail.
 func predictHolder(s cluster.Status) (name, why string, planned bool) {
 	left := votersLeft(s)
+	// The quorum comes first, since without one even a healthy leader loses its lease and cannot hand over.
 	if len(left) < s.Needed {
 		return "", describeLostQuorum(s), false
 	}
 	i := slices.IndexFunc(left, func(m cluster.MemberStatus) bool { return m.ID == s.Leader.ID })
+	// The scenario has changed only the list of members. The leader's record is taken from there before stateOf ranks
+	// the others against it, since a failing weighted check may have lowered the leader's priority.
 	s.Leader = left[i].Member
 	leader := stateOf(left[i], s)
 	others := slices.Delete(slices.Clone(left), i, i+1)

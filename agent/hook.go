@@ -25,7 +25,7 @@ const (
 type Hook struct {
 	Role     Role      // role of the last hook started; empty before the first
 	Term     uint64    // the term of the lease, if Role is Master
-	Previous Role      // role of the hook before that
+	Previous Role      // role of the hook before the last
 	Notified Role      // last role before Role for which the notify hook has run
 	Since    time.Time // when Role began
 	Reason   string    // why this host is in Role
@@ -60,7 +60,7 @@ func (h *Hook) extendTo(term uint64) {
 	h.WantedTerm = term
 }
 
-// repeat schedules the current role's hook to run again, unless it is running.
+// repeat schedules the current role's hook to run again, unless that hook is running.
 func (h *Hook) repeat() { h.Again = !h.Running }
 
 // settled reports whether the hook for the desired role has finished.
@@ -144,11 +144,15 @@ func (h *Hook) confirmStop(itemsMayRun bool) {
 
 func (d *decision) noteHook(e HookDone) {
 	d.Hook.Missing = d.Hook.Missing || e.Missing
+	// Only a hook can stop what a hook has started. So a missing hook becomes a failure before the result is stored, or
+	// [decision.noteStopResult] would take this host for clean.
 	if e.Role != Master && d.Hook.Missing && d.Run.Hooked {
 		e.Err = strings.TrimSpace(diag.NoStopHook(string(e.Role)) + "\n" + e.Err)
 		e.OfUnits = false
 	}
 	d.Hook.end(e, d.now)
+	// The hook has to end first, since repeat ignores a running hook. A cancelled start is no failure, and returns
+	// before the backoff below.
 	if e.Cancelled {
 		d.Hook.repeat()
 		return
@@ -175,9 +179,8 @@ func (s State) hasStarted() bool {
 	return s.Hook.Role == Master && s.Hook.Term == s.Lease.Term && succeeded
 }
 
-// RoleForChecks returns the role passed to check scripts. It is MASTER only
-// from the end of the MASTER hook until the service is about to stop or becomes
-// unreachable, so that a script that tests the service on the holder does not
+// RoleForChecks returns the role passed to check scripts. The role is MASTER only from the end of the MASTER hook until
+// the service is about to stop or becomes unreachable, so that a script that tests the service on the holder does not
 // fail during startup.
 func (s State) RoleForChecks() Role {
 	switch h := s.Hook; {
@@ -189,8 +192,8 @@ func (s State) RoleForChecks() Role {
 	return s.Hook.Role
 }
 
-// roleWithoutLease returns this host's role when it does not hold the lease. It
-// is empty until every check has reported a result.
+// roleWithoutLease returns this host's role when it does not hold the lease. The role is empty until every check has
+// reported a result.
 func (s State) roleWithoutLease() Role {
 	s = s.withoutWait()
 	switch {
@@ -209,9 +212,8 @@ func (s State) roleWithoutLease() Role {
 // running.
 func (s State) scriptRunning() bool { return s.Hook.Running || s.Warmup.Running || s.Fencing.Running }
 
-// startHook runs the hook for the desired role, unless another script is
-// running, this host is in a grace period, or a start has no [Clearance]. That hook takes over
-// responsibility for a warmed-up service.
+// startHook runs the hook for the desired role, unless another script is running, this host is in a grace period, or a
+// start has no [Clearance]. The new hook takes over responsibility for a warmed-up service.
 func (d *decision) startHook() {
 	due := d.Hook.Wanted != "" && !d.Hook.settled() && !d.Orders.Done
 	if !due || d.scriptRunning() || d.inGrace() {
@@ -223,8 +225,10 @@ func (d *decision) startHook() {
 		if !d.mayStart() {
 			return
 		}
+		// The service counts as running before its start, since a start that fails may leave a part of it behind.
 		d.Run.start(d.Policy.Service)
 	}
+	// LastNotified describes the old hook and reason the new one, so the role changes between the two calls.
 	h.Notified = h.LastNotified()
 	h.Previous = h.Role
 	h.Role = h.Wanted

@@ -16,8 +16,7 @@ type Lease struct {
 	RaisedFrom uint64 `json:"-"` // the term whose lease this one continues without a gap; 0 if none
 }
 
-// isPinned reports whether a freeze keeps the lease on this host for as long as
-// it is eligible.
+// isPinned reports whether a freeze keeps the lease on this host for as long as the host is eligible.
 func (l Lease) isPinned() bool { return l.Frozen && l.Held }
 
 // markTransferred records that leadership was transferred, until the next LeaseChanged.

@@ -3,9 +3,9 @@ package agent
 // Orders is the pause and shutdown state that an operator or systemd requested.
 type Orders struct {
 	Paused       bool // this host should not hold
-	Unrelieved   bool `json:"-"` // it has had the lease while paused, and no other host has since
+	Unrelieved   bool `json:"-"` // this host has had the lease while paused, and no other host has since
 	Halted       bool `json:"-"` // this host may not hold, see [Observed]
-	QuorumEnding bool `json:"-"` // the cause of that is no operator
+	QuorumEnding bool `json:"-"` // the end of the quorum, not an operator, is the cause of Halted
 	Stopping     bool
 	Hasty        bool // skip the successor's warm-up and the drain time
 	Urgent       bool // also do not wait for hooks
@@ -40,8 +40,8 @@ func (d *decision) notePause(e PauseChanged) {
 	}
 }
 
-// updateRelief keeps a paused holder eligible until another host has the lease. Its successor may be paused too before
-// that, and then nobody would hold.
+// updateRelief keeps a paused holder eligible until another host has the lease. The successor may be paused too before
+// it gets the lease, and then nobody would hold.
 func (d *decision) updateRelief() {
 	o := &d.Orders
 	o.Unrelieved = o.Paused && (d.Lease.Held || (o.Unrelieved && !d.Lease.Replaced))
@@ -49,6 +49,8 @@ func (d *decision) updateRelief() {
 
 func (d *decision) noteStop(e StopAsked) {
 	o := &d.Orders
+	// Urgent and Resume read what earlier requests have set, so each precedes the field that it reads. Only a second
+	// hasty request is urgent, and a drill cannot undo a real stop.
 	o.Urgent = o.Urgent || (o.Hasty && e.Hasty)
 	o.Hasty = o.Hasty || e.Hasty
 	o.Resume = e.Resume && (o.Resume || !o.Stopping)
@@ -56,9 +58,8 @@ func (d *decision) noteStop(e StopAsked) {
 	d.Search.restart()
 }
 
-// exit fails the pending requests and stops the agent. It also marks this host
-// ineligible, so that it starts no lease in the moment before Raft shuts down:
-// nothing would bind the VIPs.
+// exit fails the pending requests and stops the agent. It also marks this host ineligible, so that the host starts no
+// lease in the moment before Raft shuts down: nothing would bind the VIPs.
 func (d *decision) exit() {
 	d.refuseTransfer(errStopping)
 	d.refuseWarmup(errStopping)

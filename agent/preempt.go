@@ -40,7 +40,8 @@ func (s State) wouldPreempt() bool {
 	return preferred && standby && eligible && !l.Frozen
 }
 
-// notePreempted delays the next request only briefly after a success, because that request may be a failover.
+// notePreempted delays the next request only briefly after a success. With weighted checks, preemption is the failover,
+// and the next one must not wait.
 func (d *decision) notePreempted(e Preempted) {
 	wait := time.Second
 	if e.Err != nil {

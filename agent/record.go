@@ -18,16 +18,18 @@ type Record interface {
 	Observe(others bool) Observed
 	Report(SetRun)
 	ConfirmUnits()
-	// Survey writes the last report to the log. It returns those of the other hosts, and of the unreleased holders, that
-	// may be dirty.
+	// Survey writes the last report to the log, and then returns the other hosts and the unreleased holders that may be
+	// dirty.
 	Survey(ctx context.Context, unreleased []dirty.Identity) ([]dirty.Host, error)
-	// Fenced takes the proof for a host of the last survey. If write is not nil, the agent calls it in the background.
+	// Fenced takes the proof for a host of the last survey. If write is not nil, the agent calls write in the
+	// background.
 	Fenced(RecordFenced) (write func(context.Context))
 	// Flush waits, for a limited time, until the next holder would know the last report.
 	Flush(ctx context.Context)
 }
 
-// holdersOnly is the [Record] of an agent without one. It knows only the unreleased holders, and takes them for silent.
+// holdersOnly is the [Record] of an agent whose [Config] has none. It knows only the unreleased holders, and takes them
+// for silent.
 type holdersOnly struct {
 	holders Holders
 	log     *zap.Logger
@@ -68,10 +70,11 @@ func (a *Agent) observe(tick bool) Event {
 	return e
 }
 
-// claimTerm asks which hosts are dirty. Lease terms only increase, so if the term is unchanged afterwards, the result is
-// for that term.
+// claimTerm asks which hosts are dirty.
 func (a *Agent) claimTerm(ctx context.Context, x Claim) Claimed {
 	var unreleased []dirty.Identity
+	// This host is recorded as the holder before the survey. Only that record puts an unreleased predecessor on the
+	// list that the survey needs.
 	if a.State().Policy.Fence {
 		c, err := a.cfg.Holders.Claim(ctx)
 		if err != nil {
@@ -82,13 +85,14 @@ func (a *Agent) claimTerm(ctx context.Context, x Claim) Claimed {
 		}
 	}
 	hosts, err := a.cfg.Record.Survey(ctx, unreleased)
+	// The term is read last. Lease terms only increase, so an unchanged term means that both answers are for that term.
 	if err == nil && a.cfg.Election.Lease().Term != x.Term {
 		err = errors.New("the lease has moved to another term")
 	}
 	return Claimed{Term: x.Term, Dirty: hosts, Err: hint.Text(err), CutOff: errors.Is(err, diag.ErrCutOff)}
 }
 
-// runFence fences in the background. A success counts even if it was cancelled meanwhile.
+// runFence fences in the background. A success counts even if the fence was cancelled meanwhile.
 func (a *Agent) runFence(ctx context.Context, x RunFence) {
 	fencing, cancel := context.WithCancelCause(ctx)
 	a.cancelFence = cancel

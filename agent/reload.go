@@ -40,6 +40,7 @@ func (a *Agent) reconfigure(ctx context.Context, c configChange) error {
 	failed := make(chan error, 1)
 	changed := a.callWithWatchdog(ctx, func() Event {
 		e, err := c.apply(validFor)
+		// The expiry moves after a failure too, since some of the new VIPs may have been bound.
 		if validFor > 0 {
 			a.extendExpiry(validFor)
 		}
@@ -52,6 +53,7 @@ func (a *Agent) reconfigure(ctx context.Context, c configChange) error {
 	if err := <-failed; err != nil {
 		return err
 	}
+	// The policy comes before the observation, since the policy decides whether an inherited service is taken over.
 	a.process(ctx, changed)
 	a.process(ctx, a.observe(false))
 	return nil

@@ -57,15 +57,17 @@ func (d *decision) answerRemoval(r Reply) {
 	}
 }
 
-// endService reports the last stop. From then on no hook knows the service, so none can verify a stop.
+// endService reports the last stop. From then on no hook knows the service, so no hook can verify a stop.
 func (d *decision) endService() {
+	// A report describes the service only while the policy has one. So the last report comes before dropService, and
+	// after the two calls that settle its content.
 	d.Clearance.withdraw()
 	d.updateHooked()
 	d.reportRun()
 	d.dropService()
 }
 
-// end is called for each new policy. One that comes before the answer is not that of the removal.
+// end is called for each new policy. A policy that comes before the answer does not belong to the removal.
 func (r *Removal) end() { r.Active = r.Request != 0 }
 
 // hasNothingToStart reports whether a removal has left neither a hook nor a unit. A leader then becomes MASTER without

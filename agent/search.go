@@ -97,6 +97,8 @@ func (d *decision) noteFound(e Found) {
 	switch {
 	case asked != nil && e.To == nil:
 		d.refuseTransfer(e.Err)
+	// The freeze and the fitness are checked again before a switchover starts, since both may have changed during the
+	// search.
 	case asked != nil && d.Lease.isPinned():
 		d.refuseTransfer(errFrozen)
 	case asked == nil && !d.isUnfit():

@@ -40,7 +40,7 @@ type Policy struct {
 	Exclusive bool   // this host is on record as dirty before it starts; otherwise only a failed stop is recorded
 	Items     string // the names of the units and OCF resources, with a space between two
 	Unhooked  string // the roles for which no hook runs, with a space between two
-	VIPLater  bool   // some of them start before the VIPs are bound, see [Config].Place
+	VIPLater  bool   // some of the items start before the VIPs are bound, see [Config].Place
 }
 
 // notePolicy applies a new policy. Whatever started under the old one
@@ -62,6 +62,8 @@ func (d *decision) notePolicy(e PolicyChanged) {
 	if d.Policy.HolderChecks && !e.HolderChecks {
 		d.clearServiceResults()
 	}
+	// The steps above compare the new policy with the old one. The steps below ask whether this host serves, which the
+	// new policy decides.
 	d.Policy = e.Policy
 	d.Removal.end()
 	if !d.Move.keepsAddresses() {
@@ -143,10 +145,9 @@ func (s State) condition() election.Condition {
 	}
 }
 
-// Answering reports whether the load balancer's probe should succeed. In a
-// switchover it turns false before the service stops or the VIPs are removed.
-// It is false while a hook is stopping the service, even if this host may hold
-// again: the MASTER hook must come first.
+// Answering reports whether the load balancer's probe should succeed. In a switchover the answer turns false before the
+// service stops or the VIPs are removed. The answer is false while a hook is stopping the service, even if this host
+// may hold again: the MASTER hook must come first.
 func (s State) Answering() bool {
 	wanted := s.Hook.Wanted == Master && s.Hook.WantedTerm == s.Lease.Term && s.Move.Stage < Draining
 	started := s.Hook.Role == Master && (!s.Policy.WaitForHook || s.isUpForClients())
@@ -235,8 +236,8 @@ func (s State) AwaitsLog() bool {
 	return able && !s.cleared() && !awaitsHosts
 }
 
-// isCutOff reports whether the last claim could not reach the cluster's leader. The election makes way for another
-// host while [State.Holding] says so.
+// isCutOff reports whether the last claim could not reach the cluster's leader. The election makes way for another host
+// while [State.Holding] reports CutOff.
 func (s State) isCutOff() bool { return s.Fencing.CutOff }
 
 // mayHold reports whether this host has the lease and is eligible.
@@ -259,6 +260,7 @@ func (c Config) initialState() (s State) {
 	if c.Resume != nil {
 		s = *c.Resume
 	}
+	// The policy and the pause are set last, since a resumed state has neither.
 	s.Policy = c.Policy
 	s.Orders.reset(c.Paused)
 	return s

@@ -27,7 +27,7 @@ func (s State) tenure() cluster.Tenure {
 	return t
 }
 
-// fencingFailure returns why the service can't start although this host has the lease, if that is for a failed fence.
+// fencingFailure returns why the service can't start although this host has the lease, if a failed fence is the cause.
 func (s State) fencingFailure() string {
 	if s.Fencing.Err == "" || s.hasStarted() {
 		return ""
@@ -35,7 +35,8 @@ func (s State) fencingFailure() string {
 	return "the previous holder can't be fenced: " + s.FenceFailure()
 }
 
-// interruption returns why the service is not up here, as far as that is known, and whether an operator has asked for it.
+// interruption returns why the service is not up here, as far as the cause is known, and whether an operator has asked
+// for the interruption.
 func (s State) interruption() (why string, planned bool) {
 	_, problem := s.fitnessAndReason()
 	switch {

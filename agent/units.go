@@ -9,8 +9,8 @@ import (
 	"github.com/vipd/vipd/internal/dirty"
 )
 
-// Units starts and stops the service's systemd units. They start before the MASTER hook, and stop after
-// every other hook. Both methods block until systemd has finished or ctx is done.
+// Units starts and stops the service's systemd units. The units start before the MASTER hook, and stop after every
+// other hook. Both methods block until systemd has finished or ctx is done.
 type Units interface {
 	Start(ctx context.Context) error
 	Stop(ctx context.Context) error
@@ -25,6 +25,7 @@ func (noUnits) Stop(context.Context) error { return nil }
 
 // runHook changes the role of the service in the background, once the holder checks have ended.
 func (a *Agent) runHook(ctx context.Context, x RunHook) {
+	// The agent's fields are read before the goroutine starts, since they belong to the Run goroutine.
 	checks := a.checks
 	s := a.State()
 	units := a.cfg.Units
@@ -42,6 +43,7 @@ func (a *Agent) runHook(ctx context.Context, x RunHook) {
 			h.end(done, time.Now())
 			a.cfg.HookEnded(h)
 		}
+		// The result is reported last, since the report lets the next hook start.
 		a.Report(done)
 	})
 }
@@ -64,6 +66,8 @@ func (a *Agent) changeRole(ctx, starting context.Context, x RunHook, units Units
 	if x.Role == Master {
 		return HookDone{Role: x.Role, Err: hint.Text(err)}
 	}
+	// The stop reverses the start, since the hook may need the units. The units are stopped after a failed hook too, so
+	// that as little as possible runs on without the lease.
 	unstopped := units.Stop(ctx)
 	text := hint.Text(errors.Join(err, unstopped))
 	return HookDone{Role: x.Role, Err: text, OfUnits: err == nil && unstopped != nil, Missing: missing}

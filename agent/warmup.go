@@ -50,6 +50,7 @@ func (d *decision) warmUp() {
 	if w.Request == 0 || w.Running || d.Orders.Done {
 		return
 	}
+	// The check is repeated ahead of the wait for other scripts, so that the holder gets a refusal at once.
 	if err := d.checkCanTakeOver(); err != nil {
 		d.refuseWarmup(err)
 		return
@@ -87,8 +88,8 @@ func (d *decision) notePrepareDone(e PrepareDone) {
 	}
 }
 
-// expireWarmup stops a warmed-up service if the switchover did not happen, or if another host waits for that stop, by
-// rerunning the hook for the current role.
+// expireWarmup stops a warmed-up service if the switchover did not happen, or if another host waits for the service to
+// stop. It does so by rerunning the hook for the current role.
 func (d *decision) expireWarmup() {
 	w := &d.Warmup
 	if w.Until.IsZero() || w.Request != 0 || (d.now.Before(w.Until) && !d.Run.Awaited) {
