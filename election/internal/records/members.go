@@ -75,7 +75,7 @@ func NewMembers(
 
 // claimSource knows which VIPs this host claims.
 type claimSource interface {
-	// Addresses returns them by the name of the group.
+	// Addresses returns the VIPs by the name of the group.
 	Addresses() map[string][]string
 }
 
@@ -147,13 +147,13 @@ func (d *Members) Outage() (lasted, led time.Duration) {
 	elected := d.group.Protocol.LedSince()
 	lasted = elected.Sub(heard) - d.group.Detect() - d.group.Settings.Load().Grace
 	if heard == 0 {
-		lasted = time.Hour // it has only just started
+		lasted = time.Hour // this host has only just started
 	}
 	return lasted, d.group.Now().Sub(elected)
 }
 
-// AwaitState blocks until this leader has applied the entries of earlier terms. Until then, its state may lack the
-// previous holder.
+// AwaitState blocks until this leader has applied the entries of earlier terms. Until then, the leader's state may lack
+// the previous holder.
 func (d *Members) AwaitState(ctx context.Context) error {
 	return d.replicator.AwaitState(ctx)
 }
@@ -171,9 +171,10 @@ func (d *Members) Ask(ctx context.Context, id string, q dirty.Question) (dirty.A
 }
 
 // Reserve announces that this host is about to fence a member, and fails with [dirty.ErrNeeded] if a quorum needs that
-// member. It checks this group first, whose contacts may differ from those of the cluster's leader. A leader of an
-// earlier release takes no reservations, and the group's own check must then do.
+// member. A leader of an earlier release takes no reservations, and the group's own check must then do.
 func (d *Members) Reserve(ctx context.Context, id string, during time.Duration) error {
+	// This group is checked first, since its contacts may differ from those of the cluster's leader. A refusal here
+	// then leaves no reservation behind, which would count the member as gone for the other groups.
 	if !d.group.HasQuorumWithout([]string{id}) {
 		return dirty.ErrNeeded
 	}
@@ -224,16 +225,18 @@ func (d *Members) ReportUnmanaged(unmanaged bool) {
 
 // AwaitReport sends this host's member record to the leader, and waits for the answer.
 func (d *Members) AwaitReport(ctx context.Context) {
-	_ = d.reporter.Send(ctx, d.reporter.Reported()) // the reporter repeats it after a failure
+	_ = d.reporter.Send(ctx, d.reporter.Reported()) // the reporter sends the record again after a failure
 }
 
-// ForgetUnmanaged clears that flag for another member, until the member reports it again.
+// ForgetUnmanaged clears [cluster.Member.Unmanaged] for another member, until the member reports the flag again.
 func (d *Members) ForgetUnmanaged(ctx context.Context, id string) error {
 	return translateLegacy(apiForgetUnmanaged.CallLeader(ctx, d.peers, id))
 }
 
 // serveForget serves [Members.ForgetUnmanaged] on the leader.
 func (d *Members) serveForget(ctx context.Context, id string) error {
+	// The wait precedes the read, since the commit replaces the member's whole record. A stale copy would undo later
+	// reports.
 	if err := d.AwaitState(ctx); err != nil {
 		return err
 	}
@@ -265,6 +268,8 @@ func (d *Members) Route(r *rpc.Router) {
 
 // clearHost serves [Members.Acquit] on the leader.
 func (d *Members) clearHost(ctx context.Context, a clearRequest) error {
+	// The wait precedes the read. A new leader's state may lack the entry to clear, or a later tenure of the host that
+	// the proof does not cover.
 	if err := d.replicator.AwaitState(ctx); err != nil {
 		return err
 	}
