@@ -8,13 +8,78 @@
  *   -DTURNS  Each host may want to fence the other, and its network and device return at any
  *            time. A device carries a request out even if the agent or its host has ended.
  *            Property: one host stays on. The code is in daemon/internal/fencer.
+ *   -DUNOPPOSED
+ *            The standby skips its turn after the holder has found it clean. Its writes may be
+ *            committed at any later time, even after its process has ended. Property: the holder
+ *            then has no reason to fence. The code is in internal/dirty/off.go and survey.go.
  */
 
 #define me	h[i]
 #define peer	h[1 - i]
 #define NAME	('a' + i)
 
-#ifndef TURNS
+#ifdef UNOPPOSED
+
+#define LAST	4	/* the highest number of a record */
+
+typedef Record {
+	byte number;	/* 0: there is none */
+	bit dirty;
+	byte process;
+}
+Record logged;		/* on the holder */
+Record known;		/* to the standby */
+Record sent[2];		/* on their way */
+bit failure;		/* in the standby's member record, which has no number */
+bit reporting[2];	/* a member record without, or with, the failure is on its way */
+
+/* The standby: */
+bit runs;		/* a resource, whose stop has failed */
+byte process = 1;
+byte attempted;		/* the highest number that this process has sent */
+bit whole;		/* the holder has said that it has no reason to fence */
+
+#ifdef WITHOUT_RECORD_ONLY	/* the member record is evidence too, and keeps the holder from being whole */
+#define EVIDENCE	(logged.dirty || failure)
+#else
+#define EVIDENCE	logged.dirty
+#endif
+
+#if defined(WITHOUT_OWN_RECORD)		/* an earlier process is taken to have nothing on its way */
+#define FINAL	(attempted <= known.number)
+#elif defined(WITHOUT_LAST_ATTEMPT)	/* a write without an answer is taken to have failed */
+#define FINAL	(known.process == process)
+#else
+#define FINAL	(known.process == process && attempted <= known.number)
+#endif
+
+inline assign(to, from) { to.number = from.number; to.dirty = from.dirty; to.process = from.process }
+
+/* Each of the two processes has one place for a write, and one kind of member record. */
+active [2] proctype pair() {
+	bit i = _pid;
+	do
+	:: d_step { !runs -> runs = 1; printf("| a resource fails to stop on the standby\n") }
+	:: d_step { runs -> runs = 0; printf("| the resource stops\n") }
+	:: d_step { process < 3 -> process++; attempted = 0; whole = 0; printf("| the standby's daemon starts again\n") }
+	:: d_step { assign(known, logged); printf("| the standby reads its record\n") }
+	:: d_step { !sent[i].number && known.number < LAST -> attempted = known.number + 1;
+		sent[i].number = attempted; sent[i].dirty = runs; sent[i].process = process; printf("| the standby sends its record\n") }
+	:: d_step { sent[i].number > logged.number -> assign(logged, sent[i]); sent[i].number = 0; printf("| the record is committed\n") }
+	:: d_step { sent[i].number -> sent[i].number = 0; printf("| the record is lost or refused\n") }
+	:: d_step { runs == i -> reporting[i] = 1; printf("| the standby sends its member record\n") }
+	:: d_step { reporting[i] -> reporting[i] = 0; failure = i; printf("| the member record is committed\n") }
+	:: d_step { whole = !EVIDENCE; printf("| the holder says whether it is whole\n") }
+	:: atomic { whole && !runs && !known.dirty && FINAL -> printf("| the network splits, and the standby fences out of turn\n");
+		assert(!EVIDENCE && !(sent[i].dirty && sent[i].number > logged.number));
+#ifdef WITHOUT_RECORD_ONLY
+		assert(!reporting[1])
+#endif
+		}
+	od
+}
+
+#elif !defined(TURNS)
 
 #define NONE	0
 #define CLEAN	1
