@@ -2,6 +2,7 @@ package downtime
 
 import (
 	"encoding/json"
+	"slices"
 	"sync/atomic"
 
 	"github.com/vipd/vipd/election/cluster"
@@ -37,6 +38,17 @@ func (c *Cache) Ledger(state cluster.State) Ledger {
 		c.parsed.Store(p)
 	}
 	return p.Ledger
+}
+
+// LastWritten returns the last ledger that some commands store; the zero Ledger if they store none.
+func LastWritten(commands []cluster.Command) (l Ledger) {
+	for _, c := range slices.Backward(commands) {
+		if c.Claim != nil && c.Claim.ID == LedgerID {
+			_ = json.Unmarshal([]byte(claimrecord.Text(*c.Claim)), &l) // Encode has written it
+			break
+		}
+	}
+	return l
 }
 
 // Outages returns the periods in which the group's service had failed, oldest first.

@@ -158,9 +158,6 @@ type Stored struct {
 	// Rewind has the last index to keep of each log that has diverged, by the ID of the group. Without it, and on
 	// 0.6.0, Discard empties the logs.
 	Rewind map[string]uint64 `json:"rewind,omitempty"`
-
-	// rewound says that this start has carried out a rewind. It is not stored.
-	rewound bool
 }
 
 // Kept returns the groups whose logs outlast the pending discard.
@@ -274,9 +271,6 @@ func (p *Pairing) IsActive() bool { return p.state.Load().active }
 
 // Ledger returns which host keeps each vote, as far as this host knows.
 func (p *Pairing) Ledger() pair.Ledger { return p.state.Load().Ledger }
-
-// WasRewound reports whether the cluster's log has lost entries at this start.
-func (p *Pairing) WasRewound() bool { return p.state.Load().rewound }
 
 // update replaces the state in memory.
 func (p *Pairing) update(change func(*pairState)) {

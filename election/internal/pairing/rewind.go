@@ -44,7 +44,6 @@ func RewindCluster(st *datadir.Store, id *datadir.Identity, votes *Stored) error
 		}
 	}
 	votes.Discard = false
-	votes.rewound = true
 	votes.Keep = nil
 	delete(votes.Rewind, "")
 	return Save(st, *votes)
@@ -135,11 +134,15 @@ func canRewind(st *datadir.Store, after uint64) bool {
 // repeated.
 func rewind(st *datadir.Store, after uint64) error {
 	last, err := st.LastIndex()
+	term := termAt(st, after)
+	// The timestamp is corrected first, while the log still has the entries that the correction is taken from.
+	if err == nil && last > after {
+		err = tenure.CorrectStamp(st, term, commandsAfter(st, after))
+	}
 	if err == nil && last > after {
 		// This bypasses the store, which would expect Raft to replace the entries at once.
 		err = st.Disk.DeleteRange(after+1, last)
 	}
-	term := termAt(st, after)
 	if err == nil && term != 0 {
 		err = errors.Join(st.SetUint64([]byte(group.KeyTerm), term), tenure.ForgetRunAfter(st, term))
 	}

@@ -6,12 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"go.uber.org/zap"
-
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/internal/wait"
 )
 
 // A holder that fails cannot say when it stopped. This file estimates that from the last contact with it, or asks the
@@ -110,25 +107,4 @@ func (w *Tracker) ask(ctx context.Context, m cluster.Member, term uint64) (lastH
 	ctx, cancel := context.WithTimeout(ctx, group.BriefTimeout)
 	defer cancel()
 	return apiLastHeld.Call(ctx, w.peers, m.Address, term)
-}
-
-// stampInterval is how often a member records on disk that there is a holder.
-const stampInterval = time.Minute
-
-// Stamp records on disk that there is a holder, periodically and when ctx is
-// done. It is the only evidence left after all hosts were down.
-func (w *Tracker) Stamp(ctx context.Context) {
-	defer w.stampIfHeld()
-	for wait.Sleep(ctx, stampInterval) {
-		w.stampIfHeld()
-	}
-}
-
-func (w *Tracker) stampIfHeld() {
-	if len(w.group.Machine.State().History) == 0 || w.CurrentDowntime() > w.group.Detect() {
-		return
-	}
-	if err := w.disk.Stamp(); err != nil {
-		w.group.Log.Debug("cannot record the time on disk", zap.Error(err))
-	}
 }

@@ -65,7 +65,7 @@ func New(
 		marks:      marks,
 		pair:       pair,
 		started:    g.Now(),
-		stamped:    disk.Stamped(),
+		stamped:    loadStamp(disk),
 		due:        wait.NewSignal(),
 		writing:    make(chan struct{}, 1),
 	}

@@ -33,6 +33,7 @@ var failedSeeds = []struct {
 	{"pair", 115433035},    // a host that had joined again took a stale record of its former ID for its own
 	{"pair", 452617267},    // a host that had not applied its log took itself for clean, and fenced out of turn
 	{"", 406923116},        // the simulated operator did not confirm an unmanaged host that had lost its data
+	{"pair", 842268236},    // a second start after a rewind trusted the timestamp of a discarded tenure
 }
 
 func TestSeedsThatHaveFailed(t *testing.T) {

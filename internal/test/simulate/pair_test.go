@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -217,6 +218,39 @@ func TestPairCountsTheDowntimeBeforeATakeoverThatLoses(t *testing.T) {
 		winner.unhealthy.Store(false)
 		time.Sleep(time.Minute)
 		n.checkDowntime()
+	})
+}
+
+// The host that has discarded its own tenure starts once more before it catches up, and then takes over again.
+func TestPairCountsTheDowntimeBeforeATenureThatItHasDiscarded(t *testing.T) {
+	staged(t, withoutGroups(pairOf(pair.Available)), invDowntimeIsCounted, func(n *nemesis, first *host) {
+		second := first.peer()
+		time.Sleep(10 * time.Minute)
+		second.retire()
+		first.retire()
+		time.Sleep(2 * time.Minute)
+		for _, h := range []*host{first, second} {
+			h.reinstate()
+			n.checkTakeover(h, 2*n.takeoverTime(), "a power cut")
+			time.Sleep(90 * time.Second)
+			h.retire()
+		}
+		second.reinstate()
+		first.reinstate()
+		for !strings.Contains(n.timeline.whole(), "undoes what it has recorded alone") {
+			time.Sleep(time.Millisecond)
+		}
+		second.retire()
+		time.Sleep(n.detect / 2)
+		first.retire()
+		first.reinstate()
+		n.checkTakeover(first, 2*n.takeoverTime(), "a power cut")
+		time.Sleep(time.Minute)
+		n.checkDowntime()
+		history, err := first.session().operators.History(t.Context(), 0)
+		if down := time.Duration(history.Availability.ServiceDown); err != nil || down > 10*time.Minute {
+			t.Errorf("the first ten minutes count as downtime too, which is %s in all: %v", down, err)
+		}
 	})
 }
 
