@@ -43,14 +43,14 @@ func (s State) fitnessAndReason() (lease.Fitness, string) {
 		return lease.Unable, "not every check has run yet"
 	case s.Health.Excluded != "":
 		return lease.Unable, cmp.Or(problem, "an exclusive check does not pass here: "+s.Health.Excluded)
-	case s.Orders.Paused && !s.Lease.Held && s.Search.Alone && !s.released():
+	case s.released():
+		return lease.Unable, reasonAllUnhealthy
+	case s.Orders.Paused && !s.Lease.Held && s.Search.Alone:
 		return lease.LastResort, reasonPaused
 	case s.Orders.Paused:
 		return lease.Unwell, reasonPaused
 	case s.Health.Healthy && problem == "":
 		return lease.Ready, ""
-	case s.released():
-		return lease.Unable, reasonAllUnhealthy
 	case s.Search.Alone && !s.Policy.Release:
 		return lease.LastResort, problem
 	}

@@ -62,7 +62,7 @@ func (d *decision) noteStop(e StopAsked) {
 // lease in the moment before Raft shuts down: nothing would bind the VIPs.
 func (d *decision) exit() {
 	d.refuseTransfer(errStopping)
-	d.refuseWarmup(errStopping)
+	d.answerWarmup(errStopping)
 	d.answerRemoval(Reply{Err: errStopping})
 	d.Orders.Done = true
 	d.reportCondition()

@@ -36,8 +36,9 @@ func (d *decision) notePrepareAsked(e PrepareAsked) {
 	d.Warmup.Request = e.Request
 }
 
-// refuseWarmup fails the pending prepare request, if any, with err.
-func (d *decision) refuseWarmup(err error) {
+// answerWarmup answers the pending prepare request, if any. A request must get only one answer: a second would block
+// the agent for ever.
+func (d *decision) answerWarmup(err error) {
 	if d.Warmup.Request != 0 {
 		d.do(Reply{Request: d.Warmup.Request, Err: err})
 		d.Warmup.Request = 0
@@ -52,7 +53,7 @@ func (d *decision) warmUp() {
 	}
 	// The check is repeated ahead of the wait for other scripts, so that the holder gets a refusal at once.
 	if err := d.checkCanTakeOver(); err != nil {
-		d.refuseWarmup(err)
+		d.answerWarmup(err)
 		return
 	}
 	if d.scriptRunning() || d.inGrace() {
@@ -80,9 +81,8 @@ func (s State) checkCanTakeOver() error {
 
 func (d *decision) notePrepareDone(e PrepareDone) {
 	w := &d.Warmup
-	w.Request = 0
 	w.Running = false
-	d.do(Reply{Request: e.Request, Err: e.Err})
+	d.answerWarmup(e.Err) // an exit may have answered already
 	if !w.Until.IsZero() { // no hook has begun meanwhile
 		w.Until = d.now.Add(d.Policy.DrainTime + warmupLifetime)
 	}
