@@ -37,7 +37,7 @@ func (g *Group) applyCleanAnswers(list []*suspect, found []*Host, want Run, mark
 			continue
 		}
 		answer := cleanAnswer{want: want, markedAt: markedAt, term: term, report: s.record.Report}
-		hasOtherEvidence := s.unreleased || Untag(s.peer.StopFailure) != ""
+		hasOtherEvidence := s.unreleased || s.reported != ""
 		if found[i].isUnanswered() && !hasOtherEvidence && reflect.DeepEqual(g.cleanAnswers[s.ID], answer) {
 			found[i] = nil
 		}

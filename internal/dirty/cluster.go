@@ -32,6 +32,8 @@ type Log interface {
 	SetEndedClean(process string)
 	// Fences returns the fences whose outcome is not known yet.
 	Fences() fence.Board
+	// IsFencingPair reports whether the cluster is a pair in the mode fence. It does not block.
+	IsFencingPair() bool
 }
 
 // Members is one group of the cluster, as one host sees it. The election implements it. Calls to a member fail with

@@ -41,6 +41,7 @@ type site struct {
 	unreleased       []Identity // of each group
 
 	noLeader, earlierLeader, delays bool
+	fencingPair                     bool
 	outage                          time.Duration
 	elected                         time.Time
 	leader                          string
@@ -249,6 +250,7 @@ func (m *machine) Self() Writer             { return m.Writer }
 func (m *machine) Changed() <-chan struct{} { return nil }
 func (m *machine) EndedClean() string       { return m.note }
 func (m *machine) SetEndedClean(p string)   { m.note = p }
+func (m *machine) IsFencingPair() bool      { return m.fencingPair }
 
 func (m *machine) Records() []Record {
 	m.mu.Lock()

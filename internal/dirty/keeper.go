@@ -96,7 +96,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 		// The channel is taken first, so that a change during the writes below is not missed.
 		changed := k.log.Changed()
 		var later <-chan time.Time
-		if k.outdated() {
+		if k.outdated() || (k.log.IsFencingPair() && !k.hasFinalRecord()) {
 			if _, err := k.sync(ctx); err != nil && !errors.Is(err, ErrEarlierRelease) {
 				later = time.After(retryInterval)
 			}
@@ -241,12 +241,28 @@ func (k *Keeper) outdated() bool {
 	latest := k.ownRecord()
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.next(latest) != nil
+	_, isDue := k.compare(latest)
+	return isDue
 }
 
-// next returns the write that must follow the record r, or nil. What this host may start needs a write that no earlier
-// attempt, its own or that of an earlier process, can replace. The caller holds k.mu.
-func (k *Keeper) next(r Record) *Record {
+// isFinal reports whether no write that is still in flight can replace the own record r. An earlier process has sent
+// at most the number after the last one that it knew, so any record of this process has overtaken its writes. The
+// caller holds k.mu.
+func (k *Keeper) isFinal(r Record) bool {
+	return r.Process == k.process && k.attempted <= r.Number
+}
+
+// hasFinalRecord is [Keeper.isFinal] for the newest version of the own record.
+func (k *Keeper) hasFinalRecord() bool {
+	latest := k.ownRecord()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.isFinal(latest)
+}
+
+// compare returns what may run on this host, and whether the record r must be replaced to say so. The caller holds
+// k.mu.
+func (k *Keeper) compare(r Record) (runs []Run, isDue bool) {
 	// Another host's proof in r is accepted before the comparison. Otherwise this host would write back the runs that
 	// the proof has removed.
 	if r.Process == k.process {
@@ -255,12 +271,18 @@ func (k *Keeper) next(r Record) *Record {
 	if len(k.own.runs(false)) > 0 { // spares the other hosts the cost
 		k.rescope()
 	}
-	runs := k.own.runs(false)
+	runs = k.own.runs(false)
 	k.own.noteTenures(runs)
 	unchanged := reflect.DeepEqual(runs, r.Runs) && maps.Equal(k.own.tenures, r.Tenures)
 	// Equal contents are not enough while something may run: an outstanding write could still replace the record.
-	final := r.Process == k.process && k.attempted <= r.Number
-	if unchanged && (len(runs) == 0 || final) {
+	return runs, !unchanged || (len(runs) > 0 && !k.isFinal(r))
+}
+
+// next returns the write that must follow the record r, or nil. A host of a fencing pair makes its record final even
+// if it is clean, for [Keeper.IsClean]. The caller holds k.mu.
+func (k *Keeper) next(r Record) *Record {
+	runs, isDue := k.compare(r)
+	if !isDue && (k.isFinal(r) || !k.log.IsFencingPair()) {
 		return nil
 	}
 	self := k.log.Self()

@@ -48,13 +48,14 @@ func (k *Keeper) ExpectOff(id string) (record func(context.Context)) {
 	}
 }
 
-// IsClean reports whether this process knows of nothing for which a host could have this one on record as dirty. This
-// process may not know yet what an earlier process has left. The call does not block.
+// IsClean reports whether this host's record is clean, and no write in flight can make it dirty: not even one of an
+// earlier process. The standby of a fencing pair relies on that to skip its turn, so a late write would let both hosts
+// fence. The call does not block.
 func (k *Keeper) IsClean() bool {
 	latest := k.ownRecord()
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return len(latest.Runs) == 0 && k.attempted <= latest.Number && len(k.own.runs(false)) == 0
+	return len(latest.Runs) == 0 && k.isFinal(latest) && len(k.own.runs(false)) == 0
 }
 
 func anyRun(Run) bool { return true }

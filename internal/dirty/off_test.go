@@ -1,6 +1,11 @@
 package dirty
 
-import "testing"
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+)
 
 func TestPowerOffCoversAllGroupsButNoLaterBoot(t *testing.T) {
 	for boots, want := range map[bool]string{false: "", true: "vm1 silent"} {
@@ -53,4 +58,76 @@ func TestIsCleanOnlyOnceTheLogHasTheStop(t *testing.T) {
 			t.Errorf("clean before the write: %t, and after it: %t", before, s.vm1.keeper.IsClean())
 		}
 	})
+}
+
+// runKeeper lets the keeper's loop write what it has to.
+func (m *machine) runKeeper() {
+	ctx, stop := context.WithCancel(m.t.Context())
+	defer synctest.Wait()
+	defer stop()
+	go func() { _ = m.keeper.Run(ctx) }()
+	synctest.Wait()
+}
+
+func TestIsCleanOnlyOnceNoEarlierProcessCanWrite(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.fencingPair = true
+		s.vm1.tell("", marked())
+		s.vm1.tell("", clean())
+		s.delays = true
+		s.vm1.tell("", failed())
+		s.delays = false
+		s.vm1.start("first")
+		s.vm1.tell("", clean())
+		if s.vm1.keeper.IsClean() {
+			t.Error("the host is clean while a write of its earlier process can still be committed")
+		}
+		s.vm1.runKeeper()
+		if !s.vm1.keeper.IsClean() {
+			t.Error("the host is not clean after its loop has run")
+		}
+		s.deliverLate()
+		s.vm1.silent = true
+		s.vm2.finds("", marked(), "")
+	})
+}
+
+func TestCleanHostWritesARecordOnlyInAFencingPair(t *testing.T) {
+	for fencingPair, want := range map[bool]int{false: 0, true: 1} {
+		inSite(t, func(s *site) {
+			s.fencingPair = fencingPair
+			s.vm1.runKeeper()
+			s.vm1.runKeeper()
+			if len(s.records) != want || (want == 1 && s.records[0].Number != 1) {
+				t.Errorf("in a fencing pair: %t; the log has %+v", fencingPair, s.records)
+			}
+		})
+	}
+}
+
+func TestCleanHostOfAFencingPairEndsWithoutAQuorum(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.fencingPair = true
+		s.noLeader = true
+		began := time.Now()
+		ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
+		defer cancel()
+		s.vm1.keeper.Close(ctx)
+		if waited := time.Since(began); waited > 0 {
+			t.Errorf("the keeper has waited %s", waited)
+		}
+	})
+}
+
+func TestMemberRecordIsNoEvidenceInAFencingPair(t *testing.T) {
+	for fencingPair, want := range map[bool]string{false: "vm1 silent: busy", true: ""} {
+		inSite(t, func(s *site) {
+			s.fencingPair = fencingPair
+			s.vm1.tell("", withOCF(failed()))
+			s.vm1.tell("", withOCF(clean()))
+			s.vm1.stopFailure = Tagged(withOCF(failed()).Items)
+			s.vm1.silent = true
+			s.vm2.finds("", withOCF(marked()), want)
+		})
+	}
 }

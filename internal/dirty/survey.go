@@ -62,11 +62,12 @@ type suspect struct {
 	runs       []Run  // those of the record that count
 	unreleased bool   // the group's log has it as a holder without a release
 	former     string // the ID under which that log has it, if the machine has joined again since
+	reported   string // the failed stop in its member record, if that counts
 }
 
 // failure returns the failed stop that is on record.
 func (s suspect) failure() string {
-	return cmp.Or(firstFailure(s.runs), Untag(s.peer.StopFailure))
+	return cmp.Or(firstFailure(s.runs), s.reported)
 }
 
 // onRecord reports whether any log has evidence that the host is dirty.
@@ -94,7 +95,14 @@ func (g *Group) gather(records []Record, unreleased []Identity, want Run, all bo
 		}
 	}
 	for _, p := range g.members.Peers() {
-		of(p.Identity).peer = p
+		s := of(p.Identity)
+		s.peer = p
+		// A member record has no number, so a late one can bring back a failure that is over. In a fencing pair, that
+		// would give this host a reason to fence a standby that counts on having none (model/fence.pml). Both hosts of
+		// a pair keep dirty records, which have the same failures.
+		if !g.keeper.log.IsFencingPair() {
+			s.reported = Untag(p.StopFailure)
+		}
 	}
 	for _, r := range filter(records, func(r Record) bool {
 		held := slices.ContainsFunc(list, func(s *suspect) bool { return s.ID == r.ID && s.unreleased })

@@ -40,7 +40,7 @@ type Records interface {
 	NoteOff(dirty.Off)
 	// IsOff reports whether there is such a proof for a host, and it is still valid.
 	IsOff(id string) bool
-	// IsClean reports whether this process knows of nothing for which a host could have this one on record as dirty.
+	// IsClean reports whether this host's record is clean, and no write in flight can make it dirty.
 	IsClean() bool
 }
 

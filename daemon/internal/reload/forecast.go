@@ -103,7 +103,7 @@ func (f forecaster) unlessDisturbed(why string) (rollout.Verdict, string) {
 	}
 	for _, o := range f.outlooks {
 		if o.Spreads && f.status.Frozen == nil {
-			return rollout.MayMove, "the hosts may spread the groups anew"
+			return rollout.MayMove, "the hosts may spread the groups again"
 		}
 	}
 	for _, holder := range []stage{unchanged, earlyAtWorst} {

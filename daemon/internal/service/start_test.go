@@ -62,7 +62,9 @@ func TestHostWithFencingBecomesDirtyOnceItHasItsVIPs(t *testing.T) {
 			for _, result := range []error{errInjected, nil} {
 				r.AwaitVIPs = func(context.Context) error { return result }
 				err := step(r)
-				if clean := r.Host.Keeper.IsClean(); !errors.Is(err, result) || clean != (result != nil) {
+				remains, flushErr := r.Host.Keeper.Remains(r.t.Context())
+				r.must(flushErr)
+				if clean := remains == ""; !errors.Is(err, result) || clean != (result != nil) {
 					r.t.Errorf("%s after the result %v: got %v, and clean is %t", name, result, err, clean)
 				}
 			}

@@ -145,6 +145,14 @@ func (s *pairState) isRankKnown() bool {
 	return s.standing.Rank.IsZero() || s.standing.PeerRank == s.sight.Rank
 }
 
+// Mode returns the mode of the pair, or "" in any other cluster.
+func (p *Pairing) Mode() pair.Mode {
+	if s, isPair := p.current(); isPair {
+		return pair.ModeOf(s.Ledger.Voter)
+	}
+	return ""
+}
+
 // Silence implements [pair.Votes].
 func (p *Pairing) Silence() (time.Duration, bool) {
 	if s, isPair := p.current(); isPair && !p.host.IsRemoved() {

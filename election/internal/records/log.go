@@ -16,6 +16,7 @@ import (
 	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/fence"
+	"github.com/vipd/vipd/internal/pair"
 )
 
 // This file gives package dirty its storage: one record for each host, in the default group's log. A host is dirty
@@ -71,7 +72,7 @@ func NewLog(
 	replicator *group.Replicator,
 	peers *rpc.Peers,
 	version string,
-	pair carrier,
+	pairing carrier,
 	witness cutOffWatcher,
 	handler func() dirty.Handler,
 	background *sync.WaitGroup,
@@ -81,7 +82,7 @@ func NewLog(
 		replicator: replicator,
 		peers:      peers,
 		version:    version,
-		pair:       pair,
+		pair:       pairing,
 		witness:    witness,
 		handler:    handler,
 		background: background,
@@ -95,6 +96,8 @@ type carrier interface {
 	CarriedBeyond(logged []dirty.Record) []dirty.Record
 	// AwaitCarried returns an error unless this host knows what its peer carries.
 	AwaitCarried(ctx context.Context) error
+	// Mode returns the mode of the pair, or "" in any other cluster.
+	Mode() pair.Mode
 }
 
 // cutOffWatcher is the witness of the default group, which knows of a leader that this host cannot reach.
@@ -119,6 +122,9 @@ func (l *Log) Changed() <-chan struct{} { return l.group.Changed.Next() }
 
 // Fences returns the requests for fences whose outcome is not known yet.
 func (l *Log) Fences() fence.Board { return l.board }
+
+// IsFencingPair reports whether the cluster is a pair in the mode fence. It does not block.
+func (l *Log) IsFencingPair() bool { return l.pair.Mode() == pair.Fence }
 
 // logged returns the records in this host's copy of the replicated state.
 func (l *Log) logged() []dirty.Record { return dirtylog.Records(l.group.Machine.State()) }

@@ -105,6 +105,31 @@ func splitAfterUnrecordedFence(n *nemesis, holder *host) {
 	time.Sleep(n.takeoverTime())
 }
 
+// The new process has nothing to record, and must still make sure that no write of the old one can arrive.
+func TestPairStandbyNeedsNoTurnAfterItsDaemonHasStartedAgain(t *testing.T) {
+	for name, swaps := range map[string]bool{"one holder": false, "the other": true} {
+		t.Run(name, func(t *testing.T) {
+			staged(t, withoutGroups(pairOf(pair.Fence)), invPairTakesOver, func(n *nemesis, holder *host) {
+				if swaps {
+					holder = holder.peer()
+					n.moveTo(holder)
+					time.Sleep(5 * n.detect)
+				}
+				standby := holder.peer()
+				standby.killForLong()
+				standby.reinstate()
+				time.Sleep(10 * n.detect)
+				holder.hangDaemon()
+				time.Sleep(n.fenceHorizon() / 2)
+				if !strings.Contains(n.timeline.whole(), "switching the other host off") {
+					t.Error("the standby waits for its turn")
+				}
+				n.checkTakeover(standby, n.takeoverTime(), "a hung daemon")
+			})
+		})
+	}
+}
+
 func TestPairLeavesOneHostOnWheneverItsDevicesReturn(t *testing.T) {
 	tier.CI(t)
 	for _, second := range []time.Duration{0, 14 * time.Second, 30 * time.Second} {
