@@ -180,3 +180,38 @@ func (g *Group) onRecord(id string) bool {
 		return s.ID == id && s.onRecord() && !s.stoppedInTenure(g.name)
 	})
 }
+
+// clear writes a proof. What the host has written since under another boot or another term stays, because the host may
+// have started those runs after the proof.
+func (k *Keeper) clear(ctx context.Context, p proof) error {
+	read := p.record
+	covers := p.covers
+	covered := filter(read.Runs, covers)
+	proved := func(r Run) bool { return covers(r) && slices.ContainsFunc(covered, r.sameTenure) }
+	// A lost compare-and-set returns the newer record. The proof is applied to the newer record as long as that record
+	// is of the same boot and, for an exact proof, has no new report.
+	r := read
+	for attempt := 0; r.sameBoot(read.Writer) && (!p.exact || r.Report == read.Report) && slices.ContainsFunc(r.Runs, proved); attempt++ {
+		if attempt == maxWrites {
+			return errContended
+		}
+		r.Number++
+		r.Runs = filter(r.Runs, func(run Run) bool { return !proved(run) })
+		if p.presumed {
+			r.Presumed = r.Number
+		}
+		all, err := k.log.Write(ctx, &r)
+		if err != nil {
+			return err
+		}
+		for _, now := range all {
+			if now.Key == read.Key {
+				r = now
+			}
+		}
+		k.mu.Lock()
+		k.seen = Newest(k.seen, r)
+		k.mu.Unlock()
+	}
+	return nil
+}

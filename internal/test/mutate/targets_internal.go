@@ -28,8 +28,8 @@ var internalTargets = []target{
 	{
 		dir: "internal/dirty", wiring: true, plain: true,
 		files: []string{
-			"record.go", "own.go", "keeper.go", "survey.go", "proof.go", "confirm.go",
-			"reservations.go", "expiry.go", "leave.go", "answers.go",
+			"record.go", "own.go", "keeper.go", "write.go", "survey.go", "proof.go", "confirm.go",
+			"reservations.go", "expiry.go", "leave.go", "answers.go", "off.go",
 		},
 		except: []string{"Run", "NewKeeper", "change"},
 		tests: []string{
