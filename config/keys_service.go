@@ -87,6 +87,11 @@ func checkKeys() []key {
 			path: "checks[].user", kind: "the name of a user", example: "nobody",
 			hosts: sameInProbe(func(p health.Script) drift.Value { return textValue(p.User.Name) }),
 		},
+	}
+}
+
+func httpCheckKeys() []key {
+	return []key{
 		{path: "checks[].http", kind: "a mapping", example: `{url: "http://127.0.0.1/healthz"}`},
 		{
 			path: "checks[].http.url", kind: "a URL", example: `"http://127.0.0.1/healthz"`,
@@ -126,6 +131,11 @@ func checkKeys() []key {
 			path: "checks[].http.tls.key", kind: "an absolute path", example: "/etc/vipd/client.key",
 			hosts: sameInProbe(func(p health.HTTP) drift.Value { return anyValue(p.TLS.Key) }),
 		},
+	}
+}
+
+func otherProbeKeys() []key {
+	return []key{
 		{
 			path: "checks[].tcp", kind: "an IP address and a port", example: "127.0.0.1:5432",
 			hosts: sameInProbe(func(p health.TCP) drift.Value { return targetValue(p.Address.String()) }),
@@ -155,6 +165,12 @@ func checkKeys() []key {
 			path: "checks[].file.absent", kind: "true or false", example: "true",
 			hosts: sameInProbe(func(p health.File) drift.Value { return flagValue(p.Absent) }),
 		},
+	}
+}
+
+// checkResultKeys say when a check runs, and what its results count for.
+func checkResultKeys() []key {
+	return []key{
 		{
 			path: "checks[].when", kind: "always or holder", example: "holder",
 			hosts: sameCheckText(func(c health.Check) string { return choose(c.Holder, "holder", "always") }),
@@ -192,7 +208,7 @@ func checkKeys() []key {
 	}
 }
 
-func hookKeys() []key {
+func notifyKeys() []key {
 	return []key{
 		{path: "hooks", kind: "a mapping", example: "{notify: /etc/vipd/notify.sh}", scope: perGroup},
 		{
@@ -237,6 +253,11 @@ func hookKeys() []key {
 			path: "hooks.detach", kind: "true or false", example: "true", hosts: sameValue(),
 			field: boolField(func(c *Config) *bool { return &c.Hooks.Detach }),
 		},
+	}
+}
+
+func otherHookKeys() []key {
+	return []key{
 		{
 			path: "hooks.prepare", kind: "a command", example: "/etc/vipd/prepare.sh",
 			hosts: sameCommand(func(c *Config) []string { return c.Hooks.Prepare }),

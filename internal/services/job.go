@@ -132,10 +132,25 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 	if err == nil && !start && erased != before.FailedStop {
 		err = hint.New(erased.why, erased.remedy)
 	}
+	job, repeated, err := m.endJob(ctx, u, killed, err)
+	if ctx.Err() == nil && !repeated {
+		m.logJob(job, before.runs(), before.isInactive())
+	}
+	// The new follower gets its first verdict before the observers are woken to read it.
+	m.verdictOf(ctx, u)
+	m.Wake()
+	return err
+}
+
+// endJob records the result of a unit's job. It returns the job, whether it is a stop that has failed again, and the
+// error for the caller.
+func (m *Manager) endJob(ctx context.Context, u *unit, killed bool, err error) (_ Job, repeated bool, _ error) {
 	m.mu.Lock()
+	defer m.mu.Unlock()
+	start := u.job.Start
 	u.freeze = freeze{}
 	if killed {
-		m.noteKill(s.Unit)
+		m.noteKill(u.job.Unit)
 	}
 	u.job.Running = false
 	u.job.Took = time.Since(u.job.Began)
@@ -159,16 +174,7 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 	u.unfollow()
 	u.disturbed = time.Now()
 	u.heldUp = false
-	job := u.job
-	repeated := u.failures > 1
-	m.mu.Unlock()
-	if ctx.Err() == nil && !repeated {
-		m.logJob(job, before.runs(), before.isInactive())
-	}
-	// The new follower gets its first verdict before the observers are woken to read it.
-	m.verdictOf(ctx, u)
-	m.Wake()
-	return err
+	return u.job, u.failures > 1, err
 }
 
 // admit returns why u must not be started. Otherwise u may run from now on. The caller holds m.mu.
