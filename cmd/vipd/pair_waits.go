@@ -59,14 +59,28 @@ func (o *options) sayTakeover(c *cobra.Command) {
 	}
 }
 
+const silentPeerWarning = "warning: the other host of the pair is silent, and does not know of this; " +
+	"if it takes over before the two meet, it acts as before"
+
 // warnOfSilentHosts says after a command if a host that could act against it has not heard of it.
 func (o *options) warnOfSilentHosts(c *cobra.Command, _ []string) {
 	s, waits, isPair := o.pairStatus(c.Context())
-	alone := s.Cluster.Quorum.Reachable != nil && *s.Cluster.Quorum.Reachable == 1
 	switch {
-	case isPair && (alone || waits != nil):
-		c.PrintErrln("warning: the other host of the pair is silent, and does not know of this; if it takes over before the two meet, it acts as before")
+	case isPair && peerIsSilent(s, waits):
+		c.PrintErrln(silentPeerWarning)
 	case slices.ContainsFunc(s.Diagnostics, func(d control.Diagnostic) bool { return d.Code == diag.CodeNoLeader }):
 		c.PrintErrln("warning: this host reaches no leader, so the other hosts may not know of this")
 	}
+}
+
+// warnOfSilentPeer is warnOfSilentHosts for a command that a leader has committed. Only a pair's host commits alone.
+func (o *options) warnOfSilentPeer(c *cobra.Command, _ []string) {
+	if s, waits, isPair := o.pairStatus(c.Context()); isPair && peerIsSilent(s, waits) {
+		c.PrintErrln(silentPeerWarning)
+	}
+}
+
+func peerIsSilent(s control.Status, waits *control.Diagnostic) bool {
+	alone := s.Cluster.Quorum.Reachable != nil && *s.Cluster.Quorum.Reachable == 1
+	return alone || waits != nil
 }
