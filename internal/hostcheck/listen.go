@@ -39,7 +39,7 @@ func (h Host) listensOnFloating(folder string) (where string, ip netip.Addr) {
 			return nil //nolint:nilerr // a link to nowhere
 		}
 		var line int
-		line, ip = h.LineWith(name, listens.MatchString)
+		line, ip = h.LineWith(name, needsAddress)
 		if line > 0 {
 			where = fmt.Sprintf("/%s:%d", name, line)
 			return fs.SkipAll
@@ -48,6 +48,14 @@ func (h Host) listensOnFloating(folder string) (where string, ip netip.Addr) {
 	})
 	return where, ip
 }
+
+// needsAddress reports whether a line of configuration binds its address in a way that fails on a host without it.
+func needsAddress(line string) bool {
+	return listens.MatchString(line) && !bindsTransparently.MatchString(line)
+}
+
+// bindsTransparently matches HAProxy's option for an address that the host may lack, outside a comment.
+var bindsTransparently = regexp.MustCompile(`^bind\s[^#]*\stransparent(\s|$)`)
 
 // listens matches Listen (Apache), listen (nginx), bind (HAProxy, Redis), listen_addresses
 // (PostgreSQL), ListenAddress (sshd) and the like.

@@ -51,3 +51,24 @@ func TestServicesFindsAnNginxTestThatNeedsTheVIP(t *testing.T) {
 		})
 	}
 }
+
+func TestServicesAcceptsATransparentBindOfTheVIP(t *testing.T) {
+	recipe := testkit.Read(t, "../../../deploy/examples/haproxy/haproxy.cfg")
+	for text, want := range map[string]int{
+		recipe: 0,
+		"frontend web\n  bind 10.11.12.20:80 transparent name web\n":               0,
+		"frontend web\n  bind 10.11.12.20:80\n":                                    1,
+		"frontend web\n  bind 10.11.12.20:80 # not transparent\n":                  1,
+		"frontend web\n  bind 10.11.12.20:443 ssl crt /etc/transparent.pem\n":      1,
+		"frontend web\n  bind 10.11.12.20:80 transparent\n  bind 10.11.12.20:81\n": 1,
+	} {
+		files := fstest.MapFS{
+			"etc/haproxy/haproxy.cfg":                                    {Data: []byte(text)},
+			"etc/systemd/system/multi-user.target.wants/haproxy.service": {},
+		}
+		cfg := &config.Config{VIP: vip.Config{Addresses: []vip.Address{{Prefix: netip.MustParsePrefix("10.11.12.20/32")}}}}
+		if found, err := services(t.Context(), &Host{cfg: cfg, files: files}); err != nil || len(found) != want {
+			t.Errorf("found %+v, %v; want %d findings in\n%s", found, err, want, text)
+		}
+	}
+}
