@@ -33,6 +33,9 @@ func reversePathFilter(_ context.Context, h *Host) ([]Finding, error) {
 	var unknown error
 	var found []Finding
 	for _, link := range facts.StrictLinks(h.cfg.Floating(), gateways) {
+		if h.bringsDefaultRoute(link) {
+			continue
+		}
 		if drops == "" || drops == "0" {
 			unknown = fmt.Errorf("rp_filter would drop what clients behind a router send to %s, and none is known to have tried", link)
 			continue
@@ -46,6 +49,19 @@ func reversePathFilter(_ context.Context, h *Host) ([]Finding, error) {
 		})
 	}
 	return found, unknown
+}
+
+// bringsDefaultRoute reports whether a default route over an interface moves with a VIP on that interface, as on a
+// gateway. The holder's answers then leave there, and what the host has dropped as a standby means nothing.
+func (h *Host) bringsDefaultRoute(link string) bool {
+	for _, group := range h.cfg.All() {
+		for _, a := range group.VIP.Addresses {
+			if a.Interface == link && group.VIP.Routing.HasDefaultOver(link, a.Prefix) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // answersARP finds a holder that would answer ARP requests for a VIP on lo. In
