@@ -7,6 +7,14 @@ import (
 )
 
 func serviceCommand(o *options) *cobra.Command {
+	stop := o.clusterCommand(&cobra.Command{
+		Use:   "stop",
+		Short: "Keep the service stopped on all hosts",
+		Long: `Stop the service and remove the VIP, and let no host take over until vipd service start.
+The command succeeds once no host is known to run the service. It fails, and the stop stays
+in effect, if a stop fails or an unmanaged host runs the service. A pair in the mode fence
+refuses it while the other host is silent and not known to be off. Run it on any member.`,
+	}, (*control.Client).StopService, "the service of %[1]s is stopped on all hosts; vipd service start%[2]s ends it")
 	start := o.clusterCommand(&cobra.Command{
 		Use:   "start",
 		Short: "Let the service run again",
@@ -17,20 +25,7 @@ Run it on any member.`,
 	// The leader has committed the start, so all hosts will learn of it. With fencing the start causes an election, and
 	// the usual warning of a missing leader would be false.
 	start.PostRun = o.warnOfSilentPeer
-	return group(&cobra.Command{
-		Use:     "service",
-		GroupID: groupCluster,
-		Short:   "Stop the service everywhere, or work on it by hand",
-		Long: `Stop the service on all hosts, or make vipd leave it alone on one. Both last across
-reboots, and apply to all groups, unless -g names one.`,
-	}, o.clusterCommand(&cobra.Command{
-		Use:   "stop",
-		Short: "Keep the service stopped on all hosts",
-		Long: `Stop the service and remove the VIP, and let no host take over until vipd service start.
-The command succeeds once no host is known to run the service. It fails, and the stop stays
-in effect, if a stop fails or an unmanaged host runs the service. A pair in the mode fence
-refuses it while the other host is silent and not known to be off. Run it on any member.`,
-	}, (*control.Client).StopService, "the service of %[1]s is stopped on all hosts; vipd service start%[2]s ends it"), start, o.clusterCommand(&cobra.Command{
+	unmanage := o.clusterCommand(&cobra.Command{
 		Use:   "unmanage",
 		Short: "Leave the service alone on this host",
 		Long: `Pause this host and wait until the service has stopped here. From then on, vipd does not
@@ -38,5 +33,12 @@ stop what you start here, until vipd resume.
 
 If the group has fencing, a holder fences a host on which one of its items runs. So run
 vipd service stop first, unless you will start nothing.`,
-	}, (*control.Client).UnmanageService, "this host is paused, and vipd leaves the service of %[1]s alone here; vipd resume%[2]s ends it"))
+	}, (*control.Client).UnmanageService, "this host is paused, and vipd leaves the service of %[1]s alone here; vipd resume%[2]s ends it")
+	return group(&cobra.Command{
+		Use:     "service",
+		GroupID: groupCluster,
+		Short:   "Stop the service everywhere, or work on it by hand",
+		Long: `Stop the service on all hosts, or make vipd leave it alone on one. Both last across
+reboots, and apply to all groups, unless -g names one.`,
+	}, stop, start, unmanage)
 }

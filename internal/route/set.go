@@ -39,8 +39,8 @@ func (s Set) WithoutSource(ip netip.Addr) Set {
 	return s
 }
 
-// HasDefaultOver reports whether an IPv4 default route of s, in any table, leaves on an interface. A route that names no
-// interface does so if its gateway is in subnet, the network of that interface.
+// HasDefaultOver reports whether an IPv4 default route of s, in any table, leaves on an interface. A route that names
+// no interface does so if its gateway is in subnet, the network of that interface.
 func (s Set) HasDefaultOver(link string, subnet netip.Prefix) bool {
 	leaves := func(h hop) bool { return h.dev == link || (h.dev == "" && subnet.Contains(h.via)) }
 	return slices.ContainsFunc(s.Routes, func(r Route) bool {

@@ -33,7 +33,8 @@ func TestReversePathFilterKnowsTheDefaultRouteThatMovesWithTheVIP(t *testing.T) 
 			Addresses: []vip.Address{{Prefix: netip.MustParsePrefix("203.0.113.10/24"), Interface: "eth1"}},
 			Routing:   route.Set{Routes: []route.Route{moving}},
 		}}
-		if found, err := reversePathFilter(t.Context(), &Host{cfg: cfg, files: files}); err != nil || len(found) != want {
+		found, err := reversePathFilter(t.Context(), &Host{cfg: cfg, files: files})
+		if err != nil || len(found) != want {
 			t.Errorf("with the route %q: found %+v, %v; want %d findings", text, found, err, want)
 		}
 	}

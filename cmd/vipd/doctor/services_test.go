@@ -66,7 +66,8 @@ func TestServicesAcceptsATransparentBindOfTheVIP(t *testing.T) {
 			"etc/haproxy/haproxy.cfg":                                    {Data: []byte(text)},
 			"etc/systemd/system/multi-user.target.wants/haproxy.service": {},
 		}
-		cfg := &config.Config{VIP: vip.Config{Addresses: []vip.Address{{Prefix: netip.MustParsePrefix("10.11.12.20/32")}}}}
+		vips := []vip.Address{{Prefix: netip.MustParsePrefix("10.11.12.20/32")}}
+		cfg := &config.Config{VIP: vip.Config{Addresses: vips}}
 		if found, err := services(t.Context(), &Host{cfg: cfg, files: files}); err != nil || len(found) != want {
 			t.Errorf("found %+v, %v; want %d findings in\n%s", found, err, want, text)
 		}
