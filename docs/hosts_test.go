@@ -66,6 +66,7 @@ const timeout = time.Minute // of each wait and each command; generous for a bus
 //	save PAGE BLOCK FILE       a block is written into a file on all hosts
 //	check PAGE BLOCK           vipd check finds nothing wrong with a block, or part of a configuration
 //	read PAGE BLOCK            vipd reads the commands of a block, and does not obey
+//	leave PAGE BLOCK TARGET    that target of the Makefile types a block, on hosts that have what the block needs
 func TestDocuments(t *testing.T) {
 	tier.Verify(t)
 	files, all := installed(t), map[string][]block{}
@@ -76,6 +77,7 @@ func TestDocuments(t *testing.T) {
 	for name, do := range map[string]func(*site, context.Context, []string) error{
 		"on": (*site).on, "crash": (*site).crash, "boot": (*site).boot, "heal": (*site).heal,
 		"type": of((*site).follow), "show": of((*site).show), "save": of((*site).save), "check": of((*site).check), "read": of((*site).read),
+		"leave": of((*site).leave),
 	} {
 		commands[name] = func(ts *testscript.TestScript, _ bool, args []string) {
 			ts.Check(do(ts.Value("site").(*site), t.Context(), args))
@@ -253,6 +255,11 @@ func (s *site) read(ctx context.Context, b block, _ []string) error {
 		lines = append(lines, t.command)
 	}
 	return s.on(ctx, []string{"vm1", strings.Join(lines, "\n")})
+}
+
+// leave only checks that the target exists, as the hosts' make does.
+func (s *site) leave(ctx context.Context, _ block, args []string) error {
+	return s.on(ctx, []string{"vm1", "make " + args[0]})
 }
 
 // profile lets vipd doctor see a clock that a time service keeps right. The clock is that of this machine.

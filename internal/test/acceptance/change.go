@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"github.com/vipd/vipd/internal/test/manual"
 )
 
 const (
@@ -16,7 +18,7 @@ const (
 
 // addVIPAndCheck changes the configuration of all hosts as docs/operations.md says, and then restores it.
 func (s *site) addVIPAndCheck(ctx context.Context) error {
-	guide, err := openManual("docs/operations.md")
+	guide, err := manual.Open("docs/operations.md")
 	if err != nil {
 		return err
 	}
@@ -62,9 +64,9 @@ func (s *site) refusesAllForOneMistake(ctx context.Context) error {
 }
 
 // reloadAll applies the files. As soon as the command has returned, no host may warn.
-func (s *site) reloadAll(ctx context.Context, guide manual) error {
+func (s *site) reloadAll(ctx context.Context, guide manual.Page) error {
 	if len(s.hosts) == 2 { // it prints the same, without the lines about the third host
-		guide.text = regexp.MustCompile(`(?m)^vm3: .*\n`).ReplaceAllString(guide.text, "")
+		guide.Text = regexp.MustCompile(`(?m)^vm3: .*\n`).ReplaceAllString(guide.Text, "")
 	}
 	if err := s.follow(ctx, guide, changeHeading, 2); err != nil {
 		return err

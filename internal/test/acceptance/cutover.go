@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/vipd/vipd/internal/test/manual"
 )
 
 // proxySetUp installs a host for the example in docs/keepalived.md, which is its argument. The notify script notes its calls.
@@ -27,7 +29,7 @@ systemctl restart keepalived`
 const migrationGuide = "docs/keepalived.md"
 
 func (s *site) followMigration(ctx context.Context, heading string) error {
-	guide, err := openManual(migrationGuide)
+	guide, err := manual.Open(migrationGuide)
 	if err != nil {
 		return err
 	}
@@ -36,11 +38,11 @@ func (s *site) followMigration(ctx context.Context, heading string) error {
 
 // importProxyPair starts the guide's example on both hosts, and puts the imported files in place.
 func (s *site) importProxyPair(ctx context.Context) error {
-	guide, err := openManual(migrationGuide)
+	guide, err := manual.Open(migrationGuide)
 	if err != nil {
 		return err
 	}
-	example, err := guide.block("Import the configuration", 2)
+	example, err := guide.Block("Import the configuration", 2)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/vipd/vipd/internal/test/manual"
 )
 
 // These steps migrate a replicated PostgreSQL under write load, and roll it back. On vm1 the notify script starts the
@@ -155,7 +157,7 @@ func (s *site) cutDatabaseOver(ctx context.Context) error {
 		return err
 	}
 	return errors.Join(perform(ctx, []action{
-		{backup, "vipd join 10.11.12.4 --token " + secret.FindString(token), ""},
+		{backup, "vipd join 10.11.12.4 --token " + manual.Token.FindString(token), ""},
 		{backup, "! /etc/rc.local", ""}, // as at the next boot
 		{s.admin, writesGoOn + " && ! grep . failed", ""},
 	}), s.everywhere(ctx, "! grep . calls && ! pgrep -x keepalived && "+noErrors), s.hasOnePrimary(ctx))

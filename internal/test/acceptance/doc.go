@@ -10,9 +10,9 @@
 // come from that host. Two hosts must never answer at once, as measured by a probe of each host
 // every millisecond. The exit code is 0 only then.
 //
-// With -storage, three other hosts follow the recipe for PostgreSQL on a shared disk, and fence each other
-// through simulated BMCs. No row that the client saw committed may be lost, and the file system must never
-// be mounted twice.
+// With -storage, other hosts follow docs/storage.md and the recipe for PostgreSQL on a shared disk, and fence
+// each other through simulated BMCs. No row that the client saw committed may be lost, and the file system must
+// never be mounted twice.
 //
 // The Debian that the hosts boot is kept in a directory, because it takes minutes to make. Nothing
 // else is left.

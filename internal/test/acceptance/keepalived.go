@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/test/lab"
+	"github.com/vipd/vipd/internal/test/manual"
 )
 
 // keepalivedSetUp installs a host of a pair behind a load balancer with floating IP. The arguments are its state,
@@ -134,7 +135,8 @@ func (s *site) cutOver(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_, err = run(ctx, witness, fmt.Sprintf("vipd join %s --token %s", master.Host.Address, secret.FindString(token)))
+	join := fmt.Sprintf("vipd join %s --token %s", master.Host.Address, manual.Token.FindString(token))
+	_, err = run(ctx, witness, join)
 	return err
 }
 

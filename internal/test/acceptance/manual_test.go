@@ -1,6 +1,10 @@
 package main
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/vipd/vipd/internal/test/manual"
+)
 
 // The hosts boot only in `make acceptance`, which is not part of the tests. Whoever changes a heading
 // or a block that the steps follow must learn of it before.
@@ -29,52 +33,21 @@ func TestTheDocumentsHaveWhatTheStepsType(t *testing.T) {
 		{"docs/two-hosts.md", pairHeading, 3, "curl --silent --max-time 1 http://10.11.12.20/"},
 	}
 	for _, test := range tests {
-		m, err := openManual("../../../" + test.file)
+		m, err := manual.Open("../../../" + test.file)
 		if err != nil {
 			t.Fatal(err)
 		}
-		block, err := m.block(test.heading, test.number)
+		block, err := m.Block(test.heading, test.number)
 		if err != nil {
 			t.Error(err)
 			continue
 		}
 		typed := ""
-		if all := session(block); len(all) > 0 {
-			typed = all[0].command
+		if all := manual.Session(block); len(all) > 0 {
+			typed = all[0].Command
 		}
 		if typed != test.typed {
 			t.Errorf("%s, %s, block %d: %q is typed first, want %q", test.file, test.heading, test.number, typed, test.typed)
-		}
-	}
-}
-
-func TestOutputsAreAlikeButForWhatDiffersEachTime(t *testing.T) {
-	const shown = "vm1  10.11.12.4:7600  holder  100  well  41 ms ago  b2d94e2\n3 voters reachable; cluster ff3b17715efe7f02\n"
-	tests := map[string]bool{
-		"vm1 10.11.12.4:7600 holder 100 well 3.2 s ago v1.2.3\n3 voters reachable; cluster 0123456789abcdef":  true,
-		"vm1 10.11.12.4:7600 voter 100 well 41 ms ago b2d94e2\n3 voters reachable; cluster ff3b17715efe7f02":  false,
-		"vm1 10.11.12.4:7600 holder 100 well 41 ms ago b2d94e2\n2 voters reachable; cluster ff3b17715efe7f02": false,
-	}
-	for printed, want := range tests {
-		if got := alike(printed, shown); got != want {
-			t.Errorf("alike(%q) = %t, want %t", printed, got, want)
-		}
-	}
-}
-
-func TestOutputsMayHaveMoreLinesWhereTheDocumentOmitsSome(t *testing.T) {
-	const shown = "…\njoined\n"
-	for printed, want := range map[string]bool{"joined\n": true, "a\nb\njoined\n": true, "not joined\n": false, "joined\nb\n": false} {
-		if got := alike(printed, shown); got != want {
-			t.Errorf("alike(%q) = %t, want %t", printed, got, want)
-		}
-	}
-}
-
-func TestOutputsMayHaveAnyVersion(t *testing.T) {
-	for _, version := range []string{"v0.8.1", "0.7.0-dev.c23e9b4", "0.7.0-dev.c23e9b4-dirty"} {
-		if !alike("vm1 holder "+version+"\n", "vm1 holder v0.7.0\n") {
-			t.Errorf("the version %s makes a difference", version)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/internal/test/lab"
+	"github.com/vipd/vipd/internal/test/manual"
 )
 
 const pairHeading = "A pair in the mode available"
@@ -25,7 +26,7 @@ func inPair(do func(*site, context.Context) error) func(*site, context.Context) 
 
 // formPair follows docs/two-hosts.md up to the power cut of vm1, and starts that host again.
 func (s *site) formPair(ctx context.Context) error {
-	guide, err := openManual("docs/two-hosts.md")
+	guide, err := manual.Open("docs/two-hosts.md")
 	if err != nil {
 		return err
 	}

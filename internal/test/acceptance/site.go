@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/vipd/vipd/internal/test/lab"
+	"github.com/vipd/vipd/internal/test/manual"
 )
 
 // site is what the tutorial asks for: three hosts with Debian, and a client. The administrator's
@@ -22,8 +23,8 @@ type site struct {
 	hosts    []*lab.System // vm1, vm2, vm3
 	admin    *lab.System
 	prober   *lab.Prober
-	tutorial manual
-	readme   manual
+	tutorial manual.Page
+	readme   manual.Page
 	logs     string // further arguments of journalctl, for the report of a failure
 	remark   string // what the present step has measured, for the report
 
@@ -36,10 +37,10 @@ var floating = netip.MustParseAddr("10.11.12.20")
 // openSite boots the machines, with these files.
 func openSite(root string, files map[string]string) (s *site, err error) {
 	s = &site{}
-	if s.tutorial, err = openManual("docs/tutorial.md"); err != nil {
+	if s.tutorial, err = manual.Open("docs/tutorial.md"); err != nil {
 		return nil, err
 	}
-	if s.readme, err = openManual("README.md"); err != nil {
+	if s.readme, err = manual.Open("README.md"); err != nil {
 		return nil, err
 	}
 	if s.Lab, err = lab.New(lab.Config{Floating: floating}); err != nil {

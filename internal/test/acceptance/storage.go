@@ -25,11 +25,11 @@ type storageStep struct {
 var storageSteps = []storageStep{
 	{"install, as the recipe says", (*storage).install, nil},
 	{"find nothing wrong", (*storage).examine, nil},
+	{"find an obstacle on a standby", (*storage).findObstacle, nil},
+	{"test the failover, as it says", (*storage).testFailover, nil},
 	{"switch over to each host", (*storage).switchOver, nil},
 	{"reboot the holder", (*storage).rebootHolder, nil},
-	{"freeze the daemon", (*storage).freezeDaemon, nil},
 	{"partition the holder", (*storage).partition, nil},
-	{"cut the holder's power", (*storage).cutPower, nil},
 	{"restart the switch", (*storage).restartSwitch, nil},
 	{"the same with one host off", (*storage).restartSwitchOfTwo, nil},
 	{"cut the site's power", (*storage).cutSitePower, nil},
@@ -42,12 +42,12 @@ var storageSteps = []storageStep{
 var pairStorageSteps = []storageStep{
 	{"install on a pair", (*storage).install, nil},
 	{"find nothing wrong", (*storage).examine, nil},
+	{"find an obstacle on a standby", (*storage).findObstacle, nil},
+	{"test the failover, as it says", (*storage).testFailover, nil},
 	{"switch over to each host", (*storage).switchOver, nil},
 	{"reboot the holder", (*storage).rebootHolder, nil},
-	{"freeze the daemon", (*storage).freezeDaemon, nil},
 	{"block the peer port", (*storage).blockPeerPort, nil},
 	{"pull the holder's cable", (*storage).pullCable, nil},
-	{"cut the holder's power", (*storage).cutPower, nil},
 	{"cut the site's power", (*storage).cutSitePower, nil},
 	{"lose the holder and its BMC", (*storage).loseHolderAndBMC, nil},
 }
@@ -65,10 +65,49 @@ func (s *storage) examine(ctx context.Context) error {
 	return s.doctor(ctx)
 }
 
-// acceptStorage tests the recipe on a pair, and then on three hosts.
+// findObstacle lets another program take PostgreSQL's port on a standby. The status and the doctor of each host must
+// then name that standby and the port, and be quiet again once the port is free.
+func (s *storage) findObstacle(ctx context.Context) error {
+	holder, err := s.settle(ctx)
+	if err != nil {
+		return err
+	}
+	standby := s.others(holder)[0]
+	const intrude = "systemd-run --unit intruder systemd-socket-activate --listen 0.0.0.0:5432 sleep infinity"
+	if _, err := run(ctx, standby, intrude); err != nil {
+		return err
+	}
+	for _, host := range s.hosts {
+		for _, line := range []string{"vipd status --check", "vipd doctor"} {
+			warned := func() error { return warns(ctx, host, line, standby.Host.Name, ":5432") }
+			if err := eventually(ctx, 2*time.Minute, warned); err != nil {
+				return err
+			}
+		}
+	}
+	if _, err := run(ctx, standby, "systemctl stop intruder"); err != nil {
+		return err
+	}
+	return s.examine(ctx)
+}
+
+// warns returns an error unless a command exits with 1, and prints all the texts.
+func warns(ctx context.Context, on *lab.System, line string, texts ...string) error {
+	r, err := on.Type(ctx, line)
+	lacks := func(text string) bool { return !strings.Contains(r.Stdout, text) }
+	if err == nil && (r.Code != 1 || slices.ContainsFunc(texts, lacks)) {
+		err = fmt.Errorf("%s# %s\nexit code %d, want 1 and %q\n%s", on.Host, line, r.Code, texts, r.Stdout)
+	}
+	return err
+}
+
+// acceptStorage follows docs/storage.md, and tests the recipe on a pair and then on three hosts.
 func acceptStorage(ctx context.Context, deb, cache string, stdout, stderr io.Writer) error {
 	root, err := debian.Root(ctx, storageScript, cache, stdout)
 	if err != nil {
+		return err
+	}
+	if err := acceptStorageGuide(ctx, root, deb, stdout, stderr); err != nil {
 		return err
 	}
 	if err := runStorageSteps(ctx, 2, pairStorageSteps, root, deb, stdout, stderr); err != nil {
@@ -78,7 +117,7 @@ func acceptStorage(ctx context.Context, deb, cache string, stdout, stderr io.Wri
 }
 
 func runStorageSteps(ctx context.Context, hosts int, steps []storageStep, root, deb string, stdout, stderr io.Writer) error {
-	s, err := openStorage(hosts, root, deb)
+	s, err := openStorage(hosts, recipeMount, root, deb)
 	if err != nil {
 		return err
 	}
@@ -122,66 +161,6 @@ func (s *storage) check(err error) error {
 	lost, err := s.client.lost()
 	if err == nil && len(lost) > 0 {
 		return fmt.Errorf("%w: %d, from number %d on", errRowsLost, len(lost), lost[0])
-	}
-	return err
-}
-
-// recipeCommands returns the commands in a paragraph of the recipe's comments.
-func recipeCommands(recipe, paragraph string) string {
-	_, text, _ := strings.Cut(recipe, "\n# "+paragraph)
-	commands := "set -e\n"
-	for _, line := range strings.Split(text, "\n")[1:] {
-		command, ok := strings.CutPrefix(line, "#   ")
-		if !ok {
-			break
-		}
-		commands += command + "\n"
-	}
-	return commands
-}
-
-// install follows the recipe in the package, and forms the cluster.
-func (s *storage) install(ctx context.Context) error {
-	if err := eventually(ctx, time.Minute, func() error { return s.everywhere(ctx, "systemctl is-system-running") }); err != nil {
-		return err
-	}
-	if err := s.everywhere(ctx, "apt install ./vipd_*.deb"); err != nil {
-		return err
-	}
-	recipe, err := run(ctx, s.hosts[0], "cat "+recipeFile)
-	if err != nil {
-		return err
-	}
-	own := fmt.Sprintf(`sed "s/address: 10.11.12.4/address: $(hostname -I | cut -d' ' -f1)/" %s >/etc/vipd/vipd.yaml
-echo 'host all postgres %s/32 trust' >>/etc/postgresql/15/main/pg_hba.conf
-`, recipeFile, s.Client.Address)
-	create := "vipd init"
-	if len(s.hosts) == 2 {
-		create, own = "vipd init --pair fence", own+"sed -i '/vm3:/d' /etc/vipd/vipd.yaml\n"
-	}
-	if err := s.everywhere(ctx, recipeCommands(recipe, "On each host")+own); err != nil {
-		return err
-	}
-	if _, err := run(ctx, s.hosts[0], recipeCommands(recipe, "On one host")); err != nil {
-		return err
-	}
-	if err := s.everywhere(ctx, "vipd check && systemctl enable --now vipd"); err != nil {
-		return err
-	}
-	join, err := run(ctx, s.hosts[0], create+" | grep -o 'vipd join .*'")
-	for _, host := range s.hosts[1:] {
-		if err == nil {
-			_, err = run(ctx, host, join)
-		}
-	}
-	if err == nil {
-		err = eventually(ctx, time.Minute, func() error {
-			_, err := ask(s.Client, "CREATE TABLE IF NOT EXISTS numbers (n integer PRIMARY KEY)")
-			return err
-		})
-	}
-	if err == nil {
-		_, err = s.settle(ctx)
 	}
 	return err
 }
@@ -245,13 +224,6 @@ func (s *storage) rebootHolder(ctx context.Context) error {
 	return s.moves(ctx, 0, func(holder *lab.System) error { return s.shutDown(ctx, holder, "reboot") })
 }
 
-const freezeCommand = "systemctl kill --kill-whom=main --signal STOP vipd"
-
-// freezeDaemon leaves PostgreSQL running with the file system, and nobody to stop it.
-func (s *storage) freezeDaemon(ctx context.Context) error {
-	return s.moves(ctx, 1, types(ctx, freezeCommand))
-}
-
 // partition cuts the holder off from its peers, but not from the client or the disk.
 func (s *storage) partition(ctx context.Context) error {
 	return s.moves(ctx, 1, func(holder *lab.System) error { return holder.Host.CutPeers(lab.Both) })
@@ -264,7 +236,7 @@ func (s *storage) pullCable(ctx context.Context) error {
 
 // cutPower also proves that the cut loses what was not synced. The agent finds the host off.
 func (s *storage) cutPower(ctx context.Context) error {
-	const unsynced = mountPoint + "/unsynced"
+	const unsynced = recipeMount + "/unsynced"
 	if err := s.moves(ctx, 0, func(holder *lab.System) error {
 		return errors.Join(types(ctx, "rm -f "+unsynced+"; echo cached >"+unsynced)(holder), s.bmcs[holder].Fail())
 	}); err != nil {
@@ -296,5 +268,5 @@ sed -i 's/^    ocf: .*/&\n    allow_unfenced: true/' /etc/vipd/vipd.yaml
 vipd reload`); err != nil {
 		return err
 	}
-	return s.moves(ctx, 0, types(ctx, freezeCommand))
+	return s.freezeDaemon(ctx, 0)
 }

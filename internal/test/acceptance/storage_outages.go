@@ -84,7 +84,7 @@ func (s *storage) cutSitePower(ctx context.Context) error {
 			err = errors.Join(err, host.Host.Crash())
 		}
 		for _, host := range hosts {
-			err = errors.Join(err, s.disk.CutPower(host, mountPoint))
+			err = errors.Join(err, s.disk.CutPower(host, s.mountPoint))
 		}
 		for _, host := range hosts {
 			lab.Pause(ctx, 4*time.Second)

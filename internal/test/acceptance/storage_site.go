@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/test/lab"
+	"github.com/vipd/vipd/internal/test/manual"
 )
 
 //go:embed debian-storage
@@ -21,30 +22,37 @@ var storageScript string
 
 // What the recipe names.
 const (
-	recipeFile  = "/usr/share/doc/vipd/examples/shared-disk/vipd.yaml"
 	diskName    = "/dev/disk/by-id/shared"
-	mountPoint  = "/srv/db"
+	recipeMount = "/srv/db"
 	bmcPassword = "BMC-PASSWORD"
 )
 
 // storage is what the recipe for a shared disk asks for: hosts with Debian, each with a BMC and the disk.
 type storage struct {
 	site
-	disk   *lab.SharedDisk
-	bmcs   map[*lab.System]*lab.BMC
-	client writer
-	twice  atomic.Pointer[[]*lab.Host] // hosts that had the file system mounted at once
+	disk       *lab.SharedDisk
+	mountPoint string
+	bmcs       map[*lab.System]*lab.BMC
+	recipe     *manual.Section
+	client     writer
+	twice      atomic.Pointer[[]*lab.Host] // hosts that had the file system mounted at once
 
 	background sync.WaitGroup
 }
 
 // openStorage boots the hosts, with the package in /root.
-func openStorage(hosts int, root, deb string) (s *storage, err error) {
+func openStorage(hosts int, mountPoint, root, deb string) (s *storage, err error) {
 	content, err := os.ReadFile(deb)
 	if err != nil {
 		return nil, err
 	}
-	s = &storage{bmcs: make(map[*lab.System]*lab.BMC)}
+	s = &storage{mountPoint: mountPoint, bmcs: make(map[*lab.System]*lab.BMC)}
+	if s.tutorial, err = manual.Open("docs/tutorial.md"); err != nil {
+		return nil, err
+	}
+	if s.recipe, err = openSection(recipesPage, "PostgreSQL on a shared disk"); err != nil {
+		return nil, err
+	}
 	if s.Lab, err = lab.New(lab.Config{Hosts: hosts, Floating: floating}); err != nil {
 		return nil, err
 	}
@@ -86,7 +94,8 @@ func (s *storage) bootHost(i int, root string, files map[string]string) error {
 		return err
 	}
 	s.hosts = append(s.hosts, system)
-	s.bmcs[system], err = h.StartBMC(netip.AddrFrom4([4]byte{10, 11, 12, byte(101 + i)}), bmcPassword, func() error { return s.disk.CutPower(system, mountPoint) })
+	cut := func() error { return s.disk.CutPower(system, s.mountPoint) }
+	s.bmcs[system], err = h.StartBMC(netip.AddrFrom4([4]byte{10, 11, 12, byte(101 + i)}), bmcPassword, cut)
 	return err
 }
 
@@ -97,7 +106,7 @@ func (s *storage) watchMounts(ctx context.Context) {
 		if hosts := s.disk.Mounted(); len(hosts) > 1 {
 			s.twice.Store(&hosts) // first, or the cuts would look like a handover
 			for _, h := range hosts {
-				_ = s.disk.CutPower(s.system(h), mountPoint) // the lab's end does it otherwise
+				_ = s.disk.CutPower(s.system(h), s.mountPoint) // the lab's end does it otherwise
 			}
 			return
 		}
@@ -139,7 +148,8 @@ func (s *storage) cuts() (all int, err error) {
 // journals writes what the hosts have logged, also those that are off.
 func (s *storage) journals(w io.Writer) {
 	for _, host := range s.hosts {
-		r, err := host.Type(context.Background(), "vipd status; systemctl --failed --no-legend; journalctl --no-pager --lines 60 -u 'vipd*' -u 'postgresql*'")
+		r, err := host.Type(context.Background(), "vipd status; systemctl --failed --no-legend; "+
+			"journalctl --no-pager --lines 60 -u 'vipd*' -u 'postgresql*' -u apache2")
 		fmt.Fprintf(w, "\n== %s: %v\n%s%s\n", host.Host, err, r.Stdout, host.Log())
 	}
 }

@@ -7,8 +7,10 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/vipd/vipd/internal/test/lab"
+	"github.com/vipd/vipd/internal/test/manual"
 )
 
 // install runs on each host what the tutorial says, and opens the port for monitoring too.
@@ -22,8 +24,8 @@ func (s *site) install(ctx context.Context) error {
 }
 
 // onEach types the commands of a block on each host.
-func (s *site) onEach(ctx context.Context, m manual, heading string, number int) error {
-	commands, err := m.block(heading, number)
+func (s *site) onEach(ctx context.Context, m manual.Page, heading string, number int) error {
+	commands, err := m.Block(heading, number)
 	if err != nil {
 		return err
 	}
@@ -41,15 +43,37 @@ func (s *site) again(ctx context.Context) error {
 	return s.inTurn(ctx, func() error { return s.follow(ctx, s.readme, "Form a cluster", 2) })
 }
 
-// notify replaces the key services by README's notify script, which must stop Apache on the old holder
-// and start it on the new one.
+// notify takes the key services away, as if the reader had omitted --service, and adds README's notify script. The
+// reload must start Apache on the holder. A switchover must then stop Apache there, and start it on the new holder.
 func (s *site) notify(ctx context.Context) error {
-	text, err := s.readme.block("Use a notify script", 1)
+	section, err := s.readme.Section("Use a notify script")
 	if err != nil {
 		return err
 	}
-	if err := s.reconfigure(ctx, "set -e\nsed -i /^services:/d /etc/vipd/vipd.yaml\ncat >>/etc/vipd/vipd.yaml <<'END'\n"+text+"END\n"); err != nil {
+	keys, noKeys := section.Code("hooks:")
+	reload, noReload := section.Code("vipd reload")
+	holder, err := s.whole(ctx)
+	if err := errors.Join(noKeys, noReload, err); err != nil {
 		return err
+	}
+	if err := s.everywhere(ctx, "sed -i /^services:/d /etc/vipd/vipd.yaml"); err != nil {
+		return err
+	}
+	if _, err := run(ctx, holder, "vipd reload --all"); err != nil {
+		return err
+	}
+	stopped := func() error { return s.everywhere(ctx, "! systemctl is-active apache2") }
+	if err := eventually(ctx, time.Minute, stopped); err != nil {
+		return err
+	}
+	if err := s.everywhere(ctx, "cat >>/etc/vipd/vipd.yaml <<'END'\n"+keys+"END\n"); err != nil {
+		return err
+	}
+	if _, err := run(ctx, s.others(holder)[0], reload); err != nil {
+		return err
+	}
+	if after, err := s.whole(ctx); err != nil || after != holder {
+		return errors.Join(err, fmt.Errorf("%s does not serve after the reload", holder.Host))
 	}
 	if err := s.typed(ctx, "vipd transfer", "! systemctl is-active apache2"); err != nil {
 		return err
@@ -128,32 +152,13 @@ func (s *site) giveTo(ctx context.Context, host *lab.System) error {
 
 // follow types the commands of a session in a document, and compares what they print with what the
 // document shows, if it shows anything.
-func (s *site) follow(ctx context.Context, m manual, heading string, number int) error {
-	block, err := m.block(heading, number)
+func (s *site) follow(ctx context.Context, m manual.Page, heading string, number int) error {
+	block, err := m.Block(heading, number)
 	if err != nil {
 		return err
 	}
-	token := "" // the real one; that of the document is good for nothing
-	for _, t := range session(block) {
-		line := t.command
-		if token != "" {
-			line = secret.ReplaceAllString(line, token)
-		}
-		printed, err := s.typeOn(ctx, t.host, line)
-		if err != nil {
-			return err
-		}
-		if found := secret.FindString(printed); found != "" {
-			token = found
-		}
-		if t.output != "" && !alike(printed, t.output) {
-			return fmt.Errorf("%s# %s\nprints\n%s\nand in %s it prints\n%s", t.host, line, printed, m.file, t.output)
-		}
-	}
-	return nil
+	return manual.Follow(block, func(host, line string) (string, error) { return s.typeOn(ctx, host, line) })
 }
-
-var secret = regexp.MustCompile(`vipd1\.\S+`)
 
 // typeOn types a line on a machine that a document names. It returns what appears on the screen.
 func (s *site) typeOn(ctx context.Context, name, line string) (string, error) {

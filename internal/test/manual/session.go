@@ -1,51 +1,52 @@
-package main
+package manual
 
 import (
 	"fmt"
-	"os"
 	"regexp"
 	"strings"
 )
 
-// manual is a document for operators, in Markdown.
-type manual struct {
-	file string
-	text string
-}
-
-func openManual(file string) (manual, error) {
-	text, err := os.ReadFile(file)
-	return manual{file, string(text)}, err
-}
-
-var codeBlock = regexp.MustCompile("(?ms)^```[a-z]*\n(.*?)^```$")
-
-// block returns a block of code, counted from 1 in the section with this heading.
-func (m manual) block(heading string, number int) (string, error) {
-	_, section, found := strings.Cut(m.text, "\n## "+heading+"\n")
-	if section, _, _ = strings.Cut(section, "\n## "); found {
-		if blocks := codeBlock.FindAllStringSubmatch(section, -1); len(blocks) >= number {
-			return blocks[number-1][1], nil
-		}
-	}
-	return "", fmt.Errorf("%s has no block %d in the section %q", m.file, number, heading)
-}
-
-// typed is a command in a document, with the output that the document shows.
-type typed struct{ host, command, output string }
+// Typed is a command in a block, with the output that the block shows.
+type Typed struct{ Host, Command, Output string }
 
 var prompt = regexp.MustCompile(`^(vm\d|client)[#$] (.*)\n`)
 
-// session reads the commands in a block with prompts.
-func session(block string) (all []typed) {
+// Session reads the commands in a block with prompts.
+func Session(block string) (all []Typed) {
 	for line := range strings.Lines(block) {
 		if found := prompt.FindStringSubmatch(line); found != nil {
-			all = append(all, typed{host: found[1], command: found[2]})
+			all = append(all, Typed{Host: found[1], Command: found[2]})
 		} else if len(all) > 0 {
-			all[len(all)-1].output += line
+			all[len(all)-1].Output += line
 		}
 	}
 	return all
+}
+
+// Token matches a token for `vipd join`.
+var Token = regexp.MustCompile(`vipd1\.\S+`)
+
+// Follow types the commands of a block with prompts, and compares what they print with what the block shows, if it
+// shows anything. enter types a line on the host that the prompt names, and returns what appears on the screen.
+func Follow(block string, enter func(host, line string) (string, error)) error {
+	token := "" // the real one; that of the page is good for nothing
+	for _, t := range Session(block) {
+		line := t.Command
+		if token != "" {
+			line = Token.ReplaceAllString(line, token)
+		}
+		printed, err := enter(t.Host, line)
+		if err != nil {
+			return err
+		}
+		if found := Token.FindString(printed); found != "" {
+			token = found
+		}
+		if t.Output != "" && !alike(printed, t.Output) {
+			return fmt.Errorf("%s# %s\nprints\n%s\nand the page shows\n%s", t.Host, line, printed, t.Output)
+		}
+	}
+	return nil
 }
 
 // variable is what differs each time that a command is typed.
