@@ -153,13 +153,17 @@ race: SUITES = race-unit race-election race-kernel race-simulator-1 race-simulat
 upgrade: SUITES = upgrade downgrade
 mutants: SUITES = simulator-mutants-lease simulator-mutants-other
 mutants: mutate
-recipes: SUITES = recipes
-recipes: deps-recipes
 clouds: SUITES = clouds
 clouds: PATH := $(PATH):$(HOME)/.cache/vipd-moto/bin
 clouds: deps-clouds
-suites stress race upgrade mutants recipes clouds: root deps-test build
+suites stress race upgrade mutants clouds: root deps-test build
 	@$(run_suites)
+
+# Follow docs/recipes.md on booted Debian hosts.
+# It builds their root file system in ~/.cache/vipd-acceptance the first time.
+recipes: SUITES = recipes
+recipes: root deps-test deps-recipes build package
+	@export VIPD_TEST_PACKAGE="$$(ls -t $(CURDIR)/dist/vipd_*_$$($(GO) env GOARCH).deb | head -1)"; $(run_suites)
 
 # Simulate clusters under random faults in virtual time; HOURS=… SEED=… PROFILE=…
 # HOURS is simulated time. SEED is the first seed: `make simulate SEED=17 SEEDS=1` runs only that one.

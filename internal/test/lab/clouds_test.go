@@ -171,7 +171,7 @@ func TestCloudsOpenStack(t *testing.T) {
 			"clouds: {lab: {auth_type: none, auth: {endpoint: '"+neutronURL+"'}, network_endpoint_override: '"+neutronURL+"'}}",
 			0o600)
 		r.must(err)
-		script, err := h.WriteFile("cloud.sh", r.example(h, "cloud-openstack.sh"), 0o755)
+		script, err := h.WriteFile("cloud.sh", testkit.Read(t, examples+"cloud-openstack.sh"), 0o755)
 		r.must(err)
 		command := fmt.Sprintf("/usr/bin/env HOME=%s OS_CLIENT_CONFIG_FILE=%s %s lab %s %s", h.Dir, clouds, script, floating, ports[h])
 		return "cloud: {script: " + command + ", timeout: 8m}\nmay_differ: [cloud.script.arguments]"

@@ -6,22 +6,21 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/vipd/vipd/internal/test/manual"
 	"github.com/vipd/vipd/internal/test/testkit"
 	"github.com/vipd/vipd/keepalived"
 )
 
 // gateways are two NAT gateways with conntrackd, between the client's LAN and a provider.
 type gateways struct {
-	*recipe
+	*guided
 	pair     []*Host
 	provider *Host
-	synced   map[*Host]*Daemon // conntrackd
 	streams  []*stream
 }
 
@@ -32,57 +31,41 @@ type stream struct {
 	failure  atomic.Pointer[error]
 }
 
-const conntrackdScript = "/usr/share/doc/conntrackd/examples/sync/primary-backup.sh"
-
+// newGateways follows the recipe until the cluster is to be formed. The provider has the switches of eth1 and eth2.
 func newGateways(t *testing.T, hosts int) *gateways {
-	size := Config{Hosts: hosts, Floating: netip.MustParseAddr("10.11.12.1"), Gateway: true}
-	r := newRecipeIn(t, size, "conntrackd", map[string]string{"conntrackd": "conntrackd", "sysctl": "procps"})
-	g := &gateways{recipe: r, pair: r.Hosts[:2], provider: r.Balancer, synced: map[*Host]*Daemon{}}
-	r.must(g.provider.IP("link add uplink up type bridge", "link add sync up type bridge", "address add 203.0.113.1/24 dev uplink"))
-	r.must(r.Client.IP("route del 10.11.12.1/32", "route add 203.0.113.0/24 via 10.11.12.1"))
-	for _, h := range g.pair {
-		g.setUp(h)
+	r := newRecipeIn(t, Config{Hosts: hosts, Floating: netip.MustParseAddr("10.11.12.1")}, "conntrackd", nil)
+	g := &gateways{pair: r.Hosts[:2], provider: r.Balancer}
+	g.guided = r.follow("Keep connections with conntrackd", map[string]string{"eth1": "uplink", "eth2": "sync"})
+	g.must(g.provider.IP("address add 203.0.113.1/24 dev uplink"))
+	g.must(g.Client.IP("route del 10.11.12.1/32", "route add default via 10.11.12.1"))
+
+	g.onEach(g.pair, g.code("apt install"))
+	for i, h := range g.pair {
+		g.shell(h, fmt.Sprintf(addSyncLink, i+1))
+		g.shell(h, "grep '"+g.code("Address Ignore")+"' "+conntrackdFile) // it lists both hosts already
 	}
+	g.shell(g.pair[1], "sed -i 's/100.1$/100.2/; t; s/100.2$/100.1/' "+conntrackdFile)
+	g.onEach(g.pair, g.code("systemctl enable"), g.code("systemctl restart"))
+	g.enableGateways(g.pair, g.section(natHeading))
 	return g
 }
 
-// inDirectory moves the paths of conntrackd into the host's directory.
-func inDirectory(h *Host, text string) string {
-	dir := h.Dir + "/"
-	return strings.NewReplacer("/etc/conntrackd/", dir, "/var/lock/", dir, "/var/run/", dir).Replace(text)
+const conntrackdFile = "/etc/conntrackd/conntrackd.conf"
+
+const addSyncLink = `printf 'auto eth2\niface eth2 inet static\naddress 192.168.100.%d/30\n' >>/etc/network/interfaces
+ifup eth2`
+
+// enableGateways does steps 2 and 3 of the section on the NAT gateway.
+func (g *guided) enableGateways(hosts []*Host, steps *manual.Section) {
+	g.t.Helper()
+	for _, line := range []string{"auto eth1", "iface eth1"} {
+		g.onEach(hosts, "echo '"+g.codeIn(steps, line)+"' >>/etc/network/interfaces")
+	}
+	g.onEach(hosts, g.codeIn(steps, "systemctl enable"), g.codeIn(steps, "systemctl restart"))
 }
 
-// setUp does what a gateway's boot does before vipd starts. The provider has the switches of eth1 and eth2.
-func (g *gateways) setUp(h *Host) {
-	own, peer := "192.168.100.1", "192.168.100.2"
-	if h != g.pair[0] {
-		own, peer = peer, own
-	}
-	for link, bridge := range map[string]string{"eth1": "uplink", "eth2": "sync"} {
-		g.must(g.provider.IP(fmt.Sprintf("link add %s-%s up master %s type veth peer name %[2]s netns %[4]s", h, link, bridge, h.ns.name)))
-	}
-	g.must(h.IP("link set eth1 up", "link set eth2 up", "address add "+own+"/30 dev eth2"))
-	g.run(h, "nft", "-f", g.copyExample(h, "nftables.conf"))
-	g.run(h, "sysctl", "-p", g.copyExample(h, "sysctl.conf"))
-	_, err := h.WriteFile("primary-backup.sh", inDirectory(h, testkit.Read(g.t, conntrackdScript)), 0o755)
-	g.must(err)
-	const bothHosts = "10.11.12.4/31" // stays as it is
-	text := g.example(h, "conntrackd.conf", bothHosts, bothHosts,
-		"address 192.168.100.1", "address "+own, "Address 192.168.100.2", "Address "+peer)
-	file, err := h.WriteFile("conntrackd.conf", inDirectory(h, text), 0o644)
-	g.must(err)
-	g.run(h, "rm", "-f", "conntrack.lock", "conntrackd.ctl")
-	g.synced[h] = g.start(h, "conntrackd", "conntrackd", "-C", file)
-	testkit.Eventually(g.t, "conntrackd listens", func() bool { return testkit.Exists(h.Dir + "/conntrackd.ctl") })
-}
-
-// startVipd starts the hosts with these files, and opens a download from the provider and one from the forwarded port.
-func (g *gateways) startVipd(files []string) {
-	for i, h := range g.Hosts {
-		g.starts(g.t, h, func() (*Daemon, error) { return h.StartImported(vipdOf(g.t), inDirectory(h, files[i])) })
-	}
-	g.must(g.FormCluster(g.t.Context()))
-	g.allOK()
+// startDownloads opens a download from the provider, and one from the forwarded port.
+func (g *gateways) startDownloads() {
 	g.download("the download", g.provider, ":80", g.Client, "203.0.113.1:80")
 	g.download("the forwarded port", g.Client, ":443", g.provider, "203.0.113.10:443")
 }
@@ -142,62 +125,40 @@ func (g *gateways) flow(after string) {
 	}
 }
 
-// survive calls fault with the holder, and follows the connections to the other gateway. It returns the old holder.
-func (g *gateways) survive(what string, fault func(holder *Host)) *Host {
+// keep calls fault with the holder, and follows the connections to the other gateway.
+func (g *gateways) keep(what string, fault func(holder *Host)) (old, next *Host) {
 	g.t.Helper()
 	g.allOK()
 	g.flow("a healthy cluster")
-	old := awaitVIP(g.t, g.pair, g.Floating)
-	next := g.Others(old)[0]
-	g.run(next, "conntrackd", "-C", "conntrackd.conf", "-F") // as its PurgeTimeout does a minute after it has held
-	testkit.Eventually(g.t, next.Name+" has copies of the connections", func() bool {
-		return strings.Count(g.run(next, "conntrackd", "-C", "conntrackd.conf", "-e"), "ESTABLISHED") >= len(g.streams)
-	})
+	old = awaitVIP(g.t, g.pair, g.Floating)
+	next = g.Others(old)[0]
+	g.shell(next, "conntrackd -F") // as its PurgeTimeout does a minute after it has held
+	g.eventually(next, fmt.Sprintf("test $(%s | grep -c ESTABLISHED) -ge %d", g.code("conntrackd -e"), len(g.streams)))
 	fault(old)
 	awaitVIP(g.t, []*Host{next}, g.Floating)
 	g.flow(what)
-	return old
+	return old, next
 }
 
-func (g *gateways) cutPower(h *Host) {
-	g.must(g.provider.IP("link set "+h.Name+"-eth2 nomaster", "link set "+h.Name+"-eth1 nomaster"))
-	g.crash(h)
-	h.losePower()
-}
-
-func (g *gateways) powerOn(h *Host) {
-	g.must(g.provider.IP("link del "+h.Name+"-eth1", "link del "+h.Name+"-eth2"))
-	g.must(h.Reboot())
-	g.must(h.Heal())
-	g.setUp(h)
-	g.must(g.daemons[h].Restart())
-}
-
-func (g *gateways) surviveMovesAndACrash() {
+func (g *gateways) keepThroughMovesAndACrash() {
 	g.t.Helper()
-	g.survive("a switchover", g.transfer)
-	g.survive("a switchover back", g.transfer)
-	g.powerOn(g.survive("a crash", g.cutPower))
-	old := g.survive("a stop of vipd", func(holder *Host) { g.must(g.daemons[holder].Stop()) })
-	g.must(g.daemons[old].Restart())
+	_, next := g.keep("a switchover", g.switchOver)
+	g.wantLeader(next)
+	g.keep("a switchover back", g.switchOver)
+	g.explainAndStart(g.keep("a crash", g.cutPower))
+	old, _ := g.keep("a stop of vipd", g.typing("systemctl stop vipd"))
+	g.shell(old, "systemctl start vipd")
 }
 
 func TestRecipeConntrackd(t *testing.T) {
 	g := newGateways(t, 2)
-	var files []string
-	for _, h := range g.pair {
-		// These hosts have no systemd. conntrackd removes its socket when it stops.
-		file := g.example(h, "vipd.yaml", "unit: conntrackd.service", "file: /var/run/conntrackd.ctl")
-		files = append(files, file+"detect: 2s\n")
-	}
-	g.startVipd(files)
-	g.wantQuiet()
-	holder := awaitVIP(t, g.pair, g.Floating)
-	standby := g.Others(holder)[0]
-	g.must(g.synced[standby].Stop())
-	g.wantWarning("conntrackd")
-	g.must(g.synced[standby].Restart())
-	g.surviveMovesAndACrash()
+	g.formCluster()
+	g.startDownloads()
+	standby := g.Others(awaitVIP(t, g.pair, g.Floating))[0]
+	g.shell(standby, "systemctl stop conntrackd")
+	g.awaitWarning("conntrackd")
+	g.shell(standby, "systemctl start conntrackd")
+	g.keepThroughMovesAndACrash()
 }
 
 const gatewayUnderKeepalived = `vrrp_sync_group gateway {
@@ -225,6 +186,13 @@ vrrp_instance uplink {
 	virtual_ipaddress {
 		203.0.113.10/24
 	}
+	virtual_routes {
+		default via 203.0.113.1 dev eth1 table 100
+	}
+	virtual_rules {
+		iif eth0 table 100 priority 1000
+		from 203.0.113.10 table 100 priority 1001
+	}
 }
 `
 
@@ -233,18 +201,25 @@ func TestRecipeConntrackdImported(t *testing.T) {
 	g := newGateways(t, 3)
 	var sources []keepalived.Host
 	for _, h := range g.pair {
-		file, err := h.WriteFile("keepalived.conf", inDirectory(h, fmt.Sprintf(gatewayUnderKeepalived, h.Address)), 0o644)
+		file, err := h.WriteFile("keepalived.conf", fmt.Sprintf(gatewayUnderKeepalived, h.Address), 0o644)
 		g.must(err)
 		conf, err := keepalived.Open(file)
 		g.must(err)
 		sources = append(sources, keepalived.Host{Config: conf})
 	}
-	made, err := keepalived.Import(sources, keepalived.Options{Witness: g.Hosts[2].Address.String(), Read: keepalived.Files})
+	onGateway := func(pattern string) ([]keepalived.Input, error) {
+		return keepalived.Files(g.systems[g.pair[0]].changed(pattern))
+	}
+	made, err := keepalived.Import(sources, keepalived.Options{Witness: g.Hosts[2].Address.String(), Read: onGateway})
 	if err != nil || needsReview(made) {
 		t.Fatalf("Import = %+v, %v", made, err)
 	}
-	g.startVipd([]string{made.Files[0].Text, made.Files[1].Text, made.Files[2].Text})
-	old := g.survive("a partition", func(holder *Host) { g.must(holder.CutPeers(Both)) })
+	for i, h := range g.Hosts {
+		g.shell(h, "cat >/etc/vipd/vipd.yaml <<'END'\n"+made.Files[i].Text+"END")
+	}
+	g.startAndJoin()
+	g.startDownloads()
+	old, _ := g.keep("a partition", func(holder *Host) { g.must(holder.CutPeers(Both)) })
 	g.must(old.Heal())
-	g.surviveMovesAndACrash()
+	g.keepThroughMovesAndACrash()
 }

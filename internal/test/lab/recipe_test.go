@@ -9,23 +9,17 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"path/filepath"
-	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/vipd/vipd/internal/test/testkit"
 )
 
-// recipe runs the files of one directory in deploy/examples on the hosts, with a client that records
-// when it is served. The recipes run one after the other with the default detect, since docs/benchmarks.md
-// quotes the outages that they log.
+// recipe is a lab with a client that records when it is served. The recipes run one after the other with the
+// default detect, since docs/benchmarks.md quotes the outages that they log.
 type recipe struct {
 	*session
-	t   *testing.T
-	dir string
+	t    *testing.T
+	name string // in the log
 
 	allOK func() // waits until each host reports OK
 	// examine returns what `vipd status --check` and `vipd doctor` object to on a host.
@@ -38,12 +32,12 @@ type recipe struct {
 	outage time.Duration // of the last call of measure
 }
 
-func newRecipe(t *testing.T, dir, vip string, programs map[string]string) *recipe {
+func newRecipe(t *testing.T, name, vip string, programs map[string]string) *recipe {
 	t.Helper()
-	return newRecipeIn(t, Config{Floating: netip.MustParseAddr(vip)}, dir, programs)
+	return newRecipeIn(t, Config{Floating: netip.MustParseAddr(vip)}, name, programs)
 }
 
-func newRecipeIn(t *testing.T, size Config, dir string, programs map[string]string) *recipe {
+func newRecipeIn(t *testing.T, size Config, name string, programs map[string]string) *recipe {
 	t.Helper()
 	for program, debianPackage := range programs {
 		if err := need(program, debianPackage); err != nil {
@@ -52,7 +46,7 @@ func newRecipeIn(t *testing.T, size Config, dir string, programs map[string]stri
 	}
 	vipdOf(t)
 	l := newTestLab(t, size)
-	r := &recipe{session: &session{Lab: l, daemons: map[*Host]*Daemon{}}, t: t, dir: dir}
+	r := &recipe{session: &session{Lab: l, daemons: map[*Host]*Daemon{}}, t: t, name: name}
 	r.allOK = func() { r.everyPluginSays(t, 0, "VIPD OK") }
 	r.examine = func(h *Host) error { return h.Examine(t.Context()) }
 	return r
@@ -71,23 +65,6 @@ func (r *recipe) run(h *Host, args ...string) string {
 	out, err := h.Run(r.t.Context(), args...)
 	r.must(err)
 	return out
-}
-
-// example returns a file of the recipe as an operator adapts it to a host. replace lists further pairs
-// of old and new text.
-func (r *recipe) example(h *Host, name string, replace ...string) string {
-	if slices.Contains(r.Hosts, h) {
-		replace = append(replace, "10.11.12.4", h.Address.String(), "name: vm1", "name: "+h.Name)
-	}
-	return strings.NewReplacer(replace...).Replace(testkit.Read(r.t, filepath.Join("../../../deploy/examples", r.dir, name)))
-}
-
-// copyExample writes a file of the recipe to a host, and returns its path.
-func (r *recipe) copyExample(h *Host, name string, replace ...string) string {
-	r.t.Helper()
-	path, err := h.WriteFile(name, r.example(h, name, replace...), 0o644)
-	r.must(err)
-	return path
 }
 
 // start starts a service, whose log a failed test shows.
@@ -113,15 +90,6 @@ func (r *recipe) serveHTTP(h *Host, address string) {
 	})}
 	go server.Serve(listener)
 	r.t.Cleanup(func() { server.Close() })
-}
-
-// startCluster starts vipd with the recipe's file on all hosts.
-func (r *recipe) startCluster() {
-	r.t.Helper()
-	for _, h := range r.Hosts {
-		r.starts(r.t, h, func() (*Daemon, error) { return h.StartImported(vipdOf(r.t), r.example(h, "vipd.yaml")) })
-	}
-	r.must(r.FormCluster(r.t.Context()))
 }
 
 // startClient begins a request at each interval, whether or not earlier ones have ended.
@@ -196,17 +164,6 @@ func (r *recipe) wantQuiet() {
 	}
 }
 
-// wantWarning waits until the status of each host warns with the text. The doctor must then report it too.
-func (r *recipe) wantWarning(text string) {
-	r.t.Helper()
-	r.everyPluginSays(r.t, 1, text)
-	for _, h := range r.Hosts {
-		if out := r.types(r.t, h, 1, "doctor", "-o", "json"); !strings.Contains(out, text) {
-			r.t.Errorf("%s# vipd doctor does not mention %q:\n%s", h, text, out)
-		}
-	}
-}
-
 // measure calls fault with the holder, waits until the client is served after another host has taken the
 // VIP, and logs the longest time between two answers. It returns the old and the new holder.
 func (r *recipe) measure(what string, fault func(holder *Host)) (old, next *Host) {
@@ -224,7 +181,7 @@ func (r *recipe) measure(what string, fault func(holder *Host)) (old, next *Host
 	for i := first + 1; i < len(r.served); i++ {
 		r.outage = max(r.outage, r.served[i].Sub(r.served[i-1]))
 	}
-	r.t.Logf("outage: %s: %s: %v (%s to %s)", r.dir, what, r.outage.Round(time.Millisecond), old, next)
+	r.t.Logf("outage: %s: %s: %v (%s to %s)", r.name, what, r.outage.Round(time.Millisecond), old, next)
 	return old, next
 }
 

@@ -4,183 +4,190 @@ package lab
 
 import (
 	"context"
-	"fmt"
-	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"golang.org/x/sys/unix"
-
-	"github.com/vipd/vipd/internal/test/testkit"
 )
 
-func TestRecipeHAProxy(t *testing.T) {
-	r := newRecipe(t, "haproxy", "10.11.12.20", map[string]string{"haproxy": "haproxy"})
-	servers := r.Balancer
-	r.must(servers.IP("address add 10.11.12.31/24 dev eth0", "address add 10.11.12.32/24 dev eth0"))
-	r.serveHTTP(servers, ":8080")
-	proxies := map[*Host]*Daemon{}
-	for _, h := range r.Hosts {
-		proxies[h] = r.start(h, "haproxy", "haproxy", "-db", "-f", r.copyExample(h, "haproxy.cfg"))
+func TestRecipeNginx(t *testing.T) {
+	g := newRecipe(t, "nginx", "10.11.12.20", map[string]string{"curl": "curl"}).follow("nginx on the VIP", nil)
+	g.openOnlyListedPorts("")
+	first := g.Hosts[0]
+	g.onEach(g.Hosts, g.code("apt install"))
+	printed := g.shell(first, g.code("vipd init"))
+	for _, h := range g.Others(first) {
+		g.shell(h, regexp.MustCompile(`vipd join .*`).FindString(printed))
 	}
-	r.startCluster()
-	r.must(r.SkipBalancer())
-	r.startHTTPClient("10.11.12.20", "")
+	g.must(g.SkipBalancer())
+	g.startHTTPClient("10.11.12.20", "")
+	g.request = g.code("curl")
 
-	r.wantQuiet()
-	r.measure("vipd transfer", r.transfer)
-	old, _ := r.measure("HAProxy killed", func(holder *Host) { proxies[holder].Kill() })
-	r.wantWarning("haproxy")
-	r.must(proxies[old].Restart())
-	r.measure("host crashed", r.crash)
+	holder := g.settle()
+	g.wantQuiet()
+	if sockets := g.shell(holder, "ss -Hltn sport :80"); !strings.Contains(sockets, "10.11.12.20:80") {
+		t.Errorf("nginx does not listen on the VIP:\n%s", sockets)
+	}
+	standby := g.Others(holder)[0]
+	g.shell(standby, "! systemctl is-active nginx && ! nginx -t")
+	g.shell(standby, "sysctl net.ipv4.ip_nonlocal_bind=1; nginx -t; sysctl net.ipv4.ip_nonlocal_bind=0")
+	for _, line := range []string{"systemctl reload nginx", "systemctl restart nginx"} {
+		if g.shell(holder, line); g.settle() != holder {
+			t.Errorf("%s has moved the VIP", line)
+		}
+	}
+
+	if _, next := g.survivesSwitchover(); g.ask() != next.Name {
+		t.Errorf("%s does not print the name of the holder, %s", g.request, next)
+	}
+	old, _ := g.survives("nginx killed", g.typing(g.code("systemctl kill")))
+	g.awaitWarning("nginx")
+	g.shell(old, g.code("vipd resume"))
+	g.survivesPowerCut()
 }
 
-// asPostgres runs a program as the user postgres, with the host's own /run, shared memory and
-// /var/lib/postgresql. So the paths of the example work, and a killed server leaves nothing behind.
-const asPostgres = `mount -t tmpfs tmpfs /run
-mount -t tmpfs tmpfs /dev/shm
-install -d -o postgres -g postgres /run/postgresql postgresql
-mount --bind postgresql /var/lib/postgresql
-exec setpriv --reuid postgres --regid postgres --init-groups --pdeathsig keep "$@"`
+func TestRecipeHAProxy(t *testing.T) {
+	g := newRecipe(t, "haproxy", "10.11.12.20", map[string]string{"curl": "curl"}).follow("HAProxy on all hosts", nil)
+	g.openOnlyListedPorts("")
+	servers := g.Balancer
+	g.must(servers.IP("address add 10.11.12.31/24 dev eth0", "address add 10.11.12.32/24 dev eth0"))
+	g.serveHTTP(servers, ":8080")
+	g.onEach(g.Hosts, g.code("apt install"), g.code("systemctl restart"))
+	g.formCluster()
+	g.must(g.SkipBalancer())
+	g.startHTTPClient("10.11.12.20", "")
+	g.request = g.code("curl")
+
+	g.survivesSwitchover()
+	g.survivesStop("haproxy")
+	g.survivesPowerCut()
+}
 
 func TestRecipePatroni(t *testing.T) {
-	r := newRecipe(t, "patroni", "10.11.12.20", map[string]string{"patroni": "patroni", "etcd": "etcd-server", "psql": "postgresql"})
-	servers, _ := filepath.Glob("/usr/lib/postgresql/*/bin/postgres")
-	if len(servers) == 0 {
-		t.Fatal("no PostgreSQL server: apt-get install postgresql")
+	programs := map[string]string{"psql": "postgresql-client", "pg_isready": "postgresql-client"}
+	g := newRecipe(t, "patroni", "10.11.12.20", programs).follow("PostgreSQL under Patroni", nil)
+	g.openOnlyListedPorts("")
+	g.boot(g.Balancer)
+	g.shell(g.Balancer, g.code("apt install etcd"))
+	g.onEach(g.Hosts, g.code("apt install postgresql"))
+	g.personalize("/etc/patroni/config.yml")
+	g.onEach(g.Hosts, g.code("systemctl enable"))
+	awaitReplicas := func() {
+		// Three members run, and none lags.
+		const running = ` | grep -cE '(Leader|Replica) +\| (running|streaming) +\| +[0-9]+ \| +0? \|' | grep -x 3`
+		g.eventually(g.Hosts[0], g.code("config.yml list")+running)
 	}
-	bin := filepath.Dir(servers[len(servers)-1])
-	r.start(r.Balancer, "etcd", "etcd", "--data-dir", "etcd", "--listen-client-urls", "http://10.11.12.2:2379",
-		"--advertise-client-urls", "http://10.11.12.2:2379")
-	services := map[*Host]*Daemon{}
-	for _, h := range r.Hosts {
-		file := r.copyExample(h, "config.yml", "/usr/lib/postgresql/15/bin", bin)
-		services[h] = r.start(h, "patroni", "unshare", "--ipc", "--mount",
-			"sh", "-ec", asPostgres, "sh", "patroni", file)
-	}
-	r.startCluster()
-	r.must(r.SkipBalancer())
-	r.startClient(100*time.Millisecond, func(ctx context.Context) error {
+	awaitReplicas()
+	g.formCluster()
+	g.must(g.SkipBalancer())
+	clients, _ := filepath.Glob("/usr/lib/postgresql/*/bin/psql") // Debian's wrapper is too slow for ten runs a second
+	psql := slices.Max(append(clients, "/usr/bin/psql"))
+	g.startClient(100*time.Millisecond, func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
-		_, err := r.Client.Run(ctx, filepath.Join(bin, "psql"), "-X", "host=10.11.12.20 user=postgres password=change-me sslmode=disable",
+		_, err := g.Client.Run(ctx, psql, "-X", "host=10.11.12.20 user=postgres password=change-me sslmode=disable",
 			"-c", "create table if not exists writes (at timestamptz); insert into writes values (now())")
 		return err
 	})
-	awaitReplicas := func(primary *Host) {
-		for _, h := range r.Others(primary) {
-			testkit.Eventually(t, h.Name+" replicates", func() bool {
-				time.Sleep(200 * time.Millisecond)
-				out, _ := r.Client.Run(t.Context(), filepath.Join(bin, "psql"), "-XAt", "host=10.11.12.20 user=postgres password=change-me connect_timeout=2",
-					"-c", "select application_name from pg_stat_replication where state = 'streaming'")
-				return strings.Contains(out, h.Name)
-			})
-		}
-		time.Sleep(2 * time.Second) // loop_wait: until etcd knows that too
-	}
+	g.request = g.code("pg_isready")
 
-	primary := r.settle()
-	awaitReplicas(primary)
-	r.wantQuiet()
-	replica := r.Others(primary)[0]
-	r.must(services[replica].Stop())
-	r.wantWarning("postgresql")
-	r.must(services[replica].Restart())
-	awaitReplicas(primary)
-	candidate := r.Others(primary)[1]
-	_, primary = r.measure("patronictl switchover", func(holder *Host) {
-		r.run(holder, "patronictl", "-c", "config.yml", "switchover", "--candidate", candidate.Name, "--force")
-	})
-	if primary != candidate {
-		t.Fatalf("%s has the VIP, and %s is the primary", primary, candidate)
+	primary := g.settle()
+	replica := g.Others(primary)[0]
+	g.shell(replica, "systemctl stop patroni")
+	g.awaitWarning("postgresql")
+	g.shell(replica, "systemctl start patroni")
+	awaitReplicas()
+	if printed, err := g.enter(primary, g.code("vipd transfer")); err == nil {
+		t.Fatalf("vipd transfer has found a successor:\n%s", printed)
 	}
-	awaitReplicas(primary)
+	const answers = `printf '\n\n\ny\n' | ` // this primary, any candidate, now, and yes
+	_, primary = g.survives("patronictl switchover", g.typing(answers+g.code("config.yml switchover")))
+	g.wantLeader(primary)
+	g.eventually(primary, g.code("config.yml list")+" | grep '"+primary.Name+" .* Leader'")
+	awaitReplicas()
 
-	r.must(r.daemons[primary].Stop())
+	g.shell(primary, "systemctl stop vipd")
 	for end := time.Now().Add(3 * time.Second); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
-		if h := withVIP(t, r.Hosts, r.Floating); h != nil {
+		if h := withVIP(t, g.Hosts, g.Floating); h != nil {
 			t.Fatalf("%s has the VIP while vipd is stopped on the primary", h)
 		}
 	}
-	r.must(r.daemons[primary].Restart())
+	g.shell(primary, "systemctl start vipd")
 
-	r.measure("host crashed", r.crash)
+	g.survivesPowerCut()
+	awaitReplicas()
 }
 
-func TestRecipeNATGateway(t *testing.T) {
-	r := newRecipe(t, "nat-gateway", "10.11.12.1", map[string]string{"sysctl": "procps"})
-	provider := r.Balancer
-	r.must(provider.IP("link add uplink type bridge", "link set uplink up", "address add 203.0.113.1/24 dev uplink", "address add 198.51.100.1/32 dev lo"))
-	r.serveHTTP(provider, "198.51.100.1:80")
-	for _, h := range r.Hosts {
-		r.must(provider.IP(fmt.Sprintf("link add %s type veth peer name eth1 netns %s", h, h.ns.name), "link set "+h.Name+" master uplink up"))
-		r.must(h.IP("link set eth1 up"))
-		r.run(h, "sysctl", "-p", r.copyExample(h, "sysctl.conf"))
-		r.run(h, "nft", "-f", r.copyExample(h, "nftables.conf"))
-	}
-	r.startCluster()
-	r.must(r.Client.IP("route del 10.11.12.1/32", "route add 198.51.100.0/24 via 10.11.12.1"))
-	r.startHTTPClient("198.51.100.1", "203.0.113.10")
+const natHeading = "NAT gateway"
 
-	r.wantQuiet()
-	old, _ := r.measure("vipd transfer", r.transfer)
+const killVipd = "systemctl kill --kill-who=main --signal=KILL vipd"
+
+func TestRecipeNATGateway(t *testing.T) {
+	r := newRecipe(t, "nat-gateway", "10.11.12.1", map[string]string{"ping": "iputils-ping"})
+	g := r.follow(natHeading, map[string]string{"eth1": "uplink"})
+	provider := g.Balancer
+	g.must(provider.IP("address add 203.0.113.1/24 dev uplink", "address add 198.51.100.1/32 dev lo"))
+	g.serveHTTP(provider, "198.51.100.1:80")
+	g.onEach(g.Hosts, g.code("apt install"))
+	g.enableGateways(g.Hosts, g.steps)
+	g.formCluster()
+	g.must(g.Client.IP("route del 10.11.12.1/32", "route add default via 10.11.12.1"))
+	g.startHTTPClient("198.51.100.1", "203.0.113.10")
+	g.request = g.code("ping") + " -c 1 198.51.100.1"
+
+	old, _ := g.survivesSwitchover()
 	awaitRouting(t, old)
-	old, _ = r.measure("vipd killed", func(holder *Host) { r.must(r.daemons[holder].Signal(unix.SIGKILL)) })
+	old, _ = g.survives("vipd killed", g.typing(killVipd))
 	awaitRouting(t, old)
-	old, _ = r.measure("uplink lost", func(holder *Host) { r.must(provider.IP("link set " + holder.Name + " down")) })
-	r.wantWarning("eth1")
-	r.must(provider.IP("link set " + old.Name + " up"))
-	r.measure("host crashed", func(holder *Host) {
-		r.crash(holder)
-		r.must(provider.IP("link set " + holder.Name + " nomaster"))
-	})
+	pullUplink := func(holder *Host) { g.must(provider.IP("link set " + holder.Name + "-eth1 down")) }
+	old, _ = g.survives("uplink lost", pullUplink)
+	g.awaitWarning("eth1")
+	g.must(provider.IP("link set " + old.Name + "-eth1 up"))
+	old, _ = g.survivesPowerCut()
+	g.survives("vipd transfer to the rebooted host", g.typing("vipd transfer "+old.Name))
 }
 
 func TestRecipeBGP(t *testing.T) {
-	r := newRecipe(t, "bgp", "198.51.100.10", map[string]string{"bird": "bird2"})
-	router := r.Balancer
-	r.must(router.Within(func() error {
-		for name, value := range map[string]string{"ip_forward": "1", "conf/all/send_redirects": "0", "conf/eth0/send_redirects": "0"} {
-			if err := os.WriteFile("/proc/sys/net/ipv4/"+name, []byte(value), 0); err != nil {
-				return err
-			}
-		}
-		return nil
-	}))
-	startBIRD := func(h *Host, file string) *Daemon {
-		return r.start(h, "bird", "bird", "-d", "-c", r.copyExample(h, file), "-s", "bird.ctl")
+	g := newRecipe(t, "bgp", "198.51.100.10", map[string]string{"curl": "curl"}).follow("A routed VIP over BGP", nil)
+	g.openOnlyListedPorts("TCP 80")
+	router := g.Balancer
+	g.boot(router)
+	g.shell(router, `apt install bird2 ./vipd_*.deb
+install -m 644 /usr/share/doc/vipd/examples/bgp/router.conf /etc/bird/bird.conf
+sysctl net.ipv4.ip_forward=1 net.ipv4.conf.all.send_redirects=0 net.ipv4.conf.eth0.send_redirects=0
+systemctl restart bird`)
+	g.onEach(g.Hosts, g.code("apt install"))
+	g.personalize("/etc/bird/bird.conf")
+	g.onEach(g.Hosts, g.code("systemctl restart"))
+	for _, h := range g.Hosts {
+		g.serveHTTP(h, ":80")
+		g.eventually(h, g.code("birdc")+" | grep "+g.code("Established"))
 	}
-	startBIRD(router, "router.conf")
-	birds := map[*Host]*Daemon{}
-	for _, h := range r.Hosts {
-		birds[h] = startBIRD(h, "bird.conf")
-		r.serveHTTP(h, ":80")
-	}
-	r.startCluster()
-	r.startHTTPClient("198.51.100.10", "")
-	// While it has two routes, the router prefers the lowest router ID. So a fault of vm1 is the worst case.
-	worst := r.Hosts[0]
-	measure := func(what string, fault func(*Host)) {
-		t.Helper()
-		if holder := r.settle(); holder != worst {
-			r.types(t, holder, 0, "transfer", worst.Name)
-		}
-		_, next := r.measure(what, fault)
-		testkit.Eventually(t, "the router has only the route to "+next.Name, func() bool {
-			routes := r.run(router, "birdc", "-s", "bird.ctl", "show", "route")
-			return strings.Count(routes, "via ") == 1 && strings.Contains(routes, "via "+next.Address.String())
-		})
-	}
+	g.formCluster()
+	g.startHTTPClient("198.51.100.10", "")
+	g.request = "curl http://198.51.100.10/"
 
-	r.wantQuiet()
-	measure("vipd transfer", r.transfer)
-	measure("vipd killed, and restarted by systemd", func(holder *Host) { r.must(r.daemons[holder].Signal(unix.SIGKILL)) })
-	measure("vipd killed, and not restarted", func(holder *Host) { r.daemons[holder].Kill() })
-	r.must(r.daemons[worst].Restart())
-	measure("BIRD killed", func(holder *Host) { birds[holder].Kill() })
-	r.wantWarning("bgp")
-	r.must(birds[worst].Restart())
-	measure("host crashed", r.crash)
+	// While it has two routes, the router prefers the lowest router ID. So a fault of vm1 is the worst case.
+	worst := g.Hosts[0]
+	fromWorst := func(step func() (old, next *Host)) {
+		t.Helper()
+		if holder := g.settle(); holder != worst {
+			g.shell(holder, "vipd transfer "+worst.Name)
+		}
+		_, next := step()
+		g.eventually(router, "test \"$(birdc show route | grep -o 'via [0-9.]*')\" = 'via "+next.Address.String()+"'")
+	}
+	fromWorst(g.survivesSwitchover)
+	fromWorst(func() (old, next *Host) {
+		return g.survives("vipd killed, and restarted by systemd", g.typing(killVipd))
+	})
+	g.shell(worst, `printf '[Service]\nRestart=no\n' |
+install -D -m 644 /dev/stdin /run/systemd/system/vipd.service.d/no.conf
+systemctl daemon-reload`)
+	fromWorst(func() (old, next *Host) { return g.survives("vipd killed, and not restarted", g.typing(killVipd)) })
+	g.shell(worst, "systemctl start vipd")
+	fromWorst(func() (old, next *Host) { return g.survivesStop("bgp") })
+	fromWorst(g.survivesPowerCut)
 }
