@@ -175,9 +175,8 @@ func (c *cluster) hasEnded(conn net.Conn, old *lab.Host) bool {
 	return !strings.Contains(sockets, fmt.Sprintf(":%04X 01 ", conn.LocalAddr().(*net.TCPAddr).Port))
 }
 
-// serve answers on port 80 of the host with its name, and then echoes.
-func (c *cluster) serve(h *lab.Host) {
-	var listener net.Listener
+// listen opens port 80 of the host until the end of the test.
+func (c *cluster) listen(h *lab.Host) (listener net.Listener) {
 	c.must(h.Within(func() (err error) {
 		var config net.ListenConfig
 		config.SetMultipathTCP(false)
@@ -185,6 +184,12 @@ func (c *cluster) serve(h *lab.Host) {
 		return err
 	}))
 	c.t.Cleanup(func() { listener.Close() })
+	return listener
+}
+
+// serve answers on port 80 of the host with its name, and then echoes.
+func (c *cluster) serve(h *lab.Host) {
+	listener := c.listen(h)
 	go func() {
 		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
 			go func() {
