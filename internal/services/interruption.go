@@ -146,6 +146,11 @@ func (w *Interruptions) set(cause Cause) {
 // port returns the TCP port at which the items serve, or 0 if none is known. The key liveness takes precedence, since a
 // server may open a port for its management first.
 func (w *Interruptions) port() uint16 {
+	// After a reload has removed the last item, no item will ever listen at the learned port.
+	if w.Units.listsNothing() {
+		w.forgetPort()
+		return 0
+	}
 	if port := w.Units.livenessPort(); port != 0 {
 		return port
 	}
@@ -183,6 +188,12 @@ func (m *Manager) areUp() bool {
 	defer m.mu.Unlock()
 	isOut := func(u *unit) bool { return !u.started || u.job.Running || u.verdict().Phase != Up }
 	return len(m.removed) == 0 && !slices.ContainsFunc(m.units, isOut)
+}
+
+func (m *Manager) listsNothing() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.units) == 0
 }
 
 // livenessPort returns the port of the first item with the key liveness, or 0.
