@@ -23,7 +23,7 @@ func Declared(t testing.TB, root string) []string {
 		kind, pkg, in string // in matches the name of the declaration
 		line          func(ast.Node) string
 	}{
-		{"key", "config", `^[a-z]+Keys$`, field("path")},
+		{"key", "config", `^[a-z][A-Za-z]*Keys$`, field("path")},
 		{"metric", "control", `.`, row(`^vipd_`, 2)},
 		{"route admin", "control", `^Admin\.`, literal(`^[A-Z]+ /.*`)},
 		{"peer call", "election", `^api[A-Z]`, literal(`^/.*`)},
