@@ -5,8 +5,6 @@ package setups
 import (
 	"context"
 	"fmt"
-	"net"
-	"net/http"
 	"regexp"
 	"slices"
 	"strconv"
@@ -14,108 +12,84 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/vipd/vipd/internal/test/lab"
 )
 
-const mirrorDetect = 5 * time.Second
-
-// mirror is PostgreSQL on DRBD in two guests, with a witness and a power switch.
+// mirror is PostgreSQL on DRBD in two guests, with a witness in a third and a power switch.
 type mirror struct {
 	*site
 	guests  []*guest
-	witness *lab.Host
+	witness *guest
 
 	switchFails atomic.Bool
 }
 
-// switchAgent takes the place of fence_ipmilan. Its device is [mirror.startPowerSwitch].
-const switchAgent = `#!/bin/sh
-while IFS== read -r name value; do
-	case $name in action) action=$value ;; ip) bmc=$value ;; esac
-done
-if [ "$action" = metadata ]; then
-	echo '<resource-agent name="switch"><parameters><parameter name="ip"/><parameter name="password"/></parameters></resource-agent>'
-	exit
-fi
-status=$(curl --silent --fail --max-time 10 "http://10.11.12.100/$action/$bmc") || exit 1
-exit "$status"`
+// mirrorDetect replaces the recipe's detect of 2s, since an emulated CPU stalls for seconds.
+const mirrorDetect = "5s"
 
-// startPowerSwitch answers with the exit status of a fence agent.
-func (m *mirror) startPowerSwitch() {
-	routes := http.NewServeMux()
-	for i, g := range m.guests {
-		bmc := fmt.Sprint("10.11.12.", 101+i)
-		routes.HandleFunc("/status/"+bmc, func(w http.ResponseWriter, _ *http.Request) {
-			fmt.Fprint(w, map[bool]int{false: 0, true: 2}[g.isOff()])
-		})
-		routes.HandleFunc("/off/"+bmc, func(w http.ResponseWriter, _ *http.Request) {
-			if m.switchFails.Load() {
-				fmt.Fprint(w, 1)
-				return
-			}
-			g.cutPower()
-			fmt.Fprint(w, 0)
-		})
-	}
-	var listener net.Listener
-	m.must(m.Client.Within(func() (err error) { listener, err = net.Listen("tcp4", ":80"); return err }))
-	server := &http.Server{Handler: routes}
-	go server.Serve(listener)
-	m.t.Cleanup(func() { server.Close() })
+// offlineApt takes the place of apt. The guests' image has the packages, except for those of the fence agent.
+const offlineApt = `apt() {
+	[ "$1" = install ]
+	for package in "${@:2}"; do
+		case $package in
+		fence-agents) install /root/switch-agent /usr/sbin/fence_ipmilan ;;
+		ipmitool) ;;
+		*) dpkg --status "$package" >/dev/null ;;
+		esac
+	done
+}
+`
+
+func (m *mirror) setUpSteps() section   { return m.section("recipes.md", "Set up DRBD") }
+func (m *mirror) fencingSteps() section { return m.section("recipes.md", "Test DRBD's fencing") }
+func (m *mirror) replaceSteps() section {
+	return m.section("recipes.md", "Replace a DRBD disk or host")
 }
 
-// steps returns the commands under a heading in the comment of the recipe's vipd.yaml.
-func (m *mirror) steps(heading string) string {
-	found := regexp.MustCompile(`(?m)^# ` + heading + `.*\n((?:#   .*\n)+)`).FindStringSubmatch(m.example(m.Hosts[0], "drbd/vipd.yaml"))
+// commented returns the commands under a heading in the comment of the recipe's vipd.yaml.
+func (m *mirror) commented(heading string) string {
+	found := regexp.MustCompile(`(?m)^# ` + heading + `.*\n((?:#   .*\n)+)`).FindStringSubmatch(m.example("drbd/vipd.yaml"))
 	if found == nil {
 		m.t.Fatalf("the recipe has no steps under %q", heading)
 	}
-	return strings.NewReplacer("#   apt install", ":", "#   ", "").Replace(found[1])
+	return strings.ReplaceAll(found[1], "#   ", "")
 }
 
-// install returns the script that installs the recipe in a guest. Apart from the devices, it changes only the two
-// timeouts after which a host is switched off, since an emulated CPU stalls for seconds.
-func (m *mirror) install(g *guest) string {
-	adapt := strings.NewReplacer(
-		"fence_ipmilan", "fence_switch",
-		"/dev/disk/by-id/local", "/dev/nvme0n2",
-		"detect: 2s", "detect: "+mirrorDetect.String(),
-		"ping-timeout 30", "ping-timeout 75",
-	)
-	script := writeFile("/usr/sbin/fence_switch", switchAgent)
-	for _, name := range []string{"vipd.yaml", "postgresql.res", "srv-db.mount", "switch-peer-off.sh"} {
-		script += writeFile(name, adapt.Replace(m.example(g.Host, "drbd/"+name)))
-	}
-	return script + `
-		cp vipd.yaml /etc/vipd/
-		chmod +x /usr/sbin/fence_switch
-		echo password=secret | install -m 600 /dev/stdin /etc/vipd/fence.key
-		echo 'host all all 10.11.12.100/32 trust' >>/etc/postgresql/15/main/pg_hba.conf
-	` + m.steps("On both hosts")
+// install follows steps 1 to 3 of the set-up. Apart from the disk and the password, it changes only the two timeouts
+// after which a host is switched off.
+func (m *mirror) install(guests ...*guest) {
+	m.t.Helper()
+	steps := m.setUpSteps()
+	script := writeFile("switch-agent", switchAgent) + offlineApt
+	script += strings.Replace(steps.block(1), "BMC-PASSWORD", switchPassword, 1)
+	script += "sed -i 's/detect: 2s/detect: " + mirrorDetect + "/' vipd.yaml\n"
+	script += "sed -i 's|/dev/disk/by-id/local|/dev/nvme0n2|; s/ping-timeout 30/ping-timeout 75/' postgresql.res\n"
+	script += m.commented("On both hosts")
+	script += steps.span("cat ") + " | grep -F 'version: 8.4'\n"
+	script += "echo 'host all all 10.11.12.100/32 trust' >>" + steps.span("/etc/postgresql")
+	m.onEach(guests, func(*guest) string { return script })
 }
 
 func newMirror(t *testing.T) *mirror {
 	m := &mirror{site: newSite(t, "10.11.12.20")}
-	m.guests = m.bootGuests(2)
+	all := m.bootGuests(3)
+	m.guests = all[:2]
+	m.witness = all[2]
 	m.startPowerSwitch()
-	m.onEach(m.guests, m.install)
-	first, second := m.guests[0], m.guests[1]
-	first.sh(m.steps("On one host"))
+	m.install(m.guests...)
+	m.guests[0].sh(m.commented("On one host"))
 	m.note("the disk is ready")
-	m.onEach(m.guests, func(*guest) string { return startChecked })
-	first.sh("vipd init")
+
+	m.startVipd(m.guests)
+	m.typeSession(m.formSteps().block(2), prompts{"vm1": all[0].terminal, "vm2": all[1].terminal})
+	joinWitness := strings.Replace(m.setUpSteps().block(2), "--detect 2s", "--detect "+mirrorDetect, 1)
+	m.typeSession(joinWitness, prompts{"vm3": m.witness.terminal})
+	m.onEach(all, func(*guest) string { return "sync" }) // a power cut must not undo the installation
+	m.note("the cluster is formed")
+
 	m.eventually("the table is created", func() error {
 		_, err := m.query(t.Context(), "create table if not exists writes (number int)")
 		return err
 	})
-	token := first.sh("vipd token create --uses 2 2>/dev/null")
-	second.sh("vipd join 10.11.12.4 --token " + token)
-	m.witness = m.startWitness(m.Hosts[2], mirrorDetect)
-	_, err := m.command(m.witness, "join", "10.11.12.4", "--token", token)
-	m.must(err)
-	m.onEach(m.guests, func(*guest) string { return "sync" }) // a power cut must not undo the installation
-	m.note("the cluster is formed")
 	m.startWriter(500*time.Millisecond, func(ctx context.Context, number int) error {
 		_, err := m.query(ctx, fmt.Sprintf("insert into writes values (%d)", number))
 		return err
@@ -131,14 +105,16 @@ func (m *mirror) query(ctx context.Context, sql string) (string, error) {
 
 func (m *mirror) awaitDisks() {
 	m.t.Helper()
-	m.guests[0].await("both disks are up to date", "drbdadm dstate 0 | grep -x UpToDate/UpToDate")
+	steps := m.fencingSteps()
+	m.guests[0].awaitOutput(steps.span("drbdadm"), steps.span("UpToDate"))
 }
 
 // settle waits until both disks are up to date and all is well, and checks that no acknowledged write is lost.
 func (m *mirror) settle() (primary, standby *guest) {
 	m.t.Helper()
 	m.awaitDisks()
-	i := slices.Index(m.Hosts, m.awaitHealth(m.witness))
+	i := slices.Index(m.Hosts, m.witness.awaitHealth())
+	m.terminal(m.Client).await("PostgreSQL answers", m.fencingSteps().span("pg_isready"))
 	m.awaitWrites()
 	acks := m.acknowledged()
 	out, err := m.query(m.t.Context(), "select number from writes")
@@ -154,23 +130,26 @@ func (m *mirror) settle() (primary, standby *guest) {
 }
 
 // breakLink stops the replication, and nothing else, until the guest boots again.
-func (g *guest) breakLink() {
-	g.site.t.Helper()
-	g.sh(`nft 'table ip broken {
-		chain in { type filter hook input priority 0; tcp sport 7789 drop; tcp dport 7789 drop; }
-		chain out { type filter hook output priority 0; tcp sport 7789 drop; tcp dport 7789 drop; }
-	}'`)
+func (m *mirror) breakLink(g *guest) {
+	m.t.Helper()
+	g.sh(m.fencingSteps().block(1))
 }
 
-// The faults share one pair of guests, which takes minutes to set up. Each must leave all acknowledged writes.
+// The faults share one set of guests, which takes minutes to set up. Each must leave all acknowledged writes.
 func TestDRBDKeepsAcknowledgedWrites(t *testing.T) {
 	m := newMirror(t)
 	m.awaitDisks()
-	m.awaitQuiet([]*lab.Host{m.witness}, m.guests...)
+	m.awaitQuiet(m.guests[0].terminal, m.guests[1].terminal, m.witness.terminal)
 	for _, fault := range []func(primary, standby *guest){
+		// After each replacement, the new copy of the data must serve.
+		m.replaceDisk,
 		m.switchOver,
-		m.stopStandby,
+		m.replaceHost,
 		m.cutPrimaryPower,
+		m.stopStandby,
+		// The guide asks for both faults on both hosts. Only the loss of the network changes the holder.
+		m.isolatePrimary,
+		m.breakLinkAndRepair,
 		m.isolatePrimary,
 		m.breakLinkThenPrimary,
 		m.breakLinkWithoutFencing,
@@ -180,8 +159,46 @@ func TestDRBDKeepsAcknowledgedWrites(t *testing.T) {
 	m.settle()
 }
 
+func (m *mirror) replaceDisk(_, standby *guest) {
+	steps := m.replaceSteps()
+	m.measure("the standby gets a new disk", func() {
+		standby.sh(steps.span("systemctl stop"))
+		standby.sh("blkdiscard --force --zeroout /dev/nvme0n2; sed -i s/nvme0n2/nvme0n3/ " + steps.span("/etc/drbd.d"))
+		standby.sh(steps.span("drbdadm create-md"))
+		standby.sh(steps.span("systemctl start"))
+		standby.sh("sync")
+		m.awaitDisks()
+	})
+}
+
+// replaceHost puts a new machine in the standby's place. The general steps call a member vm1, the new machine vm3,
+// and the service apache2.
+func (m *mirror) replaceHost(primary, standby *guest) {
+	steps := m.section("hosts.md", "Replace a host")
+	terminals := prompts{"vm1": primary.terminal, "vm3": standby.terminal}
+	adapt := strings.NewReplacer(
+		"apache2", "drbd-promote@0.service srv-db.mount postgresql@15-main.service",
+		"10.11.12.4", primary.Address.String(),
+	)
+	m.measure("a new machine replaces the standby", func() {
+		standby.cutPower()
+		standby.startNewMachine()
+		standby.awaitBoot()
+		m.install(standby)
+		files := primary.sh("tar -C /etc -cz vipd | base64 -w 0")
+		standby.sh("echo " + files + " | base64 -d | tar -C /etc -xz")
+		standby.sh(fmt.Sprintf("sed -i s/%s/%s/ /etc/vipd/vipd.yaml", primary.Address, standby.Address))
+		m.typeSession(adapt.Replace(steps.block(1)), terminals)
+		m.typeSession(adapt.Replace(steps.block(2)), terminals)
+		standby.sh("sync")
+		m.awaitDisks()
+	})
+	m.awaitQuiet(primary.terminal, standby.terminal)
+	m.typeSession(steps.block(3), terminals)
+}
+
 func (m *mirror) switchOver(primary, standby *guest) {
-	m.measure("switchover", func() { primary.sh("vipd transfer") })
+	m.measure("switchover", primary.transfer)
 	if standby.isOff() || primary.isOff() {
 		m.t.Fatal("a switchover has switched a host off")
 	}
@@ -190,12 +207,13 @@ func (m *mirror) switchOver(primary, standby *guest) {
 // stopStandby stops DRBD as a shutdown does. The standby marks its disk as outdated, so it needs no fencing.
 func (m *mirror) stopStandby(_, standby *guest) {
 	m.measure("the standby stops DRBD", func() { standby.sh("systemctl stop drbd@0.service") })
-	m.awaitWarning(m.witness, "drbd")
+	m.witness.awaitWarning("drbd")
 	standby.sh("systemctl start drbd@0.target")
 }
 
-func (m *mirror) cutPrimaryPower(primary, _ *guest) {
+func (m *mirror) cutPrimaryPower(primary, standby *guest) {
 	m.measure("the primary loses power", primary.cutPower)
+	standby.explain(primary.Name)
 	primary.powerOn()
 }
 
@@ -208,12 +226,23 @@ func (m *mirror) isolatePrimary(primary, _ *guest) {
 	primary.powerOn()
 }
 
-// breakLinkThenPrimary leaves vipd with a quorum whose only host has stale data.
-func (m *mirror) breakLinkThenPrimary(primary, stale *guest) {
-	m.measure("the replication link breaks", primary.breakLink)
-	if !stale.isOff() {
+// breakLinkWithFencing returns when the primary writes alone.
+func (m *mirror) breakLinkWithFencing(primary, standby *guest) {
+	m.measure("the replication link breaks", func() { m.breakLink(primary) })
+	if !standby.isOff() {
 		m.t.Fatal("the primary writes alone, and the standby still runs")
 	}
+}
+
+func (m *mirror) breakLinkAndRepair(primary, standby *guest) {
+	m.breakLinkWithFencing(primary, standby)
+	primary.sh(m.fencingSteps().span("nft delete"))
+	standby.powerOn()
+}
+
+// breakLinkThenPrimary leaves vipd with a quorum whose only host has stale data.
+func (m *mirror) breakLinkThenPrimary(primary, stale *guest) {
+	m.breakLinkWithFencing(primary, stale)
 	stale.powerOn()
 	stale.await("DRBD waits for its peer", "drbdadm cstate 0 | grep -x WFConnection")
 	m.awaitWrites()
@@ -233,7 +262,7 @@ func (m *mirror) breakLinkThenPrimary(primary, stale *guest) {
 func (m *mirror) breakLinkWithoutFencing(primary, _ *guest) {
 	m.switchFails.Store(true)
 	m.measure("the link breaks, fencing fails, and the primary dies", func() {
-		primary.breakLink()
+		m.breakLink(primary)
 		primary.await("DRBD calls its handler", "pgrep --full '[s]witch-peer-off'")
 		if _, err := m.query(m.t.Context(), "insert into writes values (0)"); err == nil {
 			m.t.Fatal("the primary has acknowledged a write alone")

@@ -10,16 +10,17 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/vipd/vipd/internal/test/lab"
 )
 
-// guest is a VM with the name and the addresses of the host on which its QEMU runs. Its second disk is /dev/nvme0n2.
+// guest is a VM with the name and the addresses of the host on which its QEMU runs. /dev/nvme0n2 and /dev/nvme0n3 are
+// empty disks.
 type guest struct {
-	*lab.Host
-	site *site
-	qemu *lab.Daemon
+	*terminal
+	qemu atomic.Pointer[lab.Daemon]
 }
 
 // bootGuests makes guests of the first hosts.
@@ -27,16 +28,9 @@ func (s *site) bootGuests(count int) (guests []*guest) {
 	for i, h := range s.Hosts[:count] {
 		s.must(h.IP("address flush dev eth0", fmt.Sprintf("link set eth0 address 02:ff:00:00:00:%02x", i), "link add br0 up type bridge",
 			"tuntap add tap0 mode tap", "link set tap0 master br0 up", "link set eth0 master br0"))
-		s.run(h, "cp --sparse=always "+*disk+" system; truncate --size 128M data")
-		mac := h.MAC()
-		args := strings.Fields(fmt.Sprintf(`qemu-system-x86_64 -accel tcg -cpu qemu64,+rdrand -m 2048 -nodefaults -display none -serial stdio
-			-netdev tap,id=lan,ifname=tap0,script=no,downscript=no -device virtio-net-pci,netdev=lan,romfile=,mac=%s
-			-device nvme,serial=disks -drive file=system,format=raw,if=none,id=system,cache=unsafe -device nvme-ns,drive=system,nsid=1
-			-drive file=data,format=raw,if=none,id=data,cache=unsafe -device nvme-ns,drive=data,nsid=2 -kernel %s -append`,
-			net.HardwareAddr(mac[:]), *kernel))
-		line := "root=/dev/nvme0n1 rootwait rw console=ttyS0 loglevel=3 no_timer_check cryptomgr.notests norandmaps mitigations=off net.ifnames=0" +
-			fmt.Sprintf(" systemd.show_status=0 systemd.hostname=%s systemd.machine_id=%032x systemd.setenv=ADDRESS=%s", h, i+1, h.Address)
-		g := &guest{Host: h, site: s, qemu: s.start(h, "qemu", append(args, line)...)}
+		g := &guest{}
+		g.terminal = &terminal{Host: h, site: s, execute: g.callHelper}
+		g.startNewMachine()
 		s.t.Cleanup(g.showJournal)
 		guests = append(guests, g)
 	}
@@ -45,6 +39,24 @@ func (s *site) bootGuests(count int) (guests []*guest) {
 	}
 	s.note("the guests have booted")
 	return guests
+}
+
+// startNewMachine starts the guest with fresh disks and a new machine ID. An earlier machine must be off.
+func (g *guest) startNewMachine() {
+	s := g.site
+	s.t.Helper()
+	s.machines++
+	s.run(g.Host, "rm -f data spare; truncate --size 128M data spare; cp --sparse=always "+*disk+" system")
+	mac := g.MAC()
+	args := strings.Fields(fmt.Sprintf(`qemu-system-x86_64 -accel tcg -cpu qemu64,+rdrand -m 2048 -nodefaults -display none -serial stdio
+		-netdev tap,id=lan,ifname=tap0,script=no,downscript=no -device virtio-net-pci,netdev=lan,romfile=,mac=%s
+		-device nvme,serial=disks -drive file=system,format=raw,if=none,id=system,cache=unsafe -device nvme-ns,drive=system,nsid=1
+		-drive file=data,format=raw,if=none,id=data,cache=unsafe -device nvme-ns,drive=data,nsid=2
+		-drive file=spare,format=raw,if=none,id=spare,cache=unsafe -device nvme-ns,drive=spare,nsid=3 -kernel %s -append`,
+		net.HardwareAddr(mac[:]), *kernel))
+	line := "root=/dev/nvme0n1 rootwait rw console=ttyS0 loglevel=3 no_timer_check cryptomgr.notests norandmaps mitigations=off net.ifnames=0" +
+		fmt.Sprintf(" systemd.show_status=0 systemd.hostname=%s systemd.machine_id=%032x systemd.setenv=ADDRESS=%s", g, s.machines, g.Address)
+	g.qemu.Store(s.start(g.Host, "qemu", append(args, line)...))
 }
 
 func (g *guest) showJournal() {
@@ -60,18 +72,18 @@ func (g *guest) awaitBoot() {
 	g.await("it boots", "true")
 }
 
-func (g *guest) isOff() bool { return g.qemu.PID() == 0 }
+func (g *guest) isOff() bool { return g.qemu.Load().PID() == 0 }
 
-func (g *guest) cutPower() { g.qemu.Kill() }
+func (g *guest) cutPower() { g.qemu.Load().Kill() }
 
 func (g *guest) powerOn() {
 	g.site.t.Helper()
-	g.site.must(g.qemu.Restart())
+	g.site.must(g.qemu.Load().Restart())
 	g.awaitBoot()
 }
 
-// try runs a shell script in the guest through internal/test/guests/helper, and returns its output.
-func (g *guest) try(script string) (string, error) {
+// callHelper runs a shell script in the guest through internal/test/guests/helper, and returns its output.
+func (g *guest) callHelper(script string) (string, error) {
 	var conn net.Conn
 	err := g.site.Client.Within(func() (err error) {
 		conn, err = net.DialTimeout("tcp", g.Address.String()+":23", 3*time.Second)
@@ -86,16 +98,9 @@ func (g *guest) try(script string) (string, error) {
 	answer, err := io.ReadAll(conn)
 	out, succeeded := strings.CutSuffix(string(answer), "exit 0")
 	if !succeeded {
-		return "", errors.Join(err, fmt.Errorf("%s# %s\n%s", g, script, answer))
+		return out, errors.Join(err, errors.New("the script has failed"))
 	}
-	return strings.TrimSpace(out), nil
-}
-
-func (g *guest) sh(script string) string {
-	g.site.t.Helper()
-	out, err := g.try(script)
-	g.site.must(err)
-	return out
+	return out, nil
 }
 
 // onEach runs a script in several guests at once.
@@ -109,22 +114,6 @@ func (s *site) onEach(guests []*guest, script func(*guest) string) {
 	}
 	running.Wait()
 	s.must(errors.Join(failures...))
-}
-
-// startChecked starts the package's vipd, unless `vipd check` refuses its file or warns of it.
-const startChecked = `
-	vipd check --output json | tee check.json
-	tr -d ' \n' <check.json | grep -F '"warnings":[]'
-	systemctl enable --now vipd
-`
-
-// await repeats a script until it succeeds.
-func (g *guest) await(what, script string) {
-	g.site.t.Helper()
-	g.site.eventually(g.Name+": "+what, func() error {
-		_, err := g.try(script)
-		return err
-	})
 }
 
 // writeFile returns a command that writes a file.

@@ -108,10 +108,12 @@ func (c *apiClient) watch(ctx context.Context) {
 	}
 }
 
-// survive measures a fault, and then waits until the watch has delivered each acknowledged write.
+// survive measures a fault. Then it waits until the guide's request succeeds, and until the watch has delivered each
+// acknowledged write.
 func (c *apiClient) survive(what string, fault func()) {
 	c.t.Helper()
 	c.measure(what, fault)
+	c.terminal(c.Client).await("the API server is ready", c.controlPlaneSteps().span("curl")+" 2>/dev/null | grep -x ok")
 	acks := c.acknowledged()
 	c.eventually("the watch catches up after "+what, func() error {
 		for _, a := range acks {

@@ -21,7 +21,7 @@ const nodesDetect = 10 * time.Second
 type nodes struct {
 	*site
 	first, second *guest
-	plane         *lab.Host
+	plane         *terminal
 }
 
 // smallKubeadm accepts a small guest without a registry or a kernel configuration. It leaves out kube-proxy, whose
@@ -48,28 +48,18 @@ func newNodes(t *testing.T) *nodes {
 	s.kubeadm(s.Hosts[0], "certs all") // the one API server needs a certificate with the addresses of all hosts
 	certificates := s.run(s.Hosts[0], "tar -cz etc/kubernetes | base64 -w 0")
 	guests := s.bootGuests(2)
-	n := &nodes{site: s, first: guests[0], second: guests[1], plane: s.startWitness(s.Hosts[2], nodesDetect)}
+	n := &nodes{site: s, first: guests[0], second: guests[1], plane: s.terminal(s.Hosts[2])}
+	_, err := n.plane.StartWitness(lab.VipdConfig{Binary: binary(), Detect: nodesDetect})
+	s.must(err)
 	n.first.sh("echo " + certificates + " | base64 -d | tar -C / -xz")
-	s.onEach(guests, func(g *guest) string {
-		file := s.example(g.Host, "kubernetes/vipd.yaml") + fmt.Sprintln("detect:", nodesDetect)
+	s.onEach(guests, func(*guest) string {
+		file := s.example("kubernetes/vipd.yaml") + fmt.Sprintln("detect:", nodesDetect)
 		file = strings.Replace(file, "timeout: 3s", "timeout: "+nodesDetect.String(), 1)
 		return writeFile("vipd.yaml", file) +
 			writeFile("/usr/local/bin/kubeadm", fmt.Sprintf(smallKubeadm, s.kubernetesVersion())) +
 			"chmod +x /usr/local/bin/kubeadm; install -D -m 644 -t /etc/vipd vipd.yaml"
 	})
 	return n
-}
-
-// documented returns the code block of docs/container.md that has this text.
-func (n *nodes) documented(text string) string {
-	page := testkit.Read(n.t, "../../../docs/container.md")
-	for _, block := range regexp.MustCompile("(?ms)^```\\w*\n(.*?)^```$").FindAllStringSubmatch(page, -1) {
-		if strings.Contains(block[1], text) {
-			return block[1]
-		}
-	}
-	n.t.Fatalf("docs/container.md has no block with %q", text)
-	return ""
 }
 
 // runKubeadm runs a script that calls kubeadm, and returns its output. Once kubeadm has configured the kubelet, which
@@ -105,12 +95,12 @@ func (n *nodes) initFirst(script string) string {
 	out := n.runKubeadm(n.first, script, func() {
 		_, err := n.plane.WriteFile("files", n.first.sh("tar -C / -c etc/kubernetes | base64"), 0o600)
 		n.must(err)
-		n.run(n.plane, "base64 -d files | tar -x; sed -i s/10.11.12.4:/10.11.12.6:/ etc/kubernetes/*.conf")
-		n.startEtcd([]*lab.Host{n.plane})
-		n.startManifest(n.plane, "kube-apiserver")
-		n.awaitAPIServer(n.plane)
-		n.startManifest(n.plane, "kube-controller-manager")
-		n.startManifest(n.plane, "kube-scheduler")
+		n.plane.sh("base64 -d files | tar -x; sed -i s/10.11.12.4:/10.11.12.6:/ etc/kubernetes/*.conf")
+		n.startEtcd([]*lab.Host{n.plane.Host})
+		n.startManifest(n.plane.Host, "kube-apiserver")
+		n.awaitAPIServer(n.plane.Host)
+		n.startManifest(n.plane.Host, "kube-controller-manager")
+		n.startManifest(n.plane.Host, "kube-scheduler")
 		n.first.sh(forwardPorts)
 	})
 	join := regexp.MustCompile(`kubeadm join (.*\\\n)+.*--certificate-key \w+`).FindString(out)
@@ -127,65 +117,102 @@ func (n *nodes) joinSecond(script string) {
 	n.second.await("the control plane's sandboxes have ended", "[ $(pgrep --count busybox) -le 1 ]")
 }
 
-func (n *nodes) joinWitness(member *guest, token string) {
-	n.t.Helper()
-	_, err := n.command(n.plane, "join", member.Address.String(), "--token", token)
-	n.must(err)
-}
-
 func (n *nodes) startClient() *apiClient {
 	return n.startAPIClient(testkit.Read(n.t, n.plane.Dir+"/etc/kubernetes/admin.conf"), time.Second)
 }
 
-// moveTo is a switchover.
-func (n *nodes) moveTo(g *guest) {
+// awaitHolder waits until all is well, and checks that the guest holds the VIP.
+func (n *nodes) awaitHolder(g *guest) {
 	n.t.Helper()
-	_, err := n.command(n.plane, "transfer", g.Name)
-	n.must(err)
+	if holder := n.plane.awaitHealth(); holder != g.Host {
+		n.t.Fatalf("%s holds, not %s", holder, g)
+	}
 }
 
-// The VIP is on the second host when kubeadm starts on the first.
+// The two guests swap their roles in vipd's cluster, so the VIP is on the second when kubeadm starts on the first.
 func TestKubernetesInstallsWithThePackage(t *testing.T) {
 	n := newNodes(t)
-	n.onEach([]*guest{n.first, n.second}, func(*guest) string {
-		return "dpkg --install vipd.deb\n" + startChecked
-	})
-	n.second.sh("vipd init")
-	token := n.second.sh("vipd token create --uses 2 2>/dev/null")
-	n.first.sh("vipd join 10.11.12.5 --token " + token)
-	n.joinWitness(n.second, token)
+	guests := []*guest{n.first, n.second}
+	n.onEach(guests, func(*guest) string { return "dpkg --install vipd.deb" })
+	n.startVipd(guests)
+	form := strings.ReplaceAll(n.formSteps().block(2), "10.11.12.4", "10.11.12.5")
+	n.typeSession(form, prompts{"vm1": n.second.terminal, "vm2": n.first.terminal, "vm3": n.plane})
 	n.second.await("it has the VIP", "ip address show eth0 | grep -F 10.11.12.10/")
 
-	page := testkit.Read(t, "../../../docs/container.md")
-	join := n.initFirst(regexp.MustCompile("`(kubeadm init .*?)`").FindStringSubmatch(page)[1])
-	n.joinSecond(join)
+	n.joinSecond(n.initFirst(n.section("container.md", "With the package").span("kubeadm init")))
 	client := n.startClient()
-	if holder := n.awaitHealth(n.plane); holder != n.first.Host {
-		t.Fatalf("%s holds", holder)
-	}
-	client.survive("switchover", func() { n.moveTo(n.second) })
+	n.awaitHolder(n.first)
+	n.awaitQuiet(n.first.terminal, n.second.terminal)
+	client.survive("switchover", n.plane.transfer)
+	n.awaitHolder(n.second)
 }
 
+func (n *nodes) podSteps() section { return n.section("container.md", "As a static pod") }
+
+// configure-node has loaded the image, and has written its name into the package's vipd-pod.yaml.
 func TestKubernetesInstallsWithThePod(t *testing.T) {
 	n := newNodes(t)
-	function := n.documented("nsenter")
-	join := n.initFirst(function + n.documented("--skip-phases"))
-	token := n.first.sh(function + "vipd token create --uses 2 2>/dev/null")
-	n.joinSecond(function + join + strings.Replace(n.documented("until vipd join"), "TOKEN", token, 1))
-	n.joinWitness(n.first, token)
+	steps := n.podSteps()
+	for _, g := range []*guest{n.first, n.second} {
+		g.profile = steps.block(1)
+		g.sh(g.writeOwnAddress())
+	}
+	join := n.initFirst(steps.block(2))
+	createToken := steps.span("vipd token create")
+	shortLived := token.FindString(n.first.sh(createToken + " --ttl 1m"))
+	n.joinSecond(join)
+	n.joinWithExpired(shortLived)
+	n.second.sh(strings.Replace(steps.block(3), "TOKEN", token.FindString(n.first.sh(createToken)), 1))
+	n.plane.sh("vipd join 10.11.12.4 --token " + token.FindString(n.first.sh(createToken)))
 	n.onEach([]*guest{n.first, n.second}, func(*guest) string { return "sync" }) // kubeadm does not sync its files
 
 	client := n.startClient()
-	if holder := n.awaitHealth(n.plane); holder != n.first.Host {
-		t.Fatalf("%s holds", holder)
-	}
-	client.survive("switchover", func() { n.moveTo(n.second) })
-	n.awaitHealth(n.plane)
+	n.awaitHolder(n.first)
+	n.awaitQuiet(n.first.terminal, n.second.terminal)
+	client.survive("the standby's pod is upgraded", func() { n.upgradePod(n.second) })
+	client.survive("the holder's pod is upgraded", func() {
+		n.first.sh(steps.span("vipd transfer"))
+		n.upgradePod(n.first)
+	})
+	n.awaitHolder(n.second)
 	client.survive("power cut", n.second.cutPower)
+	n.first.explain(n.second.Name)
 	n.second.powerOn()
-	n.awaitHealth(n.plane)
+	n.awaitHolder(n.first)
 	client.survive("the holder's pod is deleted", func() {
 		n.first.sh("rm /etc/kubernetes/manifests/vipd.yaml")
-		n.awaitOther(n.plane, n.first.Host)
+		n.plane.awaitOther(n.first.Host)
+	})
+}
+
+// joinWithExpired runs the guide's loop on the second guest. The loop must give up, and end with the reason.
+func (n *nodes) joinWithExpired(shortLived string) {
+	n.t.Helper()
+	n.first.awaitOutput("vipd token list", "expired")
+	out := n.second.sh(strings.Replace(n.podSteps().block(3), "TOKEN", shortLived, 1))
+	lines := strings.Split(out, "\n")
+	last := strings.Join(lines[max(0, len(lines)-2):], "\n") // the error and its hint
+	if !strings.Contains(last, "expired") {
+		n.t.Fatal("the loop has not ended with the expired token:\n", out)
+	}
+	n.note("the join has given up: " + last)
+}
+
+// nextVersion is that of the second image, which tools/setups builds from the same source.
+const nextVersion = "v99.0.0"
+
+// upgradePod follows steps 3 and 4 of the upgrade.
+func (n *nodes) upgradePod(g *guest) {
+	n.t.Helper()
+	steps := n.podSteps()
+	g.sh("sed -i 's|image: .*|image: localhost/vipd:" + nextVersion + "|' " + steps.span("/etc/kubernetes") + "; sync")
+	upgraded := regexp.MustCompile(`(?m)^` + g.Name + ` .* healthy .*` + regexp.QuoteMeta(nextVersion))
+	n.eventually(g.Name+" is upgraded", func() error {
+		out, err := g.try(steps.span("vipd status"))
+		done := upgraded.MatchString(out) && strings.Contains(out, steps.span("next failover"))
+		if err == nil && !done {
+			return fmt.Errorf("its status is:\n%s", out)
+		}
+		return err
 	})
 }

@@ -42,7 +42,8 @@ func (s *site) startEtcd(hosts []*lab.Host) {
 	}
 }
 
-// startManifest runs the command of a static pod that kubeadm has written below the host's directory, as a process.
+// startManifest runs the command of a static pod that kubeadm has written below the host's directory. The command gets
+// a PID namespace of its own, see [site.runBeside].
 func (s *site) startManifest(h *lab.Host, name string) *lab.Daemon {
 	text := testkit.Read(s.t, h.Dir+"/etc/kubernetes/manifests/"+name+".yaml")
 	text = strings.NewReplacer("/etc/kubernetes", h.Dir+"/etc/kubernetes", "--bind-address=127.0.0.1", "--bind-address=0.0.0.0",
@@ -55,7 +56,23 @@ func (s *site) startManifest(h *lab.Host, name string) *lab.Daemon {
 		return strings.HasPrefix(flag, "--etcd-") && !strings.HasPrefix(flag, "--etcd-servers")
 	})
 	command[0] = s.program(name)
-	return s.start(h, name, command...)
+	// A namespace's first process cannot be killed from inside, and takes all others with it when it ends.
+	launcher := []string{"unshare", "--pid", "--mount-proc", "--kill-child", "sh", "-c", `"$@"; sleep infinity`, "sh"}
+	return s.start(h, name, append(launcher, command...)...)
+}
+
+// runBeside runs a command that sees only the processes of one [site.startManifest], as if the host were a machine of
+// its own.
+func (s *site) runBeside(h *lab.Host, pod *lab.Daemon, command string) {
+	s.t.Helper()
+	namespaces := fmt.Sprintf("/proc/%d/ns/", pod.PID())
+	_, err := h.Run(s.t.Context(), "nsenter", "--pid="+namespaces+"pid_for_children", "--mount="+namespaces+"mnt",
+		"bash", "-ec", command)
+	s.must(err)
+}
+
+func (s *site) controlPlaneSteps() section {
+	return s.section("container.md", "Test the control plane")
 }
 
 // awaitAPIServer waits for /livez, as kubeadm does. That passes before vipd's check of /readyz.
@@ -89,11 +106,15 @@ func (s *site) kubeadm(h *lab.Host, phases ...string) {
 // As with the package, vipd's cluster is formed before there is an API server.
 func TestKubernetesServesThroughTheVIP(t *testing.T) {
 	s := newSite(t, "10.11.12.10")
+	terminals := prompts{}
 	for _, h := range s.Hosts {
-		_, err := h.StartImported(*vipd, s.example(h, "kubernetes/vipd.yaml"))
+		file := strings.ReplaceAll(s.example("kubernetes/vipd.yaml"), "10.11.12.4", h.Address.String())
+		_, err := h.StartImported(binary(), file)
 		s.must(err)
+		terminals[h.Name] = s.terminal(h)
 	}
-	s.must(s.FormCluster(t.Context()))
+	s.typeSession(s.formSteps().block(2), terminals)
+	terminals["vm1"].awaitOutput("vipd status || true", s.section("container.md", "Kubernetes control plane").span("UN"))
 	s.startEtcd(s.Hosts)
 	servers := map[*lab.Host]*lab.Daemon{}
 	startServer := func(h *lab.Host) {
@@ -112,28 +133,26 @@ func TestKubernetesServesThroughTheVIP(t *testing.T) {
 	}
 	client := s.startAPIClient(testkit.Read(t, first.Dir+"/etc/kubernetes/admin.conf"), 50*time.Millisecond)
 
+	other := func(h *lab.Host) *terminal { return s.terminal(s.Others(h)[0]) }
 	move := func(what string, fault func(*lab.Host)) *lab.Host {
-		old := s.awaitHealth(first)
+		old := s.terminal(first).awaitHealth()
 		client.survive(what, func() {
 			fault(old)
-			s.awaitOther(s.Others(old)[0], old)
+			other(old).awaitOther(old)
 		})
 		return old
 	}
-	transfer := func(holder *lab.Host) {
-		_, err := s.command(holder, "transfer")
-		s.must(err)
-	}
-	s.awaitQuiet(s.Hosts)
-	move("switchover", transfer)
-	old := move("API server killed", func(holder *lab.Host) { servers[holder].Kill() })
-	s.awaitWarning(s.Others(old)[0], "apiserver")
+	s.awaitQuiet(terminals["vm1"], terminals["vm2"], terminals["vm3"])
+	move("switchover", func(holder *lab.Host) { other(holder).transfer() })
+	old := move("API server killed", func(holder *lab.Host) {
+		s.runBeside(holder, servers[holder], s.controlPlaneSteps().span("pkill"))
+	})
+	other(old).awaitWarning("apiserver")
+	servers[old].Kill() // the rest of its namespace
 	s.must(servers[old].Restart())
 	old = move("crash", func(holder *lab.Host) { s.must(holder.Crash()) })
+	terminals[other(old).sh("vipd leader")].explain(old.Name)
 	s.must(old.Reboot())
 	s.must(old.Heal())
-	move("switchover to the returned host", func(holder *lab.Host) {
-		_, err := s.command(holder, "transfer", old.Name)
-		s.must(err)
-	})
+	move("switchover to the returned host", func(holder *lab.Host) { s.terminal(holder).sh("vipd transfer " + old.Name) })
 }

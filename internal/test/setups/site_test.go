@@ -3,12 +3,10 @@
 package setups
 
 import (
-	"cmp"
 	"context"
 	"flag"
 	"fmt"
 	"net/netip"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -18,10 +16,13 @@ import (
 )
 
 var (
-	kernel = flag.String("kernel", "", "the guests' kernel")
-	disk   = flag.String("disk", "", "the disk of which each guest gets a copy")
-	vipd   = flag.String("vipd", "", "the binary for the hosts that are no guests")
+	kernel   = flag.String("kernel", "", "the guests' kernel")
+	disk     = flag.String("disk", "", "the disk of which each guest gets a copy")
+	unpacked = flag.String("unpacked", "", "the directory with the files of vipd's package")
 )
+
+// binary returns the path of vipd for the hosts that are no guests.
+func binary() string { return *unpacked + "/usr/bin/vipd" }
 
 // limit is for anything that must happen. Emulation is slow.
 const limit = 5 * time.Minute
@@ -29,8 +30,10 @@ const limit = 5 * time.Minute
 // site is a lab of three hosts, whose client writes through the VIP.
 type site struct {
 	*lab.Lab
-	t     *testing.T
-	began time.Time
+	t        *testing.T
+	began    time.Time
+	machines int    // how many guests were created
+	token    string // the last one that a command of a guide has printed
 
 	mu      sync.Mutex
 	acks    []ack
@@ -95,71 +98,13 @@ func (s *site) eventually(what string, try func() error) {
 		if time.Now().After(end) {
 			s.t.Fatalf("not within %s: %s: %v", limit, what, err)
 		}
-		time.Sleep(time.Second)
+		time.Sleep(2 * time.Second)
 	}
 }
 
-// example returns a file of a recipe, with the host's own address.
-func (s *site) example(h *lab.Host, name string) string {
-	text := testkit.Read(s.t, "../../../deploy/examples/"+name)
-	return strings.Replace(text, "  address: 10.11.12.4", "  address: "+h.Address.String(), 1)
-}
-
-// startWitness starts vipd on a host that is no guest, and returns that host.
-func (s *site) startWitness(h *lab.Host, detect time.Duration) *lab.Host {
-	_, err := h.StartWitness(lab.VipdConfig{Binary: *vipd, Detect: detect})
-	s.must(err)
-	return h
-}
-
-// command runs vipd on a host that is no guest.
-func (s *site) command(h *lab.Host, args ...string) (string, error) {
-	r, err := h.Vipd(s.t.Context(), args...)
-	if err == nil && r.Code != 0 {
-		err = fmt.Errorf("%s# vipd %s: exit status %d: %s%s", h, strings.Join(args, " "), r.Code, r.Stdout, r.Stderr)
-	}
-	return strings.TrimSpace(r.Stdout), err
-}
-
-// awaitHealth waits until a host that is no guest finds all well, and returns the holder.
-func (s *site) awaitHealth(h *lab.Host) (holder *lab.Host) {
-	s.t.Helper()
-	s.eventually("all is well", func() error {
-		if _, err := s.command(h, "status", "--check"); err != nil {
-			return err
-		}
-		name, err := s.command(h, "leader")
-		holder = s.Host(name)
-		return err
-	})
-	return holder
-}
-
-// awaitQuiet waits until the status and the doctor find nothing on these hosts and guests.
-func (s *site) awaitQuiet(hosts []*lab.Host, guests ...*guest) {
-	s.t.Helper()
-	for _, h := range hosts {
-		s.eventually("no alarm", func() error { return h.Examine(s.t.Context()) })
-	}
-	for _, g := range guests {
-		s.eventually("no alarm", func() error {
-			out, err := g.try("vipd status --check >/dev/null; vipd doctor -o json 2>/dev/null || true")
-			return cmp.Or(err, lab.DoctorFindings(g.Host, out))
-		})
-	}
-	s.note("the status and the doctor are quiet")
-}
-
-// awaitWarning waits until the status of a host that is no guest warns with the text.
-func (s *site) awaitWarning(h *lab.Host, text string) {
-	s.t.Helper()
-	s.eventually("a warning about "+text, func() error {
-		out, err := s.command(h, "status", "--check")
-		if err == nil || !strings.Contains(out, text) {
-			return fmt.Errorf("%s says: %s", h, out)
-		}
-		return nil
-	})
+// example returns a file of a recipe, as the package has it.
+func (s *site) example(name string) string {
+	return testkit.Read(s.t, *unpacked+"/usr/share/doc/vipd/examples/"+name)
 }
 
 // startWriter makes one numbered write after the other.
@@ -215,16 +160,4 @@ func (s *site) measure(what string, fault func()) {
 		outage = max(outage, acks[i].at.Sub(acks[i-1].at))
 	}
 	s.note(fmt.Sprintf("outage: %s: %v", what, outage.Round(time.Millisecond)))
-}
-
-// awaitOther waits until a host that is no guest names another holder than old.
-func (s *site) awaitOther(asked, old *lab.Host) {
-	s.t.Helper()
-	s.eventually("another host than "+old.Name+" holds", func() error {
-		name, err := s.command(asked, "leader")
-		if name == old.Name {
-			return fmt.Errorf("%s holds", name)
-		}
-		return err
-	})
 }
