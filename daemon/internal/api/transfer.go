@@ -191,7 +191,7 @@ func (h handOver) outcome(s cluster.Status) (control.Moved, error) {
 		return control.Moved{}, &control.Error{Message: fmt.Sprintf(format, args...), Advice: "`vipd status` shows more", Code: control.CodeFailed}
 	}
 	switch {
-	case s.Leader.ID == "" || s.Term <= h.term:
+	case s.Leader.ID == "" || s.Term <= h.term || s.Unanswered():
 		return failed("%s has handed over, and it is not known here who holds now", h.from)
 	case !holds:
 		return failed("%s has handed over, and nobody holds yet: %s %s", h.from, s.Leader.Name, s.WhyLeader())

@@ -28,6 +28,8 @@ func TestATransferIsAnsweredWithWhatBecameOfIt(t *testing.T) {
 	up := at("vm2", 8, cluster.Holding{Held: true})
 	starting := at("vm2", 8, cluster.Holding{Held: true, Starting: time.Second})
 	returned := at("vm1", 9, cluster.Holding{Held: true}, asked, back)
+	unanswered := at("vm2", 8, cluster.Holding{})
+	unanswered.Holding = nil
 	tests := map[string]struct {
 		seen []cluster.Status // the reports in order; the last report repeats for ever
 		want string
@@ -62,6 +64,9 @@ func TestATransferIsAnsweredWithWhatBecameOfIt(t *testing.T) {
 			[]cluster.Status{at("vm2", 8, cluster.Holding{})},
 			"vm1 has handed over, and nobody holds yet: vm2 leads, and does not hold yet",
 			settleTimeout,
+		},
+		"the new holder stops answering": {
+			[]cluster.Status{starting, unanswered}, "vm1 has handed over, and it is not known here who holds now", settleTimeout,
 		},
 		"it never moved": {[]cluster.Status{old}, "vm1 has handed over, and it is not known here who holds now", settleTimeout},
 	}
