@@ -182,6 +182,7 @@ func (m *mirror) replaceHost(primary, standby *guest) {
 	)
 	m.measure("a new machine replaces the standby", func() {
 		standby.cutPower()
+		primary.awaitOutput(m.replaceSteps().span("drbdadm dstate"), m.replaceSteps().span("UpToDate/Out"))
 		standby.startNewMachine()
 		standby.awaitBoot()
 		m.install(standby)
