@@ -169,19 +169,22 @@ func TestKubernetesInstallsWithThePod(t *testing.T) {
 	client := n.startClient()
 	n.awaitHolder(n.first)
 	n.awaitQuiet(n.first.terminal, n.second.terminal)
-	client.survive("the standby's pod is upgraded", func() { n.upgradePod(n.second) })
-	client.survive("the holder's pod is upgraded", func() {
-		n.first.sh(steps.span("vipd transfer"))
-		n.upgradePod(n.first)
-	})
+	client.survive("switchover", n.first.transfer)
 	n.awaitHolder(n.second)
 	client.survive("power cut", n.second.cutPower)
 	n.first.explain(n.second.Name)
 	n.second.powerOn()
 	n.awaitHolder(n.first)
+
+	// The witness keeps its version, so the status warns from here on.
+	client.survive("the standby's pod is upgraded", func() { n.upgradePod(n.second) })
+	client.survive("the holder's pod is upgraded", func() {
+		n.first.sh(steps.span("vipd transfer"))
+		n.upgradePod(n.first)
+	})
 	client.survive("the holder's pod is deleted", func() {
-		n.first.sh("rm /etc/kubernetes/manifests/vipd.yaml")
-		n.plane.awaitOther(n.first.Host)
+		n.second.sh("rm /etc/kubernetes/manifests/vipd.yaml")
+		n.plane.awaitOther(n.second.Host)
 	})
 }
 
