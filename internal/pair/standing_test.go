@@ -55,6 +55,9 @@ func TestSightsDifferInEachField(t *testing.T) {
 		{Blind: []string{""}},
 		{Misses: map[netip.Addr]netip.Addr{ip: ip.Next()}},
 		{LastAnswer: time.Unix(1, 0)},
+		{ServicePorts: map[netip.Addr]uint16{ip: 80}},
+		{References: map[netip.Addr][]netip.Addr{ip: {ip.Next()}}},
+		{Bids: map[string]Bid{"": {Priority: 100}}},
 	}
 	for i, a := range all {
 		for j, b := range all {

@@ -438,6 +438,11 @@ func (emptyLog) Keep([]fence.Request) <-chan struct{} {
 	return done
 }
 
+// cleanRecords are those of a standby whose process has written its clean record.
+type cleanRecords struct{ *dirty.Keeper }
+
+func (cleanRecords) IsClean() bool { return true }
+
 func (w *world) newFencer() *fencer.Fencer {
 	w.device = fencer.Device{Key: "bmc", Off: w.fence, IsOff: func(context.Context) (bool, error) {
 		if w.is(&w.fenceFails) {
@@ -450,7 +455,7 @@ func (w *world) newFencer() *fencer.Fencer {
 		Pair:    w.Status,
 		Detect:  func() time.Duration { return detect },
 		File:    w.file,
-		Records: dirty.NewKeeper(emptyLog{}, "", new(watchdogtest.Kernel).Start(), zap.NewNop()),
+		Records: cleanRecords{dirty.NewKeeper(emptyLog{}, "", new(watchdogtest.Kernel).Start(), zap.NewNop())},
 		Board:   emptyLog{},
 		Agent:   func(dirty.Identity) (fencer.Device, bool) { return w.device, true },
 		Log:     zap.NewNop(),
