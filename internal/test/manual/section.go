@@ -13,7 +13,9 @@ type Section struct {
 	Text string // in Markdown, without the heading
 
 	name    string
-	code    []string
+	blocks  []string // in the page's order, like spans
+	spans   []string
+	code    []string // both, each text once
 	untyped []string
 }
 
@@ -32,18 +34,19 @@ func (p Page) Section(heading string) (*Section, error) {
 	text = nextHeading.Split(text, 2)[0]
 	s := &Section{Text: text, name: fmt.Sprintf("%s, %q", p.File, heading)}
 	for _, block := range codeBlock.FindAllStringSubmatch(text, -1) {
-		s.code = append(s.code, block[1])
+		s.blocks = append(s.blocks, block[1])
 		s.untyped = append(s.untyped, block[1])
 	}
 	for paragraph := range strings.Lines(codeBlock.ReplaceAllString(text, "")) {
 		for _, span := range codeSpan.FindAllStringSubmatch(paragraph, -1) {
-			s.code = append(s.code, span[1])
+			s.spans = append(s.spans, span[1])
 			// A single word is a path, a key or a name, and not a command.
 			if numberedStep.MatchString(paragraph) && strings.Contains(span[1], " ") {
 				s.untyped = append(s.untyped, span[1])
 			}
 		}
 	}
+	s.code = slices.Concat(s.blocks, s.spans)
 	slices.Sort(s.code)
 	s.code = slices.Compact(s.code)
 	return s, nil
@@ -60,6 +63,23 @@ func (s *Section) Code(text string) (string, error) {
 	}
 	s.untyped = slices.DeleteFunc(s.untyped, func(code string) bool { return code == found[0] })
 	return found[0], nil
+}
+
+// Block returns a block, counted from 1.
+func (s *Section) Block(number int) (string, error) {
+	if len(s.blocks) < number {
+		return "", fmt.Errorf("%s has no block %d", s.name, number)
+	}
+	return s.Code(s.blocks[number-1])
+}
+
+// Span returns the first span that begins with the prefix.
+func (s *Section) Span(prefix string) (string, error) {
+	i := slices.IndexFunc(s.spans, func(span string) bool { return strings.HasPrefix(span, prefix) })
+	if i < 0 {
+		return "", fmt.Errorf("%s has no span that begins with %q", s.name, prefix)
+	}
+	return s.Code(s.spans[i])
 }
 
 // AllTyped returns an error unless [Section.Code] has returned each block, and each command of a numbered step.

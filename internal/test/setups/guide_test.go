@@ -3,10 +3,11 @@
 package setups
 
 import (
+	"cmp"
 	"fmt"
-	"regexp"
 	"strings"
 
+	"github.com/vipd/vipd/internal/test/manual"
 	"github.com/vipd/vipd/internal/test/testkit"
 )
 
@@ -14,76 +15,56 @@ import (
 // command in a guide fails its test.
 type section struct {
 	site *site
-	name string
-	text string
+	code *manual.Section
 }
 
 func (s *site) section(page, heading string) section {
 	s.t.Helper()
-	_, text, found := strings.Cut(testkit.Read(s.t, "../../../docs/"+page), "## "+heading+"\n")
-	if !found {
-		s.t.Fatalf("docs/%s has no section %q", page, heading)
+	p := manual.Page{File: "docs/" + page, Text: testkit.Read(s.t, "../../../docs/"+page)}
+	code, err := p.Section(heading)
+	if err != nil {
+		s.t.Fatal(err)
 	}
-	text, _, _ = strings.Cut(text, "\n##")
-	return section{s, fmt.Sprintf("the section %q of docs/%s", heading, page), text}
+	return section{s, code}
 }
 
-var (
-	codeBlock = regexp.MustCompile("(?ms)^```[a-z]*\n(.*?)^```$")
-	codeSpan  = regexp.MustCompile("`([^`]+)`")
-)
-
-// block returns a block of code, counted from 1.
 func (s section) block(number int) string {
 	s.site.t.Helper()
-	blocks := codeBlock.FindAllStringSubmatch(s.text, -1)
-	if len(blocks) < number {
-		s.site.t.Fatalf("%s has no block %d", s.name, number)
-	}
-	return blocks[number-1][1]
+	return s.must(s.code.Block(number))
 }
 
-// span returns the first code within a sentence that begins with the prefix.
 func (s section) span(prefix string) string {
 	s.site.t.Helper()
-	for _, found := range codeSpan.FindAllStringSubmatch(codeBlock.ReplaceAllString(s.text, ""), -1) {
-		if strings.HasPrefix(found[1], prefix) {
-			return found[1]
-		}
+	return s.must(s.code.Span(prefix))
+}
+
+func (s section) must(code string, err error) string {
+	s.site.t.Helper()
+	if err != nil {
+		s.site.t.Fatal(err)
 	}
-	s.site.t.Fatalf("%s has no code that begins with %q", s.name, prefix)
-	return ""
+	return code
 }
 
 // prompts gives the terminal for each host name in a block's prompts.
 type prompts map[string]*terminal
 
-var (
-	prompt = regexp.MustCompile(`^(vm\d)# (.*)`)
-	token  = regexp.MustCompile(`vipd1\.\S+`)
-)
-
 // typeSession types the commands of a block with prompts, except those of a host without a terminal. Each command
 // must print the lines that the block shows below it. The block's token stands for the last one that was printed.
 func (s *site) typeSession(block string, terminals prompts) {
 	s.t.Helper()
-	var at *terminal
-	var printed string
-	for line := range strings.Lines(block) {
-		line = token.ReplaceAllLiteralString(strings.TrimSpace(line), s.token)
-		typed := prompt.FindStringSubmatch(line)
-		if typed != nil {
-			at = terminals[typed[1]]
+	for _, typed := range manual.Session(block) {
+		at := terminals[typed.Host]
+		if at == nil {
+			continue
 		}
-		switch {
-		case at == nil || line == "…":
-		case typed != nil:
-			printed = at.sh(typed[2])
-			if created := token.FindString(printed); created != "" {
-				s.token = created
+		printed := at.sh(manual.Token.ReplaceAllLiteralString(typed.Command, s.token))
+		s.token = cmp.Or(manual.Token.FindString(printed), s.token)
+		for line := range strings.Lines(manual.Token.ReplaceAllLiteralString(typed.Output, s.token)) {
+			line = strings.TrimSpace(line)
+			if line != "…" && !strings.Contains(printed, line) {
+				s.t.Fatalf("the guide shows %q, but %s has printed:\n%s", line, at, printed)
 			}
-		case !strings.Contains(printed, line):
-			s.t.Fatalf("the guide shows %q, but %s has printed:\n%s", line, at, printed)
 		}
 	}
 }

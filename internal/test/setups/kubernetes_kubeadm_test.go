@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/test/lab"
+	"github.com/vipd/vipd/internal/test/manual"
 	"github.com/vipd/vipd/internal/test/testkit"
 )
 
@@ -159,11 +160,11 @@ func TestKubernetesInstallsWithThePod(t *testing.T) {
 	}
 	join := n.initFirst(steps.block(2))
 	createToken := steps.span("vipd token create")
-	shortLived := token.FindString(n.first.sh(createToken + " --ttl 1m"))
+	shortLived := manual.Token.FindString(n.first.sh(createToken + " --ttl 1m"))
 	n.joinSecond(join)
 	n.joinWithExpired(shortLived)
-	n.second.sh(strings.Replace(steps.block(3), "TOKEN", token.FindString(n.first.sh(createToken)), 1))
-	n.plane.sh("vipd join 10.11.12.4 --token " + token.FindString(n.first.sh(createToken)))
+	n.second.sh(strings.Replace(steps.block(3), "TOKEN", manual.Token.FindString(n.first.sh(createToken)), 1))
+	n.plane.sh("vipd join 10.11.12.4 --token " + manual.Token.FindString(n.first.sh(createToken)))
 	n.onEach([]*guest{n.first, n.second}, func(*guest) string { return "sync" }) // kubeadm does not sync its files
 
 	client := n.startClient()
