@@ -97,9 +97,10 @@ func TestCleanHostWritesARecordOnlyInAFencingPair(t *testing.T) {
 		inSite(t, func(s *site) {
 			s.fencingPair = fencingPair
 			s.vm1.runKeeper()
+			calls := s.writes
 			s.vm1.runKeeper()
-			if len(s.records) != want || (want == 1 && s.records[0].Number != 1) {
-				t.Errorf("in a fencing pair: %t; the log has %+v", fencingPair, s.records)
+			if len(s.records) != want || s.writes != calls {
+				t.Errorf("in a fencing pair: %t; %d later calls, and the log has %+v", fencingPair, s.writes-calls, s.records)
 			}
 		})
 	}
@@ -130,4 +131,70 @@ func TestMemberRecordIsNoEvidenceInAFencingPair(t *testing.T) {
 			s.vm2.finds("", withOCF(marked()), want)
 		})
 	}
+}
+
+func TestIsCleanEndsBeforeTheLogHasTheMark(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", marked())
+		s.vm1.tell("", clean())
+		s.vm1.in("").Report(marked())
+		if s.vm1.keeper.IsClean() {
+			t.Error("the host is clean although it is about to mark itself")
+		}
+	})
+}
+
+func TestProofForAPeerCoversNoOtherHost(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", serving())
+		s.vm1.silent = true
+		s.vm2.keeper.NoteOff(Off{ID: s.vm3.ID, Holds: func() bool { return true }})
+		s.vm2.finds("", marked(), "vm1 silent")
+		if s.releases > 0 {
+			t.Error("a release is written for a host against which there is nothing")
+		}
+	})
+}
+
+func TestLoopRecordsTheProofForAPeerAtOnce(t *testing.T) {
+	for _, off := range []struct{ holds, presumed bool }{{true, false}, {true, true}, {false, false}} {
+		inSite(t, func(s *site) {
+			s.vm1.tell("", serving())
+			go func() { _ = s.vm2.keeper.Run(s.t.Context()) }()
+			synctest.Wait()
+			s.vm2.keeper.NoteOff(Off{ID: s.vm1.ID, Presumed: off.presumed, Holds: func() bool { return off.holds }})
+			synctest.Wait()
+			if r := s.vm3.Records()[0]; (len(r.Runs) == 0) != off.holds || (r.Presumed != 0) != off.presumed {
+				t.Errorf("after the proof %+v, the log has %+v", off, r)
+			}
+		})
+	}
+}
+
+func TestLoopRepeatsTheProofForAPeerAfterAFailedWrite(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", serving())
+		s.noLeader = true
+		s.vm2.keeper.NoteOff(Off{ID: s.vm1.ID, Holds: func() bool { return true }})
+		go func() { _ = s.vm2.keeper.Run(s.t.Context()) }()
+		synctest.Wait()
+		s.vm2.with(func() { s.noLeader = false })
+		time.Sleep(retryInterval)
+		synctest.Wait()
+		if left := s.vm3.keeper.dirtyRecords(s.vm1.ID); len(left) > 0 {
+			t.Errorf("the log has %+v", left)
+		}
+	})
+}
+
+func TestSurveyRecordsThatTheProofForAPeerIsPresumed(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", serving())
+		s.vm1.silent = true
+		s.vm2.keeper.NoteOff(Off{ID: s.vm1.ID, Presumed: true, Holds: func() bool { return true }})
+		s.vm2.finds("", marked(), "")
+		if r := s.records[0]; r.Presumed != r.Number {
+			t.Errorf("the log has %+v", r)
+		}
+	})
 }

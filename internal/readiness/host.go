@@ -27,7 +27,7 @@ func DataDir(member, dir string) Probe {
 				return nil
 			}
 			effect := NoVote
-			err := timer.measure(func() error { return writeTo(dir) })
+			err := timer.Measure(func() error { return writeTo(dir) })
 			switch {
 			case err == nil:
 				wrote = time.Now()

@@ -39,8 +39,8 @@ func (t *WriteTimer) Suspect() { t.suspect.Store(true) }
 // isDue reports whether the disk is slow or may be, and so is tested at each run.
 func (t *WriteTimer) isDue() bool { return t.WriteTime() > 0 || t.suspect.Load() }
 
-// measure times flush, and returns its error. A slow flush is repeated, since a single delay says little.
-func (t *WriteTimer) measure(flush func() error) error {
+// Measure times flush, and returns its error. A slow flush is repeated, since a single delay says little.
+func (t *WriteTimer) Measure(flush func() error) error {
 	// The flag is cleared before the test, so that a suspicion that arises meanwhile causes another test.
 	t.suspect.Store(false)
 	var write time.Duration

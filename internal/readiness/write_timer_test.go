@@ -21,7 +21,7 @@ func TestWriteTimerReportsOnlySlownessThatLasts(t *testing.T) {
 				var timer WriteTimer
 				timer.Suspect()
 				flushes := 0
-				err := timer.measure(func() error {
+				err := timer.Measure(func() error {
 					time.Sleep(c.flushes[flushes])
 					flushes++
 					return nil

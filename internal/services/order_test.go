@@ -52,6 +52,28 @@ func TestReloadExcusesTheHolderChecksWhileItRestartsUnits(t *testing.T) {
 	})
 }
 
+func TestReloadCountsAsARestartOnlyIfItStopsAndStartsItems(t *testing.T) {
+	for reloads, want := range map[string]int{
+		"a b":          0,
+		"a":            0,
+		"a b c":        0,
+		"b":            1,
+		"a c":          1,
+		"a; a c":       0, // the stop belongs to the first reload
+		"a b c; a b d": 0, // c has never started
+	} {
+		simulate(t, func(f *fixture) {
+			f.must(f.m.Start(f.Context()))
+			for words := range strings.SplitSeq(reloads, ";") {
+				f.m.Set(list(strings.Fields(words)...), nil)
+			}
+			if got := f.m.restartingReloads(); got != want {
+				f.Errorf("%s: %d restarts, want %d", reloads, got, want)
+			}
+		})
+	}
+}
+
 func TestReloadRestartsTheItemsAfterAMovedOne(t *testing.T) {
 	simulate(t, func(f *fixture) {
 		f.hold()

@@ -65,6 +65,20 @@ func TestMonitorDoesNotPauseBetweenAttemptsThatTimeOut(t *testing.T) {
 	})
 }
 
+func TestMonitorReportsTheTimeOfASlowTestWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		timer := new(readiness.WriteTimer)
+		err := timer.Measure(func() error {
+			time.Sleep(time.Second)
+			return nil
+		})
+		m := NewMonitor(Config{Probes: []readiness.Probe{{Timer: timer}}, Parts: func() map[string]readiness.Part { return nil }})
+		if got := m.message().Own.WriteTime; err != nil || got < time.Second {
+			t.Errorf("the report says %s: %v", got, err)
+		}
+	})
+}
+
 func TestMonitorKeepsAMessageWithManyGroupsWithinTheLimit(t *testing.T) {
 	parts := make(map[string]readiness.Part)
 	for i := range 200 {

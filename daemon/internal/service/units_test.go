@@ -1,6 +1,7 @@
 package service
 
 import (
+	"context"
 	"net/netip"
 	"slices"
 	"testing"
@@ -9,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/daemon/internal/conftest"
 	"github.com/vipd/vipd/health"
@@ -44,6 +46,31 @@ func TestUnitChecksWatchLivenessOnlyWithThatKey(t *testing.T) {
 	}
 	if want := []string{"a.service", "b.service", liveness.CheckName("b.service", port)}; !slices.Equal(names, want) {
 		t.Errorf("the checks are %q, want %q", names, want)
+	}
+}
+
+func TestCheckServiceAwaitsThePortOnlyAfterAStart(t *testing.T) {
+	for name, c := range map[string]struct{ up, renotified, awaits bool }{
+		"a start":                        {awaits: true},
+		"new checks of a running server": {up: true},
+		"a hook that a reload has added": {renotified: true},
+	} {
+		file := conftest.Serving("", "192.0.2.1/24", "a.service")
+		g := &Group{Units: services.NewManager(new(systemdtest.Host), ocf.NewSet(ocf.System{}, zap.NewNop()), file.Services, zap.NewNop())}
+		g.Monitor = health.NewMonitor(nil, zap.NewNop())
+		g.Agent = agent.New(agent.Config{Resume: &agent.State{Service: agent.Service{Renotified: c.renotified}}})
+		awaits := false
+		g.Interruptions = &services.Interruptions{
+			Units:  g.Units,
+			Found:  func() []uint16 { return []uint16{80} },
+			Report: func(i services.Interruption) { awaits = awaits || i.Cause == services.ByStart },
+		}
+		ended, end := context.WithCancel(t.Context())
+		end()
+		g.CheckService(ended, agent.StartChecks{Up: c.up})
+		if awaits != c.awaits {
+			t.Errorf("%s: the wait for the port begins: %t", name, awaits)
+		}
 	}
 }
 

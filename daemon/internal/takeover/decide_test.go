@@ -58,6 +58,7 @@ func unable(f *facts)                      { f.Unable = errTest }
 func second(f *facts)                      { f.fence.Contest = &fencer.Contest{Agreed: true} }
 func confirm(f *facts)                     { f.order = confirmed }
 func start(f *facts)                       { f.order = started }
+func suspended(f *facts)                   { f.Suspended = true }
 func behind(f *facts)                      { f.Behind = true }
 func idle(g *groupFacts)                   { g.idle = true }
 
@@ -126,6 +127,8 @@ func TestDecide(t *testing.T) {
 		"a start":                        {func(f *facts) { f.fence.Unmet = true }, "wait", "ask, blocked", "take"},
 		"the second to fence":            {second, "wait", "ask", "take"},
 		"proof":                          {all(second, func(f *facts) { f.proof = "off" }), "wait", "take", "take"},
+		"suspended votes":                {suspended, blocked, "ask, blocked", "take"},
+		"suspended votes, and proof":     {all(suspended, func(f *facts) { f.proof = "off" }), "wait", "take", "take"},
 		"a clean shutdown":               {func(f *facts) { f.Parted = true }, "take", "take", "take"},
 		"nothing to start":               {inBoth(idle), "wait", "ask", "take"},
 		"one group to start":             {inA(idle), "wait", "fence", "take"},
@@ -186,6 +189,25 @@ func TestForecastIgnoresThePresentRoleAndContact(t *testing.T) {
 	unable(&f)
 	if err := forecast(f, f.groups[1]); !errors.Is(err, errTest) {
 		t.Errorf("the forecast is %v", err)
+	}
+}
+
+func TestWouldFenceIgnoresWhatOnlyDelaysAFence(t *testing.T) {
+	for name, c := range map[string]struct {
+		change change
+		want   bool
+	}{
+		"contact":           {inContact, true},
+		"a recent outage":   {func(f *facts) { f.fence.Outage = detect }, true},
+		"the second turn":   {second, true},
+		"no agreed order":   {func(f *facts) { f.fence.Contest = &fencer.Contest{} }, false},
+		"an unhealthy host": {inBoth(unhealthy), false},
+	} {
+		f := crashed(pair.Fence)
+		all(inBoth(sighted(seen)), c.change)(&f)
+		if got := wouldFence(f); got != c.want || f.groups[0].peer != seen {
+			t.Errorf("%s: got %t, and the facts are now %+v", name, got, f.groups[0])
+		}
 	}
 }
 

@@ -1,5 +1,7 @@
 package main
 
+import "slices"
+
 // daemonTargets are the parts of the daemon that decide about services, fencing, cloud claims, restarts and spread.
 var daemonTargets = []target{
 	{
@@ -26,6 +28,7 @@ var daemonTargets = []target{
 		dir: "daemon/internal/readycheck", wiring: true, plain: true, files: []string{"assess.go", "fencing.go", "monitor.go"},
 		tests: []string{
 			"assess_test.go", "reasons_test.go", "fencing_test.go", "pair_test.go", "monitor_test.go", "exchange_test.go", "publish_test.go",
+			"port_test.go",
 		},
 		except: []string{"Run", "due", "exchange", "Answer", "receive"}, // these say when reports travel
 	},
@@ -44,11 +47,15 @@ var daemonTargets = []target{
 		files: []string{"scripts.go"}, tests: []string{"ended_agent_test.go"}, functions: []string{"stopAfterAgent"},
 	},
 	{
+		dir: "daemon/internal/service", wiring: true, plain: true, only: waitForPort,
+		files: []string{"units.go"}, tests: []string{"units_test.go"},
+	},
+	{
 		dir: "daemon/internal/service", wiring: true, plain: true, only: forEarlierMembers,
 		files: []string{"dirty.go", "earlier_releases.go"}, tests: []string{"earlier_releases_test.go"},
 	},
 	{
-		dir: "daemon", wiring: true, plain: true, testedIn: "internal/test/simulate", skip: forEarlierMembers,
+		dir: "daemon", wiring: true, plain: true, testedIn: "internal/test/simulate", skip: slices.Concat(forEarlierMembers, waitForPort),
 		files: []string{
 			"restart.go", "resume.go", "internal/cloudclaim/cloudclaim.go", "internal/service/dirty.go", "internal/service/earlier_releases.go",
 			"internal/service/confirm.go", "internal/service/end.go", "internal/service/fence.go",
@@ -60,6 +67,7 @@ var daemonTargets = []target{
 			"wiring_rename_test.go", "wiring_resources_test.go",
 			"wiring_restart_test.go", "wiring_restart_refusal_test.go", "wiring_restart_wait_test.go",
 			"wiring_services_test.go", "wiring_warmup_test.go", "wiring_watchdog_test.go", "hang_test.go",
+			"wiring_hooks_test.go",
 		},
 		except: []string{
 			// The targets above have these.
@@ -88,3 +96,6 @@ var daemonTargets = []target{
 
 // forEarlierMembers names the changes that only a member of an earlier release can notice. The simulator has none.
 var forEarlierMembers = []string{"KeepStopFailure", "awaitRecordedFailure", "fetchUnstopped"}
+
+// waitForPort are the changes to the wait for the port after a start. A needless wait takes no time in the simulator.
+var waitForPort = []string{"!x.Up", "Renotified", "NoteStart"}

@@ -9,7 +9,7 @@ var internalTargets = []target{
 			"restart.go", "standby.go", "resource.go", "report.go", "judge.go", "owners.go", "hang.go",
 		},
 		functions: []string{
-			"NewManager", "Set", "Start", "Stop", "Allow", "Supervise", "startEach", "stopRemoved", "runJob", "admit", "isDue", "Resume", "Settled",
+			"NewManager", "Set", "Start", "Stop", "Allow", "Supervise", "startEach", "stopRemoved", "runJob", "endJob", "admit", "isDue", "Resume", "Settled",
 			"keep", "excludes", "own", "awaitsOwner", "Run", "needsStop", "isStray", "stopStrays",
 			"Same", "keepResources", "canFollow", "inherit", "Check", "Obstacle", "Stopped", "Busy",
 			"isCommanded", "decide", "decideOutage", "allowedCrashes", "inTurn", "observeResource", "Of", "StopTime", "retryDelay", "Restarted", "note", "update",
@@ -63,7 +63,8 @@ var internalTargets = []target{
 	},
 	{
 		dir: "internal/setup", wiring: true, plain: true, files: []string{"file.go", "setup.go", "units.go"},
-		except: []string{"write", "readFile", "Execute", "list"}, tests: []string{"setup_test.go", "rollback_test.go", "steps_test.go", "units_test.go"},
+		except: []string{"write", "readFile", "Execute", "list"},
+		tests:  []string{"setup_test.go", "rollback_test.go", "steps_test.go", "units_test.go", "check_test.go"},
 	},
 	{
 		dir: "internal/script", wiring: true, plain: true,
@@ -74,7 +75,7 @@ var internalTargets = []target{
 			"confined", "RunAgent", "NewDispatcher", "remote", "execute", "executeAgent", "text",
 		},
 		tests: []string{
-			"runner_test.go", "agent_test.go", "fence_test.go", "cloud_test.go", "admit_test.go",
+			"runner_test.go", "agent_test.go", "fence_test.go", "cloud_test.go", "admit_test.go", "detach_test.go",
 			"peer_integration_test.go", "confined_integration_test.go",
 		},
 		slow: "WhileTheRunnerIsAway|LostItsRunner|KillsTheGroup",

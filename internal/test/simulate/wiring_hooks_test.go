@@ -87,6 +87,19 @@ func TestKilledPromotionIsAWarningOnEveryHostUntilTheVIPMoves(t *testing.T) {
 	}, slowPromotions(false, &isSlow))
 }
 
+func TestKilledPromotionIsStillAWarningAfterARestart(t *testing.T) {
+	var isSlow atomic.Bool
+	wired(t, Profile{Nodes: 2, TwoVoters: true}, func(r *rig) {
+		isSlow.Store(true)
+		r.moveTo(r.vm2)
+		r.within(time.Minute, "the kill is reported", r.saysEverywhere(diag.CodeHookFailed, "killed"))
+		r.restart(r.vm2)
+		if d := r.says(r.vm2, diag.CodeHookFailed); !strings.Contains(d.Text, "killed") {
+			r.t.Errorf("vm2 says %+v", d)
+		}
+	}, slowPromotions(false, &isSlow))
+}
+
 func TestDetachedPromotionIsAWarningOnEveryHostUntilItEnds(t *testing.T) {
 	var isSlow atomic.Bool
 	wired(t, Profile{Nodes: 2, TwoVoters: true}, func(r *rig) {
