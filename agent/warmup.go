@@ -82,7 +82,7 @@ func (s State) checkCanTakeOver() error {
 func (d *decision) notePrepareDone(e PrepareDone) {
 	w := &d.Warmup
 	w.Running = false
-	d.answerWarmup(e.Err) // an exit may have answered already
+	d.answerWarmup(e.Err)  // an exit may have answered already
 	if !w.Until.IsZero() { // no hook has begun meanwhile
 		w.Until = d.now.Add(d.Policy.DrainTime + warmupLifetime)
 	}
