@@ -40,6 +40,7 @@ func TestHostTakesOverOnTheGroundOfItsMode(t *testing.T) {
 		"a peer that is heard":         {pair.Fence, func(w *world) { w.heard = true }, 0, 0},
 		"a fence":                      {pair.Fence, func(*world) {}, detect, detect},
 		"a possible fence race":        {pair.Fence, func(w *world) { w.status.PeerIsWhole = false }, 26690 * time.Millisecond, 26690 * time.Millisecond},
+		"a standby that may be dirty":  {pair.Fence, func(w *world) { w.mayBeDirty = true }, 26690 * time.Millisecond, 26690 * time.Millisecond},
 		"a race with a dead one":       {pair.Fence, func(w *world) { w.status.PeerIsWhole, w.off = false, true }, 0, detect},
 		"a start beside one off":       {pair.Fence, func(w *world) { w.status.Active, w.off = false, true }, 0, detect},
 		"a VIP that is given up late": {pair.Available, func(w *world) {

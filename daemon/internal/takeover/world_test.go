@@ -73,6 +73,7 @@ type world struct {
 	crossover  bool // the hosts talk on another interface
 	off        bool
 	fenceFails bool
+	mayBeDirty bool // a write of this host's dirty record may still be in flight
 
 	squatter     bool       // an unknown machine answers for the VIP
 	macMoved     bool       // and for the peer's own address
@@ -438,10 +439,13 @@ func (emptyLog) Keep([]fence.Request) <-chan struct{} {
 	return done
 }
 
-// cleanRecords are those of a standby whose process has written its clean record.
-type cleanRecords struct{ *dirty.Keeper }
+// records are those of a standby whose process has written its clean record, unless the world says otherwise.
+type records struct {
+	*dirty.Keeper
+	world *world
+}
 
-func (cleanRecords) IsClean() bool { return true }
+func (r records) IsClean() bool { return !r.world.is(&r.world.mayBeDirty) }
 
 func (w *world) newFencer() *fencer.Fencer {
 	w.device = fencer.Device{Key: "bmc", Off: w.fence, IsOff: func(context.Context) (bool, error) {
@@ -455,7 +459,7 @@ func (w *world) newFencer() *fencer.Fencer {
 		Pair:    w.Status,
 		Detect:  func() time.Duration { return detect },
 		File:    w.file,
-		Records: cleanRecords{dirty.NewKeeper(emptyLog{}, "", new(watchdogtest.Kernel).Start(), zap.NewNop())},
+		Records: records{dirty.NewKeeper(emptyLog{}, "", new(watchdogtest.Kernel).Start(), zap.NewNop()), w},
 		Board:   emptyLog{},
 		Agent:   func(dirty.Identity) (fencer.Device, bool) { return w.device, true },
 		Log:     zap.NewNop(),
