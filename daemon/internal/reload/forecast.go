@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/agent"
+	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/drift"
 	"github.com/vipd/vipd/internal/rollout"
@@ -23,10 +24,15 @@ type forecaster struct {
 	holder   string
 	outlooks map[string]rollout.Outlook // by the name of the host
 	vips     map[string][]string        // in the file of each host
+	// holdDowns has the end of each host's hold-down. The status lacks those that have no effect before the reload.
+	holdDowns map[string]time.Time
 }
 
-func newForecaster(s cluster.Status, group, holder string, hosts []rollout.Host, files []drift.File) forecaster {
-	f := forecaster{status: s, holder: holder, outlooks: map[string]rollout.Outlook{}, vips: map[string][]string{}}
+func newForecaster(g groupState, group, holder string, hosts []rollout.Host, files []drift.File) forecaster {
+	f := forecaster{
+		status: g.status, holder: holder, holdDowns: g.holdDowns,
+		outlooks: map[string]rollout.Outlook{}, vips: map[string][]string{},
+	}
 	for _, h := range hosts {
 		o, found := h.Outlook(group)
 		if found && h.Listings == nil {
@@ -163,11 +169,26 @@ func (f forecaster) predict(holder, standbys stage, lasting time.Duration) predi
 		why := "on " + f.holder + ", " + s.Leader.Reason + ", and no other host is healthy"
 		return prediction{verdict: rollout.Released, why: why}
 	case then.After != f.holder:
-		return prediction{verdict: rollout.Moves, successor: then.After, why: then.After + " takes over: " + then.Why}
+		why := then.After + " takes over: " + then.Why + f.delay(s, then.After)
+		return prediction{verdict: rollout.Moves, successor: then.After, why: why}
 	case isFit(f.holder):
 		return prediction{verdict: rollout.Stays}
 	}
 	return prediction{verdict: rollout.Stays, why: then.Why}
+}
+
+// delay returns a clause that says how long the successor's hold-down keeps the VIPs where they are in s, or "". An
+// operator must know that, since the VIPs may then move long after the maintenance window.
+func (f forecaster) delay(s cluster.Status, successor string) string {
+	s.Members = slices.Clone(s.Members)
+	for i := range s.Members {
+		s.Members[i].HoldDown = f.holdDowns[s.Members[i].Name]
+	}
+	meanwhile, err := agent.Suppose{}.Forecast(s)
+	if err != nil || meanwhile.After != f.holder {
+		return ""
+	}
+	return ", after its hold-down, which ends in " + control.Span(time.Until(f.holdDowns[successor]))
 }
 
 // assume returns the group's status with the records that the hosts would report.
@@ -202,7 +223,7 @@ func (f forecaster) assume(holder, standbys stage, lasting time.Duration) cluste
 			m.SlowHook = ""
 		}
 		m.Preempt = m.Preempt && o.PreemptDelay < lasting
-		m.HoldDown = time.Time{} // a hold-down only delays a preemption
+		m.HoldDown = time.Time{} // a hold-down changes no verdict, see [forecaster.delay]
 		m.Addresses = f.vips[m.Name]
 		m.NoAddress = false // the VIPs of a listing say that too
 		if m.ID == s.Leader.ID {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
@@ -42,9 +43,9 @@ func (h *Host) PlanReload(ctx context.Context) (control.ReloadPlan, error) {
 		files = h.compareFiles(ctx, r, ids)
 	}
 	if r.MayApply() {
-		statuses := h.groupStatuses(ctx)
+		states := h.groupStates(ctx)
 		r.Forecast(func(group, holder string) (rollout.Verdict, string) {
-			return newForecaster(statuses[group], group, holder, r.Hosts, files).verdict()
+			return newForecaster(states[group], group, holder, r.Hosts, files).verdict()
 		})
 	}
 	for i := range r.Hosts {
@@ -163,8 +164,14 @@ func inferredListings(running map[string]drift.Listing, answer rollout.Answer) m
 	return inFile
 }
 
-// groupStatuses asks the leaders of all groups for their status at once.
-func (h *Host) groupStatuses(ctx context.Context) map[string]cluster.Status {
+// groupState is what a forecast for a group starts from.
+type groupState struct {
+	status    cluster.Status
+	holdDowns map[string]time.Time // their ends, by the name of the host
+}
+
+// groupStates asks the leaders of all groups for their status at once.
+func (h *Host) groupStates(ctx context.Context) map[string]groupState {
 	groups := h.Groups()
 	statuses := make([]cluster.Status, len(groups))
 	var asking sync.WaitGroup
@@ -172,9 +179,13 @@ func (h *Host) groupStatuses(ctx context.Context) map[string]cluster.Status {
 		asking.Go(func() { statuses[i] = g.Node.StatusOfAll(ctx) })
 	}
 	asking.Wait()
-	byName := make(map[string]cluster.Status)
+	byName := make(map[string]groupState)
 	for i, g := range groups {
-		byName[g.Name] = statuses[i]
+		holdDowns := make(map[string]time.Time)
+		for _, m := range g.Node.Outline().Members {
+			holdDowns[m.Name] = m.HoldDown
+		}
+		byName[g.Name] = groupState{status: statuses[i], holdDowns: holdDowns}
 	}
 	return byName
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/vipd/vipd/config"
@@ -98,18 +99,22 @@ func (w *world) judgeReloadOfAll() rollout.Verdict {
 		return ""
 	}
 	forecast := plan.Forecasts[i]
-	if outcome := w.outcomeOfReload(holder); forecast.Verdict != rollout.MayMove {
+	if outcome := w.outcomeOfReload(holder, forecast); forecast.Verdict != rollout.MayMove {
 		w.judge(invReloadForecast, outcome == forecast.Verdict).
 			orFail("the forecast of the reload was %+v, and the outcome is %s", forecast, outcome)
 	}
 	return forecast.Verdict
 }
 
-// outcomeOfReload watches the VIP for as long as the slowest preemption may take.
-func (w *world) outcomeOfReload(holder *vipd) rollout.Verdict {
+// outcomeOfReload watches the VIP for as long as the slowest preemption may take. That includes a hold-down only if
+// the forecast has named one.
+func (w *world) outcomeOfReload(holder *vipd, forecast rollout.Forecast) rollout.Verdict {
 	var bound time.Duration
 	for _, h := range w.hosts {
 		bound = max(bound, w.preemptBound(h))
+	}
+	if strings.Contains(forecast.Why, "hold-down") {
+		bound += longestHoldDown(holder)
 	}
 	outcome := rollout.Stays
 	for end := time.Now().Add(bound); time.Now().Before(end); time.Sleep(w.detect / 4) {
@@ -121,6 +126,14 @@ func (w *world) outcomeOfReload(holder *vipd) rollout.Verdict {
 		return rollout.Released
 	}
 	return outcome
+}
+
+// longestHoldDown returns how long the last hold-down in d's group still lasts.
+func longestHoldDown(d *vipd) (longest time.Duration) {
+	for _, m := range d.node.Outline().Members {
+		longest = max(longest, time.Until(m.HoldDown))
+	}
+	return longest
 }
 
 // sendFrom returns the function with which `vipd reload --all` on h reaches the members.

@@ -107,6 +107,39 @@ func TestReloadThatRepairsAllHostsMayMoveTheVIP(t *testing.T) {
 	})
 }
 
+// The status shows no hold-down of a standby that would not preempt anyway, as vm2 before this reload.
+func TestReloadForecastNamesAHoldDownThatDelaysTheMove(t *testing.T) {
+	wired(t, Profile{Nodes: 3}, func(r *rig) {
+		r.awaitReadiness()
+		r.vm3.unhealthy.Store(true)
+		for _, h := range []*host{r.vm1, r.vm2, r.vm1, r.vm2} {
+			h.unhealthy.Store(true)
+			time.Sleep(10 * r.detect)
+			h.unhealthy.Store(false)
+			time.Sleep(10 * r.detect)
+		}
+		addsCheck := addsReadyCheck(func(*health.Check) {})
+		r.allRewrite(addsCheck)
+		r.vm2.rewrites(func(c *config.Config) {
+			addsCheck(c)
+			c.Node.Priority = 250
+			c.Preempt = true
+		})
+		const delay = ", after its hold-down, which ends in 1 min"
+		if got := r.planReload().Forecasts; len(got) != 1 || !strings.HasSuffix(got[0].Why, delay) {
+			t.Errorf("with a healthy holder: %+v", got)
+		}
+		r.vm1.notReady.Store(true)
+		if got := r.planReload().Forecasts; len(got) != 1 || got[0].Verdict != rollout.Moves || strings.Contains(got[0].Why, "hold-down") {
+			t.Errorf("with a holder that will be unhealthy: %+v", got)
+		}
+		r.vm1.notReady.Store(false)
+		if got := r.judgeReloadOfAll(); got != rollout.Moves {
+			t.Errorf("the verdict is %q", got)
+		}
+	})
+}
+
 func TestReloadOfAllHostsRefusesOnlyANewDifference(t *testing.T) {
 	for _, d := range fileDrifts {
 		t.Run(d.key, func(t *testing.T) {
