@@ -14,8 +14,6 @@ import (
 	"sync"
 	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 const (
@@ -93,36 +91,6 @@ func (c *Load) ask() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.requests = append(c.requests, r)
-}
-
-// call connects to a TCP address. It returns the own address and port of the
-// connection also if nobody answered.
-func (h *Host) call(address string, timeout time.Duration) (conn net.Conn, from netip.AddrPort, err error) {
-	dialer := &net.Dialer{Timeout: timeout, Control: func(_, _ string, socket syscall.RawConn) error {
-		var bound error
-		err := socket.Control(func(fd uintptr) { from, bound = bind(int(fd), h.Address) })
-		return errors.Join(err, bound)
-	}}
-	err = h.ns.within(func() error {
-		conn, err = dialer.Dial("tcp4", address)
-		return err
-	})
-	if err != nil {
-		return nil, from, fmt.Errorf("connect: %w", cause(err))
-	}
-	return conn, from, nil
-}
-
-// bind gives the socket an address and a free port, and returns both.
-func bind(socket int, address netip.Addr) (netip.AddrPort, error) {
-	if err := unix.Bind(socket, &unix.SockaddrInet4{Addr: address.As4()}); err != nil {
-		return netip.AddrPort{}, err
-	}
-	name, err := unix.Getsockname(socket)
-	if err != nil {
-		return netip.AddrPort{}, err
-	}
-	return netip.AddrPortFrom(address, uint16(name.(*unix.SockaddrInet4).Port)), nil
 }
 
 // ask sends one request with these further headers, and returns the first line of the page.
