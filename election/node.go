@@ -71,7 +71,7 @@ type Config struct {
 	Settings
 }
 
-// closeTimeout is how long [Node.Close] waits for a disk that completes no write.
+// closeTimeout is how long [Node.Close] waits at least for a disk that completes no write.
 const closeTimeout = 5 * time.Second
 
 // ErrLeft is returned by [Node.Run] after an operator made this host leave its
@@ -330,14 +330,13 @@ func (n *Node) Part(ctx context.Context) {
 
 // Close gives up the lease, stops Raft and closes all files. If this host has
 // left its cluster, it also deletes the host's data. It waits for a slow disk,
-// but fails once no write has completed for closeTimeout, after which the
-// process must exit.
+// but fails if that hangs, after which the process must exit.
 func (n *Node) Close() error {
 	n.reporter.SetCondition(report.Condition{Fitness: lease.Unable, Reason: "stopping"})
 	n.group.StepDown(n.group.Raft.CurrentTerm(), "the group is stopping")
 	closed := make(chan error, 1)
 	go func() { closed <- n.shutDown() }()
-	for left := closeTimeout; left > 0; left = closeTimeout - time.Since(n.store.Speed().Last) {
+	for left := closeTimeout; left > 0; left = timeLeftToClose(n.store.Speed()) {
 		select {
 		case err := <-closed:
 			return err
@@ -347,6 +346,16 @@ func (n *Node) Close() error {
 	reason := append(n.store.Trouble(), "data directory: it does not answer")[0]
 	return hint.New("stopped without closing the files: "+reason,
 		"check this host's disk; no data is lost, because the other members have it")
+}
+
+// timeLeftToClose returns how much longer [Node.Close] waits for a disk. It never gives up on a write that does not
+// count as hung yet.
+func timeLeftToClose(disk datadir.Speed) time.Duration {
+	progress := disk.Last
+	if !disk.Stalled.IsZero() {
+		progress = disk.Stalled
+	}
+	return max(closeTimeout, disk.Limit) - time.Since(progress)
 }
 
 func (n *Node) shutDown() error {

@@ -178,3 +178,20 @@ func TestSuccessorWhoseIdleDiskHangsFailsToPrepare(t *testing.T) {
 		haltAll(t, hosts)
 	})
 }
+
+// With a long detect, a write may take longer than closeTimeout and not count as hung.
+func TestStopWaitsForAWriteThatIsNotYetHung(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		const detect = 20 * time.Second
+		_, hosts := form(t, 3, detect)
+		hosts[0].drive.hang("any")
+		go write(hosts[0])
+		time.AfterFunc(detect-time.Second, hosts[0].drive.repair)
+		time.Sleep(time.Second)
+		if err := hosts[0].halt(); err != nil {
+			t.Error(err)
+		}
+		haltAll(t, hosts[1:])
+	})
+}

@@ -34,6 +34,7 @@ var failedSeeds = []struct {
 	{"pair", 452617267},    // a host that had not applied its log took itself for clean, and fenced out of turn
 	{"", 406923116},        // the simulated operator did not confirm an unmanaged host that had lost its data
 	{"pair", 842268236},    // a second start after a rewind trusted the timestamp of a discarded tenure
+	{"", 284795884},        // with a long detect, a stop gave up on a disk that was only slow
 }
 
 func TestSeedsThatHaveFailed(t *testing.T) {
