@@ -6,7 +6,7 @@
  * waits after it has heard one (the rule "intent"). pair.pml relies on the result: one host takes over at a time.
  *
  * A tick is one round of probes. A host sends at the start of a tick and decides at its end, and the steps of the two
- * hosts interleave freely within it. Assumed: a packet arrives within its tick.
+ * hosts interleave freely within it. A slow host pauses between its rounds. Assumed: a packet arrives within its tick.
  *
  * Property: exactly one host takes over.
  */
@@ -15,7 +15,8 @@
 #define START	8	/* the latest tick at which a host begins */
 #define ELECT	7	/* the longest time from a takeover to the lease */
 #define BIND	3	/* and from there to the first answer for the VIP */
-#define LIMIT	45
+#define PAUSE	2	/* the longest pause after which the earlier probes still count */
+#define LIMIT	60
 
 #ifdef WITHOUT_UNEQUAL_WAITS	/* both hosts wait equally long */
 #define WAIT(i)	6
@@ -49,7 +50,11 @@ proctype host(bit i) {
 		if
 		:: told && misses == PROBES && now >= waits[i] -> break
 		:: else
-		fi
+		fi;
+		select(n : 0 .. PAUSE);
+		next[i] = next[i] + n;
+		n = 0;
+		now == next[i]
 	od;
 	atomic { took[i] = 1; printf("| %c takes over\n", 'a' + i); assert(!took[1 - i]) };
 	do

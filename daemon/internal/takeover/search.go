@@ -47,10 +47,12 @@ type search struct {
 	resumed       time.Time // when this host has taken suspended votes back
 }
 
-// isFresh reports whether the probes are recent enough to act on.
-func (s search) isFresh() bool {
-	return s.rounds >= vip.Questions && time.Since(s.ended) <= 2*lan.Timeout
-}
+// isRecent reports whether the last round still counts. A slow host needs some time between its rounds, but after a
+// longer stall the peer may have returned.
+func (s search) isRecent() bool { return time.Since(s.ended) <= 2*lan.Timeout }
+
+// isFresh reports whether the probes are enough, and recent enough, to act on.
+func (s search) isFresh() bool { return s.rounds >= vip.Questions && s.isRecent() }
 
 // sightings is a group's part of a [search].
 type sightings struct {
@@ -135,7 +137,7 @@ func (h *Host) round(ctx context.Context, s pair.Status) {
 		return
 	}
 	// Only rounds without a pause between them count as a series; see [search.isFresh].
-	if time.Since(h.search.ended) > lan.Timeout/2 || !h.search.hurry {
+	if !h.search.isRecent() || !h.search.hurry {
 		h.search.rounds = 0
 	}
 	h.sendIntents(ctx, intents) // its wait under vip.announce_rate is part of the round, and no pause

@@ -31,7 +31,7 @@ func TestHostTakesOverOnTheGroundOfItsMode(t *testing.T) {
 		"another machine with the VIP": {pair.Available, func(w *world) { w.foreign = true }, 0, limit},
 		"ARP suppression":              {pair.Available, func(w *world) { w.suppressed = true }, 0, limit},
 		"forged answers":               {pair.Available, func(w *world) { w.forged = true }, 0, 775 * time.Millisecond},
-		"a silent gateway":             {pair.Available, func(w *world) { w.noGateway = true }, 0, 1690 * time.Millisecond},
+		"a silent gateway":             {pair.Available, func(w *world) { w.noGateway = true }, 0, 1490 * time.Millisecond},
 		"a restart":                    {pair.Available, func(w *world) { w.status.Restarts = true }, 0, 0},
 		"an ineligible standby":        {pair.Fence, func(w *world) { w.own.Gains, w.off = false, true }, 0, 0},
 		"an unhealthy standby":         {pair.Available, (*world).beUnhealthy, 0, limit},
@@ -54,6 +54,16 @@ func TestHostTakesOverOnTheGroundOfItsMode(t *testing.T) {
 			}
 			if all := w.diagnose(); len(all) > 0 && all[0].Code == diag.PairWaits {
 				t.Errorf("%s: %v", name, all)
+			}
+		})
+	}
+}
+
+func TestSlowStandbyTakesOver(t *testing.T) {
+	for _, mode := range []pair.Mode{pair.Available, pair.Fence} {
+		run(t, mode, func(w *world) { w.slow = true }, func(w *world) {
+			if w.tookOver == 0 || w.tookOver > 3*detect {
+				t.Errorf("in the mode %s, it took over after %s", mode, w.tookOver)
 			}
 		})
 	}

@@ -73,6 +73,7 @@ type world struct {
 	crossover  bool // the hosts talk on another interface
 	off        bool
 	fenceFails bool
+	slow       bool // this host needs longer between two rounds of probes than for a round
 	mayBeDirty bool // a write of this host's dirty record may still be in flight
 
 	squatter     bool       // an unknown machine answers for the VIP
@@ -201,6 +202,9 @@ func (w *world) Link(name string) lan.Link {
 }
 
 func (w *world) Paths(netip.Addr) (uplink, toPeer string) {
+	if w.is(&w.slow) { // each step reads the routes once
+		time.Sleep(lan.Timeout * 3 / 2)
+	}
 	if w.is(&w.crossover) {
 		return "eth0", "eth1"
 	}
