@@ -36,6 +36,7 @@ var failedSeeds = []struct {
 	{"pair", 842268236},    // a second start after a rewind trusted the timestamp of a discarded tenure
 	{"", 284795884},        // with a long detect, a stop gave up on a disk that was only slow
 	{"slow", 680135297},    // a slow standby began its series of probes again and again
+	{"slow", 344412361},    // a named group had a vip.announce_rate that the bound of the failover did not count
 }
 
 func TestSeedsThatHaveFailed(t *testing.T) {

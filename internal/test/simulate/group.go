@@ -22,7 +22,7 @@ import (
 // addGroup adds the world of a named group. Its hosts have the reverse order of priorities.
 func (w *world) addGroup(name string) *world {
 	in := &world{
-		profile: w.profile, detect: w.detect, began: w.began, random: w.random, network: w.network, ledger: newLedger(),
+		seed: w.seed, profile: w.profile, detect: w.detect, began: w.began, random: w.random, network: w.network, ledger: newLedger(),
 		timeline: &timeline{outer: w.timeline, group: name}, vips: w.vips, provider: w.provider,
 		tally: w.tally, census: w.census, pairing: w.pairing,
 	}
