@@ -94,6 +94,16 @@ func (l *ledger) noteShown(h *host, history cluster.History) {
 	}
 }
 
+// noteRestored records that a host of a pair is back in an earlier term. Until it catches up, only its peer has the
+// history from there on.
+func (l *ledger) noteRestored(peer *host, backupTerm uint64) {
+	for term, only := range l.onlyOn {
+		if only == nil && term >= backupTerm {
+			l.onlyOn[term] = peer
+		}
+	}
+}
+
 // isShared reports whether several hosts have had a term in their history.
 func (l *ledger) isShared(term uint64) bool { return l.onlyOn[term] == nil }
 

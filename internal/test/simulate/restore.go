@@ -53,6 +53,12 @@ func (h *host) restore(b backup) {
 	h.world.mu.Lock()
 	defer h.world.mu.Unlock()
 	h.world.restored = true
+	if h.world.pairing == nil {
+		return
+	}
+	for i, part := range h.parts() {
+		part.world.ledger.noteRestored(h.peer().parts()[i], b[i].numbers["CurrentTerm"])
+	}
 }
 
 // knowsBetter reports whether a host with the disks b can tell that old is not a host's latest state.
