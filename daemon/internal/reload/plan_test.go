@@ -43,7 +43,7 @@ func TestForecastPromisesNothingForAHolderOf080ThatChanges(t *testing.T) {
 		"the standby preempts": {holds, preempts, rollout.Moves},
 	} {
 		hosts := []rollout.Host{answerOf080(t, "vm2", "{"+c.standby+"}"), answerOf080(t, "vm1", "{"+c.holder+"}")}
-		if got, why := newForecaster(s, "", "vm1", hosts, nil).verdict(); got != c.want {
+		if got, why := newForecaster(groupState{status: s}, "", "vm1", hosts, nil).verdict(); got != c.want {
 			t.Errorf("%s: got %s (%s), want %s", name, got, why, c.want)
 		}
 	}
