@@ -104,7 +104,7 @@ func (n *Node) attach(r role) {
 	h := n.host
 	n.role = r
 	n.group.Role = r
-	n.dirtyMembers = records.NewMembers(n.group, n.replicator, n.peers, h.claims, n.reporter, h.voter, n.dirtyHandler)
+	n.dirtyMembers = records.NewMembers(n.group, n.replicator, n.peers, n.reporter, h.voter, n.dirtyHandler)
 	n.PKI = &PKI{group: h.shared.Cluster, certs: h.pki}
 }
 

@@ -94,9 +94,10 @@ type Peer struct {
 
 // Scope describes a group on this host.
 type Scope struct {
-	Claimed []string // the VIPs, sorted; a group that ends gives them up only after its stop
-	Bound   []string // those of them that a start would serve
-	Hosts   []string // the names of the hosts that have the group
+	// Addresses are the VIPs that a start would serve. A VIP of the file that another group still has is not among
+	// them, or that group would take this one's service for its own, and wait for it.
+	Addresses []string
+	Hosts     []string // the names of the hosts that have the group
 	// Unreleased lists the earlier holders that the group's log has without a clean stop.
 	Unreleased []Identity
 	Voters     []string // IDs, also that of a witness in a store

@@ -311,7 +311,7 @@ func (m *machine) Scope() Scope {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return Scope{
-		Claimed: m.addresses, Bound: m.addresses, Hosts: m.hosts, Unreleased: slices.Clone(m.unreleased),
+		Addresses: m.addresses, Hosts: m.hosts, Unreleased: slices.Clone(m.unreleased),
 		Voters: m.voters, Leader: m.leader, Term: 4, Detect: detect,
 	}
 }

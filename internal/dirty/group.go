@@ -140,7 +140,7 @@ func (g *Group) want() (Run, Report) {
 	}
 	g.keeper.mu.Unlock()
 	s := g.members.Scope()
-	return Run{Group: g.name, Service: true, Addresses: s.Bound, Items: r.Listed, Hosts: union(hosts, s.Hosts)}, r
+	return Run{Group: g.name, Service: true, Addresses: s.Addresses, Items: r.Listed, Hosts: union(hosts, s.Hosts)}, r
 }
 
 // Inherited reports whether the group's service may run on this host from before its agent began, and whether a hook has

@@ -181,7 +181,7 @@ func (k *Keeper) rescope(only ...string) {
 	for group, p := range k.own.parts {
 		if len(only) == 0 || slices.Contains(only, group) {
 			s := k.groups[group].members.Scope()
-			p.rescope(s.Claimed, s.Hosts)
+			p.rescope(s.Addresses, s.Hosts)
 		}
 	}
 }

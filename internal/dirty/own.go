@@ -356,7 +356,9 @@ const rolloutTime = time.Hour
 // rescope applies a group's present VIPs and hosts. A group that is being removed has lost its VIPs already.
 func (p *part) rescope(addresses, hosts []string) {
 	if len(addresses) > 0 {
-		p.addresses = addresses[:min(len(addresses), maxAddresses)]
+		// Sorted, so that a renamed group keeps the same ones whatever the order in its file.
+		sorted := union(addresses, nil)
+		p.addresses = sorted[:min(len(sorted), maxAddresses)]
 	}
 	// Hosts are forgotten only while nothing runs, since one of them may still have an item of the run in its file.
 	if p.running("").empty() {

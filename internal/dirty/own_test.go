@@ -1,6 +1,8 @@
 package dirty
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -149,6 +151,21 @@ func TestOwnAnswerHasWhatTheLogLeavesOut(t *testing.T) {
 	}
 	if got := o.unprobed(); describe(got) != "b: disk" || strings.Join(got[0].Hosts, " ") != "vm2" {
 		t.Errorf("it has not probed %+v", got)
+	}
+}
+
+func TestRunNamesTheSameVIPsInAnyOrderOfTheFile(t *testing.T) {
+	var sorted []string
+	for i := range 2 * maxAddresses {
+		sorted = append(sorted, fmt.Sprintf("192.0.2.%d", 100+i))
+	}
+	reversed := slices.Clone(sorted)
+	slices.Reverse(reversed)
+	o := newOwn()
+	says("a", serving())(&o)
+	o.parts["a"].rescope(reversed, nil)
+	if got, want := o.parts["a"].addresses, sorted[:maxAddresses]; !slices.Equal(got, want) {
+		t.Errorf("the run names %q, want %q", got, want)
 	}
 }
 

@@ -46,7 +46,6 @@ type Members struct {
 	group      *group.Group
 	replicator *group.Replicator
 	peers      *rpc.Peers
-	claims     claimSource
 	reporter   recordSender
 	ofCluster  cutOffWatcher        // explains why the cluster's leader cannot be reached
 	handler    func() dirty.Handler // carries out the peers' requests; returns nil if the host has none
@@ -57,7 +56,6 @@ func NewMembers(
 	g *group.Group,
 	replicator *group.Replicator,
 	peers *rpc.Peers,
-	claims claimSource,
 	reporter recordSender,
 	ofCluster cutOffWatcher,
 	handler func() dirty.Handler,
@@ -66,17 +64,10 @@ func NewMembers(
 		group:      g,
 		replicator: replicator,
 		peers:      peers,
-		claims:     claims,
 		reporter:   reporter,
 		ofCluster:  ofCluster,
 		handler:    handler,
 	}
-}
-
-// claimSource knows which VIPs this host claims.
-type claimSource interface {
-	// Addresses returns the VIPs by the name of the group.
-	Addresses() map[string][]string
 }
 
 // recordSender reports the members' records to the leader of the group.
@@ -114,15 +105,14 @@ func (d *Members) Peers() (all []dirty.Peer) {
 func (d *Members) Scope() dirty.Scope {
 	st := d.group.Machine.State()
 	s := dirty.Scope{
-		Claimed: d.claims.Addresses()[d.group.Info.Name],
-		Hosts:   []string{d.group.Name},
-		Leader:  string(d.group.Leader()),
-		Term:    d.group.Raft.CurrentTerm(),
-		Detect:  d.group.Detect(),
+		Hosts:  []string{d.group.Name},
+		Leader: string(d.group.Leader()),
+		Term:   d.group.Raft.CurrentTerm(),
+		Detect: d.group.Detect(),
 	}
 	for _, prefix := range d.group.Settings.Load().Addresses {
 		address, _, _ := strings.Cut(prefix, "/")
-		s.Bound = append(s.Bound, address)
+		s.Addresses = append(s.Addresses, address)
 	}
 	for _, m := range st.Members {
 		if m.ID != string(d.group.Self) && (len(m.Addresses) > 0 || m.NoAddress) {

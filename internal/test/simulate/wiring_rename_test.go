@@ -211,3 +211,18 @@ func TestRemovedGroupRecordsNoReleaseAfterAFailedStop(t *testing.T) {
 		r.awaitAnyService(r.vm2, 1)
 	}, twoGroups)
 }
+
+// vm3 serves web, and only its file has moved a VIP of the default group there. That VIP stays with the default group,
+// so the service of web is not that group's service under a new name.
+func TestWithheldVIPBlocksNoServiceOfTheGroupThatServesIt(t *testing.T) {
+	wired(t, Profile{Nodes: 3, Units: true, Fenced: true}, func(r *rig) {
+		r.awaitService(r.vm1)
+		r.vm3.unhealthy.Store(true)
+		r.must(r.vm3.deploy(layout{"": {another}, "web": {inside, outside}}, nil, nil))
+		r.vm1.in("web").unhealthy.Store(true)
+		r.vm2.in("web").unhealthy.Store(true)
+		r.awaitService(r.vm3.in("web"))
+		r.vm1.unhealthy.Store(true)
+		r.within(20*time.Second, "vm2 runs the service of the default group", r.vm2.isServing)
+	}, laidOut(layout{"": {another, outside}, "web": {inside}}))
+}
