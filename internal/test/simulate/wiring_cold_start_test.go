@@ -85,18 +85,32 @@ func TestColdStartPrefersAHostThatLagsByAnEntry(t *testing.T) {
 				r.network.change(r.vm3.address, r.vm2.address, func(l *link) { l.delay = 40 * time.Millisecond })
 				r.vm3.reinstate()
 				time.Sleep(2 * r.detect)
-				r.startAllBut(r.vm3)
+				r.startOthersUnder(r.vm3)
 				log, _ := r.await(r.vm3.session).node.Dirty()
 				for end := time.Now().Add(4 * r.detect); time.Now().Before(end); time.Sleep(interval) {
-					_, _ = log.Write(r.t.Context(), nil) // it fails until there is a leader
+					_, _ = log.Write(r.t.Context(), nil) // it fails during the handover
 				}
 				if !strings.Contains(r.timeline.whole(), "vm3       handing over") {
-					r.t.Error("the witness has not won the election")
+					r.t.Error("the witness has not handed over")
 				}
 				r.within(time.Minute, "vm2 serves", r.vm2.isServing)
 			}, witnessOnVM3, prefersVM2)
 		})
 	}
+}
+
+// startOthersUnder starts the two other hosts, and returns once h leads. Until then they can ask nobody for a vote,
+// since Raft's random timeouts would otherwise let one of them win now and then.
+func (r *rig) startOthersUnder(h *host) {
+	others := r.others(h)
+	a := others[0].address
+	b := others[1].address
+	r.closeFirewall(h)
+	r.network.change(a, b, func(l *link) { l.cut = true })
+	r.startAllBut(h)
+	r.within(4*r.detect, h.name+" leads", func() bool { return h.session().node.Status().Leader.Name == h.name })
+	r.network.change(a, b, func(l *link) { l.cut = false })
+	r.recable(func(c *cabling) { c.firewalled = "" })
 }
 
 // extendLog adds entries that change nothing in the end.
