@@ -11,6 +11,7 @@ import (
 
 	"github.com/vipd/vipd/internal/lan"
 	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/vip"
 )
 
 // A probe is an ARP or neighbour request for a VIP. An answer from the peer shows that it still holds, even if its
@@ -62,7 +63,7 @@ type probe struct {
 	everSeen    bool             // the peer itself has answered here, so its silence means something
 	answered    time.Time        // when the peer last answered
 	verified    time.Time        // when the network was last found not to answer in the peer's name
-	intercepted time.Time        // when the network was last found to answer in that name
+	intercepted time.Time        // when the network was found to answer in that name; zero if it no longer does
 	due         time.Time        // of the next probe while the hosts are in contact
 
 	unknownOwner unknownOwner // a machine that answers in the peer's place
@@ -101,7 +102,9 @@ func (p *probe) look(ctx context.Context, a asker, offer *lan.Offer, maxAge time
 
 // find asks the peer itself, since a switch with ARP suppression answers a broadcast in the name of a dead host.
 func (p *probe) find(ctx context.Context, a asker, q lan.Question) net.HardwareAddr {
-	if time.Since(p.intercepted) < interceptionTime {
+	// The finding about the network saves further requests only once several probes in a row have failed. A single
+	// finding may rest on the peer's announcements, and would hide a live peer for as long as it is trusted.
+	if p.misses >= vip.Questions && time.Since(p.intercepted) < interceptionTime {
 		return nil
 	}
 	q.To = p.mac
@@ -122,6 +125,7 @@ func (p *probe) verify(ctx context.Context, a asker, q lan.Question) {
 	})
 	if !intercepted {
 		p.verified = time.Now()
+		p.intercepted = time.Time{}
 		return
 	}
 	p.intercepted = time.Now()

@@ -59,6 +59,25 @@ func TestHostTakesOverOnTheGroundOfItsMode(t *testing.T) {
 	}
 }
 
+// The holder's announcements, or its replies to other requests, can look like a network that answers in its name.
+func TestStrayRepliesReplaceNoHolder(t *testing.T) {
+	const portCloses = 5 * time.Second
+	for name, arrive := range map[string]time.Duration{"in contact": 0, "during the search": portCloses + time.Second} {
+		for _, mode := range []pair.Mode{pair.Available, pair.Fence} {
+			run(t, mode, func(w *world) {
+				w.heard = true
+				w.answered = true
+				w.after(arrive, func() { w.strayReplies = 4 })
+				w.after(portCloses, func() { w.heard = false })
+			}, func(w *world) {
+				if w.strayReplies > 0 || w.fenced != 0 || w.tookOver != 0 {
+					t.Errorf("%s, in the mode %s: fenced after %s, and took over after %s; %d replies are left", name, mode, w.fenced, w.tookOver, w.strayReplies)
+				}
+			})
+		}
+	}
+}
+
 func TestSlowStandbyTakesOver(t *testing.T) {
 	for _, mode := range []pair.Mode{pair.Available, pair.Fence} {
 		run(t, mode, func(w *world) { w.slow = true }, func(w *world) {

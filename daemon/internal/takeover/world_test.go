@@ -76,6 +76,7 @@ type world struct {
 	slow       bool // this host needs longer between two rounds of probes than for a round
 	mayBeDirty bool // a write of this host's dirty record may still be in flight
 
+	strayReplies int        // so many requests to nobody meet with a reply of the peer to something else
 	squatter     bool       // an unknown machine answers for the VIP
 	macMoved     bool       // and for the peer's own address
 	proxy        bool       // the gateway answers for all addresses
@@ -315,6 +316,9 @@ func (w *world) replyTo(q lan.Question) net.HardwareAddr {
 		return nil
 	case w.proxy:
 		return otherMAC
+	case w.strayReplies > 0 && slices.Equal(q.To, lan.Nobody()):
+		w.strayReplies--
+		return peerMAC
 	case w.squatter && q.VIP && !slices.Equal(q.To, lan.Nobody()), w.macMoved && q.Target == peerIP:
 		return newMAC
 	case slices.Equal(q.To, newMAC):
