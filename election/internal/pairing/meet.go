@@ -95,6 +95,11 @@ func (p *Pairing) Run(ctx context.Context) {
 			p.announce() // the other loops of a pair wait for that
 		}
 		wasPair = isPair
+		if isPair && p.host.IsRemoved() {
+			if err := storeRemoval(n.Data); err != nil { // the next pass tries again
+				n.Log.Debug("cannot record the removal of this host", zap.Error(err))
+			}
+		}
 		pause := time.Hour
 		if p.isExpected() {
 			pause = coalesce.Wait(time.Second)

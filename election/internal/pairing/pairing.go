@@ -235,14 +235,17 @@ type Config struct {
 	Active    bool             // the process that this one has replaced could use its votes
 }
 
-// Connect gives p the parts that are built after it, and reads the record that this host carries. clusterVote is the
-// default group's vote, and background takes the goroutines that may hang with the disk.
+// Connect gives p the parts that are built after it, and reads the record that this host carries and that of its
+// removal. clusterVote is the default group's vote, and background takes the goroutines that may hang with the disk.
 func (p *Pairing) Connect(clusterVote *Casting, port *link.Port, records recordSource, background *sync.WaitGroup) {
 	p.clusterVote = clusterVote
 	p.port = port
 	p.records = records
 	p.background = background
 	p.update(func(s *pairState) { s.carried = loadCarried(p.host.Cluster.Data) })
+	if isRemovalStored(p.host.Cluster.Data) {
+		p.host.NoteRemoved()
+	}
 }
 
 // Route registers the peer call with which the two hosts exchange their ledgers.

@@ -36,6 +36,7 @@ var failedSeeds = []struct {
 	{"pair", 842268236},    // a second start after a rewind trusted the timestamp of a discarded tenure
 	{"", 284795884},        // with a long detect, a stop gave up on a disk that was only slow
 	{"", 992241086},        // a group took the service of another for its own, by a VIP that the other did not serve
+	{"", 488201311},        // a host of a pair forgot its removal in a reboot, and took over
 	{"pair", 882502248},    // the simulator expected of a restored host the history since its backup
 	{"slow", 680135297},    // a slow standby began its series of probes again and again
 	{"slow", 344412361},    // a named group had a vip.announce_rate that the bound of the failover did not count
