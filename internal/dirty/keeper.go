@@ -28,6 +28,8 @@ type Keeper struct {
 	turn          chan struct{} // semaphore: held while the own record is written
 	// due wakes [Keeper.Run] after a change of own.
 	due wait.Signal
+	// inherited wakes [Group.ProbeUnlisted] once the record of an earlier process has been read.
+	inherited wait.Broadcast
 	// guard is the host's watchdog, which all groups share.
 	guard *watchdogGuard
 	// obstacles is sent when the watchdog has failed, which makes this host ineligible.

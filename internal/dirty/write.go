@@ -134,6 +134,7 @@ func (k *Keeper) inherit(r Record) {
 		r.Runs = k.own.afterReboot(r.Runs)
 	}
 	k.own.inherit(unguarded(r.Runs), rebooted)
+	k.inherited.Send()
 }
 
 // unguarded returns runs without their timeouts. Only this host's note says what its watchdog is armed for.

@@ -2,13 +2,16 @@ package services
 
 import (
 	"cmp"
+	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/dirty"
 	"github.com/vipd/vipd/internal/ocf"
+	"github.com/vipd/vipd/internal/services/systemd"
 )
 
 // This file tells the host's record which items may run here, and takes the record's permission to start them. Other
@@ -111,6 +114,19 @@ func (m *Manager) Probe(since time.Time, all bool) (doubted []string) {
 		}
 	}
 	return doubted
+}
+
+// IsUnitStopped reports whether systemd shows a unit as cleanly stopped. The unit need not be listed. A name without a
+// unit type is that of an OCF resource, and a unit that systemd does not know may be one too. Neither counts as stopped.
+func (m *Manager) IsUnitStopped(ctx context.Context, name string) bool {
+	if !strings.Contains(name, ".") {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, systemd.BusyTimeout)
+	defer cancel()
+	s, err := m.host.State(ctx, name)
+	o := observeUnit(name, s)
+	return err == nil && !s.Unusable() && o.isInactive() && !o.Unverified
 }
 
 // observe updates the state of u from its verdict. The caller holds Manager.mu.

@@ -2,6 +2,7 @@ package service
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"slices"
 	"time"
@@ -21,6 +22,7 @@ import (
 func (g *Group) Features() feature.List {
 	return feature.List{
 		{Name: "proofs", Run: g.Dirty.Run, Diagnose: g.dirtyDiagnostics},
+		{Name: "unlisted units", Run: func(ctx context.Context) error { return g.Dirty.ProbeUnlisted(ctx, g.Units.IsUnitStopped) }},
 		{Name: "scripts", Run: g.watchScripts, Diagnose: g.diagnoseHooks, Measure: g.measure, Obstacles: g.obstacles},
 		{Name: "units", Run: g.Units.Run, Configure: g.configure, Checks: g.unitChecks, Describe: g.describe, Verify: g.verify},
 		{Name: "killed units", Run: g.storeKills, Obstacles: g.killObstacles},

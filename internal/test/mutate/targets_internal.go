@@ -29,13 +29,13 @@ var internalTargets = []target{
 		dir: "internal/dirty", wiring: true, plain: true,
 		files: []string{
 			"record.go", "own.go", "keeper.go", "write.go", "survey.go", "proof.go", "confirm.go",
-			"reservations.go", "expiry.go", "leave.go", "answers.go", "off.go",
+			"reservations.go", "expiry.go", "leave.go", "answers.go", "off.go", "unlisted.go",
 		},
 		except: []string{"Run", "NewKeeper", "change"},
 		tests: []string{
 			"own_test.go", "keeper_test.go", "survey_test.go", "proof_test.go", "watchdog_test.go", "answers_test.go",
 			"confirm_test.go", "hook_test.go", "clean_test.go", "leave_test.go", "fence_test.go", "off_test.go", "unmanaged_test.go",
-			"rejoin_test.go",
+			"rejoin_test.go", "unlisted_test.go",
 		},
 	},
 	{
