@@ -30,8 +30,11 @@ func (w *Tracker) Stamp(ctx context.Context) {
 	}
 }
 
+// stampIfHeld renews the timestamp if this process has just held, or heard the holder. The other estimates, the last
+// timestamp and the start of this process, are recent after any restart, even if nobody has held for hours.
 func (w *Tracker) stampIfHeld() {
-	if len(w.group.Machine.State().History) == 0 || w.CurrentDowntime() > w.group.Detect() {
+	until, accuracy := w.heldUntil(w.group.Machine.State().History)
+	if !accuracy.Betters(cluster.About) || w.group.Now().Sub(until) > w.group.Detect() {
 		return
 	}
 	if err := w.disk.Stamp(); err != nil {
