@@ -110,8 +110,7 @@ func (w *world) confirmOrphans() bool {
 
 // isOrphan reports whether the group of h has left the file, and has not been seen to stop.
 func (h *host) isOrphan() bool {
-	l := h.machine().layout.Load()
-	return l != nil && !l.has(h.settings.Group) && h.tenure().unstopped
+	return !h.hasGroupInFile() && h.tenure().unstopped
 }
 
 // stopConfirmed stops what a confirmation in a group would call stopped: the orphans, and what that group has left on a

@@ -51,6 +51,9 @@ func (w *world) noticeTime() time.Duration {
 
 // harmNow says how clients are harmed, or returns "". The caller holds w.mu.
 func (w *world) harmNow() string {
+	if !slices.ContainsFunc(w.hosts, (*host).hasGroupInFile) { // as when all VIPs are in named groups
+		return ""
+	}
 	i := slices.IndexFunc(w.hosts, func(h *host) bool { return h.kernel.isOpen(h.clock.now()) })
 	if i < 0 {
 		return "no gate has been open"
@@ -74,6 +77,12 @@ func (w *world) harmNow() string {
 		}
 	}
 	return ""
+}
+
+// hasGroupInFile reports whether the file of h's machine has the group of h. A group in no file has no clients.
+func (h *host) hasGroupInFile() bool {
+	l := h.machine().layout.Load()
+	return l == nil || l.has(h.settings.Group)
 }
 
 // lists reports whether h is a member whose running daemon has the unit in its list. The caller holds world.mu.
