@@ -45,3 +45,18 @@ func TestUnlistedItemLeavesTheRecordOnlyAfterItsVerifiedStop(t *testing.T) {
 		})
 	}
 }
+
+// The same run can be inherited twice: from the watchdog's note, and from the log.
+func TestVerifiedStopCoversOnlyItsItemAndLasts(t *testing.T) {
+	earlier := []Run{{Group: "a", Items: []string{"disk", "log"}}}
+	o := newOwn()
+	o.inherit(earlier, false)
+	o.noteStopped("disk")
+	if got := describe(o.runs(false)); got != "left a: log" {
+		t.Errorf("after the stop, the record has %q", got)
+	}
+	o.inherit(earlier, false)
+	if got := describe(o.runs(false)); got != "left a: log" {
+		t.Errorf("after the run was inherited again, it has %q", got)
+	}
+}
