@@ -79,9 +79,6 @@ func (n *Node) assemble(cfg Config) {
 	n.checker = restore.NewChecker(g, n.peers, h.marks, n.reporter)
 
 	n.tenures = tenure.New(g, n.replicator, n.peers, cfg.Disk, n.reporter, h.marks, h.pairing)
-	if h.shared.Restore().Pending() { // the timestamp may be of a holder in entries that this host has discarded
-		n.tenures.IgnoreStamp()
-	}
 	n.casting = h.pairing.NewVote(g, n.replicator, n.peers, n.reporter, n.tenures)
 	n.reporter.Connect(n.casting)
 

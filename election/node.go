@@ -195,6 +195,11 @@ func (n *Node) Set(s Settings) {
 // start creates the transport and starts Raft on top of it.
 func (n *Node) start() error {
 	n.group.Protocol.SetRestored(n.Restored(), "")
+	// The timestamp is read only now, because the rewind of a named group's log corrects it after the node is assembled.
+	// While a restore is pending, the timestamp may be of a holder in entries that this host has discarded.
+	if !n.host.shared.Restore().Pending() {
+		n.tenures.LoadStamp()
+	}
 	layer := inspect.Layer{StreamLayer: n.peers.Port.Raft(), Timeouts: n.group}
 	calls := transport.New(layer, n.group.CallTimeout(), n.group.Log)
 	calls.Crowd = n.host.shared.Crowd

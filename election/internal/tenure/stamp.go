@@ -66,14 +66,17 @@ func CorrectStamp(st *datadir.Store, term uint64, removed []cluster.Command) err
 	return st.Set([]byte(keyStampCorrection), text)
 }
 
-// loadStamp returns the last timestamp on a disk, after its correction; zero if there is none.
-func loadStamp(disk datadir.Disk) time.Time {
+// LoadStamp reads the last timestamp from the disk, and applies its correction. Call it before the group starts, and
+// after any call of [CorrectStamp].
+func (w *Tracker) LoadStamp() {
 	var c stampCorrection
-	text, _ := disk.Get([]byte(keyStampCorrection))
+	text, _ := w.disk.Get([]byte(keyStampCorrection))
 	_ = json.Unmarshal(text, &c) // usually there is none
-	stamp := disk.Stamped()
+	stamp := w.disk.Stamped()
 	if stamp.Equal(c.Stamp) {
-		return c.Instead
+		stamp = c.Instead
 	}
-	return stamp
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.stamped = stamp
 }

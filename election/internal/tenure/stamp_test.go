@@ -36,6 +36,7 @@ func TestStampNeedsEvidenceOfAHolderInThisProcess(t *testing.T) {
 				disk.stamp = time.Now()
 			}
 			w := New(l.Group, l.Replicator, l.Peers, disk, quiet{}, quiet{}, quiet{})
+			w.LoadStamp()
 			if c.holds {
 				w.ContinueTenure(term)
 			}

@@ -46,7 +46,7 @@ type Tracker struct {
 	saved   downtime.Run    // the last one on disk
 }
 
-// New returns the tracker of a group. It reads the last timestamp from the group's disk.
+// New returns the tracker of a group.
 func New(
 	g *group.Group,
 	replicator *group.Replicator,
@@ -65,14 +65,10 @@ func New(
 		marks:      marks,
 		pair:       pair,
 		started:    g.Now(),
-		stamped:    loadStamp(disk),
 		due:        wait.NewSignal(),
 		writing:    make(chan struct{}, 1),
 	}
 }
-
-// IgnoreStamp makes the tracker disregard the timestamp on disk. Call it before [Tracker.Run].
-func (w *Tracker) IgnoreStamp() { w.stamped = time.Time{} }
 
 // ContinueTenure takes over the tenure of the process that this one has replaced. Call it before [Tracker.Run].
 func (w *Tracker) ContinueTenure(term uint64) {

@@ -39,6 +39,7 @@ var failedSeeds = []struct {
 	{"", 488201311},        // a host of a pair forgot its removal in a reboot, and took over
 	{"", 193630888},        // a unit that had left the file in a restart stayed on record for ever
 	{"pair", 566286863},    // a group that ran for a moment without a holder recorded that it had one
+	{"", 193630895},        // a named group read its timestamp before the rewind had corrected it
 	{"pair", 882502248},    // the simulator expected of a restored host the history since its backup
 	{"slow", 680135297},    // a slow standby began its series of probes again and again
 	{"slow", 344412361},    // a named group had a vip.announce_rate that the bound of the failover did not count

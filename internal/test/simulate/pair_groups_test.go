@@ -151,3 +151,29 @@ func TestPairKeepsTheLogOfADormantGroupThroughTwoSplits(t *testing.T) {
 		r.within(time.Minute, "the group is served", func() bool { return r.vm1.group.isServing() || r.vm2.group.isServing() })
 	}, laidOut(withWeb))
 }
+
+// Each host serves alone for a while, and vm1 then discards its tenure. Its timestamp on disk is of that tenure.
+func TestPairCountsTheDowntimeOfAGroupFromBeforeADiscardedTenure(t *testing.T) {
+	const allOff, alone = 5 * time.Minute, 90 * time.Second
+	wired(t, Profile{Nodes: 2, Pair: pair.Available}, func(r *rig) {
+		r.awaitService(r.vm1.group)
+		time.Sleep(alone)
+		r.vm2.retire()
+		r.vm1.retire()
+		time.Sleep(allOff)
+		for _, h := range []*host{r.vm1, r.vm2} {
+			h.reinstate()
+			r.within(time.Minute, h.name+" takes over", h.group.isServing)
+			time.Sleep(alone)
+			h.retire()
+		}
+		r.vm2.reinstate()
+		r.vm1.reinstate()
+		r.within(time.Minute, "vm1 yields", func() bool { return strings.Contains(r.timeline.whole(), "undoes what it has recorded alone") })
+		r.vm2.retire()
+		time.Sleep(r.detect / 4)
+		if unheld := r.await(r.vm1.group.session).node.Status().Unheld; unheld < allOff {
+			r.t.Errorf("by the log that vm1 has kept, the group had a holder %s ago", unheld)
+		}
+	}, laidOut(withWeb))
+}
