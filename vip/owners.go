@@ -161,13 +161,18 @@ func newPacer(rate int) func() {
 	}
 }
 
+func (q *prober) request(ip netip.Addr) lan.Request {
+	r := lan.Request{MAC: q.mac, Target: ip}
+	if !q.anonymous {
+		r.From = q.source
+	}
+	return r
+}
+
 // send asks for each address: all hosts, or only the one with mac.
 func (q *prober) send(mac net.HardwareAddr) error {
 	for _, ip := range q.addrs {
-		r := lan.Request{MAC: q.mac, Target: ip}
-		if !q.anonymous {
-			r.From = q.source
-		}
+		r := q.request(ip)
 		to := mac
 		if to == nil {
 			to = r.Destination()
@@ -200,6 +205,7 @@ const maxReplies = 1024
 // deadline.
 func (q *prober) nextReply(own []string, deadline time.Time) Owner {
 	_ = q.conn.SetReadDeadline(deadline) // can't fail on an open socket
+	request := q.request(q.addrs[0])     // the others have the same sender and family
 	buffer := make([]byte, 256)
 	for {
 		n, from, err := q.conn.ReadFrom(buffer)
@@ -210,7 +216,7 @@ func (q *prober) nextReply(own []string, deadline time.Time) Owner {
 			continue // for example, the link went down for a moment
 		}
 		mac := from.(*packet.Addr).HardwareAddr
-		ip := lan.Claimed(buffer[:n], q.is6, q.mac)
+		ip := request.Claimed(buffer[:n])
 		if slices.Contains(q.addrs, ip) && !slices.Contains(own, string(mac)) {
 			return Owner{ip, q.link, mac}
 		}

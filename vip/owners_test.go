@@ -3,9 +3,12 @@
 package vip
 
 import (
+	"context"
 	"net"
 	"slices"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
@@ -140,5 +143,33 @@ func TestOwnersAreFoundInEitherFamily(t *testing.T) {
 		if got := a.owners(testConfig(float4, float6)); len(got) != 1 {
 			t.Errorf("owners %q, want the other host for %s", got, addr)
 		}
+	}
+}
+
+// An announcement that passed for the reply to a request to nobody would make its sender look like a switch.
+func TestOwnersFindsAHostThatKeepsAnnouncing(t *testing.T) {
+	for _, addr := range []string{float4, float6} {
+		t.Run(addr, func(t *testing.T) {
+			a, b := neighbours(t)
+			cfg := testConfig(addr)
+			b.bind(cfg)
+			ctx, stop := context.WithCancel(t.Context())
+			var announcing sync.WaitGroup
+			defer announcing.Wait()
+			defer stop()
+			announcing.Go(func() {
+				b.in(func() {
+					for ctx.Err() == nil {
+						if err := NewBinder(cfg).Announce(); err != nil {
+							t.Error(err)
+						}
+						time.Sleep(20 * time.Millisecond)
+					}
+				})
+			})
+			if got := a.owners(cfg); len(got) != 1 {
+				t.Errorf("owners %q, want the other host", got)
+			}
+		})
 	}
 }

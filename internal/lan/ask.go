@@ -70,7 +70,7 @@ func (Linux) Ask(q Question) (net.HardwareAddr, error) {
 	}
 	_ = conn.SetReadDeadline(time.Now().Add(Timeout))
 	mac, err := receive(conn, func(reply []byte, from net.HardwareAddr) bool {
-		return Claimed(reply, q.Target.Is6(), r.MAC) == q.Target && q.Counts(from)
+		return r.Claimed(reply) == q.Target && q.Counts(from)
 	})
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		return nil, nil

@@ -31,11 +31,13 @@ const (
 
 	ipv6Next  = 6
 	ipv6Size  = 40
+	ndFlags   = ipv6Size + 4
 	ndTarget  = ipv6Size + 8
 	ndOptions = ndTarget + 16
 
 	solicitation  = 135
 	advertisement = 136
+	flagSolicited = 0x40 // of an advertisement
 
 	optionSourceMAC = 1
 	optionNonce     = 14 // RFC 3971 §5.3.2
@@ -151,14 +153,23 @@ func filter(is6 bool, operation, icmpType uint32) []bpf.Instruction {
 	}
 }
 
-// Claimed returns the address that a reply claims, or the zero Addr. An ARP reply counts only if it is addressed to
-// own, which excludes announcements.
-func Claimed(reply []byte, is6 bool, own [6]byte) netip.Addr {
-	switch {
-	case !is6 && len(reply) >= arpSize && [6]byte(reply[arpTargetMAC:]) == own:
+// Claimed returns the address that a reply to the request's sender claims, or the zero Addr.
+//
+// An announcement is no reply: it would pass for the answer to a request that never reached its sender, see
+// [IsIntercepted]. Only the reply to a neighbour solicitation without a sender address looks like an announcement (RFC
+// 4861 §7.2.4), so for such a request both count.
+func (r Request) Claimed(reply []byte) netip.Addr {
+	if r.Target.Is4() {
+		if len(reply) < arpSize || [6]byte(reply[arpTargetMAC:]) != r.MAC {
+			return netip.Addr{}
+		}
 		return netip.AddrFrom4([4]byte(reply[arpSender:]))
-	case is6 && len(reply) >= ndOptions:
-		return netip.AddrFrom16([16]byte(reply[ndTarget:]))
 	}
-	return netip.Addr{}
+	if len(reply) < ndOptions {
+		return netip.Addr{}
+	}
+	if r.From.IsValid() && reply[ndFlags]&flagSolicited == 0 {
+		return netip.Addr{}
+	}
+	return netip.AddrFrom16([16]byte(reply[ndTarget:]))
 }

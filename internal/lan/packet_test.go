@@ -33,11 +33,32 @@ func TestClaimedIgnoresARPRepliesToOthers(t *testing.T) {
 	own := [6]byte{2, 0, 0, 0, 0, 1}
 	other := [6]byte{2, 0, 0, 0, 0, 2}
 	vip := netip.MustParseAddr("192.0.2.100")
-	if got := Claimed(ARP(ARPReply, other, vip, own, vip.Next()), false, own); got != vip {
+	request := Request{MAC: own, From: vip.Next(), Target: vip}
+	if got := request.Claimed(ARP(ARPReply, other, vip, own, vip.Next())); got != vip {
 		t.Errorf("a reply claims %s, want %s", got, vip)
 	}
-	if got := Claimed(ARP(ARPReply, other, vip, other, vip), false, own); got.IsValid() {
+	if got := request.Claimed(ARP(ARPReply, other, vip, other, vip)); got.IsValid() {
 		t.Errorf("an announcement counts as a reply for %s", got)
+	}
+}
+
+func TestClaimedIgnoresUnsolicitedAdvertisementsUnlessTheRequestHasNoSender(t *testing.T) {
+	const override = 0x20
+	vip := netip.MustParseAddr("2001:db8::100")
+	for name, c := range map[string]struct {
+		from  netip.Addr
+		flags byte
+		want  netip.Addr
+	}{
+		"a reply":                               {vip.Next(), flagSolicited | override, vip},
+		"an announcement":                       {vip.Next(), override, netip.Addr{}},
+		"a reply to a request without a sender": {netip.Addr{}, override, vip},
+	} {
+		message := slices.Concat([]byte{advertisement, 0, 0, 0, c.flags, 0, 0, 0}, vip.AsSlice())
+		packet := NeighbourDiscovery(vip, netip.IPv6LinkLocalAllNodes(), message)
+		if got := (Request{From: c.from, Target: vip}).Claimed(packet); got != c.want {
+			t.Errorf("%s claims %s, want %s", name, got, c.want)
+		}
 	}
 }
 

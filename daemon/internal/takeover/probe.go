@@ -103,7 +103,7 @@ func (p *probe) look(ctx context.Context, a asker, offer *lan.Offer, maxAge time
 // find asks the peer itself, since a switch with ARP suppression answers a broadcast in the name of a dead host.
 func (p *probe) find(ctx context.Context, a asker, q lan.Question) net.HardwareAddr {
 	// The finding about the network saves further requests only once several probes in a row have failed. A single
-	// finding may rest on the peer's announcements, and would hide a live peer for as long as it is trusted.
+	// finding may rest on the peer's replies to other requests, and would hide a live peer for as long as it is trusted.
 	if p.misses >= vip.Questions && time.Since(p.intercepted) < interceptionTime {
 		return nil
 	}
