@@ -313,65 +313,6 @@ func (j *Joiner) Removable(ctx context.Context, name string) error {
 	return member.RemovableCall.CallLeader(ctx, j.peers, name)
 }
 
-// Leave removes this host from its cluster; [election.Node.Run] then returns [election.ErrLeft]. Leave first calls
-// handOverAll, which must hand over every group that this host leads. Until Leave returns, this host does not preempt,
-// or it would take back what it just handed over.
-func (j *Joiner) Leave(ctx context.Context, handOverAll func(context.Context) error) error {
-	if !j.group.IsMember() && j.identity.Get().Cluster == "" {
-		return cluster.ErrNotMember
-	}
-	j.group.Host.Leaving.Store(true)
-	defer j.group.Host.Leaving.Store(false)
-	if err := handOverAll(ctx); err != nil {
-		return err
-	}
-	// Ask even if this host is no longer in the configuration, since the removal may not be committed.
-	if len(j.group.View.Configuration().Servers) > 0 {
-		if err := j.askToLeave(ctx); err != nil {
-			return err
-		}
-	}
-	// The data goes last. After any failure above, this host may still be a member, and needs its log and its
-	// credentials.
-	j.forget()
-	return nil
-}
-
-// askToLeave tries every member, because a host that was removed while
-// partitioned knows no leader.
-func (j *Joiner) askToLeave(ctx context.Context) error {
-	if servers := j.group.View.Configuration().Servers; len(servers) == 1 && servers[0].ID == j.group.Self {
-		return hint.New("this host is the last member", "to dissolve the cluster, stop vipd and empty the data directory")
-	}
-	return j.peers.RetryWithoutLeader(ctx, func() error {
-		credentials := j.identity.Get().Credentials
-		err := member.LeaveCall.CallLeader(ctx, j.peers, string(j.group.Self))
-		// allForeign means that all other members seem to be in another cluster,
-		// because this host was removed and the CA rotated afterwards. An
-		// object-store witness answers no RPCs.
-		allForeign := true
-		for _, s := range j.group.View.Configuration().Servers {
-			if err == nil || errors.Is(err, cluster.ErrRemoved) {
-				return nil
-			}
-			if s.ID != j.group.Self && !lease.IsStored(s.ID) {
-				err = member.LeaveCall.Call(ctx, j.peers, string(s.Address), string(j.group.Self))
-				allForeign = allForeign && errors.Is(err, trust.ErrNotOfCluster)
-			}
-		}
-		// A host that has new credentials, or still hears from a leader, was not
-		// removed; the RPC just raced with a CA rotation.
-		if errors.Is(err, trust.ErrNotOfCluster) && j.identity.Get().Credentials != credentials {
-			return cluster.ErrNoLeader // try again
-		}
-		heard, _ := j.group.Protocol.LastHeard()
-		if (allForeign && j.group.Now().Sub(heard) > j.group.Detect()) || errors.Is(err, cluster.ErrRemoved) {
-			return nil
-		}
-		return err
-	})
-}
-
 // checkDetectUnchanged is CheckDetectCurrent on the joining host, since the leader may have forgotten the change.
 func (j *Joiner) checkDetectUnchanged(ctx context.Context, peer string) error {
 	info, err := rpc.ClusterCall.Call(ctx, j.peers, peer, rpc.None{})

@@ -37,7 +37,7 @@ var failedSeeds = []struct {
 	{"", 284795884},        // with a long detect, a stop gave up on a disk that was only slow
 	{"", 992241086},        // a group took the service of another for its own, by a VIP that the other did not serve
 	{"", 488201311},        // a host of a pair forgot its removal in a reboot, and took over
-	{"", 193630888},        // a unit that had left the file in a restart stayed on record for ever
+	{"", 193630888},        // a unit that had left the file stayed on record; a removed host could not leave after a rotation
 	{"pair", 566286863},    // a group that ran for a moment without a holder recorded that it had one
 	{"", 193630895},        // a named group read its timestamp before the rewind had corrected it
 	{"pair", 882502248},    // the simulator expected of a restored host the history since its backup

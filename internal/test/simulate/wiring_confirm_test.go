@@ -143,6 +143,52 @@ func TestRemovedHostLeavesAlthoughTheLogHasItAsDirty(t *testing.T) {
 	}
 }
 
+// After a rotation of the CA, no member can tell the host of its removal.
+func TestRemovedHostThatMissedARotationLeavesAlthoughTheLogHasItAsDirty(t *testing.T) {
+	for name, stops := range map[string]bool{"it has stopped": true, "its stop fails": false} {
+		t.Run(name, func(t *testing.T) {
+			wired(t, withResource, func(r *rig) {
+				r.strand(r.vm3)
+				r.vm3.abandon()
+				r.remove(r.vm3, r.vm2)
+				r.must(r.vm2.session().node.PKI.Rotate(r.t.Context()))
+				time.Sleep(time.Minute)
+				r.mu.Lock()
+				r.vm3.down = false
+				r.mu.Unlock()
+				r.vm3.boot()
+				time.Sleep(15 * time.Second)
+				r.vm3.setResources(!stops)
+				time.Sleep(15 * time.Second)
+				if r.vm3.session().node.Status().Removed {
+					r.t.Fatal("vm3 was told of its removal")
+				}
+				r.must(r.vm3.session().leave(r.t.Context()))
+				r.within(time.Minute, "vm3 belongs to no cluster", func() bool {
+					d := r.vm3.session()
+					return d != nil && d.node.Status().Cluster == ""
+				})
+			})
+		})
+	}
+}
+
+// Silence is no proof of a removal, so a member that is cut off keeps its data.
+func TestMemberThatReachesNobodyCannotLeave(t *testing.T) {
+	wired(t, withResource, func(r *rig) {
+		r.strand(r.vm3)
+		r.vm1.retire()
+		r.vm2.retire()
+		time.Sleep(15 * time.Second)
+		if err := r.vm3.session().leave(r.t.Context()); err == nil {
+			r.t.Error("vm3 has left")
+		}
+		if !r.vm3.session().node.Status().Member {
+			r.t.Error("vm3 has forgotten its cluster")
+		}
+	})
+}
+
 func TestLeaveThatCannotRemoveTheVIPEndsInANewProcess(t *testing.T) {
 	wired(t, Profile{Nodes: 3}, func(r *rig) {
 		refuse := func(refuses bool) {
