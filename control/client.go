@@ -47,14 +47,13 @@ func NewClient(socket, unit string) *Client {
 // restartWait is how long the client waits for a restarting daemon.
 const restartWait = time.Second
 
-// dial connects to a socket. If nothing is listening but a daemon has used the
-// socket before, it retries for [restartWait].
+// dial connects to a socket, and retries for as long as [dialPatience] allows.
 func dial(ctx context.Context, socket string) (net.Conn, error) {
-	const pause = 50 * time.Millisecond
+	const pause = 10 * time.Millisecond
 	began := time.Now()
 	for {
 		conn, err := new(net.Dialer).DialContext(ctx, "unix", socket)
-		if _, never := os.Stat(socket + lockSuffix); !isNotListening(err) || never != nil || time.Since(began) >= restartWait {
+		if time.Since(began) >= dialPatience(socket, err) {
 			return conn, err
 		}
 		select {
@@ -63,6 +62,19 @@ func dial(ctx context.Context, socket string) (net.Conn, error) {
 			return nil, err
 		}
 	}
+}
+
+// dialPatience returns for how long a dial that ends with err is retried.
+func dialPatience(socket string, err error) time.Duration {
+	// The listen backlog is full. Other callers can cause that, so it is no proof that the daemon hangs.
+	if errors.Is(err, syscall.EAGAIN) {
+		return queryTimeout
+	}
+	// A daemon that has used the socket before may be restarting.
+	if _, never := os.Stat(socket + lockSuffix); isNotListening(err) && never == nil {
+		return restartWait
+	}
+	return 0
 }
 
 // isNotListening reports whether err says that no process listens on the socket.

@@ -5,9 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/sys/unix"
@@ -92,23 +95,50 @@ func statusFrom(t *testing.T, ctx context.Context, answer string) (control.Statu
 	return control.NewClient(path, "vipd").Status(ctx)
 }
 
-// The kernel keeps some questions for a daemon that is stopped, and then refuses more.
-func TestADaemonThatIsStoppedForLongDoesNotAnswer(t *testing.T) {
+// fullListener returns a listener whose backlog is full, so that the kernel refuses further connections.
+func fullListener(t *testing.T) (net.Listener, string) {
+	t.Helper()
 	path := filepath.Join(t.TempDir(), "vipd.sock")
 	fd, err := unix.Socket(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer unix.Close(fd)
+	file := os.NewFile(uintptr(fd), path)
+	defer file.Close()
 	if err := errors.Join(unix.Bind(fd, &unix.SockaddrUnix{Name: path}), unix.Listen(fd, 0)); err != nil {
 		t.Fatal(err)
 	}
+	l, err := net.FileListener(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.Close() })
 	waiting, err := net.Dial("unix", path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer waiting.Close()
+	_ = waiting.Close() // it keeps its place until it is accepted
+	return l, path
+}
+
+func TestADaemonThatIsStoppedForLongDoesNotAnswer(t *testing.T) {
+	tier.CI(t)
+	_, path := fullListener(t)
 	if _, err := control.NewClient(path, "vipd").Status(t.Context()); err == nil || !strings.Contains(err.Error(), "the daemon does not answer on ") {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestClientWaitsWhileTheBacklogIsFull(t *testing.T) {
+	l, path := fullListener(t)
+	server := &http.Server{
+		Handler:           http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("{}")) }),
+		ReadHeaderTimeout: time.Minute,
+	}
+	defer server.Close()
+	late := time.AfterFunc(200*time.Millisecond, func() { _ = server.Serve(l) })
+	defer late.Stop()
+	if _, err := control.NewClient(path, "vipd").Status(t.Context()); err != nil {
+		t.Error(err)
 	}
 }
