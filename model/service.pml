@@ -34,7 +34,80 @@
  *     there. Otherwise the end state is invalid.
  * With -DBLIND, b cannot reach the fence device. With -DDEAD nobody can, and an
  * operator steps in. With -DSTRAY, somebody starts the resource on a standby.
+ *
+ * -DUNFENCED selects a second model, for a stop that fails in a group without fencing.
+ * It follows first.
  */
+
+#ifdef UNFENCED
+/*
+ * The service runs on a, whose stop fails, and b gets the lease. Each host's file may
+ * list storage, and the files may differ. Without storage, b would start after a crash
+ * of a, so a failed stop must cost no more than that. What a sees of the service is
+ * assumed to be true. Properties:
+ *   - With storage in either file, the service never runs on two hosts.
+ *   - Without, it starts beside a's only if a was unreachable or without vipd at some time.
+ *   - Without storage, b serves in the end, unless a is reachable, runs vipd and sees no
+ *     end of the service.
+ */
+bit storageA, storageB;	/* in the files */
+bit runs = 1;		/* on a */
+bit visible;		/* a can see the end of the service, by its processes or ports */
+bit vipd = 1;		/* runs on a, and is not shutting down */
+bit reachable = 1;
+bit failed;		/* in a's memory */
+bit recorded;		/* the log has the failure, and with it the items of a's file */
+bit started;		/* on b */
+bit wasAway;		/* a has been unreachable or without vipd */
+
+#define ANSWERS		(vipd && reachable)
+#define STORAGE		(storageA || storageB)
+
+#if defined(WITHOUT_SIGN)		/* only a successful stop counts */
+#define TAKES_SIGN	false
+#else
+#define TAKES_SIGN	(visible && !runs && !storageA)
+#endif
+
+#if defined(WITHOUT_LAPSE)		/* a failed stop outlives its host */
+#define LAPSES		false
+#elif defined(WITHOUT_SILENCE)		/* it lapses although the host still reports it */
+#define LAPSES		(!STORAGE)
+#elif defined(WITHOUT_OWN_STORAGE)	/* b goes only by the record */
+#define LAPSES		(!ANSWERS && !storageA)
+#elif defined(WITHOUT_RECORDED_STORAGE)	/* b goes only by its own file */
+#define LAPSES		(!ANSWERS && !storageB)
+#else
+#define LAPSES		(!ANSWERS && !STORAGE)
+#endif
+
+inline either(flag) { if :: flag = 0 :: flag = 1 fi }
+
+active proctype hosts() {
+	either(storageA); either(storageB); either(visible);
+	d_step { failed = 1; recorded = 1; printf("| the stop fails on a, which records that and hands over\n") }
+	do
+	:: d_step { runs -> runs = 0; printf("| the service ends on a\n") }
+	:: d_step { vipd && failed && TAKES_SIGN -> failed = 0; printf("| a sees that the service has ended\n") }
+	:: d_step { ANSWERS && recorded != failed -> recorded = failed; printf("| a writes its record\n") }
+	:: d_step { vipd -> vipd = 0; wasAway = 1; printf("| vipd ends on a\n") }
+	:: d_step { reachable -> reachable = 0; wasAway = 1; printf("| a is cut off\n") }
+	:: d_step { !started && recorded && LAPSES -> recorded = 0; printf("| b clears the record of a\n") }
+	:: d_step { !started && (!recorded || ANSWERS && !failed) ->
+		started = 1; printf("| b starts the service\n"); assert(!runs || !STORAGE && wasAway) }
+	/* The faults may end at any time. What b and a then still have to do must happen. */
+	:: break
+	od;
+	do
+	:: d_step { vipd && failed && TAKES_SIGN -> failed = 0 }
+	:: d_step { recorded && LAPSES -> recorded = 0 }
+	:: d_step { !started && (!recorded || ANSWERS && !failed) -> started = 1; assert(!runs || !STORAGE && wasAway) }
+	:: else -> break
+	od;
+	printf("| nothing more happens\n");
+	assert(started || STORAGE || ANSWERS && (runs || !visible))
+}
+#else
 
 #ifdef THREE
 #define STARTER(i)	true
@@ -500,3 +573,4 @@ active proctype ending() {
 	fi
 }
 #endif
+#endif /* UNFENCED */
