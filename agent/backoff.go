@@ -9,12 +9,14 @@ const (
 )
 
 // Backoff delays the next attempt to hold after this host failed to bind the
-// VIPs, or to start or run the service.
+// VIPs, or to start or run the service. The delay grows with each failure, to
+// protect a holder that serves. While nobody does, it ends after [firstBackoff].
 type Backoff struct {
 	Failure  string    // why this host could not hold; empty when not backing off
 	Until    time.Time // when the backoff ends
 	Failures int       // consecutive failures
 	Service  bool      // the service failed, and this host has holder checks
+	Unserved bool      `json:"-"` // see [Observed]
 }
 
 // duration returns the backoff duration, which doubles with each consecutive
@@ -82,7 +84,7 @@ func (b *Backoff) expire(now time.Time) {
 	}
 }
 
-// forgetFailures is called when an operator says that this host is repaired.
+// forgetFailures is called when this host counts as repaired.
 func (d *decision) forgetFailures() {
 	d.Backoff.expire(d.now)
 	d.Risks.forgetFailure()
@@ -91,9 +93,25 @@ func (d *decision) forgetFailures() {
 	}
 }
 
+// noteOutage takes what is known about the service on the other hosts.
+func (d *decision) noteOutage(e Observed) {
+	d.Backoff.Unserved = e.Unserved
+	if e.Repaired {
+		d.forgetFailures()
+	}
+}
+
+// BackoffEnd returns when the backoff ends, unless a holder begins or ceases to serve before then.
+func (s State) BackoffEnd() time.Time {
+	b := s.Backoff
+	if b.Unserved || (s.Search.Alone && s.Lease.Leading) {
+		return b.Until.Add(firstBackoff - b.duration())
+	}
+	return b.Until
+}
+
 // updateBackoff ends an expired backoff, and resets the failure count once the
-// service has been up long enough. A host with no successor retries sooner,
-// unless it has holder checks.
+// service has been up long enough.
 func (d *decision) updateBackoff() {
 	b := &d.Backoff
 	if b.Failure == "" {
@@ -102,16 +120,15 @@ func (d *decision) updateBackoff() {
 		}
 		return
 	}
-	over := !d.now.Before(b.Until)
-	if over && d.Service.Failure != "" {
+	if d.now.Before(d.BackoffEnd()) {
+		return
+	}
+	if d.Service.Failure != "" {
 		d.retryService()
 		return
 	}
-	retry := d.Search.Alone && !b.Service && !d.now.Before(b.Until.Add(firstBackoff-b.duration()))
-	if over {
-		d.endBackoff()
-	}
-	if (over || retry) && d.Hook.Err != "" && d.Hook.Role == Master {
+	d.endBackoff()
+	if d.Hook.Err != "" && d.Hook.Role == Master {
 		d.Hook.repeat() // the service did not start
 	}
 }

@@ -88,7 +88,7 @@ func (s State) retryAt() int64 {
 	if !decidesHealth || s.Search.Alone || drilled {
 		return 0
 	}
-	return b.Until.Unix()
+	return s.BackoffEnd().Unix()
 }
 
 // onlyExcluded reports whether nothing but an exclusive check or a halt keeps this host from holding. Such a host is a

@@ -16,7 +16,7 @@ import (
 // The pause before a hook that has failed to stop the service runs again doubles from the first to the longest.
 const (
 	firstStopRetry   = 5 * time.Second
-	longestStopRetry = time.Minute
+	longestStopRetry = firstBackoff
 )
 
 // Run is what may run on this host. The host is dirty from before a start until a stop is verified.
@@ -114,6 +114,7 @@ func (d *decision) noteObserved(e Observed) {
 	if e.Recovered && d.servesAfterUnitsFailed() {
 		d.Hook.repeat() // adopts it, and starts the rest
 	}
+	d.noteOutage(e)
 	d.noteHalt(e.Halted || e.QuorumEnding, !e.Halted)
 	d.Clearance.suspect(e.Suspects)
 }
@@ -202,6 +203,7 @@ func (d *decision) reportRun() {
 		x.Marked = d.Clearance.Marked
 		x.Serves = d.wantsToServe() || d.inGrace()
 		x.Exclusive = p.Exclusive
+		x.Ending = d.Orders.Stopping && !d.Orders.Resume && d.MayRun()
 		x.Permit = d.mayStart()
 		x.Fenced = p.Fence
 		x.Lingers = p.Grace > 0

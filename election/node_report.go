@@ -51,7 +51,7 @@ func (n *Node) LostCode() string { return n.reporter.LostCode() }
 func (n *Node) StartedCold() bool { return n.group.StartedCold() }
 
 // HeldDown reports whether this member is in its hold-down, see [cluster.History.HoldDown].
-func (n *Node) HeldDown() bool { return n.holders.HoldDown(n.group.Name) > 0 }
+func (n *Node) HeldDown() bool { return n.holders.HoldDown(n.reporter.Reported()) > 0 }
 
 // RecordedStopFailure returns the StopFailure that the cluster has recorded for this member.
 func (n *Node) RecordedStopFailure() string {

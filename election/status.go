@@ -57,7 +57,7 @@ func (n *Node) Outline() cluster.Status {
 			seen.Contact = 0
 		}
 		seen.Unheard = s.Leading && !elected && n.group.IsUnheard(server.ID)
-		if wait := n.holders.HoldDown(m.Name); wait > 0 {
+		if wait := n.holders.HoldDown(m); wait > 0 {
 			seen.HoldDown = time.Now().Add(wait)
 		}
 		s.Members = append(s.Members, seen)

@@ -2,9 +2,11 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // historySize is the number of changes of holder kept in full detail.
@@ -144,35 +146,47 @@ func (c Cause) code() string {
 
 const (
 	flapThreshold = 5 * time.Minute // losing the lease within this time counts as flapping
-	firstHoldDown = time.Minute     // after the first flap; doubles with each further one
+	firstHoldDown = time.Minute     // after the second flap; doubles with each further one
 	maxHoldDown   = time.Hour
 )
 
 // HoldDown returns how much longer a member must not preempt because it
-// flapped, that is, lost the lease soon after acquiring it. The hold-down
-// starts at 1 min and doubles with each consecutive flap, up to 1 h.
+// flapped, that is, lost the lease soon after acquiring it. The first flap is
+// free. The hold-down starts at 1 min after the second, and doubles with each consecutive flap, up to 1 h.
 // Switchovers requested by an operator do not count, and [Member.Preempts] has an exception. since is the age of the
 // last change in h. Timestamps are not compared, because a host's clock may be
 // years off.
 func (h History) HoldDown(name string, since time.Duration) time.Duration {
 	// last is the age of the newest flap, and before that of the one visited
 	// last.
-	var wait, last, before time.Duration
+	var last, before time.Duration
+	flaps := 0
 	ago := since
 	for i := len(h) - 2; i >= 0; i-- {
 		got := h[i]
 		lost := h[i+1]
 		if got.To == name && lost.To != name && !lost.Asked {
-			if lost.Lasted == 0 || lost.Lasted >= flapThreshold || (wait > 0 && ago-before > 2*maxHoldDown) {
+			if lost.Lasted == 0 || lost.Lasted >= flapThreshold || (flaps > 0 && ago-before > 2*maxHoldDown) {
 				break
 			}
 			before = ago
-			if wait == 0 {
+			if flaps == 0 {
 				last = ago
 			}
-			wait = min(max(2*wait, firstHoldDown), maxHoldDown)
+			flaps++
 		}
 		ago += lost.Lasted
 	}
-	return max(0, wait-last)
+	if flaps < 2 {
+		return 0
+	}
+	return max(0, wait.Backoff(flaps-2, firstHoldDown, maxHoldDown)-last)
+}
+
+// After returns the changes after a term.
+func (h History) After(term uint64) History {
+	if i := slices.IndexFunc(h, func(c Change) bool { return c.Term > term }); i >= 0 {
+		return h[i:]
+	}
+	return nil
 }

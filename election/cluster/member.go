@@ -60,9 +60,10 @@ type Member struct {
 	// Unmanaged says that an operator may run the service there by hand.
 	Unmanaged bool `json:"unmanaged,omitempty"`
 
-	// ServiceFailed says that the service failed when the member last held, and that no operator has resumed
-	// the member since.
+	// ServiceFailed says that the service failed when the member last held, and that nothing has shown a repair since.
 	ServiceFailed bool `json:"service_failed,omitempty"`
+	// Repaired is the term in which that has last ended. The member's tenures until then cause no hold-down.
+	Repaired uint64 `json:"repaired,omitempty"`
 	// SlowHook is the role of a notify hook that has been running for long, and that a start of the service
 	// would have to wait for; empty if there is none.
 	SlowHook string `json:"slow_hook,omitempty"`

@@ -30,6 +30,7 @@ type Report struct {
 	Serves bool // it has the lease, and is not giving it up
 	// Exclusive says that the log has all that may run. Otherwise it has only failed stops.
 	Exclusive bool
+	Ending    bool // the agent is shutting down, and will not repeat a stop that fails
 	Fenced    bool // the group has fencing
 	Lingers   bool // it keeps the service running for a while without a quorum
 	Hooked    bool // a hook starts the service that may run
@@ -80,6 +81,10 @@ func (p *part) claimed(group string) Run {
 	}
 	return r
 }
+
+// isOnRecord reports whether the log must have r, which the group runs. A group that is not exclusive records only a
+// failed stop, and only while its agent goes on: a crash would leave no record either.
+func (p *part) isOnRecord(r Run) bool { return p.recorded || (r.Failure != "" && !p.Ending) }
 
 // needsGuard reports whether a watchdog must be armed for the group. A standby that finds a resource running gets the time
 // to stop it.
@@ -156,7 +161,7 @@ func (o *own) leave(group string, next Report) {
 		o.stopped[name] = o.stopped[name] || !listed
 		return listed && item.State == Unknown
 	})
-	if !p.wasFenced && (p.recorded || r.Failure != "") {
+	if !p.wasFenced && p.isOnRecord(r) {
 		o.left = append(o.left, r)
 	}
 }
@@ -301,7 +306,7 @@ func (o *own) all(live bool) (all []Run) {
 		p := o.parts[group]
 		r := p.claimed(group)
 		r.Serves = live && p.Serves
-		wanted := live || p.recorded || r.Failure != ""
+		wanted := p.isOnRecord(r) || (live && r.Failure == "")
 		if wanted && !r.empty() && !p.wasFenced {
 			all = append(all, r)
 		}

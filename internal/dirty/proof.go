@@ -31,8 +31,8 @@ type proof struct {
 
 	// former is the ID under which the group's log has the host, if it has joined again since; otherwise "".
 	former string
-	// presumed says that nobody has seen the host go off: the proof is a confirmation or an expired watchdog. If the
-	// host returns and finds its resources running, it records them again.
+	// presumed says that nobody has seen the host go off: the proof is a confirmation, an expired watchdog or a
+	// failed stop that has lapsed. If the host returns and finds its resources running, it records them again.
 	presumed bool
 }
 
@@ -68,9 +68,17 @@ func (g *Group) remember(list []*suspect, want Run) {
 // lease.
 func (g *Group) Fenced(id string) {
 	g.mu.Lock()
-	if p, found := g.surveyed[id]; found {
-		g.proofs = append(g.proofs, &p)
+	p, found := g.surveyed[id]
+	g.mu.Unlock()
+	if found {
+		g.addProof(p)
 	}
+}
+
+// addProof has a proof recorded in the background.
+func (g *Group) addProof(p proof) {
+	g.mu.Lock()
+	g.proofs = append(g.proofs, &p)
 	g.mu.Unlock()
 	g.proved.Send()
 }

@@ -126,8 +126,10 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 	// The proofs so far are written before the records are read. Otherwise a host that has just been fenced would be
 	// found dirty, and fenced again.
 	g.expire()
-	if err := g.recordProofs(ctx); err != nil {
-		return nil, err
+	if _, report := g.want(); report.Exclusive {
+		if err := g.recordProofs(ctx); err != nil {
+			return nil, err
+		}
 	}
 	scope := g.members.Scope() // unreleased may be older than those proofs
 	unreleased = slices.DeleteFunc(slices.Clone(unreleased), func(id Identity) bool { return !slices.Contains(scope.Unreleased, id) })
@@ -175,6 +177,9 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 	asking.Wait()
 	if current && report.Marked {
 		g.applyCleanAnswers(list, found, want, since)
+	}
+	if !report.Exclusive && ctx.Err() == nil {
+		g.lapse(list, found, want)
 	}
 	// What a fence would prove is fixed before the agent gets the findings, and so before any fence begins.
 	g.remember(list, want)

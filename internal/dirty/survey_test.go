@@ -323,9 +323,10 @@ func TestSurveyFailsWithoutCurrentKnowledge(t *testing.T) {
 		s.vm3.finds("", plain(marked()), "vm1 failed: busy")
 		s.vm3.in("").Fenced(s.vm1.ID)
 		s.vm3.releaseErr = errDown
-		s.vm3.finds("", plain(marked()), "record a fence: "+errDown.Error())
+		s.vm3.finds("", plain(marked()), "vm1 failed: busy") // a group that needs no proof waits for no write
+		s.vm3.finds("", marked(), "record a fence: "+errDown.Error())
 		s.vm3.releaseErr = ErrEarlierRelease
-		s.vm3.finds("", plain(marked()), "")
+		s.vm3.finds("", marked(), "")
 	})
 }
 

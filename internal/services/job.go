@@ -111,10 +111,13 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 		defer abort()
 		m.abort = abort
 	}
-	do := u.item.Stop
+	item := u.item
+	do := func(ctx context.Context) error { return m.stop(ctx, u, item) }
 	if start {
-		do = u.item.Start
-		// A start makes systemd forget how the last stop has ended, so a failure is remembered here.
+		do = item.Start
+	}
+	// A start makes systemd forget how the last stop has ended, so a failure is remembered here.
+	if start && m.needsProof() {
 		u.erased = u.failedStop(before)
 	}
 	erased := u.failedStop(before)

@@ -40,6 +40,7 @@ type Manager struct {
 	removed []*unit // yet to be stopped, in the order of their start; they may depend on the listed ones
 	// moved has the items that a reload has given to another group, whose manager looks after them.
 	moved      []Service
+	lenient    bool // see [Manager.RequireProof]
 	restricted bool // Permit has been called
 	// permitted names the items that may be started, since no other host is dirty for them. It counts only if
 	// restricted is set.

@@ -151,6 +151,7 @@ type Systemd interface {
 	Watch(ctx context.Context, unit string, report func(systemd.State, error))
 	Start(ctx context.Context, unit string) error
 	Stop(ctx context.Context, unit string, spare ...string) error
+	ResetFailed(ctx context.Context, unit string) error
 	ControlGroups(ctx context.Context, unit string) ([]string, error)
 	IsFrozen(ctx context.Context, groups []string, span time.Duration) bool
 	Traffic(ports []uint16) (sockets.Traffic, error)

@@ -129,7 +129,7 @@ func (g *Group) nodeStatus(s cluster.Status) control.Node {
 		Priority: state.Told.Priority, Paused: state.Orders.Paused, Witness: own.Witness,
 	}
 	if b := state.Backoff; b.Failure != "" {
-		n.Backoff = &control.Backoff{Reason: b.Failure, Until: time.Now().Add(time.Until(b.Until)), Failures: b.Failures}
+		n.Backoff = &control.Backoff{Reason: b.Failure, Until: time.Now().Add(time.Until(state.BackoffEnd())), Failures: b.Failures}
 	}
 	if n.State == "" {
 		n.State = control.StateFault // nothing is known yet

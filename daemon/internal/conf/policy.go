@@ -34,13 +34,14 @@ func Policy(cfg *config.Config) agent.Policy {
 		Balanced: cfg.Probe.Listen.IsValid() && cfg.VIP.Relay == nil,
 		Fence:    cfg.Fences(), FenceProceeds: cfg.FenceProceeds, WaitForHook: cfg.Probe.WaitForHook,
 		HolderChecks: len(cfg.Services) > 0 || cfg.Cloud != nil || slices.ContainsFunc(cfg.Checks, func(c health.Check) bool { return c.Holder }),
-		Service:      cfg.RunsService() || (cfg.HasVIP() && cfg.Fences()), Exclusive: isExclusive(cfg), Items: ItemNames(cfg), VIPLater: cfg.VIPAfter != "",
+		Service:      cfg.RunsService() || (cfg.HasVIP() && cfg.Fences()), Exclusive: IsExclusive(cfg), Items: ItemNames(cfg), VIPLater: cfg.VIPAfter != "",
 		Unhooked: strings.Join(services.Unhooked(cfg.Hooks), " "),
 		Bare:     !cfg.HasVIP() && len(cfg.Groups) > 0,
 	}
 }
 
-func isExclusive(c *config.Config) bool {
+// IsExclusive reports whether a group has fencing or storage, so that its service starts only after proof of its stop.
+func IsExclusive(c *config.Config) bool {
 	return services.IsExclusive(c.Fences(), c.VIPAfter, c.Services)
 }
 

@@ -12,7 +12,7 @@ import (
 
 func TestExclusiveGroupHasFencingStorageOrAPlaceForItsVIPs(t *testing.T) {
 	plain := func() *config.Config { return conftest.Serving("", "192.0.2.1/24", "a.service", "b.socket") }
-	if isExclusive(plain()) {
+	if IsExclusive(plain()) {
 		t.Error("a group of plain units is exclusive")
 	}
 	for name, change := range map[string]func(*config.Config){
@@ -23,7 +23,7 @@ func TestExclusiveGroupHasFencingStorageOrAPlaceForItsVIPs(t *testing.T) {
 		"an OCF resource": func(c *config.Config) { c.Services[1].OCF = new(ocf.Resource) },
 	} {
 		c := plain()
-		if change(c); !isExclusive(c) {
+		if change(c); !IsExclusive(c) {
 			t.Errorf("a group with %s is not exclusive", name)
 		}
 	}

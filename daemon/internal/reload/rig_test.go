@@ -37,6 +37,7 @@ import (
 	"github.com/vipd/vipd/internal/ocf"
 	"github.com/vipd/vipd/internal/route"
 	"github.com/vipd/vipd/internal/services"
+	"github.com/vipd/vipd/internal/test/systemdtest"
 	"github.com/vipd/vipd/internal/test/testkit"
 	"github.com/vipd/vipd/internal/test/watchdogtest"
 	"github.com/vipd/vipd/trust/trusttest"
@@ -235,7 +236,7 @@ func (r *rig) addGroup(part *config.Config) (run func()) {
 		Host: r.services, Name: g.Name, Node: r.Cluster, Settings: g.Current.Load, Active: g.VIPs.Active, Claimed: g.VIPs.Claimed, Scripts: scripts,
 		InTrial: func() bool { return false }, SetUnserved: func(string) {}, SetInterrupted: func(services.Interruption) {},
 		TestedPort: func() uint16 { return 0 },
-		OCF:        ocf.System{}, Log: r.Log,
+		Systemd:    new(systemdtest.Host), OCF: ocf.System{}, Log: r.Log,
 	})
 	g.VIPs.Attach(r.Cluster, r.Cluster)
 	a := agent.New(agent.Config{

@@ -114,10 +114,12 @@ type Record struct{ g *Group }
 func (r Record) Observe(others bool) agent.Observed {
 	r.g.resources.ConfirmReset(r.g.Dirty.TakeReset())
 	inherited, hooked := r.g.Dirty.Inherited()
+	repaired := r.g.observeOutage()
 	return agent.Observed{
 		Items: r.g.Units.Items(), Recovered: r.g.Units.Recovered(), Suspects: others && r.g.Dirty.Suspects(),
 		Inherited: inherited, Hooked: hooked, QuorumEnding: r.g.Dirty.QuorumEnding(),
 		Halted: r.g.Node.Maintenance().Halt() != nil || r.g.Units.Unmanaged(), Awaited: r.g.Dirty.Awaited(),
+		Unserved: r.g.outage.unserved, Repaired: repaired,
 	}
 }
 

@@ -28,8 +28,9 @@ import (
 type Hooks struct {
 	g         *Group
 	notifying lease.Mutex // held during Run and stopAfterAgent
-	last      string      // the state of the last notify; guarded by notifying, like the next
+	last      string      // the state of the last notify; guarded by notifying, like the next two
 	lastErr   error
+	trace     trace
 }
 
 // Start starts the units.
@@ -65,7 +66,7 @@ func (x *Hooks) Run(ctx context.Context, role, previous agent.Role, term uint64,
 	x.notifying.Lock()
 	defer x.notifying.Unlock()
 	e := hooks.Event{State: string(role), Previous: string(previous), Term: term, Reason: reason, Leader: x.g.Node.Outline().Leader.Name}
-	err := x.notify(ctx, e)
+	err := x.notifyAndTrace(ctx, e)
 	// After the stop, no status will report the script.
 	if _, goesOn := x.g.Scripts.Detached()[string(agent.Master)]; goesOn && role == agent.Stop {
 		x.g.Log.Warn("the notify script for MASTER still runs, and may start the service after vipd has stopped", zap.String("hint", "end it"))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/daemon/internal/conf"
 	"github.com/vipd/vipd/daemon/internal/fencer"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/health"
@@ -91,6 +92,7 @@ type Group struct {
 	mark mark
 	// questions has the members that the running survey waits for.
 	questions questions
+	outage    outage
 	resources *ocf.Set      // the OCF resources among Units
 	pausing   chan struct{} // semaphore: held while a pause is recorded and reported to the agent
 }
@@ -100,6 +102,7 @@ func New(c Config) *Group {
 	g := &Group{Config: c, resources: ocf.NewSet(c.OCF, c.Log), pausing: make(chan struct{}, 1)}
 	g.Hooks = &Hooks{g: g}
 	g.Units = services.NewManager(c.Systemd, g.resources, c.Active().Services, c.Log)
+	g.Units.RequireProof(conf.IsExclusive(c.Active()))
 	g.Units.SetKilled(c.Node.KilledUnits())
 	g.Units.Share(&c.Host.owners)
 	g.Interruptions = &services.Interruptions{Units: g.Units, Found: g.portsOfUnits, Report: c.SetInterrupted}

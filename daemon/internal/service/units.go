@@ -9,6 +9,7 @@ import (
 
 	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/daemon/internal/conf"
 	"github.com/vipd/vipd/health"
 )
 
@@ -32,6 +33,7 @@ func (g *Group) unitChecks(c *config.Config) (all []health.Check) {
 // configure applies the part of the configuration that is in effect.
 func (g *Group) configure(_, active *config.Config) {
 	g.Scripts.Set(active.Hooks)
+	g.Units.RequireProof(conf.IsExclusive(active))
 	g.Units.Set(active.Services, unitsOfOthers(g.Host.File(), g.Name))
 	g.Dirty.Reconfigured()
 	g.configured.Send()

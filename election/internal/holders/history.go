@@ -249,9 +249,9 @@ func (h *History) SinceChange() time.Duration {
 
 // HoldDown returns how much longer a member must not preempt, see
 // [cluster.History.HoldDown].
-func (h *History) HoldDown(name string) time.Duration {
+func (h *History) HoldDown(m cluster.Member) time.Duration {
 	since := h.SinceChange()
-	return h.group.Machine.State().History.HoldDown(name, since)
+	return h.group.Machine.State().History.After(m.Repaired).HoldDown(m.Name, since)
 }
 
 // Changes counts the changes of holder since startup.

@@ -45,6 +45,7 @@ type Reporter struct {
 
 	mu        sync.Mutex
 	condition Condition
+	repaired  uint64 // see [cluster.Member]
 	reach     cluster.Reach
 	noService string
 	cutOff    bool   // see [Reporter.SetCutOff]
@@ -108,13 +109,17 @@ func (r *Reporter) SetCondition(c Condition) {
 	c.Reason = cluster.Brief(c.Reason)
 	c.Checks = cluster.BriefChecks(c.Checks)
 	c.StopFailure = cluster.Brief(c.StopFailure)
+	term := r.group.View.Term()
 	r.mu.Lock()
 	if c.ServiceFailed != r.condition.ServiceFailed {
 		r.failureChanged.Send()
 	}
+	if r.condition.ServiceFailed && !c.ServiceFailed {
+		r.repaired = term
+	}
 	r.condition = c
 	r.mu.Unlock()
-	r.store.SetUrgent(c.isFailing() && r.group.View.Leading(r.group.View.Term()))
+	r.store.SetUrgent(c.isFailing() && r.group.View.Leading(term))
 	r.ApplyFitness()
 }
 
@@ -243,11 +248,11 @@ func (r *Reporter) record(restored bool) cluster.Member {
 	m.Successor = r.successor
 	m.ColdStart = r.coldStart
 	m.Unmanaged = r.unmanaged.Load()
+	known, _ := r.group.Machine.State().Member(string(r.group.Self))
+	m.Repaired = max(r.repaired, known.Repaired)
+	m.Cloud = known.Cloud
 	if r.cloud != nil {
 		m.Cloud = *r.cloud
-	} else {
-		known, _ := r.group.Machine.State().Member(string(r.group.Self))
-		m.Cloud = known.Cloud
 	}
 	m.Able = m.Able && disk != lease.Unable
 	m.Groups = r.group.Role.ReportedGroups()

@@ -52,6 +52,8 @@ type lastRun struct {
 	mainEnded uint64 // when the main process ended the unit's run, if it has
 	// mainFailed says that the main process explains the result: it has failed, or has ended by itself.
 	mainFailed bool
+	// hasProcesses says that the unit runs as processes in its control group, unlike a socket or a one-shot service.
+	hasProcesses bool
 }
 
 // failedStop names the stop command that has failed; "" if none has.

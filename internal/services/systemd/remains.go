@@ -24,7 +24,12 @@ type Remains struct {
 	Process uint32 // one that is left in the unit's control group
 	Active  bool   // Unit has not stopped
 	Unit    string // the member that the other fields are about; "" for the unit itself
+	// HadProcesses says that the unit of Command runs as processes, unlike a one-shot service.
+	HadProcesses bool
 }
+
+// HasEnded reports whether only a stop command has failed, and the unit's processes are gone all the same.
+func (r Remains) HasEnded() bool { return r.HadProcesses && r.Process == 0 }
 
 // Err describes the remains of a unit; nil if there are none.
 func (r Remains) Err(unit string) error {
@@ -74,7 +79,15 @@ func (c *conn) remains(ctx context.Context, unit string, s State) (r Remains, er
 	}
 	run, err := c.lastRun(ctx, unit)
 	r.Command = run.failedStop()
+	r.HadProcesses = r.Command != "" && run.hasProcesses
 	return r, err
+}
+
+// ResetFailed makes systemd forget that a unit has failed, and so how its stop commands have ended.
+func (Host) ResetFailed(ctx context.Context, unit string) error {
+	return retry(ctx, func(c *conn) error {
+		return c.manager().CallWithContext(ctx, manager+".ResetFailedUnit", 0, unit).Err
+	})
 }
 
 // values holds the properties of a unit.
@@ -107,6 +120,7 @@ func (c *conn) lastRun(ctx context.Context, unit string) (lastRun, error) {
 	if path.Ext(unit) == ".socket" {
 		r.stopKey = "ExecStopPre"
 	}
+	r.hasProcesses = path.Ext(unit) == ".service" && valueOf[string](all, "Type") != "oneshot"
 	r.stop = commands(r.stopKey)
 	r.stopPost = commands("ExecStopPost")
 	noMainProcess := valueOf[string](all, "Type") == "forking" && !valueOf[bool](all, "GuessMainPID") && valueOf[string](all, "PIDFile") == ""

@@ -32,6 +32,8 @@ type tenure struct {
 	unstopped bool     // no process has seen the end of all that was started
 	stopTried bool     // a hook that had to stop the service has ended
 
+	hasCrashed bool // the service has been seen not to answer, or its MASTER hook has failed
+
 	doubted bool // a gate has opened since the last boot and the last successful stop hook
 
 	failed      time.Time              // when a stop first failed; zero if none has, or nothing runs

@@ -39,6 +39,16 @@ var (
 		reason: "Without fencing, the next holder knows of a failed stop only if that has reached its copy of the log.",
 		limit:  "counts as crashed",
 	})
+	exFailedStopLapses = exempt(exemption{
+		name:   "failed stop on a host that has gone",
+		reason: "Without fencing or storage, a failed stop holds the successor back only while its host answers.",
+		limit:  "its failed stop no longer counts",
+	})
+	exSignOfEnd = exempt(exemption{
+		name:   "sign that the service has ended",
+		reason: "Without fencing or storage, a failed stop hook does not count once the units have stopped, or the service has failed.",
+		limit:  "A sign is no proof",
+	})
 	exFenceProceeds = exempt(exemption{
 		name:   "fence_failure: proceed",
 		reason: "The key asks for a start although the fence has failed.",

@@ -80,6 +80,8 @@ func (w *world) judgeOverlap(i *invariant, d *vipd, o *host, item string, runs b
 	return w.judgeLocked(i, !runs).
 		unless(exFenceProceeds, h.settings.FenceProceeds).
 		unless(exStalled, unfenced && h.isStalled()).
+		unless(exFailedStopLapses, unfenced && !t.failed.IsZero() && o.mayCountAsCrashed(h)).
+		unless(exSignOfEnd, unfenced && item == "" && t.hasFailed && o.hasSignOfEnd()).
 		unless(exStopLast, o.settings.StopLast).
 		unless(exStartedByHand, !known && o.isStartedByHand(item)).
 		unless(exUnreportedStop, unfenced && !known && !t.failed.IsZero()).

@@ -112,7 +112,7 @@ func TestReloadForecastNamesAHoldDownThatDelaysTheMove(t *testing.T) {
 	wired(t, Profile{Nodes: 3}, func(r *rig) {
 		r.awaitReadiness()
 		r.vm3.unhealthy.Store(true)
-		for _, h := range []*host{r.vm1, r.vm2, r.vm1, r.vm2} {
+		for _, h := range []*host{r.vm1, r.vm2, r.vm1, r.vm2, r.vm1, r.vm2} {
 			h.unhealthy.Store(true)
 			time.Sleep(10 * r.detect)
 			h.unhealthy.Store(false)

@@ -20,6 +20,8 @@ type service struct {
 
 	checkID      int       // of the holder checks, when they were last inspected
 	checkedSince time.Time // when checkID was first seen
+
+	lapse, retry duty // see orderly.go
 }
 
 // holderCheck returns the check that runs on the holder only.
@@ -89,7 +91,9 @@ func (w *world) checksService(ctx context.Context, d *vipd) bool {
 	if ctx.Err() == nil && !d.process.dead.Load() {
 		w.judgeLocked(invCheckNeedsStart, d.script.up).orFail("%s: the holder check runs, and the service is not started", d.host.name)
 	}
-	return d.host.service.answers()
+	answers := d.host.service.answers()
+	d.host.note(func(t *tenure) { t.hasCrashed = !answers })
+	return answers
 }
 
 // inspectService checks that an undisturbed holder notices in time that its service is dead: it reports

@@ -79,15 +79,15 @@ func (h *host) starts(d time.Duration, meanwhile func()) (times []time.Time) {
 	return times
 }
 
-// wantSlowing checks that the time between two attempts grows, as a doubling back-off makes it.
-func wantSlowing(t *testing.T, times []time.Time) {
+// wantSteady checks that the attempts of ten minutes neither hurry nor slow down.
+func wantSteady(t *testing.T, times []time.Time) {
 	t.Helper()
-	if len(times) < 3 || len(times) > 5 {
+	if len(times) < 10 {
 		t.Errorf("%d attempts in ten minutes: %v", len(times), times)
 	}
-	for i := 2; i < len(times); i++ {
-		if before, next := times[i-1].Sub(times[i-2]), times[i].Sub(times[i-1]); next < before*5/4 {
-			t.Errorf("an attempt after %s follows one after %s", next, before)
+	for i := 1; i < len(times); i++ {
+		if pause := times[i].Sub(times[i-1]); pause < 30*time.Second || pause > time.Minute {
+			t.Errorf("an attempt follows after %s", pause)
 		}
 	}
 }
@@ -144,7 +144,7 @@ func TestADeadServiceCausesASwitchover(t *testing.T) {
 	}
 }
 
-func TestAServiceThatFailsEverywhereIsCriticalAndRetriedEverMoreSlowly(t *testing.T) {
+func TestAServiceThatFailsEverywhereIsCriticalAndRetriedSteadily(t *testing.T) {
 	tier.Verify(t)
 	for name, c := range map[string]struct {
 		nodes   int
@@ -158,7 +158,7 @@ func TestAServiceThatFailsEverywhereIsCriticalAndRetriedEverMoreSlowly(t *testin
 					t.Errorf("a host holds: %v", held)
 				}
 				turn := 0
-				wantSlowing(t, holder.starts(10*time.Minute, func() {
+				wantSteady(t, holder.starts(10*time.Minute, func() {
 					turn++
 					if s := w.hosts[turn%len(w.hosts)].status(t); len(s.Down())+len(s.Unheld()) == 0 {
 						t.Errorf("%s is not critical: %+v", s.Node.Name, s.Holder)

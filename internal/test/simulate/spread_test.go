@@ -106,10 +106,15 @@ func TestSpreadEvensOutAFailoverWithoutASecondMove(t *testing.T) {
 
 func TestSpreadReturnsAShareToAHostThatPreempts(t *testing.T) {
 	withNineGroups(t, func(c *config.Config) { c.Preempt, c.PreemptDelay = true, 10*time.Second }, func(t *testing.T, w *world) {
-		w.hosts[2].retire()
-		time.Sleep(2 * w.detect)
-		w.hosts[2].reinstate()
-		time.Sleep(40 * time.Second)
+		crash := func() {
+			w.hosts[2].retire()
+			time.Sleep(2 * w.detect)
+			w.hosts[2].reinstate()
+			time.Sleep(40 * time.Second)
+		}
+		crash()
+		w.wantLoads(t, "after the first failback", 3, 3, 3)
+		crash()
 		w.wantLoads(t, "during the hold-down", 0, 4, 5)
 		time.Sleep(40 * time.Second)
 		w.wantLoads(t, "after the hold-down and the delay", 3, 3, 3)

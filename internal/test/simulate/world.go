@@ -245,6 +245,8 @@ func (w *world) hookEnds(d *vipd, e hooks.Event, err error) {
 		d.script.last, d.script.up, d.script.failed = e.State, err == nil && e.State == string(agent.Master), err != nil
 		if e.State != string(agent.Master) {
 			d.noteStopHook(err)
+		} else {
+			d.host.note(func(t *tenure) { t.hasCrashed = err != nil })
 		}
 		if err == nil {
 			d.host.notified(agent.Role(e.State))
@@ -283,6 +285,8 @@ func (w *world) inspect() {
 		if d := h.daemon; d != nil && d.ready.Load() {
 			w.inspectRelease(d)
 			w.inspectCleanup(d)
+			w.inspectLapse(d)
+			w.inspectRetries(d)
 			w.inspectLastResort(d)
 			w.inspectNeighbours(d)
 			w.inspectRestart(h)

@@ -1,6 +1,7 @@
 package systemdtest
 
 import (
+	"context"
 	"time"
 
 	"github.com/vipd/vipd/internal/services/systemd"
@@ -64,6 +65,17 @@ func (h *Host) Clean(name string) {
 			h.follow(u, stopped)
 		}
 	})
+}
+
+// ResetFailed does what `systemctl reset-failed` does. The next stop fails again.
+func (h *Host) ResetFailed(_ context.Context, name string) error {
+	h.change(func() {
+		if u := h.unit(name); u.state.Active == "failed" && u.state.Remains.Process == 0 {
+			u.state.Active = "inactive"
+			u.state.Remains = systemd.Remains{}
+		}
+	})
+	return nil
 }
 
 // Slow adds d to each step of a unit from now on.

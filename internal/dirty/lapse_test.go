@@ -1,0 +1,53 @@
+package dirty
+
+import "testing"
+
+// failedUnit is the report of a group without fencing in which the stop of one item has failed.
+func failedUnit(name string) Report {
+	r := plain(failed())
+	r.Listed = []string{name}
+	r.Items = map[string]Item{name: {State: MayRun, Failure: "busy"}}
+	return r
+}
+
+func TestFailedStopOfASilentHostCountsOnlyWithFencingOrStorage(t *testing.T) {
+	fenced := failedUnit("app.service")
+	fenced.Exclusive = true
+	fenced.Fenced = true
+	for name, c := range map[string]struct {
+		old, successor Report
+		want           string
+	}{
+		"neither":                         {failedUnit("app.service"), plain(marked()), ""},
+		"a mount in the old file":         {failedUnit("srv.mount"), plain(marked()), "vm1 silent: busy"},
+		"an OCF resource in the old file": {failedUnit("disk"), plain(marked()), "vm1 silent: busy"},
+		"fencing in the old file":         {fenced, plain(marked()), "vm1 silent: busy"},
+		"storage in the successor's file": {failedUnit("app.service"), marked(), "vm1 silent: busy"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSite(t, func(s *site) {
+				s.vm1.tell("", c.old)
+				s.vm2.finds("", c.successor, "vm1 failed: busy")
+				s.vm1.silent = true
+				s.vm2.finds("", c.successor, c.want)
+			})
+		})
+	}
+}
+
+func TestEndingHostRecordsAFailedStopOnlyWithFencingOrStorage(t *testing.T) {
+	for exclusive, want := range map[bool]string{false: "", true: "vm1 failed: busy"} {
+		inSite(t, func(s *site) {
+			r := failedUnit("app.service")
+			r.Exclusive = exclusive
+			s.vm1.tell("", r)
+			r.Ending = true
+			s.vm1.tell("", r)
+			successor := plain(marked())
+			successor.Listed = r.Listed
+			s.vm2.finds("", successor, want)
+			s.vm1.in("").End()
+			s.vm2.finds("", successor, want)
+		})
+	}
+}
