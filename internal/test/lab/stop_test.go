@@ -27,6 +27,7 @@ type stopCase struct {
 	before     string // typed after the start
 	failure    string // in the error of each stop; "" if the unit stops
 	remedy     string // typed to end the failure; "" means the command in the hint
+	ended      bool   // no process is left although the stop has failed
 }
 
 func stopCases() []stopCase {
@@ -40,7 +41,9 @@ func stopCases() []stopCase {
 	return []stopCase{
 		{unit: "command.service", file: oneshot + "ExecStart=true\nExecStop=false\n", failure: "ExecStop="},
 		{unit: "hanging.service", file: oneshot + "ExecStart=true\nExecStop=sleep infinity\n", failure: "ExecStop="},
-		{unit: "post.service", file: plain + "ExecStopPost=false\n", failure: "ExecStopPost="},
+		{unit: "post.service", file: plain + "ExecStopPost=false\n", failure: "ExecStopPost=", ended: true},
+		{unit: "typo.service", file: plain + "ExecStop=false\n", failure: "ExecStop=", ended: true},
+		{unit: "deaf.service", file: deaf + "ExecStop=sleep infinity\n", failure: "ExecStop=", ended: true},
 		{unit: "survivor.service", file: deaf + "SendSIGKILL=no\n", failure: "still runs"},
 		{
 			unit:    "child.service",
@@ -58,7 +61,7 @@ func stopCases() []stopCase {
 		{unit: "crashed.service", file: plain + "ExecStop=false\n", before: "systemctl kill -s KILL $unit" + ended},
 		{unit: "ended.service", file: plain + "ExecStop=kill $MAINPID\n", before: "systemctl kill $unit" + ended},
 		{unit: "postfix.service", file: forking + "ExecStop=false\n", before: "systemctl kill -s KILL $unit" + ended},
-		{unit: "disk.service", file: forking + "ExecStop=true\nExecStop=false\n", failure: "ExecStop="},
+		{unit: "disk.service", file: forking + "ExecStop=true\nExecStop=false\n", failure: "ExecStop=", ended: true},
 		{unit: "unstarted.service", file: oneshot + "ExecStart=false\nExecStopPost=false\n"},
 	}
 }
@@ -189,9 +192,17 @@ func (c stopCase) verify(t *testing.T) {
 	if again := host.Stop(ctx, c.unit); (err != nil) != (c.failure != "") || (again != nil) != (c.failure != "") {
 		t.Fatalf("got %v, and after a reload %v", err, again)
 	}
-	if c.remedy != "" {
+	if s, err := host.State(ctx, c.unit); err != nil || s.Remains.HasEnded() != c.ended {
+		t.Errorf("the remains are %+v: %v", s.Remains, err)
+	}
+	switch {
+	case c.ended:
+		if err := host.ResetFailed(ctx, c.unit); err != nil {
+			t.Error(err)
+		}
+	case c.remedy != "":
 		shell(c.remedy)
-	} else if err != nil {
+	case err != nil:
 		shell(strings.Split(hint.Of(err), "`")[1])
 		time.Sleep(200 * time.Millisecond)
 	}
