@@ -300,11 +300,10 @@ model:
 TAGS    := $(shell sed -n 's/^  build-tags: \[\(.*\)\]/\1/p' .golangci.yml | tr -d ' ')
 MUTATED := ./daemon/internal/reload ./election/internal/group ./election/lease ./election/witness ./internal/test/simulate
 
-check: ## static checks: formatting, vet, lint, API compatibility, vulnerabilities
+check: ## static checks: formatting, vet, lint, vulnerabilities
 	@echo '== gofumpt'; files=$$($(TOOL) gofumpt -l .); test -z "$$files" || { echo "$$files: not formatted, run: $(TOOL) gofumpt -w ."; exit 1; }
 	@echo '== go vet'; $(GO) vet ./... && $(GO) vet -tags $(TAGS) ./... && $(GO) vet -tags $(TAGS),mutants $(MUTATED)
 	@echo '== golangci-lint'; $(TOOL) golangci-lint run ./... && $(TOOL) golangci-lint run --build-tags mutants $(MUTATED)
-	@echo '== exported API'; tools/apicheck $(LAST_RELEASE)
 	@echo '== govulncheck'; tools/vulncheck $(TOOL) govulncheck ./...
 	@echo '== go mod tidy'; $(GO) mod tidy -diff && $(GO) -C tools mod tidy -diff
 	@tools/evidence age

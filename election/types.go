@@ -14,8 +14,7 @@ import (
 	"github.com/vipd/vipd/election/internal/switchover"
 )
 
-// This file has the released names for what the internal packages declare. The types are no aliases, because
-// tools/apicheck counts a type that has moved to another package as a different one.
+// This file has the public names for what the internal packages declare.
 
 // Settings may change while a member runs, see [Node.Set].
 type Settings struct {

@@ -19,8 +19,7 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// These declarations use the names of release 0.1.0 with their types of then. apidiff can't check them: it
-// takes a type that has moved to another package for a changed one.
+// These declarations use the names of release 0.1.0 with their types of then.
 var (
 	_ interface {
 		CreateToken(context.Context, election.Use) (string, election.Token, error)
