@@ -15,7 +15,7 @@ BUILD_FLAGS := -trimpath -buildvcs=false -gcflags=all=-dwarf=false '-gcflags=$(E
 export CGO_ENABLED := 0
 export GOFLAGS := $(strip $(subst $(BUILD_FLAGS),,$(GOFLAGS)) $(BUILD_FLAGS))
 
-LAST_RELEASE := 8d201c5
+LAST_RELEASE := 3499bc3
 
 VERSION := $(shell tools/version)
 

@@ -57,7 +57,7 @@ func isExample(text string) bool {
 		"e10cd08bc8188000d7307986a661e672920159ee98e717507bf98a112ae7302e", // 0.1.0
 		"0e9ab2b7de63d48794b2919476bbe99ca8d9a74f5aa54aa2d32ebc6a8dd15922", // 0.2.0
 		"7da45215a8b0886abf67fc7ef24922fbf2d8a463c05e457d8f57bce98ecd84b0", // 0.3.0
-		"1fc49377d9bf51fae8948708b253f43bb27087c35cddefb1528eea4bc5b8b907", // 0.4.0 to 0.8.0
+		"1fc49377d9bf51fae8948708b253f43bb27087c35cddefb1528eea4bc5b8b907", // 0.4.0 to 0.9.0
 	}, fmt.Sprintf("%x", sha256.Sum256([]byte(text))))
 }
 

@@ -15,11 +15,14 @@ const (
 	SixthRelease   = "ff67d76" // 0.6.0
 	SeventhRelease = "12a00ac" // 0.7.0
 	EighthRelease  = "8d201c5" // 0.8.0
+	NinthRelease   = "3499bc3" // 0.9.0
 )
 
 // Releases returns all released commits, the oldest first.
 func Releases() []string {
-	return []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease, SixthRelease, SeventhRelease, EighthRelease}
+	return []string{
+		FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease, SixthRelease, SeventhRelease, EighthRelease, NinthRelease,
+	}
 }
 
 // RestartReleases returns the releases that have `vipd restart`, the oldest first.

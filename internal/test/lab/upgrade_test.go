@@ -42,6 +42,8 @@ func scenarios(t *testing.T) []scenario {
 		{name: "witness", from: compat.SeventhRelease, features: features{witness: true}},
 		{name: "groups and relay", from: compat.EighthRelease, features: features{groups: true, relay: true}},
 		{name: "witness", from: compat.EighthRelease, features: features{witness: true}, holderFirst: true},
+		{name: "groups and relay", from: compat.NinthRelease, features: features{groups: true, relay: true}, holderFirst: true},
+		{name: "witness", from: compat.NinthRelease, features: features{witness: true}},
 	}
 	from := os.Getenv("FROM")
 	if from == "" {
