@@ -66,6 +66,14 @@ func (bareKernel) OwnersOf([]vip.Address) ([]vip.Owner, error) { return nil, err
 
 func (bareKernel) ProbeOnce(context.Context, health.Probe) error { return errors.ErrUnsupported }
 
+func (bareKernel) Contest(context.Context, []vip.Config, netip.Addr) ([]vip.Owner, error) {
+	return nil, nil
+}
+
+func (bareKernel) Served(context.Context, vip.Config, []uint16) netip.AddrPort {
+	return netip.AddrPort{}
+}
+
 func (bareKernel) ResolvePeers(context.Context, func() ([]netip.Addr, time.Duration)) error {
 	return nil
 }

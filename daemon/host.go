@@ -182,7 +182,7 @@ func (h *host) connect() {
 		Started:           cfg.Started,
 		Level:             cfg.Level,
 		Log:               cfg.Log,
-		CheckNoOtherOwner: h.checkNoOtherOwner,
+		CheckNoOtherOwner: h.checkBeforeInit,
 		Vouch:             h.vouch,
 		CheckClean:        h.services.CheckClean,
 		TakeOver:          h.takeover.Confirm,

@@ -44,4 +44,6 @@ type Platform interface {
 	Neighbours(link string) ([]string, error)
 	Resolve(some []vip.Address, enough func([]vip.Owner) bool) ([]vip.Owner, error)
 	ProbeOnce(context.Context, health.Probe) error
+	Contest(ctx context.Context, groups []vip.Config, node netip.Addr) ([]vip.Owner, error)
+	Served(ctx context.Context, cfg vip.Config, ports []uint16) netip.AddrPort
 }

@@ -53,11 +53,11 @@ func (o *options) bootstrap(c *cobra.Command, r setup.Request, f control.Foundin
 		return client.Init(c.Context(), f)
 	}
 	err = o.setUp(c, r, entry{
-		check: func(_ context.Context, cfg *config.Config) error {
+		check: func(ctx context.Context, cfg *config.Config) error {
 			if f.Force {
 				return nil
 			}
-			return checkVIPsFree(cfg)
+			return checkVIPsFree(ctx, cfg)
 		},
 		enter: func(ctx context.Context, client *control.Client) (err error) {
 			if formed, err = client.Init(ctx, f); err == nil {

@@ -306,12 +306,29 @@ func (d setupDaemon) Release() error {
 }
 
 // checkVIPsFree refuses VIPs for which another host answers.
-func checkVIPsFree(cfg *config.Config) error {
+func checkVIPsFree(ctx context.Context, cfg *config.Config) error {
+	if at := vip.Served(ctx, cfg.VIP, portsOfUnits(ctx, cfg)); at.IsValid() {
+		return diag.SetupVIPServed(at).Err()
+	}
 	owners, err := vip.NewBinder(cfg.VIP).Owners(vip.Questions)
 	if err != nil || len(owners) == 0 {
 		return err
 	}
 	return diag.SetupVIPInUse(owners[0].Addr, owners[0].MAC.String(), owners[0].Interface).Err()
+}
+
+// portsOfUnits returns the TCP ports on which the services listen. The daemon cannot find them, since the set-up
+// stops the services first.
+func portsOfUnits(ctx context.Context, cfg *config.Config) (ports []uint16) {
+	for _, s := range cfg.Services {
+		found, _, _ := systemd.Host{}.Listeners(ctx, s.Unit) // a unit that does not run has none
+		for _, l := range found {
+			if !l.UDP {
+				ports = append(ports, l.At.Port())
+			}
+		}
+	}
+	return ports
 }
 
 // Settle delays a bootstrap. If this host is a member that has lost its disk, the other members call it

@@ -80,6 +80,14 @@ func SetupVIPInUse(vip netip.Addr, mac, link string) Diagnostic {
 		"if that host is in a cluster, `vipd token create` there prints the command to join it; otherwise choose a free address")
 }
 
+// SetupVIPServed says that another machine accepts connections to a VIP behind a load balancer or a router.
+func SetupVIPServed(at netip.AddrPort) Diagnostic {
+	return setupProblem(CodeSetupVIPInUse, at.Addr().String(),
+		fmt.Sprintf("the VIP %s is in use: another machine accepts connections to %s", at.Addr(), at),
+		"if that host is in a cluster, `vipd token create` there prints the command to join it; "+
+			"if it is the load balancer itself, or a server that this cluster replaces, add --force")
+}
+
 // SetupBusy says that another setup is running.
 func SetupBusy() Diagnostic {
 	return setupProblem(CodeSetupBusy, "", "another command is setting this host up", "wait until it has ended")

@@ -1,7 +1,6 @@
 package lan
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"net"
@@ -13,7 +12,7 @@ import (
 // a host without the VIP has not joined its multicast group. Releases up to 0.7.0 see an ordinary request.
 
 // intentMark is in the same field as [offerMark].
-const intentMark = "\x02vipd\x02"
+const intentMark Mark = "\x02vipd\x02"
 
 // Intent is a message to the other host of a pair.
 type Intent struct {
@@ -33,7 +32,7 @@ func (Linux) SendIntent(i Intent) error {
 		return fmt.Errorf("listen on %s: %w", i.Link, err)
 	}
 	defer closeLater(conn)
-	r := Request{MAC: [6]byte(link.HardwareAddr), From: Source(link.Index, []netip.Addr{i.VIP}), Target: i.VIP, Intent: true}
+	r := Request{MAC: [6]byte(link.HardwareAddr), From: Source(link.Index, []netip.Addr{i.VIP}), Target: i.VIP, Mark: intentMark}
 	return send(conn, r, i.To)
 }
 
@@ -48,9 +47,4 @@ func (Linux) HearIntents(ctx context.Context, link string, is6 bool, heard func(
 	return err
 }
 
-func isIntent(request []byte, is6 bool) bool {
-	if is6 {
-		return len(request) > ndOptions && bytes.HasSuffix(request[ndOptions:], []byte(intentMark))
-	}
-	return len(request) >= arpSize && string(request[arpTargetMAC:arpTarget]) == intentMark
-}
+func isIntent(request []byte, is6 bool) bool { return intentMark.Marks(request, is6).IsValid() }

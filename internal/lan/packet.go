@@ -52,7 +52,7 @@ type Request struct {
 	From   netip.Addr // the zero value makes it duplicate address detection
 	Target netip.Addr
 	Offer  *Offer // nil for an ordinary request
-	Intent bool   // it is an [Intent], and has no offer
+	Mark   Mark   // empty for an ordinary request and for an offer
 }
 
 // Destination returns the hardware address at which any owner of the target listens.
@@ -60,8 +60,17 @@ func (r Request) Destination() net.HardwareAddr {
 	if r.Target.Is4() {
 		return Broadcast()
 	}
+	group := r.group().As16()
+	return net.HardwareAddr{0x33, 0x33, group[12], group[13], group[14], group[15]} // RFC 2464 §7
+}
+
+// group returns the multicast address to which a solicitation goes.
+func (r Request) group() netip.Addr {
+	if r.Mark == Bid { // a host that does not have the target yet has not joined its group
+		return netip.IPv6LinkLocalAllNodes()
+	}
 	last := r.Target.As16()
-	return net.HardwareAddr{0x33, 0x33, 0xff, last[13], last[14], last[15]} // RFC 2464 §7
+	return netip.AddrFrom16([16]byte{0xff, 2, 11: 1, 12: 0xff, 13: last[13], 14: last[14], 15: last[15]}) // RFC 4291 §2.7.1
 }
 
 // Packet returns the request without an Ethernet header.
@@ -73,8 +82,8 @@ func (r Request) Packet() []byte {
 	if r.From.IsValid() {
 		from = r.From
 	}
-	if r.Intent {
-		return ARP(ARPRequest, r.MAC, from, [6]byte([]byte(intentMark)), r.Target)
+	if r.Mark != "" {
+		return ARP(ARPRequest, r.MAC, from, [6]byte([]byte(r.Mark)), r.Target)
 	}
 	if r.Offer == nil {
 		return ARP(ARPRequest, r.MAC, from, [6]byte{}, r.Target)
@@ -85,21 +94,19 @@ func (r Request) Packet() []byte {
 
 // solicitation follows RFC 4861 §4.3.
 func (r Request) solicitation() []byte {
-	last := r.Target.As16()
-	group := netip.AddrFrom16([16]byte{0xff, 2, 11: 1, 12: 0xff, 13: last[13], 14: last[14], 15: last[15]}) // RFC 4291 §2.7.1
 	message := slices.Concat([]byte{solicitation, 0, 0, 0, 0, 0, 0, 0}, r.Target.AsSlice())
 	from := netip.IPv6Unspecified()
 	if r.From.IsValid() {
 		from = r.From
 		message = slices.Concat(message, []byte{optionSourceMAC, 1}, r.MAC[:])
 	}
-	if r.Intent {
-		message = slices.Concat(message, []byte{optionNonce, 1}, []byte(intentMark))
+	if r.Mark != "" {
+		message = slices.Concat(message, []byte{optionNonce, 1}, []byte(r.Mark))
 	}
 	if r.Offer != nil {
 		message = slices.Concat(message, []byte{optionNonce, 2}, r.Offer.details(), []byte(offerMark))
 	}
-	return NeighbourDiscovery(from, group, message)
+	return NeighbourDiscovery(from, r.group(), message)
 }
 
 // ARP returns an ARP packet for Ethernet and IPv4.

@@ -43,7 +43,7 @@ type Host struct {
 	Level     zap.AtomicLevel
 	Log       *zap.Logger
 
-	CheckNoOtherOwner func() error                // fails if another machine answers for a VIP
+	CheckNoOtherOwner func() error                // fails if another machine has a VIP, or is about to take it
 	Vouch             func()                      // spares the first leases that check
 	CheckClean        func(context.Context) error // fails if this host must not leave
 

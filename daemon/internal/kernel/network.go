@@ -51,6 +51,16 @@ func (*Linux) OwnersOf(some []vip.Address) ([]vip.Owner, error) {
 	return vip.NewBinder(vip.Config{Addresses: some, Announce: true}).Owners(1)
 }
 
+// Contest is [vip.Contest].
+func (*Linux) Contest(ctx context.Context, groups []vip.Config, node netip.Addr) ([]vip.Owner, error) {
+	return vip.Contest(ctx, groups, node)
+}
+
+// Served is [vip.Served].
+func (*Linux) Served(ctx context.Context, cfg vip.Config, ports []uint16) netip.AddrPort {
+	return vip.Served(ctx, cfg, ports)
+}
+
 // Resolve is [vip.Resolve].
 func (*Linux) Resolve(some []vip.Address, enough func([]vip.Owner) bool) ([]vip.Owner, error) {
 	return vip.Resolve(some, enough)

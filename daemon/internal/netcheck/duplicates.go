@@ -35,6 +35,18 @@ func (d Duplicates) Find(lists []vip.Config) ([]vip.Owner, error) {
 	return slices.Concat(found...), errors.Join(problems...)
 }
 
+// RivalError returns an error that names the hosts that create a cluster for the same VIP; nil if there are none.
+func RivalError(rivals []vip.Owner) error {
+	if len(rivals) == 0 {
+		return nil
+	}
+	return &control.Error{
+		Message: "another host is creating a cluster for the VIP, so two would answer: " + OwnersText(rivals),
+		Advice:  "run `vipd init` on one host only; run the join command that it has printed there on this host",
+		Code:    control.CodeFailed,
+	}
+}
+
 // InUseError returns an error that names the owners; nil if there are none.
 func InUseError(owners []vip.Owner) error {
 	if len(owners) == 0 {

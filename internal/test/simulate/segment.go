@@ -135,6 +135,13 @@ func (p platform) ProbeOnce(_ context.Context, probe health.Probe) error {
 	return errKernel
 }
 
+// Contest finds no rival, and Served no server: a world has one cluster, and no load balancer.
+func (platform) Contest(context.Context, []vip.Config, netip.Addr) ([]vip.Owner, error) {
+	return nil, nil
+}
+
+func (platform) Served(context.Context, vip.Config, []uint16) netip.AddrPort { return netip.AddrPort{} }
+
 // announceInterval is the vip.announce_interval of all hosts.
 const announceInterval = 5 * time.Second
 
