@@ -67,7 +67,7 @@ func keepsItsPromises(t *testing.T) {
 
 	founded := control.Formed{
 		Cluster: controltest.ClusterID, Node: "vm1", JoinCommand: "vipd join 10.11.12.4 --token vipd1.model1",
-		TokenUse: control.TokenUse{TTL: control.Millis(time.Hour), Uses: 10},
+		TokenUse: control.TokenUse{TTL: control.Millis(time.Hour), Uses: 2},
 	}
 	got, err := vm1.Init(ctx, control.Founding{})
 	same(t, "init", founded, got, err)
@@ -233,7 +233,7 @@ func keepsItsPromisesOfTokens(t *testing.T) {
 	known, err := vm2.Tokens(ctx)
 	same(t, "tokens", []control.Token{
 		{ID: "token2", By: "vm1", Created: controltest.Now(), Expires: made.Expires, Uses: 1},
-		{ID: "token1", By: "vm1", Created: controltest.Now(), Expires: controltest.Now().Add(time.Hour), Uses: 10, Left: 10, Revoked: true},
+		{ID: "token1", By: "vm1", Created: controltest.Now(), Expires: controltest.Now().Add(time.Hour), Uses: 2, Left: 2, Revoked: true},
 	}, known, err)
 
 	made, err = vm2.CreateToken(ctx, once)

@@ -173,6 +173,9 @@ type Founding struct {
 	// Force bootstraps despite signs of another cluster with the same VIPs. If
 	// there is one, the result is a split brain.
 	Force bool `json:"force,omitempty"`
+	// Uses is how many hosts may join with the token. With 0 it is one if two
+	// hosts make the cluster complete, as in a pair, and otherwise two.
+	Uses int `json:"uses,omitempty"`
 }
 
 // Leaving is a request to remove a host from its cluster.

@@ -151,8 +151,8 @@ func TestTheLogSaysWhoGaveAnOrderAndWhatBecameOfItAndNothingOfQuestions(t *testi
 	}
 	who := fmt.Sprintf("pid:%d uid:%d", os.Getpid(), os.Getuid())
 	want := []string{
-		"an operator ran a command map[arguments:{false} order:/v1/init " + who + "]",
-		"the command succeeded map[arguments:{false} order:/v1/init " + who + "]",
+		"an operator ran a command map[arguments:{false 0} order:/v1/init " + who + "]",
+		"the command succeeded map[arguments:{false 0} order:/v1/init " + who + "]",
 		"an operator ran a command map[arguments:{vm1 false false 0001-01-01 00:00:00 +0000 UTC false} order:/v1/transfer " + who + "]",
 		"the command succeeded map[arguments:{vm1 false false 0001-01-01 00:00:00 +0000 UTC false} order:/v1/transfer " + who + "]",
 		"an operator ran a command map[arguments:{vm9 {false} false} order:/v1/remove " + who + "]",

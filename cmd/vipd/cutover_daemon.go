@@ -22,13 +22,24 @@ type cutoverDaemon struct {
 	cfg    *config.Config
 	plan   setup.Cutover
 	formed control.Formed // on the master, once it has entered
+
+	founding control.Founding
 }
 
 func (d *cutoverDaemon) hasFormed() bool { return d.formed.Cluster != "" }
 
+// foundingFor asks for a token that admits all backups, and the witness that an even number of hosts needs.
+func foundingFor(backups int) control.Founding {
+	if backups <= 1 { // the daemon knows whether two hosts need a witness
+		return control.Founding{}
+	}
+	return control.Founding{Uses: backups + backups%2}
+}
+
 // replace runs the cutover. A daemon that was started too early only waits for the cutover, and makes way for the
 // daemon of the trial.
 func (d *cutoverDaemon) replace(ctx context.Context, backups []string) (setup.Outcome, error) {
+	d.founding = foundingFor(len(backups))
 	s, err := d.client.Status(ctx)
 	isWaiting := err == nil && s.Cluster.ID == "" && !s.Gate.Armed && daemon.AwaitsCutover(d.cfg)
 	if !isWaiting {
@@ -89,7 +100,7 @@ func (d *cutoverDaemon) warnOfWeightedChecks(ctx context.Context) {
 
 // Enter forms the cluster, and waits until this host is its healthy holder, or a check keeps failing.
 func (d *cutoverDaemon) Enter(ctx context.Context) (err error) {
-	if d.formed, err = d.client.Init(ctx, control.Founding{}); err != nil {
+	if d.formed, err = d.client.Init(ctx, d.founding); err != nil {
 		return err
 	}
 	var failure error

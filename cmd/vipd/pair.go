@@ -168,6 +168,7 @@ func (o *options) initPair(ctx context.Context, daemon *control.Client, f contro
 			return control.Formed{}, err
 		}
 	}
+	f.Uses = 1 // the daemon learns of the pair only afterwards
 	formed, err := daemon.Init(ctx, f)
 	if err != nil {
 		return formed, err

@@ -10,19 +10,19 @@ import (
 )
 
 // Init implements control.Daemon.
-func (h *Host) Init(ctx context.Context, _ control.Founding) (control.Formed, error) {
+func (h *Host) Init(ctx context.Context, f control.Founding) (control.Formed, error) {
 	unlock, err := h.lock(ctx)
 	if err != nil {
 		return control.Formed{}, err
 	}
 	defer unlock()
-	formed := control.Formed{Cluster: ClusterID, Node: h.name, TokenUse: initUse()}
+	formed := control.Formed{Cluster: ClusterID, Node: h.name, TokenUse: initUse(f)}
 	if h.cluster.has(h.name) {
 		if err := h.cluster.needLeader(); err != nil {
 			return control.Formed{}, err
 		}
 		formed.Already = true
-		formed.JoinCommand = h.newToken(initUse()).JoinCommand
+		formed.JoinCommand = h.newToken(initUse(f)).JoinCommand
 		return formed, nil
 	}
 	if len(h.cluster.members) > 0 {
@@ -31,7 +31,7 @@ func (h *Host) Init(ctx context.Context, _ control.Founding) (control.Formed, er
 	h.cluster.members = []string{h.name}
 	h.cluster.promoteMembers()
 	h.cluster.give(h.name, "the first holder")
-	formed.JoinCommand = h.newToken(initUse()).JoinCommand
+	formed.JoinCommand = h.newToken(initUse(f)).JoinCommand
 	return formed, nil
 }
 

@@ -1,6 +1,7 @@
 package controltest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -11,8 +12,8 @@ import (
 )
 
 // initUse is the use of the token that Init makes.
-func initUse() control.TokenUse {
-	return control.TokenUse{TTL: control.Millis(time.Hour), Uses: 10}
+func initUse(f control.Founding) control.TokenUse {
+	return control.TokenUse{TTL: control.Millis(time.Hour), Uses: cmp.Or(f.Uses, 2)}
 }
 
 // CreateToken implements control.Daemon. The first token of the model is "vipd1.model1".
