@@ -9,6 +9,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/vipd/vipd/internal/fence"
+	"github.com/vipd/vipd/internal/sensitive"
 )
 
 // fenceSettingsOf returns the common settings of a group's fence agent, and those of its targets.
@@ -45,7 +46,8 @@ func redactFenceParams(n *yaml.Node, key string) {
 }
 
 var (
-	fencingKey = regexp.MustCompile(`\b(?:fencing|targets|passw\w*)["']?\s*:|^params:`)
+	// fencingKey also matches the key of a secret that is misplaced, unless its value is a path.
+	fencingKey = regexp.MustCompile(`\b(?:fencing|targets)["']?\s*:|^params:|\b(?i:` + sensitive.Noun + `)["']?\s*:\s*(?:[^/\s]|$)`)
 	// harmless matches the start of a line up to the first value that may be secret: keys, and the values of some.
 	harmless = regexp.MustCompile(`^(?:[\s{},]+|(?:agent|timeout|params_file|ip|ipaddr|ipport|plug|port|username|` +
 		`login|lanplus):\s+[\w./:-]+[\s,}]|[\w.-]+:\s+\{)*(?:[\w.-]+:\s)?`)

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/vipd/vipd/internal/sensitive"
 )
 
 // The values of an agent's parameters may be secrets, so no message and no excerpt shows them.
@@ -79,13 +81,16 @@ func maskParams(lines []string) []string {
 }
 
 // credentialName matches a name that suggests a secret, up to its value.
-var credentialName = regexp.MustCompile(`(?i)(pass|pwd|secret|token|cred|(?:auth|api|access)[_-]?key)([\w-]*)["']?\s*[:=]\s*`)
+var credentialName = regexp.MustCompile(`(?i)(` + sensitive.Name + `)["']?\s*[:=]\s*`)
 
 // maskCredential masks the rest of a text from the first value on that may be a secret. That does not depend on where
 // the text stands, which may be the mistake.
 func maskCredential(text string) string {
 	for _, m := range credentialName.FindAllStringSubmatchIndex(text, -1) {
-		if rest := text[m[1]:]; !strings.HasSuffix(text[m[4]:m[5]], "_file") && strings.Trim(rest, "*"+hidden) != "" {
+		name := text[m[2]:m[3]]
+		rest := text[m[1]:]
+		isPath := strings.HasSuffix(name, "_file") || (name == "key" && strings.HasPrefix(rest, "/"))
+		if !isPath && strings.Trim(rest, "*"+hidden) != "" {
 			return text[:m[1]] + strings.Repeat("*", len([]rune(rest)))
 		}
 	}

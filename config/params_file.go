@@ -124,8 +124,8 @@ func (c *Config) inspectSecrets() {
 	c.places.protection.found.update(func(f *findings) { f.secrets = found })
 }
 
-// isPassword excludes the key by which fence_mpath selects a host.
-func isPassword(name string) bool { return fence.IsCredential(name) && name != "key" }
+// isPassword excludes the key by which fence_mpath selects a host, and the method by which fence_ipmilan logs in.
+func isPassword(name string) bool { return fence.IsCredential(name) && name != "key" && name != "auth" }
 
 // namesFile reports whether the value of a parameter such as ssl_key or password_script is only a path.
 func namesFile(value string) bool {

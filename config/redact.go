@@ -11,6 +11,7 @@ import (
 
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hooks"
+	"github.com/vipd/vipd/internal/sensitive"
 	"github.com/vipd/vipd/internal/urlsecret"
 )
 
@@ -22,7 +23,7 @@ const hidden = "…"
 const minSecretLength = 4
 
 // secretName matches the name of an option whose value is a secret.
-var secretName = regexp.MustCompile(`(?i)pass|pwd|secret|token|key|auth|cred`)
+var secretName = regexp.MustCompile(`(?i)` + sensitive.Name)
 
 // Redact returns a function that removes possible secrets from a text, which may be JSON: the arguments of
 // this file's scripts, the values of their options such as --password, and the secrets of any HTTP URL,
@@ -38,8 +39,8 @@ func (c *Config) Redact() func(string) string {
 	for _, c := range c.All() {
 		urls := []string{c.DrillProbe}
 		for _, res := range c.resources() {
-			for _, secret := range res.Secrets() {
-				hide(secret, hidden)
+			for _, value := range res.Secrets() {
+				hide(value, hidden)
 			}
 		}
 		for _, script := range c.Hooks.Scripts() {
@@ -71,9 +72,9 @@ func (c *Config) Redact() func(string) string {
 		}
 	}
 	for _, command := range commands {
-		for _, secret := range secretValues(command) {
-			if len(secret) >= minSecretLength {
-				hide(secret, hidden)
+		for _, value := range secretValues(command) {
+			if len(value) >= minSecretLength {
+				hide(value, hidden)
 			}
 		}
 	}

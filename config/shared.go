@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/vipd/vipd/internal/drift"
+	"github.com/vipd/vipd/internal/sensitive"
 	"github.com/vipd/vipd/internal/urlsecret"
 )
 
@@ -94,9 +95,9 @@ func commandValue(command []string) drift.Value {
 	v := drift.Value{Text: command[0], Compared: command[0]}
 	secrets := secretValues(command)
 	for _, argument := range command[1:] {
-		for _, secret := range secrets {
-			if argument == secret || strings.HasSuffix(argument, "="+secret) {
-				argument = strings.TrimSuffix(argument, secret) + hidden
+		for _, value := range secrets {
+			if argument == value || strings.HasSuffix(argument, "="+value) {
+				argument = strings.TrimSuffix(argument, value) + hidden
 			}
 		}
 		v.Text = command[0] + drift.HiddenArguments
@@ -110,12 +111,7 @@ func urlValue(url string) drift.Value {
 	return drift.Value{Text: urlsecret.Hide(url), Compared: withoutSecrets(url), IsTarget: true}
 }
 
-// secretInText matches a secret in a query, in mount options or in a command line, and the password in a URL. The
-// groups are what precedes it.
-var secretInText = regexp.MustCompile(`(?i)((?:pass|pwd|secret|token|key|auth|cred)[\w-]*=)[^\s,;&]+|` +
-	`(\s--?(?:pass|pwd|secret|token)[\w-]* +)\S+|(://[^\s/:@]*:)[^\s/]+@`)
-
-func withoutSecrets(text string) string { return secretInText.ReplaceAllString(text, "$1$2$3"+hidden) }
+func withoutSecrets(text string) string { return sensitive.Hide(text) }
 
 // routeInterface matches an interface in the text of a route or a rule.
 var routeInterface = regexp.MustCompile(`\b(dev|iif|oif) [^\s,]+`)

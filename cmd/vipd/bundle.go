@@ -22,6 +22,7 @@ import (
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/control/explain"
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/sensitive"
 	"github.com/vipd/vipd/program"
 )
 
@@ -134,7 +135,8 @@ func (b bundle) parts(ctx context.Context) []part {
 		if err != nil {
 			text = "not available: " + hint.Text(err)
 		}
-		parts = append(parts, part{p.name, withoutTokens(redact(text)) + "\n"})
+		text = withoutTokens(redact(text)) // first, since an escaped secret would not be recognized
+		parts = append(parts, part{p.name, terminal.EscapeJSON(text) + "\n"})
 	}
 	return parts
 }
@@ -179,7 +181,7 @@ func inJSON(v any, err error) (string, error) {
 
 // secretOption matches an option such as --password with its value. The log may quote an earlier or an invalid
 // configuration, whose secrets are not known.
-var secretOption = regexp.MustCompile(`(?i)((?:^|[\s\["',])--?[\w-]*(?:pass|pwd|secret|token|key|auth|cred)[\w-]*["']?[= ,]+["']?)[^\s"',\]]+`)
+var secretOption = regexp.MustCompile(`(?i)((?:^|[\s\["',])-` + sensitive.Name + `["']?[= ,]+["']?)[^\s"',\]]+`)
 
 // withoutTokens removes join tokens and witness tokens, which may appear in a
 // logged command line.

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/sensitive"
 	"github.com/vipd/vipd/internal/services/paramfile"
 )
 
@@ -24,11 +25,7 @@ type Param struct {
 	Line  int    `json:"-"` // in a parameter file; 0 if it is from the configuration file
 }
 
-var (
-	nameForm = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]{0,63}$`)
-	// credential matches the names of passwords and keys.
-	credential = regexp.MustCompile(`(?i)pass|pwd|secret|token|key|cred|community|kg$`)
-)
+var nameForm = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]{0,63}$`)
 
 // spelling returns a name as the agents' library compares it.
 func spelling(name string) string { return strings.ReplaceAll(name, "-", "_") }
@@ -47,8 +44,11 @@ func IsPublic(name string) bool {
 	return slices.Contains([]string{"ip", "ipport", "plug", "nodename", "username", "lanplus", "status_file"}, canonical(name))
 }
 
-// IsCredential reports whether the name is that of a password or a key.
-func IsCredential(name string) bool { return credential.MatchString(name) }
+// IsCredential reports whether the name is that of a password or a key. A name such as auth_url says where to log
+// in, which may be all that tells two machines apart.
+func IsCredential(name string) bool {
+	return sensitive.IsName(name) && !strings.HasSuffix(spelling(name), "_url")
+}
 
 // CheckName returns why a name cannot be that of a parameter. The text lacks a subject.
 func CheckName(name string) error {

@@ -7,10 +7,11 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/vipd/vipd/internal/sensitive"
 )
 
 // Root is OCF_ROOT.
@@ -74,21 +75,13 @@ func (r *Resource) environment() []string {
 	return env
 }
 
-var (
-	secretName = regexp.MustCompile(`(?i)pass|pwd|secret|token|key|auth|cred`)
-	// secretPart matches a secret within a value: in mount options, a command line or a URL.
-	secretPart = regexp.MustCompile(`(?i)(?:pass|pwd|secret|token|key|auth|cred)\w*=([^\s,;&]+)|-(?:pass|pwd|secret|token)[\w-]* +(\S+)|://[^\s/:@]*:([^\s/]+)@`)
-)
-
 // Secrets returns the values of the parameters, and their parts, whose names suggest a secret; the longest first.
 func (r *Resource) Secrets() (found []string) {
 	for name, value := range r.Params {
-		if secretName.MatchString(name) || slices.Contains(r.Stored, name) {
+		if sensitive.IsName(name) || slices.Contains(r.Stored, name) {
 			found = append(append(found, value), strings.Split(value, "\n")...)
 		}
-		for _, match := range secretPart.FindAllStringSubmatch(value, -1) {
-			found = append(found, match[1:]...)
-		}
+		found = append(found, sensitive.Values(value)...)
 	}
 	const shortest = 4 // a value such as "no" would match inside other words
 	found = slices.DeleteFunc(found, func(s string) bool { return len(s) < shortest })
@@ -98,8 +91,8 @@ func (r *Resource) Secrets() (found []string) {
 
 // redact removes the secrets from what the agent has printed.
 func (r *Resource) redact(text string) string {
-	for _, secret := range r.Secrets() {
-		text = strings.ReplaceAll(text, secret, "…")
+	for _, value := range r.Secrets() {
+		text = strings.ReplaceAll(text, value, "…")
 	}
 	return text
 }

@@ -7,14 +7,16 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+
+	"github.com/vipd/vipd/internal/sensitive"
 )
 
 const hidden = "…"
 
 // inPath matches a secret in the path of a URL. The group is its name, with the separator. A value after = may contain
 // slashes, as base64 does.
-var inPath = regexp.MustCompile(`(?i)((?:pass|pwd|secret|token|key|auth|cred|session)[\w.-]*(?:=|%3d))[^;]+|` +
-	`(/(?:[\w-]*[_-]|api)?(?:password|passwd|secret|token|key)/)[^/;]+`)
+var inPath = regexp.MustCompile(`(?i)(` + sensitive.Name + `(?:=|%3d))[^;]+|` +
+	`(/(?:[\w-]*[_-]|api)?` + sensitive.Noun + `/)[^/;]+`)
 
 // password matches the start of a URL that has a password. The group is what precedes the password.
 var password = regexp.MustCompile(`^(\w+://[^/:@]*:)[^/]+@`)
