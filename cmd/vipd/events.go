@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/vipd/vipd/cmd/vipd/terminal"
 	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/events"
 )
@@ -81,7 +83,7 @@ func (o *options) showEvents(c *cobra.Command, found []events.Event) error {
 			text.WriteString(eventText(e) + "\n")
 		}
 	}
-	if _, err := text.WriteTo(c.OutOrStdout()); err != nil {
+	if _, err := io.WriteString(c.OutOrStdout(), terminal.EscapeJSON(text.String())); err != nil {
 		return fmt.Errorf("print the events: %w", err)
 	}
 	return nil
