@@ -3,6 +3,7 @@
 # Use the same file on all machines. Fill in your addresses, the secret and the package URL.
 write_files:
   - path: /etc/vipd/vipd.yaml
+    permissions: "0640"
     content: |
       node:
         address: OWN_ADDRESS          # runcmd fills it in
@@ -30,4 +31,5 @@ runcmd:
       sleep 5
     done
     apt-get install --yes --option DPkg::Lock::Timeout=900 /root/vipd.deb # a VM extension may be installing too
+    chgrp vipd /etc/vipd/vipd.yaml # the package has created that group
     systemctl enable --now vipd

@@ -1,8 +1,10 @@
 #cloud-config
 # First-boot setup for an Azure VM of the Debian or the RHEL family. azuredeploy.json and main.tf fill in the variables.
+# Those that can be any text arrive in base64, so that neither YAML nor the shell interprets them.
 # Without the parameter "service" it runs Apache. Add your service's configuration to write_files.
 write_files:
   - path: /etc/vipd/vipd.yaml
+    permissions: "0640"
     content: |
       node:
         address: ${address}
@@ -25,6 +27,7 @@ write_files:
         scheduled_events: true        # move the VIP off a host before scheduled maintenance
   - path: /etc/vipd/secret
     permissions: "0600"
+    encoding: b64
     content: "${secret}"
   - path: /etc/sysctl.d/60-azure-probe.conf
     content: |
@@ -33,21 +36,25 @@ write_files:
 package_update: true
 runcmd:
   - |
-    set -e
+    set -ef
+    url=$(echo '${package_url}' | base64 --decode)
+    sum=$(echo '${package_sha256}' | base64 --decode)
     sysctl --quiet --load /etc/sysctl.d/60-azure-probe.conf
     for attempt in $(seq 60); do # the network may not be ready, and curl before 7.71 retries few errors
-      curl --fail --silent --show-error --location --output /root/vipd '${package_url}' && break
+      curl --fail --silent --show-error --location --output /root/vipd --globoff --url "$url" && break
       sleep 5
     done
-    echo '${package_sha256}  /root/vipd' | sha256sum --check
-    service="${service}"
-    packages="${service_packages}"
+    printf '%s  /root/vipd\n' "$sum" | sha256sum --check
+    chosen=$(echo '${service}' | base64 --decode)
+    packages=$(echo '${service_packages}' | base64 --decode)
+    service=$chosen
     if [ -z "$service" ]; then
       service=apache2
       ! command -v dnf || service=httpd
     fi
     [ -n "$packages" ] || packages=$(basename "$service" .service)
-    sed -i "s/unit: apache2.service/unit: $service/" /etc/vipd/vipd.yaml
+    quoted=$(printf '%s\n' "$service" | sed -e "s/'/''/g" -e 's|[\\&/]|\\&|g') # for YAML, and then for sed
+    sed -i "s/unit: apache2.service/unit: '$quoted'/" /etc/vipd/vipd.yaml
     case $service in
     apache2* | httpd* | nginx* | haproxy*) ;;
     *) sed -i 's/, liveness: [0-9]*//; /stop_last/d' /etc/vipd/vipd.yaml ;; # it may have data to lose
@@ -65,5 +72,6 @@ runcmd:
       apt-get install --yes --option DPkg::Lock::Timeout=900 --option DPkg::Options::=--force-confold /root/vipd.deb $packages
     fi
     systemctl disable --now "$service" # vipd starts it on the holder
-    if [ -z "${service}" ] && [ -d /var/www/html ]; then hostname >/var/www/html/index.html; fi
+    if [ -z "$chosen" ] && [ -d /var/www/html ]; then hostname >/var/www/html/index.html; fi
+    chgrp vipd /etc/vipd/vipd.yaml # the package has created that group
     systemctl enable --now vipd

@@ -356,13 +356,13 @@ resource "azurerm_linux_virtual_machine" "vipd" {
     address          = var.host_addresses[count.index]
     members          = join(", ", var.host_addresses)
     floating         = local.floating
-    service          = var.service
-    service_packages = var.service_packages
+    service          = base64encode(var.service)
+    service_packages = base64encode(var.service_packages)
     service_port     = var.service_port
     witness          = local.machines == 2 ? "{url: '${local.vote}'}" : "{}"
-    secret           = var.cluster_secret
-    package_url      = var.package_url
-    package_sha256   = var.package_sha256
+    secret           = base64encode(var.cluster_secret)
+    package_url      = base64encode(var.package_url)
+    package_sha256   = base64encode(var.package_sha256)
   }))
 
   admin_ssh_key {

@@ -65,7 +65,7 @@ run "another_service" {
     service_packages = "bind9 bind9-utils"
   }
   assert {
-    condition     = strcontains(base64decode(azurerm_linux_virtual_machine.vipd[0].custom_data), "service=\"named\"\n    packages=\"bind9 bind9-utils\"")
+    condition     = strcontains(base64decode(azurerm_linux_virtual_machine.vipd[0].custom_data), "chosen=$(echo '${base64encode("named")}' | base64 --decode)\n    packages=$(echo '${base64encode("bind9 bind9-utils")}'")
     error_message = "The machine does not know its service."
   }
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"os"
@@ -96,8 +97,12 @@ func deploys(vote, image string, service azureService) func(*site, context.Conte
 		}
 		values := map[string]string{
 			"members": "10.11.12.4, 10.11.12.5", "floating": floating.String(), "service_port": "80", "witness": "{url: '" + vote + "'}",
+		}
+		for name, value := range map[string]string{
 			"secret": clusterSecret, "package_url": "file:///srv/vipd.deb", "package_sha256": strings.Fields(sum)[0],
 			"service": service.unit, "service_packages": "",
+		} {
+			values[name] = base64.StdEncoding.EncodeToString([]byte(value))
 		}
 		for _, host := range s.hosts {
 			values["address"] = host.Host.Address.String()
