@@ -127,5 +127,5 @@ func (s *site) repeatCutover(ctx context.Context) error {
 		{s.hosts[0], "systemctl stop haproxy", ""},
 		{s.hosts[1], "timeout 30 sh -c 'until grep start calls; do sleep 0.1; done'", ""},
 		{s.hosts[0], "grep stop calls && ! ip address | grep " + floating.String(), ""},
-	}), s.servedBy(ctx, s.hosts[1]), s.everywhere(ctx, "apt purge vipd haproxy keepalived"))
+	}), s.servedBy(ctx, s.hosts[1]), s.everywhere(ctx, "apt purge vipd haproxy keepalived"+andOwnFiles))
 }

@@ -95,7 +95,7 @@ timeout 30 sh -c "until [ \$(wc -l <written) -gt $((n + 20)) ]; do sleep 0.1; do
 	databaseTearDown = `systemctl stop keepalived rc-local; kill $(cat /run/keepalived.pid)
 sleep 2; pg_dropcluster --stop 15 main
 rm -f /etc/rc.local /etc/keepalived/database.sh; firewall-cmd --reload
-DEBIAN_FRONTEND=noninteractive apt purge vipd keepalived 'postgresql*'`
+DEBIAN_FRONTEND=noninteractive apt purge vipd keepalived 'postgresql*'` + andOwnFiles
 )
 
 func untilError(steps ...func() error) error {

@@ -62,7 +62,7 @@ const keepalivedTearDown = `systemctl disable --now vipd
 ip route del default
 firewall-cmd --reload
 rm -f /etc/systemd/system/httpd.service /usr/local/sbin/check.sh /usr/local/sbin/notify.sh
-DEBIAN_FRONTEND=noninteractive apt purge vipd apache2 keepalived postfix`
+DEBIAN_FRONTEND=noninteractive apt purge vipd apache2 keepalived postfix` + andOwnFiles
 
 // migrate follows docs/keepalived.md and docs/azure.md for a pair under keepalived, whose scripts stay as they are.
 // vm3 becomes the witness.

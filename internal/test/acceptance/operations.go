@@ -220,7 +220,7 @@ func (s *site) purge(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := s.everywhere(ctx, "systemctl disable --now vipd && apt purge vipd apache2 nginx nginx-common"); err != nil {
+	if err := s.everywhere(ctx, "systemctl disable --now vipd && apt purge vipd apache2 nginx nginx-common"+andOwnFiles); err != nil {
 		return err
 	}
 	for _, host := range s.hosts {
@@ -230,6 +230,9 @@ func (s *site) purge(ctx context.Context) error {
 	}
 	return nil
 }
+
+// andOwnFiles follows a purge, which keeps the files that the steps have written or edited, and then the account too.
+const andOwnFiles = ` && if [ -e /etc/vipd ]; then rm -r /etc/vipd; userdel vipd; ! getent group vipd || groupdel vipd; fi`
 
 // whatIsLeft prints what vipd has on a host. Logs and the files of this program do not count.
 const whatIsLeft = `
