@@ -82,11 +82,11 @@ install: build ## install into DESTDIR/PREFIX (/usr/local); an existing configur
 	install -D -m 0644 deploy/completion.zsh $(DESTDIR)$(PREFIX)/share/zsh/site-functions/_vipd
 	install -D -m 0644 deploy/completion.fish $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d/vipd.fish
 	install -D -m 0644 deploy/sysusers.conf $(DESTDIR)$(PREFIX)/lib/sysusers.d/vipd.conf
+	@if [ -z "$(DESTDIR)" ]; then systemd-sysusers deploy/sysusers.conf || getent group vipd >/dev/null || groupadd --system vipd; fi
 	install -d $(DESTDIR)/etc/vipd
-	test -e $(DESTDIR)/etc/vipd/vipd.yaml || install -m 0644 deploy/examples/vipd.yaml $(DESTDIR)/etc/vipd/vipd.yaml
+	test -e $(DESTDIR)/etc/vipd/vipd.yaml || install -m 0640 $(if $(DESTDIR),,-g vipd) deploy/examples/vipd.yaml $(DESTDIR)/etc/vipd/vipd.yaml
 	for script in notify.sh check.sh; do test -e $(DESTDIR)/etc/vipd/$$script || \
 		install -m 0755 deploy/examples/$$script $(DESTDIR)/etc/vipd/$$script; done
-	@if [ -z "$(DESTDIR)" ]; then systemd-sysusers deploy/sysusers.conf || getent group vipd >/dev/null || groupadd --system vipd; fi
 	@if [ -z "$(DESTDIR)" ] && [ -d /run/systemd/system ]; then systemctl daemon-reload; fi
 
 # The architectures of the packages, as Go names them; by default that of this machine.

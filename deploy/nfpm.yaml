@@ -88,7 +88,7 @@ contents:
   - {dst: /usr/share/licenses/vipd, type: dir, file_info: {mode: 0755}, packager: rpm}
   # Unlike dpkg, rpm does not prompt about these, and an upgrade would delete them if they were no
   # longer packaged (%config in spec(5)).
-  - {src: deploy/examples/vipd.yaml, dst: /etc/vipd/vipd.yaml, type: config|noreplace, file_info: {mode: 0644}, packager: rpm}
+  - {src: deploy/examples/vipd.yaml, dst: /etc/vipd/vipd.yaml, type: config|noreplace, file_info: {mode: 0640, group: vipd}, packager: rpm}
   - {src: deploy/examples/notify.sh, dst: /etc/vipd/notify.sh, type: config|noreplace, file_info: {mode: 0755}, packager: rpm}
   - {src: deploy/examples/check.sh, dst: /etc/vipd/check.sh, type: config|noreplace, file_info: {mode: 0755}, packager: rpm}
 scripts:
@@ -97,7 +97,7 @@ scripts:
   postremove: deploy/package/postremove.sh
 overrides: # for userdel and groupadd
   deb: {depends: [passwd], suggests: [resource-agents]}
-  rpm: {depends: [shadow-utils]}
+  rpm: {depends: [shadow-utils], scripts: {preinstall: deploy/package/preinstall.sh}}
 rpm:
   group: System Environment/Daemons
   buildhost: vipd # hide the builder's host name

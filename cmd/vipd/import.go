@@ -143,7 +143,7 @@ func linesText(lines []keepalived.Line) string {
 // save writes the files into subdirectories of the new directory to, and
 // returns their paths.
 func save(files []keepalived.File, to string) ([]string, error) {
-	if err := os.Mkdir(to, 0o755); err != nil { //nolint:gosec // as open as the umask allows: nothing in it is secret
+	if err := os.Mkdir(to, 0o755); err != nil { //nolint:gosec // as open as the umask allows: the names in it are no secret
 		if errors.Is(err, os.ErrExist) {
 			return nil, control.UsageError("name a new folder", "%s exists already", to)
 		}
@@ -155,11 +155,7 @@ func save(files []keepalived.File, to string) ([]string, error) {
 		if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil { //nolint:gosec // see above
 			return nil, err
 		}
-		mode := os.FileMode(0o644)
-		if filepath.Ext(name) == ".conf" { // keepalived's checkers may have passwords
-			mode = 0o600
-		}
-		if err := os.WriteFile(name, []byte(f.Text), mode); err != nil {
+		if err := os.WriteFile(name, []byte(f.Text), 0o600); err != nil { // scripts and checkers may have passwords
 			return nil, err
 		}
 		names = append(names, name)

@@ -17,7 +17,11 @@ configure:)
 	mkdir -p /etc/vipd
 	for file in vipd.yaml notify.sh check.sh; do
 		example=/usr/share/doc/vipd/examples/$file
-		[ -e "/etc/vipd/$file" ] || [ ! -e "$example" ] || cp -p "$example" /etc/vipd/
+		if [ -e "/etc/vipd/$file" ] || [ ! -e "$example" ]; then continue; fi
+		case $file in
+		*.yaml) install -p -m 0640 -g vipd "$example" /etc/vipd/ ;; # the operator may add passwords
+		*) cp -p "$example" /etc/vipd/ ;;                           # a script may run as any user
+		esac
 	done
 	;;
 esac

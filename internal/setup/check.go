@@ -55,11 +55,11 @@ func (s *setup) writeLiveness(ctx context.Context, flags string) error {
 	if len(s.plan.liveness) == 0 {
 		return nil
 	}
-	if err := s.before.write(s.plan.text(flags)); err != nil {
+	if err := s.before.private().write(s.plan.text(flags)); err != nil {
 		return err
 	}
 	if err := s.Daemon.Reload(ctx); err != nil {
-		return errors.Join(err, s.before.write(s.text))
+		return errors.Join(err, s.before.private().write(s.text))
 	}
 	return nil
 }

@@ -116,7 +116,7 @@ func (r *cutoverRun) saveOrigin() error {
 	if err != nil {
 		return err
 	}
-	return file{path: string(r.Origin), mode: 0o644}.write(string(text) + "\n")
+	return forDaemon(string(r.Origin)).write(string(text) + "\n")
 }
 
 // withholdVRRP takes the configuration from a keepalived that may start again: one that balances load, or an

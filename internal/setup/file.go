@@ -6,8 +6,11 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/user"
 	"path/filepath"
 	"slices"
+	"strconv"
+	"syscall"
 
 	"github.com/vipd/vipd/deploy"
 )
@@ -17,18 +20,47 @@ type file struct {
 	path    string
 	exists  bool
 	mode    fs.FileMode
+	owner   owner
 	content string // of a regular file
+}
+
+// owner is the user and the group of a file. The zero value stands for those of this process.
+type owner struct {
+	isKnown     bool
+	user, group int
+}
+
+// forDaemon returns a file that only root and the group vipd can read, for a daemon that runs as another user.
+func forDaemon(path string) file {
+	f := file{path: path, mode: 0o640}
+	group, err := user.LookupGroup("vipd")
+	if err != nil || os.Geteuid() != 0 { // then the file keeps the group of this process
+		return f
+	}
+	if id, err := strconv.Atoi(group.Gid); err == nil {
+		f.owner = owner{isKnown: true, group: id}
+	}
+	return f
+}
+
+// private returns f, unless it is new or open to all users: an operator will add passwords to it.
+func (f file) private() file {
+	if f.exists && f.mode.Perm()&0o007 == 0 {
+		return f
+	}
+	return forDaemon(f.path)
 }
 
 func readFile(path string) (file, error) {
 	info, err := os.Lstat(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return file{path: path, mode: 0o644}, nil
+		return file{path: path}, nil
 	}
 	if err != nil {
 		return file{}, err
 	}
-	f := file{path: path, exists: true, mode: info.Mode()}
+	stat := info.Sys().(*syscall.Stat_t)
+	f := file{path: path, exists: true, mode: info.Mode(), owner: owner{true, int(stat.Uid), int(stat.Gid)}}
 	if f.mode.IsRegular() {
 		content, err := os.ReadFile(path)
 		f.content = string(content)
@@ -69,6 +101,9 @@ func (f file) write(text string) error {
 	}
 	defer os.Remove(next.Name())
 	_, err = next.WriteString(text)
+	if f.owner.isKnown {
+		err = errors.Join(err, next.Chown(f.owner.user, f.owner.group))
+	}
 	if err := errors.Join(err, next.Chmod(f.mode.Perm()), next.Sync(), next.Close()); err != nil {
 		return err
 	}

@@ -223,7 +223,7 @@ func (s *setup) writeFile(context.Context) error {
 	if err := os.Mkdir(dir, 0o755); err == nil { //nolint:gosec // an unprivileged vipd must read it
 		s.undo = append(s.undo, func(context.Context) error { return os.Remove(dir) })
 	}
-	if err := s.before.write(s.text); err != nil {
+	if err := s.before.private().write(s.text); err != nil {
 		return fmt.Errorf("write %s: %w", s.File, err)
 	}
 	s.undo = append(s.undo, func(context.Context) error { return s.before.restore() })

@@ -37,8 +37,8 @@
     src: vipd.yaml.j2
     dest: /etc/vipd/vipd.yaml
     owner: root
-    group: root
-    mode: "0644"
+    group: vipd
+    mode: "0640" # scripts and agents may have passwords
     validate: sh -c 'vipd check - <"$0"' %s # via stdin: the temporary file's name is not a valid instance name
   notify: Reload vipd
 
