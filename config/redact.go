@@ -85,12 +85,14 @@ func (c *Config) Redact() func(string) string {
 // secretValues returns the values of a command's options whose names suggest a
 // secret.
 func secretValues(command []string) (found []string) {
+	option := "" // the argument before word
 	for i, word := range command {
 		if name, value, ok := strings.Cut(word, "="); ok && value != "" && secretName.MatchString(name) {
 			found = append(found, value)
-		} else if i > 1 && strings.HasPrefix(command[i-1], "-") && !strings.Contains(command[i-1], "=") && secretName.MatchString(command[i-1]) {
+		} else if i > 1 && strings.HasPrefix(option, "-") && !strings.Contains(option, "=") && secretName.MatchString(option) {
 			found = append(found, word)
 		}
+		option = word
 	}
 	return found
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -48,14 +49,14 @@ func TestOfSeveralInitsAtOnceOneSucceeds(t *testing.T) {
 					running.Go(func() { results[i] = initOn(t, h) })
 				}
 				running.Wait()
-				created := 0
-				for _, r := range results {
-					if r.Code == 0 {
-						created++
-					}
+				created := slices.DeleteFunc(slices.Clone(results), func(r Result) bool { return r.Code != 0 })
+				if len(created) != 1 {
+					t.Fatalf("%d clusters were created: %+v", len(created), results)
 				}
-				if created != 1 {
-					t.Errorf("%d clusters were created: %+v", created, results)
+				refused := l.Hosts[slices.IndexFunc(results, func(r Result) bool { return r.Code != 0 })]
+				join := strings.Fields(created[0].Stdout)[1:5] // join PEER --token TOKEN
+				if _, err := refused.orders(t.Context(), join...); err != nil {
+					t.Error(err)
 				}
 			})
 		}
