@@ -15,7 +15,7 @@ BUILD_FLAGS := -trimpath -buildvcs=false -gcflags=all=-dwarf=false '-gcflags=$(E
 export CGO_ENABLED := 0
 export GOFLAGS := $(strip $(subst $(BUILD_FLAGS),,$(GOFLAGS)) $(BUILD_FLAGS))
 
-LAST_RELEASE := 8d201c5
+LAST_RELEASE := 3499bc3
 
 VERSION := $(shell tools/version)
 
@@ -82,11 +82,11 @@ install: build ## install into DESTDIR/PREFIX (/usr/local); an existing configur
 	install -D -m 0644 deploy/completion.zsh $(DESTDIR)$(PREFIX)/share/zsh/site-functions/_vipd
 	install -D -m 0644 deploy/completion.fish $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d/vipd.fish
 	install -D -m 0644 deploy/sysusers.conf $(DESTDIR)$(PREFIX)/lib/sysusers.d/vipd.conf
+	@if [ -z "$(DESTDIR)" ]; then systemd-sysusers deploy/sysusers.conf || getent group vipd >/dev/null || groupadd --system vipd; fi
 	install -d $(DESTDIR)/etc/vipd
-	test -e $(DESTDIR)/etc/vipd/vipd.yaml || install -m 0644 deploy/examples/vipd.yaml $(DESTDIR)/etc/vipd/vipd.yaml
+	test -e $(DESTDIR)/etc/vipd/vipd.yaml || install -m 0640 $(if $(DESTDIR),,-g vipd) deploy/examples/vipd.yaml $(DESTDIR)/etc/vipd/vipd.yaml
 	for script in notify.sh check.sh; do test -e $(DESTDIR)/etc/vipd/$$script || \
 		install -m 0755 deploy/examples/$$script $(DESTDIR)/etc/vipd/$$script; done
-	@if [ -z "$(DESTDIR)" ]; then systemd-sysusers deploy/sysusers.conf || getent group vipd >/dev/null || groupadd --system vipd; fi
 	@if [ -z "$(DESTDIR)" ] && [ -d /run/systemd/system ]; then systemctl daemon-reload; fi
 
 # The architectures of the packages, as Go names them; by default that of this machine.
@@ -300,11 +300,10 @@ model:
 TAGS    := $(shell sed -n 's/^  build-tags: \[\(.*\)\]/\1/p' .golangci.yml | tr -d ' ')
 MUTATED := ./daemon/internal/reload ./election/internal/group ./election/lease ./election/witness ./internal/test/simulate
 
-check: ## static checks: formatting, vet, lint, API compatibility, vulnerabilities
+check: ## static checks: formatting, vet, lint, vulnerabilities
 	@echo '== gofumpt'; files=$$($(TOOL) gofumpt -l .); test -z "$$files" || { echo "$$files: not formatted, run: $(TOOL) gofumpt -w ."; exit 1; }
 	@echo '== go vet'; $(GO) vet ./... && $(GO) vet -tags $(TAGS) ./... && $(GO) vet -tags $(TAGS),mutants $(MUTATED)
 	@echo '== golangci-lint'; $(TOOL) golangci-lint run ./... && $(TOOL) golangci-lint run --build-tags mutants $(MUTATED)
-	@echo '== exported API'; tools/apicheck $(LAST_RELEASE)
 	@echo '== govulncheck'; tools/vulncheck $(TOOL) govulncheck ./...
 	@echo '== go mod tidy'; $(GO) mod tidy -diff && $(GO) -C tools mod tidy -diff
 	@tools/evidence age

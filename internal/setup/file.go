@@ -6,8 +6,11 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/user"
 	"path/filepath"
 	"slices"
+	"strconv"
+	"syscall"
 
 	"github.com/vipd/vipd/deploy"
 )
@@ -17,18 +20,47 @@ type file struct {
 	path    string
 	exists  bool
 	mode    fs.FileMode
+	owner   owner
 	content string // of a regular file
+}
+
+// owner is the user and the group of a file. The zero value stands for those of this process.
+type owner struct {
+	isKnown     bool
+	user, group int
+}
+
+// forDaemon returns a file that only root and the group vipd can read, for a daemon that runs as another user.
+func forDaemon(path string) file {
+	f := file{path: path, mode: 0o640}
+	group, err := user.LookupGroup("vipd")
+	if err != nil || os.Geteuid() != 0 { // then the file keeps the group of this process
+		return f
+	}
+	if id, err := strconv.Atoi(group.Gid); err == nil {
+		f.owner = owner{isKnown: true, group: id}
+	}
+	return f
+}
+
+// private returns f, unless it is new or open to all users: an operator will add passwords to it.
+func (f file) private() file {
+	if f.exists && f.mode.Perm()&0o007 == 0 {
+		return f
+	}
+	return forDaemon(f.path)
 }
 
 func readFile(path string) (file, error) {
 	info, err := os.Lstat(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return file{path: path, mode: 0o644}, nil
+		return file{path: path}, nil
 	}
 	if err != nil {
 		return file{}, err
 	}
-	f := file{path: path, exists: true, mode: info.Mode()}
+	stat := info.Sys().(*syscall.Stat_t)
+	f := file{path: path, exists: true, mode: info.Mode(), owner: owner{true, int(stat.Uid), int(stat.Gid)}}
 	if f.mode.IsRegular() {
 		content, err := os.ReadFile(path)
 		f.content = string(content)
@@ -57,7 +89,7 @@ func isExample(text string) bool {
 		"e10cd08bc8188000d7307986a661e672920159ee98e717507bf98a112ae7302e", // 0.1.0
 		"0e9ab2b7de63d48794b2919476bbe99ca8d9a74f5aa54aa2d32ebc6a8dd15922", // 0.2.0
 		"7da45215a8b0886abf67fc7ef24922fbf2d8a463c05e457d8f57bce98ecd84b0", // 0.3.0
-		"1fc49377d9bf51fae8948708b253f43bb27087c35cddefb1528eea4bc5b8b907", // 0.4.0 to 0.8.0
+		"1fc49377d9bf51fae8948708b253f43bb27087c35cddefb1528eea4bc5b8b907", // 0.4.0 to 0.9.0
 	}, fmt.Sprintf("%x", sha256.Sum256([]byte(text))))
 }
 
@@ -69,6 +101,9 @@ func (f file) write(text string) error {
 	}
 	defer os.Remove(next.Name())
 	_, err = next.WriteString(text)
+	if f.owner.isKnown {
+		err = errors.Join(err, next.Chown(f.owner.user, f.owner.group))
+	}
 	if err := errors.Join(err, next.Chmod(f.mode.Perm()), next.Sync(), next.Close()); err != nil {
 		return err
 	}

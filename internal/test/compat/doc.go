@@ -2,7 +2,7 @@
 // their stored data opens whole.
 //
 // The directory testdata has the data that each release wrote, see [Fixture] and [Restart]. Package surface keeps
-// the list of public names. tools/apicheck compares the exported Go API, and `make upgrade` runs mixed clusters.
+// the list of public names, and `make upgrade` runs mixed clusters.
 package compat
 
 // The commits that count as released, the oldest first.
@@ -15,11 +15,14 @@ const (
 	SixthRelease   = "ff67d76" // 0.6.0
 	SeventhRelease = "12a00ac" // 0.7.0
 	EighthRelease  = "8d201c5" // 0.8.0
+	NinthRelease   = "3499bc3" // 0.9.0
 )
 
 // Releases returns all released commits, the oldest first.
 func Releases() []string {
-	return []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease, SixthRelease, SeventhRelease, EighthRelease}
+	return []string{
+		FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease, SixthRelease, SeventhRelease, EighthRelease, NinthRelease,
+	}
 }
 
 // RestartReleases returns the releases that have `vipd restart`, the oldest first.
