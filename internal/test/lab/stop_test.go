@@ -43,7 +43,7 @@ func stopCases() []stopCase {
 		{unit: "hanging.service", file: oneshot + "ExecStart=true\nExecStop=sleep infinity\n", failure: "ExecStop="},
 		{unit: "post.service", file: plain + "ExecStopPost=false\n", failure: "ExecStopPost=", ended: true},
 		{unit: "typo.service", file: plain + "ExecStop=false\n", failure: "ExecStop=", ended: true},
-		{unit: "deaf.service", file: deaf + "ExecStop=sleep infinity\n", failure: "ExecStop=", ended: true},
+		{unit: "slow.service", file: plain + "TimeoutStopSec=300ms\nExecStop=sleep infinity\n", failure: "ExecStop=", ended: true},
 		{unit: "survivor.service", file: deaf + "SendSIGKILL=no\n", failure: "still runs"},
 		{
 			unit:    "child.service",
