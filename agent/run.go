@@ -13,10 +13,12 @@ import (
 // start the service on the strength of that record, so doubt always counts as "may run": from before a start until a
 // stop has been verified, and also after a stop that has failed.
 
-// The pause before a hook that has failed to stop the service runs again doubles from the first to the longest.
+// The pause before a failed hook runs again doubles from the first to the longest. That is short while other hosts wait
+// for the stop, and long if the hook had nothing to stop.
 const (
 	firstStopRetry   = 5 * time.Second
 	longestStopRetry = firstBackoff
+	longestIdleRetry = time.Hour
 )
 
 // Run is what may run on this host. The host is dirty from before a start until a stop is verified.
@@ -136,15 +138,21 @@ func (d *decision) inherit(hooked bool) {
 }
 
 // retryStop repeats a hook that has failed to stop the service, since other hosts wait for the stop. The units are
-// retried in the background.
+// retried in the background. A hook that had nothing to stop is repeated too, so that its warning can end, unless it is
+// slow and would delay a failover.
 func (d *decision) retryStop() {
 	r := &d.Run
-	failed := r.Failure != "" && d.Policy.Service && d.Hook.settled()
+	longest := longestStopRetry
+	if r.Failure == "" {
+		longest = longestIdleRetry
+	}
+	failedQuickly := d.Hook.ownStopFailure() != "" && d.Hook.Took <= slowHook
+	failed := (r.Failure != "" || failedQuickly) && d.Policy.Service && d.Hook.settled()
 	leaving := d.Orders.Stopping || d.Move.Stage != Staying
 	switch {
 	case !failed || leaving:
 	case r.Retry.IsZero():
-		r.Pause = min(max(2*r.Pause, firstStopRetry), longestStopRetry)
+		r.Pause = min(max(2*r.Pause, firstStopRetry), longest)
 		r.Retry = d.now.Add(r.Pause)
 	case !d.now.Before(r.Retry):
 		r.Retry = time.Time{}
@@ -152,8 +160,7 @@ func (d *decision) retryStop() {
 	}
 }
 
-// repeatIdleHook runs a failed hook again that had nothing to start or stop. Nothing else would, and its failure is
-// reported until the next change of role.
+// repeatIdleHook runs a failed hook again that had nothing to start or stop, without a pause and however slow it is.
 func (d *decision) repeatIdleHook() {
 	failed := d.Hook.ownStopFailure() != "" && d.Run.Failure == "" && d.Hook.settled()
 	if failed && !d.Orders.Stopping && d.Move.Stage == Staying {

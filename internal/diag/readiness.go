@@ -24,7 +24,7 @@ var (
 	CodeStandbyCheckFails = declare("standby_check_fails",
 		"a [check with a weight](checks.md#checks-with-a-weight) fails on a standby")
 	CodeStandbysFailed = declare("standbys_failed",
-		"the service failed on every standby when it last held, and nobody has run `vipd resume` since")
+		"the service failed on every standby when it last held, and nothing has shown a repair since")
 )
 
 // The codes among the reasons for a failover's state. They are warnings only if no other one has the cause.
@@ -120,10 +120,14 @@ func StandbyCheckFails(member, check, why string) Diagnostic {
 
 // StandbysFailed says that the service has failed on each of the hosts that could take over.
 func StandbysFailed(hosts []string) Diagnostic {
+	target := "--all"
+	if len(hosts) == 1 {
+		target = hosts[0]
+	}
 	return Diagnostic{
 		Code: CodeStandbysFailed, Severity: Warning,
 		Text: "no standby is known to be able to run the service: its last run failed on " + strings.Join(hosts, " and "),
-		Hint: "fix the cause there, then run `vipd resume " + strings.Join(hosts, "` and `vipd resume ") + "`",
+		Hint: "fix the cause there, then run `vipd resume " + target + "`",
 	}
 }
 

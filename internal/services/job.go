@@ -112,12 +112,12 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 		m.abort = abort
 	}
 	item := u.item
-	do := func(ctx context.Context) error { return m.stop(ctx, u, item) }
+	do := func(ctx context.Context) error { return m.stopItem(ctx, u, item) }
 	if start {
 		do = item.Start
 	}
 	// A start makes systemd forget how the last stop has ended, so a failure is remembered here.
-	if start && m.needsProof() {
+	if start && m.isStrict() {
 		u.erased = u.failedStop(before)
 	}
 	erased := u.failedStop(before)

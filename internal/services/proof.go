@@ -31,17 +31,17 @@ func (m *Manager) RequireProof(required bool) {
 func (m *Manager) NeedsProof() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.needsProof()
+	return m.isStrict()
 }
 
-// needsProof also covers the storage that a reload has removed. The caller holds m.mu.
-func (m *Manager) needsProof() bool {
+// isStrict also covers the storage that a reload has removed. The caller holds m.mu.
+func (m *Manager) isStrict() bool {
 	return !m.lenient || slices.ContainsFunc(m.removed, func(u *unit) bool { return u.Exclusive() })
 }
 
-// stop stops a unit. Unless the group needs proof, a stop command that has failed does not count if systemd has ended
+// stopItem stops an item. Unless the group needs proof, a stop command that has failed does not count if systemd has ended
 // the unit's processes. systemd is then made to forget it, so that the unit is cleanly stopped for all observers.
-func (m *Manager) stop(ctx context.Context, u *unit, item Item) error {
+func (m *Manager) stopItem(ctx context.Context, u *unit, item Item) error {
 	for {
 		err := item.Stop(ctx)
 		if err == nil || m.NeedsProof() {

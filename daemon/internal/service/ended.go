@@ -71,12 +71,15 @@ func (x *Hooks) notifyAndTrace(ctx context.Context, e hooks.Event) error {
 	return err
 }
 
-// hasEnded reports whether the service seems to have ended. It has not while a port is open that the MASTER hook has
-// opened. Otherwise any of these is a sign:
+// hasEnded reports whether the service seems to have ended, or ends with the host. It has not while a port is open that
+// the MASTER hook has opened. Otherwise any of these is a sign:
 //   - A port has closed.
 //   - The start or a holder check has failed.
 //   - The group has units. They stop after the hook, and their stop is verified.
 func (x *Hooks) hasEnded(ctx context.Context) bool {
+	if x.last == string(agent.Stop) && x.g.Systemd.ShuttingDown(ctx) {
+		return true
+	}
 	listeners, err := x.g.Systemd.Sockets()
 	if err != nil {
 		return false

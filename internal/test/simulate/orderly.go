@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -33,7 +34,7 @@ func (h *host) mayCountAsCrashed(asker *host) bool {
 
 // hasSignOfEnd reports whether h has a sign that what its hooks have started has ended.
 func (h *host) hasSignOfEnd() bool {
-	return !h.needsProof() && (h.world.profile.Units || h.tenure().hasCrashed)
+	return !h.needsProof() && (h.world.profile.Units || h.tenure().hasCrashed || h.units.systemd.ShuttingDown(context.Background()))
 }
 
 // inspectLapse checks that a holder soon ceases to wait for a host whose daemon has ended.

@@ -156,3 +156,13 @@ func TestFailedStopHookDoesNotCountOnceTheUnitsHaveStopped(t *testing.T) {
 		r.within(time.Second, "vm2 serves", r.vm2.isServing)
 	})
 }
+
+func TestHostThatPowersOffLeavesNoWarningOfAFailedStop(t *testing.T) {
+	wired(t, Profile{Nodes: 3}, func(r *rig) {
+		failStopHook(r)
+		r.vm1.units.systemd.ShutDown()
+		r.vm1.stopForGood()
+		r.within(r.detect/2, "another host serves", r.anotherServes)
+		r.throughout(r.detect, "vm2 does not warn", func() bool { return r.says(r.vm2, diag.CodeServiceNotStopped).Code == "" })
+	})
+}

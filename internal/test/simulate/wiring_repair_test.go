@@ -84,3 +84,16 @@ func TestOnlyTheSecondFailbackIsHeldDown(t *testing.T) {
 		r.within(20*time.Second, "vm1 serves", r.vm1.isServing)
 	}, prefersFirstHost)
 }
+
+func TestWarningOfAStandbysFailedHookEndsAfterTheRepair(t *testing.T) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true}, func(r *rig) {
+		r.vm2.scripts.notify.fails.Store(true)
+		r.vm2.unhealthy.Store(true)
+		r.within(10*time.Second, "vm2 warns", func() bool { return r.says(r.vm2, diag.CodeHookFailed).Code != "" })
+		r.vm2.unhealthy.Store(false)
+		time.Sleep(20 * time.Second)
+		r.vm2.scripts.notify.fails.Store(false)
+		r.within(repairBound, "the warning ends", r.saysNowhere(diag.CodeHookFailed))
+		r.within(time.Second, "vm1 no longer warns", r.saysNowhere(diag.CodeServiceNotStopped))
+	})
+}
