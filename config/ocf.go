@@ -88,7 +88,7 @@ func (r *reader) protectResources(c *Config) {
 		case c.SandboxScripts:
 			r.refuse(at.agent, "set sandbox_scripts: false for this group, or list systemd units instead", "OCF agents cannot run in the sandbox")
 		case !res.IsStorage() || r.places.protection.unfenced[res.Name]:
-		case !c.Fences():
+		case !c.hasRealFencing():
 			r.refuse(at.agent, "configure fencing (/usr/share/doc/vipd/docs/fencing.md), "+
 				"or add allow_unfenced: true to this item if no other host can write to its disks",
 				"%s uses storage, which a frozen or cut-off holder would go on writing to, and the group has no fencing", res.Agent())
@@ -118,9 +118,14 @@ func (c *Config) resourceSpecs() (all []script.Spec) {
 }
 
 // AgentHost returns what runs the OCF agents of a group; "" is the default group. c is the top level of the file.
-func (c *Config) AgentHost(group string) ocf.System {
+func (c *Config) AgentHost(group string) ocf.System { return c.agentsAt(group, c.In(group).Socket) }
+
+// Agents is [Config.AgentHost] for the group of c itself.
+func (c *Config) Agents() ocf.System { return c.agentsAt(c.Group, c.Socket) }
+
+func (c *Config) agentsAt(group, socket string) ocf.System {
 	return ocf.System{
-		Group: group, Dispatcher: c.dispatcher, File: c.In(group).Socket + ".ocf",
+		Group: group, Dispatcher: c.dispatcher, File: socket + ".ocf",
 		Vet: func(command []string) (program.User, error) { return vet(command, "") },
 	}
 }

@@ -11,8 +11,7 @@ import (
 // protection is what decides, besides the Config, whether a group's data is protected.
 type protection struct {
 	unfenced map[string]bool // allow_unfenced, by the item's full name
-	// strict says that the group has vip_after or check_level. No release that accepted hazards knows these keys, so a
-	// refusal breaks no file that has worked.
+	// strict says that the group has vip_after or check_level, with which an unfit fence agent is refused.
 	strict bool
 	found  *hostFindings
 }
@@ -23,21 +22,32 @@ type hazard struct {
 	diag.Diagnostic
 }
 
-// hazards returns the hazards of this group. Those that depend on the host are known after [Config.CheckHost].
-func (c *Config) hazards() []hazard { return append(c.storageHazards(), c.agentHazards()...) }
-
-// refuseHazards rejects the hazards of a strict group.
+// refuseHazards rejects storage without fencing. It rejects an unfit fence agent if that is the cause, or if the group is
+// strict. The hazards that depend on the host are known during [Config.CheckHost].
 func (r *reader) refuseHazards(c *Config) {
-	if c.places.protection.strict {
-		for _, h := range c.hazards() {
-			r.refuse(h.at, h.Hint, "%s", h.Text)
-		}
+	refused := c.storageHazards()
+	if c.places.protection.strict || len(refused) > 0 {
+		refused = append(refused, c.agentHazards()...)
+	}
+	for _, h := range refused {
+		r.refuse(h.at, h.Hint, "%s", h.Text)
 	}
 }
 
-// hazardWarnings returns the hazards, each with its place in the file.
-func (c *Config) hazardWarnings() (warnings []error) {
-	for _, h := range c.hazards() {
+// UnfencedStorage returns the problems that [Config.CheckHost] has found with storage without fencing, in all groups.
+func (c *Config) UnfencedStorage() error {
+	r := &reader{source: c.source, prevents: Holding}
+	for _, group := range c.All() {
+		for _, h := range group.storageHazards() {
+			r.refuse(h.at, h.Hint, "%s", h.Text)
+		}
+	}
+	return sortedErrors(r.problems)
+}
+
+// agentWarnings returns the hazards of the fence agent, each with its place in the file.
+func (c *Config) agentWarnings() (warnings []error) {
+	for _, h := range c.agentHazards() {
 		if h.at.node != nil { // a Config that a program has filled in has no places
 			h.Text = fmt.Sprintf("%s:%d:%d: %s: %s", c.File, h.at.at.line, h.at.at.column, h.at.path, h.Text)
 		}
@@ -47,7 +57,12 @@ func (c *Config) hazardWarnings() (warnings []error) {
 }
 
 // fencesFirst reports whether a new holder starts nothing before fencing has succeeded.
-func (c *Config) fencesFirst() bool { return c.Fences() && !c.FenceProceeds }
+func (c *Config) fencesFirst() bool { return c.hasRealFencing() && !c.FenceProceeds }
+
+// hasRealFencing reports whether the group has fencing, other than by an agent that switches nothing off.
+func (c *Config) hasRealFencing() bool {
+	return c.Fences() && c.FenceFlaw() != fence.SwitchesNothingOff
+}
 
 // storageHazards returns the mount units of block devices, and the items that may write to a network file system. The
 // OCF agents for block devices are refused by [reader.protectResources].

@@ -62,7 +62,7 @@ func expectWarning(t *testing.T, text string, code diag.Code, want string) *Conf
 	return c
 }
 
-func TestUnprotectedDataIsAWarningInAReleasedFile(t *testing.T) {
+func TestUnprotectedDataIsRefused(t *testing.T) {
 	const fenced, proceeds = "\nhooks: {fence: /bin/true}", "\nhooks: {fence: /bin/true, fence_failure: proceed}"
 	for items, want := range map[string]string{
 		"[disk.mount, apache2]":                       "vipd.yaml:4:12: services[0]: disk.mount uses the block device /dev/sdb",
@@ -86,19 +86,25 @@ func TestUnprotectedDataIsAWarningInAReleasedFile(t *testing.T) {
 		"[{ocf: a:Filesystem, params: {fstype: nfs, options: ro}}, mariadb]":                                           "",
 		"[nas.mount]\ngroups: {b: {vip: {interface: eth0, addresses: [192.0.2.11]}, services: [mariadb, disk.mount]}}": "groups.b.services[1]: disk.mount",
 	} {
-		expectWarning(t, "services: "+items, diag.CodeStorageUnfenced, want)
+		c, err := onHostWithMounts("services: " + items)
+		if (err == nil) != (want == "") || !strings.Contains(hint.Text(err), want) {
+			t.Errorf("%s: got %v, want %q", items, err, want)
+		}
+		if c != nil && (c.UnfencedStorage() == nil) != (want == "") {
+			t.Errorf("%s: a restart is refused with %v", items, c.UnfencedStorage())
+		}
 	}
 }
 
-func TestUnprotectedDataIsRefusedInAGroupWithANewKey(t *testing.T) {
+func TestUnfitFenceAgentIsRefusedWithStorageOrANewKey(t *testing.T) {
 	for text, want := range map[string]string{
-		"services: [disk.mount, a]\nvip_after: a": "vipd.yaml:4:12: " +
-			"services[0]: disk.mount uses the block device",
-		"services: [" + nfsItem + ", check_level: 0}, {ocf: a:pgsql}]": "services[1].ocf: pgsql starts after",
+		"services: [disk.mount]\nfencing: {agent: fence_kdump, " + twoTargets + "}":   "fence_kdump switches nothing off",
+		"services: [{ocf: a:LVM}]\nfencing: {agent: fence_kdump, " + twoTargets + "}": "a:LVM uses storage",
+		"services: [" + nfsItem + ", check_level: 0}, {ocf: a:pgsql}]":                "services[1].ocf: pgsql starts after",
 		"services: [a]\nvip_after: a\nfencing: {agent: fence_kdump, " + twoTargets + "}": "fencing.agent: " +
 			"fence_kdump switches nothing off",
-		"services: [{unit: disk.mount, allow_unfenced: true}, a]\nvip_after: a":                                               "",
-		"services: [a]\nvip_after: a\ngroups: {b: {vip: {interface: eth0, addresses: [192.0.2.11]}, services: [disk.mount]}}": "",
+		"services: [{unit: disk.mount, allow_unfenced: true}, a]\nvip_after: a":                                              "",
+		"services: [a]\nvip_after: a\ngroups: {b: {vip: {interface: eth0, addresses: [192.0.2.11]}, services: [tmp.mount]}}": "",
 	} {
 		if _, err := onHostWithMounts(text); want == "" && err != nil || !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: got %v, want %q", text, err, want)

@@ -10,7 +10,7 @@ import (
 )
 
 // Warnings returns the settings of this group that are valid but defeat failover or leave data unprotected. Each has
-// a hint. Those about mount units, secrets and the metadata of a fence agent appear once [Config.CheckHost] has run.
+// a hint. Those about secrets and the metadata of a fence agent appear once [Config.CheckHost] has run.
 func (c *Config) Warnings() []error {
 	var warnings []error
 	vips := make(map[netip.Addr]bool, len(c.VIP.Addresses))
@@ -29,7 +29,7 @@ func (c *Config) Warnings() []error {
 	if len(c.Hooks.States["MASTER"]) > 0 && len(missing) > 0 && services.IsExclusive(c.Fences(), c.VIPAfter, c.Services) {
 		warnings = append(warnings, diag.StopHooksMissing(missing, c.Fences()).Err())
 	}
-	return append(warnings, c.hazardWarnings()...)
+	return append(warnings, c.agentWarnings()...)
 }
 
 // checkTarget returns the IP address to which a probe connects, or the zero address.

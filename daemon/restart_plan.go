@@ -3,15 +3,18 @@ package daemon
 import (
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/daemon/internal/conf"
+	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/restart"
 )
 
-// RestartPlan returns how this binary would run with a valid file.
+// RestartPlan returns how this binary would run with a valid file, which has been compared with the host.
 func RestartPlan(c *config.Config, version string) restart.Plan {
 	p := restart.Plan{
 		Version: version, Formats: []int{restart.Format}, Address: c.Node.Address, DataDir: c.DataDir, Socket: c.Socket, Detect: c.Detect,
 		Layouts: make(map[string]string),
 	}
+	// The running daemon may be of a release that holds with such storage, and its successor would stop the service.
+	p.Refusal = hint.Text(c.UnfencedStorage())
 	for _, part := range c.All() {
 		p.Layouts[part.Group] = conf.Layout(part)
 	}

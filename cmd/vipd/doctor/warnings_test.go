@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,7 +15,7 @@ import (
 
 func TestFileWarningsAreFoundUnlessTheDaemonReportsThem(t *testing.T) {
 	const text = "node: {name: vm1, address: 10.11.12.4}\nvip: {interface: eth0, addresses: [192.0.2.10]}\n" +
-		"services: [{ocf: a:Filesystem, params: {fstype: nfs}}, mariadb]\n"
+		"checks: [{name: web, tcp: 192.0.2.10:80}]\n"
 	file := filepath.Join(t.TempDir(), "vipd.yaml")
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
@@ -24,16 +25,17 @@ func TestFileWarningsAreFoundUnlessTheDaemonReportsThem(t *testing.T) {
 		t.Fatal(err)
 	}
 	h := &Host{cfg: cfg}
-	unfenced := func() []Finding {
+	warning := diag.CheckTargetsVIP("web", netip.MustParseAddr("192.0.2.10"))
+	findings := func() []Finding {
 		all := h.inspect(t.Context(), "configuration")
-		return slices.DeleteFunc(all, func(f Finding) bool { return f.Code != diag.CodeStorageUnfenced })
+		return slices.DeleteFunc(all, func(f Finding) bool { return f.Code != warning.Code })
 	}
-	if found := unfenced(); len(found) != 1 || found[0].Remedy == "" {
+	if found := findings(); len(found) != 1 || found[0].Remedy == "" {
 		t.Errorf("without a daemon: %+v", found)
 	}
-	h.status.Diagnostics = []control.Diagnostic{diag.WriterUnfenced("mariadb.service", "Filesystem", false)}
+	h.status.Diagnostics = []control.Diagnostic{warning}
 	h.status.Warnings = []string{h.status.Diagnostics[0].Text}
-	if found := unfenced(); len(found) != 0 {
+	if found := findings(); len(found) != 0 {
 		t.Errorf("with a daemon: %+v", found)
 	}
 }

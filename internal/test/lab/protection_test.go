@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/restart"
 )
 
 // levelAgent notes the level and the interval of each monitor in /run/levels.
@@ -34,7 +34,7 @@ func loneHost(t *testing.T, files map[string]string) (s *unitSite, write func(se
 	}
 }
 
-func TestMountUnitsWithoutFencingAreWarnedOf(t *testing.T) {
+func TestMountUnitsWithoutFencingAreRefused(t *testing.T) {
 	t.Parallel()
 	const system = "etc/systemd/system/"
 	s, write := loneHost(t, map[string]string{
@@ -54,18 +54,16 @@ func TestMountUnitsWithoutFencingAreWarnedOf(t *testing.T) {
 		"[srv-nas.mount, db]":   "db.service starts after the network file system srv-nas.mount",
 		"[srv-bound.mount, db]": "",
 	} {
-		if got := s.run(s.vm1, write(services)+"vipd check 2>&1 >/dev/null"); !strings.Contains(got, want) || want == "" && strings.Contains(got, "fencing") {
+		if got := s.run(s.vm1, write(services)+"vipd check 2>&1 >/dev/null || true"); !strings.Contains(got, want) || want == "" && strings.Contains(got, "fencing") {
 			t.Errorf("services: %s: vipd check prints\n%s\nwant %q", services, got, want)
 		}
 	}
-	s.run(s.vm1, write("[srv-disk.mount, db]\nvip_after: db")+"vipd check; test $? = 2")
+	s.run(s.vm1, write("[srv-disk.mount, db]")+"vipd check; test $? = 2")
 
 	// The daemon forms no cluster, so it mounts nothing.
-	warns := "vipd status -o json | grep " + string(diag.CodeStorageUnfenced)
-	s.run(s.vm1, write("[srv-disk.mount]")+"systemctl start vipd")
-	s.eventually(s.vm1, warns)
-	s.run(s.vm1, write("[{unit: srv-disk.mount, allow_unfenced: true}]")+"vipd reload && ! "+warns)
-	s.run(s.vm1, write("[srv-disk.mount]")+"vipd reload && "+warns)
+	s.run(s.vm1, write("[{unit: srv-disk.mount, allow_unfenced: true}]")+"systemctl start vipd")
+	s.run(s.vm1, write("[srv-disk.mount]")+"vipd reload 2>&1 | grep 'uses the block device' && ! vipd reload")
+	s.run(s.vm1, "vipd "+restart.PlanCommand+" | grep 'uses the block device' && ! vipd restart && systemctl is-active vipd")
 }
 
 func TestCheckLevelPassesTheScriptRunner(t *testing.T) {

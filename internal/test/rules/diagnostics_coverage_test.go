@@ -56,7 +56,7 @@ var raisedBy = map[string]string{
 	"TestFenceAgentFaultsShowOnEveryHost":                  "fence_unavailable",
 	"TestFenceAgentThatIsUnfitIsAWarning":                  "fence_agent_unfit",
 	"TestMissingStopHookIsAWarningInAnExclusiveGroup":      "stop_hook_missing",
-	"TestUnprotectedDataIsAWarningInAReleasedFile":         "storage_unfenced",
+	"TestUnprotectedDataIsRefused":                         "storage_unfenced",
 	"TestStartEndsAtTheFirstFailure":                       "unit_start_failed",
 	"TestStopFailsAfterItsTimeout":                         "unit_stop_failed",
 	"TestUnitStartIsCancelledWithTheLease":                 "unit_busy",
