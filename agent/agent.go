@@ -116,6 +116,7 @@ type Agent struct {
 	proceed        chan struct{}           // closed by Proceed; of the last hook
 	observed       Observed                // the last one that was processed
 	cancelPrepare  context.CancelCauseFunc // cancels the prepare hook; nil if none was started
+	endOvertime    context.CancelFunc      // ends the overtime of a start; nil if no hook was started
 	cancelStart    context.CancelFunc      // cancels the start of the units; nil if no hook was started
 	checks         *holderChecks           // most recently started holder checks; nil if none
 	driftDone      chan driftResult        // receives the result of the running drift check; nil if none is running

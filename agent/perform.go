@@ -211,8 +211,12 @@ func (a *Agent) performBlocking(ctx context.Context, action Action) Event {
 
 // stopScripts cancels a fence that must not go on. It cancels the prepare hook once this
 // host has the lease, because the MASTER hook then starts the service. It
-// cancels the start of the units once they are not wanted.
+// cancels the start of the units once they are not wanted, and ends the overtime of a start that holds something up.
 func (a *Agent) stopScripts(s State) {
+	if a.endOvertime != nil && !s.allowsOvertime() {
+		a.endOvertime()
+		a.endOvertime = nil
+	}
 	if a.cancelStart != nil && !s.mayStartUnits() {
 		a.cancelStart()
 		a.cancelStart = nil

@@ -7,6 +7,7 @@ import (
 
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/overtime"
 )
 
 // Units starts and stops the service's systemd units. The units start before the MASTER hook, and stop after every
@@ -33,10 +34,14 @@ func (a *Agent) runHook(ctx context.Context, x RunHook) {
 	if s.Policy.VIPLater {
 		units = placedUnits{units, a.cfg.Place, a, a.proceed}
 	}
+	wanted, endOvertime := context.WithCancel(ctx)
+	a.endOvertime = endOvertime
+	ctx = overtime.While(ctx, wanted)
 	starting, cancel := context.WithCancel(ctx)
 	a.cancelStart = cancel
 	a.background.Go(func() {
 		defer cancel()
+		defer endOvertime()
 		checks.wait()
 		done := a.changeRole(ctx, starting, x, units)
 		if h := s.Hook; a.cfg.HookEnded != nil {
@@ -74,6 +79,12 @@ func (a *Agent) changeRole(ctx, starting context.Context, x RunHook, units Units
 }
 
 // mayStartUnits reports whether a start of the units that is in progress may go on.
-func (s State) mayStartUnits() bool {
-	return s.Hook.Wanted == Master && s.Hook.WantedTerm == s.Hook.Term && s.Lease.Held
+func (s State) mayStartUnits() bool { return s.wantsStart() && s.Lease.Held }
+
+// allowsOvertime reports whether neither another hook nor a fence waits for the end of a start.
+func (s State) allowsOvertime() bool { return s.wantsStart() && len(s.Fencing.Unfenced) == 0 }
+
+// wantsStart reports whether the last hook is the MASTER hook that is wanted. That also holds in a grace period.
+func (s State) wantsStart() bool {
+	return s.Hook.Wanted == Master && s.Hook.WantedTerm == s.Hook.Term
 }

@@ -45,7 +45,8 @@ var derived = []string{
 	".File", ".Name", ".Group", ".Groups", ".VIP.Instance", ".VIP.Relay.Own", ".VIP.Relay.Port", ".VIP.Relay.Valid",
 	".VIP.Relay.Memory", ".VIP.Relay.Owner", ".Checks.Probe.Vet",
 	".Hooks.Instance", ".Hooks.Priority", ".Hooks.Addresses", ".Hooks.Interface", ".Hooks.Vet",
-	".Services.OCF", // see TestOCFParametersAreInNoMessage
+	".Services.OCF",                                 // see TestOCFParametersAreInNoMessage
+	".Hooks.Overtime", ".Services.RestartIsLimited", // see TestSettingAShortLimitIsAChangeButNoDifferenceBetweenHosts
 	".Cloud.Script.Vet", ".Cloud.Script.Route", ".Cloud.Script.User",
 	".Hooks.VetAgent", ".Hooks.Agent.AgentLimit", ".Hooks.Agent.Common.Params.Line", ".Hooks.Routes", ".Checks.Probe.Route",
 	".Hooks.User.Credential", ".Hooks.User.Home", ".Checks.Probe.User.Credential", ".Checks.Probe.User.Home",

@@ -13,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/vipd/vipd/hooks"
+	"github.com/vipd/vipd/internal/drift"
 )
 
 const defaultHookTimeout = 30 * time.Second // default for hooks.timeout
@@ -54,6 +55,7 @@ func (r *reader) hooks(v value, c *Config) {
 		}
 	}
 	c.Hooks.Notify = command("notify")
+	c.Hooks.Overtime = c.Hooks.Notifies() && m.get("timeout").node == nil
 	c.Hooks.Prepare = command("prepare")
 	c.Hooks.Fence = command("fence")
 	c.Hooks.Event = command("event")
@@ -69,6 +71,17 @@ func (r *reader) hooks(v value, c *Config) {
 	if m.get("timeout").node != nil { // the file asks for a wait and a kill
 		c.Hooks.Detach = false
 	}
+}
+
+// hookTimeoutValue leaves the overtime out, so that the default agrees with that of a release without it.
+func hookTimeoutValue(c *Config) drift.Value {
+	return textValue(FormatDuration(cmp.Or(c.Hooks.Timeout, defaultHookTimeout)))
+}
+
+// hookTimeoutText tells the default from a setting of the same value.
+func hookTimeoutText(c *Config) string {
+	isSetToDefault := c.Hooks.Timeout == defaultHookTimeout && c.Hooks.Notifies() && !c.Hooks.Overtime
+	return hookTimeoutValue(c).Text + choose(isSetToDefault, ", also for MASTER", "")
 }
 
 // hooksAndFencing rejects the keys of hooks that contradict fencing, or need it.

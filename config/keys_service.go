@@ -291,8 +291,8 @@ func otherHookKeys() []key {
 			field: shown(func(c *Config) string { return c.Hooks.User.Name }),
 		},
 		{
-			path: "hooks.timeout", kind: "a duration", example: "30s", hosts: sameValue(),
-			field: shown(func(c *Config) string { return FormatDuration(cmp.Or(c.Hooks.Timeout, defaultHookTimeout)) }),
+			path: "hooks.timeout", kind: "a duration", example: "30s", hosts: sameAs(hookTimeoutValue),
+			field: shown(hookTimeoutText),
 		},
 	}
 }

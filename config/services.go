@@ -83,6 +83,7 @@ func (r *reader) unitItem(m mapping, allowed durationRange) (Service, value) {
 	s.StartTimeout = r.duration(m.get("start_timeout"), s.StartTimeout, allowed)
 	s.StopTimeout = r.duration(m.get("stop_timeout"), s.StopTimeout, allowed)
 	s.RestartTimeout = r.duration(m.get("restart_timeout"), s.RestartTimeout, durationRange{0, time.Hour})
+	s.RestartIsLimited = m.get("restart_timeout").node != nil
 	if v := m.get("liveness"); v.node != nil {
 		s.Liveness = r.target(v, "liveness", 80)
 	}

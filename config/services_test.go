@@ -18,9 +18,9 @@ probe: {listen: 10.11.12.4:761, wait_for_hook: true}
 		t.Fatal(err)
 	}
 	want := []Service{
-		{Unit: "srv.mount", StartTimeout: 2 * time.Minute, StopTimeout: 2 * time.Minute, RestartTimeout: 10 * time.Second},
-		{Unit: "php8.2-fpm.service", StartTimeout: 2 * time.Minute, StopTimeout: 2 * time.Minute, RestartTimeout: 10 * time.Second},
-		{Unit: "postgresql@15-main.service", StartTimeout: 2 * time.Minute, StopTimeout: time.Hour},
+		{Unit: "srv.mount", StopTimeout: 2 * time.Minute, RestartTimeout: 10 * time.Second},
+		{Unit: "php8.2-fpm.service", StopTimeout: 2 * time.Minute, RestartTimeout: 10 * time.Second},
+		{Unit: "postgresql@15-main.service", StopTimeout: time.Hour, RestartIsLimited: true},
 	}
 	if !slices.Equal(c.Services, want) {
 		t.Errorf("got %v, want %v", c.Services, want)

@@ -94,7 +94,7 @@ func sameInResource(get func(*ocf.Resource) string) sharing {
 
 func startTimeoutValue(_ *Config, s Service) drift.Value {
 	if s.IsUnit() {
-		return textValue(FormatDuration(s.StartTimeout))
+		return textValue(FormatDuration(s.StartLimit()))
 	}
 	return textValue(agentTimeText(s.OCF.Timing.Start))
 }

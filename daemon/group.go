@@ -144,6 +144,9 @@ func (g *group) run(ctx context.Context, runAgent func(context.Context, *errgrou
 	}
 	member := !errors.Is(err, election.ErrLeft) && g.node.Status().Cluster != ""
 	closing := errors.Join(g.node.Close(), g.releaseKernel(member))
+	if g.agent.State().Orders.Done {
+		g.cfg.Scripts.AwaitLateScripts(ctx) // last, so that nothing else waits for them
+	}
 	if closing != nil && errors.Is(err, election.ErrLeft) {
 		return closing // state is left in the kernel: a new process must start the next session
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/fence"
+	"github.com/vipd/vipd/internal/overtime"
 	"github.com/vipd/vipd/internal/script"
 	"github.com/vipd/vipd/program"
 )
@@ -50,6 +51,8 @@ type Config struct {
 	// Timeout limits each call, including Vet; on expiry the Runner kills the
 	// script's process group. Zero or less means no limit.
 	Timeout time.Duration
+	// Overtime lets a script for MASTER outlast Timeout while its start is wanted; see package overtime.
+	Overtime bool
 	// Instance is the name that a script gets after the word INSTANCE.
 	Instance string
 	// Priority is the last argument of a script, 1 … 254 as in keepalived.
@@ -95,6 +98,19 @@ func (c Config) limit(ctx context.Context, s Script) (context.Context, context.C
 		return context.WithCancel(ctx)
 	}
 	return context.WithTimeoutCause(ctx, timeout, timeoutError(timeout))
+}
+
+// limitIn is like limit for a script that is called with a state.
+func (c Config) limitIn(ctx context.Context, s Script, state string) (context.Context, context.CancelFunc) {
+	if !c.Overtime || state != "MASTER" {
+		return c.limit(ctx, s)
+	}
+	ctx, cancelLong := context.WithTimeoutCause(ctx, overtime.Longest, timeoutError(overtime.Longest))
+	ctx, cancelShort := overtime.Limit(ctx, c.Timeout, timeoutError(c.Timeout))
+	return ctx, func() {
+		cancelShort()
+		cancelLong()
+	}
 }
 
 // States lists the states that may have a script of their own.

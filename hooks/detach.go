@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/vipd/vipd/internal/overtime"
 )
 
 // This file runs the notify scripts under [Config.Detach].
@@ -46,14 +48,16 @@ func (r *Runner) runDetached(ctx context.Context, s Script, e Event) error {
 		if err := <-ended; err != nil {
 			r.logIgnored(e, err)
 		}
+		r.follow(context.WithoutCancel(ctx), e)
 	}()
 	return nil
 }
 
 // detachedRuns lists the scripts that nothing waits for any more.
 type detachedRuns struct {
-	mu   sync.Mutex
-	runs []*detachedRun // the oldest first
+	mu      sync.Mutex
+	runs    []*detachedRun // the oldest first
+	started time.Time      // when the last one for MASTER has ended
 }
 
 type detachedRun struct {
@@ -70,7 +74,23 @@ func (d *detachedRuns) add(state string, began time.Time) (forget func()) {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		d.runs = slices.DeleteFunc(d.runs, func(other *detachedRun) bool { return other == added })
+		if state == "MASTER" {
+			d.started = time.Now()
+		}
 	}
+}
+
+// DetachedStart returns when the last detached script for MASTER has ended, or the present time while one runs. One that
+// has run for very long is taken as meant to go on. It does not block.
+func (r *Runner) DetachedStart() time.Time {
+	r.detached.mu.Lock()
+	defer r.detached.mu.Unlock()
+	for _, running := range r.detached.runs {
+		if running.state == "MASTER" && time.Since(running.began) < overtime.Longest {
+			return time.Now()
+		}
+	}
+	return r.detached.started
 }
 
 // Detached returns the states whose scripts still run under [Config.Detach], each with the start of its oldest script.

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -41,6 +42,7 @@ type Runner struct {
 
 	tallies  tallies
 	detached detachedRuns
+	present  atomic.Pointer[presentState] // set before the first detached run
 }
 
 // NewRunner returns a Runner that calls the scripts of cfg and writes the output of the scripts to
@@ -92,7 +94,8 @@ func (r *Runner) RunInstead(f func(context.Context, Event) error) {
 // group is killed. The error includes the last line of output, so that other
 // members can show the reason. The second script runs even if the first fails.
 // With no script configured, Notify does nothing. With Config.IgnoreFailure, it
-// fails only if ctx is done. With Config.Detach, it leaves a slow script running.
+// fails only if ctx is done. With Config.Detach, it leaves a slow script running,
+// and repeats the last call if that script ends in another state, unless the ctx of that call is done.
 func (r *Runner) Notify(ctx context.Context, e Event) error {
 	_, err := r.TryNotify(ctx, e)
 	return err
@@ -103,12 +106,9 @@ func (r *Runner) TryNotify(ctx context.Context, e Event) (configured bool, err e
 	c := r.config()
 	first := c.forState(e.State)
 	second := c.notify()
-	how := r.runWithTimeout
-	if c.Detach {
-		how = r.runDetached
-	}
+	r.present.Store(&presentState{e, ctx.Done()})
 	r.SetKilled("")
-	err = errors.Join(r.run(ctx, first, e, how), r.run(ctx, second, e, how))
+	err = errors.Join(r.run(ctx, first, e, r.runNotify), r.run(ctx, second, e, r.runNotify))
 	ignores := c.IgnoreFailure || c.Detach
 	if err != nil && ignores && ctx.Err() == nil {
 		r.logIgnored(e, err)
@@ -215,9 +215,17 @@ func (r *Runner) run(ctx context.Context, s Script, e Event, how func(context.Co
 	return how(ctx, s, e)
 }
 
+// runNotify runs the script of a state, or the notify script.
+func (r *Runner) runNotify(ctx context.Context, s Script, e Event) error {
+	if r.config().Detach {
+		return r.runDetached(ctx, s, e)
+	}
+	return r.runWithTimeout(ctx, s, e)
+}
+
 // runWithTimeout runs a script, and kills it after the timeout.
 func (r *Runner) runWithTimeout(ctx context.Context, s Script, e Event) error {
-	ctx, cancel := r.config().limit(ctx, s)
+	ctx, cancel := r.config().limitIn(ctx, s, e.State)
 	defer cancel()
 	return r.runToEnd(ctx, s, e)
 }

@@ -44,7 +44,6 @@ vip:
 # hooks:
 #   notify: /etc/vipd/notify.sh
 #   stop_last: true               # faster switchover; only if the service may briefly run on two hosts
-#   timeout: 30s
 
 # HTTP endpoint for load balancer health probes. It returns 200 if this host may receive traffic,
 # and 503 if not.

@@ -121,7 +121,7 @@ func HookDetached(state string, since time.Time, isOutdated bool) Diagnostic {
 	d.Hint = "vipd never ends it (hooks.detach); a script that is meant to go on should do so in the background, with &"
 	if isOutdated {
 		d.Text = "the notify script (" + state + ") has been running since " + since.Format(time.DateTime) + ", and this host has left that state"
-		d.Hint = "vipd never ends it (hooks.detach), so it may undo the work of a later script: check the service on this host"
+		d.Hint = "vipd never ends it (hooks.detach), and runs the script of the present state again after it: end it if the service must not run here meanwhile"
 	}
 	return d
 }

@@ -13,7 +13,7 @@ import (
 
 // Item is a unit or an OCF resource. A [Manager] runs a list of them.
 type Item interface {
-	// Start returns nil once the item runs. It ends within the item's timeout.
+	// Start returns nil once the item runs. It ends within the item's timeout, or its overtime.
 	Start(context.Context) error
 	// Stop returns nil only if the item is verified stopped. It ends within the item's timeout.
 	Stop(context.Context) error
@@ -42,6 +42,7 @@ type Observation struct {
 	Activity Activity
 	Text     string // completes "the item is"
 	Failed   bool   // it is inactive after a failure
+	Starting bool   // systemd carries out its start, within the unit's own limit
 	// Commanded says that its supervisor, which is systemd, has a job for it. Stopping says that this job is a stop.
 	Commanded, Stopping bool
 	Restarts            uint32 // by its supervisor, since the last start by a command

@@ -65,6 +65,7 @@ type judge struct {
 	upgraded bool      // a package upgrade was seen in the present outage, or may have been missed
 	crashes  int       // in a row
 	crash    time.Time // when the last was counted
+	restarts uint32    // the count of its restarts when it last ran
 }
 
 // note records an answer of systemd.
@@ -87,6 +88,9 @@ func (j *judge) note(s Observation, err error, now time.Time) {
 	j.aborted = s.Failed && !s.Unverified && (j.State.Stopping || j.aborted)
 	if s.Restarts < j.State.Restarts { // somebody has started it again
 		j.crashes = 0
+	}
+	if s.runs() {
+		j.restarts = s.Restarts
 	}
 	j.State = s
 	j.silent = time.Time{}
@@ -152,10 +156,10 @@ func (j *judge) decideOutage(host situation, now time.Time) (Phase, string, time
 		began = j.Since
 	}
 	j.crashed = j.crashed || (!s.Commanded && !s.isInactive())
-	limit := j.StopTimeout + j.StartTimeout
-	if j.crashed {
-		limit = j.RestartTimeout
+	if j.isFirstStart() && j.StartTimeout == 0 {
+		return Restarting, "restarting", never // systemd ends it after the unit's TimeoutStartSec=
 	}
+	limit := j.outageLimit()
 	again := began.Add(limit)
 	if s.isInactive() || s.Stopping {
 		switch clean := !j.crashed && (!s.Failed || j.aborted); {
@@ -177,6 +181,24 @@ func (j *judge) decideOutage(host situation, now time.Time) (Phase, string, time
 		return Restarting, "stopped for a package upgrade", again
 	}
 	return Restarting, "restarting", again
+}
+
+// isFirstStart reports whether systemd is starting the unit for the first time in this outage, and no restart_timeout
+// limits that. Such a start may be a recovery, which would take as long on any other host.
+func (j *judge) isFirstStart() bool {
+	limited := j.crashed && j.RestartIsLimited
+	return j.State.Starting && j.State.Restarts <= j.restarts+1 && !limited
+}
+
+// outageLimit returns how long the present outage may last.
+func (j *judge) outageLimit() time.Duration {
+	switch {
+	case !j.crashed:
+		return j.StopTimeout + j.StartLimit()
+	case j.isFirstStart():
+		return j.RestartTimeout + j.StartTimeout
+	}
+	return j.RestartTimeout
 }
 
 // allowedCrashes returns the number of crashes in a row at which a unit is down. A restart_timeout of 0 tolerates none.

@@ -57,8 +57,12 @@ func TestJudgeTellsWhatBecomesOfAUnit(t *testing.T) {
 		loop + "59s":                                                        Down,
 		loop + "failed command active":                                      Up,
 		loop + "1m":                                                         Up,
-		"active activating activating/start 10s":                            Down,
-		"active crash activating/start 10s":                                 Down,
+		"active activating 10s":                                             Down,
+		"active activating activating/start 1h":                             Restarting,
+		"active crash activating/start 1h":                                  Restarting,
+		"active crash activating/start 10s crash activating/start":          Down,
+		"active deactivating/restart activating/start 1h":                   Restarting,
+		"active deactivating/restart 4m":                                    Down,
 		"active activating active activating/start 10s":                     Restarting,
 		"active activating upgrade inactive":                                Down,
 		"active upgrade failed":                                             Down,
@@ -78,6 +82,28 @@ func TestJudgeTellsWhatBecomesOfAUnit(t *testing.T) {
 	} {
 		if got := judged(Default("a"), history); got.Phase != want {
 			t.Errorf("%s: phase %d (%s), want %d", history, got.Phase, got.Reason, want)
+		}
+	}
+}
+
+func TestJudgeKeepsToTheLimitsThatTheFileSets(t *testing.T) {
+	start := Default("a")
+	start.StartTimeout = time.Minute
+	restart := Default("a")
+	restart.RestartIsLimited = true
+	for _, test := range []struct {
+		Service
+		history string
+		want    Phase
+	}{
+		{restart, "active crash activating/start 10s", Down},
+		{restart, "active deactivating/restart activating/start 1h", Restarting},
+		{start, "active crash activating/start 69s", Restarting},
+		{start, "active crash activating/start 70s", Down},
+		{start, "active deactivating/restart activating/start 3m", Down},
+	} {
+		if got := judged(test.Service, test.history); got.Phase != test.want {
+			t.Errorf("%+v: phase %d (%s)", test, got.Phase, got.Reason)
 		}
 	}
 }

@@ -40,8 +40,7 @@ detect: 2s
 services:
   - drbd-promote@0.service
   - srv-db.mount
-  # Crash recovery can take long.
-  - {unit: postgresql@15-main.service, start_timeout: 10m}
+  - postgresql@15-main.service
 checks:
   # No switchover to a host that has not caught up.
   - {name: drbd, script: [/bin/sh, -c, "drbdadm dstate 0 | grep ^UpToDate"], interval: 5s, timeout: 20s}

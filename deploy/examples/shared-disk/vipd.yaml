@@ -31,8 +31,7 @@ services:
   - name: data
     ocf: heartbeat:Filesystem
     params: {device: /dev/disk/by-id/shared, directory: /srv/db, fstype: ext4}
-  # Crash recovery can take long.
-  - {unit: postgresql@15-main.service, start_timeout: 10m}
+  - postgresql@15-main.service
 fencing:
   agent: fence_ipmilan
   # Name a cipher suite that the BMC has, usually 3 or 17. Otherwise ipmitool asks for one, and may wait long.

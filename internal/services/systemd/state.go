@@ -20,6 +20,7 @@ type State struct {
 	Result   string  // why a service has ended: success, signal, exit-code, …
 	Restarts uint32  // by Restart=, since the last start by a command
 	Remains  Remains // of a unit that is Stopped
+	Disk     string  // the block device that a Stopped mount unit, or such a member, has not released
 	Part     string  // the unit is active, and the other fields are those of this part, which does not run
 	Words    string  // the last error line before the service failed by its exit code, or was restarted by Restart=; only [Host.Watch] sets it
 	Emptied  bool    // it is active, and its daemon has ended; only [Host.Watch] can tell
@@ -28,6 +29,11 @@ type State struct {
 // Running reports whether the unit is active, as `systemctl is-active` does.
 func (s State) Running() bool {
 	return s.Active == "active" || s.Active == "reloading" || s.Active == "refreshing"
+}
+
+// Starting reports whether systemd carries out a start of the unit, as opposed to waiting for its RestartSec=.
+func (s State) Starting() bool {
+	return s.Active == "activating" && s.Job != "" && s.Job != "stop" && !strings.HasPrefix(s.Sub, "auto-restart")
 }
 
 // Stopped reports whether the unit neither runs nor is about to, as systemd sees it. It may have left [Remains].

@@ -52,9 +52,15 @@ func slowPromotions(detach bool, isSlow *atomic.Bool) func(*host) {
 		cfg.Scripts.Set(scripts)
 		cfg.Scripts.RunInstead(func(ctx context.Context, e hooks.Event) error {
 			err := d.execute(ctx, e)
-			if e.State == string(agent.Master) && isSlow.Load() && !wait.Sleep(ctx, time.Minute) {
+			if e.State != string(agent.Master) || !isSlow.Load() {
+				return err
+			}
+			if !wait.Sleep(ctx, time.Minute) {
 				return context.Cause(ctx)
 			}
+			d.host.world.mu.Lock()
+			defer d.host.world.mu.Unlock()
+			d.script.last = e.State // it undoes the work of any later script
 			return err
 		})
 	})
@@ -113,5 +119,11 @@ func TestDetachedPromotionIsAWarningOnEveryHostUntilItEnds(t *testing.T) {
 		r.moveTo(r.vm1)
 		r.within(20*time.Second, "the script is reported", r.saysEverywhere(diag.CodeHookSlow, "has left that state"))
 		r.within(time.Minute, "the warning ends", r.saysNowhere(diag.CodeHookSlow))
+		d := r.vm2.session()
+		r.vm2.world.mu.Lock()
+		defer r.vm2.world.mu.Unlock()
+		if d.script.last != string(agent.Backup) {
+			r.t.Errorf("the last script of the standby was that for %s", d.script.last)
+		}
 	}, slowPromotions(true, &isSlow))
 }
