@@ -27,6 +27,8 @@ type Call struct {
 	Interval time.Duration // of a recurring monitor; 0 for a probe and the other actions
 	// CheckLevel is the OCF_CHECK_LEVEL of a recurring monitor.
 	CheckLevel int
+	// ReleasesDisk marks a probe of a file system that counts as stopped only if its block device is no longer in use.
+	ReleasesDisk bool
 }
 
 // environment returns the variables that differ between the calls of an agent.
@@ -43,6 +45,7 @@ func (c Call) environment() []string {
 // The exit codes of an agent, and three outcomes without one.
 const (
 	codeSuccess          = 0
+	codeFailed           = 1
 	codeInvalid          = 2
 	codeUnimplemented    = 3
 	codePrivilege        = 4

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/overtime"
 	"github.com/vipd/vipd/internal/script/run"
 )
 
@@ -243,6 +244,7 @@ func (i *Instance) monitor(ctx context.Context, probe bool) Status {
 		if probe {
 			c.Interval = 0
 			c.CheckLevel = 0
+			c.ReleasesDisk = v.active && i.releasesDisk()
 		}
 		r = call(ctx, &i.runs, i.set.host, v.resource, c)
 		if !r.running() && r.Code != codeNotRunning && fmt.Sprint(v.status.Err) != fmt.Sprint(r.err()) {
@@ -342,7 +344,7 @@ func (i *Instance) Start(ctx context.Context) error {
 			i.starting = before.timing.Start
 			i.settles = time.Now().Add(before.timing.Start)
 		})
-		r := i.act(ctx, Call{Action: "start", Timeout: before.timing.Start}, false)
+		r := i.runStart(ctx, before)
 		if ctx.Err() == nil && r.Code != codeKilled {
 			i.change(func() {
 				i.starting = 0
@@ -363,6 +365,22 @@ func (i *Instance) Start(ctx context.Context) error {
 		})
 		return s.Err
 	})
+}
+
+// runStart runs the start action. Unless the file sets a timeout, a start that is wanted may outlast the agent's advice.
+func (i *Instance) runStart(ctx context.Context, v view) result {
+	c := Call{Action: "start", Timeout: v.timing.Start}
+	if v.resource.Timing.Start > 0 {
+		return i.act(ctx, c, false)
+	}
+	ctx, cancel := overtime.Limit(ctx, v.timing.Start, context.DeadlineExceeded)
+	defer cancel()
+	c.Timeout = max(c.Timeout, overtime.Longest)
+	r := i.act(ctx, c, false)
+	if ctx.Err() != nil {
+		r.Timeout = v.timing.Start
+	}
+	return r
 }
 
 func (i *Instance) verifyStart(ctx context.Context) error {

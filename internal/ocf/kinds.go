@@ -88,6 +88,12 @@ func (r *Resource) Mount() (mount.Source, bool) {
 	return mount.Source{What: r.Params["device"], Type: r.Params["fstype"], Options: r.Params["options"]}, true
 }
 
+// disk returns the block device that the resource mounts, if this host has it.
+func (r *Resource) disk() (mount.Device, bool) {
+	source, _ := r.Mount()
+	return source.Device()
+}
+
 // ToleratesSharing reports whether two instances of the resource are known to be harmless on one network file system.
 func (r *Resource) ToleratesSharing() bool { return among(r.Type, sharingAgents) }
 

@@ -93,6 +93,26 @@ func (s *Set) Unstopped() map[string]string {
 	return all
 }
 
+// releasesDisk reports whether the resource mounts a block device that no earlier resource, which stops later, has
+// mounted too.
+func (i *Instance) releasesDisk() bool {
+	i.set.mu.Lock()
+	defer i.set.mu.Unlock()
+	own, hasDisk := i.resource.disk()
+	if !hasDisk {
+		return false
+	}
+	for _, other := range i.set.instances {
+		if other == i {
+			break
+		}
+		if device, exists := other.resource.disk(); exists && other.active && device.Same(own) {
+			return false
+		}
+	}
+	return true
+}
+
 // Failure describes the first failed stop in a result of [Set.Unstopped]; "" if there is none.
 func Failure(unstopped map[string]string) string {
 	for _, name := range slices.Sorted(maps.Keys(unstopped)) {

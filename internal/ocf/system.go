@@ -11,6 +11,7 @@ import (
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/script"
 	"github.com/vipd/vipd/internal/script/run"
+	"github.com/vipd/vipd/internal/services/systemd"
 	"github.com/vipd/vipd/program"
 )
 
@@ -47,10 +48,18 @@ func (s System) Run(ctx context.Context, r *Resource, c Call) (code int, output 
 		Vet:     func() (program.User, error) { return s.Vet(spec.Command) },
 		Read:    out.Consume,
 	})
-	if exit, ok := errors.AsType[exited](err); ok {
-		return exit.ExitCode(), out.End(), nil
+	exit, ran := errors.AsType[exited](err)
+	if !ran {
+		return 0, out.End(), err
 	}
-	return 0, out.End(), err
+	// The agent Filesystem looks only at its own mount table.
+	if c.ReleasesDisk && exit.ExitCode() == codeNotRunning {
+		source, _ := r.Mount()
+		if err := (systemd.Host{}).AwaitRelease(ctx, source); err != nil {
+			return codeFailed, out.End() + "\n" + reasonPrefix + hint.Text(err), nil
+		}
+	}
+	return exit.ExitCode(), out.End(), nil
 }
 
 type exited interface {

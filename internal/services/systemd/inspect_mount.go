@@ -27,18 +27,24 @@ func (Host) InspectMount(ctx context.Context, unit string) (s mount.Source, err 
 			s = mount.Source{What: read[string](ctx, r, unit, "Swap", "What")}
 			return r.err
 		}
-		s = mount.Source{
-			What: read[string](ctx, r, unit, "Mount", "What"), Type: read[string](ctx, r, unit, "Mount", "Type"),
-			Options: read[string](ctx, r, unit, "Mount", "Options"),
-		}
-		// While the unit is active, the properties come from the mount table, where a bind mount looks like its device.
-		files := append([]string{read[string](ctx, r, unit, "Unit", "FragmentPath")}, read[[]string](ctx, r, unit, "Unit", "DropInPaths")...)
-		if defined := definedMount(files); defined.What != "" && !strings.Contains(defined.What, "%") { // only systemd resolves specifiers
-			s = defined
-		}
+		s = r.mountSource(ctx, unit)
 		return r.err
 	})
 	return s, err
+}
+
+// mountSource returns what a unit of the type mount mounts.
+func (r *reader) mountSource(ctx context.Context, unit string) mount.Source {
+	s := mount.Source{
+		What: read[string](ctx, r, unit, "Mount", "What"), Type: read[string](ctx, r, unit, "Mount", "Type"),
+		Options: read[string](ctx, r, unit, "Mount", "Options"),
+	}
+	// While the unit is active, the properties come from the mount table, where a bind mount looks like its device.
+	files := append([]string{read[string](ctx, r, unit, "Unit", "FragmentPath")}, read[[]string](ctx, r, unit, "Unit", "DropInPaths")...)
+	if defined := definedMount(files); defined.What != "" && !strings.Contains(defined.What, "%") { // only systemd resolves specifiers
+		s = defined
+	}
+	return s
 }
 
 // definedMount returns the settings in the files of a mount unit, or the zero value if one cannot be read.

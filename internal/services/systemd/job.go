@@ -97,8 +97,8 @@ func (c *conn) resetStartLimit(ctx context.Context, unit string) {
 }
 
 // Stop stops a unit with its members, and first its triggers, which would start it again. It leaves the units in spare
-// alone. It fails unless all are stopped afterwards, without [Remains]. If ctx ends first, the job goes on. Without
-// systemd no unit runs, so that is no error.
+// alone. It fails unless all are stopped afterwards, without [Remains] or a disk in use. If ctx ends first, the job goes
+// on. Without systemd no unit runs, so that is no error.
 func (Host) Stop(ctx context.Context, unit string, spare ...string) error {
 	err := retry(ctx, func(c *conn) error {
 		if err := c.subscribe(ctx); err != nil {
@@ -123,6 +123,9 @@ func (c *conn) stopWhole(ctx context.Context, unit string, spare []string) error
 	}
 	if err := c.stop(ctx, unit); err != nil {
 		return explainDenial(unit, err)
+	}
+	if err := c.awaitRelease(ctx, r.diskOf(ctx, unit)); err != nil {
+		return err
 	}
 	for _, name := range slices.DeleteFunc(r.members(ctx, unit), spared) {
 		if err := c.stopWhole(ctx, name, spare); err != nil {

@@ -84,6 +84,9 @@ func (v *survey) whole(ctx context.Context, unit string) State {
 		members = slices.DeleteFunc(members, func(m string) bool { return IsTrigger(unit) || !slices.Contains(started, m) })
 	}
 	whole := s
+	if s.Stopped() {
+		whole.Disk = v.unreleased(ctx, v.diskOf(ctx, unit))
+	}
 	for _, name := range members {
 		if _, seen := v.own[name]; seen { // two units may be parts of each other
 			continue
@@ -95,6 +98,7 @@ func (v *survey) whole(ctx context.Context, unit string) State {
 			m.Remains.Unit = cmp.Or(m.Remains.Unit, name)
 			whole.Remains = cmp.Or(whole.Remains, m.Remains)
 		case s.Stopped():
+			whole.Disk = cmp.Or(whole.Disk, m.Disk)
 		case m.Running() || !whole.Running() || !v.mustRun(ctx, name, m):
 			whole.Restarts += m.Restarts
 		default:
