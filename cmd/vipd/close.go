@@ -11,7 +11,8 @@ import (
 )
 
 func closeCommand(o *options) *cobra.Command {
-	return &cobra.Command{
+	var service bool
+	c := &cobra.Command{
 		Use:     "close",
 		GroupID: groupHost,
 		Short:   "Close the gate, blocking the VIP on this host until vipd runs",
@@ -21,6 +22,9 @@ network is up (vipd-close.service). The daemon adopts the gate when it starts an
 leaves it closed when it stops. vipd release removes it.`,
 		Args: noArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
+			if service {
+				return closeService(c)
+			}
 			cfg, err := config.Load(o.config)
 			if err != nil {
 				return err
@@ -39,4 +43,7 @@ leaves it closed when it stops. vipd release removes it.`,
 			return errors.Join(failures...)
 		},
 	}
+	c.Flags().BoolVar(&service, "service", false, "stop the service of a daemon that has died instead (systemd does this)")
+	c.Flags().Lookup("service").Hidden = true
+	return c
 }

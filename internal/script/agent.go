@@ -68,14 +68,14 @@ func (s Spec) checkAction(req request) error {
 // errConfined is why a runner with a restrictive drop-in refuses agents.
 var errConfined = hint.New("it is confined, and OCF agents must not be", "remove the restrictions from its unit with `systemctl edit`")
 
-// retired returns the agents among the scripts of an earlier daemon, which its successor may have to stop.
+// retired returns those scripts of an earlier daemon that can stop what it has left: its agents, and some of its hooks.
 func retired(scripts map[string]Spec) map[string]Spec {
-	agents := make(map[string]Spec)
+	kept := make(map[string]Spec)
 	for id, s := range scripts {
 		s.Retired = true
-		if s.Agent != nil {
-			agents[id] = s
+		if s.Agent != nil || slices.Contains([]string{"hooks.backup", "hooks.fault", "hooks.stop", "hooks.notify"}, s.Key) {
+			kept[id] = s
 		}
 	}
-	return agents
+	return kept
 }

@@ -188,7 +188,7 @@ func TestRunnerRefusesWhatTheFileDoesNotSay(t *testing.T) {
 }
 
 func TestRunnerKeepsAppliedScriptsUntilTheDaemonRestarts(t *testing.T) {
-	applied, edited := shell("hooks.stop", "echo $HOME"), shell("hooks.stop", "echo $HOME # edited")
+	applied, edited := shell("hooks.master", "echo $HOME"), shell("hooks.master", "echo $HOME # edited")
 	f := newFixture(t, applied)
 	f.Register(t.Context(), []Spec{applied})
 	f.change(func() { f.inFile = nil })
@@ -201,6 +201,21 @@ func TestRunnerKeepsAppliedScriptsUntilTheDaemonRestarts(t *testing.T) {
 	f.runsIn("/runner", applied)
 	f.change(func() { f.daemon++ })
 	f.runsIn("/daemon", applied)
+}
+
+func TestRunnerKeepsOnlyTheHooksThatStopForTheNextProcess(t *testing.T) {
+	stop := shell("hooks.stop", "echo $HOME")
+	f := newFixture(t, stop)
+	f.Register(t.Context(), []Spec{stop})
+	f.change(func() { f.inFile = nil })
+	f.change(func() { f.daemon++ })
+	f.runsIn("/runner", stop)
+	notify := retired(map[string]Spec{"": {Key: "hooks.notify"}})[""]
+	for state, want := range map[string]bool{"MASTER": false, "BACKUP": true, "STOP": true} {
+		if err := notify.checkArguments([]string{"INSTANCE", "", state, "100"}); (err == nil) != want {
+			t.Errorf("%s: %v", state, err)
+		}
+	}
 }
 
 func TestRunnerKillsTheGroupWhenTheDaemonGivesUp(t *testing.T) {

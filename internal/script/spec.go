@@ -22,7 +22,7 @@ type Spec struct {
 	// Sandboxed says that the file wants the script in the daemon's sandbox.
 	Sandboxed bool `json:"sandboxed"`
 	// Agent is the environment of an OCF agent, and nil for a script. Only the runner sets Retired: an earlier daemon
-	// has used the agent, and the file no longer has it.
+	// has used the agent or hook, and the file no longer has it.
 	Agent   []string `json:"agent,omitempty"`
 	Retired bool     `json:"retired,omitempty"`
 	// Fence has the parameters, if the script is a fence agent.
@@ -76,6 +76,9 @@ func (s Spec) checkArguments(args []string) error {
 // takesAsHook reports whether args are keepalived's four for a state of this script.
 func (s Spec) takesAsHook(args []string) bool {
 	if len(args) != 4 {
+		return false
+	}
+	if s.Retired && args[2] == "MASTER" {
 		return false
 	}
 	_, err := strconv.ParseUint(args[3], 10, 8)

@@ -16,6 +16,7 @@ import (
 // EndNamed is called when a named group has ended. If its agent was cancelled, it stops the service, since the group
 // may not start again for a long time.
 func (g *Group) EndNamed(ctx context.Context) {
+	defer g.setLeftover(nil)
 	if state := g.Agent.State(); state.Orders.Done || !state.MayRun() {
 		g.End(false, nil)
 		return

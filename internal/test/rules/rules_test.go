@@ -25,7 +25,7 @@ var leaves = []string{"election", "vip", "health", "hooks", "control", "trust", 
 var daemonLayers = [][]string{
 	{"conf", "pace"},
 	{"feature", "permit", "ports", "witness"},
-	{"convert", "fencer", "netcheck", "relay"},
+	{"convert", "fencer", "leftover", "netcheck", "relay"},
 	{"drill", "kernel", "lbprobe", "readycheck", "selfcheck", "service", "takeover", "tickle"},
 	{"preflight"},
 	{"placement"},
