@@ -181,11 +181,13 @@ func TestGoodFilesMeanThis(t *testing.T) {
 			Detect:       500 * time.Millisecond,
 			PreemptDelay: 30 * time.Second,
 			DrainTime:    10 * time.Second,
-			Hooks:        told(hooks.Config{Notify: []string{"/etc/vipd/notify.sh"}, Timeout: 30 * time.Second, Overtime: true, Instance: "relay", Interface: "lo"}, "198.51.100.126"),
-			StopLast:     true,
-			Probe:        Probe{Listen: netip.MustParseAddrPort("0.0.0.0:761"), OnlyHolder: true, Threshold: 2},
-			DataDir:      "/var/lib/vipd/relay",
-			Socket:       "/run/vipd/relay.sock",
+			Hooks: told(hooks.Config{
+				Notify: []string{"/etc/vipd/notify.sh"}, Timeout: 30 * time.Second, Overtime: true, Instance: "relay", Interface: "lo",
+			}, "198.51.100.126"),
+			StopLast: true,
+			Probe:    Probe{Listen: netip.MustParseAddrPort("0.0.0.0:761"), OnlyHolder: true, Threshold: 2},
+			DataDir:  "/var/lib/vipd/relay",
+			Socket:   "/run/vipd/relay.sock",
 		},
 		"witness.yaml": {
 			Name:            "witness",
