@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/daemon/internal/conf"
 	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/ocf"
 	"github.com/vipd/vipd/program"
@@ -47,6 +48,8 @@ type Service struct {
 	Sandboxed bool   `json:"sandboxed"`
 	Hooks     Hooks  `json:"hooks"`
 	Items     []Item `json:"items"` // in the order of their start
+	// Lenient says that the group has neither fencing nor storage, so that a stop needs no proof.
+	Lenient bool `json:"lenient"`
 }
 
 // Hooks is the part of [hooks.Config] that a stop needs.
@@ -76,6 +79,7 @@ func ServiceOf(c *config.Config, items []config.Service) *Service {
 		Notify: h.Notify, States: h.States, User: h.User.Name, Detach: h.Detach, Timeout: h.Timeout,
 		Instance: h.Instance, Priority: h.Priority, Addresses: h.Addresses, Interface: h.Interface,
 	}}
+	s.Lenient = !conf.IsExclusive(c)
 	for _, item := range items {
 		s.Items = append(s.Items, Item{Name: item.Unit, OCF: item.OCF, StopTimeout: item.StopTimeout})
 	}

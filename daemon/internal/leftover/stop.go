@@ -100,7 +100,7 @@ func stopAll(ctx context.Context, groups map[string]*Service, unit string, host 
 			}
 			c := s.config(name)
 			log := log.With(zap.String("group", name))
-			err := errors.Join(runHooks(ctx, c.Hooks, log), stopItems(ctx, c, host, log))
+			err := errors.Join(runHooks(ctx, c.Hooks, log), s.stopItems(ctx, c, host, log))
 			if err != nil && ctx.Err() == nil {
 				log.Error("the service may still run on this host", zap.Error(err), zap.String("hint", "stop it, or start vipd"))
 			}
@@ -134,10 +134,11 @@ func runHooks(ctx context.Context, c hooks.Config, log *zap.Logger) error {
 }
 
 // stopItems stops the items in reverse order, up to the first failure.
-func stopItems(ctx context.Context, c *config.Config, host services.Systemd, log *zap.Logger) error {
+func (s *Service) stopItems(ctx context.Context, c *config.Config, host services.Systemd, log *zap.Logger) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	items := services.NewManager(host, ocf.NewSet(c.Agents(), log), c.Services, log)
+	items.RequireProof(!s.Lenient)
 	items.Allow()                      // so that none is reported as started on a standby
 	go func() { _ = items.Run(ctx) }() // it never fails
 	return items.Stop(ctx)
