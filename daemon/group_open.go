@@ -98,7 +98,7 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	cfg.Monitor.SetEnvironment(g.service.Environment)
 	cfg.Monitor.SetHolding(func() bool { return g.agent.State().Addresses.Complete })
 	cfg.Monitor.SetLinkTolerance(g.tolerance)
-	cfg.Monitor.SetRestarts(g.service.Units.Restarted)
+	cfg.Monitor.SetRestarts(g.service.Restarted)
 	cfg.Monitor.Set(slices.Concat(g.features.Checks(c), cfg.Monitor.Checks()))
 	return g, nil
 }

@@ -182,6 +182,8 @@ func (g *group) busy() error {
 		reason = "a drill is in progress"
 	case !g.service.Units.Settled(), g.service.Units.AwaitsStart():
 		reason = "a unit is starting or stopping"
+	case g.cfg.Scripts.HasLateScript():
+		reason = "a script of an earlier state still runs"
 	case g.node.Lease().Held && g.node.Resuming():
 		reason = "it is regaining its lease"
 	case g.reload.RestartsFor(g.host.cfg.settings().In(g.name)), g.vips.Outdated(), g.host.services.Keeper.Releasing():

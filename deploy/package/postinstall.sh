@@ -44,6 +44,8 @@ restart() {
 	else
 		command="systemctl restart $2"
 	fi
+	# The new version may refuse a file that the old one runs with. This prints why.
+	vipd check --config "$1" >/dev/null || return
 	[ -e /etc/vipd/restart-on-upgrade ] && spare "$1" && $command
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/overtime"
 	"github.com/vipd/vipd/internal/report/event"
 )
 
@@ -19,7 +20,7 @@ import (
 //
 // A start is not cancelled together with its caller. Whatever the start has begun could then come up after the
 // following stop, on a host that has reported itself as clean. So the start runs to its end with the turn, and the stop
-// waits for the turn.
+// waits for the turn. The end of the caller only ends the start's overtime.
 
 // Job is a start or a stop of a unit.
 type Job struct {
@@ -107,7 +108,7 @@ func (m *Manager) runJob(ctx context.Context, u *unit, start bool) error {
 	}
 	if start && !m.closed { // what a killed start has begun could come up after the stop
 		var abort context.CancelFunc
-		ctx, abort = context.WithCancel(context.WithoutCancel(ctx))
+		ctx, abort = context.WithCancel(overtime.Detach(ctx))
 		defer abort()
 		m.abort = abort
 	}

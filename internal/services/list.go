@@ -49,6 +49,18 @@ func (m *Manager) Set(list, elsewhere []Service) {
 	m.publish()
 }
 
+// ToStop returns the items that [Manager.Stop] would stop, in the order of their start. It does not block.
+func (m *Manager) ToStop() (all []Service) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, u := range slices.Concat(m.units, m.removed) {
+		if !m.isAlsoRemoved(u) {
+			all = append(all, u.Service)
+		}
+	}
+	return all
+}
+
 // canFollow reports whether u can be listed after previous without a stop.
 func (u *unit) canFollow(previous *unit) bool {
 	return u.previous == previous || u.state == dirty.Stopped

@@ -7,6 +7,7 @@
 package services
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
@@ -29,19 +30,27 @@ type Service struct {
 	Unit string
 	// OCF is nil for a unit. A resource has timeouts of its own.
 	OCF *ocf.Resource
-	// StartTimeout and StopTimeout limit the wait for systemd's job.
+	// StartTimeout and StopTimeout limit the wait for systemd's job. Without a StartTimeout, only the unit's own limit
+	// ends a start that is wanted.
 	StartTimeout, StopTimeout time.Duration
 	// RestartTimeout limits the time that systemd's Restart= may take to bring the unit back.
 	RestartTimeout time.Duration
+	// RestartIsLimited says that the file sets RestartTimeout. The default does not end a start that systemd has begun.
+	RestartIsLimited bool
 	// Liveness is where the unit serves its clients. With it, the unit is killed if it freezes. It may be the zero value.
 	Liveness netip.AddrPort
 }
 
-// Default returns the service of a unit with the default timeouts. Those for jobs exceed systemd's
-// default of 90 s, so that the unit's own settings apply first.
+// jobTimeout exceeds systemd's default of 90 s, so that the unit's own settings apply first.
+const jobTimeout = 2 * time.Minute
+
+// Default returns the service of a unit with the default timeouts.
 func Default(unit string) Service {
-	return Service{Unit: unit, StartTimeout: 2 * time.Minute, StopTimeout: 2 * time.Minute, RestartTimeout: 10 * time.Second}
+	return Service{Unit: unit, StopTimeout: jobTimeout, RestartTimeout: 10 * time.Second}
 }
+
+// StartLimit returns for how long after its beginning a start of the unit can hold up a stop.
+func (s Service) StartLimit() time.Duration { return cmp.Or(s.StartTimeout, jobTimeout) }
 
 // IsUnit reports whether systemd runs the item.
 func (s Service) IsUnit() bool { return s.OCF == nil }
@@ -94,7 +103,7 @@ func (s Service) Timing(advised func(*ocf.Resource) ocf.Timing) ocf.Timing {
 	if s.OCF != nil {
 		return advised(s.OCF)
 	}
-	return ocf.Timing{Start: s.StartTimeout, Stop: s.StopTimeout}
+	return ocf.Timing{Start: s.StartLimit(), Stop: s.StopTimeout}
 }
 
 // Params returns the item's parameters, whose values may be secret. The caller must not change them.
@@ -116,8 +125,13 @@ func (s Service) agent() string {
 // Describe returns the item's settings, without its name and its parameters.
 func (s Service) Describe(format func(time.Duration) string) string {
 	if s.IsUnit() {
-		text := fmt.Sprintf("start_timeout %s, stop_timeout %s, restart_timeout %s",
-			format(s.StartTimeout), format(s.StopTimeout), format(s.RestartTimeout))
+		text := "stop_timeout " + format(s.StopTimeout)
+		if s.StartTimeout > 0 {
+			text = "start_timeout " + format(s.StartTimeout) + ", " + text
+		}
+		if s.RestartIsLimited || s.RestartTimeout != Default(s.Unit).RestartTimeout {
+			text += ", restart_timeout " + format(s.RestartTimeout)
+		}
 		if s.Liveness.IsValid() {
 			text += ", liveness " + s.Liveness.String()
 		}

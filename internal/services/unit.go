@@ -2,11 +2,13 @@ package services
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/overtime"
 	"github.com/vipd/vipd/internal/services/systemd"
 )
 
@@ -22,9 +24,16 @@ type systemdUnit struct {
 }
 
 func (u systemdUnit) Start(ctx context.Context) error {
-	ctx, cancel := withLimit(ctx, "start_timeout", u.StartTimeout)
+	ctx, cancel := u.limitStart(ctx)
 	defer cancel()
 	return u.host.Start(ctx, u.Unit)
+}
+
+func (u systemdUnit) limitStart(ctx context.Context) (context.Context, context.CancelFunc) {
+	if u.StartTimeout > 0 {
+		return withLimit(ctx, "start_timeout", u.StartTimeout)
+	}
+	return overtime.Limit(ctx, u.StartLimit(), errors.New("it was still starting when a stop or a fence could wait no longer"))
 }
 
 func (u systemdUnit) Stop(ctx context.Context) error {
@@ -49,7 +58,7 @@ func (u systemdUnit) IsOut(ctx context.Context) bool {
 
 func (u systemdUnit) StopTime(last Job) time.Duration {
 	if last.Running && last.Start {
-		return u.StopTimeout + max(0, u.StartTimeout-time.Since(last.Began))
+		return u.StopTimeout + max(0, u.StartLimit()-time.Since(last.Began))
 	}
 	return u.StopTimeout
 }
@@ -58,7 +67,7 @@ func (u systemdUnit) StopTime(last Job) time.Duration {
 func observeUnit(name string, s systemd.State) Observation {
 	o := Observation{
 		Activity: Unready, Text: s.String(), Failed: s.Active == "failed", Commanded: s.Job != "", Stopping: s.Job == "stop",
-		Restarts: s.Restarts, Words: s.Words, Unverified: s.Remains != systemd.Remains{},
+		Starting: s.Starting(), Restarts: s.Restarts, Words: s.Words, Unverified: s.Remains != systemd.Remains{} || s.Disk != "",
 	}
 	switch {
 	case s.Running():

@@ -25,6 +25,7 @@ func (g *Group) Features() feature.List {
 		{Name: "unlisted units", Run: func(ctx context.Context) error { return g.Dirty.ProbeUnlisted(ctx, g.Units.IsUnitStopped) }},
 		{Name: "scripts", Run: g.watchScripts, Diagnose: g.diagnoseHooks, Measure: g.measure, Obstacles: g.obstacles},
 		{Name: "units", Run: g.Units.Run, Configure: g.configure, Checks: g.unitChecks, Describe: g.describe, Verify: g.verify},
+		{Name: "leftovers", Run: g.listLeftovers},
 		{Name: "killed units", Run: g.storeKills, Obstacles: g.killObstacles},
 		{Name: "unit audit", Run: g.auditUnits, Diagnose: feature.Local(g.unitDiagnostics)},
 	}

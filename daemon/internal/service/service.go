@@ -15,6 +15,7 @@ import (
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/daemon/internal/conf"
 	"github.com/vipd/vipd/daemon/internal/fencer"
+	"github.com/vipd/vipd/daemon/internal/leftover"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/hooks"
@@ -43,6 +44,8 @@ type Host struct {
 	Fencer *fencer.Fencer
 	// owners says which group looks after each item, so that two groups never act on the same one.
 	owners services.Owners
+	// leftovers says what has to be stopped if the daemon dies.
+	leftovers leftover.List
 }
 
 // Config holds the dependencies of a [Group]. All fields are required.

@@ -67,6 +67,15 @@ func (g *Group) CheckService(ctx context.Context, x agent.StartChecks) {
 	g.Monitor.RunHolderChecks(ctx, health.Service(x))
 }
 
+// Restarted is the same method of the units, and also allows for a detached script that starts the service.
+func (g *Group) Restarted(ctx context.Context) time.Time {
+	last := g.Units.Restarted(ctx)
+	if started := g.Scripts.DetachedStart(); started.After(last) && !g.Agent.State().Service.Passed {
+		return started
+	}
+	return last
+}
+
 // Environment returns the variables that check scripts have in common with hooks.
 func (g *Group) Environment() []string {
 	state := g.Agent.State()
