@@ -12,7 +12,7 @@ var daemonTargets = []target{
 	},
 	{
 		dir: "daemon/internal/conf", wiring: true, plain: true, files: []string{"policy.go"}, tests: []string{"policy_test.go"},
-		functions: []string{"isExclusive", "ItemNames", "HasFenceDevice", "Units"},
+		functions: []string{"IsExclusive", "ItemNames", "HasFenceDevice", "Units"},
 	},
 	{
 		dir: "daemon/internal/reload", wiring: true, plain: true, files: []string{"transaction.go", "rename_noaddress.go"},
