@@ -94,7 +94,7 @@ type Cluster struct {
 	Frozen  *Frozen  `json:"frozen"` // nil if the cluster is not frozen
 	// ServiceStopped says who keeps the service stopped on all hosts; nil if nobody does.
 	ServiceStopped *Frozen `json:"service_stopped,omitempty"`
-	// DetectChanged says that `vipd detect` was used, so that detect in the configuration is ignored.
+	// DetectChanged says that `vipd detect` was used.
 	DetectChanged bool `json:"detect_changed,omitempty"`
 	// Witness is this host's view of the object-store witness; nil if the cluster
 	// has none.

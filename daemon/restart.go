@@ -109,10 +109,6 @@ func (h *host) checkPlan(p restart.Plan) error {
 	next.Node.Address = p.Address
 	next.DataDir = p.DataDir
 	next.Socket = p.Socket
-	// Until the cluster has changed detect once, the file says which value is in force.
-	if h.node.Timing().Number == 0 && h.node.Status().Cluster != "" {
-		next.Detect = p.Detect
-	}
 	var problems []error
 	if fixed := next.Obstacles(config.Difference(now, &next)); len(fixed) > 0 {
 		problems = append(problems, &config.Errors{Problems: fixed})

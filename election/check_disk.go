@@ -10,11 +10,10 @@ import (
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/inspect"
 	"github.com/vipd/vipd/election/internal/pairing"
-	"github.com/vipd/vipd/election/internal/timing"
 	"github.com/vipd/vipd/election/raftlog"
 )
 
-// CheckDisk returns why [Open] would refuse a data directory. It uses the fields Name, Address, Detect, Disk, Machine and
+// CheckDisk returns why [Open] would refuse a data directory. It uses the fields Name, Address, Disk, Machine and
 // Log of cfg. It may write to the disk, and closes it.
 func CheckDisk(cfg Config) error {
 	st := &datadir.Store{Disk: cfg.Disk}
@@ -23,7 +22,7 @@ func CheckDisk(cfg Config) error {
 }
 
 func checkStore(st *datadir.Store, cfg Config) error {
-	id, err := identify(st, cfg)
+	id, err := st.Identify(cfg.Machine)
 	if err != nil || id.Cluster == "" {
 		return err
 	}
@@ -40,15 +39,6 @@ func checkStore(st *datadir.Store, cfg Config) error {
 		return fmt.Errorf("data directory: open the log and the snapshots: %w", err)
 	}
 	return checkAddress(members, raft.ServerID(id.ID), cfg.Name, address)
-}
-
-// identify returns the identity on a disk, if that fits the configuration.
-func identify(st *datadir.Store, cfg Config) (datadir.Identity, error) {
-	id, err := st.Identify(cfg.Machine)
-	if err == nil && id.Cluster != "" && id.Timing.Number == 0 && id.Detect != cfg.Detect {
-		err = timing.DetectDiffers(cfg.Detect, id.Detect)
-	}
-	return id, err
 }
 
 func checkAddress(members raft.Configuration, self raft.ServerID, name string, address raft.ServerAddress) error {

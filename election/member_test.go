@@ -327,25 +327,32 @@ func TestRemovalsThatWouldLoseTheQuorumAreRefused(t *testing.T) {
 	})
 }
 
-func TestADataDirectoryIsRefusedOnAnotherMachineAndWithAnotherDetect(t *testing.T) {
+func TestADataDirectoryIsRefusedOnAnotherMachine(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 1, defaultDetect)
 		haltAll(t, hosts)
-		for _, c := range []struct {
-			name, message string
-			change        func(*Config)
-		}{
-			{"a clone", "made on another machine", func(c *Config) { c.Machine = "another" }},
-			{"another detect", "detect is 1s in the configuration of this host, but 500ms in the cluster", func(c *Config) { c.Detect = time.Second }},
-		} {
-			cfg := hosts[0].cfg
-			cfg.Disk = hosts[0].disk()
-			c.change(&cfg)
-			if _, err := Open(cfg); err == nil || !strings.Contains(err.Error(), c.message) {
-				t.Errorf("%s: got %v", c.name, err)
-			}
+		cfg := hosts[0].cfg
+		cfg.Disk = hosts[0].disk()
+		cfg.Machine = "another"
+		if _, err := Open(cfg); err == nil || !strings.Contains(err.Error(), "made on another machine") {
+			t.Errorf("a clone: got %v", err)
 		}
+	})
+}
+
+func TestAMemberStartsWithTheDetectOfItsCluster(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		_, hosts := form(t, 1, defaultDetect)
+		haltAll(t, hosts)
+		hosts[0].cfg.Detect = 2 * defaultDetect
+		hosts[0].start()
+		if got := hosts[0].node.Detect(); got != defaultDetect {
+			t.Errorf("detect is %s, want %s", got, defaultDetect)
+		}
+		await(t, "the member holds", func() bool { return holder(hosts) != nil })
+		haltAll(t, hosts)
 	})
 }
 

@@ -47,7 +47,7 @@ type Config struct {
 	Name     string         // unique in the cluster
 	Address  netip.AddrPort // this host's node IP and peer port
 	Version  string
-	Detect   time.Duration // 50 ms to 60 s; must equal the cluster's, unless that was changed, see [Node.SetDetect]
+	Detect   time.Duration // 50 ms to 60 s; a member uses its cluster's instead, see [Node.SetDetect]
 	Witness  bool          // votes but never holds
 	Disk     datadir.Disk  // closed by the node, also when Open fails
 	Machine  string        // distinguishes this machine from its clones, see [datadir.MachineID]; may be empty
@@ -116,8 +116,8 @@ type Node struct {
 }
 
 // Open closes the gate, reads the disk and starts Raft. It fails on a cloned
-// machine, on a directory in use, and if the configured detect differs from the
-// cluster's. The caller must call [Node.Run] and then [Node.Close].
+// machine, on a directory in use, and if the cluster knows this host at another
+// address. The caller must call [Node.Run] and then [Node.Close].
 func Open(cfg Config) (*Node, error) {
 	cfg.closeGate()
 	st := &datadir.Store{Disk: cfg.Disk}
@@ -144,7 +144,7 @@ type storedState struct {
 // loadDataDir reads the stored state. It also rewinds or discards the logs if an earlier run has asked for that, which
 // is possible only before Raft starts.
 func loadDataDir(st *datadir.Store, cfg Config) (storedState, error) {
-	id, err := identify(st, cfg)
+	id, err := st.Identify(cfg.Machine)
 	if err != nil {
 		return storedState{}, err
 	}

@@ -40,6 +40,7 @@ func TestTheLastMemberGoesOnWithoutALostMajority(t *testing.T) {
 		old := hosts[2].node.Status()
 		haltAll(t, hosts)
 		last := hosts[2]
+		last.cfg.Detect = 2 * defaultDetect // the cluster's value wins over an edited file
 		r, err := last.recovery()
 		if err != nil {
 			t.Fatal(err)

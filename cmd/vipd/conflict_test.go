@@ -53,7 +53,10 @@ func TestCheckComparesTheFileWithItsClusterAndWithOtherGroups(t *testing.T) {
 		}
 	}
 	for _, then := range []func(){d.stop, func() { write(t, config, good) }} { // with the daemon, and from its data
-		refused(config, strings.Replace(good, "detect: 2s", "detect: 3s", 1), "detect is 3s in the configuration of this host, but 2s in the cluster")
+		write(t, config, strings.Replace(good, "detect: 2s", "detect: 3s", 1))
+		if got := vipd(t, "check", "--config", config); got.Code != 0 {
+			t.Errorf("check with a detect that the cluster ignores: %+v", got)
+		}
 		refused(config, strings.Replace(good, "10.11.12.4", "10.11.12.9", 1), "node.address is 10.11.12.9:7600, but the cluster knows this host at 10.11.12.4:7600")
 		then()
 	}

@@ -255,9 +255,8 @@ func TestExitCodeSaysWhetherOnlyTheOperatorCanFixIt(t *testing.T) {
 		old, new string
 		code     int
 	}{
-		"a broken file":                   {"node:", "nod:", control.CodeFinal},
-		"another detect than the cluster": {"detect: 2s", "detect: 3s", control.CodeFinal},
-		"an address that may come yet":    {"address: 10.11.12.4", "address: 10.11.12.9", control.CodeUsage},
+		"a broken file":                {"node:", "nod:", control.CodeFinal},
+		"an address that may come yet": {"address: 10.11.12.4", "address: 10.11.12.9", control.CodeUsage},
 	}
 	for name, test := range tests {
 		write(t, config, strings.Replace(string(good), test.old, test.new, 1))

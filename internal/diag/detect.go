@@ -47,6 +47,6 @@ func DetectChanging(from, to time.Duration) Diagnostic {
 func DetectIgnored(used, file, configured string) Diagnostic {
 	return Diagnostic{
 		CodeDetectIgnored, Warning, file, "the cluster uses detect " + used + ", and " + file + " has " + configured + ", which is ignored",
-		"write `detect: " + used + "` and run `vipd reload`",
+		"write `detect: " + used + "` and run `vipd reload`; or run `vipd detect " + configured + "`, which changes it on all hosts",
 	}
 }

@@ -21,8 +21,8 @@ type Plan struct {
 	Formats []int  `json:"formats"`           // of the records that it can read
 	Refusal string `json:"refusal,omitempty"` // why it would not start; the other fields may then be missing
 
-	// Address, DataDir, Socket and Detect are the settings that identify the member or its timing, and that a restart
-	// must not change.
+	// Address, DataDir and Socket are the settings that identify the member, and that a restart must not change.
+	// Releases up to 0.9.0 also compare Detect.
 	Address netip.AddrPort `json:"address"`
 	DataDir string         `json:"data_dir"`
 	Socket  string         `json:"socket"`

@@ -33,7 +33,7 @@ func Layout(c *config.Config) string {
 
 // WithRestartKeys returns a copy of file with the values of now for the keys that only a new process can change.
 func WithRestartKeys(file, now *config.Config) *config.Config {
-	file = file.WithDetect(now.Detect) // a copy; checkPlan has compared the two
+	file = file.WithDetect(now.Detect) // a copy
 	for _, part := range file.All() {
 		part.Node.Name = now.Node.Name
 		part.ScheduledEvents = now.ScheduledEvents

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
@@ -59,7 +58,7 @@ func Try(ctx context.Context, cfg *config.Config) error {
 }
 
 // conflictWithMember compares a changed configuration with the running daemon.
-// Cluster-wide settings cannot be changed by a restart.
+// A restart cannot change the address at which the cluster knows this host.
 func conflictWithMember(ctx context.Context, cfg *config.Config) error {
 	if _, err := os.Lstat(cfg.Socket); errors.Is(err, os.ErrNotExist) || control.Ended(cfg.Socket) {
 		return tryStart(ctx, cfg)
@@ -67,12 +66,6 @@ func conflictWithMember(ctx context.Context, cfg *config.Config) error {
 	s, err := control.NewClient(cfg.Socket, config.Unit(cfg.Name)).Status(ctx)
 	if err != nil || s.Cluster.ID == "" {
 		return nil //nolint:nilerr // there is nobody to compare with
-	}
-	if cluster := time.Duration(s.Cluster.Detect); cluster != cfg.Detect && !s.Cluster.DetectChanged {
-		here := config.FormatDuration(cfg.Detect)
-		there := config.FormatDuration(cluster)
-		return control.UsageError("run `vipd detect "+here+"` to change it for the whole cluster, or write `detect: "+there+"`",
-			"detect is %s in the configuration of this host, but %s in the cluster", here, there)
 	}
 	if here := cfg.Node.Address.String(); here != s.Node.Address {
 		return control.UsageError("restore the old value, run `vipd leave`, and then change it and join again",

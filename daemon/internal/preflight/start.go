@@ -39,7 +39,7 @@ func tryDataDir(cfg *config.Config) error {
 	disk, err := datadir.Open(dir, zap.NewNop())
 	if err == nil {
 		err = election.CheckDisk(election.Config{
-			Name: cfg.Node.Name, Address: cfg.Node.Address, Detect: cfg.Detect, Disk: disk, Machine: datadir.MachineID(), Log: zap.NewNop(),
+			Name: cfg.Node.Name, Address: cfg.Node.Address, Disk: disk, Machine: datadir.MachineID(), Log: zap.NewNop(),
 		})
 	}
 	if err == nil {

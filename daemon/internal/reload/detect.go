@@ -13,7 +13,7 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// Once `vipd detect` has changed detect, the cluster's value replaces that of the file in the daemon's settings.
+// On a member, the cluster's detect replaces that of the file in the daemon's settings.
 
 // SetDetect implements [control.Tuner].
 func (h *Host) SetDetect(ctx context.Context, d control.Detect) error {
@@ -27,19 +27,19 @@ func (h *Host) ReadFile() (*config.Config, error) {
 		return nil, err
 	}
 	h.fileDetect.Store(int64(file.Detect))
-	if h.Cluster.Timing().Number == 0 {
+	if h.Cluster.Timing().Detect == 0 { // this host is in no cluster
 		return file, nil
 	}
 	return file.WithDetect(h.File().Detect), nil
 }
 
-// followDetect applies each change of detect to the settings, like a reload.
+// followDetect applies the cluster's detect to the settings, like a reload.
 // During a change the settings have the longer value, because the lifetimes of
 // a VIP and of a relay keepalive must cover every host's detect.
 func (h *Host) followDetect(ctx context.Context) error {
 	for ctx.Err() == nil {
 		changed := h.Cluster.NextChange()
-		if t := h.Cluster.Timing(); t.Number > 0 && t.Longer() != h.File().Detect {
+		if t := h.Cluster.Timing(); t.Detect > 0 && t.Longer() != h.File().Detect {
 			if err := h.applyDetect(ctx, t.Longer()); err != nil && ctx.Err() == nil {
 				h.Log.Warn("cannot apply the cluster's detect to the VIPs yet", zap.Error(err))
 				wait.Sleep(ctx, 5*time.Second)
@@ -67,7 +67,7 @@ func (h *Host) applyDetect(ctx context.Context, detect time.Duration) error {
 func (h *Host) detectDiagnostics() []diag.Diagnostic {
 	t := h.Cluster.Timing()
 	file := time.Duration(h.fileDetect.Load())
-	if t.Number == 0 || t.Next != 0 || t.Detect == file {
+	if t.Detect == 0 || t.Next != 0 || t.Detect == file {
 		return nil
 	}
 	return []diag.Diagnostic{diag.DetectIgnored(config.FormatDuration(t.Detect), h.File().File, config.FormatDuration(file))}

@@ -17,7 +17,6 @@ import (
 	"github.com/vipd/vipd/election/inspect"
 	"github.com/vipd/vipd/election/internal/pki"
 	"github.com/vipd/vipd/election/internal/restore"
-	"github.com/vipd/vipd/election/internal/timing"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/link"
 	"github.com/vipd/vipd/election/raftlog"
@@ -94,11 +93,11 @@ func (r *Recovery) read() error {
 		return err
 	case id.Cluster == "":
 		return cluster.ErrNotMember
-	case id.Timing.Number > 0: // the file may be out of date
+	case id.Timing.Number > 0:
 		r.cfg.Detect = id.Timing.Longer()
 		r.timing = cluster.Timing{Number: id.Timing.Number + 1, Detect: r.cfg.Detect}
-	case id.Detect != r.cfg.Detect:
-		return timing.DetectDiffers(r.cfg.Detect, id.Detect)
+	default:
+		r.cfg.Detect = id.Detect
 	}
 	r.Cluster = id.Cluster
 	_, wire := raft.NewInmemTransport(raft.ServerAddress(r.cfg.Address.String()))

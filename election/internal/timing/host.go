@@ -1,6 +1,7 @@
 package timing
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync/atomic"
@@ -46,12 +47,13 @@ type Host struct {
 	raftDetect chan time.Duration
 }
 
-// NewHost starts with the last step on the disk or, if there is none, with the configured detect.
+// NewHost starts with the cluster's detect as it is on the disk. The configured one is for a host without a cluster.
 func NewHost(h *group.Host, configured time.Duration) *Host {
 	t := &Host{host: h, raftDetect: make(chan time.Duration, 1)}
-	step := h.Identity.Get().Timing
+	id := h.Identity.Get()
+	step := id.Timing
 	if step.Number == 0 {
-		step.Detect = configured
+		step.Detect = cmp.Or(id.Detect, configured)
 	}
 	t.detect, t.bound = durations(step)
 	t.applied.Store(&step)
@@ -155,7 +157,7 @@ func (t *Host) approach() {
 	h.Cluster.Changed.Send()
 }
 
-// DetectDiffers returns the error for a host whose configured detect, here, is not that of the cluster, there.
+// DetectDiffers returns the error for a joining host whose configured detect, here, is not that of the cluster, there.
 func DetectDiffers(here, there time.Duration) error {
 	return cluster.Mistake(fmt.Sprintf("detect is %s in the configuration of this host, but %s in the cluster", here, there),
 		fmt.Sprintf("write `detect: %s` and restart vipd; `vipd detect %s` changes it for the whole cluster", there, here))

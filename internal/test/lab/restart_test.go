@@ -137,7 +137,6 @@ func TestRestartKeepsVIPsServiceAndConnections(t *testing.T) {
 
 	for what, spoil := range map[string]func() func(){
 		"data_dir":      func() func() { return s.edit(holder, holder.Dir+"/vipd\n", holder.Dir+"/other\n") },
-		"detect":        func() func() { return s.edit(holder, "detect: 3s", "detect: 4s") },
 		"nonsense":      func() func() { return s.edit(holder, "relay: true", "nonsense: true") },
 		"cannot run":    func() func() { s.link(holder, "/nonexistent"); return func() { s.link(holder, s.binary) } },
 		"or too old to": func() func() { s.linkScript(holder, "exit 2"); return func() { s.link(holder, s.binary) } },

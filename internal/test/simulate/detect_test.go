@@ -4,6 +4,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // withCluster runs f on three hosts without faults, with detect 1s.
@@ -66,4 +69,35 @@ func TestDetectCanBeRaisedOnANetworkTooSlowToElectALeader(t *testing.T) {
 			n.checkRecovery()
 		})
 	}
+}
+
+func TestAnEditedDetectIsIgnoredByAReloadAndAtTheNextBoot(t *testing.T) {
+	wired(t, Profile{Nodes: 3, Groups: true}, func(r *rig) {
+		edited := map[*host]time.Duration{r.vm1: 3 * r.detect, r.vm2: r.detect / 4, r.vm3: 2 * r.detect}
+		for h, detect := range edited {
+			h.rewrites(func(c *config.Config) { *c = *c.WithDetect(detect) })
+		}
+		usesTheClusters := func(h *host) bool {
+			for _, part := range h.parts() {
+				if d := part.session(); d == nil || d.node.Detect() != r.detect || d.settings.Load().Detect != r.detect {
+					return false
+				}
+			}
+			return r.says(h, diag.CodeDetectIgnored).Code != ""
+		}
+		for _, h := range r.hosts {
+			h.reloads(r.t)
+			r.within(r.detect, h.name+" warns after the reload", func() bool { return usesTheClusters(h) })
+		}
+		for _, h := range r.hosts {
+			h.cutPower("loses its power")
+		}
+		for _, h := range r.hosts {
+			h.boot()
+		}
+		r.checkRecovery()
+		for _, h := range r.hosts {
+			r.within(r.detect, h.name+" warns after the boot", func() bool { return usesTheClusters(h) })
+		}
+	})
 }

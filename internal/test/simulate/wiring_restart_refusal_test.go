@@ -119,14 +119,9 @@ func (r *rig) dryRun(h *host) error {
 	return err
 }
 
-func TestRestartWithAnotherDetectIsRefusedWhileTheClusterUsesTheFiles(t *testing.T) {
+func TestRestartIgnoresTheDetectOfTheFile(t *testing.T) {
 	b := binary{plan: func(p *restart.Plan) error { p.Detect *= 2; return nil }}
-	wired(t, Profile{Nodes: 1}, func(r *rig) {
-		r.refusesRestart(r.vm1, "detect can't change")
-		r.must(r.dryRun(r.addHost("vm2", b.install)))
-		r.must(r.vm1.session().operators.(control.Tuner).SetDetect(r.t.Context(), control.Detect{Detect: control.Millis(r.detect + time.Second)}))
-		r.must(r.dryRun(r.vm1))
-	}, b.install)
+	wired(t, Profile{Nodes: 1}, func(r *rig) { r.must(r.dryRun(r.vm1)) }, b.install)
 }
 
 // brokenGate is a platform that says so.
