@@ -120,6 +120,7 @@ func (h *host) listFeatures() feature.List {
 				Run:      h.witness.Run,
 				Diagnose: feature.Local(h.witness.Diagnostics),
 			},
+			{Name: "default pair", Run: h.witness.FormDefaultPair},
 			h.takeover.Feature(),
 			h.services.Fencer.Feature(),
 		},

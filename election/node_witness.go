@@ -28,11 +28,14 @@ func (w *Witness) Add(ctx context.Context, at string) error { return w.membershi
 // for a few round trips to the store.
 func (w *Witness) Remove(ctx context.Context) error { return w.membership.RemoveWitness(ctx) }
 
-// IsDue reports whether the witness or the pair that a file names has yet to be added: the cluster has never had one, or a
+// IsDue reports whether the witness or the pair that a file names has yet to be added: nobody has chosen one before, or a
 // change of leader has interrupted the forming of this very pair. It may wait for a change of members.
 func (w *Witness) IsDue(ctx context.Context, at string) bool {
 	return w.membership.IsWitnessDue(ctx, at)
 }
+
+// IsDefault reports whether the third vote is left to the default, see [cluster.Witness.Default].
+func (w *Witness) IsDefault() bool { return w.group.Host.Cluster.Machine.State().Witness.Default }
 
 // HadOne reports whether the cluster has ever had an object-store witness.
 func (w *Witness) HadOne() bool { return w.vote.HadOne() }
@@ -54,6 +57,14 @@ func (n *Node) WitnessOf(ctx context.Context, id string) (s cluster.WitnessStatu
 // suitable for a witness. The first failure is returned and cancels the other
 // tests.
 func (n *Node) TryStore(ctx context.Context, at string) error { return n.witness.TryStore(ctx, at) }
+
+// IsDefaultPairDue reports whether the cluster is two hosts of which one waits for its vote, and nobody has chosen a
+// third vote.
+func (n *Node) IsDefaultPairDue() bool { return n.host.roster.IsDefaultPairDue() }
+
+// AddDefaultPair makes such hosts a pair in [pair.Default], and does nothing to any other cluster. It runs on the
+// leader, and blocks for a few T.
+func (n *Node) AddDefaultPair(ctx context.Context) error { return n.host.roster.AddDefaultPair(ctx) }
 
 // Pair returns this host's part in its pair.
 func (n *Node) Pair() pair.Votes { return n.host.pairing }

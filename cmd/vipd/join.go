@@ -172,6 +172,8 @@ func joinedText(j control.Joined, r setup.Request) string {
 	case j.PairFailure != "": // the error follows
 	case r.Pair != "" && len(j.Members) > 2: // with the command that `vipd init` printed for the second host
 		text += "\na third host ends the pair: " + afterThePair
+	case j.Pair != "" && j.Waiting:
+		text += "\nuntil a third host or a witness joins, the two hosts will be " + view.PairRule(pair.Mode(control.Plain(j.Pair)))
 	case j.Pair != "":
 		text += "\nthe two hosts are " + view.PairRule(pair.Mode(control.Plain(j.Pair)))
 	case j.Waiting && r.Store != "":

@@ -134,6 +134,7 @@ func (s State) execute(c Command) State {
 			s.Cluster = c.Found.Cluster
 			s.Detect = c.Found.Detect
 			s.Authority = c.Found.Authority
+			s.Witness = c.Found.Witness
 		}
 	case c.Member != nil:
 		s.Members = append(without(s.Members, c.Member.ID), s.withMaintenanceLock(*c.Member))

@@ -23,6 +23,9 @@ type Witness struct {
 	Key []byte `json:"key"` // the object's encryption key
 
 	Removed bool `json:"removed,omitempty"` // an operator removed the last witness; the other fields are empty
+	// Default says that nobody has chosen a third vote since the bootstrap, so that two hosts become a pair by
+	// themselves. With an ID, this is the casting vote of that pair. A cluster from 0.9.0 or before never has it.
+	Default bool `json:"default,omitempty"`
 }
 
 // For derives a group's witness. Each group has its own object, and thus its

@@ -25,6 +25,9 @@ const (
 	Available Mode = "available" // once the peer no longer answers for the VIPs
 )
 
+// Default is the mode of two hosts for which nobody has chosen one. It allows any configuration, and never two holders.
+const Default = Confirm
+
 // Modes returns all modes.
 func Modes() []Mode { return []Mode{Confirm, Fence, Available} }
 

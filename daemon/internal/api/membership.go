@@ -67,6 +67,9 @@ func (h *Host) Join(ctx context.Context, peer, token string) (control.Joined, er
 	if len(s.Hosts()) == 2 {
 		joined.Pair = string(s.PairMode())
 	}
+	if h.Witnesses.ExpectsDefaultPair() {
+		joined.Pair = string(pair.Default)
+	}
 	for _, m := range s.Members {
 		if !pair.IsVoter(m.ID) {
 			joined.Members = append(joined.Members, m.Name)

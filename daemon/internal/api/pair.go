@@ -31,8 +31,8 @@ const (
 	pairTimeout      = 20 * time.Second
 )
 
-// awaitPair waits until this host, which has just joined, is one of a pair. It returns at once if no pair is to be
-// formed. The leader forms the pair that its file names. If it does not, this host asks for the one in its own file,
+// awaitPair waits until this host, which has just joined, is one of a pair. It returns at once if no pair is
+// configured or being formed. The leader forms the pair that its file names. If it does not, this host asks for the one in its own file,
 // and so learns why.
 func (h *Host) awaitPair(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, pairTimeout+10*h.Cluster.Detect())
@@ -41,10 +41,11 @@ func (h *Host) awaitPair(ctx context.Context) error {
 	began := time.Now()
 	for {
 		s := h.Cluster.Status()
+		replacesDefault := pair.IsURL(at) && h.Cluster.Witness.IsDefault()
 		switch {
-		case len(s.Hosts()) > 2, h.isPaired(s):
+		case len(s.Hosts()) > 2, h.isPaired(s) && !replacesDefault:
 			return nil
-		case hasCastingVote(s):
+		case hasCastingVote(s) && !replacesDefault:
 		case !pair.IsURL(at):
 			return nil
 		case time.Since(began) < pairStartTimeout:

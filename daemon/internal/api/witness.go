@@ -55,7 +55,7 @@ func (h *Host) AddWitness(ctx context.Context, at control.WitnessPlace) error {
 		if err != nil {
 			return control.UsageError(hint.Of(err), "%v", err)
 		}
-		if mode == h.Cluster.Status().PairMode() {
+		if mode == h.Cluster.Status().PairMode() && !h.Cluster.Witness.IsDefault() {
 			return nil
 		}
 		progress.Set(ctx, "both hosts to confirm the mode")

@@ -11,8 +11,8 @@ import (
 	"github.com/vipd/vipd/internal/pair"
 )
 
-// witnessDiagnostics reports a witness.url that is not the cluster's third vote. Only a command changes that, since the
-// hosts' files need not agree.
+// witnessDiagnostics reports a witness.url that is not the cluster's third vote. Once that has been chosen, only a
+// command changes it, since the hosts' files need not agree.
 func (h *Host) witnessDiagnostics(file *config.Config, s cluster.Status) []diag.Diagnostic {
 	written := file.Witness.URL
 	if written == "" {
@@ -20,6 +20,9 @@ func (h *Host) witnessDiagnostics(file *config.Config, s cluster.Status) []diag.
 	}
 	actual, _ := witness.CutObject(h.Cluster.Witness.Status().URL)
 	if mode := s.PairMode(); mode != "" {
+		if h.Cluster.Witness.IsDefault() { // the leader's file replaces this pair
+			return nil
+		}
 		actual = mode.URL()
 	}
 	if actual == "" && pair.IsURL(written) && votingHosts(s) > 2 {

@@ -123,7 +123,8 @@ func (j *Joiner) createCluster(ctx context.Context) error {
 func (j *Joiner) Establish(ctx context.Context, id string, a trust.Authority) error {
 	claim := j.identity.Get().Claim
 	me := j.reporter.Reported()
-	for _, c := range []cluster.Command{{Claim: &claim}, {Found: &cluster.State{Cluster: id, Detect: j.group.Detect(), Authority: a}}, {Member: &me}} {
+	first := cluster.State{Cluster: id, Detect: j.group.Detect(), Authority: a, Witness: cluster.Witness{Default: true}}
+	for _, c := range []cluster.Command{{Claim: &claim}, {Found: &first}, {Member: &me}} {
 		if err := j.replicator.Commit(ctx, c); err != nil {
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/internal/group"
 	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/pair"
 )
@@ -31,12 +32,38 @@ func (r *Roster) newCastingVote(at string) (cluster.Witness, error) {
 	return cluster.Witness{ID: mode.VoterID(datadir.NewID()), URL: at}, err
 }
 
+// IsDefaultPairDue reports whether the cluster is two hosts of which one waits for its vote, and nobody has chosen a
+// third vote. Any host may ask.
+func (r *Roster) IsDefaultPairDue() bool {
+	if !r.group.Machine.State().Witness.Default || len(r.group.View.Voters()) != 1 {
+		return false
+	}
+	members := group.IDs(r.group.View.Configuration().Servers)
+	return r.group.KnowsAll(members) && r.group.IsPair(members)
+}
+
+// AddDefaultPair makes the hosts a pair in [pair.Default] if that is still due after the changes that are under way.
+// It so never replaces what an operator has chosen meanwhile.
+func (r *Roster) AddDefaultPair(ctx context.Context) error {
+	return r.Change(ctx, func() error {
+		if !r.IsDefaultPairDue() {
+			return nil
+		}
+		made, err := r.newCastingVote(pair.Default.URL())
+		if err != nil {
+			return err
+		}
+		made.Default = true
+		return r.witnessAdmin().install(ctx, made)
+	})
+}
+
 // endOutgrownPair removes a casting vote that keeps a third member from voting.
 func (r *Roster) endOutgrownPair(ctx context.Context) error {
 	if !r.group.HasOutgrownPair() {
 		return nil
 	}
-	if err := r.witnessAdmin().drop(ctx); err != nil {
+	if err := r.witnessAdmin().supersede(ctx); err != nil {
 		return fmt.Errorf("the new member gets no vote before the pair has ended: %w", err)
 	}
 	return nil

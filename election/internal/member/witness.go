@@ -34,7 +34,7 @@ func (r *Roster) witnessAdmin() witnessAdmin {
 	return witnessAdmin{group: r.group, replicator: r.replicator, peers: r.peers, vote: r.witness, roster: r}
 }
 
-// addWitness creates a witness, and promotes it once its log has caught up. The new witness replaces a casting vote.
+// addWitness adds the witness or the pair that an operator has chosen.
 func (w witnessAdmin) addWitness(ctx context.Context, at string) error {
 	return w.roster.Change(ctx, func() error {
 		now := w.group.Machine.State().Witness
@@ -43,35 +43,54 @@ func (w witnessAdmin) addWitness(ctx context.Context, at string) error {
 			return hint.New("there is a witness already, at "+now.URL, "`vipd witness remove` removes it")
 		}
 		if present && now.URL == at { // a switchover has interrupted this call, and the pair must not end for its repetition
-			return w.promoteWitness(ctx, now)
+			return w.keep(ctx, now)
 		}
 		// The new witness is created and tested first, so that a store which does not work leaves the pair as it was.
 		made, err := w.create(ctx, at)
-		if err == nil && present {
-			err = w.drop(ctx)
-		}
 		if err != nil {
 			return err
 		}
-		// Commit both before the configuration change. The configuration must not
-		// name a witness that the log lacks, see [storevote.Vote.Configured], and without its
-		// member record a witness would be mistaken for a host.
-		for _, c := range []cluster.Command{{Witness: &made}, {Member: w.asMember(made)}} {
-			if err := w.replicator.Commit(ctx, c); err != nil {
-				return err
-			}
-		}
-		if now.ID != "" { // it never became a member, or its removal was interrupted
-			w.empty(ctx, now)
-		}
-		// Like a host, the witness gets the log before it gets its vote.
-		id := raft.ServerID(made.ID)
-		add := func() raft.IndexFuture { return w.group.Raft.AddNonvoter(id, witness.Address, 0, group.CommitTimeout) }
-		if err := w.roster.membership.step(ctx, add); err != nil {
-			return fmt.Errorf("add the witness: %w", err)
-		}
-		return w.promoteWitness(ctx, made)
+		return w.install(ctx, made)
 	})
+}
+
+// keep completes the pair that the cluster has, and records it as the operator's choice.
+func (w witnessAdmin) keep(ctx context.Context, now cluster.Witness) error {
+	if now.Default {
+		now.Default = false
+		if err := w.replicator.Commit(ctx, cluster.Command{Witness: &now}); err != nil {
+			return err
+		}
+	}
+	return w.promoteWitness(ctx, now)
+}
+
+// install makes a new witness a member in place of any casting vote, and promotes it once its log has caught up.
+func (w witnessAdmin) install(ctx context.Context, made cluster.Witness) error {
+	now := w.group.Machine.State().Witness
+	if w.group.InConfiguration(raft.ServerID(now.ID)) {
+		if err := w.supersede(ctx); err != nil {
+			return err
+		}
+	}
+	// Commit both before the configuration change. The configuration must not
+	// name a witness that the log lacks, see [storevote.Vote.Configured], and without its
+	// member record a witness would be mistaken for a host.
+	for _, c := range []cluster.Command{{Witness: &made}, {Member: w.asMember(made)}} {
+		if err := w.replicator.Commit(ctx, c); err != nil {
+			return err
+		}
+	}
+	if now.ID != "" { // it never became a member, or its removal was interrupted
+		w.empty(ctx, now)
+	}
+	// Like a host, the witness gets the log before it gets its vote.
+	id := raft.ServerID(made.ID)
+	add := func() raft.IndexFuture { return w.group.Raft.AddNonvoter(id, witness.Address, 0, group.CommitTimeout) }
+	if err := w.roster.membership.step(ctx, add); err != nil {
+		return fmt.Errorf("add the witness: %w", err)
+	}
+	return w.promoteWitness(ctx, made)
 }
 
 // promoteWitness makes a witness that is a member a voter in all groups.
@@ -149,12 +168,19 @@ func (w witnessAdmin) asMember(made cluster.Witness) *cluster.Member {
 }
 
 func (w witnessAdmin) removeWitness(ctx context.Context, _ rpc.None) error {
-	return w.roster.Change(ctx, func() error { return w.drop(ctx) })
+	return w.roster.Change(ctx, func() error { return w.drop(ctx, cluster.Witness{Removed: true}) })
+}
+
+// supersede removes a casting vote to make room for another third vote. The end of a pair that nobody had chosen is no
+// choice either, so a witness in the file is still added afterwards.
+func (w witnessAdmin) supersede(ctx context.Context) error {
+	isDefault := w.group.Machine.State().Witness.Default
+	return w.drop(ctx, cluster.Witness{Default: isDefault, Removed: !isDefault})
 }
 
 // drop removes the witness from the groups and then from the cluster, and empties the witness's objects. The order is
-// that of [Roster.removeServer].
-func (w witnessAdmin) drop(ctx context.Context) error {
+// that of [Roster.removeServer]. after is the record that remains.
+func (w witnessAdmin) drop(ctx context.Context, after cluster.Witness) error {
 	now := w.group.Machine.State().Witness
 	if now.ID == "" {
 		return cluster.Unknown("there is no witness in a store", "`vipd status` lists the members")
@@ -174,7 +200,7 @@ func (w witnessAdmin) drop(ctx context.Context) error {
 	if err := w.roster.membership.step(ctx, func() raft.IndexFuture { return w.group.Raft.RemoveServer(id, 0, group.CommitTimeout) }); err != nil {
 		return fmt.Errorf("remove the witness: %w", err)
 	}
-	if err := errors.Join(w.replicator.Commit(ctx, cluster.Command{Witness: &cluster.Witness{Removed: true}}),
+	if err := errors.Join(w.replicator.Commit(ctx, cluster.Command{Witness: &after}),
 		w.replicator.Commit(ctx, cluster.Command{Forget: now.ID})); err != nil {
 		return err
 	}
@@ -223,7 +249,7 @@ func (r *Membership) RemoveWitness(ctx context.Context) error {
 	return apiRemoveWitness.CallLeader(ctx, r.peers, rpc.None{})
 }
 
-// IsWitnessDue reports whether the witness or the pair that a file names has yet to be added: the cluster has never had one, or a
+// IsWitnessDue reports whether the witness or the pair that a file names has yet to be added: nobody has chosen one before, or a
 // change of leader has interrupted the forming of this very pair. It may wait for a change of members.
 func (r *Membership) IsWitnessDue(ctx context.Context, at string) bool {
 	n := r.group.Host.Cluster
@@ -232,7 +258,7 @@ func (r *Membership) IsWitnessDue(ctx context.Context, at string) bool {
 		return pair.IsVoter(now.ID) && now.URL == at && !n.InConfiguration(raft.ServerID(now.ID))
 	}
 	if !isUnfinished() {
-		return !r.witness.HadOne()
+		return n.Machine.State().Witness.Default || !r.witness.HadOne()
 	}
 	due := false
 	_ = r.Change(ctx, func() error { // a pair that ends or changes its mode looks the same for a moment

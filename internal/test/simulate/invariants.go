@@ -150,6 +150,7 @@ var (
 
 // A pair, see pair.go. Its first promise is [invOneGate], and with fencing [invServiceRunsOnce].
 var (
+	invTwoHostsPair          = declare("A new cluster of two hosts becomes a pair in the mode confirm by itself", isUnchosen)
 	invHolderOutlivesStandby = declare("The holder of a pair keeps its gates open when the standby fails", isPair)
 	invRestartKeepsVotes     = declare("`vipd restart` closes no gate of a pair's holder, with or without its peer", isPair)
 	invStopIsSwitchover      = declare("A clean stop of a pair's holder is a switchover", isPair)
@@ -216,6 +217,7 @@ func isForecast(p Profile) bool { return p.Varied || p.Staged || hasPairProcedur
 
 func isSlow(p Profile) bool        { return p.Slow }
 func isPair(p Profile) bool        { return p.Pair != "" }
+func isUnchosen(p Profile) bool    { return p.Unchosen }
 func isNoPair(p Profile) bool      { return p.Pair == "" }
 func isVaried(p Profile) bool      { return p.Varied }
 func isOperated(p Profile) bool    { return p.Operated }

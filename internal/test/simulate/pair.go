@@ -31,6 +31,7 @@ func Pairs(seed uint64) Profile {
 		},
 	}
 	p.ClockLead = []time.Duration{0, time.Hour, 0, -time.Hour}[seed%4]
+	p.Unchosen = p.Pair == pair.Default && seed%5 >= 3
 	p.Spread = p.Groups && c.in(2)
 	if !c.in(3) { // without them, the mode available has no excuse for two holders
 		maps.Copy(p.Weight, map[string]int{"cable pulled": 3, "network split": 4})
@@ -155,6 +156,15 @@ func (w *world) ensureMode(d *vipd) (had bool, err error) {
 	err = d.setMode(ctx, mode)
 	w.timeline.add(d.host.name, "operator: set the mode %s: %s", mode, orDone(err))
 	return false, err
+}
+
+// checkDefaultPair joins the second host without choosing a mode, and reports whether the two have become a pair.
+func (w *world) checkDefaultPair() bool {
+	first := w.hosts[0].session()
+	w.await(w.hosts[1].session)
+	err := w.join(w.hosts[1], first)
+	isPair := err == nil && w.waitUntil(func() bool { return first.pairMode() == pair.Confirm })
+	return !w.judge(invTwoHostsPair, isPair).orFail("after the join (%s), the mode is %q", orDone(err), first.pairMode())
 }
 
 // otherMode returns the second mode that the files allow.

@@ -15,6 +15,7 @@ type Profile struct {
 	Stored    bool      // a witness in a store has the third vote of two hosts
 	TwoVoters bool      // two hosts may have the only votes
 	Pair      pair.Mode // the two hosts have a casting vote, at first in this mode, see [Pairs]
+	Unchosen  bool      // with Pair confirm: the operator only joins the hosts, and they become that pair by themselves
 	// ClockLead is how far the first host's time of day is ahead of the other's, for a pair's terms.
 	ClockLead  time.Duration
 	Varied     bool           // each host is configured differently, see vary; otherwise all alike, without optional settings

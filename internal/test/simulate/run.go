@@ -137,7 +137,13 @@ func (w *world) formCluster() bool {
 		h.boot()
 	}
 	err := w.initCluster()
-	return !w.judge(invAllJoin, err == nil).orFail("cannot found the cluster: %v", err) && w.mustJoinAll("at first")
+	if w.judge(invAllJoin, err == nil).orFail("cannot found the cluster: %v", err) {
+		return false
+	}
+	if w.profile.Unchosen && !w.checkDefaultPair() {
+		return false
+	}
+	return w.mustJoinAll("at first")
 }
 
 // watch calls inspect three times per detect, until done is closed.
