@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"net/netip"
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/daemon/internal/preflight"
@@ -18,3 +19,9 @@ func AwaitsCutover(cfg *config.Config) bool { return preflight.AwaitsCutover(cfg
 
 // StoredCluster returns the ID of the cluster in a data directory that no daemon has open, or "".
 func StoredCluster(dataDir string) (string, error) { return preflight.StoredCluster(dataDir) }
+
+// MemberAddress returns the address with which a daemon that does not run yet must start: the one that its cluster
+// knows if this host still has it, and otherwise node.address.
+func MemberAddress(ctx context.Context, cfg *config.Config) netip.AddrPort {
+	return preflight.MemberAddress(ctx, cfg)
+}

@@ -3,6 +3,7 @@ package election
 import (
 	"errors"
 	"fmt"
+	"net/netip"
 
 	"github.com/hashicorp/raft"
 
@@ -16,29 +17,47 @@ import (
 // CheckDisk returns why [Open] would refuse a data directory. It uses the fields Name, Address, Disk, Machine and
 // Log of cfg. It may write to the disk, and closes it.
 func CheckDisk(cfg Config) error {
-	st := &datadir.Store{Disk: cfg.Disk}
-	err := inspect.Contain(func() error { return checkStore(st, cfg) })
-	return errors.Join(err, st.Close())
+	self, members, err := readMembers(cfg)
+	if err != nil {
+		return err
+	}
+	return checkAddress(members, self, cfg.Name, raft.ServerAddress(cfg.Address.String()))
 }
 
-func checkStore(st *datadir.Store, cfg Config) error {
-	id, err := st.Identify(cfg.Machine)
-	if err != nil || id.Cluster == "" {
-		return err
+// MemberAddress returns the address at which its cluster knows the host of a data directory, or the zero value if the
+// host is no member. It uses cfg as [CheckDisk] does.
+func MemberAddress(cfg Config) (netip.AddrPort, error) {
+	self, members, err := readMembers(cfg)
+	for _, s := range members.Servers {
+		if s.ID == self {
+			return netip.ParseAddrPort(string(s.Address))
+		}
 	}
-	if _, err := pairing.Load(st); err != nil {
-		return err
-	}
-	address := raft.ServerAddress(cfg.Address.String())
-	_, wire := raft.NewInmemTransport(address)
-	c := raft.DefaultConfig()
-	c.LocalID = raft.ServerID(id.ID)
-	c.Logger = raftlog.New(cfg.Log)
-	members, err := raft.GetConfiguration(c, cluster.NewMachine(nil), st, st, st, wire)
-	if err != nil {
-		return fmt.Errorf("data directory: open the log and the snapshots: %w", err)
-	}
-	return checkAddress(members, raft.ServerID(id.ID), cfg.Name, address)
+	return netip.AddrPort{}, err
+}
+
+// readMembers returns this host's ID and the members of its cluster, and closes the disk.
+func readMembers(cfg Config) (self raft.ServerID, members raft.Configuration, err error) {
+	st := &datadir.Store{Disk: cfg.Disk}
+	err = inspect.Contain(func() error {
+		id, err := st.Identify(cfg.Machine)
+		if err != nil || id.Cluster == "" {
+			return err
+		}
+		if _, err := pairing.Load(st); err != nil {
+			return err
+		}
+		self = raft.ServerID(id.ID)
+		_, wire := raft.NewInmemTransport(raft.ServerAddress(cfg.Address.String()))
+		c := raft.DefaultConfig()
+		c.LocalID = self
+		c.Logger = raftlog.New(cfg.Log)
+		if members, err = raft.GetConfiguration(c, cluster.NewMachine(nil), st, st, st, wire); err != nil {
+			return fmt.Errorf("data directory: open the log and the snapshots: %w", err)
+		}
+		return nil
+	})
+	return self, members, errors.Join(err, st.Close())
 }
 
 func checkAddress(members raft.Configuration, self raft.ServerID, name string, address raft.ServerAddress) error {

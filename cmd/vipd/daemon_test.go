@@ -241,12 +241,6 @@ func (d *aDaemon) says(want ...string) {
 func TestExitCodeSaysWhetherOnlyTheOperatorCanFixIt(t *testing.T) {
 	tier.CI(t)
 	config := theHost(t)
-	d := start(t, config, nil)
-	d.answers("init")
-	d.signal(syscall.SIGTERM)
-	if err := d.cmd.Wait(); err != nil {
-		t.Fatal(err)
-	}
 	good, err := os.ReadFile(config)
 	if err != nil {
 		t.Fatal(err)
@@ -265,5 +259,37 @@ func TestExitCodeSaysWhetherOnlyTheOperatorCanFixIt(t *testing.T) {
 		if code := d.cmd.ProcessState.ExitCode(); code != test.code {
 			t.Errorf("%s: exit code %d, want %d\n%s", name, code, test.code, d.log)
 		}
+	}
+}
+
+func TestAMemberStartsWithItsClustersValuesWhateverTheFileSays(t *testing.T) {
+	tier.CI(t)
+	config := theHost(t)
+	good, err := os.ReadFile(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ip(t, "address", "add", "10.11.12.8/32", "dev", "lo")
+	d := start(t, config, nil)
+	d.answers("init")
+	d.stop()
+	for _, address := range []string{"10.11.12.4:7601", "10.11.12.8", "10.11.12.9"} {
+		edit := strings.NewReplacer("address: 10.11.12.4", "address: "+address, "detect: 2s", "detect: 3s")
+		write(t, config, edit.Replace(string(good)))
+		d = start(t, config, nil)
+		d.answers("leader")
+		status := d.answers("status")
+		if !strings.Contains(status, "10.11.12.4:7600") || !strings.Contains(status, "detect_ignored") {
+			t.Errorf("with the address %s:\n%s", address, status)
+		}
+		d.stop()
+	}
+
+	write(t, config, strings.Replace(string(good), "address: 10.11.12.4", "address: 10.11.12.8", 1))
+	ip(t, "address", "delete", "10.11.12.4/32", "dev", "lo")
+	d = start(t, config, nil)
+	_ = d.cmd.Wait()
+	if code := d.cmd.ProcessState.ExitCode(); code != control.CodeFinal {
+		t.Errorf("without the address that the cluster knows: exit code %d\n%s", code, d.log)
 	}
 }

@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -11,6 +13,7 @@ import (
 
 	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/daemon"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/health"
 )
@@ -43,11 +46,35 @@ func loadMember(file string) (cfg *config.Config, hostProblems *config.Errors, e
 		return nil, nil, err
 	}
 	cfg.VetScripts()
+	hostProblems, err = checkMember(cfg)
+	return cfg, hostProblems, err
+}
+
+// checkMember validates a configuration against this host, see [loadMember].
+func checkMember(cfg *config.Config) (hostProblems *config.Errors, err error) {
 	err = cfg.CheckHost()
 	if problems, ok := errors.AsType[*config.Errors](err); ok && problems.Prevents() == config.Holding {
-		return cfg, problems, nil
+		return problems, nil
 	}
-	return cfg, nil, err
+	return nil, err
+}
+
+// loadForStart is [loadMember] with the address that the cluster knows in place of an edited node.address, so that the
+// edit does not cost the cluster this host. It says so on stderr.
+func loadForStart(ctx context.Context, file string, stderr io.Writer) (cfg *config.Config, hostProblems *config.Errors, err error) {
+	cfg, hostProblems, err = loadMember(file)
+	if _, isFinal := errors.AsType[finalError](final(err)); cfg == nil || isFinal { // the data directory may be unsafe to open
+		return cfg, hostProblems, err
+	}
+	known := daemon.MemberAddress(ctx, cfg)
+	if known == cfg.Node.Address {
+		return cfg, hostProblems, err
+	}
+	cfg.SetNodeAddress(known)
+	if hostProblems, err = checkMember(cfg); err == nil {
+		_, _ = fmt.Fprintf(stderr, "vipd: node.address in %s is ignored, since the cluster knows this host at %s\n", file, known)
+	}
+	return cfg, hostProblems, err
 }
 
 // logHostProblems logs the problems that let this host vote but not hold.

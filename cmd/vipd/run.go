@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/cmd/vipd/journal"
+	"github.com/vipd/vipd/config"
 	"github.com/vipd/vipd/daemon"
 	"github.com/vipd/vipd/internal/restart"
 )
@@ -34,10 +35,16 @@ the configuration.`,
 			if err := disableCoreDumps(); err != nil {
 				return err
 			}
-			cfg, hostProblems, err := loadMember(o.config)
+			load := func() (*config.Config, *config.Errors, error) {
+				if process.HasRecord() { // the previous process has compared the addresses
+					return loadMember(o.config)
+				}
+				return loadForStart(c.Context(), o.config, c.ErrOrStderr())
+			}
+			cfg, hostProblems, err := load()
 			if err != nil && !process.HasRecord() && isRetried(c.Context(), o.config) {
 				err = awaitHost(c.Context(), func() (err error) {
-					cfg, hostProblems, err = loadMember(o.config)
+					cfg, hostProblems, err = load()
 					return err
 				}, func(why error) { c.PrintErrf("vipd: waiting until this is fixed:\n%v\n", why) })
 				if c.Context().Err() != nil {
