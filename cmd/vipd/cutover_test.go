@@ -110,6 +110,7 @@ func TestRollbackPausesTheOtherMembersOrNeedsThemRemoved(t *testing.T) {
 	first, second := start(t, vm1, nil), start(t, vm2, nil)
 	first.answers("init")
 	second.answers("join", "10.11.12.4", "--token", strings.TrimSpace(first.answers("token", "create")))
+	first.answers("pair", "confirm") // returns once the pair is complete
 	holder, standby := cutoverOf(t, vm1), cutoverOf(t, vm2)
 	testkit.Eventually(t, "both know the holder", func() bool {
 		return holder.Holder(t.Context()).Self && standby.Holder(t.Context()).Other == "vm1"

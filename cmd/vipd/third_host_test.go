@@ -17,3 +17,10 @@ func TestJoinWithThePairFlagSaysThatAThirdHostEndsThePair(t *testing.T) {
 		}
 	}
 }
+
+func TestJoinOfTheSecondHostAnnouncesTheDefaultPair(t *testing.T) {
+	text := joinedText(control.Joined{Members: []string{"vm1", "vm2"}, Waiting: true, Pair: string(pair.Default)}, setup.Request{})
+	if !strings.Contains(text, "will be a pair in the mode confirm") || !strings.Contains(text, "`vipd confirm-stopped`") {
+		t.Error(text)
+	}
+}

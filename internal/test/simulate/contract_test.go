@@ -112,21 +112,22 @@ func TestTheContractOfInitAndJoin(t *testing.T) {
 		for _, step := range []struct {
 			vm               int
 			peer, members    string
+			pair             string
 			waiting, already bool
 		}{
-			{2, "10.11.12.4", "vm1 vm2", true, false},
-			{2, "10.11.12.4:7600", "vm1 vm2", true, true},
-			{3, "10.11.12.5", "vm1 vm2 vm3", false, false},
-			{2, "10.11.12.4", "vm1 vm2 vm3", false, true},
+			{2, "10.11.12.4", "vm1 vm2", "confirm", true, false},
+			{2, "10.11.12.4:7600", "vm1 vm2", "confirm", false, true},
+			{3, "10.11.12.5", "vm1 vm2 vm3", "", false, false},
+			{2, "10.11.12.4", "vm1 vm2 vm3", "", false, true},
 		} {
 			got, err := c.vm(step.vm).Join(ctx, step.peer, token)
 			c.done("join", err)
-			want := control.Joined{Cluster: first.Cluster, Leader: "vm1", Members: strings.Fields(step.members), Waiting: step.waiting, Already: step.already}
+			want := control.Joined{Cluster: first.Cluster, Leader: "vm1", Members: strings.Fields(step.members), Pair: step.pair, Waiting: step.waiting, Already: step.already}
 			if d := cmp.Diff(want, got); d != "" {
 				t.Errorf("%+v (-want +got):\n%s", step, d)
 			}
 			if step.waiting {
-				_, err = c.vm(1).Transfer(ctx, control.Transfer{Node: "vm2"})
+				_, err = c.world.hosts[0].session().operators.Transfer(ctx, control.Transfer{Node: "vm2"})
 				c.refused("transfer to a member without a vote", err, control.CodeFailed)
 			}
 		}

@@ -179,12 +179,10 @@ func (r *rig) maintenanceStatus() string {
 
 func TestLeaveSaysThatThePeerHasNoVote(t *testing.T) {
 	wired(t, alone, func(r *rig) {
-		token, err := r.vm1.session().operators.CreateToken(r.t.Context(), control.TokenUse{TTL: control.Millis(time.Hour), Uses: 1})
-		r.must(err)
-		_, err = r.addHost("vm2").session().operators.Join(r.t.Context(), r.vm1.settings.Node.Address.String(), token.Text)
-		r.must(err)
+		r.bootstrapAsBefore()
+		r.joinSecond()
 		time.Sleep(2 * r.detect)
-		err = r.vm1.session().operators.Leave(r.t.Context(), control.Leaving{})
+		err := r.vm1.session().operators.Leave(r.t.Context(), control.Leaving{})
 		if err == nil || err.Error() != "vm2 can't take over: has no vote yet" {
 			r.t.Errorf("the command ends with %v", err)
 		}

@@ -107,6 +107,25 @@ func TestDefaultPairDoesNotDelayAThirdHost(t *testing.T) {
 	}
 }
 
+func TestDefaultPairAdmitsAThirdHostWhileItForms(t *testing.T) {
+	for pause := 1500 * time.Millisecond; pause < 9*time.Second; pause += time.Second {
+		wired(t, Profile{Nodes: 1, Groups: true}, func(r *rig) {
+			joinSecond := r.addThirdHost()
+			time.Sleep(4 * r.detect)
+			joinSecond()
+			longestOutage := r.watchOutages()
+			time.Sleep(pause)
+			joinThird := r.addThirdHost()
+			r.await(r.hosts[2].session)
+			joinThird()
+			r.checkGrown()
+			if outage := longestOutage(); outage > r.detect/10 {
+				r.t.Errorf("a third host after %s causes an outage of %s", pause, outage)
+			}
+		}, func(h *host) { h.world.group.allMayHold() })
+	}
+}
+
 func TestDefaultPairGivesWayToTheFileOnce(t *testing.T) {
 	for url, mode := range map[string]pair.Mode{pair.Confirm.URL(): pair.Confirm, pair.Available.URL(): pair.Available, storeURL: ""} {
 		wired(t, Profile{Nodes: 2, Pair: pair.Confirm, Unchosen: true}, func(r *rig) {
@@ -184,18 +203,23 @@ func TestDefaultPairIsNotFormedOfOtherClusters(t *testing.T) {
 	})
 	t.Run("bootstrapped by 0.9.0", func(t *testing.T) {
 		wired(t, Profile{Nodes: 1}, func(r *rig) {
-			leave := r.vm1.attend()
-			r.vm1.cutPower("is switched off")
-			r.vm1.disk.forgetDefault()
-			leave()
-			r.awaitService(r.vm1)
+			r.bootstrapAsBefore()
 			r.joinSecond()
 			r.throughout(10*r.detect, "the second host waits for its vote", func() bool { return r.hasVoters(1, "") })
 		})
 	})
 }
 
-// forgetDefault makes the log that of a cluster which 0.9.0 has bootstrapped.
+// bootstrapAsBefore makes a cluster of one host look as if 0.9.0 had bootstrapped it.
+func (r *rig) bootstrapAsBefore() {
+	boot := r.vm1.attend()
+	r.vm1.cutPower("is switched off")
+	r.vm1.disk.forgetDefault()
+	boot()
+	r.awaitService(r.vm1)
+}
+
+// forgetDefault removes the record of the witness from the cluster's first state.
 func (d *disk) forgetDefault() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
