@@ -31,7 +31,7 @@ func Pairs(seed uint64) Profile {
 		},
 	}
 	p.ClockLead = []time.Duration{0, time.Hour, 0, -time.Hour}[seed%4]
-	p.Unchosen = p.Pair == pair.Default && seed%5 >= 3
+	p.Unchosen = p.Pair == pair.Default && seed%5 < 2
 	p.Spread = p.Groups && c.in(2)
 	if !c.in(3) { // without them, the mode available has no excuse for two holders
 		maps.Copy(p.Weight, map[string]int{"cable pulled": 3, "network split": 4})
