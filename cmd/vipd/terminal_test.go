@@ -87,7 +87,7 @@ func TestWatchPrintsALineForEachChange(t *testing.T) {
 		t.Errorf("got %q", first)
 	}
 	w.enter(t, "vm2", "vipd join 10.11.12.4 --token vipd1.model1")
-	if second := awaitText(t, from, "\n"); !strings.Contains(second, "; only one of the two members has a vote") {
+	if second := awaitText(t, from, "\n"); !strings.Contains(second, "; all is well") {
 		t.Errorf("got %q", second)
 	}
 	w.enter(t, "vm1", "vipd witness add azure://example/vipd")
