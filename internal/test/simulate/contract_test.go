@@ -122,7 +122,10 @@ func TestTheContractOfInitAndJoin(t *testing.T) {
 		} {
 			got, err := c.vm(step.vm).Join(ctx, step.peer, token)
 			c.done("join", err)
-			want := control.Joined{Cluster: first.Cluster, Leader: "vm1", Members: strings.Fields(step.members), Pair: step.pair, Waiting: step.waiting, Already: step.already}
+			want := control.Joined{
+				Cluster: first.Cluster, Leader: "vm1", Members: strings.Fields(step.members),
+				Pair: step.pair, Waiting: step.waiting, Already: step.already,
+			}
 			if d := cmp.Diff(want, got); d != "" {
 				t.Errorf("%+v (-want +got):\n%s", step, d)
 			}

@@ -81,7 +81,7 @@ func TestDefaultPairDoesNotDelayAThirdHost(t *testing.T) {
 	for name, c := range map[string]struct {
 		pause    time.Duration
 		together bool
-		steps    time.Duration
+		steps    int
 	}{
 		"at the same moment": {together: true, steps: 3},
 		"right afterwards":   {steps: 3},
@@ -99,7 +99,7 @@ func TestDefaultPairDoesNotDelayAThirdHost(t *testing.T) {
 					time.Sleep(c.pause)
 				}
 				joins.Go(func() { _ = r.join(third, r.vm1.session()) })
-				r.within(c.steps*r.detect+r.detect/2, "three hosts vote", func() bool { return r.hasVoters(3, "") })
+				r.within(time.Duration(c.steps)*r.detect+r.detect/2, "three hosts vote", func() bool { return r.hasVoters(3, "") })
 				joins.Wait()
 				r.throughout(10*r.detect, "three hosts vote", func() bool { return r.hasVoters(3, "") })
 			})
