@@ -62,6 +62,11 @@ func (n *Node) TryStore(ctx context.Context, at string) error { return n.witness
 // third vote.
 func (n *Node) IsDefaultPairDue() bool { return n.host.roster.IsDefaultPairDue() }
 
+// AwaitMembers blocks on the leader until the changes of the members that are under way have ended.
+func (n *Node) AwaitMembers(ctx context.Context) error {
+	return n.membership.Change(ctx, func() error { return nil })
+}
+
 // AddDefaultPair makes such hosts a pair in [pair.Default], and does nothing to any other cluster. It runs on the
 // leader, and blocks for a few T.
 func (n *Node) AddDefaultPair(ctx context.Context) error { return n.host.roster.AddDefaultPair(ctx) }

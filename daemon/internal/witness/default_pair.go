@@ -34,7 +34,8 @@ func (w *Keeper) FormDefaultPair(ctx context.Context) error {
 			}
 			continue
 		}
-		if !wait.Sleep(ctx, thirdVoterDelay) || !isDue() {
+		// The delay begins at the end of the second host's join, since a script starts the third only then.
+		if w.Node.AwaitMembers(ctx) != nil || !wait.Sleep(ctx, thirdVoterDelay) || !isDue() {
 			continue
 		}
 		if err := w.addDefaultPair(ctx); err != nil { // the status warns of the missing vote meanwhile

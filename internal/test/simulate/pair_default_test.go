@@ -107,6 +107,17 @@ func TestDefaultPairDoesNotDelayAThirdHost(t *testing.T) {
 	}
 }
 
+// With many groups or a slow disk, the second host's join itself takes seconds.
+func TestDefaultPairWaitsForAThirdHostFromTheEndOfTheSecondsJoin(t *testing.T) {
+	wired(t, Profile{Nodes: 1, Groups: true}, func(r *rig) {
+		joinSecond := r.addThirdHost()
+		time.Sleep(4 * r.detect)
+		r.hosts[1].disk.set(diskFaults{delay: 500 * time.Millisecond})
+		joinSecond()
+		r.throughout(time.Second, "there is no casting vote", func() bool { return r.vm1.session().node.Witness.Status().ID == "" })
+	}, func(h *host) { h.world.group.allMayHold() })
+}
+
 func TestDefaultPairAdmitsAThirdHostWhileItForms(t *testing.T) {
 	for pause := 1500 * time.Millisecond; pause < 9*time.Second; pause += time.Second {
 		wired(t, Profile{Nodes: 1, Groups: true}, func(r *rig) {
