@@ -213,7 +213,8 @@ type Joined struct {
 	Members []string `json:"members"` // the names of the members, with this host's
 	Already bool     `json:"already"` // this host was already a member
 	Waiting bool     `json:"waiting"` // this host becomes a voter once a third host or a witness joins, or the two become a pair
-	// Pair is the mode of the pair that this host has completed; "" if the cluster is no pair.
+	// Pair is the mode of the pair that this host has completed or, with Waiting, that the hosts are about to become.
+	// It is "" for any other cluster.
 	Pair string `json:"pair,omitempty"`
 	// PairFailure says why the hosts have not become the configured pair.
 	PairFailure string `json:"pair_failure,omitempty"`

@@ -1,13 +1,11 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
 	"slices"
-	"time"
 
 	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
@@ -24,8 +22,12 @@ import (
 // Init bootstraps a cluster. Without f.Force it refuses if a cluster seems to
 // exist already, or if another host has the VIPs.
 func (h *Host) Init(ctx context.Context, f control.Founding) (control.Formed, error) {
+	use := h.firstTokenUse(f)
+	if err := use.Check(); err != nil {
+		return control.Formed{}, control.UsageError("name 1 to 100 uses", "%v", err)
+	}
 	if h.Cluster.Status().Cluster == "" && !f.Force {
-		if err := cmp.Or(h.Cluster.MayFound(), h.CheckNoOtherOwner()); err != nil {
+		if err := h.mayFound(); err != nil {
 			return control.Formed{}, convert.WithExitCode(err)
 		}
 	}
@@ -36,7 +38,7 @@ func (h *Host) Init(ctx context.Context, f control.Founding) (control.Formed, er
 	if err != nil {
 		return control.Formed{}, convert.WithExitCode(err)
 	}
-	made, err := h.CreateToken(ctx, control.TokenUse{TTL: control.Millis(time.Hour), Uses: 10})
+	made, err := h.CreateToken(ctx, control.TokenUse{TTL: control.Millis(use.TTL), Uses: use.Uses})
 	if err != nil {
 		return control.Formed{}, fmt.Errorf("this host is a member; make a token for the others: %w", err)
 	}
@@ -66,6 +68,9 @@ func (h *Host) Join(ctx context.Context, peer, token string) (control.Joined, er
 	joined.Leader = s.Leader.Name
 	if len(s.Hosts()) == 2 {
 		joined.Pair = string(s.PairMode())
+	}
+	if h.Witnesses.ExpectsDefaultPair() {
+		joined.Pair = string(pair.Default)
 	}
 	for _, m := range s.Members {
 		if !pair.IsVoter(m.ID) {
