@@ -216,10 +216,6 @@ var (
 		name:   "unit removed from the file",
 		reason: "A reload stops a unit that it removes, even on an unmanaged host.",
 	})
-	exAllBackOff = exempt(exemption{
-		name:   "all hosts in a back-off",
-		reason: "The service has failed on every host, and none tries again before its back-off has ended.",
-	})
 	exPreemptionDue = exempt(exemption{
 		name:   "preemption that was due",
 		reason: "The hold-down or back-off of a better host can end at any time.",

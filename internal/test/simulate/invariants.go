@@ -81,6 +81,8 @@ var (
 	invLastResort       = declare("The last resort starts the service even without its routes", draws("route fails"))
 	invCheckNeedsStart  = declare("A holder check runs only while the service is started", isMonitored)
 	invDeadServiceSeen  = declare("A holder reports a dead service in time", draws("service does not start"))
+	invKeepsTrying      = declare("While nobody serves, the leader tries the service again within 45 s", draws("service does not start"))
+	invFailedStopLapses = declare("Without fencing or storage, no start waits for a host without vipd", draws("power lost"), mayNeedNoProof)
 	invVerdictIsTrue    = declare("No host says that all is well while the service is down or runs twice", isNotOperated)
 	invRestartIsQuiet   = declare("`vipd restart` runs no hook and resets no connection on a healthy holder", restarts)
 	invNoUnaskedExit    = declare("No daemon exits unasked, or because it was about to break a rule", draws("stopped in good order"))
@@ -211,6 +213,9 @@ var (
 func draws(kind string) func(Profile) bool { return func(p Profile) bool { return p.Weight[kind] > 0 } }
 
 func hasMode(m pair.Mode) func(Profile) bool { return func(p Profile) bool { return p.Pair == m } }
+
+// mayNeedNoProof reports whether a run can have a host with neither fencing nor storage.
+func mayNeedNoProof(p Profile) bool { return !p.Fenced && !p.OCF && !p.VIPAfter }
 
 // isForecast reports whether a run compares the forecast of the next failover with what then happens.
 func isForecast(p Profile) bool { return p.Varied || p.Staged || hasPairProcedures(p) }

@@ -11,13 +11,6 @@ import (
 // The invariants in this file say that vipd's own rules keep no healthy host from serving: neither a failed stop on a
 // host that has gone, nor a back-off while nobody serves. The caller of each function holds w.mu.
 
-var (
-	invFailedStopLapses = declare("Without fencing or storage, no start waits for a host without vipd", draws("power lost"), mayNeedNoProof)
-	invKeepsTrying      = declare("While nobody serves, the leader tries the service again within 45 s", isMonitored)
-)
-
-func mayNeedNoProof(p Profile) bool { return !p.Fenced && !p.OCF && !p.VIPAfter }
-
 // repairBound is how soon after a repair clients must be served.
 const repairBound = 45 * time.Second
 

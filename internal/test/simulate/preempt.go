@@ -205,7 +205,7 @@ func (w *world) leastBackoff() time.Duration {
 		}
 		left := time.Duration(0)
 		if s.Backoff.Failure != "" {
-			left = time.Until(s.Backoff.Until)
+			left = time.Until(s.BackoffEnd())
 		}
 		if least < 0 || left < least {
 			least = left

@@ -204,7 +204,7 @@ func (w *world) settled() {
 		d := w.serving(true)
 		if d == nil {
 			problem = "nobody serves"
-			if w.startEverywhere() || w.confirmReplaced() || w.confirmLost() || w.exempts(exAllBackOff, w.awaitsRetry()) {
+			if w.startEverywhere() || w.confirmReplaced() || w.confirmLost() {
 				end = time.Now().Add(time.Minute + 8*w.detect)
 			}
 			continue

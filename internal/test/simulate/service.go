@@ -123,21 +123,6 @@ func (w *world) inspectService(h *host) {
 	}
 }
 
-// awaitsRetry reports whether the service has failed on every member that could hold, and all wait for
-// the end of their back-off.
-func (w *world) awaitsRetry() (waits bool) {
-	for _, d := range w.alive() {
-		switch s := d.agent.State(); {
-		case s.Policy.Witness, !w.isMember(d):
-		case !time.Now().Before(s.Backoff.Until) || s.Backoff.Failure == "":
-			return false
-		case s.Backoff.Service:
-			waits = true
-		}
-	}
-	return waits
-}
-
 // serviceDies makes the service of the holder hang.
 func serviceDies(n *nemesis) {
 	if d := n.serving(true); d != nil {
