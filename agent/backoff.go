@@ -10,13 +10,15 @@ const (
 
 // Backoff delays the next attempt to hold after this host failed to bind the
 // VIPs, or to start or run the service. The delay grows with each failure, to
-// protect a holder that serves. While nobody does, it ends after [firstBackoff].
+// protect a holder that serves. While nobody does, it ends after [firstBackoff],
+// unless the service may only need more time for its start.
 type Backoff struct {
 	Failure  string    // why this host could not hold; empty when not backing off
 	Until    time.Time // when the backoff ends
 	Failures int       // consecutive failures
 	Service  bool      // the service failed, and this host has holder checks
-	Unserved bool      `json:"-"` // see [Observed]
+
+	Unserved, SlowStart bool `json:"-"` // see [Observed]
 }
 
 // duration returns the backoff duration, which doubles with each consecutive
@@ -96,6 +98,7 @@ func (d *decision) forgetFailures() {
 // noteOutage takes what is known about the service on the other hosts.
 func (d *decision) noteOutage(e Observed) {
 	d.Backoff.Unserved = e.Unserved
+	d.Backoff.SlowStart = e.SlowStart
 	if e.Repaired {
 		d.forgetFailures()
 	}
@@ -104,7 +107,8 @@ func (d *decision) noteOutage(e Observed) {
 // BackoffEnd returns when the backoff ends, unless a holder begins or ceases to serve before then.
 func (s State) BackoffEnd() time.Time {
 	b := s.Backoff
-	if b.Unserved || (s.Search.Alone && s.Lease.Leading) {
+	unserved := b.Unserved || (s.Search.Alone && s.Lease.Leading)
+	if unserved && !b.SlowStart {
 		return b.Until.Add(firstBackoff - b.duration())
 	}
 	return b.Until

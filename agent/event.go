@@ -83,6 +83,7 @@ type (
 		Recovered    bool // an item whose start has failed runs now
 		Awaited      bool // another host waits for the stop of what may run here
 		Unserved     bool // no holder is known to serve; only while this host has a failure
+		SlowStart    bool // the units had not opened their port yet when a holder check last failed
 		Repaired     bool // the service runs again on a host on which it had failed together with this one
 	}
 	// StopConfirmed is an operator's word that what has failed to stop on this host does not run.

@@ -103,7 +103,7 @@ func (w *Interruptions) follow(ctx context.Context, cause Cause, reloads int) Ca
 	for looks := 0; ctx.Err() == nil && w.Units.restartingReloads() == reloads; looks++ {
 		// The items are examined before the port. In the other order, a port that closes between the two questions
 		// could be taken for that of items that are up again.
-		up := w.Units.areUp()
+		up := w.Units.AreUp()
 		listens, known := w.Units.listensAt(ctx, w.port())
 		if !up {
 			upSince = time.Now()
@@ -182,8 +182,8 @@ func (m *Manager) restartingReloads() int {
 	return m.restarts
 }
 
-// areUp reports whether all listed items run, and no removed one is left.
-func (m *Manager) areUp() bool {
+// AreUp reports whether all listed items run, and no removed one is left.
+func (m *Manager) AreUp() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	isOut := func(u *unit) bool { return !u.started || u.job.Running || u.verdict().Phase != Up }

@@ -119,7 +119,7 @@ func (r Record) Observe(others bool) agent.Observed {
 		Items: r.g.Units.Items(), Recovered: r.g.Units.Recovered(), Suspects: others && r.g.Dirty.Suspects(),
 		Inherited: inherited, Hooked: hooked, QuorumEnding: r.g.Dirty.QuorumEnding(),
 		Halted: r.g.Node.Maintenance().Halt() != nil || r.g.Units.Unmanaged(), Awaited: r.g.Dirty.Awaited(),
-		Unserved: r.g.outage.unserved, Repaired: repaired,
+		Unserved: r.g.outage.unserved, Repaired: repaired, SlowStart: r.g.observeStart(),
 	}
 }
 

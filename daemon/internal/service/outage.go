@@ -3,11 +3,14 @@ package service
 import (
 	"slices"
 
+	"github.com/vipd/vipd/agent"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/services"
 )
 
 // This file tells a host whose service has failed how the service fares on the others. Its back-off protects only a
-// holder that serves, and its failure is forgotten once a cause that it shared with another host has gone.
+// holder that serves, and its failure is forgotten once a cause that it shared with another host has gone. The
+// back-off also protects a start that is only slow, which a retry would end.
 
 // outage follows the other hosts while this one has a failure. Only the agent's goroutine uses it.
 type outage struct {
@@ -41,6 +44,22 @@ func (g *Group) observeOutage() (repaired bool) {
 	repaired = slices.Contains(o.alike, s.Leader.ID)
 	o.alike = nil
 	return repaired
+}
+
+// observeStart reports whether the last failure on this host may be a start that needs more time: when a holder check
+// failed, the units ran and had not opened their port yet, and they have run since.
+func (g *Group) observeStart() bool {
+	state := g.Agent.State()
+	switch s := state.Service; {
+	case state.Hook.Role == agent.Master && state.Hook.Err != "":
+		g.startsSlowly = false
+	case !s.Checking:
+	case s.Failure == "":
+		g.startsSlowly = !s.Passed && g.Interruptions.Present().Cause == services.ByStart && g.Units.AreUp()
+	default:
+		g.startsSlowly = g.startsSlowly && g.Units.AreUp()
+	}
+	return g.startsSlowly
 }
 
 // serves reports whether nothing says that the leader fails its clients. Without holder checks, a check with a weight

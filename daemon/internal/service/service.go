@@ -96,8 +96,10 @@ type Group struct {
 	// questions has the members that the running survey waits for.
 	questions questions
 	outage    outage
-	resources *ocf.Set      // the OCF resources among Units
-	pausing   chan struct{} // semaphore: held while a pause is recorded and reported to the agent
+	// startsSlowly is the last result of [Group.observeStart]. Only the agent's goroutine uses it.
+	startsSlowly bool
+	resources    *ocf.Set      // the OCF resources among Units
+	pausing      chan struct{} // semaphore: held while a pause is recorded and reported to the agent
 }
 
 // New returns a service that may not start yet.

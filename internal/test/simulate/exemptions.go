@@ -49,6 +49,11 @@ var (
 		reason: "Without fencing or storage, a failed stop hook does not count once the units have stopped, or the service has failed.",
 		limit:  "A sign is no proof",
 	})
+	exSlowStart = exempt(exemption{
+		name:   "server that opens its port late",
+		reason: "A retry would end a start that may still finish.",
+		limit:  "The back-off keeps growing",
+	})
 	exFenceProceeds = exempt(exemption{
 		name:   "fence_failure: proceed",
 		reason: "The key asks for a start although the fence has failed.",

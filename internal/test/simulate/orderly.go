@@ -52,5 +52,6 @@ func (w *world) inspectRetries(d *vipd) {
 	due := s.Lease.Leading && s.Service.Failed && !isLeftAlone && s.Move.Stage == agent.Staying
 	tries := !s.Backoff.Service || s.Hook.Running || time.Since(s.Hook.Since) < 5*time.Second+w.detect
 	w.judgeDuty(invKeepsTrying, h, &h.service.retry, due, tries, repairBound).
+		unless(exSlowStart, h.units.warmUp > 0).
 		orFail("%s has not tried its service for %s", h.name, time.Since(s.Hook.Since))
 }

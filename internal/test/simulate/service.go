@@ -41,7 +41,7 @@ func (h *host) notified(role agent.Role) {
 	case role != agent.Master:
 		s.listens, s.dead = time.Time{}, time.Time{}
 	case s.listens.IsZero():
-		s.listens = time.Now().Add(h.world.holderCheck().StartPeriod / 2)
+		s.listens = time.Now().Add(h.world.holderCheck().StartPeriod/2 + h.units.warmUp)
 		if s.broken {
 			s.dead = time.Now()
 		}

@@ -97,3 +97,15 @@ func TestWarningOfAStandbysFailedHookEndsAfterTheRepair(t *testing.T) {
 		r.within(time.Second, "vm1 no longer warns", r.saysNowhere(diag.CodeServiceNotStopped))
 	})
 }
+
+// Each retry after 30 s would end such a start, on one host after the other.
+func TestServerThatOpensItsPortLateFinishesItsStart(t *testing.T) {
+	const slowStart = 70 * time.Second
+	wired(t, Profile{Nodes: 2, TwoVoters: true, Monitored: true, Units: true, Liveness: true, Detect: 4 * time.Second}, func(r *rig) {
+		r.setWarmUp(r.vm1, slowStart)
+		r.setWarmUp(r.vm2, slowStart)
+		r.moveTo(r.vm2)
+		time.Sleep(slowStart)
+		r.within(10*time.Minute, "a host serves", func() bool { return r.answering() != nil })
+	})
+}
