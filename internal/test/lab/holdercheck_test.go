@@ -77,7 +77,7 @@ func TestAHolderCheckMovesTheAddressAwayFromADeadApache(t *testing.T) {
 	})
 	s.everyPluginSays(t, 2, "THE SERVICE IS DOWN")
 	rename("gone.html", "www/index.html")
-	s.everyPluginSays(t, 1, "may try again at")
+	s.everyPluginSays(t, 0, "all is well") // the cause was a common one, so the other hosts forget their failures
 	if all := s.prober.Timeline(0); all.Overlap() != 0 {
 		t.Errorf("two hosts answered for %v: %v", all.Overlap(), all.Overlaps())
 	}
