@@ -36,7 +36,8 @@ func TestDaemonThatDoesNotReturnLeavesNoService(t *testing.T) {
 	for _, death := range []string{
 		"echo nonsense >>/etc/vipd/vipd.yaml; " + kill,
 		kill + waits + "systemctl stop vipd",
-		"sed -i 's/^node: .*/node: {address: 192.0.2.78}/' /etc/vipd/vipd.yaml; " + kill, // the next daemon waits for ever
+		// The next daemon waits for this address for ever, since the new data directory has no other.
+		"sed -i 's|^node: .*|node: {address: 192.0.2.78}\\ndata_dir: /var/lib/vipd/new|' /etc/vipd/vipd.yaml; " + kill,
 	} {
 		s.run(s.vm1, file+"systemctl restart vipd")
 		s.eventually(s.vm1, serves)
