@@ -171,12 +171,23 @@ func TestRemovedDefaultGroupStopsItsService(t *testing.T) {
 }
 
 func TestRemovedDefaultGroupWarnsOfAFailedStop(t *testing.T) {
-	wired(t, alone, func(r *rig) {
-		r.vm1.scripts.notify.fails.Store(true)
-		if warnings := r.removeDefaultGroup(); !strings.Contains(warnings, "the STOP hook failed") || !r.vm1.unitsRest() {
-			r.t.Errorf("the units run, or the reload warns: %s", warnings)
-		}
-	}, twoGroups)
+	for name, c := range map[string]struct {
+		profile Profile
+		warns   bool
+	}{
+		"only a hook":                {Profile{Nodes: 1}, true},
+		"units, with fencing":        {Profile{Nodes: 1, Units: true, Fenced: true}, true},
+		"units, whose end is a sign": {alone, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			wired(t, c.profile, func(r *rig) {
+				r.vm1.scripts.notify.fails.Store(true)
+				if warnings := r.removeDefaultGroup(); strings.Contains(warnings, "the STOP hook failed") != c.warns || !r.vm1.unitsRest() {
+					r.t.Errorf("the units run, or the reload warns: %s", warnings)
+				}
+			}, twoGroups)
+		})
+	}
 }
 
 func TestRemovedDefaultGroupGetsNoSecondStopInAShutdown(t *testing.T) {
