@@ -171,7 +171,7 @@ type Member struct {
 	NoAddress bool `json:"no_address,omitempty"`
 	// Excluded says that only an exclusive check keeps the member from holding. Able and Healthy are false, but that is no fault.
 	Excluded bool `json:"excluded,omitempty"`
-	// ServiceFailed says that the service failed when the member last held. Until `vipd resume`, the member ranks
+	// ServiceFailed says that the service failed when the member last held. Until a repair, the member ranks
 	// below other healthy ones and does not preempt a working holder.
 	ServiceFailed bool `json:"service_failed,omitempty"`
 	// SlowHook is the state for which the member's notify hook has been running for over a second, if the service
