@@ -63,15 +63,15 @@ bit wasAway;		/* a has been unreachable or without vipd */
 #define ANSWERS		(vipd && reachable)
 #define STORAGE		(storageA || storageB)
 
-#if defined(WITHOUT_SIGN)		/* only a successful stop counts */
+#if defined(WITHOUT_SIGN_OF_END)		/* only a successful stop counts */
 #define TAKES_SIGN	false
 #else
 #define TAKES_SIGN	(visible && !runs && !storageA)
 #endif
 
-#if defined(WITHOUT_LAPSE)		/* a failed stop outlives its host */
+#if defined(WITHOUT_LAPSE_OF_FAILURE)	/* a failed stop outlives its host */
 #define LAPSES		false
-#elif defined(WITHOUT_SILENCE)		/* it lapses although the host still reports it */
+#elif defined(WITHOUT_SILENT_HOST)	/* it lapses although the host still reports it */
 #define LAPSES		(!STORAGE)
 #elif defined(WITHOUT_OWN_STORAGE)	/* b goes only by the record */
 #define LAPSES		(!ANSWERS && !storageA)
