@@ -64,6 +64,7 @@ type machine struct {
 	stateErr, confirmErr, releaseErr error
 	confirmations, questionsSent     int
 	doubted                          []string
+	catchUpTime                      time.Duration
 	probes                           []probe
 	follows                          bool // it does not know who is absent
 	formerID                         string
@@ -129,6 +130,8 @@ func (d groupDaemon) CanFence() bool                                  { return !
 func (d groupDaemon) Expired(host string)                             { d.m.expired = append(d.m.expired, host) }
 
 func (d groupDaemon) Confirm(context.Context) error { return d.m.confirm(d.group) }
+
+func (d groupDaemon) CatchUp(context.Context) { time.Sleep(d.m.catchUpTime) }
 
 func (d groupDaemon) Runs(_ context.Context, id string) bool { return !d.m.find(id).silent }
 

@@ -1,6 +1,7 @@
 package dirty
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -21,13 +22,13 @@ var ErrUnknownHost = errors.New("no such host")
 // confirmation covers all resources of the group. Otherwise it covers the failed stops, and what no group looks after
 // there. changed reports whether anything was on record.
 func (g *Group) Confirm(ctx context.Context, who string) (changed bool, err error) {
+	records, err := g.readForConfirmation(ctx, who)
+	if err != nil {
+		return false, err
+	}
 	self := g.keeper.log.Self()
 	scope := g.members.Scope()
 	concerns := g.concerns()
-	records := g.keeper.Records()
-	if all, err := g.keeper.log.Write(ctx, nil); err == nil { // a failure shows when a proof is written
-		records = all
-	}
 	known := who == "" || who == self.Name || who == self.ID
 	if known {
 		changed = slices.ContainsFunc(g.keeper.ownRuns(), concerns)
@@ -49,6 +50,36 @@ func (g *Group) Confirm(ctx context.Context, who string) (changed bool, err erro
 		return false, ErrUnknownHost
 	}
 	return changed, err
+}
+
+// readForConfirmation returns the present records. That can take seconds without a leader, and the operator's word is
+// not about a stop that fails meanwhile, so such a failure is an error. Another host's failure that arrives at once is
+// no news, since this host's copy of the log may only have lagged.
+func (g *Group) readForConfirmation(ctx context.Context, who string) ([]Record, error) {
+	began := time.Now()
+	before, _ := g.failureOn(who, g.keeper.Records())
+	g.daemon.CatchUp(ctx)
+	records := g.keeper.Records()
+	if all, err := g.keeper.log.Write(ctx, nil); err == nil { // a failure shows when a proof is written
+		records = all
+	}
+	failure, isOwn := g.failureOn(who, records)
+	if failure != "" && failure != before && (isOwn || time.Since(began) > briefAnswer) {
+		return nil, hint.New("a stop has failed while the command waited: "+failure, "make sure that the service has stopped, and repeat the command")
+	}
+	return records, nil
+}
+
+// failureOn returns the failed stop of a host that is named as for [Group.Confirm], and whether that is this host.
+func (g *Group) failureOn(who string, records []Record) (failure string, isOwn bool) {
+	concerns := g.concerns()
+	if self := g.keeper.log.Self(); who == "" || who == self.Name || who == self.ID {
+		return firstFailure(filter(g.keeper.ownRuns(), concerns)), true
+	}
+	for _, r := range filter(records, func(r Record) bool { return r.Name == who || r.ID == who }) {
+		failure = cmp.Or(failure, firstFailure(filter(r.Runs, concerns)))
+	}
+	return failure, false
 }
 
 // confirmOther writes the proof for a host, unless the host knows better.

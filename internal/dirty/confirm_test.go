@@ -161,3 +161,20 @@ func TestConfirmationReleasesNoHostThatFallsSilentMeanwhile(t *testing.T) {
 		}
 	})
 }
+
+// The operator cannot have looked at a stop that fails while the command waits for a leader.
+func TestConfirmationDoesNotCoverAStopThatFailsAfterTheCommand(t *testing.T) {
+	for _, on := range []string{"id-vm1", "id-vm3"} {
+		inSite(t, func(s *site) {
+			s.vm1.tell("", serving())
+			m := s.find(on)
+			m.catchUpTime = 2 * time.Second
+			time.AfterFunc(time.Second, func() { s.vm1.tell("", failed()) })
+			m.confirms("vm1", "while the command waited")
+			if s.vm1.confirmations != 0 {
+				t.Errorf("%s: the failure is confirmed", on)
+			}
+			m.confirms("vm1", "")
+		})
+	}
+}

@@ -37,6 +37,8 @@ type Daemon interface {
 	StopTime() time.Duration
 	// Confirm makes the failed stops on this host count as done. It fails for an item that is seen running.
 	Confirm(context.Context) error
+	// CatchUp waits, for a limited time, until this host has applied what the leader has committed.
+	CatchUp(context.Context)
 	// Probe returns the items that no probe has found stopped since a time, and has them probed. Unless all is set, it
 	// does so only for those that an operator may have started. It does not block.
 	Probe(since time.Time, all bool) []string

@@ -21,7 +21,6 @@ import (
 
 // ConfirmStopped records an operator's word about a member, by default this host; see [dirty.Group.Confirm].
 func (g *Group) ConfirmStopped(ctx context.Context, member string) error {
-	g.Node.StatusOfAll(ctx) // catches up with the leader
 	changed, err := g.Dirty.Confirm(ctx, member)
 	if errors.Is(err, dirty.ErrUnknownHost) {
 		err = cluster.UnknownMember(member)

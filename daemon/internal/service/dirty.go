@@ -64,6 +64,8 @@ func (d recordDaemon) StopTime() time.Duration { return d.g.StopTime() }
 
 func (d recordDaemon) Confirm(ctx context.Context) error { return d.g.confirmHere(ctx) }
 
+func (d recordDaemon) CatchUp(ctx context.Context) { d.g.Node.StatusOfAll(ctx) }
+
 func (d recordDaemon) Probe(since time.Time, all bool) []string { return d.g.Units.Probe(since, all) }
 
 func (d recordDaemon) Runs(ctx context.Context, id string) bool { return d.g.Host.hears(ctx, id) }

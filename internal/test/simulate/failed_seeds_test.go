@@ -43,6 +43,7 @@ var failedSeeds = []struct {
 	{"pair", 882502248},    // the simulator expected of a restored host the history since its backup
 	{"slow", 680135297},    // a slow standby began its series of probes again and again
 	{"slow", 344412361},    // a named group had a vip.announce_rate that the bound of the failover did not count
+	{"fencing", 491238784}, // a confirmation that had waited for a leader covered a stop that failed meanwhile
 }
 
 func TestSeedsThatHaveFailed(t *testing.T) {
