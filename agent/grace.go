@@ -32,7 +32,9 @@ func (d *decision) updateGrace() {
 	// This is read before the hook's term is extended, which would hide that the term has changed.
 	regained := held && (d.inGrace() || d.Hook.Term != d.Lease.Term)
 	d.Hook.extendTo(d.Lease.Term)
-	d.Fencing.extendTo(d.Lease.Term)
+	if d.Policy.Fence || d.Fencing.Claimed != 0 { // a host that has never claimed owes no release
+		d.Fencing.extendTo(d.Lease.Term)
+	}
 	switch {
 	case regained:
 		d.do(Bind{}) // the VIPs may have been removed meanwhile

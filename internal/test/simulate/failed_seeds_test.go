@@ -44,6 +44,7 @@ var failedSeeds = []struct {
 	{"slow", 680135297},    // a slow standby began its series of probes again and again
 	{"slow", 344412361},    // a named group had a vip.announce_rate that the bound of the failover did not count
 	{"fencing", 491238784}, // a confirmation that had waited for a leader covered a stop that failed meanwhile
+	{"", 913533724},        // with grace and without fencing, a host recorded a release after a failed stop hook
 }
 
 func TestSeedsThatHaveFailed(t *testing.T) {

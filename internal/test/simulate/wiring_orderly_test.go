@@ -166,3 +166,15 @@ func TestHostThatPowersOffLeavesNoWarningOfAFailedStop(t *testing.T) {
 		r.throughout(r.detect, "vm2 does not warn", func() bool { return r.says(r.vm2, diag.CodeServiceNotStopped).Code == "" })
 	})
 }
+
+// A release is proof for a host with fencing, so no mere sign may lead to one.
+func TestHostWithGraceAndWithoutFencingRecordsNoRelease(t *testing.T) {
+	wired(t, Profile{Nodes: 3, Units: true}, func(r *rig) {
+		failStopHook(r)
+		r.moveTo(r.vm2)
+		r.awaitService(r.vm2)
+		if term := r.vm1.session().agent.State().Release.Recorded; term != 0 {
+			r.t.Errorf("vm1 has recorded a release in term %d", term)
+		}
+	}, func(h *host) { h.settings.Grace = time.Second })
+}
