@@ -62,6 +62,7 @@ type rig struct {
 	services  *service.Host
 	logs      *observer.ObservedLogs
 	groups    []*Group
+	listing   sync.Mutex  // held to change groups, and to read it in a loop of the host
 	standby   atomic.Bool // the agents see no lease
 
 	beforeChange func() // of the kernel; may be nil
@@ -71,6 +72,18 @@ type rig struct {
 	trace  []string
 	faults []string          // lines of the trace that fail
 	ports  map[uint16]string // the group that has each
+}
+
+func (r *rig) listGroups() []*Group {
+	r.listing.Lock()
+	defer r.listing.Unlock()
+	return r.groups
+}
+
+func (r *rig) setGroups(groups []*Group) {
+	r.listing.Lock()
+	defer r.listing.Unlock()
+	r.groups = groups
 }
 
 // withRig runs a test on a host that holds the groups of a file, see [rig.parse].
@@ -84,7 +97,7 @@ func withRig(t *testing.T, file string, test func(*rig)) {
 		r.onDisk = r.parse(file)
 		node, _ := r.startNode("vm1", vm1)
 		r.Host = &Host{
-			Cluster: node, File: func() *config.Config { return r.groups[0].Current.Load() }, Groups: func() []*Group { return r.groups },
+			Cluster: node, File: func() *config.Config { return r.listGroups()[0].Current.Load() }, Groups: r.listGroups,
 			Read: func() (*config.Config, error) { r.mu.Lock(); defer r.mu.Unlock(); return r.onDisk, nil },
 			Fit:  func(context.Context, *config.Config) error { return nil }, Stopping: func() bool { return false },
 			StaticRoutes: func() ([]string, error) { return nil, nil }, Devices: fence.NewWatcher(), Lock: make(placement.Lock, 1), Log: zap.New(core),
@@ -244,7 +257,7 @@ func (r *rig) addGroup(part *config.Config) (run func()) {
 		Kernel: agentKernel{vips: g.VIPs}, Hooks: onlyStopHook{g.Service.Hooks}, Validity: time.Minute, Alive: func() {}, Log: r.Log,
 	})
 	g.VIPs.Agent, g.Service.Agent = a, a
-	r.groups = append(r.groups, g)
+	r.setGroups(append(r.groups, g))
 	return func() {
 		r.running.Go(func() { a.Run(r.Context()) })
 		a.Report(agent.HealthChanged{Healthy: true})

@@ -320,7 +320,7 @@ func TestOnlyAHolderNeedsTheGrantForANewVIP(t *testing.T) {
 func TestCatchUpAppliesAMissedFileOnceItCan(t *testing.T) {
 	withRig(t, "top 1; web 2", func(r *rig) {
 		web := r.groups[1]
-		r.groups = r.groups[:1]
+		r.setGroups(r.groups[:1])
 		_, err := r.reload("top 1; web 2 3")
 		r.must(err)
 		r.fail("web [2 3]")
