@@ -13,8 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.yaml.in/yaml/v4"
 
-	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/test/testkit"
 )
 
 // forAzure returns the parameters that azuredeploy.json needs, and more of them.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/vipd/vipd/internal/test/testkit"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/test/testkit"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // The units as they are shipped, and with each drop-in.

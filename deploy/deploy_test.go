@@ -12,8 +12,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/test/testkit"
 )
 
 // What is added to the restrictions of the unit must be added to the drop-in.

@@ -4,6 +4,8 @@ package deploy
 
 import _ "embed" // for the scripts
 
+// for the scripts
+
 // NotifyGently and PrepareGently are the scripts that move a web server without a failed request.
 var (
 	//go:embed examples/notify-gently.sh

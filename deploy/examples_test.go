@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/test/testkit"
 )
 
 func TestTheExampleNotifyScriptRunsTheServiceOnTheMasterOnly(t *testing.T) {

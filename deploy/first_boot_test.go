@@ -9,8 +9,8 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/test/testkit"
 )
 
 // recorders take the place of the programs that would change this machine. The curl is that of RHEL 8, and its first

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/test/testkit"
 )
 
 // `make recipes` runs the recipes against the real programs.

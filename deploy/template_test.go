@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/test/testkit"
 )
 
 // An object is what encoding/json makes of one.

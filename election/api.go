@@ -5,13 +5,12 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/eventquery"
-	"github.com/vipd/vipd/election/internal/rpc"
-	"github.com/vipd/vipd/election/internal/switchover"
-	"github.com/vipd/vipd/events"
-	"github.com/vipd/vipd/internal/dirty"
-	"github.com/vipd/vipd/internal/drift"
-	"github.com/vipd/vipd/internal/rollout"
+	"github.com/vipd/vipd/election/rpc"
+	"github.com/vipd/vipd/election/switchover"
+	"github.com/vipd/vipd/internal/config/drift"
+	"github.com/vipd/vipd/internal/config/rollout"
+	"github.com/vipd/vipd/internal/events"
+	"github.com/vipd/vipd/internal/fence/dirty"
 )
 
 // The peer calls that the node answers itself. Each internal package declares its own.
@@ -23,7 +22,7 @@ var (
 	apiPause   = rpc.Command[bool]{Path: "/pause", Scope: rpc.PerGroup, SurvivesElection: true} // false resumes
 	apiDrill   = rpc.Endpoint[DrillCall, DrillAnswer]{Path: "/drill", Scope: rpc.PerGroup, SurvivesElection: true}
 	apiDrilled = rpc.Command[cluster.Drill]{Path: "/drilled", Scope: rpc.PerGroup, Leader: true}
-	apiEvents  = rpc.Endpoint[eventquery.Query, eventquery.Response]{Path: "/events", Scope: rpc.PerGroup, SurvivesElection: true}
+	apiEvents  = rpc.Endpoint[eventQuery, eventResponse]{Path: "/events", Scope: rpc.PerGroup, SurvivesElection: true}
 )
 
 // route registers the cluster-wide RPCs.
@@ -59,7 +58,7 @@ func (n *Node) routes() *rpc.Router {
 	})
 	rpc.LeadCall.Handle(r, n.answerLead)
 	rpc.ContactsCall.Handle(r, n.answerContacts)
-	apiEvents.Handle(r, func(_ context.Context, q eventquery.Query) (eventquery.Response, error) {
+	apiEvents.Handle(r, func(_ context.Context, q eventQuery) (eventResponse, error) {
 		return n.localEvents(q), nil
 	})
 	n.role.route(r)

@@ -6,28 +6,26 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/vipd/vipd/election/beat"
+	"github.com/vipd/vipd/election/castingvote"
+	"github.com/vipd/vipd/election/claims"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/internal/claims"
-	"github.com/vipd/vipd/election/internal/disks"
-	"github.com/vipd/vipd/election/internal/group"
-	"github.com/vipd/vipd/election/internal/holders"
-	"github.com/vipd/vipd/election/internal/join"
-	"github.com/vipd/vipd/election/internal/maintenance"
-	"github.com/vipd/vipd/election/internal/member"
-	"github.com/vipd/vipd/election/internal/pairing"
-	"github.com/vipd/vipd/election/internal/pki"
-	"github.com/vipd/vipd/election/internal/records"
-	"github.com/vipd/vipd/election/internal/report"
-	"github.com/vipd/vipd/election/internal/restore"
-	"github.com/vipd/vipd/election/internal/rpc"
-	"github.com/vipd/vipd/election/internal/storevote"
-	"github.com/vipd/vipd/election/internal/switchover"
-	"github.com/vipd/vipd/election/internal/tenure"
-	"github.com/vipd/vipd/election/internal/timing"
+	"github.com/vipd/vipd/election/dirtylog"
+	"github.com/vipd/vipd/election/downtime"
+	"github.com/vipd/vipd/election/fitness"
+	"github.com/vipd/vipd/election/group"
+	"github.com/vipd/vipd/election/heartbeat"
+	"github.com/vipd/vipd/election/holders"
+	"github.com/vipd/vipd/election/join"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/election/link"
+	"github.com/vipd/vipd/election/maintenance"
+	"github.com/vipd/vipd/election/member"
+	"github.com/vipd/vipd/election/peerport"
+	"github.com/vipd/vipd/election/pki"
+	"github.com/vipd/vipd/election/restore"
+	"github.com/vipd/vipd/election/rpc"
+	"github.com/vipd/vipd/election/switchover"
+	"github.com/vipd/vipd/election/timing"
 	"github.com/vipd/vipd/internal/wait"
 )
 
@@ -70,20 +68,20 @@ func (n *Node) assemble(cfg Config) {
 	h := n.host
 	g := n.group
 	n.replicator = group.NewReplicator(g)
-	n.reporter = report.New(g, n.replicator, n.peers, cluster.Member{
+	n.reporter = fitness.New(g, n.replicator, n.peers, cluster.Member{
 		ID: string(g.Self), Name: cfg.Name, Address: cfg.Address.String(), Version: cfg.Version, Witness: cfg.Witness,
 	})
 	n.store.OnFull(n.reporter.ApplyFitness)
-	n.disks = disks.New(g, n.peers, &n.background)
+	n.disks = switchover.NewDisks(g, n.peers, &n.background)
 	n.orders = maintenance.New(g, n.replicator, n.peers, cfg.Version)
 	n.checker = restore.NewChecker(g, n.peers, h.marks, n.reporter)
 
-	n.tenures = tenure.New(g, n.replicator, n.peers, cfg.Disk, n.reporter, h.marks, h.pairing)
+	n.tenures = downtime.NewTracker(g, n.replicator, n.peers, cfg.Disk, n.reporter, h.marks, h.pairing)
 	n.casting = h.pairing.NewVote(g, n.replicator, n.peers, n.reporter, n.tenures)
 	n.reporter.Connect(n.casting)
 
 	tryStore := func(ctx context.Context, at string) error { return n.handlers.Load().TryStore(ctx, at) }
-	n.witness = storevote.New(g, n.peers, n.casting, n.checker.OwnLog, tryStore)
+	n.witness = member.NewStoreVote(g, n.peers, n.casting, n.checker.OwnLog, tryStore)
 	g.WitnessFails = n.witness.Fails
 	n.membership = member.NewMembership(g, n.replicator, n.peers, n.witness)
 	n.mover = switchover.New(g, n.replicator, n.peers, n.reporter, n.orders, n.disks)
@@ -101,19 +99,19 @@ func (n *Node) attach(r role) {
 	h := n.host
 	n.role = r
 	n.group.Role = r
-	n.dirtyMembers = records.NewMembers(n.group, n.replicator, n.peers, n.reporter, h.voter, n.dirtyHandler)
+	n.dirtyMembers = dirtylog.NewMembers(n.group, n.replicator, n.peers, n.reporter, h.voter, n.dirtyHandler)
 	n.PKI = &PKI{group: h.shared.Cluster, certs: h.pki}
 }
 
 // newDefaultGroup creates the default group's node along with the host. The
 // port does not accept connections yet, because the node must read its log to
 // know which hosts to admit.
-func newDefaultGroup(cfg Config, id datadir.Identity, stored restore.StoredMarks, votes pairing.Stored) *Node {
+func newDefaultGroup(cfg Config, id datadir.Identity, stored restore.StoredMarks, votes castingvote.Stored) *Node {
 	h := &localHost{shared: group.NewHost(id, cfg.Store), dial: cfg.Dial}
 	h.timing = timing.NewHost(h.shared, cfg.Detect)
 	h.marks = restore.NewMarks(h.shared, stored)
 	h.shared.Restore = h.marks.RestoreState
-	h.pairing = pairing.New(h.shared, h.marks, votes, pairing.Config{
+	h.pairing = castingvote.New(h.shared, h.marks, votes, castingvote.Config{
 		Started:   cfg.Now(),
 		TimeOfDay: cfg.TimeOfDay,
 		Boot:      cfg.Boot,
@@ -146,18 +144,18 @@ func (h *localHost) assemble(n *Node, cfg Config) {
 
 	h.access = rpc.NewAccess(g)
 	h.marks.Connect(n.peers, h.pairing)
-	h.port = link.New(link.Config{
+	h.port = peerport.New(peerport.Config{
 		Listener: cfg.Listener, Dial: n.peers.Dialer(cfg.Dial), Wire: cfg.Wire, Keys: n.peers.Keys,
 		Admits: h.access.Admits, Removed: h.shared.NoteRemoved, IsMember: h.access.IsPeerIP, Log: cfg.Log,
 		Greet: h.marks.Greeting, Greeted: h.marks.CheckGreeting,
 	})
 	n.peers.Port = h.port.Lane("", h.access.Expects)
-	h.beat = beat.New(beat.Config{Detect: g.Detect(), Address: cfg.Address.String(), Now: cfg.Now, Dial: n.peers.ConnectBeats, Alarm: cfg.Alarm})
+	h.beat = heartbeat.New(heartbeat.Config{Detect: g.Detect(), Address: cfg.Address.String(), Now: cfg.Now, Dial: n.peers.ConnectBeats, Alarm: cfg.Alarm})
 	h.timing.Connect(n.peers, h.beat)
 
 	issuer := pki.NewRegistrar(g, n.replicator, h.port, h.roster, h.joiner)
 	h.pki = pki.NewKeeper(g, n.peers, h.access, issuer, n.reporter)
-	h.dirty = records.NewLog(g, n.replicator, n.peers, cfg.Version, h.pairing, n.witness, n.dirtyHandler, &n.background)
+	h.dirty = dirtylog.NewLog(g, n.replicator, n.peers, cfg.Version, h.pairing, n.witness, n.dirtyHandler, &n.background)
 	h.pairing.Connect(n.casting, h.port, h.dirty, &n.background)
 }
 

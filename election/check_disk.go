@@ -7,11 +7,10 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/vipd/vipd/election/castingvote"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/inspect"
-	"github.com/vipd/vipd/election/internal/pairing"
-	"github.com/vipd/vipd/election/raftlog"
+	"github.com/vipd/vipd/election/raftio"
 )
 
 // CheckDisk returns why [Open] would refuse a data directory. It uses the fields Name, Address, Disk, Machine and
@@ -39,19 +38,19 @@ func MemberAddress(cfg Config) (netip.AddrPort, error) {
 // readMembers returns this host's ID and the members of its cluster, and closes the disk.
 func readMembers(cfg Config) (self raft.ServerID, members raft.Configuration, err error) {
 	st := &datadir.Store{Disk: cfg.Disk}
-	err = inspect.Contain(func() error {
+	err = raftio.Contain(func() error {
 		id, err := st.Identify(cfg.Machine)
 		if err != nil || id.Cluster == "" {
 			return err
 		}
-		if _, err := pairing.Load(st); err != nil {
+		if _, err := castingvote.Load(st); err != nil {
 			return err
 		}
 		self = raft.ServerID(id.ID)
 		_, wire := raft.NewInmemTransport(raft.ServerAddress(cfg.Address.String()))
 		c := raft.DefaultConfig()
 		c.LocalID = self
-		c.Logger = raftlog.New(cfg.Log)
+		c.Logger = raftio.NewLogger(cfg.Log)
 		if members, err = raft.GetConfiguration(c, cluster.NewMachine(nil), st, st, st, wire); err != nil {
 			return fmt.Errorf("data directory: open the log and the snapshots: %w", err)
 		}

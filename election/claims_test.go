@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/vipd/vipd/internal/test/tier"
 	"github.com/vipd/vipd/internal/wait"
+	"github.com/vipd/vipd/test/tier"
 )
 
 const disputed = "192.0.2.10"

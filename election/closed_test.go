@@ -13,8 +13,8 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/test/tier"
 )
 
 func TestAJoinerThatCanNotReachTheLeaderIsToldSo(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/fence/dirty"
 )
 
 // After a start of all hosts, the order of the starts and the length of the logs decide the election: nobody has applied

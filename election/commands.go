@@ -9,8 +9,8 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/rpc"
 )
 
 // SetPaused persists whether an operator has excluded this host from holding.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/test/tier"
 )
 
 func TestLogStaysShortOnAHostThatRestartsEveryFewSeconds(t *testing.T) {

@@ -3,9 +3,9 @@ package election
 import (
 	"context"
 
-	"github.com/vipd/vipd/election/internal/rpc"
-	"github.com/vipd/vipd/internal/drift"
-	"github.com/vipd/vipd/internal/rollout"
+	"github.com/vipd/vipd/election/rpc"
+	"github.com/vipd/vipd/internal/config/drift"
+	"github.com/vipd/vipd/internal/config/rollout"
 )
 
 // The RPCs with which hosts compare and reload their configurations. Neither carries a file or a command to run.

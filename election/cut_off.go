@@ -9,10 +9,10 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/group"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/fence/dirty"
 	"github.com/vipd/vipd/internal/wait"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/election/link"
+	"github.com/vipd/vipd/election/peerport"
 )
 
 // This file keeps the names of release 0.1.0 that have since moved or changed.
@@ -68,10 +68,10 @@ type UnknownError = cluster.UnknownError
 // Deprecated: Use [cluster.Use].
 type Use = cluster.Use
 
-// Dialer is the earlier name of [link.Dialer].
+// Dialer is the earlier name of [peerport.Dialer].
 //
-// Deprecated: Use [link.Dialer].
-type Dialer = link.Dialer
+// Deprecated: Use [peerport.Dialer].
+type Dialer = peerport.Dialer
 
 // Disk is the earlier name of [datadir.Disk].
 //

@@ -9,10 +9,10 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/internal/rpc"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/rpc"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // setBack restarts a host with one step in its identity and none in its log, as after a snapshot of a release that knows of

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/pki"
-	"github.com/vipd/vipd/election/internal/timing"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/election/pki"
+	"github.com/vipd/vipd/election/timing"
+	"github.com/vipd/vipd/election/trust"
 	"github.com/vipd/vipd/internal/wait"
-	"github.com/vipd/vipd/trust"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // watchHolder fails the test if the group's holder has no lease at any millisecond until the returned function is called.

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/records"
-	"github.com/vipd/vipd/election/internal/rpc"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/election/dirtylog"
+	"github.com/vipd/vipd/election/rpc"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // withCutLink calls f once the second of n hosts has lost its link to the first, which leads.
@@ -45,8 +45,8 @@ func TestDetourKeepsTheCallerOfAReservation(t *testing.T) {
 	withCutLink(t, 5, func(t *testing.T, hosts []*host) {
 		reserve := func(by, of *host) bool {
 			t.Helper()
-			x := records.Reservation{Host: string(of.node.group.Self), Group: "db", During: time.Minute}
-			granted, err := records.ReserveCall.CallLeader(t.Context(), by.node.peers, x)
+			x := dirtylog.Reservation{Host: string(of.node.group.Self), Group: "db", During: time.Minute}
+			granted, err := dirtylog.ReserveCall.CallLeader(t.Context(), by.node.peers, x)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/downtime"
+	"github.com/vipd/vipd/election/downtime"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // The loser of a pair's split can have served in a later term than the winner's.

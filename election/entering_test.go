@@ -10,15 +10,15 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/internal/join"
-	"github.com/vipd/vipd/election/internal/maintenance"
-	"github.com/vipd/vipd/election/internal/member"
-	"github.com/vipd/vipd/election/internal/pki"
-	"github.com/vipd/vipd/election/internal/report"
-	"github.com/vipd/vipd/election/internal/rpc"
-	"github.com/vipd/vipd/election/internal/switchover"
-	"github.com/vipd/vipd/internal/test/tier"
-	"github.com/vipd/vipd/trust"
+	"github.com/vipd/vipd/election/fitness"
+	"github.com/vipd/vipd/election/join"
+	"github.com/vipd/vipd/election/maintenance"
+	"github.com/vipd/vipd/election/member"
+	"github.com/vipd/vipd/election/pki"
+	"github.com/vipd/vipd/election/rpc"
+	"github.com/vipd/vipd/election/switchover"
+	"github.com/vipd/vipd/election/trust"
+	"github.com/vipd/vipd/test/tier"
 )
 
 func TestAHostThatFoundsAndJoinsAtOnceDoesOneOfThem(t *testing.T) {
@@ -229,7 +229,7 @@ func TestWhoIsEnrolledMayJoinAndNothingElse(t *testing.T) {
 		for r, in := range map[rpc.Route]any{
 			rpc.Route(pki.TokenCall):  pki.TokenRequest{Use: cluster.Use{TTL: time.Hour, Uses: 1}, By: "vm3"},
 			rpc.Route(pki.RotateCall): "", rpc.Route(member.RemoveCall): "vm2", rpc.Route(maintenance.FreezeCall): cluster.Freeze{},
-			rpc.Route(report.ReportCall): cluster.Member{ID: "x"}, rpc.Route(rpc.LeadCall): struct{}{},
+			rpc.Route(fitness.ReportCall): cluster.Member{ID: "x"}, rpc.Route(rpc.LeadCall): struct{}{},
 			rpc.Route(switchover.HandOverCall): Move{Target: "vm2"}, rpc.Route(member.LeaveCall): string(hosts[1].node.group.Self), rpc.Route(pki.RevokeCall): token.ID,
 			rpc.Route(maintenance.ThawCall): struct{}{}, rpc.Route(member.RemovedCall): hosts[0].node.group.Self,
 		} {

@@ -23,19 +23,19 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/internal/group"
-	"github.com/vipd/vipd/election/internal/maintenance"
-	"github.com/vipd/vipd/election/internal/member"
-	"github.com/vipd/vipd/election/internal/pki"
-	"github.com/vipd/vipd/election/internal/report"
-	"github.com/vipd/vipd/election/internal/rpc"
-	"github.com/vipd/vipd/election/internal/switchover"
+	"github.com/vipd/vipd/election/fitness"
+	"github.com/vipd/vipd/election/group"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/election/link"
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/test/testkit"
-	"github.com/vipd/vipd/internal/test/tier"
-	"github.com/vipd/vipd/trust"
+	"github.com/vipd/vipd/election/maintenance"
+	"github.com/vipd/vipd/election/member"
+	"github.com/vipd/vipd/election/peerport"
+	"github.com/vipd/vipd/election/pki"
+	"github.com/vipd/vipd/election/rpc"
+	"github.com/vipd/vipd/election/switchover"
+	"github.com/vipd/vipd/election/trust"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/test/testkit"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // founder starts a host and makes it the only member of a cluster.
@@ -60,7 +60,7 @@ func FuzzMembersAPI(f *testing.F) {
 		rpc.ClusterCall.Path, member.JoinCall.Path, member.RemoveCall.Path, member.LeaveCall.Path, pki.TokenCall.Path, pki.RevokeCall.Path, pki.RotateCall.Path,
 		switchover.HandOverCall.Path, switchover.PrepareCall.Path, switchover.InheritCall.Path,
 		maintenance.FreezeCall.Path, maintenance.ThawCall.Path, switchover.ReadyCall.Path,
-		report.ReportCall.Path, rpc.LeadCall.Path, member.RemovedCall.Path,
+		fitness.ReportCall.Path, rpc.LeadCall.Path, member.RemovedCall.Path,
 	}
 	joiner := `{"id":"2","name":"vm2","address":"10.11.12.5:7600","version":"1"}`
 	for i := range paths {
@@ -112,7 +112,7 @@ func (h *host) answersTo(t *testing.T, request []byte) {
 	}
 	go func() {
 		_, _ = conn.Write(request)
-		time.Sleep(2 * link.HandshakeTimeout)
+		time.Sleep(2 * peerport.HandshakeTimeout)
 		// The deadline ends the wait for an answer that does not come.
 		_ = conn.SetReadDeadline(time.Now().Add(group.CommitTimeout))
 	}()

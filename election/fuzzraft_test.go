@@ -17,10 +17,8 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/inspect"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/election/raftlog"
-	"github.com/vipd/vipd/election/transport"
+	"github.com/vipd/vipd/election/raftio"
 )
 
 // tape is a connection whose other end has already sent everything.
@@ -58,8 +56,8 @@ func (l *tapes) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) {
 	return conn, nil
 }
 
-func overTapes(l *tapes) *transport.Transport {
-	return transport.New(inspect.Layer{StreamLayer: l, Patience: time.Second}, time.Second, zap.NewNop())
+func overTapes(l *tapes) *raftio.Transport {
+	return raftio.NewTransport(raftio.Layer{StreamLayer: l, Patience: time.Second}, time.Second, zap.NewNop())
 }
 
 // callOf returns the bytes that call sends to member b.
@@ -139,7 +137,7 @@ type unreached struct{}
 func (unreached) Line(raft.ServerID, raft.ServerAddress) uint64 { return 0 }
 
 // guard returns the guard of member b, which has run for longer than detect.
-func guard(gate lease.Gate, trans *transport.Transport, view *lease.View) *lease.Guard {
+func guard(gate lease.Gate, trans *raftio.Transport, view *lease.View) *lease.Guard {
 	clock := lease.Instant(0)
 	p := lease.NewProtocol("b", time.Microsecond, func() lease.Instant { return clock }, view, gate)
 	clock = lease.Instant(time.Second)
@@ -167,7 +165,7 @@ func newFollower(t *testing.T) *follower {
 	go calls.Serve()
 	trans := guard(f.gate, calls, view)
 	c := raft.DefaultConfig()
-	c.LocalID, c.Logger, c.NoLegacyTelemetry = "b", raftlog.New(zap.NewNop()), true
+	c.LocalID, c.Logger, c.NoLegacyTelemetry = "b", raftio.NewLogger(zap.NewNop()), true
 	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = time.Hour, time.Hour, time.Hour
 	err := errors.Join(f.store.StoreLogs(entries), f.store.SetUint64([]byte("CurrentTerm"), 3))
 	if err == nil {
@@ -208,7 +206,7 @@ func (f *follower) isWell() {
 	if err != nil || err2 != nil {
 		f.t.Errorf("entries %d to %d: %v, %v", first, last, err, err2)
 	}
-	if term := f.raft.CurrentTerm(); term > inspect.MaxTerm {
+	if term := f.raft.CurrentTerm(); term > raftio.MaxTerm {
 		f.t.Errorf("in term %d nobody can be elected any more", term)
 	}
 	if f.gate.until != 0 {
@@ -239,8 +237,8 @@ func TestACallOfNoEndIsCutOff(t *testing.T) {
 	if answer := b.hears(io.MultiReader(strings.NewReader(begin), endless)); len(answer) > 0 {
 		t.Errorf("it was answered %q", answer)
 	}
-	if endless.read > inspect.MaxCall {
-		t.Errorf("%d bytes were read, want %d at most", endless.read, inspect.MaxCall)
+	if endless.read > raftio.MaxCall {
+		t.Errorf("%d bytes were read, want %d at most", endless.read, raftio.MaxCall)
 	}
 	b.isWell()
 }

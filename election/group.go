@@ -9,7 +9,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/group"
 )
 
 // This file opens named groups. Each has its own node on every member of the cluster, with its own log, lease and

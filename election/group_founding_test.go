@@ -8,7 +8,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/internal/rpc"
+	"github.com/vipd/vipd/election/rpc"
 )
 
 // formWitnessed makes a cluster of two hosts and a witness in a store. The first host leads.

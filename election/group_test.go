@@ -15,9 +15,9 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/internal/wait"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // inGroups is a host that takes part in all groups of its cluster, as the daemon does.

@@ -9,11 +9,11 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/vipd/vipd/election/castingvote"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/internal/pairing"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // drive is the hardware below a disk. It can hang and be slow.
@@ -102,7 +102,7 @@ func (d *drivenDisk) StoreLogs(logs []*raft.Log) error {
 
 func (d *drivenDisk) Set(key, value []byte) error {
 	d.drive.wait(string(key))
-	if string(key) == pairing.KeyPair && d.drive.ledgerFull.Load() {
+	if string(key) == castingvote.KeyPair && d.drive.ledgerFull.Load() {
 		d.drive.refused.Add(1)
 		return noRoom
 	}

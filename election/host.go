@@ -9,21 +9,20 @@ import (
 	"github.com/hashicorp/raft"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/vipd/vipd/election/beat"
+	"github.com/vipd/vipd/election/castingvote"
+	"github.com/vipd/vipd/election/claims"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/internal/claims"
-	"github.com/vipd/vipd/election/internal/group"
-	"github.com/vipd/vipd/election/internal/join"
-	"github.com/vipd/vipd/election/internal/member"
-	"github.com/vipd/vipd/election/internal/pairing"
-	"github.com/vipd/vipd/election/internal/pki"
-	"github.com/vipd/vipd/election/internal/records"
-	"github.com/vipd/vipd/election/internal/restore"
-	"github.com/vipd/vipd/election/internal/rpc"
-	"github.com/vipd/vipd/election/internal/storevote"
-	"github.com/vipd/vipd/election/internal/timing"
-	"github.com/vipd/vipd/election/link"
+	"github.com/vipd/vipd/election/dirtylog"
+	"github.com/vipd/vipd/election/group"
+	"github.com/vipd/vipd/election/heartbeat"
+	"github.com/vipd/vipd/election/join"
+	"github.com/vipd/vipd/election/member"
+	"github.com/vipd/vipd/election/peerport"
+	"github.com/vipd/vipd/election/pki"
+	"github.com/vipd/vipd/election/restore"
+	"github.com/vipd/vipd/election/rpc"
+	"github.com/vipd/vipd/election/timing"
 )
 
 // localHost is what all nodes on this host share: identity, port, heartbeats and membership of the cluster. It is also
@@ -31,7 +30,7 @@ import (
 type localHost struct {
 	shared   *group.Host
 	peers    *rpc.Peers // of the default group, like the next two
-	voter    *storevote.Vote
+	voter    *member.StoreVote
 	handlers *atomic.Pointer[Handlers]
 
 	pki           *pki.Keeper
@@ -39,15 +38,15 @@ type localHost struct {
 	detectChanger *timing.Changer
 	joiner        *join.Joiner
 	claims        *claims.Claims
-	dirty         *records.Log
-	port          *link.Port
-	dial          link.Dialer // without a handshake
-	beat          *beat.Beat
+	dirty         *dirtylog.Log
+	port          *peerport.Port
+	dial          peerport.Dialer // without a handshake
+	beat          *heartbeat.Beat
 	roster        *member.Roster
 	bootstrap     *join.Bootstrap
 	timing        *timing.Host
 	marks         *restore.Marks
-	pairing       *pairing.Pairing
+	pairing       *castingvote.Pairing
 }
 
 func (h *localHost) load() { h.access.LoadRemoved() }
@@ -127,6 +126,6 @@ func (h *localHost) serveBeats() {
 		if err != nil {
 			return
 		}
-		serving.Go(func() { h.beat.Serve(conn, link.PeerOf(conn).ID) })
+		serving.Go(func() { h.beat.Serve(conn, peerport.PeerOf(conn).ID) })
 	}
 }

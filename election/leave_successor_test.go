@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/hint"
 )
 
 // A holder that leaves hands over, and at once asks its successor to remove it.

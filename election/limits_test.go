@@ -4,11 +4,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/election/internal/claims"
-	"github.com/vipd/vipd/election/internal/group"
-	"github.com/vipd/vipd/election/internal/report"
-	"github.com/vipd/vipd/election/internal/rpc"
+	"github.com/vipd/vipd/election/claims"
+	"github.com/vipd/vipd/election/fitness"
+	"github.com/vipd/vipd/election/group"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/rpc"
 )
 
 func TestWhatAMemberSaysReachesTheNextLeaderWhenTheOneThatWasToldIsLost(t *testing.T) {
@@ -47,9 +47,9 @@ func TestACallToAMemberEndsWithoutAnAnswer(t *testing.T) {
 		leader := hosts[0].cfg.Address.String()
 		for _, retry := range []time.Duration{group.CommitTimeout, 2 * time.Second} {
 			for r, want := range map[rpc.Route]time.Duration{
-				rpc.Route(report.ReportCall): retry,
-				rpc.Route(claims.ClaimCall):  retry,
-				rpc.Route(rpc.LeadCall):      rpc.CallTimeout,
+				rpc.Route(fitness.ReportCall): retry,
+				rpc.Route(claims.ClaimCall):   retry,
+				rpc.Route(rpc.LeadCall):       rpc.CallTimeout,
 			} {
 				ctx, cancel := hosts[1].node.peers.AsMember().CallContext(t.Context(), leader, r)
 				began := time.Now()

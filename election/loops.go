@@ -8,7 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/internal/report/event"
+	"github.com/vipd/vipd/internal/events"
 )
 
 // Lease returns this member's current lease.
@@ -46,7 +46,7 @@ func (n *Node) watchLease(ctx context.Context) {
 			n.watched.Send()
 		}
 		if was.Ending && !lease.Ending && lease.Held && lease.Term == was.Term {
-			event.LateRenewal.Debug(n.group.Log, zap.Uint64("term", lease.Term))
+			events.LateRenewal.Debug(n.group.Log, zap.Uint64("term", lease.Term))
 		}
 		was = lease
 		if lease.Held && recorded != lease.Term {

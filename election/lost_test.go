@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // noRoom is the error of the kernel for a write without room on the disk.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/hint"
 )
 
 // troubles returns all warnings of a host.

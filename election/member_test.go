@@ -13,9 +13,9 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/test/tier"
-	"github.com/vipd/vipd/trust"
+	"github.com/vipd/vipd/election/trust"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/test/tier"
 )
 
 const defaultDetect = 500 * time.Millisecond

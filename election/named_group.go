@@ -10,9 +10,9 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/internal/group"
-	"github.com/vipd/vipd/election/internal/member"
-	"github.com/vipd/vipd/election/internal/rpc"
+	"github.com/vipd/vipd/election/group"
+	"github.com/vipd/vipd/election/member"
+	"github.com/vipd/vipd/election/rpc"
 )
 
 // This file has what a named group does differently from the default group. The default group's log carries the state

@@ -14,32 +14,28 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/vipd/vipd/election/beat"
+	"github.com/vipd/vipd/election/castingvote"
+	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/inspect"
-	"github.com/vipd/vipd/election/internal/diagnose"
-	"github.com/vipd/vipd/election/internal/disks"
-	"github.com/vipd/vipd/election/internal/group"
-	"github.com/vipd/vipd/election/internal/holders"
-	"github.com/vipd/vipd/election/internal/maintenance"
-	"github.com/vipd/vipd/election/internal/member"
-	"github.com/vipd/vipd/election/internal/pairing"
-	"github.com/vipd/vipd/election/internal/records"
-	"github.com/vipd/vipd/election/internal/report"
-	"github.com/vipd/vipd/election/internal/restore"
-	"github.com/vipd/vipd/election/internal/rpc"
-	"github.com/vipd/vipd/election/internal/storevote"
-	"github.com/vipd/vipd/election/internal/switchover"
-	"github.com/vipd/vipd/election/internal/tenure"
+	"github.com/vipd/vipd/election/dirtylog"
+	"github.com/vipd/vipd/election/downtime"
+	"github.com/vipd/vipd/election/fitness"
+	"github.com/vipd/vipd/election/group"
+	"github.com/vipd/vipd/election/heartbeat"
+	"github.com/vipd/vipd/election/holders"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/election/link"
-	"github.com/vipd/vipd/election/raftlog"
-	"github.com/vipd/vipd/election/transport"
+	"github.com/vipd/vipd/election/maintenance"
+	"github.com/vipd/vipd/election/member"
+	"github.com/vipd/vipd/election/peerport"
+	"github.com/vipd/vipd/election/raftio"
+	"github.com/vipd/vipd/election/restore"
+	"github.com/vipd/vipd/election/rpc"
+	"github.com/vipd/vipd/election/switchover"
+	"github.com/vipd/vipd/election/trust"
 	"github.com/vipd/vipd/election/witness"
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/store"
 	"github.com/vipd/vipd/internal/wait"
-	"github.com/vipd/vipd/store"
-	"github.com/vipd/vipd/trust"
 )
 
 // Config configures a [Node]. All fields are required unless noted otherwise.
@@ -52,12 +48,12 @@ type Config struct {
 	Disk     datadir.Disk  // closed by the node, also when Open fails
 	Machine  string        // distinguishes this machine from its clones, see [datadir.MachineID]; may be empty
 	Listener net.Listener
-	Dial     link.Dialer
+	Dial     peerport.Dialer
 	Wire     trust.Wire // secures the connections of Listener and Dial
 	Left     bool       // this host has left its cluster, and joins another only on an explicit command
 	Gate     lease.Gate
 	Now      func() lease.Instant // CLOCK_BOOTTIME
-	Alarm    beat.Alarm           // times the heartbeats, see [beat.Config]
+	Alarm    heartbeat.Alarm      // times the heartbeats, see [heartbeat.Config]
 	Log      *zap.Logger          // must not block
 	// Store opens the object at a URL with this host's credentials, see
 	// [store.Open]. If it is nil, this host cannot use an object store.
@@ -97,17 +93,17 @@ type Node struct {
 	peers      *rpc.Peers
 	replicator *group.Replicator
 
-	reporter     *report.Reporter
-	disks        *disks.Monitor
+	reporter     *fitness.Reporter
+	disks        *switchover.Disks
 	orders       *maintenance.Orders
-	tenures      *tenure.Tracker
-	casting      *pairing.Casting
+	tenures      *downtime.Tracker
+	casting      *castingvote.Casting
 	checker      *restore.Checker
-	witness      *storevote.Vote
+	witness      *member.StoreVote
 	membership   *member.Membership
 	mover        *switchover.Mover
 	holders      *holders.History
-	dirtyMembers *records.Members
+	dirtyMembers *dirtylog.Members
 
 	handlers   atomic.Pointer[Handlers]
 	applied    wait.Broadcast // sent after each change of the replicated state
@@ -138,7 +134,7 @@ func Open(cfg Config) (*Node, error) {
 type storedState struct {
 	identity datadir.Identity
 	marks    restore.StoredMarks // show whether this host was restored from a backup
-	votes    pairing.Stored      // the casting votes of a pair
+	votes    castingvote.Stored  // the casting votes of a pair
 }
 
 // loadDataDir reads the stored state. It also rewinds or discards the logs if an earlier run has asked for that, which
@@ -158,11 +154,11 @@ func loadDataDir(st *datadir.Store, cfg Config) (storedState, error) {
 		}
 	}
 	marks := restore.LoadMarks(st)
-	votes, err := pairing.Load(st)
+	votes, err := castingvote.Load(st)
 	if err != nil {
 		return storedState{}, err
 	}
-	if err := pairing.RewindCluster(st, &id, &votes); err != nil {
+	if err := castingvote.RewindCluster(st, &id, &votes); err != nil {
 		return storedState{}, err
 	}
 	if r := &marks.Restore; votes.Discard { // the marks may not say so yet
@@ -178,7 +174,7 @@ func loadDataDir(st *datadir.Store, cfg Config) (storedState, error) {
 	}
 	if votes.Discard {
 		votes.Discard = false
-		if err := pairing.Save(st, votes); err != nil {
+		if err := castingvote.Save(st, votes); err != nil {
 			return storedState{}, err
 		}
 	}
@@ -200,8 +196,8 @@ func (n *Node) start() error {
 	if !n.host.shared.Restore().Pending() {
 		n.tenures.LoadStamp()
 	}
-	layer := inspect.Layer{StreamLayer: n.peers.Port.Raft(), Timeouts: n.group}
-	calls := transport.New(layer, n.group.CallTimeout(), n.group.Log)
+	layer := raftio.Layer{StreamLayer: n.peers.Port.Raft(), Timeouts: n.group}
+	calls := raftio.NewTransport(layer, n.group.CallTimeout(), n.group.Log)
 	calls.Crowd = n.host.shared.Crowd
 	n.background.Go(calls.Serve)
 	n.group.Calls = calls
@@ -209,7 +205,7 @@ func (n *Node) start() error {
 	ranking := lease.Ranking{Order: n.group.Order, Handicap: n.reporter.CampaignDelay, Grace: n.group.Grace, Crowd: n.host.shared.Crowd}
 	n.group.Guard = lease.NewGuard(wire, n.group.Protocol, n.group.View, ranking, n.host.beat, n.group.Log)
 	var r *raft.Raft
-	err := inspect.Contain(func() (err error) { // Raft panics if entries are missing
+	err := raftio.Contain(func() (err error) { // Raft panics if entries are missing
 		n.role.load()
 		journal := &lease.Journal{LogStore: n.group.LogStore(), Guard: n.group.Guard}
 		ballot := &lease.Ballot{StableStore: n.store, Guard: n.group.Guard}
@@ -217,7 +213,7 @@ func (n *Node) start() error {
 		return err
 	})
 	if err != nil {
-		err = hint.New(fmt.Sprintf("data directory: open the log and the snapshots: %v", err), datadir.WayOut(err, diagnose.RejoinHint))
+		err = hint.New(fmt.Sprintf("data directory: open the log and the snapshots: %v", err), datadir.WayOut(err, cluster.RejoinHint))
 		select {
 		case err = <-n.store.Lost():
 		default:
@@ -253,7 +249,7 @@ func (n *Node) raftConfig() *raft.Config {
 	c.TrailingLogs = trailingEntries
 	c.ShutdownOnRemove = false
 	c.NoLegacyTelemetry = true
-	c.Logger = raftlog.New(n.group.Log)
+	c.Logger = raftio.NewLogger(n.group.Log)
 	return c
 }
 
@@ -337,7 +333,7 @@ func (n *Node) Part(ctx context.Context) {
 // left its cluster, it also deletes the host's data. It waits for a slow disk,
 // but fails if that hangs, after which the process must exit.
 func (n *Node) Close() error {
-	n.reporter.SetCondition(report.Condition{Fitness: lease.Unable, Reason: "stopping"})
+	n.reporter.SetCondition(fitness.Condition{Fitness: lease.Unable, Reason: "stopping"})
 	n.group.StepDown(n.group.Raft.CurrentTerm(), "the group is stopping")
 	closed := make(chan error, 1)
 	go func() { closed <- n.shutDown() }()

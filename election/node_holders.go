@@ -5,11 +5,10 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/downtime"
-	"github.com/vipd/vipd/election/internal/group"
-	"github.com/vipd/vipd/election/internal/holders"
-	"github.com/vipd/vipd/internal/dirty"
-	"github.com/vipd/vipd/internal/outage"
+	"github.com/vipd/vipd/election/downtime"
+	"github.com/vipd/vipd/election/group"
+	"github.com/vipd/vipd/election/holders"
+	"github.com/vipd/vipd/internal/fence/dirty"
 )
 
 // Holders maintains the history of holders. Claim, Fenced and Released add to it, and run on the leader that has the
@@ -50,7 +49,7 @@ func (h *Holders) Unheld() time.Duration { return h.holders.Unheld() }
 func (h *Holders) Changes() cluster.Changes { return h.holders.Changes() }
 
 // Outages returns the periods in which the group's service had failed, oldest first. It does not block.
-func (h *Holders) Outages() []outage.Outage { return h.holders.Outages() }
+func (h *Holders) Outages() []downtime.Outage { return h.holders.Outages() }
 
 // RequestFencing asks the leader to record that the group's next holder has to fence this host, which may still run
 // the service of a group that this one replaces.

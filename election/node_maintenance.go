@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/group"
-	"github.com/vipd/vipd/election/internal/maintenance"
+	"github.com/vipd/vipd/election/group"
+	"github.com/vipd/vipd/election/maintenance"
 )
 
 // Maintenance holds what an operator has decided about a group's service.

@@ -3,7 +3,7 @@ package election
 import (
 	"context"
 
-	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/group"
 )
 
 // Init bootstraps a cluster with this host as its only member. On a member it

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/group"
-	"github.com/vipd/vipd/election/internal/pki"
+	"github.com/vipd/vipd/election/group"
+	"github.com/vipd/vipd/election/pki"
 )
 
 // PKI is this host's view of the cluster's public key infrastructure: its

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/internal/recovery"
+	"github.com/vipd/vipd/election/recovery"
 )
 
 // OpenRecovery reads a member's disk. It uses the fields Address, Detect, Disk,

@@ -4,12 +4,12 @@ import (
 	"context"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/report"
+	"github.com/vipd/vipd/election/fitness"
 )
 
 // SetCondition sets this member's eligibility and health, and reports them to
 // the cluster. Long reasons are truncated.
-func (n *Node) SetCondition(c Condition) { n.reporter.SetCondition(report.Condition(c)) }
+func (n *Node) SetCondition(c Condition) { n.reporter.SetCondition(fitness.Condition(c)) }
 
 // SetReach tells the cluster this host's part in the end-to-end check. The caller must not change it afterwards.
 func (n *Node) SetReach(reach cluster.Reach) { n.reporter.SetReach(reach) }

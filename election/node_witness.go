@@ -4,17 +4,16 @@ import (
 	"context"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/group"
-	"github.com/vipd/vipd/election/internal/member"
-	"github.com/vipd/vipd/election/internal/storevote"
-	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/election/group"
+	"github.com/vipd/vipd/election/member"
+	"github.com/vipd/vipd/election/pair"
 )
 
 // Witness is the tiebreaker for two hosts: an object in an object store that
 // all members can reach. Its methods may be called on any host.
 type Witness struct {
 	group      *group.Group
-	vote       *storevote.Vote
+	vote       *member.StoreVote
 	membership *member.Membership
 }
 

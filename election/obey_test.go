@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // The tests of this file do what hints say. internal/test/rules has the list of all hints, with the test

@@ -15,15 +15,15 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/internal/maintenance"
-	"github.com/vipd/vipd/election/internal/member"
-	"github.com/vipd/vipd/election/internal/pki"
-	"github.com/vipd/vipd/election/internal/report"
-	"github.com/vipd/vipd/election/internal/rpc"
-	"github.com/vipd/vipd/election/internal/switchover"
-	"github.com/vipd/vipd/election/raftlog"
-	"github.com/vipd/vipd/internal/test/tier"
-	"github.com/vipd/vipd/trust"
+	"github.com/vipd/vipd/election/fitness"
+	"github.com/vipd/vipd/election/maintenance"
+	"github.com/vipd/vipd/election/member"
+	"github.com/vipd/vipd/election/pki"
+	"github.com/vipd/vipd/election/raftio"
+	"github.com/vipd/vipd/election/rpc"
+	"github.com/vipd/vipd/election/switchover"
+	"github.com/vipd/vipd/election/trust"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // outsider is a host that has a certificate of the cluster and is no member.
@@ -34,7 +34,7 @@ type outsider struct {
 
 func (h *host) asOutsider() outsider {
 	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: unscrupulous{h.node.peers.Port.Raft(), h}, MaxPool: 1, Timeout: time.Second, Logger: raftlog.New(zap.NewNop()),
+		Stream: unscrupulous{h.node.peers.Port.Raft(), h}, MaxPool: 1, Timeout: time.Second, Logger: raftio.NewLogger(zap.NewNop()),
 	})
 	return outsider{h, network}
 }
@@ -85,7 +85,7 @@ func (o outsider) says(t *testing.T, target *host, as string) {
 		rpc.Route(switchover.InheritCall): []cluster.Connection{},
 		rpc.Route(switchover.ReadyCall):   struct{}{}, rpc.Route(member.RemoveCall): "vm2", rpc.Route(member.LeaveCall): string(target.node.group.Self),
 		rpc.Route(switchover.HandOverCall): Move{}, rpc.Route(maintenance.FreezeCall): cluster.Freeze{},
-		rpc.Route(maintenance.ThawCall): struct{}{}, rpc.Route(report.ReportCall): cluster.Member{},
+		rpc.Route(maintenance.ThawCall): struct{}{}, rpc.Route(fitness.ReportCall): cluster.Member{},
 		rpc.Route(pki.TokenCall): pki.TokenRequest{}, rpc.Route(pki.RevokeCall): "", rpc.Route(pki.RotateCall): "",
 	} {
 		if err := o.node.peers.AsMember().Call(t.Context(), target.cfg.Address.String(), r, in, new(rpc.None)); err == nil {

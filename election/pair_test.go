@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // Two hosts form a cluster by themselves, and the founder loses its disk. The other host has no

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/election/pair"
 )
 
 // A host that stops gives the vote of an ended group away with the position of its log, which must not be an old one.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/vipd/vipd/election/castingvote"
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/pairing"
-	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/election/pair"
 )
 
 // splitPair returns a pair whose standby has taken over behind a split, and has recorded a freeze there.
@@ -74,7 +74,7 @@ func TestPairLoserDiscardsALogThatItCannotRewind(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		heal, a, b := splitPair(t)
-		for range pairing.MaxRewind {
+		for range castingvote.MaxRewind {
 			b.freeze()
 		}
 		if err := b.node.group.Raft.Snapshot().Error(); err != nil {

@@ -9,11 +9,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/vipd/vipd/election/castingvote"
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/pairing"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/internal/pair"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/election/pair"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // formPair returns a pair whose first host holds.
@@ -220,7 +220,7 @@ func TestPairTakeoverIsVoidAfterAContact(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, a, b := formPair(t, pair.Confirm)
-		if err := b.node.Pair().TakeOver(b.node.Pair().Status().Contact, "none"); !errors.Is(err, pairing.ErrPeerAnswers) {
+		if err := b.node.Pair().TakeOver(b.node.Pair().Status().Contact, "none"); !errors.Is(err, castingvote.ErrPeerAnswers) {
 			t.Errorf("a takeover beside a leader that is heard: %v", err)
 		}
 		a.mustHalt()
@@ -230,7 +230,7 @@ func TestPairTakeoverIsVoidAfterAContact(t *testing.T) {
 		await(t, "the hosts meet", func() bool { return a.node.Pair().Status().Active })
 		w.isolate(a.cfg.Address.String(), true)
 		time.Sleep(2 * defaultDetect)
-		if err := b.node.Pair().TakeOver(before, "outdated"); !errors.Is(err, pairing.ErrPeerAnswers) {
+		if err := b.node.Pair().TakeOver(before, "outdated"); !errors.Is(err, castingvote.ErrPeerAnswers) {
 			t.Errorf("a takeover on a ground from before the meeting: %v", err)
 		}
 		haltAll(t, []*host{a, b})

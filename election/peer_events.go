@@ -7,17 +7,16 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/vipd/vipd/election/internal/eventquery"
-	"github.com/vipd/vipd/election/internal/rpc"
-	"github.com/vipd/vipd/events"
+	"github.com/vipd/vipd/election/rpc"
+	"github.com/vipd/vipd/internal/events"
 )
 
 // eventBytes limits the size of the events in one response.
 const eventBytes = rpc.MaxBody * 3 / 4
 
 // localEvents answers a query from this host's recorder.
-func (n *Node) localEvents(q eventquery.Query) eventquery.Response {
-	return eventquery.Answer(n.handlers.Load().Events, q, eventBytes)
+func (n *Node) localEvents(q eventQuery) eventResponse {
+	return answerEvents(n.handlers.Load().Events, q, eventBytes)
 }
 
 // Account holds a member's events, with all times converted to this host's
@@ -34,7 +33,7 @@ type Account struct {
 // member responds or ctx is done. It runs on every host.
 func (n *Node) EventsOf(ctx context.Context, id string, from, to time.Time) (Account, error) {
 	server, _, _ := n.group.Find(id)
-	q := eventquery.Query{Oldest: time.Since(from), Newest: time.Since(to)}
+	q := eventQuery{Oldest: time.Since(from), Newest: time.Since(to)}
 	account := Account{Within: time.Hour}
 	for more := true; more; {
 		a, ahead, within, err := n.askEvents(ctx, server, q)
@@ -63,8 +62,8 @@ func (n *Node) EventsOf(ctx context.Context, id string, from, to time.Time) (Acc
 // starts once the connection is established, to exclude the handshake's round
 // trips.
 func (n *Node) askEvents(
-	ctx context.Context, of raft.Server, q eventquery.Query,
-) (a eventquery.Response, ahead, within time.Duration, err error) {
+	ctx context.Context, of raft.Server, q eventQuery,
+) (a eventResponse, ahead, within time.Duration, err error) {
 	if of.ID == n.group.Self {
 		return n.localEvents(q), 0, 0, nil
 	}
@@ -76,6 +75,6 @@ func (n *Node) askEvents(
 	if a, err = apiEvents.Call(ctx, n.peers, string(of.Address), q); err != nil {
 		return a, 0, 0, err
 	}
-	ahead, within = eventquery.ClockOffset(sent, a.Received, a.Answered, heard)
+	ahead, within = clockOffset(sent, a.Received, a.Answered, heard)
 	return a, ahead, within, nil
 }

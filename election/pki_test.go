@@ -15,17 +15,17 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/internal/join"
-	"github.com/vipd/vipd/election/internal/maintenance"
-	"github.com/vipd/vipd/election/internal/member"
-	"github.com/vipd/vipd/election/internal/pki"
-	"github.com/vipd/vipd/election/internal/report"
-	"github.com/vipd/vipd/election/internal/rpc"
-	"github.com/vipd/vipd/election/internal/switchover"
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/test/tier"
-	"github.com/vipd/vipd/trust"
-	"github.com/vipd/vipd/trust/trusttest"
+	"github.com/vipd/vipd/election/fitness"
+	"github.com/vipd/vipd/election/join"
+	"github.com/vipd/vipd/election/maintenance"
+	"github.com/vipd/vipd/election/member"
+	"github.com/vipd/vipd/election/pki"
+	"github.com/vipd/vipd/election/rpc"
+	"github.com/vipd/vipd/election/switchover"
+	"github.com/vipd/vipd/election/trust"
+	"github.com/vipd/vipd/election/trust/trusttest"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // calls tries to talk to another host as a member.
@@ -152,7 +152,7 @@ func TestAHostThatIsNoMemberMayOnlyAskHowToJoin(t *testing.T) {
 			rpc.Route(member.JoinCall), rpc.Route(member.RemoveCall), rpc.Route(member.LeaveCall),
 			rpc.Route(switchover.HandOverCall), rpc.Route(switchover.PrepareCall), rpc.Route(switchover.InheritCall),
 			rpc.Route(maintenance.FreezeCall), rpc.Route(maintenance.ThawCall), rpc.Route(switchover.ReadyCall),
-			rpc.Route(report.ReportCall), rpc.Route(rpc.LeadCall), rpc.Route(member.RemovedCall),
+			rpc.Route(fitness.ReportCall), rpc.Route(rpc.LeadCall), rpc.Route(member.RemovedCall),
 			rpc.Route(pki.TokenCall), rpc.Route(pki.RevokeCall), rpc.Route(pki.RotateCall),
 		} {
 			if err := as.Call(t.Context(), "10.11.12.4", r, struct{}{}, new(rpc.None)); !errors.Is(err, rpc.ErrLegacyPeer) {

@@ -6,18 +6,18 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/vipd/vipd/internal/readiness"
+	"github.com/vipd/vipd/internal/hostreport"
 )
 
 // pretender is a [Verifier] that connects to nothing.
 type pretender struct{ vip netip.Addr }
 
-func (pretender) Answer(string, readiness.Message) readiness.Message { return readiness.Message{} }
+func (pretender) Answer(string, hostreport.Message) hostreport.Message { return hostreport.Message{} }
 
 func (p pretender) IsVIP(ip netip.Addr) bool { return ip == p.vip }
 
-func (pretender) Connect(_ context.Context, to []netip.AddrPort) []readiness.Outcome {
-	return slices.Repeat([]readiness.Outcome{readiness.Connected}, len(to))
+func (pretender) Connect(_ context.Context, to []netip.AddrPort) []hostreport.Outcome {
+	return slices.Repeat([]hostreport.Outcome{hostreport.Connected}, len(to))
 }
 
 func TestConnectFromIsLimitedToTheCallerAndTheVIPs(t *testing.T) {
@@ -41,7 +41,7 @@ func TestConnectFromIsLimitedToTheCallerAndTheVIPs(t *testing.T) {
 			"the caller and a VIP": {[]netip.AddrPort{caller.group.Address, vip}, true},
 			"a third member":       {[]netip.AddrPort{vip, third.group.Address}, false},
 			"the asked member":     {[]netip.AddrPort{asked.group.Address}, false},
-			"too many ports":       {slices.Repeat([]netip.AddrPort{vip}, readiness.MaxTargets+1), false},
+			"too many ports":       {slices.Repeat([]netip.AddrPort{vip}, hostreport.MaxTargets+1), false},
 		} {
 			if got, err := caller.ConnectFrom(t.Context(), string(asked.group.Self), c.to); (err == nil) != c.allowed || c.allowed && len(got) != len(c.to) {
 				t.Errorf("%s: %q, %v", name, got, err)

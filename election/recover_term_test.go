@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/group"
 )
 
 func TestTheTermDoesNotFallWhenALaggingHostRecovers(t *testing.T) {

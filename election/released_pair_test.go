@@ -9,12 +9,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.uber.org/zap"
 
+	"github.com/vipd/vipd/election/castingvote"
+	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/internal/claimrecord"
-	"github.com/vipd/vipd/election/internal/downtime"
-	"github.com/vipd/vipd/election/internal/pairing"
-	"github.com/vipd/vipd/internal/pair"
-	"github.com/vipd/vipd/internal/test/compat"
+	"github.com/vipd/vipd/election/downtime"
+	"github.com/vipd/vipd/election/pair"
+	"github.com/vipd/vipd/test/compat"
 )
 
 // eachReleasedPair runs a test in a bubble for each [compat.PairFixture].
@@ -36,11 +36,11 @@ func (r *released) storedLedger(t *testing.T, host string) pair.Ledger {
 	if err != nil {
 		t.Fatal(err)
 	}
-	stored, err := disk.Get([]byte(pairing.KeyPair))
+	stored, err := disk.Get([]byte(castingvote.KeyPair))
 	if err := errors.Join(err, disk.Close()); err != nil {
 		t.Fatalf("%s: %v", host, err)
 	}
-	return compat.Survives[pairing.Stored](t, host, stored).Ledger
+	return compat.Survives[castingvote.Stored](t, host, stored).Ledger
 }
 
 func TestPairLedgerOfEachReleaseIsReadWhole(t *testing.T) {
@@ -62,7 +62,7 @@ func TestDowntimeOfEachReleaseIsReadWhole(t *testing.T) {
 	t.Parallel()
 	eachReleasedPair(t, func(t *testing.T, r *released, _ pair.Mode) {
 		stored, _ := r.State(t).ClaimOf(downtime.LedgerID)
-		ledger := compat.Survives[downtime.Ledger](t, downtime.LedgerID, []byte(claimrecord.Text(stored)))
+		ledger := compat.Survives[downtime.Ledger](t, downtime.LedgerID, []byte(cluster.RecordText(stored)))
 		periods, _ := ledger.Review(nil, time.Time{}, r.Time())
 		reported := r.Statuses[0].Downtime
 		if len(reported) == 0 || len(periods) != len(reported) {

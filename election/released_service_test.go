@@ -8,9 +8,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/vipd/vipd/internal/dirty"
-	"github.com/vipd/vipd/internal/test/compat"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/internal/fence/dirty"
+	"github.com/vipd/vipd/test/compat"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // runsInWords leaves out what differs between two recordings.

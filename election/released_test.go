@@ -14,17 +14,17 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/internal/restore"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/internal/pair"
-	"github.com/vipd/vipd/internal/test/compat"
-	"github.com/vipd/vipd/internal/test/tier"
-	"github.com/vipd/vipd/store"
-	"github.com/vipd/vipd/store/storetest"
-	"github.com/vipd/vipd/trust"
+	"github.com/vipd/vipd/election/pair"
+	"github.com/vipd/vipd/election/restore"
+	"github.com/vipd/vipd/election/trust"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/store"
+	"github.com/vipd/vipd/internal/store/storetest"
+	"github.com/vipd/vipd/test/compat"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // released is a cluster on the data that a release has stored, at the time of then.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/election/internal/group"
+	"github.com/vipd/vipd/election/group"
 	"github.com/vipd/vipd/election/lease"
 )
 

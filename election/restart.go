@@ -9,9 +9,9 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/election/internal/group"
-	"github.com/vipd/vipd/election/internal/rpc"
+	"github.com/vipd/vipd/election/group"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/rpc"
 	"github.com/vipd/vipd/internal/wait"
 )
 

@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/internal/group"
-	"github.com/vipd/vipd/election/internal/rpc"
+	"github.com/vipd/vipd/election/group"
+	"github.com/vipd/vipd/election/rpc"
 )
 
 // role is all that differs between the default group and a named group. The log of the default group also carries

@@ -9,9 +9,9 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/group"
-	"github.com/vipd/vipd/election/internal/grouptest"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/election/group"
+	"github.com/vipd/vipd/election/group/grouptest"
+	"github.com/vipd/vipd/test/tier"
 )
 
 func TestAHostThatWasStoppedInOrderDoesNotPassForLost(t *testing.T) {

@@ -9,10 +9,9 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/internal/diagnose"
-	"github.com/vipd/vipd/election/internal/group"
-	"github.com/vipd/vipd/election/internal/rpc"
+	"github.com/vipd/vipd/election/group"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/rpc"
 	"github.com/vipd/vipd/internal/diag"
 )
 
@@ -79,7 +78,7 @@ func (n *Node) Outline() cluster.Status {
 
 // diagnose returns the problems of this host's disk and membership.
 func (n *Node) diagnose(s cluster.Status, st cluster.State) []diag.Diagnostic {
-	return diagnose.Host{
+	return cluster.HostFacts{
 		Name:          n.group.Name,
 		DiskTrouble:   n.store.Trouble(),
 		Timing:        n.host.shared.LatestTiming(),

@@ -10,8 +10,8 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // The clusters of this file have a majority that is up, and must find a holder. Each of these

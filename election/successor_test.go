@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/election/internal/switchover"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/election/switchover"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // The quickest standby completes an entry's majority, so all others lag for a moment after each write.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/hint"
 )
 
 func TestTimeoutBlamesThePortOnlyWithoutAConnection(t *testing.T) {

@@ -4,14 +4,14 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/group"
-	"github.com/vipd/vipd/election/internal/holders"
-	"github.com/vipd/vipd/election/internal/pki"
-	"github.com/vipd/vipd/election/internal/recovery"
-	"github.com/vipd/vipd/election/internal/report"
-	"github.com/vipd/vipd/election/internal/restore"
-	"github.com/vipd/vipd/election/internal/rpc"
-	"github.com/vipd/vipd/election/internal/switchover"
+	"github.com/vipd/vipd/election/fitness"
+	"github.com/vipd/vipd/election/group"
+	"github.com/vipd/vipd/election/holders"
+	"github.com/vipd/vipd/election/pki"
+	"github.com/vipd/vipd/election/recovery"
+	"github.com/vipd/vipd/election/restore"
+	"github.com/vipd/vipd/election/rpc"
+	"github.com/vipd/vipd/election/switchover"
 )
 
 // This file has the public names for what the internal packages declare.
@@ -51,13 +51,13 @@ type Record group.Record
 const DefaultPort = rpc.DefaultPort
 
 // Condition is the health and priority that a host reports to its cluster.
-type Condition report.Condition
+type Condition fitness.Condition
 
 // Of returns m updated with c.
-func (c Condition) Of(m cluster.Member) cluster.Member { return report.Condition(c).Of(m) }
+func (c Condition) Of(m cluster.Member) cluster.Member { return fitness.Condition(c).Of(m) }
 
 // Equal reports whether c and o are identical.
-func (c Condition) Equal(o Condition) bool { return report.Condition(c).Equal(report.Condition(o)) }
+func (c Condition) Equal(o Condition) bool { return fitness.Condition(c).Equal(fitness.Condition(o)) }
 
 // Move is a switchover request.
 type Move switchover.Move

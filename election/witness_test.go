@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/test/tier"
-	"github.com/vipd/vipd/store"
-	"github.com/vipd/vipd/store/storetest"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/store"
+	"github.com/vipd/vipd/internal/store/storetest"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // shared is a store in memory, the same for all hosts that use it.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // holderOfBoth returns the holder of the default group, and moves web there: any founder can win its first election.

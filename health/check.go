@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // Check is a probe plus the rules that turn its results into a health state.
@@ -50,7 +50,7 @@ func (c Check) excludes() bool { return c.Exclusive && c.Weight == 0 }
 // wakes only once a second.
 func (c Check) nextDelay() time.Duration {
 	if c.Interval%time.Second == 0 {
-		return coalesce.Wait(c.Interval)
+		return wait.Coalesced(c.Interval)
 	}
 	return c.Interval
 }

@@ -1,6 +1,6 @@
 package health
 
-import "github.com/vipd/vipd/program"
+import "github.com/vipd/vipd/internal/program"
 
 // Aliases for names from release 0.1.0 that have since moved or changed.
 

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/vipd/vipd/internal/urlsecret"
+	"github.com/vipd/vipd/internal/redact"
 )
 
 // HTTP checks the response to a GET request. Each run opens a new connection
@@ -61,7 +61,7 @@ func (s StatusRange) String() string {
 // redact removes from text the parts of the URL that may hold a secret.
 func (h HTTP) redact(text string) string {
 	var pairs []string
-	for _, part := range urlsecret.Parts(h.URL) {
+	for _, part := range redact.URLParts(h.URL) {
 		pairs = append(pairs, part.Text, part.Shown)
 	}
 	return strings.NewReplacer(pairs...).Replace(text)

@@ -13,7 +13,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/internal/report/event"
+	"github.com/vipd/vipd/internal/events"
 )
 
 // Monitor runs checks and combines their results.
@@ -349,7 +349,7 @@ func (m *Monitor) record(o outcome) (changed bool) {
 		if o.err != nil {
 			fields = append(fields, zap.Duration("failing_for", o.ended.Sub(w.failingSince).Round(time.Millisecond)))
 		}
-		event.CheckChanged.Log(m.log, level, fields...)
+		events.CheckChanged.Log(m.log, level, fields...)
 	}
 	m.publish()
 	return w.reported.isDue(*r, changed)

@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/internal/script/run"
+	"github.com/vipd/vipd/internal/program"
 )
 
 // behaviour is how a script behaves.
@@ -249,7 +249,7 @@ func TestACheckThatCannotBeKilledFailsOnAndIsNotStartedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScripts(map[string]behaviour{"web": {takes: 4500 * time.Millisecond, deaf: true}})
 		m := s.monitor(t, check("web"))
-		v := s.after(500*time.Millisecond + run.KillGrace)[1]
+		v := s.after(500*time.Millisecond + program.KillGrace)[1]
 		if v.Healthy || v.Reason != "web: still running after 500ms, killed, but it hangs in the kernel" {
 			t.Errorf("after the timeout: %+v", v)
 		}

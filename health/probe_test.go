@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/test/testkit"
 )
 
 // wants runs a probe once and compares the reason of the failure; empty if the probe must succeed.

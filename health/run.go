@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/vipd/vipd/internal/script/run"
+	"github.com/vipd/vipd/internal/program"
 )
 
 // attempt makes one run of a check, with its output going to out.
@@ -17,7 +17,7 @@ func try(ctx context.Context, c Check, out io.Writer) error { return c.Probe.run
 type runner struct {
 	check Check
 	try   attempt
-	runs  *run.Runner // nil before the first run
+	runs  *program.Runner // nil before the first run
 }
 
 // run runs the check once and returns the tail of its output, and an error if it failed.
@@ -25,10 +25,10 @@ func (r *runner) run(ctx context.Context) (output string, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, r.check.Timeout, r.check.timeoutErr())
 	defer cancel()
 	if r.runs == nil {
-		r.runs = new(run.Runner)
+		r.runs = new(program.Runner)
 	}
 	check := r.check
-	out := run.Tail{Limit: run.BriefOutput}
+	out := program.Tail{Limit: program.BriefOutput}
 	err = r.runs.Run(ctx, "", func(ctx context.Context) error { return r.try(ctx, check, &out) })
 	return out.End(), err
 }

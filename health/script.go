@@ -7,8 +7,8 @@ import (
 	"io"
 	"time"
 
-	"github.com/vipd/vipd/internal/script"
-	"github.com/vipd/vipd/program"
+	"github.com/vipd/vipd/internal/program"
+	"github.com/vipd/vipd/internal/scriptrunner"
 )
 
 // Script is a probe that runs the operator's program.
@@ -26,18 +26,18 @@ type Script struct {
 	Vet func() (program.User, error)
 	// Route says where the script runs; package config sets it. The zero value
 	// runs it as a child of this process.
-	Route script.Route
+	Route scriptrunner.Route
 }
 
 func (s Script) run(ctx context.Context, out io.Writer) error { return s.runWith(ctx, nil, 0, out) }
 
 // runWith makes one run. A process that the script leaves running may write to out after its end.
 func (s Script) runWith(ctx context.Context, env []string, timeout time.Duration, out io.Writer) error {
-	err := s.Route.Run(ctx, timeout, script.Job{
+	err := s.Route.Run(ctx, timeout, scriptrunner.Job{
 		Command: program.Command{Argv: s.Command, Env: env, User: s.User}, Vet: s.Vet,
 		Read: func(output io.Reader) { _, _ = io.Copy(out, output) },
 	})
-	if _, early := errors.AsType[script.StartError](err); early {
+	if _, early := errors.AsType[scriptrunner.StartError](err); early {
 		return fmt.Errorf("run %s: %w", s.Command[0], err)
 	}
 	return err

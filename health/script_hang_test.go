@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/internal/test/testkit"
-	"github.com/vipd/vipd/internal/test/tier"
-	"github.com/vipd/vipd/program"
+	"github.com/vipd/vipd/internal/program"
+	"github.com/vipd/vipd/test/testkit"
+	"github.com/vipd/vipd/test/tier"
 )
 
 func TestTimeoutCoversThePermissionCheck(t *testing.T) {

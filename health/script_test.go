@@ -9,9 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/internal/script/run"
-	"github.com/vipd/vipd/internal/test/testkit"
-	"github.com/vipd/vipd/program"
+	"github.com/vipd/vipd/internal/program"
+	"github.com/vipd/vipd/test/testkit"
 )
 
 func TestScriptsAreJudgedByTheirExitStatus(t *testing.T) {
@@ -22,7 +21,7 @@ func TestScriptsAreJudgedByTheirExitStatus(t *testing.T) {
 		"without interpreter":     {"echo fine\n", "", "fine"},
 		"missing interpreter":     {"#!/nonexistent/bash\n", "no such file", ""},
 		"clean environment":       {"#!/bin/sh\necho $LANG $HOME $SECRET\n", "", "C.UTF-8 /root"},
-		"much output":             {"#!/bin/sh\nhead -c 200000 /dev/zero | tr '\\0' x\necho end\n", "", strings.Repeat("x", run.BriefOutput-4) + "end"},
+		"much output":             {"#!/bin/sh\nhead -c 200000 /dev/zero | tr '\\0' x\necho end\n", "", strings.Repeat("x", program.BriefOutput-4) + "end"},
 		"a child fails unnoticed": {"#!/bin/sh\nfalse\ntrue\n", "", ""},
 	}
 	t.Setenv("SECRET", "of the daemon")

@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/internal/script/run"
+	"github.com/vipd/vipd/internal/program"
 )
 
 func holderCheck(name string, startPeriod time.Duration) Check {
@@ -106,7 +106,7 @@ func TestAHungHolderCheckFailsAndDoesNotHoldUpTheStop(t *testing.T) {
 		stop = hold(t, m, 2, true)
 		s.wantService(t, 100*time.Millisecond, ServiceVerdict{ID: 2, Up: true})
 		began := time.Now()
-		if stop(); time.Since(began) != run.KillGrace {
+		if stop(); time.Since(began) != program.KillGrace {
 			t.Errorf("the stop waits %s for a process that can't be killed", time.Since(began))
 		}
 		defer hold(t, m, 3, true)()

@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/vipd/vipd/program"
+	"github.com/vipd/vipd/internal/program"
 )
 
 func TestChecksThatStayAreNotTouched(t *testing.T) {

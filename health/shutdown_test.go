@@ -6,7 +6,7 @@ import (
 
 	"github.com/godbus/dbus/v5"
 
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/test/tier"
 )
 
 func TestAHostThatIsBeingShutDownIsKnown(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/vipd/vipd/internal/script/run"
+	"github.com/vipd/vipd/internal/program"
 )
 
 const (
@@ -52,7 +52,7 @@ var errNoAnswer = errors.New("no answer in time")
 func once(ctx context.Context, p Probe) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, watchTimeout, errNoAnswer)
 	defer cancel()
-	return new(run.Runner).Run(ctx, "", func(ctx context.Context) error { return p.run(ctx, io.Discard) })
+	return new(program.Runner).Run(ctx, "", func(ctx context.Context) error { return p.run(ctx, io.Discard) })
 }
 
 // probeResult is the result of one probe.

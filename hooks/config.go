@@ -9,8 +9,8 @@ import (
 
 	"github.com/vipd/vipd/internal/fence"
 	"github.com/vipd/vipd/internal/overtime"
-	"github.com/vipd/vipd/internal/script"
-	"github.com/vipd/vipd/program"
+	"github.com/vipd/vipd/internal/program"
+	"github.com/vipd/vipd/internal/scriptrunner"
 )
 
 // Config lists the scripts that a Runner calls and the instance details passed
@@ -47,7 +47,7 @@ type Config struct {
 	Vet func(command []string) (program.User, error)
 	// Routes says where each script runs, by its name; package config sets it. A
 	// script without a route runs as a child of this process.
-	Routes map[string]script.Route
+	Routes map[string]scriptrunner.Route
 	// Timeout limits each call, including Vet; on expiry the Runner kills the
 	// script's process group. Zero or less means no limit.
 	Timeout time.Duration
@@ -77,7 +77,7 @@ type Script struct {
 	// A fence agent has these in place of the hooks' settings.
 	agent *fence.Device
 	vet   func() (program.User, error)
-	route script.Route
+	route scriptrunner.Route
 }
 
 // IsAgent reports whether the script is the fence agent.

@@ -3,7 +3,7 @@ package hooks
 import (
 	"context"
 
-	"github.com/vipd/vipd/program"
+	"github.com/vipd/vipd/internal/program"
 )
 
 // Aliases for names from release 0.1.0 that have since moved or changed.

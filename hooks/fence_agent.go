@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/fence"
+	"github.com/vipd/vipd/internal/hint"
 )
 
 // FenceStatus asks the fence agent about a host. It returns nil if the host is on, and [fence.ErrOff] if it is off.

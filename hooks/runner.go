@@ -13,12 +13,11 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/events"
 	"github.com/vipd/vipd/internal/fence"
-	"github.com/vipd/vipd/internal/report/event"
-	"github.com/vipd/vipd/internal/script"
-	"github.com/vipd/vipd/internal/script/run"
-	"github.com/vipd/vipd/program"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/program"
+	"github.com/vipd/vipd/internal/scriptrunner"
 )
 
 // timeoutError is the error of a call that exceeded Config.Timeout.
@@ -37,8 +36,8 @@ type Runner struct {
 	running       chan struct{} // semaphore: held while a script runs
 	call          func(ctx context.Context, s Script, e Event) error
 	checkRunnable func(s Script) error // checks that the script can be started
-	files         script.Guard
-	runs          run.Runner
+	files         scriptrunner.Guard
+	runs          program.Runner
 
 	tallies  tallies
 	detached detachedRuns
@@ -121,7 +120,7 @@ func (r *Runner) TryNotify(ctx context.Context, e Event) (configured bool, err e
 }
 
 func (r *Runner) logIgnored(e Event, err error) {
-	event.HookFailed.Warn(r.log, zap.String("state", e.State), zap.String("error", err.Error()), zap.Bool("ignored", true))
+	events.HookFailed.Warn(r.log, zap.String("state", e.State), zap.String("error", err.Error()), zap.Bool("ignored", true))
 }
 
 // Killed returns the error that Config.IgnoreFailure has hidden if the last Notify was for MASTER, and has killed a
@@ -188,7 +187,7 @@ func (r *Runner) Runnable() error {
 // inspect checks that a script can be started.
 func (r *Runner) inspect(s Script) error {
 	var found error
-	if err := r.files.Do(s.Command[0], script.InspectTimeout, func() {
+	if err := r.files.Do(s.Command[0], scriptrunner.InspectTimeout, func() {
 		var taken bool
 		taken, found = r.config().Routes[s.Name].Vet()
 		if !taken {
@@ -211,7 +210,7 @@ func (r *Runner) run(ctx context.Context, s Script, e Event, how func(context.Co
 	case <-ctx.Done():
 		return fmt.Errorf("wait for the previous hook: %w", context.Cause(ctx))
 	}
-	event.HookStarted.Debug(r.log, zap.String("state", e.State))
+	events.HookStarted.Debug(r.log, zap.String("state", e.State))
 	return how(ctx, s, e)
 }
 
@@ -235,7 +234,7 @@ func (r *Runner) runToEnd(ctx context.Context, s Script, e Event) error {
 	began := time.Now()
 	err := r.runAndTally(ctx, s, e)
 	if err == nil {
-		event.HookFinished.Info(r.log, zap.String("state", e.State), zap.Duration("took", time.Since(began)))
+		events.HookFinished.Info(r.log, zap.String("state", e.State), zap.Duration("took", time.Since(began)))
 	}
 	return err
 }
@@ -264,7 +263,7 @@ func (r *Runner) explain(argv []string, err error) error {
 	go func() { explained <- program.Explain(argv, err) }()
 	select {
 	case err = <-explained:
-	case <-time.After(run.KillGrace):
+	case <-time.After(program.KillGrace):
 	}
 	return err
 }
@@ -277,7 +276,7 @@ func (r *Runner) execute(ctx context.Context, s Script, e Event) error {
 	cfg := r.config()
 	log := r.log.With(zap.String("state", e.State))
 	lastLine := make(chan string, 1)
-	job := script.Job{
+	job := scriptrunner.Job{
 		Command: program.Command{Argv: cfg.argv(s, e), Env: r.env(e), User: cfg.User, Detached: s.started != nil},
 		Started: s.started,
 		Read:    func(output io.Reader) { lastLine <- logLines(output, log) },

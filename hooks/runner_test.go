@@ -13,9 +13,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/test/testkit"
-	"github.com/vipd/vipd/program"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/program"
+	"github.com/vipd/vipd/test/testkit"
 )
 
 // aNotifyScript is the usual script of a keepalived installation.

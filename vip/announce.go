@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/internal/lan"
+	"github.com/vipd/vipd/vip/lan"
 )
 
 // Announce tells the neighbours on each VIP's interface that the VIP is now on

@@ -16,8 +16,8 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/internal/lan"
-	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/test/testkit"
+	"github.com/vipd/vipd/vip/lan"
 )
 
 // TestAnnouncementsMoveTheAddress has a neighbour that believes the address to be elsewhere.

@@ -14,8 +14,8 @@ import (
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/route/rtnl"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/netstate"
 )
 
 // This file binds the VIPs, which means adding them to their interfaces, and unbinds them. Binding does not make the
@@ -100,7 +100,7 @@ func (b *Binder) Bindable() error {
 // OtherNames returns the alternative names (ip-link(8), altname) of the
 // interfaces in this network namespace, by interface name.
 func OtherNames() (map[string][]string, error) {
-	links, err := rtnl.Links()
+	links, err := netstate.Links()
 	if err != nil {
 		return nil, fmt.Errorf("list the names of the links: %w", explainNetlink(err))
 	}
@@ -312,7 +312,7 @@ func present(addrs []netip.Addr) ([]netlink.Addr, error) {
 	for _, ip := range addrs {
 		unzoned = append(unzoned, ip.WithZone(""))
 	}
-	all, err := rtnl.Addresses(family, 0, among(unzoned))
+	all, err := netstate.Addresses(family, 0, among(unzoned))
 	if err != nil {
 		return nil, fmt.Errorf("list addresses: %w", explainNetlink(err))
 	}

@@ -15,9 +15,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/vishvananda/netlink"
 
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/test/testkit"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/test/testkit"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // shown is what `ip address show` says of the floating addresses, a line each.

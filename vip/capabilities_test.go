@@ -3,7 +3,7 @@ package vip
 import (
 	"testing"
 
-	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/test/testkit"
 )
 
 func TestTryKnowsTheCapabilitiesOfTheUnits(t *testing.T) {

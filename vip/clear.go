@@ -8,7 +8,7 @@ import (
 
 	"github.com/vishvananda/netlink"
 
-	"github.com/vipd/vipd/internal/route/rtnl"
+	"github.com/vipd/vipd/internal/netstate"
 )
 
 // Clear removes the kernel state of this or an earlier run of cfg.Instance. The VIPs go first, from all interfaces:
@@ -40,7 +40,7 @@ func Clear(cfg Config) ([]netip.Addr, error) {
 // attached could not be found again.
 func removeGate(earlier []*netlink.BpfFilter) error {
 	if slices.ContainsFunc(earlier, isLabel) {
-		links, err := rtnl.Links()
+		links, err := netstate.Links()
 		if err != nil {
 			return fmt.Errorf("list links: %w", explainNetlink(err))
 		}

@@ -8,8 +8,8 @@ import (
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/route/rtnl"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/netstate"
 )
 
 // addClsact adds the clsact qdisc, which has an ingress and an egress hook,
@@ -52,7 +52,7 @@ func removeIngress(link netlink.Link) error {
 // replaceableIngress reports whether an interface has an unused ingress qdisc. One that is in use is
 // an error.
 func replaceableIngress(link netlink.Link) (bool, error) {
-	found, shared, err := rtnl.IngressQdisc(link.Attrs().Index)
+	found, shared, err := netstate.IngressQdisc(link.Attrs().Index)
 	if err != nil || !found {
 		return false, err
 	}

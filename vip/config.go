@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	routing "github.com/vipd/vipd/internal/route"
+	routing "github.com/vipd/vipd/vip/route"
 )
 
 // Address is a VIP and its interface.

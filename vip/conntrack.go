@@ -14,7 +14,7 @@ import (
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/internal/route/rtnl"
+	"github.com/vipd/vipd/internal/netstate"
 )
 
 // translated is a TCP connection whose destination the firewall has rewritten
@@ -124,7 +124,7 @@ func (c conntrack) addUntranslated(t translated) error {
 		nl.NewRtAttr(nl.CTA_TIMEOUT, binary.BigEndian.AppendUint32(nil, seconds)).Serialize(),
 		info.Serialize(),
 	)
-	if zone := rtnl.Attribute(t.entry[nl.SizeofNfgenmsg:], nl.CTA_ZONE); len(zone) > 0 {
+	if zone := netstate.Attribute(t.entry[nl.SizeofNfgenmsg:], nl.CTA_ZONE); len(zone) > 0 {
 		body = append(body, nl.NewRtAttr(nl.CTA_ZONE, zone).Serialize()...)
 	}
 	err := c.ask(nl.IPCTNL_MSG_CT_NEW, unix.NLM_F_CREATE|unix.NLM_F_EXCL|unix.NLM_F_ACK, body, func([]byte) bool { return true })
@@ -159,20 +159,20 @@ func readTranslated(entry []byte) (Connection, bool) {
 		return Connection{}, false
 	}
 	entry = entry[nl.SizeofNfgenmsg:]
-	status := rtnl.Attribute(entry, nl.CTA_STATUS)
-	state := rtnl.Attribute(entry, nl.CTA_PROTOINFO, nl.CTA_PROTOINFO_TCP, nl.CTA_PROTOINFO_TCP_STATE)
+	status := netstate.Attribute(entry, nl.CTA_STATUS)
+	state := netstate.Attribute(entry, nl.CTA_PROTOINFO, nl.CTA_PROTOINFO_TCP, nl.CTA_PROTOINFO_TCP_STATE)
 	translated := len(status) == 4 && binary.BigEndian.Uint32(status)&statusDNAT != 0
 	open := len(state) == 1 && state[0] != nl.TCP_CONNTRACK_TIME_WAIT && state[0] != nl.TCP_CONNTRACK_CLOSE
 	if !translated || !open {
 		return Connection{}, false
 	}
-	tuple := rtnl.Attribute(entry, nl.CTA_TUPLE_ORIG)
+	tuple := netstate.Attribute(entry, nl.CTA_TUPLE_ORIG)
 	end := func(v4, v6, port uint16) netip.AddrPort {
-		ip, ok := netip.AddrFromSlice(rtnl.Attribute(tuple, nl.CTA_TUPLE_IP, v4))
+		ip, ok := netip.AddrFromSlice(netstate.Attribute(tuple, nl.CTA_TUPLE_IP, v4))
 		if !ok {
-			ip, _ = netip.AddrFromSlice(rtnl.Attribute(tuple, nl.CTA_TUPLE_IP, v6))
+			ip, _ = netip.AddrFromSlice(netstate.Attribute(tuple, nl.CTA_TUPLE_IP, v6))
 		}
-		number := rtnl.Attribute(tuple, nl.CTA_TUPLE_PROTO, port)
+		number := netstate.Attribute(tuple, nl.CTA_TUPLE_PROTO, port)
 		if len(number) != 2 {
 			return netip.AddrPort{}
 		}

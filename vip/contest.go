@@ -13,8 +13,8 @@ import (
 	"github.com/mdlayher/packet"
 	"github.com/vishvananda/netlink"
 
-	"github.com/vipd/vipd/internal/lan"
-	"github.com/vipd/vipd/internal/route/rtnl"
+	"github.com/vipd/vipd/internal/netstate"
+	"github.com/vipd/vipd/vip/lan"
 )
 
 // Contest lets one of several hosts go on that are about to create a cluster for the same VIP. None of them has the
@@ -70,7 +70,7 @@ func contestedAddresses(groups []Config, node netip.Addr) (all []Address) {
 
 // interfaceWith returns the name of the interface that has an address, or "".
 func interfaceWith(ip netip.Addr) string {
-	found, _ := rtnl.Addresses(0, 0, func(own netip.Addr) bool { return own == ip.WithZone("") }) // none after an error
+	found, _ := netstate.Addresses(0, 0, func(own netip.Addr) bool { return own == ip.WithZone("") }) // none after an error
 	if len(found) == 0 {
 		return ""
 	}

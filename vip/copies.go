@@ -6,7 +6,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/internal/lan"
+	"github.com/vipd/vipd/vip/lan"
 )
 
 // A copy is a VIP that another program has put on an interface other than the configured one, as kube-proxy does on

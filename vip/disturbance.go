@@ -14,8 +14,8 @@ import (
 	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/internal/lan"
-	"github.com/vipd/vipd/internal/route/rtnl"
+	"github.com/vipd/vipd/internal/netstate"
+	"github.com/vipd/vipd/vip/lan"
 )
 
 // AwaitLinkChange blocks until ctx is done or a VIP's interface, a lower device
@@ -79,10 +79,10 @@ func concerns(m syscall.NetlinkMessage, links map[int]bool) bool {
 		return false
 	}
 	attributes := m.Data[unix.SizeofIfInfomsg:]
-	if rtnl.Attribute(attributes, unix.IFLA_WIRELESS) != nil { // as after each scan
+	if netstate.Attribute(attributes, unix.IFLA_WIRELESS) != nil { // as after each scan
 		return false
 	}
-	master := rtnl.Attribute(attributes, unix.IFLA_MASTER)
+	master := netstate.Attribute(attributes, unix.IFLA_MASTER)
 	return links[index] || (len(master) == 4 && links[int(binary.NativeEndian.Uint32(master))])
 }
 

@@ -20,9 +20,9 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/internal/lan"
-	"github.com/vipd/vipd/internal/test/testkit"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/test/testkit"
+	"github.com/vipd/vipd/test/tier"
+	"github.com/vipd/vipd/vip/lan"
 )
 
 // TestOnlyAnOpenGateLetsAddressesAnswer sends every kind of probe to addresses that are bound all the time.

@@ -6,7 +6,7 @@ import (
 	"net"
 	"net/netip"
 
-	"github.com/vipd/vipd/internal/lan"
+	"github.com/vipd/vipd/vip/lan"
 )
 
 // ProbeGateway asks once for the default gateway, IPv4 before IPv6, and returns an error if that does not answer

@@ -9,7 +9,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/internal/route/rtnl"
+	"github.com/vipd/vipd/internal/netstate"
 )
 
 // Check verifies that the gate is attached in both directions on every
@@ -33,7 +33,7 @@ func (g *Gate) Check() error {
 			return fmt.Errorf("check gate: %w", err)
 		}
 	}
-	links, err := rtnl.Links()
+	links, err := netstate.Links()
 	if err != nil {
 		return fmt.Errorf("check gate: list links: %w", explainNetlink(err))
 	}

@@ -9,9 +9,9 @@ import (
 
 	"github.com/vishvananda/netlink"
 
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/lan"
-	"github.com/vipd/vipd/internal/route/rtnl"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/netstate"
+	"github.com/vipd/vipd/vip/lan"
 )
 
 // Carrier returns an error if the interface of an address has no carrier, unless the address has
@@ -34,7 +34,7 @@ func (b *Binder) Carrier() error {
 // CheckInterfaces returns an error for the first address that can be bound on its interface, but that
 // neighbours would not find or follow there. The hint names the interface to use.
 func CheckInterfaces(cfg Config) error {
-	all, err := rtnl.Addresses(0, 0, nil)
+	all, err := netstate.Addresses(0, 0, nil)
 	if err != nil {
 		return fmt.Errorf("list addresses: %w", explainNetlink(err))
 	}

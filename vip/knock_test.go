@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/internal/lan"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/test/tier"
+	"github.com/vipd/vipd/vip/lan"
 )
 
 func TestKnockAndTheHoldersWatchFollowItsFirewall(t *testing.T) {

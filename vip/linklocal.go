@@ -7,8 +7,8 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/internal/route/rtnl"
-	"github.com/vipd/vipd/vip/internal/bpf"
+	"github.com/vipd/vipd/internal/netstate"
+	"github.com/vipd/vipd/vip/bpf"
 )
 
 // An IPv6 link-local address is unique only on its link (RFC 4007 §5): fe80::1 on eth1 is not the VIP
@@ -89,7 +89,7 @@ func zoneKeys(cfg Config) (keys []uint64) {
 	if len(vips) == 0 {
 		return nil
 	}
-	all, err := rtnl.Addresses(unix.AF_INET6, 0, among(addresses(cfg)))
+	all, err := netstate.Addresses(unix.AF_INET6, 0, among(addresses(cfg)))
 	if err != nil {
 		return nil
 	}

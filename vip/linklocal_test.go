@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/test/tier"
 )
 
 const gateway = "fe80::1"

@@ -17,7 +17,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/test/testkit"
 )
 
 // host is a network namespace. It lives as long as the test.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/mdlayher/packet"
 
-	"github.com/vipd/vipd/internal/lan"
-	"github.com/vipd/vipd/internal/route/rtnl"
+	"github.com/vipd/vipd/internal/netstate"
+	"github.com/vipd/vipd/vip/lan"
 )
 
 // Owner is another host that answers for a VIP.
@@ -126,7 +126,7 @@ func closeAll(asked []*prober) {
 // hardwareAddresses lists this host's MAC addresses. With two interfaces in one
 // network, it replies to its own probes (arp_ignore in ip-sysctl).
 func hardwareAddresses() ([]string, error) {
-	links, err := rtnl.Links()
+	links, err := netstate.Links()
 	own := make([]string, 0, len(links))
 	for _, link := range links {
 		own = append(own, string(link.Attrs().HardwareAddr))

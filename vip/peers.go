@@ -14,7 +14,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/internal/route/rtnl"
+	"github.com/vipd/vipd/internal/netstate"
 )
 
 // resolveAttempts is how often [ResolvePeers] asks for a silent neighbour after one change of its interface.
@@ -92,7 +92,7 @@ func changesAny(data []byte, hops map[int][]net.IP) bool {
 // packets that are queued there. After a failure, the kernel's own timer still applies.
 func resolveAgain(hops map[int][]net.IP) {
 	for index, ips := range hops {
-		neighbours, _ := rtnl.Neighbours(index)
+		neighbours, _ := netstate.Neighbours(index)
 		for _, n := range neighbours {
 			if n.State == netlink.NUD_INCOMPLETE && slices.ContainsFunc(ips, n.IP.Equal) {
 				entry := netlink.Neigh{LinkIndex: index, Family: n.Family, IP: n.IP, State: netlink.NUD_NONE}

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/internal/lan"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/test/tier"
+	"github.com/vipd/vipd/vip/lan"
 )
 
 // firewalls are the rules on a holder's input, with the ports of a ping that it still answers. It listens on port 80.

@@ -11,7 +11,7 @@ import (
 	"github.com/cilium/ebpf"
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/vip/internal/bpf"
+	"github.com/vipd/vipd/vip/bpf"
 )
 
 // BenchmarkPrograms reports the time that each program takes for a packet, as the kernel measures

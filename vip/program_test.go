@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 	"pgregory.net/rapid"
 
-	"github.com/vipd/vipd/vip/internal/bpf"
+	"github.com/vipd/vipd/vip/bpf"
 )
 
 // matches is the rule of the gate, in Go: does the gate drop this frame once the deadline has

@@ -3,7 +3,7 @@ package vip
 import (
 	"net/netip"
 
-	"github.com/vipd/vipd/vip/internal/bpf"
+	"github.com/vipd/vipd/vip/bpf"
 )
 
 // This file connects this package to package bpf, which generates the eBPF programs. The VIPs are constants in those

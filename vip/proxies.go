@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/vipd/vipd/internal/lan"
-	"github.com/vipd/vipd/internal/route/rtnl"
+	"github.com/vipd/vipd/internal/netstate"
+	"github.com/vipd/vipd/vip/lan"
 )
 
 // Many clouds and some routers answer ARP for every address. Such a reply says nothing about the VIP, so a
@@ -138,7 +138,7 @@ func claimAll(replies []Owner, controls []netip.Addr) (macs []string) {
 func (q *prober) subnet() (subnet netip.Prefix, local []netip.Addr) {
 	ip := q.addrs[0]
 	subnet = netip.PrefixFrom(ip, ip.BitLen()-8)
-	own, _ := rtnl.Addresses(0, q.index, nil) // none after an error
+	own, _ := netstate.Addresses(0, q.index, nil) // none after an error
 	for _, addr := range own {
 		p := prefixOf(addr)
 		local = append(local, p.Addr())

@@ -14,9 +14,8 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/hint"
-
-	"github.com/vipd/vipd/vip/internal/bpf"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/vip/bpf"
 )
 
 // RelayConfig configures how hosts forward packets for the VIPs to the holder.

@@ -7,7 +7,7 @@ import (
 	"github.com/cilium/ebpf"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/vip/internal/bpf"
+	"github.com/vipd/vipd/vip/bpf"
 )
 
 // The sizes of the relay's tables of flows, see package bpf.

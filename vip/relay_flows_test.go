@@ -12,8 +12,8 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/internal/test/testkit"
-	"github.com/vipd/vipd/vip/internal/bpf"
+	"github.com/vipd/vipd/test/testkit"
+	"github.com/vipd/vipd/vip/bpf"
 )
 
 // behindBalancer returns hosts whose client enters by the standby, and takes TCP segments only from there.

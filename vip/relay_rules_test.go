@@ -11,7 +11,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/test/testkit"
 )
 
 // The simulator leaves out each rule of the relay (internal/test/simulate/relay.go). These are the rules

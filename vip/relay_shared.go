@@ -9,7 +9,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/vip/internal/bpf"
+	"github.com/vipd/vipd/vip/bpf"
 )
 
 // A UDP port can have only one such VXLAN interface, so the relays of a

@@ -9,7 +9,7 @@ import (
 
 	"github.com/vishvananda/netlink"
 
-	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/test/testkit"
 )
 
 // A second group, which the other host holds, uses the same tunnel. The link stays until the last relay has gone.

@@ -18,9 +18,8 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/internal/test/testkit"
-
-	"github.com/vipd/vipd/vip/internal/bpf"
+	"github.com/vipd/vipd/test/testkit"
+	"github.com/vipd/vipd/vip/bpf"
 )
 
 func TestAHostWithoutTheLeaseIsAnEntrance(t *testing.T) {

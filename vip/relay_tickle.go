@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/vip/internal/bpf"
+	"github.com/vipd/vipd/vip/bpf"
 )
 
 // Tickle is [Binder.Tickle] for connections that may enter by any member. A load balancer may

@@ -11,7 +11,7 @@ import (
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/hint"
 )
 
 // resetLimit is the timeout of ResetConnections, which a switchover waits for.

@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/test/testkit"
 )
 
 // listen listens on an address of the host.

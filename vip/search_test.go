@@ -16,10 +16,9 @@ import (
 	"github.com/vishvananda/netlink"
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/hint"
-
-	"github.com/vipd/vipd/internal/test/tier"
-	"github.com/vipd/vipd/vip/internal/bpf"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/test/tier"
+	"github.com/vipd/vipd/vip/bpf"
 )
 
 // addressLists are generators for the kinds of lists that the search treats differently.

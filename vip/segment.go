@@ -9,7 +9,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/net/bpf"
 
-	"github.com/vipd/vipd/internal/lan"
+	"github.com/vipd/vipd/vip/lan"
 )
 
 // segment is an interface on which neighbours resolve VIPs by ARP or by

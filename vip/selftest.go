@@ -10,9 +10,8 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/hint"
-
-	"github.com/vipd/vipd/vip/internal/bpf"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/vip/bpf"
 )
 
 // selfTest runs the programs in the kernel (BPF_PROG_TEST_RUN) on synthetic

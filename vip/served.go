@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/vipd/vipd/internal/lan"
+	"github.com/vipd/vipd/vip/lan"
 )
 
 // maxAsked limits the VIPs of a group that [Served] and [Contest] ask for. Two clusters rarely share only later ones.

@@ -10,7 +10,7 @@ import (
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/internal/route/rtnl"
+	"github.com/vipd/vipd/internal/netstate"
 )
 
 // networkMetric is the metric of the routes from networkRoute. The host's own
@@ -61,7 +61,7 @@ type ownNetworks map[int][]netlink.Addr
 // connections to its neighbours would begin at the VIP.
 func (n ownNetworks) routeFor(p netip.Prefix, link usable, seconds int) (*nl.NetlinkRequest, error) {
 	if _, known := n[link.index]; !known {
-		addrs, err := rtnl.Addresses(0, link.index, nil)
+		addrs, err := netstate.Addresses(0, link.index, nil)
 		if err != nil && !errors.Is(err, netlink.ErrDumpInterrupted) { // the change causes another lookup
 			return nil, fmt.Errorf("list addresses: %w", err)
 		}

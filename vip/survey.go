@@ -8,8 +8,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 
-	"github.com/vipd/vipd/internal/lan"
-	"github.com/vipd/vipd/internal/route/rtnl"
+	"github.com/vipd/vipd/internal/netstate"
+	"github.com/vipd/vipd/vip/lan"
 )
 
 // Station is how this host appears to its neighbours on the interface of a VIP.
@@ -51,7 +51,7 @@ func macsOf(link netlink.Link) ([]string, error) {
 	if !isBond && attrs.MasterIndex == 0 && !hasLocalParent {
 		return macs, nil
 	}
-	links, err := rtnl.Links()
+	links, err := netstate.Links()
 	bonds := make(map[int]bool) // balance-alb answers with the addresses of its ports, also for a VLAN on it
 	for _, l := range links {
 		if index := l.Attrs().Index; (l.Type() == "bond" || l.Type() == "team") && (index == attrs.Index || index == attrs.ParentIndex) {
@@ -76,7 +76,7 @@ func InSubnet(a Address) bool {
 // PrefixesOn lists the addresses of an interface; none if it is missing or cannot be read.
 func PrefixesOn(name string) (prefixes []netip.Prefix) {
 	if index := indexOf(name); index != 0 {
-		own, _ := rtnl.Addresses(0, index, nil)
+		own, _ := netstate.Addresses(0, index, nil)
 		for _, addr := range own {
 			prefixes = append(prefixes, prefixOf(addr))
 		}
@@ -90,7 +90,7 @@ func Neighbours(name string) (macs []string, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("find %s: %w", name, explainNetlink(err))
 	}
-	entries, err := rtnl.Neighbours(link.Attrs().Index)
+	entries, err := netstate.Neighbours(link.Attrs().Index)
 	if err != nil {
 		return nil, fmt.Errorf("list the neighbours on %s: %w", name, explainNetlink(err))
 	}

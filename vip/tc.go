@@ -9,8 +9,8 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/route/rtnl"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/netstate"
 )
 
 // This file attaches the gate's programs as tc filters, for kernels before 6.6, and finds the filters that earlier runs
@@ -139,11 +139,11 @@ func (g *Gate) shared(d direction, other label) error {
 // filtersOf lists an instance's filters on all interfaces. It skips interfaces
 // that disappear meanwhile.
 func filtersOf(instance string) ([]*netlink.BpfFilter, error) {
-	links, err := rtnl.Links()
+	links, err := netstate.Links()
 	if err != nil {
 		return nil, fmt.Errorf("list links: %w", explainNetlink(err))
 	}
-	unfiltered, _ := rtnl.Unfiltered() // after an error, each interface is asked
+	unfiltered, _ := netstate.Unfiltered() // after an error, each interface is asked
 	var found []*netlink.BpfFilter
 	for _, link := range links {
 		if unfiltered[link.Attrs().Index] {

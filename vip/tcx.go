@@ -13,7 +13,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/internal/route/rtnl"
+	"github.com/vipd/vipd/internal/netstate"
 )
 
 // This file attaches the gate's programs by tcx, the hook of Linux 6.6 and later, and keeps them first on each
@@ -114,7 +114,7 @@ func (g *Gate) swap(earlier []*netlink.BpfFilter) {
 		return
 	}
 	g.updateZones()
-	links, _ := rtnl.Links()
+	links, _ := netstate.Links()
 	for _, link := range links {
 		index := link.Attrs().Index
 		for d, attached := range programOrderOf(index) {
@@ -146,7 +146,7 @@ func (g *Gate) refuseShared() error {
 
 // programIDs returns the ids of all tcx programs in this network namespace.
 func (g *Gate) programIDs() (map[ebpf.ProgramID]bool, error) {
-	links, err := rtnl.Links()
+	links, err := netstate.Links()
 	if err != nil {
 		return nil, fmt.Errorf("list links: %w", explainNetlink(err))
 	}

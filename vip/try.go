@@ -10,8 +10,8 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/internal/route/rtnl"
-	"github.com/vipd/vipd/vip/internal/bpf"
+	"github.com/vipd/vipd/internal/netstate"
+	"github.com/vipd/vipd/vip/bpf"
 )
 
 // Try tests whether the daemon could arm a gate and run its relay on this host.
@@ -100,7 +100,7 @@ func (r *Relay) try(isolated bool) error {
 // findObstacles returns what would keep the programs off the host's interfaces. With tcx, only lo
 // (for the labels) and the relay's uplink need tc filters.
 func findObstacles(cfg Config, tcx bool) error {
-	links, err := rtnl.Links()
+	links, err := netstate.Links()
 	if err != nil {
 		return fmt.Errorf("list links: %w", explainNetlink(err))
 	}
@@ -113,7 +113,7 @@ func findObstacles(cfg Config, tcx bool) error {
 			return fmt.Errorf("relay: %w", err)
 		}
 	}
-	unfiltered, _ := rtnl.Unfiltered() // after an error, each interface is asked
+	unfiltered, _ := netstate.Unfiltered() // after an error, each interface is asked
 	for _, link := range links {
 		if a := link.Attrs(); !unfiltered[a.Index] && (!tcx || a.Index == loopback || a.Index == uplink) {
 			if err := findObstacle(link, tcx); err != nil && exists(link) {

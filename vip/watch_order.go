@@ -7,7 +7,7 @@ import (
 
 	bpflink "github.com/cilium/ebpf/link"
 
-	"github.com/vipd/vipd/coalesce"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // programOrder lists an interface's tcx programs for both directions, in execution
@@ -21,7 +21,7 @@ type programOrder [2][]bpflink.AttachedProgram
 func WatchOrder(ctx context.Context, changes *Changes) {
 	for {
 		select {
-		case <-time.After(coalesce.Wait(time.Second)):
+		case <-time.After(wait.Coalesced(time.Second)):
 			changes.noteOrder(make(map[int]programOrder))
 		case <-ctx.Done():
 			return

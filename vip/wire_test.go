@@ -16,8 +16,8 @@ import (
 	"github.com/mdlayher/packet"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/internal/lan"
-	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/test/testkit"
+	"github.com/vipd/vipd/vip/lan"
 )
 
 // tap sends raw Ethernet frames to a neighbour and receives the answers.

@@ -11,7 +11,7 @@ import (
 
 	sd "github.com/coreos/go-systemd/v22/daemon"
 
-	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/services/systemd"
 )
 

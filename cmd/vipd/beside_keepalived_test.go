@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/test/testkit"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/test/testkit"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // runKeepalived starts one that takes 10.11.12.20 on eth0, and returns how to stop it.

@@ -16,14 +16,14 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/cmd/vipd/statustext"
-	"github.com/vipd/vipd/cmd/vipd/terminal"
-	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/control/explain"
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/sensitive"
-	"github.com/vipd/vipd/program"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/display"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/program"
+	"github.com/vipd/vipd/internal/redact"
+	"github.com/vipd/vipd/internal/view/explain"
+	"github.com/vipd/vipd/internal/view/statustext"
 )
 
 func reportCommand(o *options) *cobra.Command {
@@ -136,7 +136,7 @@ func (b bundle) parts(ctx context.Context) []part {
 			text = "not available: " + hint.Text(err)
 		}
 		text = withoutTokens(redact(text)) // first, since an escaped secret would not be recognized
-		parts = append(parts, part{p.name, terminal.EscapeJSON(text) + "\n"})
+		parts = append(parts, part{p.name, display.EscapeJSON(text) + "\n"})
 	}
 	return parts
 }
@@ -147,7 +147,7 @@ func (b bundle) eventSources(ctx context.Context, prefix string, daemon *control
 	last, unexplained := incident(ctx, daemon, "", b.now)
 	return []source{
 		{prefix + "explain.txt", func(context.Context) (string, error) {
-			return statustext.Incident(last, time.Local, terminal.Style{}), unexplained
+			return statustext.Incident(last, time.Local, display.Style{}), unexplained
 		}},
 		{prefix + "events.json", func(context.Context) (string, error) { return inJSON(last, unexplained) }},
 		{prefix + "latest.json", func(ctx context.Context) (string, error) {
@@ -181,7 +181,7 @@ func inJSON(v any, err error) (string, error) {
 
 // secretOption matches an option such as --password with its value. The log may quote an earlier or an invalid
 // configuration, whose secrets are not known.
-var secretOption = regexp.MustCompile(`(?i)((?:^|[\s\["',])-` + sensitive.Name + `["']?[= ,]+["']?)[^\s"',\]]+`)
+var secretOption = regexp.MustCompile(`(?i)((?:^|[\s\["',])-` + redact.NamePattern + `["']?[= ,]+["']?)[^\s"',\]]+`)
 
 // withoutTokens removes join tokens and witness tokens, which may appear in a
 // logged command line.

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/vipd/vipd/cmd/vipd/internal/inspection"
-	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/doctor"
 )
 
 func TestCheckCountsTheFenceAgentInTheStopTimeout(t *testing.T) {
@@ -24,7 +24,7 @@ func TestCheckSaysWhatFenceDummyIsForWithoutAWarning(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if text, warnings := configText(cfg), inspection.OfFile(cfg).Inspect(t.Context()); !strings.Contains(text, "for tests only") || len(warnings) > 0 {
+	if text, warnings := configText(cfg), doctor.OfFile(cfg).Inspect(t.Context()); !strings.Contains(text, "for tests only") || len(warnings) > 0 {
 		t.Errorf("got %s, and the warnings %v", text, warnings)
 	}
 }

@@ -9,14 +9,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/vipd/vipd/cmd/vipd/statustext"
-	"github.com/vipd/vipd/cmd/vipd/terminal"
-	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/pair"
 	"github.com/vipd/vipd/hooks"
-	"github.com/vipd/vipd/internal/pair"
-	"github.com/vipd/vipd/internal/watchdog"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/display"
+	"github.com/vipd/vipd/internal/fence/watchdog"
+	"github.com/vipd/vipd/internal/view/statustext"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -48,10 +48,10 @@ func configText(c *config.Config) string {
 		rows = append(rows, []string{"admin", c.Admin.URL("/metrics") + ", page: " + c.Admin.URL("/ui")})
 	}
 	rows = append(rows, []string{"data_dir", c.DataDir}, []string{"socket", c.Socket})
-	lines := append([]string{c.File + ": ok"}, terminal.Table(rows)...)
+	lines := append([]string{c.File + ": ok"}, display.Table(rows)...)
 	for _, group := range c.Groups {
 		lines = append(lines, "group "+group.Group)
-		for _, line := range terminal.Table(holderRows(group)) {
+		for _, line := range display.Table(holderRows(group)) {
 			lines = append(lines, "  "+line)
 		}
 	}

@@ -7,9 +7,9 @@ import (
 	"github.com/spf13/cobra"
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/cmd/vipd/journal"
-	"github.com/vipd/vipd/daemon"
-	"github.com/vipd/vipd/program"
+	"github.com/vipd/vipd/internal/daemon"
+	"github.com/vipd/vipd/internal/journal"
+	"github.com/vipd/vipd/internal/program"
 )
 
 // This file has `vipd close --service`, which the daemon's unit runs after each end of the daemon. Whether a dead daemon

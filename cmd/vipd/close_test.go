@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // gates lists the sockets for which the kernel has a gate.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/cmd/vipd/terminal"
-	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/display"
 )
 
 // dryRun is the name of the flag with which a command only says what it would do.
@@ -25,9 +25,9 @@ func withConfirmation(c *cobra.Command, question string) *cobra.Command {
 	run := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) error {
 		dry, _ := c.Flags().GetBool(dryRun) // false if c has no such flag
-		if !*yes && !dry && terminal.IsTerminal(c.InOrStdin()) {
+		if !*yes && !dry && display.IsTerminal(c.InOrStdin()) {
 			typed := strings.Join(append([]string{c.CommandPath()}, args...), " ")
-			if !promptYesNo(c, control.Plain(typed+": "+question)) {
+			if !promptYesNo(c, display.Plain(typed+": "+question)) {
 				return &control.Error{Message: "nothing was done", Code: control.CodeFailed}
 			}
 		}

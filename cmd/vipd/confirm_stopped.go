@@ -3,7 +3,7 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/control"
 )
 
 func confirmStoppedCommand(o *options) *cobra.Command {

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/test/tier"
 )
 
 func TestCheckRefusesAnAddressThatIsHereWithoutVipd(t *testing.T) {

@@ -4,9 +4,9 @@ import (
 	"net/netip"
 	"strings"
 
-	"github.com/vipd/vipd/internal/cutover"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/route"
+	"github.com/vipd/vipd/internal/keepalived/cutover"
+	"github.com/vipd/vipd/vip/route"
 )
 
 // keepalivedHost implements [setup.KeepalivedHost].

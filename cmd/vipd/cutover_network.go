@@ -9,12 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/cutover"
-	"github.com/vipd/vipd/internal/report/progress"
-	"github.com/vipd/vipd/internal/route/rtnl"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/display"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/keepalived/cutover"
+	"github.com/vipd/vipd/internal/netstate"
 	"github.com/vipd/vipd/internal/setup"
 	"github.com/vipd/vipd/vip"
 )
@@ -27,7 +27,7 @@ func (d *cutoverDaemon) Bound() (bound, all int) {
 			continue
 		}
 		all++
-		if foreign, _ := vip.NewBinder(group.VIP).Foreign(); len(foreign) > 0 { // [daemon.Try] reports an error
+		if foreign, _ := vip.NewBinder(group.VIP).Foreign(); len(foreign) > 0 { // [preflight.Try] reports an error
 			bound++
 		}
 	}
@@ -43,7 +43,7 @@ func (d *cutoverDaemon) checkKeepalivedHolds(context.Context) error {
 }
 
 func (d *cutoverDaemon) Addresses() (own []netip.Addr, _ error) {
-	found, err := rtnl.Addresses(0, 0, nil)
+	found, err := netstate.Addresses(0, 0, nil)
 	for _, address := range found {
 		ip, _ := netip.AddrFromSlice(address.IP)
 		own = append(own, ip.Unmap())
@@ -56,19 +56,19 @@ func (d *cutoverDaemon) Listeners(k cutover.Keepalived) ([]string, error) {
 }
 
 func (d *cutoverDaemon) Ask(ctx context.Context, backup string) (cutover.Answer, error) {
-	ctx, end := progress.Begin(ctx, backup+" to answer")
+	ctx, end := control.BeginProgress(ctx, backup+" to answer")
 	defer end()
 	if _, _, err := net.SplitHostPort(backup); err != nil {
 		backup = net.JoinHostPort(strings.Trim(backup, "[]"), strconv.Itoa(int(d.cfg.Node.Address.Port())))
 	}
 	a, err := cutover.Ask(ctx, d.cfg.Node.Address, backup)
-	a.CallBackFailure = control.Plain(a.CallBackFailure)
+	a.CallBackFailure = display.Plain(a.CallBackFailure)
 	return a, err
 }
 
 // Survey listens for adverts while it probes for the VIPs. detect is the time of three adverts.
 func (d *cutoverDaemon) Survey(ctx context.Context, conf cutover.Conf) (setup.Survey, error) {
-	ctx, end := progress.Begin(ctx, "a sign of the VIP's master")
+	ctx, end := control.BeginProgress(ctx, "a sign of the VIP's master")
 	defer end()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

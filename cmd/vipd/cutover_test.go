@@ -15,14 +15,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/cutover"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/keepalived/cutover"
 	"github.com/vipd/vipd/internal/setup"
-	"github.com/vipd/vipd/internal/test/testkit"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/test/testkit"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // `make takeover` runs the whole command, with keepalived and systemd.

@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // aDaemon is vipd in a separate process, in the network namespace of the test.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/cmd/vipd/terminal"
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/drift"
+	"github.com/vipd/vipd/internal/config/drift"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/display"
 )
 
 func diffCommand(o *options) *cobra.Command {
@@ -37,16 +37,16 @@ If a difference is intended, list its key under may_differ in the configuration.
 
 // diffText returns a table with a row for each key and a column for each host.
 func diffText(diff control.Diff) string {
-	lines := []string{"no differences between " + control.Plain(strings.Join(diff.Hosts, ", "))}
+	lines := []string{"no differences between " + display.Plain(strings.Join(diff.Hosts, ", "))}
 	if len(diff.Differences) > 0 {
-		lines = terminal.Table(diffRows(diff))
+		lines = display.Table(diffRows(diff))
 	}
 	if slices.ContainsFunc(diff.Differences, hasHiddenVariants) {
 		lines = append(lines, "Numbers mark values that only look the same: they differ in the part that … hides,",
 			"or they name the host itself in one file and a peer in another.")
 	}
 	for _, skipped := range diff.Skipped {
-		lines = append(lines, control.Plain("? "+skipped.Host+" is not compared: "+skipped.Why))
+		lines = append(lines, display.Plain("? "+skipped.Host+" is not compared: "+skipped.Why))
 	}
 	return strings.Join(lines, "\n")
 }
@@ -65,7 +65,7 @@ func diffRows(diff control.Diff) [][]string {
 	}
 	for _, row := range rows {
 		for i := range row {
-			row[i] = control.Plain(row[i])
+			row[i] = display.Plain(row[i])
 		}
 	}
 	return rows

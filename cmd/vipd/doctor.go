@@ -6,11 +6,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/cmd/vipd/doctor"
-	"github.com/vipd/vipd/cmd/vipd/terminal"
-	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/report/progress"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/display"
+	"github.com/vipd/vipd/internal/doctor"
 )
 
 // How long vipd doctor measures the heartbeats: without --watch, and the range
@@ -65,15 +64,15 @@ func (o *options) examine(c *cobra.Command, cfg *config.Config, watch time.Durat
 		c.PrintErrf("watching the heartbeats for %s; Ctrl-C stops early\n", config.FormatDuration(watch))
 	}
 	daemon := control.NewClient(cfg.Socket, config.Unit(cfg.Name))
-	_, end := progress.Begin(c.Context(), "the tests of this host, its network and the heartbeats")
+	_, end := control.BeginProgress(c.Context(), "the tests of this host, its network and the heartbeats")
 	r := doctor.NewHost(c.Context(), cfg, daemon, max(watch, shortWatch)).Examine(c.Context())
 	end()
-	text := r.Text(terminal.StyleFor(c.OutOrStdout()))
+	text := r.Text(display.StyleFor(c.OutOrStdout()))
 	if watch > 0 && r.Watched != nil {
 		text += "\n\n" + r.Watched.Text()
 	}
 	if err := o.show(c, r, text); err != nil || len(r.Findings) == 0 {
 		return err
 	}
-	return &control.Error{Message: terminal.Plural(len(r.Findings), "problem") + " found on " + cfg.Node.Name, Code: control.CodeFailed}
+	return &control.Error{Message: display.Plural(len(r.Findings), "problem") + " found on " + cfg.Node.Name, Code: control.CodeFailed}
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/test/testkit"
 )
 
 // TestDocumentsNameCommandsThatExist looks for the command and the flags of each `vipd …` in the text of the

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/cmd/vipd/terminal"
-	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/display"
 )
 
 func drillCommand(o *options) *cobra.Command {
@@ -40,9 +40,9 @@ All members must be healthy. The drill continues if this command is interrupted.
 				return err
 			}
 			if order.DryRun {
-				return o.show(c, drill, control.Plain(fmt.Sprintf("%s would hand over to %s: %s", drill.From, drill.Foretold, drill.Why)))
+				return o.show(c, drill, display.Plain(fmt.Sprintf("%s would hand over to %s: %s", drill.From, drill.Foretold, drill.Why)))
 			}
-			c.PrintErrln(control.Plain(fmt.Sprintf("%s hands over in a drill (%s), which continues even if this command is interrupted", drill.From, drill.Kind)))
+			c.PrintErrln(display.Plain(fmt.Sprintf("%s hands over in a drill (%s), which continues even if this command is interrupted", drill.From, drill.Kind)))
 			drills, err := awaitDrill(ctx, daemon, drill)
 			if err != nil {
 				return err
@@ -85,10 +85,10 @@ func awaitDrill(ctx context.Context, daemon *control.Client, begun control.Drill
 // drillText formats the report on a drill. before lists the earlier drills,
 // newest first.
 func drillText(d control.Drill, before []control.Drill) string {
-	lines := []string{fmt.Sprintf("%s → %s in a drill (%s)", d.From, terminal.Name(d.To), d.Kind)}
+	lines := []string{fmt.Sprintf("%s → %s in a drill (%s)", d.From, display.Name(d.To), d.Kind)}
 	add := func(format string, args ...any) { lines = append(lines, "  "+fmt.Sprintf(format, args...)) }
 	if d.Unheld != nil {
-		add("no holder for %s", control.Span(d.Unheld.Duration()))
+		add("no holder for %s", display.Span(d.Unheld.Duration()))
 	}
 	if len(d.Views) == 0 {
 		add("no other member could watch the service from outside")
@@ -98,15 +98,15 @@ func drillText(d control.Drill, before []control.Drill) string {
 			add("%s could not watch the service: %s", v.Host, v.Failure)
 			continue
 		}
-		add("no answer for %s: %s asked %s %d times, %d failed", control.Span(v.Outage.Duration()), v.Host, v.Target, v.Asked, v.Lost)
+		add("no answer for %s: %s asked %s %d times, %d failed", display.Span(v.Outage.Duration()), v.Host, v.Target, v.Asked, v.Lost)
 		add("two hosts answered: %s", v.Two)
 	}
 	add("predicted %s: %s", d.Foretold, d.Why)
 	for _, s := range d.Steps {
-		add("%s", control.Because(fmt.Sprintf("%s: %s, %s", s.Host, s.What, control.Span(s.Took.Duration())), s.Err))
+		add("%s", control.Because(fmt.Sprintf("%s: %s, %s", s.Host, s.What, display.Span(s.Took.Duration())), s.Err))
 	}
 	if d.Whole > 0 {
-		add("all members were healthy again after %s", control.Span(d.Whole.Duration()))
+		add("all members were healthy again after %s", display.Span(d.Whole.Duration()))
 	}
 	if d.Back != "" {
 		add("%s", d.Back)
@@ -115,14 +115,14 @@ func drillText(d control.Drill, before []control.Drill) string {
 		add("before: %s", pastDrill(b))
 	}
 	for i := range lines {
-		lines[i] = control.Plain(lines[i])
+		lines[i] = display.Plain(lines[i])
 	}
 	return strings.Join(lines, "\n")
 }
 
 // pastDrill returns a drill in one line.
 func pastDrill(d control.Drill) string {
-	text := fmt.Sprintf("%s %s %s → %s, ", d.Time.Local().Format(time.DateTime), d.Kind, d.From, terminal.Name(d.To))
+	text := fmt.Sprintf("%s %s %s → %s, ", d.Time.Local().Format(time.DateTime), d.Kind, d.From, display.Name(d.To))
 	switch {
 	case !d.Over:
 		return text + "with an unknown result"
@@ -131,5 +131,5 @@ func pastDrill(d control.Drill) string {
 	case d.Outage == nil:
 		return text + "not watched"
 	}
-	return text + "no answer for " + control.Span(d.Outage.Duration())
+	return text + "no answer for " + display.Span(d.Outage.Duration())
 }

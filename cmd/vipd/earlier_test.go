@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/control"
 )
 
 // earlierDaemon serves the status JSON and answers orders, as a daemon does that was not restarted after

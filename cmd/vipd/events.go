@@ -11,9 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/cmd/vipd/terminal"
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/events"
+	"github.com/vipd/vipd/internal/display"
+	"github.com/vipd/vipd/internal/events"
 )
 
 func eventsCommand(o *options) *cobra.Command {
@@ -83,7 +82,7 @@ func (o *options) showEvents(c *cobra.Command, found []events.Event) error {
 			text.WriteString(eventText(e) + "\n")
 		}
 	}
-	if _, err := io.WriteString(c.OutOrStdout(), terminal.EscapeJSON(text.String())); err != nil {
+	if _, err := io.WriteString(c.OutOrStdout(), display.EscapeJSON(text.String())); err != nil {
 		return fmt.Errorf("print the events: %w", err)
 	}
 	return nil
@@ -92,5 +91,5 @@ func (o *options) showEvents(c *cobra.Command, found []events.Event) error {
 // eventText formats an event as a log line.
 func eventText(e events.Event) string {
 	line := fmt.Sprintf("%s %-5s %s %s", e.Time.Local().Format("2006-01-02 15:04:05.000"), strings.ToUpper(e.Level), e.Message, e.Details)
-	return control.Plain(strings.TrimSuffix(line, " {}"))
+	return display.Plain(strings.TrimSuffix(line, " {}"))
 }

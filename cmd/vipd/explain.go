@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/cmd/vipd/statustext"
-	"github.com/vipd/vipd/cmd/vipd/terminal"
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/control/explain"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/display"
+	"github.com/vipd/vipd/internal/view/explain"
+	"github.com/vipd/vipd/internal/view/statustext"
 )
 
 func explainCommand(o *options) *cobra.Command {
@@ -33,7 +33,7 @@ zone. Members keep events for hours to days, and only saved events survive a res
 			if err != nil {
 				return err
 			}
-			return o.show(c, incident, statustext.Incident(incident, time.Local, terminal.StyleFor(c.OutOrStdout())))
+			return o.show(c, incident, statustext.Incident(incident, time.Local, display.StyleFor(c.OutOrStdout())))
 		}),
 	})
 }

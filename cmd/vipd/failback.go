@@ -6,7 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/display"
 )
 
 // warnOfFailback warns if preemption will undo a switchover to the member named to. The
@@ -17,8 +18,8 @@ func warnOfFailback(ctx context.Context, c *cobra.Command, daemon *control.Clien
 		return
 	}
 	if name := preemptor(s.Cluster, to); name != "" {
-		c.PrintErrln(control.Plain("warning: " + name + " has a higher priority than " + to + " and preempts, so it will take over the VIP"))
-		c.PrintErrln(control.Plain("hint: to prevent that, run `vipd pause` on " + name))
+		c.PrintErrln(display.Plain("warning: " + name + " has a higher priority than " + to + " and preempts, so it will take over the VIP"))
+		c.PrintErrln(display.Plain("hint: to prevent that, run `vipd pause` on " + name))
 	}
 }
 

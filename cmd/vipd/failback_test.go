@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/control"
 )
 
 func TestASwitchoverThatPreemptionWillUndoIsRecognized(t *testing.T) {

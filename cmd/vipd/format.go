@@ -6,7 +6,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/vipd/vipd/cmd/vipd/terminal"
+
+	"github.com/vipd/vipd/internal/display"
 )
 
 // format is the output format, the value of the flag -o.
@@ -66,5 +67,5 @@ func jsonText(v any) (string, error) {
 	if err := e.Encode(v); err != nil {
 		return "", fmt.Errorf("print as JSON: %w", err)
 	}
-	return terminal.EscapeJSON(strings.TrimSuffix(text.String(), "\n")), nil
+	return display.EscapeJSON(strings.TrimSuffix(text.String(), "\n")), nil
 }

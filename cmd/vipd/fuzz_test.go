@@ -4,9 +4,9 @@ import (
 	"encoding/json"
 	"testing"
 
-	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/setup"
-	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/test/testkit"
 )
 
 // FuzzTexts prints answers of a daemon, which contain texts from other hosts. No text may reach the

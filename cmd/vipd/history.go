@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/cmd/vipd/statustext"
-	"github.com/vipd/vipd/cmd/vipd/terminal"
-	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/display"
+	"github.com/vipd/vipd/internal/view/statustext"
 )
 
 func historyCommand(o *options) *cobra.Command {
@@ -29,7 +29,7 @@ Run it on any member.`,
 		if err != nil {
 			return err
 		}
-		return o.show(c, h, statustext.History(h, time.Local, terminal.StyleFor(c.OutOrStdout())))
+		return o.show(c, h, statustext.History(h, time.Local, display.StyleFor(c.OutOrStdout())))
 	})
 	return o.withGroupFlags(c)
 }

@@ -11,11 +11,11 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/daemon"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/daemon/preflight"
 )
 
 // finalError is a permanent error: the daemon cannot run until an operator
@@ -66,7 +66,7 @@ func loadForStart(ctx context.Context, file string, stderr io.Writer) (cfg *conf
 	if _, isFinal := errors.AsType[finalError](final(err)); cfg == nil || isFinal { // the data directory may be unsafe to open
 		return cfg, hostProblems, err
 	}
-	known := daemon.MemberAddress(ctx, cfg)
+	known := preflight.MemberAddress(ctx, cfg)
 	if known == cfg.Node.Address {
 		return cfg, hostProblems, err
 	}

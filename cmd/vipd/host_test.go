@@ -18,12 +18,12 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/daemon"
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/daemon/preflight"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/test/testkit"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -181,7 +181,7 @@ admin: {listen: 10.11.12.6:7610}
 }
 
 func noMachineID() string {
-	return fmt.Sprintf("vipd: %s\nhint: %s\n", daemon.ErrNoMachineID, hint.Of(daemon.ErrNoMachineID))
+	return fmt.Sprintf("vipd: %s\nhint: %s\n", preflight.ErrNoMachineID, hint.Of(preflight.ErrNoMachineID))
 }
 
 // TestCheckWarnsWhereAMachineCannotBeToldFromItsClones hides the ids of this machine.

@@ -11,10 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/cmd/vipd/terminal"
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/keepalived"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/display"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/keepalived"
 )
 
 func importCommand(o *options) *cobra.Command {
@@ -70,7 +70,7 @@ a keepalived.conf without VRRP. Without --to, a single vipd.yaml goes to stdout.
 func sources(c *cobra.Command, files, addresses []string, witness string) ([]keepalived.Host, error) {
 	if len(addresses) > 0 && len(addresses) != len(files) {
 		return nil, control.UsageError("write them in the order of the files: --address 10.11.12.4,10.11.12.5",
-			"each file needs one address, and there are %d for %s", len(addresses), terminal.Plural(len(files), "file"))
+			"each file needs one address, and there are %d for %s", len(addresses), display.Plural(len(files), "file"))
 	}
 	for _, text := range append(addresses[:len(addresses):len(addresses)], witness) {
 		if _, err := netip.ParseAddr(text); err != nil && text != "" {
@@ -111,7 +111,7 @@ func (o *options) deliver(c *cobra.Command, r *keepalived.Result, to string) err
 	c.PrintErr(linesText(r.Lines))
 	err := o.show(c, r, text)
 	for _, todo := range r.Todo { // the review items come last, so that they stay on the screen
-		c.PrintErrln("! " + control.Plain(todo))
+		c.PrintErrln("! " + display.Plain(todo))
 	}
 	return err
 }
@@ -133,8 +133,8 @@ func linesText(lines []keepalived.Line) string {
 		}
 	}
 	var text strings.Builder
-	for _, line := range terminal.Table(rows, longestPlace, 10, 40) {
-		text.WriteString(control.Plain(line) + "\n")
+	for _, line := range display.Table(rows, longestPlace, 10, 40) {
+		text.WriteString(display.Plain(line) + "\n")
 	}
 	fmt.Fprintf(&text, "the other lines were taken over, or are like one of these; -o json lists all %d\n", len(lines))
 	return text.String()

@@ -3,7 +3,7 @@ package main
 import (
 	"context"
 
-	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/control"
 )
 
 // interruptible returns the result of read, or an error as soon as ctx ends. A signal does not end a read

@@ -14,12 +14,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/pair"
-	"github.com/vipd/vipd/internal/report/view"
+	"github.com/vipd/vipd/election/pair"
+	"github.com/vipd/vipd/election/trust"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/display"
 	"github.com/vipd/vipd/internal/setup"
-	"github.com/vipd/vipd/trust"
+	"github.com/vipd/vipd/internal/view"
 )
 
 // tokenVariable is the environment variable for a token.
@@ -56,7 +57,7 @@ standard input or in VIPD_TOKEN. Resuming an interrupted join needs no token.`,
 			return err
 		}
 		return &control.Error{
-			Message: "the two hosts are no pair yet, so neither takes over from the other: " + control.Plain(joined.PairFailure),
+			Message: "the two hosts are no pair yet, so neither takes over from the other: " + display.Plain(joined.PairFailure),
 			Advice:  "this host stays a member; fix the cause, and repeat the command",
 			Code:    control.CodeFailed,
 		}
@@ -167,15 +168,15 @@ func joinedText(j control.Joined, r setup.Request) string {
 	if j.Leader != "" {
 		leader = "leader " + j.Leader
 	}
-	text := control.Plain(fmt.Sprintf("%s cluster %s: members %s; %s", what, j.Cluster, strings.Join(j.Members, ", "), leader))
+	text := display.Plain(fmt.Sprintf("%s cluster %s: members %s; %s", what, j.Cluster, strings.Join(j.Members, ", "), leader))
 	switch {
 	case j.PairFailure != "": // the error follows
 	case r.Pair != "" && len(j.Members) > 2: // with the command that `vipd init` printed for the second host
 		text += "\na third host ends the pair: " + afterThePair
 	case j.Pair != "" && j.Waiting:
-		text += "\nuntil a third host or a witness joins, the two hosts will be " + view.PairRule(pair.Mode(control.Plain(j.Pair)))
+		text += "\nuntil a third host or a witness joins, the two hosts will be " + view.PairRule(pair.Mode(display.Plain(j.Pair)))
 	case j.Pair != "":
-		text += "\nthe two hosts are " + view.PairRule(pair.Mode(control.Plain(j.Pair)))
+		text += "\nthe two hosts are " + view.PairRule(pair.Mode(display.Plain(j.Pair)))
 	case j.Waiting && r.Store != "":
 		text += "\nthis host gets its vote once the leader has added the witness in " + r.Store +
 			"; `vipd status` warns until then"

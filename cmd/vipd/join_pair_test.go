@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/control"
 )
 
 func TestJoinFailsUnlessThePairExists(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/events"
-	"github.com/vipd/vipd/keepalived"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/events"
+	"github.com/vipd/vipd/internal/keepalived"
 )
 
 // controls are a CSI and a right-to-left override, which JSON encoders leave alone.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/cmd/vipd/terminal"
-	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/display"
 )
 
 func leaveCommand(o *options) *cobra.Command {
@@ -75,8 +75,8 @@ func wouldRemoveText(s control.Status, node string) string {
 			voters++
 		}
 	}
-	return control.Plain(fmt.Sprintf("%s would be removed from the cluster, which would then survive the loss of %d of its %s",
-		node, (voters-1)/2, terminal.Plural(voters, "voter")))
+	return display.Plain(fmt.Sprintf("%s would be removed from the cluster, which would then survive the loss of %d of its %s",
+		node, (voters-1)/2, display.Plural(voters, "voter")))
 }
 
 func transferCommand(o *options) *cobra.Command {
@@ -113,7 +113,7 @@ scheduled: a new one replaces it.`,
 				return o.show(c, moved, scheduledText(moved, t.At, o.group))
 			}
 			if t.DryRun && moved.From != moved.To {
-				return o.show(c, moved, control.Plain(moved.From+" would hand over to "+moved.To))
+				return o.show(c, moved, display.Plain(moved.From+" would hand over to "+moved.To))
 			}
 			return o.show(c, moved, movedText(moved))
 		}),
@@ -131,17 +131,17 @@ func scheduledText(m control.Moved, at time.Time, group string) string {
 	if group != "" {
 		cancel += " -g " + group
 	}
-	return control.Plain(fmt.Sprintf("the VIP moves to %s on %s; %s cancels that",
+	return display.Plain(fmt.Sprintf("the VIP moves to %s on %s; %s cancels that",
 		cmp.Or(m.To, "the best eligible member"), at.Format("2006-01-02 15:04:05 MST"), cancel))
 }
 
 func movedText(m control.Moved) string {
 	if m.From == m.To {
-		return control.Plain(fmt.Sprintf("%s holds already, term %d", m.To, m.Term))
+		return display.Plain(fmt.Sprintf("%s holds already, term %d", m.To, m.Term))
 	}
-	text := fmt.Sprintf("%s → %s in %s, term %d", m.From, m.To, control.Span(m.Took.Duration()), m.Term)
+	text := fmt.Sprintf("%s → %s in %s, term %d", m.From, m.To, display.Span(m.Took.Duration()), m.Term)
 	if m.Starting {
 		text += "; it is still starting the service, which may not be up yet"
 	}
-	return control.Plain(text)
+	return display.Plain(text)
 }

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/control"
 )
 
 // options holds the flags that several commands share.

@@ -8,12 +8,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/pair"
-	"github.com/vipd/vipd/internal/report/view"
+	"github.com/vipd/vipd/election/pair"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/display"
+	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/internal/setup"
+	"github.com/vipd/vipd/internal/view"
 )
 
 // pairOff is the argument that ends a pair.
@@ -98,7 +99,7 @@ func (o *options) showPair(ctx context.Context, c *cobra.Command, daemon *contro
 func pairText(s control.Status) string {
 	switch c := s.Cluster; {
 	case c.Paired():
-		return "the two hosts are " + view.PairRule(pair.Mode(control.Plain(c.Pair.Mode)))
+		return "the two hosts are " + view.PairRule(pair.Mode(display.Plain(c.Pair.Mode)))
 	case c.Pair != nil:
 		return "the cluster becomes " + view.View{Status: s}.Pair()
 	case len(c.Members) == 0:

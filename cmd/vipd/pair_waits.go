@@ -7,8 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/display"
 )
 
 // pairStatus returns the status of a host of a pair, with what it waits for, if anything. ok is false for any other
@@ -53,7 +54,7 @@ func (o *options) sayTakeover(c *cobra.Command) {
 	switch {
 	case !ok:
 	case waits != nil:
-		c.PrintErrf("warning: %s\nhint: %s\n", control.Plain(waits.Text), control.Plain(waits.Hint))
+		c.PrintErrf("warning: %s\nhint: %s\n", display.Plain(waits.Text), display.Plain(waits.Hint))
 	case alone:
 		c.PrintErrln("this host now goes on without the other host of the pair")
 	}

@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/vipd/vipd/internal/test/testkit"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/test/testkit"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // A script leaves processes behind, which process 1 must reap.

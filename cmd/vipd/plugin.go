@@ -9,11 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/cmd/vipd/statustext"
-	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/report/view"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/view"
+	"github.com/vipd/vipd/internal/view/statustext"
 )
 
 // severity is the exit code of a Nagios-compatible plugin (Monitoring Plugins

@@ -9,16 +9,16 @@ import (
 	"github.com/spf13/cobra"
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/cmd/vipd/terminal"
-	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/daemon"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/link"
+	"github.com/vipd/vipd/election/peerport"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/daemon"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/store"
+	"github.com/vipd/vipd/internal/display"
+	"github.com/vipd/vipd/internal/store"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -82,7 +82,7 @@ func recoverMember(ctx context.Context, cfg *config.Config, without []string) (f
 		return nil, "", err
 	}
 	member, err := election.OpenRecovery(election.Config{
-		Address: cfg.Node.Address, Detect: cfg.Detect, Disk: disk, Machine: datadir.MachineID(), Dial: link.DialFrom(cfg.Node.Address.Addr()), Log: zap.NewNop(),
+		Address: cfg.Node.Address, Detect: cfg.Detect, Disk: disk, Machine: datadir.MachineID(), Dial: peerport.DialFrom(cfg.Node.Address.Addr()), Log: zap.NewNop(),
 		Store: func(object string) (store.Register, error) {
 			return daemon.OpenObject(object, cfg.Witness.CredentialsFile)
 		},
@@ -128,17 +128,17 @@ then, on each other host:  empty its data directory, enable and start vipd, and 
 // storedStateText describes the member's state, and what an operator must consider
 // before recovering.
 func storedStateText(r *election.Recovery, file string) string {
-	rows := [][]string{{"MEMBER", "ADDRESS", ""}, {control.Plain(r.Self.Name), control.Plain(r.Self.Address), "this host"}}
+	rows := [][]string{{"MEMBER", "ADDRESS", ""}, {display.Plain(r.Self.Name), display.Plain(r.Self.Address), "this host"}}
 	var names []string
 	for _, m := range r.Others {
-		address := control.Plain(m.Address)
+		address := display.Plain(m.Address)
 		if address == cluster.StoredAddress {
 			address = "in a store"
 		}
-		rows = append(rows, []string{control.Plain(m.Name), address, "must be permanently lost"})
-		names = append(names, control.Plain(m.Name))
+		rows = append(rows, []string{display.Plain(m.Name), address, "must be permanently lost"})
+		names = append(names, display.Plain(m.Name))
 	}
-	lines := terminal.Table(rows, terminal.NameWidth)
+	lines := display.Table(rows, display.NameWidth)
 	if len(names) == 0 {
 		return strings.Join(append(lines, "", "It is the only member: there is nothing to recover. Start vipd."), "\n")
 	}
@@ -156,7 +156,7 @@ func storedStateText(r *election.Recovery, file string) string {
 	}
 	return strings.Join(append(lines,
 		"",
-		fmt.Sprintf("The log of this host ends in term %d at entry %d, cluster %s.", r.Term, r.Index, control.Plain(r.Cluster)),
+		fmt.Sprintf("The log of this host ends in term %d at entry %d, cluster %s.", r.Term, r.Index, display.Plain(r.Cluster)),
 		"If more hosts are left, recover on the one with the highest term, and of these with the highest",
 		"entry; the others join again.",
 		"",

@@ -18,16 +18,16 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/control"
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/election/link"
-	"github.com/vipd/vipd/internal/test/testkit"
-	"github.com/vipd/vipd/internal/test/tier"
-	"github.com/vipd/vipd/trust"
+	"github.com/vipd/vipd/election/peerport"
+	"github.com/vipd/vipd/election/trust"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/test/testkit"
+	"github.com/vipd/vipd/test/tier"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -38,7 +38,7 @@ func (noGate) SetDeadline(int64) {}
 
 // here returns a dialer that connects from the network namespace of this thread, whatever thread
 // calls the dialer.
-func here(t *testing.T, cfg *config.Config) link.Dialer {
+func here(t *testing.T, cfg *config.Config) peerport.Dialer {
 	t.Helper()
 	space, err := os.Open("/proc/thread-self/ns/net")
 	if err != nil {
@@ -57,7 +57,7 @@ func here(t *testing.T, cfg *config.Config) link.Dialer {
 				answer <- dialed{nil, err}
 				return
 			}
-			conn, err := link.DialFrom(cfg.Node.Address.Addr())(ctx, address)
+			conn, err := peerport.DialFrom(cfg.Node.Address.Addr())(ctx, address)
 			answer <- dialed{conn, err}
 		}()
 		d := <-answer

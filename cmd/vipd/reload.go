@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/cmd/vipd/terminal"
-	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/display"
 )
 
 func reloadCommand(o *options) *cobra.Command {
@@ -75,7 +75,7 @@ func (o *options) validateFile(c *cobra.Command) error {
 
 // reloadText lists the changes.
 func reloadText(r control.Reloaded, dry bool) string {
-	what := terminal.Plural(len(r.Changes), "change")
+	what := display.Plural(len(r.Changes), "change")
 	switch {
 	case len(r.Changes) == 0:
 		what = "no changes"
@@ -97,11 +97,11 @@ func changeLines(changes []control.Setting, warnings []string) []string {
 		case c.To == "":
 			text = "removed: " + c.From
 		}
-		rows = append(rows, []string{c.Key, control.Plain(text)})
+		rows = append(rows, []string{c.Key, display.Plain(text)})
 	}
-	lines := terminal.Table(rows)
+	lines := display.Table(rows)
 	for _, warning := range warnings {
-		lines = append(lines, terminal.Wrap("! "+control.Plain(warning), terminal.Style{}.LineWidth()-2, "  ")...)
+		lines = append(lines, display.Wrap("! "+display.Plain(warning), display.Style{}.LineWidth()-2, "  ")...)
 	}
 	return lines
 }

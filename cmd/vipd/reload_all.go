@@ -9,11 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/cmd/vipd/terminal"
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/drift"
-	"github.com/vipd/vipd/internal/report/oldtext"
-	"github.com/vipd/vipd/internal/rollout"
+	"github.com/vipd/vipd/internal/config/drift"
+	"github.com/vipd/vipd/internal/config/rollout"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/display"
+	"github.com/vipd/vipd/internal/events"
 )
 
 // reloadAll is `vipd reload --all`. As text, it prints each step as soon as it is done.
@@ -53,7 +53,7 @@ func planReload(ctx context.Context, daemon *control.Client, send rollout.Send) 
 	if err == nil {
 		return &plan, nil
 	}
-	if !oldtext.IsUnsupportedRequest(control.ErrorOf(err).Message) {
+	if !events.IsUnsupportedRequest(control.ErrorOf(err).Message) {
 		return nil, err
 	}
 	// Only the refusal shows a daemon of 0.8.0, as between an upgrade and the restart. Such a daemon can only pass the
@@ -92,7 +92,7 @@ func planLines(r *rollout.Rollout) (lines []string) {
 			lines = append(lines, failureLines(h)...)
 			continue
 		}
-		headline := terminal.Plural(len(h.Changes)+h.Omitted, "change") + " to apply"
+		headline := display.Plural(len(h.Changes)+h.Omitted, "change") + " to apply"
 		changes := h.Changes
 		same := slices.IndexFunc(r.Hosts[:i], func(o rollout.Host) bool {
 			return o.State == h.State && o.Plan == h.Plan
@@ -110,7 +110,7 @@ func planLines(r *rollout.Rollout) (lines []string) {
 	}
 	lines = append(lines, comparisonLines(r)...)
 	for _, f := range r.Forecasts {
-		lines = append(lines, control.Plain(forecastLine(f)))
+		lines = append(lines, display.Plain(forecastLine(f)))
 	}
 	return lines
 }
@@ -129,7 +129,7 @@ func comparisonLines(r *rollout.Rollout) (lines []string) {
 	}
 	for _, skipped := range r.Skipped {
 		const format = "? the file of %s is not compared in full: %s; run `vipd diff` afterwards"
-		lines = append(lines, control.Plain(fmt.Sprintf(format, skipped.Host, skipped.Why)))
+		lines = append(lines, display.Plain(fmt.Sprintf(format, skipped.Host, skipped.Why)))
 	}
 	return lines
 }
@@ -139,7 +139,7 @@ func keyList(differences []drift.Difference) string {
 	for _, d := range differences {
 		keys = append(keys, d.Key)
 	}
-	return terminal.Fit(control.Plain(strings.Join(keys, ", ")), 200)
+	return display.Fit(display.Plain(strings.Join(keys, ", ")), 200)
 }
 
 // hidesSomething reports whether a change may differ from another that looks the same.
@@ -148,9 +148,9 @@ func hidesSomething(c rollout.Change) bool { return strings.Contains(c.From+c.To
 func hostLines(host, headline string, changes []rollout.Change, warnings []string) []string {
 	var settings []control.Setting
 	for _, c := range changes {
-		settings = append(settings, control.Setting{Key: control.Plain(c.Key), From: c.From, To: c.To})
+		settings = append(settings, control.Setting{Key: display.Plain(c.Key), From: c.From, To: c.To})
 	}
-	lines := []string{control.Plain(host + ": " + headline)}
+	lines := []string{display.Plain(host + ": " + headline)}
 	for _, line := range changeLines(settings, warnings) {
 		lines = append(lines, "  "+line)
 	}
@@ -160,11 +160,11 @@ func hostLines(host, headline string, changes []rollout.Change, warnings []strin
 // failureLines says why a host has not validated or applied its file.
 func failureLines(h rollout.Host) []string {
 	if h.Error != "" {
-		return []string{control.Plain(h.Name + ": " + h.Error)}
+		return []string{display.Plain(h.Name + ": " + h.Error)}
 	}
-	lines := []string{control.Plain(h.Name + ": cannot apply its file")}
+	lines := []string{display.Plain(h.Name + ": cannot apply its file")}
 	for line := range strings.SplitSeq(strings.Join(h.Refusals, "\n"), "\n") {
-		lines = append(lines, "  "+control.Plain(line))
+		lines = append(lines, "  "+display.Plain(line))
 	}
 	return lines
 }

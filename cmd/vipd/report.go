@@ -10,9 +10,10 @@ import (
 	"os"
 	"strings"
 
-	"github.com/vipd/vipd/cmd/vipd/journal"
-	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/display"
+	"github.com/vipd/vipd/internal/journal"
 )
 
 // report prints err, if it is not nil, and returns the exit code.
@@ -55,7 +56,7 @@ func errorText(err error) (string, int) {
 		text += "hint: " + oneLine(hint) + "\n"
 	}
 	for line := range strings.Lines(e.Details) {
-		text += control.Plain(strings.TrimSuffix(line, "\n")) + "\n"
+		text += display.Plain(strings.TrimSuffix(line, "\n")) + "\n"
 	}
 	return text, e.Code
 }
@@ -71,5 +72,5 @@ func hintFor(err error, e *control.Error) string {
 
 // oneLine turns a message into a single line without control characters.
 func oneLine(text string) string {
-	return control.Plain(strings.ReplaceAll(strings.TrimSpace(text), "\n", "; "))
+	return display.Plain(strings.ReplaceAll(strings.TrimSpace(text), "\n", "; "))
 }

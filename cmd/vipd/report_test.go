@@ -11,8 +11,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/test/testkit"
 )
 
 func TestAnErrorIsOneLineAndAHint(t *testing.T) {

@@ -8,12 +8,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/cmd/vipd/terminal"
-	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/daemon"
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/restart"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/daemon"
+	"github.com/vipd/vipd/internal/daemon/restart"
+	"github.com/vipd/vipd/internal/display"
+	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -73,14 +73,14 @@ func restartText(r control.Restarted, dry bool) string {
 	if r.Previous != r.Version {
 		version = "version " + r.Previous + " → " + r.Version
 	}
-	text := terminal.Name(r.Node) + " was restarted, " + control.Plain(version)
+	text := display.Name(r.Node) + " was restarted, " + display.Plain(version)
 	if dry {
-		text = terminal.Name(r.Node) + " can restart, " + control.Plain(version)
+		text = display.Name(r.Node) + " can restart, " + display.Plain(version)
 	}
 	if len(r.Kept) > 0 && r.Pause == 0 {
 		text += "; it holds without a pause"
 	} else if len(r.Kept) > 0 {
-		text += "; it holds after a pause of " + control.Span(r.Pause.Duration())
+		text += "; it holds after a pause of " + display.Span(r.Pause.Duration())
 	}
 	return strings.Join(append([]string{text}, changeLines(r.Changes, r.Warnings)...), "\n  ")
 }

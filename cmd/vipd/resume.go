@@ -8,7 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/display"
 )
 
 func resumeCommand(o *options) *cobra.Command {
@@ -54,7 +55,7 @@ func (o *options) resumeAll(c *cobra.Command) error {
 		}
 		did, err := endBackoffs(c.Context(), daemon, s)
 		for _, line := range did {
-			lines = append(lines, control.Plain(prefix+line))
+			lines = append(lines, display.Plain(prefix+line))
 		}
 		return err
 	}); err != nil {
@@ -120,7 +121,7 @@ func (o *options) noteStoppedServices(c *cobra.Command) {
 			flag = " -g " + part.GroupName()
 		}
 		if part.Stopped() {
-			c.PrintErrln(control.Plain("note: " + what + " stays stopped until vipd service start" + flag))
+			c.PrintErrln(display.Plain("note: " + what + " stays stopped until vipd service start" + flag))
 		}
 	}
 }

@@ -8,10 +8,10 @@ import (
 	"github.com/spf13/cobra"
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/cmd/vipd/journal"
-	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/daemon"
-	"github.com/vipd/vipd/internal/restart"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/daemon"
+	"github.com/vipd/vipd/internal/daemon/restart"
+	"github.com/vipd/vipd/internal/journal"
 )
 
 func runCommand(o *options) *cobra.Command {

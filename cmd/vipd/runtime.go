@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"go.uber.org/zap"
-
-	"github.com/vipd/vipd/internal/resident"
 )
 
 // minProcessors is the least number of goroutines that may run at once. Starting a script and the first moments of a write
@@ -53,7 +51,7 @@ func collectRarely(groups int, restarted bool) {
 // begins only after the start.
 func lockProgram(log *zap.Logger) {
 	time.AfterFunc(resumeTime, func() {
-		if err := resident.Lock(); err != nil {
+		if err := lockInMemory(); err != nil {
 			log.Debug("vipd's code is not locked in memory, and memory pressure can cost the VIP", zap.Error(err))
 		}
 	})

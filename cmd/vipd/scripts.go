@@ -7,9 +7,9 @@ import (
 	"github.com/coreos/go-systemd/v22/activation"
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/script"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/scriptrunner"
 )
 
 // scriptRunnerCommand is the program of vipd-scripts.service.
@@ -31,7 +31,7 @@ func scriptRunnerCommand(o *options) *cobra.Command {
 			}
 			for _, l := range listeners {
 				if l, ok := l.(*net.UnixListener); ok {
-					return script.Serve(c.Context(), l, unit, config.ScriptSource(file))
+					return scriptrunner.Serve(c.Context(), l, unit, config.ScriptSource(file))
 				}
 			}
 			return control.UsageError("vipd.service starts it when needed, through vipd-scripts.socket", "the script runner needs a socket from systemd")

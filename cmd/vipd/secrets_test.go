@@ -17,8 +17,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/vipd/vipd/internal/test/testkit"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/test/testkit"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // Every secret in this test contains the marker.

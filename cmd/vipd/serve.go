@@ -12,13 +12,12 @@ import (
 	"github.com/spf13/cobra"
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/cmd/vipd/journal"
-	"github.com/vipd/vipd/cmd/vipd/terminal"
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/store"
-	"github.com/vipd/vipd/store/server"
-	"github.com/vipd/vipd/trust"
+	"github.com/vipd/vipd/election/trust"
+	"github.com/vipd/vipd/internal/display"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/journal"
+	"github.com/vipd/vipd/internal/store"
+	"github.com/vipd/vipd/internal/store/server"
 )
 
 // witnessDir is where vipd-witness.service keeps its data.
@@ -154,11 +153,11 @@ func clustersText(clusters []server.Cluster, now time.Time) string {
 	for _, cluster := range clusters {
 		written := "never"
 		if !cluster.Written.IsZero() {
-			written = fmt.Sprintf("%s (%s ago)", cluster.Written.In(now.Location()).Format(time.DateTime), control.Span(now.Sub(cluster.Written)))
+			written = fmt.Sprintf("%s (%s ago)", cluster.Written.In(now.Location()).Format(time.DateTime), display.Span(now.Sub(cluster.Written)))
 		}
 		rows = append(rows, []string{cluster.Name, strconv.Itoa(cluster.Registers), written})
 	}
-	return strings.Join(terminal.Table(rows, terminal.NameWidth), "\n")
+	return strings.Join(display.Table(rows, display.NameWidth), "\n")
 }
 
 func witnessTokenRevokeCommand(o *options) *cobra.Command {

@@ -12,10 +12,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/test/testkit"
-	"github.com/vipd/vipd/store"
-	"github.com/vipd/vipd/store/server"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/store"
+	"github.com/vipd/vipd/internal/store/server"
+	"github.com/vipd/vipd/test/testkit"
 )
 
 // An operator starts the server, lets a cluster in, and copies the line to a host.

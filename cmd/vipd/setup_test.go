@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/diag"
 )
 

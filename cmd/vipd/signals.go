@@ -9,8 +9,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/control"
 )
 
 // nonFatalSignals returns the signals that terminate a process by default, but are not

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/cmd/vipd/terminal"
-	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/display"
 )
 
 func simulateCommand(o *options) *cobra.Command {
@@ -49,13 +49,13 @@ func forecastText(f control.Forecast) string {
 	case f.Planned:
 		lines = append(lines, fmt.Sprintf("%s would hand over to %s: %s", f.Before, f.After, f.Why))
 	default:
-		lines = append(lines, fmt.Sprintf("%s would take over from %s: %s", f.After, terminal.Name(f.Before), f.Why))
+		lines = append(lines, fmt.Sprintf("%s would take over from %s: %s", f.After, display.Name(f.Before), f.Why))
 	}
 	for _, m := range f.Members {
-		lines = append(lines, fmt.Sprintf("  %s: %s", terminal.Fit(m.Name, terminal.NameWidth), m.Why))
+		lines = append(lines, fmt.Sprintf("  %s: %s", display.Fit(m.Name, display.NameWidth), m.Why))
 	}
 	for i := range lines {
-		lines[i] = control.Plain(lines[i])
+		lines[i] = display.Plain(lines[i])
 	}
 	return strings.Join(lines, "\n")
 }

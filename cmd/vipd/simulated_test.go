@@ -20,10 +20,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/events"
-	"github.com/vipd/vipd/internal/test/simulate"
-	"github.com/vipd/vipd/trust"
+	"github.com/vipd/vipd/election/trust"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/events"
+	"github.com/vipd/vipd/test/simulate"
 )
 
 // simulated puts the simulator's daemons behind real sockets. It masks what differs between runs in their

@@ -9,8 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/spread"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/daemon/spread"
+	"github.com/vipd/vipd/internal/display"
 )
 
 // spreadResult is the output of `vipd spread -o json`.
@@ -114,7 +115,7 @@ func (r spreadResult) text(dryRun bool) string {
 		holds = "%s would hold %d"
 	}
 	for _, m := range r.Moves {
-		lines = append(lines, control.Plain(fmt.Sprintf(moved, m.Group, m.From, m.To)))
+		lines = append(lines, display.Plain(fmt.Sprintf(moved, m.Group, m.From, m.To)))
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Holds)) {
 		loads = append(loads, fmt.Sprintf(holds, name, r.Holds[name]))
@@ -123,5 +124,5 @@ func (r spreadResult) text(dryRun bool) string {
 	if len(r.Moves) == 0 {
 		summary = "no switchover between healthy hosts of equal priority would spread the groups better: " + summary
 	}
-	return strings.Join(append(lines, control.Plain(summary)), "\n")
+	return strings.Join(append(lines, display.Plain(summary)), "\n")
 }

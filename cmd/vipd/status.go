@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/cmd/vipd/statustext"
-	"github.com/vipd/vipd/cmd/vipd/terminal"
-	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/display"
+	"github.com/vipd/vipd/internal/view/statustext"
 )
 
 func leaderCommand(o *options) *cobra.Command {
@@ -25,7 +25,7 @@ code is 3 if there is no holder, and 1 if the leader does not answer.`,
 		if err != nil {
 			return err
 		}
-		return o.show(c, leader, control.Plain(leader.Name))
+		return o.show(c, leader, display.Plain(leader.Name))
 	})
 	return o.withGroupFlags(c)
 }
@@ -68,7 +68,7 @@ daemon or an argument is wrong.`,
 		if err != nil {
 			return err
 		}
-		return o.show(c, s, statustext.Text(s, time.Local, terminal.StyleFor(c.OutOrStdout())))
+		return o.show(c, s, statustext.Text(s, time.Local, display.StyleFor(c.OutOrStdout())))
 	}
 	return o.withGroupFlags(c)
 }

@@ -9,14 +9,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/vipd/vipd/cmd/vipd/doctor"
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/control/explain"
-	"github.com/vipd/vipd/internal/rollout"
-	"github.com/vipd/vipd/internal/test/compat/surface"
-	"github.com/vipd/vipd/internal/test/testkit"
-	"github.com/vipd/vipd/keepalived"
-	"github.com/vipd/vipd/store/server"
+	"github.com/vipd/vipd/internal/config/rollout"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/doctor"
+	"github.com/vipd/vipd/internal/keepalived"
+	"github.com/vipd/vipd/internal/store/server"
+	"github.com/vipd/vipd/internal/view/explain"
+	"github.com/vipd/vipd/test/compat/surface"
+	"github.com/vipd/vipd/test/testkit"
 )
 
 // results are the types that commands print with -o json, other than the answers of the daemon.

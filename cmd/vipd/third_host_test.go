@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/election/pair"
+	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/setup"
 )
 

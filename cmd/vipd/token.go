@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/cmd/vipd/terminal"
-	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/trust"
+	"github.com/vipd/vipd/election/trust"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/display"
 )
 
 func tokenCommand(o *options) *cobra.Command {
@@ -87,7 +87,7 @@ func (l *durationFlag) Set(text string) error {
 
 // useText says how long and how often a token may be used.
 func useText(u control.TokenUse) string {
-	return fmt.Sprintf("%s and %s", config.FormatDuration(u.TTL.Duration()), terminal.Plural(u.Uses, "host"))
+	return fmt.Sprintf("%s and %s", config.FormatDuration(u.TTL.Duration()), display.Plural(u.Uses, "host"))
 }
 
 func tokenListCommand(o *options) *cobra.Command {
@@ -116,11 +116,11 @@ func tokensText(tokens []control.Token, now time.Time) string {
 	rows := [][]string{{"TOKEN", "MADE ON", "AT", "USED", "STATE"}}
 	for _, t := range tokens {
 		rows = append(rows, []string{
-			control.Plain(t.ID), control.Plain(t.By), t.Created.In(now.Location()).Format(time.DateTime),
+			display.Plain(t.ID), display.Plain(t.By), t.Created.In(now.Location()).Format(time.DateTime),
 			fmt.Sprintf("%d of %d", t.Uses-t.Left, t.Uses), tokenState(t, now),
 		})
 	}
-	return strings.Join(terminal.Table(rows, terminal.NameWidth, terminal.NameWidth), "\n")
+	return strings.Join(display.Table(rows, display.NameWidth, display.NameWidth), "\n")
 }
 
 func tokenState(t control.Token, now time.Time) string {
@@ -130,9 +130,9 @@ func tokenState(t control.Token, now time.Time) string {
 	case t.Left == 0:
 		return "used up"
 	case !t.Expires.After(now):
-		return "expired at " + control.Clock(t.Expires, now)
+		return "expired at " + display.Clock(t.Expires, now)
 	}
-	return fmt.Sprintf("valid until %s (%s)", control.Clock(t.Expires, now), control.Span(t.Expires.Sub(now)))
+	return fmt.Sprintf("valid until %s (%s)", display.Clock(t.Expires, now), display.Span(t.Expires.Sub(now)))
 }
 
 func tokenRevokeCommand(o *options) *cobra.Command {

@@ -5,7 +5,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
-	"github.com/vipd/vipd/trust"
+
+	"github.com/vipd/vipd/election/trust"
 )
 
 func TestATokenMayBeBrokenIntoLines(t *testing.T) {

@@ -5,9 +5,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/report/oldtext"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/display"
+	"github.com/vipd/vipd/internal/events"
 )
 
 // withTwoVotersWarning makes c warn before it removes a cluster's last redundant
@@ -18,7 +19,7 @@ func (o *options) withTwoVotersWarning(c *cobra.Command) *cobra.Command {
 	run := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if name, spare := o.spareVoter(c, args, *accepted); spare {
-			c.PrintErrln(control.Plain("warning: " + control.TwoVotersRemain(name).Error()))
+			c.PrintErrln(display.Plain("warning: " + control.TwoVotersRemain(name).Error()))
 			c.PrintErrln("hint: let another host or a witness join, or run `vipd pair` afterwards; --two-voters turns this warning off")
 		}
 		return run(c, args)
@@ -78,7 +79,7 @@ func spareOf(s control.Status, who string) (name string, spare bool) {
 // the field.
 func retryWithTwoVoters(send func(control.Leaving) error) error {
 	err := send(control.Leaving{})
-	if e, ok := errors.AsType[*control.Error](err); ok && oldtext.AsksForTwoVoters(e.Advice) {
+	if e, ok := errors.AsType[*control.Error](err); ok && events.AsksForTwoVoters(e.Advice) {
 		return send(control.Leaving{TwoVoters: true})
 	}
 	return err

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/config"
-	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/diag"
 )
 

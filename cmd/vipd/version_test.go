@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/test/testkit"
 )
 
 func TestABuildWithoutTheMakefileNamesItsModuleVersion(t *testing.T) {
@@ -27,7 +27,7 @@ func TestABuildWithoutTheMakefileNamesItsModuleVersion(t *testing.T) {
 // Otherwise the packages of later commits would sort before the release.
 func TestNextReleaseIsNotRegisteredYet(t *testing.T) {
 	number := strings.TrimSpace(nextRelease)
-	if strings.Contains(testkit.Read(t, "../../internal/test/compat/doc.go"), "// "+number+"\n") {
+	if strings.Contains(testkit.Read(t, "../../test/compat/doc.go"), "// "+number+"\n") {
 		t.Errorf("%s is released: raise the number in next-release.txt", number)
 	}
 }

@@ -10,9 +10,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/report/progress"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // slowDaemon freezes once the operator has been told of the wait.
@@ -22,7 +21,7 @@ type slowDaemon struct {
 }
 
 func (d slowDaemon) Freeze(ctx context.Context) error {
-	progress.Set(ctx, "vm1 → vm2, 100%")
+	control.SetProgress(ctx, "vm1 → vm2, 100%")
 	select {
 	case <-d.told:
 		return nil
@@ -40,7 +39,7 @@ func TestSlowCommandSaysOnStderrWhatItWaitsFor(t *testing.T) {
 	tier.CI(t)
 	socket, d := filepath.Join(t.TempDir(), "vipd.sock"), slowDaemon{told: make(chan struct{}, 8)}
 	l := claim(t, socket)
-	ctx, stop := context.WithTimeout(t.Context(), 15*progress.Delay)
+	ctx, stop := context.WithTimeout(t.Context(), 15*control.ProgressDelay)
 	var serving sync.WaitGroup
 	defer serving.Wait()
 	defer stop()

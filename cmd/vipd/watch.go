@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/cmd/vipd/statustext"
-	"github.com/vipd/vipd/cmd/vipd/terminal"
-	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/display"
+	"github.com/vipd/vipd/internal/view/statustext"
 )
 
 // watchStatus shows the status every second until ctx is done, even across a
@@ -19,7 +19,7 @@ func watchStatus(ctx context.Context, c *cobra.Command, daemon *control.Client) 
 	last := ""
 	for ctx.Err() == nil {
 		text, line, err := fetchStatusText(ctx, c, daemon)
-		switch screen, ok := terminal.ScreenOf(c.OutOrStdout()); {
+		switch screen, ok := display.ScreenOf(c.OutOrStdout()); {
 		case ctx.Err() != nil:
 			return nil //nolint:nilerr // the end of ctx is the reason
 		case err != nil && last == "":
@@ -51,5 +51,5 @@ func fetchStatusText(ctx context.Context, c *cobra.Command, daemon *control.Clie
 		text, _ = errorText(err)
 		return text, oneLine(err.Error()), err
 	}
-	return statustext.Text(s, time.Local, terminal.StyleFor(c.OutOrStdout())), statustext.Line(s), nil
+	return statustext.Text(s, time.Local, display.StyleFor(c.OutOrStdout())), statustext.Line(s), nil
 }

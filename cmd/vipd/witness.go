@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/vipd/vipd/cmd/vipd/terminal"
-	"github.com/vipd/vipd/control"
-	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/election/pair"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/display"
 )
 
 func witnessCommand(o *options) *cobra.Command {
@@ -54,7 +54,7 @@ on any member while all hosts are up.`,
 			if len(s.Cluster.Members) <= 2 && !slices.ContainsFunc(s.Cluster.Members, func(m control.Member) bool { return m.Store != "" && m.Voter }) {
 				vote = " gets its vote when a second host joins; until then "
 			}
-			return o.show(c, done{}, control.Plain("the witness in "+args[0]+vote+faultToleranceText(s))+slowText(s))
+			return o.show(c, done{}, display.Plain("the witness in "+args[0]+vote+faultToleranceText(s))+slowText(s))
 		}),
 	})
 }
@@ -67,7 +67,7 @@ func faultToleranceText(s control.Status) string {
 			voters++
 		}
 	}
-	return fmt.Sprintf("the service survives the loss of %d of %s", (voters-1)/2, terminal.Plural(voters, "voter"))
+	return fmt.Sprintf("the service survives the loss of %d of %s", (voters-1)/2, display.Plural(voters, "voter"))
 }
 
 // slowText says that the store is too slow for detect; "" if it is not.
@@ -76,7 +76,7 @@ func slowText(s control.Status) string {
 		return ""
 	}
 	return fmt.Sprintf("\na write to the store takes %s: if the standby host is lost, the VIP is down for up to %s; `vipd doctor` says what helps",
-		control.Span(s.Cluster.Witness.Write.Duration()), control.Span(s.Cluster.Witness.Slow(s.Cluster.Detect).Duration()))
+		display.Span(s.Cluster.Witness.Write.Duration()), display.Span(s.Cluster.Witness.Slow(s.Cluster.Detect).Duration()))
 }
 
 func witnessRemoveCommand(o *options) *cobra.Command {
@@ -129,7 +129,7 @@ A degraded host cannot reach another host, and holds with the witness's vote.`,
 }
 
 func noWitnessInPair(s control.Status) string {
-	return "the cluster has no witness: it is a pair in the mode " + control.Plain(s.Cluster.Pair.Mode)
+	return "the cluster has no witness: it is a pair in the mode " + display.Plain(s.Cluster.Pair.Mode)
 }
 
 // witnessText formats the members' views of the witness: a summary, a line for
@@ -144,11 +144,11 @@ func witnessText(views []control.WitnessView, now time.Time) string {
 	for _, v := range views {
 		rows = append(rows, witnessRow(v, now))
 		if what := v.Missing + v.Trouble; what != "" {
-			wrong = append(wrong, "  ! "+control.Plain(v.Name+": "+what))
+			wrong = append(wrong, "  ! "+display.Plain(v.Name+": "+what))
 		}
 	}
-	lines := []string{control.Plain("the witness in "+views[i].URL) + " " + witnessVerdict(views), ""}
-	return strings.Join(slices.Concat(lines, terminal.Table(rows, terminal.NameWidth), wrong), "\n")
+	lines := []string{display.Plain("the witness in "+views[i].URL) + " " + witnessVerdict(views), ""}
+	return strings.Join(slices.Concat(lines, display.Table(rows, display.NameWidth), wrong), "\n")
 }
 
 // witnessVerdict summarizes whether the witness is usable by the hosts that
@@ -170,9 +170,9 @@ func witnessVerdict(views []control.WitnessView) string {
 
 func witnessRow(v control.WitnessView, now time.Time) []string {
 	if v.Missing != "" {
-		return []string{control.Plain(v.Name), "?", "-", "-", "-", "-"}
+		return []string{display.Plain(v.Name), "?", "-", "-", "-", "-"}
 	}
-	state := control.Plain(v.State)
+	state := display.Plain(v.State)
 	answered := "never"
 	writes := "-"
 	switch {
@@ -182,10 +182,10 @@ func witnessRow(v control.WitnessView, now time.Time) []string {
 		state = "DEGRADED"
 	}
 	if v.Contact != nil {
-		answered = control.Span(v.Contact.Duration()) + " ago"
+		answered = display.Span(v.Contact.Duration()) + " ago"
 	}
 	if v.Write > 0 {
-		writes = control.Span(v.Write.Duration())
+		writes = display.Span(v.Write.Duration())
 	}
-	return []string{control.Plain(v.Name), state, control.Clock(v.Since, now), answered, writes, strconv.FormatUint(v.Counter, 10)}
+	return []string{display.Plain(v.Name), state, display.Clock(v.Since, now), answered, writes, strconv.FormatUint(v.Counter, 10)}
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/control"
+	"github.com/vipd/vipd/internal/control"
 )
 
 func TestTheWitnessIsSaidToVoteOnlyIfAHostReachesIt(t *testing.T) {

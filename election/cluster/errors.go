@@ -3,7 +3,7 @@ package cluster
 import (
 	"fmt"
 
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/hint"
 )
 
 // MistakeError means that this host cannot be a member until an operator fixes

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/report/obstacle"
 )
 
 // Explain sets each member's Why, the reason that it holds or does not. It also
@@ -41,56 +40,56 @@ func (s *Status) isOutdated(m MemberStatus) bool {
 }
 
 // ObstacleKind returns what disqualifies or impairs a member as holder, regardless of the other members.
-func (m MemberStatus) ObstacleKind(detect time.Duration) obstacle.Kind {
+func (m MemberStatus) ObstacleKind(detect time.Duration) ObstacleKind {
 	switch {
 	case m.Contact > detect && m.Stopped:
-		return obstacle.DaemonStopped
+		return ObstacleDaemonStopped
 	case m.Contact > detect:
-		return obstacle.Unreachable
+		return ObstacleUnreachable
 	case m.Witness:
-		return obstacle.Witness
+		return ObstacleWitness
 	case m.Paused:
-		return obstacle.Paused
+		return ObstaclePaused
 	case m.Excluded && m.Reason == diag.HaltReason:
-		return obstacle.ServiceStopped
+		return ObstacleServiceStopped
 	case m.Excluded && m.Reason == diag.QuorumEndingReason:
-		return obstacle.QuorumEnding
+		return ObstacleQuorumEnding
 	case m.Excluded:
-		return obstacle.Exclusive
+		return ObstacleExclusive
 	case !m.Able:
-		return obstacle.Ineligible
+		return ObstacleIneligible
 	case !m.Voter:
-		return obstacle.NoVote
+		return ObstacleNoVote
 	case !m.Healthy:
-		return obstacle.Unhealthy
+		return ObstacleUnhealthy
 	}
-	return obstacle.None
+	return NoObstacle
 }
 
 // Obstacle describes [MemberStatus.ObstacleKind], with a hint to fix it. Both are empty if there is no obstacle.
 func (m MemberStatus) Obstacle(detect time.Duration) (what, hint string) {
 	switch m.ObstacleKind(detect) {
-	case obstacle.DaemonStopped:
+	case ObstacleDaemonStopped:
 		return m.Reason, "`systemctl start vipd` there"
-	case obstacle.Unreachable:
+	case ObstacleUnreachable:
 		return fmt.Sprintf("unreachable for more than %s", detect), "check that host and the network"
-	case obstacle.Witness:
+	case ObstacleWitness:
 		return "a witness, which votes and never holds", "add the VIPs to its configuration if it should hold them"
-	case obstacle.Paused:
+	case ObstaclePaused:
 		return "paused by an operator", "run `vipd resume " + m.Name + "`"
-	case obstacle.ServiceStopped:
+	case ObstacleServiceStopped:
 		return m.Reason, "run `vipd service start`"
-	case obstacle.QuorumEnding:
+	case ObstacleQuorumEnding:
 		return m.Reason, "start vipd on that member again"
-	case obstacle.Exclusive:
+	case ObstacleExclusive:
 		return m.Reason, "switch the service over with its own tools, and the VIP follows"
-	case obstacle.Ineligible:
+	case ObstacleIneligible:
 		return "ineligible: " + m.Reason, "fix the cause"
-	case obstacle.NoVote:
+	case ObstacleNoVote:
 		return "has no vote yet", "wait until it has caught up; the second host also needs a witness, a third host or `vipd pair`"
-	case obstacle.Unhealthy:
+	case ObstacleUnhealthy:
 		return "unhealthy: " + m.Reason, "fix the cause"
-	case obstacle.None:
+	case NoObstacle:
 	}
 	return "", ""
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/vipd/vipd/election/inspect"
+	"github.com/vipd/vipd/election/raftio"
 )
 
 // Member is the replicated record of one host.
@@ -164,11 +164,11 @@ func without(members []Member, id string) []Member {
 // to identify, reach and display it.
 func (m Member) Check() error {
 	for _, word := range []string{m.ID, m.Name, m.Version} {
-		if !inspect.IsWord(word) {
+		if !raftio.IsWord(word) {
 			return fmt.Errorf("%.300q is not a valid member ID, name or version", word)
 		}
 	}
-	if !inspect.IsAddress(m.Address) {
+	if !raftio.IsAddress(m.Address) {
 		return fmt.Errorf("%.300q is not a valid member address", m.Address)
 	}
 	return nil

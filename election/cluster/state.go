@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/vipd/vipd/trust"
+	"github.com/vipd/vipd/election/trust"
 )
 
 // Holder identifies a holder by the name and address that it had when it took

@@ -6,8 +6,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/vipd/vipd/election/pair"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/pair"
 )
 
 // Status is one host's view of the cluster.

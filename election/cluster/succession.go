@@ -3,7 +3,7 @@ package cluster
 import (
 	"slices"
 
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/hint"
 )
 
 // Ranked returns all members in the order in which an election prefers them as successors of the leader. Whoever names a

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/trust"
+	"github.com/vipd/vipd/election/trust"
 )
 
 func TestWhoHasBegunToJoinLosesThatWithTheToken(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 
 	bbolterrors "go.etcd.io/bbolt/errors"
 
-	"github.com/vipd/vipd/election/internal/diagnose"
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/hint"
 )
 
 // This file classifies the errors of the data directory, and adds the hint that tells an operator what to do. One
@@ -26,7 +26,7 @@ const BeginAnew = "if the disk is well, let this host begin anew: stop vipd, emp
 
 // corruptError returns the error for a corrupt file in the data directory.
 func corruptError(path string, err error) error {
-	return hint.New(fmt.Sprintf("%s is damaged: %v", path, err), diagnose.RejoinHint)
+	return hint.New(fmt.Sprintf("%s is damaged: %v", path, err), cluster.RejoinHint)
 }
 
 // openError returns the error for a data directory that can't be opened, with a hint.

@@ -18,10 +18,9 @@ import (
 	bbolterrors "go.etcd.io/bbolt/errors"
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/election/inspect"
-	"github.com/vipd/vipd/election/internal/diagnose"
-	"github.com/vipd/vipd/election/raftlog"
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/raftio"
+	"github.com/vipd/vipd/internal/hint"
 )
 
 // This file keeps a member's data in a directory. Raft is safe only if a member never forgets a vote or an entry that
@@ -104,7 +103,7 @@ func OpenGroup(dir string, begun bool, log *zap.Logger) (Disk, error) {
 	switch {
 	// A new log would let this member vote again in terms in which it has voted.
 	case begun && errors.Is(err, fs.ErrNotExist):
-		return nil, hint.New(path+" is missing, and with it this host's votes in a VIP group", diagnose.RejoinHint)
+		return nil, hint.New(path+" is missing, and with it this host's votes in a VIP group", cluster.RejoinHint)
 	case !begun && err == nil:
 		if err := errors.Join(os.Remove(path), syncDir(dir)); err != nil {
 			return nil, openError(path, err)
@@ -139,7 +138,7 @@ func open(dir string, log *zap.Logger) (Disk, error) {
 // openDB opens or creates a database. It waits for a second if another process has locked it, and turns a panic of
 // bbolt into an error.
 func openDB(path string) (db *boltdb.BoltStore, err error) {
-	err = inspect.Contain(func() error {
+	err = raftio.Contain(func() error {
 		db, err = boltdb.New(boltdb.Options{Path: path, BoltOptions: &bbolt.Options{Timeout: time.Second}})
 		return err
 	})
@@ -180,7 +179,7 @@ func verifyDB(path string) error {
 	if err := lock(file); err != nil {
 		return err
 	}
-	err = inspect.Contain(func() error {
+	err = raftio.Contain(func() error {
 		data, err := os.ReadFile(path)
 		if err != nil {
 			return err
@@ -210,7 +209,7 @@ func checkLog(path string) error {
 			return nil
 		}
 		return entries.ForEach(func(index, entry []byte) error {
-			if err := inspect.Value(entry); err != nil {
+			if err := raftio.CheckValue(entry); err != nil {
 				return fmt.Errorf("entry %d: %w", binary.BigEndian.Uint64(index), err)
 			}
 			return nil
@@ -239,7 +238,7 @@ func openSnapshots(dir string, log *zap.Logger) (*raft.FileSnapshotStore, error)
 	if err := makeDir(path); err != nil {
 		return nil, openError(path, err)
 	}
-	snapshots, err := raft.NewFileSnapshotStoreWithLogger(dir, 2, raftlog.New(log))
+	snapshots, err := raft.NewFileSnapshotStoreWithLogger(dir, 2, raftio.NewLogger(log))
 	if err != nil {
 		return nil, openError(path, err)
 	}

@@ -6,7 +6,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/internal/report/event"
+	"github.com/vipd/vipd/internal/events"
 )
 
 // This file tells the rest of the daemon how the disk of a [Store] is doing. It distinguishes three problems:
@@ -112,7 +112,7 @@ func (h *health) recordCondition(c Condition) {
 	before := h.condition.Swap(&c)
 	switch {
 	case c.Hangs:
-		event.DiskHangs.Error(h.log, zap.Duration("limit", h.watchdog.limit()))
+		events.DiskHangs.Error(h.log, zap.Duration("limit", h.watchdog.limit()))
 	case before != nil && before.Hangs:
 		h.log.Warn("the hung write to the data directory has completed", zap.String("reason", c.Trouble))
 	case c.Trouble == "":

@@ -9,9 +9,8 @@ import (
 	boltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/diagnose"
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/trust"
+	"github.com/vipd/vipd/election/trust"
+	"github.com/vipd/vipd/internal/hint"
 )
 
 // This file stores who a member is (Rule "identity" in docs/design.md). Raft counts votes by member ID, so an ID must
@@ -65,7 +64,7 @@ func (s *Store) Identify(here string) (Identity, error) {
 		id = Identity{ID: NewID(), Machine: here}
 		return id, s.put(keyIdentity, id)
 	case err != nil:
-		return id, hint.New(fmt.Sprintf("data directory: read the identity: %v", err), diagnose.RejoinHint)
+		return id, hint.New(fmt.Sprintf("data directory: read the identity: %v", err), cluster.RejoinHint)
 	case id.Cluster != "" && id.Credentials == nil:
 		return id, cluster.Mistake("the data directory was created by a version of vipd without TLS",
 			"stop vipd, empty the data directory, start vipd, and run the join command that `vipd token create` prints on a member; "+
@@ -90,10 +89,10 @@ func (s *Store) Identify(here string) (Identity, error) {
 func (s *Store) BelongsTo(own Identity) error {
 	var id Identity
 	if err := s.identity(&id); err != nil {
-		return hint.New(fmt.Sprintf("data directory: read the owner of a group's log: %v", err), diagnose.RejoinHint)
+		return hint.New(fmt.Sprintf("data directory: read the owner of a group's log: %v", err), cluster.RejoinHint)
 	}
 	if id.ID != own.ID || id.Cluster != own.Cluster {
-		return hint.New("data directory: a group's log belongs to another member or another group", diagnose.RejoinHint)
+		return hint.New("data directory: a group's log belongs to another member or another group", cluster.RejoinHint)
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/hint"
 )
 
 func TestADataDirectoryThatCannotBeUsedSaysWhy(t *testing.T) {

@@ -18,10 +18,10 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/election/inspect"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/internal/test/testkit"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/election/raftio"
+	"github.com/vipd/vipd/test/testkit"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // The tests of this file build what a loss of power can leave of raft.db. bbolt writes a change in
@@ -333,7 +333,7 @@ func FuzzCheckPages(f *testing.F) {
 			seal(page(data, p)) // with a wrong checksum, the check would stop here
 		}
 		before := allocated()
-		err := inspect.Contain(func() error { return checkPages(data) })
+		err := raftio.Contain(func() error { return checkPages(data) })
 		if took := allocated() - before; took > 8<<20+32*uint64(len(data)) {
 			t.Errorf("%d bytes took %d of memory", len(data), took)
 		}

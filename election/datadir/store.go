@@ -13,8 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/inspect"
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/election/raftio"
+	"github.com/vipd/vipd/internal/hint"
 )
 
 // This file stands between Raft and the disk. Raft logs most write errors and carries on, but after a failed write or
@@ -70,7 +70,7 @@ func (s *Store) GetLog(index uint64, entry *raft.Log) error {
 	if err := s.Disk.GetLog(index, entry); err != nil {
 		return err
 	}
-	return inspect.Entry(entry, index)
+	return raftio.CheckEntry(entry, index)
 }
 
 // Logged iterates over the commands in the log, oldest first. After a restart,
@@ -199,7 +199,7 @@ func (s *Store) write(f func() error) error {
 	if s.health != nil {
 		defer s.health.watchdog.watch()()
 	}
-	err := inspect.Contain(f)
+	err := raftio.Contain(f)
 	if s.health != nil {
 		s.health.recordWrite(err)
 	}

@@ -15,7 +15,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/test/tier"
 )
 
 func mustOpen(t *testing.T, dir string) *Store {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/vipd/vipd/election/internal/crowd"
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/election/raftio"
+	"github.com/vipd/vipd/internal/hint"
 )
 
 // Ranking determines which of several candidates should win an election.
@@ -18,7 +18,7 @@ type Ranking struct {
 	Order    func() []raft.ServerID // the voters except the failed leader, best candidate first
 	Handicap func() time.Duration   // extra delay before this member campaigns, if it is unhealthy
 	Grace    func() time.Duration   // how long the old leader waits to regain its lease; 0 if it does not
-	Crowd    *crowd.Crowd           // the other groups of this host; may be nil
+	Crowd    *raftio.Crowd          // the other groups of this host; may be nil
 }
 
 // campaign staggers the candidates after a leader failure. All followers detect

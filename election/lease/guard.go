@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/election/inspect"
-	"github.com/vipd/vipd/internal/report/event"
+	"github.com/vipd/vipd/election/raftio"
+	"github.com/vipd/vipd/internal/events"
 )
 
 // This file puts the lease rules between Raft and the network. It passes each RPC to the [Protocol] at the moments that
@@ -66,7 +66,7 @@ func (g *Guard) HearNow(c *raft.AppendEntriesRequest) bool {
 // method.
 func (g *Guard) handle(call raft.RPC) (any, error) {
 	// Raft trusts its peers, and would panic on some malformed requests.
-	if err := inspect.Call(call.Command, g.raft.Term()); err != nil {
+	if err := raftio.CheckCall(call.Command, g.raft.Term()); err != nil {
 		return nil, fmt.Errorf("refused: %w", err)
 	}
 	switch c := call.Command.(type) {
@@ -148,7 +148,7 @@ func (g *Guard) handleVote(call raft.RPC, c *raft.RequestVoteRequest) (any, erro
 		}
 		g.campaign.Crowd.Support(candidate)
 		v.Peers = EncodeBound(g.protocol.Bound())
-		event.Voted.Debug(g.log, zap.String("member", string(candidate)), zap.Uint64("term", c.Term))
+		events.Voted.Debug(g.log, zap.String("member", string(candidate)), zap.Uint64("term", c.Term))
 	}
 	return response, err
 }
@@ -175,11 +175,11 @@ func (g *Guard) eligible(h raft.RPCHeader, term uint64, transfer bool) (candidat
 // handleTimeoutNow accepts TimeoutNow only from a leader that has abdicated in
 // the current term (Rule "take-over call").
 func (g *Guard) handleTimeoutNow(call raft.RPC, c *raft.TimeoutNowRequest) (any, error) {
-	if len(c.ID) <= inspect.StampSize {
+	if len(c.ID) <= raftio.StampSize {
 		return nil, errors.New("refused: take-over call without a term")
 	}
 	term := binary.BigEndian.Uint64(c.ID)
-	leader := c.ID[inspect.StampSize:]
+	leader := c.ID[raftio.StampSize:]
 	if leftOut(ruleTakeOver) {
 		term = g.raft.Term()
 	}
@@ -262,7 +262,7 @@ func (g *Guard) Speak(to raft.ServerID, now Instant) (Heartbeat, bool) {
 // Speak, and by must be the connection's authenticated peer. A non-nil err
 // means that there was no response to this heartbeat.
 func (g *Guard) Answered(by raft.ServerID, h Heartbeat, a Answer, err error) {
-	if err = cmp.Or(err, inspect.Term(a.Term, h.Term)); err == nil {
+	if err = cmp.Or(err, raftio.CheckTerm(a.Term, h.Term)); err == nil {
 		g.recordResponse(by, h, a)
 	}
 	g.pacer.recordResponse(by, h, a, err)
@@ -297,7 +297,7 @@ func checkResponse(asked raft.ServerID, own uint64, by raft.RPCHeader, term uint
 	if err == nil && raft.ServerID(by.ID) != asked {
 		return fmt.Errorf("member %s was asked, %q has answered", asked, by.ID)
 	}
-	return cmp.Or(err, inspect.Term(term, own))
+	return cmp.Or(err, raftio.CheckTerm(term, own))
 }
 
 // SetHeartbeatHandler does nothing. Raft's heartbeat fast path would

@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/internal/report/event"
+	"github.com/vipd/vipd/internal/events"
 )
 
 // This file connects the guard to package beat, which sends the heartbeats of all groups on a host in one message per
@@ -77,7 +77,7 @@ func (p *Protocol) internID(id []byte) raft.ServerID {
 // logSlowAck logs an acknowledgement that took more than T/2, which is two thirds of the lease that it extends.
 func (g *Guard) logSlowAck(by raft.ServerID, took time.Duration) {
 	if took > g.protocol.Detect()/2 {
-		event.LateAcknowledgement.Debug(g.log, zap.String("member", string(by)), zap.Duration("took", took))
+		events.LateAcknowledgement.Debug(g.log, zap.String("member", string(by)), zap.Duration("took", took))
 	}
 }
 

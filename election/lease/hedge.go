@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/vipd/vipd/election/internal/crowd"
+	"github.com/vipd/vipd/election/raftio"
 )
 
 // hedge sends a second copy of a slow request. TCP waits at least 200 ms before
@@ -16,7 +16,7 @@ import (
 // An abandoned attempt runs until its response arrives or its connection ends.
 type hedge struct {
 	after    func() time.Duration // delay before the second attempt
-	crowd    *crowd.Crowd         // lengthens that delay for requests that no lease waits for; may be nil
+	crowd    *raftio.Crowd        // lengthens that delay for requests that no lease waits for; may be nil
 	attempts sync.WaitGroup
 }
 

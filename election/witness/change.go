@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/store"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/store"
 )
 
 // This file reads and writes the witness's object, which has the whole state of a Raft voter. Several hosts change it,

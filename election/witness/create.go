@@ -7,8 +7,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/store"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/store"
 )
 
 // This file begins and ends the life of a witness's object. The object has the witness's votes, so it is created

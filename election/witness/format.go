@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/hint"
 )
 
 // This file converts the witness's object to and from JSON. Hosts of different releases rewrite the same object in

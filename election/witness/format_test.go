@@ -10,8 +10,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/internal/test/compat"
-	"github.com/vipd/vipd/store/storetest"
+	"github.com/vipd/vipd/internal/store/storetest"
+	"github.com/vipd/vipd/test/compat"
 )
 
 // Release 0.2.0 ignores the one field that was added, so it reads what this version writes.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/vipd/vipd/election/internal/lineage"
+	"github.com/vipd/vipd/election/datadir"
 )
 
 // This file detects that the witness's log belongs to another history than the leader's (Rule "one history",
@@ -28,20 +28,20 @@ func (v *Voter) hasDiverged(o *object, term uint64) bool {
 	if v.Raft.Term() != term { // another leader may have changed this host's log
 		return false
 	}
-	return o.describe().Contradicts(own, lineage.Position{Index: o.Snapshot.Index, Term: o.Snapshot.Term})
+	return o.describe().Contradicts(own, datadir.Position{Index: o.Snapshot.Index, Term: o.Snapshot.Term})
 }
 
 // describe returns the entries of the log that can be compared.
-func (o *object) describe() lineage.Log {
+func (o *object) describe() datadir.LineageLog {
 	last, _ := o.last()
-	return lineage.Log{Term: o.Term, Last: last, Entries: o.Snapshot.checksumsWith(o.Entries)}
+	return datadir.LineageLog{Term: o.Term, Last: last, Entries: o.Snapshot.checksumsWith(o.Entries)}
 }
 
 // checksumsWith returns the checksums of the snapshot, and then those of the entries that follow it.
-func (s snapshot) checksumsWith(entries []raft.Log) []lineage.Entry {
+func (s snapshot) checksumsWith(entries []raft.Log) []datadir.LineageEntry {
 	sums := slices.Clone(s.Checksums)
 	for _, e := range entries {
-		sums = append(sums, lineage.EntryOf(e))
+		sums = append(sums, datadir.LineageEntryOf(e))
 	}
 	return sums
 }

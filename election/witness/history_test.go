@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/lineage"
+	"github.com/vipd/vipd/election/datadir"
 )
 
 // history returns the entries from 2 to last, all of term 1. Those of different names differ.
@@ -47,11 +47,11 @@ func TestWitnessKeepsOnlyALogThatFitsTheLeaders(t *testing.T) {
 					t.Fatal("the object cannot be read")
 				}
 				next := []*raft.Log{{Index: c.own + 1, Term: c.term, Type: raft.LogNoop}}
-				own := lineage.Log{Term: c.term, Last: c.own + 1}
+				own := datadir.LineageLog{Term: c.term, Last: c.own + 1}
 				for _, e := range slices.Concat(history(t, c.history, c.own), next) {
-					own.Entries = append(own.Entries, lineage.EntryOf(*e))
+					own.Entries = append(own.Entries, datadir.LineageEntryOf(*e))
 				}
-				b.OwnLog = func() lineage.Log { return own }
+				b.OwnLog = func() datadir.LineageLog { return own }
 				b.term.Store(c.term)
 				resp, err := b.AppendEntries(&raft.AppendEntriesRequest{Term: c.term, PrevLogEntry: c.own, PrevLogTerm: 1, Entries: next})
 				if err != nil || resp.Success != c.kept || (resp.LastLog > 0) != c.kept {
@@ -66,9 +66,9 @@ func TestWitnessIsNotComparedWithTheLogOfADeposedLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, b, _, _ := newHosts(t)
 		b.term.Store(2)
-		b.OwnLog = func() lineage.Log {
+		b.OwnLog = func() datadir.LineageLog {
 			b.term.Store(3)
-			return lineage.Log{Term: 2, Last: 1}
+			return datadir.LineageLog{Term: 2, Last: 1}
 		}
 		if b.hasDiverged(&object{Snapshot: snapshot{Index: 5, Term: 1}}, 2) {
 			t.Error("the witness would lose committed entries")

@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/lineage"
+	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/lease"
 )
 
@@ -48,7 +48,7 @@ type snapshot struct {
 
 	// Checksums identify the last entries up to Index, so that a leader can still tell whether they are of its own
 	// history. A snapshot from a leader has none, and earlier releases drop them.
-	Checksums []lineage.Entry `json:"Checksums,omitempty"`
+	Checksums []datadir.LineageEntry `json:"Checksums,omitempty"`
 }
 
 // last returns the index and term of the last entry.

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/vipd/vipd/store"
+	"github.com/vipd/vipd/internal/store"
 )
 
 // faults makes a register fail, and counts the requests.

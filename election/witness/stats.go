@@ -7,7 +7,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/hint"
 )
 
 // This file keeps track of how the object store answers this host. That feeds the status, and decides whether Raft sees

@@ -12,9 +12,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/internal/lineage"
+	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/store"
+	"github.com/vipd/vipd/internal/store"
 )
 
 // This file answers Raft's requests on behalf of the witness, a voter that is only an object in an object store. Each
@@ -55,7 +55,7 @@ type Config struct {
 	Receive  func(command any, data io.Reader) (any, error) // delivers an RPC from the witness to this host, see [lease.Guard]
 	Leading  func() bool                                    // this host leads
 	CaughtUp func() bool                                    // all other hosts have all committed entries
-	OwnLog   func() lineage.Log                             // describes this host's log; without it, the logs are not compared
+	OwnLog   func() datadir.LineageLog                      // describes this host's log; without it, the logs are not compared
 	Log      *zap.Logger
 }
 

@@ -15,8 +15,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/store"
-	"github.com/vipd/vipd/store/storetest"
+	"github.com/vipd/vipd/internal/store"
+	"github.com/vipd/vipd/internal/store/storetest"
 )
 
 const detect = time.Second

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/health"
-	"github.com/vipd/vipd/internal/script/run"
+	"github.com/vipd/vipd/internal/program"
 )
 
 // Settings is the key cloud of a group. It has either a script or AWS.
@@ -107,7 +107,7 @@ func WithAWS(ctx context.Context, open Opener) context.Context {
 // Drivers returns an Opener for scripts, and for AWS if ctx comes from [WithAWS].
 func Drivers(ctx context.Context) Opener {
 	aws, linked := ctx.Value(awsKey{}).(Opener)
-	runs := new(run.Runner)
+	runs := new(program.Runner)
 	return func(t Target) Driver {
 		switch {
 		case t.AWS == nil:

@@ -8,9 +8,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/coalesce"
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/report/event"
+	"github.com/vipd/vipd/internal/events"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // View is the group as this host sees it.
@@ -156,7 +156,7 @@ func (r *Reconciler) watch(ctx context.Context, ro role, returned chan<- struct{
 		case <-changed:
 		case <-bound:
 		case <-r.wake:
-		case <-time.After(coalesce.Wait(time.Second)): // nothing signals that a member returns
+		case <-time.After(wait.Coalesced(time.Second)): // nothing signals that a member returns
 		case <-ctx.Done():
 			return
 		}
@@ -244,7 +244,7 @@ func (r *Reconciler) read(ctx context.Context, ro role) (writes []Write, due boo
 			due = t.missed()
 			if was {
 				r.counts.Thefts++
-				event.CloudAddressStolen.Warn(r.cfg.Log, zap.Uint64("term", ro.term))
+				events.CloudAddressStolen.Warn(r.cfg.Log, zap.Uint64("term", ro.term))
 			}
 		}
 	})

@@ -6,10 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/script"
-	"github.com/vipd/vipd/internal/script/run"
-	"github.com/vipd/vipd/program"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/program"
+	"github.com/vipd/vipd/internal/scriptrunner"
 )
 
 // The exit statuses of a script that have a meaning.
@@ -26,7 +25,7 @@ func (s Settings) readTimeout() time.Duration {
 // scriptDriver runs the operator's script with the argument status or claim.
 type scriptDriver struct {
 	Target
-	runs *run.Runner
+	runs *program.Runner
 }
 
 func (d scriptDriver) Read(ctx context.Context) ([]Write, error) {
@@ -56,8 +55,8 @@ func (d scriptDriver) run(ctx context.Context, verb string, timeout time.Duratio
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no result after %s", timeout))
 	defer cancel()
 	s := d.Script
-	out := &run.Tail{Limit: run.BriefOutput}
-	job := script.Job{
+	out := &program.Tail{Limit: program.BriefOutput}
+	job := scriptrunner.Job{
 		Command: program.Command{Argv: append(s.Command[:len(s.Command):len(s.Command)], verb), Env: d.Env()}, Vet: s.Vet,
 		Read: out.Consume,
 	}

@@ -1,8 +1,6 @@
 package diag
 
-import (
-	"fmt"
-)
+import "fmt"
 
 // The codes about the holder and its service. Their subject is the leader or the host concerned, if there is one.
 var (

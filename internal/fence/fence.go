@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/hint"
 )
 
 // Device is the key fencing of one group. It is not modified once it is in use.

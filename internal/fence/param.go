@@ -9,9 +9,9 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/sensitive"
-	"github.com/vipd/vipd/internal/services/paramfile"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/params"
+	"github.com/vipd/vipd/internal/redact"
 )
 
 // This file says which parameters may be passed to a fence agent. They become name=value lines on its standard input,
@@ -47,7 +47,7 @@ func IsPublic(name string) bool {
 // IsCredential reports whether the name is that of a password or a key. A name such as auth_url says where to log
 // in, which may be all that tells two machines apart.
 func IsCredential(name string) bool {
-	return sensitive.IsName(name) && !strings.HasSuffix(spelling(name), "_url")
+	return redact.IsSecretName(name) && !strings.HasSuffix(spelling(name), "_url")
 }
 
 // CheckName returns why a name cannot be that of a parameter. The text lacks a subject.
@@ -96,7 +96,7 @@ func Identity(params []Param) string {
 
 // ReadFile returns the parameters in a file of name=value lines; none if path is empty.
 func ReadFile(path string) (params []Param, err error) {
-	entries, err := paramfile.Read(path)
+	entries, err := params.ReadFile(path)
 	for _, e := range entries {
 		p := Param{Name: e.Name, Value: e.Value, Line: e.Line}
 		if err := cmp.Or(CheckName(p.Name), p.CheckValue()); err != nil {

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/services/sockets"
+	"github.com/vipd/vipd/internal/netstate"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // This file repeats the inspection of a group's units while the daemon runs, since their files can change without a
@@ -83,7 +83,7 @@ func (a *Audit) Run(ctx context.Context, host Systemd, subject func() Subject) {
 			}
 		}
 		select {
-		case <-time.After(coalesce.Wait(time.Second)):
+		case <-time.After(wait.Coalesced(time.Second)):
 		case <-ctx.Done():
 		}
 	}
@@ -126,7 +126,7 @@ func ExaminePorts(ctx context.Context, host Systemd, s Subject) (warnings []diag
 }
 
 // listenersOf returns the sockets of the items, and whether those are all. What an OCF agent starts has no unit.
-func listenersOf(ctx context.Context, host Systemd, items []Service) (all []sockets.Listener, known bool) {
+func listenersOf(ctx context.Context, host Systemd, items []Service) (all []netstate.Listener, known bool) {
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
 	known = true

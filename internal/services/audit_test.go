@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/ocf"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/services/ocf"
 	"github.com/vipd/vipd/internal/services/systemd"
-	"github.com/vipd/vipd/internal/test/systemdtest"
+	"github.com/vipd/vipd/internal/services/systemd/systemdtest"
 )
 
 func TestInspectSaysWhatToListOrAdd(t *testing.T) {

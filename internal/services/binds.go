@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/readiness"
-	"github.com/vipd/vipd/internal/services/sockets"
+	"github.com/vipd/vipd/internal/hostreport"
+	"github.com/vipd/vipd/internal/netstate"
 )
 
 // This file finds out whether another program has a port that the units need. Only the holder can see which ports those
@@ -23,7 +23,7 @@ const (
 
 // Binds returns where the running items listen, the lowest ports first. The key liveness stands in for the sockets that
 // this process cannot attribute to a unit.
-func Binds(ctx context.Context, host Systemd, items []Service) (binds []readiness.Bind, err error) {
+func Binds(ctx context.Context, host Systemd, items []Service) (binds []hostreport.Bind, err error) {
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
 	for _, item := range items {
@@ -35,17 +35,17 @@ func Binds(ctx context.Context, host Systemd, items []Service) (binds []readines
 			return nil, err
 		}
 		if !known && item.Liveness.IsValid() {
-			binds = append(binds, readiness.Bind{Unit: item.Unit, At: item.Liveness})
+			binds = append(binds, hostreport.Bind{Unit: item.Unit, At: item.Liveness})
 		}
 		for _, l := range listeners {
 			isFixed := l.At.Port() < firstEphemeral || l.At.Port() == item.Liveness.Port()
 			if known && !l.UDP && isFixed {
-				binds = append(binds, readiness.Bind{Unit: item.Unit, At: l.At, V6Only: l.V6Only})
+				binds = append(binds, hostreport.Bind{Unit: item.Unit, At: l.At, V6Only: l.V6Only})
 			}
 		}
 	}
 	// The list is sorted before it is cut, so that duplicates go and the same ports remain each time.
-	slices.SortFunc(binds, func(a, b readiness.Bind) int {
+	slices.SortFunc(binds, func(a, b hostreport.Bind) int {
 		return cmp.Or(cmp.Compare(a.At.Port(), b.At.Port()), a.At.Compare(b.At), cmp.Compare(a.Unit, b.Unit))
 	})
 	binds = slices.Compact(binds)
@@ -53,8 +53,8 @@ func Binds(ctx context.Context, host Systemd, items []Service) (binds []readines
 }
 
 // collides reports whether the kernel would refuse b while l listens.
-func collides(b readiness.Bind, l sockets.Listener) bool {
-	own := sockets.Listener{At: b.At, V6Only: b.V6Only}
+func collides(b hostreport.Bind, l netstate.Listener) bool {
+	own := netstate.Listener{At: b.At, V6Only: b.V6Only}
 	overlaps := l.Accepts(b.At.Addr().Unmap()) || own.Accepts(l.At.Addr().Unmap())
 	return !l.UDP && l.At.Port() == b.At.Port() && overlaps
 }
@@ -78,10 +78,10 @@ func takenPort(ctx context.Context, host Systemd, s Standby, yielding []string) 
 }
 
 // mayOwn reports whether a socket belongs to one of the units, or that cannot be ruled out.
-func mayOwn(ctx context.Context, host Systemd, units []string, l sockets.Listener) bool {
+func mayOwn(ctx context.Context, host Systemd, units []string, l netstate.Listener) bool {
 	return slices.ContainsFunc(units, func(unit string) bool {
 		own, known, err := host.Listeners(ctx, unit)
-		isSame := func(o sockets.Listener) bool { return !o.UDP && o.At.Port() == l.At.Port() }
+		isSame := func(o netstate.Listener) bool { return !o.UDP && o.At.Port() == l.At.Port() }
 		return err != nil || !known || slices.ContainsFunc(own, isSame)
 	})
 }

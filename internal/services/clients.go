@@ -5,9 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/vipd/vipd/coalesce"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/services/sockets"
+	"github.com/vipd/vipd/internal/netstate"
 	"github.com/vipd/vipd/internal/wait"
 )
 
@@ -56,7 +55,7 @@ func (m *Manager) WatchClients(ctx context.Context) {
 		m.setClientWarnings(warnings)
 		if len(watches) > 0 {
 			cost := min(costFactor*time.Since(began), fullMemory)
-			wait.Sleep(ctx, coalesce.Wait(max(clientsInterval, cost)))
+			wait.Sleep(ctx, wait.Coalesced(max(clientsInterval, cost)))
 			continue
 		}
 		select {
@@ -110,7 +109,7 @@ func (w *clientWatch) look(ctx context.Context, host Systemd) (warnings []diag.D
 // readListeners renews the unit's ports, and counts a miss if it does not listen at the address of its key.
 func (w *clientWatch) readListeners(ctx context.Context, host Systemd) {
 	listeners, known := listenersOf(ctx, host, []Service{w.Service})
-	listeners = slices.DeleteFunc(slices.Clone(listeners), func(l sockets.Listener) bool { return l.UDP })
+	listeners = slices.DeleteFunc(slices.Clone(listeners), func(l netstate.Listener) bool { return l.UDP })
 	w.listed = time.Now()
 	// A server that is full at one port keeps the clients of all its ports waiting.
 	w.ports = []uint16{w.Liveness.Port()}

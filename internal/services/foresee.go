@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/readiness"
+	"github.com/vipd/vipd/internal/hostreport"
 	"github.com/vipd/vipd/internal/services/systemd"
 )
 
@@ -19,7 +19,7 @@ type Standby struct {
 	Name  string
 	Items []Service
 	// Binds are the addresses on which the items listen on the holder.
-	Binds []readiness.Bind
+	Binds []hostreport.Bind
 	// Prepared says that a script precedes the first item in a failover, and might attach a disk.
 	Prepared bool
 }

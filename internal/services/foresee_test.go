@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/internal/ocf"
-	"github.com/vipd/vipd/internal/readiness"
+	"github.com/vipd/vipd/internal/hostreport"
+	"github.com/vipd/vipd/internal/services/ocf"
 	"github.com/vipd/vipd/internal/services/systemd"
 )
 
@@ -83,7 +83,7 @@ func TestForeseeWarnsOfAPortOnlyIfTheUnitCouldNotBindIt(t *testing.T) {
 			f.Listen(c.owner, c.taken)
 			f.Queue(c.owner, true)
 			time.Sleep(time.Second)
-			binds := []readiness.Bind{{Unit: "app", At: netip.MustParseAddrPort(c.needed)}}
+			binds := []hostreport.Bind{{Unit: "app", At: netip.MustParseAddrPort(c.needed)}}
 			d, found := Foresee(f.Context(), f, Standby{Name: "vm2", Items: list("app.socket", "app"), Binds: binds})
 			if found != c.warns || strings.Contains(d.Text, "listens on "+c.taken) != c.warns {
 				f.Errorf("%s: %v", name, d)
@@ -97,7 +97,7 @@ func TestBindsLeaveOutThePortsThatChange(t *testing.T) {
 		f.Listen("b", "0.0.0.0:41234", "0.0.0.0:443", "0.0.0.0:443")
 		f.hold()
 		got, err := Binds(f.Context(), f, list("a", "b"))
-		want := []readiness.Bind{{Unit: "b", At: netip.MustParseAddrPort("0.0.0.0:443")}}
+		want := []hostreport.Bind{{Unit: "b", At: netip.MustParseAddrPort("0.0.0.0:443")}}
 		if err != nil || !slices.Equal(got, want) {
 			f.Errorf("got %v, %v", got, err)
 		}

@@ -7,9 +7,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/services/liveness"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/services/systemd"
 )
 
 // This file decides whether a unit with the key liveness is killed. A frozen unit would ignore its stop until systemd's
@@ -40,7 +40,7 @@ func (m *Manager) CheckLiveness(ctx context.Context, unit string, killedOn func(
 	if !found {
 		return nil
 	}
-	frozen := m.isFrozen(ctx, u, liveness.Patience)
+	frozen := m.isFrozen(ctx, u, systemd.FrozenPatience)
 	m.mu.Lock()
 	justStarted := time.Since(u.job.Began) < followWindow
 	m.mu.Unlock()
@@ -56,7 +56,7 @@ func (m *Manager) CheckLiveness(ctx context.Context, unit string, killedOn func(
 	u.freeze.frozen = frozen
 	u.freeze.killedOn = other
 	if frozen && other == "" {
-		return liveness.ErrFrozen
+		return systemd.ErrFrozen
 	}
 	return nil
 }
@@ -114,7 +114,7 @@ func (m *Manager) killIfFrozen(ctx context.Context, u *unit) (killed bool, _ err
 	m.mu.Lock()
 	name := u.Unit
 	hasKey := u.Liveness.IsValid()
-	span := liveness.Patience
+	span := systemd.FrozenPatience
 	if u.freeze.frozen { // the check has waited already, but the unit may have been continued since
 		span = 0
 	}

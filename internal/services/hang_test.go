@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/services/liveness"
+	"github.com/vipd/vipd/internal/services/systemd"
 )
 
 func (f *fixture) Kill(ctx context.Context, unit string) error {
@@ -36,7 +36,7 @@ func (f *fixture) checkLiveness(killedOn string) error {
 func (f *fixture) hangAndCheck() {
 	f.Helper()
 	f.Hang("b")
-	if err := f.checkLiveness(""); !errors.Is(err, liveness.ErrFrozen) {
+	if err := f.checkLiveness(""); !errors.Is(err, systemd.ErrFrozen) {
 		f.Fatalf("the check ends with %v", err)
 	}
 }
@@ -65,7 +65,7 @@ func TestStopEndsWithoutAJobIfItIsCancelledWhileItWatchesAFrozenUnit(t *testing.
 	simulate(t, func(f *fixture) {
 		f.startWithLiveness()
 		f.Hang("b")
-		ctx, cancel := context.WithTimeout(f.Context(), liveness.Patience/2)
+		ctx, cancel := context.WithTimeout(f.Context(), systemd.FrozenPatience/2)
 		defer cancel()
 		if f.m.Stop(ctx) == nil {
 			f.Error("the stop has succeeded")
@@ -86,7 +86,7 @@ func TestStopKillsNoUnitThatWasContinued(t *testing.T) {
 		},
 		"a moment into the stop": func(f *fixture) {
 			f.Hang("b")
-			time.AfterFunc(liveness.Patience/2, func() { f.Thaw("b") })
+			time.AfterFunc(systemd.FrozenPatience/2, func() { f.Thaw("b") })
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -110,7 +110,7 @@ func TestStopKillsAtOnceAfterAFailedCheck(t *testing.T) {
 		began := time.Now()
 		f.must(f.m.Stop(f.Context()))
 		f.wantJobs("kill b", "stop b", "stop a")
-		if took := time.Since(began); took >= liveness.Patience {
+		if took := time.Since(began); took >= systemd.FrozenPatience {
 			f.Errorf("the stop took %v", took)
 		}
 	})
@@ -166,7 +166,7 @@ func TestLivenessCheckLeavesARepeatedFreezeAloneForAWhile(t *testing.T) {
 		f.must(f.m.Start(f.Context()))
 		f.Hang("b")
 		time.Sleep(followWindow)
-		if err := f.checkLiveness("vm1"); !errors.Is(err, liveness.ErrFrozen) {
+		if err := f.checkLiveness("vm1"); !errors.Is(err, systemd.ErrFrozen) {
 			f.Errorf("later the check ends with %v", err)
 		}
 	})

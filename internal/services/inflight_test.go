@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/internal/dirty"
-	"github.com/vipd/vipd/internal/ocf"
-	"github.com/vipd/vipd/internal/test/ocftest"
+	"github.com/vipd/vipd/internal/fence/dirty"
+	"github.com/vipd/vipd/internal/services/ocf"
+	"github.com/vipd/vipd/internal/services/ocf/ocftest"
 )
 
 // cancelStart calls Start with a context that ends after a second.

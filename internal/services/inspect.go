@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/internal/services/systemd"
 )
 

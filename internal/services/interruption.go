@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/vipd/vipd/internal/services/sockets"
+	"github.com/vipd/vipd/internal/netstate"
 	"github.com/vipd/vipd/internal/wait"
 )
 
@@ -221,6 +221,6 @@ func (m *Manager) listensAt(ctx context.Context, port uint16) (listens, known bo
 	}
 	m.mu.Unlock()
 	listeners, complete := listenersOf(ctx, m.host, items)
-	listens = slices.ContainsFunc(listeners, func(l sockets.Listener) bool { return !l.UDP && l.At.Port() == port })
+	listens = slices.ContainsFunc(listeners, func(l netstate.Listener) bool { return !l.UDP && l.At.Port() == port })
 	return listens, listens || complete
 }

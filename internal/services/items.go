@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/dirty"
-	"github.com/vipd/vipd/internal/ocf"
+	"github.com/vipd/vipd/internal/fence/dirty"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/services/ocf"
 	"github.com/vipd/vipd/internal/services/systemd"
 )
 

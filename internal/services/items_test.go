@@ -10,10 +10,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/internal/dirty"
-	"github.com/vipd/vipd/internal/ocf"
-	"github.com/vipd/vipd/internal/test/ocftest"
-	"github.com/vipd/vipd/internal/test/systemdtest"
+	"github.com/vipd/vipd/internal/fence/dirty"
+	"github.com/vipd/vipd/internal/services/ocf"
+	"github.com/vipd/vipd/internal/services/ocf/ocftest"
+	"github.com/vipd/vipd/internal/services/systemd/systemdtest"
 )
 
 type states = map[string]dirty.State

@@ -8,11 +8,11 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/events"
+	"github.com/vipd/vipd/internal/fence/dirty"
+	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/internal/overtime"
-	"github.com/vipd/vipd/internal/report/event"
 )
 
 // This file runs a single start or stop, called a job, and serializes the jobs of a manager: a series of them holds the
@@ -214,12 +214,12 @@ func (m *Manager) logJob(j Job, ran, wasInactive bool) {
 	d, failed := diag.Of(j.Err)
 	switch {
 	case failed:
-		event.UnitFailed.Error(m.log, append(fields, zap.String("code", string(d.Code)), zap.String("error", d.String()))...)
+		events.UnitFailed.Error(m.log, append(fields, zap.String("code", string(d.Code)), zap.String("error", d.String()))...)
 	case j.Start && ran:
 		m.log.Info("unit adopted", fields[0])
 	case j.Start:
-		event.UnitStarted.Info(m.log, fields...)
+		events.UnitStarted.Info(m.log, fields...)
 	case !wasInactive:
-		event.UnitStopped.Info(m.log, fields...)
+		events.UnitStopped.Info(m.log, fields...)
 	}
 }

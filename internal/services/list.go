@@ -3,7 +3,7 @@ package services
 import (
 	"slices"
 
-	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/fence/dirty"
 )
 
 // This file applies a new list of items after a reload. An item whose predecessors have changed must be restarted,

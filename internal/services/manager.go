@@ -9,9 +9,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/dirty"
-	"github.com/vipd/vipd/internal/ocf"
-	"github.com/vipd/vipd/internal/report/event"
+	"github.com/vipd/vipd/internal/events"
+	"github.com/vipd/vipd/internal/fence/dirty"
+	"github.com/vipd/vipd/internal/services/ocf"
 )
 
 // This file has the state of a [Manager]; the other files have its operations.
@@ -217,7 +217,7 @@ func (m *Manager) noteChange(u *unit) {
 	}
 	m.mu.Unlock()
 	if restarts {
-		event.UnitRestarting.Info(m.log, zap.String("unit", name), zap.String("reason", v.Reason))
+		events.UnitRestarting.Info(m.log, zap.String("unit", name), zap.String("reason", v.Reason))
 	}
 	m.Wake()
 }

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/vipd/vipd/internal/dirty"
-	"github.com/vipd/vipd/internal/test/ocftest"
+	"github.com/vipd/vipd/internal/fence/dirty"
+	"github.com/vipd/vipd/internal/services/ocf/ocftest"
 )
 
 func TestReloadRestartsAllAfterTheFirstDifference(t *testing.T) {

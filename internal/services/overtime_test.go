@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/overtime"
-	"github.com/vipd/vipd/internal/test/ocftest"
+	"github.com/vipd/vipd/internal/services/ocf/ocftest"
 )
 
 func TestSlowStartOfAUnitIsLeftToFinish(t *testing.T) {

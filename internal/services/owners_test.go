@@ -9,9 +9,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/ocf"
-	"github.com/vipd/vipd/internal/test/ocftest"
-	"github.com/vipd/vipd/internal/test/systemdtest"
+	"github.com/vipd/vipd/internal/services/ocf"
+	"github.com/vipd/vipd/internal/services/ocf/ocftest"
+	"github.com/vipd/vipd/internal/services/systemd/systemdtest"
 )
 
 // moveUnit runs test with a manager that has started a and b, and a standby's manager that lists a too.

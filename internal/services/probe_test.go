@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/hooks"
-	"github.com/vipd/vipd/internal/dirty"
-	"github.com/vipd/vipd/internal/test/ocftest"
+	"github.com/vipd/vipd/internal/fence/dirty"
+	"github.com/vipd/vipd/internal/services/ocf/ocftest"
 )
 
 func wantUnconfirmed(t *testing.T, m *Manager, want string, wantPending bool) {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/fence/dirty"
 	"github.com/vipd/vipd/internal/services/systemd"
 )
 

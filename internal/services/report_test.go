@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/services/ocf/ocftest"
 	"github.com/vipd/vipd/internal/services/systemd"
-	"github.com/vipd/vipd/internal/test/ocftest"
-	"github.com/vipd/vipd/internal/test/systemdtest"
+	"github.com/vipd/vipd/internal/services/systemd/systemdtest"
 )
 
 func TestReportShowsTheRunningAndTheLastJob(t *testing.T) {

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/ocf"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/services/ocf"
 )
 
 // This file adapts an OCF resource to the interface [Item]. Such a resource is run by an agent, a script with the

@@ -14,9 +14,9 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/ocf"
-	"github.com/vipd/vipd/internal/test/ocftest"
-	"github.com/vipd/vipd/internal/test/systemdtest"
+	"github.com/vipd/vipd/internal/services/ocf"
+	"github.com/vipd/vipd/internal/services/ocf/ocftest"
+	"github.com/vipd/vipd/internal/services/systemd/systemdtest"
 )
 
 const password = "m4rker"

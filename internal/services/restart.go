@@ -3,7 +3,7 @@ package services
 import (
 	"slices"
 
-	"github.com/vipd/vipd/internal/dirty"
+	"github.com/vipd/vipd/internal/fence/dirty"
 )
 
 // This file carries the items over `vipd restart`. They keep running while the daemon is replaced, and the new process

@@ -7,9 +7,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/internal/ocf"
-	"github.com/vipd/vipd/internal/test/ocftest"
-	"github.com/vipd/vipd/internal/test/systemdtest"
+	"github.com/vipd/vipd/internal/services/ocf"
+	"github.com/vipd/vipd/internal/services/ocf/ocftest"
+	"github.com/vipd/vipd/internal/services/systemd/systemdtest"
 )
 
 // resume replaces the manager with that of a new process.

@@ -17,9 +17,9 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/ocf"
+	"github.com/vipd/vipd/internal/netstate"
 	"github.com/vipd/vipd/internal/services/mount"
-	"github.com/vipd/vipd/internal/services/sockets"
+	"github.com/vipd/vipd/internal/services/ocf"
 	"github.com/vipd/vipd/internal/services/systemd"
 )
 
@@ -168,11 +168,11 @@ type Systemd interface {
 	ResetFailed(ctx context.Context, unit string) error
 	ControlGroups(ctx context.Context, unit string) ([]string, error)
 	IsFrozen(ctx context.Context, groups []string, span time.Duration) bool
-	Traffic(ports []uint16) (sockets.Traffic, error)
+	Traffic(ports []uint16) (netstate.Traffic, error)
 	Kill(ctx context.Context, unit string) error
 	Inspect(ctx context.Context, unit string) (systemd.Definition, error)
-	Listeners(ctx context.Context, unit string) (found []sockets.Listener, known bool, err error)
-	Sockets() ([]sockets.Listener, error)
+	Listeners(ctx context.Context, unit string) (found []netstate.Listener, known bool, err error)
+	Sockets() ([]netstate.Listener, error)
 	Needs(ctx context.Context, unit string) (systemd.Needs, error)
 	IsLeftOutOfBoot(ctx context.Context, unit string) (bool, error)
 	ShuttingDown(ctx context.Context) bool

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/vipd/vipd/internal/ocf"
+	"github.com/vipd/vipd/internal/services/ocf"
 )
 
 // A process of another release compares these lines in `vipd restart`.

@@ -8,8 +8,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/dirty"
-	"github.com/vipd/vipd/internal/report/event"
+	"github.com/vipd/vipd/internal/events"
+	"github.com/vipd/vipd/internal/fence/dirty"
 )
 
 // This file has the manager's background loop, which keeps the items stopped on a standby. A stray is an item that may
@@ -112,7 +112,7 @@ func (m *Manager) logStray(u *unit) {
 	m.mu.Lock()
 	d := diag.OnStandby(u.Unit)
 	m.mu.Unlock()
-	event.UnitOnStandby.Warn(m.log, zap.String("unit", d.Subject), zap.String("code", string(d.Code)), zap.String("hint", d.Hint))
+	events.UnitOnStandby.Warn(m.log, zap.String("unit", d.Subject), zap.String("code", string(d.Code)), zap.String("hint", d.Hint))
 }
 
 // close gives up all items, and ends the followers and any start in flight.

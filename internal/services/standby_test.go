@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/test/ocftest"
+	"github.com/vipd/vipd/internal/services/ocf/ocftest"
 )
 
 func (f *fixture) standBy() {

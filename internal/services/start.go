@@ -8,8 +8,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/internal/dirty"
-	"github.com/vipd/vipd/internal/report/event"
+	"github.com/vipd/vipd/internal/events"
+	"github.com/vipd/vipd/internal/fence/dirty"
 )
 
 // This file starts the items of a group on its holder, one at a time and in the order of the list. An item that already
@@ -37,7 +37,7 @@ func (m *Manager) Start(ctx context.Context) error {
 		return m.startEach(ctx, func(u *unit) bool { return !slices.Contains(done, u) || u.isDue() })
 	})
 	if err == nil && m.has(every) {
-		event.UnitsStarted.Debug(m.log, zap.Duration("took", time.Since(began)))
+		events.UnitsStarted.Debug(m.log, zap.Duration("took", time.Since(began)))
 	}
 	return err
 }

@@ -7,7 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/internal/report/event"
+	"github.com/vipd/vipd/internal/events"
 )
 
 // This file stops the items of a group in the reverse order of their start. A stop ends at the first failure and leaves
@@ -21,7 +21,7 @@ func (m *Manager) Stop(ctx context.Context) error {
 		began := time.Now()
 		err := m.stopLater(ctx, "")
 		if err == nil && m.has(every) {
-			event.UnitsStopped.Debug(m.log, zap.Duration("took", time.Since(began)))
+			events.UnitsStopped.Debug(m.log, zap.Duration("took", time.Since(began)))
 		}
 		// Standby begins after a failure too, since the manager's loop is what retries the stop.
 		m.standBy(ctx)

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/internal/overtime"
 	"github.com/vipd/vipd/internal/services/systemd"
 )

@@ -8,7 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/internal/services/systemd"
-	"github.com/vipd/vipd/internal/test/systemdtest"
+	"github.com/vipd/vipd/internal/services/systemd/systemdtest"
 )
 
 func TestUnlistedUnitCountsAsStoppedOnlyOnProof(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/services/liveness"
+	"github.com/vipd/vipd/internal/services/systemd"
 	"github.com/vipd/vipd/internal/wait"
 )
 
@@ -70,27 +70,27 @@ func (s *setup) noteLiveness(ctx context.Context, name string) {
 		return
 	}
 	found, _, _ := s.Listeners(ctx, name) // without them, findLiveness waits
-	s.running[name] = liveness.Find(name, found, s.plan.vips[0].prefix.Addr())
+	s.running[name] = systemd.FindLiveness(name, found, s.plan.vips[0].prefix.Addr())
 }
 
 func (s *setup) findLiveness(ctx context.Context, name string) netip.AddrPort {
 	switch {
 	case s.Peer.IsValid():
-		return liveness.AddressIn(s.Daemon.Checks(ctx), name)
+		return systemd.AddressIn(s.Daemon.Checks(ctx), name)
 	case s.Listeners == nil || !s.awaitStart(ctx, name):
 		return netip.AddrPort{}
 	case s.running[name].IsValid():
 		return s.running[name]
 	}
 	// A web server may open a port for its management first.
-	isWebServer := liveness.IsWebServer(name)
+	isWebServer := systemd.IsWebServer(name)
 	end := time.Now().Add(portTimeout)
 	if isWebServer {
 		end = time.Now().Add(slowTimeout)
 	}
 	for {
 		found, _, _ := s.Listeners(ctx, name) // without them there is no check
-		at := liveness.Find(name, found, s.plan.vips[0].prefix.Addr())
+		at := systemd.FindLiveness(name, found, s.plan.vips[0].prefix.Addr())
 		isFinal := at.IsValid() || (len(found) > 0 && !isWebServer)
 		if isFinal || time.Now().After(end) || !wait.Sleep(ctx, pollInterval) {
 			return at

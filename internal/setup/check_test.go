@@ -8,17 +8,17 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/vipd/vipd/internal/services/sockets"
+	"github.com/vipd/vipd/internal/netstate"
 )
 
 // startsAt makes the new cluster start nginx, with a socket.
-func (m *machine) startsAt(l sockets.Listener) {
+func (m *machine) startsAt(l netstate.Listener) {
 	m.enter = func(context.Context) error {
 		m.units["nginx.service"]["ActiveState"] = "active"
 		return nil
 	}
-	m.Listeners = func(context.Context, string) ([]sockets.Listener, bool, error) {
-		return []sockets.Listener{l}, true, nil
+	m.Listeners = func(context.Context, string) ([]netstate.Listener, bool, error) {
+		return []netstate.Listener{l}, true, nil
 	}
 }
 
@@ -41,27 +41,27 @@ func (m *machine) requireServices(t *testing.T, items, said string) {
 func TestSetupWritesLivenessForAWebServer(t *testing.T) {
 	at := netip.MustParseAddrPort("127.0.0.1:81")
 	m := newMachine(t)
-	m.startsAt(sockets.Listener{At: netip.AddrPortFrom(netip.IPv4Unspecified(), at.Port())})
+	m.startsAt(netstate.Listener{At: netip.AddrPortFrom(netip.IPv4Unspecified(), at.Port())})
 	m.requireServices(t, `{unit: nginx.service, liveness: "`+at.String()+`"}`, "vipd kills it")
 }
 
 func TestSetupSaysThatAHangGoesUnnoticed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMachine(t)
-		m.startsAt(sockets.Listener{At: netip.MustParseAddrPort("0.0.0.0:53"), UDP: true})
+		m.startsAt(netstate.Listener{At: netip.MustParseAddrPort("0.0.0.0:53"), UDP: true})
 		m.requireServices(t, "nginx.service", "will go unnoticed")
 	})
 }
 
 func TestSetupFindsThePortOfAServerThatStartsSlowly(t *testing.T) {
-	management := sockets.Listener{At: netip.MustParseAddrPort("127.0.0.1:6082")}
-	web := sockets.Listener{At: netip.MustParseAddrPort("0.0.0.0:6081")}
+	management := netstate.Listener{At: netip.MustParseAddrPort("127.0.0.1:6082")}
+	web := netstate.Listener{At: netip.MustParseAddrPort("0.0.0.0:6081")}
 	for name, c := range map[string]struct {
-		first         []sockets.Listener
+		first         []netstate.Listener
 		active, opens time.Duration // after the bootstrap
 		ranBefore     bool
 	}{
-		"its management port comes first": {first: []sockets.Listener{management}, opens: 5 * time.Second},
+		"its management port comes first": {first: []netstate.Listener{management}, opens: 5 * time.Second},
 		"it loads a JVM":                  {opens: 40 * time.Second},
 		"it tells systemd late":           {active: 40 * time.Second},
 		"only its earlier run shows it":   {opens: time.Hour, ranBefore: true},
@@ -82,9 +82,9 @@ func TestSetupFindsThePortOfAServerThatStartsSlowly(t *testing.T) {
 					}
 					return run(ctx, argv...)
 				}
-				m.Listeners = func(context.Context, string) ([]sockets.Listener, bool, error) {
+				m.Listeners = func(context.Context, string) ([]netstate.Listener, bool, error) {
 					if (started.IsZero() && c.ranBefore) || (!started.IsZero() && time.Since(started) >= c.opens) {
-						return []sockets.Listener{management, web}, true, nil
+						return []netstate.Listener{management, web}, true, nil
 					}
 					return c.first, true, nil
 				}

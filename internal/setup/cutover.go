@@ -5,10 +5,10 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/cutover"
+	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/report/progress"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/keepalived/cutover"
 	"github.com/vipd/vipd/internal/wait"
 )
 
@@ -219,7 +219,7 @@ func (r *cutoverRun) enableVipd(ctx context.Context) error {
 
 // Await returns the last error of check, unless that passes within the time that a slow failover takes.
 func (c Cutover) Await(ctx context.Context, what string, check func(context.Context) error) error {
-	_, end := progress.Begin(ctx, what)
+	_, end := control.BeginProgress(ctx, what)
 	defer end()
 	limit := time.Now().Add(10*time.Second + 3*c.Detect)
 	for {

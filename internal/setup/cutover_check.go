@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/cutover"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/keepalived/cutover"
 )
 
 // check returns why the cutover of a host that is no member would fail. It changes nothing.

@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/cutover"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/keepalived/cutover"
 )
 
 // This file ends keepalived, keeps it from returning, and starts it again.

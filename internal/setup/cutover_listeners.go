@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/internal/wait"
 )
 

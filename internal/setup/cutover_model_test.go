@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/internal/cutover"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/keepalived/cutover"
+	"github.com/vipd/vipd/test/testkit"
 )
 
 // This file models two hosts with keepalived and vipd, for the real [Cutover]. `make takeover` has the real hosts.

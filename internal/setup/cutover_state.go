@@ -5,8 +5,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/vipd/vipd/internal/cutover"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/keepalived/cutover"
 )
 
 // cutoverState is where a host is in a migration. Each command derives it again, so it is also right after a

@@ -10,10 +10,10 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/test/testkit"
-	"github.com/vipd/vipd/internal/test/tier"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/test/testkit"
+	"github.com/vipd/vipd/test/tier"
 )
 
 // migration returns the pair after the first steps of a cutover and its rollback.

@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/vipd/vipd/hint"
-	"github.com/vipd/vipd/internal/cutover"
-	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/keepalived/cutover"
+	"github.com/vipd/vipd/test/testkit"
 )
 
 // inBubble runs a test in which waits take no time.

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/vipd/vipd/election/trust"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/trust"
 )
 
 // ResolvePeer resolves an IP address or host name, with an optional port. It prefers the address family of

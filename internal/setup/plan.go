@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/vipd/vipd/election/pair"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/pair"
-	"github.com/vipd/vipd/internal/route"
+	"github.com/vipd/vipd/vip/route"
 )
 
 const (

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/config"
+	"github.com/vipd/vipd/election/pair"
+	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/pair"
-	"github.com/vipd/vipd/internal/route"
+	"github.com/vipd/vipd/vip/route"
 )
 
 // network builds a network from "INTERFACE PREFIX" for an address, with "secondary" if it is one, and

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/election/pair"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/internal/hint"
 )
 
 // Request holds the flags of a setup, as the operator gave them.

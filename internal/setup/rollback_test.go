@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/test/testkit"
 )
 
 var errRefused = errors.New("refused")

@@ -12,10 +12,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/route"
-	"github.com/vipd/vipd/internal/services/sockets"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/netstate"
+	"github.com/vipd/vipd/vip/route"
 )
 
 // Host is the machine to set up.
@@ -29,7 +29,7 @@ type Host struct {
 	Daemon  Daemon
 	Warn    func(diag.Diagnostic)
 	// Listeners returns the sockets of a unit, and whether those are all. It may be nil.
-	Listeners func(ctx context.Context, unit string) ([]sockets.Listener, bool, error)
+	Listeners func(ctx context.Context, unit string) ([]netstate.Listener, bool, error)
 }
 
 // Daemon is vipd on the host, whether it runs or not.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/vipd/vipd/deploy"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/test/testkit"
 )
 
 // machine stands in for systemctl and the daemon. make acceptance runs the setup against the real ones.

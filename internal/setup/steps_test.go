@@ -10,7 +10,7 @@ import (
 
 	"github.com/vipd/vipd/deploy"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/test/testkit"
+	"github.com/vipd/vipd/test/testkit"
 )
 
 // actions returns the calls that change something, and forgets them.

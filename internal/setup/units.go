@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/program"
+	"github.com/vipd/vipd/internal/program"
 )
 
 // Runner runs a program and returns its output, also if it fails.

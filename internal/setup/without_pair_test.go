@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/internal/pair"
+	"github.com/vipd/vipd/election/pair"
 )
 
 func TestFlagsForAThirdHostNameNoPair(t *testing.T) {

@@ -5,8 +5,6 @@ import (
 	"context"
 	"sync"
 	"time"
-
-	"github.com/vipd/vipd/coalesce"
 )
 
 // Sleep waits for d, and reports false if ctx ends first.
@@ -31,7 +29,7 @@ func Poll(ctx context.Context, next func() <-chan struct{}, inUse func() bool) b
 			return false
 		}
 	}
-	return Sleep(ctx, coalesce.Wait(time.Second))
+	return Sleep(ctx, Coalesced(time.Second))
 }
 
 // Tick returns a channel that delivers at the next whole second if wanted is true, and never otherwise.
@@ -39,7 +37,7 @@ func Tick(wanted bool) <-chan time.Time {
 	if !wanted {
 		return nil
 	}
-	return time.After(coalesce.Wait(time.Second))
+	return time.After(Coalesced(time.Second))
 }
 
 // Backoff returns the wait after n earlier attempts: first, doubled n times, but at most limit.

@@ -13,8 +13,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
-	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/cloud"
+	"github.com/vipd/vipd/internal/hint"
 )
 
 // Open returns the driver for t, which must have AWS.

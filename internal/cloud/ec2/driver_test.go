@@ -13,8 +13,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/cloud"
+	"github.com/vipd/vipd/internal/hint"
 )
 
 // api is EC2 and its metadata service. The requests and answers follow

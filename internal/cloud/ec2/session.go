@@ -20,9 +20,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/smithy-go"
 
-	"github.com/vipd/vipd/hint"
 	"github.com/vipd/vipd/internal/cloud"
-	"github.com/vipd/vipd/internal/credential"
+	"github.com/vipd/vipd/internal/cloud/credential"
+	"github.com/vipd/vipd/internal/hint"
 )
 
 // requestTimeout limits one request.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/unit"
 
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/internal/services/mount"
 	"github.com/vipd/vipd/internal/wait"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/vipd/vipd/program"
+	"github.com/vipd/vipd/internal/program"
 )
 
 // This file finds the line in the journal that explains why a unit has failed, so that the status can show it instead

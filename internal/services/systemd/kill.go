@@ -7,8 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/internal/services/liveness"
-	"github.com/vipd/vipd/internal/services/sockets"
+	"github.com/vipd/vipd/internal/netstate"
 	"github.com/vipd/vipd/internal/wait"
 )
 
@@ -32,13 +31,13 @@ func (Host) ControlGroups(ctx context.Context, unit string) (groups []string, er
 	return groups, err
 }
 
-// IsFrozen is [liveness.IsFrozen].
+// IsFrozen is [IsFrozen].
 func (Host) IsFrozen(ctx context.Context, groups []string, span time.Duration) bool {
-	return liveness.IsFrozen(ctx, groups, span)
+	return IsFrozen(ctx, groups, span)
 }
 
-// Traffic is [sockets.TrafficAt].
-func (Host) Traffic(ports []uint16) (sockets.Traffic, error) { return sockets.TrafficAt(ports) }
+// Traffic is [netstate.TrafficAt].
+func (Host) Traffic(ports []uint16) (netstate.Traffic, error) { return netstate.TrafficAt(ports) }
 
 // Kill kills all processes of a unit, and waits until systemd has noticed. A stop command that fails after that is no
 // failed stop.

@@ -16,7 +16,7 @@ import (
 	"github.com/godbus/dbus/v5"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/internal/services/sockets"
+	"github.com/vipd/vipd/internal/netstate"
 )
 
 // This file finds the ports on which a unit serves. The kernel lists all listening sockets of the host, and they are
@@ -24,8 +24,8 @@ import (
 // that no warning rests on a guess.
 
 // Listeners returns the IP sockets on which a unit and its members listen. known is false if there may be others.
-func (Host) Listeners(ctx context.Context, unit string) (found []sockets.Listener, known bool, err error) {
-	all, err := sockets.Listeners()
+func (Host) Listeners(ctx context.Context, unit string) (found []netstate.Listener, known bool, err error) {
+	all, err := netstate.Listeners()
 	if err != nil {
 		return nil, false, err
 	}
@@ -62,7 +62,7 @@ func (r *reader) family(ctx context.Context, unit string) []string {
 }
 
 // listenOf returns the IP addresses of an active socket unit, whose sockets belong to systemd.
-func (r *reader) listenOf(ctx context.Context, unit string) (found []sockets.Listener) {
+func (r *reader) listenOf(ctx context.Context, unit string) (found []netstate.Listener) {
 	if read[string](ctx, r, unit, "Unit", "ActiveState") != "active" {
 		return nil
 	}
@@ -74,7 +74,7 @@ func (r *reader) listenOf(ctx context.Context, unit string) (found []sockets.Lis
 	}
 	for _, e := range entries {
 		if at, err := netip.ParseAddrPort(e.Address); err == nil {
-			found = append(found, sockets.Listener{At: at, UDP: e.Kind == "Datagram"})
+			found = append(found, netstate.Listener{At: at, UDP: e.Kind == "Datagram"})
 		}
 	}
 	return found
@@ -82,24 +82,24 @@ func (r *reader) listenOf(ctx context.Context, unit string) (found []sockets.Lis
 
 // socketsOf selects the sockets of a service. It goes by the control group that has created each. Without one, as
 // before Linux 5.8 or with only cgroup v1, a command reads the descriptors. The daemon may not, and goes by the user.
-func (r *reader) socketsOf(ctx context.Context, unit string, all []sockets.Listener) (own []sockets.Listener, known bool) {
+func (r *reader) socketsOf(ctx context.Context, unit string, all []netstate.Listener) (own []netstate.Listener, known bool) {
 	pids, err := r.processes(ctx, unit)
 	r.err = cmp.Or(r.err, err)
 	if len(pids) == 0 {
 		return nil, true
 	}
 	groups := groupIDs(read[string](ctx, r, unit, "Service", "ControlGroup"))
-	if len(groups) > 0 && !slices.ContainsFunc(all, func(l sockets.Listener) bool { return l.Group == 0 }) {
-		return slices.DeleteFunc(slices.Clone(all), func(l sockets.Listener) bool { return !slices.Contains(groups, l.Group) }), true
+	if len(groups) > 0 && !slices.ContainsFunc(all, func(l netstate.Listener) bool { return l.Group == 0 }) {
+		return slices.DeleteFunc(slices.Clone(all), func(l netstate.Listener) bool { return !slices.Contains(groups, l.Group) }), true
 	}
-	if own, err := sockets.OpenIn(pids, all); err == nil {
+	if own, err := netstate.OpenIn(pids, all); err == nil {
 		return own, true
 	}
 	var users []uint32
 	for _, pid := range pids {
 		users = append(users, userOf(pid))
 	}
-	own = slices.DeleteFunc(slices.Clone(all), func(l sockets.Listener) bool { return l.User == 0 || !slices.Contains(users, l.User) })
+	own = slices.DeleteFunc(slices.Clone(all), func(l netstate.Listener) bool { return l.User == 0 || !slices.Contains(users, l.User) })
 	return own, !slices.Contains(users, 0)
 }
 

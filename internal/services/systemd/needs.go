@@ -5,7 +5,7 @@ import (
 	"path"
 	"slices"
 
-	"github.com/vipd/vipd/internal/services/sockets"
+	"github.com/vipd/vipd/internal/netstate"
 )
 
 // This file foresees the start of a stopped unit, without starting anything. It follows the dependencies as systemd
@@ -50,7 +50,7 @@ func (Host) Needs(ctx context.Context, unit string) (n Needs, err error) {
 }
 
 // Sockets returns all sockets on which this host listens.
-func (Host) Sockets() ([]sockets.Listener, error) { return sockets.Listeners() }
+func (Host) Sockets() ([]netstate.Listener, error) { return netstate.Listeners() }
 
 // stake says which failures of a unit would fail the start that is being foreseen.
 type stake int

@@ -11,7 +11,7 @@ import (
 	"github.com/godbus/dbus/v5"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/hint"
+	"github.com/vipd/vipd/internal/hint"
 )
 
 // This file verifies the stop of a unit. That systemd calls it inactive or failed is no proof: a process can survive in

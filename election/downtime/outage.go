@@ -1,0 +1,66 @@
+// Package outage keeps the periods in which a group's service was down because it had failed. They may span several
+// changes of holder, or none.
+package downtime
+
+import (
+	"slices"
+	"time"
+)
+
+// Outage is one period. Its JSON is stored. The times are those of the holders' clocks.
+type Outage struct {
+	Began  time.Time `json:"began"`
+	Ended  time.Time `json:"ended,omitzero"` // zero while it lasts
+	Host   string    `json:"host"`           // on which the service failed first
+	Reason string    `json:"reason"`
+	Term   uint64    `json:"term"` // of the last holder that has found the service down
+}
+
+// maxKept limits the list.
+const outageMaxKept = 50
+
+// Sighting says that a holder has found its service up or down.
+type Sighting struct {
+	Outage // its Began is the time of the sighting
+	Up     bool
+}
+
+// Start is a holder's successful start of the service, as the history of holders has it.
+type Start struct {
+	Term uint64
+	Time time.Time
+}
+
+// With returns the list, oldest first, after a sighting, and whether that differs. A holder of an earlier release
+// reports nothing, so its start ends an outage.
+func WithSighting(list []Outage, s Sighting, starts []Start) (next []Outage, changed bool) {
+	next = slices.Clone(list)
+	last := len(next) - 1
+	open := last >= 0 && next[last].Ended.IsZero()
+	if open {
+		if i := slices.IndexFunc(starts, func(x Start) bool { return x.Term > next[last].Term && x.Term < s.Term }); i >= 0 {
+			next[last].end(starts[i].Time)
+			open = false
+			changed = true
+		}
+	}
+	switch {
+	case open && s.Up:
+		next[last].end(s.Began)
+	case open && next[last].Term < s.Term:
+		next[last].Term = s.Term
+	case !open && !s.Up:
+		next = append(next[max(0, len(next)+1-outageMaxKept):], s.Outage)
+	default:
+		return next, changed
+	}
+	return next, true
+}
+
+// end tolerates clocks that differ.
+func (o *Outage) end(at time.Time) {
+	o.Ended = at
+	if at.Before(o.Began) {
+		o.Ended = o.Began
+	}
+}

@@ -1,0 +1,56 @@
+package group
+
+import (
+	"sync/atomic"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/raftio"
+	"github.com/vipd/vipd/internal/store"
+)
+
+// Host is all that the parts of a group know of their host. It leads to no component of the host.
+type Host struct {
+	Cluster  *Group // the default group, whose log carries the cluster-wide state
+	Groups   *Set
+	Crowd    *raftio.Crowd
+	Identity *Identity
+	Restore  func() RestoreState
+
+	OpenStore func(url string) (store.Register, error) // see [election.Config.Store]
+
+	removed atomic.Int64 // the [lease.Instant] of the last call of NoteRemoved; 0 if none
+	Leaving atomic.Bool  // see [join.Joiner.Leave]
+
+	turns   queue // see [Group.AwaitTurn]
+	reports queue // see [Group.AwaitReportTurn]
+}
+
+// NewHost returns the state of a host with an identity. The caller sets the default group, the identity's
+// store and the source of the restore state before any group starts.
+func NewHost(id datadir.Identity, openStore func(url string) (store.Register, error)) *Host {
+	groups := new(Set)
+	return &Host{
+		Groups:    groups,
+		Crowd:     raftio.NewCrowd(func() int { return 1 + groups.Len() }),
+		Identity:  &Identity{id: id},
+		OpenStore: openStore,
+		turns:     newQueue(),
+		reports:   newQueue(),
+	}
+}
+
+// Logs returns the default group and the named groups that are running.
+func (h *Host) Logs() []*Group { return append(h.Groups.All(), h.Cluster) }
+
+// LatestTiming returns the newest step of detect that this host knows, from its disk or its log.
+func (h *Host) LatestTiming() cluster.Timing {
+	id := h.Identity.Get()
+	switch logged := h.Cluster.Machine.State().Timing; {
+	case logged.Number > id.Timing.Number:
+		return logged
+	case id.Timing.Number > 0:
+		return id.Timing
+	}
+	return cluster.Timing{Detect: id.Detect}
+}

@@ -1,0 +1,93 @@
+package switchover
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/pair"
+	"github.com/vipd/vipd/election/rpc"
+	"github.com/vipd/vipd/internal/hint"
+)
+
+// This file finds out whether members can write. Their heartbeats do not show that, since those wait for no disk, and
+// nor does the log: Raft sends entries only after the leader has stored them.
+
+// apiWrite asks a member for a test write. Its path is the wire format, which must stay compatible with earlier
+// releases.
+//
+//nolint:gochecknoglobals // never changed
+var apiWrite = rpc.Command[rpc.None]{Path: "/write", Scope: rpc.PerGroup}
+
+// keyTest is the key that a test write stores. Nothing reads it.
+const keyTest = "vipd/test"
+
+var errHangs = hint.New("a write to its data directory hangs", "check that host's disk")
+
+// Route registers the peer call for a test write.
+func (m *Disks) Route(r *rpc.Router) {
+	apiWrite.Handle(r, func(ctx context.Context, _ rpc.None) error { return m.TestWrite(ctx) })
+}
+
+// TestWrite writes to this member's log file, as a vote would. It fails as soon as the disk counts as hung.
+func (m *Disks) TestWrite(ctx context.Context) error {
+	if m.group.Data.Condition().Hangs { // or each call would leave a goroutine behind
+		return errHangs
+	}
+	written := make(chan error, 1)
+	m.background.Go(func() { written <- m.group.Data.Set([]byte(keyTest), []byte{1}) })
+	poll := time.NewTicker(pollInterval)
+	defer poll.Stop()
+	for !m.group.Data.Condition().Hangs {
+		select {
+		case err := <-written:
+			return err
+		case <-poll.C:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return errHangs
+}
+
+// othersCanWrite reports whether enough other voters complete a test write to elect a leader without this one. A
+// witness in a store has no disk that could hang with the hosts', and counts untested. So does a member of an earlier
+// release, which acknowledges no heartbeat while it writes. [lease.Protocol.SetHanging] checks that all of them are in
+// contact.
+func (m *Disks) othersCanWrite(ctx context.Context) bool {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	voters := m.group.View.Voters()
+	missing := len(voters)/2 + 1
+	var hosts []raft.ServerID
+	for _, id := range voters {
+		switch {
+		case id == m.group.Self, pair.IsVoter(id): // a casting vote is with this host
+		case lease.IsStored(id):
+			missing--
+		case m.group.Reachable(id):
+			hosts = append(hosts, id)
+		}
+	}
+	if len(hosts) < missing {
+		return false
+	}
+	// The channel has room for all answers, since this function returns at the first quorum.
+	answers := make(chan error, len(hosts))
+	for _, id := range hosts {
+		server, _, _ := m.group.Find(string(id))
+		m.background.Go(func() { answers <- apiWrite.Call(ctx, m.peers, string(server.Address), rpc.None{}) })
+	}
+	for range hosts {
+		if err := <-answers; err == nil || errors.Is(err, rpc.ErrLegacyPeer) {
+			missing--
+		}
+		if missing <= 0 {
+			return true
+		}
+	}
+	return false
+}

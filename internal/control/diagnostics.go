@@ -1,0 +1,63 @@
+package control
+
+import (
+	"slices"
+
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/events"
+)
+
+// Diagnostic describes one problem: a stable code, a severity ("warning" or "critical"), the member,
+// check or unit concerned, a text and a hint.
+type Diagnostic = diag.Diagnostic
+
+// diagnose returns the daemon's diagnostics and those that follow from the rest of the status, the critical ones
+// first.
+func (s Status) diagnose() []Diagnostic {
+	s.Diagnostics = s.stated()
+	all := append(s.Diagnostics, s.findings()...)
+	if len(all) == 0 {
+		all = s.failoverFindings()
+	}
+	for i, d := range all {
+		all[i].Text = forInstance(d.Text, s.Instance)
+		all[i].Hint = forInstance(d.Hint, s.Instance)
+	}
+	return diag.Sorted(all)
+}
+
+// stated returns the diagnostics of s, and one without a code for each warning that is not among them. A daemon of
+// an earlier release sends only warnings.
+func (s Status) stated() []Diagnostic {
+	all := slices.Clone(s.Diagnostics)
+	for _, warning := range without(s.Warnings, diag.Lines(all)) {
+		all = append(all, diag.Uncoded(warning))
+	}
+	return all
+}
+
+// reports reports whether a diagnostic about that subject has one of the codes.
+func (s Status) reports(subject string, codes ...diag.Code) bool {
+	return slices.ContainsFunc(s.Diagnostics, func(d Diagnostic) bool { return d.Subject == subject && slices.Contains(codes, d.Code) })
+}
+
+// givesReason reports whether a warning already says why that member is unhealthy.
+func (s Status) givesReason(member, reason string) bool {
+	if len(s.Diagnostics) == 0 || diag.Has(s.Diagnostics, diag.Other) {
+		return events.Mentions(s.Warnings, reason)
+	}
+	return s.reports(member, diag.CodeMemberUnhealthy, diag.CodeHostFault, diag.CodeNoHolder, diag.CodeNoSuccessor, diag.CodeHolderFailing,
+		diag.CodeGateNotArmed, diag.CodeDiskTrouble)
+}
+
+// diagnosticSamples returns a sample for each diagnostic that this host has without asking the leader.
+func diagnosticSamples(s Scrape) []sample {
+	var samples []sample
+	for _, d := range s.diagnose() {
+		labels := []string{"code", string(d.Code), "severity", string(d.Severity), "subject", d.Subject}
+		if d.Code != diag.CodeHolderUnknown && !slices.ContainsFunc(samples, func(x sample) bool { return slices.Equal(x.labels, labels) }) {
+			samples = append(samples, sample{1, labels})
+		}
+	}
+	return samples
+}

@@ -1,0 +1,112 @@
+package control
+
+import (
+	"context"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/events"
+)
+
+// The values of [Failover.State].
+const (
+	FailoverReady    = "ready"
+	FailoverNotReady = "not_ready"
+	FailoverUnknown  = "unknown" // vipd cannot judge, which is no fault
+)
+
+// Failover says whether clients would be served again if the holder failed now.
+type Failover struct {
+	State     string       `json:"state"`     // one of the Failover constants
+	Successor string       `json:"successor"` // the name of the member that would take over; "" if none would
+	Reasons   []Diagnostic `json:"reasons"`   // why the state is not ready
+	// Condition says, in a pair, on what the takeover from a silent holder depends.
+	Condition string `json:"condition,omitempty"`
+	// LastRun and Waits qualify the state ready. LastRun is nil if the successor's last run is not known.
+	LastRun *LastRun       `json:"last_run,omitempty"`
+	Waits   []FailoverWait `json:"waits,omitempty"`
+	// UntestedPort is the service's port if firewalls keep the hosts from testing the port on each other, as a firewall
+	// does that admits only clients.
+	UntestedPort uint16 `json:"untested_port,omitempty"`
+}
+
+// Word returns the state for people.
+func (f Failover) Word() string {
+	if f.State == FailoverNotReady {
+		return "NOT READY"
+	}
+	return f.State
+}
+
+// Text returns the state and its reasons as one line.
+func (f Failover) Text() string {
+	if f.State == FailoverReady {
+		return strings.TrimSpace("ready, " + f.Successor + " would take over " + f.Condition)
+	}
+	var causes, reasons []string
+	for _, d := range f.Reasons {
+		text := events.WithoutRetryTime(diag.WithoutHints(d.Text)) // the warnings have both
+		cause := strings.TrimPrefix(text, d.Subject+": ")
+		if i := slices.Index(causes, cause); i >= 0 && cause != text {
+			reasons[i] = strings.TrimSuffix(reasons[i], ": "+cause) + ", " + text
+		} else {
+			causes = append(causes, cause)
+			reasons = append(reasons, text)
+		}
+	}
+	return Because(f.Word(), strings.Join(reasons, "; "))
+}
+
+// failoverFindings says why a failover would not work, for a status in which nothing else needs attention. Without an
+// answer from the leader, this host knows too little about the other members.
+func (s Status) failoverFindings() (found []Diagnostic) {
+	if f := s.Failover; f != nil && f.State == FailoverNotReady && s.Cluster.Quorum.Reachable != nil {
+		for _, reason := range f.Reasons {
+			found = append(found, diag.FailoverNotReady(reason))
+		}
+	}
+	return found
+}
+
+func failoverReady(s Scrape) []sample {
+	if s.Failover == nil || s.Failover.State == FailoverUnknown {
+		return nil
+	}
+	return is(s.Failover.State == FailoverReady)
+}
+
+// PortTester is a [Daemon] that can have the other members connect to this host.
+type PortTester interface {
+	// TestPorts returns one result for each other host. It takes a few seconds if a firewall drops packets.
+	TestPorts(context.Context, PortTest) ([]PortResult, error)
+}
+
+// PortTest lists TCP ports on this host's node IP or on VIPs. Any other address is a usage error ([CodeUsage]).
+type PortTest struct {
+	Targets []netip.AddrPort `json:"targets"`
+}
+
+// MaxPortTargets is the greatest length of [PortTest.Targets].
+const MaxPortTargets = 64
+
+func (t PortTest) check() error {
+	if len(t.Targets) == 0 || len(t.Targets) > MaxPortTargets {
+		return UsageError("", "targets takes 1 to %d entries of the form IP:PORT", MaxPortTargets)
+	}
+	return nil
+}
+
+// PortResult is what one member has found.
+type PortResult struct {
+	Member   string   `json:"member"`
+	Outcomes []string `json:"outcomes"` // by target: "connected", "refused", "dropped", or "" if there was no attempt
+	Error    string   `json:"error"`    // why the member made no attempts
+}
+
+// TestPorts implements [PortTester].
+func (c *Client) TestPorts(ctx context.Context, t PortTest) ([]PortResult, error) {
+	return exchange[[]PortResult](ctx, c, http.MethodPost, "test-ports", t)
+}

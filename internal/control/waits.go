@@ -1,0 +1,77 @@
+package control
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptrace"
+	"net/textproto"
+	"net/url"
+	"strings"
+)
+
+// waitingHeader in a request asks what a slow command waits for. The server then sends it in interim responses with
+// the status 102, percent-encoded. An earlier release ignores it.
+const waitingHeader = "Vipd-Waiting"
+
+// usualWait returns what the command at a path waits for, unless the daemon knows better.
+func usualWait(path string) string {
+	switch strings.TrimPrefix(path, "/v1/") {
+	case "init":
+		return "the test that no other machine has the VIPs, and the first election"
+	case "join":
+		return "the cluster to admit this host"
+	case "leave", "remove":
+		return "the other members to accept the removal"
+	case "reload":
+		return "the new checks and services to be tried, and the changes to be applied"
+	case "reload-plan":
+		return "all hosts to validate their files and try the new checks"
+	case "reload-member":
+		return "that host to reload its file"
+	case "restart":
+		return "the test of the binary and the file, and for running hooks"
+	case "detect":
+		return "all hosts to adopt the new value, which takes up to seven times the longer one"
+	case "rotate":
+		return "all members to get their new certificates"
+	case "witness/add", "witness/remove":
+		return "the object store, and for all hosts to confirm the change"
+	case "test-ports":
+		return "the other hosts to try the ports"
+	case "pause", "resume", "confirm-stopped":
+		return "that host to store the order"
+	case "log-level":
+		return ""
+	}
+	return "the cluster's leader"
+}
+
+// tellWaits begins the wait of a command, of which the client is told if it has asked. end must be called before the
+// response is written.
+func tellWaits(ctx context.Context, w http.ResponseWriter, r *http.Request) (_ context.Context, end func()) {
+	if r.Header.Get(waitingHeader) != "" {
+		ctx = WithProgress(ctx, func(what string) {
+			w.Header().Set(waitingHeader, url.PathEscape(what))
+			w.WriteHeader(http.StatusProcessing)
+			w.Header().Del(waitingHeader)
+		})
+	}
+	return BeginProgress(ctx, usualWait(r.URL.Path))
+}
+
+// askForWaits returns a request whose waits go to the listener of its context, if there is one.
+func askForWaits(r *http.Request) *http.Request {
+	tell := ProgressOf(r.Context())
+	if tell == nil {
+		return r
+	}
+	r.Header.Set(waitingHeader, "?")
+	return r.WithContext(httptrace.WithClientTrace(r.Context(), &httptrace.ClientTrace{
+		Got1xxResponse: func(_ int, header textproto.MIMEHeader) error {
+			if what, _ := url.PathUnescape(header.Get(waitingHeader)); what != "" { // it is empty after an error
+				tell(what)
+			}
+			return nil
+		},
+	}))
+}

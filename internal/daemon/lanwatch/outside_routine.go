@@ -1,0 +1,141 @@
+package lanwatch
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/vipd/vipd/internal/hostreport"
+	"github.com/vipd/vipd/vip/lan"
+)
+
+// This file schedules the regular test within the budget of [Outside]. Routine knocks use three or four of a host's
+// five SYNs in a minute. The rest confirm a miss within seconds. The targets on one host take turns, so each is tested
+// less often if there are many.
+
+const (
+	// testInterval is the time between two knocks at one target.
+	testInterval = 20 * time.Second
+	// restInterval replaces testInterval for a closed port about which nothing is reported. Each knock may be a line in
+	// a log.
+	restInterval = 2 * time.Minute
+	// confirmations is how many knocks in a row must fail before a port counts as closed.
+	confirmations = 3
+	// retryPause is the least time between two knocks at one target.
+	retryPause = time.Second
+	// queueTime is how long a target keeps its place in the queue without being asked for again.
+	queueTime = 10 * time.Second
+)
+
+// routine is the part of a [record] that schedules the regular test.
+type routine struct {
+	asked     time.Time // when anybody last wanted to know about the target
+	queued    time.Time // when [Outside.Test] last found the target due, and could not send
+	isHurried bool      // the last result may be outdated, so the next knock does not wait for its interval
+	isRested  bool      // the last knock has been followed by restInterval
+	isUnsent  bool      // the last knock could not be sent
+}
+
+// Order asks for the regular test of a target.
+type Order struct {
+	Target
+	From    netip.Addr // see [lan.Knock]
+	MayRest bool       // nothing would be reported if the target stayed closed
+	Hurry   bool       // something has changed, so the last result may be outdated
+	// Responds reports whether the host answers on the peer port. If not, its silence is not a firewall's.
+	Responds func() bool
+}
+
+// Result is what the knocks at a target have shown.
+type Result struct {
+	State hostreport.PortState
+	// Pending says that a knock is due which may change the state.
+	Pending bool
+}
+
+// Test knocks if that is due and within the budget, and returns the latest result. Call it every few seconds.
+func (o *Outside) Test(order Order) Result {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	t := order.Target
+	r := o.recordOf(t)
+	r.isHurried = r.isHurried || order.Hurry || (r.isRested && !order.MayRest)
+	interval := testInterval
+	if order.MayRest && o.isClosed(t, r) {
+		interval = restInterval
+	}
+	switch idle := time.Since(r.tried); {
+	// An urgent knock passes the queue and the interval, but never exceeds the budget.
+	case o.isUrgent(t, r) && idle >= retryPause && len(o.spent(t)) < budget:
+		o.knock(order, r)
+	case idle >= interval && o.hasTurn(t, r):
+		o.knock(order, r)
+	}
+	r.isRested = r.isRested || (order.MayRest && o.isClosed(t, r))
+	return Result{State: o.state(t, r), Pending: o.isUrgent(t, r)}
+}
+
+// The callers of the following methods hold o.mu.
+
+func (o *Outside) knock(order Order, r *record) {
+	responds := true
+	reply := o.send(order.Target, func() lan.Reply {
+		reply := o.Knock(lan.Knock{From: order.From, To: order.At})
+		// The peer port is asked after the silence, so that a host that has just died is not taken for a firewall.
+		responds = reply != lan.Silence || order.Responds()
+		return reply
+	})
+	if !responds {
+		reply = lan.Unsent
+	}
+	r.queued = time.Time{}
+	r.note(order.Target, reply)
+}
+
+// isUrgent reports whether a target lacks a result that can be relied on.
+func (o *Outside) isUrgent(t Target, r *record) bool {
+	return r.tried.IsZero() || r.isHurried || (r.failures > 0 && !o.isClosed(t, r))
+}
+
+// isClosed reports whether enough knocks have failed. One is enough at an address that has never worked, if the same
+// port is closed at another address of that host.
+func (o *Outside) isClosed(t Target, r *record) bool {
+	if r.failures == 0 || r.failures >= confirmations {
+		return r.failures > 0
+	}
+	for other, known := range o.records {
+		isSamePort := other.Host == t.Host && other.At.Port() == t.At.Port()
+		if isSamePort && known.unanswered >= confirmations && !r.hasWorked {
+			return true
+		}
+	}
+	return false
+}
+
+// hasTurn reports whether a routine knock may be sent now. Otherwise the target waits in the queue, in which the one
+// that was tried longest ago is first.
+func (o *Outside) hasTurn(t Target, r *record) bool {
+	// The target joins the queue before any refusal, so that it keeps its place while the budget is spent.
+	r.queued = time.Now()
+	spent := o.spent(t)
+	if len(spent) >= budget || (len(spent) > 0 && time.Since(spent[len(spent)-1].at) < silentInterval) {
+		return false
+	}
+	for other, waiting := range o.records {
+		if other.sharesBudget(t) && time.Since(waiting.queued) < queueTime && waiting.tried.Before(r.tried) {
+			return false
+		}
+	}
+	return true
+}
+
+func (o *Outside) state(t Target, r *record) hostreport.PortState {
+	switch closed := o.isClosed(t, r); {
+	case closed && r.isRested && !t.VIP:
+		return hostreport.PortPrivate
+	case closed:
+		return hostreport.PortClosed
+	case r.hasWorked && r.failures == 0 && !r.isUnsent && !r.isHurried:
+		return hostreport.PortOpen
+	}
+	return ""
+}

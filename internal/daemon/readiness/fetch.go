@@ -1,0 +1,16 @@
+package readiness
+
+import (
+	"context"
+
+	"github.com/vipd/vipd/internal/hostreport"
+)
+
+// Fetch asks a member for its present parts, by group. There are none if the member's release has no reports.
+func (m *Monitor) Fetch(ctx context.Context, id string) (map[string]hostreport.Part, error) {
+	answer, err := m.cfg.Exchange(ctx, id, m.message())
+	if err != nil || answer == nil {
+		return nil, err
+	}
+	return answer.Own.Groups, nil
+}

@@ -1,0 +1,76 @@
+package readiness
+
+import (
+	"context"
+	"io/fs"
+	"net/netip"
+	"time"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/daemon/feature"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/hostfacts"
+	"github.com/vipd/vipd/internal/hostreport"
+	"github.com/vipd/vipd/internal/services"
+	"github.com/vipd/vipd/internal/services/systemd"
+)
+
+// This file examines the host as a whole: whether its next boot would start vipd, and the settings that `vipd doctor`
+// examines too.
+
+const (
+	// hostInterval is the time between two looks at the host.
+	hostInterval = 30 * time.Second
+	// systemdTimeout limits the wait for systemd's answers in one look.
+	systemdTimeout = 10 * time.Second
+)
+
+// Host is the self-check of the host.
+type HostCheck struct {
+	File    func() *config.Config // of all groups
+	Status  func() cluster.Status // of the default group
+	Systemd services.Systemd
+	Files   fs.FS // the host's file system, from its root; nil on a platform that is not this machine
+}
+
+// Feature returns the loop, and its part of the default group's report.
+func (h HostCheck) Feature() feature.Feature {
+	w := &watch{interval: hostInterval, look: h.look}
+	return feature.Feature{Name: "host check", Run: w.run, Verify: w.verify}
+}
+
+func (h HostCheck) look(ctx context.Context) (seen hostreport.SelfCheck) {
+	ctx, cancel := context.WithTimeout(ctx, systemdTimeout)
+	defer cancel()
+	cfg := h.File()
+	own := config.Unit(cfg.Name) + ".service"
+	if leftOut, _ := h.Systemd.IsLeftOutOfBoot(ctx, own); leftOut { // without systemd, something else starts vipd
+		seen.Notice(diag.DaemonDisabled(cfg.Node.Name, own))
+	}
+	if h.Files == nil {
+		return seen
+	}
+	s := hostfacts.Surroundings{Self: cfg.Node.Name, Members: h.members()}
+	s.Failed, _ = systemd.Host{}.FailedServices(ctx) // without systemd none has failed
+	for _, group := range cfg.All() {
+		starts := group.Hooks.Notifies() || len(group.Services) > 0
+		s.Groups = append(s.Groups, hostfacts.Group{Name: group.Group, VIP: group.VIP, StartsService: starts})
+	}
+	facts := hostfacts.Host{Node: cfg.Node.Address.Addr(), VIPs: cfg.Floating(), Files: h.Files}
+	seen.Findings = append(seen.Findings, facts.Findings(s)...)
+	seen.DropsRouted = facts.SourceChecks(s.Groups)
+	return seen
+}
+
+// members is [hostfacts.Surroundings.Members].
+func (h HostCheck) members() map[netip.Addr]string {
+	s := h.Status()
+	names := make(map[netip.Addr]string)
+	for _, m := range s.Members {
+		if at, err := netip.ParseAddrPort(m.Address); err == nil && m.ID != s.ID && !m.Witness {
+			names[at.Addr()] = m.Name
+		}
+	}
+	return names
+}

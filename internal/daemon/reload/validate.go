@@ -1,0 +1,205 @@
+package reload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/pair"
+	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/daemon/lanwatch"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/wait"
+	"github.com/vipd/vipd/vip"
+)
+
+// validate returns all reasons not to apply next. It changes nothing.
+func (h *Host) validate(ctx context.Context, next *config.Config, changes []config.Change) error {
+	if err := h.validateOnHost(ctx, next, changes); err != nil {
+		return err
+	}
+	return errors.Join(h.refuseDisputed(ctx, next), h.checkAddedNotInUse(ctx, next))
+}
+
+// validateOnHost returns the reasons not to apply next that would remain if the running members reloaded first.
+func (h *Host) validateOnHost(ctx context.Context, next *config.Config, changes []config.Change) (err error) {
+	if problems := next.Obstacles(changes); len(problems) > 0 {
+		err = &config.Errors{Problems: problems}
+	}
+	vote, _ := h.Cluster.Status().CastingVote()
+	err = errors.Join(err, next.CheckPair(string(pair.ModeOf(vote.ID))))
+	if err = errors.Join(err, h.Fit(ctx, next), h.checkFileStable(next), refuseUnlinkedRename(h.File(), next)); err != nil {
+		return err
+	}
+	return h.refuseStranding(ctx, next)
+}
+
+// refuseStranding returns an error if next moves an address out of a group for which an absent member claims
+// it. The new group would get no grant until that member has reloaded too.
+func (h *Host) refuseStranding(ctx context.Context, next *config.Config) error {
+	var added []string
+	for _, part := range next.All() {
+		added = append(added, config.Except(config.VIPAddresses(part), config.VIPAddresses(h.File().In(part.Group)))...)
+	}
+	if len(added) == 0 {
+		return nil
+	}
+	s := h.Cluster.Ask(ctx)
+	if s.Reachable < 0 { // nothing is known of the members
+		for _, g := range h.Groups() {
+			if moving := config.LeavingVIPs(g.Current.Load(), next); len(moving) > 0 && g.VIPs.Serves() {
+				return hint.New(moving[0]+" can't move to another group while the cluster has no leader", "see `vipd status`, and repeat the command")
+			}
+		}
+		return nil
+	}
+	for _, m := range s.Hosts() {
+		a, conflicts := h.claimedElsewhere(m.ID, added, next)
+		if m.ID == s.ID || !conflicts {
+			continue
+		}
+		// A new leader at first assumes that every member is up, so the member must
+		// also respond.
+		if m.Stopped || m.Contact < 0 || m.Contact > s.Detect || !h.Cluster.Responds(ctx, m.ID) {
+			return hint.New(fmt.Sprintf("%s would have no holder until %s is back: that host still has it in another group", a, m.Name),
+				fmt.Sprintf("start vipd on %[1]s first, or `vipd remove %[1]s` if it is gone for good", m.Name))
+		}
+	}
+	return nil
+}
+
+// claimedElsewhere returns one of the addresses that a member claims for another group than next has it in.
+func (h *Host) claimedElsewhere(id string, addresses []string, next *config.Config) (address string, found bool) {
+	for name, claimed := range h.Cluster.Claimed(id) {
+		for _, a := range config.Except(claimed, config.VIPAddresses(next.In(name))) {
+			if slices.Contains(addresses, a) {
+				return a, true
+			}
+		}
+	}
+	return "", false
+}
+
+// refuseDisputed returns an error if a group that this host serves would get an address that another member has
+// in another group. That member may have reloaded just before, so its new claim gets time to arrive.
+func (h *Host) refuseDisputed(ctx context.Context, next *config.Config) error {
+	var added []string
+	for _, g := range h.Groups() {
+		if g.VIPs.Serves() {
+			added = append(added, config.Except(config.VIPAddresses(next.In(g.Name)), config.VIPAddresses(g.Current.Load()))...)
+		}
+	}
+	return afterClaims(ctx, func() (err error) {
+		if h.awaitsOnlyHolders(added, next) {
+			return nil
+		}
+		for _, d := range h.previewDisputes(next) {
+			if slices.ContainsFunc(d.Addresses, func(a string) bool { return slices.Contains(added, a) }) {
+				err = errors.Join(err, d)
+			}
+		}
+		return err
+	})
+}
+
+// claimDelay is how long the claim of a member that has just reloaded may take to reach this host.
+const claimDelay = time.Second
+
+// afterClaims repeats a check that depends on the claims of other members until it passes, for claimDelay at most.
+func afterClaims(ctx context.Context, check func() error) error {
+	deadline := time.Now().Add(claimDelay)
+	for {
+		if err := check(); err == nil || time.Now().After(deadline) || !wait.Sleep(ctx, claimDelay/20) {
+			return err
+		}
+	}
+}
+
+// checkFileStable returns an error if the file has changed since it was read: a
+// program may still be writing it.
+func (h *Host) checkFileStable(next *config.Config) error {
+	again, err := h.ReadFile()
+	if err != nil || len(config.Difference(next, config.WithRestartKeys(again, next))) > 0 {
+		return hint.New(next.File+" was changed while it was read", "run the command again once the file is complete")
+	}
+	return nil
+}
+
+// previewDisputes returns the disputes that applying file on this host would
+// cause.
+func (h *Host) previewDisputes(file *config.Config) []cluster.Dispute {
+	all := make(map[string][]string)
+	for _, part := range file.All() {
+		all[part.Group] = config.VIPAddresses(part)
+	}
+	return h.Cluster.Foresee(all)
+}
+
+// checkAddedNotInUse returns an error if a machine outside the cluster answers for an address that next adds. The
+// holder of a group checks that. A group that is new here may have no holder, so every host checks, but
+// ignores the addresses that another member claims: that member may answer by now.
+func (h *Host) checkAddedNotInUse(ctx context.Context, next *config.Config) error {
+	if h.Cluster.Status().Cluster == "" {
+		return nil // init checks
+	}
+	now := h.File()
+	var lists []vip.Config
+	var served []string
+	for _, part := range next.All() {
+		added := config.WithoutVIPs(part, config.IPs(now.Floating()))
+		switch {
+		case slices.ContainsFunc(h.Groups(), func(g *Group) bool { return g.Name == part.Group && g.Node.Lease().Held }):
+			lists = append(lists, added.VIP)
+			served = append(served, config.VIPAddresses(added)...)
+		case len(now.In(part.Group).VIP.Addresses) == 0:
+			lists = append(lists, added.VIP)
+		}
+	}
+	owners, err := h.Duplicates.Find(lists)
+	if err != nil {
+		return err
+	}
+	return afterClaims(ctx, func() error {
+		claimed := config.Except(h.claimedByOthers(), served)
+		return lanwatch.InUseError(slices.DeleteFunc(slices.Clone(owners), func(o vip.Owner) bool { return slices.Contains(claimed, o.Addr.String()) }))
+	})
+}
+
+// claimedByOthers lists the addresses that other members claim, for any group.
+func (h *Host) claimedByOthers() (all []string) {
+	s := h.Cluster.Status()
+	for _, m := range s.Hosts() {
+		for _, addresses := range h.Cluster.Claimed(m.ID) {
+			if m.ID != s.ID {
+				all = append(all, addresses...)
+			}
+		}
+	}
+	return all
+}
+
+// watchStaticRoutes is called before a reload. The function that it returns warns of the routes that vipd does
+// not manage and that the kernel has since deleted with a VIP.
+func (h *Host) watchStaticRoutes(next *config.Config) (warnings func() []string) {
+	var before []string
+	if slices.ContainsFunc(h.Groups(), func(g *Group) bool {
+		return g.VIPs.Serves() && len(g.Current.Load().VIP.Without(next.In(g.Name).VIP).Addresses) > 0
+	}) {
+		before, _ = h.StaticRoutes() // the warning is not worth refusing the reload
+	}
+	return func() []string {
+		if len(before) == 0 {
+			return nil
+		}
+		after, err := h.StaticRoutes()
+		if lost := config.Except(before, after); err == nil && len(lost) > 0 {
+			return []string{fmt.Sprintf("the kernel deleted routes together with a VIP: %.500s; list them in vip.routes, and vipd maintains them",
+				strings.Join(lost, ", "))}
+		}
+		return nil
+	}
+}

@@ -1,0 +1,19 @@
+package doctor
+
+import (
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/vipd/vipd/internal/config"
+)
+
+func TestUnknownPortSendsOnlyAStandbyToTheHolder(t *testing.T) {
+	h := &Host{cfg: new(config.Config), files: fstest.MapFS{}}
+	for _, holds := range []bool{false, true} {
+		_, doubt := filter{}.judge(h.service(h.cfg, holds))
+		if !strings.Contains(doubt, "drill.probe") || strings.Contains(doubt, "on the holder") == holds {
+			t.Errorf("holds: %t: %q", holds, doubt)
+		}
+	}
+}

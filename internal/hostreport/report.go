@@ -1,0 +1,134 @@
+// Package readiness defines what hosts verify for a failover, and the reports in which they tell each other.
+// Package daemon/internal/readycheck runs the verification and judges the reports. To verify something more, add a
+// [Probe] in the daemon's newVerifier.
+package hostreport
+
+import (
+	"time"
+
+	"github.com/vipd/vipd/internal/diag"
+)
+
+// Message is the request and the response of an exchange. Its JSON form is part of the peer protocol.
+type Message struct {
+	Own Report `json:"own"`
+	// Heard has the reports that the sender received directly, by member ID, for hosts that cannot reach each other.
+	Heard map[string]Aged `json:"heard,omitempty"`
+}
+
+// Aged is a report and the time since it was received.
+type Aged struct {
+	Report Report        `json:"report"`
+	Age    time.Duration `json:"age"`
+}
+
+// Report is what one host has verified.
+type Report struct {
+	Links    map[string]Link `json:"links,omitempty"` // by member ID; an untested link is missing
+	Problems []Problem       `json:"problems,omitempty"`
+	Groups   map[string]Part `json:"groups,omitempty"` // by name; "" is the default group
+	// WriteTime is [Part.WriteTime] according to the last test write.
+	WriteTime time.Duration `json:"write_time,omitempty"`
+}
+
+// Link is the result of trying to use another voter.
+type Link struct {
+	Failure string `json:"failure,omitempty"` // empty if it works
+}
+
+// Problem is something that a [Probe] has found.
+type Problem struct {
+	diag.Diagnostic
+	Effect Effect   `json:"effect"`
+	Groups []string `json:"groups,omitempty"` // those affected; empty means all
+}
+
+// Effect says what a problem would do to a failover. One from a later release counts as [Doubt].
+type Effect string
+
+// The effects. All but Doubt raise a warning on every host.
+const (
+	NoVote    Effect = "no_vote"    // the host could neither vote nor take over
+	NoHold    Effect = "no_hold"    // it would vote, and leave the VIPs to another host
+	NoService Effect = "no_service" // it would take over, and clients would not be served
+	Doubt     Effect = "doubt"      // vipd cannot judge whether it would serve
+)
+
+// Certain reports whether a problem with this effect is known to impair a failover.
+func (e Effect) Certain() bool { return e == NoVote || e == NoHold || e == NoService }
+
+// Part holds facts about one group on one host. Most mean something only next to those of other hosts.
+type Part struct {
+	Store       *Link     `json:"store,omitempty"`        // to the witness in an object store; nil if untested
+	DiskTrouble bool      `json:"disk_trouble,omitempty"` // real writes fail or hang
+	Segments    []Segment `json:"segments,omitempty"`
+	Settings    []string  `json:"settings,omitempty"`  // those of the keys below that are set here, and relay
+	Notifies    bool      `json:"notifies,omitempty"`  // has a notify hook; peers up to 0.7.0 would warn without it
+	Exclusive   []string  `json:"exclusive,omitempty"` // names of the exclusive checks
+	Probed      Evidence  `json:"probed,omitempty"`    // a load balancer probes this host
+	Fencing     *Fencing  `json:"fencing,omitempty"`   // nil without a fence agent
+
+	// DiskHangs says that a write hangs right now.
+	DiskHangs bool `json:"disk_hangs,omitempty"`
+	// WriteTime is how long the last writes of the log have taken, as [SlowWrite] returns it; 0 if there were none
+	// lately.
+	WriteTime time.Duration `json:"write_time,omitempty"`
+
+	// Listing is the ID of the settings that must agree between the hosts, see package drift; "" up to 0.7.0.
+	Listing string `json:"listing,omitempty"`
+
+	// Warnings are about the items of the key services on this host.
+	Warnings []diag.Diagnostic `json:"warnings,omitempty"`
+	// ByHand are those items that run on this host while it is unmanaged.
+	ByHand []string `json:"by_hand,omitempty"`
+	// Resources has the OCF resources that may run here, by name, with the failure of their stop or "".
+	Resources map[string]string `json:"resources,omitempty"`
+
+	PortTest *PortTest `json:"port_test,omitempty"` // nil up to 0.8.0, and without a VIP
+	// Port and Passes repeat PortTest if drill.probe is set. Only then does a blocked port lower a host's rank, which a
+	// member of an earlier release would derive from any result here.
+	Port   uint16              `json:"port,omitempty"`
+	Passes map[string]Evidence `json:"passes,omitempty"` // by member ID: a connection to Port gets through to that host
+
+	SelfCheck SelfCheck `json:"self_check,omitzero"`
+	// FenceTurn is the silence after which this host of a pair may fence its peer, if it must wait for its turn; else
+	// 0. Only the default group has it.
+	FenceTurn time.Duration `json:"fence_turn,omitempty"`
+
+	CloudTerm uint64 `json:"cloud_term,omitempty"` // the term of the last verification for the key cloud; 0 if that failed
+}
+
+// Keys in [Part.Settings].
+const (
+	ServicesKey = "services"
+	CloudKey    = "cloud"
+	FenceKey    = "hooks.fence" // also stands for the key fencing, which does the same
+	WatchdogKey = "fencing.watchdog"
+)
+
+// Fencing says which other hosts a fence agent could switch off.
+type Fencing struct {
+	Devices  map[string]Link `json:"devices,omitempty"`  // by member name; an untested device is missing
+	Missing  []string        `json:"missing,omitempty"`  // names of the members without a target
+	Proceeds bool            `json:"proceeds,omitempty"` // the host takes over even if fencing fails
+}
+
+// Evidence is an observation that may be missing, which the empty value means.
+type Evidence string
+
+// The observations.
+const (
+	Yes Evidence = "yes"
+	No  Evidence = "no"
+)
+
+// Segment is what a host knows about its attachment to the network of a VIP.
+type Segment struct {
+	VIP       string `json:"vip"`
+	Interface string `json:"interface"`
+	InSubnet  bool   `json:"in_subnet,omitempty"` // the interface has an address of its own in the VIP's subnet
+	// Shared says whether a member answers for the VIP on that interface.
+	Shared Evidence `json:"shared,omitempty"`
+	// Proxied says that something else answers instead, as a cloud or a router may.
+	Proxied bool `json:"proxied,omitempty"`
+}

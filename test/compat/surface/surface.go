@@ -1,0 +1,90 @@
+// Package surface derives from the code the names that users rely on, one per line, and compares them with
+// the committed list surface.txt. That list may only grow.
+package surface
+
+import (
+	"flag"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/vipd/vipd/hooks"
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/events"
+	"github.com/vipd/vipd/test/testkit"
+)
+
+const updateCommand = "go test ./cmd/vipd -run TestThePublicSurfaceOnlyGrows -update"
+
+// Check fails the test if the list has a name that now lacks, or the reverse. Under the flag -update it adds
+// the new names to the list. It never removes one. root is the directory of the module.
+func Check(t testing.TB, root string, now []string) {
+	t.Helper()
+	file := filepath.Join(root, "internal", "test", "compat", "surface", "surface.txt")
+	listed := strings.FieldsFunc(testkit.Read(t, file), func(r rune) bool { return r == '\n' })
+	if lost := without(listed, now); len(lost) > 0 {
+		t.Errorf("users rely on these names, and they are gone; bring them back, as deprecated aliases if need be:\n%s", strings.Join(lost, "\n"))
+	}
+	added := without(now, listed)
+	switch {
+	case len(added) == 0:
+	case flag.Lookup("update").Value.String() != "true": // of testkit
+		t.Errorf("these names are new; if they are meant to stay for good, run `%s`:\n%s", updateCommand, strings.Join(added, "\n"))
+	default:
+		all := slices.Sorted(slices.Values(append(listed, added...)))
+		if err := os.WriteFile(file, []byte(strings.Join(all, "\n")+"\n"), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// without returns the lines of a that b lacks, sorted and each once.
+func without(a, b []string) []string {
+	b = slices.Sorted(slices.Values(b))
+	return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(a))), func(line string) bool {
+		_, found := slices.BinarySearch(b, line)
+		return found
+	})
+}
+
+// Commands lists c and all commands below it, with their aliases and flags. Hidden ones count too.
+func Commands(c *cobra.Command) []string {
+	var lines []string
+	for _, name := range append([]string{c.Name()}, c.Aliases...) {
+		lines = append(lines, "command "+strings.TrimSuffix(c.CommandPath(), c.Name())+name)
+	}
+	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		value := ""
+		if f.NoOptDefVal == "" {
+			value = " VALUE"
+		}
+		lines = append(lines, "flag "+c.CommandPath()+" --"+f.Name+value)
+		if f.Shorthand != "" {
+			lines = append(lines, "flag "+c.CommandPath()+" -"+f.Shorthand+value)
+		}
+	})
+	for _, sub := range c.Commands() {
+		lines = append(lines, Commands(sub)...)
+	}
+	return lines
+}
+
+// Events lists the kinds of events with their journal ids, the codes of diagnostics, and the states that hooks are told.
+func Events() []string {
+	var lines []string
+	for _, k := range events.DescribedKinds() {
+		lines = append(lines, "event "+k.Name+" "+k.ID)
+	}
+	for _, e := range diag.Catalog() {
+		lines = append(lines, "diagnostic "+string(e.Code))
+	}
+	for _, state := range hooks.States() {
+		lines = append(lines, "hook state "+state)
+	}
+	return lines
+}

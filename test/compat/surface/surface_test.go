@@ -1,0 +1,78 @@
+package surface
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/vipd/vipd/test/testkit"
+)
+
+// noting collects the errors of a check that is expected to fail.
+type noting struct {
+	testing.TB
+	errors string
+}
+
+func (n *noting) Errorf(format string, args ...any) { n.errors += fmt.Sprintf(format, args...) + "\n" }
+
+func write(t *testing.T, file, text string) {
+	t.Helper()
+	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestAnUpdateOnlyAdds(t *testing.T) {
+	root := t.TempDir()
+	file := filepath.Join(root, "internal/test/compat/surface/surface.txt")
+	write(t, file, "key gone\nkey kept\n")
+	update := flag.Lookup("update").Value
+	defer func(was string) { _ = update.Set(was) }(update.String())
+	for _, c := range []struct{ update, list string }{{"false", "key gone\nkey kept\n"}, {"true", "key added\nkey gone\nkey kept\n"}} {
+		if err := update.Set(c.update); err != nil {
+			t.Fatal(err)
+		}
+		n := &noting{TB: t}
+		Check(n, root, []string{"key kept", "key added"})
+		if !strings.Contains(n.errors, "key gone") || strings.Contains(n.errors, "key added") != (c.update == "false") {
+			t.Errorf("-update=%s reports %q", c.update, n.errors)
+		}
+		if got := testkit.Read(t, file); got != c.list {
+			t.Errorf("-update=%s leaves %q, want %q", c.update, got, c.list)
+		}
+	}
+}
+
+func TestEachStoredFieldHasAnExplicitName(t *testing.T) {
+	if lines := Stored(t, "../../.."); len(lines) < 100 {
+		t.Errorf("only %d stored fields were found", len(lines))
+	}
+}
+
+func TestAStoredFieldWithoutANameIsFound(t *testing.T) {
+	root := t.TempDir()
+	write(t, filepath.Join(root, "p", "p.go"), strings.ReplaceAll(`package p
+import "github.com/hashicorp/raft"
+type outer struct {
+	Inner []*inner 'json:"inner"'
+	Log raft.Log 'json:"log"'
+}
+type inner struct {
+	Bare int
+	Half int 'json:",omitempty"'
+}`, "'", "`"))
+	n := &noting{TB: t}
+	(&walker{t: n, root: root, parsed: map[string][]declaration{}}).enter("", named{"p", "outer"}, nil)
+	for _, want := range []string{"field Bare", "field Half", "raft.Log"} {
+		if !strings.Contains(n.errors, want) {
+			t.Errorf("%q does not mention %s", n.errors, want)
+		}
+	}
+}

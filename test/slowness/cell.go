@@ -1,0 +1,173 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/vipd/vipd/test/lab"
+)
+
+// defaultDetect is vipd's default.
+const defaultDetect = 500 * time.Millisecond
+
+// cluster is the number of hosts. Two are a pair in the mode available, which promises what keepalived does.
+type cluster string
+
+const (
+	three cluster = "three"
+	pair  cluster = "pair"
+)
+
+// victims are the hosts that have the condition.
+type victims string
+
+const (
+	onHolder   victims = "holder"
+	onStandbys victims = "standbys"
+	onAll      victims = "all"
+)
+
+// event is what happens while the condition lasts.
+type event string
+
+const (
+	none       event = "none"
+	command    event = "command"    // one that should move nothing
+	switchover event = "switchover" // by the operator
+	crash      event = "crash"      // of the holder
+)
+
+func clusters() []cluster   { return []cluster{three, pair} }
+func allVictims() []victims { return []victims{onHolder, onStandbys, onAll} }
+func events() []event       { return []event{none, command, switchover, crash} }
+
+// cell is one comparison.
+type cell struct {
+	cluster   cluster
+	condition condition
+	victims   victims
+	event     event
+	detect    time.Duration
+}
+
+// cells returns the table. The condition changes fastest, so that few cells at a time have one that uses much CPU time.
+func cells(detect time.Duration) (all []cell) {
+	for _, cl := range clusters() {
+		for _, e := range events() {
+			for _, v := range allVictims() {
+				for _, c := range conditions() {
+					all = append(all, cell{cl, c, v, e, cmp.Or(detect, c.detect, defaultDetect)})
+				}
+			}
+		}
+	}
+	return all
+}
+
+func (c cell) name() string {
+	return strings.Join([]string{string(c.cluster), c.condition.name, string(c.victims), string(c.event)}, "/")
+}
+
+// leadTime is how long the condition lasts before the event.
+func (c cell) leadTime() time.Duration { return time.Second + c.detect }
+
+// eventTime is how long the condition lasts after the event has begun: long enough for the slowest move that is allowed,
+// and for a second outage after it.
+func (c cell) eventTime() time.Duration {
+	const watch = 5 * time.Second
+	switch c.event {
+	case crash:
+		return watch + 2*c.detect + c.moveAllowance()
+	case switchover: // its preparation has slow steps too, while the holder still serves
+		return watch + 2*c.detect + 2*c.moveAllowance()
+	default:
+		return watch + 2*c.detect
+	}
+}
+
+// recoveryTime is how long the client watches after the condition has ended.
+func (c cell) recoveryTime() time.Duration { return 2*time.Second + 2*c.detect }
+
+// result is what came of a cell.
+type result struct {
+	vipd, keepalived experience
+	err              error  // the cell did not run to its end
+	logs             string // of vipd
+}
+
+// run runs both systems at the same time, so that both meet the same load of the machine.
+func (c cell) run(ctx context.Context, s systems) (r result) {
+	var control sync.WaitGroup
+	var controlErr error
+	control.Go(func() { r.keepalived, _, controlErr = c.runOn(ctx, s.keepalived, s.image) })
+	r.vipd, r.logs, r.err = c.runOn(ctx, s.vipd, s.image)
+	control.Wait()
+	if controlErr != nil {
+		r.err = errors.Join(r.err, fmt.Errorf("keepalived: %w", controlErr))
+	}
+	return r
+}
+
+func (c cell) runOn(ctx context.Context, sys system, image lab.DriveImage) (seen experience, logs string, err error) {
+	hosts := 3
+	if c.cluster == pair {
+		hosts = 2
+	}
+	l, err := lab.New(lab.Config{Hosts: hosts, Gateway: true})
+	if err != nil {
+		return seen, "", err
+	}
+	s := &site{Lab: l, system: sys, detect: c.detect}
+	err = s.start(ctx, image)
+	if err == nil {
+		seen, err = c.observe(ctx, s)
+	}
+	logs = s.logs()
+	return seen, logs, errors.Join(err, l.Close())
+}
+
+// observe takes a healthy site through the condition and the event.
+func (c cell) observe(ctx context.Context, s *site) (experience, error) {
+	began := s.prober.Now()
+	var repairs []func() error
+	for _, m := range s.chosen(c.victims) {
+		repair, err := c.condition.begin(ctx, m)
+		if err != nil {
+			return experience{}, fmt.Errorf("begin the condition on %s: %w", m.Name, err)
+		}
+		repairs = append(repairs, repair)
+	}
+	lab.Pause(ctx, c.leadTime())
+
+	// A command may wait as long as the condition lasts, or fail. The client is to judge, so its answer is only noted.
+	commanding, cancel := context.WithTimeout(ctx, c.eventTime()+c.recoveryTime())
+	defer cancel()
+	happened := s.prober.Now()
+	var said string
+	var err error
+	var operator sync.WaitGroup
+	operator.Go(func() { said, err = s.cause(commanding, c.event) })
+	lab.Pause(ctx, c.eventTime())
+
+	repaired := s.prober.Now()
+	var repairErr error
+	for _, repair := range repairs {
+		repairErr = errors.Join(repairErr, repair())
+	}
+	lab.Pause(ctx, c.recoveryTime())
+	ended := s.prober.Now()
+	operator.Wait()
+	lab.Pause(ctx, lastAnswers)
+
+	seen := experienceOf(s.prober.Timeline(began).Between(began, ended), s.holder.Name, happened, repaired)
+	seen.said = said
+	return seen, errors.Join(err, repairErr, s.prober.Stop())
+}
+
+// lastAnswers is the time that the prober gets for reading the answers to its last probes.
+const lastAnswers = 300 * time.Millisecond

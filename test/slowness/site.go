@@ -1,0 +1,117 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/test/lab"
+)
+
+const (
+	probeInterval = 20 * time.Millisecond
+	startTimeout  = 2 * time.Minute
+)
+
+// machine is a host with resources of its own. The daemon's program and data are on its drive.
+type machine struct {
+	*lab.Host
+	lab       *lab.Lab
+	drive     *lab.Drive
+	resources *lab.Cgroup // of the whole host; it has the next two
+	unit      *lab.Cgroup // of the daemon
+	neighbour *lab.Cgroup // of another program
+	daemon    *lab.Daemon
+}
+
+// site is a lab in which one system runs.
+type site struct {
+	*lab.Lab
+	system   system
+	detect   time.Duration
+	machines []*machine
+	holder   *machine // before the condition
+	prober   *lab.Prober
+}
+
+// start starts the system, and waits until it is healthy and one host answers.
+func (s *site) start(ctx context.Context, image lab.DriveImage) error {
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	for _, h := range s.Hosts {
+		m, err := s.equip(h, image)
+		if err != nil {
+			return err
+		}
+		s.machines = append(s.machines, m)
+	}
+	if err := s.system.start(ctx, s); err != nil {
+		return err
+	}
+	var err error
+	if s.prober, err = s.StartProberFor(s.Floating, probeInterval); err != nil {
+		return err
+	}
+	holder, err := s.prober.Settled(ctx, time.Second+s.detect, nil)
+	if err != nil {
+		return err
+	}
+	s.holder = s.machines[slices.Index(s.Hosts, holder)]
+	return nil
+}
+
+func (s *site) equip(h *lab.Host, image lab.DriveImage) (_ *machine, err error) {
+	m := &machine{Host: h, lab: s.Lab}
+	if m.drive, err = h.InstallDrive(image); err != nil {
+		return nil, err
+	}
+	if m.resources, err = s.NewCgroup(h.Name); err != nil {
+		return nil, err
+	}
+	if m.unit, err = m.resources.Child("unit", s.system.cpuWeight()); err != nil {
+		return nil, err
+	}
+	m.neighbour, err = m.resources.Child("neighbour", lab.DefaultWeight)
+	return m, err
+}
+
+// chosen returns the machines that are to have a condition.
+func (s *site) chosen(v victims) []*machine {
+	switch v {
+	case onHolder:
+		return []*machine{s.holder}
+	case onStandbys:
+		return slices.DeleteFunc(slices.Clone(s.machines), func(m *machine) bool { return m == s.holder })
+	default:
+		return s.machines
+	}
+}
+
+// cause makes an event happen, and returns what the operator was told, if anything went wrong.
+func (s *site) cause(ctx context.Context, e event) (said string, err error) {
+	switch e {
+	case command:
+		return s.system.command(ctx, s.holder)
+	case switchover:
+		return s.system.switchover(ctx, s.holder)
+	case crash:
+		return "", errors.Join(s.holder.Crash(), s.holder.daemon.Signal(unix.SIGSTOP)) // a dead host uses no CPU time
+	default:
+		return "", nil
+	}
+}
+
+func (s *site) logs() string {
+	var b strings.Builder
+	for _, m := range s.machines {
+		if m.daemon != nil {
+			fmt.Fprintf(&b, "--- %s\n%s\n", m.Name, m.daemon.Log())
+		}
+	}
+	return b.String()
+}

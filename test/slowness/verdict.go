@@ -1,0 +1,139 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/vipd/vipd/test/lab"
+)
+
+// noticeable is the shortest outage or difference that counts. Shorter ones are within the resolution of the probes and
+// the noise of the machine.
+const noticeable = 5 * probeInterval
+
+// moveSteps is the number of slow steps that a failover or a switchover may take.
+const moveSteps = 12
+
+// experience is what the client has seen in a cell.
+type experience struct {
+	outage     time.Duration // in all
+	outages    int           // that were noticeable
+	overlap    time.Duration // two hosts answered
+	unrepaired time.Duration // the part of outage between the event and the end of the condition
+	moved      bool          // another host than the first holder answered before the condition ended
+	served     bool          // at the end
+	timeline   string
+	said       string // to the operator, if a command failed
+}
+
+// experienceOf evaluates the probes from the start of the condition on.
+func experienceOf(t lab.Timeline, holder string, happened, repaired time.Duration) experience {
+	t = withoutUnsentEnds(t)
+	e := experience{outages: len(t.Outages(noticeable)), overlap: t.Overlap(), timeline: t.Summary()}
+	for _, s := range t.Spans() {
+		e.served = s.Answered != 0
+		if !e.served {
+			e.outage += s.Length()
+			e.unrepaired += max(0, min(s.To, repaired)-max(s.From, happened))
+		}
+	}
+	for _, name := range t.Hosts {
+		if name != holder && t.Between(t.Start, repaired).First(name) >= 0 {
+			e.moved = true
+		}
+	}
+	return e
+}
+
+// withoutUnsentEnds drops the rounds at both ends that a busy prober has left out. They would count as unanswered.
+func withoutUnsentEnds(t lab.Timeline) lab.Timeline {
+	for len(t.Ticks) > 0 && t.Ticks[0].Sent < 0 {
+		t.Ticks = t.Ticks[1:]
+		t.Start += t.Interval
+	}
+	for len(t.Ticks) > 0 && t.Ticks[len(t.Ticks)-1].Sent < 0 {
+		t.Ticks = t.Ticks[:len(t.Ticks)-1]
+	}
+	return t
+}
+
+func (e experience) String() string {
+	return fmt.Sprintf("outage %5d, two %5d", e.outage.Milliseconds(), e.overlap.Milliseconds())
+}
+
+// verdict says how vipd compares with keepalived in a cell.
+type verdict string
+
+const (
+	equal  verdict = "equal"  // or better
+	slower verdict = "slower" // by no more than the manual allows
+	waits  verdict = "waits"  // for a disk, because vipd stores a move before it makes it; see docs/limits.md
+	lost   verdict = "LOST"
+	broken verdict = "BROKEN" // the cell did not run to its end
+)
+
+// moveAllowance is what the condition may add to a failover or a switchover.
+func (c cell) moveAllowance() time.Duration { return moveSteps * c.condition.step }
+
+// holderStepsAside reports whether a host that can write is meant to take over from a holder that cannot.
+func (c cell) holderStepsAside() bool {
+	return c.condition.stalls && c.victims == onHolder && (c.event == command || c.event == switchover)
+}
+
+// standbysStall reports whether no host can store a move while the condition lasts.
+func (c cell) standbysStall() bool { return c.condition.stalls && c.victims != onHolder }
+
+// mustMove reports whether another host has to serve before the condition ends.
+func (c cell) mustMove() bool {
+	return (c.event == crash && !c.standbysStall()) || (c.event == switchover && !c.condition.stalls)
+}
+
+// allowance returns how much longer than under keepalived clients may wait, and in how many outages.
+func (c cell) allowance() (extra time.Duration, outages int) {
+	switch {
+	case c.holderStepsAside():
+		return 3 * c.detect, 1
+	case c.event == crash && c.standbysStall(): // counted from the end of the stall
+		return 3 * c.detect, 1
+	case c.event == crash || c.event == switchover:
+		return c.detect/2 + c.moveAllowance(), 1
+	default:
+		return 0, 0
+	}
+}
+
+// judge returns the verdict, and the reason unless vipd has passed.
+func (c cell) judge(r result) (verdict, string) {
+	ours := r.vipd
+	theirs := r.keepalived
+	extra, outages := c.allowance()
+	excess := ours.outage - theirs.outage
+	waited := c.event == crash && c.standbysStall()
+	if waited {
+		excess = ours.outage - ours.unrepaired
+	}
+	switch {
+	case r.err != nil:
+		line, _, _ := strings.Cut(r.err.Error(), "\n")
+		return broken, line
+	case !theirs.served:
+		return broken, "keepalived does not serve at the end: " + theirs.timeline
+	case ours.overlap > 0 && (c.cluster == three || theirs.overlap == 0):
+		return lost, "two hosts answered"
+	case !ours.served:
+		return lost, "nobody serves at the end"
+	case c.mustMove() && !ours.moved:
+		return lost, "the VIP did not move while the condition lasted"
+	case excess > extra+noticeable:
+		return lost, fmt.Sprintf("clients waited %s longer than allowed", lab.Millis(excess-extra))
+	case ours.outages > max(outages, theirs.outages):
+		return lost, fmt.Sprintf("clients had %d outages", ours.outages)
+	case ours.outage <= theirs.outage+noticeable:
+		return equal, ""
+	case waited:
+		return waits, ""
+	default:
+		return slower, ""
+	}
+}
