@@ -1,5 +1,5 @@
 # golangci-lint v2: https://golangci-lint.run/docs/configuration/. A finding is fixed or, where it is wrong, silenced on its
-# line with the linter's name and the reason. Which package may import which is stated in internal/test/rules.
+# line with the linter's name and the reason. Which package may import which is stated in test/rules.
 version: "2"
 
 run:
@@ -79,10 +79,10 @@ linters:
     presets: [std-error-handling] # an error of Close and its like; where it matters (written files) fsync tells it
     rules:
       # Starting programs without a context, and tables at the top, are usual there.
-      - path: (_test\.go|^internal/test/)
+      - path: (_test\.go|^test/)
         linters: [contextcheck, errcheck, gochecknoglobals, noctx, unparam]
       # What is not in the program: its files are for everybody to read, and its chance has to be repeatable.
-      - path: (_test\.go|^internal/test/)
+      - path: (_test\.go|^test/)
         linters: [gosec]
       # The switches that only the simulator's mutants are built with.
       - path: /mutants\.go$
@@ -92,7 +92,7 @@ linters:
         linters: [gochecknoglobals]
       # The model still supplies the answers for the tests of the socket and its routes.
       - path: _test\.go
-        text: "SA1019: .*control/controltest"
+        text: "SA1019: .*internal/control/controltest"
       # Raft no longer reads these fields, so they carry the sender's bound, see election/lease/bound.go.
       - path: ^election/(lease|beat)/
         text: "SA1019: .*Request\\)\\.(Leader|Candidate) "

@@ -42,7 +42,7 @@ help:
 COMPILE := $(GO) build -ldflags '-s -w -X main.version=$(VERSION)'
 
 # workspace ARCH names the workspace that an architecture needs; see the file.
-workspace = $(if $(filter riscv64 loong64,$(1)),GOWORK=$(CURDIR)/third_party/bolt.work)
+workspace = $(if $(filter riscv64 loong64,$(1)),GOWORK=$(CURDIR)/tools/bolt.work)
 
 # Go says nothing while it compiles.
 first-build:
@@ -124,19 +124,19 @@ reproduce:
 
 # PICTURE=docs/failover.svg also draws the crash for the README.
 demo: root deps-demo build ## as root: show failovers with three hosts, a load balancer and Apache in network namespaces
-	$(GO) run ./internal/test/demo -vipd $(CURDIR)/bin/vipd $(if $(PICTURE),-picture $(PICTURE))
+	$(GO) run ./test/demo -vipd $(CURDIR)/bin/vipd $(if $(PICTURE),-picture $(PICTURE))
 
 # Migrate booted pairs with HAProxy and PostgreSQL from keepalived to vipd and back, and show the effect on clients.
 takeover: STEPS = ^cutover
 takeover: acceptance
 
-# The three tiers. internal/test/suites/table.go assigns each test to one.
-run_suites = code=0; $(GO) run ./internal/test/remains tools/test $(SUITES) || code=$$?; $(call give_back,dist); exit $$code
+# The three tiers. test/suites/table.go assigns each test to one.
+run_suites = code=0; $(GO) run ./test/remains tools/test $(SUITES) || code=$$?; $(call give_back,dist); exit $$code
 
 test: SUITES = main-job quick
 test: root deps-quick build ## as root, 5 minutes: the quick tests, the gate in the kernel, and failovers with real daemons
 	@$(run_suites)
-	@$(GO) run ./internal/test/suites left-out
+	@$(GO) run ./test/suites left-out
 
 ci: root ## as root, 27 minutes: all that must pass before a merge
 	.ci/run
@@ -171,16 +171,16 @@ HOURS ?= $(if $(SEEDS),0,100)
 SEED  ?=
 SEEDS ?=
 simulate:
-	$(GO) test ./internal/test/simulate -count=1 -timeout 0 -run '^TestSimulate$$' -v -args -rule '$(PROFILE)' -hours $(HOURS) -seed $(or $(SEED),1) $(if $(SEEDS),-seeds $(SEEDS))
+	$(GO) test ./test/simulate -count=1 -timeout 0 -run '^TestSimulate$$' -v -args -rule '$(PROFILE)' -hours $(HOURS) -seed $(or $(SEED),1) $(if $(SEEDS),-seeds $(SEEDS))
 
 # Check that simulated 5 % packet loss and CPU starvation cause no failover; HOURS=…
 steady: HOURS = 24
 steady:
-	$(GO) test ./internal/test/simulate -count=1 -timeout 0 -run '^TestSteady$$' -v -args -hours $(HOURS) -seed $(or $(SEED),1)
+	$(GO) test ./test/simulate -count=1 -timeout 0 -run '^TestSteady$$' -v -args -hours $(HOURS) -seed $(or $(SEED),1)
 
 # Mutation tests of the safety code.
 mutate: root deps-test
-	$(GO) run ./internal/test/mutate
+	$(GO) run ./test/mutate
 
 # Fuzz each parser of external input for 10m, and save failures as test cases; FUZZTIME=… FUZZ=…
 # Some fuzz targets open netlink sockets and files owned by root; none changes anything on this host.
@@ -191,7 +191,7 @@ fuzz:
 
 # Measure vipd, keepalived and Pacemaker for about an hour, and update the docs.
 bench: root deps-bench build
-	@code=0; $(GO) run ./internal/test/bench -vipd $(CURDIR)/bin/vipd || code=$$?; $(call give_back,dist docs); exit $$code
+	@code=0; $(GO) run ./test/bench -vipd $(CURDIR)/bin/vipd || code=$$?; $(call give_back,dist docs); exit $$code
 
 # SEED determines the faults. Without it, a random seed is chosen and printed.
 MINUTES ?= 2
@@ -200,34 +200,34 @@ HOSTS   ?= 3
 # Inject random, overlapping faults, with a report in dist/; SEED=… MINUTES=… HOSTS=…
 chaos: root deps-demo build
 	@code=0; seed=$(SEED); : "$${seed:=$$(od -An -N3 -tu4 /dev/urandom | tr -d ' ')}"; \
-	$(GO) run ./internal/test/chaos -vipd $(CURDIR)/bin/vipd -version '$(VERSION)' -seed "$$seed" -minutes $(MINUTES) -hosts $(HOSTS) || code=$$?; \
+	$(GO) run ./test/chaos -vipd $(CURDIR)/bin/vipd -version '$(VERSION)' -seed "$$seed" -minutes $(MINUTES) -hosts $(HOSTS) || code=$$?; \
 	$(call give_back,dist); exit $$code
 
 # Run network attacks against a three-host test cluster, and report their effect; SECONDS=… ONLY=NAME,…
 SECONDS ?= 5
 ONLY    ?=
 attack: root deps-demo build
-	$(GO) run ./internal/test/attack -vipd $(CURDIR)/bin/vipd -seconds $(SECONDS) -only '$(ONLY)'
+	$(GO) run ./test/attack -vipd $(CURDIR)/bin/vipd -seconds $(SECONDS) -only '$(ONLY)'
 
 # Random commands, faults, upgrades and downgrades on real daemons; MINUTES=… SEED=…
 operations: MINUTES = 60
 operations: root deps
-	$(GO) test -tags integration,upgrade ./internal/test/lab -count=1 -timeout 0 -run '^TestRandomOperations$$' -v -args -operations-time $(MINUTES)m -operations-seed $(or $(SEED),2)
+	$(GO) test -tags integration,upgrade ./test/lab -count=1 -timeout 0 -run '^TestRandomOperations$$' -v -args -operations-time $(MINUTES)m -operations-seed $(or $(SEED),2)
 
 # Record the data that the release FROM=… stores, for the tests that open it.
 fixtures: root deps deps-fixtures
-	$(GO) test -tags integration,upgrade,record ./internal/test/lab -count=1 -parallel 3 -timeout 20m -run '^TestRecordFixture$$' -v
-	@$(call give_back,internal/test/compat/testdata)
+	$(GO) test -tags integration,upgrade,record ./test/lab -count=1 -parallel 3 -timeout 20m -run '^TestRecordFixture$$' -v
+	@$(call give_back,test/compat/testdata)
 
 # Gate, relay and failover on Debian's kernels under QEMU; KERNELS='5.10 6.1 6.12' RUN=…
 # The kernels are kept in ~/.cache/vipd-kernels. RUN narrows the tests in the guest, as go test -run does.
 KERNELS ?= 5.10 6.1 6.12
 kernels: root deps-kernels
-	$(GO) run ./internal/test/remains tools/kernels $(KERNELS)
+	$(GO) run ./test/remains tools/kernels $(KERNELS)
 
 # Fencing by four watchdogs, on two guests with a shared disk under QEMU; RUN=…
 watchdogs: root deps-kernels
-	$(GO) run ./internal/test/remains tools/watchdogs 6.1
+	$(GO) run ./test/remains tools/watchdogs 6.1
 
 # The recipes for Kubernetes and for DRBD, partly in guests under QEMU; RUN=… Kubernetes needs micromamba.
 # They build a Debian root file system in ~/.cache/vipd-setups the first time.
@@ -235,31 +235,31 @@ kubernetes: TESTS = Kubernetes
 kubernetes: deps-kubernetes
 drbd: TESTS = DRBD
 kubernetes drbd: root deps-setups package image
-	$(GO) run ./internal/test/remains tools/setups "$$(ls -t dist/vipd_*_amd64.deb | head -1)" 'dist/vipd-$(VERSION).oci.tar' '^Test$(TESTS).*$(RUN)'
+	$(GO) run ./test/remains tools/setups "$$(ls -t dist/vipd_*_amd64.deb | head -1)" 'dist/vipd-$(VERSION).oci.tar' '^Test$(TESTS).*$(RUN)'
 
 # Install, use, upgrade and purge the package on three booted Debian hosts, following the docs.
 # It builds a Debian root file system in ~/.cache/vipd-acceptance the first time.
 # ANSIBLE names a conda environment with another ansible-core than Debian's, such as those that "make templates" leaves.
 ANSIBLE ?=
 acceptance: root deps-acceptance package
-	$(GO) run ./internal/test/remains $(GO) run ./internal/test/acceptance -steps '$(STEPS)' -ansible '$(ANSIBLE)' -package "$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1)"
+	$(GO) run ./test/remains $(GO) run ./test/acceptance -steps '$(STEPS)' -ansible '$(ANSIBLE)' -package "$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1)"
 
 # The cloud-init of the Azure templates on two booted hosts, against models of Azure's services.
 azure: root deps-acceptance package
-	$(GO) run ./internal/test/remains $(GO) run ./internal/test/acceptance -azure -package "$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1)"
+	$(GO) run ./test/remains $(GO) run ./test/acceptance -azure -package "$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1)"
 
 # The package and two recipes under SELinux enforcing, in a guest under QEMU.
 selinux: root deps-acceptance deps-kernels package
-	$(GO) run ./internal/test/remains tools/selinux "$$(ls -t dist/vipd_*_amd64.deb | head -1)"
+	$(GO) run ./test/remains tools/selinux "$$(ls -t dist/vipd_*_amd64.deb | head -1)"
 
 # PostgreSQL on a shared disk with fencing, on two and on three booted hosts, through switchovers and failures.
 storage: root deps-acceptance deps-ipmi package
-	$(GO) run ./internal/test/remains $(GO) run ./internal/test/acceptance -storage -package "$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1)"
+	$(GO) run ./test/remains $(GO) run ./test/acceptance -storage -package "$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1)"
 
 # Ten services of Debian on three booted hosts, through failures and maintenance; SERVICES=regexp.
 SERVICES ?= .
 services: root deps-acceptance package
-	$(GO) run ./internal/test/remains $(GO) run ./internal/test/acceptance -services '$(SERVICES)' -package "$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1)"
+	$(GO) run ./test/remains $(GO) run ./test/acceptance -services '$(SERVICES)' -package "$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1)"
 
 # Eleven programs under load on booted hosts, with vipd and with keepalived. ROWS=regexp chooses by PROGRAM/CONDITION,
 # DETECT=… replaces the default detection times, and PACKAGE=… tests that .deb instead of this checkout.
@@ -267,7 +267,7 @@ ROWS    ?= .
 DETECT  ?= 0s
 PACKAGE ?=
 workloads: root deps-acceptance $(if $(PACKAGE),,package)
-	$(GO) run ./internal/test/remains $(GO) run ./internal/test/workloads -rows '$(value ROWS)' -detect $(DETECT) \
+	$(GO) run ./test/remains $(GO) run ./test/workloads -rows '$(value ROWS)' -detect $(DETECT) \
 		-package "$(or $(PACKAGE),$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1))"
 
 # vipd and keepalived on hosts with slow disks, scarce memory or CPU time, or a full link. CELLS=regexp chooses by
@@ -275,7 +275,7 @@ workloads: root deps-acceptance $(if $(PACKAGE),,package)
 CELLS ?= .
 VIPD  :=
 slowness: root deps-slowness $(if $(VIPD),,build)
-	@code=0; $(GO) run ./internal/test/remains $(GO) run ./internal/test/slowness -cells '$(value CELLS)' -detect $(DETECT) \
+	@code=0; $(GO) run ./test/remains $(GO) run ./test/slowness -cells '$(value CELLS)' -detect $(DETECT) \
 		-vipd '$(or $(VIPD),$(CURDIR)/bin/vipd)' || code=$$?; $(call give_back,dist); exit $$code
 
 # Test the object store clients against third-party servers in a temporary directory; needs npm and micromamba.
@@ -294,11 +294,11 @@ evidence: root deps-keepalived build
 
 # Model-check the lease protocol with spin, with and without each rule; QUICK=1 for smaller bounds, MODELS='pair …' for some.
 model:
-	nice model/run $(if $(QUICK),quick,full) $(MODELS)
+	nice test/model/run $(if $(QUICK),quick,full) $(MODELS)
 
 # The build tags are listed in .golangci.yml. The tag "mutants" replaces files, so its packages are checked with and without it.
 TAGS    := $(shell sed -n 's/^  build-tags: \[\(.*\)\]/\1/p' .golangci.yml | tr -d ' ')
-MUTATED := ./daemon/internal/reload ./election/internal/group ./election/lease ./election/witness ./internal/test/simulate
+MUTATED := ./internal/daemon/reload ./election/group ./election/lease ./election/witness ./test/simulate
 
 check: ## static checks: formatting, vet, lint, vulnerabilities
 	@echo '== gofumpt'; files=$$($(TOOL) gofumpt -l .); test -z "$$files" || { echo "$$files: not formatted, run: $(TOOL) gofumpt -w ."; exit 1; }

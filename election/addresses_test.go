@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/lease"
 )
 
@@ -20,7 +21,7 @@ func TestWhoWouldBindOtherAddressesIsNamedByAllAndSucceedsLast(t *testing.T) {
 				"vm4": {"10.0.0.4/24", "10.0.0.5/24"},
 			}[h.cfg.Name]
 		})
-		hosts[1].node.SetCondition(Condition{Fitness: lease.Ready, Priority: 200, Preempt: true})
+		hosts[1].node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Ready, Priority: 200, Preempt: true})
 		const why = "it would bind 10.0.0.6/24, and vm1 binds 10.0.0.4/24, 10.0.0.5/24: vip.addresses differ in their files"
 		named := func() bool {
 			for _, h := range hosts {

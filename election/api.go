@@ -62,24 +62,23 @@ func (n *Node) routes() *rpc.Router {
 		return n.localEvents(q), nil
 	})
 	n.role.route(r)
-	n.mover.Route(r, switchover.Handlers{
+	n.Mover.Route(r, switchover.Handlers{
 		Move: func(ctx context.Context, m switchover.Move) (switchover.Moved, error) {
-			moved, err := n.handlers.Load().Move(ctx, Move(m))
-			return switchover.Moved(moved), err
+			return n.handlers.Load().Move(ctx, m)
 		},
 		Prepare: func(ctx context.Context) error { return n.handlers.Load().Prepare(ctx) },
-		Timing:  func(of switchover.Rhythm) time.Duration { return n.handlers.Load().Timing(Rhythm(of)) },
+		Timing:  func(of switchover.Rhythm) time.Duration { return n.handlers.Load().Timing(of) },
 		Inherit: func(c []cluster.Connection) { n.handlers.Load().Inherit(c) },
 	})
 	n.disks.Route(r)
-	n.orders.Route(r)
-	n.membership.Route(r)
+	n.Orders.Route(r)
+	n.Membership.Route(r)
 	n.checker.Route(r)
-	n.holders.Route(r)
+	n.Holders.Route(r)
 	n.dirtyMembers.Route(r)
-	n.reporter.Route(r)
+	n.Reporter.Route(r)
 	n.casting.Route(r)
-	n.tenures.Route(r)
+	n.Tenures.Route(r)
 	return r
 }
 
@@ -90,13 +89,13 @@ func (n *Node) dirtyHandler() dirty.Handler { return n.handlers.Load().Dirty }
 // nil.
 type Handlers struct {
 	// Move performs a switchover that another member has requested.
-	Move func(context.Context, Move) (Moved, error)
+	Move func(context.Context, switchover.Move) (switchover.Moved, error)
 	// Prepare warms up the service before a switchover to this host.
 	Prepare func(context.Context) error
 	// Timing returns how long the holder should delay a switchover to this host
 	// so that the load balancer notices it immediately. It receives the holder's
 	// probe schedule and must not block.
-	Timing func(Rhythm) time.Duration
+	Timing func(switchover.Rhythm) time.Duration
 	// Inherit receives the previous holder's client connections after a
 	// switchover to this host. It must not block.
 	Inherit func([]cluster.Connection)
@@ -127,15 +126,15 @@ type Handlers struct {
 // functions. It runs on every host.
 func (n *Node) handleWith(h Handlers) {
 	if h.Move == nil {
-		h.Move = func(context.Context, Move) (Moved, error) {
-			return Moved{}, rpc.ErrUnsupported
+		h.Move = func(context.Context, switchover.Move) (switchover.Moved, error) {
+			return switchover.Moved{}, rpc.ErrUnsupported
 		}
 	}
 	if h.Prepare == nil {
 		h.Prepare = func(context.Context) error { return nil }
 	}
 	if h.Timing == nil {
-		h.Timing = func(Rhythm) time.Duration { return 0 }
+		h.Timing = func(switchover.Rhythm) time.Duration { return 0 }
 	}
 	if h.Inherit == nil {
 		h.Inherit = func([]cluster.Connection) {}

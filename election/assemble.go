@@ -36,7 +36,7 @@ func (h *localHost) newNode(info cluster.Group, cfg Config) *Node {
 	n.store = datadir.NewStore(cfg.Disk, bound, cfg.Log, func(bool) { // called inside a write
 		n.disks.Apply()
 		n.watched.Send()
-		n.reporter.Wake()
+		n.Reporter.Wake()
 	})
 	self := raft.ServerID(h.shared.Identity.Get().ID)
 	view := lease.NewView(n.store)
@@ -59,7 +59,7 @@ func (h *localHost) newNode(info cluster.Group, cfg Config) *Node {
 		Protocol:     newProtocol(cfg, self, bound, view),
 	}
 	n.group.Protocol.SetDetect(detect, bound)
-	n.group.SetSettings(cfg.Settings.internal())
+	n.group.SetSettings(cfg.Settings)
 	return n
 }
 
@@ -68,28 +68,25 @@ func (n *Node) assemble(cfg Config) {
 	h := n.host
 	g := n.group
 	n.replicator = group.NewReplicator(g)
-	n.reporter = fitness.New(g, n.replicator, n.peers, cluster.Member{
+	n.Reporter = fitness.New(g, n.replicator, n.peers, cluster.Member{
 		ID: string(g.Self), Name: cfg.Name, Address: cfg.Address.String(), Version: cfg.Version, Witness: cfg.Witness,
 	})
-	n.store.OnFull(n.reporter.ApplyFitness)
+	n.store.OnFull(n.Reporter.ApplyFitness)
 	n.disks = switchover.NewDisks(g, n.peers, &n.background)
-	n.orders = maintenance.New(g, n.replicator, n.peers, cfg.Version)
-	n.checker = restore.NewChecker(g, n.peers, h.marks, n.reporter)
+	n.Orders = maintenance.New(g, n.replicator, n.peers, cfg.Version)
+	n.checker = restore.NewChecker(g, n.peers, h.marks, n.Reporter)
 
-	n.tenures = downtime.NewTracker(g, n.replicator, n.peers, cfg.Disk, n.reporter, h.marks, h.pairing)
-	n.casting = h.pairing.NewVote(g, n.replicator, n.peers, n.reporter, n.tenures)
-	n.reporter.Connect(n.casting)
+	n.Tenures = downtime.NewTracker(g, n.replicator, n.peers, cfg.Disk, n.Reporter, h.marks, h.pairing)
+	n.casting = h.pairing.NewVote(g, n.replicator, n.peers, n.Reporter, n.Tenures)
+	n.Reporter.Connect(n.casting)
 
 	tryStore := func(ctx context.Context, at string) error { return n.handlers.Load().TryStore(ctx, at) }
-	n.witness = member.NewStoreVote(g, n.peers, n.casting, n.checker.OwnLog, tryStore)
-	g.WitnessFails = n.witness.Fails
-	n.membership = member.NewMembership(g, n.replicator, n.peers, n.witness)
-	n.mover = switchover.New(g, n.replicator, n.peers, n.reporter, n.orders, n.disks)
-	n.holders = holders.New(g, n.replicator, n.peers, h.pairing)
+	n.Witness = member.NewStoreVote(g, n.peers, n.casting, n.checker.OwnLog, tryStore)
+	g.WitnessFails = n.Witness.Fails
+	n.Membership = member.NewMembership(g, n.replicator, n.peers, n.Witness)
+	n.Mover = switchover.New(g, n.replicator, n.peers, n.Reporter, n.Orders, n.disks)
+	n.Holders = holders.New(g, n.replicator, n.peers, h.pairing)
 
-	n.Mover = &Mover{group: g, mover: n.mover}
-	n.Holders = &Holders{group: g, holders: n.holders}
-	n.Witness = &Witness{group: g, vote: n.witness, membership: n.membership}
 	n.handleWith(Handlers{})
 	n.inherit(cfg.Resume)
 }
@@ -99,8 +96,11 @@ func (n *Node) attach(r role) {
 	h := n.host
 	n.role = r
 	n.group.Role = r
-	n.dirtyMembers = dirtylog.NewMembers(n.group, n.replicator, n.peers, n.reporter, h.voter, n.dirtyHandler)
-	n.PKI = &PKI{group: h.shared.Cluster, certs: h.pki}
+	n.dirtyMembers = dirtylog.NewMembers(n.group, n.replicator, n.peers, n.Reporter, h.voter, n.dirtyHandler)
+	n.PKI = h.pki
+	n.Claims = h.claims
+	n.Joiner = h.joiner
+	n.Roster = h.roster
 }
 
 // newDefaultGroup creates the default group's node along with the host. The
@@ -132,13 +132,13 @@ func (h *localHost) assemble(n *Node, cfg Config) {
 	h.shared.Cluster = g
 	h.shared.Identity.Store = n.store
 	h.peers = n.peers
-	h.voter = n.witness
+	h.voter = n.Witness
 	h.handlers = &n.handlers
 
-	h.roster = member.NewRoster(n.membership, h.marks, h.pairing)
+	h.roster = member.NewRoster(n.Membership, h.marks, h.pairing)
 	h.detectChanger = timing.NewChanger(g, n.replicator, n.peers, h.roster)
 	h.claims = claims.New(g, n.replicator, n.peers)
-	h.joiner = join.New(g, n.replicator, n.peers, n.membership, n.reporter, h.claims)
+	h.joiner = join.New(g, n.replicator, n.peers, n.Membership, n.Reporter, h.claims)
 	h.bootstrap = join.NewBootstrap(h.joiner)
 	n.peers.Secret = h.bootstrap.SecretKeys
 
@@ -154,8 +154,8 @@ func (h *localHost) assemble(n *Node, cfg Config) {
 	h.timing.Connect(n.peers, h.beat)
 
 	issuer := pki.NewRegistrar(g, n.replicator, h.port, h.roster, h.joiner)
-	h.pki = pki.NewKeeper(g, n.peers, h.access, issuer, n.reporter)
-	h.dirty = dirtylog.NewLog(g, n.replicator, n.peers, cfg.Version, h.pairing, n.witness, n.dirtyHandler, &n.background)
+	h.pki = pki.NewKeeper(g, n.peers, h.access, issuer, n.Reporter)
+	h.dirty = dirtylog.NewLog(g, n.replicator, n.peers, cfg.Version, h.pairing, n.Witness, n.dirtyHandler, &n.background)
 	h.pairing.Connect(n.casting, h.port, h.dirty, &n.background)
 }
 
@@ -164,6 +164,6 @@ func (h *localHost) newNamedGroup(g cluster.Group, cfg Config) *Node {
 	n := h.newNode(g, cfg)
 	n.peers = h.peers.ForGroup(n.group, h.port.Lane(g.ID, rpc.NewAccess(n.group).Expects))
 	n.assemble(cfg)
-	n.attach(&namedGroup{group: n.group, host: h, memberSync: member.NewSync(n.membership, n.orders)})
+	n.attach(&namedGroup{group: n.group, host: h, memberSync: member.NewSync(n.Membership, n.Orders)})
 	return n
 }

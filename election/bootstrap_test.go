@@ -219,7 +219,7 @@ func TestAHostThatHasLeftDoesNotJoinByItself(t *testing.T) {
 		}
 		formed(t, hosts)
 		leaver := hosts[2]
-		if err := leaver.node.Leave(t.Context(), holdsNothing); err != nil {
+		if err := leaver.node.Joiner.Leave(t.Context(), holdsNothing); err != nil {
 			t.Fatal(err)
 		}
 		if err := <-leaver.done; !errors.Is(err, ErrLeft) {
@@ -251,8 +251,8 @@ func TestAHostThatFormsTakesNoOrders(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		_, hosts := formers(t, 3)
 		hosts[0].start()
-		_, founding := hosts[0].node.Init(t.Context())
-		_, joining := hosts[0].node.Join(t.Context(), "10.11.12.5", "")
+		_, founding := hosts[0].node.Joiner.Init(t.Context())
+		_, joining := hosts[0].node.Joiner.Join(t.Context(), "10.11.12.5", "")
 		for _, err := range []error{founding, joining} {
 			if err == nil || !strings.Contains(err.Error(), "cluster.expect") {
 				t.Errorf("got %v", err)

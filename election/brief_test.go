@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/test/tier"
 )
@@ -18,11 +19,11 @@ func TestAHostWithManyFailingChecksIsHeardAndHandsOver(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, defaultDetect)
 		page := strings.Repeat("<p>", 10_000)
-		sick := Condition{Fitness: lease.Unwell, Reason: page}
+		sick := fitness.Condition{Fitness: lease.Unwell, Reason: page}
 		for i := range 2000 {
 			sick.Checks = append(sick.Checks, cluster.Check{Name: fmt.Sprintf("check-%d", i), Reason: page})
 		}
-		hosts[0].node.SetCondition(sick)
+		hosts[0].node.Reporter.SetCondition(sick)
 		await(t, "the others know", func() bool {
 			_, m, _ := hosts[1].node.group.Find("vm1")
 			return !m.Healthy && len(m.Checks) > 100 && strings.HasPrefix(m.Reason, "<p>")

@@ -43,17 +43,17 @@ func (p *places) moves(h *host, to string) {
 			if p.bound[h] == group {
 				delete(p.bound, h)
 			}
-			h.node.Claim(group, nil)
+			h.node.Claims.Claim(group, nil)
 		}
 	}
 	if p.file[h] = to; to != nowhere {
-		h.node.Claim(to, []string{disputed})
+		h.node.Claims.Claim(to, []string{disputed})
 	}
 }
 
 // binds has a host bind the address for a group if the address is granted.
 func (p *places) binds(h *host, group string) bool {
-	if group == nowhere || h.node.Granted(group, []string{disputed}) != nil {
+	if group == nowhere || h.node.Claims.Granted(group, []string{disputed}) != nil {
 		return false
 	}
 	for other, elsewhere := range p.bound {
@@ -73,7 +73,7 @@ func TestAnAddressIsInOneGroupAtATime(t *testing.T) {
 		for i, h := range p.hosts[1:] {
 			p.moves(h, "web")
 			await(t, "the host is told who has the address", func() bool {
-				err := h.node.Granted("web", []string{disputed})
+				err := h.node.Claims.Granted("web", []string{disputed})
 				return err != nil && strings.Contains(err.Error(), fmt.Sprintf("%s is outside of the groups on vm", disputed))
 			})
 			if i == 0 && p.binds(h, "web") {
@@ -96,21 +96,21 @@ func TestAnAddressThatComesBackNeedsAnotherGrant(t *testing.T) {
 		_, hosts := form(t, 1, time.Second)
 		h := hosts[0]
 		defer haltAll(t, hosts)
-		h.node.Claim("web", []string{disputed})
-		await(t, "the address is granted", func() bool { return h.node.Granted("web", []string{disputed}) == nil })
+		h.node.Claims.Claim("web", []string{disputed})
+		await(t, "the address is granted", func() bool { return h.node.Claims.Granted("web", []string{disputed}) == nil })
 		if err := h.halt(); err != nil {
 			t.Fatal(err)
 		}
 		h.start()
-		if h.node.Claim("web", []string{disputed}); h.node.Granted("web", []string{disputed}) != nil {
+		if h.node.Claims.Claim("web", []string{disputed}); h.node.Claims.Granted("web", []string{disputed}) != nil {
 			t.Error("the grant has not outlasted a restart")
 		}
-		h.node.Claim("web", nil)
+		h.node.Claims.Claim("web", nil)
 		h.node.host.claims.Next() // asks
-		if h.node.Claim("web", []string{disputed}); h.node.Granted("web", []string{disputed}) == nil {
+		if h.node.Claims.Claim("web", []string{disputed}); h.node.Claims.Granted("web", []string{disputed}) == nil {
 			t.Error("the host binds an address that it is about to give up")
 		}
-		await(t, "the address is granted again", func() bool { return h.node.Granted("web", []string{disputed}) == nil })
+		await(t, "the address is granted again", func() bool { return h.node.Claims.Granted("web", []string{disputed}) == nil })
 	})
 }
 
@@ -120,12 +120,12 @@ func TestTheFirstEntryOfAClusterIsTheClaimOfItsFounder(t *testing.T) {
 		h := newHost(t, newNetwork(), 1, time.Second)
 		h.start()
 		defer haltAll(t, []*host{h})
-		h.node.Claim("web", []string{disputed})
-		if _, err := h.node.Init(t.Context()); err != nil {
+		h.node.Claims.Claim("web", []string{disputed})
+		if _, err := h.node.Joiner.Init(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		claim, _ := h.node.group.Machine.State().ClaimOf(string(h.node.group.Self))
-		if h.node.Granted("web", []string{disputed}) != nil || len(claim.Addresses["web"]) != 1 {
+		if h.node.Claims.Granted("web", []string{disputed}) != nil || len(claim.Addresses["web"]) != 1 {
 			t.Errorf("the log has %v", claim)
 		}
 	})
@@ -178,15 +178,15 @@ func TestADisputeConcernsNoOtherAddress(t *testing.T) {
 		defer haltAll(t, p.hosts)
 		const plain = "192.0.2.11"
 		p.moves(p.hosts[1], "web")
-		p.hosts[0].node.Claim("", []string{disputed, plain})
-		p.hosts[1].node.Claim("web", []string{disputed, "192.0.2.12"})
+		p.hosts[0].node.Claims.Claim("", []string{disputed, plain})
+		p.hosts[1].node.Claims.Claim("web", []string{disputed, "192.0.2.12"})
 		for h, granted := range map[*host][]string{p.hosts[0]: {disputed, plain}, p.hosts[1]: {"192.0.2.12"}} {
 			group := map[bool]string{true: "", false: "web"}[h == p.hosts[0]]
-			if err := h.node.AwaitGrant(t.Context(), group, granted); err != nil {
+			if err := h.node.Claims.AwaitGrant(t.Context(), group, granted); err != nil {
 				t.Errorf("%s: %v", h.cfg.Name, err)
 			}
 		}
-		if p.hosts[1].node.AwaitGrant(t.Context(), "web", []string{disputed}) == nil {
+		if p.hosts[1].node.Claims.AwaitGrant(t.Context(), "web", []string{disputed}) == nil {
 			t.Error("the address is in two groups")
 		}
 	})
@@ -220,11 +220,11 @@ func TestTheAddressesOfALostHostAreFreeAfterItsRemoval(t *testing.T) {
 			p.moves(h, "web")
 		}
 		await(t, "the dispute names the host", func() bool {
-			err := left[0].node.Granted("web", []string{disputed})
+			err := left[0].node.Claims.Granted("web", []string{disputed})
 			return err != nil && strings.HasSuffix(err.Error(), "outside of the groups on vm3, and in group web on vm1, vm2")
 		})
 		delete(p.bound, lost)
-		await(t, "the host is removed", func() bool { return left[0].node.Remove(t.Context(), lost.cfg.Name) == nil })
+		await(t, "the host is removed", func() bool { return left[0].node.Joiner.Remove(t.Context(), lost.cfg.Name) == nil })
 		for _, h := range left {
 			await(t, "the address is granted", func() bool { return p.binds(h, "web") })
 		}

@@ -53,7 +53,7 @@ func TestAJoinerThatTheLeaderCanNotReachIsToldSo(t *testing.T) {
 		}
 		leader.start()
 		joiner.start()
-		if _, err := leader.node.Init(t.Context()); err != nil {
+		if _, err := leader.node.Joiner.Init(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		// The joiner is no member yet, and must not count as silent for this time.
@@ -80,7 +80,7 @@ func TestAMemberThatWasRemovedWhileItWasOffSaysSo(t *testing.T) {
 		if err := off.halt(); err != nil {
 			t.Fatal(err)
 		}
-		if err := hosts[0].node.Remove(t.Context(), "vm3"); err != nil {
+		if err := hosts[0].node.Joiner.Remove(t.Context(), "vm3"); err != nil {
 			t.Fatal(err)
 		}
 		off.start()
@@ -92,7 +92,7 @@ func TestAMemberThatWasRemovedWhileItWasOffSaysSo(t *testing.T) {
 			}
 		}
 		_, _, err := off.node.PKI.CreateToken(t.Context(), cluster.Use{TTL: time.Hour, Uses: 1})
-		for _, err := range []error{err, off.node.Status().NoLeader(), off.node.Freeze(t.Context())} {
+		for _, err := range []error{err, off.node.Status().NoLeader(), off.node.Orders.Freeze(t.Context())} {
 			wants(t, err, "this host was removed from its cluster", "`vipd leave`")
 		}
 		haltAll(t, hosts)

@@ -16,19 +16,19 @@ import (
 // honourPriority hands over to a member with a higher priority, if this one wins the first election. It stays
 // where the service has outlasted the daemon. This member acquires no lease before it returns.
 func (n *Node) honourPriority(ctx context.Context) {
-	defer n.reporter.SetHeldBack(false)
+	defer n.Reporter.SetHeldBack(false)
 	elected := n.group.Changed.Until(ctx, func() bool { return n.group.Leader() != "" })
 	if !elected || !n.group.StartedCold() || n.runsService() {
 		return
 	}
 	term := n.group.Raft.CurrentTerm()
-	to := n.mover.AwaitPreferred(ctx)
-	me := n.reporter.Reported()
+	to := n.Mover.AwaitPreferred(ctx)
+	me := n.Reporter.Reported()
 	if !me.Healthy || !to.Outranks(me) || n.Lease().Held || n.group.Machine.State().Frozen != nil {
 		return // the agent of an unhealthy leader hands over by itself
 	}
 	n.group.Log.Info("handing over after the start", zap.String("to", to.Name), zap.String("reason", cluster.Ranks(to, me)))
-	if err := n.mover.HandOver(ctx, to, term); err != nil {
+	if err := n.Mover.HandOver(ctx, to, term); err != nil {
 		n.group.Log.Warn("the handover has failed, so there is another election", zap.Error(err))
 	}
 }

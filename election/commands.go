@@ -73,9 +73,9 @@ func (n *Node) Preferred() string {
 	if !known || holder.ID == string(n.group.Self) || n.Resuming() {
 		return ""
 	}
-	me := n.reporter.Reported()
+	me := n.Reporter.Reported()
 	me = me.Beside(holder)
-	if !n.reporter.KnowsCloud() || st.Frozen != nil || !n.group.IsVoter(n.group.Self) || !me.Preempts(holder, n.HeldDown()) {
+	if !n.Reporter.KnowsCloud() || st.Frozen != nil || !n.group.IsVoter(n.group.Self) || !me.Preempts(holder, n.HeldDown()) {
 		return ""
 	}
 	return cluster.Ranks(me, holder)

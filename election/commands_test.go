@@ -12,7 +12,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/test/tier"
 )
 
@@ -20,7 +22,7 @@ import (
 func settle(t *testing.T, hosts []*host, priorities ...int) {
 	t.Helper()
 	for i, h := range hosts {
-		h.node.SetCondition(Condition{Fitness: lease.Ready, Priority: priorities[i]})
+		h.node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Ready, Priority: priorities[i]})
 	}
 	await(t, "all know the priorities", func() bool {
 		for _, h := range hosts {
@@ -47,7 +49,7 @@ func TestTheHighestPriorityTakesOverFirst(t *testing.T) {
 						settle(t, hosts, priorities...)
 						w.isolate(hosts[0].cfg.Address.String(), true)
 						await(t, "another holds", func() bool { return holder(hosts[1:]) != nil })
-						if got := holder(hosts[1:]).node.reporter.Reported().Priority; got != 150 {
+						if got := holder(hosts[1:]).node.Reporter.Reported().Priority; got != 150 {
 							t.Errorf("priority %d took over, and 150 did not", got)
 						}
 						haltAll(t, hosts)
@@ -75,7 +77,7 @@ func TestAnUnhealthyMemberThatMustLeadBeginsNoLeaseUntilItIsTheLastResort(t *tes
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, defaultDetect)
 		for _, h := range hosts[1:] {
-			h.node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"})
+			h.node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unwell, Reason: "its check fails"})
 		}
 		await(t, "all know", func() bool { m := hosts[1].node.Status().Members; return !m[1].Healthy && !m[2].Healthy })
 		w.isolate(hosts[0].cfg.Address.String(), true)
@@ -95,11 +97,11 @@ func TestAnUnhealthyMemberThatMustLeadBeginsNoLeaseUntilItIsTheLastResort(t *tes
 			}
 			time.Sleep(time.Millisecond)
 		}
-		leading().node.SetCondition(Condition{Fitness: lease.LastResort, Reason: "its check fails"})
+		leading().node.Reporter.SetCondition(fitness.Condition{Fitness: lease.LastResort, Reason: "its check fails"})
 		await(t, "it holds", func() bool { return holder(two) == leading() })
 		// A holder that becomes unhealthy keeps the lease that it has.
 		last := leading()
-		last.node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"})
+		last.node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unwell, Reason: "its check fails"})
 		for range 2000 {
 			if !last.node.Lease().Held {
 				t.Fatal("an unhealthy holder has lost its lease without having handed over")
@@ -121,7 +123,7 @@ func TestASecondHostWaitsForItsVoteUntilAThirdJoins(t *testing.T) {
 			h.start()
 			hosts = append(hosts, h)
 		}
-		if _, err := hosts[0].node.Init(t.Context()); err != nil {
+		if _, err := hosts[0].node.Joiner.Init(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := hosts[1].join(hosts[0]); err != nil {
@@ -155,7 +157,7 @@ func TestAWitnessGivesTheSecondHostItsVoteAndNeverHolds(t *testing.T) {
 			h.start()
 			hosts = append(hosts, h)
 		}
-		if _, err := hosts[0].node.Init(t.Context()); err != nil {
+		if _, err := hosts[0].node.Joiner.Init(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		for _, h := range hosts[1:] {
@@ -183,13 +185,13 @@ func TestFreezeIsKnownToAllUntilItIsThawed(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, defaultDetect)
 		for i, name := range []string{"vm2", "vm3"} { // the second freeze changes nothing
-			if err := hosts[i+1].node.Freeze(t.Context()); err != nil {
+			if err := hosts[i+1].node.Orders.Freeze(t.Context()); err != nil {
 				t.Fatal(name, err)
 			}
 		}
 		await(t, "all know", func() bool {
 			for _, h := range hosts {
-				if f := h.node.Frozen(); f == nil || f.By != "vm2" {
+				if f := h.node.Orders.Frozen(); f == nil || f.By != "vm2" {
 					return false
 				}
 			}
@@ -199,7 +201,7 @@ func TestFreezeIsKnownToAllUntilItIsThawed(t *testing.T) {
 		if why := hosts[1].node.Preferred(); why != "" {
 			t.Errorf("a host wants to preempt in a frozen cluster: %s", why)
 		}
-		if err := hosts[2].node.Thaw(t.Context()); err != nil {
+		if err := hosts[2].node.Orders.Thaw(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		await(t, "the better host wants the lease", func() bool { return hosts[1].node.Preferred() != "" })
@@ -252,12 +254,12 @@ func TestPreemptEndsWhenTheAskedLeaderIsReplaced(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, defaultDetect)
-		hosts[0].node.handleWith(Handlers{Move: func(ctx context.Context, _ Move) (Moved, error) {
+		hosts[0].node.handleWith(Handlers{Move: func(ctx context.Context, _ switchover.Move) (switchover.Moved, error) {
 			if to, err := hosts[0].node.Mover.Successor(ctx, "vm2", lease.Ready); err == nil {
 				_ = hosts[0].node.Mover.HandOver(ctx, to, 0)
 			}
 			<-ctx.Done()
-			return Moved{}, ctx.Err()
+			return switchover.Moved{}, ctx.Err()
 		}})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
@@ -280,14 +282,14 @@ func TestARestartedHostNeverForgetsThatItsCloudInterruptsIt(t *testing.T) {
 			m, _ := hosts[0].node.group.Machine.State().Member(string(better.node.group.Self))
 			return m.Cloud.Interrupts
 		}
-		better.node.SetCloud(cluster.Cloud{VM: "vm3", Interrupts: true})
+		better.node.Reporter.SetCloud(cluster.Cloud{VM: "vm3", Interrupts: true})
 		await(t, "the cluster knows it", interrupted)
 		if err := better.halt(); err != nil {
 			t.Fatal(err)
 		}
 		better.start()
 		for i := range 20000 { // 2 s
-			better.node.SetCondition(Condition{Fitness: lease.Ready, Priority: 150 + i/100%2, Preempt: true})
+			better.node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Ready, Priority: 150 + i/100%2, Preempt: true})
 			time.Sleep(100 * time.Microsecond)
 			if why := better.node.Preferred(); why != "" || !interrupted() {
 				t.Fatalf("after %d steps: it wants to hold (%q), or the cluster has forgotten", i, why)
@@ -327,7 +329,7 @@ func TestAClaimNamesWhoMustBeFenced(t *testing.T) {
 			return next
 		}
 		claims(hosts[0])
-		if _, err := hosts[1].node.Mover.Move(t.Context(), Move{Target: "vm2", Cause: cluster.ByOperator}); err != nil {
+		if _, err := hosts[1].node.Mover.Move(t.Context(), switchover.Move{Target: "vm2", Cause: cluster.ByOperator}); err != nil {
 			t.Fatal(err)
 		}
 		claims(hosts[1]) // vm1 has let go

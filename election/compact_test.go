@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/test/tier"
 )
@@ -17,7 +18,7 @@ func TestLogStaysShortOnAHostThatRestartsEveryFewSeconds(t *testing.T) {
 		h := hosts[2]
 		for range rounds {
 			for i := range perRound {
-				hosts[0].node.SetCondition(Condition{Fitness: lease.Ready, Priority: 101 + i})
+				hosts[0].node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Ready, Priority: 101 + i})
 				time.Sleep(50 * time.Millisecond)
 			}
 			if err := h.halt(); err != nil {

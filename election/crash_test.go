@@ -27,7 +27,7 @@ func stoppedMember(t *testing.T) (cfg Config, dir string, st cluster.State) {
 	w := newNetwork()
 	h := newHost(t, w, 1, defaultDetect)
 	h.start()
-	if _, err := h.node.Init(t.Context()); err != nil {
+	if _, err := h.node.Joiner.Init(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 {

@@ -35,7 +35,7 @@ func (n *Node) stepDownIfCutOff(ctx context.Context) {
 		if lasted < group.BriefTimeout+2*n.group.Detect() {
 			continue
 		}
-		_, err := n.mover.SuccessorNow(ctx, "", lease.Ready)
+		_, err := n.Mover.SuccessorNow(ctx, "", lease.Ready)
 		if err == nil || (n.group.HasStoredVoter() && lasted > 2*lease.StoredDetect(n.group.Detect())) {
 			n.stayIneligible(ctx)
 			lastOK = 0
@@ -46,8 +46,8 @@ func (n *Node) stepDownIfCutOff(ctx context.Context) {
 // stayIneligible keeps this host from holding until it reaches the cluster's leader.
 func (n *Node) stayIneligible(ctx context.Context) {
 	n.group.Log.Warn("this host makes way, because " + diag.CutOff)
-	n.reporter.SetCutOff(true)
-	defer n.reporter.SetCutOff(false)
+	n.Reporter.SetCutOff(true)
+	defer n.Reporter.SetCutOff(false)
 	for ctx.Err() == nil {
 		if n.group.Leading() {
 			n.releaseAndMakeWay(ctx)
@@ -69,13 +69,13 @@ func (n *Node) releaseAndMakeWay(ctx context.Context) {
 	defer cancel()
 	clean := n.group.Changed.Until(lapsing, func() bool { return !n.Lease().Held && n.runsNothing() })
 	if clean && n.group.Machine.State().History.Last().Term == term {
-		if err := n.holders.Released(term); err != nil {
+		if err := n.Holders.Released(term); err != nil {
 			n.group.Log.Debug("the next holder may fence this host", zap.Error(err))
 		}
 	}
-	to, err := n.mover.Successor(ctx, "", lease.Unwell)
-	if err == nil && n.mover.Intend(diag.CutOff, cluster.ByItself) == nil {
-		_ = n.mover.HandOver(ctx, to, term) // a failure forces an election
+	to, err := n.Mover.Successor(ctx, "", lease.Unwell)
+	if err == nil && n.Mover.Intend(diag.CutOff, cluster.ByItself) == nil {
+		_ = n.Mover.HandOver(ctx, to, term) // a failure forces an election
 	}
 	n.group.StepDown(term, diag.CutOff)
 }

@@ -9,8 +9,10 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/rpc"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/test/tier"
 )
@@ -57,7 +59,7 @@ func setDetect(t *testing.T, h *host, detect time.Duration, all []*host) {
 func moveLease(t *testing.T, hosts []*host, to *host) {
 	t.Helper()
 	await(t, to.cfg.Name+" holds", func() bool {
-		_, _ = hosts[0].node.Mover.Move(t.Context(), Move{Target: to.cfg.Name, Cause: cluster.ByOperator})
+		_, _ = hosts[0].node.Mover.Move(t.Context(), switchover.Move{Target: to.cfg.Name, Cause: cluster.ByOperator})
 		time.Sleep(time.Second)
 		return to.node.Lease().Held
 	})
@@ -121,7 +123,7 @@ func TestAHostWithAnOldDetectCannotJoinThroughALeaderThatHasLostSteps(t *testing
 		setDetect(t, hosts[0], time.Second, hosts)
 		hosts[2].setBack(cluster.Timing{Detect: time.Second})
 		moveLease(t, hosts, hosts[2])
-		if _, err := early.node.Join(t.Context(), hosts[2].cfg.Address.String(), ""); err == nil {
+		if _, err := early.node.Joiner.Join(t.Context(), hosts[2].cfg.Address.String(), ""); err == nil {
 			t.Error("a host with the old detect has joined")
 		}
 	})
@@ -160,7 +162,7 @@ func TestCandidateWithAnOutdatedDetectWaitsOutItsForgottenPromise(t *testing.T) 
 		leader, voter := hosts[0].cfg.Address.String(), hosts[1].cfg.Address.String()
 		w.part(leader, voter, true)
 		time.Sleep(6 * time.Second)
-		hosts[0].node.SetCondition(Condition{Fitness: lease.Ready, Reason: "an entry that vm2 lacks, so that it cannot win"})
+		hosts[0].node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Ready, Reason: "an entry that vm2 lacks, so that it cannot win"})
 		time.Sleep(time.Second)
 		w.isolate(leader, true)
 		hosts[2].setBack(cluster.Timing{Detect: defaultDetect})
@@ -186,7 +188,7 @@ func TestCandidateWithAnOutdatedDetectLearnsTheBoundFromTheWitness(t *testing.T)
 		if _, err := second.join(hosts[0]); err != nil {
 			t.Fatal(err)
 		}
-		if err := hosts[0].node.Witness.Add(t.Context(), "memory://store"); err != nil {
+		if err := hosts[0].node.Membership.AddWitness(t.Context(), "memory://store"); err != nil {
 			t.Fatal(err)
 		}
 		setDetect(t, hosts[0], 20*time.Second, hosts)

@@ -181,7 +181,7 @@ func TestAChangeOfDetectCompletesWhenALostHostIsRemoved(t *testing.T) {
 		w, hosts := form(t, 3, defaultDetect)
 		defer haltAll(t, hosts)
 		stall(t, w, hosts, time.Second)
-		if err := hosts[0].node.Remove(t.Context(), "vm3"); err != nil {
+		if err := hosts[0].node.Joiner.Remove(t.Context(), "vm3"); err != nil {
 			t.Fatal(err)
 		}
 		awaitDetect(t, time.Second, hosts[0].node, hosts[1].node)
@@ -205,9 +205,9 @@ func TestOnlyAHostWithThePresentDetectJoins(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		_, err := early.node.Join(t.Context(), leader, "")
+		_, err := early.node.Joiner.Join(t.Context(), leader, "")
 		wantError(t, "a host with a certificate from before", err, "detect has changed")
-		if err := early.node.Leave(t.Context(), func(context.Context) error { return nil }); err != nil {
+		if err := early.node.Joiner.Leave(t.Context(), func(context.Context) error { return nil }); err != nil {
 			t.Fatal(err)
 		}
 		if err := early.halt(); !errors.Is(err, ErrLeft) {

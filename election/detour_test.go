@@ -33,8 +33,8 @@ func TestDetourCarriesRecordsAndClaims(t *testing.T) {
 		if got := far.markDirty(1, "disk"); !slices.Equal(got.Runs[0].Items, []string{"disk"}) {
 			t.Errorf("the log has %+v", got)
 		}
-		far.node.Claim("db", addresses)
-		if err := far.node.AwaitGrant(t.Context(), "db", addresses); err != nil {
+		far.node.Claims.Claim("db", addresses)
+		if err := far.node.Claims.AwaitGrant(t.Context(), "db", addresses); err != nil {
 			t.Error(err)
 		}
 	})
@@ -106,10 +106,10 @@ func TestGroupLeaderWithoutADetourMakesWayUntilItReachesTheClustersLeader(t *tes
 		far.net.part(leader.cfg.Address.String(), far.cfg.Address.String(), true)
 		await(t, "vm3 holds", func() bool { return third.holds("web") })
 		log, _ := n.Dirty()
-		if _, err := log.Write(t.Context(), nil); !errors.Is(err, rpc.ErrCutOff) || n.reporter.Reported().Able {
-			t.Errorf("vm2 gets %v, and reports %+v", err, n.reporter.Reported())
+		if _, err := log.Write(t.Context(), nil); !errors.Is(err, rpc.ErrCutOff) || n.Reporter.Reported().Able {
+			t.Errorf("vm2 gets %v, and reports %+v", err, n.Reporter.Reported())
 		}
 		refuses.Store(false)
-		await(t, "vm2 is eligible", func() bool { return n.reporter.Reported().Able })
+		await(t, "vm2 is eligible", func() bool { return n.Reporter.Reported().Able })
 	})
 }

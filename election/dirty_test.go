@@ -34,7 +34,7 @@ func TestDirtyRecordIgnoresAWriteWithoutAHigherNumber(t *testing.T) {
 				t.Errorf("step %d: the log has %+v", i, got)
 			}
 		}
-		if disputes := hosts[0].node.Disputes(); disputes != nil {
+		if disputes := hosts[0].node.Claims.Disputes(); disputes != nil {
 			t.Errorf("the record counts as a claim on VIPs: %v", disputes)
 		}
 		haltAll(t, hosts)
@@ -46,7 +46,7 @@ func TestDirtyRecordOutlastsRemovalAndRecovery(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 4, defaultDetect)
 		want := []dirty.Record{hosts[3].markDirty(1, "disk")}
-		if err := hosts[0].node.Remove(t.Context(), "vm4"); err != nil {
+		if err := hosts[0].node.Joiner.Remove(t.Context(), "vm4"); err != nil {
 			t.Fatal(err)
 		}
 		haltAll(t, hosts)

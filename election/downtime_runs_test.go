@@ -17,15 +17,15 @@ func TestRunOfADiscardedTermNeitherBlocksNorEntersTheHistory(t *testing.T) {
 		_, hosts := form(t, 3, defaultDetect)
 		n := hosts[0].node
 		term := n.Lease().Term
-		n.tenures.SaveRun(downtime.Run{Host: n.group.Name, Term: term + 20, Began: time.Now(), End: downtime.End{Ended: time.Now(), Reason: "split"}})
-		n.tenures.LoadLastRun()
-		n.SetTenure(cluster.Tenure{Held: true, Up: true, Term: term})
+		n.Tenures.SaveRun(downtime.Run{Host: n.group.Name, Term: term + 20, Began: time.Now(), End: downtime.End{Ended: time.Now(), Reason: "split"}})
+		n.Tenures.LoadLastRun()
+		n.Tenures.SetTenure(cluster.Tenure{Held: true, Up: true, Term: term})
 		time.Sleep(5 * time.Second)
-		if runs := n.Ledger().Runs; len(runs) != 1 || runs[0].Term != term {
+		if runs := n.Tenures.Ledger().Runs; len(runs) != 1 || runs[0].Term != term {
 			t.Errorf("the history has the runs %+v", runs)
 		}
-		n.tenures.LoadLastRun() // as the next start does
-		if left := n.tenures.UnreportedRuns(term+30, false); len(left) > 0 {
+		n.Tenures.LoadLastRun() // as the next start does
+		if left := n.Tenures.UnreportedRuns(term+30, false); len(left) > 0 {
 			t.Errorf("a later leader would get %+v", left)
 		}
 		haltAll(t, hosts)
@@ -41,13 +41,13 @@ func TestRunEndsWithItsLeaseWhateverTheAgentNoticesFirst(t *testing.T) {
 			w, hosts := form(t, 3, defaultDetect)
 			n := hosts[0].node
 			term := n.Lease().Term
-			n.SetTenure(cluster.Tenure{Held: true, Up: true, Term: term})
+			n.Tenures.SetTenure(cluster.Tenure{Held: true, Up: true, Term: term})
 			time.Sleep(5 * time.Second)
 			w.isolate(hosts[0].cfg.Address.String(), true)
 			cut := time.Now()
 			time.Sleep(time.Minute)
-			n.SetTenure(cluster.Tenure{Held: held, Term: term})
-			if runs := n.tenures.UnreportedRuns(term+1, false); len(runs) != 1 || runs[0].Ended.Sub(cut).Abs() > defaultDetect {
+			n.Tenures.SetTenure(cluster.Tenure{Held: held, Term: term})
+			if runs := n.Tenures.UnreportedRuns(term+1, false); len(runs) != 1 || runs[0].Ended.Sub(cut).Abs() > defaultDetect {
 				t.Errorf("held %t: after a cut at %s, the runs are %+v", held, cut, runs)
 			}
 			haltAll(t, hosts)
@@ -61,7 +61,7 @@ func TestRunIsInterruptedByAnExpiryThatTheAgentMisses(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, defaultDetect)
 		n := hosts[0].node
-		n.SetTenure(cluster.Tenure{Held: true, Up: true, Term: n.Lease().Term})
+		n.Tenures.SetTenure(cluster.Tenure{Held: true, Up: true, Term: n.Lease().Term})
 		time.Sleep(5 * time.Second)
 		n.group.Protocol.SetFitness(lease.Unable)
 		await(t, "the lease expires", func() bool { return !n.Lease().Held })
@@ -69,7 +69,7 @@ func TestRunIsInterruptedByAnExpiryThatTheAgentMisses(t *testing.T) {
 		time.Sleep(defaultDetect / 5)
 		n.group.Protocol.SetFitness(lease.Ready)
 		time.Sleep(5 * time.Second)
-		if runs := n.Ledger().Runs; len(runs) != 2 || runs[0].Ended.Sub(expired).Abs() > defaultDetect/10 || runs[1].Over() {
+		if runs := n.Tenures.Ledger().Runs; len(runs) != 2 || runs[0].Ended.Sub(expired).Abs() > defaultDetect/10 || runs[1].Over() {
 			t.Errorf("after an expiry at %s, the runs are %+v", expired, runs)
 		}
 		haltAll(t, hosts)
@@ -82,13 +82,13 @@ func TestRunEndsWhenItsHostLastHadTheClientsNetwork(t *testing.T) {
 		_, hosts := form(t, 3, defaultDetect)
 		n := hosts[0].node
 		term := n.Lease().Term
-		n.SetTenure(cluster.Tenure{Held: true, Up: true, Term: term})
+		n.Tenures.SetTenure(cluster.Tenure{Held: true, Up: true, Term: term})
 		time.Sleep(5 * time.Second)
 		attached := time.Now()
 		time.Sleep(3 * time.Second)
-		n.SetTenure(cluster.Tenure{Held: true, Term: term, Why: "a dead port", Attached: attached})
+		n.Tenures.SetTenure(cluster.Tenure{Held: true, Term: term, Why: "a dead port", Attached: attached})
 		time.Sleep(5 * time.Second)
-		last := n.Ledger().Last()
+		last := n.Tenures.Ledger().Last()
 		if last.Ended.Sub(attached).Abs() > defaultDetect/10 || last.Measured != cluster.AtMost {
 			t.Errorf("the host last had the network at %s, and its run is %+v", attached, last)
 		}
@@ -103,16 +103,16 @@ func TestRunThatEndsJustBeforeARestartReachesTheNextProcess(t *testing.T) {
 		_, hosts := form(t, 3, defaultDetect)
 		h := hosts[0]
 		term := h.node.Lease().Term
-		h.node.SetTenure(cluster.Tenure{Held: true, Up: true, Term: term})
+		h.node.Tenures.SetTenure(cluster.Tenure{Held: true, Up: true, Term: term})
 		time.Sleep(5 * time.Second)
 		ended := time.Now()
-		h.node.SetTenure(cluster.Tenure{Held: true, Term: term, Failure: "a failed check"})
+		h.node.Tenures.SetTenure(cluster.Tenure{Held: true, Term: term, Failure: "a failed check"})
 		record, abandon := h.node.Suspend()
 		abandon()
 
 		next := hosts[1].node // it has no runs of its own
-		next.tenures.InheritRuns(record.Runs)
-		runs := next.tenures.UnreportedRuns(term, false)
+		next.Tenures.InheritRuns(record.Runs)
+		runs := next.Tenures.UnreportedRuns(term, false)
 		if len(runs) != 1 || !runs[0].Ended.Equal(ended) || runs[0].Reason != "a failed check" {
 			t.Errorf("after an end at %s, the next process has the runs %+v", ended, runs)
 		}

@@ -34,11 +34,11 @@ func TestAHostThatFoundsAndJoinsAtOnceDoesOneOfThem(t *testing.T) {
 		torn.start()
 		token, joined := hosts[0].token(), make(chan error, 1)
 		go func() {
-			_, err := torn.node.Join(t.Context(), "10.11.12.4", token)
+			_, err := torn.node.Joiner.Join(t.Context(), "10.11.12.4", token)
 			joined <- err
 		}()
 		time.Sleep(50 * time.Millisecond)
-		if already, err := torn.node.Init(t.Context()); !already || err != nil {
+		if already, err := torn.node.Joiner.Init(t.Context()); !already || err != nil {
 			t.Errorf("init while it joins: already %v, %v", already, err)
 		}
 		if err := <-joined; err != nil {
@@ -59,7 +59,7 @@ func TestAFounderHoldsAtOnce(t *testing.T) {
 		h.start()
 		time.Sleep(2 * defaultDetect) // the quarantine
 		began := time.Now()
-		if _, err := h.node.Init(t.Context()); err != nil {
+		if _, err := h.node.Joiner.Init(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		if took := time.Since(began); !h.node.Lease().Held || took > defaultDetect/10 {
@@ -81,7 +81,7 @@ func TestAHostJoinsThoughTheAddressMovesMeanwhile(t *testing.T) {
 			joined <- err
 		}()
 		await(t, "it hears the leader", func() bool { return late.node.group.View.Leader() != "" })
-		if _, err := hosts[0].node.Mover.Move(t.Context(), Move{Target: "vm2", Cause: cluster.ByOperator}); err != nil {
+		if _, err := hosts[0].node.Mover.Move(t.Context(), switchover.Move{Target: "vm2", Cause: cluster.ByOperator}); err != nil {
 			t.Fatal(err)
 		}
 		if err := <-joined; err != nil {
@@ -185,7 +185,7 @@ func TestAHostThatHasLeftAndJoinsOnOrderFoundsNothingMeanwhile(t *testing.T) {
 				t.Errorf("%s is in a cluster", h.cfg.Name)
 			}
 		}
-		if _, err := hosts[0].node.Join(t.Context(), "10.11.12.4", ""); err != nil {
+		if _, err := hosts[0].node.Joiner.Join(t.Context(), "10.11.12.4", ""); err != nil {
 			t.Errorf("it can't go on with its join: %v", err)
 		}
 		haltAll(t, hosts)
@@ -201,11 +201,11 @@ func TestAJoinThatIsBrokenOffMayGoOnLater(t *testing.T) {
 		late.start()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second) // less than the rest between two changes
 		defer cancel()
-		if _, err := late.node.Join(ctx, "10.11.12.4", hosts[0].token()); err == nil {
+		if _, err := late.node.Joiner.Join(ctx, "10.11.12.4", hosts[0].token()); err == nil {
 			t.Fatal("it has joined at once")
 		}
 		time.Sleep(time.Minute)
-		if _, err := late.node.Join(t.Context(), "10.11.12.4", ""); err != nil {
+		if _, err := late.node.Joiner.Join(t.Context(), "10.11.12.4", ""); err != nil {
 			t.Errorf("again: %v", err)
 		}
 		haltAll(t, append(hosts, late))
@@ -230,19 +230,19 @@ func TestWhoIsEnrolledMayJoinAndNothingElse(t *testing.T) {
 			rpc.Route(pki.TokenCall):  pki.TokenRequest{Use: cluster.Use{TTL: time.Hour, Uses: 1}, By: "vm3"},
 			rpc.Route(pki.RotateCall): "", rpc.Route(member.RemoveCall): "vm2", rpc.Route(maintenance.FreezeCall): cluster.Freeze{},
 			rpc.Route(fitness.ReportCall): cluster.Member{ID: "x"}, rpc.Route(rpc.LeadCall): struct{}{},
-			rpc.Route(switchover.HandOverCall): Move{Target: "vm2"}, rpc.Route(member.LeaveCall): string(hosts[1].node.group.Self), rpc.Route(pki.RevokeCall): token.ID,
+			rpc.Route(switchover.HandOverCall): switchover.Move{Target: "vm2"}, rpc.Route(member.LeaveCall): string(hosts[1].node.group.Self), rpc.Route(pki.RevokeCall): token.ID,
 			rpc.Route(maintenance.ThawCall): struct{}{}, rpc.Route(member.RemovedCall): hosts[0].node.group.Self,
 		} {
 			if err := late.node.peers.AsMember().Call(t.Context(), "10.11.12.4", r, in, new(rpc.None)); err == nil || err.Error() != rpc.ErrNoMember.Error() {
 				t.Errorf("%s: %v", r.Path, err)
 			}
 		}
-		other := late.node.reporter.Reported()
+		other := late.node.Reporter.Reported()
 		other.ID = datadir.NewID()
 		if err := late.node.peers.AsMember().Call(t.Context(), "10.11.12.4", rpc.Route(member.JoinCall), other, new(rpc.None)); err == nil {
 			t.Error("it joins under an id that it has no certificate for")
 		}
-		if _, err := late.node.Join(t.Context(), "10.11.12.4", ""); err != nil {
+		if _, err := late.node.Joiner.Join(t.Context(), "10.11.12.4", ""); err != nil {
 			t.Error(err)
 		}
 		await(t, "as a member it makes itself another", func() bool {

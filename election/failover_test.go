@@ -138,7 +138,7 @@ func TestOnlyASlowFailoverLogsItsSlowStage(t *testing.T) {
 			until.Store(time.Now().Add(c.unreachable).UnixNano())
 			next, _ := failover(t, w, hosts)
 			time.Sleep(c.binding)
-			next.node.SetTenure(cluster.Tenure{Held: true, Term: next.node.Lease().Term})
+			next.node.Tenures.SetTenure(cluster.Tenure{Held: true, Term: next.node.Lease().Term})
 			got := ""
 			for _, entry := range logs.FilterMessage("slow failover").All() {
 				stage, _ := entry.ContextMap()["slow_stage"].(string)

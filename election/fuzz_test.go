@@ -30,6 +30,7 @@ import (
 	"github.com/vipd/vipd/election/member"
 	"github.com/vipd/vipd/election/peerport"
 	"github.com/vipd/vipd/election/pki"
+	"github.com/vipd/vipd/election/recovery"
 	"github.com/vipd/vipd/election/rpc"
 	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/election/trust"
@@ -44,7 +45,7 @@ func founder(t *testing.T) *host {
 	h := newHost(t, newNetwork(), 1, defaultDetect)
 	h.dir = testkit.MemoryDir(t)
 	h.start()
-	if _, err := h.node.Init(t.Context()); err != nil {
+	if _, err := h.node.Joiner.Init(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	await(t, "it holds the lease", func() bool { return h.node.Lease().Held })
@@ -274,7 +275,7 @@ func startedOn(t *testing.T, dir string) (led bool) {
 				t.Error(err)
 			}
 		}
-		var r *Recovery
+		var r *recovery.Recovery
 		if h.usesDisk(dir, func() (err error) { r, err = OpenRecovery(h.cfg, nil); return err }) {
 			if r.Cluster == "" || r.Self.ID == "" {
 				t.Errorf("%+v could be recovered", r)

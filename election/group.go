@@ -16,7 +16,7 @@ import (
 // votes. A host that does not configure the group acts as a witness in it. The node shares the identity, certificate
 // and port with the default group's node, and its membership follows the cluster's.
 //
-// A group must never have two logs, since each could elect a holder (Rule "one log", model/founding.pml). A log is
+// A group must never have two logs, since each could elect a holder (Rule "one log", test/model/founding.pml). A log is
 // therefore initialized in only two ways:
 //
 //   - The cluster's log names the group's initial voters, its founders. Each of them, including an object-store

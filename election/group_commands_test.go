@@ -12,7 +12,7 @@ func TestPauseAndFreezeCoverALaterGroup(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := formGroups(t, 3)
-		if err := errors.Join(hosts[0].node.SetPaused(true), hosts[0].node.Freeze(t.Context())); err != nil {
+		if err := errors.Join(hosts[0].node.SetPaused(true), hosts[0].node.Orders.Freeze(t.Context())); err != nil {
 			t.Fatal(err)
 		}
 		for _, h := range hosts {
@@ -24,14 +24,14 @@ func TestPauseAndFreezeCoverALaterGroup(t *testing.T) {
 		if !hosts[0].in("db").Paused() || hosts[1].in("db").Paused() {
 			t.Error("exactly vm1 should be paused in the new group")
 		}
-		if f := db.Frozen(); f == nil || f.By != "vm1" {
+		if f := db.Orders.Frozen(); f == nil || f.By != "vm1" {
 			t.Errorf("the freeze of the new group is %v", f)
 		}
-		if err := errors.Join(hosts[0].in("db").SetPaused(false), db.Thaw(t.Context())); err != nil {
+		if err := errors.Join(hosts[0].in("db").SetPaused(false), db.Orders.Thaw(t.Context())); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(5 * time.Second)
-		if hosts[0].in("db").Paused() || db.Frozen() != nil || !hosts[0].node.Paused() || hosts[0].node.Frozen() == nil {
+		if hosts[0].in("db").Paused() || db.Orders.Frozen() != nil || !hosts[0].node.Paused() || hosts[0].node.Orders.Frozen() == nil {
 			t.Error("resume and thaw in the group should change the group, and nothing else")
 		}
 	})
@@ -49,9 +49,9 @@ func TestADormantGroupWakesWithThePauseAndFreezeOfTheCluster(t *testing.T) {
 			await(t, "the group is dormant", func() bool { return h.node.Rests(h.node.Groups()[0]) })
 			h.end()
 			h.ended.Wait()
-			freeze := h.node.Thaw
+			freeze := h.node.Orders.Thaw
 			if on {
-				freeze = h.node.Freeze
+				freeze = h.node.Orders.Freeze
 			}
 			if err := errors.Join(h.node.SetPaused(on), freeze(t.Context())); err != nil {
 				t.Fatal(err)
@@ -60,8 +60,8 @@ func TestADormantGroupWakesWithThePauseAndFreezeOfTheCluster(t *testing.T) {
 			h = takePart(h.host)
 			db := awaitHolderOf(t, "db", []*inGroups{h}).in("db")
 			time.Sleep(2 * time.Second)
-			if db.Paused() != on || (db.Frozen() != nil) != on {
-				t.Errorf("paused %t, frozen %v; want both %t", db.Paused(), db.Frozen(), on)
+			if db.Paused() != on || (db.Orders.Frozen() != nil) != on {
+				t.Errorf("paused %t, frozen %v; want both %t", db.Paused(), db.Orders.Frozen(), on)
 			}
 		}
 	})
@@ -73,12 +73,12 @@ func TestPauseAndFreezeOfTheDefaultGroupLeaveRunningGroupsAlone(t *testing.T) {
 		_, hosts := formGroups(t, 1, "db")
 		h := hosts[0]
 		defer h.stopAll()
-		if err := errors.Join(h.node.SetPaused(true), h.node.Freeze(t.Context())); err != nil {
+		if err := errors.Join(h.node.SetPaused(true), h.node.Orders.Freeze(t.Context())); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(3 * time.Second)
-		if db := h.in("db"); db.Paused() || db.Frozen() != nil {
-			t.Errorf("paused %t, frozen %v", db.Paused(), db.Frozen())
+		if db := h.in("db"); db.Paused() || db.Orders.Frozen() != nil {
+			t.Errorf("paused %t, frozen %v", db.Paused(), db.Orders.Frozen())
 		}
 	})
 }
@@ -92,7 +92,7 @@ func TestAGroupDoesNotBecomeDormantDuringAChangeOfItsMembers(t *testing.T) {
 		h := hosts[0]
 		defer h.stopAll()
 		dormant := func() bool { return h.node.Rests(h.node.Groups()[0]) }
-		_ = h.in("db").membership.Change(t.Context(), func() error {
+		_ = h.in("db").Membership.Change(t.Context(), func() error {
 			h.configure()
 			if time.Sleep(30 * time.Second); dormant() {
 				t.Error("the group is dormant")

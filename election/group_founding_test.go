@@ -19,7 +19,7 @@ func formWitnessed(t *testing.T, groups ...string) (*shared, *network, []*inGrou
 	for _, name := range groups {
 		awaitHolderOf(t, name, hosts)
 	}
-	if err := hosts[0].node.Witness.Add(t.Context(), "memory://store"); err != nil {
+	if err := hosts[0].node.Membership.AddWitness(t.Context(), "memory://store"); err != nil {
 		t.Fatal(err)
 	}
 	return s, w, hosts
@@ -49,7 +49,7 @@ func TestAGroupAddedWhileOneOfTwoHostsIsDownGetsAHolder(t *testing.T) {
 			_, known := hosts[0].in("db").group.Machine.State().Member(hosts[0].node.Witness.Status().ID)
 			return known
 		})
-		if err := hosts[0].node.Remove(t.Context(), "vm2"); err != nil {
+		if err := hosts[0].node.Joiner.Remove(t.Context(), "vm2"); err != nil {
 			t.Errorf("remove the lost host: %v", err)
 		}
 	})
@@ -87,7 +87,7 @@ func TestAFounderThatNeverCameStaysUntilTheGroupHasSettledItsRemoval(t *testing.
 		awaitHolderOf(t, "db", hosts[:1])
 		time.Sleep(3 * time.Second)
 		s.lacks.Store(true)
-		if err := hosts[0].node.Remove(t.Context(), "vm2"); err == nil {
+		if err := hosts[0].node.Joiner.Remove(t.Context(), "vm2"); err == nil {
 			t.Error("the host was removed, and the group has not settled that")
 		}
 	})
@@ -191,7 +191,7 @@ func TestWitnessAddNamesAGroupThatDidNotGetTheWitness(t *testing.T) {
 		defer hosts[1].stopAll()
 		awaitHolderOf(t, "web", hosts)
 		s.lacks.Store(true)
-		if err := hosts[0].node.Witness.Add(t.Context(), "memory://store"); err == nil || !strings.Contains(err.Error(), "group web") {
+		if err := hosts[0].node.Membership.AddWitness(t.Context(), "memory://store"); err == nil || !strings.Contains(err.Error(), "group web") {
 			t.Errorf("got %v", err)
 		}
 	})
@@ -207,16 +207,16 @@ func TestTheNodeOfAGroupManagesTheWitnessOfTheCluster(t *testing.T) {
 		if !web.Witness.HadOne() {
 			t.Error("the group does not know that the cluster has a witness")
 		}
-		if err := web.TryStore(t.Context(), "memory://store"); err == nil || !strings.HasSuffix(err.Error(), rpc.ErrUnsupported.Error()) {
+		if err := web.Witness.TryStore(t.Context(), "memory://store"); err == nil || !strings.HasSuffix(err.Error(), rpc.ErrUnsupported.Error()) {
 			t.Errorf("try a store on hosts without a handler: %v", err)
 		}
-		if _, err := web.WitnessOf(t.Context(), string(hosts[0].node.group.Self)); err != nil {
+		if _, err := web.Witness.WitnessOf(t.Context(), string(hosts[0].node.group.Self)); err != nil {
 			t.Errorf("query: %v", err)
 		}
-		if err := web.Witness.Remove(t.Context()); err != nil {
+		if err := web.Membership.RemoveWitness(t.Context()); err != nil {
 			t.Errorf("remove: %v", err)
 		}
-		if err := web.Witness.Add(t.Context(), "memory://store"); err != nil {
+		if err := web.Membership.AddWitness(t.Context(), "memory://store"); err != nil {
 			t.Errorf("add: %v", err)
 		}
 	})
@@ -233,7 +233,7 @@ func TestAGroupKeepsAMemberThatItsQuorumNeeds(t *testing.T) {
 		hosts[1].crash()
 		time.Sleep(10 * time.Second)
 		awaitHolderOf(t, "db", hosts[:1])
-		err := h.node.membership.Change(t.Context(), func() error { // keeps the leader from cancelling the removal
+		err := h.node.Membership.Change(t.Context(), func() error { // keeps the leader from cancelling the removal
 			err := h.node.replicator.Commit(t.Context(), cluster.Command{Leaving: new(h.node.Witness.Status().ID)})
 			time.Sleep(5 * time.Second)
 			return err

@@ -14,6 +14,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/internal/wait"
@@ -64,7 +65,7 @@ func (g *inGroups) open(ctx context.Context, node *Node, group cluster.Group) {
 		g.end()
 		return
 	}
-	n.SetCondition(Condition{Fitness: lease.Ready})
+	n.Reporter.SetCondition(fitness.Condition{Fitness: lease.Ready})
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.nodes[group.Name], g.gates[group.Name] = n, gate
@@ -207,7 +208,7 @@ func TestAGroupGetsAndLosesMembersWithTheCluster(t *testing.T) {
 		}
 		fourth := takePart(late)
 		await(t, "four vote", func() bool { return hosts[0].voters("web") == 4 && fourth.voters("web") == 4 })
-		if err := late.node.Leave(t.Context(), holdsNothing); err != nil {
+		if err := late.node.Joiner.Leave(t.Context(), holdsNothing); err != nil {
 			t.Fatal(err)
 		}
 		await(t, "the rest votes", func() bool { return hosts[0].voters("web") == 3 })
@@ -235,7 +236,7 @@ func TestAClusterShrinksToOneWithItsGroups(t *testing.T) {
 					}
 				}
 			}
-			if err := hosts[i].node.Leave(t.Context(), holdsNothing); err != nil {
+			if err := hosts[i].node.Joiner.Leave(t.Context(), holdsNothing); err != nil {
 				t.Fatal(err)
 			}
 			await(t, "the rest votes", func() bool { return hosts[0].voters("web") == i && hosts[0].voters("mail") == i })
@@ -255,7 +256,7 @@ func TestNobodyLeavesWhileTheLeaderTakesNoPartInTheGroups(t *testing.T) {
 		_, hosts := formGroups(t, 2, "web")
 		hosts[0].end()
 		hosts[0].ended.Wait()
-		if err := hosts[1].node.Leave(t.Context(), holdsNothing); err == nil || !strings.Contains(err.Error(), "group web has not removed that member yet") {
+		if err := hosts[1].node.Joiner.Leave(t.Context(), holdsNothing); err == nil || !strings.Contains(err.Error(), "group web has not removed that member yet") {
 			t.Errorf("leave: %v", err)
 		}
 		hosts[1].stopAll()
@@ -274,7 +275,7 @@ func TestRemovalFailsIfTheLeaderStepsDownBeforeTheGroupsHaveDroppedTheMember(t *
 		hosts[0].ended.Wait()
 		time.Sleep(4 * defaultDetect)
 		removal := make(chan error)
-		go func() { removal <- leader.Remove(t.Context(), hosts[1].cfg.Name) }()
+		go func() { removal <- leader.Joiner.Remove(t.Context(), hosts[1].cfg.Name) }()
 		await(t, "the removal begins", func() bool { return leader.group.Machine.State().Leaving != "" })
 		leader.group.Protocol.Abdicate(leader.group.Raft.CurrentTerm())
 		if err := <-removal; err == nil || !leader.group.InConfiguration(leaver.group.Self) {
@@ -294,11 +295,11 @@ func TestAMemberThatLeadsAGroupIsRemovedAfterATransfer(t *testing.T) {
 			moveGroup(t, web, hosts[1])
 			web = hosts[1]
 		}
-		if err := hosts[0].node.Remove(t.Context(), web.cfg.Name); err == nil || !strings.Contains(hint.Text(err), "vipd transfer -g web") {
+		if err := hosts[0].node.Joiner.Remove(t.Context(), web.cfg.Name); err == nil || !strings.Contains(hint.Text(err), "vipd transfer -g web") {
 			t.Fatalf("removing the holder of web: %v", err)
 		}
 		moveGroup(t, web, hosts[0])
-		await(t, "all know the holder", func() bool { return hosts[0].node.Remove(t.Context(), web.cfg.Name) == nil })
+		await(t, "all know the holder", func() bool { return hosts[0].node.Joiner.Remove(t.Context(), web.cfg.Name) == nil })
 		await(t, "the others vote", func() bool { return hosts[0].voters("web") == 2 })
 		for _, h := range hosts {
 			h.stopAll()
@@ -321,7 +322,7 @@ func TestTheLeaderOfAGroupThatNobodyHasIsRemoved(t *testing.T) {
 			h.node.Set(Settings{})
 		}
 		await(t, "the group is in no configuration", func() bool { return hosts[0].node.group.Machine.State().Abandoned("web") })
-		if err := hosts[0].node.Remove(t.Context(), web.cfg.Name); err != nil {
+		if err := hosts[0].node.Joiner.Remove(t.Context(), web.cfg.Name); err != nil {
 			t.Error(err)
 		}
 		if n := hosts[0].voters("web"); n != 2 {
@@ -350,7 +351,7 @@ func TestAWitnessLeavesThatLeadsAGroup(t *testing.T) {
 		await(t, "all vote", func() bool {
 			return !slices.ContainsFunc(hosts, func(g *inGroups) bool { return g.voters("web") != 3 })
 		})
-		hosts[2].in("web").SetCondition(Condition{Fitness: lease.Unable})
+		hosts[2].in("web").Reporter.SetCondition(fitness.Condition{Fitness: lease.Unable})
 		w.isolate(hosts[2].cfg.Address.String(), true)
 		var leaver *inGroups
 		await(t, "another member leads", func() bool {
@@ -362,7 +363,7 @@ func TestAWitnessLeavesThatLeadsAGroup(t *testing.T) {
 		})
 		w.isolate(hosts[2].cfg.Address.String(), false)
 		time.Sleep(20 * defaultDetect) // until it is in contact again
-		err := leaver.node.Leave(t.Context(), func(ctx context.Context) error {
+		err := leaver.node.Joiner.Leave(t.Context(), func(ctx context.Context) error {
 			if !leaver.node.group.Leading() {
 				return nil
 			}
@@ -401,7 +402,7 @@ func TestAHostThatComesBackAsAnotherMemberFoundsNoGroup(t *testing.T) {
 	t.Parallel()
 	for name, goes := range map[string]func(*testing.T, *inGroups){
 		"it has left": func(t *testing.T, h *inGroups) {
-			if err := h.node.Leave(t.Context(), holdsNothing); err != nil {
+			if err := h.node.Joiner.Leave(t.Context(), holdsNothing); err != nil {
 				t.Fatal(err)
 			}
 			h.stopAll()
@@ -484,7 +485,7 @@ func TestAHostThatLeavesRemovesTheLogsOfItsGroupsAfterItsIdentity(t *testing.T) 
 		_, hosts := formGroups(t, 3, "web")
 		h := hosts[2]
 		group := h.node.Groups()[0]
-		if err := h.node.Leave(t.Context(), holdsNothing); err != nil {
+		if err := h.node.Joiner.Leave(t.Context(), holdsNothing); err != nil {
 			t.Fatal(err)
 		}
 		h.end()

@@ -42,7 +42,7 @@ func TestAJoinWaitsForALeadershipTransfer(t *testing.T) {
 		}
 		leader.group.Raft.LeadershipTransferToServer(target.group.Self, raft.ServerAddress(target.group.Address.String()))
 		time.Sleep(time.Millisecond)
-		if _, err := fourth.node.Join(t.Context(), "10.11.12.4", token); err != nil {
+		if _, err := fourth.node.Joiner.Join(t.Context(), "10.11.12.4", token); err != nil {
 			t.Error(err)
 		}
 		haltAll(t, append(hosts, fourth))

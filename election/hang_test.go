@@ -179,7 +179,7 @@ func TestAHolderWhoseDiskHangsIsReplaced(t *testing.T) {
 				old.drive.repair()
 				await(t, "it follows", func() bool { return old.node.Status().Leader.Name == now.cfg.Name })
 				time.Sleep(calmTime / 2)
-				if m := old.node.reporter.Reported(); m.Healthy || !m.Able {
+				if m := old.node.Reporter.Reported(); m.Healthy || !m.Able {
 					t.Errorf("soon after, it says of itself %+v", m)
 				}
 				time.Sleep(calmTime)

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/vipd/vipd/election/switchover"
 )
 
 // The call carries the credentials from before the rotation, and so trusts no member, like a removed host.
@@ -29,7 +31,9 @@ func TestLeaveThatOverlapsARotationIsNotTakenForARemoval(t *testing.T) {
 			}
 		})
 		leaver, left := hosts[1], make(chan error)
-		go func() { left <- leaver.node.Leave(context.WithValue(t.Context(), ofLeave{}, true), holdsNothing) }()
+		go func() {
+			left <- leaver.node.Joiner.Leave(context.WithValue(t.Context(), ofLeave{}, true), holdsNothing)
+		}()
 		await(t, "the call is under way", func() bool { return calls.Load() == 2 })
 		if err := hosts[0].node.PKI.Rotate(t.Context()); err != nil {
 			t.Fatal(err)
@@ -40,8 +44,8 @@ func TestLeaveThatOverlapsARotationIsNotTakenForARemoval(t *testing.T) {
 		close(connected)
 		if <-left != nil { // it was elected meanwhile
 			time.Sleep(4 * defaultDetect)
-			if err := leaver.node.Leave(t.Context(), func(ctx context.Context) error {
-				_, err := leaver.node.Mover.Move(ctx, Move{})
+			if err := leaver.node.Joiner.Leave(t.Context(), func(ctx context.Context) error {
+				_, err := leaver.node.Mover.Move(ctx, switchover.Move{})
 				return err
 			}); err != nil {
 				t.Error(err)
@@ -77,7 +81,7 @@ func TestRemovalByALeaderThatHasNotAppliedItsLogReachesTheGroups(t *testing.T) {
 			if leaver.holds("web") {
 				moveGroup(t, leaver, leader)
 			}
-			return leader.node.Remove(t.Context(), string(leaver.node.group.Self)) == nil
+			return leader.node.Joiner.Remove(t.Context(), string(leaver.node.group.Self)) == nil
 		})
 		leaver.stopAll()
 		if time.Sleep(20 * defaultDetect); !leader.holds("web") {

@@ -18,7 +18,7 @@ func TestAHolderLeavesBeforeItsSuccessorHasHeardFromTheThirdMember(t *testing.T)
 		time.Sleep(10 * defaultDetect)
 		leaver := hosts[0].node
 		successor, third := hosts[1].cfg.Address.String(), hosts[2].cfg.Address.String()
-		err := leaver.Leave(t.Context(), func(ctx context.Context) error {
+		err := leaver.Joiner.Leave(t.Context(), func(ctx context.Context) error {
 			if !leaver.group.Leading() {
 				return nil
 			}

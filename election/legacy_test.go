@@ -10,9 +10,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/group"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/rpc"
+	"github.com/vipd/vipd/election/switchover"
 )
 
 // restartAsFirstRelease restarts the host so that it answers its peers as release 0.1.0 does: it knows
@@ -34,12 +36,12 @@ func (h *host) restartAsFirstRelease() {
 		mux.Handle(path, all)
 	}
 	rpc.Handle(mux, "/ready", func(context.Context, rpc.None) (rpc.None, error) { return rpc.None{}, n.group.Protocol.MayObey() })
-	n.SetCondition(Condition{Fitness: lease.Ready})
+	n.Reporter.SetCondition(fitness.Condition{Fitness: lease.Ready})
 	ctx, cancel := context.WithCancel(context.Background())
 	var g errgroup.Group
 	g.Go(func() error { return n.group.Protocol.Run(ctx, n.group.Raft, n.group.Log) })
 	g.Go(func() error { return rpc.Serve(ctx, n.peers.Port.Members(), mux) })
-	for _, loop := range []func(context.Context){n.watchLease, n.reporter.ReportLoop, n.group.Watch, n.keepConnected} {
+	for _, loop := range []func(context.Context){n.watchLease, n.Reporter.ReportLoop, n.group.Watch, n.keepConnected} {
 		g.Go(func() error { loop(ctx); return nil })
 	}
 	n.background.Go(n.host.serveBeats)
@@ -54,7 +56,7 @@ func formAroundFirstRelease(t *testing.T) []*host {
 	_, hosts := form(t, 3, time.Second)
 	hosts[1].restartAsFirstRelease()
 	time.Sleep(3 * time.Second)
-	if _, err := hosts[0].node.Mover.Move(t.Context(), Move{Target: "vm2"}); err != nil {
+	if _, err := hosts[0].node.Mover.Move(t.Context(), switchover.Move{Target: "vm2"}); err != nil {
 		haltAll(t, hosts)
 		t.Fatalf("switchover to the first release: %v", err)
 	}
@@ -98,8 +100,8 @@ func TestAHostThatStopsDoesNotWaitForALeaderOfTheFirstRelease(t *testing.T) {
 		hosts := formAroundFirstRelease(t)
 		defer haltAll(t, hosts)
 		term := hosts[0].node.Lease().Term
-		hosts[0].node.SetTenure(cluster.Tenure{Held: true, Term: term, Started: true})
-		hosts[0].node.SetTenure(cluster.Tenure{})
+		hosts[0].node.Tenures.SetTenure(cluster.Tenure{Held: true, Term: term, Started: true})
+		hosts[0].node.Tenures.SetTenure(cluster.Tenure{})
 		began := time.Now()
 		if hosts[0].node.Part(t.Context()); time.Since(began) >= group.BriefTimeout {
 			t.Errorf("Part waited %s, until its timeout", time.Since(began))

@@ -17,7 +17,7 @@ func TestWhatAMemberSaysReachesTheNextLeaderWhenTheOneThatWasToldIsLost(t *testi
 		w, hosts := form(t, 3, defaultDetect)
 		hosts[0].drive.hang("any")
 		// The report of vm2 waits for the disk of the leader.
-		hosts[1].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "A"})
+		hosts[1].node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unwell, Reason: "A"})
 		time.Sleep(100 * time.Millisecond)
 		w.isolate(hosts[0].cfg.Address.String(), true)
 		// vm2 may win, since vm3 has not heard its report. It would hold nothing until an agent hands over.

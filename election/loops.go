@@ -17,7 +17,7 @@ func (n *Node) Lease() cluster.Lease {
 	left := max(0, until.Sub(n.group.Now()))
 	ending := left > 0 && left <= n.group.NearEnd()
 	return cluster.Lease{
-		Held: left > 0, Term: term, Left: left, Ending: ending, Chosen: n.mover.Chosen(), Superseded: n.group.Protocol.Superseded(),
+		Held: left > 0, Term: term, Left: left, Ending: ending, Chosen: n.Mover.Chosen(), Superseded: n.group.Protocol.Superseded(),
 		Replaced: left == 0 && n.group.Machine.State().History.Last().Term > term, RaisedFrom: n.group.Protocol.RaisedFrom(term),
 	}
 }
@@ -36,10 +36,10 @@ func (n *Node) watchLease(ctx context.Context) {
 		applied := n.applied.Next()
 		if changed {
 			n.watched.Send()
-			n.holders.SinceChange() // records when the change was seen
-			n.holders.LogChange()
+			n.Holders.SinceChange() // records when the change was seen
+			n.Holders.LogChange()
 			n.host.pki.NoteChange(n.group)
-			n.tenures.Wake()
+			n.Tenures.Wake()
 		}
 		lease := n.Lease()
 		if lease.Held != was.Held || lease.Ending != was.Ending || lease.Term != was.Term || lease.Superseded != was.Superseded {
@@ -53,9 +53,9 @@ func (n *Node) watchLease(ctx context.Context) {
 			recorded = lease.Term
 			term := lease.Term
 			n.background.Go(func() {
-				_ = n.orders.InheritFreeze(ctx) // before anybody preempts; SyncMembersLoop retries
+				_ = n.Orders.InheritFreeze(ctx) // before anybody preempts; SyncMembersLoop retries
 				n.group.AfterElections(ctx, func() {
-					if err := n.holders.Record(ctx, term); err != nil && !errors.Is(err, cluster.ErrNoLeader) {
+					if err := n.Holders.Record(ctx, term); err != nil && !errors.Is(err, cluster.ErrNoLeader) {
 						n.group.Log.Warn("the change of holder is not in the history", zap.Uint64("term", term), zap.Error(err))
 					}
 				})

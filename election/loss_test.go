@@ -68,10 +68,10 @@ func TestALostLeaseHasAReason(t *testing.T) {
 				for hosts[0].node.Lease().Held {
 					time.Sleep(time.Millisecond)
 				}
-				if got := hosts[0].node.WhyLost(); !regexp.MustCompile(test.want).MatchString(got) {
+				if got := hosts[0].node.Reporter.WhyLost(); !regexp.MustCompile(test.want).MatchString(got) {
 					t.Errorf("got %q, want %s", got, test.want)
 				}
-				if got := hosts[0].node.LostCode(); got != test.code {
+				if got := hosts[0].node.Reporter.LostCode(); got != test.code {
 					t.Errorf("got the code %q, want %q", got, test.code)
 				}
 				hosts[0].drive.repair()

@@ -27,11 +27,11 @@ func TestAMemberThatHasLostItsDataIsToldToJoinAndNotToFoundACluster(t *testing.T
 		if got := healthy.troubles(); strings.Contains(got, "init") {
 			t.Errorf("it says %q", got)
 		}
-		if err := wiped.node.MayFound(); err == nil || !strings.Contains(err.Error(), "10.11.12.4 knows it as a member") {
+		if err := wiped.node.Joiner.MayFound(); err == nil || !strings.Contains(err.Error(), "10.11.12.4 knows it as a member") {
 			t.Errorf("the host without data may found a second cluster: %v", err)
 		}
 
-		if _, err := healthy.node.Join(t.Context(), wiped.cfg.Address.String(), ""); !strings.Contains(hint.Text(err), "prints the command to run there") ||
+		if _, err := healthy.node.Joiner.Join(t.Context(), wiped.cfg.Address.String(), ""); !strings.Contains(hint.Text(err), "prints the command to run there") ||
 			strings.Contains(hint.Text(err), "empty") {
 			t.Errorf("a member that is to join the host without data: %s", hint.Text(err))
 		}
@@ -46,7 +46,7 @@ func TestAMemberThatHasLostItsDataIsToldToJoinAndNotToFoundACluster(t *testing.T
 			t.Fatal(err)
 		}
 		await(t, "all is well", func() bool { return leader.troubles() == "" && wiped.troubles() == "" })
-		if by := wiped.node.TakenForMember(); by != "" {
+		if by := wiped.node.Joiner.TakenForMember(); by != "" {
 			t.Errorf("%s still counts as one that knows it as a member", by)
 		}
 		haltAll(t, hosts)
@@ -60,7 +60,7 @@ func TestASecondClusterAtTheAddressOfAMemberIsWarnedOf(t *testing.T) {
 		wiped := hosts[2]
 		wiped.wipe()
 		wiped.start()
-		if _, err := wiped.node.Init(t.Context()); err != nil { // against all advice
+		if _, err := wiped.node.Joiner.Init(t.Context()); err != nil { // against all advice
 			t.Fatal(err)
 		}
 		await(t, "the leader warns", func() bool {
@@ -81,7 +81,7 @@ func TestAHostThatHasLeftMayFoundACluster(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, defaultDetect)
 		left := hosts[2]
-		if err := left.node.Leave(t.Context(), holdsNothing); err != nil {
+		if err := left.node.Joiner.Leave(t.Context(), holdsNothing); err != nil {
 			t.Fatal(err)
 		}
 		<-left.done
@@ -91,7 +91,7 @@ func TestAHostThatHasLeftMayFoundACluster(t *testing.T) {
 		left.cfg.Left = true // the daemon goes on
 		left.start()
 		time.Sleep(5 * time.Second)
-		if err := left.node.MayFound(); err != nil {
+		if err := left.node.Joiner.MayFound(); err != nil {
 			t.Error(err)
 		}
 		haltAll(t, hosts)

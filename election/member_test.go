@@ -12,7 +12,9 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/election/trust"
 	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/test/tier"
@@ -37,7 +39,7 @@ func TestAHandOverMovesTheLeaseAndLeavesItsReason(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, defaultDetect)
 		began := time.Now()
-		if _, err := hosts[1].node.Mover.Move(t.Context(), Move{Target: "vm3", Cause: cluster.ByOperator}); err != nil { // asked on a member that does not lead
+		if _, err := hosts[1].node.Mover.Move(t.Context(), switchover.Move{Target: "vm3", Cause: cluster.ByOperator}); err != nil { // asked on a member that does not lead
 			t.Fatal(err)
 		}
 		await(t, "vm3 holds", func() bool { return hosts[2].node.Lease().Held })
@@ -82,19 +84,19 @@ func TestASuccessorIsHealthy(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, defaultDetect)
-		hosts[1].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"})
-		hosts[2].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"})
+		hosts[1].node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unwell, Reason: "its check fails"})
+		hosts[2].node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unwell, Reason: "its check fails"})
 		await(t, "the leader knows", func() bool {
-			_, err := hosts[0].node.mover.SuccessorNow(t.Context(), "vm3", lease.Ready)
+			_, err := hosts[0].node.Mover.SuccessorNow(t.Context(), "vm3", lease.Ready)
 			return err != nil && strings.Contains(err.Error(), "vm3 can't take over: unhealthy: its check fails")
 		})
 		await(t, "there is nobody", func() bool {
-			_, err := hosts[0].node.mover.SuccessorNow(t.Context(), "", lease.Ready)
+			_, err := hosts[0].node.Mover.SuccessorNow(t.Context(), "", lease.Ready)
 			return err != nil
 		})
-		hosts[2].node.SetCondition(Condition{Fitness: lease.Ready})
+		hosts[2].node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Ready})
 		await(t, "vm3 is chosen", func() bool {
-			m, err := hosts[0].node.mover.SuccessorNow(t.Context(), "", lease.Ready)
+			m, err := hosts[0].node.Mover.SuccessorNow(t.Context(), "", lease.Ready)
 			return err == nil && m.Name == "vm3"
 		})
 		haltAll(t, hosts)
@@ -105,7 +107,7 @@ func TestAHealthyMemberIsElectedBeforeAnUnhealthyOne(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, defaultDetect)
-		hosts[1].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"})
+		hosts[1].node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unwell, Reason: "its check fails"})
 		await(t, "all know", func() bool {
 			for _, h := range hosts {
 				if m := h.node.Status().Members; len(m) != 3 || m[1].Healthy {
@@ -129,10 +131,10 @@ func TestAMemberThatIsUnableNeverHolds(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, defaultDetect)
-		hosts[1].node.SetCondition(Condition{Fitness: lease.Unable, Reason: "the gate is not armed"})
+		hosts[1].node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unable, Reason: "the gate is not armed"})
 		w.isolate(hosts[0].cfg.Address.String(), true)
 		await(t, "vm3 holds", func() bool { return hosts[2].node.Lease().Held })
-		if _, err := hosts[2].node.Mover.Move(t.Context(), Move{Target: "vm2", Cause: cluster.ByOperator}); err == nil {
+		if _, err := hosts[2].node.Mover.Move(t.Context(), switchover.Move{Target: "vm2", Cause: cluster.ByOperator}); err == nil {
 			t.Error("the lease was moved to a member that can't hold it")
 		}
 		if hosts[1].node.Lease().Held {
@@ -146,10 +148,10 @@ func TestJoiningAndFoundingTwiceSayAlready(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 2, defaultDetect)
-		if already, err := hosts[1].node.Join(t.Context(), "10.11.12.4", ""); !already || err != nil {
+		if already, err := hosts[1].node.Joiner.Join(t.Context(), "10.11.12.4", ""); !already || err != nil {
 			t.Errorf("join: %v, %v", already, err)
 		}
-		if already, err := hosts[1].node.Init(t.Context()); !already || err != nil {
+		if already, err := hosts[1].node.Joiner.Init(t.Context()); !already || err != nil {
 			t.Errorf("init: %v, %v", already, err)
 		}
 		haltAll(t, hosts)
@@ -166,7 +168,7 @@ func TestJoinErrorsSayWhatToDo(t *testing.T) {
 		lone.start()
 		other := newHost(t, w, 4, defaultDetect)
 		other.start()
-		if _, err := other.node.Init(t.Context()); err != nil {
+		if _, err := other.node.Joiner.Init(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		good := hosts[0].token()
@@ -190,7 +192,7 @@ func TestJoinErrorsSayWhatToDo(t *testing.T) {
 			{"another cluster", "10.11.12.4", good, "this host belongs to cluster", "they are two clusters", other},
 			{"no address", "vm1", good, `"vm1" is not an address`, "10.11.12.4", lone},
 		} {
-			_, err := c.host.node.Join(t.Context(), c.peer, c.token)
+			_, err := c.host.node.Joiner.Join(t.Context(), c.peer, c.token)
 			if err == nil || !strings.Contains(err.Error(), c.message) || !strings.Contains(hint.Of(err), c.hint) {
 				t.Errorf("%s: got %s", c.name, hint.Text(err))
 			}
@@ -261,7 +263,7 @@ func TestARemovedMemberSaysSoAndForgetsItsClusterOnlyOnOrder(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 4, defaultDetect)
-		if err := hosts[1].node.Remove(t.Context(), "vm3"); err != nil {
+		if err := hosts[1].node.Joiner.Remove(t.Context(), "vm3"); err != nil {
 			t.Fatal(err)
 		}
 		await(t, "the removed member says so", func() bool { return hosts[2].node.host.shared.IsRemoved() })
@@ -270,13 +272,13 @@ func TestARemovedMemberSaysSoAndForgetsItsClusterOnlyOnOrder(t *testing.T) {
 		if len(trouble) != 1 || !strings.Contains(trouble[0], "this host was removed from its cluster (hint: `vipd leave`") {
 			t.Errorf("its status says %q", trouble)
 		}
-		if err := hosts[2].node.Leave(t.Context(), holdsNothing); err != nil {
+		if err := hosts[2].node.Joiner.Leave(t.Context(), holdsNothing); err != nil {
 			t.Fatal(err)
 		}
 		if err := <-hosts[2].done; !errors.Is(err, ErrLeft) {
 			t.Errorf("the removed member's Run ended with %v", err)
 		}
-		if err := hosts[3].node.Leave(t.Context(), holdsNothing); err != nil {
+		if err := hosts[3].node.Joiner.Leave(t.Context(), holdsNothing); err != nil {
 			t.Fatal(err)
 		}
 		if err := <-hosts[3].done; !errors.Is(err, ErrLeft) {
@@ -305,22 +307,22 @@ func TestRemovalsThatWouldLoseTheQuorumAreRefused(t *testing.T) {
 		w, hosts := form(t, 3, defaultDetect)
 		w.isolate(hosts[2].cfg.Address.String(), true)
 		time.Sleep(2 * defaultDetect)
-		if err := hosts[0].node.Remove(t.Context(), "vm2"); err == nil || !strings.Contains(err.Error(), "only 1 of the remaining") {
+		if err := hosts[0].node.Joiner.Remove(t.Context(), "vm2"); err == nil || !strings.Contains(err.Error(), "only 1 of the remaining") {
 			t.Errorf("got %v", err)
 		}
-		if err := hosts[0].node.Remove(t.Context(), "vm1"); err == nil || !strings.Contains(err.Error(), "holds the VIPs now") {
+		if err := hosts[0].node.Joiner.Remove(t.Context(), "vm1"); err == nil || !strings.Contains(err.Error(), "holds the VIPs now") {
 			t.Errorf("got %v", err)
 		}
-		if err := hosts[0].node.Remove(t.Context(), "vm9"); err == nil || !strings.Contains(err.Error(), `no member "vm9"`) {
+		if err := hosts[0].node.Joiner.Remove(t.Context(), "vm9"); err == nil || !strings.Contains(err.Error(), `no member "vm9"`) {
 			t.Errorf("got %v", err)
 		}
-		if err := hosts[1].node.Removable(t.Context(), "vm2"); err == nil || !strings.Contains(err.Error(), "only 1 of the remaining") {
+		if err := hosts[1].node.Joiner.Removable(t.Context(), "vm2"); err == nil || !strings.Contains(err.Error(), "only 1 of the remaining") {
 			t.Errorf("got %v", err)
 		}
-		if err := hosts[1].node.Removable(t.Context(), "vm3"); err != nil || len(hosts[0].node.Status().Members) != 3 {
+		if err := hosts[1].node.Joiner.Removable(t.Context(), "vm3"); err != nil || len(hosts[0].node.Status().Members) != 3 {
 			t.Errorf("got %v, and the members %v", err, hosts[0].node.Status().Members)
 		}
-		if err := hosts[0].node.Remove(t.Context(), "vm3"); err != nil { // the dead member may go
+		if err := hosts[0].node.Joiner.Remove(t.Context(), "vm3"); err != nil { // the dead member may go
 			t.Errorf("got %v", err)
 		}
 		haltAll(t, hosts)
@@ -385,7 +387,7 @@ func TestThePairThatLostItsFounderWhileJoiningElectsAgain(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		joined := make(chan error, 1)
 		token := hosts[0].token()
-		go func() { _, err := second.node.Join(ctx, "10.11.12.4", token); joined <- err }()
+		go func() { _, err := second.node.Joiner.Join(ctx, "10.11.12.4", token); joined <- err }()
 		// The founder dies when it has written that vm2 has a vote, before vm2 knows.
 		await(t, "the founder gives vm2 its vote", func() bool {
 			if n := len(hosts[0].node.group.View.Voters()); n == 2 {
@@ -421,11 +423,11 @@ func TestALeaveIsAcknowledgedOnlyWhenItIsCommitted(t *testing.T) {
 		}
 		first, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer cancel()
-		_ = vm5.node.Leave(first, holdsNothing)
+		_ = vm5.node.Joiner.Leave(first, holdsNothing)
 		if vm5.node.group.IsMember() {
 			t.Fatal("vm5 has not got the entry that takes it out")
 		}
-		if err := vm5.node.Leave(t.Context(), holdsNothing); err == nil {
+		if err := vm5.node.Joiner.Leave(t.Context(), holdsNothing); err == nil {
 			t.Error("the leave was acknowledged, though most members know nothing of it")
 		}
 		now := awaitHolder(t, hosts, rest)
@@ -441,7 +443,7 @@ func TestAHandOverFromBeforeTheStartIsNotLoggedAsNew(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, defaultDetect)
-		if _, err := hosts[0].node.Mover.Move(t.Context(), Move{Target: "vm2", Cause: cluster.ByOperator}); err != nil {
+		if _, err := hosts[0].node.Mover.Move(t.Context(), switchover.Move{Target: "vm2", Cause: cluster.ByOperator}); err != nil {
 			t.Fatal(err)
 		}
 		vm3 := hosts[2]
@@ -458,7 +460,7 @@ func TestAHandOverFromBeforeTheStartIsNotLoggedAsNew(t *testing.T) {
 		if old := lines.FilterMessage("holder changed").All(); len(old) > 0 {
 			t.Errorf("logged after the restart: %v", old)
 		}
-		if _, err := hosts[1].node.Mover.Move(t.Context(), Move{Target: "vm1", Cause: cluster.ByOperator}); err != nil {
+		if _, err := hosts[1].node.Mover.Move(t.Context(), switchover.Move{Target: "vm1", Cause: cluster.ByOperator}); err != nil {
 			t.Fatal(err)
 		}
 		await(t, "the next one is logged", func() bool { return lines.FilterMessage("holder changed").Len() == 1 })

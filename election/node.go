@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/vipd/vipd/election/castingvote"
+	"github.com/vipd/vipd/election/claims"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/dirtylog"
@@ -23,10 +24,12 @@ import (
 	"github.com/vipd/vipd/election/group"
 	"github.com/vipd/vipd/election/heartbeat"
 	"github.com/vipd/vipd/election/holders"
+	"github.com/vipd/vipd/election/join"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/maintenance"
 	"github.com/vipd/vipd/election/member"
 	"github.com/vipd/vipd/election/peerport"
+	"github.com/vipd/vipd/election/pki"
 	"github.com/vipd/vipd/election/raftio"
 	"github.com/vipd/vipd/election/restore"
 	"github.com/vipd/vipd/election/rpc"
@@ -79,10 +82,19 @@ var ErrLeft = errors.New("this host has left the cluster")
 // group, whose log also carries the state of the cluster; [Node.OpenGroup] returns that of a named group.
 // Methods that concern the host, such as Join, do the same on every node.
 type Node struct {
-	Mover   *Mover   // must not be reassigned, like the next three
-	Holders *Holders // the history of holders
-	PKI     *PKI
-	Witness *Witness // the object-store witness
+	// The parts that the daemon uses. None may be reassigned.
+	Mover      *switchover.Mover
+	Holders    *holders.History
+	Witness    *member.StoreVote
+	Membership *member.Membership
+	Reporter   *fitness.Reporter
+	Orders     *maintenance.Orders
+	Tenures    *downtime.Tracker
+	// These belong to the host, and are the same on all its nodes.
+	PKI    *pki.Keeper
+	Claims *claims.Claims
+	Joiner *join.Joiner
+	Roster *member.Roster
 
 	group      *group.Group
 	host       *localHost
@@ -93,16 +105,9 @@ type Node struct {
 	peers      *rpc.Peers
 	replicator *group.Replicator
 
-	reporter     *fitness.Reporter
 	disks        *switchover.Disks
-	orders       *maintenance.Orders
-	tenures      *downtime.Tracker
 	casting      *castingvote.Casting
 	checker      *restore.Checker
-	witness      *member.StoreVote
-	membership   *member.Membership
-	mover        *switchover.Mover
-	holders      *holders.History
 	dirtyMembers *dirtylog.Members
 
 	handlers   atomic.Pointer[Handlers]
@@ -183,8 +188,8 @@ func loadDataDir(st *datadir.Store, cfg Config) (storedState, error) {
 
 // Set replaces the settings and reports them to the cluster. It does not block.
 func (n *Node) Set(s Settings) {
-	n.group.SetSettings(s.internal())
-	n.reporter.Wake()
+	n.group.SetSettings(s)
+	n.Reporter.Wake()
 	n.group.Changed.Send() // loops of unused features wait for that
 }
 
@@ -194,15 +199,15 @@ func (n *Node) start() error {
 	// The timestamp is read only now, because the rewind of a named group's log corrects it after the node is assembled.
 	// While a restore is pending, the timestamp may be of a holder in entries that this host has discarded.
 	if !n.host.shared.Restore().Pending() {
-		n.tenures.LoadStamp()
+		n.Tenures.LoadStamp()
 	}
 	layer := raftio.Layer{StreamLayer: n.peers.Port.Raft(), Timeouts: n.group}
 	calls := raftio.NewTransport(layer, n.group.CallTimeout(), n.group.Log)
 	calls.Crowd = n.host.shared.Crowd
 	n.background.Go(calls.Serve)
 	n.group.Calls = calls
-	wire := n.casting.Wire(witness.Wire{Network: calls, Voter: n.witness.Voter})
-	ranking := lease.Ranking{Order: n.group.Order, Handicap: n.reporter.CampaignDelay, Grace: n.group.Grace, Crowd: n.host.shared.Crowd}
+	wire := n.casting.Wire(witness.Wire{Network: calls, Voter: n.Witness.Voter})
+	ranking := lease.Ranking{Order: n.group.Order, Handicap: n.Reporter.CampaignDelay, Grace: n.group.Grace, Crowd: n.host.shared.Crowd}
 	n.group.Guard = lease.NewGuard(wire, n.group.Protocol, n.group.View, ranking, n.host.beat, n.group.Log)
 	var r *raft.Raft
 	err := raftio.Contain(func() (err error) { // Raft panics if entries are missing
@@ -233,7 +238,7 @@ func (n *Node) start() error {
 		return false
 	}))
 	n.group.View.Attach(r)
-	n.holders.LogChangesAfter(r.CurrentTerm())
+	n.Holders.LogChangesAfter(r.CurrentTerm())
 	if err := checkAddress(n.group.View.Configuration(), n.group.Self, n.group.Name, n.group.Guard.LocalAddr()); err != nil {
 		return errors.Join(err, r.Shutdown().Error())
 	}
@@ -260,7 +265,7 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 	n.handleWith(h)
 	g, ctx := errgroup.WithContext(ctx)
 	if n.group.Resumed.Record == nil && n.group.IsMember() && len(n.group.Candidates()) > 0 {
-		n.reporter.SetHeldBack(true)
+		n.Reporter.SetHeldBack(true)
 		n.background.Go(func() { n.honourPriority(ctx) })
 	}
 	g.Go(func() error { return n.group.Protocol.Run(ctx, n.group.Raft, n.group.Log) })
@@ -273,7 +278,7 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 		return nil
 	})
 	g.Go(func() error {
-		n.reporter.ReportLoop(ctx)
+		n.Reporter.ReportLoop(ctx)
 		return nil
 	})
 	g.Go(func() error {
@@ -281,17 +286,17 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 		return nil
 	})
 	g.Go(func() error {
-		n.tenures.Run(ctx)
+		n.Tenures.Run(ctx)
 		return nil
 	})
 	g.Go(func() error {
-		n.witness.Run(ctx)
+		n.Witness.Run(ctx)
 		return nil
 	})
 	// Some of the following goroutines write to the disk, which may hang.
-	n.background.Go(func() { n.tenures.Stamp(ctx) })
-	n.background.Go(func() { n.tenures.NoteServedAlone(ctx) })
-	n.background.Go(func() { n.reporter.KeepServiceFailed(ctx) })
+	n.background.Go(func() { n.Tenures.Stamp(ctx) })
+	n.background.Go(func() { n.Tenures.NoteServedAlone(ctx) })
+	n.background.Go(func() { n.Reporter.KeepServiceFailed(ctx) })
 	n.background.Go(func() { n.keepConnected(ctx) })
 	n.background.Go(func() { n.disks.Run(ctx) })
 	n.background.Go(func() { n.checker.CatchUp(ctx) })
@@ -301,7 +306,7 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 	if n.group != n.host.shared.Cluster {
 		n.background.Go(func() { n.stepDownIfCutOff(ctx) })
 	} else {
-		n.background.Go(func() { n.host.pairing.FollowHolder(ctx, n.mover) })
+		n.background.Go(func() { n.host.pairing.FollowHolder(ctx, n.Mover) })
 	}
 	routes := n.routes()
 	n.role.run(ctx, g, &n.background, routes)
@@ -324,8 +329,8 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 // [Node.Run] and [Node.Close]. It blocks for at most 3 T or three seconds,
 // whichever is shorter, and in a pair for the move of the casting vote.
 func (n *Node) Part(ctx context.Context) {
-	n.reporter.ReportStopped(ctx)
-	n.tenures.FinalReport(ctx)
+	n.Reporter.ReportStopped(ctx)
+	n.Tenures.FinalReport(ctx)
 	n.casting.Part(ctx)
 }
 
@@ -333,7 +338,7 @@ func (n *Node) Part(ctx context.Context) {
 // left its cluster, it also deletes the host's data. It waits for a slow disk,
 // but fails if that hangs, after which the process must exit.
 func (n *Node) Close() error {
-	n.reporter.SetCondition(fitness.Condition{Fitness: lease.Unable, Reason: "stopping"})
+	n.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unable, Reason: "stopping"})
 	n.group.StepDown(n.group.Raft.CurrentTerm(), "the group is stopping")
 	closed := make(chan error, 1)
 	go func() { closed <- n.shutDown() }()

@@ -12,7 +12,7 @@ import (
 	"github.com/vipd/vipd/test/tier"
 )
 
-// The tests of this file do what hints say. internal/test/rules has the list of all hints, with the test
+// The tests of this file do what hints say. test/rules has the list of all hints, with the test
 // that obeys each hint.
 
 // wants fails unless err and its hint have all of these texts.
@@ -28,7 +28,7 @@ func wants(t *testing.T, err error, texts ...string) {
 // leaves makes a host forget its cluster, as `vipd leave` does, and start again.
 func (h *host) leaves() {
 	h.t.Helper()
-	if err := h.node.Leave(h.t.Context(), holdsNothing); err != nil {
+	if err := h.node.Joiner.Leave(h.t.Context(), holdsNothing); err != nil {
 		h.t.Fatal(err)
 	}
 	<-h.done
@@ -60,7 +60,7 @@ func TestTwoClustersBecomeOne(t *testing.T) {
 		w, hosts := form(t, 2, defaultDetect)
 		other := newHost(t, w, 3, defaultDetect)
 		other.start()
-		if _, err := other.node.Init(t.Context()); err != nil {
+		if _, err := other.node.Joiner.Init(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		_, err := other.join(hosts[0])
@@ -81,7 +81,7 @@ func TestTransientErrorsAdviseNoWipe(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 2, defaultDetect)
 		w.isolate(hosts[1].cfg.Address.String(), true)
-		_, err := hosts[0].node.Join(t.Context(), "10.11.12.5", "")
+		_, err := hosts[0].node.Joiner.Join(t.Context(), "10.11.12.5", "")
 		if err == nil || strings.Contains(hint.Text(err), "data directory") {
 			t.Errorf("got %s", hint.Text(err))
 		}
@@ -141,7 +141,7 @@ func TestAMemberThatCannotLeaveForgetsNothing(t *testing.T) {
 		last, id := hosts[2], hosts[2].node.identity.Get().Cluster
 		haltAll(t, hosts[:2])
 		time.Sleep(time.Minute)
-		wants(t, last.node.Leave(t.Context(), holdsNothing), "cannot reach")
+		wants(t, last.node.Joiner.Leave(t.Context(), holdsNothing), "cannot reach")
 		for _, h := range hosts[:2] {
 			h.start()
 		}
@@ -157,14 +157,14 @@ func TestAFounderWhoseSecondHostWaitsIsNotTheLastMember(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 2, defaultDetect, func(h *host) { h.cfg.Pair = false })
-		if err := hosts[0].node.Leave(t.Context(), holdsNothing); err == nil || strings.Contains(hint.Text(err), "data directory") {
+		if err := hosts[0].node.Joiner.Leave(t.Context(), holdsNothing); err == nil || strings.Contains(hint.Text(err), "data directory") {
 			t.Errorf("got %s", hint.Text(err))
 		}
-		if err := hosts[1].node.Leave(t.Context(), holdsNothing); err != nil {
+		if err := hosts[1].node.Joiner.Leave(t.Context(), holdsNothing); err != nil {
 			t.Fatal(err)
 		}
 		<-hosts[1].done
-		wants(t, hosts[0].node.Leave(t.Context(), holdsNothing), "this host is the last member", "stop vipd and empty the data directory")
+		wants(t, hosts[0].node.Joiner.Leave(t.Context(), holdsNothing), "this host is the last member", "stop vipd and empty the data directory")
 		if err := hosts[1].node.Close(); err != nil {
 			t.Error(err)
 		}
@@ -228,7 +228,7 @@ func TestHostsThatAreAllOnOtherMachinesFormANewCluster(t *testing.T) {
 			h.dir = t.TempDir()
 			h.start()
 			if i == 0 {
-				if _, err := h.node.Init(t.Context()); err != nil {
+				if _, err := h.node.Joiner.Init(t.Context()); err != nil {
 					t.Fatal(err)
 				}
 			} else if _, err := h.join(hosts[0]); err != nil {
@@ -279,7 +279,7 @@ func TestAMemberWhoseAddressIsGoneJoinsAgain(t *testing.T) {
 		at := newHost(t, moved.net, 9, defaultDetect).cfg
 		moved.cfg.Address, moved.cfg.Dial = at.Address, at.Dial
 		wants(t, moved.refuses(), "run `vipd remove vm4` on another member, empty the data directory here")
-		if err := hosts[0].node.Remove(t.Context(), "vm4"); err != nil {
+		if err := hosts[0].node.Joiner.Remove(t.Context(), "vm4"); err != nil {
 			t.Fatal(err)
 		}
 		moved.dir = t.TempDir()
@@ -335,7 +335,7 @@ func TestAHostThatGivesAJoinUpMayJoinLater(t *testing.T) {
 		if got := late.node.Status().Diagnostics; !diag.Has(got, diag.CodeNotMember) {
 			t.Errorf("its status has only %v", got)
 		}
-		_, err := late.node.Init(t.Context())
+		_, err := late.node.Joiner.Init(t.Context())
 		wants(t, err, "this host has begun to join cluster", "`vipd leave` to abandon the join")
 		late.leaves()
 		if _, err := late.join(hosts[1]); err != nil {
@@ -364,7 +364,7 @@ func TestARotationThatWaitsForALostMemberEndsWithItsRemovalAndAnotherFollows(t *
 		again := make(chan error, 1)
 		go func() { again <- rest[1].node.PKI.Rotate(t.Context()) }()
 		time.Sleep(time.Second)
-		if err := rest[0].node.Remove(t.Context(), "vm4"); err != nil {
+		if err := rest[0].node.Joiner.Remove(t.Context(), "vm4"); err != nil {
 			t.Fatal(err)
 		}
 		if err := <-again; err != nil {

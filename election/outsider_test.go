@@ -84,7 +84,7 @@ func (o outsider) says(t *testing.T, target *host, as string) {
 		rpc.Route(member.RemovedCall): target.node.group.Self, rpc.Route(switchover.PrepareCall): struct{}{},
 		rpc.Route(switchover.InheritCall): []cluster.Connection{},
 		rpc.Route(switchover.ReadyCall):   struct{}{}, rpc.Route(member.RemoveCall): "vm2", rpc.Route(member.LeaveCall): string(target.node.group.Self),
-		rpc.Route(switchover.HandOverCall): Move{}, rpc.Route(maintenance.FreezeCall): cluster.Freeze{},
+		rpc.Route(switchover.HandOverCall): switchover.Move{}, rpc.Route(maintenance.FreezeCall): cluster.Freeze{},
 		rpc.Route(maintenance.ThawCall): struct{}{}, rpc.Route(fitness.ReportCall): cluster.Member{},
 		rpc.Route(pki.TokenCall): pki.TokenRequest{}, rpc.Route(pki.RevokeCall): "", rpc.Route(pki.RotateCall): "",
 	} {
@@ -169,7 +169,7 @@ func TestACertificateForJoiningIsGoodForNothingElseAtAnyMember(t *testing.T) {
 	for _, h := range hosts {
 		as.says(t, h, string(hosts[0].node.group.Self))
 	}
-	if _, err := thief.node.Join(t.Context(), "10.11.12.5", ""); err == nil {
+	if _, err := thief.node.Joiner.Join(t.Context(), "10.11.12.5", ""); err == nil {
 		t.Error("it joins with a token that was revoked")
 	}
 	unharmed(t, hosts, term)
@@ -183,7 +183,7 @@ func TestARemovedMemberIsObeyedByNoFollowerEvenOneThatHasJustStarted(t *testing.
 		w, hosts := form(t, 4, defaultDetect)
 		removed := hosts[3]
 		w.isolate(removed.cfg.Address.String(), true)
-		if err := hosts[0].node.Remove(t.Context(), "vm4"); err != nil {
+		if err := hosts[0].node.Joiner.Remove(t.Context(), "vm4"); err != nil {
 			t.Fatal(err)
 		}
 		await(t, "all know", func() bool {

@@ -10,23 +10,24 @@ import (
 	"github.com/vipd/vipd/election/castingvote"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/pair"
+	"github.com/vipd/vipd/election/restore"
 )
 
 // splitPair returns a pair whose standby has taken over behind a split, and has recorded a freeze there.
 func splitPair(t *testing.T) (heal func(), holder, standby *host) {
 	t.Helper()
 	w, holder, standby := formPair(t, pair.Available)
-	holder.node.SetTenure(cluster.Tenure{Held: true, Term: holder.node.Lease().Term})
+	holder.node.Tenures.SetTenure(cluster.Tenure{Held: true, Term: holder.node.Lease().Term})
 	w.isolate(holder.cfg.Address.String(), true)
 	standby.takeOver()
-	standby.node.SetTenure(cluster.Tenure{Held: true, Term: standby.node.Lease().Term})
+	standby.node.Tenures.SetTenure(cluster.Tenure{Held: true, Term: standby.node.Lease().Term})
 	standby.freeze()
 	return func() { w.isolate(holder.cfg.Address.String(), false) }, holder, standby
 }
 
 func (h *host) awaitRewind() {
 	h.t.Helper()
-	if err := errors.Join(<-h.done, h.node.Close()); !errors.Is(err, ErrDiverged) {
+	if err := errors.Join(<-h.done, h.node.Close()); !errors.Is(err, restore.ErrDiverged) {
 		h.t.Fatalf("%s ended with %v", h.cfg.Name, err)
 	}
 }
@@ -46,7 +47,7 @@ func TestPairHolderOutbidsWithoutClosingItsGate(t *testing.T) {
 		b.start()
 		stays(t, "the holder holds", a.holds)
 		awaitMeeting(t, a, b)
-		if b.node.Frozen() != nil {
+		if b.node.Orders.Frozen() != nil {
 			t.Error("the loser has kept its freeze")
 		}
 		haltAll(t, []*host{a, b})
@@ -87,7 +88,7 @@ func TestPairLoserDiscardsALogThatItCannotRewind(t *testing.T) {
 			t.Error("the loser does not know that it has to catch up")
 		}
 		awaitMeeting(t, a, b)
-		if b.node.Frozen() != nil {
+		if b.node.Orders.Frozen() != nil {
 			t.Error("the loser has kept its freeze")
 		}
 		haltAll(t, []*host{a, b})
@@ -100,7 +101,7 @@ func TestPairKeepsItsVoteIfItIsFormedAgain(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		_, a, b := formPair(t, pair.Available)
 		before, _ := a.node.Status().CastingVote()
-		err := b.node.Witness.Add(t.Context(), pair.Available.URL())
+		err := b.node.Membership.AddWitness(t.Context(), pair.Available.URL())
 		if after, _ := a.node.Status().CastingVote(); err != nil || after.ID != before.ID {
 			t.Errorf("the casting vote %s became %s: %v", before.ID, after.ID, err)
 		}

@@ -11,8 +11,11 @@ import (
 
 	"github.com/vipd/vipd/election/castingvote"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/pair"
+	"github.com/vipd/vipd/election/restore"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/test/tier"
 )
 
@@ -20,7 +23,7 @@ import (
 func formPair(t *testing.T, mode pair.Mode) (w *network, a, b *host) {
 	t.Helper()
 	w, hosts := form(t, 2, defaultDetect, func(h *host) { h.cfg.Pair, h.cfg.Addresses = false, []string{"10.11.12.20/24"} })
-	if err := hosts[0].node.Witness.Add(t.Context(), mode.URL()); err != nil {
+	if err := hosts[0].node.Membership.AddWitness(t.Context(), mode.URL()); err != nil {
 		t.Fatal(err)
 	}
 	awaitMeeting(t, hosts[0], hosts[1])
@@ -34,7 +37,7 @@ func awaitSameLog(t *testing.T, holder, standby *host) {
 	t.Helper()
 	isReported := func(h *host) bool {
 		known, _ := h.node.group.Machine.State().Member(string(h.node.group.Self))
-		return reflect.DeepEqual(known, h.node.reporter.Reported())
+		return reflect.DeepEqual(known, h.node.Reporter.Reported())
 	}
 	await(t, "both hosts have the same log", func() bool {
 		synctest.Wait()
@@ -46,7 +49,7 @@ func awaitMeeting(t *testing.T, holder, standby *host) {
 	t.Helper()
 	await(t, "the holder has the vote, and the hosts agree", func() bool {
 		own, theirs := holder.node.host.pairing, standby.node.host.pairing
-		return holder.node.Lease().Held && !holder.node.witness.Fails() && theirs.IsActive() && own.Ledger().Agrees(theirs.Ledger()) &&
+		return holder.node.Lease().Held && !holder.node.Witness.Fails() && theirs.IsActive() && own.Ledger().Agrees(theirs.Ledger()) &&
 			standby.node.group.Leader() == holder.node.group.Self && !standby.node.Restored()
 	})
 }
@@ -96,14 +99,14 @@ func (h *host) shutDown() {
 
 func (h *host) handOverTo(to *host) {
 	h.t.Helper()
-	if _, err := h.node.Mover.Move(h.t.Context(), Move{Target: to.cfg.Name}); err != nil {
+	if _, err := h.node.Mover.Move(h.t.Context(), switchover.Move{Target: to.cfg.Name}); err != nil {
 		h.t.Fatal(err)
 	}
 }
 
 func (h *host) freeze() {
 	h.t.Helper()
-	if err := h.node.orders.CommitFreeze(h.t.Context(), &cluster.Freeze{By: h.cfg.Name}); err != nil {
+	if err := h.node.Orders.CommitFreeze(h.t.Context(), &cluster.Freeze{By: h.cfg.Name}); err != nil {
 		h.t.Fatal(err)
 	}
 }
@@ -241,10 +244,10 @@ func TestPairHolderLeavesItsVoteWhenItStopsWithoutASuccessor(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, a, b := formPair(t, pair.Confirm)
-		b.node.SetCondition(Condition{Fitness: lease.Unable, Reason: "paused"})
+		b.node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unable, Reason: "paused"})
 		time.Sleep(defaultDetect)
 		a.shutDown()
-		b.node.SetCondition(Condition{Fitness: lease.Ready})
+		b.node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Ready})
 		await(t, "the other host holds without a takeover", b.holds)
 		b.mustHalt()
 	})
@@ -273,9 +276,9 @@ func TestPairSplitHealsAndReportsWhatWasLost(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		w, a, b := formPair(t, pair.Available)
 		w.isolate(a.cfg.Address.String(), true)
-		a.node.SetTenure(cluster.Tenure{Held: true, Term: a.node.Lease().Term})
+		a.node.Tenures.SetTenure(cluster.Tenure{Held: true, Term: a.node.Lease().Term})
 		b.takeOver()
-		b.node.SetTenure(cluster.Tenure{Held: true, Term: b.node.Lease().Term})
+		b.node.Tenures.SetTenure(cluster.Tenure{Held: true, Term: b.node.Lease().Term})
 		began := time.Now()
 		a.freeze()
 		a.node.Pair().Tell(pair.Sight{CutOff: true})
@@ -287,13 +290,13 @@ func TestPairSplitHealsAndReportsWhatWasLost(t *testing.T) {
 		w.isolate(a.cfg.Address.String(), false)
 		await(t, "the old holder yields", func() bool { return !a.holds() })
 		both := time.Since(began)
-		if why := a.node.WhyLost(); why != "the other host has taken over" {
+		if why := a.node.Reporter.WhyLost(); why != "the other host has taken over" {
 			t.Errorf("the old holder has lost its lease because %q", why)
 		}
 		if took := time.Since(met); took > 2*defaultDetect {
 			t.Errorf("two hosts held for %s after they could meet", took)
 		}
-		if err := errors.Join(<-a.done, a.node.Close()); !errors.Is(err, ErrDiverged) {
+		if err := errors.Join(<-a.done, a.node.Close()); !errors.Is(err, restore.ErrDiverged) {
 			t.Fatalf("the old holder ended with %v", err)
 		}
 		a.start()
@@ -315,9 +318,9 @@ func TestPairVoteStartsNoLeaseLongAfterAMeetingInTheModeAvailable(t *testing.T) 
 		bubble(t, func(t *testing.T) {
 			_, a, b := formPair(t, mode)
 			b.mustHalt()
-			a.node.SetCondition(Condition{Fitness: lease.Unable, Reason: "paused"})
+			a.node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unable, Reason: "paused"})
 			time.Sleep(4 * defaultDetect)
-			a.node.SetCondition(Condition{Fitness: lease.Ready})
+			a.node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Ready})
 			time.Sleep(4 * defaultDetect)
 			if s := a.node.Pair().Status(); a.holds() != resumes || (len(s.Lacks) > 0) == resumes {
 				t.Errorf("in the mode %s the host holds: %t, and its status is %+v", mode, a.holds(), s)
@@ -355,7 +358,7 @@ func TestPairChangesItsModeAndGrowsWithoutAnOutage(t *testing.T) {
 		c.start()
 		done := make(chan error, 1)
 		go func() {
-			err := b.node.Witness.Add(t.Context(), pair.Available.URL())
+			err := b.node.Membership.AddWitness(t.Context(), pair.Available.URL())
 			if mode := b.node.Pair().Status().Mode; err == nil && mode != pair.Available {
 				err = errors.New("the mode is " + string(mode))
 			}
@@ -371,7 +374,7 @@ func TestPairChangesItsModeAndGrowsWithoutAnOutage(t *testing.T) {
 		if s := a.node.Status(); len(s.Members) != 3 || len(a.node.group.View.Voters()) != 3 || a.node.Pair().Status().Mode != "" {
 			t.Errorf("the members are %+v", s.Members)
 		}
-		if err := a.node.Witness.Add(t.Context(), pair.Confirm.URL()); err == nil || !strings.Contains(err.Error(), "a pair is two hosts") {
+		if err := a.node.Membership.AddWitness(t.Context(), pair.Confirm.URL()); err == nil || !strings.Contains(err.Error(), "a pair is two hosts") {
 			t.Errorf("three hosts become a pair: %v", err)
 		}
 		a.mustHalt()
@@ -389,7 +392,7 @@ func TestPairReplacesALostHost(t *testing.T) {
 		if _, _, err := b.node.host.roster.Removable("witness"); err == nil || err.Error() != "a pair has no witness" {
 			t.Errorf("removing the casting vote as a member: %v", err)
 		}
-		if err := b.node.Witness.Remove(t.Context()); err == nil {
+		if err := b.node.Membership.RemoveWitness(t.Context()); err == nil {
 			t.Error("the pair has ended without one of its hosts")
 		}
 		fresh := newHost(t, w, 1, defaultDetect)
@@ -414,7 +417,7 @@ func TestPairChangesItsModeAcrossASwitchover(t *testing.T) {
 		bubble(t, func(t *testing.T) {
 			_, a, b := formPair(t, pair.Confirm)
 			done := make(chan error, 1)
-			go func() { done <- b.node.Witness.Add(t.Context(), pair.Fence.URL()) }()
+			go func() { done <- b.node.Membership.AddWitness(t.Context(), pair.Fence.URL()) }()
 			time.Sleep(after)
 			a.handOverTo(b)
 			if err := <-done; err != nil || b.node.Pair().Status().Mode != pair.Fence {

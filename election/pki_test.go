@@ -44,7 +44,7 @@ func TestARemovedMemberIsRefusedByAllWithItsOldCertificate(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, defaultDetect)
 		w.isolate(hosts[2].cfg.Address.String(), true) // so that vm3 does not hear of the removal
-		if err := hosts[0].node.Remove(t.Context(), "vm3"); err != nil {
+		if err := hosts[0].node.Joiner.Remove(t.Context(), "vm3"); err != nil {
 			t.Fatal(err)
 		}
 		await(t, "the follower knows", func() bool { return len(hosts[1].node.group.Machine.State().Removed) == 1 })
@@ -74,7 +74,7 @@ func TestTheConnectionsOfARemovedMemberAreClosed(t *testing.T) {
 		ended := make(chan error, 1)
 		go func() { _, err := conn.Read(make([]byte, 1)); ended <- err }()
 		w.part("10.11.12.4:7600", "10.11.12.6:7600", true) // the leader can't tell vm3
-		if err := hosts[0].node.Remove(t.Context(), "vm3"); err != nil {
+		if err := hosts[0].node.Joiner.Remove(t.Context(), "vm3"); err != nil {
 			t.Fatal(err)
 		}
 		if err := <-ended; err == nil {
@@ -96,10 +96,10 @@ func TestATokenLetsInAsManyHostsAsItSays(t *testing.T) {
 		for _, h := range []*host{third, fourth} {
 			h.start()
 		}
-		if _, err := third.node.Join(t.Context(), "10.11.12.5", text); err != nil {
+		if _, err := third.node.Joiner.Join(t.Context(), "10.11.12.5", text); err != nil {
 			t.Fatal(err)
 		}
-		if already, err := third.node.Join(t.Context(), "10.11.12.5", text); !already || err != nil {
+		if already, err := third.node.Joiner.Join(t.Context(), "10.11.12.5", text); !already || err != nil {
 			t.Errorf("a member that joins again: %v, %v", already, err)
 		}
 		for _, c := range []struct {
@@ -124,7 +124,7 @@ func TestATokenLetsInAsManyHostsAsItSays(t *testing.T) {
 			}},
 			{"unknown", "the cluster knows no token", func() string { return trust.NewToken(hosts[0].node.group.Machine.State().Authority).Text() }},
 		} {
-			if _, err := fourth.node.Join(t.Context(), "10.11.12.4", c.prepare()); err == nil || !strings.Contains(err.Error(), c.want) {
+			if _, err := fourth.node.Joiner.Join(t.Context(), "10.11.12.4", c.prepare()); err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("%s: %v", c.name, err)
 			}
 		}
@@ -186,7 +186,7 @@ func TestWhoGuessesTokensHasToWait(t *testing.T) {
 		wrong, _ := trust.ParseToken(hosts[0].token())
 		wrong.Secret = strings.Repeat("x", len(wrong.Secret))
 		for i := range pki.MaxFailedJoins + 1 {
-			_, err := guesser.node.Join(t.Context(), "10.11.12.4", wrong.Text())
+			_, err := guesser.node.Joiner.Join(t.Context(), "10.11.12.4", wrong.Text())
 			if limited := err != nil && strings.Contains(err.Error(), "too many attempts"); limited != (i == pki.MaxFailedJoins) {
 				t.Errorf("attempt %d: %v", i+1, err)
 			}
@@ -277,7 +277,7 @@ func TestAHostWithACertificateThatDoesNotJoinInTimeIsAnOutsiderAgain(t *testing.
 			t.Errorf("its certificate is good until %v", ends)
 		}
 		time.Sleep(cluster.EnrolmentLasts)
-		if _, err := late.node.Join(t.Context(), "10.11.12.4", ""); err == nil || !strings.Contains(err.Error(), "did not join in time") {
+		if _, err := late.node.Joiner.Join(t.Context(), "10.11.12.4", ""); err == nil || !strings.Contains(err.Error(), "did not join in time") {
 			t.Errorf("too late: %v", err)
 		}
 		if _, err := late.join(hosts[0]); err != nil {
@@ -320,7 +320,7 @@ func TestTheCAIsReplacedUnderALivingHolder(t *testing.T) {
 		}
 		fourth := newHost(t, w, 4, defaultDetect)
 		fourth.start()
-		if _, err := fourth.node.Join(t.Context(), "10.11.12.4", old); err == nil {
+		if _, err := fourth.node.Joiner.Join(t.Context(), "10.11.12.4", old); err == nil {
 			t.Error("a token from before lets a host in")
 		}
 		if _, err := fourth.join(hosts[1]); err != nil {
@@ -348,11 +348,11 @@ func TestARotationEndsUnderANewLeaderAndWithoutAMemberThatIsRemoved(t *testing.T
 		if err := hosts[1].node.PKI.Rotate(ctx); err == nil {
 			t.Fatal("it has ended without vm4")
 		}
-		if _, err := hosts[0].node.Mover.Move(t.Context(), Move{Target: "vm2", Cause: cluster.ByOperator}); err != nil {
+		if _, err := hosts[0].node.Mover.Move(t.Context(), switchover.Move{Target: "vm2", Cause: cluster.ByOperator}); err != nil {
 			t.Fatal(err)
 		}
 		await(t, "vm2 leads", func() bool { return hosts[1].node.Lease().Held })
-		if err := hosts[1].node.Remove(t.Context(), "vm4"); err != nil {
+		if err := hosts[1].node.Joiner.Remove(t.Context(), "vm4"); err != nil {
 			t.Fatal(err)
 		}
 		for _, h := range hosts[:3] {
@@ -434,7 +434,7 @@ func TestAJoinerWhoseClockIsYearsAheadIsToldSo(t *testing.T) {
 		second.cfg.Wire = trusttest.Plain{Now: func() time.Time { return time.Now().AddDate(2, 0, 0) }}
 		first.start()
 		second.start()
-		if _, err := first.node.Init(t.Context()); err != nil {
+		if _, err := first.node.Joiner.Init(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		_, err := second.join(first)

@@ -8,11 +8,13 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/recovery"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/test/tier"
 )
 
 // recovery opens the disk of a host that was halted.
-func (h *host) recovery() (*Recovery, error) {
+func (h *host) recovery() (*recovery.Recovery, error) {
 	h.cfg.Disk = h.disk()
 	return OpenRecovery(h.cfg, func(group string) (datadir.Disk, error) { return datadir.Open(h.logOf(group), h.cfg.Log) })
 }
@@ -98,7 +100,7 @@ func TestTheLastMemberGoesOnWithoutALostMajority(t *testing.T) {
 		if _, err := hosts[0].join(last); err != nil {
 			t.Error(err)
 		}
-		if _, err := last.node.Mover.Move(t.Context(), Move{Target: "vm1", Cause: cluster.ByOperator}); err != nil {
+		if _, err := last.node.Mover.Move(t.Context(), switchover.Move{Target: "vm1", Cause: cluster.ByOperator}); err != nil {
 			t.Error(err)
 		}
 		await(t, "the new member holds", func() bool { return hosts[0].node.Lease().Held })
@@ -179,7 +181,7 @@ func TestAClusterThatComesBackDoesNotTouchTheNewOne(t *testing.T) {
 		}
 		await(t, "both hold", func() bool { return holder(hosts[:2]) != nil && hosts[2].node.Lease().Held })
 		back := holder(hosts[:2])
-		if err := back.node.Remove(t.Context(), "vm3"); err != nil {
+		if err := back.node.Joiner.Remove(t.Context(), "vm3"); err != nil {
 			t.Error(err)
 		}
 		time.Sleep(5 * time.Second)
@@ -265,7 +267,7 @@ func TestAWitnessInAStorePreventsARecoveryOnlyWhereItsVoteIsEnough(t *testing.T)
 		bubble(t, func(t *testing.T) {
 			s := new(shared)
 			_, hosts := form(t, n, defaultDetect, func(h *host) { h.cfg.Store = s.open })
-			if err := hosts[0].node.Witness.Add(t.Context(), "memory://store"); err != nil {
+			if err := hosts[0].node.Membership.AddWitness(t.Context(), "memory://store"); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(5 * time.Second)

@@ -56,7 +56,7 @@ func TestDirtyRecordsAndServiceModesOfEachReleaseStayInForce(t *testing.T) {
 					t.Errorf("%s, %s (-want +got):\n%s", release, h.cfg.Name, diff)
 				}
 				for group, n := range nodes[i] {
-					m := n.Maintenance()
+					m := n.Orders
 					if halt := m.Halt(); (halt != nil && halt.By == "vm1") != (group == "web") {
 						t.Errorf("%s, %s, group %q: the service is stopped by %+v", release, h.cfg.Name, group, halt)
 					}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/pair"
 	"github.com/vipd/vipd/election/restore"
@@ -80,7 +81,7 @@ func (h *host) runGroups() (nodes map[string]*Node, stop func()) {
 		if err != nil {
 			h.t.Fatal(err)
 		}
-		n.SetCondition(Condition{Fitness: lease.Ready})
+		n.Reporter.SetCondition(fitness.Condition{Fitness: lease.Ready})
 		nodes[g.Name] = n
 		running.Go(func() {
 			if err := errors.Join(n.Run(ctx, Handlers{}), n.Close()); err != nil {
@@ -169,7 +170,7 @@ func TestTheDataOfEachReleaseOpensWhole(t *testing.T) {
 				fresh := r.host(t, len(hosts)+1)
 				fresh.start()
 				hosts = append(hosts, fresh)
-				if _, err := fresh.node.Join(t.Context(), hosts[0].cfg.Address.String(), r.Unused); err != nil {
+				if _, err := fresh.node.Joiner.Join(t.Context(), hosts[0].cfg.Address.String(), r.Unused); err != nil {
 					t.Errorf("join with a token of the release: %v", err)
 				}
 			})
@@ -242,7 +243,7 @@ func TestTheWitnessAndTheGrantsOfAReleaseLetOneHostHoldAlone(t *testing.T) {
 		defer haltAll(t, []*host{h})
 		for _, s := range append(reported.Groups, reported) {
 			address, _, _ := strings.Cut(s.VIP.Addresses[0], "/")
-			if err := h.node.Granted(s.Group, []string{address}); err != nil {
+			if err := h.node.Claims.Granted(s.Group, []string{address}); err != nil {
 				t.Errorf("group %q: %v", s.Group, err)
 			}
 		}

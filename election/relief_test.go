@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/group"
 	"github.com/vipd/vipd/election/lease"
 )
@@ -17,11 +18,11 @@ func TestASuccessorIsAskedHowItIsNow(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, defaultDetect)
 		_, recorded, _ := hosts[0].node.group.Find("vm2")
-		hosts[1].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"})
-		if m, err := hosts[0].node.mover.Ready(t.Context(), recorded, lease.Ready); err == nil {
+		hosts[1].node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unwell, Reason: "its check fails"})
+		if m, err := hosts[0].node.Mover.Ready(t.Context(), recorded, lease.Ready); err == nil {
 			t.Errorf("the holder goes by what it was told before: %+v", m)
 		}
-		if m, err := hosts[0].node.mover.Ready(t.Context(), recorded, lease.Unwell); err != nil || m.Healthy {
+		if m, err := hosts[0].node.Mover.Ready(t.Context(), recorded, lease.Unwell); err != nil || m.Healthy {
 			t.Errorf("as the last resort: %+v, %v", m, err)
 		}
 		haltAll(t, hosts)
@@ -35,7 +36,7 @@ func TestAHostThatIsUnhealthyTakesOverAtOnceFromAHolderThatFoundNobodyBetter(t *
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, defaultDetect)
 		for _, h := range hosts[1:] {
-			h.node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"})
+			h.node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unwell, Reason: "its check fails"})
 		}
 		time.Sleep(time.Second)
 		to, err := hosts[0].node.Mover.Successor(t.Context(), "", lease.Unwell)
@@ -56,7 +57,7 @@ func TestAHostThatIsUnhealthyTakesOverAtOnceFromAHolderThatFoundNobodyBetter(t *
 			t.Fatal("it does not hear that it leads")
 		}
 		await(t, "it knows that it was chosen", func() bool { return heir.node.Leading() && heir.node.Lease().Chosen })
-		heir.node.SetCondition(Condition{Fitness: lease.LastResort, Reason: "its check fails"})
+		heir.node.Reporter.SetCondition(fitness.Condition{Fitness: lease.LastResort, Reason: "its check fails"})
 		await(t, "it holds", func() bool { return heir.node.Lease().Held })
 		if took := time.Since(began); took > defaultDetect/20 {
 			t.Errorf("it holds after %s", took)
@@ -82,15 +83,15 @@ func TestALeaderThatCouldHoldWaitsForTheWordOfASuccessor(t *testing.T) {
 			}
 		})
 		_, recorded, _ := hosts[0].node.group.Find("vm2")
-		hosts[1].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"})
-		hosts[0].node.SetCondition(Condition{Fitness: lease.Unable, Reason: "just started"})
+		hosts[1].node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unwell, Reason: "its check fails"})
+		hosts[0].node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unable, Reason: "just started"})
 		await(t, "the lease ends", func() bool { return !hosts[0].node.Lease().Held })
 		slow.Store(true)
-		if _, err := hosts[0].node.mover.Ready(t.Context(), recorded, lease.Ready); err != nil {
+		if _, err := hosts[0].node.Mover.Ready(t.Context(), recorded, lease.Ready); err != nil {
 			t.Errorf("one that can't hold keeps the lead: %v", err)
 		}
-		hosts[0].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"})
-		if m, err := hosts[0].node.mover.Ready(t.Context(), recorded, lease.Ready); err == nil {
+		hosts[0].node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unwell, Reason: "its check fails"})
+		if m, err := hosts[0].node.Mover.Ready(t.Context(), recorded, lease.Ready); err == nil {
 			t.Errorf("it hands over to %+v", m)
 		}
 		slow.Store(false)
@@ -115,9 +116,9 @@ func TestSuccessorIsNotAMemberThatHasJustRefused(t *testing.T) {
 		for _, h := range hosts[1:] {
 			h.node.group.Protocol.SetFitness(lease.Unable) // and its record still says that it is healthy
 		}
-		hosts[0].node.SetCondition(Condition{Fitness: lease.Unable, Reason: "just started"})
+		hosts[0].node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unable, Reason: "just started"})
 		await(t, "the lease ends", func() bool { return !hosts[0].node.Lease().Held })
-		hosts[0].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "paused"})
+		hosts[0].node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unwell, Reason: "paused"})
 		slow.Store(true)
 		if m, err := hosts[0].node.Mover.Successor(t.Context(), "", lease.Ready); err == nil {
 			t.Errorf("it hands over to %s", m.Name)
@@ -133,7 +134,7 @@ func TestSuccessorIsNobodyWhileTheServiceIsStopped(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, defaultDetect)
 		leader := hosts[0].node
-		if err := leader.Maintenance().SetHalted(t.Context(), true); err != nil {
+		if err := leader.Orders.SetHalted(t.Context(), true); err != nil {
 			t.Fatal(err)
 		}
 		if m, err := leader.Mover.Successor(t.Context(), "", lease.Unwell); err == nil {

@@ -57,9 +57,9 @@ func (n *Node) inherit(r *Record) {
 	if r == nil {
 		return
 	}
-	n.tenures.InheritRuns(r.Runs)
+	n.Tenures.InheritRuns(r.Runs)
 	if r.Lease.Until != 0 {
-		n.tenures.ContinueTenure(r.Lease.Term)
+		n.Tenures.ContinueTenure(r.Lease.Term)
 	}
 }
 
@@ -97,7 +97,7 @@ func (n *Node) Suspend() (r Record, abandon func()) {
 	r.Leading = n.group.Leading()
 	r.Applied = n.group.Raft.AppliedIndex()
 	r.Paired = n.host.pairing.IsActive()
-	r.Runs = n.tenures.EncodeEndedRuns()
+	r.Runs = n.Tenures.EncodeEndedRuns()
 	// This comes last: it keeps the protocol's lock, which some of the calls above need.
 	r.Lease, abandon = n.group.Protocol.Suspend()
 	return r, abandon

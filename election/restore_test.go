@@ -54,7 +54,7 @@ func TestARestoredDiskHasNoGrants(t *testing.T) {
 			p.binds(h, "") // fails the test if granted
 			time.Sleep(100 * time.Millisecond)
 		}
-		if len(h.node.Disputes()) != 1 {
+		if len(h.node.Claims.Disputes()) != 1 {
 			t.Error("the cluster does not report the dispute")
 		}
 	})

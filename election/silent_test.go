@@ -78,7 +78,7 @@ func TestTwoHostsWithTheOnlyVotesAreWorthAWordOnceTheyHaveThemForLong(t *testing
 		for _, h := range hosts {
 			h.start()
 		}
-		if _, err := hosts[0].node.Init(t.Context()); err != nil {
+		if _, err := hosts[0].node.Joiner.Init(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		for _, h := range hosts[1:] {
@@ -90,7 +90,7 @@ func TestTwoHostsWithTheOnlyVotesAreWorthAWordOnceTheyHaveThemForLong(t *testing
 		if warned() != 0 {
 			t.Error("warned while the cluster was formed")
 		}
-		if err := hosts[0].node.Remove(t.Context(), "vm3"); err != nil {
+		if err := hosts[0].node.Joiner.Remove(t.Context(), "vm3"); err != nil {
 			t.Fatal(err)
 		}
 		await(t, "two voters", func() bool { return len(hosts[0].node.group.View.Voters()) == 2 })

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/test/tier"
 )
@@ -75,7 +76,7 @@ func TestHolderWhoseServiceHasFailedWaitsASecondForItsDisk(t *testing.T) {
 		_, hosts := form(t, 3, defaultDetect)
 		hosts[0].drive.hang("any")
 		began := time.Now()
-		hosts[0].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "a check fails", Checks: []cluster.Check{{Name: "web"}}})
+		hosts[0].node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unwell, Reason: "a check fails", Checks: []cluster.Check{{Name: "web"}}})
 		awaitHolder(t, hosts, hosts[1:])
 		if took, bound := time.Since(began), time.Second+2*defaultDetect; took > bound {
 			t.Errorf("another host holds after %s, want %s at most", took, bound)

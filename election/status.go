@@ -39,7 +39,7 @@ func (n *Node) Outline() cluster.Status {
 		ID: string(n.group.Self), Cluster: n.identity.Get().Cluster,
 		Member: n.group.IsMember(), Removed: n.host.shared.IsRemoved(), Term: n.group.Raft.CurrentTerm(), Lease: n.Lease(),
 		Leading: n.Leading(), Length: n.group.Protocol.Length(), Detect: n.group.Detect(), Reachable: -1,
-		Unheld: n.tenures.CurrentDowntime(), Frozen: st.Frozen, Appointment: st.Appointment,
+		Unheld: n.Tenures.CurrentDowntime(), Frozen: st.Frozen, Appointment: st.Appointment,
 	}
 	// For a moment, a new leader has only the acknowledgements of an earlier term.
 	heard, _ := n.group.Protocol.LastHeard()
@@ -49,14 +49,14 @@ func (n *Node) Outline() cluster.Status {
 	for _, server := range servers {
 		_, m, _ := n.group.Find(string(server.ID))
 		if server.ID == n.group.Self { // the local record is newer than the replicated one
-			m = n.reporter.Reported()
+			m = n.Reporter.Reported()
 		}
 		seen := cluster.MemberStatus{Member: m, Voter: server.Suffrage == raft.Voter, Contact: n.group.Contact(server.ID, leader)}
 		if elected {
 			seen.Contact = 0
 		}
 		seen.Unheard = s.Leading && !elected && n.group.IsUnheard(server.ID)
-		if wait := n.holders.HoldDown(m); wait > 0 {
+		if wait := n.Holders.HoldDown(m); wait > 0 {
 			seen.HoldDown = time.Now().Add(wait)
 		}
 		s.Members = append(s.Members, seen)
@@ -169,7 +169,7 @@ func (n *Node) ownHolding() cluster.Holding {
 	l := n.Lease()
 	h.Held = h.Held && l.Held && h.Term == l.Term
 	if !h.Held {
-		h.Unheld = n.tenures.CurrentDowntime()
+		h.Unheld = n.Tenures.CurrentDowntime()
 	}
 	return h
 }

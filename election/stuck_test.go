@@ -9,7 +9,9 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/test/tier"
 )
@@ -24,9 +26,9 @@ func TestAMemberThatCannotHoldLeadsOnToOneThatCanIfItAloneHasTheWholeLog(t *test
 		if err := hosts[1].halt(); err != nil {
 			t.Fatal(err)
 		}
-		hosts[0].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"}) // one entry that only vm1 has
+		hosts[0].node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unwell, Reason: "its check fails"}) // one entry that only vm1 has
 		time.Sleep(5 * time.Second)
-		hosts[0].node.SetCondition(Condition{Fitness: lease.Unable, Reason: "the gate is not armed"})
+		hosts[0].node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unable, Reason: "the gate is not armed"})
 		hosts[1].start()
 		await(t, "vm1 leads", func() bool { return hosts[0].node.Leading() })
 		if hosts[0].gate.open(testNow()) {
@@ -88,15 +90,15 @@ func TestALeaderThatHasAbdicatedChangesNoMembership(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		hosts[1].node.SetCondition(Condition{Fitness: lease.Unable, Reason: "the gate is not armed"}) // just then
+		hosts[1].node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unable, Reason: "the gate is not armed"}) // just then
 		if err := hosts[0].node.Mover.HandOver(t.Context(), to, 0); err == nil {
 			t.Error("handed over to a member that can't hold")
 		}
 		// Were vm2 removed in this term, vm1 would be alone in a term that it has given up.
-		if err := hosts[1].node.Leave(t.Context(), holdsNothing); err == nil {
+		if err := hosts[1].node.Joiner.Leave(t.Context(), holdsNothing); err == nil {
 			t.Error("an abdicated leader has removed a member")
 		}
-		hosts[1].node.SetCondition(Condition{Fitness: lease.Ready})
+		hosts[1].node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Ready})
 		await(t, "somebody holds", func() bool { return holder(hosts) != nil })
 		haltAll(t, hosts)
 	})
@@ -128,9 +130,9 @@ func TestFoundingAndJoiningExcludeEachOther(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		defer cancel()
 		token := hosts[0].token()
-		go func() { _, err := second.node.Join(ctx, "10.11.12.4", token); joined <- err }()
+		go func() { _, err := second.node.Joiner.Join(ctx, "10.11.12.4", token); joined <- err }()
 		await(t, "the join has begun", func() bool { return second.node.identity.Get().Cluster != "" })
-		if already, err := second.node.Init(t.Context()); err == nil && !already {
+		if already, err := second.node.Joiner.Init(t.Context()); err == nil && !already {
 			t.Error("a host that was joining has founded a cluster of its own")
 		}
 		if err := <-joined; err != nil {
@@ -150,7 +152,7 @@ func TestAMemberThatWasRemovedWhileItWasCutOffIsToldToLeaveAndCanThenJoinAgain(t
 		w, hosts := form(t, 3, defaultDetect)
 		w.isolate(hosts[2].cfg.Address.String(), true)
 		time.Sleep(3 * time.Second)
-		if err := hosts[0].node.Remove(t.Context(), "vm3"); err != nil {
+		if err := hosts[0].node.Joiner.Remove(t.Context(), "vm3"); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute)
@@ -162,7 +164,7 @@ func TestAMemberThatWasRemovedWhileItWasCutOffIsToldToLeaveAndCanThenJoinAgain(t
 		if _, err := hosts[2].join(hosts[0]); !errors.Is(err, cluster.ErrRemoved) || !strings.Contains(hint.Of(err), "vipd leave") {
 			t.Errorf("join: %v", err)
 		}
-		if err := hosts[2].node.Leave(t.Context(), holdsNothing); err != nil {
+		if err := hosts[2].node.Joiner.Leave(t.Context(), holdsNothing); err != nil {
 			t.Errorf("leave: %v", err)
 		}
 		if err := <-hosts[2].done; !errors.Is(err, ErrLeft) {
@@ -194,7 +196,7 @@ func TestAMemberThatWasAwayFollowsALeaderThatItDoesNotKnowYet(t *testing.T) {
 		if _, err := fourth.join(hosts[0]); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := hosts[0].node.Mover.Move(t.Context(), Move{Target: "vm4", Cause: cluster.ByOperator}); err != nil {
+		if _, err := hosts[0].node.Mover.Move(t.Context(), switchover.Move{Target: "vm4", Cause: cluster.ByOperator}); err != nil {
 			t.Fatal(err)
 		}
 		await(t, "vm4 holds", func() bool { return fourth.node.Lease().Held })
@@ -212,7 +214,7 @@ func TestALeaderThatIsLeftAloneAfterAFailedHandOverEnds(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := hosts[1].node.Leave(t.Context(), holdsNothing); err != nil { // while the hook of vm1 runs, say
+		if err := hosts[1].node.Joiner.Leave(t.Context(), holdsNothing); err != nil { // while the hook of vm1 runs, say
 			t.Fatal(err)
 		}
 		<-hosts[1].done

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/test/tier"
@@ -86,7 +87,9 @@ func TestSuccessorStopsWaitingWhenTheHolderBecomesUnhealthy(t *testing.T) {
 		const failure = 10 * time.Second
 		hosts := restartThird(t, time.Minute, time.Second)
 		started := time.Now()
-		time.AfterFunc(failure, func() { hosts[0].node.SetCondition(Condition{Fitness: lease.Unwell, Reason: "its check fails"}) })
+		time.AfterFunc(failure, func() {
+			hosts[0].node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unwell, Reason: "its check fails"})
+		})
 		_, err := hosts[0].node.Mover.Successor(t.Context(), "vm3", lease.Ready)
 		if took := time.Since(started); err == nil || took < failure || took > failure+switchover.SuccessorTimeout {
 			t.Errorf("got %v after %s, want a refusal after %s", err, took, failure)
@@ -140,7 +143,7 @@ func restartThird(t *testing.T, detect, absence time.Duration) []*host {
 	if err := hosts[2].halt(); err != nil {
 		t.Fatal(err)
 	}
-	hosts[1].node.SetCondition(Condition{Fitness: lease.Unable, Reason: "the gate is not armed"})
+	hosts[1].node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unable, Reason: "the gate is not armed"})
 	time.Sleep(absence)
 	hosts[2].start()
 	return hosts

@@ -76,7 +76,7 @@ func TestAWitnessInAStoreVotesInAllGroups(t *testing.T) {
 			t.Fatal(err)
 		}
 		both := []*inGroups{takePart(hosts[0]), takePart(late)}
-		if err := hosts[0].node.Witness.Add(t.Context(), "memory://store"); err != nil {
+		if err := hosts[0].node.Membership.AddWitness(t.Context(), "memory://store"); err != nil {
 			t.Fatal(err)
 		}
 		whole := func() bool { return both[0].voters("web") == 3 && both[1].voters("web") == 3 }
@@ -88,13 +88,13 @@ func TestAWitnessInAStoreVotesInAllGroups(t *testing.T) {
 				t.Errorf("the group does not know %s as the cluster does", m.Name)
 			}
 		}
-		if err := hosts[0].node.Witness.Remove(t.Context()); err != nil {
+		if err := hosts[0].node.Membership.RemoveWitness(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		if left := s.inUse(t); len(left) > 0 {
 			t.Errorf("the witness was removed, and these objects were not emptied: %q", left)
 		}
-		if err := hosts[0].node.Witness.Add(t.Context(), "memory://store"); err != nil {
+		if err := hosts[0].node.Membership.AddWitness(t.Context(), "memory://store"); err != nil {
 			t.Fatal(err)
 		}
 		await(t, "three vote in the group again", whole)
@@ -120,19 +120,19 @@ func TestAHostStaysUntilItsGroupsHaveSettledThatItGoes(t *testing.T) {
 		s := new(shared)
 		_, hosts := form(t, 2, defaultDetect, func(h *host) { h.cfg.Store, h.cfg.Groups = s.open, []string{"web"} })
 		stays, goes := takePart(hosts[0]), takePart(hosts[1])
-		if err := hosts[0].node.Witness.Add(t.Context(), "memory://store"); err != nil {
+		if err := hosts[0].node.Membership.AddWitness(t.Context(), "memory://store"); err != nil {
 			t.Fatal(err)
 		}
 		await(t, "three vote in the group", func() bool { return stays.voters("web") == 3 && goes.voters("web") == 3 })
 		goes.stopAll()
 		time.Sleep(3 * time.Second)
 		s.lacks.Store(true)
-		if err := stays.node.Remove(t.Context(), "vm2"); err == nil {
+		if err := stays.node.Joiner.Remove(t.Context(), "vm2"); err == nil {
 			t.Error("the host was removed, and the group has not settled that")
 		}
 		s.lacks.Store(false)
 		await(t, "the group has a holder again", func() bool { return stays.holds("web") })
-		if err := stays.node.Remove(t.Context(), "vm2"); err != nil {
+		if err := stays.node.Joiner.Remove(t.Context(), "vm2"); err != nil {
 			t.Error(err)
 		}
 		stays.stopAll()
@@ -146,10 +146,10 @@ func TestAWitnessInAStoreIsNotRemovedAsAHost(t *testing.T) {
 		s := new(shared)
 		_, hosts := form(t, 2, defaultDetect, func(h *host) { h.cfg.Store = s.open })
 		defer haltAll(t, hosts)
-		if err := hosts[0].node.Witness.Add(t.Context(), "memory://store"); err != nil {
+		if err := hosts[0].node.Membership.AddWitness(t.Context(), "memory://store"); err != nil {
 			t.Fatal(err)
 		}
-		if err := hosts[0].node.Remove(t.Context(), "witness"); err == nil || !strings.Contains(hint.Of(err), "vipd witness remove") {
+		if err := hosts[0].node.Joiner.Remove(t.Context(), "witness"); err == nil || !strings.Contains(hint.Of(err), "vipd witness remove") {
 			t.Errorf("got %v", err)
 		}
 	})
@@ -162,7 +162,7 @@ func TestARemovedHostCanLeaveALaterCAAlsoWithAWitnessInAStore(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := new(shared)
 		w, hosts := form(t, 2, defaultDetect, func(h *host) { h.cfg.Store = s.open })
-		if err := hosts[0].node.Witness.Add(t.Context(), "memory://store"); err != nil {
+		if err := hosts[0].node.Membership.AddWitness(t.Context(), "memory://store"); err != nil {
 			t.Fatal(err)
 		}
 		w.isolate(hosts[1].cfg.Address.String(), true)
@@ -170,7 +170,7 @@ func TestARemovedHostCanLeaveALaterCAAlsoWithAWitnessInAStore(t *testing.T) {
 		if awaitHolder(t, hosts, hosts) != hosts[0] { // both reach the store, so either may get the witness's vote
 			hosts[0], hosts[1] = hosts[1], hosts[0]
 		}
-		if err := hosts[0].node.Remove(t.Context(), hosts[1].cfg.Name); err != nil {
+		if err := hosts[0].node.Joiner.Remove(t.Context(), hosts[1].cfg.Name); err != nil {
 			t.Fatal(err)
 		}
 		if err := hosts[0].node.PKI.Rotate(t.Context()); err != nil {
@@ -179,7 +179,7 @@ func TestARemovedHostCanLeaveALaterCAAlsoWithAWitnessInAStore(t *testing.T) {
 		time.Sleep(time.Minute)
 		w.isolate(hosts[1].cfg.Address.String(), false)
 		time.Sleep(5 * time.Second)
-		if err := hosts[1].node.Leave(t.Context(), holdsNothing); err != nil {
+		if err := hosts[1].node.Joiner.Leave(t.Context(), holdsNothing); err != nil {
 			t.Error(err)
 		}
 		haltAll(t, hosts[:1])
@@ -201,7 +201,7 @@ func TestAWitnessThatNeverBecameAMemberIsReplaced(t *testing.T) {
 		if err := leader.node.replicator.Commit(t.Context(), cluster.Command{Witness: &unfinished}); err != nil {
 			t.Fatal(err)
 		}
-		if err := leader.node.Witness.Add(t.Context(), "memory://store"); err != nil {
+		if err := leader.node.Membership.AddWitness(t.Context(), "memory://store"); err != nil {
 			t.Fatal(err)
 		}
 		if s := leader.node.Witness.Status(); !s.Voter {
@@ -217,12 +217,12 @@ func TestTheFirstHostThatRefusesAStoreEndsTheTrialOfAll(t *testing.T) {
 		hosts[0].node.handleWith(Handlers{TryStore: func(ctx context.Context, _ string) error { <-ctx.Done(); return ctx.Err() }})
 		hosts[1].node.handleWith(Handlers{TryStore: func(context.Context, string) error { return errors.New("it has no key") }})
 		began := time.Now()
-		err := hosts[0].node.TryStore(t.Context(), "vipd://w/shop")
+		err := hosts[0].node.Witness.TryStore(t.Context(), "vipd://w/shop")
 		if err == nil || err.Error() != "vm2 can't use this store: it has no key" || time.Since(began) > defaultDetect {
 			t.Errorf("after %v: got %v", time.Since(began), err)
 		}
 		w.isolate(hosts[1].cfg.Address.String(), true)
-		if err := hosts[0].node.TryStore(t.Context(), "vipd://w/shop"); err == nil ||
+		if err := hosts[0].node.Witness.TryStore(t.Context(), "vipd://w/shop"); err == nil ||
 			!strings.HasPrefix(err.Error(), "vm2 has to try the store, and does not answer: ") {
 			t.Errorf("while vm2 is silent: got %v", err)
 		}

@@ -126,7 +126,7 @@ func TestFirstEntryWaitsUntilOtherGroupsHaveBoundTheirVIPs(t *testing.T) {
 		if time.Sleep(defaultDetect / 5); next.in("web").group.Raft.LastIndex() != last {
 			t.Error("web has written to its log before the default group has bound its VIPs")
 		}
-		next.node.SetTenure(cluster.Tenure{Held: true, Term: next.node.Lease().Term})
+		next.node.Tenures.SetTenure(cluster.Tenure{Held: true, Term: next.node.Lease().Term})
 		if time.Sleep(defaultDetect / 10); next.in("web").group.Raft.CommitIndex() <= last {
 			t.Error("web still waits after that")
 		}
@@ -158,7 +158,7 @@ func TestServiceWaitsBrieflyForTheVIPsOfOtherGroups(t *testing.T) {
 		if d := waits(next.in("web")); d != defaultDetect/5 {
 			t.Errorf("web has waited %s for a group that binds nothing, want %s", d, defaultDetect/5)
 		}
-		next.node.SetTenure(cluster.Tenure{Held: true, Term: next.node.Lease().Term})
+		next.node.Tenures.SetTenure(cluster.Tenure{Held: true, Term: next.node.Lease().Term})
 		if d := waits(next.in("web")); d != 0 {
 			t.Errorf("web has waited %s after the other group has bound its VIPs", d)
 		}

@@ -3,7 +3,7 @@
 # The lab is left out: -race would instrument only its probers, which then starve the daemons. So is the EC2 SDK, which
 # would have to be compiled once more.
 
-simulator=./internal/test/simulate
+simulator=./test/simulate
 
 # Two threads that run the timers of one synctest bubble crash the race detector (golang/go#78156).
 one_thread=(-exec 'env GOMAXPROCS=1')
@@ -33,7 +33,7 @@ race_units() {
 # race_kernel runs the tests that need the tag integration.
 race_kernel() {
 	local tag='^//go:build integration$' dirs dir tests
-	mapfile -t dirs < <(packages "$tag" | without ./docs ./internal/test/{lab,attack,chaos})
+	mapfile -t dirs < <(packages "$tag" | without ./docs ./test/{lab,attack,chaos})
 	tests=$(for dir in "${dirs[@]}"; do grep -l "$tag" "$dir"/*_test.go; done | tests_in | paste -sd '|')
 	raced kernel -tags integration "${one_thread[@]}" -p 3 -parallel 2 -run "$tests" "${dirs[@]}"
 }

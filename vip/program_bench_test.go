@@ -16,7 +16,7 @@ import (
 
 // BenchmarkPrograms reports the time that each program takes for a packet, as the kernel measures
 // it (BPF_PROG_TEST_RUN). The programs are loaded with the unit's capabilities, so they include the
-// speculation barriers that the verifier inserts for such a process. internal/test/bench reads the names.
+// speculation barriers that the verifier inserts for such a process. test/bench reads the names.
 func BenchmarkPrograms(b *testing.B) {
 	for _, n := range []int{1, 1000} {
 		vips := []string{float6}

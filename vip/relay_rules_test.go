@@ -14,7 +14,7 @@ import (
 	"github.com/vipd/vipd/test/testkit"
 )
 
-// The simulator leaves out each rule of the relay (internal/test/simulate/relay.go). These are the rules
+// The simulator leaves out each rule of the relay (test/simulate/relay.go). These are the rules
 // that relay_test.go does not show with real packets.
 func TestTheProgramsKeepTheRulesOfTheRelay(t *testing.T) {
 	e := newEntrances(t, true)

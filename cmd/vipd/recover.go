@@ -13,6 +13,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/peerport"
+	"github.com/vipd/vipd/election/recovery"
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/daemon"
@@ -127,7 +128,7 @@ then, on each other host:  empty its data directory, enable and start vipd, and 
 
 // storedStateText describes the member's state, and what an operator must consider
 // before recovering.
-func storedStateText(r *election.Recovery, file string) string {
+func storedStateText(r *recovery.Recovery, file string) string {
 	rows := [][]string{{"MEMBER", "ADDRESS", ""}, {display.Plain(r.Self.Name), display.Plain(r.Self.Address), "this host"}}
 	var names []string
 	for _, m := range r.Others {

@@ -21,6 +21,7 @@ import (
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/peerport"
 	"github.com/vipd/vipd/election/trust"
@@ -89,7 +90,7 @@ func startMember(t *testing.T, file string) (node *election.Node, stop func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	node.SetCondition(election.Condition{Fitness: lease.Ready})
+	node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Ready})
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- node.Run(ctx, election.Handlers{}) }()
@@ -140,12 +141,12 @@ func TestRecoverAfterTheMajorityIsLost(t *testing.T) {
 		stops = append(stops, stop)
 		var err error
 		if i == 1 {
-			if _, err := node.Init(t.Context()); err != nil {
+			if _, err := node.Joiner.Init(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			token, _, err = node.PKI.CreateToken(t.Context(), cluster.Use{TTL: time.Hour, Uses: 2})
 		} else {
-			_, err = node.Join(t.Context(), "10.11.12.4", token)
+			_, err = node.Joiner.Join(t.Context(), "10.11.12.4", token)
 		}
 		if err != nil {
 			t.Fatal(err)

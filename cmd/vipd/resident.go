@@ -1,6 +1,3 @@
-// Package resident keeps the running program in memory. Under memory pressure the kernel drops the pages of a program's
-// code like any cached file, even without swap. A daemon that must read them back from a busy disk misses its
-// heartbeats, and with a stalled disk it stops altogether.
 package main
 
 import (
@@ -13,7 +10,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Lock reads all pages of the program's file, and locks them. That includes the code that only a failover runs. It
+// This file keeps the running program in memory. Under memory pressure the kernel drops the pages of a program's
+// code like any cached file, even without swap. A daemon that must read them back from a busy disk misses its
+// heartbeats, and with a stalled disk it stops altogether.
+
+// lockInMemory reads all pages of the program's file, and locks them. That includes the code that only a failover runs. It
 // fails if RLIMIT_MEMLOCK is too low, as in most containers.
 //
 // The heap stays unlocked: Go could not return its pages, and under a finite limit a later allocation would fail.

@@ -34,7 +34,7 @@ import (
 //     its ledger may be older than a takeover by the peer.
 //
 // The two hosts must never use one vote at the same time. So a host stops using a vote before it stores the change, and
-// stores a change before it acts on it or tells its peer. model/pair.pml checks these rules.
+// stores a change before it acts on it or tells its peer. test/model/pair.pml checks these rules.
 
 // The names of the rules in docs/design.md. A mutation test disables one at a time through [group.LeftOut], which is
 // always false in production.

@@ -14,7 +14,7 @@ import (
 	"github.com/vipd/vipd/internal/fence/dirty"
 )
 
-// This file keeps a host's dirty record from being lost in a pair (Rule "carry", model/fence.pml). That record, in the
+// This file keeps a host's dirty record from being lost in a pair (Rule "carry", test/model/fence.pml). That record, in the
 // cluster's log, says which services may run on the host, and no other host starts them while it does.
 //
 // The loser of a takeover removes the entries that the winner lacks. If the loser's record is among them, the winner

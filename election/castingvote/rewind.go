@@ -17,7 +17,7 @@ import (
 )
 
 // After a takeover in a pair, the loser's logs may end with entries that it has committed alone. This file removes
-// them, which is called a rewind (Rule "yield", model/pair.pml). Raft would not: it assumes that committed entries
+// them, which is called a rewind (Rule "yield", test/model/pair.pml). Raft would not: it assumes that committed entries
 // never conflict, and cannot undo what it has applied. So a rewind happens before the next start of each log.
 //
 // Discarding the whole log would be simpler, but the host could then not take over until it has caught up, and the

@@ -18,7 +18,7 @@ import (
 	"github.com/vipd/vipd/internal/hint"
 )
 
-// This file has the losing side of a takeover in a pair (Rule "yield", model/pair.pml). The peer has taken all casting
+// This file has the losing side of a takeover in a pair (Rule "yield", test/model/pair.pml). The peer has taken all casting
 // votes, and has gone on with its own logs. This host may have held VIPs and committed entries meanwhile. To yield, it
 // takes these steps:
 //

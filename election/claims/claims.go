@@ -19,7 +19,7 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// This file keeps each VIP in a single group (Rule "one group", model/grants.pml). Each group has its own holder, so a
+// This file keeps each VIP in a single group (Rule "one group", test/model/grants.pml). Each group has its own holder, so a
 // VIP in two groups could be on two hosts, and the hosts' configurations do differ while an operator moves a VIP
 // between groups.
 //

@@ -1,4 +1,3 @@
-// Package diagnose derives the diagnostics and the advice about a host's disk and membership.
 package cluster
 
 import (
@@ -10,12 +9,14 @@ import (
 	"github.com/vipd/vipd/internal/hint"
 )
 
+// This file derives the diagnostics and the advice about a host's disk and membership.
+
 // RejoinHint is the advice for a member whose files cannot be trusted. It can discard them, since the other members
 // have all of its data.
 const RejoinHint = "if the disk is healthy, rejoin this host: stop vipd, empty the data directory, start vipd, " +
 	"and run the join command that `vipd token create` prints on a member; the host replaces its old membership"
 
-// Host is what a host knows beyond the status and the replicated state.
+// HostFacts is what a host knows beyond the status and the replicated state.
 type HostFacts struct {
 	Name          string
 	DiskTrouble   []string

@@ -1,8 +1,9 @@
-// Package obstacle names the kinds of reasons why a member cannot take over. Code decides by the kind, and only
-// people read the text.
 package cluster
 
-// Kind is derived from a member's present record. If several apply, the first counts.
+// This file names the kinds of reasons why a member cannot take over. Code decides by the kind, and only
+// people read the text.
+
+// ObstacleKind is derived from a member's present record. If several apply, the first counts.
 type ObstacleKind int
 
 // The kinds.

@@ -1,11 +1,12 @@
-// Package lineage tells whether a data directory still has the state that a peer has seen.
+package datadir
+
+import "slices"
+
+// This file tells whether a data directory still has the state that a peer has seen.
 //
 // A host renews its [Mark] after it has made progress, and its peers store the mark. A counter would not
 // do: a restored host counts on from its backup, and soon passes the number that a peer has. So each mark
 // names the run of the daemon that made it, and a host remembers which numbers its recent runs have used.
-package datadir
-
-import "slices"
 
 // Mark names a state of a data directory. Every lineage has the zero Mark, which a peer shows if it has seen none.
 type Mark struct {

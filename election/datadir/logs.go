@@ -10,18 +10,18 @@ import (
 // entries. That is enough as long as each term has one leader that forgets nothing, but hosts that were restored from
 // backups can fill the same term with other entries. So this comparison adds a checksum.
 
-// Entry identifies a log entry by more than Raft does.
+// LineageEntry identifies a log entry by more than Raft does.
 type LineageEntry struct {
 	Term uint64 `json:"t"`
 	Sum  uint32 `json:"s"` // of its type and content
 }
 
-// EntryOf identifies an entry of Raft's log.
+// LineageEntryOf identifies an entry of Raft's log.
 func LineageEntryOf(e raft.Log) LineageEntry {
 	return LineageEntry{Term: e.Term, Sum: crc32.Update(uint32(e.Type), crc32.IEEETable, e.Data)}
 }
 
-// Log describes the newest entries of a member's log. It is sent to peers as JSON.
+// LineageLog describes the newest entries of a member's log. It is sent to peers as JSON.
 type LineageLog struct {
 	Term    uint64         `json:"term"`    // the member's current term
 	Last    uint64         `json:"last"`    // the index of the last entry, in the log or the snapshot
@@ -40,7 +40,7 @@ func (l LineageLog) at(index uint64) (LineageEntry, bool) {
 }
 
 // Contradicts reports whether a follower's log and its snapshot cannot stem from the same history as the log of its
-// leader, which was read after them. Without a restore that never happens (model/timelines.pml).
+// leader, which was read after them. Without a restore that never happens (test/model/timelines.pml).
 func (l LineageLog) Contradicts(leader LineageLog, snapshot Position) bool {
 	if e, has := leader.at(snapshot.Index); (has && e.Term != snapshot.Term) || snapshot.Index > leader.Last {
 		return true // a leader has all committed entries

@@ -1,5 +1,3 @@
-// Package downtime computes a group's one figure for downtime. The holders record when they served, and all time
-// between two such runs is downtime, whatever its cause.
 package downtime
 
 import (
@@ -11,6 +9,9 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 )
+
+// This file computes a group's one figure for downtime. The holders record when they served, and all time
+// between two such runs is downtime, whatever its cause.
 
 // Run is a time in which one host had the VIPs and its service was up. Its JSON is stored.
 type Run struct {

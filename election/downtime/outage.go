@@ -1,11 +1,12 @@
-// Package outage keeps the periods in which a group's service was down because it had failed. They may span several
-// changes of holder, or none.
 package downtime
 
 import (
 	"slices"
 	"time"
 )
+
+// This file keeps the periods in which a group's service was down because it had failed. They may span several
+// changes of holder, or none.
 
 // Outage is one period. Its JSON is stored. The times are those of the holders' clocks.
 type Outage struct {
@@ -17,7 +18,7 @@ type Outage struct {
 }
 
 // maxKept limits the list.
-const outageMaxKept = 50
+const maxOutages = 50
 
 // Sighting says that a holder has found its service up or down.
 type Sighting struct {
@@ -31,7 +32,7 @@ type Start struct {
 	Time time.Time
 }
 
-// With returns the list, oldest first, after a sighting, and whether that differs. A holder of an earlier release
+// WithSighting returns the list, oldest first, after a sighting, and whether that differs. A holder of an earlier release
 // reports nothing, so its start ends an outage.
 func WithSighting(list []Outage, s Sighting, starts []Start) (next []Outage, changed bool) {
 	next = slices.Clone(list)
@@ -50,7 +51,7 @@ func WithSighting(list []Outage, s Sighting, starts []Start) (next []Outage, cha
 	case open && next[last].Term < s.Term:
 		next[last].Term = s.Term
 	case !open && !s.Up:
-		next = append(next[max(0, len(next)+1-outageMaxKept):], s.Outage)
+		next = append(next[max(0, len(next)+1-maxOutages):], s.Outage)
 	default:
 		return next, changed
 	}

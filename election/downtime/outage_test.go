@@ -50,11 +50,11 @@ func TestOutageLastsUntilSomeHolderHasTheServiceUp(t *testing.T) {
 
 func TestListKeepsTheNewestOutages(t *testing.T) {
 	var list []Outage
-	for i := range int64(2 * outageMaxKept) {
+	for i := range int64(2 * maxOutages) {
 		list, _ = WithSighting(list, down(1, 2*i), nil)
 		list, _ = WithSighting(list, up(1, 2*i+1), nil)
 	}
-	if len(list) != outageMaxKept || list[0].Began != outageAt(2*outageMaxKept) {
+	if len(list) != maxOutages || list[0].Began != outageAt(2*maxOutages) {
 		t.Errorf("%d outages from %v on", len(list), list[0].Began)
 	}
 }

@@ -43,7 +43,7 @@ type Tracker struct {
 	saved   Run         // the last one on disk
 }
 
-// New returns the tracker of a group.
+// NewTracker returns the tracker of a group.
 func NewTracker(
 	g *group.Group,
 	replicator *group.Replicator,

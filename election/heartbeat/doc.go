@@ -1,4 +1,4 @@
-// Package beat batches the heartbeats of all groups on a host. On each tick (a
+// Package heartbeat batches the heartbeats of all groups on a host. On each tick (a
 // "beat"), it sends one small message to every member that is due a heartbeat,
 // so the process wakes once for all of them.
 //

@@ -10,7 +10,7 @@ import (
 //
 // A member that was restored from a backup may have a shorter bound than the cluster's T, and would break its promise
 // while the leader's gate is still open. So each request and each vote carries its sender's bound (Rule "detect",
-// model/detect.pml):
+// test/model/detect.pml):
 //
 //   - A follower's promise covers the bound of the leader.
 //   - A member that has just started may have forgotten promises, and waits them out in a quarantine. A voter's

@@ -25,7 +25,7 @@ import (
 //   - To abdicate is to give up the lease of a term for good. The leader may then send its successor TimeoutNow, Raft's
 //     request to campaign at once. That election need not wait for the promises to expire.
 //
-// Rule names refer to docs/design.md, and model/lease.pml checks the same rules. leftOut is always false in production;
+// Rule names refer to docs/design.md, and test/model/lease.pml checks the same rules. leftOut is always false in production;
 // mutation tests use it to disable one rule.
 
 // Gate passes packets for the VIPs until a deadline and drops them afterwards,

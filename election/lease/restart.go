@@ -6,7 +6,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// This file lets `vipd restart` replace the process without closing the gate (Rule "restart", model/restart.pml).
+// This file lets `vipd restart` replace the process without closing the gate (Rule "restart", test/model/restart.pml).
 //
 // An ordinary start closes the gate and begins a quarantine, because the member has forgotten its promises not to vote
 // for other leaders. Here the old process freezes its state in a [Record], and the new one continues from it. To the

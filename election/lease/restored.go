@@ -6,7 +6,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// This file restricts a member whose disk was restored from a backup (Rule "restore", model/restore.pml). Raft assumes
+// This file restricts a member whose disk was restored from a backup (Rule "restore", test/model/restore.pml). Raft assumes
 // that no member forgets a vote or an entry. A restored one has, so it could vote twice in a term, or elect a leader
 // that lacks committed entries. It therefore neither votes nor holds until it has caught up with a leader.
 //

@@ -46,7 +46,7 @@ func StoredPromise(detect time.Duration) time.Duration {
 
 // Stored is the part of the protocol for an object-store witness: a voter that
 // is just an object, with no process or clock. A member executes its RPCs to
-// the witness directly on the object, see package witness. model/witness.pml
+// the witness directly on the object, see package witness. test/model/witness.pml
 // has the same rules.
 //
 // While the other hosts respond, the leader is in normal mode: its writes

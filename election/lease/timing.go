@@ -10,7 +10,7 @@ import "time"
 //
 // All members normally have the same T. While it is being changed they do not, so each member also has a bound, which
 // must be at least every member's T. Leases follow the member's own T, and promises its bound, so that every promise
-// outlasts every lease (Rule "detect", model/detect.pml).
+// outlasts every lease (Rule "detect", test/model/detect.pml).
 
 // timing holds the protocol's durations. It is replaced as a whole, never modified.
 type timing struct {

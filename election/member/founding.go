@@ -14,7 +14,7 @@ import (
 	"github.com/vipd/vipd/election/group"
 )
 
-// This file bootstraps named groups, on the cluster's leader (Rule "one log", model/founding.pml).
+// This file bootstraps named groups, on the cluster's leader (Rule "one log", test/model/founding.pml).
 //
 // Each group has its own Raft log, whose first entry lists its initial voters, the founders. If each host took them
 // from its own view of the cluster, two hosts could begin different logs, and each log could elect a holder. So the

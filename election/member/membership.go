@@ -115,6 +115,11 @@ func (r *Membership) Change(ctx context.Context, f func() error) error {
 	return f()
 }
 
+// AwaitChanges blocks on the leader until the changes of the members that are under way have ended.
+func (r *Membership) AwaitChanges(ctx context.Context) error {
+	return r.Change(ctx, func() error { return nil })
+}
+
 // Change is [Membership.Change] with a state that f can decide on, see [group.Replicator.AwaitState].
 func (r *Roster) Change(ctx context.Context, f func() error) error {
 	return r.membership.Change(ctx, func() error {

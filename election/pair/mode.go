@@ -1,4 +1,4 @@
-// Package pair has the rules of two hosts without a witness; model/pair.pml has the same. The third voter of each group
+// Package pair has the rules of two hosts without a witness; test/model/pair.pml has the same. The third voter of each group
 // is a casting vote, which one of the two hosts keeps. The [Ledger] says which.
 //
 // The keeper of a vote is a quorum alone. The vote changes hands in two ways: its keeper gives it to the peer, or a

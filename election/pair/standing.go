@@ -73,7 +73,7 @@ func (s Standing) holdsHealthy() bool {
 }
 
 // Outbids reports whether a host whose ledger loses to the peer's takes over again instead of yielding (Rule "outbid",
-// model/rivals.pml). The host that has served the clients wins.
+// test/model/rivals.pml). The host that has served the clients wins.
 func (l Ledger) Outbids(own, peer Standing) bool {
 	switch {
 	case len(own.Holds) == 0:

@@ -2,7 +2,7 @@ package pair
 
 import "time"
 
-// This file chooses the Raft term in which a takeover begins (Rule "lead", model/terms.pml).
+// This file chooses the Raft term in which a takeover begins (Rule "lead", test/model/terms.pml).
 //
 // Hooks use the term as a fencing token, so a takeover should begin above the terms that the peer has reached alone.
 // The silent peer cannot be asked for those. So a takeover skips to the time of day in seconds, which grows faster than

@@ -1,6 +1,3 @@
-// Package crowd tells the election of one group how many others share its host. Groups fail over together, so each
-// request waits behind theirs. A timeout or a repetition that is meant for a lost packet would then only add to the
-// work that has caused the delay.
 package raftio
 
 import (
@@ -9,6 +6,10 @@ import (
 
 	"github.com/hashicorp/raft"
 )
+
+// This file tells the election of one group how many others share its host. Groups fail over together, so each
+// request waits behind theirs. A timeout or a repetition that is meant for a lost packet would then only add to the
+// work that has caused the delay.
 
 // groupsPerStep is how many groups delay a request by as much as it takes alone.
 const groupsPerStep = 4
@@ -21,7 +22,7 @@ type Crowd struct {
 	supported map[raft.ServerID]time.Time // when any group last gave each candidate a vote or a pre-vote
 }
 
-// New returns the crowd of a host. count returns the number of its groups, and must not block.
+// NewCrowd returns the crowd of a host. count returns the number of its groups, and must not block.
 func NewCrowd(count func() int) *Crowd {
 	return &Crowd{count: count, supported: make(map[raft.ServerID]time.Time)}
 }

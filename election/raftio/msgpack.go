@@ -17,7 +17,7 @@ type scanner struct {
 	values int
 }
 
-// Value returns an error unless value is a complete MessagePack value, with no
+// CheckValue returns an error unless value is a complete MessagePack value, with no
 // more elements or nesting than Raft writes.
 func CheckValue(value []byte) error {
 	s := &scanner{in: bufio.NewReader(bytes.NewReader(value)), seen: new(bytes.Buffer)}

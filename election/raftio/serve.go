@@ -94,11 +94,11 @@ func (l *rpcConn) next() (raft.RPC, error) {
 // newCommand returns an empty request of the type that the first byte of a request names.
 func newCommand(kind byte) (any, error) {
 	switch kind {
-	case transportAppendEntries:
+	case appendEntries:
 		return new(raft.AppendEntriesRequest), nil
 	case requestVote:
 		return new(raft.RequestVoteRequest), nil
-	case transportInstallSnapshot:
+	case installSnapshot:
 		return new(raft.InstallSnapshotRequest), nil
 	case timeoutNow:
 		return new(raft.TimeoutNowRequest), nil

@@ -12,6 +12,9 @@ import (
 	"go.uber.org/zap"
 )
 
+// This file carries Raft's requests between members. It is wire-compatible with raft.NetworkTransport, but that keeps
+// 256 KiB per connection. A member of twenty groups has over a hundred connections, and most requests are under 200 bytes.
+
 // This file has the state that sending (call.go, pool.go) and receiving (serve.go) share. The transport only moves
 // requests and responses. The stream layer below it authenticates the peers, and the guard of package lease above it
 // decides what may pass.
@@ -38,7 +41,7 @@ type Transport struct {
 	pools map[raft.ServerAddress]*pool // the outgoing connections; guarded by mu
 }
 
-// New returns a transport on top of layer. timeout limits each RPC. log must
+// NewTransport returns a transport on top of layer. timeout limits each RPC. log must
 // not block.
 func NewTransport(layer raft.StreamLayer, timeout time.Duration, log *zap.Logger) *Transport {
 	t := &Transport{

@@ -14,7 +14,7 @@ import (
 )
 
 // This file ends the restrictions of a member whose disk was restored from a backup (Rule "restore",
-// model/restore.pml). Such a member has forgotten votes and entries, so it neither votes nor holds. There are two ways
+// test/model/restore.pml). Such a member has forgotten votes and entries, so it neither votes nor holds. There are two ways
 // out:
 //
 //   - Usually the intact voters, those that were not restored, elect a leader. The member has caught up once it has all

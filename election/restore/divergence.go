@@ -15,7 +15,7 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// This file finds a log that has diverged from the leader's (Rule "one history", model/timelines.pml).
+// This file finds a log that has diverged from the leader's (Rule "one history", test/model/timelines.pml).
 //
 // Raft assumes that an index and a term identify an entry, and that no committed entry is ever replaced. After a
 // restore from a backup, detected or not, both can be wrong: a term may have had another leader, and the next leader

@@ -23,7 +23,7 @@ import (
 )
 
 // This file lets a host find out that its data directory was restored from a backup (Rule "restore",
-// model/restore.pml). The host cannot tell from its own disk, so its peers remember for it.
+// test/model/restore.pml). The host cannot tell from its own disk, so its peers remember for it.
 //
 // A mark names a state of the disk. A host makes a new mark about a second after any of its logs has advanced, or later
 // on a slow disk. The host stores the mark, and then sends it to its peers, which store it too. A host's lineage is the

@@ -16,7 +16,7 @@ import (
 )
 
 // This file applies and lifts the restrictions of a host whose data directory was restored from a backup
-// (Rule "restore", model/restore.pml).
+// (Rule "restore", test/model/restore.pml).
 //
 // The host learns of the restore from a peer that has a later mark, which names a state of its disk. The host has then
 // forgotten votes and entries on which others rely. So the host stops leading, and neither votes nor holds in a group
@@ -185,7 +185,7 @@ func (m *Marks) noteCaughtUp(n *group.Group, before group.RestoreState) {
 
 // KeepRestoredLogs ends the restrictions of a restored host of a pair that has stored a takeover, and reports whether it
 // had any. The votes that it has lost no longer count, and the peer gives up the entries that it lacks (Rules "take over"
-// and "yield", model/pair.pml).
+// and "yield", test/model/pair.pml).
 func (m *Marks) KeepRestoredLogs() bool {
 	m.mu.Lock()
 	keeps := m.restore.Pending() && !m.restore.Discards() && !m.restore.Yielded

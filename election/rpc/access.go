@@ -15,7 +15,7 @@ import (
 
 // This file decides which hosts may connect to this one, after TLS has shown that their certificates are the cluster's.
 // A certificate alone is not enough: a removed member still has one, and a joining host gets a join certificate before
-// it is a member. Neither may take part in Raft (model/lag.pml).
+// it is a member. Neither may take part in Raft (test/model/lag.pml).
 //
 // The configuration is Raft's list of members. This host's copy may be out of date, so a host that is missing from it
 // is not necessarily outside the cluster.

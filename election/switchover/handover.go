@@ -116,9 +116,9 @@ func (v *Mover) Timing(ctx context.Context, to cluster.Member, mine Rhythm) (wai
 // maxConnections is how many connections fit into one RPC.
 const maxConnections = 500
 
-// SendConnections sends this host's list of client connections to the new holder. It
+// Bequeath sends this host's list of client connections to the new holder. It
 // blocks for one RPC per 500 connections.
-func (v *Mover) SendConnections(ctx context.Context, to cluster.Member, connections []cluster.Connection) error {
+func (v *Mover) Bequeath(ctx context.Context, to cluster.Member, connections []cluster.Connection) error {
 	for some := range slices.Chunk(connections, maxConnections) {
 		if err := InheritCall.Call(ctx, v.peers, to.Address, some); err != nil {
 			return fmt.Errorf("tell %s of %d connections: %w", to.Name, len(connections), err)

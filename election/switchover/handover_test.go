@@ -26,7 +26,7 @@ func TestConnectionsReachTheSuccessorInCallsOfLimitedSize(t *testing.T) {
 		var sizes []int
 		mover.Route(l.Router, Handlers{Inherit: func(c []cluster.Connection) { sizes = append(sizes, len(c)) }})
 		to := cluster.Member{Name: l.Group.Name, Address: l.Group.Address.String()}
-		if err := mover.SendConnections(t.Context(), to, make([]cluster.Connection, maxConnections+1)); err != nil {
+		if err := mover.Bequeath(t.Context(), to, make([]cluster.Connection, maxConnections+1)); err != nil {
 			t.Fatal(err)
 		}
 		if !slices.Equal(sizes, []int{maxConnections, 1}) {

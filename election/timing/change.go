@@ -19,7 +19,7 @@ import (
 )
 
 // This file is the leader's side of a change of detect, the failure detection timeout T, and the command that asks for
-// one (Rule "detect", model/detect.pml).
+// one (Rule "detect", test/model/detect.pml).
 //
 // A leader's lease must end before its followers' promises not to vote for another member, and both are fractions of T.
 // If each host simply switched, a leader with the longer T could outlast a follower with the shorter one. So a change

@@ -18,7 +18,7 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// This file applies a change of detect, the failure detection timeout T, on one host (Rule "detect", model/detect.pml).
+// This file applies a change of detect, the failure detection timeout T, on one host (Rule "detect", test/model/detect.pml).
 //
 // The leader commits a change in two steps, each a [cluster.Timing] with a number: the first has the old and the new
 // value, and the second only the new one. From a step, a host derives two durations. Its detect is the shorter value,

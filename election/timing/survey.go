@@ -21,7 +21,7 @@ import (
 // A change of detect, the failure detection timeout, takes two steps. First every host stores the old and the new
 // value, and then only the new one. Each step is a [cluster.Timing] in the cluster's log, with a number that grows, and
 // the leader may take the next one only when all hosts have applied the last. This file asks the hosts which step they
-// have (Rule "detect", model/detect.pml).
+// have (Rule "detect", test/model/detect.pml).
 //
 // Comparing the numbers would be wrong. A downgrade can erase the steps from a host's identity and snapshots, and a
 // snapshot passes the gap on to lagging hosts. A leader that has forgotten them can then use a number again for other

@@ -9,7 +9,7 @@ import (
 )
 
 // This file detects that the witness's log belongs to another history than the leader's (Rule "one history",
-// model/timelines.pml).
+// test/model/timelines.pml).
 //
 // Raft takes two entries with the same index and term for the same entry. But hosts that were restored from backups can
 // use a term again of which the witness has other entries, and the witness would then acknowledge entries that it

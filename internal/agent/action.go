@@ -3,9 +3,10 @@ package agent
 import (
 	"time"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/internal/fence/dirty"
 )
 
@@ -50,7 +51,7 @@ type (
 	// finished.
 	StopChecks struct{}
 	// SetCondition reports this host's health and eligibility to the election.
-	SetCondition struct{ election.Condition }
+	SetCondition struct{ fitness.Condition }
 	// FindSuccessor looks for a member to hand over to. Result: [Found].
 	FindSuccessor struct {
 		Request int // ID of the transfer request; 0 if this host initiated the switchover
@@ -126,7 +127,7 @@ type (
 	// Reply answers a request.
 	Reply struct {
 		Request int
-		election.Moved
+		switchover.Moved
 		Err error
 	}
 	// Exit stops the agent.

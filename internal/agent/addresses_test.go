@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/hint"
 )
@@ -16,7 +16,7 @@ func (h *host) unplug(err error) {
 	h.drift <- struct{}{}
 }
 
-func (h *host) told() (s election.Condition) {
+func (h *host) told() (s fitness.Condition) {
 	h.set(func() { s = h.condition })
 	return s
 }

@@ -8,8 +8,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/fitness"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/internal/wait"
 )
 
@@ -21,7 +22,7 @@ type Election interface {
 	Frozen() *cluster.Freeze // nil if switchovers are allowed
 	Preferred() string       // why this host should replace the holder; empty if it should not
 	WhyLost() string         // why this host lost its last lease; empty if not known
-	SetCondition(s election.Condition)
+	SetCondition(s fitness.Condition)
 	SetTenure(t cluster.Tenure) // reports whether this host is now the holder
 }
 
@@ -162,7 +163,7 @@ func (a *Agent) Report(e Event) {
 }
 
 // Transfer performs the switchover m. It blocks until another member is leader.
-func (a *Agent) Transfer(ctx context.Context, m election.Move) (election.Moved, error) {
+func (a *Agent) Transfer(ctx context.Context, m switchover.Move) (switchover.Moved, error) {
 	request := int(a.requests.Add(1))
 	r := a.submit(ctx, request, TransferAsked{Request{ID: request, Move: m}})
 	return r.Moved, r.Err

@@ -9,9 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/internal/hint"
 )
 
@@ -84,12 +84,12 @@ func TestAnOperatorsTransferIsAnsweredWhenItIsDone(t *testing.T) {
 		h.set(func() { h.other = &cluster.Member{Name: "vm2", Healthy: true} })
 		h.elect(3, true)
 		h.since()
-		moved, err := h.agent.Transfer(t.Context(), election.Move{Reason: "asked", Cause: cluster.ByOperator})
+		moved, err := h.agent.Transfer(t.Context(), switchover.Move{Reason: "asked", Cause: cluster.ByOperator})
 		if moved.To != "vm2" || err != nil {
 			t.Errorf("moved to %q, %v", moved.To, err)
 		}
 		want(t, h.since(), "prepare vm2, intend: asked operator, hook BACKUP, hook done, reset, unbind, hand over to vm2")
-		if _, err := h.agent.Transfer(t.Context(), election.Move{Reason: "asked", Cause: cluster.ByOperator}); !errors.Is(err, cluster.ErrNoLeader) {
+		if _, err := h.agent.Transfer(t.Context(), switchover.Move{Reason: "asked", Cause: cluster.ByOperator}); !errors.Is(err, cluster.ErrNoLeader) {
 			t.Errorf("a transfer from a host that does not lead: %v", err)
 		}
 	})
@@ -198,7 +198,7 @@ func TestStoppingHandsOverFirst(t *testing.T) {
 		h.agent.Report(StopAsked{})
 		<-h.ended
 		want(t, h.since(), "prepare vm2, intend: the holder was stopped operator, hook STOP, hook done, reset, unbind, hand over to vm2")
-		if _, err := h.agent.Transfer(t.Context(), election.Move{}); !errors.Is(err, errStopping) {
+		if _, err := h.agent.Transfer(t.Context(), switchover.Move{}); !errors.Is(err, errStopping) {
 			t.Errorf("a transfer after the end: %v", err)
 		}
 	})
@@ -293,7 +293,7 @@ func TestTheDrainTimeIsWaited(t *testing.T) {
 		began := time.Now()
 		done := make(chan error)
 		go func() {
-			_, err := h.agent.Transfer(t.Context(), election.Move{Reason: "asked"})
+			_, err := h.agent.Transfer(t.Context(), switchover.Move{Reason: "asked"})
 			done <- err
 		}()
 		want(t, h.since(), "prepare vm2, intend: asked")
@@ -312,7 +312,7 @@ func TestARefusedPreparationRefusesTheTransfer(t *testing.T) {
 		h.set(func() { h.other, h.refusal = &cluster.Member{Name: "vm2", Healthy: true}, refusal })
 		h.elect(3, true)
 		h.since()
-		if _, err := h.agent.Transfer(t.Context(), election.Move{}); !errors.Is(err, refusal) {
+		if _, err := h.agent.Transfer(t.Context(), switchover.Move{}); !errors.Is(err, refusal) {
 			t.Errorf("the transfer: %v", err)
 		}
 		want(t, h.since(), "prepare vm2")
@@ -327,7 +327,7 @@ func TestAFrozenHolderRefusesATransferWithAHint(t *testing.T) {
 		h.set(func() { h.frozen = &cluster.Freeze{By: "vm1"} })
 		h.elect(3, true)
 		h.since()
-		_, err := h.agent.Transfer(t.Context(), election.Move{})
+		_, err := h.agent.Transfer(t.Context(), switchover.Move{})
 		if !strings.Contains(hint.Of(err), "vipd thaw") {
 			t.Errorf("the transfer: %v", err)
 		}
@@ -404,7 +404,7 @@ func TestAMoveEndsWithTheLease(t *testing.T) {
 		h.since()
 		done := make(chan error)
 		go func() {
-			_, err := h.agent.Transfer(t.Context(), election.Move{})
+			_, err := h.agent.Transfer(t.Context(), switchover.Move{})
 			done <- err
 		}()
 		h.since()

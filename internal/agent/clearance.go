@@ -24,7 +24,7 @@ const (
 	longWait = time.Second
 )
 
-// Clearance is the rule for the service (model/service.pml): this host starts the service only after it has marked
+// Clearance is the rule for the service (test/model/service.pml): this host starts the service only after it has marked
 // itself dirty, has read the other hosts' records after the mark, and has proof for each host that was dirty. This file
 // decides which hosts to wait for; fence.go fences the others.
 type Clearance struct {

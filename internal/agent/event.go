@@ -3,8 +3,8 @@ package agent
 import (
 	"time"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/holders"
 	"github.com/vipd/vipd/internal/fence/dirty"
 )
 
@@ -118,7 +118,7 @@ type (
 	// Claimed is the result of [Claim].
 	Claimed struct {
 		Term uint64
-		election.Claim
+		holders.Claim
 		Err string
 		// Dirty has the evidence on the hosts that may be dirty. A host that is only in Unfenced counts as silent.
 		Dirty []dirty.Host

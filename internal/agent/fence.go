@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/fence/dirty"
 )
@@ -175,7 +175,7 @@ const ownRequest = -1
 
 // handOverTo offers the lease to a dirty host that the quorum needs. That host may start, since no other is dirty.
 func (d *decision) handOverTo(m cluster.Member) {
-	d.noteTransfer(TransferAsked{Request{ID: ownRequest, Move: election.Move{
+	d.noteTransfer(TransferAsked{Request{ID: ownRequest, Move: switchover.Move{
 		Target: m.ID, Hasty: true, Reason: "the service may still run on " + m.Name + ", whose vote the quorum needs",
 	}}})
 }

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/pair"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/internal/agent/successor"
 	"github.com/vipd/vipd/internal/diag"
 )
@@ -117,14 +117,14 @@ func Successor(s cluster.Status, target string) (string, error) {
 	case target == "" && f.Planned:
 		return f.After, s.CheckVoluntary(f.After)
 	case target == "":
-		return "", election.ErrNoSuccessor
+		return "", switchover.ErrNoSuccessor
 	}
 	m, err := findMember(s, target)
 	if err != nil {
 		return "", err
 	}
 	if what, advice := m.Obstacle(s.Detect); what != "" {
-		return "", election.NoSuccessor(m.Name, what, advice)
+		return "", switchover.NoSuccessor(m.Name, what, advice)
 	}
 	return m.Name, s.CheckVoluntary(m.Name)
 }
@@ -315,7 +315,7 @@ func predictSwitchover(leader State, m cluster.Member, what string, others []clu
 	switch {
 	case !leader.isUnfit():
 		return m.Name, fmt.Sprintf("it is %s, but the cluster is frozen", what), false
-	case election.Suffices(best, leader.minSuccessorFitness()):
+	case switchover.Suffices(best, leader.minSuccessorFitness()):
 		return best.Name, fmt.Sprintf("%s is %s; it is the best of the others (priority %d)", m.Name, what, best.EffectivePriority()), true
 	case !m.Able:
 		return "", fmt.Sprintf("%s is %s, and no other host can hold", m.Name, what), false

@@ -3,8 +3,8 @@ package agent
 import (
 	"context"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/holders"
 )
 
 // Holders is the replicated record of the hosts that have held and have not
@@ -13,7 +13,7 @@ type Holders interface {
 	// Claim records this host as the holder and returns the previous holders that
 	// must be fenced. It succeeds only if the next holder would fence this host, even
 	// after a call of Released for the present term.
-	Claim(ctx context.Context) (election.Claim, error)
+	Claim(ctx context.Context) (holders.Claim, error)
 	// Fenced records that a previous holder is fenced.
 	Fenced(ctx context.Context, m cluster.Member, term uint64) error
 	// Released records that this host cleanly released everything it held in

@@ -13,8 +13,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/fitness"
+	"github.com/vipd/vipd/election/holders"
 	"github.com/vipd/vipd/election/lease"
 )
 
@@ -24,10 +25,10 @@ type host struct {
 	mu        sync.Mutex
 	lease     cluster.Lease
 	leading   bool
-	condition election.Condition
+	condition fitness.Condition
 	tenure    cluster.Tenure
 	other     *cluster.Member
-	claim     election.Claim
+	claim     holders.Claim
 	fenced    []string
 	released  uint64
 	prefers   string // why this host should hold
@@ -138,7 +139,7 @@ func (h *host) Preferred() (why string) {
 
 func (h *host) WhyLost() string { return "no answer from vm2" }
 
-func (h *host) SetCondition(s election.Condition) { h.set(func() { h.condition = s }) }
+func (h *host) SetCondition(s fitness.Condition) { h.set(func() { h.condition = s }) }
 
 func (h *host) SetTenure(t cluster.Tenure) { h.set(func() { h.tenure = t }) }
 
@@ -158,7 +159,7 @@ func (h *host) Released(term uint64) error {
 	return nil
 }
 
-func (h *host) Claim(context.Context) (c election.Claim, err error) {
+func (h *host) Claim(context.Context) (c holders.Claim, err error) {
 	h.set(func() { c = h.claim })
 	return c, nil
 }

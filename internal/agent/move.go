@@ -1,8 +1,8 @@
 package agent
 
 import (
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/switchover"
 )
 
 // Move is the state of a switchover, from the decision until another host is
@@ -264,7 +264,7 @@ func (d *decision) noteHandedOver(e HandedOver) {
 		return
 	}
 	if m.Request != 0 {
-		moved := election.Moved{To: m.To.Name}
+		moved := switchover.Moved{To: m.To.Name}
 		if m.Term != 0 && d.Hook.settled() {
 			moved.HookErr = d.Hook.Err
 		}

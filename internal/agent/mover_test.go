@@ -5,8 +5,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/switchover"
 )
 
 // holdWithConnections starts a holder with three connections, whose successor takes tellTime to hear of them.
@@ -26,7 +26,7 @@ func holdWithConnections(t *testing.T, tellTime time.Duration) *host {
 func TestSlowSuccessorHearsOfOpenConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := holdWithConnections(t, 4*time.Second)
-		if _, err := h.agent.Transfer(t.Context(), election.Move{Reason: "asked", Cause: cluster.ByOperator}); err != nil {
+		if _, err := h.agent.Transfer(t.Context(), switchover.Move{Reason: "asked", Cause: cluster.ByOperator}); err != nil {
 			t.Fatal(err)
 		}
 		h.since()

@@ -8,9 +8,9 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/internal/fence/dirty"
 	"github.com/vipd/vipd/internal/hint"
 )
@@ -318,7 +318,7 @@ func (w *world) happen() Event {
 	case 14, 15:
 		w.requests++
 		w.asked[w.requests] = true
-		return TransferAsked{Request{ID: w.requests, Move: election.Move{Hasty: rapid.Bool().Draw(t, "hasty")}}}
+		return TransferAsked{Request{ID: w.requests, Move: switchover.Move{Hasty: rapid.Bool().Draw(t, "hasty")}}}
 	case 16:
 		w.requests++
 		w.asked[w.requests] = true

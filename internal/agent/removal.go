@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/election/switchover"
 )
 
 const reasonRemoved = "the group has left the configuration"
@@ -44,7 +44,7 @@ func (d *decision) want(role Role, term uint64) {
 func (d *decision) advanceRemoval() {
 	if d.Removal.Request != 0 && d.Hook.settled() {
 		d.endService()
-		d.answerRemoval(Reply{Moved: election.Moved{HookErr: d.Hook.stopFailure()}})
+		d.answerRemoval(Reply{Moved: switchover.Moved{HookErr: d.Hook.stopFailure()}})
 	}
 }
 

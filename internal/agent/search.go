@@ -1,9 +1,9 @@
 package agent
 
 import (
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/switchover"
 )
 
 // Search tracks the search for a successor.
@@ -17,7 +17,7 @@ type Search struct {
 // Request is a switchover request from an operator or another member.
 type Request struct {
 	ID int
-	election.Move
+	switchover.Move
 }
 
 // restart discards a "no successor" result, because conditions have changed.

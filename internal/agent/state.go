@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/fence/dirty"
@@ -117,7 +117,7 @@ type State struct {
 	Removal      Removal   `json:"-"` // a new process has the new policy
 	Release      Release
 	Warmup       Warmup
-	Told         election.Condition // the condition last reported to the election
+	Told         fitness.Condition // the condition last reported to the election
 }
 
 // reportCondition reports this host's condition to the election if it has
@@ -131,14 +131,14 @@ func (d *decision) reportCondition() {
 
 // condition returns the health and eligibility that this host reports to the
 // cluster.
-func (s State) condition() election.Condition {
-	fitness, reason := s.fitnessAndReason()
+func (s State) condition() fitness.Condition {
+	level, reason := s.fitnessAndReason()
 	if s.stopsUnderLease() {
-		fitness = lease.Unwell
+		level = lease.Unwell
 	}
 	base := cmp.Or(s.Policy.Priority, cluster.DefaultPriority)
-	return election.Condition{
-		Fitness: fitness, Reason: reason, Preempt: s.Policy.Preempt, Paused: s.Orders.Paused, Excluded: s.onlyExcluded(),
+	return fitness.Condition{
+		Fitness: level, Reason: reason, Preempt: s.Policy.Preempt, Paused: s.Orders.Paused, Excluded: s.onlyExcluded(),
 		Priority: cluster.Priority(base, s.Health.Checks), Base: base, Checks: s.Health.Checks,
 		StopFailure:   cmp.Or(dirty.Tagged(s.Run.Items), s.Hook.stopFailure(), s.retriedFailure()),
 		ServiceFailed: s.Risks.ServiceFailed, SlowHook: string(s.Risks.SlowHook), RetryAt: s.retryAt(),

@@ -9,9 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/test/testkit"
 )
@@ -218,9 +219,9 @@ func (s *scenario) lease(word, rest string) Event {
 func (s *scenario) others(word, rest string, err error) Event {
 	switch word {
 	case "transfer":
-		return TransferAsked{Request{ID: 1, Move: election.Move{Target: rest, Reason: "asked for by an operator", Cause: cluster.ByOperator}}}
+		return TransferAsked{Request{ID: 1, Move: switchover.Move{Target: rest, Reason: "asked for by an operator", Cause: cluster.ByOperator}}}
 	case "transfer-hasty":
-		return TransferAsked{Request{ID: 1, Move: election.Move{Target: rest, Reason: "asked for by an operator", Cause: cluster.ByOperator, Hasty: true}}}
+		return TransferAsked{Request{ID: 1, Move: switchover.Move{Target: rest, Reason: "asked for by an operator", Cause: cluster.ByOperator, Hasty: true}}}
 	case "found":
 		return Found{Request: s.request(), To: &cluster.Member{Name: rest, Healthy: true, Addresses: []string{"192.0.2.10/32"}}}
 	case "found-earlier":
@@ -356,7 +357,7 @@ func describe(a Action) string {
 	return strings.ToLower(strings.TrimPrefix(fmt.Sprintf("%T", a), "agent."))
 }
 
-func describeCondition(s election.Condition) string {
+func describeCondition(s fitness.Condition) string {
 	name := map[lease.Fitness]string{lease.Unable: "unable", lease.Unwell: "unhealthy", lease.LastResort: "last resort", lease.Ready: "ready"}[s.Fitness]
 	text := strings.TrimSuffix("condition "+name+": "+s.Reason, ": ")
 	if s.RetryAt != 0 {
@@ -408,7 +409,7 @@ func TestATransferThatTheLossOfTheLeadHasOvertakenIsAnswered(t *testing.T) {
 		LeaseChanged{Held: true, Leading: true, Term: 3},
 		Bound{},
 		HealthChanged{Reason: "sick"},
-		TransferAsked{Request{ID: 7, Move: election.Move{Target: "vm3"}}},
+		TransferAsked{Request{ID: 7, Move: switchover.Move{Target: "vm3"}}},
 		LeaseChanged{Term: 3},
 		Found{Err: errors.New("led no longer")},
 	} {

@@ -1,4 +1,3 @@
-// Package conf derives values from a configuration. It has no state.
 package config
 
 import (
@@ -17,7 +16,7 @@ func IPs(addresses []vip.Address) []string {
 	return list
 }
 
-// Addresses lists the VIPs of a group without their prefix lengths.
+// VIPAddresses lists the VIPs of a group without their prefix lengths.
 func VIPAddresses(c *Config) []string { return IPs(c.VIP.Addresses) }
 
 // Except returns the items of list that are not in some.
@@ -25,7 +24,7 @@ func Except(list, some []string) []string {
 	return slices.DeleteFunc(slices.Clone(list), func(a string) bool { return slices.Contains(some, a) })
 }
 
-// Extended returns now with what next adds, except the VIPs in moving. It takes nothing away, and leaves out a
+// ExtendedVIPs returns now with what next adds, except the VIPs in moving. It takes nothing away, and leaves out a
 // VIP that only changes its form. It leaves out all new routes if they may depend on a VIP that it leaves out.
 func ExtendedVIPs(now, next vip.Config, moving []string) vip.Config {
 	both := next
@@ -43,7 +42,7 @@ func ExtendedVIPs(now, next vip.Config, moving []string) vip.Config {
 	return both
 }
 
-// Without returns a copy of c without the given VIPs, or c itself if it has
+// WithoutVIPs returns a copy of c without the given VIPs, or c itself if it has
 // none of them.
 func WithoutVIPs(c *Config, some []string) *Config {
 	rest := *c
@@ -60,7 +59,7 @@ func WithoutVIPs(c *Config, some []string) *Config {
 	return &rest
 }
 
-// Prefixes lists the VIPs with their prefix lengths.
+// VIPPrefixes lists the VIPs with their prefix lengths.
 func VIPPrefixes(cfg vip.Config) []string {
 	var list []string
 	for _, a := range cfg.Addresses {
@@ -69,7 +68,7 @@ func VIPPrefixes(cfg vip.Config) []string {
 	return list
 }
 
-// Leaving lists the VIPs of a group that file moves to another group.
+// LeavingVIPs lists the VIPs of a group that file moves to another group.
 func LeavingVIPs(part, file *Config) []string {
 	elsewhere := Except(IPs(file.Floating()), VIPAddresses(file.In(part.Group)))
 	return slices.DeleteFunc(VIPAddresses(part), func(a string) bool { return !slices.Contains(elsewhere, a) })

@@ -19,7 +19,7 @@ import (
 
 const schemaFile = "../../deploy/vipd.schema.json"
 
-// To regenerate the schema after a change of a key or of the manual: go test ./config -update
+// To regenerate the schema after a change of a key or of the manual: go test ./internal/config -update
 func TestTheSchemaForEditorsComesFromTheKeysAndTheManual(t *testing.T) {
 	file := schemaOf("", rows(t))
 	file["$schema"] = "https://json-schema.org/draft/2020-12/schema"

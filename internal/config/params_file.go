@@ -9,10 +9,10 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/vipd/vipd/internal/agentspec"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/fence"
 	"github.com/vipd/vipd/internal/hint"
-	"github.com/vipd/vipd/internal/params"
 	"github.com/vipd/vipd/internal/services/ocf"
 )
 
@@ -33,7 +33,7 @@ func (c *Config) loadParamsFiles() {
 }
 
 func addStoredParams(res *ocf.Resource, path string) error {
-	entries, err := params.ReadFile(path)
+	entries, err := agentspec.ReadFile(path)
 	if err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func (c *Config) inspectSecrets() {
 		found = append(found, diag.SecretReadable(c.File))
 	}
 	for _, path := range slices.Compact(slices.Sorted(slices.Values(paths))) {
-		entries, _ := params.ReadFile(path) // checkFencing reports a failure
+		entries, _ := agentspec.ReadFile(path) // checkFencing reports a failure
 		for _, e := range entries {
 			if e.Doubt() != "" {
 				found = append(found, diag.ParamInDoubt(path, e.Line, e.Doubt()))

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Layout describes what a group has on its holder: VIPs, routes, rules and units. A process can continue a group only
+// RestartLayout describes what a group has on its holder: VIPs, routes, rules and units. A process can continue a group only
 // with the same layout, so the text must not change between releases. It is empty on a witness.
 func RestartLayout(c *Config) string {
 	if c.Node.Witness {

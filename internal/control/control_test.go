@@ -48,7 +48,7 @@ func serve(t *testing.T, d control.Daemon, log *zap.Logger) *control.Client {
 	return control.NewClient(path, "vipd")
 }
 
-// The socket must carry each call, answer and error unchanged. internal/test/simulate checks the contract against the real daemon.
+// The socket must carry each call, answer and error unchanged. test/simulate checks the contract against the real daemon.
 func TestSocketCarriesEveryCall(t *testing.T) {
 	keepsItsPromises(t)
 	keepsItsPromisesToKeepStill(t)

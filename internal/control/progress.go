@@ -1,5 +1,3 @@
-// Package progress tells an operator what a slow command waits for. The listener and the present wait travel in the
-// context, so a function can name its wait without knowing whether anybody listens.
 package control
 
 import (
@@ -8,14 +6,17 @@ import (
 	"time"
 )
 
+// This file tells an operator what a slow command waits for. The listener and the present wait travel in the
+// context, so a function can name its wait without knowing whether anybody listens.
+
 const (
-	// Delay is how long a command may take without a word.
+	// ProgressDelay is how long a command may take without a word.
 	ProgressDelay = 2 * time.Second
 	// interval is the least time between two reports of one command.
 	interval = time.Second
 )
 
-// A Listener receives the words that follow "waiting for". It may be called from any goroutine.
+// A ProgressListener receives the words that follow "waiting for". It may be called from any goroutine.
 type ProgressListener func(what string)
 
 type (
@@ -23,18 +24,18 @@ type (
 	waitKey     struct{}
 )
 
-// WithListener returns a context whose waits are reported to l.
+// WithProgress returns a context whose waits are reported to l.
 func WithProgress(ctx context.Context, l ProgressListener) context.Context {
 	return context.WithValue(ctx, listenerKey{}, l)
 }
 
-// ListenerOf returns the listener of ctx, or nil.
+// ProgressOf returns the listener of ctx, or nil.
 func ProgressOf(ctx context.Context) ProgressListener {
 	l, _ := ctx.Value(listenerKey{}).(ProgressListener)
 	return l
 }
 
-// Begin begins a wait. If it lasts for [ProgressDelay], the listener of ctx is told what it is for, and then each change that
+// BeginProgress begins a wait. If it lasts for [ProgressDelay], the listener of ctx is told what it is for, and then each change that
 // [SetProgress] makes. The listener is not called after end has returned.
 func BeginProgress(ctx context.Context, what string) (_ context.Context, end func()) {
 	tell := ProgressOf(ctx)
@@ -66,7 +67,7 @@ func BeginProgress(ctx context.Context, what string) (_ context.Context, end fun
 	}
 }
 
-// Set says what the wait of ctx is for now. Outside a wait it does nothing.
+// SetProgress says what the wait of ctx is for now. Outside a wait it does nothing.
 func SetProgress(ctx context.Context, what string) {
 	if present, ok := ctx.Value(waitKey{}).(*atomic.Pointer[string]); ok {
 		present.Store(&what)

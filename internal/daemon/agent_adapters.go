@@ -8,6 +8,8 @@ import (
 
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/fitness"
+	"github.com/vipd/vipd/election/maintenance"
 	"github.com/vipd/vipd/internal/agent"
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/daemon/lanwatch"
@@ -102,6 +104,8 @@ func (m reportingMover) Bequeath(ctx context.Context, to cluster.Member, connect
 // agentElection is the election as the agent uses it.
 type agentElection struct {
 	*election.Node
+	*fitness.Reporter
+	*maintenance.Orders
 	setTenure func(cluster.Tenure)
 }
 

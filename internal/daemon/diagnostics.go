@@ -85,7 +85,7 @@ func (g *group) diagnoseRivals() []diag.Diagnostic {
 
 // diagnoseHosts is singleHost, unless an operator is in the middle of changing the groups.
 func (h *host) diagnoseHosts(s cluster.Status) []diag.Diagnostic {
-	if single := singleHost(s); single != nil && len(h.node.Disputes()) == 0 {
+	if single := singleHost(s); single != nil && len(h.node.Claims.Disputes()) == 0 {
 		return single
 	}
 	return nil
@@ -101,7 +101,7 @@ func singleHost(s cluster.Status) []diag.Diagnostic {
 }
 
 func (h *host) diagnoseDisputes() (all []diag.Diagnostic) {
-	for _, d := range h.node.Disputes() {
+	for _, d := range h.node.Claims.Disputes() {
 		all = append(all, diag.VIPDisputed(d.Addresses[0], d.Error(), d.Hint()))
 	}
 	return all

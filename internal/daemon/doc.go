@@ -2,7 +2,6 @@
 // hooks and vip, and serves the operator API (package control) and the load
 // balancer probes.
 //
-// Besides [Run], it has functions for when no daemon is running: [Try] runs
-// preflight checks, and [CloseGate] and [Release] manage the state that a
+// Besides [Run], it has functions for when no daemon is running: [CloseGate] and [Release] manage the state that a
 // daemon leaves in the kernel.
 package daemon

@@ -8,6 +8,7 @@ import (
 
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/restore"
 	"github.com/vipd/vipd/internal/hint"
 )
 
@@ -53,7 +54,7 @@ func runSessions(ctx context.Context, env Environment, h *host, g cluster.Group)
 			return nil
 		case stopped:
 			drillSteps = drill.Steps
-		case h == nil && errors.Is(err, election.ErrDiverged) && ctx.Err() == nil:
+		case h == nil && errors.Is(err, restore.ErrDiverged) && ctx.Err() == nil:
 			cfg.Log.Warn(err.Error())
 		case h == nil && errors.Is(err, election.ErrLeft):
 			cfg.Log.Info("this host belongs to no cluster now", zap.String("hint", hint.Of(cluster.ErrNotMember)))

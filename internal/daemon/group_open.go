@@ -227,9 +227,9 @@ func (g *group) openAgent(previous *groupRecord) {
 	g.agent = agent.New(agent.Config{
 		Policy:        feature.Policy(g.vips.Active()),
 		Paused:        node.Paused(),
-		ServiceFailed: node.ServiceFailed(),
+		ServiceFailed: node.Reporter.ServiceFailed(),
 		Resume:        g.resume(previous),
-		Election:      agentElection{node, g.setTenure},
+		Election:      agentElection{node, node.Reporter, node.Orders, g.setTenure},
 		Mover:         reportingMover{mover, &g.resets},
 		Holders:       s.Holders(holders),
 		Kernel:        k,

@@ -94,7 +94,7 @@ func openHost(cfg Config) (*Session, error) {
 	h.groups = []*group{g}
 	h.api.Ending = g.ending
 	for _, part := range cfg.settings().Groups { // before they run, so that a restart keeps their grants
-		h.node.Claim(part.Group, config.VIPAddresses(part))
+		h.node.Claims.Claim(part.Group, config.VIPAddresses(part))
 	}
 	h.spreader = h.newSpreader()
 	if cfg.Azure != nil {
@@ -105,7 +105,7 @@ func openHost(cfg Config) (*Session, error) {
 			Log:    cfg.Log,
 		})
 	} else {
-		h.node.SetCloud(cluster.Cloud{})
+		h.node.Reporter.SetCloud(cluster.Cloud{})
 	}
 	h.features = h.listFeatures()
 	h.session = &Session{
@@ -268,11 +268,11 @@ func (h *host) openNamedGroup(cfg Config) (*Session, error) {
 		return nil, err
 	}
 	g.features = append(g.features, h.namedFeatures(g)...)
-	g.node.SetCloud(cluster.Cloud{})
+	g.node.Reporter.SetCloud(cluster.Cloud{})
 	runAgent := func(ctx context.Context, _ *errgroup.Group) {
 		soon, cancel := context.WithTimeout(ctx, time.Second)
 		// Without this wait, the host would be reported as unhealthy whenever a group is added.
-		_ = h.node.AwaitGrant(soon, g.name, config.VIPAddresses(g.cfg.settings()))
+		_ = h.node.Claims.AwaitGrant(soon, g.name, config.VIPAddresses(g.cfg.settings()))
 		cancel()
 		g.agent.Run(ctx)
 		g.alive.Store(0) // an agent that has ended does not hang

@@ -62,7 +62,7 @@ func (h *host) runNamedGroup(ctx context.Context, g cluster.Group) {
 			failures = 0
 		}
 		if wait.Sleep(ctx, wait.Backoff(failures, firstGroupRetry, longestGroupRetry)) { // the group's gate is closed, and it misses reloads
-			h.node.Claim(g.Name, config.VIPAddresses(h.cfg.settings().In(g.Name)))
+			h.node.Claims.Claim(g.Name, config.VIPAddresses(h.cfg.settings().In(g.Name)))
 		}
 		failures++
 	}

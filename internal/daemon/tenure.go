@@ -106,7 +106,7 @@ func (g *group) reportTenure() {
 		t.Up = false
 		t.Why = "the VIP did not answer"
 	}
-	g.node.SetTenure(t)
+	g.node.Tenures.SetTenure(t)
 }
 
 // describeInterruption returns the reason for the history, and whether vipd has interrupted the service on request.

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Entry describes a code. `go test ./internal/test/rules -update` writes all entries to the table in docs/codes.md.
+// Entry describes a code. `go test ./test/rules -update` writes all entries to the table in docs/codes.md.
 type Entry struct {
 	Code    Code
 	Meaning string // for the manual: a short clause of Markdown without a full stop

@@ -1,7 +1,3 @@
-// Package inspection has the one table of warnings about a valid configuration and the host that is to run it.
-//
-// `vipd check FILE` runs the rows that need only the file. `vipd check`, `vipd init`, `vipd join`, `vipd cutover` and
-// `vipd doctor` run all, so a new row reaches every command. Doctor adds what it measures in the running cluster.
 package doctor
 
 import (
@@ -15,7 +11,12 @@ import (
 	"github.com/vipd/vipd/internal/store"
 )
 
-// Need is what an inspection must be able to look at. Each includes those before it.
+// This file has the one table of warnings about a valid configuration and the host that is to run it.
+//
+// `vipd check FILE` runs the rows that need only the file. `vipd check`, `vipd init`, `vipd join`, `vipd cutover` and
+// `vipd doctor` run all, so a new row reaches every command. Doctor adds what it measures in the running cluster.
+
+// InspectionNeed is what an inspection must be able to look at. Each includes those before it.
 type InspectionNeed int
 
 // The needs.
@@ -32,7 +33,7 @@ type Inspection struct {
 	Run    func(context.Context, Subject) []diag.Diagnostic
 }
 
-// All returns the table, in the order of the output.
+// Inspections returns the table, in the order of the output.
 func Inspections() []Inspection {
 	return []Inspection{
 		{"configuration", InspectedHost, "two hosts may vote as one member", machineID},

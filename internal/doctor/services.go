@@ -15,7 +15,7 @@ import (
 	"github.com/vipd/vipd/internal/hostfacts"
 )
 
-// services finds items that cannot run, and services that listen on a VIP and are started or tested on hosts
+// checkServices finds items that cannot run, and services that listen on a VIP and are started or tested on hosts
 // without it.
 func checkServices(ctx context.Context, h *Host) ([]Finding, error) {
 	units, _ := fs.Glob(h.files, "etc/systemd/system/*.wants/*.service") // the pattern is valid

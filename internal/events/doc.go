@@ -4,7 +4,7 @@
 // the logger keeps the entries, including those below the output level. Logging
 // is therefore the only way to emit an event.
 //
-// An event is notable if its message has a [DescribedKind]; operators and programs may
+// An event is notable if its message has a [Kind]; operators and programs may
 // look for those. All others are fine-grained events, from which `vipd explain`
 // reconstructs what happened. They never evict notable ones.
 //

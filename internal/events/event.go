@@ -11,7 +11,7 @@ type Event struct {
 	// Number increases with each event, even across restarts. There are gaps.
 	Number  uint64    `json:"number"`
 	Time    time.Time `json:"time"`           // by the clock of this host
-	Kind    string    `json:"kind,omitempty"` // the name of a [DescribedKind]; "" unless the event is notable
+	Kind    string    `json:"kind,omitempty"` // the name of a [Kind]; "" unless the event is notable
 	Type    string    `json:"type,omitempty"` // finer than Kind, and as stable; "" in plain log entries and from earlier releases
 	Level   string    `json:"level"`          // debug, info, warn, error or dpanic
 	Message string    `json:"message"`        // for people; the wording may change between releases

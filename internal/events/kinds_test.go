@@ -12,7 +12,7 @@ import (
 
 func TestEachKindHasItsOwnID(t *testing.T) {
 	seen := make(map[string]bool)
-	for _, k := range DescribedKinds() {
+	for _, k := range Kinds() {
 		if seen[k.ID] || !regexp.MustCompile(`^[0-9a-f]{32}$`).MatchString(k.ID) {
 			t.Errorf("%q is no id, or stands there twice", k.ID)
 		}
@@ -22,8 +22,8 @@ func TestEachKindHasItsOwnID(t *testing.T) {
 
 func TestTheManualListsTheKinds(t *testing.T) {
 	var want, got []string
-	for _, k := range DescribedKinds() {
-		want = append(want, "`"+k.Messages[0]+"` "+k.Name+" "+k.ID)
+	for _, k := range Kinds() {
+		want = append(want, "`"+k.Types[0].Message()+"` "+k.Name+" "+k.ID)
 	}
 	tableRow := regexp.MustCompile("(?m)^\\| (`[^`]+`)[^|]*\\| `([a-z_]+)` \\| `([0-9a-f]{32})` \\|")
 	for _, row := range tableRow.FindAllStringSubmatch(testkit.Read(t, "../../docs/monitoring.md"), -1) {

@@ -56,7 +56,7 @@ var messages = map[Type]string{ //nolint:gochecknoglobals // a constant table
 	ElectionStarted:      "raft: heartbeat timeout reached, starting election",
 }
 
-// WithMessage returns the type that has this message today, or "". It is for entries that were not logged through
+// TypeWithMessage returns the type that has this message today, or "". It is for entries that were not logged through
 // a Type, such as those of hashicorp/raft.
 func TypeWithMessage(message string) Type {
 	for t, text := range messages {

@@ -1,7 +1,3 @@
-// Package oldtext understands the prose of earlier releases, which had no codes. That prose is in stored history and
-// saved events, and peers and daemons that were not upgraded yet still send it.
-//
-// Nothing else may look into the text of a message. Callers come here only for data without a code.
 package events
 
 import (
@@ -12,6 +8,11 @@ import (
 
 	"github.com/vipd/vipd/internal/diag"
 )
+
+// This file understands the prose of earlier releases, which had no codes. That prose is in stored history and
+// saved events, and peers and daemons that were not upgraded yet still send it.
+//
+// Nothing else may look into the text of a message. Callers come here only for data without a code.
 
 // LostCode returns the code of a reason for a lost lease. For a reason without one it knows only
 // [diag.LostClockStopped].

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/vipd/vipd/internal/agentspec"
 	"github.com/vipd/vipd/internal/hint"
-	"github.com/vipd/vipd/internal/params"
 )
 
 // This file checks the configured parameters against an agent's metadata, the XML in which it lists its parameters and
@@ -15,11 +15,11 @@ import (
 // the wrong machine. Many parameters have an old and a present name, and both are accepted.
 
 // Metadata is what an agent says about itself.
-type Metadata params.Metadata
+type Metadata agentspec.Metadata
 
 // ParseMetadata reads the output of a [Describe] call.
 func ParseMetadata(output string) (Metadata, error) {
-	decoded, err := params.DecodeMetadata(output)
+	decoded, err := agentspec.DecodeMetadata(output)
 	m := Metadata(decoded)
 	if err != nil {
 		return m, err

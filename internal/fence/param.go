@@ -9,8 +9,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/vipd/vipd/internal/agentspec"
 	"github.com/vipd/vipd/internal/hint"
-	"github.com/vipd/vipd/internal/params"
 	"github.com/vipd/vipd/internal/redact"
 )
 
@@ -96,7 +96,7 @@ func Identity(params []Param) string {
 
 // ReadFile returns the parameters in a file of name=value lines; none if path is empty.
 func ReadFile(path string) (params []Param, err error) {
-	entries, err := params.ReadFile(path)
+	entries, err := agentspec.ReadFile(path)
 	for _, e := range entries {
 		p := Param{Name: e.Name, Value: e.Value, Line: e.Line}
 		if err := cmp.Or(CheckName(p.Name), p.CheckValue()); err != nil {

@@ -8,7 +8,7 @@ import (
 
 // This file declares how hosts tell each other of fences that may still take effect. A device can carry out a request
 // after its agent has failed or was killed. Until that is ruled out, the target must not take over a service. Package
-// daemon/internal/fencer keeps the requests, and acts on them.
+// internal/daemon/fencer keeps the requests, and acts on them.
 
 // Request is a fence whose outcome is not known yet. Its JSON is stored. It has durations, since the hosts' clocks differ.
 type Request struct {

@@ -1,4 +1,4 @@
-// Package hostcheck reads what the settings of this host mean for its VIPs. `vipd doctor` explains the facts, and the
+// Package hostfacts reads what the settings of this host mean for its VIPs. `vipd doctor` explains the facts, and the
 // daemon reports those that would spoil a failover, so the two cannot disagree. It changes nothing.
 package hostfacts
 

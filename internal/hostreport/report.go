@@ -1,5 +1,5 @@
-// Package readiness defines what hosts verify for a failover, and the reports in which they tell each other.
-// Package daemon/internal/readycheck runs the verification and judges the reports. To verify something more, add a
+// Package hostreport defines what hosts verify for a failover, and the reports in which they tell each other.
+// Package internal/daemon/readiness runs the verification and judges the reports. To verify something more, add a
 // [Probe] in the daemon's newVerifier.
 package hostreport
 

@@ -19,10 +19,10 @@ const (
 
 var (
 	// pgrep without -x matches a part of a name, and its operand is a regular expression.
-	commandProcessCheck = regexp.MustCompile(directory + `(?:(?:killall(?: -q)? -0|pidof) (\w[\w.+-]*)|pgrep -x (\w[\w-]*))` + redirection)
-	unitCheck           = regexp.MustCompile(directory + `systemctl` + quietFlag + ` is-active` + quietFlag + ` (\w[\w.@:-]*)` + quietFlag + redirection)
-	unitType            = regexp.MustCompile(`\.(?:service|socket|target|mount|automount|swap|timer|path|slice|scope|device)$`)
-	portCheck           = regexp.MustCompile(`^</dev/tcp/([^/]+)/(\d+)$`)
+	processCommand = regexp.MustCompile(directory + `(?:(?:killall(?: -q)? -0|pidof) (\w[\w.+-]*)|pgrep -x (\w[\w-]*))` + redirection)
+	unitCheck      = regexp.MustCompile(directory + `systemctl` + quietFlag + ` is-active` + quietFlag + ` (\w[\w.@:-]*)` + quietFlag + redirection)
+	unitType       = regexp.MustCompile(`\.(?:service|socket|target|mount|automount|swap|timer|path|slice|scope|device)$`)
+	portCheck      = regexp.MustCompile(`^</dev/tcp/([^/]+)/(\d+)$`)
 )
 
 // Builtin returns the built-in check that tests what the command tests, if there is one. Such a check
@@ -32,7 +32,7 @@ func (c Command) Builtin() (Builtin, bool) {
 	if len(strings.Fields(text)) != len(c.Words) {
 		return Builtin{}, false
 	}
-	if m := commandProcessCheck.FindStringSubmatch(text); m != nil {
+	if m := processCommand.FindStringSubmatch(text); m != nil {
 		return Builtin{"process", m[1] + m[2]}, true
 	}
 	if m := unitCheck.FindStringSubmatch(text); m != nil {

@@ -1,8 +1,3 @@
-// Package command turns the script and notify lines of a keepalived.conf into argument lists.
-//
-// keepalived 2 splits such a line twice: into the keyword, the command and further words, and then the
-// command into its arguments. It starts the program without a shell, so $, ; and | are plain text. This
-// package keeps it so: where vipd needs a shell, the words are its positional parameters, never its code.
 package keepalived
 
 import (
@@ -13,6 +8,12 @@ import (
 	"strings"
 	"unicode/utf8"
 )
+
+// This file turns the script and notify lines of a keepalived.conf into argument lists.
+//
+// keepalived 2 splits such a line twice: into the keyword, the command and further words, and then the
+// command into its arguments. It starts the program without a shell, so $, ; and | are plain text. This
+// package keeps it so: where vipd needs a shell, the words are its positional parameters, never its code.
 
 // Command is the value of a script or notify line.
 type Command struct {
@@ -26,7 +27,7 @@ type Command struct {
 	Ambiguous bool
 }
 
-// Parse reads a whole line, including its keyword. If keepalived would not run the command, the error
+// parseCommand reads a whole line, including its keyword. If keepalived would not run the command, the error
 // says why.
 func parseCommand(line string) (Command, error) {
 	c, err := parse(line, true)

@@ -1,8 +1,3 @@
-// Package scan finds the commands in checks and hooks that worked only under keepalived.
-//
-// It reads text and runs nothing, so it is a heuristic. It knows the shell's variables, pipelines and sourced or
-// called scripts, and treats other languages as lines of words. Findings name places, never a script's text, which
-// may be secret.
 package keepalived
 
 import (
@@ -17,6 +12,12 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 )
 
+// This file finds the commands in checks and hooks that worked only under keepalived.
+//
+// It reads text and runs nothing, so it is a heuristic. It knows the shell's variables, pipelines and sourced or
+// called scripts, and treats other languages as lines of words. Findings name places, never a script's text, which
+// may be secret.
+
 // The limits of one scan.
 const (
 	MaxScriptSize = 1 << 20 // of a script, in bytes
@@ -24,7 +25,7 @@ const (
 	maxFound      = 10
 )
 
-// Finding is a command that depends on keepalived.
+// ScriptFinding is a command that depends on keepalived.
 type ScriptFinding struct {
 	diag.Diagnostic
 	Use diag.KeepalivedUse // zero if it concerns the prefix length

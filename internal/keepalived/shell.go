@@ -56,7 +56,7 @@ var (
 		`]*(?:0|BASH_SOURCE)[^)` + "`" + `]*[)` + "`" + `]`)
 	reference    = regexp.MustCompile(`\$\{(\w+)(?:\[[@*]\]|:?[-=]([^}]*))?\}|\$(\w+)`)
 	assignment   = regexp.MustCompile(lead + `(?:(\w+)=|for\s+(\w+)\s+in\s|read\s+(?:-r\s+)?(\w+)[^<]*<)(.*)`)
-	scanLiteral  = regexp.MustCompile(`^(?:"[^"]*"|'[^']*'|\([^)]*\)|[^\s"'])*\s*$`)
+	shellLiteral = regexp.MustCompile(`^(?:"[^"]*"|'[^']*'|\([^)]*\)|[^\s"'])*\s*$`)
 	substitution = regexp.MustCompile("\\$\\([^)]*\\)|`[^`]*`")
 	message      = regexp.MustCompile(`(?i)` + lead + `(?:\S*/)?(?:echo|printf?|logger|mailx?|mutt|sendmail|wall|curl|wget|die|warn\w*|info|error|debug|msg|` +
 		`(?:\w*_)?log(?:_?\w*)?|(?:report|notify|send|alert)\w*)(?:[\s(]|\.(?:info|warn|error|debug)|$)`)
@@ -88,7 +88,7 @@ func (v variables) assign(stages []string) bool {
 	}
 	v[m[1]+m[2]+m[3]] = strings.NewReplacer(`"`, "", "'", "").Replace(strings.TrimSpace(m[4]))
 	runsCommand := strings.Contains(m[4], "$(") || strings.Contains(m[4], "`")
-	return m[3] == "" && !runsCommand && (m[2] != "" || scanLiteral.MatchString(m[4]))
+	return m[3] == "" && !runsCommand && (m[2] != "" || shellLiteral.MatchString(m[4]))
 }
 
 // withoutMessages joins the stages of a pipeline. Of a command that only prints or sends text, it keeps the program,

@@ -1,5 +1,3 @@
-// Package rtnl reads the kernel's links, addresses, routes, neighbours and qdiscs. Unlike package netlink, it lets
-// the kernel filter them, and decodes only what vipd uses: a host may have hundreds of interfaces and a million routes.
 package netstate
 
 import (
@@ -13,6 +11,9 @@ import (
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 )
+
+// This file reads the kernel's links, addresses, routes, neighbours and qdiscs. Unlike package netlink, it lets
+// the kernel filter them, and decodes only what vipd uses: a host may have hundreds of interfaces and a million routes.
 
 // query is a request for a dump.
 type query struct {

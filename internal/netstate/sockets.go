@@ -1,5 +1,3 @@
-// Package sockets reads the sockets on which this host listens, and the state of their clients (sock_diag(7)). That
-// needs no privilege. The functions of package netlink cannot select by state, and lack the control group.
 package netstate
 
 import (
@@ -11,6 +9,9 @@ import (
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 )
+
+// This file reads the sockets on which this host listens, and the state of their clients (sock_diag(7)). That
+// needs no privilege. The functions of package netlink cannot select by state, and lack the control group.
 
 // Package nl sets its byte order at the first use, without a lock. That must not be two requests at once.
 var _ = nl.NativeEndian()

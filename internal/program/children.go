@@ -1,6 +1,3 @@
-// Package children lists the child processes that vipd waits for. execve(2) ends the goroutines that wait, so
-// `vipd restart` passes the list on, and the new process ends and reaps them. It cannot just look for its children:
-// as the init process of a container it also has the services that hooks have left running.
 package program
 
 import (
@@ -11,6 +8,10 @@ import (
 
 	"golang.org/x/sys/unix"
 )
+
+// This file lists the child processes that vipd waits for. execve(2) ends the goroutines that wait, so
+// `vipd restart` passes the list on, and the new process ends and reaps them. It cannot just look for its children:
+// as the init process of a container it also has the services that hooks have left running.
 
 // Child is a process that leads its process group.
 type Child struct {
@@ -27,7 +28,7 @@ var (
 	running = make(map[Child]bool)
 )
 
-// Start calls start, and lists its child until the caller has waited for that and calls reaped.
+// StartChild calls start, and lists its child until the caller has waited for that and calls reaped.
 func StartChild(start func() (Child, error)) (reaped func(), err error) {
 	starting.RLock()
 	defer starting.RUnlock()
@@ -45,7 +46,7 @@ func StartChild(start func() (Child, error)) (reaped func(), err error) {
 	}, nil
 }
 
-// Freeze returns the children, and lets no other start until thaw is called.
+// FreezeChildren returns the children, and lets no other start until thaw is called.
 func FreezeChildren() (all []Child, thaw func()) {
 	starting.Lock()
 	mu.Lock()
@@ -53,7 +54,7 @@ func FreezeChildren() (all []Child, thaw func()) {
 	return slices.Collect(maps.Keys(running)), starting.Unlock
 }
 
-// Inherit kills the process groups of the previous process's children, whose results nobody awaits any more, and
+// InheritChildren kills the process groups of the previous process's children, whose results nobody awaits any more, and
 // reaps the children in the background. Call it before any program is started.
 func InheritChildren(all []Child) {
 	for _, c := range all {

@@ -1,4 +1,3 @@
-// Package pipe reads the output of a program that may leave a process behind, which keeps the pipe open.
 package program
 
 import (
@@ -9,6 +8,8 @@ import (
 
 	"golang.org/x/sys/unix"
 )
+
+// This file reads the output of a program that may leave a process behind, which keeps the pipe open.
 
 // Consumer is a function that reads a pipe on a goroutine of its own.
 type Consumer struct {

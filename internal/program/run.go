@@ -1,5 +1,3 @@
-// Package run runs checks, hooks, agents and other scripts in one way: until their context ends, with a bounded wait
-// for one that was killed, and never beside an earlier run that hangs.
 package program
 
 import (
@@ -8,6 +6,9 @@ import (
 	"sync"
 	"time"
 )
+
+// This file runs checks, hooks, agents and other scripts in one way: until their context ends, with a bounded wait
+// for one that was killed, and never beside an earlier run that hangs.
 
 // KillGrace is how long a run waits for a killed program, and for the end of its output.
 const KillGrace = time.Second

@@ -1,4 +1,4 @@
-// Package script runs the operator's checks and hooks, in this process or through the script runner.
+// Package scriptrunner runs the operator's checks and hooks, in this process or through the script runner.
 //
 // The runner is a second process, outside the daemon's sandbox (vipd-scripts.service). It reads the
 // configuration file itself and runs only the commands in it. The daemon connects once for each run,

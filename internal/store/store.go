@@ -133,7 +133,7 @@ func parameters(u *url.URL, known ...string) (url.Values, error) {
 	return values, nil
 }
 
-// path normalizes text to end in a slash, and rejects characters that would
+// checkedPath normalizes text to end in a slash, and rejects characters that would
 // need escaping in URLs or signatures.
 func checkedPath(u *url.URL, text string) (string, error) {
 	p := strings.Trim(text, "/") + "/"

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 )
 
-// application is the request of a host for a certificate (election/internal/pki/enrol.go).
+// application is the request of a host for a certificate (election/pki/enrol.go).
 type application struct {
 	ID      string `json:"id"`
 	Name    string `json:"name"`

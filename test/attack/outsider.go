@@ -92,7 +92,7 @@ func isObeyed(conn net.Conn, words string) (bool, error) {
 	return answer.StatusCode == http.StatusOK, nil
 }
 
-// isWelcome reads the answer of a daemon to the handshake (election/link/welcome.go), and reports
+// isWelcome reads the answer of a daemon to the handshake (election/peerport/welcome.go), and reports
 // whether the caller is accepted.
 func isWelcome(conn net.Conn) (bool, error) {
 	var size uint32

@@ -73,7 +73,7 @@ func withInterval(v, low, high float64) string {
 func origin(r *results) string {
 	command := "sudo make bench"
 	if r.Scale != 1 {
-		command = fmt.Sprintf("sudo go run ./internal/test/bench -scale %v", r.Scale)
+		command = fmt.Sprintf("sudo go run ./test/bench -scale %v", r.Scale)
 	}
 	text := fmt.Sprintf("Commit %s, %s, `%s`. %s.", cmp.Or(r.Commit, "unknown"), r.Date, command, r.Machine)
 	for _, name := range sectionNames() {

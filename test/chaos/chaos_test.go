@@ -41,7 +41,7 @@ func newTestRig(t *testing.T) *rig {
 }
 
 // Each kind of fault alone, at the holder: the fault can begin and end, and then one holder is
-// back. Package internal/test/lab tests the effect of each fault.
+// back. Package test/lab tests the effect of each fault.
 func TestEveryKindIsRepaired(t *testing.T) {
 	tier.Verify(t)
 	t.Parallel()

@@ -25,11 +25,11 @@ type theatre struct {
 	daemons map[*Host]*Daemon
 }
 
-// TestRecordIncidents makes the incidents that the tests of control/explain tell, and records what
+// TestRecordIncidents makes the incidents that the tests of internal/view/explain tell, and records what
 // `vipd explain -o json` says of them. It is for a quiet machine:
 //
-//	go test -tags integration,record ./internal/test/lab -run TestRecordIncidents
-//	go test ./control/explain -update
+//	go test -tags integration,record ./test/lab -run TestRecordIncidents
+//	go test ./internal/view/explain -update
 func TestRecordIncidents(t *testing.T) {
 	s := openTheatre(t)
 	file := func(h *Host, name string) string { return filepath.Join(h.Dir, name) }

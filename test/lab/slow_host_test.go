@@ -14,7 +14,7 @@ import (
 	"github.com/vipd/vipd/test/testkit"
 )
 
-// These tests show that the conditions of internal/test/slowness come about. They check only lower bounds, which a busy
+// These tests show that the conditions of test/slowness come about. They check only lower bounds, which a busy
 // machine cannot break.
 
 // newDrive gives a host a drive with a copy of sleep(1).

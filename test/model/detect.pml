@@ -1,6 +1,6 @@
 /*
- * Spin model of changing detect on a running cluster of three hosts. Run model/run
- * to check it. The code is in election/internal/timing/change.go.
+ * Spin model of changing detect on a running cluster of three hosts. Run test/model/run
+ * to check it. The code is in election/timing/change.go.
  *
  * Each host has a lease length, and a bound: the length of its promises and of its
  * quarantine. The change has two steps, which each host applies at any later time:

@@ -1,17 +1,17 @@
 /*
- * Spin model of fencing in a pair. Run model/run to check it.
+ * Spin model of fencing in a pair. Run test/model/run to check it.
  *
  *   (none)   The vote and the service's records together. service.pml assumes one log, but a
  *            takeover forks it, and either branch may win, whatever the clocks say. Property:
- *            the resource never runs on both hosts. The code is in election/internal/pairing/record.go
- *            and internal/dirty/off.go.
+ *            the resource never runs on both hosts. The code is in election/castingvote/record.go
+ *            and internal/fence/dirty/off.go.
  *   -DTURNS  Each host may want to fence the other, and its network and device return at any
  *            time. A device carries a request out even if the agent or its host has ended.
- *            Property: one host stays on. The code is in daemon/internal/fencer.
+ *            Property: one host stays on. The code is in internal/daemon/fencer.
  *   -DUNOPPOSED
  *            The standby skips its turn after the holder has found it clean. Its writes may be
  *            committed at any later time, even after its process has ended. Property: the holder
- *            then has no reason to fence. The code is in internal/dirty/off.go and survey.go.
+ *            then has no reason to fence. The code is in internal/fence/dirty/off.go and survey.go.
  */
 
 #define me	h[i]

@@ -1,11 +1,11 @@
 /*
  * Spin model of bootstrapping a group in a cluster of two hosts, a and b, and a
- * witness W in an object store. Run model/run to check it.
+ * witness W in an object store. Run test/model/run to check it.
  *
  * The cluster's leader records the group's ID and its initial voters, the founders.
  * Each founder starts its log with an entry that lists them. The founders then hold
  * their first election; witness.pml with -DFOUNDED continues from there. The code
- * is in election/internal/member/founding.go and election/group.go.
+ * is in election/member/founding.go and election/group.go.
  *
  * A write to the store may be applied without a response, and an object may be
  * deleted. A host may fail permanently, and may lag behind the cluster's

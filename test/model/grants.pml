@@ -1,11 +1,11 @@
 /*
- * Spin model of address grants (the rule "one group"). Run model/run to check it.
+ * Spin model of address grants (the rule "one group"). Run test/model/run to check it.
  *
  * Two hosts share one VIP. At any time, an operator may move it between groups 1
  * and 2 in either host's configuration. Each group has its own lease, so a host may
  * open the gate of any group for which it has the grant. Property: the VIP is never
  * behind the open gates of two groups. lease.pml shows that each group has at most
- * one open gate. The code is in election/internal/claims/claims.go.
+ * one open gate. The code is in election/claims/claims.go.
  *
  * The cluster's log is one atomic record. A claim may reach it late, after its
  * sender has timed out or crashed. After a crash a gate stays open for less than T.

@@ -1,6 +1,6 @@
 /*
  * Spin model of a pair in the mode available in which nobody holds, while the peer port is blocked and ARP passes.
- * Run model/run to check it. The code is in daemon/internal/takeover/intent.go.
+ * Run test/model/run to check it. The code is in internal/daemon/takeover/intent.go.
  *
  * The probes of both hosts go unanswered, so both would take over. Each therefore tells the other of its intent, and
  * waits after it has heard one (the rule "intent"). pair.pml relies on the result: one host takes over at a time.

@@ -1,6 +1,6 @@
 /*
  * Spin model of access control on a follower that may lag behind its cluster. Run
- * model/run to check it.
+ * test/model/run to check it.
  *
  * Members a, b and c join and leave, one at a time. The follower learns of changes
  * only from the leader, late, and sometimes of changes that are never committed. It

@@ -2,10 +2,10 @@
  * Spin model of vipd's lease protocol. There are three members, a, b and c. Clocks
  * drift. The network loses, delays, duplicates and reorders messages. Members pause
  * for any length of time, crash and restart, hand over, and change the membership.
- * Run model/run to check it.
+ * Run test/model/run to check it.
  *
  * The rules are named as in docs/design.md, and the inlines after the methods in
- * election/lease/protocol.go. -DWITHOUT_<RULE> removes a rule; model/run checks
+ * election/lease/protocol.go. -DWITHOUT_<RULE> removes a rule; test/model/run checks
  * that spin then finds two open gates.
  *
  * Time. A tick advances all clocks by one. L < G < T, really 0.75, 0.95 and 1 T,

@@ -1,5 +1,5 @@
 /*
- * Spin model of `vipd restart` on a cluster of three hosts. Run model/run to check
+ * Spin model of `vipd restart` on a cluster of three hosts. Run test/model/run to check
  * it. The code is in election/lease/restart.go.
  *
  * A process that restarts in place takes these steps:

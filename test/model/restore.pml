@@ -1,6 +1,6 @@
 /*
- * Spin model of restoring data directories in a cluster of three hosts. Run model/run
- * to check it. The code is in election/internal/restore/restore.go and election/internal/restore/catch_up.go.
+ * Spin model of restoring data directories in a cluster of three hosts. Run test/model/run
+ * to check it. The code is in election/restore/restore.go and election/restore/catch_up.go.
  *
  * A host renews its mark after it has made progress, and its peers store the mark. A host
  * whose disk lacks the mark that a peer has for it was restored. Both ends check that on

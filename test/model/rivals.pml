@@ -1,11 +1,11 @@
 /*
- * Spin model of how the two holders of a pair become one. Run model/run to check it. pair.pml shows that
+ * Spin model of how the two holders of a pair become one. Run test/model/run to check it. pair.pml shows that
  * either outcome is safe; this model shows that there is one, and that a holder remains.
  *
- *   (none)     The hosts exchange reports: the rule "outbid", in internal/pair/standing.go. Their terms are in
+ *   (none)     The hosts exchange reports: the rule "outbid", in election/pair/standing.go. Their terms are in
  *              any order, and what ranks them changes between any two reports.
  *   -DBLOCKED  The peer port is blocked, and each sees the other answer for the VIP: the rule "turns", in
- *              daemon/internal/takeover/release.go. A probe and its effect are separate steps within one tick.
+ *              internal/daemon/takeover/release.go. A probe and its effect are separate steps within one tick.
  */
 
 bit holds[2] = 1;

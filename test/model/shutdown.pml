@@ -1,11 +1,11 @@
 /*
- * Spin model of the shutdown of a whole site. Run model/run to check it.
+ * Spin model of the shutdown of a whole site. Run test/model/run to check it.
  *
  * The daemons of three hosts are told to stop, in any order and at any time. A holder
  * stops its service and hands over if it can. Property: when all have exited, the logs
  * have nothing for which a host would be fenced at the next boot. Safety does not depend
  * on this, since the only proof is a host's own record, as in service.pml. The code is in
- * leave.go and expiry.go of internal/dirty.
+ * leave.go and expiry.go of internal/fence/dirty.
  */
 
 #define UP 0

@@ -1,6 +1,6 @@
 /*
- * Spin model of the terms of a pair whose hosts take over in turn without meeting. Run model/run to check it.
- * The code is in internal/pair/term.go and election/internal/pairing/lead.go.
+ * Spin model of the terms of a pair whose hosts take over in turn without meeting. Run test/model/run to check it.
+ * The code is in election/pair/term.go and election/castingvote/lead.go.
  *
  * Neither host knows the terms that the other has reached alone, so a takeover takes its term from the time of
  * day. A restore, a recovery and the margin of a takeover put the terms ahead of that. The hosts therefore agree

@@ -1,6 +1,6 @@
 /*
- * Spin model of logs that diverge after a restore. Run model/run to check it. The code is in
- * election/internal/restore/divergence.go and election/internal/lineage/logs.go.
+ * Spin model of logs that diverge after a restore. Run test/model/run to check it. The code is in
+ * election/restore/divergence.go and election/datadir/logs.go.
  *
  * Raft takes two entries with the same index and term for the same entry, and never applies an
  * index twice. After a restore both can be wrong: a term may have had another leader, and a

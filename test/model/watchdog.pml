@@ -1,10 +1,10 @@
 /*
- * Spin model of the proof by watchdog. Run model/run to check it.
+ * Spin model of the proof by watchdog. Run test/model/run to check it.
  *
  * Host a has two groups and one watchdog. Host b takes group 0 over, and counts a as
  * clean when it has waited long enough. Property: the service of group 0 does not run on
  * a at that moment. service.pml has what follows from a proof. The code is in
- * internal/watchdog, and in watchdog.go and expiry.go of internal/dirty.
+ * internal/fence/watchdog, and in watchdog.go and expiry.go of internal/fence/dirty.
  *
  * Time passes in ticks, and every step of a may take any number of them. The leases are
  * taken to be exclusive. b's clock may gain one tick during a wait. The kernel feeds a

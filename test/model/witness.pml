@@ -1,7 +1,7 @@
 /*
  * Spin model of vipd's lease protocol for two hosts, a and b, and a third vote W. W
  * is an object in a store with compare-and-set; it has no process and no clock. Run
- * model/run to check it.
+ * test/model/run to check it.
  *
  * This is lease.pml, with the same names, for two members, plus what follows. The
  * code is in election/lease/stored.go and election/witness.

@@ -15,7 +15,7 @@ import (
 )
 
 // list is where the survivors stand that are accepted.
-const list = "internal/test/mutate/accepted.txt"
+const list = "test/mutate/accepted.txt"
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

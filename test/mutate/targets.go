@@ -65,7 +65,7 @@ var leaseTargets = []target{
 		},
 	},
 	{
-		dir: "election/internal/claims", plain: true, files: []string{"claims.go"}, tests: []string{"grants_test.go"},
+		dir: "election/claims", plain: true, files: []string{"claims.go"}, tests: []string{"grants_test.go"},
 		functions: []string{"loadStored", "Next", "Granted", "submit", "filterClaim", "persist", "record"},
 	},
 	{
@@ -73,23 +73,23 @@ var leaseTargets = []target{
 		functions: []string{"Equal", "withClaim", "Disputes"},
 	},
 	{
-		dir: "daemon/internal/placement", plain: true, files: []string{"grants.go"}, tests: []string{"grants_test.go"},
+		dir: "internal/daemon/placement", plain: true, files: []string{"grants.go"}, tests: []string{"grants_test.go"},
 		functions: []string{"cover", "check", "await", "obstacle"},
 	},
 	{
-		dir: "internal/pair", plain: true,
+		dir: "election/pair", plain: true,
 		files: []string{"ledger.go", "standing.go", "term.go"},
 		tests: []string{"ledger_test.go", "standing_test.go", "term_test.go"},
 	},
 	{
-		dir: "daemon/internal/fencer", plain: true,
+		dir: "internal/daemon/fencer", plain: true,
 		files: []string{"decide.go", "contest.go", "group.go"}, tests: []string{"decide_test.go", "group_test.go"},
 	},
 	{
-		dir: "daemon/internal/takeover", plain: true,
+		dir: "internal/daemon/takeover", plain: true,
 		files: []string{"decide.go", "release.go"}, tests: []string{"decide_test.go", "order_test.go", "takeover_test.go", "intent_test.go", "suspend_test.go"},
 	},
-	{dir: "daemon/internal/permit", wiring: true, plain: true, files: []string{"permit.go"}, tests: []string{"permit_test.go"}},
+	{dir: "internal/daemon/permit", wiring: true, plain: true, files: []string{"permit.go"}, tests: []string{"permit_test.go"}},
 	{
 		dir: "agent", files: []string{
 			"step.go", "lease.go", "addresses.go", "fence.go", "state.go", "clearance.go", "run.go", "place.go", "removal.go",

@@ -11,21 +11,21 @@ var daemonTargets = []target{
 		functions: []string{"WithRestartKeys", "RestartPlan", "Layout", "load", "take"},
 	},
 	{
-		dir: "daemon/internal/conf", wiring: true, plain: true, files: []string{"policy.go"}, tests: []string{"policy_test.go"},
+		dir: "internal/config", wiring: true, plain: true, files: []string{"policy.go"}, tests: []string{"policy_test.go"},
 		functions: []string{"IsExclusive", "ItemNames", "HasFenceDevice", "Units"},
 	},
 	{
-		dir: "daemon/internal/reload", wiring: true, plain: true, files: []string{"transaction.go", "rename_noaddress.go"},
+		dir: "internal/daemon/reload", wiring: true, plain: true, files: []string{"transaction.go", "rename_noaddress.go"},
 		tests: []string{"transaction_test.go", "rename_noaddress_test.go"}, except: []string{"CatchUp"},
 	},
 	// The endpoint has its own tests in virtual time, where a mutant that never closes a port fails instead of hanging.
-	{dir: "daemon/internal/ports", wiring: true, plain: true, files: []string{"endpoint.go"}, tests: []string{"endpoint_test.go"}},
+	{dir: "internal/daemon/ports", wiring: true, plain: true, files: []string{"endpoint.go"}, tests: []string{"endpoint_test.go"}},
 	{
-		dir: "daemon/internal/ports", wiring: true, plain: true, files: []string{"ports.go"}, tests: []string{"ports_test.go"},
+		dir: "internal/daemon/ports", wiring: true, plain: true, files: []string{"ports.go"}, tests: []string{"ports_test.go"},
 		functions: []string{"Checks", "Reopen", "Listeners", "Close", "Try"},
 	},
 	{
-		dir: "daemon/internal/readycheck", wiring: true, plain: true, files: []string{"assess.go", "fencing.go", "monitor.go"},
+		dir: "internal/daemon/readiness", wiring: true, plain: true, files: []string{"assess.go", "fencing.go", "monitor.go"},
 		tests: []string{
 			"assess_test.go", "reasons_test.go", "fencing_test.go", "pair_test.go", "monitor_test.go", "exchange_test.go", "publish_test.go",
 			"port_test.go",
@@ -33,7 +33,7 @@ var daemonTargets = []target{
 		except: []string{"Run", "due", "exchange", "Answer", "receive"}, // these say when reports travel
 	},
 	{
-		dir: "daemon/internal/service", wiring: true, plain: true,
+		dir: "internal/daemon/supervisor", wiring: true, plain: true,
 		files: []string{"dirty.go", "fence.go", "fence_devices.go", "scripts.go", "units.go"},
 		tests: []string{"dirty_test.go", "fence_devices_test.go", "scripts_test.go", "units_test.go", "fence_test.go", "start_test.go"},
 		functions: []string{
@@ -43,19 +43,19 @@ var daemonTargets = []target{
 		},
 	},
 	{
-		dir: "daemon/internal/service", wiring: true, plain: true, testedIn: "daemon/internal/reload",
+		dir: "internal/daemon/supervisor", wiring: true, plain: true, testedIn: "internal/daemon/reload",
 		files: []string{"scripts.go"}, tests: []string{"ended_agent_test.go"}, functions: []string{"stopAfterAgent"},
 	},
 	{
-		dir: "daemon/internal/service", wiring: true, plain: true, only: waitForPort,
+		dir: "internal/daemon/supervisor", wiring: true, plain: true, only: waitForPort,
 		files: []string{"units.go"}, tests: []string{"units_test.go"},
 	},
 	{
-		dir: "daemon/internal/service", wiring: true, plain: true, only: forEarlierMembers,
+		dir: "internal/daemon/supervisor", wiring: true, plain: true, only: forEarlierMembers,
 		files: []string{"dirty.go", "earlier_releases.go"}, tests: []string{"earlier_releases_test.go"},
 	},
 	{
-		dir: "daemon", wiring: true, plain: true, testedIn: "internal/test/simulate", skip: slices.Concat(forEarlierMembers, waitForPort),
+		dir: "daemon", wiring: true, plain: true, testedIn: "test/simulate", skip: slices.Concat(forEarlierMembers, waitForPort),
 		files: []string{
 			"restart.go", "resume.go", "internal/cloudclaim/cloudclaim.go", "internal/service/dirty.go", "internal/service/earlier_releases.go",
 			"internal/service/confirm.go", "internal/service/end.go", "internal/service/fence.go",
@@ -82,14 +82,14 @@ var daemonTargets = []target{
 			"busy", "awaitRenewal", "awaitResumption", "encode",
 			// These only pass calls on.
 			"Run", "Feature",
-			// These only apply a reload, whose decisions are in daemon/internal/reload.
+			// These only apply a reload, whose decisions are in internal/daemon/reload.
 			"Remove", "configure",
 			// This needs the files of a real host.
 			"watchScripts",
 		},
 	},
 	{
-		dir: "daemon/internal/spreader", wiring: true, plain: true, files: []string{"spreader.go", "view.go"},
+		dir: "internal/daemon/spread", wiring: true, plain: true, files: []string{"spreader.go", "view.go"},
 		tests: []string{"spreader_test.go", "failover_test.go", "view_test.go"},
 	},
 }

@@ -22,11 +22,11 @@ var internalTargets = []target{
 		},
 	},
 	{
-		dir: "internal/services/liveness", wiring: true, plain: true, files: []string{"liveness.go", "processes.go"},
+		dir: "internal/services/systemd", wiring: true, plain: true, files: []string{"liveness.go", "processes.go"},
 		functions: []string{"isFrozen", "anyRuns"}, tests: []string{"liveness_test.go"},
 	},
 	{
-		dir: "internal/dirty", wiring: true, plain: true,
+		dir: "internal/fence/dirty", wiring: true, plain: true,
 		files: []string{
 			"record.go", "own.go", "keeper.go", "write.go", "survey.go", "proof.go", "confirm.go",
 			"reservations.go", "expiry.go", "leave.go", "answers.go", "off.go", "unlisted.go",
@@ -39,7 +39,7 @@ var internalTargets = []target{
 		},
 	},
 	{
-		dir: "internal/dirty", wiring: true, plain: true, files: []string{"watchdog.go"}, tests: []string{"watchdog_test.go", "clean_test.go"},
+		dir: "internal/fence/dirty", wiring: true, plain: true, files: []string{"watchdog.go"}, tests: []string{"watchdog_test.go", "clean_test.go"},
 		functions: []string{"useWatchdog", "reviewGuards", "endReleases"},
 	},
 	{
@@ -48,7 +48,7 @@ var internalTargets = []target{
 		tests:     []string{"fence_test.go", "watcher_test.go"},
 	},
 	{
-		dir: "internal/watchdog", wiring: true, plain: true, files: []string{"watchdog.go", "check.go", "drivers.go", "timeout.go"},
+		dir: "internal/fence/watchdog", wiring: true, plain: true, files: []string{"watchdog.go", "check.go", "drivers.go", "timeout.go"},
 		tests: []string{"watchdog_test.go", "check_test.go", "check_integration_test.go", "drivers_test.go"},
 	},
 	{
@@ -57,7 +57,7 @@ var internalTargets = []target{
 		tests:  []string{"reconciler_test.go", "tenure_test.go", "script_test.go", "cloud_test.go"},
 	},
 	{
-		dir: "internal/restart", wiring: true, system: true, plain: true, files: []string{"process.go"},
+		dir: "internal/daemon/restart", wiring: true, system: true, plain: true, files: []string{"process.go"},
 		functions: []string{"Receive", "readManifest", "Record", "Descriptor", "File", "CloseRest", "Inspect", "Exec"},
 		tests:     []string{"process_test.go", "exec_test.go", "sockets_test.go"},
 	},
@@ -67,7 +67,7 @@ var internalTargets = []target{
 		tests:  []string{"setup_test.go", "rollback_test.go", "steps_test.go", "units_test.go", "check_test.go"},
 	},
 	{
-		dir: "internal/script", wiring: true, plain: true,
+		dir: "internal/scriptrunner", wiring: true, plain: true,
 		files: []string{"peer.go", "runner.go", "catalog.go", "spec.go", "agent.go", "fence.go", "dispatcher.go", "job.go"},
 		functions: []string{
 			"authenticate", "readOnly", "isUpgraded", "admit", "answer", "find", "load", "id", "checkArguments", "takesAsHook",

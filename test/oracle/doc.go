@@ -6,6 +6,6 @@
 // VIP, route and rule, and on which scripts ran with which arguments. The only exceptions are the intended
 // differences, which docs/keepalived.md lists for users.
 //
-//	go test -tags integration ./keepalived/internal/oracle -parallel 10 -args -runs 200
-//	go test -tags integration ./keepalived/internal/oracle -v -args -seed 17 -runs 1
+//	go test -tags integration ./test/oracle -parallel 10 -args -runs 200
+//	go test -tags integration ./test/oracle -v -args -seed 17 -runs 1
 package oracle

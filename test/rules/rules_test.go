@@ -21,7 +21,7 @@ const (
 // leaves do one thing each; daemon puts them together.
 var leaves = []string{"election", "vip", "health", "hooks", "control", "trust", "ping", "program", "azure", "events", "store"}
 
-// daemonLayers lists the packages in daemon/internal that use one another, the lowest layer first.
+// daemonLayers lists the packages in internal/daemon/internal that use one another, the lowest layer first.
 var daemonLayers = [][]string{
 	{"conf", "pace"},
 	{"feature", "permit", "ports", "witness"},
@@ -55,7 +55,7 @@ func importsUpwards(dir string, layers [][]string) func(importer, imported strin
 	}
 }
 
-// A rule says which packages a package may not import. The test tools in internal/test are free.
+// A rule says which packages a package may not import. The test tools in test are free.
 type rule struct {
 	reason    string
 	forbids   func(importer, imported string) bool
@@ -70,14 +70,14 @@ var rules = []rule{
 		},
 	},
 	{
-		reason: "only vip, internal/lan and internal/route may talk to the kernel about links, addresses, routes and filters: " +
+		reason: "only vip, vip/lan and vip/route may talk to the kernel about links, addresses, routes and filters: " +
 			"nobody else can then put an address where there is no gate",
 		forbids: func(importer, imported string) bool {
-			if importer == "internal/services/sockets" { // it only lists sockets
+			if importer == "internal/netstate" { // it only lists sockets
 				return within(imported, "github.com/cilium/ebpf", "github.com/mdlayher/packet") || imported == "github.com/vishvananda/netlink"
 			}
 			return within(imported, "github.com/vishvananda/netlink", "github.com/cilium/ebpf", "github.com/mdlayher/packet") &&
-				!within(importer, "vip", "internal/lan", "internal/route")
+				!within(importer, "vip", "vip/lan", "vip/route")
 		},
 	},
 	{
@@ -99,21 +99,21 @@ var rules = []rule{
 		testsFree: true,
 	},
 	{
-		reason: "election/inspect, internal/diag and internal/report/event may import nothing of ours: they are used everywhere; " +
+		reason: "election/raftio, internal/diag and internal/events may import nothing of ours: they are used everywhere; " +
 			"but internal/diag quotes the commands in its hints with hint",
 		forbids: func(importer, imported string) bool {
 			if importer == "internal/diag" && imported == module+"hint" {
 				return false
 			}
-			return within(importer, "election/inspect", "internal/diag", "internal/report/event") && within(imported, strings.TrimSuffix(module, "/"))
+			return within(importer, "election/raftio", "internal/diag", "internal/events") && within(imported, strings.TrimSuffix(module, "/"))
 		},
 	},
 	{
-		reason: "election/lease may import election/inspect, election/internal/crowd, internal/diag, internal/report/event, coalesce, " +
+		reason: "election/lease may import election/raftio, election/raftio, internal/diag, internal/events, coalesce, " +
 			"hint and nothing else of ours: whether two hosts can hold must not depend on who uses it",
 		forbids: func(importer, imported string) bool {
 			own, ours := strings.CutPrefix(imported, module)
-			allowed := []string{"election/inspect", "election/internal/crowd", "internal/diag", "internal/report/event", "coalesce", "hint"}
+			allowed := []string{"election/raftio", "election/raftio", "internal/diag", "internal/events", "coalesce", "hint"}
 			return ours && within(importer, "election/lease") && !within(own, allowed...)
 		},
 	},
@@ -156,7 +156,7 @@ var rules = []rule{
 	},
 	{
 		reason:    "a part of the daemon may import only parts of lower layers: it gets what it needs, and cannot reach the rest",
-		forbids:   importsUpwards("daemon/internal/", daemonLayers),
+		forbids:   importsUpwards("internal/daemon/internal/", daemonLayers),
 		testsFree: true,
 	},
 	{
@@ -165,20 +165,20 @@ var rules = []rule{
 		testsFree: true,
 	},
 	{
-		reason: "internal/test is for tests, demo, bench, chaos and attack: the program may not depend on it",
+		reason: "test is for tests, demo, bench, chaos and attack: the program may not depend on it",
 		forbids: func(_, imported string) bool {
-			return within(imported, module+"internal/test", module+"election/internal/grouptest")
+			return within(imported, module+"test", module+"election/group/grouptest")
 		},
 		testsFree: true,
 	},
 	{
 		reason: "a shared package in internal may not import agent, config, control, daemon, election or cmd: they use it; " +
-			"only internal/report/view imports control, and internal/successor election/cluster, whose status they read",
+			"only internal/view imports control, and internal/agent/successor election/cluster, whose status they read",
 		forbids: func(importer, imported string) bool {
 			own, ours := topLevel(imported)
 			return ours && within(importer, "internal") && within(own, "agent", "config", "control", "daemon", "election", "cmd") &&
-				(importer != "internal/report/view" || own != "control") &&
-				(importer != "internal/successor" || imported != module+"election/cluster")
+				(importer != "internal/view" || own != "control") &&
+				(importer != "internal/agent/successor" || imported != module+"election/cluster")
 		},
 		testsFree: true,
 	},
@@ -210,26 +210,26 @@ func TestEachRuleForbidsSomething(t *testing.T) {
 		{"vip", module + "program", "a leaf"},
 		{"vip", module + "election", "a leaf"},
 		{"events", module + "control", "a leaf"},
-		{"control/controltest", module + "agent", "a leaf"},
+		{"internal/control/controltest", module + "agent", "a leaf"},
 		{"trust", module + "election", "a leaf"},
 		{"store", module + "election", "a leaf"},
-		{"election/inspect", module + "election", "may import nothing"},
-		{"internal/report/event", module + "hint", "may import nothing"},
-		{"internal/route", module + "config", "a shared package"},
+		{"election/raftio", module + "election", "may import nothing"},
+		{"internal/events", module + "hint", "may import nothing"},
+		{"vip/route", module + "config", "a shared package"},
 		{"election/lease", module + "election/cluster", "election/lease may"},
 		{"agent", module + "config", "agent may know"},
 		{"config", module + "agent", "config may know"},
 		{"keepalived", module + "control", "keepalived may know"},
 		{"daemon", module + "internal/cloud/ec2", "the SDK for EC2"},
 		{"control", module + "daemon", "run the daemon"},
-		{"daemon/internal/service", module + "daemon/internal/placement", "lower layers"},
-		{"daemon/internal/reload", module + "daemon/internal/api", "lower layers"},
-		{"daemon/internal/pace", module + "daemon/internal/conf", "lower layers"},
-		{"election/internal/group", module + "election/internal/rpc", "parts below it"},
-		{"election/internal/report", module + "election/internal/tenure", "parts below it"},
-		{"election/internal/unlisted", module + "election/internal/group", "parts below it"},
-		{"election", module + "election/internal/grouptest", "internal/test is"},
-		{"cmd/vipd", module + "internal/test/lab", "internal/test is"},
+		{"internal/daemon/supervisor", module + "internal/daemon/placement", "lower layers"},
+		{"internal/daemon/reload", module + "internal/daemon/api", "lower layers"},
+		{"internal/daemon/lanwatch", module + "internal/config", "lower layers"},
+		{"election/group", module + "election/rpc", "parts below it"},
+		{"election/fitness", module + "election/downtime", "parts below it"},
+		{"election/internal/unlisted", module + "election/group", "parts below it"},
+		{"election", module + "election/group/grouptest", "test is"},
+		{"cmd/vipd", module + "test/lab", "test is"},
 	}
 	for _, test := range tests {
 		if !slices.ContainsFunc(rules, func(r rule) bool {
@@ -253,7 +253,7 @@ type source struct {
 	imports []string
 }
 
-// sources reads the imports of all Go files outside internal/test, whatever system or tags they are for.
+// sources reads the imports of all Go files outside test, whatever system or tags they are for.
 func sources(t *testing.T) []source {
 	t.Helper()
 	var found []source
@@ -266,7 +266,7 @@ func sources(t *testing.T) []source {
 			return err
 		}
 		if entry.IsDir() {
-			if name == "internal/test" || name == "vendor" || entry.Name() == "testdata" || strings.HasPrefix(entry.Name(), ".") && name != "." {
+			if name == "test" || name == "vendor" || entry.Name() == "testdata" || strings.HasPrefix(entry.Name(), ".") && name != "." {
 				return fs.SkipDir
 			}
 			return nil

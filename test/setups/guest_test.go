@@ -82,7 +82,7 @@ func (g *guest) powerOn() {
 	g.awaitBoot()
 }
 
-// callHelper runs a shell script in the guest through internal/test/guests/helper, and returns its output.
+// callHelper runs a shell script in the guest through test/guests/helper, and returns its output.
 func (g *guest) callHelper(script string) (string, error) {
 	var conn net.Conn
 	err := g.site.Client.Within(func() (err error) {

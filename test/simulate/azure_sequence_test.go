@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/internal/cloud/azure"
 	"github.com/vipd/vipd/test/tier"
 )
@@ -33,7 +33,7 @@ func TestScheduledEventIsNotIgnoredAfterAnEarlierOne(t *testing.T) {
 				time.Sleep(15 * time.Second)
 				cloud.change("a", func(*azure.Event) bool { return false })
 				time.Sleep(5 * time.Second)
-				if _, err := holder.node.Mover.Move(t.Context(), election.Move{Target: holder.host.name}); err != nil {
+				if _, err := holder.node.Mover.Move(t.Context(), switchover.Move{Target: holder.host.name}); err != nil {
 					t.Fatal(err)
 				}
 				if time.Sleep(10 * time.Second); w.serving(true) != holder {

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/internal/cloud/azure"
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/test/tier"
@@ -245,7 +245,7 @@ func TestAHostOnFailingHardwareIsLeftOnceAndMayHoldAgain(t *testing.T) {
 		if n := w.moves(t) - before; n != 1 || w.serving(true) == holder {
 			t.Fatalf("%d moves, and %s holds", n, name(w.serving(true)))
 		}
-		if _, err := holder.node.Mover.Move(t.Context(), election.Move{Target: holder.host.name}); err != nil {
+		if _, err := holder.node.Mover.Move(t.Context(), switchover.Move{Target: holder.host.name}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(5 * time.Minute)

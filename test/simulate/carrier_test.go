@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/election/switchover"
 )
 
 // inQuietWorld runs test in a cluster that has settled and has no faults but those of the test.
@@ -82,7 +82,7 @@ func TestRelaysAreToldOfTheHolderBeforeItBinds(t *testing.T) {
 			n.world.mu.Unlock()
 		}
 		for range 20 {
-			if _, err := n.serving(true).node.Mover.Move(t.Context(), election.Move{}); err != nil {
+			if _, err := n.serving(true).node.Mover.Move(t.Context(), switchover.Move{}); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(3 * time.Second)

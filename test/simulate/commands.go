@@ -137,7 +137,7 @@ func (n *nemesis) freeze() {
 	if d == nil {
 		return
 	}
-	n.command(d, "freeze", d.node.Freeze, func(err error) {
+	n.command(d, "freeze", d.node.Orders.Freeze, func(err error) {
 		if err == nil {
 			n.totals.Freezes++
 		}
@@ -145,7 +145,7 @@ func (n *nemesis) freeze() {
 	n.later(lasts, func() {
 		if d := n.holderOrAny(); d != nil {
 			n.startThaw()
-			n.command(d, "thaw", d.node.Thaw, func(error) {})
+			n.command(d, "thaw", d.node.Orders.Thaw, func(error) {})
 		}
 	})
 }
@@ -194,13 +194,13 @@ func (w *world) startThaw() {
 
 // thaw ends a freeze that the round has left, or that arrived after the round.
 func (w *world) thaw(holder *vipd) {
-	if holder.node.Frozen() == nil {
+	if holder.node.Orders.Frozen() == nil {
 		return
 	}
 	w.startThaw()
 	ctx, cancel := context.WithTimeout(context.Background(), w.commandTimeout())
 	defer cancel()
-	w.timeline.add(holder.host.name, "operator: thaw: %s", orDone(holder.node.Thaw(ctx)))
+	w.timeline.add(holder.host.name, "operator: thaw: %s", orDone(holder.node.Orders.Thaw(ctx)))
 }
 
 // repeatStop tells a stopping daemon up to twice more to stop.

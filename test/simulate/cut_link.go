@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/switchover"
 )
 
 // survivesCutLink reports whether a start in a named group needs the cluster's leader, and each host keeps a majority
@@ -77,7 +77,7 @@ func (w *world) moveTo(h *host) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), w.commandTimeout())
 	defer cancel()
-	move := election.Move{Target: h.name, Reason: "asked for by an operator", Cause: cluster.ByOperator}
+	move := switchover.Move{Target: h.name, Reason: "asked for by an operator", Cause: cluster.ByOperator}
 	_, err := d.node.Mover.Move(ctx, move)
 	w.timeline.add(d.host.name, "operator: transfer to %s: %s", h.name, orDone(err))
 	time.Sleep(2 * w.detect)

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"time"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/internal/control"
 )
 
@@ -121,7 +121,7 @@ func missDetectChange(n *nemesis) {
 
 	ctx, cancel := context.WithTimeout(context.Background(), n.commandTimeout())
 	defer cancel()
-	_, err := d.node.Mover.Move(ctx, election.Move{Target: late.name, Reason: "asked for by an operator", Cause: cluster.ByOperator})
+	_, err := d.node.Mover.Move(ctx, switchover.Move{Target: late.name, Reason: "asked for by an operator", Cause: cluster.ByOperator})
 	n.timeline.add(d.host.name, "operator: transfer %s: %s", late.name, orDone(err))
 	n.isolate(late, n.span())
 }

@@ -19,7 +19,7 @@ import (
 )
 
 // truths returns what the simulator knows about each code. Every truth is checked in every scene. A code without
-// a cause here must be named, with the test that raises it, in internal/test/rules/diagnostics_test.go.
+// a cause here must be named, with the test that raises it, in test/rules/diagnostics_test.go.
 func truths() map[diag.Code]truth {
 	all := make(map[diag.Code]truth)
 	for _, some := range []map[diag.Code]truth{

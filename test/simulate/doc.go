@@ -35,5 +35,5 @@
 // another course, and a failure prints what has happened.
 //
 // Not simulated are: messages doubled by the network (TCP prevents that; raft's own repetitions are
-// simulated), failing reads from the disk, and the real kernel, which package internal/test/lab tests.
+// simulated), failing reads from the disk, and the real kernel, which package test/lab tests.
 package simulate

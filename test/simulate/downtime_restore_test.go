@@ -55,8 +55,8 @@ func TestDowntimeSurvivesASecondHistory(t *testing.T) {
 func (r *rig) growLog(n int) {
 	for range n {
 		holder := r.serving(true).node
-		mustCommand(r.t, holder.Freeze)
-		mustCommand(r.t, holder.Thaw)
+		mustCommand(r.t, holder.Orders.Freeze)
+		mustCommand(r.t, holder.Orders.Thaw)
 	}
 	time.Sleep(2 * r.detect)
 }

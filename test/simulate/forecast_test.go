@@ -78,7 +78,7 @@ func (w *world) compare(t *testing.T, c *random) {
 		t.Fatalf("nobody holds\n%s", w.timeline)
 	}
 	if c.in(4) {
-		if err := holder.node.Freeze(t.Context()); err != nil {
+		if err := holder.node.Orders.Freeze(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}

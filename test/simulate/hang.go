@@ -99,7 +99,7 @@ func (w *world) testKilledUnits() bool {
 	for _, h := range w.hosts {
 		for _, part := range h.parts() {
 			d := part.session()
-			if d != nil && len(d.node.KilledUnits()) > 0 && !d.node.Lease().Held && d.testKilledUnit() {
+			if d != nil && len(d.node.Reporter.KilledUnits()) > 0 && !d.node.Lease().Held && d.testKilledUnit() {
 				return true
 			}
 		}

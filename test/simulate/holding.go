@@ -6,9 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/holders"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/internal/agent"
 )
 
@@ -18,8 +19,8 @@ import (
 
 // observed is the election as the agent of one daemon sees it.
 type observed struct {
-	*election.Mover
-	*election.Holders
+	*switchover.Mover
+	*holders.History
 	vipd *vipd
 }
 
@@ -84,7 +85,7 @@ func (w *world) checkHandOverRate(h *host) {
 // Released checks that the host has released everything before the host says so.
 func (o observed) Released(term uint64) error {
 	o.vipd.host.world.checkRelease(o.vipd)
-	return o.Holders.Released(term)
+	return o.History.Released(term)
 }
 
 // checkRelease is called when a holder is about to record that it has released everything: after the
@@ -214,7 +215,7 @@ func (w *world) checkClose(h *host) {
 // begun a hand-over before. The caller holds w.mu.
 func (w *world) trackPinned(h *host) {
 	d, now := h.daemon, h.clock.now()
-	if d == nil || !d.ready.Load() || d.node.Frozen() == nil {
+	if d == nil || !d.ready.Load() || d.node.Orders.Frozen() == nil {
 		if h.pinned != nil && h.pinned == d {
 			w.upheld(invFrozenStays)
 		}

@@ -38,7 +38,7 @@ func (d *vipd) maintainer() control.Maintainer { return d.operators.(control.Mai
 // startEverywhere ends a stop that a host knows of, and reports whether there was one.
 func (w *world) startEverywhere() bool {
 	for _, d := range w.alive() {
-		if d.node.Maintenance().Halt() == nil {
+		if d.node.Orders.Halt() == nil {
 			continue
 		}
 		w.mu.Lock()

@@ -195,7 +195,7 @@ func TestServiceStopEndsWhenAStartOvertakesIt(t *testing.T) {
 		ended := make(chan error, 1)
 		go func() { ended <- d.maintainer().StopService(r.t.Context()) }()
 		time.Sleep(time.Second)
-		r.must(d.node.Maintenance().SetHalted(r.t.Context(), false))
+		r.must(d.node.Orders.SetHalted(r.t.Context(), false))
 		if err := <-ended; err == nil || !strings.Contains(err.Error(), "has ended the stop") {
 			r.t.Errorf("the command ends with %v", err)
 		}

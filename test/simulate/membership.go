@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/election/trust"
 	"github.com/vipd/vipd/internal/control"
 )
@@ -66,7 +66,7 @@ func (n *nemesis) transfer() {
 	if n.rng.in(2) {
 		target = n.hosts[n.rng.below(len(n.hosts))].name
 	}
-	move := election.Move{Target: target, Reason: "asked for by an operator", Cause: cluster.ByOperator, Hasty: n.profile.Varied && n.rng.in(3)}
+	move := switchover.Move{Target: target, Reason: "asked for by an operator", Cause: cluster.ByOperator, Hasty: n.profile.Varied && n.rng.in(3)}
 	n.mu.Lock()
 	before := n.totals.Openings
 	n.mu.Unlock()
@@ -145,7 +145,7 @@ func (w *world) initCluster() error {
 	first := w.await(func() *vipd { return w.daemonOf(w.hosts[0]) })
 	ctx, cancel := context.WithTimeout(context.Background(), w.commandTimeout())
 	defer cancel()
-	_, err := first.node.Init(ctx)
+	_, err := first.node.Joiner.Init(ctx)
 	if err != nil {
 		return err
 	}
@@ -273,7 +273,7 @@ func (d *vipd) join(ctx context.Context, peer *vipd) error {
 	if err != nil {
 		return err
 	}
-	if _, err = d.node.Join(ctx, peer.host.address, token); errors.Is(err, cluster.ErrRemoved) || errors.Is(err, trust.ErrNotOfCluster) {
+	if _, err = d.node.Joiner.Join(ctx, peer.host.address, token); errors.Is(err, cluster.ErrRemoved) || errors.Is(err, trust.ErrNotOfCluster) {
 		err = errors.Join(err, d.leave(ctx))
 	}
 	return err

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/switchover"
 )
 
 // These faults aim at moments that random faults reach too seldom for the mutants of [Narrow].
@@ -97,7 +97,7 @@ func stageLateTakeOverCall(n *nemesis) {
 
 	n.network.change(holder.address, successor.address, func(l *link) { l.delay = delay })
 	n.command(d, "transfer "+successor.name, func(ctx context.Context) error {
-		_, err := d.node.Mover.Move(ctx, election.Move{Target: successor.name, Cause: cluster.ByOperator})
+		_, err := d.node.Mover.Move(ctx, switchover.Move{Target: successor.name, Cause: cluster.ByOperator})
 		return err
 	}, func(error) {})
 	deadline := time.Now().Add(n.times(2))

@@ -142,7 +142,7 @@ func (g grant) isRunning() bool {
 }
 
 func (d *vipd) isGranted(g grant) bool {
-	return d.node.Granted(g.session.host.settings.Group, []string{g.vip}) == nil
+	return d.node.Claims.Granted(g.session.host.settings.Group, []string{g.vip}) == nil
 }
 
 // grants returns the configured VIPs that the daemon may bind.

@@ -336,7 +336,7 @@ func TestADormantGroupGetsItsMemberBackAfterAFailedRemoval(t *testing.T) {
 		for _, h := range w.hosts {
 			h.in("db").disk.set(diskFaults{hang: make(chan struct{})})
 		}
-		if err := first.session().node.Remove(t.Context(), "vm3"); err == nil {
+		if err := first.session().node.Joiner.Remove(t.Context(), "vm3"); err == nil {
 			t.Error("the removal succeeds")
 		}
 		for _, h := range w.hosts {
@@ -416,7 +416,7 @@ func TestNoGroupGoesDormantOnAStaleLog(t *testing.T) {
 		for _, h := range w.others(third) {
 			h.in("db").disk.set(diskFaults{hang: make(chan struct{})})
 		}
-		w.running.Go(func() { _ = first.session().node.Remove(t.Context(), "vm3") }) // group db makes it fail
+		w.running.Go(func() { _ = first.session().node.Joiner.Remove(t.Context(), "vm3") }) // group db makes it fail
 		time.Sleep(6 * time.Second)
 		for _, h := range w.others(third) {
 			h.in("web").disk.set(diskFaults{hang: make(chan struct{})})

@@ -387,7 +387,7 @@ func (n *nemesis) keepFreeze(holder *host) {
 	n.network.heal()
 	peer.reinstate()
 	if n.checkTakeover(peer, n.takeoverTime()+2*n.detect, "a power cut"); !n.failed() {
-		frozen := n.waitUntil(func() bool { return peer.session().node.Frozen() != nil }) // the gate opens before the log is applied
+		frozen := n.waitUntil(func() bool { return peer.session().node.Orders.Frozen() != nil }) // the gate opens before the log is applied
 		n.judge(invCommandSurvives, err == nil && frozen).
 			orFail("%s has died after a freeze (%v), which %s had not got", holder.name, err, peer.name)
 	}

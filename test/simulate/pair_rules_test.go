@@ -10,7 +10,7 @@ import (
 )
 
 // pairRules has a stage for each rule of a pair that the simulator can reach, in which only that rule upholds an
-// invariant. The rules "give" and "receive" are left to model/pair.pml.
+// invariant. The rules "give" and "receive" are left to test/model/pair.pml.
 var pairRules = map[string]struct {
 	mode   pair.Mode
 	judges *invariant

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/switchover"
 )
 
 // A holder that has taken the lease back must not go on waiting for its successor. Clients would wait too, and a peer
@@ -20,7 +20,7 @@ func TestPairHolderServesAgainAtOnceIfItsSuccessorIsLost(t *testing.T) {
 				peer := holder.peer()
 				n.network.change(holder.address, peer.address, func(l *link) { l.delay = delay })
 				n.network.change(peer.address, holder.address, func(l *link) { l.delay = delay })
-				move := election.Move{Target: peer.name, Cause: cluster.ByOperator}
+				move := switchover.Move{Target: peer.name, Cause: cluster.ByOperator}
 				n.running.Go(func() { _, _ = holder.session().node.Mover.Move(context.Background(), move) }) // it may fail
 				holder.awaitGate(t, false)
 				time.Sleep(lost)

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/switchover"
 )
 
 // stageRareCases causes the cases that random faults produce too seldom for their invariants to be sure of a verdict.
@@ -32,7 +32,7 @@ func (w *world) transferStuckAddress() {
 	refuse(true, w.commandTimeout())
 	ctx, cancel := context.WithTimeout(context.Background(), w.commandTimeout())
 	defer cancel()
-	_, err := d.node.Mover.Move(ctx, election.Move{Reason: "asked for by an operator", Cause: cluster.ByOperator})
+	_, err := d.node.Mover.Move(ctx, switchover.Move{Reason: "asked for by an operator", Cause: cluster.ByOperator})
 	w.timeline.add(d.host.name, "operator: transfer, while unbind is refused: %s", orDone(err))
 	refuse(false, 0)
 	w.settled()

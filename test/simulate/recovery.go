@@ -272,7 +272,7 @@ func (n *nemesis) loseDuringChange(lost *host, survivors []*host) {
 	}
 	expected := n.plan
 	for name, vips := range n.plan {
-		for other, claimed := range n.await(survivors[0].session).node.Claimed(id) {
+		for other, claimed := range n.await(survivors[0].session).node.Claims.Claimed(id) {
 			if _, disputed := shared(vips, claimed); !n.exempts(exLostDuringMove, disputed && other != name) {
 				continue
 			}

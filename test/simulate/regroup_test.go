@@ -122,11 +122,11 @@ func (h *host) has(t *testing.T, group string, addresses ...string) {
 		for _, a := range part.settings.Load().VIP.Addresses {
 			own = append(own, a.Prefix.Addr().String())
 		}
-		if slices.Equal(own, addresses) && cluster.node.Granted(group, addresses) == nil {
+		if slices.Equal(own, addresses) && cluster.node.Claims.Granted(group, addresses) == nil {
 			return
 		}
 	}
-	t.Errorf("group %q has %v, and not %v: %v", group, own, addresses, h.world.daemonOf(h).node.Granted(group, addresses))
+	t.Errorf("group %q has %v, and not %v: %v", group, own, addresses, h.world.daemonOf(h).node.Claims.Granted(group, addresses))
 }
 
 // The disk is slow, so the group begins while the file changes.

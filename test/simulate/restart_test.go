@@ -80,7 +80,7 @@ func TestRestartInTimeHasNoEffect(t *testing.T) {
 
 func TestRestartKeepsUnhealthyHolderOfFrozenCluster(t *testing.T) {
 	restartWorld(t, Profile{Nodes: 3}, func(t *testing.T, w *world, holder *host) {
-		if err := holder.session().node.Freeze(t.Context()); err != nil {
+		if err := holder.session().node.Orders.Freeze(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		holder.unhealthy.Store(true)

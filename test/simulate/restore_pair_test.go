@@ -44,11 +44,11 @@ func (n *nemesis) expectWitnessVotes(t *testing.T) {
 		return
 	}
 	n.thaw(n.serving(true))
-	mustCommand(t, n.serving(true).node.Freeze)
+	mustCommand(t, n.serving(true).node.Orders.Freeze)
 	n.powerOff(n.hosts[1])
 	n.powerOn(n.hosts[0])
 	time.Sleep(time.Minute)
-	if d := n.serving(true); d == nil || d.node.Frozen() == nil || d.node.Frozen().By != "vm2" {
+	if d := n.serving(true); d == nil || d.node.Orders.Frozen() == nil || d.node.Orders.Frozen().By != "vm2" {
 		t.Error("vm1 does not hold with the witness, or lacks what vm2 has committed")
 	}
 	n.powerOnAll()
@@ -64,7 +64,7 @@ func TestWitnessThatReturnsAfterARestoreGetsTheLogOfTheHosts(t *testing.T) {
 		n.switchOver(t, vm1)
 		n.powerOff(vm2)
 		for range 50 {
-			mustCommand(t, n.serving(true).node.Freeze)
+			mustCommand(t, n.serving(true).node.Orders.Freeze)
 			n.thaw(n.serving(true))
 		}
 		n.restorePair([]*host{vm1}, []backup{old}, storeUnreachable)
@@ -80,13 +80,13 @@ func TestWitnessDropsTheEntriesOfATermThatRestoredHostsUseAgain(t *testing.T) {
 		n.switchOver(t, n.hosts[1])
 		for range 40 {
 			n.thaw(n.serving(true))
-			mustCommand(t, n.serving(true).node.Freeze)
+			mustCommand(t, n.serving(true).node.Orders.Freeze)
 		}
 		n.restorePair(n.hosts, backups, storeUnreachable)
 		time.Sleep(time.Minute)
 		n.powerOff(n.serving(true).host)
 		time.Sleep(time.Minute)
-		if d := n.serving(true); d == nil || d.node.Frozen() != nil {
+		if d := n.serving(true); d == nil || d.node.Orders.Frozen() != nil {
 			t.Error("the other host does not hold, or has a freeze from before the restore")
 		}
 		n.powerOnAll()

@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/test/tier"
 )
 
@@ -17,7 +17,7 @@ import (
 func (n *nemesis) switchOver(t *testing.T, h *host) {
 	t.Helper()
 	if d := n.serving(true); d.host != h {
-		if _, err := d.node.Mover.Move(t.Context(), election.Move{Target: h.name, Cause: cluster.ByOperator}); err != nil {
+		if _, err := d.node.Mover.Move(t.Context(), switchover.Move{Target: h.name, Cause: cluster.ByOperator}); err != nil {
 			t.Error(err)
 		}
 	}
@@ -176,7 +176,7 @@ func TestRestoredMajorityThatHasRunAloneAgreesWithTheThirdHost(t *testing.T) {
 			backups := []backup{n.hosts[0].backUp(), n.hosts[1].backUp()}
 			n.powerOff(n.hosts[0])
 			time.Sleep(5 * time.Second)
-			mustCommand(t, n.serving(true).node.Freeze)
+			mustCommand(t, n.serving(true).node.Orders.Freeze)
 			time.Sleep(3 * time.Second)
 			for _, h := range n.hosts {
 				n.powerOff(h)
@@ -187,7 +187,7 @@ func TestRestoredMajorityThatHasRunAloneAgreesWithTheThirdHost(t *testing.T) {
 			}
 			time.Sleep(20 * time.Second)
 			for range 4 * later {
-				mustCommand(t, n.serving(true).node.Freeze)
+				mustCommand(t, n.serving(true).node.Orders.Freeze)
 				n.thaw(n.serving(true))
 			}
 			n.powerOnAll()
@@ -204,10 +204,10 @@ func TestRestoredOnlyVoterAgreesWithItsNonVoter(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		old := holder.host.backUp()
 		for range 8 {
-			mustCommand(t, holder.node.Freeze)
+			mustCommand(t, holder.node.Orders.Freeze)
 			n.thaw(holder)
 		}
-		mustCommand(t, holder.node.Freeze)
+		mustCommand(t, holder.node.Orders.Freeze)
 		time.Sleep(3 * time.Second)
 		n.powerOff(holder.host)
 		holder.host.restore(old)
@@ -248,11 +248,11 @@ func TestRestoredPairGetsTheLaterLogOfItsWitness(t *testing.T) {
 		n.powerOff(vm1)
 		n.powerOn(vm1) // a term of which only the witness will know
 		time.Sleep(time.Minute)
-		mustCommand(t, n.serving(true).node.Freeze)
+		mustCommand(t, n.serving(true).node.Orders.Freeze)
 		n.powerOff(vm1)
 		vm1.restore(old)
 		n.powerOnAll()
-		if time.Sleep(time.Minute); vm1.session().node.Frozen() == nil {
+		if time.Sleep(time.Minute); vm1.session().node.Orders.Frozen() == nil {
 			t.Error("the freeze is lost")
 		}
 	})

@@ -65,10 +65,10 @@ func (r slowRound) mustShow(code diag.Code) {
 func (r slowRound) command() {
 	h := r.hosts[r.rng.below(len(r.hosts))]
 	r.mustServeDuring(invSlowHolderStays, "a freeze and a thaw", func() {
-		err := r.operate(h, "freeze", func(ctx context.Context, d *vipd) error { return d.node.Freeze(ctx) })
+		err := r.operate(h, "freeze", func(ctx context.Context, d *vipd) error { return d.node.Orders.Freeze(ctx) })
 		r.judge(invSlowProcedures, err == nil).orFail("a freeze fails: %v", err)
 		r.startThaw()
-		err = r.operate(h, "thaw", func(ctx context.Context, d *vipd) error { return d.node.Thaw(ctx) })
+		err = r.operate(h, "thaw", func(ctx context.Context, d *vipd) error { return d.node.Orders.Thaw(ctx) })
 		r.judge(invSlowProcedures, err == nil).orFail("a thaw fails: %v", err)
 		if flush := r.slowestFlush(r.hosts); 2*flush > r.detect/2+100*time.Millisecond {
 			r.mustShow(diag.CodeDiskSlow)

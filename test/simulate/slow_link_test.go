@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/switchover"
 )
 
 // The holder first asks its successor, which takes three round trips. vipd accepts a round trip of a fifth of detect.
@@ -14,7 +14,7 @@ func TestSwitchoverWorksOnTheSlowestLinkThatDetectAllows(t *testing.T) {
 		w.delayAll(w.detect / 10)
 		for _, target := range []string{"", holder.name} {
 			time.Sleep(time.Minute)
-			if _, err := w.serving(true).node.Mover.Move(t.Context(), election.Move{Target: target, Cause: cluster.ByOperator}); err != nil {
+			if _, err := w.serving(true).node.Mover.Move(t.Context(), switchover.Move{Target: target, Cause: cluster.ByOperator}); err != nil {
 				t.Fatalf("transfer to %q: %v", target, err)
 			}
 		}

@@ -288,7 +288,7 @@ func (w *world) ensureWitness(d *vipd) error {
 	if d.hasWitness() {
 		return nil
 	}
-	err := d.node.Witness.Add(ctx, storeURL)
+	err := d.node.Membership.AddWitness(ctx, storeURL)
 	w.timeline.add(d.host.name, "operator: add a witness: %s", orDone(err))
 	return err
 }
@@ -296,7 +296,7 @@ func (w *world) ensureWitness(d *vipd) error {
 func (w *world) removeStoredWitness(d *vipd) {
 	ctx, cancel := context.WithTimeout(context.Background(), w.commandTimeout())
 	defer cancel()
-	w.timeline.add(d.host.name, "operator: remove the witness: %s", orDone(d.node.Witness.Remove(ctx)))
+	w.timeline.add(d.host.name, "operator: remove the witness: %s", orDone(d.node.Membership.RemoveWitness(ctx)))
 }
 
 // hasWitness reports whether a witness in the store is a member, as far as the daemon knows.

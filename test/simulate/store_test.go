@@ -173,7 +173,7 @@ func TestAWitnessInAStoreHasNoVoteBesideASingleHost(t *testing.T) {
 		"removed when it is lost": func(ctx context.Context, n *nemesis, holder, other *vipd) error {
 			dies(n, other.host)
 			time.Sleep(5 * time.Second)
-			return holder.node.Remove(ctx, other.host.name)
+			return holder.node.Joiner.Remove(ctx, other.host.name)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -189,7 +189,7 @@ func TestCloudIsNotCalledByARemovedHost(t *testing.T) {
 		r.mu.Lock()
 		r.ledger.begins(r.vm3.ids...)
 		r.mu.Unlock()
-		r.must(r.vm1.session().node.Remove(r.t.Context(), "vm3"))
+		r.must(r.vm1.session().node.Joiner.Remove(r.t.Context(), "vm3"))
 		r.vm3.reinstate()
 		r.within(3*r.detect, "vm3 knows that it was removed", func() bool { return r.vm3.session() != nil && r.vm3.session().node.Status().Removed })
 		time.Sleep(time.Second)

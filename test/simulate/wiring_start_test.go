@@ -47,7 +47,7 @@ func TestServiceStartIsRefusedIfAStopTakesLong(t *testing.T) {
 		r.vm2.units.systemd.Queue(r.vm2.unitNames()[0], true)
 		r.within(time.Second, "vipd notices it", func() bool { return r.vm2.session().agent.State().MayRun() })
 		err := d.maintainer().StartService(r.t.Context())
-		if err == nil || !strings.Contains(err.Error(), "on vm2") || !d.node.Maintenance().Halted() {
+		if err == nil || !strings.Contains(err.Error(), "on vm2") || !d.node.Orders.Halted() {
 			r.t.Errorf("the command ends with %v", err)
 		}
 	})

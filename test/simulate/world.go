@@ -11,6 +11,7 @@ import (
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/restore"
 	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/agent"
 	"github.com/vipd/vipd/internal/daemon"
@@ -133,7 +134,7 @@ func (w *world) checkExit(d *vipd, err error) {
 	asked := rehearsed || errors.Is(err, election.ErrLeft) || d.agent != nil && d.agent.State().Orders.Stopping
 	if !d.process.dead.Load() {
 		w.judgeLocked(invNoUnaskedExit, err == nil || asked).unless(exOnlyVoter, alone).unless(exFailedDisk, d.diskFailed.Load()).
-			unless(exDiverged, errors.Is(err, election.ErrDiverged) && (w.restored || w.pairing != nil)).
+			unless(exDiverged, errors.Is(err, restore.ErrDiverged) && (w.restored || w.pairing != nil)).
 			unless(exStuckAtLeave, d.leaving.Load() && errors.Is(err, errKernel)).
 			orFail("%s: the daemon exits unasked: %v", h.name, err)
 	}

@@ -1,8 +1,8 @@
 // Command slowness compares vipd with keepalived on hosts that are slow and not broken. Run it as root.
 //
-//	go run ./internal/test/slowness                                   # the whole table
-//	go run ./internal/test/slowness -cells 'three/slow-disk/.*/crash' # some cells
-//	go run ./internal/test/slowness -vipd OTHER -detect 2s            # another build, another detection time
+//	go run ./test/slowness                                   # the whole table
+//	go run ./test/slowness -cells 'three/slow-disk/.*/crash' # some cells
+//	go run ./test/slowness -vipd OTHER -detect 2s            # another build, another detection time
 //
 // A cell is named CLUSTER/CONDITION/HOSTS/EVENT. It runs both systems at the same time, each in a lab of its own and with
 // the same detection time. The condition begins on some hosts, the event happens, and later the condition ends. Only

@@ -40,7 +40,7 @@ func run(args []string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("tools/test has no suite %s: see internal/test/suites/table.go", args[0])
+	return fmt.Errorf("tools/test has no suite %s: see test/suites/table.go", args[0])
 }
 
 func leftOut(members map[string][]test) string {

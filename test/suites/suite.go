@@ -44,7 +44,7 @@ func assign(tests []test) (map[string][]test, error) {
 	for _, t := range tests {
 		i := slices.IndexFunc(suites, func(s suite) bool { return s.accepts(t) })
 		if i < 0 {
-			orphans = append(orphans, fmt.Errorf("%s: %s belongs to no tier: add it to internal/test/suites/table.go", t.dir, t.name))
+			orphans = append(orphans, fmt.Errorf("%s: %s belongs to no tier: add it to test/suites/table.go", t.dir, t.name))
 			continue
 		}
 		members[suites[i].name] = append(members[suites[i].name], t)

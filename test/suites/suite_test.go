@@ -64,7 +64,7 @@ func TestTierIsChosenOnlyByAFirstStatement(t *testing.T) {
 	first := regexp.MustCompile(`(?m)^func (Test|Fuzz).*\{\n\ttier\.\w+`)
 	choice := regexp.MustCompile(`\btier\.(CI|Verify)\(|testing\.Short\(`)
 	err := fs.WalkDir(os.DirFS(root), ".", func(name string, _ fs.DirEntry, err error) error {
-		isOwn := strings.HasPrefix(name, "internal/test/suites/") || strings.HasPrefix(name, "internal/test/tier/")
+		isOwn := strings.HasPrefix(name, "test/suites/") || strings.HasPrefix(name, "test/tier/")
 		if err != nil || isOwn || !strings.HasSuffix(name, ".go") {
 			return err
 		}
@@ -86,9 +86,9 @@ func TestSuiteFollowsFromPackageTagsAndFirstStatement(t *testing.T) {
 		{"vip", "//go:build integration", "t.Parallel()", "quick"},
 		{"vip", "", "tier.CI(t)", "slow"},
 		{"vip", "", "tier.Verify(t)", "long"},
-		{"internal/test/lab", "//go:build integration", "", "lab"},
-		{"internal/test/lab", "//go:build integration", "tier.Verify(t)", "long"},
-		{"internal/test/lab", "//go:build integration && upgrade", "", ""},
+		{"test/lab", "//go:build integration", "", "lab"},
+		{"test/lab", "//go:build integration", "tier.Verify(t)", "long"},
+		{"test/lab", "//go:build integration && upgrade", "", ""},
 		{"vip", "//go:build kernels", "", ""},
 	} {
 		source := c.head + "\n\npackage p\n\nfunc TestNew(t *testing.T) {" + c.body + "}\n"

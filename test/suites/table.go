@@ -7,8 +7,8 @@ import (
 )
 
 var (
-	lab       = []string{"internal/test/lab"}
-	simulator = []string{"internal/test/simulate"}
+	lab       = []string{"test/lab"}
+	simulator = []string{"test/simulate"}
 )
 
 // named matches the tests with these names after "Test", which are regular expressions.
@@ -42,8 +42,8 @@ var suites = []suite{
 	{name: "quick", tier: tierTest, tags: "integration", short: true, flags: "-p=3 -parallel=2"},
 	{name: "slow", tier: tierCI, tags: "integration", flags: "-p=3 -parallel=2"},
 	{name: "manual", tier: tierVerify, tags: "integration", dirs: []string{"docs"}, flags: "-parallel=3"},
-	{name: "differential", tier: tierVerify, tags: "integration", dirs: []string{"keepalived/internal/oracle"}, flags: "-parallel=8 -runs=200"},
-	{name: "attacks", tier: tierVerify, tags: "integration", dirs: []string{"internal/test/attack", "internal/test/chaos"}, flags: "-p=1 -parallel=4"},
+	{name: "differential", tier: tierVerify, tags: "integration", dirs: []string{"test/oracle"}, flags: "-parallel=8 -runs=200"},
+	{name: "attacks", tier: tierVerify, tags: "integration", dirs: []string{"test/attack", "test/chaos"}, flags: "-p=1 -parallel=4"},
 	{name: "versus", tier: tierVerify, tags: "integration", dirs: lab, names: named("PairVersusKeepalived"), flags: "-v -parallel=8"},
 	{name: "long", tier: tierVerify, tags: "integration", flags: "-p=1 -parallel=5"},
 
@@ -56,14 +56,14 @@ var suites = []suite{
 	{name: "operations", tier: tierVerify, tags: "integration,upgrade", dirs: lab, names: named("RandomOperations"), external: true},
 	{name: "recipes", tier: tierVerify, tags: "integration,stores", dirs: lab, names: named("Recipe.*"), flags: "-v"},
 	{name: "clouds", tier: tierVerify, tags: "integration,stores", dirs: lab, names: named("Clouds.*"), flags: "-v"},
-	{name: "servers", tier: tierVerify, tags: "integration,stores", dirs: []string{"internal/test/lab", "store/server"}, flags: "-p=1"},
+	{name: "servers", tier: tierVerify, tags: "integration,stores", dirs: []string{"test/lab", "internal/store/server"}, flags: "-p=1"},
 	{name: "stores", tier: tierVerify, tags: "stores", dirs: []string{"store"}, names: named("RealStores"), external: true},
 	{name: "browser", tier: tierVerify, tags: "browser"},
 	{name: "simulator-mutants-lease", tier: tierVerify, tags: "mutants", dirs: simulator, names: named("Mutants"), flags: "-v -timeout=0"},
 	{name: "simulator-mutants-other", tier: tierVerify, tags: "mutants", dirs: simulator, flags: "-v -timeout=0"},
-	{name: "kernels", tier: tierVerify, tags: "integration,kernels", dirs: []string{"internal/test/kernels"}, external: true},
-	{name: "watchdogs", tier: tierVerify, tags: "kernels", dirs: []string{"internal/test/guests"}, external: true},
-	{name: "kubernetes", tier: tierVerify, tags: "kernels", dirs: []string{"internal/test/setups"}, names: named("Kubernetes.*"), external: true},
-	{name: "drbd", tier: tierVerify, tags: "kernels", dirs: []string{"internal/test/setups"}, names: named("DRBD.*"), external: true},
+	{name: "kernels", tier: tierVerify, tags: "integration,kernels", dirs: []string{"test/kernels"}, external: true},
+	{name: "watchdogs", tier: tierVerify, tags: "kernels", dirs: []string{"test/guests"}, external: true},
+	{name: "kubernetes", tier: tierVerify, tags: "kernels", dirs: []string{"test/setups"}, names: named("Kubernetes.*"), external: true},
+	{name: "drbd", tier: tierVerify, tags: "kernels", dirs: []string{"test/setups"}, names: named("DRBD.*"), external: true},
 	{name: "fixtures", tier: notATest, tags: "integration,upgrade,record", dirs: lab, names: named("RecordFixture", "RecordIncidents"), external: true},
 }

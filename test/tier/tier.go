@@ -1,5 +1,5 @@
 // Package tier moves a slow test out of `make test`. Call one of its functions as the test's first statement, where
-// the command in internal/test/suites finds it.
+// the command in test/suites finds it.
 package tier
 
 import (

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Conn pings one host. Ask and Answer may be called concurrently, by one
+// EchoConn pings one host. Ask and Answer may be called concurrently, by one
 // goroutine each.
 type EchoConn struct {
 	*net.IPConn
@@ -20,7 +20,7 @@ type EchoConn struct {
 	packet [1 << 16]byte // receive buffer for Answer
 }
 
-// Dial returns a Conn from the local address own to peer. Both must be of the
+// DialEcho returns a Conn from the local address own to peer. Both must be of the
 // same IP version.
 func DialEcho(own, peer netip.Addr) (*EchoConn, error) {
 	network := "ip4:icmp"

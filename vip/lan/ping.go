@@ -15,6 +15,10 @@ import (
 	"github.com/vipd/vipd/internal/netstate"
 )
 
+// This file sends ICMP echo requests, as ping(8) does (RFC 792, RFC 4443), to find MTU black holes and measure round-trip
+// times. It can tell nothing about the path to a host that drops them. It needs CAP_NET_RAW, and acts on the network
+// namespace of the calling thread.
+
 // Ping asks whether a machine answers for a VIP at the IP level, which unlike ARP passes through its firewall. The packets
 // go straight to its hardware address, so no cache can send them elsewhere.
 type Ping struct {

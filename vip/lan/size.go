@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Size is the default payload size of ping(8) in bytes.
+// EchoSize is the default payload size of ping(8) in bytes.
 const EchoSize = 56
 
 // LostSize detects an MTU black hole between own and peer, where a switch

@@ -2,7 +2,7 @@
 //
 // It is the only such prediction: the status uses it for the next failover, and `vipd simulate` and the drills for a
 // status to which they have applied their scenario. Whether the successor would then serve clients is judged by
-// daemon/internal/readycheck. All functions are pure.
+// internal/daemon/readiness. All functions are pure.
 package successor
 
 import (

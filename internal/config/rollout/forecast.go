@@ -11,7 +11,7 @@ const (
 	Released Verdict = "released" // no host holds afterwards
 )
 
-// Forecast is the verdict for one group. This package predicts nothing: see daemon/internal/reload/forecast.go.
+// Forecast is the verdict for one group. This package predicts nothing: see internal/daemon/reload/forecast.go.
 type Forecast struct {
 	Group   string  `json:"group"` // "" is the default group
 	Holder  string  `json:"holder"`

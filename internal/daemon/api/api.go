@@ -109,10 +109,12 @@ func (g *Group) setMemberPaused(ctx context.Context, t control.Target, paused bo
 }
 
 // Freeze disables switchovers in the cluster.
-func (g *Group) Freeze(ctx context.Context) error { return feature.WithExitCode(g.Node.Freeze(ctx)) }
+func (g *Group) Freeze(ctx context.Context) error {
+	return feature.WithExitCode(g.Node.Orders.Freeze(ctx))
+}
 
 // Thaw undoes Freeze.
-func (g *Group) Thaw(ctx context.Context) error { return feature.WithExitCode(g.Node.Thaw(ctx)) }
+func (g *Group) Thaw(ctx context.Context) error { return feature.WithExitCode(g.Node.Orders.Thaw(ctx)) }
 
 // Events returns the notable events of this host.
 func (g *Group) Events(_ context.Context, after uint64) ([]events.Event, error) {

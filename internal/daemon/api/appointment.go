@@ -1,4 +1,3 @@
-// Package appointment performs scheduled switchovers.
 package api
 
 import (
@@ -9,13 +8,16 @@ import (
 
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/internal/agent"
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// Keeper performs the scheduled switchovers of one group. All fields are required.
+// This file performs scheduled switchovers.
+
+// Scheduler performs the scheduled switchovers of one group. All fields are required.
 type Scheduler struct {
 	Node     *election.Node
 	Agent    *agent.Agent
@@ -33,12 +35,12 @@ func (k Scheduler) Run(ctx context.Context) error {
 		if !k.Node.Leading() {
 			continue
 		}
-		appointment := k.Node.Appointment() //nolint:contextcheck // its signature is released API, and its wait has a timeout
+		appointment := k.Node.Orders.Appointment() //nolint:contextcheck // its signature is released API, and its wait has a timeout
 		due, missed := appointment.Due(time.Now())
 		if !due {
 			continue
 		}
-		err := k.Node.Appoint(ctx, cluster.Appointment{})
+		err := k.Node.Orders.Appoint(ctx, cluster.Appointment{})
 		switch {
 		case err != nil:
 		case missed:
@@ -47,7 +49,7 @@ func (k Scheduler) Run(ctx context.Context) error {
 			if err = k.Node.Status().CheckVoluntary(appointment.Node); err != nil {
 				break
 			}
-			_, err = k.Agent.Transfer(ctx, election.Move{
+			_, err = k.Agent.Transfer(ctx, switchover.Move{
 				Target: appointment.Node, Reason: "asked for by " + appointment.By + ", for this time", Cause: cluster.ByOperator, Hasty: appointment.Hasty,
 			})
 			err = k.Explain(ctx, err)

@@ -1,5 +1,3 @@
-// Package convert converts the types of one package to those of another, field by field, and redacts them. A test
-// fails if a field is forgotten.
 package api
 
 import (
@@ -17,7 +15,10 @@ import (
 	"github.com/vipd/vipd/internal/store"
 )
 
-// Cluster converts the cluster status, except for Forming and Claimant,
+// This file converts the types of one package to those of another, field by field, and redacts them. A test
+// fails if a field is forgotten.
+
+// publicCluster converts the cluster status, except for Forming and Claimant,
 // which apply to a host without a cluster.
 func publicCluster(s cluster.Status) control.Cluster {
 	c := control.Cluster{ID: s.Cluster, Detect: control.Millis(s.Detect), Quorum: control.Quorum{Needed: s.Needed}}
@@ -65,7 +66,7 @@ func memberStatus(m cluster.MemberStatus, s cluster.Status) control.Member {
 	return member
 }
 
-// Holder returns the holder; nil if no member holds or the holder is not known.
+// publicHolder returns the holder; nil if no member holds or the holder is not known.
 func publicHolder(s cluster.Status) *control.Holder {
 	m, ok := s.Holder()
 	if !ok {
@@ -79,14 +80,14 @@ func publicHolder(s cluster.Status) *control.Holder {
 	}
 }
 
-// Lease converts the lease.
+// publicLease converts the lease.
 func publicLease(s cluster.Status) control.Lease {
 	return control.Lease{
 		Held: s.Lease.Held, Term: s.Lease.Term, Remaining: control.Millis(s.Lease.Left), Length: control.Millis(s.Length),
 	}
 }
 
-// Check converts the state of a check.
+// publicCheck converts the state of a check.
 func publicCheck(r health.Result) control.Check {
 	state := control.CheckRunning
 	switch {
@@ -120,7 +121,7 @@ func change(c cluster.Change) control.Change {
 	}
 }
 
-// History converts changes of holder, and puts the newest first.
+// publicHistory converts changes of holder, and puts the newest first.
 func publicHistory(h cluster.History) (converted []control.Change) {
 	for _, c := range slices.Backward(h) {
 		converted = append(converted, change(c))
@@ -128,17 +129,17 @@ func publicHistory(h cluster.History) (converted []control.Change) {
 	return converted
 }
 
-// Day converts the totals of a day.
+// publicDay converts the totals of a day.
 func publicDay(d cluster.Day) control.Day { return control.Day{Date: d.Date, Sum: publicSum(d.Sum)} }
 
-// Sum converts totals.
+// publicSum converts totals.
 func publicSum(s cluster.Sum) control.Sum {
 	return control.Sum{
 		Changes: control.Changes(s.Changes), Unheld: control.Millis(s.Unheld), Longest: control.Millis(s.Longest), Asked: control.Millis(s.Asked), Unknown: s.Unknown,
 	}
 }
 
-// Drill converts a drill. The downtime comes from the history h.
+// publicDrill converts a drill. The downtime comes from the history h.
 func publicDrill(d cluster.Drill, h cluster.History) control.Drill {
 	c := control.Drill{
 		Term: d.Term, Kind: d.Kind, Time: d.Time, By: d.By, From: d.From, Foretold: d.Foretold, Why: d.Why,
@@ -162,12 +163,12 @@ func publicDrill(d cluster.Drill, h cluster.History) control.Drill {
 	return c
 }
 
-// Token converts a join token.
+// publicToken converts a join token.
 func publicToken(t cluster.Token) control.Token {
 	return control.Token{ID: t.ID, By: t.By, Created: t.Created, Expires: t.Expires, Uses: t.Uses, Left: t.Left, Revoked: t.Revoked}
 }
 
-// Forecast converts a prediction.
+// publicForecast converts a prediction.
 func publicForecast(f agent.Forecast) control.Forecast {
 	c := control.Forecast{Before: f.Before, After: f.After, Why: f.Why, Planned: f.Planned}
 	for _, m := range f.Members {
@@ -176,7 +177,7 @@ func publicForecast(f agent.Forecast) control.Forecast {
 	return c
 }
 
-// Witness converts what a host knows of the witness in a store; nil if there is none.
+// publicWitness converts what a host knows of the witness in a store; nil if there is none.
 func publicWitness(w cluster.WitnessStatus, now time.Time) *control.Witness {
 	if w.ID == "" || pair.IsVoter(w.ID) {
 		return nil
@@ -195,7 +196,7 @@ func publicWitness(w cluster.WitnessStatus, now time.Time) *control.Witness {
 	return &status
 }
 
-// ShowWitness adds the witness in a store to the status of the cluster. Among the members it has its
+// showWitness adds the witness in a store to the status of the cluster. Among the members it has its
 // URL in place of an address.
 func showWitness(c *control.Cluster, of cluster.WitnessStatus, now time.Time) {
 	w := publicWitness(of, now)
@@ -211,7 +212,7 @@ func showWitness(c *control.Cluster, of cluster.WitnessStatus, now time.Time) {
 	}
 }
 
-// ShowPair replaces the casting vote among the members of c by the mode, and counts only hosts in the quorum. s is
+// showPair replaces the casting vote among the members of c by the mode, and counts only hosts in the quorum. s is
 // what c was converted from, and met says that this host may use its votes.
 func showPair(c *control.Cluster, s cluster.Status, met bool) {
 	vote, found := s.CastingVote()

@@ -13,7 +13,7 @@ import (
 // into it, newest first. All views take their figures from here. s is this host's status.
 func (g *Group) review(s cluster.Status, r cluster.Record, now time.Time) (h control.History) {
 	failures := g.Node.Holders.Outages()
-	periods, sum := g.Node.Ledger().AsSeen(s, now).Review(failures, r.Since, now)
+	periods, sum := g.Node.Tenures.Ledger().AsSeen(s, now).Review(failures, r.Since, now)
 	h.Availability = control.Available(r.Since, heldUntil(s, now), publicSum(r.Sum)).
 		WithDowntime(now, control.Millis(sum.Planned), control.Millis(sum.Unplanned), control.Millis(sum.Longest))
 	for _, p := range slices.Backward(periods) {
@@ -47,7 +47,7 @@ func heldUntil(s cluster.Status, now time.Time) time.Time {
 // totalDowntime is [control.Scrape.TotalDowntime]. It counts only what is recorded, since a host that is merely cut off would
 // take that for downtime, and have to take it back.
 func (g *Group) totalDowntime() *time.Duration {
-	ledger := g.Node.Ledger()
+	ledger := g.Node.Tenures.Ledger()
 	if len(ledger.Runs) == 0 {
 		return nil
 	}

@@ -11,7 +11,7 @@ import (
 // mayFound returns why this host must not create a cluster. It asks the network last, since other hosts take that as
 // the word that it will.
 func (h *Host) mayFound() error {
-	if err := h.Cluster.MayFound(); err != nil {
+	if err := h.Cluster.Joiner.MayFound(); err != nil {
 		return err
 	}
 	return h.CheckNoOtherOwner()

@@ -22,12 +22,12 @@ const stopWait = 270 * time.Second
 
 // StopService implements [control.Maintainer].
 func (g *Group) StopService(ctx context.Context) error {
-	if !g.Node.Maintenance().Halted() {
+	if !g.Node.Orders.Halted() {
 		if err := g.Service.Host.Fencer.CheckStop(ctx); err != nil {
 			return err
 		}
 	}
-	if err := g.Node.Maintenance().SetHalted(ctx, true); err != nil {
+	if err := g.Node.Orders.SetHalted(ctx, true); err != nil {
 		return feature.WithExitCode(err)
 	}
 	g.Log.Warn("an operator has stopped the service on all hosts")
@@ -40,7 +40,7 @@ func (g *Group) StopService(ctx context.Context) error {
 			return feature.WithExitCode(err)
 		}
 		wasHalted := halted // this host's log may not have had the order at first
-		halted = g.Node.Maintenance().Halted()
+		halted = g.Node.Orders.Halted()
 		if wasHalted && !halted {
 			return hint.New("`vipd service start` has ended the stop meanwhile", "see `vipd status`")
 		}
@@ -56,14 +56,14 @@ const probeWait = 10 * time.Second
 
 // StartService implements [control.Maintainer].
 func (g *Group) StartService(ctx context.Context) error {
-	if g.Node.Maintenance().Halted() {
+	if g.Node.Orders.Halted() {
 		g.Host.TakeOverIdle(ctx)
 	}
 	if err := g.checkNoCopy(ctx); err != nil {
 		return err
 	}
 	control.SetProgress(ctx, "the cluster's leader")
-	return feature.WithExitCode(g.Node.Maintenance().SetHalted(ctx, false))
+	return feature.WithExitCode(g.Node.Orders.SetHalted(ctx, false))
 }
 
 // checkNoCopy has all hosts probe a stopped service again, and returns an error if it may run on one that answers or is
@@ -71,7 +71,7 @@ func (g *Group) StartService(ctx context.Context) error {
 func (g *Group) checkNoCopy(ctx context.Context) error {
 	control.SetProgress(ctx, "the hosts to say where the service runs")
 	since := time.Now()
-	for g.Node.Maintenance().Halted() {
+	for g.Node.Orders.Halted() {
 		found, err := g.findCopies(ctx, since)
 		if err != nil && !errors.Is(err, dirty.ErrEarlierRelease) {
 			return feature.WithExitCode(err)

@@ -10,9 +10,9 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/pair"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/daemon/feature"
 	"github.com/vipd/vipd/internal/hint"
@@ -33,7 +33,7 @@ func (h *Host) Init(ctx context.Context, f control.Founding) (control.Formed, er
 	if h.Cluster.Status().Cluster == "" {
 		h.Vouch()
 	}
-	already, err := h.Cluster.Init(ctx)
+	already, err := h.Cluster.Joiner.Init(ctx)
 	if err != nil {
 		return control.Formed{}, feature.WithExitCode(err)
 	}
@@ -52,7 +52,7 @@ func (h *Host) Join(ctx context.Context, peer, token string) (control.Joined, er
 	if err != nil {
 		return control.Joined{}, err
 	}
-	already, err := h.Cluster.Join(ctx, address, token)
+	already, err := h.Cluster.Joiner.Join(ctx, address, token)
 	if err != nil {
 		return control.Joined{}, feature.WithExitCode(err)
 	}
@@ -96,7 +96,7 @@ func (h *Host) Leave(ctx context.Context, l control.Leaving) error {
 		control.SetProgress(ctx, "the other members to accept the removal")
 		return h.CheckClean(ctx)
 	}
-	if err := h.Cluster.Leave(ctx, makeWay); err != nil {
+	if err := h.Cluster.Joiner.Leave(ctx, makeWay); err != nil {
 		return feature.WithExitCode(err)
 	}
 	warn()
@@ -114,8 +114,8 @@ func (h *Host) handOverAll(ctx context.Context) error {
 	for _, g := range h.Groups() {
 		if st := g.Node.Status(); st.Leading && len(st.Members) > 1 && !g.Settings().Node.Witness {
 			moving.Go(func() error {
-				_, err := g.Agent.Transfer(ctx, election.Move{Reason: h.File().Node.Name + " leaves the cluster", Cause: cluster.ByOperator})
-				if err = g.ExplainRefusal(ctx, err); errors.Is(err, election.ErrNoSuccessor) && othersSuffice(st) {
+				_, err := g.Agent.Transfer(ctx, switchover.Move{Reason: h.File().Node.Name + " leaves the cluster", Cause: cluster.ByOperator})
+				if err = g.ExplainRefusal(ctx, err); errors.Is(err, switchover.ErrNoSuccessor) && othersSuffice(st) {
 					err = hint.Add(err, hint.Of(err)+"; to remove this host anyway, stop vipd here, and run `vipd remove "+h.File().Node.Name+"` on another host")
 				}
 				if err != nil && g.Name != "" {
@@ -137,10 +137,10 @@ func othersSuffice(s cluster.Status) bool {
 // Remove takes a member out of the cluster.
 func (h *Host) Remove(ctx context.Context, r control.Removal) error {
 	if r.DryRun {
-		return feature.WithExitCode(h.Cluster.Removable(ctx, r.Node))
+		return feature.WithExitCode(h.Cluster.Joiner.Removable(ctx, r.Node))
 	}
 	warn := h.twoVotersWarning(ctx, r.Node, r.Leaving)
-	if err := h.Cluster.Remove(ctx, r.Node); err != nil {
+	if err := h.Cluster.Joiner.Remove(ctx, r.Node); err != nil {
 		return feature.WithExitCode(err)
 	}
 	warn()

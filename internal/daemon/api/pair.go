@@ -49,7 +49,7 @@ func (h *Host) awaitPair(ctx context.Context) error {
 		case !pair.IsURL(at):
 			return nil
 		case time.Since(began) < pairStartTimeout:
-		case h.Cluster.Witness.IsDue(ctx, at):
+		case h.Cluster.Membership.IsWitnessDue(ctx, at):
 			if err := h.Witnesses.Add(ctx, at); err != nil {
 				return err
 			}

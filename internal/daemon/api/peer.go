@@ -7,7 +7,7 @@ import (
 	"net/netip"
 	"strings"
 
-	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/election/rpc"
 	"github.com/vipd/vipd/internal/control"
 )
 
@@ -23,7 +23,7 @@ func peerAddress(ctx context.Context, peer string, own netip.Addr, resolve looku
 		return "", control.UsageError(example, "%q is neither an address nor the name of a host", peer)
 	}
 	host := peer
-	port := fmt.Sprint(election.DefaultPort)
+	port := fmt.Sprint(rpc.DefaultPort)
 	if h, p, err := net.SplitHostPort(peer); err == nil {
 		host = h
 		port = p

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/hint"
 )
@@ -19,9 +19,9 @@ func (g *Group) ExplainRefusal(ctx context.Context, err error) error {
 	switch {
 	case err == nil, unknown, errors.Is(err, cluster.ErrNoLeader):
 		return err
-	case g.Node.Maintenance().Halt() != nil:
+	case g.Node.Orders.Halt() != nil:
 		return hint.Explain(err, "no member can take over: "+diag.HaltReason, "run `vipd service start` first")
-	case err.Error() == election.ErrNoSuccessor.Error(): // of a remote leader's error, only the text arrives
+	case err.Error() == switchover.ErrNoSuccessor.Error(): // of a remote leader's error, only the text arrives
 		return whyNoSuccessor(g.Node.Ask(ctx), err)
 	}
 	return err

@@ -26,6 +26,6 @@ func (g *Group) scheduleTransfer(ctx context.Context, t control.Transfer, s clus
 	case t.DryRun:
 		return control.Moved{From: s.Leader.Name, To: to, Term: s.Term}, nil
 	}
-	err := g.Node.Appoint(ctx, cluster.Appointment{At: t.At, Node: to, Hasty: t.Hasty, By: g.requester(ctx)})
+	err := g.Node.Orders.Appoint(ctx, cluster.Appointment{At: t.At, Node: to, Hasty: t.Hasty, By: g.requester(ctx)})
 	return control.Moved{From: s.Leader.Name, To: to, Term: s.Term}, feature.WithExitCode(err)
 }

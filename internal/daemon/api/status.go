@@ -97,8 +97,8 @@ func (g *Group) describeNow(s cluster.Status) control.Status {
 		Lease: publicLease(s), Trust: control.Trust(g.Node.PKI.Trust()),
 	}
 	status.Cluster.Forming = g.Node.Formation()
-	status.Cluster.Claimant = g.Node.TakenForMember()
-	if halt := g.Node.Maintenance().Halt(); halt != nil {
+	status.Cluster.Claimant = g.Node.Joiner.TakenForMember()
+	if halt := g.Node.Orders.Halt(); halt != nil {
 		status.Cluster.ServiceStopped = &control.Frozen{By: halt.By, Time: halt.Time}
 	}
 	status.Cluster.DetectChanged = g.Node.Timing().Number > 0

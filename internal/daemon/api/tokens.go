@@ -3,8 +3,8 @@ package api
 import (
 	"context"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/rpc"
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/daemon/feature"
@@ -42,7 +42,7 @@ func (h *Host) Rotate(ctx context.Context) error {
 func (h *Host) joinCommand(token string) string {
 	own := h.File().Node.Address
 	peer := own.String()
-	if own.Port() == election.DefaultPort {
+	if own.Port() == rpc.DefaultPort {
 		peer = own.Addr().String()
 	}
 	return config.Command("vipd join "+peer+" --token "+token, h.File().File)

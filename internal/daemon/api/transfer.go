@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/internal/agent"
 	"github.com/vipd/vipd/internal/cloud"
 	"github.com/vipd/vipd/internal/config"
@@ -34,7 +34,7 @@ func (g *Group) Transfer(ctx context.Context, t control.Transfer) (control.Moved
 	case s.Leader.ID == "" || s.Removed:
 		return control.Moved{}, feature.WithExitCode(s.NoLeader())
 	case t.Cancel:
-		return control.Moved{}, feature.WithExitCode(g.Node.Appoint(ctx, cluster.Appointment{}))
+		return control.Moved{}, feature.WithExitCode(g.Node.Orders.Appoint(ctx, cluster.Appointment{}))
 	case !t.At.IsZero():
 		return g.scheduleTransfer(ctx, t, s)
 	case t.Node == s.Leader.Name || t.Node == s.Leader.ID:
@@ -51,7 +51,7 @@ func (g *Group) Transfer(ctx context.Context, t control.Transfer) (control.Moved
 		return control.Moved{}, feature.WithExitCode(err)
 	}
 	control.SetProgress(ctx, g.handOverWait(s.Leader.Name, t))
-	moved, err := g.Node.Mover.Move(ctx, election.Move{Target: t.Node, Reason: "asked for by " + g.requester(ctx), Cause: cluster.ByOperator, Hasty: t.Hasty})
+	moved, err := g.Node.Mover.Move(ctx, switchover.Move{Target: t.Node, Reason: "asked for by " + g.requester(ctx), Cause: cluster.ByOperator, Hasty: t.Hasty})
 	if err != nil {
 		return control.Moved{}, feature.WithExitCode(g.ExplainRefusal(ctx, err))
 	}

@@ -36,7 +36,7 @@ func (g *Group) Witness(ctx context.Context) ([]control.WitnessView, error) {
 }
 
 func (g *Group) witnessView(ctx context.Context, of cluster.Member) control.WitnessView {
-	w, err := g.Node.WitnessOf(ctx, of.ID)
+	w, err := g.Node.Witness.WitnessOf(ctx, of.ID)
 	if err != nil {
 		return control.WitnessView{Name: of.Name, Missing: hint.Text(err)}
 	}
@@ -73,5 +73,5 @@ func (h *Host) RemoveWitness(ctx context.Context) error {
 	if pair.IsVoter(h.Cluster.Witness.Status().ID) {
 		control.SetProgress(ctx, "both hosts to end the pair")
 	}
-	return feature.WithExitCode(h.Cluster.Witness.Remove(ctx))
+	return feature.WithExitCode(h.Cluster.Membership.RemoveWitness(ctx))
 }

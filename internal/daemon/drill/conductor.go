@@ -20,6 +20,7 @@ import (
 
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/agent"
 	"github.com/vipd/vipd/internal/config"
@@ -310,7 +311,7 @@ func (r *Runner) moveBack(ctx context.Context, d cluster.Drill) string {
 	ctx, cancel := context.WithTimeout(ctx, r.recoveryTimeout())
 	defer cancel()
 	for {
-		_, err := r.Node.Mover.Move(ctx, election.Move{Target: d.From, Reason: "back after a drill", Cause: cluster.ByOperator})
+		_, err := r.Node.Mover.Move(ctx, switchover.Move{Target: d.From, Reason: "back after a drill", Cause: cluster.ByOperator})
 		if err == nil {
 			return d.From + " holds again"
 		}

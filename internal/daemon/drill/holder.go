@@ -10,6 +10,7 @@ import (
 
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/internal/agent"
 	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/hint"
@@ -75,7 +76,7 @@ func (r *Runner) trigger(ctx context.Context, d cluster.Drill, to string) error 
 	}
 	switch d.Kind {
 	case cluster.DrillTransfer:
-		_, err := r.Agent.Transfer(ctx, election.Move{Target: to, Reason: "asked for by " + d.By, Cause: cluster.ByOperator})
+		_, err := r.Agent.Transfer(ctx, switchover.Move{Target: to, Reason: "asked for by " + d.By, Cause: cluster.ByOperator})
 		return err
 	case cluster.DrillStop:
 		resume := r.CarriesGroups()

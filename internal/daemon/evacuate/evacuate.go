@@ -12,6 +12,7 @@ import (
 
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/internal/cloud/azure"
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/diag"
@@ -62,7 +63,7 @@ type Evacuator struct {
 // are required.
 type Group struct {
 	Node     *election.Node
-	Transfer func(context.Context, election.Move) (election.Moved, error)
+	Transfer func(context.Context, switchover.Move) (switchover.Moved, error)
 	Drained  func() bool // load balancers send no new connections to this host for it to relay
 	Settings func() *config.Config
 	Log      *zap.Logger
@@ -167,9 +168,9 @@ func (m *Evacuator) Follow(ctx context.Context) error {
 			p := azure.Decide(v)
 			m.imminent.Store(p.Imminent)
 			if last.started || time.Since(last.at) > firstAnswerTimeout {
-				m.cfg.Node.SetCloud(cluster.Cloud{VM: last.vm, Events: ScheduledEvents(p.Report), Interrupts: p.Endangered, Turn: p.Turn})
+				m.cfg.Node.Reporter.SetCloud(cluster.Cloud{VM: last.vm, Events: ScheduledEvents(p.Report), Interrupts: p.Endangered, Turn: p.Turn})
 				for _, g := range m.cfg.Groups()[1:] {
-					g.Node.SetCloud(cluster.Cloud{Interrupts: p.Endangered})
+					g.Node.Reporter.SetCloud(cluster.Cloud{Interrupts: p.Endangered})
 				}
 			}
 			m.act(ctx, p)
@@ -210,7 +211,7 @@ func (m *Evacuator) view(last response, s cluster.Status) azure.View {
 		h := AzureHost(member, s)
 		if h.Self {
 			h.VM = last.vm
-			h.Turn = m.cfg.Node.HasTurn()
+			h.Turn = m.cfg.Node.Reporter.HasTurn()
 		}
 		h.Leads = h.Leads || slices.Contains(holders, member.ID)
 		v.Hosts = append(v.Hosts, h)
@@ -318,7 +319,7 @@ func (g *Group) needs() time.Duration {
 // handOver hands over one group. If time is short, it skips the warm-up and the
 // drain time.
 func (g *Group) handOver(ctx context.Context, h azure.HandOver) {
-	_, err := g.Transfer(ctx, election.Move{
+	_, err := g.Transfer(ctx, switchover.Move{
 		Target: h.To, Reason: h.Reason, Cause: cluster.ByCloud, Hasty: h.Started || time.Until(h.NotBefore) < g.needs(),
 	})
 	if err != nil {

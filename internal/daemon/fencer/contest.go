@@ -12,7 +12,7 @@ import (
 // and they can no longer agree on anything. So both compute the same schedule from their ranks, which they have
 // exchanged before, and each begins a fence only in its own turn.
 
-// Contest is a silence in which each host of a pair may want to fence the other (model/fence.pml). Their last contact is
+// Contest is a silence in which each host of a pair may want to fence the other (test/model/fence.pml). Their last contact is
 // the only moment that both know, so they take turns from then on. Between two turns, any request has taken effect.
 type Contest struct {
 	Agreed bool // the peer has the same schedule

@@ -21,7 +21,7 @@ type Wire interface {
 	AwaitClaim(ctx context.Context) (vip.Owner, error)
 }
 
-// Sender paces the announcements. Refresh sends one packet per VIP, and Announce both forms.
+// announcementSender paces the announcements. Refresh sends one packet per VIP, and Announce both forms.
 type announcementSender interface {
 	Announce([]vip.Address) error
 	Refresh([]vip.Address) error

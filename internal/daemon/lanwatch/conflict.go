@@ -1,5 +1,3 @@
-// Package netcheck watches the network for address conflicts, MTU mismatches and unreachable VIPs, and keeps
-// the neighbours informed of the holder.
 package lanwatch
 
 import (

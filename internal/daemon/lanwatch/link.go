@@ -43,7 +43,7 @@ const (
 )
 
 // packet is a packet that waits for its turn.
-type pacePacket struct {
+type queuedPacket struct {
 	from    *Sender
 	address vip.Address
 	kind    kind
@@ -53,19 +53,19 @@ type pacePacket struct {
 // link is the queue of one interface. [Queues.mu] guards it.
 type link struct {
 	limit
-	first, rest []pacePacket // the first announcements since a move, and all other packets
-	queued      map[pacePacket]bool
+	first, rest []queuedPacket // the first announcements since a move, and all other packets
+	queued      map[queuedPacket]bool
 	sent        []time.Time // within the last window
 	paid        time.Time   // when the packets sent so far would have left at an even rate
 	timer       *time.Timer
 }
 
 // add queues a packet, unless the same one is waiting.
-func (l *link) add(p pacePacket, first bool) {
+func (l *link) add(p queuedPacket, first bool) {
 	switch {
 	case first:
 		if l.queued[p] {
-			l.remove(func(other pacePacket) bool { return other == p })
+			l.remove(func(other queuedPacket) bool { return other == p })
 		}
 		l.first = append(l.first, p)
 	case !l.queued[p]:
@@ -75,8 +75,8 @@ func (l *link) add(p pacePacket, first bool) {
 }
 
 // remove drops the matching packets.
-func (l *link) remove(matches func(pacePacket) bool) {
-	drop := func(p pacePacket) bool {
+func (l *link) remove(matches func(queuedPacket) bool) {
+	drop := func(p queuedPacket) bool {
 		if matches(p) {
 			delete(l.queued, p)
 		}
@@ -87,7 +87,7 @@ func (l *link) remove(matches func(pacePacket) bool) {
 }
 
 // take returns the packets that may leave now.
-func (l *link) take(now time.Time) (due []pacePacket) {
+func (l *link) take(now time.Time) (due []queuedPacket) {
 	l.sent = slices.DeleteFunc(l.sent, func(at time.Time) bool { return now.Sub(at) >= window })
 	if l.paid.Before(now) {
 		l.paid = now

@@ -1,5 +1,3 @@
-// Package pace limits the ARP and neighbour discovery packets that a host sends on each interface. Switches
-// with ARP inspection disable a port that sends too many.
 package lanwatch
 
 import (
@@ -17,14 +15,17 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// Host has the queues of the interfaces, which all groups share. The zero value is ready to use.
+// This file limits the ARP and neighbour discovery packets that a host sends on each interface. Switches
+// with ARP inspection disable a port that sends too many.
+
+// Queues has the queues of the interfaces, which all groups share. The zero value is ready to use.
 type Queues struct {
 	mu      sync.Mutex
 	links   map[string]*link
 	senders []*Sender
 }
 
-// Config is what a [Sender] needs of its group. All fields are required.
+// SenderConfig is what a [Sender] needs of its group. All fields are required.
 type SenderConfig struct {
 	VIPs  func() vip.Config
 	Send  func(some []vip.Address, replies bool) error // see [vip.Binder.SendAnnouncements]
@@ -103,7 +104,7 @@ func (s *Sender) Introducing() bool {
 	s.host.mu.Lock()
 	defer s.host.mu.Unlock()
 	for _, l := range s.host.links {
-		if slices.ContainsFunc(l.first, func(p pacePacket) bool { return p.from == s }) {
+		if slices.ContainsFunc(l.first, func(p queuedPacket) bool { return p.from == s }) {
 			return true
 		}
 	}
@@ -114,7 +115,7 @@ func (s *Sender) awaitsProbes() bool {
 	s.host.mu.Lock()
 	defer s.host.mu.Unlock()
 	for _, l := range s.host.links {
-		if slices.ContainsFunc(l.rest, func(p pacePacket) bool { return p.from == s && p.kind == probe }) {
+		if slices.ContainsFunc(l.rest, func(p queuedPacket) bool { return p.from == s && p.kind == probe }) {
 			return true
 		}
 	}
@@ -155,7 +156,7 @@ func (s *Sender) drop() {
 	s.host.mu.Lock()
 	defer s.host.mu.Unlock()
 	for _, l := range s.host.links {
-		l.remove(func(p pacePacket) bool { return p.from == s })
+		l.remove(func(p queuedPacket) bool { return p.from == s })
 	}
 	s.due = [kinds][]vip.Address{}
 	clear(s.announced)
@@ -182,7 +183,7 @@ func (s *Sender) enqueue(some []vip.Address, which ...kind) {
 	for _, k := range which {
 		for _, a := range some {
 			if configured[a] && (k != reply || a.Prefix.Addr().Is4()) {
-				h.link(a.Interface).add(pacePacket{from: s, address: a, kind: k}, k == request && !s.announced[a])
+				h.link(a.Interface).add(queuedPacket{from: s, address: a, kind: k}, k == request && !s.announced[a])
 				s.announced[a] = s.announced[a] || k == request
 			}
 		}
@@ -240,7 +241,7 @@ func (h *Queues) link(name string) *link {
 		h.links = make(map[string]*link)
 	}
 	if h.links[name] == nil {
-		h.links[name] = &link{queued: make(map[pacePacket]bool)}
+		h.links[name] = &link{queued: make(map[queuedPacket]bool)}
 	}
 	return h.links[name]
 }

@@ -19,7 +19,7 @@ func (h *Queues) Await(ctx context.Context, link string, urgent bool) bool {
 	if ctx.Err() != nil {
 		return false
 	}
-	p := pacePacket{turn: make(chan struct{})}
+	p := queuedPacket{turn: make(chan struct{})}
 	h.mu.Lock()
 	l := h.link(link)
 	l.limit = limit{rate: rate, strict: true}
@@ -33,7 +33,7 @@ func (h *Queues) Await(ctx context.Context, link string, urgent bool) bool {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	l.remove(func(other pacePacket) bool { return other == p })
+	l.remove(func(other queuedPacket) bool { return other == p })
 	return false
 }
 

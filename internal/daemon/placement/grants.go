@@ -14,7 +14,7 @@ import (
 	"github.com/vipd/vipd/internal/config"
 )
 
-// This file keeps a VIP in one group at a time (Rule "one group", model/grants.pml). Groups have separate leases, so
+// This file keeps a VIP in one group at a time (Rule "one group", test/model/grants.pml). Groups have separate leases, so
 // two hosts whose files put a VIP into different groups could both serve it.
 //
 // A host therefore claims its VIPs for each group in the cluster's log, and the leader grants those that no other group
@@ -99,7 +99,7 @@ func (i *imminentGrant) excuses(refusal error) bool {
 }
 
 // ExpectFirstGrant makes the default group wait for its first grant without a fault.
-func (g *Group) ExpectFirstGrant() { g.awaitsFirstGrant = g.Node.AwaitsFirstGrant }
+func (g *Group) ExpectFirstGrant() { g.awaitsFirstGrant = g.Node.Claims.AwaitsFirstGrant }
 
 // expectsGrant is [imminentGrant.pending]. A group that is not established may be another one under a new name,
 // unless its VIPs were unused.
@@ -108,7 +108,7 @@ func (g *Group) expectsGrant(refusal error) bool {
 		return true
 	}
 	_, disputed := errors.AsType[cluster.Dispute](refusal)
-	return !disputed && !errors.Is(refusal, errUnclaimed) && (g.Cluster.Established(g.Name) || g.claimed.unused.Load())
+	return !disputed && !errors.Is(refusal, errUnclaimed) && (g.Cluster.Claims.Established(g.Name) || g.claimed.unused.Load())
 }
 
 // awaitGrant blocks until the VIPs are granted, for at most grantTimeout. The end of the lease interrupts the wait,
@@ -119,7 +119,7 @@ func (g *Group) awaitGrant() (completed bool) {
 	held := g.Node.Lease().Held // not in a grace period
 	go func() {
 		defer cancel()
-		_ = g.Cluster.AwaitGrant(ctx, g.Name, config.VIPAddresses(g.Active())) // Bind reports the outcome
+		_ = g.Cluster.Claims.AwaitGrant(ctx, g.Name, config.VIPAddresses(g.Active())) // Bind reports the outcome
 	}()
 	for {
 		changed := g.Node.NextChange()
@@ -153,10 +153,10 @@ type vipClaim struct {
 func (g *Group) Claim(addresses []string) {
 	own := slices.Compact(slices.Sorted(slices.Values(addresses)))
 	if before := g.claimed.own.Swap(&own); before != nil && len(*before) == 0 {
-		g.claimed.unused.Store(len(own) > 0 && len(g.Cluster.Foresee(map[string][]string{g.Name: own})) == 0)
+		g.claimed.unused.Store(len(own) > 0 && len(g.Cluster.Claims.Preview(map[string][]string{g.Name: own})) == 0)
 	}
 	_ = g.grants.check()
-	g.Cluster.Claim(g.Name, own)
+	g.Cluster.Claims.Claim(g.Name, own)
 }
 
 var errUnclaimed = errors.New("the VIPs are moving here from another group")
@@ -170,7 +170,7 @@ func (c *vipClaim) granted(addresses []string) error {
 			return errUnclaimed
 		}
 	}
-	err := c.node.Granted(c.group, addresses)
+	err := c.node.Claims.Granted(c.group, addresses)
 	if _, disputed := errors.AsType[cluster.Dispute](err); err == nil || disputed {
 		return err
 	}

@@ -105,16 +105,16 @@ func (g *Group) mayDisturb(addresses []string) bool {
 func (g *Group) isEstablished() bool {
 	had := config.VIPAddresses(g.placed.Load().Active)
 	if len(had) > 0 && g.claimed.granted(had) == nil {
-		g.Cluster.Establish(g.Name)
+		g.Cluster.Claims.Establish(g.Name)
 	}
-	return len(had) > 0 && g.Cluster.Established(g.Name)
+	return len(had) > 0 && g.Cluster.Claims.Established(g.Name)
 }
 
 // sourcesRemain reports whether all other groups that claim one of the addresses are still in this host's file.
 // Otherwise g may be such a group under a new name, and must not start the service before the old group has stopped it.
 func (g *Group) sourcesRemain(addresses []string) (remain bool) {
 	for _, m := range g.Cluster.Status().Hosts() {
-		for name, claimed := range g.Cluster.Claimed(m.ID) {
+		for name, claimed := range g.Cluster.Claims.Claimed(m.ID) {
 			if name == g.Name || len(config.Except(addresses, claimed)) == len(addresses) {
 				continue
 			}

@@ -1,4 +1,3 @@
-// Package capacity warns before the host runs out of something that vipd or the VIP's clients need.
 package readiness
 
 import (
@@ -16,6 +15,8 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
+// This file warns before the host runs out of something that vipd or the VIP's clients need.
+
 const (
 	interval = 15 * time.Second
 
@@ -24,7 +25,7 @@ const (
 	lowInodes = 1000
 )
 
-// Monitor samples the resources in the background, since statfs may hang with the disk. Its zero value has no
+// Capacity samples the resources in the background, since statfs may hang with the disk. Its zero value has no
 // warnings.
 type Capacity struct {
 	warnings atomic.Pointer[[]diag.Diagnostic]

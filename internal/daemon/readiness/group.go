@@ -168,7 +168,7 @@ func (g *Group) runEndToEnd(ctx context.Context) error {
 			}
 			return nil, ""
 		},
-		Status: g.Node.Outline, Ask: g.Node.Ask, Report: g.Node.SetReach, Outside: g.Verifier.Outside, Log: g.Log,
+		Status: g.Node.Outline, Ask: g.Node.Ask, Report: g.Node.Reporter.SetReach, Outside: g.Verifier.Outside, Log: g.Log,
 		IsCutOff: g.IsCutOff,
 		Segments: func(s []hostreport.Segment) { g.segments.Store(&s) },
 		Network: lanwatch.Network{

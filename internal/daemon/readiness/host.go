@@ -26,7 +26,7 @@ const (
 	systemdTimeout = 10 * time.Second
 )
 
-// Host is the self-check of the host.
+// HostCheck is the self-check of the host.
 type HostCheck struct {
 	File    func() *config.Config // of all groups
 	Status  func() cluster.Status // of the default group

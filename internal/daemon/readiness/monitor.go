@@ -1,4 +1,4 @@
-// Package readycheck tells whether a failover would work now.
+// Package readiness tells whether a failover would work now.
 //
 // A failover needs things that the steady state does not exercise, such as connections between the standbys. Each
 // host verifies its part at intervals, and its [Monitor] exchanges the resulting report with all other voters. The
@@ -86,7 +86,7 @@ func NewMonitor(cfg Config) *Monitor {
 	}
 }
 
-func readycheckInterval(s cluster.Status) time.Duration { return max(hostreport.Interval, 4*s.Detect) }
+func reportInterval(s cluster.Status) time.Duration { return max(hostreport.Interval, 4*s.Detect) }
 
 // Run verifies and exchanges until ctx ends.
 func (m *Monitor) Run(ctx context.Context) error {
@@ -113,7 +113,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 		m.mu.Unlock()
 		if version != told || !time.Now().Before(due) { // a relayed report or a new holder has no version
 			told = version
-			due = time.Now().Add(readycheckInterval(s))
+			due = time.Now().Add(reportInterval(s))
 			m.cfg.Changed()
 		}
 		select {
@@ -149,9 +149,9 @@ func (m *Monitor) due(s cluster.Status, parts map[string]hostreport.Part) map[st
 	defer m.mu.Unlock()
 	maps.DeleteFunc(m.links, func(id string, _ *link) bool { return !slices.Contains(ids, id) })
 	for _, reports := range []map[string]received{m.direct, m.relayed} {
-		maps.DeleteFunc(reports, func(_ string, r received) bool { return time.Since(r.at) > 3*readycheckInterval(s) })
+		maps.DeleteFunc(reports, func(_ string, r received) bool { return time.Since(r.at) > 3*reportInterval(s) })
 	}
-	m.forgetListings(3 * readycheckInterval(s))
+	m.forgetListings(3 * reportInterval(s))
 	m.refresh(parts)
 	for _, id := range ids {
 		if m.links[id] == nil {
@@ -240,7 +240,7 @@ func (m *Monitor) exchange(ctx context.Context, s cluster.Status, id string, l *
 	l.result = new(hostreport.Link)
 	l.failures = 0
 	l.down = false
-	l.due = time.Now().Add(readycheckInterval(s))
+	l.due = time.Now().Add(reportInterval(s))
 	l.delivered = l.told
 	if answer == nil {
 		delete(m.direct, id)

@@ -14,7 +14,7 @@ func (g *Group) addOutlook(s cluster.Status, f *control.Failover) {
 		return
 	}
 	var runs []successor.Run
-	for _, r := range g.Node.Ledger().Runs {
+	for _, r := range g.Node.Tenures.Ledger().Runs {
 		runs = append(runs, successor.Run{Host: r.Host, Term: r.Term, Began: r.Began, Ended: r.Ended})
 	}
 	f.LastRun = (*control.LastRun)(successor.LastRunOf(f.Successor, runs, s.History))

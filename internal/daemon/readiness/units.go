@@ -18,7 +18,7 @@ import (
 // unitsInterval is the time between two looks at a group's units.
 const unitsInterval = 15 * time.Second
 
-// Units is the self-check of one group's units. All fields are required.
+// UnitsCheck is the self-check of one group's units. All fields are required.
 type UnitsCheck struct {
 	Settings func() *config.Config // the part of the group's configuration that is in effect
 	Systemd  services.Systemd

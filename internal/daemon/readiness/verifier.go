@@ -61,7 +61,7 @@ func (v *Verifier) parts() map[string]hostreport.Part {
 func (v *Verifier) rank() {
 	k := v.Knowledge(v.Cluster.Status().ID)
 	for _, g := range v.Groups() {
-		g.Node.SetNoService(NoService(g.Node.Status(), g.Name, k))
+		g.Node.Reporter.SetNoService(NoService(g.Node.Status(), g.Name, k))
 	}
 }
 

@@ -1,8 +1,3 @@
-// Package selfcheck looks on this host for what would spoil a failover to it, and adds that to the host's readiness
-// report.
-//
-// The findings are only reported. Unlike a [hostreport.Probe], they do not change how the election ranks this host,
-// because they foresee a start that has not been tried.
 package readiness
 
 import (
@@ -14,6 +9,12 @@ import (
 	"github.com/vipd/vipd/internal/hostreport"
 	"github.com/vipd/vipd/internal/wait"
 )
+
+// This file looks on this host for what would spoil a failover to it, and adds that to the host's readiness
+// report.
+//
+// The findings are only reported. Unlike a [hostreport.Probe], they do not change how the election ranks this host,
+// because they foresee a start that has not been tried.
 
 // watch repeats a look at this host, and keeps the result for the report.
 type watch struct {

@@ -23,6 +23,7 @@ import (
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/trust/trusttest"
 	"github.com/vipd/vipd/health"
@@ -106,7 +107,7 @@ func withRig(t *testing.T, file string, test func(*rig)) {
 		r.Duplicates.Owners = func(vip.Config) ([]vip.Owner, error) { return nil, nil }
 		r.services = &supervisor.Host{Cluster: node, File: r.File, Devices: r.Devices}
 		r.services.OpenRecord("boot", "", new(watchdogtest.Kernel).Start(), r.Log)
-		_, err := node.Init(t.Context())
+		_, err := node.Joiner.Init(t.Context())
 		r.must(err)
 		var runs []func()
 		for _, part := range r.onDisk.All() {
@@ -216,7 +217,7 @@ func (r *rig) takeTrace() string {
 // claims returns what the cluster's log says that this host claims, in the short form of a file.
 func (r *rig) claims() string {
 	var all []string
-	for name, addresses := range r.Cluster.Claimed(r.Cluster.Status().ID) {
+	for name, addresses := range r.Cluster.Claims.Claimed(r.Cluster.Status().ID) {
 		all = append(all, cmp.Or(name, "top")+" "+strings.ReplaceAll(strings.Join(addresses, " "), "192.0.2.", ""))
 	}
 	slices.Sort(all)
@@ -349,9 +350,11 @@ type sharedElection struct {
 	standby *atomic.Bool
 }
 
-func (sharedElection) SetCondition(election.Condition) {}
-func (sharedElection) SetTenure(cluster.Tenure)        {}
-func (e sharedElection) Leading() bool                 { return e.Lease().Held }
+func (sharedElection) SetCondition(fitness.Condition) {}
+func (e sharedElection) Frozen() *cluster.Freeze      { return e.Orders.Frozen() }
+func (e sharedElection) WhyLost() string              { return e.Reporter.WhyLost() }
+func (sharedElection) SetTenure(cluster.Tenure)       {}
+func (e sharedElection) Leading() bool                { return e.Lease().Held }
 
 func (e sharedElection) Lease() cluster.Lease {
 	if e.standby.Load() {
@@ -375,7 +378,7 @@ func (r *rig) startNode(name, address string) (node *election.Node, stop func())
 		Gate: new(kernel), Now: func() lease.Instant { return lease.Instant(time.Now().UnixNano()) }, Log: zap.NewNop(),
 	})
 	r.must(err)
-	node.SetCondition(election.Condition{Fitness: lease.Ready})
+	node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Ready})
 	ctx, stop := context.WithCancel(r.Context())
 	r.running.Go(func() {
 		if err := errors.Join(node.Run(ctx, election.Handlers{}), node.Close()); err != nil {
@@ -390,9 +393,9 @@ func (r *rig) addPeer(group string, addresses ...string) (peer *election.Node, s
 	peer, stop = r.startNode("vm2", vm2)
 	token, _, err := r.Cluster.PKI.CreateToken(r.Context(), cluster.Use{TTL: time.Hour, Uses: 1})
 	r.must(err)
-	_, err = peer.Join(r.Context(), vm1, token)
+	_, err = peer.Joiner.Join(r.Context(), vm1, token)
 	r.must(err)
-	peer.Claim(group, addresses)
+	peer.Claims.Claim(group, addresses)
 	r.settle()
 	return peer, stop
 }

@@ -30,7 +30,7 @@ func (h *Host) keepers(except string, addresses []string, next *config.Config) (
 // received returns the addresses that next adds to the groups that another member leads and has VIPs in.
 func (h *Host) received(id string, next *config.Config) (addresses []string) {
 	for _, g := range h.Groups() {
-		if had := h.Cluster.Claimed(id)[g.Name]; len(had) > 0 && g.Node.Outline().Leader.ID == id {
+		if had := h.Cluster.Claims.Claimed(id)[g.Name]; len(had) > 0 && g.Node.Outline().Leader.ID == id {
 			addresses = append(addresses, config.Except(config.VIPAddresses(next.In(g.Name)), had)...)
 		}
 	}

@@ -20,7 +20,7 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// This file applies a reload so that no VIP is ever served by two groups (Rule "one group", model/grants.pml).
+// This file applies a reload so that no VIP is ever served by two groups (Rule "one group", test/model/grants.pml).
 //
 // Each group has its own lease, and the hosts reload at different times. So a lease does not keep a VIP that the file
 // moves to another group from being on two hosts. For that, a host claims its VIPs for a group in the cluster's log,
@@ -165,7 +165,7 @@ func (t *transaction) acquireGrants(ctx context.Context) error {
 	}
 	for _, c := range t.staying() {
 		if added := config.Except(config.VIPAddresses(c.next), slices.Concat(config.VIPAddresses(c.now), t.moving)); len(added) > 0 && c.VIPs.Serves() {
-			if err := t.host.Cluster.AwaitGrant(ctx, c.Name, added); err != nil {
+			if err := t.host.Cluster.Claims.AwaitGrant(ctx, c.Name, added); err != nil {
 				return err
 			}
 		}
@@ -258,7 +258,7 @@ func (t *transaction) commit(ctx context.Context) (warnings []string) {
 	defer cancel()
 	for _, c := range t.staying() {
 		if c.Node.Lease().Held && len(config.Except(config.VIPAddresses(c.next), t.moving)) < len(c.next.VIP.Addresses) {
-			_ = t.host.Cluster.AwaitGrant(ctx, c.Name, config.VIPAddresses(c.next)) // else the status shows the dispute
+			_ = t.host.Cluster.Claims.AwaitGrant(ctx, c.Name, config.VIPAddresses(c.next)) // else the status shows the dispute
 		}
 		_ = c.VIPs.Reconcile(ctx) // package placement retries, and logs the error
 		c.VIPs.Recheck()
@@ -333,7 +333,7 @@ func (h *Host) claimForNewGroups(now, next *config.Config) {
 	founded := h.Cluster.Groups()
 	for _, part := range slices.Concat(now.Groups, next.Groups) {
 		if !slices.ContainsFunc(founded, func(g cluster.Group) bool { return g.Name == part.Group }) {
-			h.Cluster.Claim(part.Group, config.VIPAddresses(next.In(part.Group)))
+			h.Cluster.Claims.Claim(part.Group, config.VIPAddresses(next.In(part.Group)))
 		}
 	}
 }

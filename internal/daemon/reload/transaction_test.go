@@ -33,7 +33,7 @@ func details(err error) string {
 func (r *rig) wantServing(groups ...*Group) {
 	r.Helper()
 	for _, g := range groups {
-		r.must(r.Cluster.Granted(g.Name, config.VIPAddresses(g.Current.Load())))
+		r.must(r.Cluster.Claims.Granted(g.Name, config.VIPAddresses(g.Current.Load())))
 	}
 	synctest.Wait() // for the gates, which follow the grants
 	for _, g := range groups {
@@ -184,7 +184,7 @@ func TestRollbackEndsOnlyItsOwnBlock(t *testing.T) {
 			}
 			r.fail("web [3 2]")
 			err := r.applyNow(r.Context(), r.parse("top 1; web 3 2"))
-			peer.Claim("web", nil)
+			peer.Claims.Claim("web", nil)
 			if r.settle(); err == nil || top.VIPs.Permit.Allows() == earlier {
 				r.Errorf("blocked earlier: %t; the gate may open: %t; %v", earlier, top.VIPs.Permit.Allows(), err)
 			}

@@ -74,7 +74,7 @@ func (h *Host) refuseStranding(ctx context.Context, next *config.Config) error {
 
 // claimedElsewhere returns one of the addresses that a member claims for another group than next has it in.
 func (h *Host) claimedElsewhere(id string, addresses []string, next *config.Config) (address string, found bool) {
-	for name, claimed := range h.Cluster.Claimed(id) {
+	for name, claimed := range h.Cluster.Claims.Claimed(id) {
 		for _, a := range config.Except(claimed, config.VIPAddresses(next.In(name))) {
 			if slices.Contains(addresses, a) {
 				return a, true
@@ -136,7 +136,7 @@ func (h *Host) previewDisputes(file *config.Config) []cluster.Dispute {
 	for _, part := range file.All() {
 		all[part.Group] = config.VIPAddresses(part)
 	}
-	return h.Cluster.Foresee(all)
+	return h.Cluster.Claims.Preview(all)
 }
 
 // checkAddedNotInUse returns an error if a machine outside the cluster answers for an address that next adds. The
@@ -173,7 +173,7 @@ func (h *Host) checkAddedNotInUse(ctx context.Context, next *config.Config) erro
 func (h *Host) claimedByOthers() (all []string) {
 	s := h.Cluster.Status()
 	for _, m := range s.Hosts() {
-		for _, addresses := range h.Cluster.Claimed(m.ID) {
+		for _, addresses := range h.Cluster.Claims.Claimed(m.ID) {
 			if m.ID != s.ID {
 				all = append(all, addresses...)
 			}

@@ -1,4 +1,3 @@
-// Package spreader is the part of `spread` that runs on each host.
 package spread
 
 import (
@@ -12,6 +11,8 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/wait"
 )
+
+// This file is the part of `spread` that runs on each host.
 
 // Node is a group's election on this host.
 type Node interface {

@@ -120,7 +120,7 @@ func (r Record) Observe(others bool) agent.Observed {
 	return agent.Observed{
 		Items: r.g.Units.Items(), Recovered: r.g.Units.Recovered(), Suspects: others && r.g.Dirty.Suspects(),
 		Inherited: inherited, Hooked: hooked, QuorumEnding: r.g.Dirty.QuorumEnding(),
-		Halted: r.g.Node.Maintenance().Halt() != nil || r.g.Units.Unmanaged(), Awaited: r.g.Dirty.Awaited(),
+		Halted: r.g.Node.Orders.Halt() != nil || r.g.Units.Unmanaged(), Awaited: r.g.Dirty.Awaited(),
 		Unserved: r.g.outage.unserved, Repaired: repaired, SlowStart: r.g.observeStart(),
 	}
 }
@@ -134,7 +134,7 @@ func (r Record) ConfirmUnits() { r.g.Units.Confirm() }
 // Survey returns the hosts that may be dirty for the group's service. The survey fails while this host must start
 // nothing: during maintenance, or while a fence may still hit it.
 func (r Record) Survey(ctx context.Context, unreleased []dirty.Identity) ([]dirty.Host, error) {
-	if r.g.Node.Maintenance().Halted() || r.g.Units.Unmanaged() { // the agent learns of it in a moment
+	if r.g.Node.Orders.Halted() || r.g.Units.Unmanaged() { // the agent learns of it in a moment
 		return nil, errHalted
 	}
 	if _, runs := r.g.started(); !runs {

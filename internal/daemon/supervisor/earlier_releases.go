@@ -26,7 +26,7 @@ const recordTimeout = 10 * time.Second
 func (g *Group) KeepStopFailure() {
 	c := g.Agent.State().Told
 	c.StopFailure = cmp.Or(dirty.Tagged(g.Units.Items()), c.StopFailure)
-	g.Node.SetCondition(c)
+	g.Node.Reporter.SetCondition(c)
 }
 
 // awaitRecordedFailure waits until this member's record has the failed stop of an OCF resource, if there is one.
@@ -58,7 +58,7 @@ func (g *Group) RequestFencing(ctx context.Context, file *config.Config, mayRun 
 	defer cancel()
 	for _, part := range file.All() {
 		inherits := len(config.Except(config.VIPAddresses(part), g.Claimed())) < len(part.VIP.Addresses)
-		if inherits && part.Group != g.Name && part.Fences() && !g.Host.Cluster.Established(part.Group) {
+		if inherits && part.Group != g.Name && part.Fences() && !g.Host.Cluster.Claims.Established(part.Group) {
 			err = errors.Join(err, g.Host.requestFencingIn(ctx, part.Group))
 		}
 	}
@@ -71,7 +71,7 @@ func (h *Host) requestFencingIn(ctx context.Context, name string) error {
 	for {
 		if node := h.NodeOf(name); node != nil {
 			attempt, cancel := context.WithTimeout(ctx, time.Second)
-			err = node.RequestFencing(attempt)
+			err = node.Holders.RequestFencing(attempt)
 			cancel()
 		}
 		if err == nil {

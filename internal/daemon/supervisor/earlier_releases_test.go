@@ -34,7 +34,7 @@ func (r *rig) joinEarlierMember() *election.Node {
 	r.listener(vm2.Address).wrap = func(c net.Conn) net.Conn { return earlierConn{c} }
 	token, _, err := r.Node.PKI.CreateToken(r.t.Context(), cluster.Use{TTL: time.Hour, Uses: 1})
 	r.must(err)
-	_, err = node.Join(r.t.Context(), ownAddress.String(), token)
+	_, err = node.Joiner.Join(r.t.Context(), ownAddress.String(), token)
 	r.must(err)
 	time.Sleep(4 * detect)
 	return node

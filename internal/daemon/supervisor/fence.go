@@ -6,8 +6,8 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/holders"
 	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/agent"
 	"github.com/vipd/vipd/internal/config"
@@ -32,15 +32,15 @@ type Holders struct {
 
 // Claim implements [agent.Holders]. A claim logs this host as the holder, and returns the earlier holders without a
 // release. The claim first waits for the VIPs, so that a group which cannot serve fences nobody.
-func (h Holders) Claim(ctx context.Context) (election.Claim, error) {
+func (h Holders) Claim(ctx context.Context) (holders.Claim, error) {
 	if err := h.g.AwaitVIPs(ctx); err != nil {
-		return election.Claim{}, err
+		return holders.Claim{}, err
 	}
 	// The mark precedes the entry that makes this host the holder. A successor that relies on a watchdog has no proof
 	// for a holder without a record.
 	h.g.applyMark()
 	if err := h.g.Dirty.Mark(ctx); err != nil {
-		return election.Claim{}, err
+		return holders.Claim{}, err
 	}
 	return h.Holders.Claim(ctx)
 }

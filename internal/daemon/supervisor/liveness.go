@@ -55,12 +55,12 @@ func (g *Group) killedElsewhere(ctx context.Context, unit string) string {
 
 // storeKills keeps the killed units on this host's disk until ctx ends.
 func (g *Group) storeKills(ctx context.Context) error {
-	stored := g.Node.KilledUnits()
+	stored := g.Node.Reporter.KilledUnits()
 	for {
 		changed := g.Units.Changed()
 		if killed := g.Units.Killed(); !slices.Equal(killed, stored) {
 			stored = killed
-			if err := g.Node.StoreKilledUnits(killed); err != nil {
+			if err := g.Node.Reporter.StoreKilledUnits(killed); err != nil {
 				g.Log.Debug("cannot note the killed units", zap.Error(err))
 			}
 		}

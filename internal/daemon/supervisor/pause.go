@@ -44,7 +44,7 @@ func (g *Group) Unmanage() error {
 	if !g.Node.Paused() {
 		return errors.New("this host was resumed meanwhile")
 	}
-	if err := g.Node.Maintenance().SetUnmanaged(true); err != nil {
+	if err := g.Node.Orders.SetUnmanaged(true); err != nil {
 		return err
 	}
 	g.setUnmanaged(true)
@@ -54,7 +54,7 @@ func (g *Group) Unmanage() error {
 
 // manage ends the effect of Unmanage. The caller holds g.pausing.
 func (g *Group) manage() error {
-	if err := g.Node.Maintenance().SetUnmanaged(false); err != nil {
+	if err := g.Node.Orders.SetUnmanaged(false); err != nil {
 		return err
 	}
 	g.setUnmanaged(false)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/datadir"
+	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/trust/trusttest"
 	"github.com/vipd/vipd/hooks"
@@ -96,7 +97,7 @@ func (r *rig) openHost() *Host {
 
 func (r *rig) startNode() *election.Node {
 	node := r.runNode("vm1", ownAddress)
-	_, err := node.Init(r.t.Context())
+	_, err := node.Joiner.Init(r.t.Context())
 	r.must(err)
 	time.Sleep(4 * detect)
 	return node
@@ -114,7 +115,7 @@ func (r *rig) runNode(name string, address netip.AddrPort) *election.Node {
 		Now: func() lease.Instant { return lease.Instant(time.Now().UnixNano()) },
 	})
 	r.must(err)
-	node.SetCondition(election.Condition{Fitness: lease.Ready})
+	node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Ready})
 	r.running.Go(func() {
 		if err := errors.Join(node.Run(r.t.Context(), election.Handlers{}), node.Close()); err != nil {
 			r.t.Error(err)

@@ -13,7 +13,7 @@ import (
 // This file has the rule by which a host of a pair takes over, that is, declares itself the keeper of the casting
 // votes that give a group its quorum. A wrong takeover makes two holders, so each mode needs its own evidence that a
 // silent peer no longer serves: an operator's word (confirm), a fence (fence), or unanswered probes for the VIPs
-// (available). model/pair.pml checks the rule.
+// (available). test/model/pair.pml checks the rule.
 
 // facts are all that the decisions depend on.
 type facts struct {

@@ -18,7 +18,7 @@ import (
 
 // If nobody holds while the peer port is blocked, the probes of both hosts go unanswered, and in the mode available
 // both would take over. So a host that is about to do so sends an intent beside its last probes, and goes on until it
-// holds. A host that hears an intent waits (Rule "intent", model/intent.pml). Each sends before it decides, so at least
+// holds. A host that hears an intent waits (Rule "intent", test/model/intent.pml). Each sends before it decides, so at least
 // one of the two hears the other in time. A dead peer sends none, and an ordinary failover does not wait.
 
 // intentWait returns for how long a host waits after its peer's last intent. The shorter time lets a peer that has got

@@ -35,7 +35,7 @@ func whyRelease(f facts, g groupFacts) string {
 	return g.unserved
 }
 
-// turn returns for how long a holder keeps a VIP for which its peer answers too (Rule "turns", model/rivals.pml). The two
+// turn returns for how long a holder keeps a VIP for which its peer answers too (Rule "turns", test/model/rivals.pml). The two
 // never have the same turn, since one of them at least is a challenger. The one that has served goes last.
 func turn(f facts, g groupFacts) time.Duration {
 	turns := 1

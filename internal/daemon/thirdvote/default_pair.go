@@ -19,7 +19,7 @@ const thirdVoterDelay = 2 * time.Second
 // ExpectsDefaultPair reports whether the cluster will become a pair by itself, judged by this host's file.
 func (w *Keeper) ExpectsDefaultPair() bool {
 	file := w.Settings()
-	return file.Witness.URL == "" && !file.AllowTwoVoters && w.Node.IsDefaultPairDue()
+	return file.Witness.URL == "" && !file.AllowTwoVoters && w.Node.Roster.IsDefaultPairDue()
 }
 
 // FormDefaultPair forms that pair whenever it is due and this host leads, until ctx is done.
@@ -35,7 +35,7 @@ func (w *Keeper) FormDefaultPair(ctx context.Context) error {
 			continue
 		}
 		// The delay begins at the end of the second host's join, since a script starts the third only then.
-		if w.Node.AwaitMembers(ctx) != nil || !wait.Sleep(ctx, thirdVoterDelay) || !isDue() {
+		if w.Node.Membership.AwaitChanges(ctx) != nil || !wait.Sleep(ctx, thirdVoterDelay) || !isDue() {
 			continue
 		}
 		if err := w.addDefaultPair(ctx); err != nil { // the status warns of the missing vote meanwhile
@@ -47,8 +47,8 @@ func (w *Keeper) FormDefaultPair(ctx context.Context) error {
 
 // addDefaultPair first asks the other host, which may be down, or run a release without pairs.
 func (w *Keeper) addDefaultPair(ctx context.Context) error {
-	if err := w.Node.TryStore(ctx, pair.Default.URL()); err != nil {
+	if err := w.Node.Witness.TryStore(ctx, pair.Default.URL()); err != nil {
 		return err
 	}
-	return w.Node.AddDefaultPair(ctx)
+	return w.Node.Roster.AddDefaultPair(ctx)
 }

@@ -1,4 +1,3 @@
-// Package witness is the daemon's side of a witness in an object store.
 package thirdvote
 
 import (
@@ -33,10 +32,10 @@ type Keeper struct {
 
 // Add adds a witness after all hosts have tested the store.
 func (w *Keeper) Add(ctx context.Context, at string) error {
-	if err := w.Node.TryStore(ctx, at); err != nil {
+	if err := w.Node.Witness.TryStore(ctx, at); err != nil {
 		return err
 	}
-	return w.Node.Witness.Add(ctx, at)
+	return w.Node.Membership.AddWitness(ctx, at)
 }
 
 // Try tests from this host whether a store can keep a witness, or whether its file allows the mode of a pair.
@@ -108,7 +107,7 @@ func (w *Keeper) checkPeers(ctx context.Context, now cluster.WitnessStatus) *dia
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	for _, m := range w.Node.Status().Hosts() {
-		if s, err := w.Node.WitnessOf(ctx, m.ID); err == nil && s.Trouble != "" {
+		if s, err := w.Node.Witness.WitnessOf(ctx, m.ID); err == nil && s.Trouble != "" {
 			return new(diag.WitnessUnusableFor(m.Name, s.Trouble))
 		}
 	}
@@ -132,7 +131,7 @@ func (w *Keeper) addConfigured(ctx context.Context, at string) {
 func (w *Keeper) isMissing(ctx context.Context, at string) bool {
 	s := w.Node.Status()
 	allReachable := !slices.ContainsFunc(s.Members, func(m cluster.MemberStatus) bool { return m.Contact < 0 || m.Contact > s.Detect })
-	return s.Leading && len(s.Members) > 1 && w.Node.Witness.IsDue(ctx, at) && allReachable
+	return s.Leading && len(s.Members) > 1 && w.Node.Membership.IsWitnessDue(ctx, at) && allReachable
 }
 
 // Diagnostics reports a witness that cannot be added, or that another host cannot use.

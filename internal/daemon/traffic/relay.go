@@ -1,5 +1,3 @@
-// Package relay tells the members' kernels where to forward packets for the
-// VIPs.
 package traffic
 
 import (
@@ -18,6 +16,9 @@ import (
 	"github.com/vipd/vipd/internal/hint"
 )
 
+// This file tells the members' kernels where to forward packets for the
+// VIPs.
+
 const keepalivesPerDetect = 4 // keepalives per detect interval
 
 // Tunnel is the kernel's part of the relay, see [vip.Relay]. Each new gate has a new one.
@@ -28,7 +29,7 @@ type Tunnel interface {
 	Broken() error
 }
 
-// Keeper maintains the relay of one group. All fields are required.
+// RelayKeeper maintains the relay of one group. All fields are required.
 type RelayKeeper struct {
 	Node     *election.Node
 	Host     *election.Node // the default group's, which has the cluster's CA

@@ -15,7 +15,7 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// Responder answers the load balancers' probes for one group. All exported fields are required.
+// ProbeResponder answers the load balancers' probes for one group. All exported fields are required.
 type ProbeResponder struct {
 	*Timer
 	Relay    *RelayKeeper

@@ -1,4 +1,3 @@
-// Package tickle makes the clients of the previous holder notice a switchover at once.
 package traffic
 
 import (
@@ -13,7 +12,9 @@ import (
 	"github.com/vipd/vipd/internal/hint"
 )
 
-// Config holds the dependencies of a [TickleQueue]. All fields are required.
+// This file makes the clients of the previous holder notice a switchover at once.
+
+// TickleConfig holds the dependencies of a [TickleQueue]. All fields are required.
 type TickleConfig struct {
 	Tickle       func([]cluster.Connection) error
 	Held         func() bool                // this host has the lease
@@ -23,13 +24,13 @@ type TickleConfig struct {
 	Log          *zap.Logger
 }
 
-// Queue holds the connections that wait for their reset.
+// TickleQueue holds the connections that wait for their reset.
 type TickleQueue struct {
 	TickleConfig
 	inherited chan []cluster.Connection
 }
 
-// New returns an empty queue.
+// NewTickleQueue returns an empty queue.
 func NewTickleQueue(c TickleConfig) *TickleQueue {
 	return &TickleQueue{c, make(chan []cluster.Connection, inheritedLists)}
 }

@@ -9,7 +9,7 @@ import (
 //
 // A host that cannot reach the cluster's leader keeps a dirty record after it has stopped everything. The holder asks it
 // in each survey, and must not fence it just because one question gets lost. That host can start nothing while the
-// holder's mark stands, so its answer is proof for as long as that mark, as in model/service.pml.
+// holder's mark stands, so its answer is proof for as long as that mark, as in test/model/service.pml.
 
 // cleanAnswer says for what a host has answered that it is clean. It is proof only in a survey for the same.
 type cleanAnswer struct {

@@ -1,4 +1,4 @@
-// Package dirty has the record of the rule for the service; model/service.pml has the same rule.
+// Package dirty has the record of the rule for the service; test/model/service.pml has the same rule.
 //
 // A host is dirty for a resource from before its start, or from when it is seen running, until there is proof that it
 // is clean. Nobody starts a resource while another host is dirty for it. The proofs are the host's own verified stop,

@@ -7,7 +7,7 @@ import (
 	"github.com/vipd/vipd/internal/fence/watchdog"
 )
 
-// This file has the successor's part of the proof by watchdog (model/watchdog.pml); watchdog.go has the dirty host's.
+// This file has the successor's part of the proof by watchdog (test/model/watchdog.pml); watchdog.go has the dirty host's.
 //
 // A record with a timeout promises that its host feeds the watchdog only while it has the group's lease. So if this
 // host has had that lease for [watchdog.Wait] of the timeout, the other has stopped the service or has been reset. An

@@ -21,7 +21,7 @@ import (
 // To mark a host is to record it as dirty for all that it is about to start. A group is exclusive if the log has all
 // that may run in it; otherwise the log has only its failed stops.
 
-// Daemon is what a [Group] needs of the daemon that it runs in. Package daemon/internal/service implements it.
+// Daemon is what a [Group] needs of the daemon that it runs in. Package internal/daemon/supervisor implements it.
 type Daemon interface {
 	// Defers reports whether a silent host is not to be fenced yet, given [Members.Outage]. It does not block.
 	Defers(host Identity, lasted, led time.Duration) bool

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// This file ends the effect of a failed stop on a host that has fallen silent (model/service.pml, with UNFENCED).
+// This file ends the effect of a failed stop on a host that has fallen silent (test/model/service.pml, with UNFENCED).
 //
 // A group without fencing or storage starts elsewhere after a crash, without any proof. A stop that has failed must not
 // cost more than that, so it holds the successor back only while its host answers. The successor then takes the failure

@@ -9,7 +9,7 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// This file lets a holder record its stop when a whole site shuts down (model/shutdown.pml). Without that record, the
+// This file lets a holder record its stop when a whole site shuts down (test/model/shutdown.pml). Without that record, the
 // holder would be fenced if it booted late.
 //
 // A leaver is a member whose daemon is shutting down. A leaver's vote may be the last that the log needs, so the leaver

@@ -8,7 +8,7 @@ import (
 )
 
 // This file has the proof that a host has been switched off, which makes it clean in all groups at once
-// (model/fence.pml).
+// (test/model/fence.pml).
 //
 // Among three hosts, that proof is written to the log at once. A pair has no quorum until the survivor has taken over,
 // so the proof is kept in memory and written afterwards. The proof stays valid until the next contact with the peer,

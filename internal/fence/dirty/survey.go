@@ -98,7 +98,7 @@ func (g *Group) gather(records []Record, unreleased []Identity, want Run, all bo
 		s := of(p.Identity)
 		s.peer = p
 		// A member record has no number, so a late one can bring back a failure that is over. In a fencing pair, that
-		// would give this host a reason to fence a standby that counts on having none (model/fence.pml). Both hosts of
+		// would give this host a reason to fence a standby that counts on having none (test/model/fence.pml). Both hosts of
 		// a pair keep dirty records, which have the same failures.
 		if !g.keeper.log.IsFencingPair() {
 			s.reported = Untag(p.StopFailure)

@@ -16,7 +16,7 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// This file has a dirty host's part of the proof by watchdog (model/watchdog.pml); expiry.go has the successor's.
+// This file has a dirty host's part of the proof by watchdog (test/model/watchdog.pml); expiry.go has the successor's.
 //
 // A run with a timeout is guarded: the watchdog is armed until the run has ended, and is fed only while this host has
 // the lease of the run's group. The device is armed before the log learns of a guard. A guard that a reload releases

@@ -1,5 +1,5 @@
 // Package watchdog drives the kernel's watchdog, which resets the host unless it is fed in time. Package dirty decides
-// when it is armed and fed; model/watchdog.pml has the rule.
+// when it is armed and fed; test/model/watchdog.pml has the rule.
 //
 // It uses no library: the interface is a few ioctls, and what matters is when the device is opened and closed.
 //

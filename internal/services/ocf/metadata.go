@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/vipd/vipd/internal/agentspec"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/hint"
-	"github.com/vipd/vipd/internal/params"
 	"github.com/vipd/vipd/internal/program"
 )
 
@@ -19,7 +19,7 @@ import (
 const defaultTimeout = 20 * time.Second
 
 // Metadata is the part of an agent's meta-data that vipd uses.
-type Metadata params.Metadata
+type Metadata agentspec.Metadata
 
 // ParamError is a problem with one parameter, which may be missing.
 type ParamError struct {
@@ -36,7 +36,7 @@ func Inspect(ctx context.Context, host Host, r *Resource) (Metadata, []error) {
 	if result.Code != codeSuccess {
 		return Metadata{}, []error{result.err()}
 	}
-	decoded, err := params.DecodeMetadata(result.raw)
+	decoded, err := agentspec.DecodeMetadata(result.raw)
 	m := Metadata(decoded)
 	if err != nil || len(m.Actions) == 0 {
 		return m, []error{hint.New(r.Agent()+" prints no valid meta-data", "`OCF_ROOT="+Root+" "+hint.Quote(r.Path())+" meta-data` shows what it prints")}
@@ -78,8 +78,8 @@ func (m Metadata) checkParams(r *Resource) (problems []error) {
 }
 
 // advice returns what the agent advises for an action: at the lowest depth, and without a role if it can.
-func (m Metadata) advice(action string) (found params.Action) {
-	plain := func(a params.Action) bool { return a.Role == "" && (a.Depth == "" || a.Depth == "0") }
+func (m Metadata) advice(action string) (found agentspec.Action) {
+	plain := func(a agentspec.Action) bool { return a.Role == "" && (a.Depth == "" || a.Depth == "0") }
 	for _, a := range m.Actions {
 		if a.Name == action && (found.Name == "" || (plain(a) && !plain(found))) {
 			found = a

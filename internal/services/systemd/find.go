@@ -17,7 +17,7 @@ var webServer = regexp.MustCompile(`^(apache2|caddy|haproxy|httpd|lighttpd|nginx
 // IsWebServer reports whether a unit has the name of a well-known web server or proxy.
 func IsWebServer(unit string) bool { return webServer.MatchString(unit) }
 
-// Find returns the key liveness for a running unit, or the zero value. Only a web server or proxy gets one, since
+// FindLiveness returns the key liveness for a running unit, or the zero value. Only a web server or proxy gets one, since
 // another program, such as a database, may lose more by a kill than its clients gain.
 func FindLiveness(unit string, listeners []netstate.Listener, vip netip.Addr) netip.AddrPort {
 	var targets []netip.AddrPort
@@ -49,7 +49,7 @@ func localAddress(l netstate.Listener, vip netip.Addr) netip.Addr {
 	return netip.IPv6Loopback()
 }
 
-// CheckName returns the name of a unit's check. A host that joins reads the address from it, so it must not change.
+// LivenessCheckName returns the name of a unit's check. A host that joins reads the address from it, so it must not change.
 func LivenessCheckName(unit string, at netip.AddrPort) string { return unit + "=" + at.String() }
 
 // AddressIn returns the address in the [LivenessCheckName] of a unit among some names, or the zero value.

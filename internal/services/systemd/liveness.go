@@ -1,9 +1,3 @@
-// Package liveness decides whether the server of a unit is frozen, which is the only state in which vipd kills it.
-//
-// A missing answer cannot decide that: a server that is full, waits for a slow backend or loads its application is as
-// silent as a dead one. So the evidence is the kernel's word that none of its processes is allowed to run, because a
-// signal has stopped them or their control group is frozen. The server gets no request from vipd, and so neither its
-// log, its rate limits nor its backends notice the check.
 package systemd
 
 import (
@@ -15,7 +9,14 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// Patience is how long the processes must stay stopped. A snapshot may stop them for a moment.
+// This file decides whether the server of a unit is frozen, which is the only state in which vipd kills it.
+//
+// A missing answer cannot decide that: a server that is full, waits for a slow backend or loads its application is as
+// silent as a dead one. So the evidence is the kernel's word that none of its processes is allowed to run, because a
+// signal has stopped them or their control group is frozen. The server gets no request from vipd, and so neither its
+// log, its rate limits nor its backends notice the check.
+
+// FrozenPatience is how long the processes must stay stopped. A snapshot may stop them for a moment.
 const FrozenPatience = 2 * time.Second
 
 // ErrFrozen is the failure of the check.

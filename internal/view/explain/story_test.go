@@ -15,7 +15,7 @@ import (
 	"github.com/vipd/vipd/test/testkit"
 )
 
-// The incidents are recorded from real daemons: see TestRecordIncidents in internal/test/lab.
+// The incidents are recorded from real daemons: see TestRecordIncidents in test/lab.
 func TestWhatIsToldOfRecordedIncidents(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.json")
 	if err != nil || len(files) < 9 {

@@ -24,7 +24,7 @@ func notes(lines ...string) control.Account {
 		message, details, _ := strings.Cut(rest, " {")
 		a.Events = append(a.Events, events.Event{
 			Number: uint64(i + 1), Time: midnight.Add(time.Duration(second * float64(time.Second))),
-			Kind: events.KindOf(message).Name, Message: message, Details: []byte("{" + details),
+			Kind: events.EventType(message).Kind().Name, Message: message, Details: []byte("{" + details),
 		})
 	}
 	return a

@@ -23,15 +23,15 @@ func Declared(t testing.TB, root string) []string {
 		kind, pkg, in string // in matches the name of the declaration
 		line          func(ast.Node) string
 	}{
-		{"key", "config", `^[a-z][A-Za-z]*Keys$`, field("path")},
-		{"metric", "control", `.`, row(`^vipd_`, 2)},
-		{"route admin", "control", `^Admin\.`, literal(`^[A-Z]+ /.*`)},
+		{"key", "internal/config", `^[a-z][A-Za-z]*Keys$`, field("path")},
+		{"metric", "internal/control", `.`, row(`^vipd_`, 2)},
+		{"route admin", "internal/control", `^Admin\.`, literal(`^[A-Z]+ /.*`)},
 		{"peer call", "election", `^api[A-Z]`, literal(`^/.*`)},
-		{"peer call", "election/internal/*", `^api[A-Z]|Call$`, literal(`^/.*`)},
-		{"peer protocol", "trust", `.`, literal(`^vipd-[a-z]+/\d+$`)},
+		{"peer call", "election/*", `^api[A-Z]|Call$`, literal(`^/.*`)},
+		{"peer protocol", "election/trust", `.`, literal(`^vipd-[a-z]+/\d+$`)},
 		{"reason code", "internal/diag", `^Reason[A-Z]`, literal(`.+`)},
 		{"lost code", "internal/diag", `^Lost[A-Z]`, literal(`.+`)},
-		{"event type", "internal/report/event", `^[A-Z][A-Za-z]+$`, typed("Type")},
+		{"event type", "internal/events", `^[A-Z][A-Za-z]+$`, typed("Type")},
 		{"hook variable", "hooks", `.`, literal(`^VIPD_[A-Z_]+`)},
 		{"check variable", "health", `.`, literal(`^VIPD_[A-Z_]+`)},
 	} {
@@ -45,7 +45,7 @@ func Declared(t testing.TB, root string) []string {
 			})
 		}
 	}
-	return append(lines, labels(testkit.Read(t, filepath.Join(root, "control", "testdata", "metrics.txt")))...)
+	return append(lines, labels(testkit.Read(t, filepath.Join(root, "internal/control", "testdata", "metrics.txt")))...)
 }
 
 // labels lists the labels in a scrape. A test of package control keeps that scrape equal to the code.

@@ -20,13 +20,13 @@ type named struct{ pkg, name string }
 var storedTypes = map[string]named{
 	"identity":       {"election/datadir", "Identity"},
 	"vote":           {"election/lease", "vote"},
-	"marks":          {"election/internal/restore", "StoredMarks"},
+	"marks":          {"election/restore", "StoredMarks"},
 	"log entry":      {"election/cluster", "Command"},
 	"snapshot":       {"election/cluster", "State"},
 	"witness object": {"election/witness", "stored"},
-	"authority":      {"trust", "storedAuthority"},
-	"credentials":    {"trust", "storedCredentials"},
-	"event":          {"events", "Event"},
+	"authority":      {"election/trust", "storedAuthority"},
+	"credentials":    {"election/trust", "storedCredentials"},
+	"event":          {"internal/events", "Event"},
 	"relay":          {"vip", "savedRelayState"},
 }
 
@@ -38,8 +38,8 @@ var encoded = []named{
 	{"encoding/json", "RawMessage"},
 	{"github.com/hashicorp/raft", "ServerID"},
 	{"github.com/hashicorp/raft", "LogType"},
-	{"trust", "Authority"},
-	{"trust", "Credentials"},
+	{"election/trust", "Authority"},
+	{"election/trust", "Credentials"},
 }
 
 // Stored lists the fields of all stored types. It fails the test for a field without an explicit name in its

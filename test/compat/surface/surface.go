@@ -25,7 +25,7 @@ const updateCommand = "go test ./cmd/vipd -run TestThePublicSurfaceOnlyGrows -up
 // the new names to the list. It never removes one. root is the directory of the module.
 func Check(t testing.TB, root string, now []string) {
 	t.Helper()
-	file := filepath.Join(root, "internal", "test", "compat", "surface", "surface.txt")
+	file := filepath.Join(root, "test", "compat", "surface", "surface.txt")
 	listed := strings.FieldsFunc(testkit.Read(t, file), func(r rune) bool { return r == '\n' })
 	if lost := without(listed, now); len(lost) > 0 {
 		t.Errorf("users rely on these names, and they are gone; bring them back, as deprecated aliases if need be:\n%s", strings.Join(lost, "\n"))
@@ -77,7 +77,7 @@ func Commands(c *cobra.Command) []string {
 // Events lists the kinds of events with their journal ids, the codes of diagnostics, and the states that hooks are told.
 func Events() []string {
 	var lines []string
-	for _, k := range events.DescribedKinds() {
+	for _, k := range events.Kinds() {
 		lines = append(lines, "event "+k.Name+" "+k.ID)
 	}
 	for _, e := range diag.Catalog() {

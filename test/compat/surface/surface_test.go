@@ -31,7 +31,7 @@ func write(t *testing.T, file, text string) {
 
 func TestAnUpdateOnlyAdds(t *testing.T) {
 	root := t.TempDir()
-	file := filepath.Join(root, "internal/test/compat/surface/surface.txt")
+	file := filepath.Join(root, "test/compat/surface/surface.txt")
 	write(t, file, "key gone\nkey kept\n")
 	update := flag.Lookup("update").Value
 	defer func(was string) { _ = update.Set(was) }(update.String())

@@ -176,7 +176,7 @@ func (p *Process) Disarm() error {
 	})
 }
 
-// Close implements [watchdog.File]. No stall delays it, as model/watchdog.pml assumes.
+// Close implements [watchdog.File]. No stall delays it, as test/model/watchdog.pml assumes.
 func (p *Process) Close() error {
 	p.locked(func() {
 		if p.open == p {

@@ -1,4 +1,4 @@
-// Package ocftest is a working model of OCF agents, for tests on virtual time. The tests in internal/test/lab run
+// Package ocftest is a working model of OCF agents, for tests on virtual time. The tests in test/lab run
 // real ones.
 package ocftest
 

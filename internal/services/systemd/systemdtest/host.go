@@ -1,5 +1,5 @@
 // Package systemdtest is a working model of systemd's units and jobs, for tests on virtual time. The
-// tests in internal/test/lab run the same situations against the real one.
+// tests in test/lab run the same situations against the real one.
 package systemdtest
 
 import (
