@@ -259,7 +259,7 @@ func (n *Node) raftConfig() *raft.Config {
 }
 
 // Run runs the node until ctx is done, and then returns nil. It returns
-// [ErrLeft] if this host has left its cluster, [ErrDiverged] after a restore, and
+// [ErrLeft] if this host has left its cluster, [restore.ErrDiverged] after a restore, and
 // another error if the disk has become unreliable.
 func (n *Node) Run(ctx context.Context, h Handlers) error {
 	n.handleWith(h)

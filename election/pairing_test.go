@@ -32,7 +32,7 @@ func formPair(t *testing.T, mode pair.Mode) (w *network, a, b *host) {
 }
 
 // awaitSameLog waits until no host has a report to make, and the standby has the holder's last entry. A holder with one
-// entry more, even a barrier, would end with [ErrDiverged] after a takeover.
+// entry more, even a barrier, would end with [restore.ErrDiverged] after a takeover.
 func awaitSameLog(t *testing.T, holder, standby *host) {
 	t.Helper()
 	isReported := func(h *host) bool {

@@ -73,7 +73,7 @@ func (n *Node) Pair() pair.Votes { return n.host.pairing }
 // OpenRecovery reads a member's disk. It uses the fields Address, Detect, Disk,
 // Machine, Dial and Log of cfg, and Store if the cluster has an object-store
 // witness. group opens a named group's disk. It fails on a host that belongs to
-// no cluster. It closes the disk on error; otherwise [Recovery.Close] does.
+// no cluster. It closes the disk on error; otherwise [recovery.Recovery.Close] does.
 func OpenRecovery(cfg Config, group func(name string) (datadir.Disk, error)) (*recovery.Recovery, error) {
 	return recovery.Open(recovery.Config{
 		Address: cfg.Address,

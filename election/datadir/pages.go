@@ -44,7 +44,7 @@ type boltFile struct {
 }
 
 // checkPages returns an error if a bbolt file is corrupt. It panics if a page
-// points out of bounds, so call it inside [inspect.Contain].
+// points out of bounds, so call it inside [raftio.Contain].
 func checkPages(data []byte) error {
 	if len(data) == 0 {
 		return errors.New("it is empty") // bbolt would treat an empty file as a new database

@@ -27,7 +27,7 @@ func (h *Host) HandleRemoved(id raft.ServerID) error {
 // NoteRemoved records that another member considers this host removed. The host
 // is then idle, since no member talks to it. If that member was wrong, the
 // leader's next RPC will show it, so no data is erased without an explicit
-// command, see [election.Node.Leave].
+// command, see `vipd leave`.
 func (h *Host) NoteRemoved() {
 	if !h.IsRemoved() && !h.IsLeaving() {
 		events.SelfRemoved.Warn(h.Cluster.Log, zap.String("hint", hint.Of(cluster.ErrWasRemoved)))

@@ -20,7 +20,7 @@ import (
 type agentKernel struct {
 	Platform
 	vips      *placement.Group
-	greet     func(term uint64) // see [relay.Keeper.Greet]
+	greet     func(term uint64) // see [traffic.RelayKeeper.Greet]
 	sender    *lanwatch.Sender
 	resets    *lanwatch.Resets
 	tolerance func() time.Duration

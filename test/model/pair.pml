@@ -1,6 +1,6 @@
 /*
  * Spin model of a pair: two hosts and the casting vote of one group. Run test/model/run to
- * check it. The code is in election/pair and election/{pairing,casting}*.go.
+ * check it. The code is in election/pair and election/castingvote.
  *
  * A daemon can be killed between any two steps, and its gate stays open. Any ledger that
  * a host has ever told can arrive at any time, so messages are lost, late and duplicated.

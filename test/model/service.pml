@@ -4,7 +4,7 @@
  * Three hosts share one exclusive resource, and have fencing. A host marks itself
  * dirty in the cluster's log, reads the other records, and starts when it has proof
  * for each host that was dirty. Property: the resource never runs on two hosts. The
- * code is in internal/fence/dirty, election/dirty*.go, internal/agent/run.go and internal/agent/fence.go.
+ * code is in internal/fence/dirty, election/dirtylog, internal/agent/run.go and internal/agent/fence.go.
  *
  * Safety does not depend on leases: any host may act as a holder at any time, which
  * covers two groups, a rename and a holder that acts late. Any host may be fenced at

@@ -64,7 +64,7 @@ func (t target) mutate() (mutants []mutant, files map[string][]byte, err error) 
 		if err != nil {
 			return nil, nil, err
 		}
-		if files[name], mutants, err = t.rewrite(t.dir+"/"+name, source, mutants); err != nil {
+		if files[name], mutants, err = t.rewrite(filepath.Join(t.dir, name), source, mutants); err != nil {
 			return nil, nil, err
 		}
 	}

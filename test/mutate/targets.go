@@ -9,7 +9,7 @@ import (
 // target is what of a package is changed, and which tests must notice.
 type target struct {
 	dir       string
-	files     []string // in dir or below it
+	files     []string // relative to dir
 	functions []string // in which safety is decided; the others say when, not whether. Nil means all but except.
 	except    []string
 	only      []string // if not nil, make only the changes whose names contain one of these
@@ -91,7 +91,7 @@ var leaseTargets = []target{
 	},
 	{dir: "internal/daemon/permit", wiring: true, plain: true, files: []string{"permit.go"}, tests: []string{"permit_test.go"}},
 	{
-		dir: "agent", files: []string{
+		dir: "internal/agent", files: []string{
 			"step.go", "lease.go", "addresses.go", "fence.go", "state.go", "clearance.go", "run.go", "place.go", "removal.go",
 			"connections.go",
 		},

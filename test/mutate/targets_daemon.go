@@ -5,13 +5,13 @@ import "slices"
 // daemonTargets are the parts of the daemon that decide about services, fencing, cloud claims, restarts and spread.
 var daemonTargets = []target{
 	{
-		dir: "daemon", wiring: true, plain: true,
-		files:     []string{"restart_plan.go", "resume.go", "internal/conf/restart.go"},
+		dir: "internal/daemon", wiring: true, plain: true,
+		files:     []string{"restart_plan.go", "resume.go", "../config/restart.go"},
 		tests:     []string{"inheritance_test.go", "restart_plan_test.go"},
-		functions: []string{"WithRestartKeys", "RestartPlan", "Layout", "load", "take"},
+		functions: []string{"WithRestartKeys", "RestartPlan", "RestartLayout", "load", "take"},
 	},
 	{
-		dir: "internal/config", wiring: true, plain: true, files: []string{"policy.go"}, tests: []string{"policy_test.go"},
+		dir: "internal/daemon/feature", wiring: true, plain: true, files: []string{"policy.go"}, tests: []string{"policy_test.go"},
 		functions: []string{"IsExclusive", "ItemNames", "HasFenceDevice", "Units"},
 	},
 	{
@@ -55,11 +55,11 @@ var daemonTargets = []target{
 		files: []string{"dirty.go", "earlier_releases.go"}, tests: []string{"earlier_releases_test.go"},
 	},
 	{
-		dir: "daemon", wiring: true, plain: true, testedIn: "test/simulate", skip: slices.Concat(forEarlierMembers, waitForPort),
+		dir: "internal/daemon", wiring: true, plain: true, testedIn: "test/simulate", skip: slices.Concat(forEarlierMembers, waitForPort),
 		files: []string{
-			"restart.go", "resume.go", "internal/cloudclaim/cloudclaim.go", "internal/service/dirty.go", "internal/service/earlier_releases.go",
-			"internal/service/confirm.go", "internal/service/end.go", "internal/service/fence.go",
-			"internal/service/fence_devices.go", "internal/service/scripts.go", "internal/service/units.go",
+			"restart.go", "resume.go", "cloudclaim/cloudclaim.go", "supervisor/dirty.go", "supervisor/earlier_releases.go",
+			"supervisor/confirm.go", "supervisor/end.go", "supervisor/fence.go",
+			"supervisor/fence_devices.go", "supervisor/scripts.go", "supervisor/units.go",
 		},
 		tests: []string{
 			"wiring_cloud_test.go", "wiring_confirm_test.go", "wiring_fencing_test.go", "wiring_maintenance_test.go",

@@ -78,7 +78,7 @@ var namedPage = regexp.MustCompile(`(\]\()?([\w/]*/)?([\w-]+\.md)\b`)
 
 func TestMessagesNameTheManualByItsPathOnTheHost(t *testing.T) {
 	for _, file := range sources(t) {
-		if strings.HasSuffix(file.name, "_test.go") || within(file.name, "test", "tools", "third_party") {
+		if strings.HasSuffix(file.name, "_test.go") {
 			continue
 		}
 		for line := range strings.Lines(testkit.Read(t, filepath.Join(root, file.name))) {

@@ -23,7 +23,7 @@ func TestLinksInCommentsResolve(t *testing.T) {
 	files := make(map[string]string)
 	walk(t, func(name string) {
 		relative, _ := filepath.Rel(root, name)
-		if strings.HasPrefix(relative, "third_party/") || strings.Contains(relative, "testdata/") {
+		if strings.HasPrefix(relative, "tools/bolt/") || strings.Contains(relative, "testdata/") {
 			return
 		}
 		text, err := os.ReadFile(name)

@@ -18,7 +18,7 @@ import (
 // What an agent decides depends on agent.State alone. Whoever looks for the reason why a part
 // of it has changed has one file to read.
 func TestEachPartOfTheAgentsStateIsWrittenInItsOwnFile(t *testing.T) {
-	names, err := filepath.Glob(filepath.Join(root, "agent", "*.go"))
+	names, err := filepath.Glob(filepath.Join(root, "internal/agent", "*.go"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,44 +18,41 @@ const (
 	module = "github.com/vipd/vipd/"
 )
 
-// leaves do one thing each; daemon puts them together.
-var leaves = []string{"election", "vip", "health", "hooks", "control", "trust", "ping", "program", "azure", "events", "store"}
-
-// daemonLayers lists the packages in internal/daemon/internal that use one another, the lowest layer first.
-var daemonLayers = [][]string{
-	{"conf", "pace"},
-	{"feature", "permit", "ports", "witness"},
-	{"convert", "fencer", "leftover", "netcheck", "relay"},
-	{"drill", "kernel", "lbprobe", "readycheck", "selfcheck", "service", "takeover", "tickle"},
-	{"preflight"},
-	{"placement"},
-	{"api", "cloudclaim", "reload"},
+// layers lists the packages of the program, the lowest layer first, as CONTRIBUTING.md does. An entry includes the
+// packages below it, and the longest entry decides.
+var layers = [][]string{
+	{
+		"deploy", "internal/agentspec", "internal/connlimit", "internal/diag", "internal/display", "internal/events", "internal/hint",
+		"internal/journal", "internal/netstate", "internal/overtime", "internal/program", "internal/redact", "internal/wait",
+	},
+	{
+		"health", "hooks", "vip", "internal/cloud", "internal/fence", "internal/hostfacts", "internal/hostreport", "internal/scriptrunner",
+		"internal/services", "internal/store", "internal/config/drift", "internal/config/rollout",
+	},
+	{"election"},
+	{"internal/agent", "internal/config", "internal/control", "internal/keepalived", "internal/view"},
+	{"internal/daemon/"},
+	{"internal/daemon"},
+	{"cmd", "internal/doctor", "internal/setup"},
 }
 
-// electionLayers lists the packages in election/internal that use one another, the lowest layer first.
-var electionLayers = [][]string{
-	{"crowd"},
-	{"claimrecord", "diagnose", "eventquery", "group", "lineage"},
-	{"dirtylog", "downtime", "rpc"},
-	{"claims", "disks", "holders", "maintenance", "records", "report", "restore", "storevote", "switchover", "tenure", "timing"},
-	{"member", "pairing", "pki"},
-	{"join", "recovery"},
-	{"grouptest"},
-}
-
-// importsUpwards returns a check that a package in dir imports only packages of dir that are in lower layers.
-func importsUpwards(dir string, layers [][]string) func(importer, imported string) bool {
-	layerOf := func(part string) int {
-		return slices.IndexFunc(layers, func(layer []string) bool { return slices.Contains(layer, part) })
+// layerOf returns the index of a package's layer, or -1. An entry that ends with a slash has only the packages below it.
+func layerOf(pkg string) int {
+	found := -1
+	longest := 0
+	for i, layer := range layers {
+		for _, entry := range layer {
+			matches := within(pkg, entry) || (strings.HasSuffix(entry, "/") && strings.HasPrefix(pkg, entry))
+			if matches && len(entry) > longest {
+				found = i
+				longest = len(entry)
+			}
+		}
 	}
-	return func(importer, imported string) bool {
-		from, inside := strings.CutPrefix(importer, dir)
-		to, ours := strings.CutPrefix(imported, module+dir)
-		return inside && ours && (layerOf(to) < 0 || layerOf(to) >= layerOf(from))
-	}
+	return found
 }
 
-// A rule says which packages a package may not import. The test tools in test are free.
+// A rule says which packages a package may not import. The tools in test and tools are free.
 type rule struct {
 	reason    string
 	forbids   func(importer, imported string) bool
@@ -64,132 +61,66 @@ type rule struct {
 
 var rules = []rule{
 	{
-		reason: "only election may import hashicorp/raft: the safety of the lease rests on its being used in one guarded way",
-		forbids: func(importer, imported string) bool {
-			return within(imported, "github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb") && !within(importer, "election")
-		},
-	},
-	{
-		reason: "only vip, vip/lan and vip/route may talk to the kernel about links, addresses, routes and filters: " +
-			"nobody else can then put an address where there is no gate",
-		forbids: func(importer, imported string) bool {
-			if importer == "internal/netstate" { // it only lists sockets
-				return within(imported, "github.com/cilium/ebpf", "github.com/mdlayher/packet") || imported == "github.com/vishvananda/netlink"
-			}
-			return within(imported, "github.com/vishvananda/netlink", "github.com/cilium/ebpf", "github.com/mdlayher/packet") &&
-				!within(importer, "vip", "vip/lan", "vip/route")
-		},
-	},
-	{
-		reason: "only program may start programs: it knows how to end them with all that they have started",
-		forbids: func(importer, imported string) bool {
-			return imported == "os/exec" && !within(importer, "program")
-		},
-		testsFree: true,
-	},
-	{
-		reason: "a leaf may not import another, nor agent, config or cmd: each can be read, tested and proven alone; " +
-			"but election keeps what trust makes and writes to registers of store, coalesce, connlimit, " +
-			"events and hint serve several, and health and hooks start programs",
-		forbids: func(importer, imported string) bool {
-			own, ours := topLevel(imported)
-			return ours && within(importer, leaves...) && !within(own, first(importer), "coalesce", "connlimit", "events", "hint") &&
-				!(within(importer, "election") && (own == "trust" || own == "store")) && !(within(importer, "health", "hooks") && own == "program")
-		},
-		testsFree: true,
-	},
-	{
-		reason: "election/raftio, internal/diag and internal/events may import nothing of ours: they are used everywhere; " +
-			"but internal/diag quotes the commands in its hints with hint",
-		forbids: func(importer, imported string) bool {
-			if importer == "internal/diag" && imported == module+"hint" {
-				return false
-			}
-			return within(importer, "election/raftio", "internal/diag", "internal/events") && within(imported, strings.TrimSuffix(module, "/"))
-		},
-	},
-	{
-		reason: "election/lease may import election/raftio, election/raftio, internal/diag, internal/events, coalesce, " +
-			"hint and nothing else of ours: whether two hosts can hold must not depend on who uses it",
+		reason: "a package may import only its own layer and lower ones, and must be in a layer",
 		forbids: func(importer, imported string) bool {
 			own, ours := strings.CutPrefix(imported, module)
-			allowed := []string{"election/raftio", "election/raftio", "internal/diag", "internal/events", "coalesce", "hint"}
-			return ours && within(importer, "election/lease") && !within(own, allowed...)
+			return ours && (layerOf(own) < 0 || layerOf(own) > layerOf(importer))
 		},
+		testsFree: true,
 	},
 	{
-		reason: "agent may know election, coalesce and hint, and no other package of ours: it decides, and others talk and read files",
+		reason: "only election may import hashicorp/raft and election/group: the safety of the lease rests on their being used in one guarded way",
 		forbids: func(importer, imported string) bool {
-			own, ours := topLevel(imported)
-			return ours && within(importer, "agent") && !within(own, "agent", "election", "coalesce", "hint")
+			isRaft := within(imported, "github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb", module+"election/group")
+			return isRaft && !within(importer, "election")
 		},
-		testsFree: true,
 	},
 	{
-		reason: "config may know the leaves, which it fills, and hint, and not who uses them",
+		reason: "election/lease may import only raftio, events, hint and wait: whether two hosts can hold must not depend on who uses it",
 		forbids: func(importer, imported string) bool {
-			own, ours := topLevel(imported)
-			return ours && within(importer, "config") && !within(own, append(leaves, "config", "hint")...)
+			own, ours := strings.CutPrefix(imported, module)
+			return ours && within(importer, "election/lease") && !within(own, "election/raftio", "internal/events", "internal/hint", "internal/wait")
 		},
 		testsFree: true,
 	},
 	{
-		reason: "keepalived may know config and hint, and no other package of ours: it turns text into text",
+		reason: "only vip and internal/netstate may talk to the kernel about links, addresses, routes and filters: " +
+			"nobody else can then put an address where there is no gate",
 		forbids: func(importer, imported string) bool {
-			own, ours := topLevel(imported)
-			return ours && within(importer, "keepalived") && !within(own, "keepalived", "config", "hint")
+			return within(imported, "github.com/vishvananda/netlink", "github.com/cilium/ebpf", "github.com/mdlayher/packet") &&
+				!within(importer, "vip", "internal/netstate")
 		},
-		testsFree: true,
 	},
 	{
-		reason: "only internal/cloud/ec2 may import the SDK for EC2, and only the main package that: it takes minutes to compile",
+		reason: "only internal/program may start programs: it knows how to end them with all that they have started",
 		forbids: func(importer, imported string) bool {
-			return within(imported, "github.com/aws/aws-sdk-go-v2/service/ec2") && importer != "internal/cloud/ec2" ||
-				imported == module+"internal/cloud/ec2" && importer != "cmd/vipd"
+			return imported == "os/exec" && !within(importer, "internal/program")
 		},
+		testsFree: true,
 	},
 	{
-		reason: "only cmd may run the daemon, which puts the other packages together",
+		reason: "services may import fence, and not the reverse: a fence agent works without knowing what it protects",
 		forbids: func(importer, imported string) bool {
-			return imported == module+"daemon" && !within(importer, "cmd")
-		},
-	},
-	{
-		reason:    "a part of the daemon may import only parts of lower layers: it gets what it needs, and cannot reach the rest",
-		forbids:   importsUpwards("internal/daemon/internal/", daemonLayers),
-		testsFree: true,
-	},
-	{
-		reason:    "a part of election may import only the parts below it: it declares a small interface for any other neighbour",
-		forbids:   importsUpwards("election/internal/", electionLayers),
-		testsFree: true,
-	},
-	{
-		reason: "test is for tests, demo, bench, chaos and attack: the program may not depend on it",
-		forbids: func(_, imported string) bool {
-			return within(imported, module+"test", module+"election/group/grouptest")
+			return within(importer, "internal/fence") && within(imported, module+"internal/services")
 		},
 		testsFree: true,
 	},
-	{
-		reason: "a shared package in internal may not import agent, config, control, daemon, election or cmd: they use it; " +
-			"only internal/view imports control, and internal/agent/successor election/cluster, whose status they read",
-		forbids: func(importer, imported string) bool {
-			own, ours := topLevel(imported)
-			return ours && within(importer, "internal") && within(own, "agent", "config", "control", "daemon", "election", "cmd") &&
-				(importer != "internal/view" || own != "control") &&
-				(importer != "internal/agent/successor" || imported != module+"election/cluster")
-		},
-		testsFree: true,
-	},
+}
+
+// isTest reports whether a file is a test, or belongs to a fake, whose package has a name that ends with "test".
+func isTest(name string) bool {
+	return strings.HasSuffix(name, "_test.go") || strings.HasSuffix(path.Dir(name), "test")
 }
 
 func TestPackagesKnowOnlyWhomTheyMay(t *testing.T) {
 	for _, file := range sources(t) {
 		importer := path.Dir(file.name)
 		for _, imported := range file.imports {
+			if strings.HasPrefix(imported, module) && strings.HasSuffix(imported, "test") && !isTest(file.name) {
+				t.Errorf("%s imports the fake %s", file.name, imported)
+			}
 			for _, r := range rules {
-				if r.testsFree && strings.HasSuffix(file.name, "_test.go") {
+				if r.testsFree && isTest(file.name) {
 					continue
 				}
 				if r.forbids(importer, imported) {
@@ -203,33 +134,18 @@ func TestPackagesKnowOnlyWhomTheyMay(t *testing.T) {
 // The rules above would all hold if nothing were read.
 func TestEachRuleForbidsSomething(t *testing.T) {
 	tests := []struct{ importer, imported, reason string }{
-		{"agent", "github.com/hashicorp/raft", "hashicorp/raft"},
+		{"vip", module + "election", "its own layer"},
+		{"election", module + "internal/config", "its own layer"},
+		{"internal/daemon/api", module + "internal/daemon", "its own layer"},
+		{"internal/unlisted", module + "internal/hint", "its own layer"},
+		{"cmd/vipd", module + "test/lab", "its own layer"},
+		{"internal/agent", "github.com/hashicorp/raft", "hashicorp/raft"},
 		{"cmd/vipd", "github.com/hashicorp/raft-boltdb/v2", "hashicorp/raft"},
-		{"agent", "github.com/cilium/ebpf/link", "the kernel"},
-		{"hooks", "os/exec", "start programs"},
-		{"vip", module + "program", "a leaf"},
-		{"vip", module + "election", "a leaf"},
-		{"events", module + "control", "a leaf"},
-		{"internal/control/controltest", module + "agent", "a leaf"},
-		{"trust", module + "election", "a leaf"},
-		{"store", module + "election", "a leaf"},
-		{"election/raftio", module + "election", "may import nothing"},
-		{"internal/events", module + "hint", "may import nothing"},
-		{"vip/route", module + "config", "a shared package"},
+		{"internal/daemon", module + "election/group", "hashicorp/raft"},
 		{"election/lease", module + "election/cluster", "election/lease may"},
-		{"agent", module + "config", "agent may know"},
-		{"config", module + "agent", "config may know"},
-		{"keepalived", module + "control", "keepalived may know"},
-		{"daemon", module + "internal/cloud/ec2", "the SDK for EC2"},
-		{"control", module + "daemon", "run the daemon"},
-		{"internal/daemon/supervisor", module + "internal/daemon/placement", "lower layers"},
-		{"internal/daemon/reload", module + "internal/daemon/api", "lower layers"},
-		{"internal/daemon/lanwatch", module + "internal/config", "lower layers"},
-		{"election/group", module + "election/rpc", "parts below it"},
-		{"election/fitness", module + "election/downtime", "parts below it"},
-		{"election/internal/unlisted", module + "election/group", "parts below it"},
-		{"election", module + "election/group/grouptest", "test is"},
-		{"cmd/vipd", module + "test/lab", "test is"},
+		{"internal/agent", "github.com/cilium/ebpf/link", "the kernel"},
+		{"hooks", "os/exec", "start programs"},
+		{"internal/fence/dirty", module + "internal/services/ocf", "services may"},
 	}
 	for _, test := range tests {
 		if !slices.ContainsFunc(rules, func(r rule) bool {
@@ -239,7 +155,7 @@ func TestEachRuleForbidsSomething(t *testing.T) {
 		}
 	}
 	for _, r := range rules {
-		if r.forbids("election", module+"election/electiontest") {
+		if r.forbids("internal/daemon", module+"internal/daemon/api") {
 			t.Errorf("a package may not import its own part: %s", r.reason)
 		}
 	}
@@ -253,7 +169,7 @@ type source struct {
 	imports []string
 }
 
-// sources reads the imports of all Go files outside test, whatever system or tags they are for.
+// sources reads the imports of all Go files outside test and tools, whatever system or tags they are for.
 func sources(t *testing.T) []source {
 	t.Helper()
 	var found []source
@@ -266,7 +182,7 @@ func sources(t *testing.T) []source {
 			return err
 		}
 		if entry.IsDir() {
-			if name == "test" || name == "vendor" || entry.Name() == "testdata" || strings.HasPrefix(entry.Name(), ".") && name != "." {
+			if name == "test" || name == "tools" || name == "vendor" || entry.Name() == "testdata" || strings.HasPrefix(entry.Name(), ".") && name != "." {
 				return fs.SkipDir
 			}
 			return nil
@@ -300,22 +216,9 @@ func paths(t *testing.T, specs []*ast.ImportSpec) []string {
 	return found
 }
 
-// topLevel returns the path of an import inside this module. It returns false for other modules, and
-// for the packages in internal, which all may use.
-func topLevel(imported string) (string, bool) {
-	own, ours := strings.CutPrefix(imported, module)
-	return own, ours && !within(own, "internal")
-}
-
 // within says whether pkg is one of parents or lies below one.
 func within(pkg string, parents ...string) bool {
 	return slices.ContainsFunc(parents, func(parent string) bool {
 		return pkg == parent || strings.HasPrefix(pkg, parent+"/")
 	})
-}
-
-// first is the first element of a path.
-func first(p string) string {
-	name, _, _ := strings.Cut(p, "/")
-	return name
 }

@@ -20,7 +20,7 @@ func TestEachBuildTagIsChecked(t *testing.T) {
 	constraint, word := regexp.MustCompile(`(?m)^//go:build (.*)`), regexp.MustCompile(`[\w.]+`)
 	walk(t, func(name string) {
 		found := constraint.FindStringSubmatch(testkit.Read(t, name))
-		if found == nil || strings.Contains(name, "/third_party/") {
+		if found == nil || strings.Contains(name, "/tools/bolt/") {
 			return
 		}
 		for _, tag := range word.FindAllString(found[1], -1) {

@@ -57,7 +57,7 @@ var suites = []suite{
 	{name: "recipes", tier: tierVerify, tags: "integration,stores", dirs: lab, names: named("Recipe.*"), flags: "-v"},
 	{name: "clouds", tier: tierVerify, tags: "integration,stores", dirs: lab, names: named("Clouds.*"), flags: "-v"},
 	{name: "servers", tier: tierVerify, tags: "integration,stores", dirs: []string{"test/lab", "internal/store/server"}, flags: "-p=1"},
-	{name: "stores", tier: tierVerify, tags: "stores", dirs: []string{"store"}, names: named("RealStores"), external: true},
+	{name: "stores", tier: tierVerify, tags: "stores", dirs: []string{"internal/store"}, names: named("RealStores"), external: true},
 	{name: "browser", tier: tierVerify, tags: "browser"},
 	{name: "simulator-mutants-lease", tier: tierVerify, tags: "mutants", dirs: simulator, names: named("Mutants"), flags: "-v -timeout=0"},
 	{name: "simulator-mutants-other", tier: tierVerify, tags: "mutants", dirs: simulator, flags: "-v -timeout=0"},

@@ -45,7 +45,8 @@ func (k *Kernel) SetStopFault(err error) { k.locked(func() { k.stuck = err }) }
 // State returns the timeout of the running watchdog, or 0, and how often it has expired.
 func (k *Kernel) State() (timeout time.Duration, resets int) {
 	k.locked(func() {
-		if resets = k.resets; k.timer != nil {
+		resets = k.resets
+		if k.timer != nil {
 			timeout = k.timeout
 		}
 	})
@@ -56,10 +57,12 @@ func (k *Kernel) State() (timeout time.Duration, resets int) {
 func (k *Kernel) PowerOff() { k.locked(k.clear) }
 
 func (k *Kernel) clear() {
-	if k.stop(); k.open != nil {
+	k.stop()
+	if k.open != nil {
 		k.open.dead = true
 	}
-	k.open, k.note = nil, watchdog.Note{}
+	k.open = nil
+	k.note = watchdog.Note{}
 }
 
 func (k *Kernel) locked(f func()) {
@@ -85,7 +88,8 @@ func (k *Kernel) feed() {
 	timer = time.AfterFunc(timeout, func() {
 		expired := false
 		k.locked(func() {
-			if expired = k.timer == timer; expired {
+			expired = k.timer == timer
+			if expired {
 				k.resets++
 				k.clear()
 			}
@@ -108,7 +112,8 @@ func (p *Process) call(f func() error) (err error) {
 		p.Before()
 	}
 	p.locked(func() {
-		if err = errDead; !p.dead {
+		err = errDead
+		if !p.dead {
 			err = f()
 		}
 	})
@@ -130,7 +135,8 @@ func (p *Process) Open(string) (watchdog.File, error) {
 		if p.open != nil {
 			return errBusy
 		}
-		if p.open = p; p.timer == nil {
+		p.open = p
+		if p.timer == nil {
 			p.timeout = time.Minute
 			p.feed()
 		}
@@ -149,7 +155,12 @@ func (p *Process) Load() (n watchdog.Note) {
 }
 
 // Save implements [watchdog.Host].
-func (p *Process) Save(n watchdog.Note) error { return p.call(func() error { p.note = n; return nil }) }
+func (p *Process) Save(n watchdog.Note) error {
+	return p.call(func() error {
+		p.note = n
+		return nil
+	})
+}
 
 // Remove implements [watchdog.Host].
 func (p *Process) Remove() error { return p.Save(watchdog.Note{}) }
@@ -159,11 +170,20 @@ func (p *Process) SetTimeout(timeout time.Duration) (time.Duration, error) {
 	if p.Step > 0 {
 		timeout = (timeout + p.Step - 1).Truncate(p.Step)
 	}
-	return timeout, p.call(func() error { p.timeout = timeout; p.feed(); return nil })
+	return timeout, p.call(func() error {
+		p.timeout = timeout
+		p.feed()
+		return nil
+	})
 }
 
 // Feed implements [watchdog.File].
-func (p *Process) Feed() error { return p.call(func() error { p.feed(); return nil }) }
+func (p *Process) Feed() error {
+	return p.call(func() error {
+		p.feed()
+		return nil
+	})
+}
 
 // Disarm implements [watchdog.File].
 func (p *Process) Disarm() error {

@@ -78,7 +78,8 @@ func (h *Host) mark(id string, runs bool) {
 	if h.running == nil {
 		h.running = make(map[string]bool)
 	}
-	if h.running[id] = true; !runs {
+	h.running[id] = true
+	if !runs {
 		delete(h.running, id)
 	}
 }
@@ -137,7 +138,8 @@ func (h *Host) Running() (ids []string) {
 func (h *Host) Calls() (calls []string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	calls, h.calls = h.calls, nil
+	calls = h.calls
+	h.calls = nil
 	return calls
 }
 
@@ -145,5 +147,6 @@ func (h *Host) Calls() (calls []string) {
 func (h *Host) PowerOff() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.running, h.records = nil, nil
+	h.running = nil
+	h.records = nil
 }

@@ -50,8 +50,10 @@ func (h *Host) Break(name string, broken bool) { h.change(func() { h.unit(name).
 // Leave says what each stop of a unit leaves behind from now on. It replaces what the last one has left, unless r is zero.
 func (h *Host) Leave(name string, r systemd.Remains) {
 	h.change(func() {
-		u, none := h.unit(name), systemd.Remains{}
-		if u.leaves = r; r != none && u.state.Remains != none {
+		u := h.unit(name)
+		none := systemd.Remains{}
+		u.leaves = r
+		if r != none && u.state.Remains != none {
 			u.state.Remains = r
 		}
 	})
@@ -61,7 +63,8 @@ func (h *Host) Leave(name string, r systemd.Remains) {
 func (h *Host) Clean(name string) {
 	h.change(func() {
 		u := h.unit(name)
-		if u.leaves = (systemd.Remains{}); u.state.Active == "failed" {
+		u.leaves = systemd.Remains{}
+		if u.state.Active == "failed" {
 			h.follow(u, stopped)
 		}
 	})

@@ -86,12 +86,17 @@ type stage struct {
 func (h *Host) follow(u *unit, stages ...stage) {
 	u.course++
 	u.hangs = false
-	s, course := stages[0], u.course
-	if u.state.Active, u.state.Job = s.active, s.job; s.active == "active" && u.broken {
+	s := stages[0]
+	course := u.course
+	u.state.Active = s.active
+	u.state.Job = s.job
+	if s.active == "active" && u.broken {
 		u.state.Active = "failed"
 	}
-	if u.state.Remains = (systemd.Remains{}); s == stopped && u.leaves != u.state.Remains {
-		u.state.Active, u.state.Remains = "failed", u.leaves
+	u.state.Remains = systemd.Remains{}
+	if s == stopped && u.leaves != u.state.Remains {
+		u.state.Active = "failed"
+		u.state.Remains = u.leaves
 	}
 	if len(stages) == 1 {
 		return
