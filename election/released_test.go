@@ -164,6 +164,8 @@ func TestTheDataOfEachReleaseOpensWhole(t *testing.T) {
 						if diff := cmp.Diff(reportedFacts(s), factsOf(n, r.Time())); diff != "" {
 							t.Errorf("%s, group %q (-reported by the release +now):\n%s", s.Node.Name, s.Group, diff)
 						}
+						periods, _ := n.Tenures.Ledger().Review(n.Holders.Outages(), time.Time{}, time.Now())
+						compat.CheckDowntime(t, s, periods)
 					}
 					r.checkRecords(t, hosts[i].node)
 				}

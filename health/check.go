@@ -77,38 +77,38 @@ func withoutFunctions(p Probe) Probe {
 // Result is the current state of a check.
 type Result struct {
 	// Name is the check's name.
-	Name string
+	Name string `json:"Name"`
 	// Weight is the check's weight.
-	Weight int
+	Weight int `json:"Weight"`
 	// Holder is the check's Holder flag.
-	Holder bool
+	Holder bool `json:"Holder"`
 	// Standby marks a holder check that is not running. Healthy is then true and
 	// Known false.
-	Standby bool
+	Standby bool `json:"Standby"`
 	// Starting marks a holder check that has neither succeeded nor become
 	// unhealthy since the service started. Healthy is then true and Known false.
-	Starting bool
+	Starting bool `json:"Starting"`
 	// Healthy is the state after applying rise and fall. While Known is false, it
 	// is the state assumed until the first run; see [Monitor.Set].
-	Healthy bool
+	Healthy bool `json:"Healthy"`
 	// Known reports whether the check has run at least once.
-	Known bool
+	Known bool `json:"Known"`
 	// Since is when Healthy last changed.
-	Since time.Time
+	Since time.Time `json:"Since"`
 	// Last is when the last run ended.
-	Last time.Time
+	Last time.Time `json:"Last"`
 	// Took is how long the last run took.
-	Took time.Duration
+	Took time.Duration `json:"Took"`
 	// Output is the tail of the last run's output, at most 1 KiB of valid UTF-8.
-	Output string
+	Output string `json:"Output"`
 	// Reason says why the last run failed; empty if the last run succeeded.
-	Reason string
+	Reason string `json:"Reason"`
 	// Timeouts counts the runs that timed out since the Monitor started.
-	Timeouts int
+	Timeouts int `json:"Timeouts"`
 	// Failures is the current number of consecutive failures.
-	Failures int
+	Failures int `json:"Failures"`
 	// Exclusive is the check's Exclusive flag.
-	Exclusive bool
+	Exclusive bool `json:"Exclusive"`
 }
 
 func (r Result) excludes() bool { return r.Exclusive && r.Weight == 0 }

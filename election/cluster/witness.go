@@ -48,28 +48,28 @@ func (w Witness) For(group string) Witness {
 // WitnessStatus is one host's view of the object-store witness. A negative
 // duration means unknown.
 type WitnessStatus struct {
-	ID    string // member ID; empty if there is no such witness
-	URL   string // the object's URL
-	Voter bool   // the witness is a voter
+	ID    string `json:"ID"`    // member ID; empty if there is no such witness
+	URL   string `json:"URL"`   // the object's URL
+	Voter bool   `json:"Voter"` // the witness is a voter
 
 	// Degraded means that the lease depends on the witness's vote, because the
 	// other host is unreachable. Otherwise the cluster is in normal mode. Only
 	// the leader knows which.
-	Degraded bool
-	For      time.Duration // how long this host has been in its current mode
+	Degraded bool          `json:"Degraded"`
+	For      time.Duration `json:"For"` // how long this host has been in its current mode
 
-	Contact time.Duration // time since the last request that the store answered was sent
-	Trouble string        // the last request's error, with a hint; empty after a success
-	Lost    bool          // the object was deleted or rolled back; the witness no longer votes and must be replaced
+	Contact time.Duration `json:"Contact"` // time since the last request that the store answered was sent
+	Trouble string        `json:"Trouble"` // the last request's error, with a hint; empty after a success
+	Lost    bool          `json:"Lost"`    // the object was deleted or rolled back; the witness no longer votes and must be replaced
 
 	// Promised names the member that had the witness's promise when this host
 	// last read the object. It is empty while that member is in normal mode.
-	Promised string
+	Promised string `json:"Promised"`
 
-	Counter uint64        // writes to the object by all members
-	Write   time.Duration // 99th percentile of this host's recent write latencies; -1 if none
-	Behind  uint64        // log entries that the object lacks; only the leader knows
-	Size    int           // object size in bytes
+	Counter uint64        `json:"Counter"` // writes to the object by all members
+	Write   time.Duration `json:"Write"`   // 99th percentile of this host's recent write latencies; -1 if none
+	Behind  uint64        `json:"Behind"`  // log entries that the object lacks; only the leader knows
+	Size    int           `json:"Size"`    // object size in bytes
 }
 
 // Fold applies log entries to a snapshot and returns the new snapshot. An empty

@@ -10,20 +10,20 @@ import (
 
 // Condition is the health and priority that a host reports to its cluster.
 type Condition struct {
-	Fitness  lease.Fitness
-	Reason   string // why Fitness is not Ready
-	Priority int    // 1 to 254, including the check weights; higher is preferred
-	Base     int    // the priority without the check weights
-	Preempt  bool   // this host takes over from a holder of lower priority
-	Paused   bool   // an operator has excluded this host from holding
-	Checks   []cluster.Check
+	Fitness  lease.Fitness   `json:"Fitness"`
+	Reason   string          `json:"Reason"`   // why Fitness is not Ready
+	Priority int             `json:"Priority"` // 1 to 254, including the check weights; higher is preferred
+	Base     int             `json:"Base"`     // the priority without the check weights
+	Preempt  bool            `json:"Preempt"`  // this host takes over from a holder of lower priority
+	Paused   bool            `json:"Paused"`   // an operator has excluded this host from holding
+	Checks   []cluster.Check `json:"Checks"`
 
 	// See [cluster.Member].
-	StopFailure   string
-	Excluded      bool
-	ServiceFailed bool
-	SlowHook      string
-	RetryAt       int64
+	StopFailure   string `json:"StopFailure"`
+	Excluded      bool   `json:"Excluded"`
+	ServiceFailed bool   `json:"ServiceFailed"`
+	SlowHook      string `json:"SlowHook"`
+	RetryAt       int64  `json:"RetryAt"`
 }
 
 // Of returns m updated with c.

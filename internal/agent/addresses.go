@@ -12,19 +12,19 @@ const announceDuration = 5 * time.Second
 
 // Addresses is the known state of the VIPs on this host.
 type Addresses struct {
-	Bound     bool      // a VIP may be present; false only after the kernel has removed them all
-	Complete  bool      // all VIPs are bound, and were bound under a lease
-	Since     time.Time // when all were first bound under the latest lease
-	Added     time.Time // when a reload last added a VIP to those already bound
-	BindErr   string    // why the last Bind failed; empty on success
-	UnbindErr string    // why the last Unbind failed; empty on success
-	Expired   bool      // the VIPs that Unbind could not remove have reached the end of their lifetime
-	Obstacle  string    // why Bind would fail, such as a missing interface; empty if no cause is known
+	Bound     bool      `json:"Bound"`     // a VIP may be present; false only after the kernel has removed them all
+	Complete  bool      `json:"Complete"`  // all VIPs are bound, and were bound under a lease
+	Since     time.Time `json:"Since"`     // when all were first bound under the latest lease
+	Added     time.Time `json:"Added"`     // when a reload last added a VIP to those already bound
+	BindErr   string    `json:"BindErr"`   // why the last Bind failed; empty on success
+	UnbindErr string    `json:"UnbindErr"` // why the last Unbind failed; empty on success
+	Expired   bool      `json:"Expired"`   // the VIPs that Unbind could not remove have reached the end of their lifetime
+	Obstacle  string    `json:"Obstacle"`  // why Bind would fail, such as a missing interface; empty if no cause is known
 	// OfRoutes says that Obstacle concerns only a route or a rule. Clients may then reach the VIPs nonetheless.
-	OfRoutes bool
+	OfRoutes bool `json:"OfRoutes"`
 	// IsWait says that Obstacle is only a wait for the cluster's answer. The wait makes this host ineligible, and is no
 	// fault.
-	IsWait bool
+	IsWait bool `json:"IsWait"`
 }
 
 // areUnreachable reports whether an obstacle, such as a lost carrier, is known to keep clients from bound VIPs.

@@ -13,10 +13,10 @@ const (
 // protect a holder that serves. While nobody does, it ends after [firstBackoff],
 // unless the service may only need more time for its start.
 type Backoff struct {
-	Failure  string    // why this host could not hold; empty when not backing off
-	Until    time.Time // when the backoff ends
-	Failures int       // consecutive failures
-	Service  bool      // the service failed, and this host has holder checks
+	Failure  string    `json:"Failure"`  // why this host could not hold; empty when not backing off
+	Until    time.Time `json:"Until"`    // when the backoff ends
+	Failures int       `json:"Failures"` // consecutive failures
+	Service  bool      `json:"Service"`  // the service failed, and this host has holder checks
 
 	Unserved, SlowStart bool `json:"-"` // see [Observed]
 }

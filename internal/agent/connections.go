@@ -3,8 +3,8 @@ package agent
 // Connections is the fate of the clients' TCP connections while this host does not have the VIPs. They are reset only
 // for a successor, or because the service stops. Otherwise they wait, and resume if the VIPs return.
 type Connections struct {
-	Kept    bool // the VIPs were removed without a reset, and no other holder has been told of the connections
-	Dropped bool // their sockets were closed, see [decision.dropConnections]
+	Kept    bool `json:"Kept"`    // the VIPs were removed without a reset, and no other holder has been told of the connections
+	Dropped bool `json:"Dropped"` // their sockets were closed, see [decision.dropConnections]
 }
 
 // resetsBeforeUnbind reports whether this host resets the connections itself when it removes the VIPs.

@@ -20,13 +20,13 @@ const fenceRetryInterval = 5 * time.Second
 // Fencing tracks the fences of the dirty hosts that get no more time. With fencing, the VIPs are bound only when
 // Claimed is the present term. Unfenced must be empty too, unless Kept is set.
 type Fencing struct {
-	Claiming bool             // a [Claim] is in progress
-	ClaimErr string           // why the last Claim failed
-	Claimed  uint64           // last term in which a Claim has left no host to wait for
-	Unfenced []cluster.Member // the hosts still to fence in this term
-	Running  bool             // Target is being fenced
-	Err      string           // why the last fence failed in this term; empty on success
-	Again    time.Time        // when to retry
+	Claiming bool             `json:"Claiming"` // a [Claim] is in progress
+	ClaimErr string           `json:"ClaimErr"` // why the last Claim failed
+	Claimed  uint64           `json:"Claimed"`  // last term in which a Claim has left no host to wait for
+	Unfenced []cluster.Member `json:"Unfenced"` // the hosts still to fence in this term
+	Running  bool             `json:"Running"`  // Target is being fenced
+	Err      string           `json:"Err"`      // why the last fence failed in this term; empty on success
+	Again    time.Time        `json:"Again"`    // when to retry
 
 	// Target is the host of the running or the last fence.
 	Target   cluster.Member           `json:"-"`

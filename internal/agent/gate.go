@@ -3,9 +3,9 @@ package agent
 // Gate is the known state of the kernel gate. This host never holds unless the
 // gate is armed.
 type Gate struct {
-	Armed  bool   // the gate is installed and active
-	Err    string // why the gate is not armed
-	Breaks int    // how often an armed gate was found inactive since startup
+	Armed  bool   `json:"Armed"`  // the gate is installed and active
+	Err    string `json:"Err"`    // why the gate is not armed
+	Breaks int    `json:"Breaks"` // how often an armed gate was found inactive since startup
 }
 
 func (d *decision) noteGate(e GateChecked) {

@@ -11,7 +11,7 @@ import (
 // closed, so clients cannot reach them. If the lease is regained, open
 // connections resume.
 type Grace struct {
-	Until time.Time // zero outside a grace period
+	Until time.Time `json:"Until"` // zero outside a grace period
 }
 
 // inGrace reports whether this host is in a grace period.

@@ -4,12 +4,12 @@ import "github.com/vipd/vipd/election/cluster"
 
 // Health is the latest result of the health checks.
 type Health struct {
-	Known     bool // every check has reported a result
-	Healthy   bool
-	Reason    string          // why the host is not healthy
-	Checks    []cluster.Check // the result of each check
-	Excluded  string          // why an exclusive check fails; empty if none does
-	OnlyLinks bool            // nothing but link checks makes the host unhealthy
+	Known     bool            `json:"Known"` // every check has reported a result
+	Healthy   bool            `json:"Healthy"`
+	Reason    string          `json:"Reason"`    // why the host is not healthy
+	Checks    []cluster.Check `json:"Checks"`    // the result of each check
+	Excluded  string          `json:"Excluded"`  // why an exclusive check fails; empty if none does
+	OnlyLinks bool            `json:"OnlyLinks"` // nothing but link checks makes the host unhealthy
 }
 
 // ignoreLinks makes the host healthy if only link checks fail.

@@ -23,25 +23,25 @@ const (
 // Hook tracks the role last passed to the notify hook, and the desired role.
 // Intermediate roles that come and go while a hook runs are skipped.
 type Hook struct {
-	Role     Role      // role of the last hook started; empty before the first
-	Term     uint64    // the term of the lease, if Role is Master
-	Previous Role      // role of the hook before the last
-	Notified Role      // last role before Role for which the notify hook has run
-	Since    time.Time // when Role began
-	Reason   string    // why this host is in Role
+	Role     Role      `json:"Role"`     // role of the last hook started; empty before the first
+	Term     uint64    `json:"Term"`     // the term of the lease, if Role is Master
+	Previous Role      `json:"Previous"` // role of the hook before the last
+	Notified Role      `json:"Notified"` // last role before Role for which the notify hook has run
+	Since    time.Time `json:"Since"`    // when Role began
+	Reason   string    `json:"Reason"`   // why this host is in Role
 
-	Running   bool          // the hook for Role is running
-	Err       string        // error of the last finished hook; empty on success
-	OfUnits   bool          // Err is that of the [Units], whose jobs count as part of the hook
-	Missing   bool          // the policy has no hook for Role, so only the units' jobs run
-	AtVIPs    bool          `json:"-"` // the units' jobs wait for the VIPs to be bound or removed
-	Cancelled bool          // the start of the units was cancelled, so the MASTER hook has not run
-	Took      time.Duration // how long the last finished hook ran
-	Obstacle  string        // why the scripts would fail to start; empty if no cause is known
+	Running   bool          `json:"Running"`   // the hook for Role is running
+	Err       string        `json:"Err"`       // error of the last finished hook; empty on success
+	OfUnits   bool          `json:"OfUnits"`   // Err is that of the [Units], whose jobs count as part of the hook
+	Missing   bool          `json:"Missing"`   // the policy has no hook for Role, so only the units' jobs run
+	AtVIPs    bool          `json:"-"`         // the units' jobs wait for the VIPs to be bound or removed
+	Cancelled bool          `json:"Cancelled"` // the start of the units was cancelled, so the MASTER hook has not run
+	Took      time.Duration `json:"Took"`      // how long the last finished hook ran
+	Obstacle  string        `json:"Obstacle"`  // why the scripts would fail to start; empty if no cause is known
 
-	Wanted     Role
-	WantedTerm uint64
-	Again      bool // the hook for Role must run again
+	Wanted     Role   `json:"Wanted"`
+	WantedTerm uint64 `json:"WantedTerm"`
+	Again      bool   `json:"Again"` // the hook for Role must run again
 }
 
 // want sets the desired role. term is 0 for roles other than MASTER, except

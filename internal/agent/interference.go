@@ -10,10 +10,10 @@ import (
 // Interference tracks changes that other software or an operator makes to the
 // VIPs on this host.
 type Interference struct {
-	Times int       // the number of recent changes
-	Last  time.Time // when the last change was seen
-	What  string    // what the last change was
-	Ever  int       // the number of changes since startup
+	Times int       `json:"Times"` // the number of recent changes
+	Last  time.Time `json:"Last"`  // when the last change was seen
+	What  string    `json:"What"`  // what the last change was
+	Ever  int       `json:"Ever"`  // the number of changes since startup
 }
 
 // note counts a change seen at now. Times resets after five minutes without a

@@ -2,16 +2,16 @@ package agent
 
 // Lease is the lease and leadership state that the election reports.
 type Lease struct {
-	Held      bool
-	Leading   bool   // this host is the leader; only the leader can hand over
-	Ending    bool   // the lease expires within milliseconds unless a peer responds
-	Term      uint64 // term of the current lease, or else of the last one
-	Chosen    bool   // the previous holder handed over to this host although it is unhealthy
-	Frozen    bool   // switchovers are frozen cluster-wide
-	Preferred string // why this host should replace the holder; empty if it should not
+	Held      bool   `json:"Held"`
+	Leading   bool   `json:"Leading"`   // this host is the leader; only the leader can hand over
+	Ending    bool   `json:"Ending"`    // the lease expires within milliseconds unless a peer responds
+	Term      uint64 `json:"Term"`      // term of the current lease, or else of the last one
+	Chosen    bool   `json:"Chosen"`    // the previous holder handed over to this host although it is unhealthy
+	Frozen    bool   `json:"Frozen"`    // switchovers are frozen cluster-wide
+	Preferred string `json:"Preferred"` // why this host should replace the holder; empty if it should not
 
-	Superseded bool // another member has been leader since this host held the lease
-	Replaced   bool `json:"-"` // and another has had the lease
+	Superseded bool `json:"Superseded"` // another member has been leader since this host held the lease
+	Replaced   bool `json:"-"`          // and another has had the lease
 
 	RaisedFrom uint64 `json:"-"` // the term whose lease this one continues without a gap; 0 if none
 }

@@ -8,17 +8,17 @@ import (
 // Move is the state of a switchover, from the decision until another host is
 // leader.
 type Move struct {
-	Stage   Stage
-	ID      int             // ID of the awaited result; only increases, so stale results are ignored
-	To      *cluster.Member // nil if there is no successor and this host just stops
-	Reason  string
-	Cause   cluster.Cause
-	Request int    // ID of the request that started it; 0 if none
-	Term    uint64 // lease term under which the VIPs are bound here; 0 if they are not
-	Warm    bool   // the successor runs its prepare hook
-	Hasty   bool
-	Clean   bool // the service stopped cleanly
-	Role    Role // the role for the hook that stops the service; set from Hooking on
+	Stage   Stage           `json:"Stage"`
+	ID      int             `json:"ID"` // ID of the awaited result; only increases, so stale results are ignored
+	To      *cluster.Member `json:"To"` // nil if there is no successor and this host just stops
+	Reason  string          `json:"Reason"`
+	Cause   cluster.Cause   `json:"Cause"`
+	Request int             `json:"Request"` // ID of the request that started it; 0 if none
+	Term    uint64          `json:"Term"`    // lease term under which the VIPs are bound here; 0 if they are not
+	Warm    bool            `json:"Warm"`    // the successor runs its prepare hook
+	Hasty   bool            `json:"Hasty"`
+	Clean   bool            `json:"Clean"` // the service stopped cleanly
+	Role    Role            `json:"Role"`  // the role for the hook that stops the service; set from Hooking on
 }
 
 // Stage is the progress of a switchover.

@@ -8,9 +8,9 @@ import (
 // Network tracks a fault of this host's interfaces, such as a lost carrier. A brief fault is no obstacle: a switchover,
 // or the FAULT hook on a standby, would cost more than the fault.
 type Network struct {
-	Faulty    bool      // the last known obstacle is such a fault
-	Tolerated time.Time // until when the fault is ignored; zero if none is being ignored
-	Recovered bool      // a fault has ended while this host held, and may have taken VIPs and routes with it
+	Faulty    bool      `json:"Faulty"`    // the last known obstacle is such a fault
+	Tolerated time.Time `json:"Tolerated"` // until when the fault is ignored; zero if none is being ignored
+	Recovered bool      `json:"Recovered"` // a fault has ended while this host held, and may have taken VIPs and routes with it
 }
 
 // networkFault is an error of [Kernel].Bindable that the interfaces cause.

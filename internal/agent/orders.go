@@ -2,15 +2,15 @@ package agent
 
 // Orders is the pause and shutdown state that an operator or systemd requested.
 type Orders struct {
-	Paused       bool // this host should not hold
-	Unrelieved   bool `json:"-"` // this host has had the lease while paused, and no other host has since
-	Halted       bool `json:"-"` // this host may not hold, see [Observed]
-	QuorumEnding bool `json:"-"` // the end of the quorum, not an operator, is the cause of Halted
-	Stopping     bool
-	Hasty        bool // skip the successor's warm-up and the drain time
-	Urgent       bool // also do not wait for hooks
-	Resume       bool // the stop is a drill: after the switchover the agent continues as a standby
-	Done         bool // the agent has stopped
+	Paused       bool `json:"Paused"` // this host should not hold
+	Unrelieved   bool `json:"-"`      // this host has had the lease while paused, and no other host has since
+	Halted       bool `json:"-"`      // this host may not hold, see [Observed]
+	QuorumEnding bool `json:"-"`      // the end of the quorum, not an operator, is the cause of Halted
+	Stopping     bool `json:"Stopping"`
+	Hasty        bool `json:"Hasty"`  // skip the successor's warm-up and the drain time
+	Urgent       bool `json:"Urgent"` // also do not wait for hooks
+	Resume       bool `json:"Resume"` // the stop is a drill: after the switchover the agent continues as a standby
+	Done         bool `json:"Done"`   // the agent has stopped
 }
 
 // reset forgets all requests but the pause and the halt.

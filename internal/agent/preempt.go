@@ -11,9 +11,9 @@ const preemptRetryInterval = 10 * time.Second
 
 // Preemption tracks this host's attempt to replace a lower-priority holder.
 type Preemption struct {
-	Since     time.Time // when this host became preferred; zero while it would not preempt
-	Asking    bool      // a request to the leader is in progress
-	NotBefore time.Time // when the leader may be asked again
+	Since     time.Time `json:"Since"`     // when this host became preferred; zero while it would not preempt
+	Asking    bool      `json:"Asking"`    // a request to the leader is in progress
+	NotBefore time.Time `json:"NotBefore"` // when the leader may be asked again
 }
 
 // preempt asks the leader to hand over once this host has been preferred for the configured delay.

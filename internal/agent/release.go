@@ -6,11 +6,11 @@ import "github.com/vipd/vipd/election/lease"
 // fencing it. A switchover writes that record, see [decision.transferLease]. An ineligible leader that has no
 // successor writes it at once, because it may never get to hand over.
 type Release struct {
-	Term     uint64 // the last term in which this host has had the lease
-	Running  bool   // a [RecordRelease] is in progress
-	Failed   bool   // the last one has failed: wait for the next tick
-	Recorded uint64 // the last term whose release needs no further attempt
-	Void     uint64 // the last term in which a release was attempted, until a [Claim] in that term succeeds
+	Term     uint64 `json:"Term"`     // the last term in which this host has had the lease
+	Running  bool   `json:"Running"`  // a [RecordRelease] is in progress
+	Failed   bool   `json:"Failed"`   // the last one has failed: wait for the next tick
+	Recorded uint64 `json:"Recorded"` // the last term whose release needs no further attempt
+	Void     uint64 `json:"Void"`     // the last term in which a release was attempted, until a [Claim] in that term succeeds
 }
 
 // noteLease records the term of a lease. A leader without one is no holder, and has nothing to release.

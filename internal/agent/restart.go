@@ -12,8 +12,8 @@ import (
 // Restart is the time after `vipd restart` in which this host carries its service into the next term. If the lease
 // expires before that, the service waits as in a [Grace] period.
 type Restart struct {
-	Term  uint64    // of the previous process's lease; 0 if no restart is in progress
-	Until time.Time // when the service stops waiting
+	Term  uint64    `json:"Term"`  // of the previous process's lease; 0 if no restart is in progress
+	Until time.Time `json:"Until"` // when the service stops waiting
 }
 
 // InProgress reports whether this host carries its service over a restart.

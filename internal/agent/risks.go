@@ -8,8 +8,8 @@ const slowHook = time.Second
 // Risks are reasons to doubt that this host would serve clients soon after taking over. Risks do not make the host
 // unhealthy, and never move the VIPs away. The host only ranks lower as a successor, and does not preempt.
 type Risks struct {
-	ServiceFailed bool // the service failed when this host last held; this outlasts the [Backoff]
-	SlowHook      Role // of a slow notify hook that the next MASTER hook would wait for; empty if there is none
+	ServiceFailed bool `json:"ServiceFailed"` // the service failed when this host last held; this outlasts the [Backoff]
+	SlowHook      Role `json:"SlowHook"`      // of a slow notify hook that the next MASTER hook would wait for; empty if there is none
 }
 
 func (r *Risks) noteFailure() { r.ServiceFailed = true }

@@ -8,15 +8,15 @@ import (
 
 // Search tracks the search for a successor.
 type Search struct {
-	Request *Request // pending switchover request; nil if none
-	Running bool     // the election is looking for a successor
-	Alone   bool     // the election found no successor
-	Refused bool     // the successor turned out to be ineligible: wait for the next tick
+	Request *Request `json:"Request"` // pending switchover request; nil if none
+	Running bool     `json:"Running"` // the election is looking for a successor
+	Alone   bool     `json:"Alone"`   // the election found no successor
+	Refused bool     `json:"Refused"` // the successor turned out to be ineligible: wait for the next tick
 }
 
 // Request is a switchover request from an operator or another member.
 type Request struct {
-	ID int
+	ID int `json:"ID"`
 	switchover.Move
 }
 

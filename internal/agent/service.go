@@ -12,19 +12,19 @@ import (
 // Service is the state of the service that the MASTER hook started, according
 // to the holder checks.
 type Service struct {
-	Checking bool // the holder checks run
-	ID       int  // of the last [StartChecks]; results with another ID are stale
+	Checking bool `json:"Checking"` // the holder checks run
+	ID       int  `json:"ID"`       // of the last [StartChecks]; results with another ID are stale
 
-	Up      bool      // the checks pass, or there are none; valid once the MASTER hook has succeeded
-	Since   time.Time // when Up became true
-	Passed  bool      // the checks have passed since the last MASTER hook, which has ended their start periods
-	Failure string    // why the running checks fail; empty if they do not
-	Drill   bool      // a drill is the only cause of Failure
-	Counted bool      // a failure since the last MASTER hook has been counted in the backoff
-	Failed  bool      // the service has failed on this host and has not been up here since
+	Up      bool      `json:"Up"`      // the checks pass, or there are none; valid once the MASTER hook has succeeded
+	Since   time.Time `json:"Since"`   // when Up became true
+	Passed  bool      `json:"Passed"`  // the checks have passed since the last MASTER hook, which has ended their start periods
+	Failure string    `json:"Failure"` // why the running checks fail; empty if they do not
+	Drill   bool      `json:"Drill"`   // a drill is the only cause of Failure
+	Counted bool      `json:"Counted"` // a failure since the last MASTER hook has been counted in the backoff
+	Failed  bool      `json:"Failed"`  // the service has failed on this host and has not been up here since
 
-	Restarting bool      // the service is being stopped, to be started again
-	Restarted  time.Time // when the last restart began
+	Restarting bool      `json:"Restarting"` // the service is being stopped, to be started again
+	Restarted  time.Time `json:"Restarted"`  // when the last restart began
 
 	// Renotified says that the service was up when a reload added a hook or the first items, and that the MASTER hook
 	// which runs for them, or the checks after it, have not finished yet. Nothing has stopped the service.

@@ -15,32 +15,32 @@ import (
 
 // Policy is the configured behaviour of this host.
 type Policy struct {
-	Priority      int           // base priority, before check weights: 1 to 254; 0 means [cluster.DefaultPriority]
-	Witness       bool          // never holds
-	Preempt       bool          // takes over from a holder of lower priority
-	PreemptDelay  time.Duration // how long this host must have been preferred before it preempts
-	Grace         time.Duration // how long the VIPs and the service outlive an expired lease; 0 disables [Grace]
-	DrainTime     time.Duration // delay between failing the probe and stopping the service in a switchover
-	AwaitProbes   bool          // a switchover waits for the load balancer's probes; see [Config]
-	StopLast      bool          // a switchover stops the service after removing the VIPs, not before
-	Bequeath      bool          // in a switchover the successor resets the connections, not this host
-	Balanced      bool          // a load balancer leaves open connections with this host, so no successor can reset them
-	Prepare       bool          // hooks.prepare is configured here
-	PrepareLimit  time.Duration // timeout for the successor's prepare hook; 0 means none
-	Release       bool          // if no host is healthy, no host holds; otherwise an unhealthy host holds
-	Fence         bool          // hooks.fence is configured
-	FenceProceeds bool          // take over even if the fence hook fails; otherwise retry until it succeeds
-	WaitForHook   bool          // the probe succeeds only after the MASTER hook has, and while the holder checks pass
-	HolderChecks  bool          // there are checks that run only on the holder, see [Service]
-	Bare          bool          // all VIPs are in named groups, so lease and role changes are not logged
-	Replaces      bool          // with this change the service takes effect here, and an earlier holder may need fencing
-	Displaced     bool          // this change alters an item that comes before the VIPs
+	Priority      int           `json:"Priority"`      // base priority, before check weights: 1 to 254; 0 means [cluster.DefaultPriority]
+	Witness       bool          `json:"Witness"`       // never holds
+	Preempt       bool          `json:"Preempt"`       // takes over from a holder of lower priority
+	PreemptDelay  time.Duration `json:"PreemptDelay"`  // how long this host must have been preferred before it preempts
+	Grace         time.Duration `json:"Grace"`         // how long the VIPs and the service outlive an expired lease; 0 disables [Grace]
+	DrainTime     time.Duration `json:"DrainTime"`     // delay between failing the probe and stopping the service in a switchover
+	AwaitProbes   bool          `json:"AwaitProbes"`   // a switchover waits for the load balancer's probes; see [Config]
+	StopLast      bool          `json:"StopLast"`      // a switchover stops the service after removing the VIPs, not before
+	Bequeath      bool          `json:"Bequeath"`      // in a switchover the successor resets the connections, not this host
+	Balanced      bool          `json:"Balanced"`      // a load balancer leaves open connections with this host, so no successor can reset them
+	Prepare       bool          `json:"Prepare"`       // hooks.prepare is configured here
+	PrepareLimit  time.Duration `json:"PrepareLimit"`  // timeout for the successor's prepare hook; 0 means none
+	Release       bool          `json:"Release"`       // if no host is healthy, no host holds; otherwise an unhealthy host holds
+	Fence         bool          `json:"Fence"`         // hooks.fence is configured
+	FenceProceeds bool          `json:"FenceProceeds"` // take over even if the fence hook fails; otherwise retry until it succeeds
+	WaitForHook   bool          `json:"WaitForHook"`   // the probe succeeds only after the MASTER hook has, and while the holder checks pass
+	HolderChecks  bool          `json:"HolderChecks"`  // there are checks that run only on the holder, see [Service]
+	Bare          bool          `json:"Bare"`          // all VIPs are in named groups, so lease and role changes are not logged
+	Replaces      bool          `json:"Replaces"`      // with this change the service takes effect here, and an earlier holder may need fencing
+	Displaced     bool          `json:"Displaced"`     // this change alters an item that comes before the VIPs
 
-	Service   bool   // there is a service, or fencing for one, so a start waits for the dirty hosts; see [Clearance]
-	Exclusive bool   // this host is on record as dirty before it starts; otherwise only a failed stop is recorded
-	Items     string // the names of the units and OCF resources, with a space between two
-	Unhooked  string // the roles for which no hook runs, with a space between two
-	VIPLater  bool   // some of the items start before the VIPs are bound, see [Config].Place
+	Service   bool   `json:"Service"`   // there is a service, or fencing for one, so a start waits for the dirty hosts; see [Clearance]
+	Exclusive bool   `json:"Exclusive"` // this host is on record as dirty before it starts; otherwise only a failed stop is recorded
+	Items     string `json:"Items"`     // the names of the units and OCF resources, with a space between two
+	Unhooked  string `json:"Unhooked"`  // the roles for which no hook runs, with a space between two
+	VIPLater  bool   `json:"VIPLater"`  // some of the items start before the VIPs are bound, see [Config].Place
 }
 
 // notePolicy applies a new policy. Whatever started under the old one
@@ -93,31 +93,31 @@ func (d *decision) dropService() {
 // new State. Each part has its own file, and only code in that file assigns to
 // the part's fields.
 type State struct {
-	Policy       Policy
-	Orders       Orders
-	Lease        Lease
-	Grace        Grace
-	Restart      Restart
-	Health       Health
-	Gate         Gate
-	Addresses    Addresses
-	Connections  Connections
-	Network      Network
-	Interference Interference
-	Hook         Hook
-	Service      Service
-	Backoff      Backoff
-	Risks        Risks
-	Search       Search
-	Move         Move
-	Preemption   Preemption
-	Fencing      Fencing
-	Clearance    Clearance `json:"-"` // a new process asks again
-	Run          Run       `json:"-"` // see [State.WithRun]
-	Removal      Removal   `json:"-"` // a new process has the new policy
-	Release      Release
-	Warmup       Warmup
-	Told         fitness.Condition // the condition last reported to the election
+	Policy       Policy            `json:"Policy"`
+	Orders       Orders            `json:"Orders"`
+	Lease        Lease             `json:"Lease"`
+	Grace        Grace             `json:"Grace"`
+	Restart      Restart           `json:"Restart"`
+	Health       Health            `json:"Health"`
+	Gate         Gate              `json:"Gate"`
+	Addresses    Addresses         `json:"Addresses"`
+	Connections  Connections       `json:"Connections"`
+	Network      Network           `json:"Network"`
+	Interference Interference      `json:"Interference"`
+	Hook         Hook              `json:"Hook"`
+	Service      Service           `json:"Service"`
+	Backoff      Backoff           `json:"Backoff"`
+	Risks        Risks             `json:"Risks"`
+	Search       Search            `json:"Search"`
+	Move         Move              `json:"Move"`
+	Preemption   Preemption        `json:"Preemption"`
+	Fencing      Fencing           `json:"Fencing"`
+	Clearance    Clearance         `json:"-"` // a new process asks again
+	Run          Run               `json:"-"` // see [State.WithRun]
+	Removal      Removal           `json:"-"` // a new process has the new policy
+	Release      Release           `json:"Release"`
+	Warmup       Warmup            `json:"Warmup"`
+	Told         fitness.Condition `json:"Told"` // the condition last reported to the election
 }
 
 // reportCondition reports this host's condition to the election if it has

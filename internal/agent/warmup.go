@@ -14,9 +14,9 @@ const warmupLifetime = 2 * time.Minute
 // Warmup is the state of the prepare hook, which readies the service for a
 // switchover to this host.
 type Warmup struct {
-	Request int       // ID of the request waiting for the prepare hook; 0 if none
-	Running bool      // the hook is running
-	Until   time.Time // when to stop the warmed-up service; zero if there is none
+	Request int       `json:"Request"` // ID of the request waiting for the prepare hook; 0 if none
+	Running bool      `json:"Running"` // the hook is running
+	Until   time.Time `json:"Until"`   // when to stop the warmed-up service; zero if there is none
 }
 
 // end records that the MASTER hook takes over the service, or that the service

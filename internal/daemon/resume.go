@@ -30,8 +30,7 @@ import (
 // is always safe, so every doubt here leads to it.
 
 // record is what a process passes on to the one that replaces it, which may be of a later release. So fields may only
-// be added, and their zero value must be safe. The types without JSON tags are released API, so their fields keep their
-// names.
+// be added, and their zero value must be safe.
 type record struct {
 	Outcome control.Restarted `json:"outcome"` // as far as the old process knows it
 	// Made is when the record was written, on the boot clock, which both processes share.

@@ -2,8 +2,22 @@ package events
 
 import "testing"
 
-// Peers of released versions and saved events use these texts.
-func TestReleasedMessagesAreRecognized(t *testing.T) {
+func TestStoredReasonsWithoutACodeAreUnderstood(t *testing.T) {
+	const stalled = "its clock stood still for 3s, as when a VM is paused"
+	for _, c := range []struct{ got, want string }{
+		{LostCode("", stalled), "clock_stopped"},
+		{LostCode("other", stalled), "other"},
+		{LostCode("", "no majority"), ""},
+		{WithoutAdvice("no majority: look at the network"), "no majority"},
+		{HandOverReason("vm1 handed over: check web fails", "vm1"), "check web fails"},
+	} {
+		if c.got != c.want {
+			t.Errorf("got %q, want %q", c.got, c.want)
+		}
+	}
+}
+
+func TestStoredEventsWithoutATypeGetItFromTheirMessage(t *testing.T) {
 	for want, message := range map[Type]string{
 		LeaseGained:          "lease gained",
 		LeaseRegained:        "lease regained: addresses and service go on",

@@ -79,7 +79,21 @@ func (f Fixture) Time() time.Time { return f.Statuses[0].Time }
 // State returns the replicated state on the disk of the first host: its snapshot, and its log after that.
 func (f Fixture) State(t testing.TB) cluster.State {
 	t.Helper()
-	disk, err := datadir.Open(filepath.Join(f.Dir, f.Statuses[0].Node.Name), zap.NewNop())
+	return f.StateOf(t, "")
+}
+
+// GroupDir returns the directory of a group on the first host.
+func (f Fixture) GroupDir(group string) string {
+	if group == "" {
+		return filepath.Join(f.Dir, f.Statuses[0].Node.Name)
+	}
+	return filepath.Join(f.GroupDir(""), "groups", group)
+}
+
+// StateOf is [Fixture.State] for any group.
+func (f Fixture) StateOf(t testing.TB, group string) cluster.State {
+	t.Helper()
+	disk, err := datadir.Open(f.GroupDir(group), zap.NewNop())
 	must(t, err)
 	defer func() { must(t, disk.Close()) }()
 	machine, index := cluster.NewMachine(nil), uint64(0)

@@ -3,6 +3,8 @@ package surface
 import (
 	"go/ast"
 	"go/types"
+	"io/fs"
+	"os"
 	"path"
 	"reflect"
 	"slices"
@@ -28,6 +30,33 @@ var storedTypes = map[string]named{
 	"credentials":    {"election/trust", "storedCredentials"},
 	"event":          {"internal/events", "Event"},
 	"relay":          {"vip", "savedRelayState"},
+
+	"dirty record":     {"internal/fence/dirty", "Record"},
+	"pending fence":    {"internal/fence", "Request"},
+	"kept fences":      {"election/dirtylog", "keptFences"},
+	"watchdog note":    {"internal/fence/watchdog", "storedNote"},
+	"pair":             {"election/castingvote", "Stored"},
+	"downtime":         {"election/downtime", "Ledger"},
+	"outage":           {"election/downtime", "Outage"},
+	"stamp correction": {"election/downtime", "stampCorrection"},
+	"leftover service": {"internal/daemon/leftover", "Service"},
+	"ocf records":      {"internal/services/ocf", "stored"},
+	"runner catalog":   {"internal/scriptrunner", "catalog"},
+	"cutover origin":   {"internal/keepalived/cutover", "Origin"},
+	"restart manifest": {"internal/daemon/restart", "manifest"},
+	"restart record":   {"internal/daemon", "record"},
+}
+
+// sentTypes are the types that vipd sends to another process as JSON, apart from the bodies of the calls between
+// members, which [Sent] finds by itself.
+var sentTypes = []named{
+	{"election/peerport", "welcome"},
+	{"election/rpc", "refusal"},
+	{"internal/config/drift", "Listing"},
+	{"internal/hostreport", "Report"},
+	{"internal/daemon/restart", "Plan"},
+	{"internal/scriptrunner", "request"},
+	{"internal/scriptrunner", "reply"},
 }
 
 // encoded are the types whose stored form does not depend on the names of Go fields, or is listed above.
@@ -35,8 +64,14 @@ var encoded = []named{
 	{"time", "Time"},
 	{"time", "Duration"},
 	{"net/netip", "Addr"},
+	{"net/netip", "AddrPort"},
+	{"net/netip", "Prefix"},
+	{"net", "HardwareAddr"},
+	{"syscall", "Errno"},
 	{"encoding/json", "RawMessage"},
 	{"github.com/hashicorp/raft", "ServerID"},
+	{"github.com/hashicorp/raft", "ServerAddress"},
+	{"github.com/hashicorp/raft", "Server"}, // as in Raft's own snapshots
 	{"github.com/hashicorp/raft", "LogType"},
 	{"election/trust", "Authority"},
 	{"election/trust", "Credentials"},
@@ -51,6 +86,64 @@ func Stored(t testing.TB, root string) []string {
 		w.enter("stored "+label+": ", n, nil)
 	}
 	return w.lines
+}
+
+// Sent fails the test for a field without an explicit name in a type that vipd sends to another process. It returns
+// the fields that it has seen.
+func Sent(t testing.TB, root string) []string {
+	t.Helper()
+	w := &walker{t: t, root: root, parsed: map[string][]declaration{}}
+	for _, n := range sentTypes {
+		w.enter(n.name, n, nil)
+	}
+	for _, pattern := range callers {
+		for _, pkg := range packages(t, root, pattern) {
+			for _, d := range declarations(t, root, pkg) {
+				ast.Inspect(d.node, func(n ast.Node) bool {
+					for _, body := range bodies(n) {
+						w.walk(d.name, body, scope{d.file, []named{{pkg, d.name}}})
+					}
+					return true
+				})
+			}
+		}
+	}
+	return w.lines
+}
+
+// callers are the packages that may declare a call between members.
+var callers = []string{"election", "election/*", "internal/daemon", "internal/daemon/*"}
+
+// packages returns the packages that match a pattern.
+func packages(t testing.TB, root, pattern string) (all []string) {
+	t.Helper()
+	files, err := fs.Glob(os.DirFS(root), pattern+"/*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range files {
+		all = append(all, path.Dir(file))
+	}
+	return slices.Compact(all)
+}
+
+// bodies returns the types of the request and the response, if n declares a call between members.
+func bodies(n ast.Node) []ast.Expr {
+	call, ok := n.(*ast.CompositeLit)
+	if !ok {
+		return nil
+	}
+	switch generic := call.Type.(type) {
+	case *ast.IndexExpr:
+		if types.ExprString(generic.X) == "rpc.Command" {
+			return []ast.Expr{generic.Index}
+		}
+	case *ast.IndexListExpr:
+		if strings.TrimPrefix(types.ExprString(generic.X), "rpc.") == "Endpoint" {
+			return generic.Indices
+		}
+	}
+	return nil
 }
 
 // walker follows types through the source, since reflection does not reach unexported types.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -29,24 +30,42 @@ func write(t *testing.T, file, text string) {
 	}
 }
 
-func TestAnUpdateOnlyAdds(t *testing.T) {
+func TestAnUpdateRemovesOnlyWhatMayGo(t *testing.T) {
+	const (
+		before = "json status: .old.open boolean\njson status: .older string\nkey gone\nkey kept\npeer call /old\nstored vote: .old\n"
+		after  = "json status: .older string\nkey added\nkey gone\nkey kept\nstored vote: .old\n"
+	)
 	root := t.TempDir()
 	file := filepath.Join(root, "test/compat/surface/surface.txt")
-	write(t, file, "key gone\nkey kept\n")
+	write(t, file, before)
+	write(t, filepath.Join(root, "CHANGELOG.md"), "# Changelog\n\n## 2\n\nDo not read `.old`.\n\n## 1\n\nAdded `gone`.\n")
 	update := flag.Lookup("update").Value
 	defer func(was string) { _ = update.Set(was) }(update.String())
-	for _, c := range []struct{ update, list string }{{"false", "key gone\nkey kept\n"}, {"true", "key added\nkey gone\nkey kept\n"}} {
+	for _, c := range []struct{ update, list string }{{"false", before}, {"true", after}} {
 		if err := update.Set(c.update); err != nil {
 			t.Fatal(err)
 		}
 		n := &noting{TB: t}
 		Check(n, root, []string{"key kept", "key added"})
-		if !strings.Contains(n.errors, "key gone") || strings.Contains(n.errors, "key added") != (c.update == "false") {
-			t.Errorf("-update=%s reports %q", c.update, n.errors)
+		for _, needed := range []string{"key gone", ".older", "stored vote"} {
+			if !strings.Contains(n.errors, needed) {
+				t.Errorf("-update=%s does not report %s: %q", c.update, needed, n.errors)
+			}
+		}
+		for _, changed := range []string{"key added", ".old.open", "/old"} {
+			if strings.Contains(n.errors, changed) != (c.update == "false") {
+				t.Errorf("-update=%s, %s: the report is %q", c.update, changed, n.errors)
+			}
 		}
 		if got := testkit.Read(t, file); got != c.list {
 			t.Errorf("-update=%s leaves %q, want %q", c.update, got, c.list)
 		}
+	}
+}
+
+func TestEachSentFieldHasAnExplicitName(t *testing.T) {
+	if lines := Sent(t, "../../.."); !slices.Contains(lines, "apiClock.term") {
+		t.Errorf("the calls between members were not found among %d fields", len(lines))
 	}
 }
 
