@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/google/renameio/v2"
+
 	"github.com/vipd/vipd/election/cluster"
 )
 
@@ -54,13 +56,5 @@ func markFormat(dir string) error {
 	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	unfinished, err := os.OpenFile(path+".new", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = fmt.Fprintln(unfinished, format)
-	if err := errors.Join(err, unfinished.Sync(), unfinished.Close()); err != nil {
-		return errors.Join(err, os.Remove(unfinished.Name()))
-	}
-	return os.Rename(unfinished.Name(), path)
+	return renameio.WriteFile(path, fmt.Appendln(nil, format), 0o600, renameio.WithTempDir(dir))
 }

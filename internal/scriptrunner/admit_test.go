@@ -96,14 +96,12 @@ func TestRunnerRunsAScriptOnlyWhenAskedToAndReadsTheFileOnce(t *testing.T) {
 	}
 }
 
-func TestRunnerKeepsItsStoreIfItCannotWriteANewOne(t *testing.T) {
+func TestRunnerAdmitsAScriptIfItCannotWriteItsStore(t *testing.T) {
 	check := shell("checks[a]", "")
 	d := newDirectRunner(t, check)
-	if err := os.Mkdir(d.catalog.store+".new", 0o700); err != nil {
-		t.Fatal(err)
-	}
+	d.catalog.store = filepath.Join(t.TempDir(), "missing", "store")
 	if _, err := d.admit(nil, requestFor(opRegister, check), nil); err != nil || testkit.Exists(d.catalog.store) {
-		t.Errorf("got %v; the store was replaced: %t", err, testkit.Exists(d.catalog.store))
+		t.Errorf("got %v; the store was written: %t", err, testkit.Exists(d.catalog.store))
 	}
 }
 

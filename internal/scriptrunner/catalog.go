@@ -4,8 +4,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
+
+	"github.com/google/renameio/v2"
 
 	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/internal/program"
@@ -83,8 +86,6 @@ func (c *catalog) load() error {
 	if err != nil {
 		return fmt.Errorf("encode the scripts: %w", err)
 	}
-	if os.WriteFile(c.store+".new", data, 0o600) == nil { // a full /run must not stop the scripts
-		_ = os.Rename(c.store+".new", c.store)
-	}
+	_ = renameio.WriteFile(c.store, data, 0o600, renameio.WithTempDir(filepath.Dir(c.store))) // a full /run must not stop the scripts
 	return nil
 }

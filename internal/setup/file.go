@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"syscall"
 
+	"github.com/google/renameio/v2"
+
 	"github.com/vipd/vipd/deploy"
 )
 
@@ -95,19 +97,19 @@ func isExample(text string) bool {
 
 // write replaces the content atomically and durably.
 func (f file) write(text string) error {
-	next, err := os.CreateTemp(filepath.Dir(f.path), ".vipd-setup-")
+	next, err := renameio.TempFile(filepath.Dir(f.path), f.path)
 	if err != nil {
 		return err
 	}
-	defer os.Remove(next.Name())
+	defer next.Cleanup() //nolint:errcheck // it fails only to remove a temporary file
 	_, err = next.WriteString(text)
 	if f.owner.isKnown {
 		err = errors.Join(err, next.Chown(f.owner.user, f.owner.group))
 	}
-	if err := errors.Join(err, next.Chmod(f.mode.Perm()), next.Sync(), next.Close()); err != nil {
+	if err := errors.Join(err, next.Chmod(f.mode.Perm())); err != nil {
 		return err
 	}
-	if err := os.Rename(next.Name(), f.path); err != nil {
+	if err := next.CloseAtomicallyReplace(); err != nil {
 		return err
 	}
 	dir, err := os.Open(filepath.Dir(f.path))

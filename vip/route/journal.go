@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/google/renameio/v2"
 )
 
 // The journal of an instance lists what it may have in the kernel, one entry a line, so that a later
@@ -21,10 +23,7 @@ func writeJournal(instance string, entries []entry) error {
 		text.WriteString(name(e) + "\n")
 	}
 	file := instance + journalSuffix
-	if err := os.WriteFile(file+".new", []byte(text.String()), 0o600); err != nil {
-		return err
-	}
-	return os.Rename(file+".new", file)
+	return renameio.WriteFile(file, []byte(text.String()), 0o600, renameio.WithTempDir(filepath.Dir(file)))
 }
 
 // readJournal skips the lines that it cannot parse, which a later version may have written.

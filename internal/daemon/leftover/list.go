@@ -10,9 +10,12 @@ import (
 	"bytes"
 	"encoding/json"
 	"os"
+	"path/filepath"
 	"regexp"
 	"sync"
 	"time"
+
+	"github.com/google/renameio/v2"
 
 	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/config"
@@ -126,19 +129,11 @@ func (l *List) Set(path, group string, s *Service) error {
 	}
 	if len(l.groups) == 0 {
 		err = os.RemoveAll(path)
-	} else if err = replaceFile(path, data); err != nil {
+	} else if err = renameio.WriteFile(path, data, 0o600, renameio.WithTempDir(filepath.Dir(path))); err != nil { // it may have secrets
 		_ = os.Remove(path) // an outdated list could stop what has to run
 	}
 	if err == nil {
 		l.written = data
 	}
 	return err
-}
-
-// replaceFile writes a private file, since commands and parameters may be secret.
-func replaceFile(path string, data []byte) error {
-	if err := os.WriteFile(path+".new", data, 0o600); err != nil {
-		return err
-	}
-	return os.Rename(path+".new", path)
 }

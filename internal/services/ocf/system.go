@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/google/renameio/v2"
+
 	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/internal/program"
 	"github.com/vipd/vipd/internal/scriptrunner"
@@ -112,11 +114,8 @@ func (s System) Save(records []Record) error {
 		return os.RemoveAll(s.File)
 	}
 	data, err := json.Marshal(stored{bootID(), records})
-	if err == nil {
-		err = os.WriteFile(s.File+".new", data, 0o600)
-	}
 	if err != nil {
 		return err
 	}
-	return os.Rename(s.File+".new", s.File)
+	return renameio.WriteFile(s.File, data, 0o600, renameio.WithTempDir(filepath.Dir(s.File)))
 }

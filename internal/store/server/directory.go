@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/google/renameio/v2"
+
 	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/internal/store"
 )
@@ -123,15 +125,16 @@ func (d Directory) admits(cluster, secret string) bool {
 // writeFile atomically writes a file owned by the directory's owner. Operators
 // create tokens as root, but the server need not run as root.
 func (d Directory) writeFile(file string, content []byte) error {
-	part, err := os.OpenFile(file+".part", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	part, err := renameio.TempFile(filepath.Dir(file), file)
 	if err != nil {
 		return err
 	}
+	defer part.Cleanup() //nolint:errcheck // it fails only to remove a temporary file
 	_, err = part.Write(content)
-	if err := errors.Join(err, d.chown(part.Name()), part.Sync(), part.Close()); err != nil {
+	if err := errors.Join(err, d.chown(part.Name())); err != nil {
 		return err
 	}
-	return errors.Join(os.Rename(part.Name(), file), syncDir(filepath.Dir(file)))
+	return errors.Join(part.CloseAtomicallyReplace(), syncDir(filepath.Dir(file)))
 }
 
 // syncDir makes a directory's entries durable (fsync(2)).
