@@ -9,6 +9,9 @@ import (
 	"strings"
 	"syscall"
 
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
 	"github.com/vipd/vipd/internal/hint"
 )
 
@@ -34,7 +37,7 @@ func ReadFile(path string) (entries []Entry, err error) {
 	if err != nil {
 		return nil, hint.Add(err, "write name=value lines there, in a file that only vipd's user can read")
 	}
-	for i, line := range strings.Split(strings.TrimPrefix(text, "\ufeff"), "\n") {
+	for i, line := range strings.Split(text, "\n") {
 		line = strings.TrimSpace(line)
 		if line == "" || line[0] == '#' {
 			continue
@@ -59,7 +62,7 @@ func readRegular(path string) (string, error) {
 	if info, err := file.Stat(); err != nil || !info.Mode().IsRegular() || info.Size() > maxSize {
 		return "", fmt.Errorf("%q is not a file of at most %d bytes", path, maxSize)
 	}
-	text, err := io.ReadAll(io.LimitReader(file, maxSize))
+	text, err := io.ReadAll(transform.NewReader(io.LimitReader(file, maxSize), unicode.BOMOverride(transform.Nop)))
 	return string(text), err
 }
 

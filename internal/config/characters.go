@@ -12,13 +12,9 @@ import (
 )
 
 // checkCharacters rejects invalid UTF-8, control characters and, outside comments,
-// characters that look like a space but would become part of a word. A wrong
-// encoding, and each wrong character, is reported once.
+// characters that look like a space but would become part of a word. Each wrong
+// character is reported once.
 func (p parser) checkCharacters() bool {
-	if first := p.lines[0]; strings.HasPrefix(first, "\xff\xfe") || strings.HasPrefix(first, "\xfe\xff") || strings.Count(first, "\x00") > max(1, len(first)/3) {
-		p.refuseAt(position{1, 1}, "save the file as UTF-8", "the file is encoded in UTF-16")
-		return false
-	}
 	reported := make(map[rune]bool)
 	for i, line := range p.lines {
 		column := 0
@@ -41,6 +37,8 @@ func badCharacter(c rune, rest string, comment bool) (message, advice string) {
 	switch {
 	case c == utf8.RuneError && !strings.HasPrefix(rest, "\uFFFD"):
 		return fmt.Sprintf("the byte 0x%02x is not UTF-8 text", rest[0]), "save the file as UTF-8"
+	case c == 0:
+		return "a zero byte is not text", "save the file as UTF-8"
 	case c == '\t':
 		return "", ""
 	case unicode.IsControl(c), c == '\u2028', c == '\u2029', c == '\uFFFE', c == '\uFFFF':

@@ -67,16 +67,27 @@ func TestChineseTextIsNoMistake(t *testing.T) {
 	}
 }
 
-func TestUTF16GetsOneMessage(t *testing.T) {
-	for _, mark := range []string{"\ufeff", ""} {
-		var little, big []byte
-		for _, unit := range utf16.Encode([]rune(mark + typedFile)) {
-			little, big = append(little, byte(unit), byte(unit>>8)), append(big, byte(unit>>8), byte(unit))
+// inUTF16 returns text in both byte orders.
+func inUTF16(text string) [][]byte {
+	var little, big []byte
+	for _, unit := range utf16.Encode([]rune(text)) {
+		little, big = append(little, byte(unit), byte(unit>>8)), append(big, byte(unit>>8), byte(unit))
+	}
+	return [][]byte{little, big}
+}
+
+func TestAByteOrderMarkSaysHowToReadTheFile(t *testing.T) {
+	for _, data := range inUTF16("\ufeff" + typedFile + "# 主机\r\n") {
+		if got := problemsOf(string(data)); len(got) > 0 {
+			t.Errorf("%q…: got %v", data[:4], got)
 		}
-		for _, data := range [][]byte{little, big} {
-			if got := problemsOf(string(data)); len(got) != 1 || !strings.Contains(got[0].Message, "UTF-16") {
-				t.Errorf("%q…: got %v", data[:4], got)
-			}
+	}
+}
+
+func TestUTF16WithoutAMarkGetsOneMessage(t *testing.T) {
+	for _, data := range inUTF16(typedFile) {
+		if got := problemsOf(string(data)); len(got) != 1 || got[0].Hint != "save the file as UTF-8" {
+			t.Errorf("%q…: got %v", data[:4], got)
 		}
 	}
 }

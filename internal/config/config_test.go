@@ -267,7 +267,7 @@ func TestTheHostNameMustBeUsableWhereItStandsInForTheNode(t *testing.T) {
 func TestTheLinesOfAFileMayEndAsOnAnySystem(t *testing.T) {
 	file := "testdata/good/vipd.yaml"
 	for _, end := range []string{"\r\n", "\r"} {
-		text := byteOrderMark + strings.ReplaceAll(string(contents(t, file)), "\n", end)
+		text := "\ufeff" + strings.ReplaceAll(string(contents(t, file)), "\n", end)
 		if _, err := parse(file, []byte(text), hostname); err != nil {
 			t.Errorf("lines ending in %q: %v", end, err)
 		}

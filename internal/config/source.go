@@ -5,6 +5,9 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	utf "golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // source is the text of a file. Messages show the line with the problem.
@@ -19,11 +22,8 @@ type source struct {
 // count characters.
 type position struct{ line, column int }
 
-// byteOrderMark is at the beginning of some files that were saved on Windows. It has no meaning.
-const byteOrderMark = "\ufeff"
-
 func newSource(name string, data []byte) source {
-	text := strings.TrimPrefix(string(data), byteOrderMark)
+	text, _, _ := transform.String(utf.BOMOverride(transform.Nop), string(data)) // what it cannot decode becomes U+FFFD
 	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
 	s := source{name: name, lines: strings.Split(strings.TrimSuffix(text, "\n"), "\n")}
 	s.shown = maskFencing(maskParams(s.lines))

@@ -9,6 +9,9 @@ import (
 	"strings"
 	"sync"
 
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
 	"github.com/vipd/vipd/internal/hint"
 )
 
@@ -43,6 +46,9 @@ func readKeys(file string) (keys, error) {
 			"chmod 600 "+hint.Quote(file))
 	}
 	text, err := os.ReadFile(file)
+	if err == nil {
+		text, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), text)
+	}
 	if err != nil {
 		return nil, hint.Add(fmt.Errorf("read the credentials of the store: %w", err), "the user that runs vipd must own that file")
 	}

@@ -59,7 +59,8 @@ func TestAKeyFileIsReadOrExplained(t *testing.T) {
 		mode os.FileMode
 		err  string
 	}{
-		"a key": {"# ours\n[default]\n azure_account_key = a2V5\n\n", 0o600, ""},
+		"a key":            {"# ours\n[default]\n azure_account_key = a2V5\n\n", 0o600, ""},
+		"saved on Windows": {"\ufeffazure_account_key=a2V5\r\n", 0o600, ""},
 		"profiles of AWS": {
 			"[other]\naws_access_key_id=x\nrole_arn=y\n; ours\n[default]\naws_access_key_id=a\naws_secret_access_key=b\nregion = eu-central-1",
 			0o600,

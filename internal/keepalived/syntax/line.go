@@ -1,11 +1,13 @@
 package syntax
 
 import (
-	"bytes"
 	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	utf "golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"github.com/vipd/vipd/internal/hint"
 )
@@ -22,10 +24,7 @@ func (p *parser) file(f File) error {
 	if p.size > MaxSize {
 		return at.Errorf("is this the right file?", "the configuration is larger than %d KiB", MaxSize>>10)
 	}
-	if bytes.HasPrefix(f.Data, []byte("\xff\xfe")) || bytes.HasPrefix(f.Data, []byte("\xfe\xff")) {
-		return at.Errorf("save the file as UTF-8", "the file is encoded in UTF-16")
-	}
-	text := strings.TrimPrefix(string(f.Data), "\ufeff")
+	text, _, _ := transform.String(utf.BOMOverride(transform.Nop), string(f.Data)) // what it cannot decode becomes U+FFFD
 	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
 	var start Place     // of the line, or of the first line of a definition
 	var joined []string // the lines of a multi-line definition so far
@@ -119,7 +118,7 @@ func (p *parser) checkCharacters(at Place, code string) error {
 		case !quoted && (strings.HasPrefix(rest, "{{") || strings.HasPrefix(rest, "{%") || strings.HasPrefix(rest, "<%")):
 			return at.Errorf("run vipd import on the rendered files, as they are on the hosts", "this is a template")
 		case c == 0:
-			return at.Errorf("save the file as UTF-8", "a zero byte is not text; the file may be encoded in UTF-16")
+			return at.Errorf("save the file as UTF-8", "a zero byte is not text")
 		case c == utf8.RuneError:
 			return p.suspect(at, "save the file as UTF-8", "this is not UTF-8 text")
 		case !strings.ContainsRune(blanks, c) && unicode.IsControl(c), c == '\u2028', c == '\u2029', c == '\uFFFE', c == '\uFFFF':

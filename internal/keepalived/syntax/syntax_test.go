@@ -30,6 +30,7 @@ func TestLinesAreReadAsKeepalivedReadsThem(t *testing.T) {
 	for _, test := range []struct{ name, text, want string }{
 		{"comments", "a 1 # x\n! y\nb 2!z", "a|1;b|2"},
 		{"escaped and quoted comment marks", `a \#1 "b # c" 'd #e'`, "a|#1|b # c|'d"},
+		{"UTF-16", "\xff\xfea\x00 \x00b\x00", "a|b"},
 		{"BOM and CRLF", "\ufeffa {\r\nb\r\n}\r\n", "a{b}"},
 		{"braces within a line", `a{b 1}c "{"`, "a{b|1};c|{"},
 		{"a quote in a password", "a {\nauth_pass a'b\"c\nd\n}", "a{auth_pass|a'b|c;d}"},
@@ -85,8 +86,7 @@ func TestMistakesThatKeepalivedReadsPastAreNoted(t *testing.T) {
 
 func TestWhatCannotBeReadIsRefusedWithItsPlace(t *testing.T) {
 	for text, want := range map[string]string{
-		"\xff\xfea\x00":                         "UTF-16",
-		"a\x00b\x00":                            "UTF-16",
+		"a\x00b\x00":                            "a zero byte",
 		"priority ${P}":                         "not defined",
 		"priority ${_ENV P}":                    "$_ENV is not in the file",
 		"$A=$A\na $A":                           "substitutions",
