@@ -90,9 +90,6 @@ linters:
       # A diagnostic's code is a variable, so that one declaration has its meaning too.
       - path: ^internal/diag/
         linters: [gochecknoglobals]
-      # The model still supplies the answers for the tests of the socket and its routes.
-      - path: _test\.go
-        text: "SA1019: .*internal/control/controltest"
       # Raft no longer reads these fields, so they carry the sender's bound, see election/lease/bound.go.
       - path: ^election/(lease|beat)/
         text: "SA1019: .*Request\\)\\.(Leader|Candidate) "

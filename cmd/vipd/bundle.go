@@ -115,7 +115,7 @@ func (b bundle) parts(ctx context.Context) []part {
 	sources := []source{
 		{"versions.txt", b.versions},
 		{"status.json", func(ctx context.Context) (string, error) {
-			s, err := b.daemon.Status(ctx)
+			s, err := control.GetStatus.Call(ctx, b.daemon)
 			return inJSON(s, err)
 		}},
 	}
@@ -151,7 +151,7 @@ func (b bundle) eventSources(ctx context.Context, prefix string, daemon *control
 		}},
 		{prefix + "events.json", func(context.Context) (string, error) { return inJSON(last, unexplained) }},
 		{prefix + "latest.json", func(ctx context.Context) (string, error) {
-			e, err := daemon.Evidence(ctx, control.Period{From: b.now.Add(-explain.Before), To: b.now})
+			e, err := control.GetEvidence.Call(ctx, daemon, control.Period{From: b.now.Add(-explain.Before), To: b.now})
 			return inJSON(e, err)
 		}},
 	}

@@ -4,6 +4,8 @@ import (
 	"io"
 
 	"github.com/spf13/cobra"
+
+	"github.com/vipd/vipd/internal/control"
 )
 
 func completionCommand() *cobra.Command {
@@ -50,7 +52,7 @@ func (o *options) members(c *cobra.Command, args []string, _ string) ([]string, 
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	s, _ := daemon.Status(c.Context()) // the zero Status has no members
+	s, _ := control.GetStatus.Call(c.Context(), daemon) // the zero Status has no members
 	var names []string
 	for _, m := range s.Cluster.Members {
 		names = append(names, m.Name)

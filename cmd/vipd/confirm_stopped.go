@@ -26,7 +26,7 @@ mode and for all groups. That is refused while that host still answers for a VIP
 Run it on any member. It does not affect the holder. This applies to all groups, unless -g
 names one.`,
 		Example: "  vipd confirm-stopped vm1",
-	}, (*control.Client).ConfirmStopped, "%[1]s no longer keeps the services from starting%[2]s, once vipd has stopped any other items there")
+	}, control.PostConfirmStopped, "%[1]s no longer keeps the services from starting%[2]s, once vipd has stopped any other items there")
 	c.PostRun = func(c *cobra.Command, _ []string) { o.sayTakeover(c) }
 	return c
 }

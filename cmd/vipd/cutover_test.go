@@ -116,7 +116,7 @@ func TestRollbackPausesTheOtherMembersOrNeedsThemRemoved(t *testing.T) {
 		return holder.Holder(t.Context()).Self && standby.Holder(t.Context()).Other == "vm1"
 	})
 	err := holder.PauseOthers(t.Context())
-	if s, failure := standby.client.Status(t.Context()); errors.Join(err, failure) != nil || !s.Node.Paused {
+	if s, failure := control.GetStatus.Call(t.Context(), standby.client); errors.Join(err, failure) != nil || !s.Node.Paused {
 		t.Errorf("paused %t: %v, %v", s.Node.Paused, err, failure)
 	}
 	second.answers("resume")

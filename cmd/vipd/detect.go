@@ -27,7 +27,7 @@ detect in the configuration files.`,
 		Args:    optionalArgument("one duration", "1s", "to see the present value"),
 		RunE: o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
 			if len(args) == 0 {
-				s, err := daemon.Status(ctx)
+				s, err := control.GetStatus.Call(ctx, daemon)
 				if err != nil {
 					return err
 				}
@@ -38,7 +38,7 @@ detect in the configuration files.`,
 				return control.UsageError("give a number and a unit, for example 500ms or 2s", "%q is not a duration", args[0])
 			}
 			set := control.Detect{Detect: control.Millis(detect)}
-			if err := daemon.SetDetect(ctx, set); err != nil {
+			if err := control.PostDetect.Call(ctx, daemon, set); err != nil {
 				return err
 			}
 			return o.show(c, set,

@@ -26,7 +26,7 @@ of scripts and other possible secrets.
 If a difference is intended, list its key under may_differ in the configuration.`,
 		Args: noArguments,
 		RunE: o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
-			diff, err := daemon.Diff(ctx)
+			diff, err := control.GetDiff.Call(ctx, daemon)
 			if err != nil {
 				return err
 			}

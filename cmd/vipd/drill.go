@@ -35,7 +35,7 @@ All members must be healthy. The drill continues if this command is interrupted.
 		ValidArgs: control.DrillKinds(),
 		RunE: o.withGroupClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
 			order.Kind = cmp.Or(strings.Join(args, ""), "transfer")
-			drill, err := daemon.Drill(ctx, order)
+			drill, err := control.PostDrill.Call(ctx, daemon, order)
 			if err != nil {
 				return err
 			}
@@ -69,7 +69,7 @@ func awaitDrill(ctx context.Context, daemon *control.Client, begun control.Drill
 	})
 	defer cancel()
 	for {
-		drills, _ := daemon.Drills(ctx)
+		drills, _ := control.GetDrills.Call(ctx, daemon)
 		i := slices.IndexFunc(drills, func(d control.Drill) bool { return d.Time.Equal(begun.Time) && d.Over })
 		if i >= 0 {
 			return drills[i:], nil

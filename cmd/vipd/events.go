@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/display"
 	"github.com/vipd/vipd/internal/events"
 )
@@ -58,7 +59,7 @@ With -o json, each line is a JSON object.`,
 func eventsOf(ctx context.Context, parts []grouped, last []uint64) ([]events.Event, error) {
 	var all []events.Event
 	for i, p := range parts {
-		found, err := p.Events(ctx, last[i])
+		found, err := control.GetEvents.Call(ctx, p.Client, last[i])
 		if err != nil {
 			return all, err
 		}

@@ -41,7 +41,7 @@ zone. Members keep events for hours to days, and only saved events survive a res
 // incident collects the events around the change of holder that which selects;
 // see [choose].
 func incident(ctx context.Context, daemon *control.Client, which string, now time.Time) (explain.Incident, error) {
-	s, err := daemon.Status(ctx)
+	s, err := control.GetStatus.Call(ctx, daemon)
 	if err != nil {
 		return explain.Incident{}, err
 	}
@@ -54,7 +54,7 @@ func incident(ctx context.Context, daemon *control.Client, which string, now tim
 		change = explain.Unheld(change, now)
 		period.To = now
 	}
-	evidence, err := daemon.Evidence(ctx, period)
+	evidence, err := control.GetEvidence.Call(ctx, daemon, period)
 	if err != nil {
 		return explain.Incident{}, err
 	}

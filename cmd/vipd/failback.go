@@ -13,7 +13,7 @@ import (
 // warnOfFailback warns if preemption will undo a switchover to the member named to. The
 // switchover has succeeded, so a status that cannot be read is no error.
 func warnOfFailback(ctx context.Context, c *cobra.Command, daemon *control.Client, to string) {
-	s, err := daemon.Status(ctx)
+	s, err := control.GetStatus.Call(ctx, daemon)
 	if err != nil {
 		return
 	}

@@ -24,7 +24,7 @@ func (o *options) withGroupFlags(c *cobra.Command) *cobra.Command {
 		if err != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		s, _ := daemon.Status(c.Context()) // the zero Status has no groups
+		s, _ := control.GetStatus.Call(c.Context(), daemon) // the zero Status has no groups
 		return groupsOf(s), cobra.ShellCompDirectiveNoFileComp
 	})
 	return o.withDaemonFlags(c)
@@ -70,7 +70,7 @@ func (o *options) groupClient(ctx context.Context) (*control.Client, error) {
 	if o.group == "" && len(known) == 0 {
 		return top, nil
 	}
-	s, err := top.Status(ctx)
+	s, err := control.GetStatus.Call(ctx, top)
 	if err != nil {
 		return nil, err
 	}
@@ -142,7 +142,7 @@ func (o *options) parts(ctx context.Context) ([]grouped, error) {
 	if len(groupsAt(socket)) == 0 {
 		return all, nil
 	}
-	s, err := top.Status(ctx)
+	s, err := control.GetStatus.Call(ctx, top)
 	all[0].group = s.GroupName()
 	for _, name := range s.Active {
 		all = append(all, grouped{control.NewClient(config.GroupSocket(socket, name), unit), name})

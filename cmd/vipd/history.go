@@ -25,7 +25,7 @@ Run it on any member.`,
 	var since durationFlag
 	c.Flags().Var(&since, "since", "only the last `DURATION`, such as 12h or 30d")
 	c.RunE = o.withGroupClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
-		h, err := daemon.History(ctx, time.Duration(since))
+		h, err := control.GetHistory.Call(ctx, daemon, time.Duration(since))
 		if err != nil {
 			return err
 		}

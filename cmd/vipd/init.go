@@ -50,7 +50,7 @@ func (o *options) bootstrap(c *cobra.Command, r setup.Request, f control.Foundin
 		if r.Pair != "" {
 			return o.initPair(c.Context(), client, f, r.Pair)
 		}
-		return client.Init(c.Context(), f)
+		return control.PostInit.Call(c.Context(), client, f)
 	}
 	err = o.setUp(c, r, entry{
 		check: func(ctx context.Context, cfg *config.Config) error {
@@ -60,7 +60,7 @@ func (o *options) bootstrap(c *cobra.Command, r setup.Request, f control.Foundin
 			return checkVIPsFree(ctx, cfg)
 		},
 		enter: func(ctx context.Context, client *control.Client) (err error) {
-			if formed, err = client.Init(ctx, f); err == nil {
+			if formed, err = control.PostInit.Call(ctx, client, f); err == nil {
 				formed.JoinCommand = withSetupFlags(formed.JoinCommand, o.flagsForNewHost(ctx, client))
 			}
 			return err

@@ -75,7 +75,7 @@ func (o *options) join(c *cobra.Command, peer, flag string) (control.Joined, err
 	if err != nil {
 		return control.Joined{}, err
 	}
-	return client.Join(c.Context(), peer, token)
+	return control.PostJoin.Call(c.Context(), client, control.JoinArguments{Peer: peer, Token: token})
 }
 
 // setUpAndJoin sets the host up, and joins. It tries the peer and the token before it changes anything.
@@ -102,7 +102,7 @@ func (o *options) setUpAndJoin(c *cobra.Command, r setup.Request, peer, flag str
 			return setup.TryPeer(ctx, cfg.Node.Address.Addr(), address, parsed)
 		},
 		enter: func(ctx context.Context, client *control.Client) (err error) {
-			joined, err = client.Join(ctx, address.String(), token)
+			joined, err = control.PostJoin.Call(ctx, client, control.JoinArguments{Peer: address.String(), Token: token})
 			return err
 		},
 	})

@@ -20,13 +20,13 @@ change lasts until the daemon restarts. To make it permanent, set log.level.`,
 		Args:      optionalArgument("one level", "debug", "to see the level"),
 		RunE: o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
 			if len(args) == 0 {
-				l, err := daemon.LogLevel(ctx)
+				l, err := control.GetLogLevel.Call(ctx, daemon)
 				if err != nil {
 					return err
 				}
 				return o.show(c, l, l.Level)
 			}
-			if err := daemon.SetLogLevel(ctx, control.LogLevel{Level: args[0]}); err != nil {
+			if err := control.PostLogLevel.Call(ctx, daemon, control.LogLevel{Level: args[0]}); err != nil {
 				return err
 			}
 			return o.show(c, done{}, "the log level is "+args[0]+", until the daemon restarts")

@@ -21,7 +21,7 @@ func leaveCommand(o *options) *cobra.Command {
 		Long:    `Hand over this host's VIPs and remove it from its cluster permanently.`,
 		Args:    noArguments,
 		RunE: o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
-			if err := retryWithTwoVoters(func(l control.Leaving) error { return daemon.Leave(ctx, l) }); err != nil {
+			if err := control.PostLeave.Call(ctx, daemon, control.Leaving{}); err != nil {
 				return err
 			}
 			defer o.sayHowToGiveBack(c)
@@ -46,17 +46,13 @@ keys: if it may be compromised, run vipd rotate.`,
 		ValidArgsFunction: o.members,
 		RunE: o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
 			r.Node = args[0]
-			err := retryWithTwoVoters(func(l control.Leaving) error {
-				r.Leaving = l
-				return daemon.Remove(ctx, r)
-			})
-			if err != nil {
+			if err := control.PostRemove.Call(ctx, daemon, r); err != nil {
 				return err
 			}
 			if !r.DryRun {
 				return o.show(c, done{}, r.Node+" was removed\nit has the cluster's keys: if that host or its disk may be compromised, run vipd rotate")
 			}
-			s, err := daemon.Status(ctx)
+			s, err := control.GetStatus.Call(ctx, daemon)
 			if err != nil {
 				return err
 			}
@@ -101,7 +97,7 @@ scheduled: a new one replaces it.`,
 		RunE: o.withGroupClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
 			t.Node = strings.Join(args, "")
 			t.At = time.Time(at)
-			moved, err := daemon.Transfer(ctx, t)
+			moved, err := control.PostTransfer.Call(ctx, daemon, t)
 			if err != nil {
 				return err
 			}

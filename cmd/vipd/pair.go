@@ -81,14 +81,14 @@ func pairArgument(c *cobra.Command, args []string) error {
 
 // formPair makes the hosts a pair in the mode that url names.
 func (o *options) formPair(ctx context.Context, c *cobra.Command, daemon *control.Client, url string) error {
-	if err := daemon.AddWitness(ctx, control.WitnessPlace{URL: url}); err != nil {
+	if err := control.PostWitnessAdd.Call(ctx, daemon, control.WitnessPlace{URL: url}); err != nil {
 		return err
 	}
 	return o.showPair(ctx, c, daemon)
 }
 
 func (o *options) showPair(ctx context.Context, c *cobra.Command, daemon *control.Client) error {
-	s, err := daemon.Status(ctx)
+	s, err := control.GetStatus.Call(ctx, daemon)
 	if err != nil {
 		return err
 	}
@@ -114,17 +114,17 @@ func pairText(s control.Status) string {
 
 // endPair removes the casting vote, and never a witness in a store.
 func (o *options) endPair(ctx context.Context, c *cobra.Command, daemon *control.Client) error {
-	s, err := daemon.Status(ctx)
+	s, err := control.GetStatus.Call(ctx, daemon)
 	if err != nil {
 		return err
 	}
 	if s.Cluster.Pair == nil {
 		return o.show(c, s.Cluster.Pair, "the cluster is no pair; nothing was changed")
 	}
-	if err := daemon.RemoveWitness(ctx); err != nil {
+	if err := control.PostWitnessRemove.Call(ctx, daemon); err != nil {
 		return err
 	}
-	if s, err = daemon.Status(ctx); err != nil {
+	if s, err = control.GetStatus.Call(ctx, daemon); err != nil {
 		return err
 	}
 	return o.show(c, s.Cluster.Pair, "the cluster is no pair now; "+faultToleranceText(s))
@@ -170,11 +170,11 @@ func (o *options) initPair(ctx context.Context, daemon *control.Client, f contro
 		}
 	}
 	f.Uses = 1 // the daemon learns of the pair only afterwards
-	formed, err := daemon.Init(ctx, f)
+	formed, err := control.PostInit.Call(ctx, daemon, f)
 	if err != nil {
 		return formed, err
 	}
-	if err := daemon.AddWitness(ctx, control.WitnessPlace{URL: mode.URL()}); err != nil {
+	if err := control.PostWitnessAdd.Call(ctx, daemon, control.WitnessPlace{URL: mode.URL()}); err != nil {
 		return formed, fmt.Errorf("this host is a member, but the mode was not set: %w", err)
 	}
 	return formed, nil

@@ -17,7 +17,7 @@ import (
 func (o *options) pairStatus(ctx context.Context) (s control.Status, waits *control.Diagnostic, ok bool) {
 	daemon, err := o.client()
 	if err == nil {
-		s, err = daemon.Status(ctx)
+		s, err = control.GetStatus.Call(ctx, daemon)
 	}
 	if i := slices.IndexFunc(s.Diagnostics, func(d control.Diagnostic) bool { return d.Code == diag.PairWaits }); i >= 0 {
 		waits = &s.Diagnostics[i]

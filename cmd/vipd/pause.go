@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"strings"
 
@@ -23,19 +22,19 @@ groups, unless -g names one.
 
 To leave the VIP where it is, as Patroni's pause does, use vipd freeze.`,
 		Example: "  vipd pause\n  vipd pause vm2",
-	}, (*control.Client).Pause, "%[1]s is paused%[2]s: it does not take over, and hands over what it holds as soon as it may; vipd resume%[3]s ends it")
+	}, control.PostPause, "%[1]s is paused%[2]s: it does not take over, and hands over what it holds as soon as it may; vipd resume%[3]s ends it")
 }
 
 // memberCommand sets up c as a command for this host or another member, in one
 // group or all. On success it prints the format string text with the host's
 // name, the phrase " in group G" and the flag " -g G"; the last two are empty
 // without --group.
-func (o *options) memberCommand(c *cobra.Command, order func(*control.Client, context.Context, control.Target) error, text string) *cobra.Command {
+func (o *options) memberCommand(c *cobra.Command, order control.Order[control.Target], text string) *cobra.Command {
 	c.Args = optionalArgument("the name of one member", "vm2", "for this host")
 	c.ValidArgsFunction = o.members
 	c.RunE = func(c *cobra.Command, args []string) error {
 		t := control.Target{Node: strings.Join(args, "")}
-		if err := o.inGroups(c.Context(), func(daemon *control.Client) error { return order(daemon, c.Context(), t) }); err != nil {
+		if err := o.inGroups(c.Context(), func(daemon *control.Client) error { return order.Call(c.Context(), daemon, t) }); err != nil {
 			return err
 		}
 		in := ""
@@ -57,7 +56,7 @@ func freezeCommand(o *options) *cobra.Command {
 		Long: `Keep the VIP on its holder until vipd thaw, regardless of checks and priorities.
 vipd transfer is refused too. Failover still happens if the holder fails, is stopped, or
 cannot hold at all. This applies to all groups, unless -g names one. Run it on any member.`,
-	}, (*control.Client).Freeze, "%[1]s is frozen: the VIP moves only if its holder fails, is stopped, or cannot hold at all; vipd thaw%[2]s ends it")
+	}, control.PostFreeze, "%[1]s is frozen: the VIP moves only if its holder fails, is stopped, or cannot hold at all; vipd thaw%[2]s ends it")
 }
 
 func thawCommand(o *options) *cobra.Command {
@@ -66,17 +65,17 @@ func thawCommand(o *options) *cobra.Command {
 		GroupID: groupCluster,
 		Short:   "Let the VIP move again",
 		Long:    `Let the VIP move again after vipd freeze. Run it on any member.`,
-	}, (*control.Client).Thaw, "%[1]s is not frozen: the VIP may move")
+	}, control.PostThaw, "%[1]s is not frozen: the VIP may move")
 }
 
 // clusterCommand sets up c as a command without arguments, for one group or all. On
 // success it prints the format string text with the subject ("the cluster" or
 // "group G") and the flag " -g G", which is empty without --group.
-func (o *options) clusterCommand(c *cobra.Command, order func(*control.Client, context.Context) error, text string) *cobra.Command {
+func (o *options) clusterCommand(c *cobra.Command, order control.Action, text string) *cobra.Command {
 	c.Args = noArguments
 	c.PostRun = o.warnOfSilentHosts
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		if err := o.inGroups(c.Context(), func(daemon *control.Client) error { return order(daemon, c.Context()) }); err != nil {
+		if err := o.inGroups(c.Context(), func(daemon *control.Client) error { return order.Call(c.Context(), daemon) }); err != nil {
 			return err
 		}
 		what := "the cluster"

@@ -37,7 +37,7 @@ func (o *options) plugin(c *cobra.Command) error {
 	var s control.Status
 	daemon, err := o.statusClient(c.Context())
 	if err == nil {
-		s, err = daemon.Status(c.Context())
+		s, err = control.GetStatus.Call(c.Context(), daemon)
 	}
 	_, misfiled := errors.AsType[*config.Errors](err)
 	switch {

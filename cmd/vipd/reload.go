@@ -39,7 +39,7 @@ listed, and the exit code is 2. systemctl reload vipd and SIGHUP also reload.`,
 		if all {
 			return o.reloadAll(ctx, c, daemon, order.DryRun)
 		}
-		reloaded, err := daemon.Reload(ctx, order)
+		reloaded, err := control.PostReload.Call(ctx, daemon, order)
 		if err != nil {
 			return err
 		}

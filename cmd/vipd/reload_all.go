@@ -13,13 +13,12 @@ import (
 	"github.com/vipd/vipd/internal/config/rollout"
 	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/display"
-	"github.com/vipd/vipd/internal/events"
 )
 
 // reloadAll is `vipd reload --all`. As text, it prints each step as soon as it is done.
 func (o *options) reloadAll(ctx context.Context, c *cobra.Command, daemon *control.Client, dryRun bool) error {
 	send := func(ctx context.Context, order rollout.Order) (rollout.Answer, error) {
-		return daemon.ReloadMember(ctx, control.MemberReload(order))
+		return control.PostReloadMember.Call(ctx, daemon, control.MemberReload(order))
 	}
 	say := func(lines []string) {
 		for _, line := range lines {
@@ -28,10 +27,11 @@ func (o *options) reloadAll(ctx context.Context, c *cobra.Command, daemon *contr
 			}
 		}
 	}
-	r, err := planReload(ctx, daemon, send)
+	plan, err := control.PostReloadPlan.Call(ctx, daemon, control.NoArguments{})
 	if err != nil {
 		return err
 	}
+	r := &plan
 	say(planLines(r))
 	failure := validationFailure(r)
 	if failure == nil && !dryRun {
@@ -45,44 +45,6 @@ func (o *options) reloadAll(ctx context.Context, c *cobra.Command, daemon *contr
 		return cmp.Or(failure, o.show(c, r, ""))
 	}
 	return failure
-}
-
-// planReload asks the daemon what a reload on all hosts would do.
-func planReload(ctx context.Context, daemon *control.Client, send rollout.Send) (*rollout.Rollout, error) {
-	plan, err := daemon.PlanReload(ctx)
-	if err == nil {
-		return &plan, nil
-	}
-	if !events.IsUnsupportedRequest(control.ErrorOf(err).Message) {
-		return nil, err
-	}
-	// Only the refusal shows a daemon of 0.8.0, as between an upgrade and the restart. Such a daemon can only pass the
-	// orders on.
-	s, err := daemon.Status(ctx)
-	if err != nil {
-		return nil, err
-	}
-	why := "the daemon on " + s.Node.Name + " runs an earlier release than this command"
-	r := rollout.Validate(ctx, hostNames(s), send)
-	for _, h := range r.Hosts {
-		r.Skipped = append(r.Skipped, drift.Skipped{Host: h.Name, Why: why})
-	}
-	r.Forecast(func(_, _ string) (rollout.Verdict, string) { return rollout.MayMove, why })
-	return r, nil
-}
-
-// hostNames returns the members that have a file. Outside a cluster, that is only this host.
-func hostNames(s control.Status) (names []string) {
-	for _, m := range s.Cluster.Members {
-		if m.Store == "" {
-			names = append(names, m.Name)
-		}
-	}
-	if len(names) == 0 || s.Cluster.Removed {
-		return []string{s.Node.Name}
-	}
-	slices.Sort(names)
-	return names
 }
 
 // planLines shows what each host would change, and what that does to the VIPs.

@@ -40,7 +40,7 @@ systemctl restart vipd hands over instead, and stops the service.`,
 	dryRunFlag(c, &order.DryRun)
 	c.Flags().BoolVar(&onlyAsk, "supported", false, "only test whether the running daemon has this command")
 	ask := o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
-		if _, err := daemon.Restarted(ctx); err != nil && control.ErrorOf(err).Code == control.CodeUsage {
+		if _, err := control.GetRestart.Call(ctx, daemon); err != nil && control.ErrorOf(err).Code == control.CodeUsage {
 			return control.UsageError("restart it with systemctl, which hands over first", "the running daemon is of a release without `vipd restart`")
 		} else if err != nil || onlyAsk {
 			return err

@@ -21,7 +21,7 @@ func resumeCommand(o *options) *cobra.Command {
 vipd service unmanage. It also ends any back-off, such as after a failed unit, hook or
 holder check. It does not end vipd freeze or vipd service stop.`,
 		Example: "  vipd resume\n  vipd resume vm2\n  vipd resume --all",
-	}, (*control.Client).Resume, "%[1]s may hold the VIP again%[2]s")
+	}, control.PostResume, "%[1]s may hold the VIP again%[2]s")
 	all := c.Flags().Bool("all", false, "end the back-offs of all running hosts; a paused one stays paused")
 	one := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
@@ -45,7 +45,7 @@ holder check. It does not end vipd freeze or vipd service stop.`,
 func (o *options) resumeAll(c *cobra.Command) error {
 	var lines []string
 	if err := o.inGroups(c.Context(), func(daemon *control.Client) error {
-		s, err := daemon.Status(c.Context())
+		s, err := control.GetStatus.Call(c.Context(), daemon)
 		if err != nil {
 			return err
 		}
@@ -69,7 +69,7 @@ func (o *options) resumeAll(c *cobra.Command) error {
 
 // endBackoffs resumes the running members of one group that are not paused, and returns a line for each member that
 // can hold. The holder is first, so that it can keep the VIP.
-func endBackoffs(ctx context.Context, daemon control.Daemon, s control.Status) (lines []string, err error) {
+func endBackoffs(ctx context.Context, daemon *control.Client, s control.Status) (lines []string, err error) {
 	members := slices.Clone(s.Cluster.Members)
 	if i := slices.IndexFunc(members, func(m control.Member) bool { return m.Leader }); i > 0 {
 		members = slices.Concat(members[i:i+1], members[:i], members[i+1:])
@@ -80,7 +80,7 @@ func endBackoffs(ctx context.Context, daemon control.Daemon, s control.Status) (
 		}
 		line, resumes := resumption(s, m)
 		if resumes {
-			err = errors.Join(err, daemon.Resume(ctx, control.Target{Node: m.Name}))
+			err = errors.Join(err, control.PostResume.Call(ctx, daemon, control.Target{Node: m.Name}))
 		}
 		if !s.Bare() {
 			lines = append(lines, m.Name+" "+line)
@@ -112,7 +112,7 @@ func (o *options) noteStoppedServices(c *cobra.Command) {
 	if err != nil {
 		return
 	}
-	s, _ := daemon.Status(c.Context()) // the command has succeeded, and the zero Status is not stopped
+	s, _ := control.GetStatus.Call(c.Context(), daemon) // the command has succeeded, and the zero Status is not stopped
 	for _, part := range s.Parts() {
 		what := "the service"
 		flag := ""

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"context"
+	"encoding/json"
 	"slices"
 	"testing"
 	"time"
@@ -10,16 +10,6 @@ import (
 
 	"github.com/vipd/vipd/internal/control"
 )
-
-type resumingDaemon struct {
-	control.Daemon
-	resumed []string
-}
-
-func (d *resumingDaemon) Resume(_ context.Context, t control.Target) error {
-	d.resumed = append(d.resumed, t.Node)
-	return nil
-}
 
 func TestResumeAllSaysWhatItDoesToEachHost(t *testing.T) {
 	near, far := new(control.Millis(0)), new(control.Millis(time.Minute))
@@ -32,10 +22,16 @@ func TestResumeAllSaysWhatItDoesToEachHost(t *testing.T) {
 		{Name: "vm6", Contact: far, Stopped: true},
 		{Name: "vm7", Contact: near, Witness: true},
 	}}}
-	d := new(resumingDaemon)
-	lines, err := endBackoffs(t.Context(), d, s)
-	if err != nil || !slices.Equal(d.resumed, []string{"vm2", "vm1", "vm3"}) {
-		t.Errorf("it resumes %q: %v", d.resumed, err)
+	var resumed []string
+	socket := fakeDaemon(t, "{}", func(body string) error {
+		var target control.Target
+		err := json.Unmarshal([]byte(body), &target)
+		resumed = append(resumed, target.Node)
+		return err
+	})
+	lines, err := endBackoffs(t.Context(), control.NewClient(socket, "vipd"), s)
+	if err != nil || !slices.Equal(resumed, []string{"vm2", "vm1", "vm3"}) {
+		t.Errorf("it resumes %q: %v", resumed, err)
 	}
 	if diff := cmp.Diff([]string{
 		"vm2 was in no back-off",

@@ -22,7 +22,7 @@ offline member has returned or been removed; vipd status names them. Certificate
 renewed automatically, without this command.`,
 		Args: noArguments,
 		RunE: o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
-			if err := daemon.Rotate(ctx); err != nil {
+			if err := control.PostRotate.Call(ctx, daemon); err != nil {
 				return err
 			}
 			return o.show(c, done{}, `the CA and all members' certificates were replaced, and all earlier tokens revoked

@@ -14,14 +14,14 @@ func serviceCommand(o *options) *cobra.Command {
 The command succeeds once no host is known to run the service. It fails, and the stop stays
 in effect, if a stop fails or an unmanaged host runs the service. A pair in the mode fence
 refuses it while the other host is silent and not known to be off. Run it on any member.`,
-	}, (*control.Client).StopService, "the service of %[1]s is stopped on all hosts; vipd service start%[2]s ends it")
+	}, control.PostServiceStop, "the service of %[1]s is stopped on all hosts; vipd service start%[2]s ends it")
 	start := o.clusterCommand(&cobra.Command{
 		Use:   "start",
 		Short: "Let the service run again",
 		Long: `Let a host take the VIP and start the service after vipd service stop. The command has all
 hosts probe the service again, and fails while a copy runs or an unmanaged host is silent.
 Run it on any member.`,
-	}, (*control.Client).StartService, "the service of %[1]s may run again; vipd status%[2]s shows where it starts")
+	}, control.PostServiceStart, "the service of %[1]s may run again; vipd status%[2]s shows where it starts")
 	// The leader has committed the start, so all hosts will learn of it. With fencing the start causes an election, and
 	// the usual warning of a missing leader would be false.
 	start.PostRun = o.warnOfSilentPeer
@@ -33,7 +33,7 @@ stop what you start here, until vipd resume.
 
 If the group has fencing, a holder fences a host on which one of its items runs. So run
 vipd service stop first, unless you will start nothing.`,
-	}, (*control.Client).UnmanageService, "this host is paused, and vipd leaves the service of %[1]s alone here; vipd resume%[2]s ends it")
+	}, control.PostServiceUnmanage, "this host is paused, and vipd leaves the service of %[1]s alone here; vipd resume%[2]s ends it")
 	return group(&cobra.Command{
 		Use:     "service",
 		GroupID: groupCluster,

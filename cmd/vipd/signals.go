@@ -75,7 +75,7 @@ func (incoming signals) handle(ctx context.Context, log *zap.Logger, reload func
 func reloadOnHangup(cfg *config.Config, log *zap.Logger) func(context.Context) {
 	daemon := control.NewClient(cfg.Socket, config.Unit(cfg.Name))
 	return func(ctx context.Context) {
-		reloaded, err := daemon.Reload(ctx, control.Reload{})
+		reloaded, err := control.PostReload.Call(ctx, daemon, control.Reload{})
 		if err != nil { // without the details, which quote lines of the file
 			log.Error("SIGHUP: the reload failed", zap.String("error", control.ErrorOf(err).Message),
 				zap.String("hint", "`"+config.Command("vipd reload", cfg.File)+"` shows the reasons"))

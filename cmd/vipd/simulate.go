@@ -29,7 +29,7 @@ repeated.`,
 	completeFlag(c, "lose", o.members)
 	completeFlag(c, "pause", o.members)
 	c.RunE = o.withGroupClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
-		forecast, err := daemon.Simulate(ctx, suppose)
+		forecast, err := control.GetSimulate.Call(ctx, daemon, suppose)
 		if err != nil {
 			return err
 		}

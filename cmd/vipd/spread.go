@@ -56,12 +56,12 @@ func (o *options) spread(ctx context.Context, dryRun bool) (spreadResult, error)
 	if err != nil {
 		return result, err
 	}
-	s, err := clients[0].Status(ctx)
+	s, err := control.GetStatus.Call(ctx, clients[0].Client)
 	if err != nil {
 		return result, err
 	}
 	if s.Cluster.ID == "" {
-		_, err := clients[0].Leader(ctx) // says how to become a member
+		_, err := control.GetLeader.Call(ctx, clients[0].Client) // says how to become a member
 		return result, err
 	}
 	if noHolder := slices.Concat(s.Unheld(), s.Unknown()); len(noHolder) > 0 {
@@ -77,7 +77,7 @@ func (o *options) spread(ctx context.Context, dryRun bool) (spreadResult, error)
 		if at < 0 {
 			continue // the group has started since the first query
 		}
-		if _, err := clients[at].Transfer(ctx, control.Transfer{Node: m.To, DryRun: dryRun}); err != nil {
+		if _, err := control.PostTransfer.Call(ctx, clients[at].Client, control.Transfer{Node: m.To, DryRun: dryRun}); err != nil {
 			return result, fmt.Errorf("group %s, after %d other switchovers: %w", m.Group, len(result.Moves), err)
 		}
 		result.Moves = append(result.Moves, groupMove{m.Group, m.From, m.To})

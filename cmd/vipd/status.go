@@ -21,7 +21,7 @@ code is 3 if there is no holder, and 1 if the leader does not answer.`,
 		Args: noArguments,
 	}
 	c.RunE = o.withGroupClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
-		leader, err := daemon.Leader(ctx)
+		leader, err := control.GetLeader.Call(ctx, daemon)
 		if err != nil {
 			return err
 		}
@@ -64,7 +64,7 @@ daemon or an argument is wrong.`,
 		if *watch {
 			return watchStatus(c.Context(), c, daemon)
 		}
-		s, err := daemon.Status(c.Context())
+		s, err := control.GetStatus.Call(c.Context(), daemon)
 		if err != nil {
 			return err
 		}

@@ -40,7 +40,7 @@ command sets the new host up in the same way. Otherwise it says what that host n
 	c.Flags().Var(&ttl, "ttl", "how long it is valid, `DURATION` from 1m to 30d")
 	uses := c.Flags().Int("uses", 1, "how many hosts may join with it, `NUMBER` from 1 to 100")
 	c.RunE = o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
-		made, err := daemon.CreateToken(ctx, control.TokenUse{TTL: control.Millis(ttl), Uses: *uses})
+		made, err := control.PostTokenCreate.Call(ctx, daemon, control.TokenUse{TTL: control.Millis(ttl), Uses: *uses})
 		if err != nil {
 			return err
 		}
@@ -50,7 +50,7 @@ command sets the new host up in the same way. Otherwise it says what that host n
 		if flags == "" {
 			c.PrintErrln(o.stepsForNewHost())
 		}
-		if s, err := daemon.Status(ctx); err == nil && s.Cluster.Paired() && len(hostNames(s)) == 2 {
+		if s, err := control.GetStatus.Call(ctx, daemon); err == nil && s.Cluster.Paired() && len(hostNames(s)) == 2 {
 			c.PrintErrln("a third host ends the pair: " + afterThePair)
 		}
 		return o.show(c, made, made.Text)
@@ -99,7 +99,7 @@ are listed for a week.`,
 		Args: noArguments,
 	}
 	c.RunE = o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
-		tokens, err := daemon.Tokens(ctx)
+		tokens, err := control.GetTokens.Call(ctx, daemon)
 		if err != nil {
 			return err
 		}
@@ -148,7 +148,7 @@ func tokenRevokeCommand(o *options) *cobra.Command {
 			if t, err := trust.ParseToken(id); err == nil {
 				id = t.ID
 			}
-			if err := daemon.RevokeToken(ctx, id); err != nil {
+			if err := control.PostTokenRevoke.Call(ctx, daemon, control.RevokeArguments{ID: id}); err != nil {
 				return err
 			}
 			return o.show(c, done{}, "token "+id+" is revoked")

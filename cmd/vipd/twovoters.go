@@ -1,14 +1,11 @@
 package main
 
 import (
-	"errors"
-
 	"github.com/spf13/cobra"
 
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/display"
-	"github.com/vipd/vipd/internal/events"
 )
 
 // withTwoVotersWarning makes c warn before it removes a cluster's last redundant
@@ -19,7 +16,7 @@ func (o *options) withTwoVotersWarning(c *cobra.Command) *cobra.Command {
 	run := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if name, spare := o.spareVoter(c, args, *accepted); spare {
-			c.PrintErrln(display.Plain("warning: " + control.TwoVotersRemain(name).Error()))
+			c.PrintErrln(display.Plain("warning: without " + name + " two members have the only votes, and the loss of either would stop the service"))
 			c.PrintErrln("hint: let another host or a witness join, or run `vipd pair` afterwards; --two-voters turns this warning off")
 		}
 		return run(c, args)
@@ -35,7 +32,7 @@ func (o *options) spareVoter(c *cobra.Command, args []string, accepted bool) (na
 	if accepted || err != nil {
 		return "", false
 	}
-	s, err := daemon.Status(c.Context())
+	s, err := control.GetStatus.Call(c.Context(), daemon)
 	if err != nil {
 		return "", false
 	}
@@ -72,15 +69,4 @@ func spareOf(s control.Status, who string) (name string, spare bool) {
 		}
 	}
 	return name, led && spare && others == 2
-}
-
-// retryWithTwoVoters sends a removal request, and resends it with TwoVoters if the daemon
-// requires that. Daemons of release 0.2.0 do; those of 0.1.0 reject
-// the field.
-func retryWithTwoVoters(send func(control.Leaving) error) error {
-	err := send(control.Leaving{})
-	if e, ok := errors.AsType[*control.Error](err); ok && events.AsksForTwoVoters(e.Advice) {
-		return send(control.Leaving{TwoVoters: true})
-	}
-	return err
 }

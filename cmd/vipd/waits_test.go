@@ -16,7 +16,6 @@ import (
 
 // slowDaemon freezes once the operator has been told of the wait.
 type slowDaemon struct {
-	control.Daemon
 	told chan struct{}
 }
 
@@ -43,7 +42,9 @@ func TestSlowCommandSaysOnStderrWhatItWaitsFor(t *testing.T) {
 	var serving sync.WaitGroup
 	defer serving.Wait()
 	defer stop()
-	serving.Go(func() { _ = control.Serve(ctx, l, d, zap.NewNop()) }) // the command reports a failure
+	serving.Go(func() {
+		_ = control.Serve(ctx, l, []control.Handler{control.PostFreeze.Handle(d.Freeze)}, zap.NewNop())
+	}) // the command reports a failure
 	var stdout, stderr strings.Builder
 	code := run(ctx, []string{"freeze", "--socket", socket, "-o", "json"}, strings.NewReader(""), &stdout, io.MultiWriter(&stderr, d))
 	if code != 0 || stdout.String() != "{}\n" || stderr.String() != "waiting for vm1 → vm2, 100%\n" {

@@ -46,7 +46,7 @@ func watchStatus(ctx context.Context, c *cobra.Command, daemon *control.Client) 
 // fetchStatusText fetches the status, formatted for a terminal and as one line. If the
 // daemon does not respond, both say why.
 func fetchStatusText(ctx context.Context, c *cobra.Command, daemon *control.Client) (text, line string, err error) {
-	s, err := daemon.Status(ctx)
+	s, err := control.GetStatus.Call(ctx, daemon)
 	if err != nil {
 		text, _ = errorText(err)
 		return text, oneLine(err.Error()), err

@@ -43,10 +43,10 @@ on any member while all hosts are up.`,
 			if pair.IsURL(args[0]) {
 				return o.formPair(ctx, c, daemon, args[0])
 			}
-			if err := daemon.AddWitness(ctx, control.WitnessPlace{URL: args[0]}); err != nil {
+			if err := control.PostWitnessAdd.Call(ctx, daemon, control.WitnessPlace{URL: args[0]}); err != nil {
 				return err
 			}
-			s, err := daemon.Status(ctx)
+			s, err := control.GetStatus.Call(ctx, daemon)
 			if err != nil {
 				return err
 			}
@@ -88,13 +88,13 @@ All hosts must be up. If two hosts remain, both are needed until you add another
 or a third host, or make them a pair with vipd pair.`,
 		Args: noArguments,
 		RunE: o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
-			if s, err := daemon.Status(ctx); err == nil && s.Cluster.Pair != nil {
+			if s, err := control.GetStatus.Call(ctx, daemon); err == nil && s.Cluster.Pair != nil {
 				return &control.Error{Message: noWitnessInPair(s), Advice: "`vipd pair off` ends the pair", Code: control.CodeFailed}
 			}
-			if err := daemon.RemoveWitness(ctx); err != nil {
+			if err := control.PostWitnessRemove.Call(ctx, daemon); err != nil {
 				return err
 			}
-			s, err := daemon.Status(ctx)
+			s, err := control.GetStatus.Call(ctx, daemon)
 			if err != nil {
 				return err
 			}
@@ -114,12 +114,12 @@ In the normal state (calm), a host holds with the other hosts' votes and writes 
 A degraded host cannot reach another host, and holds with the witness's vote.`,
 		Args: noArguments,
 		RunE: o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
-			views, err := daemon.Witness(ctx)
+			views, err := control.GetWitness.Call(ctx, daemon)
 			if err != nil {
 				return err
 			}
 			if len(views) == 0 {
-				if s, err := daemon.Status(ctx); err == nil && s.Cluster.Pair != nil {
+				if s, err := control.GetStatus.Call(ctx, daemon); err == nil && s.Cluster.Pair != nil {
 					return o.show(c, views, noWitnessInPair(s)+"; `vipd pair` says what that means")
 				}
 			}

@@ -48,7 +48,7 @@ func (a Admin) handler() http.Handler {
 			writeError(w, err)
 			return
 		}
-		eventLines(a.Events.Notable(after)).write(w)
+		EventLines(a.Events.Notable(after)).write(w)
 	})
 	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, _ *http.Request) {
 		all := a.Scrape()

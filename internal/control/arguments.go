@@ -17,26 +17,29 @@ type arguments interface {
 	check() error // an error is a usage error
 }
 
-type noArguments struct{}
+// NoArguments is the body of a command that has none.
+type NoArguments struct{}
 
-type joinArguments struct {
-	Peer  string `json:"peer"`
-	Token string `json:"token"`
+// JoinArguments is the request of [PostJoin].
+type JoinArguments struct {
+	Peer  string `json:"peer"`  // any member, as "host" or "host:port"
+	Token string `json:"token"` // from [PostTokenCreate] in that cluster; "" resumes an interrupted join
 }
 
 // MarshalLogObject implements [zapcore.ObjectMarshaler]. It keeps the token out of the log.
-func (a joinArguments) MarshalLogObject(line zapcore.ObjectEncoder) error {
+func (a JoinArguments) MarshalLogObject(line zapcore.ObjectEncoder) error {
 	line.AddString("peer", a.Peer)
 	return nil
 }
 
-type revokeArguments struct {
+// RevokeArguments is the request of [PostTokenRevoke].
+type RevokeArguments struct {
 	ID string `json:"id"`
 }
 
 const maxTokenID = 16 // characters
 
-func (noArguments) check() error { return nil }
+func (NoArguments) check() error { return nil }
 
 func (Founding) check() error { return nil }
 
@@ -44,7 +47,7 @@ func (Leaving) check() error { return nil }
 
 func (Reload) check() error { return nil }
 
-func (a joinArguments) check() error {
+func (a JoinArguments) check() error {
 	if a.Peer == "" {
 		return UsageError("", "join needs the address of a member")
 	}
@@ -61,7 +64,7 @@ func (r Removal) check() error {
 	return checkName("the node", r.Node)
 }
 
-func (a revokeArguments) check() error {
+func (a RevokeArguments) check() error {
 	if a.ID == "" {
 		return UsageError("", "revoke needs the id of a token")
 	}

@@ -23,15 +23,13 @@ import (
 // several members.
 const maxResponse = 32 << 20
 
-// Client calls a daemon over its control socket. It implements [Daemon]. Every
+// Client is the control socket of a daemon, for the Call method of a [Route]. Every
 // error is an [Error], matches [fs.ErrPermission], or is caused by ctx. Queries
 // time out after a few seconds, and commands after a few minutes.
 type Client struct {
 	socket, unit string
 	http         http.Client
 }
-
-var _ Daemon = (*Client)(nil)
 
 // NewClient returns a client of the daemon that listens on socket. unit is the name of the daemon's
 // systemd unit, for hints. NewClient does not connect.
@@ -81,175 +79,31 @@ func isNotListening(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED)
 }
 
-// Status implements [Daemon].
-func (c *Client) Status(ctx context.Context) (Status, error) {
-	s, err := exchange[Status](ctx, c, http.MethodGet, "status", nil)
-	if err != nil {
-		return Status{}, err
-	}
-	return s.normalized(), nil
-}
-
-// Leader implements [Daemon].
-func (c *Client) Leader(ctx context.Context) (Leader, error) {
-	return exchange[Leader](ctx, c, http.MethodGet, "leader", nil)
-}
-
-// History implements [Daemon].
-func (c *Client) History(ctx context.Context, window time.Duration) (History, error) {
-	return exchange[History](ctx, c, http.MethodGet, "history"+historyQuery(window), nil)
-}
-
-// Simulate implements [Daemon].
-func (c *Client) Simulate(ctx context.Context, s Suppose) (Forecast, error) {
-	return exchange[Forecast](ctx, c, http.MethodGet, "simulate?"+s.query(), nil)
-}
-
-// Events implements [Daemon].
-func (c *Client) Events(ctx context.Context, after uint64) (found []events.Event, err error) {
-	err = c.do(ctx, http.MethodGet, fmt.Sprintf("events?after=%d", after), nil, func(text []byte) (err error) {
-		found, err = events.Read(bytes.NewReader(text))
-		return err
+// exchange sends one request and decodes the response. A query has no body.
+func exchange[R any](ctx context.Context, c *Client, method, name string, body arguments) (response R, err error) {
+	err = c.do(ctx, method, name, body, func(text []byte) (err error) {
+		if lines, ok := any(&response).(*EventLines); ok {
+			*lines, err = events.Read(bytes.NewReader(text))
+			return err
+		}
+		return json.Unmarshal(text, &response)
 	})
-	return found, err
-}
-
-// Evidence implements [Daemon].
-func (c *Client) Evidence(ctx context.Context, p Period) (Evidence, error) {
-	return exchange[Evidence](ctx, c, http.MethodGet, "evidence?"+p.query(), nil)
-}
-
-// Init implements [Daemon].
-func (c *Client) Init(ctx context.Context, f Founding) (Formed, error) {
-	return exchange[Formed](ctx, c, http.MethodPost, "init", f)
-}
-
-// Join implements [Daemon].
-func (c *Client) Join(ctx context.Context, peer, token string) (Joined, error) {
-	return exchange[Joined](ctx, c, http.MethodPost, "join", joinArguments{Peer: peer, Token: token})
-}
-
-// Leave implements [Daemon].
-func (c *Client) Leave(ctx context.Context, l Leaving) error {
-	_, err := exchange[done](ctx, c, http.MethodPost, "leave", l)
-	return err
-}
-
-// Remove implements [Daemon].
-func (c *Client) Remove(ctx context.Context, r Removal) error {
-	_, err := exchange[done](ctx, c, http.MethodPost, "remove", r)
-	return err
-}
-
-// Transfer implements [Daemon].
-func (c *Client) Transfer(ctx context.Context, t Transfer) (Moved, error) {
-	return exchange[Moved](ctx, c, http.MethodPost, "transfer", t)
-}
-
-// Drill implements [Daemon].
-func (c *Client) Drill(ctx context.Context, o DrillOrder) (Drill, error) {
-	return exchange[Drill](ctx, c, http.MethodPost, "drill", o)
-}
-
-// Drills implements [Daemon].
-func (c *Client) Drills(ctx context.Context) ([]Drill, error) {
-	return exchange[[]Drill](ctx, c, http.MethodGet, "drills", nil)
-}
-
-// Pause implements [Daemon].
-func (c *Client) Pause(ctx context.Context, t Target) error {
-	_, err := exchange[done](ctx, c, http.MethodPost, "pause", t)
-	return err
-}
-
-// Resume implements [Daemon].
-func (c *Client) Resume(ctx context.Context, t Target) error {
-	_, err := exchange[done](ctx, c, http.MethodPost, "resume", t)
-	return err
-}
-
-// Freeze implements [Daemon].
-func (c *Client) Freeze(ctx context.Context) error { return c.sendCommand(ctx, "freeze") }
-
-// Thaw implements [Daemon].
-func (c *Client) Thaw(ctx context.Context) error { return c.sendCommand(ctx, "thaw") }
-
-// CreateToken implements [Daemon].
-func (c *Client) CreateToken(ctx context.Context, use TokenUse) (NewToken, error) {
-	return exchange[NewToken](ctx, c, http.MethodPost, "token/create", use)
-}
-
-// Tokens implements [Daemon].
-func (c *Client) Tokens(ctx context.Context) ([]Token, error) {
-	return exchange[[]Token](ctx, c, http.MethodGet, "tokens", nil)
-}
-
-// RevokeToken implements [Daemon].
-func (c *Client) RevokeToken(ctx context.Context, id string) error {
-	_, err := exchange[done](ctx, c, http.MethodPost, "token/revoke", revokeArguments{ID: id})
-	return err
-}
-
-// Witness implements [Daemon].
-func (c *Client) Witness(ctx context.Context) ([]WitnessView, error) {
-	return exchange[[]WitnessView](ctx, c, http.MethodGet, "witness", nil)
-}
-
-// AddWitness implements [Daemon].
-func (c *Client) AddWitness(ctx context.Context, at WitnessPlace) error {
-	_, err := exchange[done](ctx, c, http.MethodPost, "witness/add", at)
-	return err
-}
-
-// RemoveWitness implements [Daemon].
-func (c *Client) RemoveWitness(ctx context.Context) error {
-	return c.sendCommand(ctx, "witness/remove")
-}
-
-// Rotate implements [Daemon].
-func (c *Client) Rotate(ctx context.Context) error { return c.sendCommand(ctx, "rotate") }
-
-// Reload implements [Daemon].
-func (c *Client) Reload(ctx context.Context, r Reload) (Reloaded, error) {
-	return exchange[Reloaded](ctx, c, http.MethodPost, "reload", r)
-}
-
-// LogLevel implements [Daemon].
-func (c *Client) LogLevel(ctx context.Context) (LogLevel, error) {
-	return exchange[LogLevel](ctx, c, http.MethodGet, "log-level", nil)
-}
-
-// SetLogLevel implements [Daemon].
-func (c *Client) SetLogLevel(ctx context.Context, l LogLevel) error {
-	_, err := exchange[done](ctx, c, http.MethodPost, "log-level", l)
-	return err
-}
-
-// sendCommand sends a command that has no arguments and no result.
-func (c *Client) sendCommand(ctx context.Context, name string) error {
-	_, err := exchange[done](ctx, c, http.MethodPost, name, noArguments{})
-	return err
-}
-
-// exchange sends one request and decodes the JSON response.
-func exchange[A any](ctx context.Context, c *Client, method, name string, arguments any) (a A, err error) {
-	err = c.do(ctx, method, name, arguments, func(text []byte) error { return json.Unmarshal(text, &a) })
-	return a, err
+	return response, err
 }
 
 // do sends a request and passes the response body to read. It repeats a query that a restart may have cut off.
-func (c *Client) do(ctx context.Context, method, name string, arguments any, read func([]byte) error) error {
-	err := c.doOnce(ctx, method, name, arguments, read)
+func (c *Client) do(ctx context.Context, method, name string, body arguments, read func([]byte) error) error {
+	err := c.doOnce(ctx, method, name, body, read)
 	if method == http.MethodGet && isCutOff(err) {
-		return c.doOnce(ctx, method, name, arguments, read)
+		return c.doOnce(ctx, method, name, body, read)
 	}
 	return err
 }
 
-func (c *Client) doOnce(ctx context.Context, method, name string, arguments any, read func([]byte) error) error {
+func (c *Client) doOnce(ctx context.Context, method, name string, body arguments, read func([]byte) error) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, clientTimeout(method), errNoAnswer)
 	defer cancel()
-	request, err := newRequest(ctx, method, name, arguments)
+	request, err := newRequest(ctx, method, name, body)
 	if err != nil {
 		return fmt.Errorf("ask for %s: %w", name, err)
 	}
@@ -271,15 +125,15 @@ func (c *Client) doOnce(ctx context.Context, method, name string, arguments any,
 	return nil
 }
 
-func newRequest(ctx context.Context, method, name string, arguments any) (*http.Request, error) {
-	var body bytes.Buffer
-	if arguments != nil {
-		if err := json.NewEncoder(&body).Encode(arguments); err != nil {
+func newRequest(ctx context.Context, method, name string, body arguments) (*http.Request, error) {
+	var text bytes.Buffer
+	if body != nil {
+		if err := json.NewEncoder(&text).Encode(body); err != nil {
 			return nil, err
 		}
 	}
 	// HTTP requires a host name; the server ignores the name.
-	return http.NewRequestWithContext(ctx, method, "http://vipd/v1/"+name, &body)
+	return http.NewRequestWithContext(ctx, method, "http://vipd/v1/"+name, &text)
 }
 
 var errNoAnswer = errors.New("the daemon took too long")

@@ -26,7 +26,7 @@ func TestTheClientSaysThatTheDaemonIsNotRunning(t *testing.T) {
 		Advice:  "`systemctl status vipd` says why; `systemctl start vipd` starts it",
 		Code:    control.CodeFailed,
 	}
-	_, err := control.NewClient(path, "vipd").Status(t.Context())
+	_, err := control.GetStatus.Call(t.Context(), control.NewClient(path, "vipd"))
 	if d := cmp.Diff(want, control.ErrorOf(err)); d != "" {
 		t.Errorf("without a socket (-want +got):\n%s", d)
 	}
@@ -37,7 +37,7 @@ func TestTheClientSaysThatTheDaemonIsNotRunning(t *testing.T) {
 	}
 	dead.SetUnlinkOnClose(false)
 	_ = dead.Close()
-	_, err = control.NewClient(path, "vipd").Status(t.Context())
+	_, err = control.GetStatus.Call(t.Context(), control.NewClient(path, "vipd"))
 	if d := cmp.Diff(want, control.ErrorOf(err)); d != "" {
 		t.Errorf("with the socket of a dead daemon (-want +got):\n%s", d)
 	}
@@ -92,7 +92,7 @@ func statusFrom(t *testing.T, ctx context.Context, answer string) (control.Statu
 		_, _ = c.Read(make([]byte, 4096))
 		_, _ = c.Write([]byte(answer))
 	}()
-	return control.NewClient(path, "vipd").Status(ctx)
+	return control.GetStatus.Call(ctx, control.NewClient(path, "vipd"))
 }
 
 // fullListener returns a listener whose backlog is full, so that the kernel refuses further connections.
@@ -124,7 +124,7 @@ func fullListener(t *testing.T) (net.Listener, string) {
 func TestADaemonThatIsStoppedForLongDoesNotAnswer(t *testing.T) {
 	tier.CI(t)
 	_, path := fullListener(t)
-	if _, err := control.NewClient(path, "vipd").Status(t.Context()); err == nil || !strings.Contains(err.Error(), "the daemon does not answer on ") {
+	if _, err := control.GetStatus.Call(t.Context(), control.NewClient(path, "vipd")); err == nil || !strings.Contains(err.Error(), "the daemon does not answer on ") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -138,7 +138,7 @@ func TestClientWaitsWhileTheBacklogIsFull(t *testing.T) {
 	defer server.Close()
 	late := time.AfterFunc(200*time.Millisecond, func() { _ = server.Serve(l) })
 	defer late.Stop()
-	if _, err := control.NewClient(path, "vipd").Status(t.Context()); err != nil {
+	if _, err := control.GetStatus.Call(t.Context(), control.NewClient(path, "vipd")); err != nil {
 		t.Error(err)
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/internal/control"
-	"github.com/vipd/vipd/internal/control/controltest"
 )
 
 // listen claims a socket in a temporary directory and listens on the socket.
@@ -32,13 +31,13 @@ func listen(t *testing.T) (net.Listener, string) {
 	return l, path
 }
 
-// serve serves d until the test ends, and returns a client of d.
-func serve(t *testing.T, d control.Daemon, log *zap.Logger) *control.Client {
+// serve serves the handlers until the test ends, and returns a client of them.
+func serve(t *testing.T, handlers []control.Handler, log *zap.Logger) *control.Client {
 	t.Helper()
 	l, path := listen(t)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
-	go func() { ended <- control.Serve(ctx, l, d, log) }()
+	go func() { ended <- control.Serve(ctx, l, handlers, log) }()
 	t.Cleanup(func() {
 		cancel()
 		if err := <-ended; err != nil {
@@ -48,258 +47,96 @@ func serve(t *testing.T, d control.Daemon, log *zap.Logger) *control.Client {
 	return control.NewClient(path, "vipd")
 }
 
-// The socket must carry each call, answer and error unchanged. test/simulate checks the contract against the real daemon.
-func TestSocketCarriesEveryCall(t *testing.T) {
-	keepsItsPromises(t)
-	keepsItsPromisesToKeepStill(t)
-	keepsItsPromisesOfTokens(t)
-	keepsItsPromisesToLog(t)
-	keepsItsPromisesOfAWitness(t)
+// token is the only token that [stub] issues and accepts.
+const token = "vipd1.stub"
+
+// stub returns the handlers of a host vm1 that is in no cluster and knows no other member.
+func stub() []control.Handler {
+	return []control.Handler{
+		control.GetStatus.Handle(func(context.Context) (control.Status, error) {
+			return control.Status{Node: control.Node{Name: "vm1"}, Gate: control.Gate{Armed: true}}, nil
+		}),
+		control.GetLeader.Handle(func(context.Context) (control.Leader, error) {
+			return control.Leader{}, &control.Error{Message: "this host belongs to no cluster", Advice: "join one", Code: control.CodeNoLeader}
+		}),
+		control.GetSimulate.Handle(answer[control.Suppose](control.Forecast{})),
+		control.PostInit.Handle(answer[control.Founding](control.Formed{JoinCommand: "vipd join 10.11.12.4 --token " + token})),
+		control.PostTokenCreate.Handle(answer[control.TokenUse](control.NewToken{Text: token})),
+		control.PostTransfer.Handle(answer[control.Transfer](control.Moved{})),
+		control.PostJoin.Handle(func(_ context.Context, a control.JoinArguments) (control.Joined, error) {
+			if a.Token != token {
+				return control.Joined{}, errors.New("the token is unknown")
+			}
+			return control.Joined{}, nil
+		}),
+		control.PostRemove.Handle(func(_ context.Context, r control.Removal) error {
+			return control.UsageError("", "there is no member %q", r.Node)
+		}),
+		control.PostTokenRevoke.Handle(func(context.Context, control.RevokeArguments) error { return nil }),
+		control.PostLogLevel.Handle(func(context.Context, control.LogLevel) error { return nil }),
+		control.PostFreeze.Handle(func(context.Context) error { return nil }),
+	}
 }
 
-// token is the first token in each model. Init makes this token.
-const token = "vipd1.model1"
+func answer[A, R any](response R) func(context.Context, A) (R, error) {
+	return func(context.Context, A) (R, error) { return response, nil }
+}
 
-func keepsItsPromises(t *testing.T) {
+// route is a route with arguments and a result.
+type route[A, R any] interface {
+	control.Route
+	Call(context.Context, *control.Client, A) (R, error)
+	Handle(func(context.Context, A) (R, error)) control.Handler
+}
+
+// carries checks that the arguments reach the handler of r unchanged, and the response the client.
+func carries[A, R any](t *testing.T, r route[A, R], arguments A, response R) {
 	t.Helper()
-	ctx := t.Context()
-	cluster := controltest.NewCluster("vm1", "vm2", "vm3")
-	vm1, vm2, vm3 := serve(t, cluster.Host("vm1"), zap.NewNop()), serve(t, cluster.Host("vm2"), zap.NewNop()), serve(t, cluster.Host("vm3"), zap.NewNop())
+	handler := r.Handle(func(_ context.Context, got A) (R, error) {
+		same(t, "the arguments of "+r.Pattern(), arguments, got, nil)
+		return response, nil
+	})
+	got, err := r.Call(t.Context(), serve(t, []control.Handler{handler}, zap.NewNop()), arguments)
+	same(t, r.Pattern(), response, got, err)
+}
 
-	founded := control.Formed{
-		Cluster: controltest.ClusterID, Node: "vm1", JoinCommand: "vipd join 10.11.12.4 --token vipd1.model1",
-		TokenUse: control.TokenUse{TTL: control.Millis(time.Hour), Uses: 2},
+// test/simulate checks what the routes promise, against the real daemon.
+func TestSocketCarriesArgumentsAndResponses(t *testing.T) {
+	now := time.Date(2027, 1, 5, 12, 0, 0, 1, time.UTC)
+	use := control.TokenUse{TTL: control.Millis(time.Hour), Uses: 2}
+	history := control.History{Time: now, Changes: []control.Change{{To: "vm1"}}, Days: []control.Day{}}
+	carries(t, control.GetHistory, 0, history)
+	carries(t, control.GetHistory, time.Hour, history)
+	carries(t, control.GetSimulate, control.Suppose{Fail: []string{"web@vm1"}, Lose: []string{"vm2", "vm3"}, Pause: []string{"vm4"}},
+		control.Forecast{Before: "vm2", Members: []control.ForecastMember{{Name: "vm2", Priority: 100}}})
+	carries(t, control.GetEvidence, control.Period{From: now, To: now.Add(time.Minute)}, control.Evidence{Members: []control.Account{{Name: "vm1"}}})
+	carries(t, control.PostInit, control.Founding{Force: true, Uses: 2}, control.Formed{Node: "vm1", TokenUse: use, Already: true})
+	carries(t, control.PostJoin, control.JoinArguments{Peer: "10.11.12.4", Token: token}, control.Joined{Members: []string{"vm1", "vm2"}})
+	carries(t, control.PostTransfer, control.Transfer{Node: "vm2", Hasty: true, At: now}, control.Moved{From: "vm1", To: "vm2", Term: 2})
+	carries(t, control.PostTokenCreate, use, control.NewToken{Text: token, Expires: now, TokenUse: use})
+}
+
+func TestSocketCarriesErrors(t *testing.T) {
+	for _, code := range []int{control.CodeFailed, control.CodeUsage, control.CodeNoLeader} {
+		want := &control.Error{Message: "no", Advice: "try this", Details: "more", Code: code}
+		client := serve(t, []control.Handler{
+			control.GetLeader.Handle(func(context.Context) (control.Leader, error) { return control.Leader{}, want }),
+			control.PostPause.Handle(func(context.Context, control.Target) error { return want }),
+			control.PostThaw.Handle(func(context.Context) error { return want }),
+		}, zap.NewNop())
+		_, err := control.GetLeader.Call(t.Context(), client)
+		for _, err := range []error{err, control.PostPause.Call(t.Context(), client, control.Target{}), control.PostThaw.Call(t.Context(), client)} {
+			got, _ := errors.AsType[*control.Error](err)
+			same(t, "the error", want, got, nil)
+		}
 	}
-	got, err := vm1.Init(ctx, control.Founding{})
-	same(t, "init", founded, got, err)
-	founded.Already, founded.JoinCommand = true, "vipd join 10.11.12.4 --token vipd1.model2"
-	got, err = vm1.Init(ctx, control.Founding{})
-	same(t, "init again", founded, got, err)
+}
 
-	_, err = vm2.Join(ctx, "10.11.12.6", token)
-	refused(t, "join a host that is no member", err, control.CodeFailed)
-	joined := control.Joined{Cluster: controltest.ClusterID, Leader: "vm1", Members: []string{"vm1", "vm2"}, Waiting: true}
-	j, err := vm2.Join(ctx, "10.11.12.4", token)
-	same(t, "join", joined, j, err)
-	j, err = vm2.Join(ctx, "10.11.12.4:7600", token)
-	joined.Already = true
-	same(t, "join again, without a vote", joined, j, err)
-	_, err = vm1.Transfer(ctx, control.Transfer{Node: "vm2"})
-	refused(t, "transfer to a member without a vote", err, control.CodeFailed)
-	joined = control.Joined{Cluster: controltest.ClusterID, Leader: "vm1", Members: []string{"vm1", "vm2", "vm3"}}
-	j, err = vm3.Join(ctx, "10.11.12.5", token)
-	same(t, "join by way of a follower", joined, j, err)
-	joined.Already = true
-	j, err = vm2.Join(ctx, "10.11.12.4:7600", token)
-	same(t, "join again", joined, j, err)
-
-	m, err := vm3.Transfer(ctx, control.Transfer{Node: "vm2"})
-	same(t, "transfer", control.Moved{From: "vm1", To: "vm2", Term: 2, Took: m.Took}, m, err)
-	m, err = vm3.Transfer(ctx, control.Transfer{Node: "vm2"})
-	same(t, "transfer to the holder", control.Moved{From: "vm2", To: "vm2", Term: 2, Took: m.Took}, m, err)
-	m, err = vm3.Transfer(ctx, control.Transfer{})
-	same(t, "transfer to anybody", control.Moved{From: "vm2", To: "vm1", Term: 3, Took: m.Took}, m, err)
-	_, err = vm3.Transfer(ctx, control.Transfer{Node: "vm9"})
-	refused(t, "transfer to an outsider", err, control.CodeUsage)
-
-	refused(t, "remove an outsider", vm1.Remove(ctx, control.Removal{Node: "vm9"}), control.CodeUsage)
-	refused(t, "remove the holder", vm2.Remove(ctx, control.Removal{Node: "vm1"}), control.CodeFailed)
-	done(t, "remove the third voter", vm1.Remove(ctx, control.Removal{Node: "vm3"}))
-	done(t, "leave", vm1.Leave(ctx, control.Leaving{TwoVoters: true}))
-	done(t, "leave again", vm1.Leave(ctx, control.Leaving{}))
-
-	s, err := vm2.Status(ctx)
-	done(t, "status", err)
-	if s.Holder == nil || s.Holder.Name != "vm2" || len(s.Cluster.Members) != 1 {
-		t.Errorf("at the end: holder %v, members %v; want vm2 alone", s.Holder, s.Cluster.Members)
-	}
-
-	_, err = vm2.Simulate(ctx, control.Suppose{Lose: []string{"vm9"}})
-	refused(t, "simulate the loss of an outsider", err, control.CodeUsage)
-	f, err := vm2.Simulate(ctx, control.Suppose{Lose: []string{"vm2"}})
-	same(t, "simulate the loss of the last member", control.Forecast{
-		Before: "vm2", Why: "0 of 1 voters would be left, and 1 are needed",
-		Members: []control.ForecastMember{{Name: "vm2", Priority: 100, Why: "unreachable for more than 500ms"}},
-	}, f, err)
-
-	cluster.Cut()
-	_, err = vm2.Transfer(ctx, control.Transfer{})
-	refused(t, "transfer without a leader", err, control.CodeNoLeader)
-	_, err = vm3.Join(ctx, "10.11.12.5", token)
-	refused(t, "join without a leader", err, control.CodeNoLeader)
-	_, err = vm2.Simulate(ctx, control.Suppose{})
-	refused(t, "simulate without a leader", err, control.CodeNoLeader)
-	refused(t, "remove without a leader", vm2.Remove(ctx, control.Removal{Node: "vm2"}), control.CodeNoLeader)
-
-	ended, end := context.WithCancel(ctx)
+func TestACommandAfterItsContextEndedIsCancelled(t *testing.T) {
+	ended, end := context.WithCancel(t.Context())
 	end()
-	if err := vm2.Leave(ended, control.Leaving{}); !errors.Is(err, context.Canceled) {
-		t.Errorf("leave after its context ended: %v, want %v", err, context.Canceled)
-	}
-}
-
-// keepsItsPromisesToLog tests LogLevel and SetLogLevel.
-func keepsItsPromisesToLog(t *testing.T) {
-	t.Helper()
-	vm1 := serve(t, controltest.NewCluster("vm1").Host("vm1"), zap.NewNop())
-	l, err := vm1.LogLevel(t.Context())
-	same(t, "the level", control.LogLevel{Level: "info"}, l, err)
-	done(t, "another level", vm1.SetLogLevel(t.Context(), control.LogLevel{Level: "debug"}))
-	l, err = vm1.LogLevel(t.Context())
-	same(t, "the level after that", control.LogLevel{Level: "debug"}, l, err)
-}
-
-// keepsItsPromisesToKeepStill tests Pause and Freeze.
-func keepsItsPromisesToKeepStill(t *testing.T) {
-	t.Helper()
-	ctx := t.Context()
-	cluster := controltest.NewCluster("vm1", "vm2", "vm3")
-	vm1, vm2, vm3 := serve(t, cluster.Host("vm1"), zap.NewNop()), serve(t, cluster.Host("vm2"), zap.NewNop()), serve(t, cluster.Host("vm3"), zap.NewNop())
-	refused(t, "freeze without a cluster", vm1.Freeze(ctx), control.CodeFailed)
-	done(t, "pause without a cluster", vm2.Pause(ctx, control.Target{}))
-	_, err := vm1.Init(ctx, control.Founding{})
-	done(t, "init", err)
-	_, err = vm2.Join(ctx, "10.11.12.4", token)
-	done(t, "join", err)
-	_, err = vm3.Join(ctx, "10.11.12.4", token)
-	done(t, "join", err)
-	done(t, "pause a third one for the rest of the test", vm3.Pause(ctx, control.Target{}))
-
-	_, err = vm1.Transfer(ctx, control.Transfer{Node: "vm2"})
-	refused(t, "transfer to a paused member", err, control.CodeFailed)
-	_, err = vm1.Transfer(ctx, control.Transfer{})
-	refused(t, "transfer while all others are paused", err, control.CodeFailed)
-	done(t, "pause the holder, which nobody can relieve", vm1.Pause(ctx, control.Target{}))
-	still(t, vm1, "vm1", true, nil)
-	done(t, "resume", vm2.Resume(ctx, control.Target{}))
-	still(t, vm1, "vm2", true, nil)
-	done(t, "pause again, from another host", vm2.Pause(ctx, control.Target{Node: "vm1"}))
-	done(t, "resume from another host", vm2.Resume(ctx, control.Target{Node: "vm1"}))
-	refused(t, "pause nobody", vm2.Pause(ctx, control.Target{Node: "vm9"}), control.CodeUsage)
-	done(t, "resume again", vm1.Resume(ctx, control.Target{}))
-	still(t, vm1, "vm2", false, nil)
-
-	done(t, "thaw what is not frozen", vm1.Thaw(ctx))
-	done(t, "freeze", vm1.Freeze(ctx))
-	done(t, "freeze again", vm2.Freeze(ctx))
-	still(t, vm1, "vm2", false, &control.Frozen{By: "vm1", Time: controltest.Now()})
-	_, err = vm1.Transfer(ctx, control.Transfer{Node: "vm1"})
-	refused(t, "transfer while frozen", err, control.CodeFailed)
-	done(t, "thaw", vm2.Thaw(ctx))
-	m, err := vm1.Transfer(ctx, control.Transfer{Node: "vm1", Hasty: true})
-	same(t, "transfer after that", control.Moved{From: "vm2", To: "vm1", Term: 3, Took: m.Took}, m, err)
-	still(t, vm1, "vm1", false, nil)
-
-	cluster.Cut()
-	refused(t, "freeze without a leader", vm1.Freeze(ctx), control.CodeNoLeader)
-	refused(t, "thaw without a leader", vm1.Thaw(ctx), control.CodeNoLeader)
-	done(t, "pause without a leader", vm1.Pause(ctx, control.Target{}))
-	done(t, "resume without a leader", vm1.Resume(ctx, control.Target{}))
-}
-
-// keepsItsPromisesOfTokens tests tokens.
-func keepsItsPromisesOfTokens(t *testing.T) {
-	t.Helper()
-	ctx := t.Context()
-	cluster := controltest.NewCluster("vm1", "vm2", "vm3")
-	vm1, vm2, vm3 := serve(t, cluster.Host("vm1"), zap.NewNop()), serve(t, cluster.Host("vm2"), zap.NewNop()), serve(t, cluster.Host("vm3"), zap.NewNop())
-	once := control.TokenUse{TTL: control.Millis(time.Minute), Uses: 1}
-	_, err := vm1.CreateToken(ctx, once)
-	refused(t, "make a token without a cluster", err, control.CodeFailed)
-	_, err = vm1.Init(ctx, control.Founding{})
-	done(t, "init", err)
-
-	want := control.NewToken{
-		ID: "token2", Text: "vipd1.model2", JoinCommand: "vipd join 10.11.12.4 --token vipd1.model2",
-		Expires: controltest.Now().Add(time.Minute), TokenUse: once,
-	}
-	made, err := vm1.CreateToken(ctx, once)
-	same(t, "make a token", want, made, err)
-	_, err = vm2.Join(ctx, "10.11.12.4", "")
-	refused(t, "join without a token", err, control.CodeFailed)
-	_, err = vm2.Join(ctx, "10.11.12.4", "vipd1.model9")
-	refused(t, "join with another one", err, control.CodeFailed)
-	_, err = vm2.Join(ctx, "10.11.12.4", made.Text)
-	done(t, "join", err)
-	_, err = vm2.Join(ctx, "10.11.12.4", "")
-	done(t, "join again", err)
-	_, err = vm3.Join(ctx, "10.11.12.4", made.Text)
-	refused(t, "join with a token that is used up", err, control.CodeFailed)
-
-	refused(t, "revoke a token that there is not", vm2.RevokeToken(ctx, "token9"), control.CodeUsage)
-	done(t, "revoke", vm2.RevokeToken(ctx, "token1"))
-	done(t, "revoke again", vm2.RevokeToken(ctx, "token1"))
-	_, err = vm3.Join(ctx, "10.11.12.4", token)
-	refused(t, "join with a token that was revoked", err, control.CodeFailed)
-	known, err := vm2.Tokens(ctx)
-	same(t, "tokens", []control.Token{
-		{ID: "token2", By: "vm1", Created: controltest.Now(), Expires: made.Expires, Uses: 1},
-		{ID: "token1", By: "vm1", Created: controltest.Now(), Expires: controltest.Now().Add(time.Hour), Uses: 2, Left: 2, Revoked: true},
-	}, known, err)
-
-	made, err = vm2.CreateToken(ctx, once)
-	done(t, "make a token on another member", err)
-	before, err := vm1.Status(ctx)
-	done(t, "status", err)
-	done(t, "rotate", vm2.Rotate(ctx))
-	after, err := vm1.Status(ctx)
-	done(t, "status", err)
-	if before.Trust.Authority == after.Trust.Authority {
-		t.Errorf("rotate has left the authority %s", after.Trust.Authority)
-	}
-	_, err = vm3.Join(ctx, "10.11.12.5", made.Text)
-	refused(t, "join with a token from before", err, control.CodeFailed)
-
-	cluster.Cut()
-	_, err = vm1.CreateToken(ctx, once)
-	refused(t, "make a token without a leader", err, control.CodeNoLeader)
-	refused(t, "revoke without a leader", vm1.RevokeToken(ctx, "token1"), control.CodeNoLeader)
-	refused(t, "rotate without a leader", vm1.Rotate(ctx), control.CodeNoLeader)
-}
-
-// keepsItsPromisesOfAWitness tests a witness in a store.
-func keepsItsPromisesOfAWitness(t *testing.T) {
-	t.Helper()
-	ctx := t.Context()
-	cluster := controltest.NewCluster("vm1", "vm2")
-	vm1, vm2 := serve(t, cluster.Host("vm1"), zap.NewNop()), serve(t, cluster.Host("vm2"), zap.NewNop())
-	store := control.WitnessPlace{URL: "azure://example/vipd"}
-	refused(t, "add a witness without a cluster", vm1.AddWitness(ctx, store), control.CodeFailed)
-	_, err := vm1.Init(ctx, control.Founding{})
-	done(t, "init", err)
-	refused(t, "add a witness to one host", vm1.AddWitness(ctx, store), control.CodeFailed)
-	_, err = vm2.Join(ctx, "10.11.12.4", token)
-	done(t, "join", err)
-	views, err := vm2.Witness(ctx)
-	same(t, "no witness", 0, len(views), err)
-
-	done(t, "add a witness", vm2.AddWitness(ctx, store))
-	done(t, "add it again", vm1.AddWitness(ctx, store))
-	refused(t, "add another one", vm1.AddWitness(ctx, control.WitnessPlace{URL: "s3://example"}), control.CodeFailed)
-	views, err = vm1.Witness(ctx)
-	same(t, "what the hosts say", 2, len(views), err)
-	same(t, "where the witness is", store.URL, views[1].URL, nil)
-	s, err := vm2.Status(ctx)
-	same(t, "the second host has its vote", true, s.Cluster.Members[1].Voter, err)
-	done(t, "remove it", vm2.RemoveWitness(ctx))
-	done(t, "remove it again", vm2.RemoveWitness(ctx))
-
-	cluster.Cut()
-	refused(t, "add a witness without a leader", vm1.AddWitness(ctx, store), control.CodeNoLeader)
-	refused(t, "remove it without a leader", vm1.RemoveWitness(ctx), control.CodeNoLeader)
-}
-
-// still checks the status of a host: the holder, whether the host is paused, and who froze the
-// cluster.
-func still(t *testing.T, d control.Daemon, holder string, paused bool, frozen *control.Frozen) {
-	t.Helper()
-	s, err := d.Status(t.Context())
-	done(t, "status", err)
-	if s.Holder == nil || s.Holder.Name != holder || s.Node.Paused != paused {
-		t.Errorf("holder %v, paused %t; want %s, %t", s.Holder, s.Node.Paused, holder, paused)
-	}
-	if d := cmp.Diff(frozen, s.Cluster.Frozen); d != "" {
-		t.Errorf("frozen (-want +got):\n%s", d)
+	if err := control.PostFreeze.Call(ended, serve(t, stub(), zap.NewNop())); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v, want %v", err, context.Canceled)
 	}
 }
 
@@ -326,27 +163,9 @@ func refused(t *testing.T, what string, err error, code int) {
 	}
 }
 
-func TestTheLeaderIsTheHolderAlsoWhenAskedOnAFollower(t *testing.T) {
-	cluster := controltest.NewCluster("vm1", "vm2")
-	vm2 := serve(t, cluster.Host("vm2"), zap.NewNop())
-	if _, err := cluster.Host("vm1").Init(t.Context(), control.Founding{}); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := vm2.Join(t.Context(), "10.11.12.4", token); err != nil {
-		t.Fatal(err)
-	}
-
-	got, err := vm2.Leader(t.Context())
-	same(t, "leader", control.Leader{Name: "vm1", ID: "id-vm1", Address: "10.11.12.4:7600", Term: 1}, got, err)
-
-	cluster.Cut()
-	_, err = vm2.Leader(t.Context())
-	refused(t, "leader while nobody holds", err, control.CodeNoLeader)
-}
-
 func TestTheServerAddsWhatFollowsFromTheStatus(t *testing.T) {
-	vm1 := serve(t, controltest.NewCluster("vm1").Host("vm1"), zap.NewNop())
-	s, err := vm1.Status(t.Context())
+	vm1 := serve(t, stub(), zap.NewNop())
+	s, err := control.GetStatus.Call(t.Context(), vm1)
 	if err != nil {
 		t.Fatal(err)
 	}

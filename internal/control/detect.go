@@ -1,16 +1,6 @@
 package control
 
-import (
-	"context"
-	"net/http"
-	"time"
-)
-
-// Tuner is a [Daemon] that can change detect on a running cluster.
-type Tuner interface {
-	// SetDetect blocks until this host uses the new value. If ctx ends first, the change continues.
-	SetDetect(context.Context, Detect) error
-}
+import "time"
 
 // Detect is the failure detection time: how long a holder may be unreachable
 // before a failover.
@@ -23,10 +13,4 @@ func (d Detect) check() error {
 		return UsageError("give a duration from 50ms to 1m", "detect cannot be %s", detect)
 	}
 	return nil
-}
-
-// SetDetect implements [Tuner].
-func (c *Client) SetDetect(ctx context.Context, d Detect) error {
-	_, err := exchange[done](ctx, c, http.MethodPost, "detect", d)
-	return err
 }

@@ -6,8 +6,8 @@
 // sentence with a hint and an exit code. At most one process serves a socket at
 // a time.
 //
-// The package makes no decisions: the [Daemon] behind the server executes the
-// requests. The socket's permissions determine who may send read-only queries:
+// The package makes no decisions: routes.go declares each route, and the daemon
+// supplies a [Handler] for it. The socket's permissions determine who may send read-only queries:
 // its owner and the group vipd. Only root and the daemon's own user may send
 // commands that change state ("orders" in the API's names); the server checks
 // the peer credentials of each connection.

@@ -81,3 +81,10 @@ func (d Drill) complete() Drill {
 	d.Views = nonNil(d.Views)
 	return d
 }
+
+func completeDrills(drills []Drill) []Drill {
+	for i := range drills {
+		drills[i] = drills[i].complete()
+	}
+	return nonNil(drills)
+}

@@ -33,16 +33,6 @@ func (e *Error) Hint() string { return e.Advice }
 // ExitCode is the exit code of the command.
 func (e *Error) ExitCode() int { return e.Code }
 
-// TwoVotersRemain returns the error that removing the named member would leave
-// a cluster that tolerates no failure. Daemons of release 0.2.0 refuse the
-// removal with it unless [Leaving] allows that.
-func TwoVotersRemain(name string) error {
-	return &Error{
-		Message: "without " + name + " two members have the only votes, and the loss of either would stop the service",
-		Advice:  "let another host or a witness join first; if two are meant to remain, repeat the command with --two-voters", Code: CodeFailed,
-	}
-}
-
 // ErrorOf converts err to an [Error]. It takes the hint from a Hint() string
 // method in the chain, and the exit code from an ExitCode() int method if that
 // returns one of the Code constants. The default code is [CodeFailed].

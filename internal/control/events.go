@@ -8,14 +8,16 @@ import (
 	"github.com/vipd/vipd/internal/events"
 )
 
-// eventLines is a response in JSON Lines format.
-type eventLines []events.Event
+// EventLines is a response in JSON Lines format.
+type EventLines []events.Event
 
-func (l eventLines) write(w http.ResponseWriter) {
+func (l EventLines) write(w http.ResponseWriter) {
 	w.Header().Set("Content-Type", "application/jsonl")
 	w.Header().Set("Cache-Control", "no-store")
 	_ = events.Write(w, l) // fails only if the client has disconnected
 }
+
+func afterQuery(after uint64) string { return "after=" + strconv.FormatUint(after, 10) }
 
 // readAfter parses the number of the last event that the client has seen from
 // an untrusted query.

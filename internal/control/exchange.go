@@ -22,6 +22,19 @@ func queryHandler[A any](g *accessGuard, ask func(context.Context) (A, error)) h
 	})
 }
 
+// queryWithArguments returns the handler of a read-only query with arguments, which read
+// parses from the URL.
+func queryWithArguments[Q, R any](g *accessGuard, read func(string) (Q, error), ask func(context.Context, Q) (R, error)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		q, err := read(r.URL.RawQuery)
+		if err != nil {
+			writeError(w, err)
+			return
+		}
+		respond(w, r, queryTimeout, throttled(g, func(ctx context.Context) (R, error) { return ask(ctx, q) }))
+	}
+}
+
 // throttled wraps ask so that it first waits for g's concurrency limit.
 func throttled[A any](g *accessGuard, ask func(context.Context) (A, error)) func(context.Context) (A, error) {
 	return func(ctx context.Context) (a A, err error) {
@@ -131,7 +144,7 @@ func httpStatus(code int) int {
 }
 
 func writeJSON(w http.ResponseWriter, status int, v any) {
-	if lines, ok := v.(eventLines); ok {
+	if lines, ok := v.(EventLines); ok {
 		lines.write(w)
 		return
 	}

@@ -1,8 +1,6 @@
 package control
 
 import (
-	"context"
-	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
@@ -78,12 +76,6 @@ func failoverReady(s Scrape) []sample {
 	return is(s.Failover.State == FailoverReady)
 }
 
-// PortTester is a [Daemon] that can have the other members connect to this host.
-type PortTester interface {
-	// TestPorts returns one result for each other host. It takes a few seconds if a firewall drops packets.
-	TestPorts(context.Context, PortTest) ([]PortResult, error)
-}
-
 // PortTest lists TCP ports on this host's node IP or on VIPs. Any other address is a usage error ([CodeUsage]).
 type PortTest struct {
 	Targets []netip.AddrPort `json:"targets"`
@@ -104,9 +96,4 @@ type PortResult struct {
 	Member   string   `json:"member"`
 	Outcomes []string `json:"outcomes"` // by target: "connected", "refused", "dropped", or "" if there was no attempt
 	Error    string   `json:"error"`    // why the member made no attempts
-}
-
-// TestPorts implements [PortTester].
-func (c *Client) TestPorts(ctx context.Context, t PortTest) ([]PortResult, error) {
-	return exchange[[]PortResult](ctx, c, http.MethodPost, "test-ports", t)
 }

@@ -25,6 +25,11 @@ type Forecast struct {
 	Members []ForecastMember `json:"members"`
 }
 
+func (f Forecast) complete() Forecast {
+	f.Members = nonNil(f.Members)
+	return f
+}
+
 // ForecastMember is the forecast for one member.
 type ForecastMember struct {
 	Name     string `json:"name"`

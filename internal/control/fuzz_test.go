@@ -20,7 +20,6 @@ import (
 
 // recorder is a daemon that keeps the last name it was called with.
 type recorder struct {
-	Daemon
 	name  string
 	asked bool
 }
@@ -30,34 +29,27 @@ func (r *recorder) take(name string) error {
 	return nil
 }
 
-func (r *recorder) Init(context.Context, Founding) (Formed, error) { return Formed{}, r.take("") }
-func (r *recorder) Leader(context.Context) (Leader, error)         { return Leader{}, r.take("") }
-func (r *recorder) Leave(context.Context, Leaving) error           { return r.take("") }
-func (r *recorder) Remove(_ context.Context, m Removal) error      { return r.take(m.Node) }
-func (r *recorder) RevokeToken(_ context.Context, id string) error { return r.take(id) }
-func (r *recorder) Rotate(context.Context) error                   { return r.take("") }
-func (r *recorder) Pause(_ context.Context, t Target) error        { return r.take(t.Node) }
-func (r *recorder) Resume(_ context.Context, t Target) error       { return r.take(t.Node) }
-func (r *recorder) Freeze(context.Context) error                   { return r.take("") }
-func (r *recorder) Thaw(context.Context) error                     { return r.take("") }
-func (r *recorder) SetLogLevel(_ context.Context, l LogLevel) error {
-	return r.take(l.Level)
-}
-
-func (r *recorder) Transfer(_ context.Context, t Transfer) (Moved, error) {
-	return Moved{}, r.take(t.Node)
-}
-
-func (r *recorder) Drill(_ context.Context, o DrillOrder) (Drill, error) {
-	return Drill{}, r.take(o.Node)
-}
-
-func (r *recorder) Join(_ context.Context, peer, _ string) (Joined, error) {
-	return Joined{}, r.take(peer)
-}
-
-func (r *recorder) CreateToken(context.Context, TokenUse) (NewToken, error) {
-	return NewToken{}, r.take("")
+// routes returns the server of a daemon that has the routes with names in their arguments, and some others.
+func (r *recorder) routes(log *zap.Logger) http.Handler {
+	act := func(context.Context) error { return r.take("") }
+	target := func(_ context.Context, t Target) error { return r.take(t.Node) }
+	return newMux([]Handler{
+		GetLeader.Handle(func(context.Context) (Leader, error) { return Leader{}, r.take("") }),
+		GetSimulate.Handle(func(_ context.Context, s Suppose) (Forecast, error) {
+			return Forecast{}, r.take(strings.Join(slices.Concat(s.Fail, s.Lose, s.Pause), ""))
+		}),
+		PostInit.Handle(func(context.Context, Founding) (Formed, error) { return Formed{}, r.take("") }),
+		PostJoin.Handle(func(_ context.Context, a JoinArguments) (Joined, error) { return Joined{}, r.take(a.Peer) }),
+		PostLeave.Handle(func(context.Context, Leaving) error { return r.take("") }),
+		PostRemove.Handle(func(_ context.Context, m Removal) error { return r.take(m.Node) }),
+		PostTokenCreate.Handle(func(context.Context, TokenUse) (NewToken, error) { return NewToken{}, r.take("") }),
+		PostTokenRevoke.Handle(func(_ context.Context, a RevokeArguments) error { return r.take(a.ID) }),
+		PostTransfer.Handle(func(_ context.Context, t Transfer) (Moved, error) { return Moved{}, r.take(t.Node) }),
+		PostDrill.Handle(func(_ context.Context, o DrillOrder) (Drill, error) { return Drill{}, r.take(o.Node) }),
+		PostLogLevel.Handle(func(_ context.Context, l LogLevel) error { return r.take(l.Level) }),
+		PostPause.Handle(target), PostResume.Handle(target),
+		PostFreeze.Handle(act), PostThaw.Handle(act), PostRotate.Handle(act),
+	}, log)
 }
 
 // FuzzOrders sends any bytes as the body of any order. The answer is JSON. The daemon is called if
@@ -82,7 +74,7 @@ func FuzzOrders(f *testing.F) {
 		d := new(recorder)
 		w := httptest.NewRecorder()
 		path := "/v1/" + orders[int(which)%len(orders)]
-		routes(d, zap.NewNop()).ServeHTTP(w, fromUser(0, httptest.NewRequest(http.MethodPost, path, bytes.NewReader(body))))
+		d.routes(zap.NewNop()).ServeHTTP(w, fromUser(0, httptest.NewRequest(http.MethodPost, path, bytes.NewReader(body))))
 
 		if !json.Valid(w.Body.Bytes()) {
 			t.Errorf("the answer is not JSON: %q", w.Body)
@@ -97,10 +89,6 @@ func FuzzOrders(f *testing.F) {
 			t.Errorf("the daemon was asked about %q", d.name)
 		}
 	})
-}
-
-func (r *recorder) Simulate(_ context.Context, s Suppose) (Forecast, error) {
-	return Forecast{}, r.take(strings.Join(slices.Concat(s.Fail, s.Lose, s.Pause), ""))
 }
 
 // FuzzSuppositions sends any query. The answer is JSON. The daemon is called if and only if the
@@ -118,7 +106,7 @@ func FuzzSuppositions(f *testing.F) {
 		w := httptest.NewRecorder()
 		r := httptest.NewRequest(http.MethodGet, "/v1/simulate", nil)
 		r.URL.RawQuery = query
-		routes(d, zap.NewNop()).ServeHTTP(w, r)
+		d.routes(zap.NewNop()).ServeHTTP(w, r)
 		if !json.Valid(w.Body.Bytes()) {
 			t.Errorf("the answer is not JSON: %q", w.Body)
 		}
@@ -172,8 +160,8 @@ func FuzzAnswers(f *testing.F) {
 			DisableKeepAlives: true,
 			DialContext:       func(context.Context, string, string) (net.Conn, error) { return daemonThat(answer), nil },
 		}
-		status, err := c.Status(t.Context())
-		leave := c.Leave(t.Context(), Leaving{})
+		status, err := GetStatus.Call(t.Context(), c)
+		leave := PostLeave.Call(t.Context(), c, Leaving{})
 		if (err == nil) && !bytes.Contains(answer, []byte("200")) {
 			t.Errorf("%q was taken for %+v", answer, status)
 		}

@@ -43,7 +43,7 @@ func TestOrdersAreTakenFromRootAndTheDaemonsOwnUserOnly(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			d, w := new(recorder), httptest.NewRecorder()
-			routes(d, zap.NewNop()).ServeHTTP(w, test.request)
+			d.routes(zap.NewNop()).ServeHTTP(w, test.request)
 			if w.Code != test.status || d.asked != (test.status == 200) {
 				t.Errorf("status %d, carried out: %v; want status %d", w.Code, d.asked, test.status)
 			}
@@ -57,7 +57,7 @@ func TestOrdersAreTakenFromRootAndTheDaemonsOwnUserOnly(t *testing.T) {
 func TestARefusedUserGetsOneLineInTheLogEachMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		core, logs := observer.New(zap.InfoLevel)
-		handler := routes(new(recorder), zap.New(core))
+		handler := new(recorder).routes(zap.New(core))
 		try := func(uid uint32, path string) {
 			handler.ServeHTTP(httptest.NewRecorder(), fromUser(uid, httptest.NewRequest(http.MethodPost, path, nil)))
 		}

@@ -5,8 +5,6 @@ import (
 	"net/url"
 	"strconv"
 	"time"
-
-	"github.com/vipd/vipd/internal/display"
 )
 
 // AvailabilityWindow is the period over which the status sums up downtime.
@@ -49,34 +47,6 @@ type Outage struct {
 	Reason string    `json:"reason"`
 }
 
-// Covers reports whether the service was down at t.
-//
-// Deprecated: [Downtime] has all time without service.
-func (o Outage) Covers(t time.Time) bool {
-	return !t.Before(o.Time) && t.Sub(o.Time) <= o.Lasted.Duration()
-}
-
-// Text says how long the outage has lasted.
-//
-// Deprecated: use [Downtime.Text].
-func (o Outage) Text() string {
-	if o.Open {
-		return display.Span(o.Lasted.Duration()) + " so far"
-	}
-	return display.Span(o.Lasted.Duration())
-}
-
-// ServiceText describes the service's downtime in one line.
-//
-// Deprecated: use [Availability.DowntimeText].
-func (a Availability) ServiceText() string {
-	text := "the service was down for " + display.Span(a.ServiceDown.Duration())
-	if a.ServiceLongest < a.ServiceDown {
-		text += " in total, longest " + display.Span(a.ServiceLongest.Duration())
-	}
-	return text
-}
-
 // Day holds the totals of one day.
 type Day struct {
 	Date string `json:"date"` // "2026-12-23", in UTC
@@ -114,14 +84,14 @@ func (h History) complete() History {
 
 const sinceKey = "since_ms"
 
-func historyQuery(window time.Duration) string {
+func windowQuery(window time.Duration) string {
 	if window == 0 {
 		return ""
 	}
-	return "?" + url.Values{sinceKey: {strconv.FormatInt(window.Milliseconds(), 10)}}.Encode()
+	return url.Values{sinceKey: {strconv.FormatInt(window.Milliseconds(), 10)}}.Encode()
 }
 
-// readWindow is the inverse of historyQuery. Its input is untrusted.
+// readWindow is the inverse of windowQuery. Its input is untrusted.
 func readWindow(query string) (time.Duration, error) {
 	values, err := url.ParseQuery(query)
 	if err != nil {

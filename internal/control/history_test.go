@@ -10,10 +10,7 @@ import (
 func TestAWindowSurvivesTheQuery(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		window := time.Duration(rapid.Int64Range(0, 9_000_000_000_000).Draw(t, "ms")) * time.Millisecond
-		query := historyQuery(window)
-		if query != "" {
-			query = query[1:]
-		}
+		query := windowQuery(window)
 		if got, err := readWindow(query); got != window || err != nil {
 			t.Errorf("%s became %s, %v", window, got, err)
 		}

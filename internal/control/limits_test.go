@@ -17,7 +17,7 @@ import (
 )
 
 // stuck is a daemon that does not answer until its context ends.
-type stuck struct{ Daemon }
+type stuck struct{}
 
 func (stuck) Status(ctx context.Context) (Status, error) {
 	<-ctx.Done()
@@ -42,7 +42,7 @@ func TestAStuckDaemonIsGivenUpInTime(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				begin := time.Now()
 				w := httptest.NewRecorder()
-				routes(stuck{}, zap.NewNop()).ServeHTTP(w, fromUser(0, httptest.NewRequest(test.method, test.path, nil)))
+				newMux([]Handler{GetStatus.Handle(stuck{}.Status), PostLeave.Handle(stuck{}.Leave)}, zap.NewNop()).ServeHTTP(w, fromUser(0, httptest.NewRequest(test.method, test.path, nil)))
 				if took := time.Since(begin); took != test.want {
 					t.Errorf("answered after %v, want %v", took, test.want)
 				}
@@ -65,7 +65,7 @@ func TestTheClientGivesUpOnAFrozenDaemon(t *testing.T) {
 			DialContext:       func(context.Context, string, string) (net.Conn, error) { return ours, nil },
 		}
 		begin := time.Now()
-		_, err := c.Status(t.Context())
+		_, err := GetStatus.Call(t.Context(), c)
 		want := &Error{
 			Message: "the daemon does not answer on /run/vipd/web.sock",
 			Advice:  "systemd restarts a daemon that hangs for 30 s; if this persists, `top` shows whether the host is overloaded",
@@ -82,7 +82,6 @@ func TestTheClientGivesUpOnAFrozenDaemon(t *testing.T) {
 
 // busy is a daemon that does not answer and counts the questions.
 type busy struct {
-	Daemon
 	asked atomic.Int32
 }
 
@@ -95,7 +94,7 @@ func (c *busy) Status(ctx context.Context) (Status, error) {
 func TestWhoMayNotOrderAsksInTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var d busy
-		server := routes(&d, zap.NewNop())
+		server := newMux([]Handler{GetStatus.Handle(d.Status)}, zap.NewNop())
 		ask := func(uid uint32) {
 			server.ServeHTTP(httptest.NewRecorder(), fromUser(uid, httptest.NewRequest(http.MethodGet, "/v1/status", nil)))
 		}

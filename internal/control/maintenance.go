@@ -1,31 +1,6 @@
 package control
 
-import (
-	"context"
-
-	"github.com/vipd/vipd/internal/diag"
-)
-
-// Maintainer is a [Daemon] that lets an operator work on the service.
-type Maintainer interface {
-	// StopService keeps the service stopped on all hosts, and the VIPs unbound. It returns once it has stopped.
-	StopService(context.Context) error
-	// StartService ends that.
-	StartService(context.Context) error
-	// UnmanageService pauses this host and, once the service has stopped here, leaves it alone until Resume.
-	UnmanageService(context.Context) error
-}
-
-// StopService implements [Maintainer].
-func (c *Client) StopService(ctx context.Context) error { return c.sendCommand(ctx, "service/stop") }
-
-// StartService implements [Maintainer].
-func (c *Client) StartService(ctx context.Context) error { return c.sendCommand(ctx, "service/start") }
-
-// UnmanageService implements [Maintainer].
-func (c *Client) UnmanageService(ctx context.Context) error {
-	return c.sendCommand(ctx, "service/unmanage")
-}
+import "github.com/vipd/vipd/internal/diag"
 
 // Stopped reports whether an operator keeps the group's service stopped.
 func (s Status) Stopped() bool { return s.Cluster.ServiceStopped != nil }

@@ -6,18 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
 	"os"
 	"time"
 )
-
-// Restarter is a [Daemon] that can replace its process without giving up the VIPs.
-type Restarter interface {
-	// Restart returns only if it fails, or in a dry run. Otherwise the connection closes.
-	Restart(context.Context, Restart) (Restarted, error)
-	// Restarted reports on the restart that has started this process.
-	Restarted(context.Context) (Restarted, error)
-}
 
 // Restart is the order to restart.
 type Restart struct {
@@ -55,34 +46,13 @@ func (r Restarted) complete() Restarted {
 	return r
 }
 
-// routeRestart adds the routes of a [Restarter].
-func routeRestart(mux *http.ServeMux, g *accessGuard, d Daemon) {
-	restarter, ok := d.(Restarter)
-	if !ok {
-		return
-	}
-	mux.Handle("POST /v1/restart", commandHandler(g, func(ctx context.Context, order Restart) (Restarted, error) {
-		r, err := restarter.Restart(ctx, order)
-		return r.complete(), err
-	}))
-	mux.Handle("GET /v1/restart", queryHandler(g, func(ctx context.Context) (Restarted, error) {
-		r, err := restarter.Restarted(ctx)
-		return r.complete(), err
-	}))
-}
-
-// Restarted implements [Restarter]. The error of a daemon that cannot restart has [CodeUsage].
-func (c *Client) Restarted(ctx context.Context) (Restarted, error) {
-	return exchange[Restarted](ctx, c, http.MethodGet, "restart", nil)
-}
-
 // outcomeTimeout is how long [Client.Restart] waits for the new process.
 const outcomeTimeout = 30 * time.Second
 
 // Restart restarts the daemon, and waits for the outcome.
 func (c *Client) Restart(ctx context.Context, order Restart) (Restarted, error) {
 	order.ID = rand.Text()
-	r, err := exchange[Restarted](ctx, c, http.MethodPost, "restart", order)
+	r, err := PostRestart.Call(ctx, c, order)
 	if !isCutOff(err) {
 		return r, err
 	}
@@ -91,7 +61,7 @@ func (c *Client) Restart(ctx context.Context, order Restart) (Restarted, error) 
 	ctx, end := BeginProgress(ctx, "the new process to report")
 	defer end()
 	for {
-		if r, err = c.Restarted(ctx); err != nil || r.ID != order.ID {
+		if r, err = GetRestart.Call(ctx, c); err != nil || r.ID != order.ID {
 			return r, &Error{
 				Message: "the new process has failed or does not answer, so the cluster treats this host as crashed",
 				Advice:  "see `vipd status` on another host, and `journalctl -u " + c.unit + "`", Code: CodeFailed,

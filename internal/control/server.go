@@ -25,16 +25,16 @@ const (
 	shutdownTimeout = 2 * time.Second // for requests in progress at shutdown
 )
 
-// Serve serves d on l until ctx is done, and closes l. It returns nil after a
+// Serve serves the handlers on l until ctx is done, and closes l. It returns nil after a
 // clean shutdown. Requests in progress then get two more seconds, so that a
 // client whose command ended the session still gets its response.
 //
 // Any user with access to the socket may send queries. Only root and this
 // process's user may send commands, which are logged with the client's UID and
 // PID.
-func Serve(ctx context.Context, l net.Listener, d Daemon, log *zap.Logger) error {
+func Serve(ctx context.Context, l net.Listener, handlers []Handler, log *zap.Logger) error {
 	server := &http.Server{
-		Handler:           routes(d, log),
+		Handler:           newMux(handlers, log),
 		ConnContext:       withCaller,
 		ReadHeaderTimeout: ioTimeout,
 		ReadTimeout:       ioTimeout,
@@ -55,6 +55,19 @@ func Serve(ctx context.Context, l net.Listener, d Daemon, log *zap.Logger) error
 	}
 	_ = server.Close()
 	return fmt.Errorf("answer on %s: %w", l.Addr(), err)
+}
+
+// newMux routes requests to the handlers, behind one guard.
+func newMux(handlers []Handler, log *zap.Logger) http.Handler {
+	g := newAccessGuard(log)
+	mux := http.NewServeMux()
+	for _, h := range handlers {
+		mux.Handle(h.pattern, h.guarded(g))
+	}
+	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		writeError(w, UsageError("", "vipd has no %s %s", r.Method, r.URL.Path))
+	})
+	return mux
 }
 
 // stop gives requests in progress shutdownTimeout to finish, then closes the

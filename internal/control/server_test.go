@@ -18,14 +18,13 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/vipd/vipd/internal/control"
-	"github.com/vipd/vipd/internal/control/controltest"
 )
 
 func TestWhatIsAskedWronglyIsRefusedAndSaysWhy(t *testing.T) {
 	l, path := listen(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	go control.Serve(ctx, l, controltest.NewCluster("vm1").Host("vm1"), zap.NewNop())
+	go control.Serve(ctx, l, stub(), zap.NewNop())
 
 	tests := map[string]struct {
 		method, path, body string
@@ -85,8 +84,7 @@ func TestWhatIsAskedWronglyIsRefusedAndSaysWhy(t *testing.T) {
 		},
 		"in no cluster": {
 			"GET", "/v1/leader", "", 503,
-			"{\"error\":\"this host belongs to no cluster\",\"hint\":\"to join one, " +
-				"`vipd token create` on a member prints the command to run here; `vipd status` says more\",\"code\":3}",
+			`{"error":"this host belongs to no cluster","hint":"join one","code":3}`,
 		},
 	}
 	for name, test := range tests {
@@ -129,17 +127,17 @@ func ask(t *testing.T, socket, method, path, body string) (int, string) {
 
 func TestTheLogSaysWhoGaveAnOrderAndWhatBecameOfItAndNothingOfQuestions(t *testing.T) {
 	core, logs := observer.New(zap.InfoLevel)
-	vm1 := serve(t, controltest.NewCluster("vm1").Host("vm1"), zap.New(core))
-	if _, err := vm1.Init(t.Context(), control.Founding{}); err != nil {
+	vm1 := serve(t, stub(), zap.New(core))
+	if _, err := control.PostInit.Call(t.Context(), vm1, control.Founding{}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := vm1.Status(t.Context()); err != nil {
+	if _, err := control.GetStatus.Call(t.Context(), vm1); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := vm1.Transfer(t.Context(), control.Transfer{Node: "vm1"}); err != nil {
+	if _, err := control.PostTransfer.Call(t.Context(), vm1, control.Transfer{Node: "vm1"}); err != nil {
 		t.Fatal(err)
 	}
-	refused(t, "remove", vm1.Remove(t.Context(), control.Removal{Node: "vm9"}), control.CodeUsage)
+	refused(t, "remove", control.PostRemove.Call(t.Context(), vm1, control.Removal{Node: "vm9"}), control.CodeUsage)
 
 	var got []string
 	for _, entry := range logs.All() {
@@ -168,19 +166,18 @@ func TestTheLogSaysWhoGaveAnOrderAndWhatBecameOfItAndNothingOfQuestions(t *testi
 func TestATokenIsInNoLog(t *testing.T) {
 	var lines bytes.Buffer
 	core := zapcore.NewCore(zapcore.NewJSONEncoder(zap.NewProductionEncoderConfig()), zapcore.AddSync(&lines), zap.DebugLevel)
-	cluster := controltest.NewCluster("vm1", "vm2")
-	vm1, vm2 := serve(t, cluster.Host("vm1"), zap.New(core)), serve(t, cluster.Host("vm2"), zap.New(core))
-	if _, err := vm1.Init(t.Context(), control.Founding{}); err != nil {
+	vm1 := serve(t, stub(), zap.New(core))
+	if _, err := control.PostInit.Call(t.Context(), vm1, control.Founding{}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := vm1.CreateToken(t.Context(), control.TokenUse{TTL: control.Millis(time.Hour), Uses: 1}); err != nil {
+	if _, err := control.PostTokenCreate.Call(t.Context(), vm1, control.TokenUse{TTL: control.Millis(time.Hour), Uses: 1}); err != nil {
 		t.Fatal(err)
 	}
-	_, err := vm2.Join(t.Context(), "10.11.12.4", "vipd1.model9")
+	_, err := control.PostJoin.Call(t.Context(), vm1, control.JoinArguments{Peer: "10.11.12.4", Token: "vipd1.other"})
 	refused(t, "join with a token that there is not", err, control.CodeFailed)
-	_, err = vm2.Join(t.Context(), "10.11.12.4", "vipd1.model2 ")
+	_, err = control.PostJoin.Call(t.Context(), vm1, control.JoinArguments{Peer: "10.11.12.4", Token: token + " "})
 	refused(t, "join with what is no token", err, control.CodeUsage)
-	if _, err := vm2.Join(t.Context(), "10.11.12.4", "vipd1.model2"); err != nil {
+	if _, err := control.PostJoin.Call(t.Context(), vm1, control.JoinArguments{Peer: "10.11.12.4", Token: token}); err != nil {
 		t.Fatal(err)
 	}
 	if got := lines.String(); strings.Contains(got, "vipd1.") || !strings.Contains(got, `"arguments":{"peer":"10.11.12.4"}`) {
@@ -188,25 +185,18 @@ func TestATokenIsInNoLog(t *testing.T) {
 	}
 }
 
-// leaver is a daemon whose server ends on the order to leave, before the answer is sent.
-type leaver struct {
-	*controltest.Host
-	end context.CancelFunc
-}
-
-func (l leaver) Leave(context.Context, control.Leaving) error {
-	l.end()
-	return nil
-}
-
 func TestWhoAskedForTheEndIsToldOfIt(t *testing.T) {
 	l, path := listen(t)
 	ctx, cancel := context.WithCancel(t.Context())
+	leave := control.PostLeave.Handle(func(context.Context, control.Leaving) error {
+		cancel() // the server ends before the answer is sent
+		return nil
+	})
 	ended := make(chan error, 1)
 	go func() {
-		ended <- control.Serve(ctx, l, leaver{controltest.NewCluster("vm1").Host("vm1"), cancel}, zap.NewNop())
+		ended <- control.Serve(ctx, l, []control.Handler{leave}, zap.NewNop())
 	}()
-	if err := control.NewClient(path, "vipd").Leave(t.Context(), control.Leaving{}); err != nil {
+	if err := control.PostLeave.Call(t.Context(), control.NewClient(path, "vipd"), control.Leaving{}); err != nil {
 		t.Errorf("leave: %v", err)
 	}
 	if err := <-ended; err != nil {
@@ -217,7 +207,7 @@ func TestWhoAskedForTheEndIsToldOfIt(t *testing.T) {
 func TestServeSaysWhenItsListenerBreaks(t *testing.T) {
 	l, _ := listen(t)
 	_ = l.Close()
-	if err := control.Serve(t.Context(), l, controltest.NewCluster("vm1").Host("vm1"), zap.NewNop()); err == nil {
+	if err := control.Serve(t.Context(), l, stub(), zap.NewNop()); err == nil {
 		t.Error("Serve on a closed listener: no error")
 	}
 }

@@ -18,7 +18,7 @@ type TokenUse struct {
 	Uses int    `json:"uses"`   // how many hosts may join with the token, 1 … 100
 }
 
-// NewToken is the answer to [Daemon.CreateToken]. Text and JoinCommand contain a secret, which
+// NewToken is the answer to [PostTokenCreate]. Text and JoinCommand contain a secret, which
 // can't be read again later.
 type NewToken struct {
 	ID          string    `json:"id"`

@@ -19,7 +19,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/internal/control"
-	"github.com/vipd/vipd/internal/control/controltest"
 )
 
 // groups gives the rest of the test, and the processes that the test starts, an /etc/group with
@@ -89,7 +88,7 @@ func TestAMemberOfTheGroupMayAskAndOnlyRootMayOrder(t *testing.T) {
 	path := filepath.Join(dir, "vipd.sock")
 	groups(t, "vipd:x:4242:\n")
 	l := mustListen(t, path)
-	go control.Serve(t.Context(), l, controltest.NewCluster("vm1").Host("vm1"), zap.NewNop())
+	go control.Serve(t.Context(), l, stub(), zap.NewNop())
 
 	const denied = "no permission to use PATH; hint: use sudo; members of the group vipd can run read-only commands without it\n"
 	tests := []struct {
@@ -126,14 +125,14 @@ func TestAMemberOfTheGroupMayAskAndOnlyRootMayOrder(t *testing.T) {
 func askAndOrder(path string) {
 	client := control.NewClient(path, "vipd")
 	ctx := context.Background()
-	s, err := client.Status(ctx)
+	s, err := control.GetStatus.Call(ctx, client)
 	if err != nil {
 		e := control.ErrorOf(err)
 		fmt.Printf("status: %s; hint: %s\n", e.Message, e.Advice)
 		os.Exit(0)
 	}
 	fmt.Printf("status: %s\n", s.Node.Name)
-	if _, err := client.Init(ctx, control.Founding{}); err != nil {
+	if _, err := control.PostInit.Call(ctx, client, control.Founding{}); err != nil {
 		e := control.ErrorOf(err)
 		fmt.Printf("init: %s; hint: %s; exit code %d\n", e.Message, e.Advice, e.Code)
 		os.Exit(0)

@@ -49,7 +49,7 @@ const (
 // busyError says why a restart has to wait.
 type busyError struct{ error }
 
-// Restart implements [control.Restarter].
+// Restart handles [control.PostRestart].
 func (h *host) Restart(ctx context.Context, order control.Restart) (control.Restarted, error) {
 	if h.cfg.Process == nil {
 		return control.Restarted{}, control.UsageError("restart the program that runs it", "this daemon cannot replace its process")

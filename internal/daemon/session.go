@@ -22,6 +22,7 @@ import (
 	"github.com/vipd/vipd/internal/cloud/azure"
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/daemon/api"
 	"github.com/vipd/vipd/internal/daemon/placement"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/events"
@@ -113,7 +114,7 @@ type Config struct {
 	// TryStore tests whether a store can keep a witness. If TryStore is nil, the daemon opens the real store.
 	TryStore func(ctx context.Context, url string) error
 	// Serve serves the operator API until ctx is done.
-	Serve func(ctx context.Context, d control.Daemon) error
+	Serve func(ctx context.Context, d *api.Group) error
 	// Notify reports the daemon's state to the service manager, as sd_notify(3)
 	// does.
 	Notify func(state string)

@@ -53,7 +53,7 @@ type Host struct {
 	// tryStore tests the store of a witness.
 	tryStore func(ctx context.Context, at config.Witness) (store.Speed, error)
 
-	// testPorts has the other members connect to this host; nil if the daemon cannot do that.
+	// testPorts has the other members connect to this host; nil if the daemon does not respond.
 	testPorts func(context.Context, control.PortTest) ([]control.PortResult, error)
 
 	status    control.Status // of the daemon
@@ -63,11 +63,13 @@ type Host struct {
 
 // NewHost returns the host on which this process runs. It asks the daemon of the host for its
 // status. watch is how long [Host.Examine] watches the heartbeats.
-func NewHost(ctx context.Context, cfg *config.Config, daemon control.Daemon, watch time.Duration) *Host {
+func NewHost(ctx context.Context, cfg *config.Config, daemon *control.Client, watch time.Duration) *Host {
 	h := &Host{cfg: cfg, watch: watch, files: os.DirFS("/"), run: program.Output, clock: clockStatus, tryStore: OpenAndTry}
-	h.status, h.statusErr = daemon.Status(ctx)
-	if tester, ok := daemon.(control.PortTester); ok && h.statusErr == nil {
-		h.testPorts = tester.TestPorts
+	h.status, h.statusErr = control.GetStatus.Call(ctx, daemon)
+	if h.statusErr == nil {
+		h.testPorts = func(ctx context.Context, t control.PortTest) ([]control.PortResult, error) {
+			return control.PostTestPorts.Call(ctx, daemon, t)
+		}
 	}
 	return h
 }

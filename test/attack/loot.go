@@ -31,7 +31,7 @@ func (s *stage) plunder(ctx context.Context, binary string) error {
 		return fmt.Errorf("the certificate of a host that does not join: %w", err)
 	}
 	for _, h := range s.Hosts {
-		status, err := control.NewClient(socketOf(h), "vipd").Status(ctx)
+		status, err := control.GetStatus.Call(ctx, control.NewClient(socketOf(h), "vipd"))
 		if err != nil {
 			return err
 		}
@@ -59,13 +59,13 @@ func (s *stage) formerMember(ctx context.Context, binary string) (*trust.Credent
 		return nil, err
 	}
 	if err := lab.WaitFor(waitLimit, func() (bool, error) { // until the host has the certificate of a member
-		status, err := control.NewClient(socketOf(h), "vipd").Status(ctx)
+		status, err := control.GetStatus.Call(ctx, control.NewClient(socketOf(h), "vipd"))
 		return time.Until(status.Trust.Ends) > 100*24*time.Hour, err
 	}); err != nil {
 		return nil, err
 	}
 	if err := lab.WaitFor(waitLimit, func() (bool, error) { // on a busy machine elections are to be expected
-		err := control.NewClient(socketOf(s.Hosts[0]), "vipd").Remove(ctx, control.Removal{Node: h.Name})
+		err := control.PostRemove.Call(ctx, control.NewClient(socketOf(s.Hosts[0]), "vipd"), control.Removal{Node: h.Name})
 		if err != nil && control.ErrorOf(err).Code == control.CodeNoLeader {
 			return false, nil
 		}
@@ -98,7 +98,7 @@ func credentialsIn(dir string) (*trust.Credentials, error) {
 func (s *stage) halfJoined(ctx context.Context) (*trust.Credentials, error) {
 	first := s.Hosts[0]
 	daemon := control.NewClient(socketOf(first), "vipd")
-	token, err := daemon.CreateToken(ctx, control.TokenUse{TTL: control.Millis(time.Hour), Uses: 1})
+	token, err := control.PostTokenCreate.Call(ctx, daemon, control.TokenUse{TTL: control.Millis(time.Hour), Uses: 1})
 	if err != nil {
 		return nil, err
 	}
@@ -111,7 +111,7 @@ func (s *stage) halfJoined(ctx context.Context) (*trust.Credentials, error) {
 		return nil, err
 	}
 	var c trust.Credentials
-	return &c, errors.Join(json.Unmarshal([]byte(text), &c), daemon.RevokeToken(ctx, token.ID))
+	return &c, errors.Join(json.Unmarshal([]byte(text), &c), control.PostTokenRevoke.Call(ctx, daemon, control.RevokeArguments{ID: token.ID}))
 }
 
 // enrolWord as the first argument makes this program get a certificate with a token.

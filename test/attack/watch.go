@@ -93,7 +93,7 @@ func (s *stage) askStatus(ctx context.Context, h *lab.Host, v *sight) {
 	client := control.NewClient(socketOf(h), "vipd")
 	for ; ctx.Err() == nil; lab.Pause(ctx, askPause) {
 		began := time.Now()
-		status, err := client.Status(context.WithoutCancel(ctx)) // Status has its own time limit
+		status, err := control.GetStatus.Call(context.WithoutCancel(ctx), client) // Status has its own time limit
 		v.status.note(time.Since(began), err)
 		if now := status.Holder; now != nil {
 			if v.holder != nil && (v.holder.Term != now.Term || v.holder.Name != now.Name) {

@@ -56,9 +56,9 @@ func (d *vipd) confirm(m *host) { d.confirmMember(m.name) }
 func (d *vipd) confirmMember(who string) {
 	ctx, cancel := context.WithTimeout(context.Background(), d.host.world.commandTimeout())
 	defer cancel()
-	if confirmer, ok := d.operators.(control.StopConfirmer); ok && !d.process.dead.Load() {
+	if !d.process.dead.Load() {
 		d.host.world.pairing.setUnmet(d.host.machine(), false)
-		d.host.world.timeline.add(d.host.name, "operator: confirm-stopped %s: %s", who, orDone(confirmer.ConfirmStopped(ctx, control.Target{Node: who})))
+		d.host.world.timeline.add(d.host.name, "operator: confirm-stopped %s: %s", who, orDone(d.operators.ConfirmStopped(ctx, control.Target{Node: who})))
 	}
 }
 

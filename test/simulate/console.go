@@ -187,7 +187,7 @@ func (c *Console) Ask(name, group string, client net.Conn, request []byte) (stat
 		defer serving.Wait()
 		defer stop()
 		operators := c.daemon(name, group).operators
-		serving.Go(func() { _ = control.Serve(ctx, l, operators, zap.NewNop()) }) // a failure shows as a missing response
+		serving.Go(func() { _ = control.Serve(ctx, l, operators.Handlers(), zap.NewNop()) }) // a failure shows as a missing response
 		serving.Go(func() { _, _ = near.Write(request) })
 		var response *http.Response
 		if response, err = http.ReadResponse(bufio.NewReader(near), nil); err != nil {

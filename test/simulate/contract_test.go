@@ -12,9 +12,10 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/daemon/api"
 )
 
-// The tests in this file check the contract of [control.Daemon] against real sessions.
+// The tests in this file check the contract of the control socket against real sessions.
 
 // contract is a set of running daemons that belong to no cluster yet.
 type contract struct {
@@ -38,7 +39,7 @@ func withDaemons(t *testing.T, p Profile, test func(context.Context, contract)) 
 }
 
 // vm returns the API of a host, counted from 1, once the effects of the previous command have spread.
-func (c contract) vm(i int) control.Daemon {
+func (c contract) vm(i int) *api.Group {
 	time.Sleep(3 * time.Second)
 	return c.world.await(func() *vipd { return c.world.daemonOf(c.world.hosts[i-1]) }).operators
 }

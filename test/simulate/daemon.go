@@ -22,6 +22,7 @@ import (
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/daemon"
+	"github.com/vipd/vipd/internal/daemon/api"
 	"github.com/vipd/vipd/internal/events"
 	"github.com/vipd/vipd/internal/fence/watchdog/watchdogtest"
 )
@@ -47,7 +48,7 @@ type vipd struct {
 	session   *daemon.Session
 	node      *election.Node // of the session
 	agent     *agent.Agent   // of the session
-	operators control.Daemon // the API for operators
+	operators *api.Group     // the API for operators
 
 	truncated  atomic.Bool // the daemon has deleted the end of its log, and not replaced it yet
 	diskFailed atomic.Bool // the daemon has written to a faulty disk
@@ -189,7 +190,7 @@ func (d *vipd) config(settings *config.Config) daemon.Config {
 }
 
 // serve makes the API for operators available until the daemon ends or is killed.
-func (d *vipd) serve(ctx context.Context, operators control.Daemon) error {
+func (d *vipd) serve(ctx context.Context, operators *api.Group) error {
 	d.operators = operators
 	d.ready.Store(true)
 	select {

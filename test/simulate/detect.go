@@ -44,7 +44,7 @@ func (n *nemesis) beginDetectChange(d *vipd, detect time.Duration) {
 }
 
 func (d *vipd) setDetect(ctx context.Context, detect time.Duration) error {
-	return d.operators.(control.Tuner).SetDetect(ctx, control.Detect{Detect: control.Millis(detect)})
+	return d.operators.SetDetect(ctx, control.Detect{Detect: control.Millis(detect)})
 }
 
 // checkDetect checks that all members that know of no change in progress use the same detect. The caller holds w.mu.

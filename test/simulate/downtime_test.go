@@ -27,11 +27,11 @@ func TestDowntimeIsWhatClientsSaw(t *testing.T) {
 		}
 	}
 	stopService := func(r *rig) {
-		r.must(r.vm2.session().maintainer().StopService(r.t.Context()))
+		r.must(r.vm2.session().operators.StopService(r.t.Context()))
 		time.Sleep(lasts)
 		r.wantOngoing("planned")
 	}
-	startService := func(r *rig) { r.must(r.vm2.session().maintainer().StartService(r.t.Context())) }
+	startService := func(r *rig) { r.must(r.vm2.session().operators.StartService(r.t.Context())) }
 	for name, test := range map[string]struct {
 		fenced       bool
 		happens      func(r *rig)
@@ -179,9 +179,9 @@ func (r *rig) wantOngoing(kind string) {
 func TestDowntimeInvariantsFindAWrongHistory(t *testing.T) {
 	wired(t, Profile{Nodes: 3, Detect: time.Second}, func(r *rig) {
 		time.Sleep(time.Minute)
-		r.must(r.vm2.session().maintainer().StopService(r.t.Context()))
+		r.must(r.vm2.session().operators.StopService(r.t.Context()))
 		time.Sleep(time.Minute)
-		r.must(r.vm2.session().maintainer().StartService(r.t.Context()))
+		r.must(r.vm2.session().operators.StartService(r.t.Context()))
 		time.Sleep(time.Minute)
 		h, err := r.vm2.session().operators.History(r.t.Context(), 0)
 		r.must(err)

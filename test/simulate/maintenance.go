@@ -27,13 +27,11 @@ func (n *nemesis) stopEverywhere() {
 	before := n.halt
 	n.halt.used = true
 	n.mu.Unlock()
-	n.command(d, "service stop", d.maintainer().StopService, func(err error) {
+	n.command(d, "service stop", d.operators.StopService, func(err error) {
 		n.halt.holds = n.halt.holds || err == nil && !before.doubted && n.halt.starts == before.starts
 	})
 	n.later(lasts, func() { n.running.Go(func() { n.startEverywhere() }) })
 }
-
-func (d *vipd) maintainer() control.Maintainer { return d.operators.(control.Maintainer) } //nolint:forcetypeassert // it is the daemon
 
 // startEverywhere ends a stop that a host knows of, and reports whether there was one.
 func (w *world) startEverywhere() bool {
@@ -47,7 +45,7 @@ func (w *world) startEverywhere() bool {
 		starts := w.halt.starts
 		w.mu.Unlock()
 		ctx, cancel := context.WithTimeout(context.Background(), w.commandTimeout())
-		err := d.maintainer().StartService(ctx)
+		err := d.operators.StartService(ctx)
 		cancel()
 		w.timeline.add(d.host.name, "operator: service start: %s", orDone(err))
 		w.mu.Lock()
@@ -105,7 +103,7 @@ func (n *nemesis) unmanage() {
 		case <-healed:
 			return context.Canceled
 		default:
-			return d.maintainer().UnmanageService(ctx)
+			return d.operators.UnmanageService(ctx)
 		}
 	}, func(err error) {
 		if err == nil && h.resumes.begun == before.ended {

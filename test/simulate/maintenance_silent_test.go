@@ -54,16 +54,16 @@ func TestServiceStartIsRefusedWhileAnUnmanagedHostIsSilent(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			wired(t, p, func(r *rig) {
 				r.stopService()
-				r.must(r.vm2.session().maintainer().UnmanageService(r.t.Context()))
+				r.must(r.vm2.session().operators.UnmanageService(r.t.Context()))
 				r.vm2.retire()
 				time.Sleep(10 * r.detect)
 				d := r.vm1.session()
-				err := d.maintainer().StartService(r.t.Context())
+				err := d.operators.StartService(r.t.Context())
 				if err == nil || !strings.Contains(control.ErrorOf(err).Advice, "confirm-stopped vm2") {
 					t.Fatalf("the start ends with %v", err)
 				}
 				d.confirm(r.vm2)
-				r.must(d.maintainer().StartService(r.t.Context()))
+				r.must(d.operators.StartService(r.t.Context()))
 				r.within(10*r.detect, "a host serves", func() bool { return r.serving(true) != nil })
 			}, withoutPreemption)
 		})
@@ -73,7 +73,7 @@ func TestServiceStartIsRefusedWhileAnUnmanagedHostIsSilent(t *testing.T) {
 func TestServiceStartsAfterAnUnmanagedHostHasLostItsData(t *testing.T) {
 	wired(t, maintainedClusters["three"], func(r *rig) {
 		r.stopService()
-		r.must(r.vm2.session().maintainer().UnmanageService(r.t.Context()))
+		r.must(r.vm2.session().operators.UnmanageService(r.t.Context()))
 		r.vm2.retire()
 		r.vm2.wipe()
 		r.vm2.reinstate()
@@ -94,7 +94,7 @@ func TestServiceStartWorksInAPairAfterTheLeadersDeath(t *testing.T) {
 			leader := r.named(r.vm1.session().node.Status().Leader.Name)
 			leader.retire()
 			time.Sleep(4 * r.detect)
-			r.must(leader.peer().session().maintainer().StartService(r.t.Context()))
+			r.must(leader.peer().session().operators.StartService(r.t.Context()))
 			r.awaitService(leader.peer())
 		}, withoutPreemption)
 	}

@@ -45,11 +45,11 @@ func thirdIsWitness(h *host) {
 	}
 }
 
-func (r *rig) stopService() { r.must(r.vm1.session().maintainer().StopService(r.t.Context())) }
+func (r *rig) stopService() { r.must(r.vm1.session().operators.StopService(r.t.Context())) }
 
 // runCopyByHand unmanages vm2, and starts a unit there.
 func (r *rig) runCopyByHand() {
-	r.must(r.vm2.session().maintainer().UnmanageService(r.t.Context()))
+	r.must(r.vm2.session().operators.UnmanageService(r.t.Context()))
 	r.vm2.units.systemd.Queue(r.vm2.unitNames()[1], true)
 }
 
@@ -70,9 +70,9 @@ var maintenanceCommands = []struct {
 		}
 		return err
 	}},
-	{"service stop", func(ctx context.Context, d *vipd) error { return d.maintainer().StopService(ctx) }},
-	{"service start", func(ctx context.Context, d *vipd) error { return d.maintainer().StartService(ctx) }},
-	{"service unmanage", func(ctx context.Context, d *vipd) error { return d.maintainer().UnmanageService(ctx) }},
+	{"service stop", func(ctx context.Context, d *vipd) error { return d.operators.StopService(ctx) }},
+	{"service start", func(ctx context.Context, d *vipd) error { return d.operators.StartService(ctx) }},
+	{"service unmanage", func(ctx context.Context, d *vipd) error { return d.operators.UnmanageService(ctx) }},
 }
 
 // memberReason matches a text that may have the time at which a back-off ends.
@@ -193,7 +193,7 @@ func TestServiceStopEndsWhenAStartOvertakesIt(t *testing.T) {
 		d := r.vm1.session()
 		r.vm1.units.systemd.Slow(r.vm1.unitNames()[1], 3*time.Second)
 		ended := make(chan error, 1)
-		go func() { ended <- d.maintainer().StopService(r.t.Context()) }()
+		go func() { ended <- d.operators.StopService(r.t.Context()) }()
 		time.Sleep(time.Second)
 		r.must(d.node.Orders.SetHalted(r.t.Context(), false))
 		if err := <-ended; err == nil || !strings.Contains(err.Error(), "has ended the stop") {

@@ -140,7 +140,7 @@ func TestResourceOfAHostThatIsDownNeedsAConfirmation(t *testing.T) {
 	monitored(t, Profile{Nodes: 3, Units: true, OCF: true}, defaults, func(t *testing.T, w *world, holder *host) {
 		failResourceStop(w, holder, 1)
 		confirm := func() error {
-			return w.serving(false).operators.(control.StopConfirmer).ConfirmStopped(t.Context(), control.Target{Node: holder.name})
+			return w.serving(false).operators.ConfirmStopped(t.Context(), control.Target{Node: holder.name})
 		}
 		w.mu.Lock()
 		holder.down = true

@@ -87,7 +87,7 @@ func (n *nemesis) stopBehindBlockedPort(holder *host) {
 	time.Sleep(n.rng.upTo(2 * n.detect))
 	ctx, cancel := context.WithTimeout(context.Background(), n.commandTimeout())
 	defer cancel()
-	err := holder.session().maintainer().StopService(ctx)
+	err := holder.session().operators.StopService(ctx)
 	n.timeline.add(holder.name, "operator: service stop: %s", orDone(err))
 	time.Sleep(n.takeoverTime())
 	n.judge(invHolderUndisturbed, err != nil && undisturbed()).orFail("a stop beside a silent peer has taken effect: %v", err)

@@ -125,10 +125,10 @@ func (n *nemesis) startCopyByHand(d *vipd) {
 		part.resume = true
 		part.world.mu.Unlock()
 	}
-	if d.maintainer().StopService(ctx) == nil && h.session().maintainer().UnmanageService(ctx) == nil {
+	if d.operators.StopService(ctx) == nil && h.session().operators.UnmanageService(ctx) == nil {
 		time.Sleep(n.span())
 		h.setResources(true)
-		err := n.host().session().maintainer().StartService(ctx)
+		err := n.host().session().operators.StartService(ctx)
 		n.judge(invCopyBlocksStart, err != nil).orFail("the service may start, and its resource runs on %s", h.name)
 	}
 	if n.resumeAll(); n.group != nil {

@@ -91,7 +91,7 @@ func (w *world) judgeReloadOfAll() rollout.Verdict {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(len(w.hosts))*w.commandTimeout())
 	defer cancel()
-	plan, err := d.operators.(control.ReloadPlanner).PlanReload(ctx)
+	plan, err := d.operators.PlanReload(ctx)
 	plan.Apply(ctx, sendFrom(d.host), func(rollout.Host) {})
 	i := slices.IndexFunc(plan.Forecasts, func(f rollout.Forecast) bool { return f.Group == "" })
 	w.timeline.add(d.host.name, "operator: reloads all hosts: %s; %+v", orDone(err), plan.Forecasts)
@@ -139,6 +139,6 @@ func longestHoldDown(d *vipd) (longest time.Duration) {
 // sendFrom returns the function with which `vipd reload --all` on h reaches the members.
 func sendFrom(h *host) rollout.Send {
 	return func(ctx context.Context, o rollout.Order) (rollout.Answer, error) {
-		return h.session().operators.(control.MemberReloader).ReloadMember(ctx, control.MemberReload(o))
+		return h.session().operators.ReloadMember(ctx, control.MemberReload(o))
 	}
 }

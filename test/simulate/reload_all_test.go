@@ -12,14 +12,13 @@ import (
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/config/rollout"
-	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/diag"
 )
 
 // planReload returns what `vipd reload --all --dry-run` on vm2 says.
 func (r *rig) planReload() *rollout.Rollout {
 	r.t.Helper()
-	plan, err := r.vm2.session().operators.(control.ReloadPlanner).PlanReload(r.t.Context())
+	plan, err := r.vm2.session().operators.PlanReload(r.t.Context())
 	r.must(err)
 	return &plan
 }

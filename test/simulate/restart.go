@@ -58,7 +58,7 @@ var errReplaced = errors.New("the process was replaced")
 func (d *vipd) restart(ctx context.Context) error {
 	d.restartsBegun.Add(1)
 	defer d.restartsEnded.Add(1)
-	_, err := d.operators.(control.Restarter).Restart(ctx, control.Restart{}) //nolint:forcetypeassert // it is the real daemon
+	_, err := d.operators.Restart(ctx, control.Restart{})
 	if errors.Is(err, errReplaced) {
 		return nil
 	}

@@ -42,7 +42,7 @@ func (w *world) restartTaking(t *testing.T, h *host, start time.Duration) contro
 		t.Fatal(err)
 	}
 	time.Sleep(start + 8*time.Second)
-	outcome, _ := h.session().operators.(control.Restarter).Restarted(t.Context())
+	outcome, _ := h.session().operators.Restarted(t.Context())
 	return outcome
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 func (h *host) confirmStopped(t *testing.T, node string) error {
-	return h.session().operators.(control.StopConfirmer).ConfirmStopped(t.Context(), control.Target{Node: node})
+	return h.session().operators.ConfirmStopped(t.Context(), control.Target{Node: node})
 }
 
 // The holder stops with a resource that does not, on a network that is slower than its shutdown.

@@ -24,7 +24,7 @@ func TestStoppedServiceStaysStoppedThroughAPowerCut(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			wired(t, p, func(r *rig) {
 				r.vm1.units.systemd.Slow(r.vm1.unitNames()[0], time.Second)
-				if r.must(r.vm2.session().maintainer().StopService(r.t.Context())); !r.nothingRuns() {
+				if r.must(r.vm2.session().operators.StopService(r.t.Context())); !r.nothingRuns() {
 					r.t.Fatal("the command has ended before the service")
 				}
 				time.Sleep(2 * r.detect)
@@ -56,7 +56,7 @@ func TestServiceStopNamesTheHostOnWhichItFails(t *testing.T) {
 			r.vm1.touchUnits()
 			r.vm1.units.systemd.Leave(r.vm1.unitNames()[1], systemd.Remains{Process: 4711})
 			began := time.Now()
-			err := r.hosts[asked].session().maintainer().StopService(r.t.Context())
+			err := r.hosts[asked].session().operators.StopService(r.t.Context())
 			if err == nil || !strings.Contains(err.Error(), "may still run on vm1, where") || time.Since(began) > r.detect {
 				r.t.Errorf("after %s: %v", time.Since(began), err)
 			}
@@ -70,7 +70,7 @@ func TestUnmanagedHostKeepsWhatAnOperatorStarts(t *testing.T) {
 		r.mu.Lock()
 		r.vm1.units.unmanaged = true
 		r.mu.Unlock()
-		if r.must(r.vm1.session().maintainer().UnmanageService(r.t.Context())); !r.vm1.unitsRest() {
+		if r.must(r.vm1.session().operators.UnmanageService(r.t.Context())); !r.vm1.unitsRest() {
 			r.t.Fatal("the command has ended before the service")
 		}
 		r.awaitAnyService(r.vm1, 0)
@@ -88,7 +88,7 @@ func TestUnmanagedHostKeepsWhatAnOperatorStarts(t *testing.T) {
 
 func TestLastHostIsNotUnmanagedWhileItServes(t *testing.T) {
 	wired(t, alone, func(r *rig) {
-		m := r.vm1.session().maintainer()
+		m := r.vm1.session().operators
 		if err := m.UnmanageService(r.t.Context()); err == nil || !r.vm1.unitsRun() {
 			r.t.Errorf("while it serves: %v", err)
 		}

@@ -138,7 +138,7 @@ func TestHolderWaitsForAProbeOfAnUnmanagedHost(t *testing.T) {
 		r.mu.Lock()
 		r.vm3.units.unmanaged = true
 		r.mu.Unlock()
-		r.must(r.vm3.session().maintainer().UnmanageService(r.t.Context()))
+		r.must(r.vm3.session().operators.UnmanageService(r.t.Context()))
 		time.Sleep(time.Second)
 		r.vm3.setResources(true)
 		r.moveTo(r.vm2)

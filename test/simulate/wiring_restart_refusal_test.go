@@ -115,7 +115,7 @@ func TestRestartWithAnotherLayoutIsRefusedAfterAFailedStop(t *testing.T) {
 
 // dryRun returns why a restart of h would be refused.
 func (r *rig) dryRun(h *host) error {
-	_, err := h.restarter().Restart(r.t.Context(), control.Restart{DryRun: true})
+	_, err := h.session().operators.Restart(r.t.Context(), control.Restart{DryRun: true})
 	return err
 }
 

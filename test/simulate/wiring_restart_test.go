@@ -14,9 +14,6 @@ import (
 	"github.com/vipd/vipd/internal/daemon/restart"
 )
 
-// restarter returns the API of the running daemon.
-func (h *host) restarter() control.Restarter { return h.session().operators.(control.Restarter) }
-
 // restart replaces the process of h, and returns the final outcome.
 func (r *rig) restart(h *host) (outcome control.Restarted) {
 	r.t.Helper()
@@ -31,7 +28,7 @@ func (r *rig) outcome(h *host) (outcome control.Restarted) {
 		if h.session() == nil {
 			return false
 		}
-		outcome, _ = h.restarter().Restarted(r.t.Context())
+		outcome, _ = h.session().operators.Restarted(r.t.Context())
 		return !outcome.Pending
 	})
 	return outcome
@@ -74,7 +71,7 @@ func TestRestartAppliesTheFileFirst(t *testing.T) {
 		b.plan = func(p *restart.Plan) error { p.Version = "next"; return nil }
 		r.vm1.edited.Store(true) // adds a unit
 		d, added := r.vm1.session(), r.vm1.unitNames()[2]
-		outcome, err := r.vm1.restarter().Restart(r.t.Context(), control.Restart{ID: "7", DryRun: true})
+		outcome, err := r.vm1.session().operators.Restart(r.t.Context(), control.Restart{ID: "7", DryRun: true})
 		if r.must(err); outcome.ID != "7" || outcome.Node != "vm1" || outcome.Previous != "simulated" || outcome.Version != "next" || len(outcome.Changes) == 0 {
 			r.t.Errorf("a dry run: %+v", outcome)
 		}

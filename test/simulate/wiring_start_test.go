@@ -25,7 +25,7 @@ func TestServiceStartWaitsForAStopInProgress(t *testing.T) {
 		for _, where := range []string{"here", "elsewhere"} {
 			t.Run(name+" "+where, func(t *testing.T) {
 				wired(t, Profile{Nodes: 2, TwoVoters: true, Units: true, Fenced: true}, func(r *rig) {
-					operator, h := r.vm1.session().maintainer(), map[string]*host{"here": r.vm1, "elsewhere": r.vm2}[where]
+					operator, h := r.vm1.session().operators, map[string]*host{"here": r.vm1, "elsewhere": r.vm2}[where]
 					r.must(operator.StopService(r.t.Context()))
 					h.touchUnits()
 					disturb(r, h)
@@ -41,12 +41,12 @@ func TestServiceStartWaitsForAStopInProgress(t *testing.T) {
 func TestServiceStartIsRefusedIfAStopTakesLong(t *testing.T) {
 	wired(t, Profile{Nodes: 2, TwoVoters: true, Units: true, Fenced: true}, func(r *rig) {
 		d := r.vm1.session()
-		r.must(d.maintainer().StopService(r.t.Context()))
+		r.must(d.operators.StopService(r.t.Context()))
 		r.vm2.touchUnits()
 		r.vm2.units.systemd.Slow(r.vm2.unitNames()[0], 30*time.Second)
 		r.vm2.units.systemd.Queue(r.vm2.unitNames()[0], true)
 		r.within(time.Second, "vipd notices it", func() bool { return r.vm2.session().agent.State().MayRun() })
-		err := d.maintainer().StartService(r.t.Context())
+		err := d.operators.StartService(r.t.Context())
 		if err == nil || !strings.Contains(err.Error(), "on vm2") || !d.node.Orders.Halted() {
 			r.t.Errorf("the command ends with %v", err)
 		}

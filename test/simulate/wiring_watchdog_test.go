@@ -35,7 +35,7 @@ func TestWatchdogLetsAPlannedStopTakeItsTime(t *testing.T) {
 		"a switchover":    {3, func(r *rig, d *vipd) { _, _ = d.operators.Transfer(r.t.Context(), control.Transfer{}) }},
 		"a failing check": {3, func(_ *rig, d *vipd) { d.host.unhealthy.Store(true) }},
 		"a pause":         {3, func(_ *rig, d *vipd) { d.pause() }},
-		"service stop":    {3, func(r *rig, d *vipd) { _ = d.maintainer().StopService(r.t.Context()) }},
+		"service stop":    {3, func(r *rig, d *vipd) { _ = d.operators.StopService(r.t.Context()) }},
 		"a stop":          {3, stop},
 		"a shutdown":      {3, func(r *rig, d *vipd) { stop(r, d); d.session.Stop() }},
 		"the only voter":  {1, stop},

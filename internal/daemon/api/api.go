@@ -1,4 +1,4 @@
-// Package api answers the operators: it implements [control.Daemon] and serves the metrics and the status page.
+// Package api answers the operators: it handles the routes of the control socket, and serves the metrics and the status page.
 package api
 
 import (
@@ -27,8 +27,8 @@ import (
 // Host answers the requests that concern the host and its membership. All fields are required.
 type Host struct {
 	Reloader
-	control.Restarter
-	control.Comparer
+	Restarter
+	Comparer
 	Cluster   *election.Node        // of the default group
 	File      func() *config.Config // of all groups
 	Groups    func() []*Group       // those that run, the default group first
@@ -53,10 +53,21 @@ type Host struct {
 
 // Reloader changes the configuration.
 type Reloader interface {
-	control.Tuner
-	control.MemberReloader
-	control.ReloadPlanner
 	Reload(context.Context, control.Reload) (control.Reloaded, error)
+	ReloadMember(context.Context, control.MemberReload) (control.MemberReloaded, error)
+	PlanReload(context.Context) (control.ReloadPlan, error)
+	SetDetect(context.Context, control.Detect) error
+}
+
+// Restarter replaces the process.
+type Restarter interface {
+	Restart(context.Context, control.Restart) (control.Restarted, error)
+	Restarted(context.Context) (control.Restarted, error)
+}
+
+// Comparer compares the hosts' configurations.
+type Comparer interface {
+	Diff(context.Context) (control.Diff, error)
 }
 
 // Group serves the control socket of one group. Its own methods apply to that group. Host-wide requests go to the
@@ -76,17 +87,58 @@ type Group struct {
 	Log       *zap.Logger
 }
 
-var _ interface {
-	control.Daemon
-	control.Tuner
-	control.Restarter
-	control.Comparer
-	control.MemberReloader
-	control.ReloadPlanner
-	control.PortTester
-	control.StopConfirmer
-	control.Maintainer
-} = (*Group)(nil)
+// Handlers returns a handler for each route of the control socket.
+func (g *Group) Handlers() []control.Handler {
+	return []control.Handler{
+		control.GetStatus.Handle(g.Status),
+		control.GetLeader.Handle(g.Leader),
+		control.GetHistory.Handle(g.History),
+		control.GetSimulate.Handle(g.Simulate),
+		control.GetEvents.Handle(g.Events),
+		control.GetEvidence.Handle(g.Evidence),
+		control.GetDrills.Handle(g.Drills),
+		control.GetTokens.Handle(g.Tokens),
+		control.GetWitness.Handle(g.Witness),
+		control.GetDiff.Handle(g.Diff),
+		control.GetRestart.Handle(g.Restarted),
+		control.GetLogLevel.Handle(g.LogLevel),
+
+		control.PostInit.Handle(g.Init),
+		control.PostJoin.Handle(func(ctx context.Context, a control.JoinArguments) (control.Joined, error) {
+			return g.Join(ctx, a.Peer, a.Token)
+		}),
+		control.PostLeave.Handle(g.Leave),
+		control.PostRemove.Handle(g.Remove),
+		control.PostTokenCreate.Handle(g.CreateToken),
+		control.PostTokenRevoke.Handle(func(ctx context.Context, a control.RevokeArguments) error {
+			return g.RevokeToken(ctx, a.ID)
+		}),
+		control.PostWitnessAdd.Handle(g.AddWitness),
+		control.PostWitnessRemove.Handle(g.RemoveWitness),
+		control.PostRotate.Handle(g.Rotate),
+
+		control.PostTransfer.Handle(g.Transfer),
+		control.PostDrill.Handle(g.Drill),
+		control.PostPause.Handle(g.Pause),
+		control.PostResume.Handle(g.Resume),
+		control.PostFreeze.Handle(g.Freeze),
+		control.PostThaw.Handle(g.Thaw),
+		control.PostServiceStop.Handle(g.StopService),
+		control.PostServiceStart.Handle(g.StartService),
+		control.PostServiceUnmanage.Handle(g.UnmanageService),
+		control.PostConfirmStopped.Handle(g.ConfirmStopped),
+		control.PostTestPorts.Handle(g.TestPorts),
+
+		control.PostReload.Handle(g.Reload),
+		control.PostReloadMember.Handle(g.ReloadMember),
+		control.PostReloadPlan.Handle(func(ctx context.Context, _ control.NoArguments) (control.ReloadPlan, error) {
+			return g.PlanReload(ctx)
+		}),
+		control.PostDetect.Handle(g.SetDetect),
+		control.PostRestart.Handle(g.Restart),
+		control.PostLogLevel.Handle(g.SetLogLevel),
+	}
+}
 
 func (g *Group) redactor() control.Redactor { return g.Settings().Redact() }
 
@@ -117,7 +169,7 @@ func (g *Group) Freeze(ctx context.Context) error {
 func (g *Group) Thaw(ctx context.Context) error { return feature.WithExitCode(g.Node.Orders.Thaw(ctx)) }
 
 // Events returns the notable events of this host.
-func (g *Group) Events(_ context.Context, after uint64) ([]events.Event, error) {
+func (g *Group) Events(_ context.Context, after uint64) (control.EventLines, error) {
 	return g.Recorder.Notable(after), nil
 }
 

@@ -20,7 +20,7 @@ const stopPoll = 100 * time.Millisecond
 // own timeouts, which this one, as a witness, need not know.
 const stopWait = 270 * time.Second
 
-// StopService implements [control.Maintainer].
+// StopService handles [control.PostServiceStop].
 func (g *Group) StopService(ctx context.Context) error {
 	if !g.Node.Orders.Halted() {
 		if err := g.Service.Host.Fencer.CheckStop(ctx); err != nil {
@@ -54,7 +54,7 @@ func (g *Group) StopService(ctx context.Context) error {
 // probeWait is how long a start waits for the hosts' probes and stops. A later probe is for the holder to wait for.
 const probeWait = 10 * time.Second
 
-// StartService implements [control.Maintainer].
+// StartService handles [control.PostServiceStart].
 func (g *Group) StartService(ctx context.Context) error {
 	if g.Node.Orders.Halted() {
 		g.Host.TakeOverIdle(ctx)
@@ -95,7 +95,7 @@ func (g *Group) checkNoCopy(ctx context.Context) error {
 	return nil
 }
 
-// UnmanageService implements [control.Maintainer].
+// UnmanageService handles [control.PostServiceUnmanage].
 func (g *Group) UnmanageService(ctx context.Context) error {
 	if err := g.Service.SetPaused(ctx, true); err != nil {
 		return err
@@ -134,7 +134,7 @@ func (g *Group) unmanage(ctx context.Context) error {
 	return nil
 }
 
-// ConfirmStopped implements [control.StopConfirmer].
+// ConfirmStopped handles [control.PostConfirmStopped].
 func (g *Group) ConfirmStopped(ctx context.Context, t control.Target) error {
 	if err := g.Host.TakeOver(ctx, t.Node); err != nil {
 		return feature.WithExitCode(err)

@@ -11,7 +11,7 @@ import (
 	"github.com/vipd/vipd/internal/hostreport"
 )
 
-// TestPorts implements [control.PortTester].
+// TestPorts handles [control.PostTestPorts].
 func (g *Group) TestPorts(ctx context.Context, t control.PortTest) ([]control.PortResult, error) {
 	for _, target := range t.Targets {
 		if ip := target.Addr(); ip != g.Settings().Node.Address.Addr() && !g.IsVIP(ip) {

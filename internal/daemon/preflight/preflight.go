@@ -63,7 +63,7 @@ func conflictWithMember(ctx context.Context, cfg *config.Config) error {
 	if _, err := os.Lstat(cfg.Socket); errors.Is(err, os.ErrNotExist) || control.Ended(cfg.Socket) {
 		return tryStart(ctx, cfg)
 	}
-	s, err := control.NewClient(cfg.Socket, config.Unit(cfg.Name)).Status(ctx)
+	s, err := control.GetStatus.Call(ctx, control.NewClient(cfg.Socket, config.Unit(cfg.Name)))
 	if err != nil || s.Cluster.ID == "" {
 		return nil //nolint:nilerr // there is nobody to compare with
 	}

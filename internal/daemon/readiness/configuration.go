@@ -161,7 +161,7 @@ func (g *Group) diagnoseConfig(s cluster.Status) []diag.Diagnostic {
 	return newView(s, g.Name, g.Verifier.Knowledge(s.ID)).configWarnings()
 }
 
-// Diff implements [control.Comparer].
+// Diff handles [control.GetDiff].
 func (v *Verifier) Diff(ctx context.Context) (drift.Report, error) {
 	s := v.Cluster.Ask(ctx)
 	if s.Cluster == "" || s.Removed {

@@ -15,7 +15,7 @@ import (
 
 // On a member, the cluster's detect replaces that of the file in the daemon's settings.
 
-// SetDetect implements [control.Tuner].
+// SetDetect handles [control.PostDetect].
 func (h *Host) SetDetect(ctx context.Context, d control.Detect) error {
 	return feature.WithExitCode(h.Cluster.SetDetect(ctx, d.Detect.Duration()))
 }

@@ -21,7 +21,7 @@ import (
 // memberTimeout limits a reload on another member, which may run its OCF agents to validate the file.
 const memberTimeout = 2 * time.Minute
 
-// ReloadMember implements [control.MemberReloader].
+// ReloadMember handles [control.PostReloadMember].
 func (h *Host) ReloadMember(ctx context.Context, r control.MemberReload) (control.MemberReloaded, error) {
 	order := rollout.Order(r)
 	s := h.Cluster.Ask(ctx)

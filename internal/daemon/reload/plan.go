@@ -29,7 +29,7 @@ type Listings interface {
 	Reported(member string) map[string]drift.Listing
 }
 
-// PlanReload implements [control.ReloadPlanner].
+// PlanReload handles [control.PostReloadPlan].
 func (h *Host) PlanReload(ctx context.Context) (control.ReloadPlan, error) {
 	ids := h.memberIDs()
 	names := slices.Sorted(maps.Keys(ids))

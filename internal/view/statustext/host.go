@@ -12,11 +12,6 @@ import (
 // WitnessRole says what a witness does.
 const WitnessRole = view.WitnessRole
 
-// Witness is the released wording of [WitnessRole].
-//
-// Deprecated: use WitnessRole.
-const Witness = "votes, and never holds the address"
-
 // host adds the state of the responding host.
 func (p *printer) host() {
 	n := p.s.Node

@@ -19,26 +19,24 @@ import (
 	"github.com/vipd/vipd/internal/control"
 )
 
-// Routes calls each method of [control.Client] that sends a request, and lists the route, its parameters and the fields
+// Routes calls each of [control.Routes], and lists the route, its parameters and the fields
 // of its answer. A route counts only if the daemon at socket accepts it and its parameters. No command is executed.
 func Routes(t testing.TB, socket string) []string {
 	t.Helper()
 	recorder, requests := record(t)
 	client := reflect.ValueOf(control.NewClient(recorder, ""))
 	var lines []string
-	for method, call := range client.Methods() {
+	for _, route := range control.Routes() {
+		call := reflect.ValueOf(route).MethodByName("Call")
 		signature := call.Type()
-		if signature.NumIn() == 0 || signature.In(0) != reflect.TypeFor[context.Context]() {
-			continue
-		}
-		args := []reflect.Value{reflect.ValueOf(t.Context())}
-		for i := 1; i < signature.NumIn(); i++ {
+		args := []reflect.Value{reflect.ValueOf(t.Context()), client}
+		for i := len(args); i < signature.NumIn(); i++ {
 			args = append(args, filled(signature.In(i)))
 		}
 		call.Call(args)
 		r := <-requests
 		if refusal := r.refusal(t, socket); refusal != "" {
-			t.Errorf("%s sends %s: %s", method.Name, r.route(), refusal)
+			t.Errorf("the daemon refuses %s: %s", r.route(), refusal)
 			continue
 		}
 		lines = append(lines, "route "+r.route())
