@@ -14,7 +14,7 @@ import (
 )
 
 // The peer calls that the node answers itself. Each internal package declares its own.
-// Paths and bodies are the wire format, which must stay compatible with earlier releases.
+// Paths and bodies are the wire format.
 //
 //nolint:gochecknoglobals // never changed
 var (
@@ -57,7 +57,6 @@ func (n *Node) routes() *rpc.Router {
 		return n.replicator.Commit(ctx, cluster.Command{Drill: &d})
 	})
 	rpc.LeadCall.Handle(r, n.answerLead)
-	rpc.ContactsCall.Handle(r, n.answerContacts)
 	apiEvents.Handle(r, func(_ context.Context, q eventQuery) (eventResponse, error) {
 		return n.localEvents(q), nil
 	})

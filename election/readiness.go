@@ -27,18 +27,14 @@ type Verifier interface {
 	Connect(ctx context.Context, to []netip.AddrPort) []hostreport.Outcome
 }
 
-// ExchangeReadiness sends a message to a member over a new connection. The answer is nil if the member's release
-// does not know the call.
-func (n *Node) ExchangeReadiness(ctx context.Context, id string, m hostreport.Message) (*hostreport.Message, error) {
+// ExchangeReadiness sends a message to a member over a new connection.
+func (n *Node) ExchangeReadiness(ctx context.Context, id string, m hostreport.Message) (hostreport.Message, error) {
 	server, _, _ := n.group.Find(id)
 	answer, err := apiReadiness.Call(ctx, n.peers, string(server.Address), m)
-	if errors.Is(err, rpc.ErrLegacyPeer) {
-		return nil, nil //nolint:nilnil // the connection works
-	}
 	if silent, ok := errors.AsType[*rpc.UnreachableError](err); ok {
 		err = silent.Cause()
 	}
-	return &answer, err
+	return answer, err
 }
 
 // ConnectFrom makes a member try TCP connections to this host's node IP or to VIPs.

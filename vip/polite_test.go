@@ -16,7 +16,6 @@ func TestProbesLeaveATentativeAddressAlone(t *testing.T) {
 	cfg := testConfig(float6)
 	ip := net.IP(netip.MustParseAddr(float6).AsSlice())
 	for name, probe := range map[string]func(){
-		"gateway":         func() { _ = ProbeGateway() },
 		"duplicate check": func() { _, _ = NewBinder(cfg).Owners(1) },
 		"reachability":    func() { _, _ = Resolve(cfg.Addresses, func([]Owner) bool { return false }) },
 	} {

@@ -17,13 +17,6 @@ import (
 // distinction matters for safety: after a write to a full disk the files are still intact, and the member may go on.
 // After any other failure their content is unknown.
 
-// BeginAnew is the hint for a member whose files cannot be trusted: wipe them
-// and rejoin. The other members have all of its data.
-//
-// Deprecated: errors no longer carry this text. Use [hint.Of] to get the hint of an error.
-const BeginAnew = "if the disk is well, let this host begin anew: stop vipd, empty the data directory, start vipd, " +
-	"and type what `vipd token create` on a member prints; it takes its old place"
-
 // corruptError returns the error for a corrupt file in the data directory.
 func corruptError(path string, err error) error {
 	return hint.New(fmt.Sprintf("%s is damaged: %v", path, err), cluster.RejoinHint)

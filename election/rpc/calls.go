@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"context"
 	"errors"
 	"time"
 
@@ -9,13 +10,12 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 )
 
-// The peer calls that several packages make. Paths and bodies are the wire format, which must stay compatible with earlier releases.
+// The peer calls that several packages make. Paths and bodies are the wire format.
 //
 //nolint:gochecknoglobals // never changed
 var (
-	ClusterCall  = Endpoint[None, ClusterInfo]{Path: "/cluster", Callers: Certified | Uncertified}
-	LeadCall     = Endpoint[None, cluster.LeaderView]{Path: "/lead", Scope: PerGroup, Leader: true}
-	ContactsCall = Endpoint[None, map[string]time.Duration]{Path: "/contacts", Scope: PerGroup} // see askLegacyLeader
+	ClusterCall = Endpoint[None, ClusterInfo]{Path: "/cluster", Callers: Certified | Uncertified}
+	LeadCall    = Endpoint[None, cluster.LeaderView]{Path: "/lead", Scope: PerGroup, Leader: true}
 )
 
 // ClusterInfo describes the cluster to a host that wants to join.
@@ -27,3 +27,8 @@ type ClusterInfo struct {
 
 // ErrUnsupported is the answer of a host that has no handler for what a call asks.
 var ErrUnsupported = errors.New("this host does not do that")
+
+// AskLeader returns what only the leader knows.
+func (p *Peers) AskLeader(ctx context.Context) (cluster.LeaderView, error) {
+	return LeadCall.CallLeader(ctx, p, None{})
+}

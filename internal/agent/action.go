@@ -111,10 +111,7 @@ type (
 		Reason   string
 	}
 	// RecordFenced records that a host is fenced, or is treated as fenced. It needs no lease.
-	RecordFenced struct {
-		Previous cluster.Member
-		Term     uint64
-	}
+	RecordFenced struct{ Previous cluster.Member }
 	// RecordRelease records that this host cleanly released the VIPs and the
 	// service in Term, while it stays the leader. Result: [ReleaseRecorded].
 	RecordRelease struct{ Term uint64 }

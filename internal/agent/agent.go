@@ -22,6 +22,7 @@ type Election interface {
 	Frozen() *cluster.Freeze // nil if switchovers are allowed
 	Preferred() string       // why this host should replace the holder; empty if it should not
 	WhyLost() string         // why this host lost its last lease; empty if not known
+	LostCode() string        // the code of WhyLost
 	SetCondition(s fitness.Condition)
 	SetTenure(t cluster.Tenure) // reports whether this host is now the holder
 }
@@ -67,9 +68,9 @@ type Config struct {
 	Holders       Holders
 	Kernel        Kernel
 	Hooks         Hooks
-	Units         Units         // optional
-	Place         Place         // required with Policy.VIPLater
-	Record        Record        // required with Policy.Service
+	Units         Units // optional
+	Place         Place // required with Policy.VIPLater
+	Record        Record
 	Validity      time.Duration // kernel lifetime of a bound VIP; passed to Kernel.Bind every second
 	// ValidFor, if set, replaces Validity with a value that may change.
 	ValidFor func() time.Duration
@@ -137,9 +138,6 @@ type pendingRequest struct {
 func New(cfg Config) *Agent {
 	if cfg.Units == nil {
 		cfg.Units = noUnits{}
-	}
-	if cfg.Record == nil {
-		cfg.Record = holdersOnly{cfg.Holders, cfg.Log}
 	}
 	a := &Agent{
 		cfg: cfg, events: make(chan Event, 16), done: make(chan struct{}), replies: make(map[int]chan Reply),

@@ -353,12 +353,12 @@ func TestAFenceHookRunsBeforeTheAddressIsBound(t *testing.T) {
 		h.set(func() { h.claim.Unfenced = []cluster.Member{{ID: "1", Name: "vm1"}, {ID: "2", Name: "vm2"}} })
 		h.elect(3, true)
 		want(t, h.since(), "hook fence vm1, hook done, hook fence vm2, hook done, bind, hook MASTER, hook done")
-		h.set(func() { want(t, strings.Join(h.fenced, ", "), "vm1, vm2") })
+		h.set(func() { want(t, strings.Join(h.fenced, ", "), "1, 2") })
 	})
 }
 
 func TestFenceOutlastsTheLeaseUntilAnotherHostLeads(t *testing.T) {
-	for superseded, recorded := range map[bool]string{false: "vm1", true: ""} {
+	for superseded, recorded := range map[bool]string{false: "1", true: ""} {
 		inBubbleWith(t, Policy{Fence: true}, func(t *testing.T, h *host) {
 			h.set(func() { h.claim.Unfenced, h.hookTime = []cluster.Member{{ID: "1", Name: "vm1"}}, time.Minute })
 			h.elect(3, true)

@@ -177,7 +177,7 @@ func (d *decision) noteClaimed(e Claimed) {
 		return
 	}
 	// judge takes the start of each wait from the last claim's lists, so Awaited and Unfenced are replaced afterwards.
-	due, awaited := d.judge(e)
+	due, awaited := d.judge(e.Dirty)
 	marked := c.Marked
 	c.Awaited = awaited
 	c.Yields = false
@@ -210,12 +210,8 @@ func (d *decision) claimAgainIn(pause time.Duration) {
 }
 
 // judge returns the hosts to fence, and those to wait for.
-func (d *decision) judge(e Claimed) (due []dirty.Host, awaited []Awaited) {
-	hosts := slices.Clone(e.Dirty)
-	for _, m := range e.Unfenced {
-		hosts = append(hosts, dirty.Host{Identity: identityOf(m)})
-	}
-	for _, h := range hosts {
+func (d *decision) judge(found []dirty.Host) (due []dirty.Host, awaited []Awaited) {
+	for _, h := range found {
 		// A host's time runs from the first claim that found the host. A host that was already due with the same
 		// finding gets no new time.
 		since := d.now

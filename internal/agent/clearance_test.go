@@ -48,8 +48,6 @@ func (s *scenario) service(t *testing.T, word, rest string) Event {
 		return StopConfirmed{}
 	case "remove":
 		return RemovalAsked{Request: 9}
-	case "removed":
-		return ServiceRemoved{Err: rest}
 	case "reached":
 		return ReachedVIP{}
 	case "units-fail":

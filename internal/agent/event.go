@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/holders"
+	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/fence/dirty"
 )
 
@@ -20,7 +20,7 @@ type (
 		Healthy   bool
 		Reason    string
 		Checks    []cluster.Check
-		Service   ServiceVerdict
+		Service   health.ServiceVerdict
 		Excluded  string // see [Health]
 		OnlyLinks bool   // see [Health]
 	}
@@ -90,14 +90,6 @@ type (
 	StopConfirmed struct{ Request int }
 	// RemovalAsked is a request to stop the service, because a reload is about to take its hooks and units away.
 	RemovalAsked struct{ Request int }
-	// ServiceRemoved reports that a reload has run the STOP hook and taken the hooks away. Err is empty unless the
-	// service may still run.
-	//
-	// Deprecated: Use [RemovalAsked].
-	ServiceRemoved struct {
-		Request int
-		Err     string
-	}
 	// Found is the result of [FindSuccessor]. To is nil if there is no successor.
 	Found struct {
 		Request int
@@ -118,9 +110,8 @@ type (
 	// Claimed is the result of [Claim].
 	Claimed struct {
 		Term uint64
-		holders.Claim
-		Err string
-		// Dirty has the evidence on the hosts that may be dirty. A host that is only in Unfenced counts as silent.
+		Err  string
+		// Dirty has the evidence on the hosts that may be dirty.
 		Dirty []dirty.Host
 		// CutOff says that Err comes from not reaching the cluster's leader.
 		CutOff bool
@@ -177,7 +168,6 @@ func (ReachedVIP) event()      {}
 func (Observed) event()        {}
 func (StopConfirmed) event()   {}
 func (RemovalAsked) event()    {}
-func (ServiceRemoved) event()  {}
 func (Found) event()           {}
 func (Prepared) event()        {}
 func (Waited) event()          {}

@@ -152,7 +152,7 @@ func (d *decision) noteFenced(e Fenced) {
 	// nothing.
 	failed := e.Err != "" && !d.Policy.FenceProceeds
 	if !e.Void && !failed {
-		d.do(RecordFenced{f.Target, e.Term})
+		d.do(RecordFenced{f.Target})
 	}
 	// The record has come first, since a fence from an earlier term has switched the host off all the same.
 	if e.Void || e.Term != d.Lease.Term {

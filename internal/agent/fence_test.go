@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/election/holders"
+	"github.com/vipd/vipd/internal/fence/dirty"
 )
 
 // TestLateAnswersAboutFencing has answers to which the scenarios come by chance only.
@@ -22,7 +22,7 @@ func TestLateAnswersAboutFencing(t *testing.T) {
 		t.Errorf("a fence that has outlasted the lease is not recorded: %v", actions)
 	}
 	s.Lease.Held, s.Fencing.Unfenced = true, nil // the old holder is fenced already
-	if after, _ := Step(s, Claimed{Term: 7, Claim: holders.Claim{Unfenced: []cluster.Member{old}}}, time.Now()); len(after.Fencing.Unfenced) != 0 {
+	if after, _ := Step(s, Claimed{Term: 7, Dirty: []dirty.Host{{Identity: identityOf(old)}}}, time.Now()); len(after.Fencing.Unfenced) != 0 {
 		t.Error("a second answer for the same term brings back a host that is fenced already")
 	}
 }

@@ -3,7 +3,6 @@ package agent
 import (
 	"context"
 
-	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/holders"
 )
 
@@ -14,8 +13,6 @@ type Holders interface {
 	// must be fenced. It succeeds only if the next holder would fence this host, even
 	// after a call of Released for the present term.
 	Claim(ctx context.Context) (holders.Claim, error)
-	// Fenced records that a previous holder is fenced.
-	Fenced(ctx context.Context, m cluster.Member, term uint64) error
 	// Released records that this host cleanly released everything it held in
 	// term.
 	Released(term uint64) error

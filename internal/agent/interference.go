@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"strings"
 	"time"
 
 	"github.com/vipd/vipd/internal/diag"
@@ -36,6 +35,3 @@ func (i Interference) Diagnostics(now time.Time) []diag.Diagnostic {
 	}
 	return []diag.Diagnostic{diag.Interference(i.Times, i.What)}
 }
-
-// Warning returns [Interference.Diagnostics] after the last change as one line, or "".
-func (i Interference) Warning() string { return strings.Join(diag.Lines(i.Diagnostics(i.Last)), "; ") }

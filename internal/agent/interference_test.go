@@ -4,12 +4,16 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/vipd/vipd/internal/diag"
 )
+
+func warningOf(i Interference) string { return strings.Join(diag.Lines(i.Diagnostics(i.Last)), "; ") }
 
 func TestWhoPutsTheAddressOnThisHostIsCounted(t *testing.T) {
 	inBubble(t, func(t *testing.T, h *host) {
 		for range 3 {
-			if got := h.agent.State().Interference.Warning(); got != "" {
+			if got := warningOf(h.agent.State().Interference); got != "" {
 				t.Errorf("too early: %s", got)
 			}
 			h.set(func() { h.stray = "42.159.241.126/24 on eth0" })
@@ -21,7 +25,7 @@ func TestWhoPutsTheAddressOnThisHostIsCounted(t *testing.T) {
 				}
 			})
 		}
-		if got := h.agent.State().Interference.Warning(); !strings.Contains(got, "3 times") || !strings.Contains(got, "put 42.159.241.126/24 on eth0") {
+		if got := warningOf(h.agent.State().Interference); !strings.Contains(got, "3 times") || !strings.Contains(got, "put 42.159.241.126/24 on eth0") {
 			t.Errorf("the state says %q", got)
 		}
 	})
@@ -50,7 +54,7 @@ func TestWhoeverWorksAgainstVipdIsNamedAndNobodyElse(t *testing.T) {
 			if changes := s.Interference.Ever; (changes == 3) != (c.want != "") {
 				t.Errorf("%d changes were counted", changes)
 			}
-			if got := s.Interference.Warning(); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			if got := warningOf(s.Interference); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})

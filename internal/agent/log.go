@@ -204,10 +204,4 @@ func logHandedOver(log *zap.Logger, to cluster.Member, err error) {
 	log.Info("handed over", zap.String("to", to.Name))
 }
 
-// lostCode returns the code of [Election.WhyLost] as a log field. The released interface cannot have that method.
-func (a *Agent) lostCode() zap.Field {
-	if e, ok := a.cfg.Election.(interface{ LostCode() string }); ok {
-		return zap.String("lost_code", e.LostCode())
-	}
-	return zap.Skip()
-}
+func (a *Agent) lostCode() zap.Field { return zap.String("lost_code", a.cfg.Election.LostCode()) }

@@ -17,6 +17,7 @@ import (
 	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/holders"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/fence/dirty"
 )
 
 // host is a small working model of what surrounds the agent: an election that the test decides, a
@@ -61,7 +62,7 @@ func start(ctx context.Context) *host { return startWith(ctx, Policy{}) }
 func startWith(ctx context.Context, p Policy) *host {
 	h := &host{bound: true, hookTime: 50 * time.Millisecond, changed: make(chan struct{}, 1), drift: make(chan struct{}, 1), ended: make(chan struct{})}
 	h.agent = New(Config{
-		Policy: p, Election: h, Mover: h, Holders: h, Kernel: kernelModel{h}, Hooks: hookModel{h}, Validity: 3 * time.Second, Lease: h.changed, Drift: h.drift,
+		Policy: p, Election: h, Mover: h, Holders: h, Record: recordModel{h}, Kernel: kernelModel{h}, Hooks: hookModel{h}, Validity: 3 * time.Second, Lease: h.changed, Drift: h.drift,
 		AwaitProbes: func(_ context.Context, to cluster.Member) { h.note("appoint " + to.Name); time.Sleep(5 * time.Second) },
 		Alive:       func() { h.set(func() { h.alive++ }) }, Log: zap.NewNop(),
 		BeforeBind: h.awaitGrant, LastHolder: func() (cluster.Member, bool) { return cluster.Member{Name: "vm2"}, true },
@@ -139,6 +140,8 @@ func (h *host) Preferred() (why string) {
 
 func (h *host) WhyLost() string { return "no answer from vm2" }
 
+func (h *host) LostCode() string { return "" }
+
 func (h *host) SetCondition(s fitness.Condition) { h.set(func() { h.condition = s }) }
 
 func (h *host) SetTenure(t cluster.Tenure) { h.set(func() { h.tenure = t }) }
@@ -149,10 +152,22 @@ func (h *host) Prepare(_ context.Context, to cluster.Member) (err error) {
 	return err
 }
 
-func (h *host) Fenced(_ context.Context, m cluster.Member, _ uint64) error {
-	h.set(func() { h.fenced = append(h.fenced, m.Name) })
-	return nil
+// recordModel takes each unreleased holder for silent.
+type recordModel struct{ *host }
+
+func (recordModel) Observe(bool) Observed { return Observed{} }
+func (recordModel) Report(SetRun)         {}
+func (recordModel) ConfirmUnits()         {}
+func (recordModel) Flush(context.Context) {}
+
+func (recordModel) Survey(_ context.Context, unreleased []dirty.Identity) (hosts []dirty.Host, _ error) {
+	for _, id := range unreleased {
+		hosts = append(hosts, dirty.Host{Identity: id})
+	}
+	return hosts, nil
 }
+
+func (r recordModel) Fenced(id string) { r.set(func() { r.fenced = append(r.fenced, id) }) }
 
 func (h *host) Released(term uint64) error {
 	h.set(func() { h.released = term })

@@ -43,8 +43,8 @@ func (s Stage) String() string {
 func (m Move) keepsAddresses() bool { return m.Stage <= Hooking }
 
 // canSendConnections reports whether the successor can be sent this host's connection
-// list; see [Agent.sendConnections]. A successor that reports no addresses runs
-// release 0.1.0, which cannot reset connections.
+// list; see [Agent.sendConnections]. A successor that reports no addresses has no
+// connections to reset.
 func (m Move) canSendConnections() bool {
 	return m.Stage == Unbinding && m.To != nil && len(m.To.Addresses) > 0
 }

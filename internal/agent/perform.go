@@ -45,9 +45,7 @@ func (a *Agent) perform(ctx context.Context, action Action) Event {
 	case Proceed:
 		close(a.proceed)
 	case RecordFenced:
-		if write := a.cfg.Record.Fenced(x); write != nil {
-			a.background.Go(func() { write(ctx) })
-		}
+		a.cfg.Record.Fenced(x.Previous.ID)
 	case RunFence:
 		a.runFence(ctx, x)
 	case RunPrepare:

@@ -11,6 +11,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/switchover"
+	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/fence/dirty"
 	"github.com/vipd/vipd/internal/hint"
 )
@@ -330,7 +331,7 @@ func (w *world) happen() Event {
 	case 20:
 		return w.reload(drawPolicy(t))
 	case 21:
-		v := rapid.SampledFrom([]ServiceVerdict{{Up: true}, {Failure: "dead"}, {Failure: "drill", Drill: true}}).Draw(t, "service")
+		v := rapid.SampledFrom([]health.ServiceVerdict{{Up: true}, {Failure: "dead"}, {Failure: "drill", Drill: true}}).Draw(t, "service")
 		v.ID = w.s.Service.ID
 		return HealthChanged{Healthy: true, Service: v}
 	case 19:

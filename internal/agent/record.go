@@ -5,8 +5,6 @@ import (
 	"errors"
 	"reflect"
 
-	"go.uber.org/zap"
-
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/fence/dirty"
 	"github.com/vipd/vipd/internal/hint"
@@ -21,38 +19,10 @@ type Record interface {
 	// Survey writes the last report to the log, and then returns the other hosts and the unreleased holders that may be
 	// dirty.
 	Survey(ctx context.Context, unreleased []dirty.Identity) ([]dirty.Host, error)
-	// Fenced takes the proof for a host of the last survey. If write is not nil, the agent calls write in the
-	// background.
-	Fenced(RecordFenced) (write func(context.Context))
+	// Fenced takes the proof for a host of the last survey.
+	Fenced(id string)
 	// Flush waits, for a limited time, until the next holder would know the last report.
 	Flush(ctx context.Context)
-}
-
-// holdersOnly is the [Record] of an agent whose [Config] has none. It knows only the unreleased holders, and takes them
-// for silent.
-type holdersOnly struct {
-	holders Holders
-	log     *zap.Logger
-}
-
-func (holdersOnly) Observe(bool) Observed { return Observed{} }
-func (holdersOnly) Report(SetRun)         {}
-func (holdersOnly) ConfirmUnits()         {}
-func (holdersOnly) Flush(context.Context) {}
-
-func (holdersOnly) Survey(_ context.Context, unreleased []dirty.Identity) (hosts []dirty.Host, _ error) {
-	for _, id := range unreleased {
-		hosts = append(hosts, dirty.Host{Identity: id})
-	}
-	return hosts, nil
-}
-
-func (h holdersOnly) Fenced(x RecordFenced) func(context.Context) {
-	return func(ctx context.Context) {
-		if err := h.holders.Fenced(ctx, x.Previous, x.Term); err != nil { // the next holder fences it again
-			h.log.Warn("cannot record that the previous holder is fenced", zap.String("previous", x.Previous.Name), zap.String("error", hint.Text(err)))
-		}
-	}
 }
 
 // observe returns an [Observed] if anything has changed, or nil. Only a holder that fences looks at the other hosts, once

@@ -33,7 +33,7 @@ func (s State) owesRelease() bool {
 }
 
 // recordRelease records the release of a leader that has no successor. The record waits while an item may run, such as
-// one that an operator has started since the stop: hosts of earlier releases take the record for proof that nothing
+// one that an operator has started since the stop: the next holder may take the record for proof that nothing
 // runs here.
 func (d *decision) recordRelease() {
 	r := &d.Release

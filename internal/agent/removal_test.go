@@ -49,16 +49,6 @@ func TestRemovalRecordsAFailedStopAsThatOfAHook(t *testing.T) {
 	}
 }
 
-func TestRemovalRecordsTheStopThatItsCallerHasRun(t *testing.T) {
-	for failure, want := range map[string]dirty.State{"": dirty.Stopped, "exit status 1": dirty.MayRun} {
-		s := State{Policy: Policy{Service: true}, Hook: Hook{Role: Backup}, Run: Run{Service: dirty.MayRun, Failure: "busy"}}
-		_, actions := Step(s, ServiceRemoved{Request: 1, Err: failure}, time.Now())
-		if x, _ := actions[0].(SetRun); x.Service != want || x.Failure != failure {
-			t.Errorf("after the result %q: got %+v", failure, actions)
-		}
-	}
-}
-
 func TestLeaderSkipsOnlyAnEmptyStartAfterStop(t *testing.T) {
 	for _, c := range []struct {
 		last   Role

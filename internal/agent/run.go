@@ -187,17 +187,6 @@ func (d *decision) noteConfirmed(e StopConfirmed) {
 	d.do(Reply{Request: e.Request})
 }
 
-// noteRemoved takes the result of a stop that the caller of [Agent.RemoveService] has run.
-func (d *decision) noteRemoved(e ServiceRemoved) {
-	d.Run.set(dirty.Stopped)
-	if e.Err != "" {
-		d.Run.Service = dirty.MayRun
-		d.Run.Failure = e.Err
-	}
-	d.endService()
-	d.do(Reply{Request: e.Request})
-}
-
 // reportRun says what may run here, ahead of all other actions but [StopChecks], if that has changed. The order
 // matters: the record must know of a start before the action that makes it.
 func (d *decision) reportRun() {

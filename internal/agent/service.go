@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/health"
 )
 
 // Service is the state of the service that the MASTER hook started, according
@@ -29,15 +30,6 @@ type Service struct {
 	// Renotified says that the service was up when a reload added a hook or the first items, and that the MASTER hook
 	// which runs for them, or the checks after it, have not finished yet. Nothing has stopped the service.
 	Renotified bool `json:"-"`
-}
-
-// ServiceVerdict is the combined result of the holder checks. While the service
-// is starting, Up is false and Failure is empty.
-type ServiceVerdict struct {
-	ID      int // of the [StartChecks]; 0 if the checks do not run
-	Up      bool
-	Failure string
-	Drill   bool // a drill is the only cause of Failure
 }
 
 // maxFailureLength is the maximum length of a failure text, in runes. It leaves
@@ -125,7 +117,7 @@ func (d *decision) noteStart(failed bool) {
 
 // noteService records a result of the holder checks. A failure starts a
 // backoff, which ends if the service recovers while this host still holds.
-func (d *decision) noteService(v ServiceVerdict) {
+func (d *decision) noteService(v health.ServiceVerdict) {
 	s := &d.Service
 	if text := []rune(v.Failure); len(text) > maxFailureLength {
 		v.Failure = string(text[:maxFailureLength]) + "…"

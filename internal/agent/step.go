@@ -112,8 +112,6 @@ func (d *decision) noteAnswer(e Event) {
 		d.noteConfirmed(e)
 	case RemovalAsked:
 		d.noteRemovalAsked(e)
-	case ServiceRemoved:
-		d.noteRemoved(e)
 	}
 }
 

@@ -13,6 +13,8 @@ import (
 	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/switchover"
+	"github.com/vipd/vipd/health"
+	"github.com/vipd/vipd/internal/fence/dirty"
 	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/test/testkit"
 )
@@ -106,7 +108,7 @@ func (s *scenario) parse(t *testing.T, command string) Event {
 	case "exclusive":
 		return HealthChanged{Healthy: true, Excluded: failure}
 	case "service":
-		v := ServiceVerdict{ID: s.state.Service.ID, Up: true}
+		v := health.ServiceVerdict{ID: s.state.Service.ID, Up: true}
 		if rest != "up" {
 			v.Up, v.Failure = false, rest
 		}
@@ -224,7 +226,7 @@ func (s *scenario) others(word, rest string, err error) Event {
 		return TransferAsked{Request{ID: 1, Move: switchover.Move{Target: rest, Reason: "asked for by an operator", Cause: cluster.ByOperator, Hasty: true}}}
 	case "found":
 		return Found{Request: s.request(), To: &cluster.Member{Name: rest, Healthy: true, Addresses: []string{"192.0.2.10/32"}}}
-	case "found-earlier":
+	case "found-no-address":
 		return Found{Request: s.request(), To: &cluster.Member{Name: rest, Healthy: true}}
 	case "found-unhealthy":
 		return Found{Request: s.request(), To: &cluster.Member{Name: rest, Able: true}}
@@ -245,7 +247,7 @@ func (s *scenario) others(word, rest string, err error) Event {
 	case "claimed":
 		e := Claimed{Term: s.state.Lease.Term}
 		for name := range strings.FieldsSeq(rest) {
-			e.Unfenced = append(e.Unfenced, cluster.Member{Name: name})
+			e.Dirty = append(e.Dirty, dirty.Host{Identity: dirty.Identity{Name: name}})
 		}
 		return e
 	case "recorded":

@@ -59,20 +59,10 @@ func (k *agentKernel) Bindable() error {
 }
 
 // Announce queues the announcements of all VIPs.
-func (k *agentKernel) Announce() error {
-	if isBare(k.Platform) {
-		return k.Platform.Announce()
-	}
-	return k.sender.Announce(k.Config().Addresses)
-}
+func (k *agentKernel) Announce() error { return k.sender.Announce(k.Config().Addresses) }
 
 // AnnounceAdded queues those of the VIPs that the last reload added.
-func (k *agentKernel) AnnounceAdded() error {
-	if isBare(k.Platform) {
-		return k.Platform.AnnounceAdded()
-	}
-	return k.sender.Announce(k.Added())
-}
+func (k *agentKernel) AnnounceAdded() error { return k.sender.Announce(k.Added()) }
 
 // ResetConnections records a failure for the status.
 func (k *agentKernel) ResetConnections() error { return k.resets.Note(k.Platform.ResetConnections()) }

@@ -108,14 +108,9 @@ func (h *host) diagnoseDisputes() (all []diag.Diagnostic) {
 }
 
 // shortages reports the resources that are running out.
-func (h *host) shortages() (all []diag.Diagnostic) {
-	if h.cfg.resources != nil {
-		all = slices.Clone(h.cfg.resources())
+func (h *host) shortages() []diag.Diagnostic {
+	if h.cfg.resources == nil {
+		return nil
 	}
-	if h.cfg.Shortages != nil {
-		for _, warning := range h.cfg.Shortages() {
-			all = append(all, diag.Uncoded(warning))
-		}
-	}
-	return all
+	return slices.Clone(h.cfg.resources())
 }

@@ -67,9 +67,6 @@ func runSessions(ctx context.Context, env Environment, h *host, g cluster.Group)
 
 // takePart runs the sessions of a named group until ctx is done, the group stops, or it fails.
 func (h *host) takePart(ctx context.Context, g cluster.Group) error {
-	if h.hasTakePart() {
-		return h.callTakePart(ctx, g)
-	}
 	env, err := h.cfg.Environment(ctx, h.cfg.settings().In(g.Name))
 	if err != nil {
 		return err

@@ -185,9 +185,6 @@ func (g *group) runChecks(ctx context.Context, ready func()) error {
 
 // probeRivals probes once for each VIP that this host holds.
 func (g *group) probeRivals(ctx context.Context) ([]vip.Owner, error) {
-	if isBare(g.cfg.Platform) {
-		return g.cfg.Kernel.Owners(1)
-	}
 	return g.sender.Probe(ctx, g.host.queues.Charged(g.cfg.Platform.OwnersOf))
 }
 

@@ -169,11 +169,11 @@ func (g *group) displayName() string { return feature.DisplayName(g.cfg.settings
 // host without a cluster or without VIPs leaves nothing in the kernel.
 func (g *group) releaseKernel(member bool) error {
 	if !member || len(g.cfg.settings().VIP.Addresses) == 0 {
-		return g.cfg.Kernel.Clear()
+		return g.cfg.Platform.Clear()
 	}
 	g.cfg.Log.Info("the gate blocks the VIPs on this host while vipd is stopped",
 		zap.String("hint", `to use them here without vipd: "Uninstalling" in /usr/share/doc/vipd/docs/install.md`))
-	return g.cfg.Kernel.Close()
+	return g.cfg.Platform.Close()
 }
 
 func (g *group) forTakeover() *takeover.Group {

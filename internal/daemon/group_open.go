@@ -39,20 +39,19 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 		ending: make(chan struct{}),
 	}
 	g.vips = placement.New(placement.Config{
-		Name:       g.name,
-		Settings:   cfg.settings,
-		File:       h.cfg.settings,
-		Kernel:     cfg.Platform,
-		Pace:       &h.queues,
-		SecondGate: hasSecondGate(cfg.Platform),
-		Lock:       h.reloads,
-		All:        partsOf(h, func(g *group) *placement.Group { return g.vips }),
-		Vouched:    func() bool { return h.vouches(g.name) },
-		Stopping:   g.isStopping,
-		Ending:     g.ending,
-		Log:        cfg.Log,
-		Configure:  func(want, active *config.Config) { g.features.Configure(want, active) },
-		Applied:    func() { g.service.Units.Wake() },
+		Name:      g.name,
+		Settings:  cfg.settings,
+		File:      h.cfg.settings,
+		Kernel:    cfg.Platform,
+		Pace:      &h.queues,
+		Lock:      h.reloads,
+		All:       partsOf(h, func(g *group) *placement.Group { return g.vips }),
+		Vouched:   func() bool { return h.vouches(g.name) },
+		Stopping:  g.isStopping,
+		Ending:    g.ending,
+		Log:       cfg.Log,
+		Configure: func(want, active *config.Config) { g.features.Configure(want, active) },
+		Applied:   func() { g.service.Units.Wake() },
 	})
 	opened := h.limitInheritance(&cfg, previous)
 	node, err := openNode(election.Config{
@@ -138,7 +137,7 @@ func (g *group) connectNetwork() {
 		Host:     h.node,
 		GroupID:  cfg.Group.ID,
 		Settings: cfg.settings,
-		Tunnel:   func() traffic.Tunnel { return cfg.Kernel.Relay() },
+		Tunnel:   func() traffic.Tunnel { return cfg.Platform.Relay() },
 		MayServe: g.vips.Permit.Vacant,
 		Log:      cfg.Log,
 	}
@@ -170,7 +169,7 @@ func (g *group) connectNetwork() {
 		Log:    cfg.Log,
 	}
 	g.tickles = traffic.NewTickleQueue(traffic.TickleConfig{
-		Tickle:       cfg.Kernel.Tickle,
+		Tickle:       cfg.Platform.Tickle,
 		Held:         func() bool { return g.node.Lease().Held },
 		Introducing:  g.sender.Introducing,
 		AwaitService: g.awaitService,
@@ -244,14 +243,14 @@ func (g *group) openAgent(previous *groupRecord) {
 		LastHolder:    agentElection{Node: node}.lastHolder,
 		OtherHosts:    agentElection{Node: node}.otherHosts,
 		Lease:         node.Changed(),
-		Drift:         cfg.Kernel.Changed(),
+		Drift:         cfg.Platform.Changed(),
 		Alive:         g.noteAlive,
 		Log:           cfg.Log,
 		HookEnded:     func(h agent.Hook) { g.drills.NoteHook(h) },
 	})
 	g.vips.Agent = g.agent
 	s.Agent = g.agent
-	s.KeepStopFailure()
+	s.ReportCondition()
 }
 
 // connectOperators creates the parts that give orders to the agent.

@@ -128,15 +128,14 @@ func (h *host) connect() {
 		TryStore: cfg.TryStore,
 		Log:      cfg.Log,
 	}
-	network := cfg.network()
 	h.verifier = &readiness.Verifier{
 		Cluster:     h.node,
 		File:        cfg.settings,
 		Groups:      partsOf(h, func(g *group) *readiness.Group { return g.readiness }),
 		Dial:        cfg.Dial,
 		DialService: cfg.Platform.DialService,
-		Network:     network,
-		Outside:     &lanwatch.Outside{Ping: network.Ping, Knock: network.Knock, Once: cfg.Platform.ProbeOnce},
+		Network:     cfg.Network,
+		Outside:     &lanwatch.Outside{Ping: cfg.Network.Ping, Knock: cfg.Network.Knock, Once: cfg.Platform.ProbeOnce},
 	}
 	obstacles := func(ctx context.Context) []hostreport.Problem { return h.takeover.Obstacles(ctx) }
 	h.verifier.Open(append(cfg.Platform.Probes(cfg.settings()), hostreport.Probe{Run: obstacles}))
@@ -210,7 +209,7 @@ func (h *host) connectFencing() {
 		Detect:  h.node.Detect,
 		File:    cfg.settings,
 		Groups:  partsOf(h, func(g *group) *takeover.Group { return g.takeover }),
-		Network: cfg.network(),
+		Network: cfg.Network,
 		Pace:    h.queues.Await,
 		Fencer:  h.services.Fencer,
 		Log:     cfg.Log,

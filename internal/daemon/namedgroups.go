@@ -16,7 +16,7 @@ import (
 // runNamedGroups runs each named group of the cluster as soon as this host knows of it, until ctx ends
 // and all of them have released their addresses.
 func (h *host) runNamedGroups(ctx context.Context) {
-	if h.cfg.Environment == nil && !h.hasTakePart() {
+	if h.cfg.Environment == nil {
 		return
 	}
 	var running sync.WaitGroup

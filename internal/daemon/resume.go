@@ -126,13 +126,13 @@ func (h *host) prepareKernel(cfg *Config) *groupRecord {
 		}
 		cfg.Log.Error("cannot take over the gate; starting as after a crash", zap.Error(err))
 	}
-	if err := cfg.Kernel.Arm(); err != nil {
+	if err := cfg.Platform.Arm(); err != nil {
 		cfg.Log.Error("the gate can't be armed; this host will not hold the VIPs", zap.Error(err), zap.String("hint", hint.Of(err)))
 	}
-	if err := preflight.CheckNotForeign(cfg.Kernel); err != nil {
+	if err := preflight.CheckNotForeign(cfg.Platform); err != nil {
 		cfg.Log.Warn(err.Error(), zap.String("hint", hint.Of(err)))
 	}
-	if err := cfg.Kernel.Unbind(); err != nil { // the agent tries again
+	if err := cfg.Platform.Unbind(); err != nil { // the agent tries again
 		cfg.Log.Warn("cannot remove the VIPs that an earlier run may have left", zap.Error(err), zap.String("hint", hint.Of(err)))
 	}
 	return nil
@@ -147,7 +147,7 @@ func (h *host) limitInheritance(cfg *Config, r *groupRecord) (opened func()) {
 	removed := make(chan struct{})
 	late := time.AfterFunc(max(time.Until(h.inherited.until), time.Second), func() {
 		defer close(removed)
-		cfg.Log.Error("the data directory does not open in time; removing the VIPs", zap.Error(cfg.Kernel.Unbind()))
+		cfg.Log.Error("the data directory does not open in time; removing the VIPs", zap.Error(cfg.Platform.Unbind()))
 	})
 	return func() {
 		if !late.Stop() {
@@ -197,7 +197,7 @@ func (g *group) resume(r *groupRecord) *agent.State {
 	return &state
 }
 
-// Restarted implements [control.Restarter]. It tells the waiting command which groups this host has kept, and whether
+// Restarted tells the waiting command which groups this host has kept, and whether
 // that may still change.
 func (h *host) Restarted(context.Context) (control.Restarted, error) {
 	in := &h.inherited

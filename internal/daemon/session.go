@@ -46,11 +46,6 @@ type Config struct {
 	// Environment returns the environment of the named group with these settings, whose sessions the host then
 	// runs. It is nil for a named group, and if the host runs none.
 	Environment func(ctx context.Context, settings *config.Config) (Environment, error)
-	// TakePart runs the sessions of the named group g alongside s, the default
-	// group's session, until ctx is done.
-	//
-	// Deprecated: Set Environment instead.
-	TakePart func(ctx context.Context, s *Session, g cluster.Group) error
 
 	Settings *atomic.Pointer[config.Config] // replaced by a reload; see [Config.settings]
 	// Read reads the configuration file again.
@@ -77,7 +72,6 @@ type Config struct {
 	Now      func() lease.Instant
 	Alarm    heartbeat.Alarm // see [election.Config]
 	Platform Platform
-	Kernel   Kernel       // used if Platform is nil; the session then lacks what only a Platform can do
 	Disk     datadir.Disk // closed by the session, also if [Open] fails
 	Listener net.Listener // closed by the session, also if [Open] fails
 	Dial     peerport.Dialer
@@ -98,19 +92,15 @@ type Config struct {
 	// LostSize detects an MTU black hole. It returns the size of packets that do
 	// not get from own to peer although small ones do, or 0 if none are lost.
 	LostSize func(ctx context.Context, own, peer netip.Addr) (int, error)
-	// Owners returns the other machines that answer for addresses which no Kernel has yet. If Owners is
+	// Owners returns the other machines that answer for addresses which no Platform has yet. If Owners is
 	// nil, the daemon asks the network, see [vip.Binder.Owners].
 	Owners func(vip.Config) ([]vip.Owner, error)
-	// Gateway probes once for this host's default gateway, and returns an error if there is one that does not answer.
-	// If Gateway is nil, the host has none. It is used only without Network.
-	Gateway func(context.Context) error
-	// Network is how the host of a pair sees its links. If it is nil, Platform and Gateway stand in for it.
+	// Network is how the host of a pair sees its links.
 	Network lan.Network
 	// TimeOfDay may be nil, see [election.Config].
 	TimeOfDay func() time.Time
-	// Shortages returns warnings about resources that are running out. It must not block, and may be nil.
-	Shortages func() []string
-	resources func() []diag.Diagnostic // the same with codes
+	// resources returns warnings about resources that are running out. It must not block, and may be nil.
+	resources func() []diag.Diagnostic
 	// TryStore tests whether a store can keep a witness. If TryStore is nil, the daemon opens the real store.
 	TryStore func(ctx context.Context, url string) error
 	// Serve serves the operator API until ctx is done.
@@ -143,7 +133,6 @@ type Session struct {
 // the election. If the gate cannot be armed, the session runs but does not
 // hold. Call [Session.Run] next.
 func Open(cfg Config) (*Session, error) {
-	cfg = cfg.withPlatform()
 	if cfg.Cluster != nil {
 		return cfg.Cluster.group.host.openNamedGroup(cfg)
 	}

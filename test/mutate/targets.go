@@ -101,7 +101,7 @@ var leaseTargets = []target{
 		},
 		functions: []string{
 			"Step", "noteLease", "noteDrift", "hold", "release", "unbind", "cleared", "advanceFencing", "noteClaimed", "noteFenced", "mayHold", "mayBind",
-			"mayStart", "waitsFor", "planFencing", "noteStopResult", "noteObserved", "noteConfirmed", "noteRemoved", "hasReachedVIPs", "placeVIPs",
+			"mayStart", "waitsFor", "planFencing", "noteStopResult", "noteObserved", "noteConfirmed", "hasReachedVIPs", "placeVIPs",
 			"noteRemovalAsked", "want", "advanceRemoval", "answerRemoval", "endService", "hasNothingToStart",
 			"mayExit", "hasAllProofs", "servesAfterUnitsFailed", "leaveConnections", "dropConnections", "bequeathConnections",
 		},

@@ -95,7 +95,7 @@ var daemonTargets = []target{
 }
 
 // forEarlierMembers names the changes that only a member of an earlier release can notice. The simulator has none.
-var forEarlierMembers = []string{"KeepStopFailure", "awaitRecordedFailure", "fetchUnstopped"}
+var forEarlierMembers = []string{"ReportCondition", "awaitRecordedFailure", "fetchUnstopped"}
 
 // waitForPort are the changes to the wait for the port after a start. A needless wait takes no time in the simulator.
 var waitForPort = []string{"!x.Up", "Renotified", "NoteStart"}

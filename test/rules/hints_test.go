@@ -80,7 +80,6 @@ var hints = []hint{
 	{"if that one is gone for good: vipd release --socket", "two vipds of one host with the same address", "TestReleaseLeavesALiveDaemonAlone"},
 	{"vipd release --socket PATH needs none", "release with a broken configuration", "TestReleaseKnowsWhatADeadDaemonHadBeforeItsFileWasEdited"},
 
-	{"this host begin anew: stop vipd", "nowhere: the deprecated constant datadir.BeginAnew", "TestAWipedHostJoinsAsANewMemberInPlaceOfItsOldSelf"},
 	{"rejoin this host: stop vipd, empty the data directory", "files of the data directory are damaged", "TestAWipedHostJoinsAsANewMemberInPlaceOfItsOldSelf"},
 	{
 		"this host is a clone or its disk was moved",

@@ -53,8 +53,7 @@ type Config struct {
 	File     func() *config.Config // of all groups
 	Kernel   Kernel
 	// Pace limits the rate of this host's probes and announcements.
-	Pace       *lanwatch.Queues
-	SecondGate bool // Kernel can withhold VIPs
+	Pace *lanwatch.Queues
 	// Lock is shared by all groups and by the reload.
 	Lock    Lock
 	All     func() []*Group // the groups on this host

@@ -130,7 +130,7 @@ func (g *Group) sourcesRemain(addresses []string) (remain bool) {
 // canWithhold reports whether VIPs may move between the two gates. The VIPs are briefly behind neither gate, which is
 // safe only if no other program has added them to this host.
 func (g *Group) canWithhold() bool {
-	return g.SecondGate && preflight.CheckNotForeign(g.Kernel) == nil
+	return preflight.CheckNotForeign(g.Kernel) == nil
 }
 
 // Activate applies want, as far as it is granted. On error nothing has changed. The caller holds the [Lock], and

@@ -21,13 +21,12 @@ type hosts struct {
 	*testing.T
 	monitors map[string]*Monitor
 
-	mu      sync.Mutex
-	status  cluster.Status
-	silent  string            // the leader has no contact with it
-	cut     map[string]bool   // by "vm1>vm2"
-	earlier string            // runs a release without reports
-	ports   map[string]uint16 // what each host reports
-	calls   map[string]int    // by "vm1>vm2", and the calls of Changed by "vm1"
+	mu     sync.Mutex
+	status cluster.Status
+	silent string            // the leader has no contact with it
+	cut    map[string]bool   // by "vm1>vm2"
+	ports  map[string]uint16 // what each host reports
+	calls  map[string]int    // by "vm1>vm2", and the calls of Changed by "vm1"
 }
 
 func withHosts(t *testing.T, test func(*hosts)) {
@@ -67,19 +66,15 @@ func (h *hosts) config(self string) Config {
 			defer h.mu.Unlock()
 			return map[string]hostreport.Part{"": {Port: h.ports[self]}}
 		},
-		Exchange: func(_ context.Context, to string, m hostreport.Message) (*hostreport.Message, error) {
+		Exchange: func(_ context.Context, to string, m hostreport.Message) (hostreport.Message, error) {
 			h.mu.Lock()
 			h.calls[self+">"+to]++
 			cut := h.cut[self+">"+to]
-			earlier := h.earlier
 			h.mu.Unlock()
-			switch {
-			case cut:
-				return nil, errors.New("cut")
-			case earlier == to || earlier == self:
-				return nil, nil //nolint:nilnil // an earlier release
+			if cut {
+				return hostreport.Message{}, errors.New("cut")
 			}
-			return new(h.monitors[to].Answer(self, m)), nil
+			return h.monitors[to].Answer(self, m), nil
 		},
 	}
 }
@@ -189,7 +184,6 @@ func TestMonitorForgetsWhoNoLongerReports(t *testing.T) {
 		reports int
 		link    string
 	}{
-		"an earlier release":   {func(h *hosts) { h.earlier = "vm3" }, 2, "works"},
 		"the peer has no vote": {func(h *hosts) { h.status.Members[2].Voter = false }, 2, "untested"},
 		"this host has none":   {func(h *hosts) { h.status.Members[0].Voter = false }, 1, "untested"},
 		"this host is removed": {func(h *hosts) { h.status.Removed = true }, 1, "untested"},

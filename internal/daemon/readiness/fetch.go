@@ -6,10 +6,10 @@ import (
 	"github.com/vipd/vipd/internal/hostreport"
 )
 
-// Fetch asks a member for its present parts, by group. There are none if the member's release has no reports.
+// Fetch asks a member for its present parts, by group.
 func (m *Monitor) Fetch(ctx context.Context, id string) (map[string]hostreport.Part, error) {
 	answer, err := m.cfg.Exchange(ctx, id, m.message())
-	if err != nil || answer == nil {
+	if err != nil {
 		return nil, err
 	}
 	return answer.Own.Groups, nil

@@ -32,8 +32,8 @@ const (
 type Config struct {
 	Status func() cluster.Status                // of the default group
 	Ask    func(context.Context) cluster.Status // Status, with the leader's contacts
-	// Exchange sends a message to a member over a new connection. The answer is nil if its release has no reports.
-	Exchange func(ctx context.Context, id string, m hostreport.Message) (*hostreport.Message, error)
+	// Exchange sends a message to a member over a new connection.
+	Exchange func(ctx context.Context, id string, m hostreport.Message) (hostreport.Message, error)
 	// FetchListing asks a member for a part of a listing that one of its messages has named.
 	FetchListing func(ctx context.Context, id string, r drift.Request) (drift.Chunk, error)
 	Parts        func() map[string]hostreport.Part // must not block
@@ -219,8 +219,8 @@ func (m *Monitor) exchange(ctx context.Context, s cluster.Status, id string, l *
 	calls := l.calls
 	m.mu.Unlock()
 	answer, err := m.cfg.Exchange(limited, id, m.message())
-	if err == nil && answer != nil {
-		m.fetchListings(limited, id, *answer)
+	if err == nil {
+		m.fetchListings(limited, id, answer)
 	}
 	cancel()
 	if ctx.Err() != nil {
@@ -242,15 +242,10 @@ func (m *Monitor) exchange(ctx context.Context, s cluster.Status, id string, l *
 	l.down = false
 	l.due = time.Now().Add(reportInterval(s))
 	l.delivered = l.told
-	if answer == nil {
-		delete(m.direct, id)
-		delete(m.relayed, id)
-	} else {
-		if l.calls != calls { // the peer's own call has overtaken the answer, which may be from before a reload
-			answer.Own = m.direct[id].Report
-		}
-		m.receive(id, *answer)
+	if l.calls != calls { // the peer's own call has overtaken the answer, which may be from before a reload
+		answer.Own = m.direct[id].Report
 	}
+	m.receive(id, answer)
 	if l.delivered < m.urgent {
 		m.wake()
 	}

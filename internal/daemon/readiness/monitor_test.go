@@ -22,11 +22,11 @@ func TestMonitorReportsOnlyALastingFailureOfALink(t *testing.T) {
 			Changed: func() {},
 			Status:  func() cluster.Status { return s }, Ask: func(context.Context) cluster.Status { return s },
 			Parts: func() map[string]hostreport.Part { return nil },
-			Exchange: func(_ context.Context, id string, _ hostreport.Message) (*hostreport.Message, error) {
+			Exchange: func(_ context.Context, id string, _ hostreport.Message) (hostreport.Message, error) {
 				if id == "vm2" && failures.Add(-1) >= 0 {
-					return nil, errors.New("i/o timeout")
+					return hostreport.Message{}, errors.New("i/o timeout")
 				}
-				return nil, nil //nolint:nilnil // an earlier release
+				return hostreport.Message{}, nil
 			},
 		})
 		go func() { _ = m.Run(t.Context()) }()
@@ -38,7 +38,7 @@ func TestMonitorReportsOnlyALastingFailureOfALink(t *testing.T) {
 				blocked = blocked || m.Knowledge("vm1").Reports["vm1"].Links["vm2"].Failure != ""
 			}
 			k := m.Knowledge("vm1")
-			if link, tested := k.Reports["vm1"].Links["vm2"]; blocked != want || !tested || link.Failure != "" || len(k.Reports) != 1 {
+			if link, tested := k.Reports["vm1"].Links["vm2"]; blocked != want || !tested || link.Failure != "" {
 				t.Errorf("after %d failures: was blocked: %t; now %+v", count, blocked, k)
 			}
 		}
@@ -52,9 +52,9 @@ func TestMonitorDoesNotPauseBetweenAttemptsThatTimeOut(t *testing.T) {
 			Changed: func() {},
 			Status:  func() cluster.Status { return s }, Ask: func(context.Context) cluster.Status { return s },
 			Parts: func() map[string]hostreport.Part { return nil },
-			Exchange: func(ctx context.Context, _ string, _ hostreport.Message) (*hostreport.Message, error) {
+			Exchange: func(ctx context.Context, _ string, _ hostreport.Message) (hostreport.Message, error) {
 				<-ctx.Done()
-				return nil, ctx.Err()
+				return hostreport.Message{}, ctx.Err()
 			},
 		})
 		go func() { _ = m.Run(t.Context()) }()

@@ -28,7 +28,7 @@ func (r *rig) serviceOfEndedAgent(units *systemdtest.Host, hooked bool, keys str
 			Hook: agent.Hook{Role: agent.Master, Running: true},
 			Run:  agent.Run{Service: dirty.MayRun, Hooked: hooked},
 		},
-		Election: sharedElection{r.Cluster, &r.standby}, Mover: r.Cluster.Mover, Log: r.Log,
+		Election: sharedElection{r.Cluster, &r.standby}, Mover: r.Cluster.Mover, Record: s.Record(), Log: r.Log,
 	})
 	cancelled, cancel := context.WithCancel(r.Context())
 	cancel()

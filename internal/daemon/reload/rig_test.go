@@ -32,6 +32,7 @@ import (
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/daemon/feature"
+	"github.com/vipd/vipd/internal/daemon/fencer"
 	"github.com/vipd/vipd/internal/daemon/placement"
 	"github.com/vipd/vipd/internal/daemon/supervisor"
 	"github.com/vipd/vipd/internal/fence"
@@ -64,6 +65,7 @@ type rig struct {
 	groups    []*Group
 	listing   sync.Mutex  // held to change groups, and to read it in a loop of the host
 	standby   atomic.Bool // the agents see no lease
+	foreign   atomic.Bool // another program has added a VIP, so none can be withheld
 
 	beforeChange func() // of the kernel; may be nil
 
@@ -107,6 +109,11 @@ func withRig(t *testing.T, file string, test func(*rig)) {
 		r.Duplicates.Owners = func(vip.Config) ([]vip.Owner, error) { return nil, nil }
 		r.services = &supervisor.Host{Cluster: node, File: r.File, Devices: r.Devices}
 		r.services.OpenRecord("boot", "", new(watchdogtest.Kernel).Start(), r.Log)
+		records, _ := node.Dirty()
+		r.services.Fencer = fencer.New(fencer.Config{
+			Self: records.Self, Pair: node.Pair().Status, Detect: node.Detect, File: r.File,
+			Records: r.services.Keeper, Board: records.Fences(), Log: r.Log,
+		})
 		_, err := node.Joiner.Init(t.Context())
 		r.must(err)
 		var runs []func()
@@ -253,7 +260,7 @@ func (r *rig) addGroup(part *config.Config) (run func()) {
 	})
 	g.VIPs.Attach(r.Cluster, r.Cluster)
 	a := agent.New(agent.Config{
-		Policy: feature.Policy(part), Election: sharedElection{r.Cluster, &r.standby}, Holders: r.Cluster.Holders, Mover: r.Cluster.Mover,
+		Policy: feature.Policy(part), Election: sharedElection{r.Cluster, &r.standby}, Holders: r.Cluster.Holders, Record: g.Service.Record(), Mover: r.Cluster.Mover,
 		Kernel: agentKernel{vips: g.VIPs}, Hooks: onlyStopHook{g.Service.Hooks}, Validity: time.Minute, Alive: func() {}, Log: r.Log,
 	})
 	g.VIPs.Agent, g.Service.Agent = a, a
@@ -295,7 +302,13 @@ type kernel struct {
 func (*kernel) SetDeadline(int64)            {}
 func (*kernel) Bindable() error              { return nil }
 func (*kernel) Withhold([]vip.Address) error { return nil }
-func (*kernel) Foreign() ([]string, error)   { return nil, nil }
+
+func (k *kernel) Foreign() ([]string, error) {
+	if k.r.foreign.Load() {
+		return []string{"192.0.2.2 on eth0"}, nil
+	}
+	return nil, nil
+}
 
 func describe(c vip.Config) string {
 	if (route.Set{}).Contains(c.Routing) {
@@ -353,6 +366,7 @@ type sharedElection struct {
 func (sharedElection) SetCondition(fitness.Condition) {}
 func (e sharedElection) Frozen() *cluster.Freeze      { return e.Orders.Frozen() }
 func (e sharedElection) WhyLost() string              { return e.Reporter.WhyLost() }
+func (sharedElection) LostCode() string               { return "" }
 func (sharedElection) SetTenure(cluster.Tenure)       {}
 func (e sharedElection) Leading() bool                { return e.Lease().Held }
 

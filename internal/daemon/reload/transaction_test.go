@@ -49,8 +49,8 @@ func TestReloadAddsBeforeItRemoves(t *testing.T) {
 		"a VIP is removed":  {"top 1 2", "top 1", "top [1]", "top 1"},
 		"a VIP is replaced": {"top 1", "top 2", "top [1 2]; top [2]", "top 2"},
 		"a VIP moves":       {"top 1 2; web 3", "top 1; web 3 2", "top [1]; web [3 2]", "top 1; web 2 3"},
-		"a VIP moves back":  {"top 1; web 3 2", "top 1 2 4; web 3", "top [1 4]; web [3]; top [1 4 2]; top [1 2 4]", "top 1 2 4; web 3"},
-		"with a new route":  {"top 1 2; web 3", "top 1; web 3 2 routed", "top [1]; web [3 2]; web [3 2] routed", "top 1; web 2 3"},
+		"a VIP moves back":  {"top 1; web 3 2", "top 1 2 4; web 3", "top [1 4]; web [3]; top [1 2 4]", "top 1 2 4; web 3"},
+		"with a new route":  {"top 1 2; web 3", "top 1; web 3 2 routed", "top [1]; web [3] routed; web [3 2] routed", "top 1; web 2 3"},
 		"two ports move": {
 			"top 1" + port(81) + "; web 2" + port(82), "top 1" + port(82) + "; web 2" + port(83), "web listens on 83; top listens on 82", "top 1; web 2",
 		},
@@ -83,6 +83,7 @@ func TestReloadThatFailsChangesNothing(t *testing.T) {
 		t.Run(fault, func(t *testing.T) {
 			withRig(t, from, func(r *rig) {
 				before := r.File()
+				r.foreign.Store(true) // so that the move of VIP 2 is a step of the reload
 				r.fail(fault)
 				_, err := r.reload(to)
 				if trace := r.takeTrace(); trace != want || !strings.Contains(details(err), errInjected.Error()) || !strings.HasPrefix(err.Error(), "nothing was changed") {
@@ -138,7 +139,6 @@ func TestReloadBindsAMovedVIPBeforeItEnds(t *testing.T) {
 	withRig(t, "top 1 2; web 3", func(r *rig) {
 		synctest.Wait()
 		web := r.groups[1].VIPs
-		web.SecondGate = true
 		end, err := r.Lock.Begin(r.Context())
 		r.must(err)
 		defer end()
@@ -152,6 +152,7 @@ func TestReloadBindsAMovedVIPBeforeItEnds(t *testing.T) {
 func withDispute(t *testing.T, test func(r *rig, top *Group, peer *election.Node)) {
 	t.Helper()
 	withRig(t, "top 1; web 3", func(r *rig) {
+		r.foreign.Store(true)
 		peer, _ := r.addPeer("web", "192.0.2.2")
 		r.standby.Store(true)
 		r.settle()
@@ -233,8 +234,12 @@ func TestRemovedGroupKeepsItsClaimUntilItHasStopped(t *testing.T) {
 		_, err := r.reload("top 1 2")
 		r.must(err)
 		web := r.groups[1].Current.Load()
-		if r.settle(); r.takeTrace() != "web [3]; top [1 2]; web stops" || r.claims() != "top 1 2; web 2 3" || len(web.VIP.Addresses) != 1 {
-			r.Errorf("the host claims %q, and web has %v", r.claims(), web.VIP.Addresses)
+		r.settle()
+		if trace := r.takeTrace(); trace != "web [3]; web stops" || r.claims() != "top 1 2; web 2 3" || len(web.VIP.Addresses) != 1 {
+			r.Errorf("after %q the host claims %q, and web has %v", trace, r.claims(), web.VIP.Addresses)
+		}
+		if withheld := r.groups[0].VIPs.Now().Withheld; len(withheld) != 1 {
+			r.Errorf("top withholds %v", withheld)
 		}
 	})
 }
@@ -304,12 +309,14 @@ func (r *rig) applyNow(ctx context.Context, next *config.Config) error {
 }
 
 func TestOnlyAHolderNeedsTheGrantForANewVIP(t *testing.T) {
-	for standby, want := range map[bool]string{false: "", true: "top [1 2]"} {
+	for _, standby := range []bool{false, true} {
 		withRig(t, "top 1", func(r *rig) {
 			r.addPeer("web", "192.0.2.2")
 			r.standby.Store(standby)
 			r.settle()
-			if err, trace := r.applyNow(r.Context(), r.parse("top 1 2")), r.takeTrace(); (err == nil) != standby || trace != want {
+			err := r.applyNow(r.Context(), r.parse("top 1 2"))
+			withholds := len(r.groups[0].VIPs.Now().Withheld) == 1
+			if trace := r.takeTrace(); (err == nil) != standby || withholds != standby || trace != "" {
 				r.Errorf("on a standby: %t; got %q and %v", standby, trace, err)
 			}
 		})

@@ -156,10 +156,7 @@ func (r Record) Survey(ctx context.Context, unreleased []dirty.Identity) ([]dirt
 }
 
 // Fenced records that a previous holder is off.
-func (r Record) Fenced(x agent.RecordFenced) func(context.Context) {
-	r.g.Dirty.Fenced(x.Previous.ID)
-	return nil
-}
+func (r Record) Fenced(id string) { r.g.Dirty.Fenced(id) }
 
 // Flush waits until the cluster has this host's record.
 func (r Record) Flush(ctx context.Context) {

@@ -21,9 +21,10 @@ const unstoppedRetry = 50 * time.Millisecond
 // recordTimeout limits the wait for the member's record.
 const recordTimeout = 10 * time.Second
 
-// KeepStopFailure makes the first report of a new agent repeat the failed stop of an OCF resource. Otherwise that
-// report would erase the failure, and a member of an earlier release would start the resource.
-func (g *Group) KeepStopFailure() {
+// ReportCondition gives the election the condition with which a new agent begins. The agent reports only changes, so
+// without this call a host would stay ineligible after `vipd restart`. A failed stop of an OCF resource is repeated,
+// since the report would otherwise erase it.
+func (g *Group) ReportCondition() {
 	c := g.Agent.State().Told
 	c.StopFailure = cmp.Or(dirty.Tagged(g.Units.Items()), c.StopFailure)
 	g.Node.Reporter.SetCondition(c)

@@ -100,7 +100,7 @@ func TestFailedStopOfThePreviousDaemonStaysVisibleToAnEarlierMember(t *testing.T
 	withRig(t, withoutFencing(), func(r *rig) {
 		earlier := r.joinEarlierMember()
 		r.inheritFailedStop()
-		r.KeepStopFailure()
+		r.ReportCondition()
 		time.Sleep(detect)
 		if got := stopFailureOfVM1(earlier); !strings.HasPrefix(got, "ocf: ") || !strings.Contains(got, "busy") {
 			r.t.Errorf("the earlier member reads %q", got)
@@ -112,7 +112,7 @@ func TestFlushWaitsUntilAnEarlierMemberCanSeeAFailedStop(t *testing.T) {
 	withRig(t, withoutFencing(), func(r *rig) {
 		earlier := r.joinEarlierMember()
 		r.inheritFailedStop()
-		time.AfterFunc(recordTimeout/2, r.KeepStopFailure)
+		time.AfterFunc(recordTimeout/2, r.ReportCondition)
 		began := time.Now()
 		r.Record().Flush(r.t.Context())
 		if took := time.Since(began); took < recordTimeout/2 || took >= recordTimeout {
