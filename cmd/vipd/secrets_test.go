@@ -57,7 +57,7 @@ cloud: `+cloud+"\n"))
 	for _, name := range []string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"} {
 		t.Setenv(name, marker+"-aws")
 	}
-	// An earlier release stored the query of a check that is gone by now.
+	// The stored history has the query of a check that is gone by now.
 	data := filepath.Join(filepath.Dir(config), "data")
 	if err := os.Mkdir(data, 0o700); err != nil {
 		t.Fatal(err)

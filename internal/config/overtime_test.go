@@ -7,7 +7,6 @@ import (
 	"github.com/vipd/vipd/internal/config/drift"
 )
 
-// Earlier releases report the short limits as their defaults, and must not be shown as different.
 func TestSettingAShortLimitIsAChangeButNoDifferenceBetweenHosts(t *testing.T) {
 	plain := parsed(t, protectionTop+"services: [a, b]\nhooks: {notify: /bin/true}")
 	limited := parsed(t, protectionTop+"services: [{unit: a, start_timeout: 2m}, {unit: b, restart_timeout: 10s}]\nhooks: {notify: /bin/true, timeout: 30s}")

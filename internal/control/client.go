@@ -12,6 +12,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"strings"
 	"syscall"
 	"time"
 
@@ -153,7 +154,9 @@ func decodeError(status string, text []byte) error {
 	if err := json.Unmarshal(text, &e); err != nil || e.Message == "" {
 		return &Error{Message: "the daemon answered " + status, Code: CodeFailed}
 	}
-	if events.IsUnsupportedRequest(e.Message) {
+	lacksRoute := strings.HasPrefix(e.Message, "vipd has no ")
+	lacksField := strings.HasPrefix(e.Message, "read the request: json: unknown field")
+	if lacksRoute || lacksField { // as between the installation of a release and the restart
 		e.Advice = cmp.Or(e.Advice, "the daemon runs an earlier version than this command; restart it to finish the upgrade")
 	}
 	return &e

@@ -2,12 +2,10 @@ package control
 
 import "github.com/vipd/vipd/internal/cloud"
 
-// The values of [Holder.Cloud].
+// The values of [Holder.Cloud] that need attention.
 const (
-	CloudPending   = cloud.Pending   // the provider has not confirmed that its address points at the holder
-	CloudConfirmed = cloud.Confirmed // it has
-	CloudRepaired  = cloud.Repaired  // it has, but the address pointed elsewhere within the last minute
-	CloudUnknown   = cloud.Unknown   // it has, and no longer answers
+	CloudPending = cloud.Pending // the provider has not confirmed that its address points at the holder
+	CloudUnknown = cloud.Unknown // it has, and no longer answers
 )
 
 // CloudCalls counts what this host has done for the key cloud since the daemon started.

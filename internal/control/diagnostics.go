@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/events"
 )
 
 // Diagnostic describes one problem: a stable code, a severity ("warning" or "critical"), the member,
@@ -14,8 +13,7 @@ type Diagnostic = diag.Diagnostic
 // diagnose returns the daemon's diagnostics and those that follow from the rest of the status, the critical ones
 // first.
 func (s Status) diagnose() []Diagnostic {
-	s.Diagnostics = s.stated()
-	all := append(s.Diagnostics, s.findings()...)
+	all := slices.Concat(s.Diagnostics, s.findings())
 	if len(all) == 0 {
 		all = s.failoverFindings()
 	}
@@ -26,26 +24,13 @@ func (s Status) diagnose() []Diagnostic {
 	return diag.Sorted(all)
 }
 
-// stated returns the diagnostics of s, and one without a code for each warning that is not among them. A daemon of
-// an earlier release sends only warnings.
-func (s Status) stated() []Diagnostic {
-	all := slices.Clone(s.Diagnostics)
-	for _, warning := range without(s.Warnings, diag.Lines(all)) {
-		all = append(all, diag.Uncoded(warning))
-	}
-	return all
-}
-
 // reports reports whether a diagnostic about that subject has one of the codes.
 func (s Status) reports(subject string, codes ...diag.Code) bool {
 	return slices.ContainsFunc(s.Diagnostics, func(d Diagnostic) bool { return d.Subject == subject && slices.Contains(codes, d.Code) })
 }
 
 // givesReason reports whether a warning already says why that member is unhealthy.
-func (s Status) givesReason(member, reason string) bool {
-	if len(s.Diagnostics) == 0 || diag.Has(s.Diagnostics, diag.Other) {
-		return events.Mentions(s.Warnings, reason)
-	}
+func (s Status) givesReason(member string) bool {
 	return s.reports(member, diag.CodeMemberUnhealthy, diag.CodeHostFault, diag.CodeNoHolder, diag.CodeNoSuccessor, diag.CodeHolderFailing,
 		diag.CodeGateNotArmed, diag.CodeDiskTrouble)
 }

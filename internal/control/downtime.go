@@ -36,20 +36,17 @@ type ServiceAvailability struct {
 func (a Availability) WithDowntime(now time.Time, planned, unplanned, longest Millis) Availability {
 	a.ServiceDown = planned + unplanned
 	a.ServiceLongest = longest
-	a.Service = &ServiceAvailability{Ratio: 1, Planned: planned, Unplanned: unplanned}
+	a.Service = ServiceAvailability{Ratio: 1, Planned: planned, Unplanned: unplanned}
 	if window := now.Sub(a.Since); window > 0 {
 		a.Service.Ratio = max(0, 1-a.ServiceDown.Duration().Seconds()/window.Seconds())
 	}
 	return a
 }
 
-// DowntimeText gives the downtime in one line. A daemon of an earlier release has only the time without a holder.
+// DowntimeText gives the downtime in one line.
 func (a Availability) DowntimeText(now time.Time) string {
 	since := " since " + display.Clock(a.Since, now)
-	switch {
-	case a.Service == nil:
-		return a.Text(now) + "; no holder for " + display.Span(a.Unheld.Duration())
-	case a.ServiceDown == 0:
+	if a.ServiceDown == 0 {
 		return "no downtime" + since
 	}
 	return fmt.Sprintf("%s of downtime%s (%s planned, %s unplanned); %s %% available",

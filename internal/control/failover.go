@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/events"
 )
 
 // The values of [Failover.State].
@@ -46,7 +45,7 @@ func (f Failover) Text() string {
 	}
 	var causes, reasons []string
 	for _, d := range f.Reasons {
-		text := events.WithoutRetryTime(diag.WithoutHints(d.Text)) // the warnings have both
+		text := diag.WithoutHints(d.Text) // the warnings have them
 		cause := strings.TrimPrefix(text, d.Subject+": ")
 		if i := slices.Index(causes, cause); i >= 0 && cause != text {
 			reasons[i] = strings.TrimSuffix(reasons[i], ": "+cause) + ", " + text

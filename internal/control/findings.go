@@ -149,7 +149,7 @@ func (h Holder) findings(leader *Member) []Diagnostic {
 		d := diag.HolderFailing(h.Name, h.Failure)
 		d.Code = cmp.Or(diag.Code(h.FailureCode), d.Code)
 		if h.FailureCode == "" && h.Service == ServiceUp {
-			d.Severity = diag.Warning // an earlier release reports a failure until its back-off ends
+			d.Severity = diag.Warning // a check has just failed, and the holder has yet to act on it
 		}
 		return []Diagnostic{d}
 	case h.Waiting:
@@ -307,11 +307,6 @@ func (s Status) standbyFindings() []Diagnostic {
 		return nil
 	}
 	return []Diagnostic{diag.StandbysFailed(failed)}
-}
-
-// without returns the texts of list that other lacks.
-func without(list, other []string) []string {
-	return slices.DeleteFunc(slices.Clone(list), func(text string) bool { return slices.Contains(other, text) })
 }
 
 // sizeFindings warns if the cluster is too small to tolerate a failure.

@@ -13,7 +13,7 @@ import (
 func well() Status {
 	s := full()
 	s.Cluster.Members[2].Healthy, s.Cluster.Members[2].Reason = true, ""
-	s.Warnings = nil
+	s.Diagnostics = nil
 	return s
 }
 
@@ -268,14 +268,14 @@ func (s *Status) later(d time.Duration) {
 
 func TestTheDaemonsOwnWarningsComeFirstAndAreNotChanged(t *testing.T) {
 	s := well()
-	s.Warnings = make([]string, 1, 8)
-	s.Warnings[0] = "the disk is slow"
+	s.Diagnostics = make([]Diagnostic, 1, 8)
+	s.Diagnostics[0] = diag.Uncoded("the disk is slow")
 	s.Gate = Gate{Error: "the ingress filter was removed"}
 	want := []string{"the disk is slow", "the gate is not armed, so this host cannot become the leader: the ingress filter was removed"}
 	if d := cmp.Diff(want, s.Complete().Warnings); d != "" {
 		t.Errorf("(-want +got):\n%s", d)
 	}
-	if d := cmp.Diff([]string{"the disk is slow", ""}, s.Warnings[:2]); d != "" {
+	if d := cmp.Diff([]Diagnostic{diag.Uncoded("the disk is slow"), {}}, s.Diagnostics[:2]); d != "" {
 		t.Errorf("the caller's list changed (-want +got):\n%s", d)
 	}
 }

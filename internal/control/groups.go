@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/events"
 )
 
 // GroupName returns the group's name. The default group is named after the
@@ -81,13 +80,12 @@ func (s Status) AllWarnings() []string {
 // AllDiagnostics returns the diagnostics of s and its groups without duplicates, the critical ones first. The
 // text of one that applies to only some groups is prefixed with their names.
 func (s Status) AllDiagnostics() []Diagnostic {
-	own := s.stated()
 	parts := s.Parts()
 	var distinct []Diagnostic
 	groups := make(map[Diagnostic][]string)
 	for _, part := range parts {
-		for _, d := range part.stated() {
-			if part.Group != s.Group && part.followsFrom(d, own) {
+		for _, d := range part.Diagnostics {
+			if part.Group != s.Group && part.followsFrom(d, s.Diagnostics) {
 				continue
 			}
 			if groups[d] == nil {
@@ -98,7 +96,7 @@ func (s Status) AllDiagnostics() []Diagnostic {
 	}
 	var all []Diagnostic
 	if s.Bare() {
-		all = slices.Clone(own)
+		all = slices.Clone(s.Diagnostics)
 	}
 	for _, d := range distinct {
 		if slices.Contains(all, d) {
@@ -117,9 +115,6 @@ func (s Status) AllDiagnostics() []Diagnostic {
 // unhealthy in a group whose VIP is disputed.
 func (s Status) followsFrom(d Diagnostic, host []Diagnostic) bool {
 	return slices.ContainsFunc(host, func(cause Diagnostic) bool {
-		if d.Code == diag.Other {
-			return d != cause && events.Mentions([]string{d.String()}, cause.String())
-		}
 		return cause.Code == diag.CodeVIPDisputed && (d.Code == diag.CodeHostFault || d.Code == diag.CodeMemberUnhealthy) && s.configures(cause.Subject)
 	})
 }

@@ -9,15 +9,15 @@ import (
 )
 
 func TestWarningsOfGroupsAreSaidOnce(t *testing.T) {
-	const dispute = "10.11.12.20 is in group web on vm1, and in group www on vm2"
+	silent, failed := diag.Uncoded("vm3 is silent"), diag.Uncoded("the notify script failed")
 	s := Status{
-		Warnings: []string{dispute, "vm3 is silent"},
+		Diagnostics: []Diagnostic{silent},
 		Groups: []Status{
-			{Group: "web", Warnings: []string{"vm3 is silent", "the notify script failed"}},
-			{Group: "www", Warnings: []string{"this host is in FAULT: " + dispute, "vm3 is silent"}},
+			{Group: "web", Diagnostics: []Diagnostic{silent, failed}},
+			{Group: "www", Diagnostics: []Diagnostic{silent}},
 		},
 	}
-	want := []string{dispute, "vm3 is silent", "web: the notify script failed"}
+	want := []string{"vm3 is silent", "web: the notify script failed"}
 	if d := cmp.Diff(want, s.AllWarnings()); d != "" {
 		t.Errorf("(-want +got):\n%s", d)
 	}

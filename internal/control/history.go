@@ -33,8 +33,8 @@ type Availability struct {
 	// ServiceDown is the downtime: all time without service, whatever its cause.
 	ServiceDown    Millis `json:"service_down_ms,omitempty"`
 	ServiceLongest Millis `json:"service_longest_ms,omitempty"` // its longest period
-	// Service is nil from a daemon of an earlier release, whose ServiceDown is incomplete.
-	Service *ServiceAvailability `json:"service,omitempty"`
+	// Service splits ServiceDown.
+	Service ServiceAvailability `json:"service"`
 	Sum
 }
 
@@ -71,9 +71,6 @@ func Available(since, until time.Time, s Sum) Availability {
 	}
 	return a
 }
-
-// Percent returns the ratio in percent with up to four decimals, never rounded up.
-func (a Availability) Percent() string { return percent(a.Ratio) }
 
 // complete replaces nil slices with empty ones.
 func (h History) complete() History {

@@ -27,11 +27,11 @@ func TestPercentAreNeverRoundedUp(t *testing.T) {
 	for unheld, want := range map[time.Duration]string{
 		0: "100", time.Millisecond: "99.9999", 40 * time.Millisecond: "99.9988", time.Minute: "98.3333", time.Hour: "0", 2 * time.Hour: "0",
 	} {
-		if got := Available(time.Unix(0, 0), time.Unix(3600, 0), Sum{Unheld: Millis(unheld)}).Percent(); got != want {
+		if got := percent(Available(time.Unix(0, 0), time.Unix(3600, 0), Sum{Unheld: Millis(unheld)}).Ratio); got != want {
 			t.Errorf("%s of an hour: %s %%, want %s %%", unheld, got, want)
 		}
 	}
-	if got := Available(time.Unix(5, 0), time.Unix(5, 0), Sum{}).Percent(); got != "100" {
+	if got := percent(Available(time.Unix(5, 0), time.Unix(5, 0), Sum{}).Ratio); got != "100" {
 		t.Errorf("no time at all: %s %%", got)
 	}
 }

@@ -149,7 +149,7 @@ func hostMetrics() []metric {
 		}},
 		{"vipd_certificate_expiry_timestamp_seconds", "gauge", "When the certificate of this host expires.", certificate},
 		{"vipd_warnings", "gauge", "How many warnings this host has.", func(s Scrape) []sample {
-			return one(float64(len(diag.Sorted(append(s.stated(), s.localFindings()...)))))
+			return one(float64(len(diag.Sorted(slices.Concat(s.Diagnostics, s.localFindings())))))
 		}},
 		{"vipd_diagnostic", "gauge", "1 for each diagnostic that this host has without asking the leader.", diagnosticSamples},
 		{"vipd_backoff_seconds", "gauge", "Time until this host tries again after a failure; 0 if it does not wait.", backoffLeft},

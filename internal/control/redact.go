@@ -1,8 +1,7 @@
 package control
 
 // Redactor removes secrets from free text before it leaves the daemon. vipd's own messages are made without
-// secrets, but the output of scripts, history stored by an earlier release and the reports of members that
-// still run one may have them.
+// secrets, but the output of scripts and stored history may have them.
 type Redactor func(string) string
 
 // Texts redacts any texts.

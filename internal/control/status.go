@@ -1,7 +1,6 @@
 package control
 
 import (
-	"cmp"
 	"time"
 
 	"github.com/vipd/vipd/internal/diag"
@@ -30,11 +29,11 @@ type Status struct {
 	// Holder is the member that holds the VIPs; nil if there is none or this host
 	// does not know.
 	Holder *Holder `json:"holder"`
-	// Failover says whether a failover would work now; nil if there is nothing to fail over, or the daemon is older.
+	// Failover says whether a failover would work now; nil if there is nothing to fail over.
 	Failover *Failover `json:"failover,omitempty"`
 	Lease    Lease     `json:"lease"`
 	Gate     Gate      `json:"gate"`
-	// Deprecated: Fence is a copy of Gate, under the name that it had in release 0.1.0.
+	// Deprecated: Fence is a copy of Gate.
 	Fence Gate `json:"fence"`
 
 	VIP   VIP   `json:"vip"`
@@ -56,7 +55,7 @@ type Status struct {
 	// Warnings are the Diagnostics, each as one line.
 	Warnings []string `json:"warnings"`
 	// Diagnostics say what needs an operator's attention, the critical ones first. The server adds those that
-	// follow from the rest of the status. A daemon of an earlier release sends only Warnings.
+	// follow from the rest of the status.
 	Diagnostics []Diagnostic `json:"diagnostics"`
 	// Groups are the statuses of the named groups, sorted by name. Only the
 	// default group's status has them.
@@ -158,8 +157,7 @@ type Member struct {
 	Paused   bool          `json:"paused"`
 	Stopped  bool          `json:"stopped"` // vipd was stopped gracefully there
 	Checks   []MemberCheck `json:"checks"`
-	// Addresses are the addresses that the member would bind; empty if it is a witness or runs an
-	// earlier version.
+	// Addresses are the addresses that the member would bind; empty if it is a witness.
 	Addresses []string `json:"addresses"`
 	// HoldDown is the time until which the member does not preempt a healthy
 	// holder, even with a higher priority.
@@ -211,7 +209,7 @@ type Holder struct {
 	// Service is one of the Service constants; "" if the holder has no holder checks, or they have yet to run.
 	// A failed MASTER hook makes it "down" even without such checks.
 	Service string `json:"service"`
-	// Cloud is one of the Cloud constants; "" if the holder does not have the key cloud.
+	// Cloud is "pending", "confirmed", "repaired" or "unknown"; "" if the holder does not have the key cloud.
 	Cloud string `json:"cloud,omitempty"`
 }
 
@@ -312,10 +310,10 @@ type Change struct {
 	Started  Millis `json:"started_ms"`  // how long the notify script of To then took to start the service; 0 if not known
 	Lost     string `json:"lost"`        // why From lost its lease, as From itself says; "" if From says nothing
 
-	// ReasonCode and LostCode are the stable codes of Reason and Lost. They are "" if an earlier release recorded the change.
+	// ReasonCode and LostCode are the stable codes of Reason and Lost. They are "" if the change was stored without them.
 	ReasonCode string `json:"reason_code,omitempty"`
 	LostCode   string `json:"lost_code,omitempty"`
-	// Detail is Reason without the words that name the previous holder; "" from a daemon of an earlier release.
+	// Detail is Reason without the words that name the previous holder.
 	Detail string `json:"detail,omitempty"`
 }
 
@@ -323,18 +321,16 @@ type Change struct {
 // derived warnings appended to the daemon's.
 func (s Status) Complete() Status {
 	s = s.normalized()
-	s.Diagnostics = s.diagnose()
-	s.Warnings = diag.Lines(s.Diagnostics)
+	s.Diagnostics = nonNil(s.diagnose())
+	s.Warnings = nonNil(diag.Lines(s.Diagnostics))
 	for i, group := range s.Groups {
 		s.Groups[i] = group.Complete()
 	}
 	return s
 }
 
-// normalized returns s with both names of the gate, and without null lists. A daemon of an earlier release
-// sends only one of the names, and lacks some lists.
+// normalized returns s without null lists, apart from those of its groups.
 func (s Status) normalized() Status {
-	s.Gate = cmp.Or(s.Gate, s.Fence)
 	s.Fence = s.Gate
 	s.Cluster.Members = nonNil(s.Cluster.Members)
 	for i := range s.Cluster.Members {
@@ -352,13 +348,8 @@ func (s Status) normalized() Status {
 	s.Checks = nonNil(s.Checks)
 	s.Trust.Waiting = nonNil(s.Trust.Waiting)
 	s.History = nonNil(s.History)
-	s.Warnings = nonNil(s.Warnings)
-	s.Diagnostics = nonNil(s.Diagnostics)
 	s.Groups = nonNil(s.Groups)
 	s.Active = nonNil(s.Active)
-	for i, group := range s.Groups {
-		s.Groups[i] = group.normalized()
-	}
 	return s
 }
 

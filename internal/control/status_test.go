@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/test/testkit"
 )
 
@@ -74,8 +75,9 @@ func full() Status {
 				Measured: "at most", Started: 900 * ms, Lost: "this host was frozen",
 			},
 		},
-		Availability: new(Available(at("03:00:00").AddDate(0, 0, -30), at("03:00:00"), Sum{Changes: Changes{Loss: 1}, Unheld: 480 * ms, Longest: 480 * ms})),
-		Warnings:     []string{"the disk is slow"},
+		Availability: new(Available(at("03:00:00").AddDate(0, 0, -30), at("03:00:00"), Sum{Changes: Changes{Loss: 1}, Unheld: 480 * ms, Longest: 480 * ms}).
+			WithDowntime(at("03:00:00"), 0, 1380*ms, 1380*ms)),
+		Diagnostics: []Diagnostic{diag.Uncoded("the disk is slow")},
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 // waitingHeader in a request asks what a slow command waits for. The server then sends it in interim responses with
-// the status 102, percent-encoded. An earlier release ignores it.
+// the status 102, percent-encoded.
 const waitingHeader = "Vipd-Waiting"
 
 // usualWait returns what the command at a path waits for, unless the daemon knows better.

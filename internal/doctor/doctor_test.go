@@ -21,6 +21,7 @@ import (
 
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/internal/store"
 	"github.com/vipd/vipd/test/testkit"
@@ -38,8 +39,8 @@ func illnesses() map[string]illness {
 			return func() { h.statusErr = nil }
 		},
 		"daemon: warns": func(_ *testing.T, h *Host) func() {
-			h.status.Warnings = []string{"vm2 is silent"}
-			return func() { h.status.Warnings = nil }
+			h.status.Diagnostics = []control.Diagnostic{diag.Uncoded("vm2 is silent")}
+			return func() { h.status.Diagnostics = nil }
 		},
 		"configuration: a script can't be started": func(t *testing.T, h *Host) func() {
 			script := testkit.Script(t, "#!/bin/bsh\n")

@@ -33,7 +33,6 @@ func TestFileWarningsAreFoundUnlessTheDaemonReportsThem(t *testing.T) {
 		t.Errorf("without a daemon: %+v", found)
 	}
 	h.status.Diagnostics = []control.Diagnostic{warning}
-	h.status.Warnings = []string{h.status.Diagnostics[0].Text}
 	if found := findings(); len(found) != 0 {
 		t.Errorf("with a daemon: %+v", found)
 	}

@@ -2,15 +2,12 @@ package events
 
 import (
 	"cmp"
-	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/vipd/vipd/internal/diag"
 )
 
-// This file understands the prose of earlier releases, which had no codes. That prose is in stored history and
-// saved events, and peers and daemons that were not upgraded yet still send it.
+// This file understands stored history and saved events that have only prose, and no codes or types.
 //
 // Nothing else may look into the text of a message. Callers come here only for data without a code.
 
@@ -23,48 +20,24 @@ func LostCode(code, lost string) string {
 	return code
 }
 
-// WithoutAdvice removes the advice that earlier releases appended to the reason for a lost lease.
+// WithoutAdvice removes the advice at the end of a stored reason for a lost lease.
 func WithoutAdvice(lost string) string {
 	lost, _, _ = strings.Cut(lost, ": look at ")
 	return lost
 }
-
-// WithoutRetryTime removes the end of the back-off, which earlier releases appended to a member's reason.
-func WithoutRetryTime(reason string) string { return retryTime.ReplaceAllString(reason, "") }
-
-var retryTime = regexp.MustCompile(`; may try again at [\d:]+`)
 
 // HandOverReason returns the reason that the member from gave for a switchover.
 func HandOverReason(reason, from string) string {
 	return strings.TrimPrefix(reason, from+" handed over: ")
 }
 
-// IsProbeFailure reports whether a member's failure in the end-to-end check is that of drill.probe.
-func IsProbeFailure(failure string) bool { return strings.HasPrefix(failure, "drill.probe fails on ") }
-
-// Mentions reports whether one of a daemon's warnings contains a reason.
-func Mentions(warnings []string, reason string) bool {
-	return reason != "" && slices.ContainsFunc(warnings, func(w string) bool { return strings.Contains(w, reason) })
-}
-
-// IsUnsupportedRequest reports whether a daemon's error says that it does not know a route or a field.
-func IsUnsupportedRequest(message string) bool {
-	return strings.HasPrefix(message, "vipd has no ") || strings.HasPrefix(message, "read the request: json: unknown field")
-}
-
-// AsksForTwoVoters reports whether the hint of a daemon's error asks to confirm that two voters remain. Only
-// release 0.2.0 does that.
-func AsksForTwoVoters(advice string) bool {
-	return strings.HasSuffix(advice, "type it again with --two-voters")
-}
-
-// EventType returns the type of an event that has none because an earlier release recorded or saved it. It
+// EventType returns the type of an event that was saved without one. It
 // returns "" for a plain log entry.
 func EventType(message string) Type {
 	return cmp.Or(reworded[message], TypeWithMessage(message))
 }
 
-// reworded holds the messages of earlier releases that differ from today's. To reword a message, add its
+// reworded holds the saved messages that differ from today's. To reword a message, add its
 // old text here.
 var reworded = map[string]Type{ //nolint:gochecknoglobals // a constant table
 	"lease regained: addresses and service go on":                                                       LeaseRegained,

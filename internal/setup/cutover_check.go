@@ -95,9 +95,6 @@ func (r *cutoverRun) checkBackups(ctx context.Context) error {
 
 func (r *cutoverRun) checkAnswer(backup string, a cutover.Answer) error {
 	switch {
-	case a.Older:
-		r.warnOnce(backup+" runs an earlier release, which cannot test the way to this host's peer port",
-			"if its join fails, open that port here")
 	case a.Member:
 		return hint.New(backup+" is a member of a cluster",
 			"if that is left from an earlier cutover, run "+r.command("cutover --rollback")+" there, and cut it over again")

@@ -145,17 +145,6 @@ func TestCutoverChecksEverythingFirst(t *testing.T) {
 	}
 }
 
-func TestCutoverWarnsOfABackupWithAnEarlierRelease(t *testing.T) {
-	inBubble(t, func(t *testing.T, dir string) {
-		p := migration(t, dir, underKeepalived(), backupIsCutOver)
-		m := newTerminal(t, dir, &p, 0)
-		m.answer = func(a *cutover.Answer) { *a = cutover.Answer{Older: true} }
-		if err := m.enter(t.Context(), asMaster); err != nil || len(m.warnings) != 1 {
-			t.Error(err, m.warnings)
-		}
-	})
-}
-
 func TestCutoverSparesKeepalivedIfSomethingChangesMeanwhile(t *testing.T) {
 	for want, test := range map[string]struct {
 		steps, host int

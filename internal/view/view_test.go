@@ -59,7 +59,7 @@ func TestViewGivesOneVerdictAndOneHeadlineInEachState(t *testing.T) {
 			func(s *control.Status) { s.Holder.Service, s.Holder.Failure = "", "the MASTER hook failed" },
 			Critical, `bad|vm1 holds 10.0.0.9||vm1|[]`,
 		},
-		{func(s *control.Status) { s.Holder.Failure = "of an earlier release" }, Warning, `warn|vm1 holds 10.0.0.9|the service is up on vm1|vm1|[]`},
+		{func(s *control.Status) { s.Holder.Failure = "a check fails: timeout" }, Warning, `warn|vm1 holds 10.0.0.9|the service is up on vm1|vm1|[]`},
 		{
 			func(s *control.Status) { s.Holder = nil },
 			Critical, `bad|this host knows of no holder of 10.0.0.9||NOBODY|[this host knows of no holder of vipd]`,

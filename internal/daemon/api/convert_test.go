@@ -122,7 +122,7 @@ func empty(v reflect.Value, name string) []string {
 func TestStoppedClockMakesDowntimeALowerBound(t *testing.T) {
 	for _, c := range []struct{ code, lost, want string }{
 		{diag.LostClockStopped, "any words", "at least"},
-		{"", "the others continued without this host: this host and its clock stood still", "at least"}, // as stored by earlier releases
+		{"", "the others continued without this host: this host and its clock stood still", "at least"}, // as stored without a code
 		{diag.LostIneligible, "the script says: its clock stood still", "exact"},
 	} {
 		if got := change(cluster.Change{Measured: cluster.Exact, LostCode: c.code, Lost: c.lost}).Measured; got != c.want {

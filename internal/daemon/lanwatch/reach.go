@@ -12,7 +12,6 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/events"
 	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/internal/hostreport"
 	"github.com/vipd/vipd/internal/wait"
@@ -318,7 +317,7 @@ func MissesGateway(network lan.Network, a vip.Address, isVIP func(netip.Addr) bo
 }
 
 func reachHint(r cluster.Reach) string {
-	if r.Probe || events.IsProbeFailure(r.Failure) {
+	if r.Probe {
 		return "check the service and the firewall on the holder"
 	}
 	return "run `vipd doctor` on both hosts, and check their switch ports and VLANs"

@@ -23,7 +23,7 @@ type Origin struct {
 	OtherVRRP bool `json:"other_vrrp,omitempty"`
 }
 
-// Packaged is the origin of a distribution's keepalived. It is assumed if none was saved, as by release 0.7.0.
+// Packaged is the origin of a distribution's keepalived. It is assumed if none was saved.
 func Packaged() Origin { return Origin{File: DefaultFile, Unit: "keepalived.service"} }
 
 // SavedFile is where the configuration with VRRP is kept while keepalived must not find it.

@@ -34,9 +34,8 @@ type Answer struct {
 	// CallBackFailure says why it cannot connect to the caller's peer port; "" if it can.
 	CallBackFailure string `json:"call_back_failure"`
 
-	// A member and a daemon of release 0.7.0 do not answer, so [Ask] sets only one of these.
+	// Member says that the host is in a cluster. Such a host does not answer, so [Ask] sets nothing else.
 	Member bool `json:"-"`
-	Older  bool `json:"-"`
 }
 
 // Wire is the [trust.Wire] of a daemon, which also answers the master's question.
@@ -110,13 +109,10 @@ func Ask(ctx context.Context, own netip.AddrPort, backup string) (a Answer, _ er
 	err = call(ctx, own.Addr(), backup, func(conn net.Conn) error {
 		// Only a member has a certificate for a host that wants to join. Nothing is sent to it.
 		config := &tls.Config{InsecureSkipVerify: true, NextProtos: []string{trust.Join}} //nolint:gosec // see above
-		secure := tls.Client(conn, config)
-		err := secure.HandshakeContext(ctx)
-		refusal, _ := errors.AsType[*net.OpError](err)
-		a = Answer{Member: err == nil, Older: refusal != nil && refusal.Op == "remote error"}
-		if !a.Member && !a.Older {
-			return errors.New("another program listens on " + backup)
+		if tls.Client(conn, config).HandshakeContext(ctx) != nil {
+			return errors.New("another program or an unsupported release of vipd listens on " + backup)
 		}
+		a = Answer{Member: true}
 		return nil
 	})
 	return a, err

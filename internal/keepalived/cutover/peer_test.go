@@ -65,12 +65,14 @@ func TestAskTellsWhatRunsOnTheBackup(t *testing.T) {
 	for want, address := range map[Answer]string{
 		ready:          serve(t, backup(nil), trust.Keys{}),
 		blocked:        serve(t, backup(errors.New(blocked.CallBackFailure)), trust.Keys{}),
-		{Older: true}:  serve(t, plain, trust.Keys{}),
 		{Member: true}: serve(t, backup(nil), trust.Keys{Member: memberCredentials(t)}),
 	} {
 		if got, err := Ask(t.Context(), own, address); err != nil || got != want {
 			t.Errorf("%+v, %v; want %+v", got, err, want)
 		}
+	}
+	if got, err := Ask(t.Context(), own, serve(t, plain, trust.Keys{})); err == nil {
+		t.Errorf("a host that neither answers nor is a member is taken for %+v", got)
 	}
 }
 

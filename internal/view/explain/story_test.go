@@ -127,7 +127,7 @@ func TestTheLossOfADrillNeedsNoReason(t *testing.T) {
 func TestDowntimeClaimsNoMoreThanWasMeasured(t *testing.T) {
 	for file, c := range map[string]struct{ old, new, want string }{
 		"check": {`"check": "appsvc"`, `"failing_for": "4s", "check": "appsvc"`, "check appsvc had been failing for at least 4.0 s"},
-		"cut":   {"no answer from vm2", "this host and " + control.ClockStopped, "The downtime is unknown, because the clock of vm1 stopped"},
+		"cut":   {"no answer from vm2", "this host and its clock stood still", "The downtime is unknown, because the clock of vm1 stopped"},
 	} {
 		var i Incident
 		if err := json.Unmarshal([]byte(strings.ReplaceAll(testkit.Read(t, "testdata/"+file+".json"), c.old, c.new)), &i); err != nil {

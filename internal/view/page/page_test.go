@@ -18,6 +18,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/events"
 	"github.com/vipd/vipd/internal/view/explain"
 	"github.com/vipd/vipd/test/tier"
@@ -94,7 +95,7 @@ func TestThePageSaysWhoHoldsAndWhatIsWrong(t *testing.T) {
 		"all is well": {well(), []string{
 			"<title>vm1 (this host) holds 42.159.241.126</title>", `class="verdict good"`, "no warnings",
 			"ready; priority 100, vm1 has 150", "<rect height=\"100%\" width=\"83%\">",
-			"vm1 held from 02:12:05 on: vm2 was unreachable for 500ms", "at most 480 ms", "held for 99.9998 % of 30 days",
+			"vm1 held from 02:12:05 on: vm2 was unreachable for 500ms", "at most 480 ms", "5.0 s of downtime since 2026-10-24 03:14 (0 ms planned, 5.0 s unplanned); 99.9998 % available",
 			"asked for by an operator", "appsvc", "2 needed",
 		}},
 		"a lost member": {
@@ -157,7 +158,7 @@ func TestNoTextOfAnotherHostBecomesPartOfThePage(t *testing.T) {
 	s.Node.Name, s.Node.Reason, s.Node.Version, s.Holder.Name = evil, evil, evil, evil
 	m := &s.Cluster.Members[1]
 	m.Name, m.Address, m.Version, m.Why = evil, evil, evil, evil
-	s.Warnings, s.Checks[0].Name, s.Checks[0].Reason, s.Checks[0].Healthy = []string{evil}, evil, evil, false
+	s.Diagnostics, s.Checks[0].Name, s.Checks[0].Reason, s.Checks[0].Healthy = []control.Diagnostic{diag.Uncoded(evil)}, evil, evil, false
 	s.History[0] = control.Change{Time: s.Time.Add(-time.Minute), From: evil, To: evil, Reason: evil}
 	s.Hooks.LastError, s.Gate.Error, s.Gate.Armed, s.VIP.Addresses = evil, evil, false, []string{evil}
 	text, _ := get(t, s, events.Event{Message: evil, Details: json.RawMessage(`{"reason": "<script>alert(1)</script>\u202e"}`)})

@@ -51,9 +51,10 @@ func well() control.Status {
 				LastRun: at("2026-11-23 03:14:14"), Took: 12 * ms,
 			},
 		},
-		Hooks:        control.Hooks{Configured: true, Last: at("2026-11-23 02:12:06"), LastState: control.StateMaster, LastTook: 932 * ms},
-		Trust:        control.Trust{Authority: "3f9c2b7e", Ends: at("2027-11-28 11:00:00")},
-		Availability: &control.Availability{Since: at("2026-10-24 03:14:15"), Until: at("2026-11-23 03:14:15"), Ratio: 0.999998},
+		Hooks: control.Hooks{Configured: true, Last: at("2026-11-23 02:12:06"), LastState: control.StateMaster, LastTook: 932 * ms},
+		Trust: control.Trust{Authority: "3f9c2b7e", Ends: at("2027-11-28 11:00:00")},
+		Availability: new(control.Available(at("2026-10-24 03:14:15"), at("2026-11-23 03:14:15"), control.Sum{}).
+			WithDowntime(at("2026-11-23 03:14:15"), 0, control.Millis(5*time.Second), control.Millis(5*time.Second))),
 		History: []control.Change{
 			{Time: at("2026-11-23 02:12:05"), From: "vm2", To: "vm1", Term: 7, Reason: "vm2 was unreachable for 500ms", Unheld: 480 * ms, Measured: "at most"},
 			{

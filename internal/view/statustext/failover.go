@@ -6,7 +6,7 @@ import (
 	"github.com/vipd/vipd/internal/view"
 )
 
-// failover says whether a failover of the group would work. Daemons of earlier releases do not know.
+// failover says whether a failover of the group would work.
 func (p *printer) failover() {
 	if f := p.s.Failover; f != nil {
 		p.wrap("", "next failover: "+f.Text())

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/display"
 	"github.com/vipd/vipd/test/testkit"
 )
@@ -67,7 +68,7 @@ func holding() control.Status {
 		},
 		Availability: new(control.Available(at("2026-11-20 11:00:00"), at("2026-11-23 03:14:15"), control.Sum{
 			Changes: control.Changes{Operator: 1, Loss: 1}, Unheld: 560 * ms, Longest: 556 * ms, Asked: 4 * ms,
-		})),
+		}).WithDowntime(at("2026-11-23 03:14:15"), 4*ms, 556*ms, 556*ms)),
 	}
 }
 
@@ -92,10 +93,7 @@ func lost() control.Status {
 		Failures: 11, Reason: "exit status 1", Output: "curl: (7) Failed to connect to 127.0.0.1 port 80:\n\x1b[31mConnection refused\x1b[0m\n",
 	}
 	s.Hooks.Running, s.Hooks.LastError = control.StateFault, "still running after 30s, killed (/etc/vipd/notify.sh INSTANCE vipd FAULT 150)"
-	s.Warnings = []string{
-		"no leader is known here: too few members reach each other, or an election is under way; members that this host cannot reach may have one",
-		"the gate is not armed, so this host cannot become the leader: " + broken,
-	}
+	s.Diagnostics = []control.Diagnostic{diag.NoLeader(), diag.GateNotArmed("vm1", broken)}
 	return s
 }
 
@@ -123,9 +121,9 @@ func operated() control.Status {
 		Answer:  control.RoleHolder,
 		Probers: []control.Prober{{Address: "168.63.129.16", Last: at("2026-11-23 03:14:12")}, {Address: "10.11.12.100"}},
 	}
-	s.Warnings = []string{
-		"vm1 has frozen the cluster, 10 min ago: the VIPs move only if their holder fails, is stopped, or cannot hold at all; `vipd thaw` ends it",
-		"vm2 is paused: `vipd resume vm2` after the maintenance",
+	s.Diagnostics = []control.Diagnostic{
+		diag.Uncoded("vm1 has frozen the cluster, 10 min ago: the VIPs move only if their holder fails, is stopped, or cannot hold at all; `vipd thaw` ends it"),
+		diag.Uncoded("vm2 is paused: `vipd resume vm2` after the maintenance"),
 	}
 	return s
 }
@@ -195,8 +193,7 @@ func TestTheHistoryFitsInto80Columns(t *testing.T) {
 		},
 		Days: []control.Day{{Date: "2026-03-04", Sum: control.Sum{Changes: control.Changes{Loss: 212, Holder: 3}, Unheld: 99_000 * ms, Longest: 612 * ms}}},
 	}
-	earlier := h.Availability // as a daemon of an earlier release sends it
-	h.Availability = earlier.WithDowntime(h.Time, 4004*ms, 471_947*ms, 372_000*ms)
+	h.Availability = h.Availability.WithDowntime(h.Time, 4004*ms, 471_947*ms, 372_000*ms)
 	h.Downtime = []control.Downtime{
 		{
 			Time: at("2026-11-23 03:08:03"), Lasted: 372_000 * ms, Planned: 2000 * ms, Open: true, Measured: "exact",
@@ -207,10 +204,9 @@ func TestTheHistoryFitsInto80Columns(t *testing.T) {
 	}
 	testkit.Golden(t, "testdata/history.txt", History(h, time.UTC, display.Style{Width: 80})+"\n")
 
-	h.Availability, h.Downtime = earlier, nil
-	h.Availability.Until = at("2026-11-23 03:13:05")
+	h.Availability, h.Downtime = h.Availability.WithDowntime(h.Time, 0, 0, 0), nil
 	h.Availability.Sum, h.Changes, h.Days = control.Sum{}, nil, nil
-	testkit.Golden(t, "testdata/history-nobody.txt", History(h, time.UTC, display.Style{Width: 80})+"\n")
+	testkit.Golden(t, "testdata/history-empty.txt", History(h, time.UTC, display.Style{Width: 80})+"\n")
 }
 
 func TestANarrowTerminalGetsShortLines(t *testing.T) {
@@ -224,7 +220,11 @@ func TestTextIsColouredForATerminalOnly(t *testing.T) {
 	}{
 		"well": {holding(), "\x1b[1;32mvm1 (this host) holds 42.159.241.126 since 02:12:05 (1 h 2 min); all is well\x1b[0m"},
 		"warnings": {
-			func() control.Status { s := holding(); s.Warnings = []string{"x"}; return s }(),
+			func() control.Status {
+				s := holding()
+				s.Diagnostics = []control.Diagnostic{diag.Uncoded("x")}
+				return s
+			}(),
 			"\x1b[33mvm1 (this host) holds 42.159.241.126 since 02:12:05 (1 h 2 min); 1 warning\x1b[0m",
 		},
 		"lost": {lost(), "\x1b[1;31mthis host knows of no holder of 42.159.241.126; 2 warnings\x1b[0m"},
@@ -260,7 +260,7 @@ func TestTextIsHarmlessAndFits(t *testing.T) {
 		s.Gate.Error, s.Hooks.LastError = word.Draw(t, "gate"), word.Draw(t, "hook")
 		s.Checks[0].Name, s.Checks[0].Output = word.Draw(t, "check"), word.Draw(t, "output")
 		s.History[0].Reason, s.History[0].From = word.Draw(t, "change"), word.Draw(t, "from")
-		s.Warnings = []string{word.Draw(t, "warning")}
+		s.Diagnostics = []control.Diagnostic{diag.Uncoded(word.Draw(t, "warning"))}
 		s.Trust.Authority, s.Trust.Ends = word.Draw(t, "authority"), s.Time.Add(time.Duration(rapid.Int64().Draw(t, "ends")))
 		s.Cluster.Frozen = &control.Frozen{By: word.Draw(t, "by")}
 
@@ -279,8 +279,8 @@ func TestTextIsHarmlessAndFits(t *testing.T) {
 // Monitoring systems match the line, so only the screen is reworded.
 func TestOnlyTheScreenRewordsWarnings(t *testing.T) {
 	s := holding()
-	s.Warnings = []string{"vm2 is not healthy: the VIPs can't be bound"}
-	if got, want := Line(s), "vm1 (this host) holds 42.159.241.126; "+s.Warnings[0]; got != want {
+	s.Diagnostics = []control.Diagnostic{diag.Uncoded("vm2 is not healthy: the VIPs can't be bound")}
+	if got, want := Line(s), "vm1 (this host) holds 42.159.241.126; "+s.Diagnostics[0].Text; got != want {
 		t.Errorf("the line is %q, want %q", got, want)
 	}
 	if got, want := Text(s, time.UTC, display.Style{}), "! vm2 is not healthy: the VIPs can't be bound"; !strings.Contains(got, want) {
