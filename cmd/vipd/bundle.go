@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"regexp"
 	"strings"
 	"time"
 
@@ -126,16 +125,16 @@ func (b bundle) parts(ctx context.Context) []part {
 	sources = append(sources, source{"vipd.yaml", b.configuration},
 		source{"log.txt", func(ctx context.Context) (string, error) {
 			log, err := program.Output(ctx, "journalctl", "--no-pager", "--output=short-iso-precise", "--lines=5000", "--unit="+b.unit)
-			return secretOption.ReplaceAllString(b.cfg.RedactFenceLog(log), "${1}…"), err
+			return redact.Options(b.cfg.RedactFenceLog(log)), err
 		}})
-	redact := b.cfg.Redact()
+	withoutSecrets := b.cfg.Redact()
 	var parts []part
 	for _, p := range sources {
 		text, err := p.make(ctx)
 		if err != nil {
 			text = "not available: " + hint.Text(err)
 		}
-		text = withoutTokens(redact(text)) // first, since an escaped secret would not be recognized
+		text = redact.Tokens(withoutSecrets(text)) // first, since an escaped secret would not be recognized
 		parts = append(parts, part{p.name, display.EscapeJSON(text) + "\n"})
 	}
 	return parts
@@ -177,16 +176,6 @@ func inJSON(v any, err error) (string, error) {
 	}
 	text, err := json.MarshalIndent(v, "", "  ")
 	return string(text), err
-}
-
-// secretOption matches an option such as --password with its value. The log may quote an earlier or an invalid
-// configuration, whose secrets are not known.
-var secretOption = regexp.MustCompile(`(?i)((?:^|[\s\["',])-` + redact.NamePattern + `["']?[= ,]+["']?)[^\s"',\]]+`)
-
-// withoutTokens removes join tokens and witness tokens, which may appear in a
-// logged command line.
-func withoutTokens(text string) string {
-	return regexp.MustCompile(`(vipdw?1\.)[\w-]+`).ReplaceAllString(text, "${1}…")
 }
 
 // writeBundle writes the parts to a tar.gz archive under the directory dir.

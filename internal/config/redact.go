@@ -3,7 +3,6 @@ package config
 import (
 	"encoding/json"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -20,9 +19,6 @@ const hidden = "…"
 // minSecretLength is the minimum length of a secret. A shorter value, as in --auth=no,
 // would match inside unrelated words.
 const minSecretLength = 4
-
-// secretName matches the name of an option whose value is a secret.
-var secretName = regexp.MustCompile(`(?i)` + redact.NamePattern)
 
 // Redact returns a function that removes possible secrets from a text, which may be JSON: the arguments of
 // this file's scripts, the values of their options such as --password, and the secrets of any HTTP URL,
@@ -71,7 +67,7 @@ func (c *Config) Redact() func(string) string {
 		}
 	}
 	for _, command := range commands {
-		for _, value := range secretValues(command) {
+		for _, value := range redact.OptionValues(command) {
 			if len(value) >= minSecretLength {
 				hide(value, hidden)
 			}
@@ -79,21 +75,6 @@ func (c *Config) Redact() func(string) string {
 	}
 	known := strings.NewReplacer(pairs...)
 	return func(text string) string { return redact.URLs(known.Replace(text)) }
-}
-
-// secretValues returns the values of a command's options whose names suggest a
-// secret.
-func secretValues(command []string) (found []string) {
-	option := "" // the argument before word
-	for i, word := range command {
-		if name, value, ok := strings.Cut(word, "="); ok && value != "" && secretName.MatchString(name) {
-			found = append(found, value)
-		} else if i > 1 && strings.HasPrefix(option, "-") && !strings.Contains(option, "=") && secretName.MatchString(option) {
-			found = append(found, word)
-		}
-		option = word
-	}
-	return found
 }
 
 // Redacted returns the file as YAML without potential secrets: script

@@ -20,10 +20,10 @@ func TestAllPlacesAgreeOnWhatIsASecret(t *testing.T) {
 		"community": true, "jsessionid": true, "hexadecimal_kg": true, "port": false, "pkg": false,
 	} {
 		for place, got := range map[string]bool{
-			"an option of a script":    len(secretValues([]string{"check", "--" + name, value})) > 0,
+			"an option of a script":    len(redact.OptionValues([]string{"check", "--" + name, value})) > 0,
 			"an excerpt of the file":   hides(maskCredential(name + ": " + value)),
-			"a compared assignment":    hides(withoutSecrets("ro," + name + "=" + value)),
-			"a compared option":        hides(withoutSecrets("--" + name + " " + value)),
+			"a compared assignment":    hides(redact.Text("ro," + name + "=" + value)),
+			"a compared option":        hides(redact.Text("--" + name + " " + value)),
 			"a fence agent":            fence.IsCredential(name),
 			"an OCF parameter":         hasSecret(name, value),
 			"inside an OCF parameter":  hasSecret("options", "ro,"+name+"="+value),

@@ -92,7 +92,7 @@ func commandValue(command []string) drift.Value {
 		return drift.Value{}
 	}
 	v := drift.Value{Text: command[0], Compared: command[0]}
-	secrets := secretValues(command)
+	secrets := redact.OptionValues(command)
 	for _, argument := range command[1:] {
 		for _, value := range secrets {
 			if argument == value || strings.HasSuffix(argument, "="+value) {
@@ -100,17 +100,15 @@ func commandValue(command []string) drift.Value {
 			}
 		}
 		v.Text = command[0] + drift.HiddenArguments
-		v.Compared += "\x00" + withoutSecrets(argument)
+		v.Compared += "\x00" + redact.Text(argument)
 	}
 	return v
 }
 
 // urlValue shows a URL without its query, and without the secrets in its path.
 func urlValue(url string) drift.Value {
-	return drift.Value{Text: redact.URL(url), Compared: withoutSecrets(url), IsTarget: true}
+	return drift.Value{Text: redact.URL(url), Compared: redact.Text(url), IsTarget: true}
 }
-
-func withoutSecrets(text string) string { return redact.Text(text) }
 
 // routeInterface matches an interface in the text of a route or a rule.
 var routeInterface = regexp.MustCompile(`\b(dev|iif|oif) [^\s,]+`)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/config/drift"
+	"github.com/vipd/vipd/internal/redact"
 	"github.com/vipd/vipd/internal/services/ocf"
 )
 
@@ -129,8 +130,8 @@ func paramValues(path string, c *Config) (all []drift.Value) {
 		params := s.Params()
 		for _, name := range slices.Sorted(maps.Keys(params)) {
 			v := anyValue(hidden)
-			if !secretName.MatchString(name) && !slices.Contains(s.OCF.Stored, name) {
-				v.Compared = "=" + withoutSecrets(params[name])
+			if !redact.IsSecretName(name) && !slices.Contains(s.OCF.Stored, name) {
+				v.Compared = "=" + redact.Text(params[name])
 			}
 			all = append(all, withKey(itemKey(path, s.Unit)+"."+name, v))
 		}

@@ -3,6 +3,7 @@ package redact
 import (
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // This file says what a secret looks like. It has the only list of the names that suggest one.
@@ -38,3 +39,30 @@ func Secrets(text string) (found []string) {
 	}
 	return slices.DeleteFunc(found, func(value string) bool { return value == "" })
 }
+
+// OptionValues returns the values of a command's options whose names suggest a
+// secret.
+func OptionValues(command []string) (found []string) {
+	option := "" // the argument before word
+	for i, word := range command {
+		if name, value, ok := strings.Cut(word, "="); ok && value != "" && IsSecretName(name) {
+			found = append(found, value)
+		} else if i > 1 && strings.HasPrefix(option, "-") && !strings.Contains(option, "=") && IsSecretName(option) {
+			found = append(found, word)
+		}
+		option = word
+	}
+	return found
+}
+
+// quotedOption matches an option such as --password with its value, also in a list with quotes and commas.
+var quotedOption = regexp.MustCompile(`(?i)((?:^|[\s\["',])-` + NamePattern + `["']?[= ,]+["']?)[^\s"',\]]+`)
+
+// Options replaces the values of options such as --password in a log, which may quote a configuration whose secrets
+// are not known.
+func Options(log string) string { return quotedOption.ReplaceAllString(log, "${1}…") }
+
+var token = regexp.MustCompile(`(vipdw?1\.)[\w-]+`)
+
+// Tokens replaces join tokens and witness tokens, which may appear in a logged command line.
+func Tokens(text string) string { return token.ReplaceAllString(text, "${1}…") }
