@@ -224,7 +224,7 @@ func (p *Pairing) groupStatus(c *Casting, s *pairState, needsLog bool) pair.Grou
 		Healthy:    me.Healthy,
 		Frozen:     c.group.Machine.State().Frozen != nil,
 		Priority:   me.EffectivePriority(),
-		Preempts:   me.Preempt && me.SlowHook == "" && me.NoService == "",
+		Preempts:   me.Preempt && me.CanServe(),
 		Weakened:   slices.ContainsFunc(me.Checks, func(c cluster.Check) bool { return c.Weight != 0 && !c.Healthy }),
 		Challenger: fork.Term > fork.Log.Term,
 	}

@@ -8,10 +8,12 @@ import "slices"
 // With weighted checks, preemption is the failover. So the hold-down and an earlier failure of m's service
 // protect only a holder whose checks are as good as m's.
 func (m Member) Preempts(holder Member, heldDown bool) bool {
-	canServe := m.SlowHook == "" && m.NoService == ""
 	failedRecently := heldDown || m.ServiceFailed
-	return m.Outranks(holder) && canServe && (!failedRecently || m.relieves(holder))
+	return m.Outranks(holder) && m.CanServe() && (!failedRecently || m.relieves(holder))
 }
+
+// CanServe reports whether m could start the service at once, and would then serve clients.
+func (m Member) CanServe() bool { return m.SlowHook == "" && m.NoService == "" }
 
 // relieves reports whether a weighted check fails on holder and not on m. m need not have that check: often
 // only the preferred host tracks the service.

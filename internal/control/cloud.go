@@ -8,21 +8,13 @@ const (
 	CloudUnknown = cloud.Unknown // it has, and no longer answers
 )
 
-// CloudCalls counts what this host has done for the key cloud since the daemon started.
-type CloudCalls struct {
-	Configured bool
-	Claims     int
-	Failures   int // reads, claims and verifications
-	Thefts     int // how often a confirmed address pointed elsewhere
-}
-
 // ofCloud returns a metric that exists only with the key cloud.
-func ofCloud(value func(CloudCalls) int) func(Scrape) []sample {
+func ofCloud(value func(cloud.Counts) int) func(Scrape) []sample {
 	return func(s Scrape) []sample {
-		if !s.Figures.Cloud.Configured {
+		if s.Figures.Cloud == nil {
 			return nil
 		}
-		return one(float64(value(s.Figures.Cloud)))
+		return one(float64(value(*s.Figures.Cloud)))
 	}
 }
 

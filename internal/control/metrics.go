@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/vipd/vipd/hooks"
+	"github.com/vipd/vipd/internal/cloud"
 	"github.com/vipd/vipd/internal/diag"
 )
 
@@ -20,7 +22,7 @@ type Scrape struct {
 	Scarce  bool          // the host is running out of disk space, inodes, file descriptors or conntrack entries
 	Pending bool          // the configuration file has unapplied changes
 	Relay   bool          // the relay is enabled
-	Scripts []Script      // the configured hooks
+	Scripts []hooks.Tally // the configured hooks
 	Changes Changes       // seen by this host since the daemon started
 	Unheld  time.Duration // total time without a holder
 	Tokens  []Token       // that the cluster knows
@@ -47,7 +49,7 @@ type Figures struct {
 	Mended    int           // changes by other programs that were reverted
 	Writes    Writes
 	Relay     RelayUsage
-	Cloud     CloudCalls
+	Cloud     *cloud.Counts // nil without the key cloud
 	// RoundTrips is the duration of the last RPC to each member, by ID. Only a
 	// leader has it.
 	RoundTrips map[string]time.Duration
@@ -58,17 +60,6 @@ type Writes struct {
 	Ended int
 	Took  time.Duration // total duration
 	Hangs int           // writes that timed out
-}
-
-// Script holds statistics on the finished calls of one hook since the daemon
-// started.
-type Script struct {
-	Script   string // configuration key under hooks
-	Calls    int
-	Failures int
-	Timeouts int           // failures that were timeouts
-	Failed   bool          // the last call has failed
-	Took     time.Duration // of the last call
 }
 
 // Changes counts changes of holder by cause.
@@ -155,21 +146,21 @@ func hostMetrics() []metric {
 		{"vipd_backoff_seconds", "gauge", "Time until this host tries again after a failure; 0 if it does not wait.", backoffLeft},
 		{"vipd_unit_running", "gauge", "1 if the unit of services is active on this host.", unitsRunning},
 		{"vipd_cloud_confirmed", "gauge", "1 if the cloud provider has confirmed its address; on the holder only.", cloudConfirmed},
-		{"vipd_cloud_claims_total", "counter", "Claims that this host has sent to the cloud provider.", ofCloud(func(c CloudCalls) int { return c.Claims })},
-		{"vipd_cloud_failures_total", "counter", "Calls to the cloud provider that have failed.", ofCloud(func(c CloudCalls) int { return c.Failures })},
+		{"vipd_cloud_claims_total", "counter", "Claims that this host has sent to the cloud provider.", ofCloud(func(c cloud.Counts) int { return c.Claims })},
+		{"vipd_cloud_failures_total", "counter", "Calls to the cloud provider that have failed.", ofCloud(func(c cloud.Counts) int { return c.Failures })},
 		{
 			"vipd_cloud_stolen_total", "counter", "How often the holder found a confirmed address pointing elsewhere.",
-			ofCloud(func(c CloudCalls) int { return c.Thefts }),
+			ofCloud(func(c cloud.Counts) int { return c.Thefts }),
 		},
 		{"vipd_check_healthy", "gauge", "1 if the check succeeds.", checks(func(c Check) float64 { return number(c.Healthy) })},
 		{"vipd_check_duration_seconds", "gauge", "How long the last run of the check took.", checks(func(c Check) float64 { return seconds(c.Took) })},
 		{"vipd_check_failures", "gauge", "How many runs of the check have failed in a row.", checks(func(c Check) float64 { return float64(c.Failures) })},
 		{"vipd_check_timeouts_total", "counter", "Runs of the check that timed out.", checks(func(c Check) float64 { return float64(c.Timeouts) })},
-		{"vipd_hook_failed", "gauge", "1 if the last call of the script has failed.", scripts(func(h Script) float64 { return number(h.Failed) })},
-		{"vipd_hook_duration_seconds", "gauge", "How long the last call of the script took.", scripts(func(h Script) float64 { return h.Took.Seconds() })},
-		{"vipd_hook_calls_total", "counter", "Completed calls of the script.", scripts(func(h Script) float64 { return float64(h.Calls) })},
-		{"vipd_hook_failures_total", "counter", "Calls of the script that have failed.", scripts(func(h Script) float64 { return float64(h.Failures) })},
-		{"vipd_hook_timeouts_total", "counter", "Calls of the script that timed out.", scripts(func(h Script) float64 { return float64(h.Timeouts) })},
+		{"vipd_hook_failed", "gauge", "1 if the last call of the script has failed.", scripts(func(h hooks.Tally) float64 { return number(h.Failed) })},
+		{"vipd_hook_duration_seconds", "gauge", "How long the last call of the script took.", scripts(func(h hooks.Tally) float64 { return h.Took.Seconds() })},
+		{"vipd_hook_calls_total", "counter", "Completed calls of the script.", scripts(func(h hooks.Tally) float64 { return float64(h.Calls) })},
+		{"vipd_hook_failures_total", "counter", "Calls of the script that have failed.", scripts(func(h hooks.Tally) float64 { return float64(h.Failures) })},
+		{"vipd_hook_timeouts_total", "counter", "Calls of the script that timed out.", scripts(func(h hooks.Tally) float64 { return float64(h.Timeouts) })},
 	}
 }
 
@@ -341,7 +332,7 @@ func checks(read func(Check) float64) func(Scrape) []sample {
 	}
 }
 
-func scripts(read func(Script) float64) func(Scrape) []sample {
+func scripts(read func(hooks.Tally) float64) func(Scrape) []sample {
 	return func(s Scrape) (found []sample) {
 		for _, h := range s.Scripts {
 			found = append(found, one(read(h), "hook", h.Script)...)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/events"
 	"github.com/vipd/vipd/test/testkit"
 )
@@ -20,7 +21,7 @@ func scraped() Scrape {
 	return Scrape{
 		Status: full(), Term: 7, Relay: true, Changes: Changes{Operator: 3, Cloud: 4, Holder: 2, Loss: 1}, Unheld: 1234 * time.Millisecond,
 		TotalDowntime: new(97 * time.Second),
-		Scripts: []Script{
+		Scripts: []hooks.Tally{
 			{Script: "notify", Calls: 9, Took: 900 * time.Millisecond},
 			{Script: "fence", Calls: 2, Failures: 1, Timeouts: 1, Failed: true, Took: 30 * time.Second},
 		},

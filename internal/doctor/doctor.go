@@ -12,6 +12,7 @@ import (
 	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/display"
+	"github.com/vipd/vipd/internal/netstate"
 	"github.com/vipd/vipd/internal/program"
 	"github.com/vipd/vipd/internal/store"
 )
@@ -50,6 +51,8 @@ type Host struct {
 	run func(ctx context.Context, argv ...string) (string, error)
 	// clock returns the status of the kernel's clock (adjtimex(2)).
 	clock func() (int32, error)
+	// listeners returns the listening sockets.
+	listeners func() ([]netstate.Listener, error)
 	// tryStore tests the store of a witness.
 	tryStore func(ctx context.Context, at config.Witness) (store.Speed, error)
 
@@ -64,7 +67,10 @@ type Host struct {
 // NewHost returns the host on which this process runs. It asks the daemon of the host for its
 // status. watch is how long [Host.Examine] watches the heartbeats.
 func NewHost(ctx context.Context, cfg *config.Config, daemon *control.Client, watch time.Duration) *Host {
-	h := &Host{cfg: cfg, watch: watch, files: os.DirFS("/"), run: program.Output, clock: clockStatus, tryStore: OpenAndTry}
+	h := &Host{
+		cfg: cfg, watch: watch, files: os.DirFS("/"), run: program.Output, clock: clockStatus,
+		listeners: netstate.Listeners, tryStore: OpenAndTry,
+	}
 	h.status, h.statusErr = control.GetStatus.Call(ctx, daemon)
 	if h.statusErr == nil {
 		h.testPorts = func(ctx context.Context, t control.PortTest) ([]control.PortResult, error) {

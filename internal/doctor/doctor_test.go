@@ -23,6 +23,7 @@ import (
 	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/netstate"
 	"github.com/vipd/vipd/internal/store"
 	"github.com/vipd/vipd/test/testkit"
 	"github.com/vipd/vipd/test/tier"
@@ -234,7 +235,8 @@ func wellHost(t *testing.T) *Host {
 	}
 	floating := []string{"42.159.241.126/32"}
 	return &Host{
-		cfg: load(t, ""), watch: 100 * time.Millisecond, files: tree{}, run: runHere, clock: func() (int32, error) { return 0, nil },
+		listeners: netstate.Listeners,
+		cfg:       load(t, ""), watch: 100 * time.Millisecond, files: tree{}, run: runHere, clock: func() (int32, error) { return 0, nil },
 		status: control.Status{
 			Time: time.Now(), Node: control.Node{Name: "vm1", Uptime: control.Millis(time.Hour)}, VIP: control.VIP{Addresses: floating},
 			Cluster: control.Cluster{ID: "3f9c2b7e", Detect: control.Millis(time.Minute), Members: []control.Member{

@@ -13,12 +13,13 @@ import (
 	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/netstate"
 	"github.com/vipd/vipd/test/testkit"
 	"github.com/vipd/vipd/vip"
 )
 
 func standby() *Host {
-	return &Host{files: fstest.MapFS{}, cfg: &config.Config{
+	return &Host{files: fstest.MapFS{}, listeners: noListeners, cfg: &config.Config{
 		Node: config.Node{Address: netip.MustParseAddrPort("10.11.12.4:7600")},
 		VIP:  vip.Config{Addresses: []vip.Address{{Prefix: netip.MustParsePrefix("10.11.12.20/32")}}},
 	}}
@@ -112,8 +113,12 @@ func TestServicesKnowTheUnitOfTheExampleHook(t *testing.T) {
 		t.Errorf("enabled and running: %+v", found)
 	}
 	files["proc/71/fd/3"] = &fstest.MapFile{Mode: fs.ModeSymlink, Data: []byte("socket:[900]")}
-	files["proc/thread-self/net/tcp"] = &fstest.MapFile{
-		Data: []byte("0: 00000000:0050 00000000:0000 0A 0:0 0:0 0 0 0 900\n1: 00000000:0016 00000000:0000 0A 0:0 0:0 0 0 0 901\n"),
+	h.listeners = func() ([]netstate.Listener, error) {
+		return []netstate.Listener{
+			{At: netip.MustParseAddrPort("0.0.0.0:80"), Inode: 900},
+			{At: netip.MustParseAddrPort("0.0.0.0:22"), Inode: 901},
+			{At: netip.MustParseAddrPort("0.0.0.0:53"), Inode: 900, UDP: true},
+		}, nil
 	}
 	if ports := h.listeningPorts(h.cfg); len(ports) != 1 || ports[0] != 80 {
 		t.Errorf("it listens on %v", ports)
@@ -128,3 +133,5 @@ func TestServicePortOfAStandbyIsThatOfLiveness(t *testing.T) {
 		t.Errorf("the ports are %v", got)
 	}
 }
+
+func noListeners() ([]netstate.Listener, error) { return nil, nil }

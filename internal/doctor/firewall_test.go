@@ -9,7 +9,7 @@ import (
 )
 
 func TestUnknownPortSendsOnlyAStandbyToTheHolder(t *testing.T) {
-	h := &Host{cfg: new(config.Config), files: fstest.MapFS{}}
+	h := &Host{cfg: new(config.Config), files: fstest.MapFS{}, listeners: noListeners}
 	for _, holds := range []bool{false, true} {
 		_, doubt := filter{}.judge(h.service(h.cfg, holds))
 		if !strings.Contains(doubt, "drill.probe") || strings.Contains(doubt, "on the holder") == holds {

@@ -1,14 +1,11 @@
 package doctor
 
 import (
-	"bufio"
-	"encoding/binary"
-	"encoding/hex"
+	"fmt"
 	"io/fs"
 	"net"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/vipd/vipd/internal/config"
@@ -133,58 +130,22 @@ func (h *Host) onLink(a vip.Address) bool {
 }
 
 // listeningPorts returns the TCP ports on which something listens on a VIP of the group, or one of its units on all
-// addresses (proc_net(5)).
+// addresses.
 func (h *Host) listeningPorts(group *config.Config) (ports []uint16) {
-	sockets := h.socketsOf(h.unitsOf(group))
-	for _, f := range slices.Concat(h.listeners("tcp"), h.listeners("tcp6")) {
-		at := socketAddress(f[socketLocal])
-		unitOnAll := at.Addr().IsUnspecified() && slices.Contains(sockets, "socket:["+f[socketInode]+"]")
+	open := h.socketsOf(h.unitsOf(group))
+	all, _ := h.listeners() // the other sources of the service's ports remain
+	for _, l := range all {
+		if l.UDP {
+			continue
+		}
+		at := netip.AddrPortFrom(l.At.Addr().Unmap(), l.At.Port())
+		unitOnAll := at.Addr().IsUnspecified() && slices.Contains(open, fmt.Sprintf("socket:[%d]", l.Inode))
 		onVIP := slices.ContainsFunc(group.VIP.Addresses, func(a vip.Address) bool { return a.Prefix.Addr() == at.Addr() })
 		if unitOnAll || (onVIP && at != group.Probe.Listen) {
 			ports = append(ports, at.Port())
 		}
 	}
 	return ports
-}
-
-// The columns of a table of sockets.
-const (
-	socketLocal = 1
-	socketState = 3
-	socketInode = 9
-)
-
-// listeners returns the fields of each listening socket in a table. The kernel lists them first, and the
-// connections that follow may take seconds to read.
-func (h *Host) listeners(table string) (rows [][]string) {
-	file, err := h.files.Open("proc/thread-self/net/" + table)
-	if err != nil {
-		return nil // as without IPv6
-	}
-	defer file.Close()
-	lines := bufio.NewScanner(file)
-	for lines.Scan() {
-		switch f := strings.Fields(lines.Text()); {
-		case len(f) <= socketInode || f[socketState] == "st": // the heading
-		case f[socketState] == "0A":
-			rows = append(rows, f)
-		default:
-			return rows
-		}
-	}
-	return rows
-}
-
-// socketAddress parses 0100007F:0050, whose address consists of 32-bit words in the host's byte order.
-func socketAddress(field string) netip.AddrPort {
-	digits, portDigits, _ := strings.Cut(field, ":")
-	raw, _ := hex.DecodeString(digits)
-	for i := 0; i+4 <= len(raw); i += 4 {
-		binary.NativeEndian.PutUint32(raw[i:], binary.BigEndian.Uint32(raw[i:]))
-	}
-	ip, _ := netip.AddrFromSlice(raw)
-	number, _ := strconv.ParseUint(portDigits, 16, 16)
-	return netip.AddrPortFrom(ip.Unmap(), uint16(number))
 }
 
 // socketsOf returns the targets of the file descriptors that the processes of the units have open.

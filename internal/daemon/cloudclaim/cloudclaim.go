@@ -164,6 +164,7 @@ func (g *Group) verify(p *hostreport.Part) {
 }
 
 func (g *Group) measure(_ cluster.Status, s *control.Scrape) {
-	n := g.Reconciler.Counts()
-	s.Figures.Cloud = control.CloudCalls{Configured: g.Settings().Cloud != nil, Claims: n.Claims, Failures: n.Failures, Thefts: n.Thefts}
+	if g.Settings().Cloud != nil {
+		s.Figures.Cloud = new(g.Reconciler.Counts())
+	}
 }

@@ -36,9 +36,7 @@ func (g *Group) describe(_ cluster.Status, status *control.Status) {
 }
 
 func (g *Group) measure(_ cluster.Status, s *control.Scrape) {
-	for _, t := range g.Scripts.Tallies() {
-		s.Scripts = append(s.Scripts, control.Script(t))
-	}
+	s.Scripts = g.Scripts.Tallies()
 }
 
 // verify fills in this host's readiness report, from which the other hosts judge whether it could take over.
