@@ -1,8 +1,13 @@
 package config
 
 import (
+	"errors"
+	"fmt"
 	"github.com/vipd/vipd/election/pair"
+	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/internal/services"
+	"github.com/vipd/vipd/vip"
+	"slices"
 )
 
 // CheckPair returns an [*Errors] with the settings that contradict a mode of a pair, or nil. The modes are "confirm",
@@ -71,4 +76,21 @@ func (r *reader) refuseExclusive(c *Config) {
 	if len(r.problems) == 0 && services.IsExclusive(c.Fences(), c.VIPAfter, c.Services) { // without a file, there are no places
 		refuse(c.places.vip, "the service must run only once")
 	}
+}
+
+// PairMisfit returns the first problem of [Config.CheckPair] as one line with its place and a hint, or nil.
+func (c *Config) PairMisfit(mode pair.Mode) error {
+	err := c.CheckPair(string(mode))
+	if all, ok := errors.AsType[*Errors](err); ok {
+		p := all.Problems[0]
+		return hint.New(fmt.Sprintf("%s:%d:%d: %s", p.File, p.Line, p.Column, p.Message), p.Hint)
+	}
+	return err
+}
+
+// IsUnchecked reports whether a group's file says that no probe can see another host answer for the VIPs.
+func IsUnchecked(c *Config) bool {
+	onLink := slices.ContainsFunc(c.VIP.Addresses, func(a vip.Address) bool { return a.Interface != "lo" })
+	steered := c.Cloud != nil || c.Probe.Listen.IsValid()
+	return !c.VIP.Announce || c.VIP.NoDuplicateCheck || !onLink || steered
 }

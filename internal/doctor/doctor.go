@@ -69,7 +69,7 @@ type Host struct {
 func NewHost(ctx context.Context, cfg *config.Config, daemon *control.Client, watch time.Duration) *Host {
 	h := &Host{
 		cfg: cfg, watch: watch, files: os.DirFS("/"), run: program.Output, clock: clockStatus,
-		listeners: netstate.Listeners, tryStore: OpenAndTry,
+		listeners: netstate.Listeners, tryStore: openAndTry,
 	}
 	h.status, h.statusErr = control.GetStatus.Call(ctx, daemon)
 	if h.statusErr == nil {
@@ -90,7 +90,7 @@ type check struct {
 
 // checks lists all checks, in the order of the report. To add one, write a
 // function in this package, list it here, and add a test in which it fails. What
-// needs no daemon and no other host belongs into [Inspections] instead.
+// needs no daemon and no other host belongs into [inspections] instead.
 func checks() []check {
 	all := []check{
 		{"daemon", daemonWarns},

@@ -14,6 +14,7 @@ import (
 	"github.com/vipd/vipd/internal/daemon/preflight"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/hostfacts"
 	"github.com/vipd/vipd/internal/services"
 	"github.com/vipd/vipd/internal/services/systemd"
 	"github.com/vipd/vipd/vip"
@@ -37,18 +38,12 @@ func widePrefixes(_ context.Context, s Subject) (found []diag.Diagnostic) {
 }
 
 // prefixesOn returns the addresses of an interface; none if they cannot be read.
-func prefixesOn(name string) (all []netip.Prefix) {
+func prefixesOn(name string) []netip.Prefix {
 	link, err := net.InterfaceByName(name)
 	if err != nil {
 		return nil
 	}
-	addrs, _ := link.Addrs() // on error there is nothing to report
-	for _, addr := range addrs {
-		if p, err := netip.ParsePrefix(addr.String()); err == nil {
-			all = append(all, p)
-		}
-	}
-	return all
+	return hostfacts.PrefixesOn(*link)
 }
 
 // narrowerSubnet returns the host's own subnet among the addresses of a VIP's interface, and whether the VIP's prefix
@@ -81,10 +76,9 @@ func adminPort(ctx context.Context, s Subject) []diag.Diagnostic {
 	return nil
 }
 
-func units(ctx context.Context, s Subject) []diag.Diagnostic { return UnitWarnings(ctx, s.Config) }
-
-// UnitWarnings returns what is unwise about the units that vipd or its hooks start on this host.
-func UnitWarnings(ctx context.Context, cfg *config.Config) (all []diag.Diagnostic) {
+// unitWarnings returns what is unwise about the units that vipd or its hooks start on this host.
+func unitWarnings(ctx context.Context, s Subject) (all []diag.Diagnostic) {
+	cfg := s.Config
 	var listed []config.Service
 	hooks := false
 	for _, part := range cfg.All() {

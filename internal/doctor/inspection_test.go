@@ -18,15 +18,15 @@ func TestInspectionsRunWhereTheyHaveWhatTheyNeed(t *testing.T) {
 	const vip = "vip: {interface: eth0, addresses: [192.0.2.10]}\n"
 	for code, c := range map[diag.Code]struct {
 		text  string
-		needs InspectionNeed
+		needs access
 	}{
-		diag.CodeCheckTargetsVIP:       {vip + "checks: [{name: web, tcp: '192.0.2.10:80'}]", InspectedFile},
-		diag.CodeStopTimeoutShort:      {vip + "probe: {listen: '10.11.12.4:761'}\ndrain_time: 5m", InspectedFile},
-		diag.CodeProbePortUnprivileged: {vip + "probe: {listen: '10.11.12.4:8080'}", InspectedFile},
-		diag.CodeWatchdogShort:         {vip + "fencing: {watchdog: /dev/watchdog}\nhooks: {notify: /bin/true}", InspectedFile},
-		diag.CodeAdminUnusable:         {vip + "admin: {listen: '192.0.2.99:7610'}", InspectedHost},
-		diag.CodeWitnessUnusable:       {vip + "witness: {url: 'azure://refusing/vipd'}", InspectedHost},
-		diag.CodeWitnessSlow:           {vip + "witness: {url: 'azure://slow/vipd'}", InspectedHost},
+		diag.CodeCheckTargetsVIP:       {vip + "checks: [{name: web, tcp: '192.0.2.10:80'}]", fileAccess},
+		diag.CodeStopTimeoutShort:      {vip + "probe: {listen: '10.11.12.4:761'}\ndrain_time: 5m", fileAccess},
+		diag.CodeProbePortUnprivileged: {vip + "probe: {listen: '10.11.12.4:8080'}", fileAccess},
+		diag.CodeWatchdogShort:         {vip + "fencing: {watchdog: /dev/watchdog}\nhooks: {notify: /bin/true}", fileAccess},
+		diag.CodeAdminUnusable:         {vip + "admin: {listen: '192.0.2.99:7610'}", hostAccess},
+		diag.CodeWitnessUnusable:       {vip + "witness: {url: 'azure://refusing/vipd'}", hostAccess},
+		diag.CodeWitnessSlow:           {vip + "witness: {url: 'azure://slow/vipd'}", hostAccess},
 	} {
 		t.Run(string(code), func(t *testing.T) {
 			cfg, err := config.Vet("-", strings.NewReader(head+c.text))
@@ -44,7 +44,7 @@ func TestInspectionsRunWhereTheyHaveWhatTheyNeed(t *testing.T) {
 			if !slices.ContainsFunc(found, func(d diag.Diagnostic) bool { return d.Code == code && d.Hint != "" }) {
 				t.Errorf("on the host: %v", found)
 			}
-			if found := OfFile(cfg).Inspect(t.Context()); diag.Has(found, code) != (c.needs == InspectedFile) {
+			if found := OfFile(cfg).Inspect(t.Context()); diag.Has(found, code) != (c.needs == fileAccess) {
 				t.Errorf("in the file: %v", found)
 			}
 		})

@@ -26,7 +26,7 @@ services: [{ocf: 'lab:Server', stop_timeout: 5s}]`))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if found := ShortWatchdog(c); len(found) > 0 {
+	if found := shortWatchdog(c, ocf.Metadata{}.Timing); len(found) > 0 {
 		t.Errorf("without the agent: %v", found)
 	}
 	got := strings.Join(diag.Lines(shortWatchdog(c, advisedBy(t.Context(), slowAgent{}))), "")

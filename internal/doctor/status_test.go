@@ -73,7 +73,7 @@ func counterparts() map[string]counterpart {
 		"the holder may lose its peers, and with them the VIP": {code: diag.CodeFailoverUnverified},
 		"a switchover or a reboot may not be clean":            {code: diag.UnitStopUnawaited},
 		"problems on this host raise no specific alert":        {harmless: "a failover does not use that port"},
-		StoreEffect: {code: diag.CodeFailoverNoStandby},
+		storeEffect: {code: diag.CodeFailoverNoStandby},
 		"the script was written for keepalived, and no longer does what it is meant to": {
 			harmless: "it is a guess from the script's text; a script that fails makes the host unhealthy",
 		},
@@ -91,7 +91,7 @@ func TestStatusKnowsWhateverDoctorFindsThatWouldBreakAFailover(t *testing.T) {
 	all := illnesses()
 	known := counterparts()
 	names := slices.Collect(maps.Keys(all))
-	for _, i := range Inspections() {
+	for _, i := range inspections() {
 		names = append(names, i.Effect)
 	}
 	onlyOfCommands := testkit.Read(t, "../diag/inspection.go")

@@ -39,7 +39,7 @@ func TestFileWarningsAreFoundUnlessTheDaemonReportsThem(t *testing.T) {
 }
 
 func TestEachInspectionBelongsToACheck(t *testing.T) {
-	for _, i := range Inspections() {
+	for _, i := range inspections() {
 		if !slices.ContainsFunc(checks(), func(c check) bool { return c.name == i.Name }) {
 			t.Errorf("no check has the name %q, so vipd doctor would omit that inspection", i.Name)
 		}

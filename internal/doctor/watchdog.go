@@ -11,19 +11,13 @@ import (
 
 func watchdogs(ctx context.Context, s Subject) (found []diag.Diagnostic) {
 	for _, group := range s.Config.All() {
-		if s.Has == InspectedHost {
+		if s.Has == hostAccess {
 			found = append(found, shortWatchdog(group, advisedBy(ctx, s.Config.AgentHost(group.Group)))...)
 		} else {
-			found = append(found, ShortWatchdog(group)...)
+			found = append(found, shortWatchdog(group, ocf.Metadata{}.Timing)...) // as for an agent that advises no timeouts
 		}
 	}
 	return found
-}
-
-// ShortWatchdog warns if the watchdog may reset a host whose service keeps to all its timeouts. It runs no agent, so an
-// OCF item without timeouts counts with those for an agent that advises none.
-func ShortWatchdog(group *config.Config) []diag.Diagnostic {
-	return shortWatchdog(group, ocf.Metadata{}.Timing)
 }
 
 // advisedBy returns the timeouts of a resource, with those that its agent advises in place of missing ones.
@@ -34,6 +28,7 @@ func advisedBy(ctx context.Context, agents ocf.Host) func(*ocf.Resource) ocf.Tim
 	}
 }
 
+// shortWatchdog warns if the watchdog may reset a host whose service keeps to all its timeouts.
 func shortWatchdog(c *config.Config, timing func(*ocf.Resource) ocf.Timing) []diag.Diagnostic {
 	if c.Watchdog.Device == "" {
 		return nil

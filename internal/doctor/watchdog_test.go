@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/services/ocf"
 )
 
 func TestShortWatchdogCountsAStartAndAllOfAStop(t *testing.T) {
@@ -34,7 +35,7 @@ func TestShortWatchdogCountsAStartAndAllOfAStop(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := ShortWatchdog(c); (got != nil) != warns {
+		if got := shortWatchdog(c, ocf.Metadata{}.Timing); (got != nil) != warns {
 			t.Errorf("%s: got %v", text, got)
 		}
 	}

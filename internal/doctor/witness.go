@@ -12,8 +12,8 @@ import (
 	"github.com/vipd/vipd/internal/store"
 )
 
-// StoreEffect is what a problem with the store leads to.
-const StoreEffect = "if another host is lost, the VIP may be down"
+// storeEffect is what a problem with the store leads to.
+const storeEffect = "if another host is lost, the VIP may be down"
 
 // storeTimeout is shorter than doctor's limit for a check, so that a store that hangs is named, and not the disk.
 const storeTimeout = 25 * time.Second
@@ -51,8 +51,8 @@ func (s Subject) Store(ctx context.Context) []diag.Diagnostic {
 	}
 }
 
-// OpenAndTry tests a store from this host, which takes some seconds.
-func OpenAndTry(ctx context.Context, at config.Witness) (store.Speed, error) {
+// openAndTry tests a store from this host, which takes some seconds.
+func openAndTry(ctx context.Context, at config.Witness) (store.Speed, error) {
 	s, err := store.Open(at.URL, at.CredentialsFile)
 	if err != nil {
 		return store.Speed{}, err

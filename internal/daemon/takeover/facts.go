@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/pair"
-	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/daemon/fencer"
 	"github.com/vipd/vipd/vip/lan"
 )
@@ -15,7 +14,7 @@ import (
 
 // facts collects what this host has observed.
 func (h *Host) facts(s pair.Status) facts {
-	f := facts{Status: s, detect: h.Detect(), misfit: config.CheckPair(s.Mode, h.File())}
+	f := facts{Status: s, detect: h.Detect(), misfit: h.File().PairMisfit(s.Mode)}
 	if s.Mode == pair.Fence {
 		h.Fencer.NoteNetwork(h.network(s))
 		f.canFence = slices.ContainsFunc(h.Groups(), func(g *Group) bool { return g.Active().Hooks.Agent != nil })

@@ -45,7 +45,7 @@ func (w *Keeper) Try(ctx context.Context, at string) error {
 		if err != nil {
 			return err
 		}
-		return config.CheckPair(mode, w.Settings())
+		return w.Settings().PairMisfit(mode)
 	}
 	if w.TryStore != nil {
 		return w.TryStore(ctx, at)
