@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/internal/events"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // Monitor runs checks and combines their results.
@@ -24,7 +25,7 @@ type Monitor struct {
 	restarted      func(context.Context) time.Time // see SetRestarts; may be nil
 	holding        func() bool                     // see SetHolding; may be nil
 	linkTolerance  func() time.Duration            // see SetLinkTolerance; may be nil
-	changed        chan struct{}                   // signals Run to apply new checks
+	changed        wait.Signal                     // signals Run to apply new checks
 	states         []*checkState                   // owned by the Run goroutine; nil before the first checks
 	appliedSession *holderSession                  // the holder session last applied; owned by the Run goroutine
 	drill          atomic.Pointer[drill]
@@ -63,7 +64,7 @@ type outcome struct {
 
 // NewMonitor returns a Monitor of checks. The checks start with Run.
 func NewMonitor(checks []Check, log *zap.Logger) *Monitor {
-	m := &Monitor{log: log, changed: make(chan struct{}, 1)}
+	m := &Monitor{log: log, changed: wait.NewSignal()}
 	m.try = m.runProbe
 	results := make([]Result, len(checks))
 	for i, c := range checks {
@@ -96,10 +97,7 @@ func (m *Monitor) Checks() []Check {
 
 // wake signals Run to apply pending changes.
 func (m *Monitor) wake() {
-	select {
-	case m.changed <- struct{}{}:
-	default:
-	}
+	m.changed.Send()
 }
 
 // desired returns the checks from the last Set, and the current holder session.

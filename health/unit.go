@@ -6,6 +6,7 @@ import (
 
 	"github.com/vipd/vipd/internal/services"
 	"github.com/vipd/vipd/internal/services/systemd"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // Unit checks that a systemd unit is active, as systemctl is-active does. In a [Monitor] the check
@@ -29,12 +30,9 @@ func (u Unit) try(ctx context.Context) error {
 
 // follow returns the probe for a series of runs. Call end after the last.
 func (u Unit) follow(ctx context.Context) (probe Own, end func()) {
-	changed := make(chan struct{}, 1)
+	changed := wait.NewSignal()
 	f := services.Follow(ctx, systemd.Host{}, services.Default(u.Name), func() {
-		select {
-		case changed <- struct{}{}:
-		default:
-		}
+		changed.Send()
 	})
 	return Own{What: u.String(), Changed: func() <-chan struct{} { return changed }, Try: func(ctx context.Context) error {
 		switch v := f.Await(ctx); v.Phase {

@@ -27,7 +27,7 @@ func (r *Runner) follow(ctx context.Context, ended Event) {
 	e.Previous = ended.State
 	e.Reason = "the script for " + ended.State + " has ended late"
 	unlessOutdated := func(ctx context.Context, s Script, e Event) error {
-		if r.present.Load() != present || isClosed(present.ended) {
+		if r.present.Load() != present || wait.IsClosed(present.ended) {
 			return nil
 		}
 		return r.runNotify(ctx, s, e)
@@ -37,15 +37,6 @@ func (r *Runner) follow(ctx context.Context, ended Event) {
 		if err := r.run(ctx, s, e, unlessOutdated); err != nil {
 			r.logIgnored(e, err)
 		}
-	}
-}
-
-func isClosed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
 	}
 }
 

@@ -14,12 +14,14 @@ import (
 
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // Changes collects the changes that Watch and WatchOrder have seen and
 // Gate.CheckChanges has not processed yet. It is safe for concurrent use.
 type Changes struct {
-	changed chan struct{}
+	changed wait.Signal
 	count   atomic.Uint64 // total number of changes, including those of addresses
 
 	mu          sync.Mutex
@@ -38,7 +40,7 @@ type sharer struct {
 
 // NewChanges returns an empty Changes.
 func NewChanges() *Changes {
-	return &Changes{changed: make(chan struct{}, 1), links: make(map[int]bool)}
+	return &Changes{changed: wait.NewSignal(), links: make(map[int]bool)}
 }
 
 // Told returns a channel that is signalled after a change. Signals may be
@@ -197,8 +199,5 @@ func linkOf(m syscall.NetlinkMessage) (index int, gone bool) {
 // notify counts a change and signals Told.
 func (c *Changes) notify() {
 	c.count.Add(1)
-	select {
-	case c.changed <- struct{}{}:
-	default:
-	}
+	c.changed.Send()
 }

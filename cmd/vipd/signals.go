@@ -11,6 +11,7 @@ import (
 
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // nonFatalSignals returns the signals that terminate a process by default, but are not
@@ -45,7 +46,7 @@ func (incoming signals) shield() (undo func()) {
 func (incoming signals) handle(ctx context.Context, log *zap.Logger, reload func(context.Context), quit func(stacks []byte)) context.Context {
 	ctx, cancel := context.WithCancel(ctx)
 	signal.Notify(incoming, syscall.SIGQUIT)
-	hangups := make(chan struct{}, 1) // signals during a reload cause one more
+	hangups := wait.NewSignal() // signals during a reload cause one more
 	go func() {
 		for range hangups {
 			reload(ctx)
@@ -59,10 +60,7 @@ func (incoming signals) handle(ctx context.Context, log *zap.Logger, reload func
 				quit(goroutines())
 				cancel()
 			case syscall.SIGHUP:
-				select {
-				case hangups <- struct{}{}:
-				default:
-				}
+				hangups.Send()
 			default:
 				log.Warn("a signal is ignored", zap.Stringer("signal", received))
 			}

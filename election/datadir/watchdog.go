@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // This file times the writes to the disk, and notices when they hang. Raft sends heartbeats from other goroutines than
@@ -51,7 +53,7 @@ type Speed struct {
 type watchdog struct {
 	hungAfter time.Duration   // the result of hangLimit; guarded by lock
 	onChange  func(Condition) // called for each change, in order; must not block
-	late      chan struct{}   // gets a token while a stall has lasted for half the limit; buffered
+	late      wait.Signal     // gets a token while a stall has lasted for half the limit
 
 	// A channel used as the lock for the fields below. A sync.Mutex would stop
 	// virtual time (testing/synctest) while [watchdog.onChange] waits.
@@ -69,7 +71,7 @@ type watchdog struct {
 }
 
 func newWatchdog(limit time.Duration, tell func(Condition)) *watchdog {
-	w := &watchdog{hungAfter: limit, onChange: tell, late: make(chan struct{}, 1), lock: make(chan struct{}, 1)}
+	w := &watchdog{hungAfter: limit, onChange: tell, late: wait.NewSignal(), lock: make(chan struct{}, 1)}
 	w.timer = time.AfterFunc(time.Hour, w.check)
 	w.timer.Stop()
 	return w
@@ -177,10 +179,7 @@ func (w *watchdog) signalIfLate(now time.Time, next time.Duration) time.Duration
 	if rest := w.stalled.Add(w.limit() / 2).Sub(now); rest > 0 {
 		return min(next, rest)
 	}
-	select {
-	case w.late <- struct{}{}:
-	default: // the reader has yet to take the last token
-	}
+	w.late.Send()
 	return next
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // This file is the sending side of the batcher. It keeps one connection to each member, and every 0.15 T it sends a
@@ -56,7 +57,7 @@ type Config struct {
 type Beat struct {
 	changed atomic.Int64 // the duration of the last SetDetect; 0 if none
 	cfg     Config
-	due     chan struct{} // signalled when a group may have a heartbeat to send
+	due     wait.Signal // signalled when a group may have a heartbeat to send
 	ctx     context.Context
 	end     context.CancelFunc
 	running sync.WaitGroup
@@ -87,7 +88,7 @@ func New(c Config) *Beat {
 	if c.Alarm == nil {
 		c.Alarm = GoAlarm
 	}
-	b := &Beat{cfg: c, due: make(chan struct{}, 1), dials: make(map[raft.ServerID]dialState)}
+	b := &Beat{cfg: c, due: wait.NewSignal(), dials: make(map[raft.ServerID]dialState)}
 	b.ctx, b.end = context.WithCancel(context.Background())
 	b.running.Go(b.run)
 	return b
@@ -185,10 +186,7 @@ func (b *Beat) Line(member raft.ServerID, at raft.ServerAddress) uint64 {
 	defer b.mu.Unlock()
 	if i := slices.IndexFunc(b.conns, func(l *peerConn) bool { return l.to == member }); i >= 0 {
 		// The call shows that a group leads, so run must not stay asleep.
-		select {
-		case b.due <- struct{}{}:
-		default:
-		}
+		b.due.Send()
 		if b.conns[i].late.Load() {
 			return 0
 		}

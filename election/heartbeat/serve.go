@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // This file is the follower's side of batched heartbeats. A batch has one heartbeat for each group that the sender
@@ -104,7 +105,7 @@ func (r *responder) hear(g group) bool {
 	if prompt, ok := g.guard.(promptGuard); ok && prompt.HearNow(&r.call) {
 		return true
 	}
-	if last := r.waiting[g.name]; last != nil && !isClosed(last) {
+	if last := r.waiting[g.name]; last != nil && !wait.IsClosed(last) {
 		return false
 	}
 	s := &slowAnswer{at: len(r.out), done: make(chan struct{})}
@@ -135,7 +136,7 @@ func (r *responder) awaitSlow() {
 		case <-s.done:
 		case <-ctx.Done():
 		}
-		if isClosed(s.done) {
+		if wait.IsClosed(s.done) {
 			appendAnswer(r.out[:s.at], s.answer, s.err) // in place
 		}
 	}
@@ -145,14 +146,5 @@ func (r *responder) awaitSlow() {
 func (r *responder) finish() {
 	for _, done := range r.waiting {
 		<-done
-	}
-}
-
-func isClosed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
 	}
 }

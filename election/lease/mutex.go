@@ -3,6 +3,8 @@ package lease
 import (
 	"sync"
 	"sync/atomic"
+
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // Mutex is a mutex that also works in simulations on virtual time (testing/synctest). A simulation may pause a goroutine
@@ -21,7 +23,7 @@ type Mutex struct {
 	made sync.Once
 	// freed wakes one waiter, which then competes for held again. It keeps one token, so an Unlock between a waiter's
 	// attempt and its receive is not lost.
-	freed chan struct{}
+	freed wait.Signal
 }
 
 // Lock acquires the mutex.
@@ -29,7 +31,7 @@ func (m *Mutex) Lock() {
 	if m.tryLock() {
 		return
 	}
-	m.made.Do(func() { m.freed = make(chan struct{}, 1) })
+	m.made.Do(func() { m.freed = wait.NewSignal() })
 	m.waiters.Add(1) // before the attempt, so that an Unlock after it sees this waiter
 	defer m.waiters.Add(-1)
 	for !m.tryLock() {
@@ -44,9 +46,6 @@ func (m *Mutex) tryLock() bool { return m.held.CompareAndSwap(false, true) }
 func (m *Mutex) Unlock() {
 	m.held.Store(false)
 	if m.waiters.Load() > 0 {
-		select {
-		case m.freed <- struct{}{}:
-		default: // the next waiter finds the earlier signal
-		}
+		m.freed.Send()
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // This file decides when this member's gate may be open. Raft alone cannot, because a leader that was frozen or
@@ -127,7 +128,7 @@ type Protocol struct {
 	silence silence         // whether this leader has stopped sending, to force an election
 	report  report          // diagnostics, on which no rule depends
 	ids     []raft.ServerID // buffer reused by [Protocol.voters]
-	changed chan struct{}   // has a token after a lease has begun or was given up, or a term has begun
+	changed wait.Signal     // has a token after a lease has begun or was given up, or a term has begun
 	faults  chan error      // has the first violated invariant, for [Protocol.Run] to return
 }
 
@@ -137,7 +138,7 @@ type Protocol struct {
 func NewProtocol(self raft.ServerID, detect time.Duration, now func() Instant, own ownRaft, gate Gate) *Protocol {
 	p := &Protocol{
 		self: self, now: now, raft: own, gate: gate,
-		changed: make(chan struct{}, 1), faults: make(chan error, 1),
+		changed: wait.NewSignal(), faults: make(chan error, 1),
 	}
 	p.times.Store(timingFor(detect, detect))
 	p.Stored = &Stored{protocol: p, epoch: 1}

@@ -218,10 +218,7 @@ func (p *Protocol) LastLoss() Loss {
 func (p *Protocol) Changed() <-chan struct{} { return p.changed }
 
 func (p *Protocol) signal() {
-	select {
-	case p.changed <- struct{}{}:
-	default:
-	}
+	p.changed.Send()
 }
 
 // Length returns the lease duration, 0.75 T, measured from the send time of the

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // This file slows down requests to an object store that is failing, since stores charge for each request and throttle
@@ -27,7 +28,7 @@ func (b *backoff) note(now lease.Instant, err error) {
 	}
 	b.next = 0
 	if b.failures > b.immediate {
-		b.next = now.Add(min(b.first<<min(b.failures-b.immediate-1, 16), b.limit))
+		b.next = now.Add(wait.Backoff(b.failures-b.immediate-1, b.first, b.limit))
 	}
 }
 

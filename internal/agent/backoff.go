@@ -1,6 +1,10 @@
 package agent
 
-import "time"
+import (
+	"time"
+
+	"github.com/vipd/vipd/internal/wait"
+)
 
 const (
 	firstBackoff = 30 * time.Second
@@ -24,11 +28,7 @@ type Backoff struct {
 // duration returns the backoff duration, which doubles with each consecutive
 // failure.
 func (b Backoff) duration() time.Duration {
-	d := firstBackoff
-	for i := 1; i < b.Failures && d < maxBackoff; i++ {
-		d *= 2
-	}
-	return min(d, maxBackoff)
+	return wait.Backoff(b.Failures-1, firstBackoff, maxBackoff)
 }
 
 // fail starts a backoff after the service has failed to start. service sets Backoff.Service.

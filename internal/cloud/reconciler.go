@@ -36,7 +36,7 @@ type Config struct {
 // Reconciler is one group's reconciler on one host. Its methods are safe for concurrent use, and only Run blocks.
 type Reconciler struct {
 	cfg  Config
-	wake chan struct{}
+	wake wait.Signal
 
 	mu       sync.Mutex
 	target   *Target // nil without the key cloud
@@ -62,7 +62,7 @@ type Counts struct {
 }
 
 // New returns a reconciler without a target.
-func New(cfg Config) *Reconciler { return &Reconciler{cfg: cfg, wake: make(chan struct{}, 1)} }
+func New(cfg Config) *Reconciler { return &Reconciler{cfg: cfg, wake: wait.NewSignal()} }
 
 // Set replaces the target, which may be nil. The previous one is not released.
 func (r *Reconciler) Set(t *Target) {
@@ -80,10 +80,7 @@ func (r *Reconciler) Set(t *Target) {
 		r.tenure = tenure{}
 		r.access = Access{}
 	}
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
+	r.wake.Send()
 }
 
 // role is what the reconciler works on. When it changes, all calls are cancelled.
@@ -115,7 +112,7 @@ func (r *Reconciler) Run(ctx context.Context) error {
 		}
 		ro := r.role(r.cfg.View())
 		working, cancel := context.WithCancel(ctx)
-		returned := make(chan struct{}, 1)
+		returned := wait.NewSignal()
 		var work sync.WaitGroup
 		if ro.holder {
 			work.Go(func() { r.hold(working, ro, returned) })
@@ -136,7 +133,7 @@ func (r *Reconciler) current() (Driver, bool) {
 }
 
 // watch returns when the role has changed. Meanwhile it signals each member that returns, whose calls may be late.
-func (r *Reconciler) watch(ctx context.Context, ro role, returned chan<- struct{}) {
+func (r *Reconciler) watch(ctx context.Context, ro role, returned wait.Signal) {
 	before := r.cfg.View()
 	for {
 		changed := r.cfg.Changed()
@@ -146,10 +143,7 @@ func (r *Reconciler) watch(ctx context.Context, ro role, returned chan<- struct{
 			return
 		}
 		if v.Reachable > before.Reachable {
-			select {
-			case returned <- struct{}{}:
-			default:
-			}
+			returned.Send()
 		}
 		before = v
 		select {

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"sync"
 	"time"
+
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // This file schedules the tests of the fence devices. A test asks a device for the power state of its host, and changes
@@ -29,7 +31,7 @@ var ErrOff = errors.New("the target is off")
 // concurrent use.
 type Watcher struct {
 	// wake tells [Watcher.Run] that a test is waiting.
-	wake chan struct{}
+	wake wait.Signal
 
 	mu sync.Mutex
 	// devices has the state of each device, by the key that the caller has chosen.
@@ -79,7 +81,7 @@ func (w *Watcher) Found(key string) Identification {
 
 // NewWatcher returns a Watcher, which tests once it runs.
 func NewWatcher() *Watcher {
-	return &Watcher{wake: make(chan struct{}, 1), devices: make(map[string]*watched)}
+	return &Watcher{wake: wait.NewSignal(), devices: make(map[string]*watched)}
 }
 
 // Result returns why the device with that key has failed twice in a row, or "". If a test is due, test is called in the
@@ -95,10 +97,7 @@ func (w *Watcher) Result(key string, test func(context.Context) error) (failure 
 	d.asked = time.Now()
 	if !d.busy && !d.asked.Before(d.due) {
 		d.test = test
-		select {
-		case w.wake <- struct{}{}:
-		default:
-		}
+		w.wake.Send()
 	}
 	return d.failure, d.tested
 }

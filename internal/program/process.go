@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // Process is a started program, or a function that stands in for one.
@@ -48,11 +50,4 @@ func (p *Process) Wait(ctx context.Context, grace time.Duration) error {
 }
 
 // Gone reports whether the process has exited and, if it was killed, its whole group.
-func (p *Process) Gone() bool {
-	select {
-	case <-p.exited:
-		return true
-	default:
-		return false
-	}
-}
+func (p *Process) Gone() bool { return wait.IsClosed(p.exited) }

@@ -48,6 +48,16 @@ func Backoff(n int, first, limit time.Duration) time.Duration {
 	return min(first, limit)
 }
 
+// IsClosed reports whether c is closed. Nothing may be sent on c.
+func IsClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
 // Signal wakes one goroutine, now or when it next waits. Signals that nobody has received yet count as one.
 type Signal chan struct{}
 

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -41,7 +42,7 @@ type SenderConfig struct {
 type Sender struct {
 	cfg          SenderConfig
 	host         *Queues
-	wake, probed chan struct{}
+	wake, probed wait.Signal
 
 	// Guarded by host.mu:
 	quiet     bool
@@ -52,7 +53,7 @@ type Sender struct {
 
 // NewSender returns the sender of a group.
 func (h *Queues) NewSender(cfg SenderConfig) *Sender {
-	return &Sender{cfg: cfg, host: h, wake: make(chan struct{}, 1), probed: make(chan struct{}, 1), announced: make(map[vip.Address]bool)}
+	return &Sender{cfg: cfg, host: h, wake: wait.NewSignal(), probed: wait.NewSignal(), announced: make(map[vip.Address]bool)}
 }
 
 // Announce announces VIPs in both forms of ARP, since some neighbours honour only one of them.
@@ -160,7 +161,7 @@ func (s *Sender) drop() {
 	}
 	s.due = [kinds][]vip.Address{}
 	clear(s.announced)
-	signal(s.probed)
+	s.probed.Send()
 }
 
 // enqueue queues packets of the given kinds for each address.
@@ -256,10 +257,10 @@ func (h *Queues) release(l *link, flushing *Sender) {
 		}
 		p.from.due[p.kind] = append(p.from.due[p.kind], p.address)
 		if p.kind == probe {
-			signal(p.from.probed)
+			p.from.probed.Send()
 		}
 		if p.from != flushing {
-			signal(p.from.wake)
+			p.from.wake.Send()
 		}
 	}
 	if len(l.queued) > 0 && l.timer == nil {
@@ -302,11 +303,4 @@ func setOf(addresses []vip.Address) map[vip.Address]bool {
 		set[a] = true
 	}
 	return set
-}
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }

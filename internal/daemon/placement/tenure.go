@@ -3,6 +3,8 @@ package placement
 import (
 	"context"
 	"time"
+
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // This file says how far this host has come as the holder. Winning the lease is only the first step: the gate must
@@ -66,14 +68,7 @@ func (g *Group) AwaitTenure(ctx context.Context, done func() bool) bool {
 }
 
 // ended reports whether the group's features have been cancelled.
-func (g *Group) ended() bool {
-	select {
-	case <-g.Ending:
-		return true
-	default:
-		return false
-	}
-}
+func (g *Group) ended() bool { return wait.IsClosed(g.Ending) }
 
 // NextTenure returns a channel that is closed when the tenure may have changed.
 func (g *Group) NextTenure() <-chan struct{} { return g.tenures.Next() }

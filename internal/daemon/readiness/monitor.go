@@ -45,7 +45,7 @@ type Config struct {
 // for concurrent use.
 type Monitor struct {
 	cfg   Config
-	woken chan struct{} // see [Monitor.wake]
+	woken wait.Signal // see [Monitor.wake]
 
 	mu       sync.Mutex // never held during a call to cfg
 	links    map[string]*link
@@ -82,7 +82,7 @@ func NewMonitor(cfg Config) *Monitor {
 	return &Monitor{
 		cfg: cfg, links: make(map[string]*link), problems: make([][]hostreport.Problem, len(cfg.Probes)),
 		direct: make(map[string]received), relayed: make(map[string]received),
-		woken: make(chan struct{}, 1), listings: make(map[string]storedListing),
+		woken: wait.NewSignal(), listings: make(map[string]storedListing),
 	}
 }
 

@@ -42,8 +42,5 @@ func (m *Monitor) isPublished(version int) bool {
 
 // wake makes [Monitor.Run] look for news now, and not at its next tick.
 func (m *Monitor) wake() {
-	select {
-	case m.woken <- struct{}{}:
-	default:
-	}
+	m.woken.Send()
 }

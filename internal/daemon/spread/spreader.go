@@ -48,7 +48,7 @@ const (
 type Spreader struct {
 	groups func() []Local // the default group first
 	log    *zap.Logger
-	due    chan struct{}
+	due    wait.Signal
 	began  time.Time
 
 	mu    sync.Mutex
@@ -69,7 +69,7 @@ type Spreader struct {
 // New returns a spreader. configured names the groups that have spread now, and member says whether the host is in a
 // cluster. A member that starts is a host that returns, and takes nothing.
 func New(groups func() []Local, configured []string, member bool, log *zap.Logger) *Spreader {
-	s := &Spreader{groups: groups, log: log, due: make(chan struct{}, 1), began: time.Now(), known: map[string]bool{}, fresh: map[string]bool{}}
+	s := &Spreader{groups: groups, log: log, due: wait.NewSignal(), began: time.Now(), known: map[string]bool{}, fresh: map[string]bool{}}
 	s.holders = make(map[string]holders)
 	s.displaced = make(map[string]bool)
 	s.coldUntil = s.began.Add(startupTime)
@@ -88,10 +88,7 @@ func (s *Spreader) Begin(group string) {
 
 // Wake makes the spreader look at the groups soon. It does not block.
 func (s *Spreader) Wake() {
-	select {
-	case s.due <- struct{}{}:
-	default:
-	}
+	s.due.Send()
 }
 
 // Run runs until ctx ends.

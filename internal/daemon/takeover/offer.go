@@ -80,7 +80,7 @@ type listener struct {
 	peerMACs []string // an offer from any other machine is ignored
 
 	last    atomic.Pointer[heardOffer] // nil before the first
-	heard   chan struct{}              // has a value after each offer
+	heard   wait.Signal                // has a value after each offer
 	ignores atomic.Bool                // at the last look, a client's attempt to connect got no answer from this host
 }
 
@@ -104,7 +104,7 @@ func (h *Host) listen(ctx context.Context, w *watch, s pair.Status) {
 	}
 	ctx, w.stopListening = context.WithCancel(ctx)
 	for _, p := range w.probes {
-		l := &listener{link: p.link, vips: p.vips, peerMACs: s.PeerMACs, heard: make(chan struct{}, 1)}
+		l := &listener{link: p.link, vips: p.vips, peerMACs: s.PeerMACs, heard: wait.NewSignal()}
 		w.listeners = append(w.listeners, l)
 		h.listening.Go(func() { l.hearOffers(ctx, h.Network) })
 		if s.Mode == pair.Available {
@@ -137,10 +137,7 @@ func (l *listener) hearOffers(ctx context.Context, network lan.Network) {
 			heard.missedSince = last.missedSince
 		}
 		l.last.Store(heard)
-		select {
-		case l.heard <- struct{}{}:
-		default:
-		}
+		l.heard.Send()
 	}
 }
 
