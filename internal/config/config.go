@@ -237,7 +237,7 @@ func Vet(file string, stdin io.Reader) (*Config, error) {
 func SocketOf(file string) string {
 	data, _ := read(file) // an empty file yields the default
 	r := &reader{source: newSource(file, data)}
-	fallback := DefaultSocket(r.instance(file))
+	fallback := defaultSocket(r.instance(file))
 	root, ok := (parser{r}).tree(data)
 	if !ok {
 		return fallback
@@ -316,7 +316,7 @@ func (r *reader) file(m mapping, c *Config, hostname string) {
 	c.DataDir = r.path(m.get("data_dir"), defaultDataDir(c.Name))
 	r.places.dataDir = m.get("data_dir")
 	r.places.socket = m.get("socket")
-	c.Socket = r.socket(m.get("socket"), DefaultSocket(c.Name))
+	c.Socket = r.socket(m.get("socket"), defaultSocket(c.Name))
 	c.VIP.Instance = c.Socket
 	if c.VIP.Relay != nil {
 		c.VIP.Relay.Memory = c.Socket + ".relay"

@@ -13,8 +13,8 @@ func Unit(instance string) string {
 	return "vipd@" + instance
 }
 
-// DefaultSocket returns the default control socket of an instance.
-func DefaultSocket(instance string) string { return "/run/vipd/" + instance + ".sock" }
+// defaultSocket returns the default control socket of an instance.
+func defaultSocket(instance string) string { return "/run/vipd/" + instance + ".sock" }
 
 // Command appends --config to a vipd command line, unless file is the default.
 func Command(command, file string) string {

@@ -29,8 +29,8 @@ func WithProgress(ctx context.Context, l ProgressListener) context.Context {
 	return context.WithValue(ctx, listenerKey{}, l)
 }
 
-// ProgressOf returns the listener of ctx, or nil.
-func ProgressOf(ctx context.Context) ProgressListener {
+// progressOf returns the listener of ctx, or nil.
+func progressOf(ctx context.Context) ProgressListener {
 	l, _ := ctx.Value(listenerKey{}).(ProgressListener)
 	return l
 }
@@ -38,7 +38,7 @@ func ProgressOf(ctx context.Context) ProgressListener {
 // BeginProgress begins a wait. If it lasts for [ProgressDelay], the listener of ctx is told what it is for, and then each change that
 // [SetProgress] makes. The listener is not called after end has returned.
 func BeginProgress(ctx context.Context, what string) (_ context.Context, end func()) {
-	tell := ProgressOf(ctx)
+	tell := progressOf(ctx)
 	if tell == nil {
 		return ctx, func() {}
 	}

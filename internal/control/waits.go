@@ -61,7 +61,7 @@ func tellWaits(ctx context.Context, w http.ResponseWriter, r *http.Request) (_ c
 
 // askForWaits returns a request whose waits go to the listener of its context, if there is one.
 func askForWaits(r *http.Request) *http.Request {
-	tell := ProgressOf(r.Context())
+	tell := progressOf(r.Context())
 	if tell == nil {
 		return r
 	}

@@ -8,21 +8,21 @@ import (
 	"github.com/vipd/vipd/internal/hint"
 )
 
-// Batch builds one hook that starts several commands in order and then waits for all. As under keepalived, one that
+// batch builds one hook that starts several commands in order and then waits for all. As under keepalived, one that
 // hangs does not keep the next from running. The commands stay arguments of the hook, so vipd still checks who may
 // change their scripts.
-type Batch struct {
+type batch struct {
 	lines      []string
 	parameters []string
 	usesState  bool
 }
 
 // Add appends a command that gets only its own arguments.
-func (b *Batch) Add(c Command) { b.lines = append(b.lines, b.references(c.Argv()...)) }
+func (b *batch) Add(c commandLine) { b.lines = append(b.lines, b.references(c.Argv()...)) }
 
 // AddNotify appends a command that also gets keepalived's four arguments: kind (INSTANCE or GROUP),
 // name, the state that vipd passes to the hook, and priority.
-func (b *Batch) AddNotify(c Command, kind, name string, priority int) {
+func (b *batch) AddNotify(c commandLine, kind, name string, priority int) {
 	call := b.references(c.Argv()...)
 	if hint.Quote(name) != name {
 		name = b.references(name)
@@ -32,7 +32,7 @@ func (b *Batch) AddNotify(c Command, kind, name string, priority int) {
 }
 
 // references makes words positional parameters, and returns the shell code that expands them.
-func (b *Batch) references(words ...string) string {
+func (b *batch) references(words ...string) string {
 	var code []string
 	for _, word := range words {
 		b.parameters = append(b.parameters, word)
@@ -42,7 +42,7 @@ func (b *Batch) references(words ...string) string {
 }
 
 // Argv returns the hook. Its exit status is that of the last command.
-func (b *Batch) Argv() []string {
+func (b *batch) Argv() []string {
 	code := b.takeCode()
 	if b.usesState { // vipd appends INSTANCE, a name, the state and a priority
 		code = fmt.Sprintf("state=${%d}; %s", len(b.parameters)+3, code)
@@ -51,7 +51,7 @@ func (b *Batch) Argv() []string {
 }
 
 // takeCode returns the shell code for the commands that were added since its last call.
-func (b *Batch) takeCode() string {
+func (b *batch) takeCode() string {
 	lines := b.lines
 	b.lines = nil
 	switch len(lines) {
@@ -63,14 +63,14 @@ func (b *Batch) takeCode() string {
 	return strings.Join(lines, " & ") + "; status=$?; wait; exit $status"
 }
 
-func (b *Batch) shell(code string) []string {
+func (b *batch) shell(code string) []string {
 	return slices.Concat([]string{"/bin/sh", "-c", code, "sh"}, b.parameters)
 }
 
-// IfExists returns a hook that runs some commands as a [Batch] while a file exists, and others while it does not.
-func IfExists(file string, then, otherwise []Command) []string {
-	var b Batch
-	branch := func(commands []Command) string {
+// ifExists returns a hook that runs some commands as a [batch] while a file exists, and others while it does not.
+func ifExists(file string, then, otherwise []commandLine) []string {
+	var b batch
+	branch := func(commands []commandLine) string {
 		for _, c := range commands {
 			b.Add(c)
 		}

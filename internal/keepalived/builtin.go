@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Builtin is a check that vipd performs without starting a program.
-type Builtin struct {
+// builtinCheck is a check that vipd performs without starting a program.
+type builtinCheck struct {
 	Key, Value string // in vipd.yaml
 }
 
@@ -27,24 +27,24 @@ var (
 
 // Builtin returns the built-in check that tests what the command tests, if there is one. Such a check
 // also works within the capabilities of vipd's unit.
-func (c Command) Builtin() (Builtin, bool) {
+func (c commandLine) Builtin() (builtinCheck, bool) {
 	text := strings.Join(c.Words, " ")
 	if len(strings.Fields(text)) != len(c.Words) {
-		return Builtin{}, false
+		return builtinCheck{}, false
 	}
 	if m := processCommand.FindStringSubmatch(text); m != nil {
-		return Builtin{"process", m[1] + m[2]}, true
+		return builtinCheck{"process", m[1] + m[2]}, true
 	}
 	if m := unitCheck.FindStringSubmatch(text); m != nil {
 		if !unitType.MatchString(m[1]) {
 			m[1] += ".service"
 		}
-		return Builtin{"unit", m[1]}, true
+		return builtinCheck{"unit", m[1]}, true
 	}
 	if m := portCheck.FindStringSubmatch(text); m != nil {
 		if target, err := netip.ParseAddrPort(strings.Replace(m[1], "localhost", "127.0.0.1", 1) + ":" + m[2]); err == nil {
-			return Builtin{"tcp", target.String()}, true
+			return builtinCheck{"tcp", target.String()}, true
 		}
 	}
-	return Builtin{}, false
+	return builtinCheck{}, false
 }

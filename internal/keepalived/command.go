@@ -15,8 +15,8 @@ import (
 // command into its arguments. It starts the program without a shell, so $, ; and | are plain text. This
 // package keeps it so: where vipd needs a shell, the words are its positional parameters, never its code.
 
-// Command is the value of a script or notify line.
-type Command struct {
+// commandLine is the value of a script or notify line.
+type commandLine struct {
 	// Words are the program and its arguments; at least one.
 	Words []string
 	// Extra are the words after the command. For notify they are the user and the group; after script
@@ -29,7 +29,7 @@ type Command struct {
 
 // parseCommand reads a whole line, including its keyword. If keepalived would not run the command, the error
 // says why.
-func parseCommand(line string) (Command, error) {
+func parseCommand(line string) (commandLine, error) {
 	c, err := parse(line, true)
 	later, laterErr := parse(line, false)
 	if err != nil {
@@ -39,28 +39,28 @@ func parseCommand(line string) (Command, error) {
 	return c, nil
 }
 
-func parse(line string, unescapeTwice bool) (Command, error) {
-	outer, err := split(line, unescapeTwice)
+func parse(line string, unescapeTwice bool) (commandLine, error) {
+	outer, err := splitWords(line, unescapeTwice)
 	if err != nil {
-		return Command{}, err
+		return commandLine{}, err
 	}
 	var words []string
 	if len(outer) > 1 {
-		words, err = split(outer[1], true)
+		words, err = splitWords(outer[1], true)
 	}
 	switch {
 	case err != nil:
-		return Command{}, err
+		return commandLine{}, err
 	case len(words) == 0 || words[0] == "":
-		return Command{}, errors.New("it names no program")
+		return commandLine{}, errors.New("it names no program")
 	case slices.ContainsFunc(words, func(word string) bool { return !utf8.ValidString(word) }):
-		return Command{}, errors.New("an escape sequence in it is not UTF-8 text")
+		return commandLine{}, errors.New("an escape sequence in it is not UTF-8 text")
 	case strings.IndexAny(words[0], "“”„‘’") == 0:
-		return Command{}, errors.New("its quotes are typographic ones, and keepalived finds no program " + words[0])
+		return commandLine{}, errors.New("its quotes are typographic ones, and keepalived finds no program " + words[0])
 	case onlyInShell.MatchString(words[0]):
-		return Command{}, errors.New("it begins with shell syntax, and keepalived 2 finds no program " + words[0])
+		return commandLine{}, errors.New("it begins with shell syntax, and keepalived 2 finds no program " + words[0])
 	}
-	return Command{Words: words, Extra: outer[2:]}, nil
+	return commandLine{Words: words, Extra: outer[2:]}, nil
 }
 
 var (
@@ -73,7 +73,7 @@ var (
 
 // Argv returns the command for vipd, which needs an absolute path. keepalived searches a bare name in
 // PATH, and resolves a relative path from the root directory.
-func (c Command) Argv() []string {
+func (c commandLine) Argv() []string {
 	switch program := c.Words[0]; {
 	case strings.HasPrefix(program, "</"): // keepalived's test whether a file can be opened; bash adds /dev/tcp
 		return []string{"/bin/bash", "-c", `exec <"$1"`, "bash", program[1:]}
@@ -86,13 +86,13 @@ func (c Command) Argv() []string {
 }
 
 // Negated returns Argv for a command that succeeds when c fails, and the reverse.
-func (c Command) Negated() []string {
+func (c commandLine) Negated() []string {
 	return append([]string{"/bin/sh", "-c", `! "$@"`, "sh"}, c.Argv()...)
 }
 
 // ShellSyntax returns the first argument that only a shell would interpret; "" if there is none, or if
 // the program is a shell.
-func (c Command) ShellSyntax() string {
+func (c commandLine) ShellSyntax() string {
 	i := slices.IndexFunc(c.Words[1:], shellSyntax.MatchString)
 	if i < 0 || (shells.MatchString(path.Base(c.Words[0])) && len(c.Words) == 3) {
 		return ""

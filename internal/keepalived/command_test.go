@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-func mustParse(t *testing.T, line string) Command {
+func mustParse(t *testing.T, line string) commandLine {
 	t.Helper()
 	c, err := parseCommand(line)
 	if err != nil {
@@ -57,7 +57,7 @@ func TestWhatKeepalivedDoesNotRunIsAnError(t *testing.T) {
 }
 
 func TestBuiltin(t *testing.T) {
-	for text, want := range map[string]Builtin{
+	for text, want := range map[string]builtinCheck{
 		"killall -0 haproxy":                          {"process", "haproxy"},
 		"/usr/bin/killall -0 haproxy >/dev/null 2>&1": {"process", "haproxy"},
 		"pgrep -x nginx":                              {"process", "nginx"},
@@ -78,7 +78,7 @@ func TestBuiltin(t *testing.T) {
 func TestAShellNeverInterpretsTheArguments(t *testing.T) {
 	printer := mustParse(t, "notify \"printf [%s] $HOME ';' $(id) `id` * 'a b' 1 2 3\"")
 	const own = "[$HOME][;][$(id)][`id`][*][a b][1][2][3]"
-	var b Batch
+	var b batch
 	b.Add(mustParse(t, "notify /bin/false"))
 	b.Add(printer)
 	b.AddNotify(printer, "GROUP", "it's $0", 0)
@@ -110,7 +110,7 @@ func TestBatchRunsACommandAfterOneThatHangs(t *testing.T) {
 	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	var b Batch
+	var b batch
 	b.Add(mustParse(t, `notify "/bin/cat `+pipe+`"`))
 	b.Add(mustParse(t, `notify "/bin/sh -c 'echo second >`+pipe+`'"`))
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
@@ -124,15 +124,15 @@ func TestBatchRunsACommandAfterOneThatHangs(t *testing.T) {
 }
 
 func TestIfExistsRunsOneBranch(t *testing.T) {
-	stop := []Command{mustParse(t, `notify "/bin/echo stop"`)}
-	fault := []Command{mustParse(t, `notify "/bin/echo fault"`)}
+	stop := []commandLine{mustParse(t, `notify "/bin/echo stop"`)}
+	fault := []commandLine{mustParse(t, `notify "/bin/echo fault"`)}
 	for _, c := range []struct {
 		argv []string
 		want string
 	}{
-		{IfExists("/", stop, fault), "stop\n"},
-		{IfExists("/missing file", stop, fault), "fault\n"},
-		{IfExists("/missing file", stop, nil), ""},
+		{ifExists("/", stop, fault), "stop\n"},
+		{ifExists("/missing file", stop, fault), "fault\n"},
+		{ifExists("/missing file", stop, nil), ""},
 	} {
 		if got, err := exec.Command(c.argv[0], c.argv[1:]...).Output(); err != nil || string(got) != c.want {
 			t.Errorf("%q: got %q, %v", c.argv, got, err)

@@ -10,7 +10,7 @@ import (
 
 // notification is a notify line that keepalived runs.
 type notification struct {
-	Command
+	commandLine
 	line     *statement
 	kind     string // the first argument of notify: INSTANCE or GROUP
 	name     string
@@ -57,13 +57,13 @@ func (s section) hooks() {
 // faultOrStop returns the hook for FAULT on a host whose scripts have stopped keepalived. The file that replaces the
 // stop fails a check, and then the stop scripts must run as they did.
 func faultOrStop(faults, stops []notification) []string {
-	commands := func(scripts []notification) (all []Command) {
+	commands := func(scripts []notification) (all []commandLine) {
 		for _, n := range scripts {
-			all = append(all, n.Command)
+			all = append(all, n.commandLine)
 		}
 		return all
 	}
-	return IfExists(diag.StopFile, commands(stops), commands(faults))
+	return ifExists(diag.StopFile, commands(stops), commands(faults))
 }
 
 // explainStop marks the scripts that keepalived ran when a script stopped it, since vipd goes on running then.
@@ -99,7 +99,7 @@ func (s section) notifications(key string) []notification {
 			n.priority = s.instances[i].priority
 		}
 		var err error
-		if n.Command, err = parseCommand(n.line.Raw); err != nil {
+		if n.commandLine, err = parseCommand(n.line.Raw); err != nil {
 			n.line.dropped("keepalived does not run it, because %v", err).review()
 			continue
 		}
@@ -108,7 +108,7 @@ func (s section) notifications(key string) []notification {
 				"and a remark after a #", n.Extra[0]).review()
 			continue
 		}
-		explainCommand(n.line, n.Command, "hooks."+key)
+		explainCommand(n.line, n.commandLine, "hooks."+key)
 		found = append(found, n)
 	}
 	return found
@@ -126,12 +126,12 @@ func (s section) notifyArguments(hooks mapping, n notification) {
 
 // batch returns one hook for several scripts, or for a script that needs other arguments than vipd's.
 func (s section) batch(key string, scripts []notification) []string {
-	var b Batch
+	var b batch
 	for _, n := range scripts {
 		if key != "notify" {
-			b.Add(n.Command)
+			b.Add(n.commandLine)
 		} else {
-			b.AddNotify(n.Command, n.kind, n.name, n.priority)
+			b.AddNotify(n.commandLine, n.kind, n.name, n.priority)
 			if n.kind == "INSTANCE" && slices.ContainsFunc(s.trackers, isWeighted) {
 				n.line.changed("its fourth argument is always %d", n.priority)
 			}

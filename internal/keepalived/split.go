@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// split divides text at white space. Single and double quotes group and may begin within a word. A
+// splitWords divides text at white space. Single and double quotes group and may begin within a word. A
 // backslash protects the next character everywhere; with unescape, the sequence is also resolved.
-func split(text string, unescape bool) ([]string, error) {
+func splitWords(text string, unescape bool) ([]string, error) {
 	var words []string
 	var word []byte
 	var quote byte

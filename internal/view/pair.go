@@ -20,8 +20,8 @@ func Takeover(mode pair.Mode) string {
 	return "as a later release defines"
 }
 
-// Promise says what a mode guarantees.
-func Promise(mode pair.Mode) string {
+// promise says what a mode guarantees.
+func promise(mode pair.Mode) string {
 	switch mode {
 	case pair.Confirm:
 		return "one holder in a split"
@@ -35,7 +35,7 @@ func Promise(mode pair.Mode) string {
 
 // PairRule describes a mode in two lines.
 func PairRule(mode pair.Mode) string {
-	return fmt.Sprintf("a pair in the mode %s: %s\nif the holder falls silent, the other host takes over %s", mode, Promise(mode), Takeover(mode))
+	return fmt.Sprintf("a pair in the mode %s: %s\nif the holder falls silent, the other host takes over %s", mode, promise(mode), Takeover(mode))
 }
 
 // Pair names the mode of a pair with its promise, and counts the hosts. It is "" for any other cluster.
@@ -48,7 +48,7 @@ func (v View) Pair() string {
 	if !c.Paired() {
 		return fmt.Sprintf("a pair in the mode %s, once a second host votes", mode)
 	}
-	return fmt.Sprintf("a pair in the mode %s: %s", mode, Promise(mode))
+	return fmt.Sprintf("a pair in the mode %s: %s", mode, promise(mode))
 }
 
 // Choices lists the ways in which two hosts can fail over, the safest first.

@@ -15,7 +15,7 @@ import (
 	"github.com/vipd/vipd/internal/store"
 )
 
-// This file converts the types of one package to those of another, field by field, and redacts them. A test
+// This file converts the types of the election and the agent to those of package control, field by field. A test
 // fails if a field is forgotten.
 
 // publicCluster converts the cluster status, except for Forming and Claimant,

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// DefaultFile is the configuration of a keepalived that was started without -f.
-const DefaultFile = "/etc/keepalived/keepalived.conf"
+// defaultFile is the configuration of a keepalived that was started without -f.
+const defaultFile = "/etc/keepalived/keepalived.conf"
 
 // Conf is the text of keepalived's configuration, with its includes and without comments. Its methods only search
 // that text, so they do not see what variables and loops compute.

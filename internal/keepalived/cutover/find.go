@@ -121,7 +121,7 @@ var fileOption = regexp.MustCompile(`^(?:-[lndDRVIPCBXxa]*f|--use-file=?)(.*)$`)
 
 // fileOf returns the configuration that keepalived reads if it is run in dir with a command line.
 func fileOf(command []string, dir string) string {
-	file := DefaultFile
+	file := defaultFile
 	if _, err := os.Stat("/usr/local" + file); err == nil && strings.HasPrefix(command[0], "/usr/local/") {
 		file = "/usr/local" + file
 	}

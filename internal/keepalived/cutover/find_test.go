@@ -7,7 +7,7 @@ import (
 
 func TestFileIsTakenFromTheCommandLine(t *testing.T) {
 	for options, want := range map[string]string{
-		"--dont-fork -D":          DefaultFile,
+		"--dont-fork -D":          defaultFile,
 		"-f /etc/a.conf -p /a":    "/etc/a.conf",
 		"-nlf/etc/a.conf":         "/etc/a.conf",
 		"--use-file=/etc/a.conf":  "/etc/a.conf",
@@ -37,9 +37,9 @@ func TestServiceIsTakenFromTheControlGroup(t *testing.T) {
 func TestKeepalivedIsChosenByItsVIPsOrItsFile(t *testing.T) {
 	var (
 		ours       = Keepalived{PID: 1, VRRP: true, hasVIP: true, File: "/etc/a.conf"}
-		packaged   = Keepalived{PID: 2, VRRP: true, File: DefaultFile}
+		packaged   = Keepalived{PID: 2, VRRP: true, File: defaultFile}
 		other      = Keepalived{PID: 3, VRRP: true, File: "/etc/b.conf"}
-		contained  = Keepalived{PID: 4, VRRP: true, File: DefaultFile, inContainer: true}
+		contained  = Keepalived{PID: 4, VRRP: true, File: defaultFile, inContainer: true}
 		competitor = Keepalived{PID: 5, VRRP: true, hasVIP: true, inContainer: true}
 	)
 	const refused = -1
@@ -53,7 +53,7 @@ func TestKeepalivedIsChosenByItsVIPsOrItsFile(t *testing.T) {
 		{[]Keepalived{packaged, competitor}, refused},
 		{[]Keepalived{ours, competitor}, refused},
 	} {
-		k, err := choose(test.running, DefaultFile)
+		k, err := choose(test.running, defaultFile)
 		if (err != nil) != (test.want == refused) || k.PID != max(0, test.want) {
 			t.Errorf("%+v: %d, %v; want %d", test.running, k.PID, err, test.want)
 		}

@@ -104,7 +104,7 @@ exec sleep 61
 	t.Cleanup(func() { syscall.Kill(-service.group, syscall.SIGKILL) })
 	calls := testkit.Read(t, scripts+"/calls")
 
-	k, err := Find(addresses("10.11.12.20"), DefaultFile)
+	k, err := Find(addresses("10.11.12.20"), defaultFile)
 	must(t, err)
 	wantProcesses := []int{testkit.PID(t, dir+"/vrrp.pid"), ours.Process.Pid}
 	if !slices.Equal(k.Processes(), wantProcesses) || k.File != dir+"/keepalived.conf" || !k.VRRP || len(k.Scripts) != 1 {
@@ -117,7 +117,7 @@ exec sleep 61
 	awaitAdvert(t, "10.11.12.20")
 	must(t, errors.Join(k.Kill(func() error { return nil }), k.RemovePIDFiles(dir)))
 
-	left, err := Find(addresses("10.11.12.20"), DefaultFile)
+	left, err := Find(addresses("10.11.12.20"), defaultFile)
 	if err != nil || left.PID != 0 || !isBound(20) || testkit.Read(t, scripts+"/calls") != calls ||
 		testkit.Exists(dir+"/vrrp.pid") {
 		t.Errorf("left: %+v, %v; bound %t; calls %q", left, err, isBound(20), testkit.Read(t, scripts+"/calls"))
@@ -158,10 +158,10 @@ func TestFindRefusesAKeepalivedInAContainerOnThisNetwork(t *testing.T) {
 	tier.CI(t)
 	ownLink(t)
 	startKeepalived(t, 20, "", "unshare", "--pid", "--fork", "--kill-child")
-	if k, err := Find(addresses("10.11.12.20"), DefaultFile); err == nil || k.PID != 0 {
+	if k, err := Find(addresses("10.11.12.20"), defaultFile); err == nil || k.PID != 0 {
 		t.Errorf("for its VIP: %+v, %v", k, err)
 	}
-	if k, err := Find(addresses("10.11.12.21"), DefaultFile); err != nil || k.PID != 0 {
+	if k, err := Find(addresses("10.11.12.21"), defaultFile); err != nil || k.PID != 0 {
 		t.Errorf("for another VIP: %+v, %v", k, err)
 	}
 }
@@ -178,7 +178,7 @@ func TestTableOfAKilledKeepalivedIsRemoved(t *testing.T) {
 	testkit.Eventually(t, "keepalived is the master", func() bool { return isBound(20) && tables() != "" })
 	const operators = "table ip6 keepalived\n"
 	must(t, exec.Command("nft", "add "+operators).Run())
-	k, err := Find(addresses("10.11.12.20"), DefaultFile)
+	k, err := Find(addresses("10.11.12.20"), defaultFile)
 	must(t, err)
 	spoke := SpeaksVRRP()
 	must(t, k.Kill(func() error { return nil }))

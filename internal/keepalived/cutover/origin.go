@@ -24,7 +24,7 @@ type Origin struct {
 }
 
 // Packaged is the origin of a distribution's keepalived. It is assumed if none was saved.
-func Packaged() Origin { return Origin{File: DefaultFile, Unit: "keepalived.service"} }
+func Packaged() Origin { return Origin{File: defaultFile, Unit: "keepalived.service"} }
 
 // SavedFile is where the configuration with VRRP is kept while keepalived must not find it.
 func (o Origin) SavedFile() string { return o.File + ".vrrp" }

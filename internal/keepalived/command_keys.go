@@ -19,7 +19,7 @@ func commandValue(argv []string) *yaml.Node {
 }
 
 // explainCommand sets the fate of a line whose command becomes key.
-func explainCommand(line *statement, c Command, key string) {
+func explainCommand(line *statement, c commandLine, key string) {
 	line.taken("%s", key)
 	switch program := c.Words[0]; {
 	case !strings.Contains(program, "/"):
