@@ -20,6 +20,7 @@ import (
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/maintenance"
 	"github.com/vipd/vipd/election/member"
+	"github.com/vipd/vipd/election/outdated"
 	"github.com/vipd/vipd/election/peerport"
 	"github.com/vipd/vipd/election/pki"
 	"github.com/vipd/vipd/election/restore"
@@ -101,6 +102,7 @@ func (n *Node) attach(r role) {
 	n.Claims = h.claims
 	n.Joiner = h.joiner
 	n.Roster = h.roster
+	n.Outdated = h.outdated
 }
 
 // newDefaultGroup creates the default group's node along with the host. The
@@ -136,6 +138,7 @@ func (h *localHost) assemble(n *Node, cfg Config) {
 	h.handlers = &n.handlers
 
 	h.roster = member.NewRoster(n.Membership, h.marks, h.pairing)
+	h.outdated = outdated.NewWatch(g, n.peers, cfg.Version)
 	h.detectChanger = timing.NewChanger(g, n.replicator, n.peers, h.roster)
 	h.claims = claims.New(g, n.replicator, n.peers)
 	h.joiner = join.New(g, n.replicator, n.peers, n.Membership, n.Reporter, h.claims)

@@ -18,6 +18,7 @@ import (
 	"github.com/vipd/vipd/election/heartbeat"
 	"github.com/vipd/vipd/election/join"
 	"github.com/vipd/vipd/election/member"
+	"github.com/vipd/vipd/election/outdated"
 	"github.com/vipd/vipd/election/peerport"
 	"github.com/vipd/vipd/election/pki"
 	"github.com/vipd/vipd/election/restore"
@@ -43,6 +44,7 @@ type localHost struct {
 	dial          peerport.Dialer // without a handshake
 	beat          *heartbeat.Beat
 	roster        *member.Roster
+	outdated      *outdated.Watch
 	bootstrap     *join.Bootstrap
 	timing        *timing.Host
 	marks         *restore.Marks
@@ -66,6 +68,7 @@ func (h *localHost) run(ctx context.Context, g *errgroup.Group, background *sync
 	background.Go(func() { h.marks.Keep(ctx) })
 	background.Go(func() { h.pairing.Run(ctx) })
 	background.Go(h.serveBeats)
+	background.Go(func() { h.outdated.Run(ctx) })
 	background.Go(func() { h.pki.Maintain(ctx) })
 	background.Go(func() { h.bootstrap.Run(ctx) })
 	background.Go(func() { h.claims.SyncLoop(ctx) })

@@ -28,6 +28,7 @@ import (
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/maintenance"
 	"github.com/vipd/vipd/election/member"
+	"github.com/vipd/vipd/election/outdated"
 	"github.com/vipd/vipd/election/peerport"
 	"github.com/vipd/vipd/election/pki"
 	"github.com/vipd/vipd/election/raftio"
@@ -91,10 +92,11 @@ type Node struct {
 	Orders     *maintenance.Orders
 	Tenures    *downtime.Tracker
 	// These belong to the host, and are the same on all its nodes.
-	PKI    *pki.Keeper
-	Claims *claims.Claims
-	Joiner *join.Joiner
-	Roster *member.Roster
+	PKI      *pki.Keeper
+	Claims   *claims.Claims
+	Joiner   *join.Joiner
+	Roster   *member.Roster
+	Outdated *outdated.Watch
 
 	group      *group.Group
 	host       *localHost

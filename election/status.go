@@ -23,7 +23,7 @@ func (n *Node) Status() cluster.Status {
 	st := n.group.Machine.State()
 	s := n.Outline()
 	s.History = slices.Clone(st.History)
-	s.Diagnostics = n.diagnose(s, st)
+	s.Diagnostics = append(n.diagnose(s, st), n.Outdated.Diagnostics()...)
 	if len(s.Diagnostics) > 0 {
 		s.Trouble = diag.Lines(s.Diagnostics)
 	}

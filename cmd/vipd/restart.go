@@ -29,9 +29,10 @@ upgrade or a key that needs a restart. The VIPs, routes, units and connections s
 no hook runs but hooks.event. The VIPs pause if the start outlasts the lease.
 It first applies what a reload can, and waits for running hooks.
 
-If the binary or the file cannot start, the daemon keeps running, and the exit code is 2.
-It is 1 if the new process fails or loses a VIP. The other hosts then take over, about
-3 s after the restart, or after detect if that is longer.
+If the binary or the file cannot start, or a host runs a release before 0.9.0, the daemon
+keeps running, and the exit code is 2. It is 1 if the new process fails or loses a VIP.
+The other hosts then take over, about 3 s after the restart, or after detect if that is
+longer.
 
 systemctl restart vipd hands over instead, and stops the service.`,
 		Example: "  vipd restart --dry-run\n  vipd restart",
@@ -40,9 +41,11 @@ systemctl restart vipd hands over instead, and stops the service.`,
 	dryRunFlag(c, &order.DryRun)
 	c.Flags().BoolVar(&onlyAsk, "supported", false, "only test whether the running daemon has this command")
 	ask := o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, _ []string) error {
-		if _, err := control.GetRestart.Call(ctx, daemon); err != nil && control.ErrorOf(err).Code == control.CodeUsage {
-			return control.UsageError("restart it with systemctl, which hands over first", "the running daemon is of a release without `vipd restart`")
-		} else if err != nil || onlyAsk {
+		if onlyAsk {
+			_, err := control.GetRestart.Call(ctx, daemon)
+			return err
+		}
+		if err := daemon.RefuseOutdated(ctx, programVersion()); err != nil {
 			return err
 		}
 		r, err := daemon.Restart(ctx, order)

@@ -15,11 +15,13 @@ import (
 	"github.com/vipd/vipd/election/group"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/member"
+	"github.com/vipd/vipd/election/outdated"
 	"github.com/vipd/vipd/election/peerport"
 	"github.com/vipd/vipd/election/pki"
 	"github.com/vipd/vipd/election/rpc"
 	"github.com/vipd/vipd/election/timing"
 	"github.com/vipd/vipd/election/trust"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/hint"
 )
 
@@ -263,6 +265,9 @@ func (j *Joiner) Enrol(ctx context.Context, as rpc.Client, peer string, a pki.En
 
 // requestAdmission asks the leader to admit this host, which must have a certificate.
 func (j *Joiner) requestAdmission(ctx context.Context, peer string) error {
+	if outdated.Is(ctx, j.peers, peer) {
+		return diag.MemberTooOld(peer).Err()
+	}
 	me := j.reporter.Reported()
 	var answer member.JoinResponse
 	if err := j.peers.RetryWithoutLeader(ctx, func() (err error) {

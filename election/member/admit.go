@@ -14,8 +14,10 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/group"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/outdated"
 	"github.com/vipd/vipd/election/rpc"
 	"github.com/vipd/vipd/election/timing"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/events"
 	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/internal/wait"
@@ -35,6 +37,10 @@ func (r *Roster) Admit(ctx context.Context, m cluster.Member) (JoinResponse, err
 	}
 	if m.ID != rpc.CallerOf(ctx).ID {
 		return JoinResponse{}, errors.New("a host joins for itself")
+	}
+	own, _ := r.group.Machine.State().Member(string(r.group.Self))
+	if m.Version != own.Version && outdated.Is(ctx, r.peers, m.Address) {
+		return JoinResponse{}, hint.New(diag.MemberTooOld(m.Name).Text, "install the members' version there, restart vipd with systemctl, and join again")
 	}
 	var answer JoinResponse
 	err := r.Change(ctx, func() error {

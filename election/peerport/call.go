@@ -110,7 +110,7 @@ func (l *Lane) handshake(ctx context.Context, conn *trackedConn, address, protoc
 	l.returns.watch(address, w.Process, conn)
 	l.sightings.recordOutgoing(address, nil)
 	tcp, _ := conn.Conn.(*rawConn)
-	return &authenticatedConn{Conn: secure, peer: peer, tcp: tcp}, nil
+	return &authenticatedConn{Conn: secure, peer: peer, tcp: tcp, protocol: w.Protocol}, nil
 }
 
 // ConnectBeats opens a connection for batched heartbeats. It first waits until a Raft

@@ -137,7 +137,7 @@ func (p *Port) serveConn(caller *unauthenticated, conn *trackedConn) {
 		return
 	}
 	lane := p.laneOf(peer)
-	w := welcome{Away: lane == nil, Beats: true, Process: p.process}
+	w := welcome{Protocol: protocolNumber, Away: lane == nil, Beats: true, Process: p.process}
 	// A client that is refused gets the greeting too, since this host may be the one that is out of date.
 	if p.cfg.Greet != nil {
 		w.Greeting = p.cfg.Greet(peer)
@@ -183,6 +183,8 @@ type authenticatedConn struct {
 	net.Conn
 	peer trust.Peer
 	tcp  *rawConn // the socket of an outgoing connection; nil for an incoming one, and without TCP
+
+	protocol int // from the welcome message of an outgoing connection
 }
 
 // Delivered reports whether the peer's kernel is known to have all that was written.
@@ -198,6 +200,14 @@ func PeerOf(conn net.Conn) trust.Peer {
 		return known.peer
 	}
 	return trust.Peer{}
+}
+
+// ProtocolOf returns the protocol number of the server that a Port has connected to, or 0 if it has sent none.
+func ProtocolOf(conn net.Conn) int {
+	if known, ok := conn.(*authenticatedConn); ok {
+		return known.protocol
+	}
+	return 0
 }
 
 // logRefusal logs why this host rejected a client.

@@ -15,9 +15,14 @@ import (
 // certificate is the cluster's. The welcome message adds what TLS cannot say, such as that its owner was removed. Hosts
 // of different releases exchange it, so every field is optional.
 
+// protocolNumber stands for what the hosts say to each other. A release raises it if a later one may have to tell the two apart.
+const protocolNumber = 1
+
 // welcome is the first message on a connection. The server sends it after the
 // handshake has identified the client.
 type welcome struct {
+	Protocol int `json:"protocol,omitempty"` // the server's [protocolNumber]; missing up to release 0.9.0
+
 	Refused string `json:"refused,omitempty"` // why the client is rejected
 	Removed bool   `json:"removed,omitempty"` // the client was removed from the cluster
 	Away    bool   `json:"away,omitempty"`    // the server is not running the client's group

@@ -34,6 +34,8 @@ var (
 		"a member is paused")
 	CodeVersionsDiffer = declare("versions_differ",
 		"the members run different versions")
+	CodeMemberTooOld = declare("member_too_old",
+		"a member runs a release [before 0.9.0](upgrade.md#from-080-or-earlier)")
 	CodeTooFewVoters = declare("too_few_voters",
 		"fewer than three members vote, and they are no [pair](two-hosts.md)")
 	CodeFrozen = declare("frozen",
@@ -135,6 +137,14 @@ func MemberPaused(member string) Diagnostic {
 // HostPaused says that an operator has paused this host, self.
 func HostPaused(self string) Diagnostic {
 	return Diagnostic{CodeMemberPaused, Warning, self, "THIS HOST IS PAUSED and does not take over the VIPs", "`vipd resume` after the maintenance"}
+}
+
+// MemberTooOld says that a host runs a release with which this one cannot share a cluster.
+func MemberTooOld(name string) Diagnostic {
+	return Diagnostic{
+		CodeMemberTooOld, Critical, name, name + " runs a release before 0.9.0",
+		"upgrade all hosts to 0.9.0 first, or stop vipd on all hosts, install this version, and start it again",
+	}
 }
 
 // VersionsDiffer lists the versions that the members run, each with its members.

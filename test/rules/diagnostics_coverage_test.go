@@ -88,6 +88,7 @@ var raisedBy = map[string]string{
 	"TestSetupNamesTheCommandThatOpensTheFirewall":               "setup_firewall",
 	"TestVerdictIsAWarningWhileTheServiceHasFailedOnAllStandbys": "standbys_failed",
 	"TestSetupIsRefusedWhileAnotherRuns":                         "setup_busy",
+	"TestTooOldHolderIsNeitherFencedNorDoubled":                  "member_too_old",
 	"TestPairIsWellOnlyIfBothHostsCanHold":                       "pair_unmet",
 	"TestUndoneCommandsAreReportedForAnHour":                     "pair_undone",
 	"TestSetupRefusesAPeerPortInUse":                             "setup_port_in_use",

@@ -268,7 +268,7 @@ func memberTruths() map[diag.Code]truth {
 		},
 		// No scene has these conditions.
 		diag.CodeBootstrapping: never(), diag.CodeNameTaken: never(), diag.CodeForeignCluster: never(), diag.CodeVersionsDiffer: never(),
-		diag.CodeRefused: never(), diag.CodeCertificateExpiring: never(), diag.CodeCertificateExpired: never(),
+		diag.CodeRefused: never(), diag.CodeCertificateExpiring: never(), diag.CodeCertificateExpired: never(), diag.CodeMemberTooOld: never(),
 	}
 }
 

@@ -47,6 +47,9 @@ func (h Holders) Claim(ctx context.Context) (holders.Claim, error) {
 
 // Fence implements [agent.Hooks].
 func (x *Hooks) Fence(ctx context.Context, m cluster.Member, term uint64, reason string) error {
+	if err := x.g.Node.Outdated.CheckFence(ctx, m.ID); err != nil {
+		return err
+	}
 	_, members := x.g.Node.Dirty()
 	group := fencer.Group{Members: members, Evidence: x.g.Dirty, Local: x.g}
 	host := dirty.Identity{ID: m.ID, Name: m.Name, Address: m.Address}
