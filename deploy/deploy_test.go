@@ -148,15 +148,12 @@ func TestInstallingMakesTheGroupVipdIfItIsMissing(t *testing.T) {
 
 func TestAnUpgradeRestartsVipdOnlyWhereThatIsWantedAndTheOthersCanGoOn(t *testing.T) {
 	tests := map[string]struct {
-		wanted, supported bool
-		status, want      string
+		wanted, accepted bool
+		status, want     string
 	}{
-		"not wanted": {false, true, "VIPD OK: vm1 holds | warnings=0 voters=3;;2: held=4s", ""},
-		"wanted":     {true, true, "VIPD WARNING: vm1 holds; other versions | warnings=1 voters=3;;2: held=4s", "vipd vipd.yaml\nvipd web.yaml\n"},
-		"an earlier daemon": {
-			true, false, "VIPD WARNING: vm1 holds; other versions | warnings=1 voters=3;;2: held=4s",
-			"restart vipd.service\nrestart vipd@web.service\n",
-		},
+		"not wanted":           {false, true, "VIPD OK: vm1 holds | warnings=0 voters=3;;2: held=4s", ""},
+		"wanted":               {true, true, "VIPD WARNING: vm1 holds; other versions | warnings=1 voters=3;;2: held=4s", "vipd vipd.yaml\nvipd web.yaml\n"},
+		"a refusal":            {true, false, "VIPD WARNING: vm1 holds; other versions | warnings=1 voters=3;;2: held=4s", ""},
 		"another host is away": {true, true, "VIPD WARNING: vm1 holds; vm2 is silent | warnings=1 voters=2;;2: held=4s", ""},
 		"nobody holds":         {true, true, "VIPD CRITICAL: no holder is known", ""},
 	}
@@ -166,7 +163,7 @@ func TestAnUpgradeRestartsVipdOnlyWhereThatIsWantedAndTheOthersCanGoOn(t *testin
 			write(t, filepath.Join(dir, "systemctl"), "#!/bin/sh\ncase $1 in\nlist-units) echo vipd.service loaded; echo vipd@web.service loaded ;;\n"+
 				"restart) echo \"$@\" >>"+dir+"/restarts ;;\nesac\n", 0o700)
 			write(t, filepath.Join(dir, "vipd"), "#!/bin/sh\ncase $* in\nstatus*/vipd.yaml | status*/web.yaml) echo '"+test.status+"' ;;\n"+
-				"*--supported*) "+strconv.FormatBool(test.supported)+" ;;\nrestart*) echo vipd ${3##*/} >>"+dir+"/restarts ;;\nesac\n", 0o700)
+				"restart*) "+strconv.FormatBool(test.accepted)+" && echo vipd ${3##*/} >>"+dir+"/restarts ;;\nesac\n", 0o700)
 			write(t, filepath.Join(dir, "systemd-sysusers"), "#!/bin/sh\n", 0o700)
 			if test.wanted {
 				write(t, filepath.Join(dir, "restart-on-upgrade"), "", 0o600)

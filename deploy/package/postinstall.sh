@@ -37,13 +37,9 @@ spare() {
 	[ -n "$compare" ] && eval "[ $compare ]"
 }
 
-# "vipd restart" keeps the VIPs and the service. A daemon of an earlier release hands over instead.
+# "vipd restart" keeps the VIPs and the service. Beside a release that is too old, it refuses and says what to do.
 restart() {
-	if vipd restart --supported --config "$1" 2>/dev/null; then
-		command="vipd restart --config $1"
-	else
-		command="systemctl restart $2"
-	fi
+	command="vipd restart --config $1"
 	# The new version may refuse a file that the old one runs with. This prints why.
 	vipd check --config "$1" >/dev/null || return
 	[ -e /etc/vipd/restart-on-upgrade ] && spare "$1" && $command
@@ -51,7 +47,7 @@ restart() {
 
 for unit in $(systemctl list-units --plain --no-legend --state=active vipd.service 'vipd@*.service' | cut -d ' ' -f 1); do
 	instance=${unit#vipd@}
-	if restart "/etc/vipd/${instance%.service}.yaml" "$unit"; then
+	if restart "/etc/vipd/${instance%.service}.yaml"; then
 		echo "vipd: $unit runs the new version"
 	else
 		echo "vipd: if the old version is still running, run on one host at a time: $command"

@@ -19,24 +19,10 @@
     vipd_voters: "{{ vipd_now.cluster.members | selectattr('voter') | list }}"
     vipd_unheld: "{{ ([vipd_now] + vipd_now.groups | default([], true)) | selectattr('vip.addresses') | rejectattr('holder') | list }}"
 
-- name: Restart vipd
+# Beside a release that is too old, the command refuses and says what to do.
+- name: Restart vipd, which keeps the VIPs and the service
+  ansible.builtin.command: vipd restart
+  changed_when: true
   when:
     - (vipd_status.stdout | from_json).cluster.id != ''
     - (vipd_status.stdout | from_json).node.version != (vipd_installed.stdout | from_json).version
-  block:
-    - name: Ask whether the daemon can restart in place
-      ansible.builtin.command: vipd restart --supported
-      register: vipd_in_place
-      changed_when: false
-      failed_when: false
-
-    - name: Restart vipd, which keeps the VIPs and the service
-      ansible.builtin.command: vipd restart
-      changed_when: true
-      when: vipd_in_place.rc == 0
-
-    - name: Restart an earlier release of vipd, which hands over first
-      ansible.builtin.systemd:
-        name: vipd
-        state: restarted
-      when: vipd_in_place.rc != 0
