@@ -15,8 +15,6 @@ BUILD_FLAGS := -trimpath -buildvcs=false -gcflags=all=-dwarf=false '-gcflags=$(E
 export CGO_ENABLED := 0
 export GOFLAGS := $(strip $(subst $(BUILD_FLAGS),,$(GOFLAGS)) $(BUILD_FLAGS))
 
-LAST_RELEASE := 3499bc3
-
 VERSION := $(shell tools/version)
 
 SOURCE_DATE := $(shell tools/version time)
@@ -145,12 +143,12 @@ STAGES ?=
 verify: root deps ## as root, hours: all other checks, before a release; STAGES='model storage …' runs some
 	@code=0; tools/verify $(STAGES) || code=$$?; $(call give_back,dist); exit $$code
 
-# Run the SUITES of tools/test. The upgrade builds the releases from the git history, and keeps them in
-# ~/.cache/vipd-releases; FROM selects one release, or names another commit. The clouds need micromamba or moto_server.
+# Run the SUITES of tools/test. The upgrade builds the previous release from the git history, and keeps it in
+# ~/.cache/vipd-releases; FROM names another commit. The clouds need micromamba or moto_server.
 export FROM ?=
 stress: SUITES = race-quick attacks
 race: SUITES = race-unit race-election race-kernel race-simulator-1 race-simulator-2 race-simulator-3
-upgrade: SUITES = upgrade downgrade
+upgrade: SUITES = upgrade
 mutants: SUITES = simulator-mutants-lease simulator-mutants-other
 mutants: mutate
 clouds: SUITES = clouds

@@ -3,11 +3,11 @@
 package lab
 
 import (
+	"cmp"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -22,20 +22,11 @@ type edition struct {
 	fullRoot      bool // it needs all capabilities: the first two releases cannot load the gate without them on newer kernels
 }
 
-// canRestart reports whether the edition has `vipd restart`.
-func (e edition) canRestart() bool {
-	return !slices.Contains(compat.Releases(), e.version) || slices.Contains(compat.RestartReleases(), e.version)
-}
-
-// chosenReleases returns the releases, or only the commit FROM in the environment if that is among them.
-func chosenReleases(t *testing.T, releases []string) []string {
+// buildPrevious builds the release from which a rolling upgrade must work, or the commit FROM in the environment.
+func buildPrevious(t *testing.T) edition {
 	t.Helper()
-	from := os.Getenv("FROM")
-	if from == "" {
-		return releases
-	}
-	commit := history(t, "rev-parse", "--verify", from+"^{commit}")
-	return slices.DeleteFunc(releases, func(release string) bool { return !strings.HasPrefix(commit, release) })
+	releases := compat.Releases()
+	return buildCommit(t, cmp.Or(os.Getenv("FROM"), releases[len(releases)-1]))
 }
 
 // history runs git on the checkout that the test is part of.
@@ -52,7 +43,7 @@ func history(t *testing.T, args ...string) string {
 	return strings.TrimSpace(string(out))
 }
 
-// building lets parallel tests share the build of a commit.
+// building lets parallel tests share a build.
 var building sync.Mutex
 
 // buildCommit builds a commit from the history of the checkout, and keeps the program in the user's cache.
@@ -85,11 +76,15 @@ func buildCommit(t *testing.T, name string) edition {
 	return e
 }
 
-// buildCurrent builds the source that the test is part of.
+// buildCurrent builds the source that the test is part of, once for all tests.
 func buildCurrent(t *testing.T) edition {
 	t.Helper()
-	e := edition{version: "current", path: filepath.Join(t.TempDir(), "vipd")}
-	build(t, "../..", e.version, e.path)
+	e := edition{version: "current", path: filepath.Join(builds, "vipd-current")}
+	building.Lock()
+	defer building.Unlock()
+	if _, err := os.Stat(e.path); err != nil {
+		build(t, "../..", e.version, e.path)
+	}
 	return e
 }
 

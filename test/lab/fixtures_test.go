@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -44,6 +45,11 @@ func TestRecordFixture(t *testing.T) {
 			})
 		}
 	}
+}
+
+// canRestart reports whether the edition has `vipd restart`.
+func (e edition) canRestart() bool {
+	return !slices.Contains(compat.Releases(), e.version) || slices.Contains(compat.RestartReleases(), e.version)
 }
 
 // recordData has a cluster store all that it can store, and writes the archive for [compat.Extract].

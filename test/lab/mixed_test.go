@@ -328,7 +328,7 @@ func (m *mixed) switchover(t *testing.T, to *Host) {
 	}
 }
 
-// awaitQuarantine waits until a daemon may hold after its start. Early releases refuse a transfer until then.
+// awaitQuarantine waits until a daemon may hold after its start.
 func (m *mixed) awaitQuarantine(t *testing.T, h *Host) {
 	t.Helper()
 	if err := WaitFor(long, func() (bool, error) {

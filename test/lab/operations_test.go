@@ -17,7 +17,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/internal/control"
-	"github.com/vipd/vipd/test/compat"
 )
 
 var (
@@ -25,7 +24,7 @@ var (
 	operationsTime = flag.Duration("operations-time", 45*time.Second, "how long the random operator works")
 )
 
-// operator does random administration on real daemons of several releases.
+// operator does random administration on real daemons of this version and of the previous release.
 type operator struct {
 	*mixed
 	*testing.T
@@ -41,10 +40,7 @@ type operator struct {
 // agree on detect and on a holder that serves, in a term that has not fallen.
 func TestRandomOperations(t *testing.T) {
 	t.Parallel()
-	editions := []edition{buildCurrent(t)}
-	for _, release := range slices.Backward(compat.Releases()[1:]) { // the first has no groups
-		editions = append(editions, buildCommit(t, release))
-	}
+	editions := []edition{buildCurrent(t), buildPrevious(t)}
 	o := &operator{
 		mixed: newMixed(t, features{groups: true}, editions[0]), T: t, editions: editions,
 		random: rand.New(rand.NewPCG(*operationsSeed, 0)), detect: detect, terms: map[string]uint64{}, backups: map[*Host]time.Duration{},
@@ -89,12 +85,8 @@ var operations = map[string]struct {
 	"vipd restart":                     {4, func(o *operator, h *Host) { o.restartIntoSomeEdition(h) }},
 	"vipd restart of a healthy holder": {2, (*operator).restartHolder},
 	"upgrade":                          {6, func(o *operator, h *Host) { o.install(h, o.editions[0]) }},
-	"downgrade": {2, func(o *operator, h *Host) {
-		if e := pickOne(o.random, o.editions[1:]); o.mayRun(h, e) {
-			o.install(h, e)
-		}
-	}},
-	"restore": {3, (*operator).restore},
+	"downgrade":                        {2, func(o *operator, h *Host) { o.install(h, o.editions[1]) }},
+	"restore":                          {3, (*operator).restore},
 	"kill": {2, func(o *operator, h *Host) {
 		o.stillRuns(h)
 		o.daemons[h].Kill()
@@ -176,36 +168,23 @@ func (o *operator) restore(h *Host) {
 	o.recovers()
 }
 
-// restartIntoSomeEdition upgrades or downgrades h with `vipd restart`, if it has that command, and reports whether
-// that has succeeded. After a refusal the edition takes effect at the next start.
+// restartIntoSomeEdition upgrades or downgrades h with `vipd restart`, and reports whether that has succeeded. After
+// a refusal the edition takes effect at the next start.
 func (o *operator) restartIntoSomeEdition(h *Host) bool {
-	if !o.runs[h].canRestart() {
-		return false
-	}
-	o.runs[h] = pickOne(o.random, slices.DeleteFunc(slices.Clone(o.editions), func(e edition) bool { return !e.canRestart() }))
+	o.runs[h] = pickOne(o.random, o.editions)
 	o.Logf("  installs %s", o.runs[h].version)
 	o.runs[h].put(o.T, h)
 	return o.try(h, "restart")
 }
 
-// restartHolder checks that `vipd restart` on a healthy holder runs no hook and moves nothing. Releases without it
-// wait for it only for detect, which a busy machine may miss.
+// restartHolder checks that `vipd restart` on a healthy holder runs no hook and moves nothing.
 func (o *operator) restartHolder(*Host) {
 	o.recovers()
 	h := o.holder()
-	if slices.ContainsFunc(o.Hosts, func(h *Host) bool { return !o.runs[h].canRestart() }) {
-		return
-	}
 	calls := len(notified(o.T, h))
 	if !o.restartIntoSomeEdition(h) || o.holder() != h || len(notified(o.T, h)) != calls {
 		o.Errorf("the restart of %s has failed, moved a VIP or run a hook:\n%s", h, o.daemons[h].Log())
 	}
-}
-
-// mayRun reports whether the manual allows a downgrade of h now: not during a change of detect.
-func (o *operator) mayRun(h *Host, e edition) bool {
-	s, err := o.status(o.T.Context(), h)
-	return e.version != compat.SecondRelease || err == nil && s.Cluster.Detect.Duration() == o.detect
 }
 
 // changeDetect changes detect, and the files with it. A change that was interrupted is repeated until it ends.

@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/control"
-	"github.com/vipd/vipd/test/compat"
 	"github.com/vipd/vipd/test/testkit"
 )
 
@@ -251,25 +250,19 @@ func (s *releaseSite) switchOver() {
 // those of the other.
 func TestRestartBetweenReleasesKeepsServicesAndConnections(t *testing.T) {
 	t.Parallel()
-	current := buildCurrent(t)
-	for _, release := range chosenReleases(t, compat.RestartReleases()) {
-		t.Run(release, func(t *testing.T) {
-			t.Parallel()
-			previous := buildCommit(t, release)
-			s := newReleaseSite(t, previous, current)
-			s.undisturbed(func() {
-				s.restartInto(current)
-				s.restartInto(previous)
-				s.restartInto(current)
-			})
-			s.switchOver()
-			s.undisturbed(func() { s.restartInto(previous) })
-			s.switchOver()
-			for _, g := range s.groups {
-				if seen := g.prober.Timeline(0); seen.Overlap() != 0 {
-					t.Errorf("two hosts answered for the group %s: %v", g.name, seen.Overlaps())
-				}
-			}
-		})
+	previous, current := buildPrevious(t), buildCurrent(t)
+	s := newReleaseSite(t, previous, current)
+	s.undisturbed(func() {
+		s.restartInto(current)
+		s.restartInto(previous)
+		s.restartInto(current)
+	})
+	s.switchOver()
+	s.undisturbed(func() { s.restartInto(previous) })
+	s.switchOver()
+	for _, g := range s.groups {
+		if seen := g.prober.Timeline(0); seen.Overlap() != 0 {
+			t.Errorf("two hosts answered for the group %s: %v", g.name, seen.Overlaps())
+		}
 	}
 }

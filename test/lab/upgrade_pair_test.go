@@ -6,34 +6,39 @@ import (
 	"testing"
 
 	"github.com/vipd/vipd/election/pair"
-	"github.com/vipd/vipd/test/compat"
 )
 
 // Each version takes over from the other, and meets it again.
 func TestRollingUpgradeOfAPair(t *testing.T) {
 	t.Parallel()
-	for _, release := range chosenReleases(t, compat.PairReleases()) {
-		previous := buildCommit(t, release).path
-		for _, mode := range pair.Modes() {
-			t.Run(release+" "+string(mode), func(t *testing.T) {
-				t.Parallel()
-				s := barePairSite(t)
-				s.pairUp(previous, mode)
-				old, upgraded := s.ready()
-				s.undisturbed("the standby is upgraded", old, func() {
-					s.run(upgraded, vipdOf(t))
-					s.ready()
-				})
-				for _, holder := range []*Host{old, upgraded} {
-					s.failOver(holder, mode)
-					s.undisturbed("the old holder returns", s.peer(holder), func() { s.boot(holder) })
-				}
-				s.switchover("the holder is upgraded", upgraded, func() { s.run(old, vipdOf(t)) })
+	previous := buildPrevious(t).path
+	for _, mode := range pair.Modes() {
+		t.Run(string(mode), func(t *testing.T) {
+			t.Parallel()
+			s := barePairSite(t)
+			s.pairUp(previous, mode)
+			old, upgraded := s.ready()
+			s.undisturbed("the standby is upgraded", old, func() {
+				s.run(upgraded, vipdOf(t))
 				s.ready()
-				s.noOverlap()
 			})
-		}
+			for _, holder := range []*Host{old, upgraded} {
+				s.failOver(holder, mode)
+				s.undisturbed("the old holder returns", s.peer(holder), func() { s.boot(holder) })
+			}
+			s.switchover("the holder is upgraded", upgraded, func() { s.run(old, vipdOf(t)) })
+			s.ready()
+			s.noOverlap()
+		})
 	}
+}
+
+// run replaces the daemon of a host, and keeps its data.
+func (s *pairSite) run(h *Host, binary string) {
+	s.t.Helper()
+	s.must(s.daemons[h].Stop())
+	s.config.Binary = binary
+	s.start(h)
 }
 
 // failOver cuts the holder's power, and waits until its peer serves.

@@ -4,56 +4,26 @@ package lab
 
 import (
 	"context"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/vipd/vipd/test/compat"
 )
 
 // scenario is one way to upgrade a cluster.
 type scenario struct {
 	name string
-	from string // a commit
 	features
 	holderFirst bool // each host holds when it is upgraded; otherwise only the last one does
 }
 
-// scenarios returns those of all releases, or those of the commit FROM in the environment.
-func scenarios(t *testing.T) []scenario {
-	t.Helper()
-	all := []scenario{
-		{name: "holder last", from: compat.FirstRelease},
-		{name: "holder first", from: compat.FirstRelease, holderFirst: true},
-		{name: "groups", from: compat.SecondRelease, features: features{groups: true}, holderFirst: true},
-		{name: "witness and groups", from: compat.SecondRelease, features: features{witness: true, groups: true}},
-		{name: "relay", from: compat.SecondRelease, features: features{relay: true}},
-		{name: "witness and groups", from: compat.ThirdRelease, features: features{witness: true, groups: true}, holderFirst: true},
-		{name: "relay", from: compat.ThirdRelease, features: features{relay: true}},
-		{name: "witness, groups and relay", from: compat.FourthRelease, features: features{witness: true, groups: true, relay: true}, holderFirst: true},
-		{name: "witness and groups", from: compat.FifthRelease, features: features{witness: true, groups: true}},
-		{name: "groups and relay", from: compat.SixthRelease, features: features{groups: true, relay: true}},
-		{name: "witness", from: compat.SixthRelease, features: features{witness: true}, holderFirst: true},
-		{name: "groups and relay", from: compat.SeventhRelease, features: features{groups: true, relay: true}, holderFirst: true},
-		{name: "witness", from: compat.SeventhRelease, features: features{witness: true}},
-		{name: "groups and relay", from: compat.EighthRelease, features: features{groups: true, relay: true}},
-		{name: "witness", from: compat.EighthRelease, features: features{witness: true}, holderFirst: true},
-		{name: "groups and relay", from: compat.NinthRelease, features: features{groups: true, relay: true}, holderFirst: true},
-		{name: "witness", from: compat.NinthRelease, features: features{witness: true}},
+func scenarios() []scenario {
+	return []scenario{
+		{name: "groups and relay", features: features{groups: true, relay: true}, holderFirst: true},
+		{name: "witness", features: features{witness: true}},
 	}
-	from := os.Getenv("FROM")
-	if from == "" {
-		return all
-	}
-	commit := history(t, "rev-parse", "--verify", from+"^{commit}")
-	if all = slices.DeleteFunc(all, func(s scenario) bool { return !strings.HasPrefix(commit, s.from) }); len(all) == 0 {
-		return []scenario{{name: "holder last", from: commit[:7]}}
-	}
-	return all
 }
 
 // upgrade is a mixed cluster on its way from one version to the other.
@@ -64,13 +34,13 @@ type upgrade struct {
 	failedOver        map[edition]bool // a holder of this version was killed, and the other version took over
 }
 
-// TestRollingUpgrade upgrades a cluster of each release host by host, and moves the addresses between the
+// TestRollingUpgrade upgrades a cluster of the previous release host by host, and moves the addresses between the
 // versions meanwhile.
 func TestRollingUpgrade(t *testing.T) {
-	current := buildCurrent(t)
-	for _, s := range scenarios(t) {
-		previous := buildCommit(t, s.from)
-		t.Run(s.from+" "+s.name, func(t *testing.T) {
+	t.Parallel()
+	previous, current := buildPrevious(t), buildCurrent(t)
+	for _, s := range scenarios() {
+		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()
 			u := &upgrade{mixed: newMixed(t, s.features, previous), previous: previous, current: current, holderFirst: s.holderFirst, failedOver: map[edition]bool{}}
 			u.step(t, "the first host is upgraded", u.upgradesAHost)

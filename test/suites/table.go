@@ -50,9 +50,8 @@ var suites = []suite{
 	// A test with another build tag needs a line here.
 	{
 		name: "upgrade", tier: tierCI, tags: "integration,upgrade", dirs: lab, flags: "-parallel=5",
-		names: named("RollingUpgrade.*", "RestartBetweenReleases.*"),
+		names: named("RollingUpgrade.*", "RestartBetweenReleases.*", "TooOld.*"),
 	},
-	{name: "downgrade", tier: tierVerify, tags: "integration,upgrade", dirs: lab, names: named("Downgrade.*"), flags: "-parallel=5"},
 	{name: "operations", tier: tierVerify, tags: "integration,upgrade", dirs: lab, names: named("RandomOperations"), external: true},
 	{name: "recipes", tier: tierVerify, tags: "integration,stores", dirs: lab, names: named("Recipe.*"), flags: "-v"},
 	{name: "clouds", tier: tierVerify, tags: "integration,stores", dirs: lab, names: named("Clouds.*"), flags: "-v"},

@@ -16,7 +16,7 @@ type program struct {
 
 	// vipd manages the unit after `vipd init --service`, unless one of these is set.
 	onAllHosts  bool // the unit runs everywhere, and vipd only checks it
-	handWritten bool // the file is from the time of 0.7.0, and has the key liveness
+	handWritten bool // the file is not from `vipd init`, and has the key liveness
 
 	isPair bool // the site has two hosts, in the mode available
 }
@@ -24,16 +24,16 @@ type program struct {
 // programs returns the table. The programs with the most rows come first, so that the last ones end together.
 func programs() []program {
 	return []program{
-		haproxy(), withFileOf070(haproxy()),
-		apache(), withFileOf070(apache()),
-		nginx(), withFileOf070(nginx()),
-		gunicorn(), withFileOf070(gunicorn()),
+		haproxy(), withLiveness(haproxy()),
+		apache(), withLiveness(apache()),
+		nginx(), withLiveness(nginx()),
+		gunicorn(), withLiveness(gunicorn()),
 		asPair(haproxy()), postgreSQL(), redis(), samba(), bind(), dnsmasq(), haproxyTCP(), ntpd(), chrony(),
 	}
 }
 
-func withFileOf070(p program) program {
-	p.name += "-0.7.0"
+func withLiveness(p program) program {
+	p.name += "-liveness"
 	p.handWritten = true
 	return p
 }

@@ -54,8 +54,8 @@ func (v vipd) setUpWithCheck(ctx context.Context, s *site) error {
 	return s.everywhere(ctx, appendTo(vipdFile, check)+"vipd reload")
 }
 
-// fileOf070 is a file as the manual of 0.7.0 has it, with the key liveness.
-const fileOf070 = `
+// livenessFile is a hand-written file with the key liveness.
+const livenessFile = `
 node: {address: %s}
 vip: {interface: eth0, addresses: [%s]}
 services:
@@ -65,7 +65,7 @@ services:
 func (v vipd) setUpFromFile(ctx context.Context, s *site) error {
 	p := s.program
 	for _, host := range s.hosts {
-		text := fmt.Sprintf(fileOf070, host.Host.Address, vip, p.unit, p.port)
+		text := fmt.Sprintf(livenessFile, host.Host.Address, vip, p.unit, p.port)
 		if v.detect > 0 {
 			text += "detect: " + v.detect.String()
 		}
