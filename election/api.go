@@ -7,20 +7,17 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/rpc"
 	"github.com/vipd/vipd/election/switchover"
-	"github.com/vipd/vipd/internal/config/drift"
-	"github.com/vipd/vipd/internal/config/rollout"
 	"github.com/vipd/vipd/internal/events"
 	"github.com/vipd/vipd/internal/fence/dirty"
 )
 
-// The peer calls that the node answers itself. Each internal package declares its own.
+// The peer calls that the node answers itself. Each part, and each feature of the daemon, declares its own.
 // Paths and bodies are the wire format.
 //
 //nolint:gochecknoglobals // never changed
 var (
 	apiRestart = rpc.Command[rpc.None]{Path: "/restart", Scope: rpc.PerGroup}
 	apiPause   = rpc.Command[bool]{Path: "/pause", Scope: rpc.PerGroup, SurvivesElection: true} // false resumes
-	apiDrill   = rpc.Endpoint[DrillCall, DrillAnswer]{Path: "/drill", Scope: rpc.PerGroup, SurvivesElection: true}
 	apiDrilled = rpc.Command[cluster.Drill]{Path: "/drilled", Scope: rpc.PerGroup, Leader: true}
 	apiEvents  = rpc.Endpoint[eventQuery, eventResponse]{Path: "/events", Scope: rpc.PerGroup, SurvivesElection: true}
 )
@@ -30,10 +27,6 @@ func (h *localHost) route(r *rpc.Router) {
 	rpc.ClusterCall.Handle(r, func(context.Context, rpc.None) (rpc.ClusterInfo, error) {
 		return rpc.ClusterInfo{Cluster: h.shared.Identity.Get().Cluster, Detect: h.shared.Cluster.Detect(), Voters: h.shared.Cluster.View.Voters()}, nil
 	})
-	apiReadiness.Handle(r, h.answerReadiness)
-	apiConnect.Handle(r, h.answerConnect)
-	apiListing.Handle(r, h.answerListing)
-	apiReload.Handle(r, h.answerReload)
 	h.bootstrap.Route(r)
 	h.pki.Route(r)
 	h.roster.Route(r)
@@ -52,7 +45,6 @@ func (n *Node) routes() *rpc.Router {
 	r := rpc.NewRouter(n.group)
 	apiRestart.Handle(r, n.handleRestart)
 	apiPause.Handle(r, n.handlePause)
-	apiDrill.Handle(r, func(ctx context.Context, c DrillCall) (DrillAnswer, error) { return n.handlers.Load().Drill(ctx, c) })
 	apiDrilled.Handle(r, func(ctx context.Context, d cluster.Drill) error {
 		return n.replicator.Commit(ctx, cluster.Command{Drill: &d})
 	})
@@ -78,6 +70,7 @@ func (n *Node) routes() *rpc.Router {
 	n.Reporter.Route(r)
 	n.casting.Route(r)
 	n.Tenures.Route(r)
+	n.handlers.Load().Route(r)
 	return r
 }
 
@@ -101,8 +94,6 @@ type Handlers struct {
 	// Pause excludes this host from holding, or readmits it, at an operator's
 	// request.
 	Pause func(ctx context.Context, paused bool) error
-	// Drill performs this host's part in a drill.
-	Drill func(context.Context, DrillCall) (DrillAnswer, error)
 	// TryStore tests from this host whether an object store is suitable for a
 	// witness. It takes a few seconds.
 	TryStore func(ctx context.Context, url string) error
@@ -111,14 +102,10 @@ type Handlers struct {
 	Holding func() cluster.Holding
 	// Events is this host's event recorder, which other members may query.
 	Events *events.Recorder
-	// Verifier answers the other members' tests of failover readiness.
-	Verifier Verifier
 	// Dirty answers the other members' calls about what may run on this host.
 	Dirty dirty.Handler
-	// Listing answers [Node.FetchListing]. It must not block.
-	Listing func(drift.Request) (drift.Chunk, error)
-	// Reload answers [Node.ReloadOn]. from is the ID of the calling member.
-	Reload func(ctx context.Context, from string, o rollout.Order) (rollout.Answer, error)
+	// Route registers the calls that the caller declares itself, and makes with [Node.Peers].
+	Route func(*rpc.Router)
 }
 
 // handleWith installs h for the peer RPCs and the status, with defaults for nil
@@ -141,8 +128,8 @@ func (n *Node) handleWith(h Handlers) {
 	if h.Pause == nil {
 		h.Pause = func(context.Context, bool) error { return rpc.ErrUnsupported }
 	}
-	if h.Drill == nil {
-		h.Drill = func(context.Context, DrillCall) (DrillAnswer, error) { return DrillAnswer{}, rpc.ErrUnsupported }
+	if h.Route == nil {
+		h.Route = func(*rpc.Router) {}
 	}
 	if h.TryStore == nil {
 		h.TryStore = func(context.Context, string) error { return rpc.ErrUnsupported }

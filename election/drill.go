@@ -11,45 +11,8 @@ import (
 // conducts it: it has the holder hand over or simulate a crash, has an uninvolved member probe the service, and
 // collects what each has seen.
 //
-// The daemon does all that. This file only gives it the call between the members, the list of past drills in the
-// replicated state, and the simulated crash.
-
-// DrillCall is a request from one member to another during a drill.
-type DrillCall struct {
-	Step   DrillStep     `json:"step"`             // what the recipient is to do
-	Drill  cluster.Drill `json:"drill"`            // just the kind, or the drill in progress
-	To     string        `json:"to,omitempty"`     // for a switchover: the successor's name or ID; empty for the best one
-	Back   bool          `json:"back,omitempty"`   // fail back afterwards
-	Target string        `json:"target,omitempty"` // the URL to probe
-}
-
-// DrillStep is the action that a [DrillCall] requests.
-type DrillStep string
-
-// The steps of a drill, each with the member that is asked to take it.
-const (
-	DrillConduct DrillStep = "conduct" // run the whole drill; any member
-	DrillBegin   DrillStep = "begin"   // trigger the failover; the holder
-	DrillWatch   DrillStep = "watch"   // probe the service; an uninvolved member
-	DrillTell    DrillStep = "tell"    // stop probing, and report this host's steps and results
-)
-
-// DrillAnswer is the response to a [DrillCall].
-type DrillAnswer struct {
-	Drill  cluster.Drill       `json:"drill"`            // the drill that has started
-	Target string              `json:"target,omitempty"` // the URL that the other members can probe
-	Steps  []cluster.DrillStep `json:"steps,omitempty"`  // for DrillTell: what has happened on this host
-	View   *cluster.DrillView  `json:"view,omitempty"`   // for DrillTell: what its probes have seen, if it made any
-}
-
-// CallDrill sends a drill request to a member, given by name or ID.
-func (n *Node) CallDrill(ctx context.Context, who string, c DrillCall) (answer DrillAnswer, err error) {
-	s, _, ok := n.group.Find(who)
-	if !ok {
-		return answer, cluster.UnknownMember(who)
-	}
-	return apiDrill.Call(ctx, n.peers, string(s.Address), c)
-}
+// The daemon does all that. This file only gives it the list of past drills in the replicated state, and
+// the simulated crash.
 
 // RecordDrill adds or updates a drill in the replicated state. It blocks for
 // one commit.

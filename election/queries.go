@@ -9,6 +9,7 @@ import (
 	"github.com/vipd/vipd/election/group"
 	"github.com/vipd/vipd/election/pair"
 	"github.com/vipd/vipd/election/recovery"
+	"github.com/vipd/vipd/election/rpc"
 	"github.com/vipd/vipd/internal/fence/dirty"
 )
 
@@ -37,6 +38,9 @@ func (n *Node) Dirty() (dirty.Log, dirty.Members) { return n.host.dirty, n.dirty
 // Formation says what automatic bootstrap is waiting for. It is empty if this
 // host is a member or bootstrap is not configured. It runs on any host.
 func (n *Node) Formation() string { return n.host.bootstrap.CurrentWaitReason() }
+
+// Peers returns what the calls to the other members of this node's group need.
+func (n *Node) Peers() *rpc.Peers { return n.peers }
 
 // Responds reports whether a member answers a call now. It blocks for a few seconds at most.
 func (n *Node) Responds(ctx context.Context, id string) bool {

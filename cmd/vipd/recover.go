@@ -16,10 +16,9 @@ import (
 	"github.com/vipd/vipd/election/recovery"
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/control"
-	"github.com/vipd/vipd/internal/daemon"
+	"github.com/vipd/vipd/internal/daemon/thirdvote"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/display"
-	"github.com/vipd/vipd/internal/store"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -84,9 +83,7 @@ func recoverMember(ctx context.Context, cfg *config.Config, without []string) (f
 	}
 	member, err := election.OpenRecovery(election.Config{
 		Address: cfg.Node.Address, Detect: cfg.Detect, Disk: disk, Machine: datadir.MachineID(), Dial: peerport.DialFrom(cfg.Node.Address.Addr()), Log: zap.NewNop(),
-		Store: func(object string) (store.Register, error) {
-			return daemon.OpenObject(object, cfg.Witness.CredentialsFile)
-		},
+		Store: (&thirdvote.Stores{File: func() string { return cfg.Witness.CredentialsFile }}).Object,
 	}, func(group string) (datadir.Disk, error) { return datadir.Open(cfg.In(group).DataDir, zap.NewNop()) })
 	if err != nil {
 		return nil, "", err

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/vipd/vipd/internal/config"
-	"github.com/vipd/vipd/internal/daemon"
+	"github.com/vipd/vipd/internal/daemon/kernel"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -33,7 +33,7 @@ another host holds it. Refused while the daemon runs: stop it, or use vipd trans
 			var removed []netip.Addr
 			// A failure in one group does not keep the others from being released.
 			for _, cfg := range all {
-				found, failure := daemon.Release(cfg)
+				found, failure := kernel.Release(cfg)
 				removed = append(removed, found...)
 				err = errors.Join(err, failure)
 			}

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"go.uber.org/zap"
 
+	"github.com/vipd/vipd/internal/cloud/ec2"
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/daemon"
 	"github.com/vipd/vipd/internal/daemon/restart"
@@ -68,8 +69,8 @@ the configuration.`,
 			logHostProblems(hostProblems, log)
 			lockProgram(log)
 			addHostProblemChecks(cfg, hostProblems)
-			ctx := caught().handle(restart.With(withAWS(c.Context()), process), log, reloadOnHangup(cfg, log), lines.Last)
-			return final(daemon.Run(ctx, cfg, programVersion(), log, level, json))
+			ctx := caught().handle(c.Context(), log, reloadOnHangup(cfg, log), lines.Last)
+			return final(daemon.Run(ctx, cfg, daemon.Options{Version: programVersion(), Log: log, Level: level, JSON: json, Process: process, AWS: ec2.Open}))
 		},
 	}
 }

@@ -69,6 +69,15 @@ func (e Endpoint[Request, Response]) Call(ctx context.Context, p *Peers, address
 	return e.CallAs(ctx, p.in(e.Scope).AsMember(), address, in)
 }
 
+// CallMember calls the member with that name or ID.
+func (e Endpoint[Request, Response]) CallMember(ctx context.Context, p *Peers, who string, in Request) (out Response, err error) {
+	address := p.AddressOf(who)
+	if address == "" {
+		return out, cluster.UnknownMember(who)
+	}
+	return e.Call(ctx, p, address, in)
+}
+
 // CallFresh is like call for a member's address, but builds the request only when the connection is open, which takes
 // seconds after a lost SYN.
 func (e Endpoint[Request, Response]) CallFresh(ctx context.Context, p *Peers, address string, in func() Request) (out Response, err error) {

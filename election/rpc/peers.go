@@ -42,6 +42,12 @@ func (p *Peers) in(s scope) *Peers {
 	return p
 }
 
+// AddressOf returns the address of the member with that name or ID, or "" if there is none.
+func (p *Peers) AddressOf(who string) string {
+	server, _, _ := p.group.Find(who)
+	return string(server.Address)
+}
+
 // Keys returns this host's handshake credentials.
 func (p *Peers) Keys() trust.Keys {
 	return trust.Keys{Member: p.group.Host.Identity.Get().Credentials, Secret: p.Secret()}

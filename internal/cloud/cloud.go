@@ -96,36 +96,13 @@ var (
 // Opener returns the driver for a target. It contacts nobody.
 type Opener func(Target) Driver
 
-type awsKey struct{}
-
-// WithAWS returns a context that carries the driver for AWS. Its SDK takes minutes to compile, so only the main
-// package imports it.
-func WithAWS(ctx context.Context, open Opener) context.Context {
-	return context.WithValue(ctx, awsKey{}, open)
-}
-
-// Drivers returns an Opener for scripts, and for AWS if ctx comes from [WithAWS].
-func Drivers(ctx context.Context) Opener {
-	aws, linked := ctx.Value(awsKey{}).(Opener)
+// Drivers returns an Opener for scripts, which leaves the targets in AWS to aws.
+func Drivers(aws Opener) Opener {
 	runs := new(program.Runner)
 	return func(t Target) Driver {
-		switch {
-		case t.AWS == nil:
-			return scriptDriver{t, runs}
-		case linked:
+		if t.AWS != nil {
 			return aws(t)
 		}
-		return Missing{}
+		return scriptDriver{t, runs}
 	}
-}
-
-// Missing stands in for a driver that the program does not contain.
-type Missing struct{}
-
-// Read fails.
-func (m Missing) Read(ctx context.Context) ([]Write, error) { return nil, m.Verify(ctx) }
-
-// Verify fails.
-func (Missing) Verify(context.Context) error {
-	return fmt.Errorf("%w: this build of vipd lacks the driver", ErrRefused)
 }

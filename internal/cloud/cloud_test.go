@@ -1,20 +1,16 @@
 package cloud
 
 import (
-	"errors"
 	"net/netip"
 	"testing"
 
 	"github.com/vipd/vipd/health"
 )
 
-func TestDriversUseAWSOnlyIfItIsLinked(t *testing.T) {
-	target, linked := Target{Settings: Settings{AWS: new(AWS)}}, new(fake)
-	if got := Drivers(WithAWS(t.Context(), func(Target) Driver { return linked }))(target); got != linked {
-		t.Errorf("with the driver: %T", got)
-	}
-	if _, err := Drivers(t.Context())(target).Read(t.Context()); !errors.Is(err, ErrRefused) {
-		t.Errorf("without the driver: %v", err)
+func TestATargetInAWSGetsItsDriver(t *testing.T) {
+	aws := new(fake)
+	if got := Drivers(func(Target) Driver { return aws })(Target{Settings: Settings{AWS: new(AWS)}}); got != aws {
+		t.Errorf("got %T", got)
 	}
 }
 

@@ -22,7 +22,7 @@ func TestScriptExitStatuses(t *testing.T) {
 		{"exit 1", "echo m4rker; exit 1", "refused"},
 		{"exit 1", "exit 75", "throttled"},
 	} {
-		d := Drivers(t.Context())(Target{
+		d := Drivers(nil)(Target{
 			Settings: Settings{Timeout: time.Minute, Script: health.Script{Command: []string{
 				"/bin/sh", "-c", `case "$*" in status) ` + test.status + `;; claim) ` + test.claim + `;; *) exit 9;; esac`, "sh",
 			}}},
@@ -51,7 +51,7 @@ func TestScriptExitStatuses(t *testing.T) {
 }
 
 func TestScriptThatHangsIsUnknown(t *testing.T) {
-	d := Drivers(t.Context())(Target{
+	d := Drivers(nil)(Target{
 		Settings: Settings{Timeout: 50 * time.Millisecond, Script: health.Script{Command: []string{"/bin/sh", "-c", "sleep 1000"}}},
 		Env:      func() []string { return nil },
 	})

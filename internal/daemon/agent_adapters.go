@@ -18,7 +18,8 @@ import (
 
 // agentKernel is the kernel as a group's agent uses it.
 type agentKernel struct {
-	Platform
+	Kernel
+	segment   Segment
 	vips      *placement.Group
 	greet     func(term uint64) // see [traffic.RelayKeeper.Greet]
 	sender    *lanwatch.Sender
@@ -42,7 +43,7 @@ func (k *agentKernel) beforeBind() error {
 	if l := k.vips.Node.Lease(); l.Held && k.greeted.Swap(l.Term) != l.Term {
 		k.greet(l.Term)
 	}
-	k.routed.Store(config.IsRouted(k.vips.Active(), k.Stations))
+	k.routed.Store(config.IsRouted(k.vips.Active(), k.segment.Stations))
 	return k.vips.MayBind()
 }
 
@@ -65,11 +66,11 @@ func (k *agentKernel) Announce() error { return k.sender.Announce(k.Config().Add
 func (k *agentKernel) AnnounceAdded() error { return k.sender.Announce(k.Added()) }
 
 // ResetConnections records a failure for the status.
-func (k *agentKernel) ResetConnections() error { return k.resets.Note(k.Platform.ResetConnections()) }
+func (k *agentKernel) ResetConnections() error { return k.resets.Note(k.Kernel.ResetConnections()) }
 
 // Connections records a failure for the status.
 func (k *agentKernel) Connections() ([]cluster.Connection, error) {
-	found, err := k.Platform.Connections()
+	found, err := k.Kernel.Connections()
 	return found, k.resets.Note(err)
 }
 

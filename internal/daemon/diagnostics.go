@@ -36,7 +36,7 @@ func (g *group) unnoticedFailure(state agent.State) string {
 	if !state.Addresses.Complete {
 		return ""
 	}
-	verdict := g.cfg.Monitor.Verdict()
+	verdict := g.cfg.Services.Checks.Verdict()
 	ofService := verdict.Service
 	isCurrent := state.Service.Checking && ofService.ID == state.Service.ID
 	switch {
@@ -61,14 +61,6 @@ func (g *group) diagnoseInstallation() []diag.Diagnostic {
 		all = append(all, diag.RestartPending())
 	}
 	return all
-}
-
-// diagnosePorts reports the mistakes of the clients of the group's ports.
-func (g *group) diagnosePorts() []diag.Diagnostic {
-	if g.cfg.portProblems == nil {
-		return nil
-	}
-	return g.cfg.portProblems()
 }
 
 // rivals reports other machines that answer for the group's VIPs.
@@ -105,12 +97,4 @@ func (h *host) diagnoseDisputes() (all []diag.Diagnostic) {
 		all = append(all, diag.VIPDisputed(d.Addresses[0], d.Error(), d.Hint()))
 	}
 	return all
-}
-
-// shortages reports the resources that are running out.
-func (h *host) shortages() []diag.Diagnostic {
-	if h.cfg.resources == nil {
-		return nil
-	}
-	return slices.Clone(h.cfg.resources())
 }

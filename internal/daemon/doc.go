@@ -2,6 +2,5 @@
 // hooks and vip, and serves the operator API (package control) and the load
 // balancer probes.
 //
-// Besides [Run], it has functions for when no daemon is running: [CloseGate] and [Release] manage the state that a
-// daemon leaves in the kernel.
+// [Run] runs it on a real host. The simulator calls [Open] with a [Config] of its own.
 package daemon

@@ -30,20 +30,18 @@ type Environment interface {
 // sessions opens a host.
 func runSessions(ctx context.Context, env Environment, h *host, g cluster.Group) error {
 	defer env.Close()
-	var drillSteps []cluster.DrillStep
-	left := false
+	open := Open
+	if h != nil {
+		open = func(cfg Config) (*Session, error) { return h.openNamedGroup(g, cfg) }
+	}
+	var previous Previous
 	for {
 		cfg, err := env.Equip(ctx, h == nil || h.node.HasBegun(g))
 		if err != nil {
 			return err
 		}
-		cfg.Left = left
-		cfg.Rehearsed = drillSteps
-		if h != nil {
-			cfg.Cluster = h.session
-			cfg.Group = g
-		}
-		s, err := Open(cfg)
+		cfg.Previous = previous
+		s, err := open(cfg)
 		if err == nil {
 			env.Opened(s)
 			err = s.Run(ctx)
@@ -53,12 +51,12 @@ func runSessions(ctx context.Context, env Environment, h *host, g cluster.Group)
 		case stopped && ctx.Err() != nil:
 			return nil
 		case stopped:
-			drillSteps = drill.Steps
+			previous.Rehearsed = drill.Steps
 		case h == nil && errors.Is(err, restore.ErrDiverged) && ctx.Err() == nil:
 			cfg.Log.Warn(err.Error())
 		case h == nil && errors.Is(err, election.ErrLeft):
 			cfg.Log.Info("this host belongs to no cluster now", zap.String("hint", hint.Of(cluster.ErrNotMember)))
-			left = true
+			previous.Left = true
 		default:
 			return err
 		}
@@ -67,7 +65,7 @@ func runSessions(ctx context.Context, env Environment, h *host, g cluster.Group)
 
 // takePart runs the sessions of a named group until ctx is done, the group stops, or it fails.
 func (h *host) takePart(ctx context.Context, g cluster.Group) error {
-	env, err := h.cfg.Environment(ctx, h.cfg.settings().In(g.Name))
+	env, err := h.Environment(ctx, h.cfg.settings().In(g.Name))
 	if err != nil {
 		return err
 	}

@@ -1,14 +1,17 @@
 package daemon
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
+	"github.com/google/renameio/v2"
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/internal/events"
@@ -27,17 +30,17 @@ const (
 	maxEventsSize     = 4 << 20          // maximum number of bytes to read
 )
 
-// startEventFile writes all events to file after each incident, and on stop if
+// startEventFile saves all events after each incident, and on stop if
 // this host has handed over since. Only its own goroutine blocks on the disk,
 // which may hang.
-func startEventFile(ctx context.Context, recorder *events.Recorder, file string, log *zap.Logger) (stop func()) {
+func startEventFile(ctx context.Context, recorder *events.Recorder, save func([]events.Event) error, log *zap.Logger) (stop func()) {
 	following, end := context.WithCancel(context.WithoutCancel(ctx))
 	kept := recorder.Last()
 	ended := make(chan struct{})
 	write := func() {
 		all := recorder.All()
 		kept = all[len(all)-1].Number // covers any further incident during the delay
-		if err := writeEvents(file, all); err != nil {
+		if err := save(all); err != nil {
 			log.Warn("cannot save the events of the last failover; a restart will lose them", zap.Error(err))
 		}
 	}
@@ -67,18 +70,15 @@ func isIncident(e events.Event) bool {
 	return e.Kind == "holder_changed" && e.Detail("asked") != "true" && e.Detail("from") != ""
 }
 
-// writeEvents replaces the file atomically: a power failure leaves the old or
-// the new one.
-func writeEvents(file string, all []events.Event) error {
-	unfinished := file + ".new"
-	f, err := os.OpenFile(unfinished, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
+// saveIn returns a function that replaces the file atomically: a power failure leaves the old or the new one.
+func saveIn(file string) func([]events.Event) error {
+	return func(all []events.Event) error {
+		var text bytes.Buffer
+		if err := events.Write(&text, all); err != nil {
+			return err
+		}
+		return renameio.WriteFile(file, text.Bytes(), 0o600, renameio.WithTempDir(filepath.Dir(file)))
 	}
-	if err := errors.Join(events.Write(f, all), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(unfinished, file)
 }
 
 // restoreEvents adds the events in file to recorder.

@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"os"
 	"path/filepath"
 	"testing"
 	"testing/synctest"
@@ -9,10 +8,8 @@ import (
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
-	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/internal/events"
-	"github.com/vipd/vipd/test/tier"
 )
 
 func TestWhatLedToAMoveOutlivesARestart(t *testing.T) {
@@ -23,7 +20,7 @@ func TestWhatLedToAMoveOutlivesARestart(t *testing.T) {
 			log := zap.New(recorder.Beside(zapcore.NewNopCore()))
 			restoreEvents(recorder, file, log)
 			before = len(recorder.All())
-			stop := startEventFile(t.Context(), recorder, file, log)
+			stop := startEventFile(t.Context(), recorder, saveIn(file), log)
 			log.Debug("an acknowledgement came late")
 			log.Info(message, zap.String("from", from), zap.Bool("asked", asked))
 			time.Sleep(time.Second)
@@ -54,23 +51,19 @@ func TestWhatLedToAMoveOutlivesARestart(t *testing.T) {
 }
 
 func TestADiskThatHangsDelaysTheEndForAMomentOnly(t *testing.T) {
-	tier.CI(t)
-	file := filepath.Join(t.TempDir(), eventFile)
-	if err := unix.Mkfifo(file+".new", 0o600); err != nil { // whoever opens it waits for a reader
-		t.Fatal(err)
-	}
-	recorder := events.NewRecorder(nil)
-	log := zap.New(recorder.Beside(zapcore.NewNopCore()))
-	stop := startEventFile(t.Context(), recorder, file, log)
-	log.Info("lease given up")
-	began := time.Now()
-	stop()
-	if took := time.Since(began); took < finalWriteTimeout || took > 20*finalWriteTimeout {
-		t.Errorf("the end took %s", took)
-	}
-	reader, err := os.OpenFile(file+".new", os.O_RDWR, 0) // lets the goroutine end
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = reader.Close()
+	synctest.Test(t, func(t *testing.T) {
+		recorder := events.NewRecorder(nil)
+		log := zap.New(recorder.Beside(zapcore.NewNopCore()))
+		hang := func([]events.Event) error {
+			<-t.Context().Done()
+			return nil
+		}
+		stop := startEventFile(t.Context(), recorder, hang, log)
+		log.Info("lease given up")
+		began := time.Now()
+		stop()
+		if took := time.Since(began); took != finalWriteTimeout {
+			t.Errorf("the end took %s", took)
+		}
+	})
 }

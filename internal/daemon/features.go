@@ -36,7 +36,7 @@ func (g *group) listFeatures() feature.List {
 				Name:      "events", // before a new script runs
 				Configure: func(want, _ *config.Config) { cfg.Events.Redact(want.Redact()) },
 			},
-			{Name: "operators", Run: func(ctx context.Context) error { return cfg.Serve(ctx, g.api) }},
+			{Name: "operators", Run: func(ctx context.Context) error { return cfg.Ports.Serve(ctx, g.api) }},
 			{Name: "checks", Start: g.runChecks},
 			{
 				Name:     "rivals",
@@ -53,16 +53,16 @@ func (g *group) listFeatures() feature.List {
 			{Name: "agent", Diagnose: g.diagnoseHolding},
 			g.cloud.Feature(),
 			g.relay.Feature(),
-			kernel.Feature(cfg.Platform, cfg.Now),
+			kernel.Feature(cfg.Kernel, g.host.Machine.Now),
 			g.responder.Feature(),
-			{Name: "ports", Diagnose: feature.Local(g.diagnosePorts)},
+			{Name: "ports", Diagnose: feature.Local(cfg.Ports.Problems)},
 			{
 				Name:     "resets",
 				Run:      g.tickles.Run,
 				Diagnose: feature.Local(g.resets.Diagnostics),
 			},
 			{Name: "announcements", Run: g.runAnnouncer},
-			{Name: "drills", Run: g.drills.Run},
+			{Name: "drills", Run: g.drills.Run, Route: g.drills.Route},
 			{
 				Name: "witness log",
 				Run: thirdvote.Logger{
@@ -91,12 +91,12 @@ func (g *group) listFeatures() feature.List {
 }
 
 // namedFeatures returns the further features of a named group.
-func (h *host) namedFeatures(g *group) feature.List {
+func (h *host) namedFeatures(info cluster.Group, g *group) feature.List {
 	return feature.List{
 		{Name: "configuration", Run: func(ctx context.Context) error { return h.reloader.CatchUp(ctx, g.reload) }},
 		{
 			Name:     "dormancy",
-			Run:      func(ctx context.Context) error { return h.stopWhenDormant(ctx, g) },
+			Run:      func(ctx context.Context) error { return h.stopWhenDormant(ctx, info, g) },
 			Diagnose: h.diagnoseHosts,
 		},
 	}
@@ -107,7 +107,7 @@ func (h *host) listFeatures() feature.List {
 	mtu := &lanwatch.MTU{
 		Own:      h.cfg.settings().Node.Address.Addr(),
 		Status:   h.node.Status,
-		LostSize: h.cfg.LostSize,
+		LostSize: h.Peers.LostSize,
 		Log:      h.cfg.Log,
 	}
 	all := slices.Concat(
@@ -127,8 +127,8 @@ func (h *host) listFeatures() feature.List {
 		feature.List{
 			{
 				Name:     "resources",
-				Diagnose: feature.Local(h.shortages),
-				Measure:  func(_ cluster.Status, s *control.Scrape) { s.Scarce = len(h.shortages()) > 0 },
+				Diagnose: feature.Local(h.Machine.Shortages),
+				Measure:  func(_ cluster.Status, s *control.Scrape) { s.Scarce = len(h.Machine.Shortages()) > 0 },
 			},
 			{
 				Name:     "packets",
@@ -143,7 +143,7 @@ func (h *host) listFeatures() feature.List {
 				h.services.Devices.Run(ctx)
 				return nil
 			}},
-			{Name: "readiness", Run: h.verifier.Run},
+			{Name: "readiness", Run: h.verifier.Run, Route: h.verifier.Route},
 			h.selfCheck(),
 			{
 				Name: "diagnostics",
@@ -155,7 +155,7 @@ func (h *host) listFeatures() feature.List {
 			{Name: "restart", Run: h.awaitResumption},
 		},
 	)
-	if h.cfg.isContested != nil {
+	if h.Machine.HasKeepalived != nil {
 		all = append(all, h.keepalivedFeature())
 	}
 	if h.azure == nil {
@@ -173,7 +173,7 @@ func (h *host) listFeatures() feature.List {
 
 // runChecks runs the checks. It is ready when each check but the holder checks has run once.
 func (g *group) runChecks(ctx context.Context, ready func()) error {
-	return g.cfg.Monitor.Run(ctx, func(v health.Verdict) {
+	return g.cfg.Services.Checks.Run(ctx, func(v health.Verdict) {
 		if v.Known {
 			g.agent.Report(feature.HealthChanged(v))
 		}
@@ -185,7 +185,7 @@ func (g *group) runChecks(ctx context.Context, ready func()) error {
 
 // probeRivals probes once for each VIP that this host holds.
 func (g *group) probeRivals(ctx context.Context) ([]vip.Owner, error) {
-	return g.sender.Probe(ctx, g.host.queues.Charged(g.cfg.Platform.OwnersOf))
+	return g.sender.Probe(ctx, g.host.queues.Charged(g.cfg.Segment.OwnersOf))
 }
 
 // runAnnouncer keeps the neighbours' caches right while this host holds.
@@ -194,7 +194,7 @@ func (g *group) runAnnouncer(ctx context.Context) error {
 	defer sending.Wait()
 	sending.Go(func() { g.sender.Run(ctx) })
 	return (&lanwatch.Announcer{
-		Wire:    g.cfg.Platform,
+		Wire:    g.cfg.Segment,
 		Sender:  g.sender,
 		Status:  g.node.Outline,
 		Changed: g.node.NextChange,
@@ -216,7 +216,7 @@ func (g *group) wakeSpreader(ctx context.Context) error {
 
 // resolvePeers keeps a brief loss of carrier from silencing the members for longer.
 func (h *host) resolvePeers(ctx context.Context) error {
-	err := h.cfg.Platform.ResolvePeers(ctx, func() (peers []netip.Addr, span time.Duration) {
+	err := h.Peers.Resolve(ctx, func() (peers []netip.Addr, span time.Duration) {
 		s := h.node.Status()
 		for _, m := range s.Members {
 			if address, err := netip.ParseAddrPort(m.Address); err == nil && m.ID != s.ID {

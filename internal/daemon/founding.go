@@ -42,7 +42,7 @@ func (h *host) checkBeforeInit() error {
 	asking.Go(func() { owned = h.checkNoOtherOwner() })
 	for i, part := range parts {
 		asking.Go(func() {
-			if at := h.main.cfg.Platform.Served(ctx, part.VIP, likelyPorts(part)); at.IsValid() {
+			if at := h.Network.Served(ctx, part.VIP, likelyPorts(part)); at.IsValid() {
 				served[i] = diag.SetupVIPServed(at).Err()
 			}
 		})
@@ -61,7 +61,7 @@ func (h *host) contest(ctx context.Context, cfg *config.Config) error {
 	for _, part := range cfg.All() {
 		groups = append(groups, part.VIP)
 	}
-	rivals, err := h.main.cfg.Platform.Contest(ctx, groups, cfg.Node.Address.Addr())
+	rivals, err := h.Network.Contest(ctx, groups, cfg.Node.Address.Addr())
 	if err != nil {
 		h.cfg.Log.Warn("cannot check whether another host creates a cluster", zap.Error(err))
 	}

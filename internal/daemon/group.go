@@ -35,6 +35,7 @@ import (
 type group struct {
 	host  *host
 	name  string // "" for the default group
+	id    string // in the cluster's state; "" for the default group
 	cfg   Config
 	node  *election.Node
 	agent *agent.Agent
@@ -117,7 +118,14 @@ func (g *group) awaitService(ctx context.Context) bool {
 func (g *group) noteAlive() {
 	g.alive.Store(time.Now().Unix())
 	if g.host.alive() {
-		g.cfg.Notify(systemd.SdNotifyWatchdog)
+		g.notify(systemd.SdNotifyWatchdog)
+	}
+}
+
+// notify reports a state to the service manager. Only the default group speaks for the daemon.
+func (g *group) notify(state string) {
+	if g.name == "" {
+		g.host.Program.Notify(state)
 	}
 }
 
@@ -133,7 +141,7 @@ func (g *group) run(ctx context.Context, runAgent func(context.Context, *errgrou
 		g.responder.AwaitDrain(running)
 		return nil
 	})
-	slices.Concat(g.features, extra).Start(running, tasks, g.cfg.Log, func() { g.cfg.Notify(systemd.SdNotifyReady) })
+	slices.Concat(g.features, extra).Start(running, tasks, g.cfg.Log, func() { g.notify(systemd.SdNotifyReady) })
 	err := tasks.Wait()
 	if err == nil {
 		g.node.Part(ctx)
@@ -141,7 +149,7 @@ func (g *group) run(ctx context.Context, runAgent func(context.Context, *errgrou
 	member := !errors.Is(err, election.ErrLeft) && g.node.Status().Cluster != ""
 	closing := errors.Join(g.node.Close(), g.releaseKernel(member))
 	if g.agent.State().Orders.Done {
-		g.cfg.Scripts.AwaitLateScripts(ctx) // last, so that nothing else waits for them
+		g.cfg.Services.Hooks.AwaitLateScripts(ctx) // last, so that nothing else waits for them
 	}
 	if closing != nil && errors.Is(err, election.ErrLeft) {
 		return closing // state is left in the kernel: a new process must start the next session
@@ -169,11 +177,11 @@ func (g *group) displayName() string { return feature.DisplayName(g.cfg.settings
 // host without a cluster or without VIPs leaves nothing in the kernel.
 func (g *group) releaseKernel(member bool) error {
 	if !member || len(g.cfg.settings().VIP.Addresses) == 0 {
-		return g.cfg.Platform.Clear()
+		return g.cfg.Kernel.Clear()
 	}
 	g.cfg.Log.Info("the gate blocks the VIPs on this host while vipd is stopped",
 		zap.String("hint", `to use them here without vipd: "Uninstalling" in /usr/share/doc/vipd/docs/install.md`))
-	return g.cfg.Platform.Close()
+	return g.cfg.Kernel.Close()
 }
 
 func (g *group) forTakeover() *takeover.Group {
@@ -186,7 +194,7 @@ func (g *group) forTakeover() *takeover.Group {
 		},
 		Answers:      g.readiness.PeerAnswers,
 		ServicePorts: func() []uint16 { return g.service.Ports() },
-		Announce:     func() { _ = g.sender.Announce(g.cfg.Platform.Config().Addresses) }, // the announcer repeats it
+		Announce:     func() { _ = g.sender.Announce(g.cfg.Kernel.Config().Addresses) }, // the announcer repeats it
 		SetQuiet:     g.sender.SetQuiet,
 		SetCutOff:    g.setCutOff,
 		SetUnplugged: g.setUnplugged,
@@ -198,11 +206,22 @@ func (g *group) forTakeover() *takeover.Group {
 	}
 }
 
-// elect runs the group's election.
+// elect runs the group's election. The default group's node also answers the calls that concern the host.
 func (g *group) elect(ctx context.Context) error {
+	features := g.features
+	if g == g.host.main {
+		features = slices.Concat(features, g.host.features)
+	}
 	return g.node.Run(ctx, election.Handlers{
-		Move: g.agent.Transfer, Prepare: g.agent.Prepare, Timing: g.probes.Schedule, Inherit: g.tickles.Inherit, Pause: g.service.SetPaused,
-		Drill: g.drills.Handle, TryStore: g.host.witness.Try, Holding: g.holding, Events: g.cfg.Events, Verifier: g.host.verifier, Dirty: g.service.Handler(),
-		Listing: g.host.verifier.ListingChunk, Reload: g.host.reloader.ObeyMember,
+		Move:     g.agent.Transfer,
+		Prepare:  g.agent.Prepare,
+		Timing:   g.probes.Schedule,
+		Inherit:  g.tickles.Inherit,
+		Pause:    g.service.SetPaused,
+		TryStore: g.host.witness.Try,
+		Holding:  g.holding,
+		Events:   g.cfg.Events,
+		Dirty:    g.service.Handler(),
+		Route:    features.Route,
 	})
 }

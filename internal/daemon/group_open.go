@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/agent"
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/daemon/api"
@@ -17,7 +18,6 @@ import (
 	"github.com/vipd/vipd/internal/daemon/reload"
 	"github.com/vipd/vipd/internal/daemon/supervisor"
 	"github.com/vipd/vipd/internal/daemon/traffic"
-	units "github.com/vipd/vipd/internal/services/systemd"
 )
 
 // This file builds a group from its parts, and decides nothing else. Three things here matter for safety.
@@ -29,12 +29,13 @@ import (
 
 // openGroup prepares the kernel, and opens the election with openNode. The group does not run yet. Some parts refer to
 // each other, so they get closures that read fields which are set later.
-func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.Node, error)) (*group, error) {
-	previous := h.prepareKernel(&cfg)
+func (h *host) openGroup(info cluster.Group, cfg Config, openNode func(election.Config) (*election.Node, error)) (*group, error) {
+	previous := h.prepareKernel(info.Name, &cfg)
 	c := cfg.settings()
 	g := &group{
 		host:   h,
-		name:   cfg.Group.Name,
+		name:   info.Name,
+		id:     info.ID,
 		cfg:    cfg,
 		ending: make(chan struct{}),
 	}
@@ -42,7 +43,8 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 		Name:      g.name,
 		Settings:  cfg.settings,
 		File:      h.cfg.settings,
-		Kernel:    cfg.Platform,
+		Kernel:    cfg.Kernel,
+		Segment:   cfg.Segment,
 		Pace:      &h.queues,
 		Lock:      h.reloads,
 		All:       partsOf(h, func(g *group) *placement.Group { return g.vips }),
@@ -57,23 +59,23 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 	node, err := openNode(election.Config{
 		Name:      c.Node.Name,
 		Address:   c.Node.Address,
-		Version:   cfg.Version,
+		Version:   h.Program.Version,
 		Detect:    c.Detect,
 		Witness:   c.Node.Witness,
 		Settings:  h.membership(g.vips.Now()),
 		Disk:      cfg.Disk,
-		Machine:   cfg.Machine,
-		Listener:  cfg.Listener,
-		Dial:      cfg.Dial,
-		Wire:      cfg.Wire,
-		Left:      cfg.Left,
+		Machine:   h.Machine.ID,
+		Listener:  h.Peers.Listener,
+		Dial:      h.Peers.Dial,
+		Wire:      h.Peers.Wire,
+		Left:      cfg.Previous.Left,
 		Gate:      g.vips.Permit,
-		Now:       cfg.Now,
-		TimeOfDay: cfg.TimeOfDay,
-		Boot:      cfg.Boot,
-		Alarm:     cfg.Alarm,
+		Now:       h.Machine.Now,
+		TimeOfDay: h.Machine.TimeOfDay,
+		Boot:      h.Machine.Boot,
+		Alarm:     h.Machine.Alarm,
 		Log:       cfg.Log,
-		Store:     cfg.Store,
+		Store:     h.Peers.Store,
 		Resume:    previous.election(),
 	})
 	opened()
@@ -91,23 +93,17 @@ func (h *host) openGroup(cfg Config, openNode func(election.Config) (*election.N
 		g.cloud.Reconciler.Resume(previous.Cloud)
 	}
 	g.features = g.listFeatures()
-	cfg.Monitor.SetEnvironment(g.service.Environment)
-	cfg.Monitor.SetHolding(func() bool { return g.agent.State().Addresses.Complete })
-	cfg.Monitor.SetLinkTolerance(g.tolerance)
-	cfg.Monitor.SetRestarts(g.service.Restarted)
-	cfg.Monitor.Set(slices.Concat(g.features.Checks(c), cfg.Monitor.Checks()))
+	cfg.Services.Checks.SetEnvironment(g.service.Environment)
+	cfg.Services.Checks.SetHolding(func() bool { return g.agent.State().Addresses.Complete })
+	cfg.Services.Checks.SetLinkTolerance(g.tolerance)
+	cfg.Services.Checks.SetRestarts(g.service.Restarted)
+	cfg.Services.Checks.Set(slices.Concat(g.features.Checks(c), cfg.Services.Checks.Checks()))
 	return g, nil
 }
 
-// openService creates the part that runs the hooks and units, by default with the real systemd and OCF agents.
+// openService creates the part that runs the hooks and units.
 func (g *group) openService() {
 	cfg := &g.cfg
-	if cfg.Systemd == nil {
-		cfg.Systemd = units.Host{}
-	}
-	if cfg.Agents == nil {
-		cfg.Agents = g.host.cfg.settings().AgentHost(g.name)
-	}
 	g.service = supervisor.New(supervisor.Config{
 		Host:           g.host.services,
 		Name:           g.name,
@@ -116,14 +112,14 @@ func (g *group) openService() {
 		Active:         g.vips.Active,
 		Claimed:        g.vips.Claimed,
 		AwaitVIPs:      g.vips.AwaitVIPs,
-		Scripts:        cfg.Scripts,
-		InTrial:        func() bool { return inTrial(cfg.Platform) },
+		Scripts:        cfg.Services.Hooks,
+		InTrial:        func() bool { return inTrial(cfg.Kernel) },
 		SetUnserved:    g.setUnserved,
 		SetInterrupted: g.setInterrupted,
 		TestedPort:     func() uint16 { return g.readiness.TestedPort() },
-		Monitor:        cfg.Monitor,
-		Systemd:        cfg.Systemd,
-		OCF:            cfg.Agents,
+		Monitor:        cfg.Services.Checks,
+		Systemd:        cfg.Services.Systemd,
+		OCF:            cfg.Services.Agents,
 		Log:            cfg.Log,
 	})
 }
@@ -135,15 +131,15 @@ func (g *group) connectNetwork() {
 	g.relay = traffic.RelayKeeper{
 		Node:     g.node,
 		Host:     h.node,
-		GroupID:  cfg.Group.ID,
+		GroupID:  g.id,
 		Settings: cfg.settings,
-		Tunnel:   func() traffic.Tunnel { return cfg.Platform.Relay() },
+		Tunnel:   func() traffic.Tunnel { return cfg.Kernel.Relay() },
 		MayServe: g.vips.Permit.Vacant,
 		Log:      cfg.Log,
 	}
 	g.probes = traffic.Timer{
 		Node:      g.node,
-		Probers:   cfg.Probers,
+		Probers:   cfg.Ports.Probers,
 		Settings:  cfg.settings,
 		State:     func() agent.State { return g.agent.State() },
 		Answering: g.vips.Has(placement.Answering),
@@ -154,11 +150,11 @@ func (g *group) connectNetwork() {
 		Relay:    &g.relay,
 		Stops:    h.stops.Load,
 		Imminent: func() bool { return h.azure != nil && h.azure.Imminent() },
-		Started:  cfg.Started,
+		Started:  h.Program.Started,
 	}
 	g.sender = h.queues.NewSender(lanwatch.SenderConfig{
-		VIPs:  cfg.Platform.Config,
-		Send:  cfg.Platform.SendAnnouncements,
+		VIPs:  cfg.Kernel.Config,
+		Send:  cfg.Kernel.SendAnnouncements,
 		Term:  func() uint64 { return g.node.Lease().Term },
 		Holds: g.vips.Has(placement.Bound),
 		Log:   cfg.Log,
@@ -169,7 +165,7 @@ func (g *group) connectNetwork() {
 		Log:    cfg.Log,
 	}
 	g.tickles = traffic.NewTickleQueue(traffic.TickleConfig{
-		Tickle:       cfg.Platform.Tickle,
+		Tickle:       cfg.Kernel.Tickle,
 		Held:         func() bool { return g.node.Lease().Held },
 		Introducing:  g.sender.Introducing,
 		AwaitService: g.awaitService,
@@ -182,7 +178,7 @@ func (g *group) connectNetwork() {
 		Node:     g.node,
 		Settings: cfg.settings,
 		All:      g.allFeatures,
-		Network:  cfg.Platform,
+		Network:  cfg.Segment,
 		Ports:    g.service.Ports,
 		Serves:   g.serves,
 		IsCutOff: g.vips.IsCutOff,
@@ -195,7 +191,7 @@ func (g *group) connectNetwork() {
 		Name:        g.name,
 		Node:        g.node,
 		Settings:    cfg.settings,
-		Open:        cfg.Platform.Cloud,
+		Open:        cfg.Services.Cloud,
 		Tenure:      g.vips.Tenure,
 		NextTenure:  g.vips.NextTenure,
 		Knowledge:   h.verifier.Knowledge,
@@ -215,7 +211,8 @@ func (g *group) openAgent(previous *groupRecord) {
 		mover, holders = cfg.Observe(node)
 	}
 	k := &agentKernel{
-		Platform:  cfg.Platform,
+		Kernel:    cfg.Kernel,
+		segment:   cfg.Segment,
 		vips:      g.vips,
 		greet:     g.relay.Greet,
 		sender:    g.sender,
@@ -243,7 +240,7 @@ func (g *group) openAgent(previous *groupRecord) {
 		LastHolder:    agentElection{Node: node}.lastHolder,
 		OtherHosts:    agentElection{Node: node}.otherHosts,
 		Lease:         node.Changed(),
-		Drift:         cfg.Platform.Changed(),
+		Drift:         cfg.Kernel.Changed(),
 		Alive:         g.noteAlive,
 		Log:           cfg.Log,
 		HookEnded:     func(h agent.Hook) { g.drills.NoteHook(h) },
@@ -260,12 +257,12 @@ func (g *group) connectOperators() {
 	g.drills = drill.New(drill.Config{
 		Node:          g.node,
 		Agent:         g.agent,
-		Monitor:       cfg.Monitor,
+		Monitor:       cfg.Services.Checks,
 		Units:         g.service.Units,
 		Settings:      cfg.settings,
 		Target:        g.service.DrillTarget,
 		Forecast:      api.ForecastDrill,
-		Previous:      cfg.Rehearsed,
+		Previous:      cfg.Previous.Rehearsed,
 		Ending:        g.ending,
 		Log:           cfg.Log,
 		CarriesGroups: func() bool { return g == h.main && len(h.activeGroups()) > 0 },
@@ -284,14 +281,14 @@ func (g *group) connectOperators() {
 		VIPs:        g.vips,
 		Service:     g.service,
 		Features:    g.allFeatures,
-		Monitor:     cfg.Monitor,
-		Listen:      cfg.Listen,
-		Restartable: cfg.Cluster != nil,
+		Monitor:     cfg.Services.Checks,
+		Listen:      cfg.Ports.Reopen,
+		Restartable: g.name != "",
 		Stopping:    g.isStopping,
 		StopOnce:    g.stopOnce,
 		Log:         cfg.Log,
-		Level:       cfg.Level,
-		JSON:        cfg.JSON,
+		Level:       h.Program.Level,
+		JSON:        h.Program.JSON,
 	}
 	g.api = &api.Group{
 		Host:      h.api,
@@ -303,7 +300,7 @@ func (g *group) connectOperators() {
 		Service:   g.service,
 		Driller:   g.drills,
 		Readiness: g.readiness,
-		Monitor:   cfg.Monitor,
+		Monitor:   cfg.Services.Checks,
 		Recorder:  cfg.Events,
 		Log:       cfg.Log,
 	}

@@ -39,10 +39,10 @@ import (
 // certificates, the address claims, reloads, the witness and the cloud's
 // scheduled events.
 type host struct {
-	cfg     Config         // its settings are the whole file
-	node    *election.Node // the default group's, whose log also carries the state of the cluster
-	main    *group         // the default group; the host lives as long as it does
-	session *Session       // the [Config.Cluster] of the named groups
+	*HostConfig
+	cfg  Config         // the default group's, whose settings are the whole file
+	node *election.Node // the default group's, whose log also carries the state of the cluster
+	main *group         // the default group; the host lives as long as it does
 
 	mu     sync.RWMutex
 	groups []*group // sorted by name, so the default group is first
@@ -70,23 +70,25 @@ type host struct {
 	azure      *evacuate.Evacuator // nil without scheduled events
 }
 
-// openHost opens a host with its default group.
-func openHost(cfg Config) (*Session, error) {
+// Open opens a host with its default group. It arms a closed gate, removes any VIPs left by a previous run, and opens
+// the election. If the gate cannot be armed, the session runs but does not hold. Call [Session.Run] next.
+func Open(cfg Config) (*Session, error) {
 	h := &host{
+		HostConfig: cfg.Host,
 		cfg:        cfg,
 		stopping:   make(chan struct{}),
 		reloads:    make(placement.Lock, 1),
-		duplicates: lanwatch.Duplicates{Owners: cfg.Owners},
+		duplicates: lanwatch.Duplicates{Owners: cfg.Host.Network.Owners},
 	}
-	h.inherited.load(&cfg)
-	g, err := h.openGroup(cfg, func(c election.Config) (_ *election.Node, err error) {
+	h.inherited.load(h.Program.Record, h.Machine.Now(), cfg.Log)
+	g, err := h.openGroup(cluster.Group{}, cfg, func(c election.Config) (_ *election.Node, err error) {
 		if h.node, err = election.Open(c); err == nil {
 			h.connect()
 		}
 		return h.node, err
 	})
 	if err != nil {
-		_ = cfg.Listener.Close() // the election may have closed it already
+		_ = h.Peers.Listener.Close() // the election may have closed it already
 		return nil, err
 	}
 	g.vips.ExpectFirstGrant()
@@ -97,9 +99,9 @@ func openHost(cfg Config) (*Session, error) {
 		h.node.Claims.Claim(part.Group, config.VIPAddresses(part))
 	}
 	h.spreader = h.newSpreader()
-	if cfg.Azure != nil {
+	if h.Machine.Azure != nil {
 		h.azure = evacuate.New(evacuate.Config{
-			Azure:  cfg.Azure,
+			Azure:  h.Machine.Azure,
 			Node:   h.node,
 			Groups: partsOf(h, func(g *group) *evacuate.Group { return &g.evacuation }),
 			Log:    cfg.Log,
@@ -108,15 +110,14 @@ func openHost(cfg Config) (*Session, error) {
 		h.node.Reporter.SetCloud(cluster.Cloud{})
 	}
 	h.features = h.listFeatures()
-	h.session = &Session{
+	return &Session{
 		group: g,
 		stop:  h.stop,
 		run: func(ctx context.Context) error {
 			defer h.services.Keeper.CloseWatchdog()
 			return g.run(ctx, h.runAgents, h.features)
 		},
-	}
-	return h.session, nil
+	}, nil
 }
 
 // connect creates the parts that the groups share.
@@ -125,41 +126,41 @@ func (h *host) connect() {
 	h.witness = &thirdvote.Keeper{
 		Node:     h.node,
 		Settings: cfg.settings,
-		TryStore: cfg.TryStore,
+		TryStore: h.Peers.TryStore,
 		Log:      cfg.Log,
 	}
 	h.verifier = &readiness.Verifier{
 		Cluster:     h.node,
 		File:        cfg.settings,
 		Groups:      partsOf(h, func(g *group) *readiness.Group { return g.readiness }),
-		Dial:        cfg.Dial,
-		DialService: cfg.Platform.DialService,
-		Network:     cfg.Network,
-		Outside:     &lanwatch.Outside{Ping: cfg.Network.Ping, Knock: cfg.Network.Knock, Once: cfg.Platform.ProbeOnce},
+		Dial:        h.Peers.Dial,
+		DialService: h.Network.DialService,
+		Network:     h.Network.Links,
+		Outside:     &lanwatch.Outside{Ping: h.Network.Links.Ping, Knock: h.Network.Links.Knock, Once: h.Network.ProbeOnce},
 	}
 	obstacles := func(ctx context.Context) []hostreport.Problem { return h.takeover.Obstacles(ctx) }
-	h.verifier.Open(append(cfg.Platform.Probes(cfg.settings()), hostreport.Probe{Run: obstacles}))
+	h.verifier.Open(append(h.Machine.Probes(cfg.settings()), hostreport.Probe{Run: obstacles}))
 	h.services = &supervisor.Host{
 		Cluster:   h.node,
 		File:      cfg.settings,
 		Devices:   fence.NewWatcher(),
-		Terminate: cfg.Terminate,
+		Terminate: h.Program.Terminate,
 		NodeOf:    h.nodeOf,
 		Fetch:     h.verifier.Fetch,
 	}
-	h.services.OpenRecord(cfg.Boot, h.inherited.Clean, cfg.Watchdog, cfg.Log)
+	h.services.OpenRecord(h.Machine.Boot, h.inherited.Clean, h.Machine.Watchdog, cfg.Log)
 	h.connectFencing()
 	h.reloader = &reload.Host{
 		Cluster:      h.node,
 		File:         cfg.settings,
-		Read:         cfg.Read,
-		Fit:          cfg.Fit,
+		Read:         h.File.Read,
+		Fit:          h.File.Fit,
 		Groups:       partsOf(h, func(g *group) *reload.Group { return g.reload }),
 		Stopping:     h.isStopping,
-		StaticRoutes: cfg.Platform.StaticRoutes,
+		StaticRoutes: h.Network.StaticRoutes,
 		Duplicates:   h.duplicates,
 		Devices:      h.services.Devices,
-		TryProbe:     cfg.Platform.ProbeOnce,
+		TryProbe:     h.Network.ProbeOnce,
 		Publish:      h.verifier.Publish,
 		Listings:     h.verifier,
 		Lock:         h.reloads,
@@ -176,9 +177,9 @@ func (h *host) connect() {
 		Shared:            func() feature.List { return h.features },
 		Witnesses:         h.witness,
 		IsVIP:             h.verifier.IsVIP,
-		Version:           cfg.Version,
-		Started:           cfg.Started,
-		Level:             cfg.Level,
+		Version:           h.Program.Version,
+		Started:           h.Program.Started,
+		Level:             h.Program.Level,
 		Log:               cfg.Log,
 		CheckNoOtherOwner: h.checkBeforeInit,
 		Vouch:             h.vouch,
@@ -209,7 +210,7 @@ func (h *host) connectFencing() {
 		Detect:  h.node.Detect,
 		File:    cfg.settings,
 		Groups:  partsOf(h, func(g *group) *takeover.Group { return g.takeover }),
-		Network: cfg.Network,
+		Network: h.Network.Links,
 		Pace:    h.queues.Await,
 		Fencer:  h.services.Fencer,
 		Log:     cfg.Log,
@@ -256,17 +257,17 @@ func (h *host) mustExitNow() bool { return h.stops.Load() >= 3 }
 
 // openNamedGroup opens a named group, which is listed in [host.groups] while it
 // runs.
-func (h *host) openNamedGroup(cfg Config) (*Session, error) {
-	if !h.node.HasBegun(cfg.Group) {
-		h.spreader.Begin(cfg.Group.Name)
+func (h *host) openNamedGroup(info cluster.Group, cfg Config) (*Session, error) {
+	if !h.node.HasBegun(info) {
+		h.spreader.Begin(info.Name)
 	}
-	g, err := h.openGroup(cfg, func(c election.Config) (*election.Node, error) {
-		return h.node.OpenGroup(cfg.Group, c)
+	g, err := h.openGroup(info, cfg, func(c election.Config) (*election.Node, error) {
+		return h.node.OpenGroup(info, c)
 	})
 	if err != nil {
 		return nil, err
 	}
-	g.features = append(g.features, h.namedFeatures(g)...)
+	g.features = append(g.features, h.namedFeatures(info, g)...)
 	g.node.Reporter.SetCloud(cluster.Cloud{})
 	runAgent := func(ctx context.Context, _ *errgroup.Group) {
 		soon, cancel := context.WithTimeout(ctx, time.Second)
@@ -347,7 +348,7 @@ func (h *host) runAgents(ctx context.Context, tasks *errgroup.Group) {
 // stop is [Session.Stop] for all groups at once.
 func (h *host) stop() {
 	if h.stops.Add(1) == 1 {
-		h.cfg.Notify(systemd.SdNotifyStopping)
+		h.Program.Notify(systemd.SdNotifyStopping)
 		h.extendStopTimeout()
 		close(h.stopping) // also reaches the groups that are just starting
 		h.main.stop()
@@ -379,6 +380,6 @@ func (h *host) extendStopTimeout() {
 		}
 	}
 	if longest > 0 {
-		h.cfg.Notify(fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", (units.ShippedStopTimeout + longest).Microseconds()))
+		h.Program.Notify(fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", (units.ShippedStopTimeout + longest).Microseconds()))
 	}
 }

@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,13 +13,11 @@ import (
 	"github.com/vipd/vipd/internal/config/configtest"
 )
 
-// inherit loads a record in a process with these settings, whose clock shows one minute.
-func inherit(text []byte, c *config.Config) (*inheritance, *Config) {
-	cfg := &Config{Record: text, Settings: new(atomic.Pointer[config.Config]), Log: zap.NewNop(), Now: func() lease.Instant { return lease.Instant(time.Minute) }}
-	cfg.Settings.Store(c)
+// inherit loads a record in a process whose clock shows one minute.
+func inherit(text []byte) *inheritance {
 	in := new(inheritance)
-	in.load(cfg)
-	return in, cfg
+	in.load(text, lease.Instant(time.Minute), zap.NewNop())
+	return in
 }
 
 // recordFor returns the record of a process that had these settings a second ago.
@@ -36,14 +33,14 @@ func recordFor(t *testing.T, c *config.Config) []byte {
 func TestRecordOfAGroupIsUsedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := configtest.Serving("", "192.0.2.1/24")
-		in, cfg := inherit(recordFor(t, c), c)
+		in := inherit(recordFor(t, c))
 		if left := time.Until(in.until); left != election.RestartTimeout+time.Second || in.settled == nil {
 			t.Errorf("the service waits for %s, and the gate for %v", left, in.settled)
 		}
-		if r := in.take(cfg); r == nil || !r.Agent.Backoff.Until.IsZero() {
+		if r := in.take("", c); r == nil || !r.Agent.Backoff.Until.IsZero() {
 			t.Errorf("the first session gets %+v", r)
 		}
-		if in.take(cfg) != nil {
+		if in.take("", c) != nil {
 			t.Error("a second session gets the record")
 		}
 	})
@@ -58,7 +55,7 @@ func TestRecordIsNotUsedUnlessItFits(t *testing.T) {
 		"another group":  []byte(`{"groups": {"web": {}}}`),
 		"a bad field":    append(text[:len(text)-1], `, "detect": "long"}`...),
 	} {
-		if in, cfg := inherit(text, c); in.take(cfg) != nil {
+		if inherit(text).take("", c) != nil {
 			t.Errorf("%s: the record is used", name)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/daemon/feature"
+	"github.com/vipd/vipd/internal/daemon/kernel"
 	"github.com/vipd/vipd/internal/daemon/preflight"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/hostreport"
@@ -44,7 +45,7 @@ func (h *host) keepalivedFeature() feature.Feature {
 	var isContested atomic.Bool
 	look := func(ctx context.Context, givesWay chan<- struct{}) {
 		for {
-			isContested.Store(h.cfg.isContested())
+			isContested.Store(h.Machine.HasKeepalived())
 			interval := wait.Coalesced(keepalivedIntervalMember)
 			if h.node.Outline().Cluster == "" {
 				if isContested.Load() {
@@ -80,27 +81,27 @@ func (h *host) keepalivedFeature() feature.Feature {
 
 // awaitKeepalived returns once the daemon may begin its sessions, or ctx is done. Meanwhile it tells operators why it
 // waits.
-func awaitKeepalived(ctx context.Context, base Config, cfg *config.Config) error {
+func awaitKeepalived(ctx context.Context, program Program, cfg *config.Config, log *zap.Logger) error {
 	for _, group := range cfg.All() { // at boot, `vipd close` runs before keepalived does
-		if _, err := Release(vip.Config{Instance: group.Socket}); err != nil {
+		if _, err := kernel.Release(vip.Config{Instance: group.Socket}); err != nil {
 			return err
 		}
 	}
-	socket, operators, err := claimSocket(nil, cfg.Socket, base.Log)
+	socket, operators, err := claimSocket(nil, cfg.Socket, log)
 	if err != nil {
 		return err
 	}
 	defer socket.Unlock() //nolint:errcheck // the next claim reports a lock that is left
 	why := diag.AwaitsCutover(config.Command("vipd cutover", cfg.File))
-	server := &http.Server{Handler: waitingRoutes(base, cfg, why), ReadTimeout: 5 * time.Second}
+	server := &http.Server{Handler: waitingRoutes(program, cfg, why), ReadTimeout: 5 * time.Second}
 	defer server.Close()
 	go server.Serve(operators) //nolint:errcheck // it ends with Close
-	base.Log.Warn(why.Text, zap.String("hint", why.Hint))
-	base.Notify(systemd.SdNotifyReady + "\nSTATUS=" + why.String())
-	defer base.Notify("STATUS=")
+	log.Warn(why.Text, zap.String("hint", why.Hint))
+	program.Notify(systemd.SdNotifyReady + "\nSTATUS=" + why.String())
+	defer program.Notify("STATUS=")
 	seen := time.Now()
 	for time.Since(seen) < keepalivedRestartTime && wait.Sleep(ctx, keepalivedIntervalOutside) {
-		base.Notify(systemd.SdNotifyWatchdog)
+		program.Notify(systemd.SdNotifyWatchdog)
 		if preflight.IsContested(cfg) {
 			seen = time.Now()
 		}
@@ -109,7 +110,7 @@ func awaitKeepalived(ctx context.Context, base Config, cfg *config.Config) error
 }
 
 // waitingRoutes answers the query for the status, and refuses every other request.
-func waitingRoutes(base Config, cfg *config.Config, why diag.Diagnostic) http.Handler {
+func waitingRoutes(program Program, cfg *config.Config, why diag.Diagnostic) http.Handler {
 	answer := func(w http.ResponseWriter, code int, body []byte) {
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set("Connection", "close")
@@ -120,8 +121,8 @@ func waitingRoutes(base Config, cfg *config.Config, why diag.Diagnostic) http.Ha
 	mux.HandleFunc("GET /v1/status", func(w http.ResponseWriter, _ *http.Request) {
 		s := control.Status{Time: time.Now(), Instance: cfg.Name, Diagnostics: []diag.Diagnostic{why}}
 		s.Node = control.Node{
-			Name: cfg.Node.Name, Address: cfg.Node.Address.String(), Version: base.Version,
-			State: control.StateBackup, Reason: errKeepalived.Error(), Since: base.Started, Uptime: control.Millis(time.Since(base.Started)),
+			Name: cfg.Node.Name, Address: cfg.Node.Address.String(), Version: program.Version,
+			State: control.StateBackup, Reason: errKeepalived.Error(), Since: program.Started, Uptime: control.Millis(time.Since(program.Started)),
 		}
 		s.Gate.Error = errKeepalived.Error()
 		s.Hooks.Configured = cfg.Hooks.Notifies()

@@ -11,7 +11,6 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/internal/cloud"
 	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/daemon/kernel"
 	"github.com/vipd/vipd/internal/daemon/ports"
@@ -23,10 +22,9 @@ import (
 // linuxProcess is the [Process] on a real host. Besides the record it passes on the gates, the locks and the
 // listening sockets, whose clients then wait for the new process instead of being refused.
 type linuxProcess struct {
-	*restart.Process // nil if the daemon cannot restart
-	file             string
-	clouds           cloud.Opener
-	watchdog         *watchdog.System
+	*restart.Process
+	file     string
+	watchdog *watchdog.System
 
 	mu     sync.Mutex // held while the process is replaced
 	groups []*linux
@@ -109,7 +107,7 @@ func (l *linux) descriptors() map[string]int {
 	if g == nil {
 		return files
 	}
-	if peers, ok := g.cfg.Listener.(syscall.Conn); ok {
+	if peers, ok := g.host.Peers.Listener.(syscall.Conn); ok && l.main == nil {
 		addDescriptor(files, ports.ListenerName(g.cfg.settings().Node.Address), peers)
 	}
 	maps.Copy(files, l.kernel.Descriptors())

@@ -16,7 +16,7 @@ import (
 // runNamedGroups runs each named group of the cluster as soon as this host knows of it, until ctx ends
 // and all of them have released their addresses.
 func (h *host) runNamedGroups(ctx context.Context) {
-	if h.cfg.Environment == nil {
+	if h.Environment == nil {
 		return
 	}
 	var running sync.WaitGroup
@@ -101,8 +101,8 @@ func (h *host) awaitDormant(ctx context.Context, g cluster.Group, want bool) boo
 }
 
 // stopWhenDormant stops a group when it becomes dormant.
-func (h *host) stopWhenDormant(ctx context.Context, g *group) error {
-	if h.awaitDormant(ctx, g.cfg.Group, true) {
+func (h *host) stopWhenDormant(ctx context.Context, info cluster.Group, g *group) error {
+	if h.awaitDormant(ctx, info, true) {
 		g.stopOnce()
 	}
 	return nil

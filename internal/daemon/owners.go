@@ -19,7 +19,7 @@ func (h *host) checkNoOtherOwner() error {
 	for _, part := range h.cfg.settings().Groups {
 		named = append(named, part.VIP)
 	}
-	own, ownErr := h.main.cfg.Platform.Owners(vip.Questions)
+	own, ownErr := h.main.cfg.Segment.Owners(vip.Questions)
 	others, err := h.duplicates.Find(named)
 	if err := errors.Join(ownErr, err); err != nil {
 		h.cfg.Log.Warn("cannot check for duplicate addresses", zap.Error(err))

@@ -37,7 +37,7 @@ type Process interface {
 	// Flush delivers the pending events, and no others until undo is called.
 	Flush(context.Context) (undo func())
 	// Replace calls record at the last moment, and starts the installed binary with the result as its
-	// [Config.Record]. It returns only on failure.
+	// [Program.Record]. It returns only on failure.
 	Replace(record func() ([]byte, error)) error
 }
 
@@ -51,15 +51,12 @@ type busyError struct{ error }
 
 // Restart handles [control.PostRestart].
 func (h *host) Restart(ctx context.Context, order control.Restart) (control.Restarted, error) {
-	if h.cfg.Process == nil {
-		return control.Restarted{}, control.UsageError("restart the program that runs it", "this daemon cannot replace its process")
-	}
 	if !h.restarting.CompareAndSwap(false, true) {
 		return control.Restarted{}, &control.Error{Message: "a restart is in progress already", Code: control.CodeFailed}
 	}
 	defer h.restarting.Store(false)
-	outcome := control.Restarted{ID: order.ID, Node: h.cfg.settings().Node.Name, Previous: h.cfg.Version}
-	plan, err := h.cfg.Process.Inspect(ctx)
+	outcome := control.Restarted{ID: order.ID, Node: h.cfg.settings().Node.Name, Previous: h.Program.Version}
+	plan, err := h.Program.Process.Inspect(ctx)
 	outcome.Version = plan.Version
 	if err == nil {
 		err = h.checkPlan(plan)
@@ -113,7 +110,7 @@ func (h *host) checkPlan(p restart.Plan) error {
 		problems = append(problems, &config.Errors{Problems: fixed})
 	}
 	for _, g := range h.all() {
-		if failure := p.GateErrors[g.name]; failure != "" && g.cfg.Platform.Broken() == nil {
+		if failure := p.GateErrors[g.name]; failure != "" && g.cfg.Kernel.Broken() == nil {
 			problems = append(problems, errors.New("version "+p.Version+" cannot arm its gate: "+failure))
 		}
 	}
@@ -177,7 +174,7 @@ func (g *group) busy() error {
 		reason = "a drill is in progress"
 	case !g.service.Units.Settled(), g.service.Units.AwaitsStart():
 		reason = "a unit is starting or stopping"
-	case g.cfg.Scripts.HasLateScript():
+	case g.cfg.Services.Hooks.HasLateScript():
 		reason = "a script of an earlier state still runs"
 	case g.node.Lease().Held && g.node.Resuming():
 		reason = "it is regaining its lease"
@@ -216,7 +213,7 @@ func (h *host) replace(ctx context.Context, plan restart.Plan, outcome control.R
 		return busyError{errors.New("this host is fencing another")}
 	}
 	defer allowFence()
-	defer h.cfg.Process.Flush(ctx)()
+	defer h.Program.Process.Flush(ctx)()
 	var announcing sync.WaitGroup
 	for _, g := range groups {
 		announcing.Go(func() { g.node.AnnounceRestart(ctx) })
@@ -244,11 +241,11 @@ func (h *host) replace(ctx context.Context, plan restart.Plan, outcome control.R
 			resume()
 		}
 	}()
-	return h.cfg.Process.Replace(func() ([]byte, error) {
+	return h.Program.Process.Replace(func() ([]byte, error) {
 		if h.stops.Load() > 0 {
 			return nil, errors.New("it is stopping")
 		}
-		r := record{Outcome: outcome, Made: h.cfg.Now(), Detect: h.node.Detect(), Groups: make(map[string]*groupRecord), Clean: h.services.Keeper.CleanProcess()}
+		r := record{Outcome: outcome, Made: h.Machine.Now(), Detect: h.node.Detect(), Groups: make(map[string]*groupRecord), Clean: h.services.Keeper.CleanProcess()}
 		for i, g := range groups {
 			// The protocol must make no promise after its record is taken, or the new process would not know of it.
 			election, resume := g.node.Suspend()
@@ -267,7 +264,7 @@ func suspend(ctx context.Context, groups []*group) ([]groupRecord, error) {
 	records := make([]groupRecord, len(groups))
 	for _, g := range groups {
 		steps.Go(func() error {
-			g.cfg.Monitor.Suspend(ctx)
+			g.cfg.Services.Checks.Suspend(ctx)
 			return nil
 		})
 	}
@@ -282,9 +279,9 @@ func suspend(ctx context.Context, groups []*group) ([]groupRecord, error) {
 				return g.busyError(err.Error())
 			}
 			records[i] = groupRecord{
-				Layout: config.RestartLayout(g.cfg.settings()), Agent: state, Checks: g.cfg.Monitor.Verdict().Checks,
+				Layout: config.RestartLayout(g.cfg.settings()), Agent: state, Checks: g.cfg.Services.Checks.Verdict().Checks,
 				Accounted: g.vips.Permit.Vacant(), Cloud: g.cloud.Reconciler.Confirmation(), HookStarted: state.Run.Service == dirty.MayRun, UnitsStarted: state.MayRun(),
-				HookKilled: g.cfg.Scripts.Killed(),
+				HookKilled: g.cfg.Services.Hooks.Killed(),
 			}
 			return nil
 		})

@@ -85,32 +85,32 @@ type inheritance struct {
 	taken map[string]bool // the groups that have used their record
 }
 
-// load decodes the record of cfg, if it has one.
-func (in *inheritance) load(cfg *Config) {
-	if cfg.Record == nil {
+// load decodes the record of the previous process, if there is one.
+func (in *inheritance) load(text []byte, now lease.Instant, log *zap.Logger) {
+	if text == nil {
 		return
 	}
-	if err := json.Unmarshal(cfg.Record, &in.record); err != nil {
+	if err := json.Unmarshal(text, &in.record); err != nil {
 		in.record = record{}
-		cfg.Log.Error("cannot read the record of the previous process; starting as after a crash", zap.Error(err))
+		log.Error("cannot read the record of the previous process; starting as after a crash", zap.Error(err))
 		return
 	}
-	in.until = time.Now().Add(in.Made.Sub(cfg.Now()) + election.RestartTimeout + 2*in.Detect)
+	in.until = time.Now().Add(in.Made.Sub(now) + election.RestartTimeout + 2*in.Detect)
 	in.taken = make(map[string]bool)
 	in.settled = make(chan struct{})
 }
 
 // take returns the record of a group, only once (Rule "restart"), and only if the group can continue from it.
-func (in *inheritance) take(cfg *Config) *groupRecord {
+func (in *inheritance) take(name string, settings *config.Config) *groupRecord {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	r := in.Groups[cfg.Group.Name]
-	if r == nil || in.taken[cfg.Group.Name] {
+	r := in.Groups[name]
+	if r == nil || in.taken[name] {
 		return nil
 	}
 	// A group that starts a second time in this process may have made promises that its record lacks.
-	in.taken[cfg.Group.Name] = true
-	if r.Layout != config.RestartLayout(cfg.settings()) {
+	in.taken[name] = true
+	if r.Layout != config.RestartLayout(settings) {
 		return nil
 	}
 	return r
@@ -118,21 +118,21 @@ func (in *inheritance) take(cfg *Config) *groupRecord {
 
 // prepareKernel continues with the gate and the VIPs of the previous process, and returns its record. Without a
 // record it arms a closed gate and removes leftover addresses.
-func (h *host) prepareKernel(cfg *Config) *groupRecord {
-	if r := h.inherited.take(cfg); r != nil {
-		err := cfg.Platform.Adopt(h.inherited.settled)
+func (h *host) prepareKernel(name string, cfg *Config) *groupRecord {
+	if r := h.inherited.take(name, cfg.settings()); r != nil {
+		err := cfg.Kernel.Adopt(h.inherited.settled)
 		if err == nil {
 			return r
 		}
 		cfg.Log.Error("cannot take over the gate; starting as after a crash", zap.Error(err))
 	}
-	if err := cfg.Platform.Arm(); err != nil {
+	if err := cfg.Kernel.Arm(); err != nil {
 		cfg.Log.Error("the gate can't be armed; this host will not hold the VIPs", zap.Error(err), zap.String("hint", hint.Of(err)))
 	}
-	if err := preflight.CheckNotForeign(cfg.Platform); err != nil {
+	if err := preflight.CheckNotForeign(cfg.Kernel); err != nil {
 		cfg.Log.Warn(err.Error(), zap.String("hint", hint.Of(err)))
 	}
-	if err := cfg.Platform.Unbind(); err != nil { // the agent tries again
+	if err := cfg.Kernel.Unbind(); err != nil { // the agent tries again
 		cfg.Log.Warn("cannot remove the VIPs that an earlier run may have left", zap.Error(err), zap.String("hint", hint.Of(err)))
 	}
 	return nil
@@ -147,7 +147,7 @@ func (h *host) limitInheritance(cfg *Config, r *groupRecord) (opened func()) {
 	removed := make(chan struct{})
 	late := time.AfterFunc(max(time.Until(h.inherited.until), time.Second), func() {
 		defer close(removed)
-		cfg.Log.Error("the data directory does not open in time; removing the VIPs", zap.Error(cfg.Platform.Unbind()))
+		cfg.Log.Error("the data directory does not open in time; removing the VIPs", zap.Error(cfg.Kernel.Unbind()))
 	})
 	return func() {
 		if !late.Stop() {
@@ -191,8 +191,8 @@ func (g *group) resume(r *groupRecord) *agent.State {
 	}
 	state := r.Agent.WithRun(r.HookStarted).Resumed(g.host.inherited.until)
 	g.vips.Permit.SetVacant(r.Accounted && time.Now().Before(g.host.inherited.until))
-	g.cfg.Monitor.Resume(r.Checks)
-	g.cfg.Scripts.SetKilled(r.HookKilled)
+	g.cfg.Services.Checks.Resume(r.Checks)
+	g.cfg.Services.Hooks.SetKilled(r.HookKilled)
 	g.service.Resume(state.Hook, r.UnitsStarted, r.Checks)
 	return &state
 }
@@ -203,7 +203,7 @@ func (h *host) Restarted(context.Context) (control.Restarted, error) {
 	in := &h.inherited
 	outcome := in.Outcome
 	outcome.Node = h.cfg.settings().Node.Name
-	outcome.Version = h.cfg.Version
+	outcome.Version = h.Program.Version
 	running := h.all()
 	waiting := time.Now().Before(in.until)
 	for _, name := range slices.Sorted(maps.Keys(in.Groups)) {

@@ -24,7 +24,7 @@ func eachReleasedRestart(t *testing.T, check func(*testing.T, compat.Restart, *i
 			t.Run(release+" "+r.Host, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					var in inheritance
-					in.load(&Config{Record: r.Record(t), Log: zaptest.NewLogger(t), Now: func() lease.Instant { return 0 }})
+					in.load(r.Record(t), 0, zaptest.NewLogger(t))
 					if len(in.Groups) == 0 {
 						t.Fatal("the record is not read")
 					}

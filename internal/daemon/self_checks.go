@@ -1,8 +1,6 @@
 package daemon
 
 import (
-	"os"
-
 	"github.com/vipd/vipd/internal/daemon/feature"
 	"github.com/vipd/vipd/internal/daemon/readiness"
 	"github.com/vipd/vipd/internal/hostreport"
@@ -15,7 +13,7 @@ import (
 func (g *group) selfChecks() feature.List {
 	units := readiness.UnitsCheck{
 		Settings:    g.vips.Active,
-		Systemd:     g.cfg.Systemd,
+		Systemd:     g.cfg.Services.Systemd,
 		Manager:     g.service.Units,
 		HolderBinds: g.readiness.HolderBinds,
 	}
@@ -28,13 +26,6 @@ func (g *group) selfChecks() feature.List {
 
 // selfCheck returns the feature that does so for the whole host.
 func (h *host) selfCheck() feature.Feature {
-	check := readiness.HostCheck{File: h.cfg.settings, Status: h.node.Outline, Systemd: h.main.cfg.Systemd}
-	if h.cfg.isOnMachine() {
-		check.Files = os.DirFS("/")
-	}
+	check := readiness.HostCheck{File: h.cfg.settings, Status: h.node.Outline, Systemd: h.main.cfg.Services.Systemd, Files: h.Machine.Files}
 	return check.Feature()
 }
-
-// isOnMachine reports whether the session runs on the real machine, whose files then say something about it. Only that
-// environment looks for keepalived.
-func (c *Config) isOnMachine() bool { return c.isContested != nil }

@@ -9,10 +9,6 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// settings returns the current configuration. Do not cache it: a reload
-// replaces it.
-func (c *Config) settings() *config.Config { return c.Settings.Load() }
-
 // membership returns the part of the configuration that the election needs.
 func (h *host) membership(p *placement.Placement) election.Settings {
 	cfg := p.Active

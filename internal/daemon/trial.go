@@ -15,10 +15,10 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// trialPlatform is the [Platform] of a session that begins in a cutover's trial. Until that ends, it only notes what the
+// trialKernel is the [Kernel] of a session that begins in a cutover's trial. Until that ends, it only notes what the
 // agent wants, since keepalived has the VIPs.
-type trialPlatform struct {
-	Platform
+type trialKernel struct {
+	linuxKernel
 	trial cutover.Trial
 	log   *zap.Logger
 
@@ -30,97 +30,97 @@ type trialPlatform struct {
 	deadline int64
 }
 
-// inTrial reports whether a platform still only pretends.
-func inTrial(p Platform) bool {
-	t, ok := p.(*trialPlatform)
+// inTrial reports whether a kernel still only pretends.
+func inTrial(k Kernel) bool {
+	t, ok := k.(*trialKernel)
 	return ok && t.pretends()
 }
 
-func (t *trialPlatform) pretends() bool {
+func (t *trialKernel) pretends() bool {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return !t.isOver
 }
 
 // skip calls do only after the trial.
-func (t *trialPlatform) skip(do func() error) error {
+func (t *trialKernel) skip(do func() error) error {
 	if t.pretends() {
 		return nil
 	}
 	return do()
 }
 
-func (t *trialPlatform) Arm() error              { return t.skip(t.Platform.Arm) }
-func (t *trialPlatform) Check() error            { return t.skip(t.Platform.Check) }
-func (t *trialPlatform) Broken() error           { return t.skip(t.Platform.Broken) }
-func (t *trialPlatform) Close() error            { return t.skip(t.Platform.Close) }
-func (t *trialPlatform) Clear() error            { return t.skip(t.Platform.Clear) }
-func (t *trialPlatform) ResetConnections() error { return t.skip(t.Platform.ResetConnections) }
+func (t *trialKernel) Arm() error              { return t.skip(t.linuxKernel.Arm) }
+func (t *trialKernel) Check() error            { return t.skip(t.linuxKernel.Check) }
+func (t *trialKernel) Broken() error           { return t.skip(t.linuxKernel.Broken) }
+func (t *trialKernel) Close() error            { return t.skip(t.linuxKernel.Close) }
+func (t *trialKernel) Clear() error            { return t.skip(t.linuxKernel.Clear) }
+func (t *trialKernel) ResetConnections() error { return t.skip(t.linuxKernel.ResetConnections) }
 
-func (t *trialPlatform) SendAnnouncements(some []vip.Address, replies bool) error {
-	return t.skip(func() error { return t.Platform.SendAnnouncements(some, replies) })
+func (t *trialKernel) SendAnnouncements(some []vip.Address, replies bool) error {
+	return t.skip(func() error { return t.linuxKernel.SendAnnouncements(some, replies) })
 }
 
 // SetDeadline has no effect while there is no gate.
-func (t *trialPlatform) SetDeadline(boottime int64) {
+func (t *trialKernel) SetDeadline(boottime int64) {
 	t.gate.Lock()
 	defer t.gate.Unlock()
 	t.deadline = boottime
-	t.Platform.SetDeadline(boottime)
+	t.linuxKernel.SetDeadline(boottime)
 }
 
 // want notes the lifetime of the VIPs, and reports whether the trial is over.
-func (t *trialPlatform) want(validFor time.Duration) bool {
+func (t *trialKernel) want(validFor time.Duration) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.validFor = validFor
 	return t.isOver
 }
 
-func (t *trialPlatform) Bind(validFor time.Duration) error {
+func (t *trialKernel) Bind(validFor time.Duration) error {
 	if !t.want(validFor) {
 		return nil
 	}
-	return t.Platform.Bind(validFor)
+	return t.linuxKernel.Bind(validFor)
 }
 
-func (t *trialPlatform) Unbind() error {
+func (t *trialKernel) Unbind() error {
 	if !t.want(0) {
 		return nil
 	}
-	return t.Platform.Unbind()
+	return t.linuxKernel.Unbind()
 }
 
-func (t *trialPlatform) Bound() (bool, error) {
+func (t *trialKernel) Bound() (bool, error) {
 	if t.pretends() {
 		return true, nil
 	}
-	return t.Platform.Bound()
+	return t.linuxKernel.Bound()
 }
 
-func (t *trialPlatform) Present() ([]string, error) {
+func (t *trialKernel) Present() ([]string, error) {
 	if t.pretends() {
 		return nil, nil
 	}
-	return t.Platform.Present()
+	return t.linuxKernel.Present()
 }
 
-func (t *trialPlatform) Foreign() ([]string, error) {
+func (t *trialKernel) Foreign() ([]string, error) {
 	if t.pretends() {
 		return nil, nil
 	}
-	return t.Platform.Foreign()
+	return t.linuxKernel.Foreign()
 }
 
-func (t *trialPlatform) Change(next vip.Config, validFor time.Duration) error {
+func (t *trialKernel) Change(next vip.Config, validFor time.Duration) error {
 	if t.pretends() {
 		return diag.CutoverUnfinished().Err()
 	}
-	return t.Platform.Change(next, validFor)
+	return t.linuxKernel.Change(next, validFor)
 }
 
 // Watch also waits for the end of the trial.
-func (t *trialPlatform) Watch(ctx context.Context, ready func()) error {
+func (t *trialKernel) Watch(ctx context.Context, ready func()) error {
 	var waiting sync.WaitGroup
 	defer waiting.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -135,33 +135,33 @@ func (t *trialPlatform) Watch(ctx context.Context, ready func()) error {
 			t.log.Error("cannot take the VIPs over from keepalived", zap.Error(err), zap.String("hint", hint.Of(err)))
 		}
 	})
-	return t.Platform.Watch(ctx, ready)
+	return t.linuxKernel.Watch(ctx, ready)
 }
 
 // takeOver does at once all that was left out.
-func (t *trialPlatform) takeOver() error {
+func (t *trialKernel) takeOver() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.isOver {
 		return nil
 	}
 	t.isOver = true
-	p := t.Platform
-	if err := p.Arm(); err != nil {
+	k := t.linuxKernel
+	if err := k.Arm(); err != nil {
 		return err
 	}
 	t.gate.Lock()
-	p.SetDeadline(t.deadline)
+	k.SetDeadline(t.deadline)
 	t.gate.Unlock()
-	err := errors.Join(p.Config().Routing.RemoveKeepalived(), vip.NewBinder(p.Config()).UnbindUngated(), p.Unbind()) // also on its vmac
+	err := errors.Join(k.Config().Routing.RemoveKeepalived(), vip.NewBinder(k.Config()).UnbindUngated(), k.Unbind()) // also on its vmac
 	if t.validFor == 0 {
 		return err
 	}
-	return errors.Join(err, p.Bind(t.validFor), p.Announce())
+	return errors.Join(err, k.Bind(t.validFor), k.Announce())
 }
 
 func (g *group) diagnoseTrial() []diag.Diagnostic {
-	if !inTrial(g.cfg.Platform) {
+	if !inTrial(g.cfg.Kernel) {
 		return nil
 	}
 	return []diag.Diagnostic{diag.CutoverUnfinished()}

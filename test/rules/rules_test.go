@@ -27,7 +27,7 @@ var layers = [][]string{
 	},
 	{
 		"health", "hooks", "vip", "internal/cloud", "internal/fence", "internal/hostfacts", "internal/hostreport", "internal/scriptrunner",
-		"internal/services", "internal/store", "internal/config/drift", "internal/config/rollout",
+		"internal/services", "internal/store",
 	},
 	{"election"},
 	{"internal/agent", "internal/config", "internal/control", "internal/keepalived", "internal/view"},

@@ -23,6 +23,7 @@ import (
 	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/daemon"
 	"github.com/vipd/vipd/internal/daemon/api"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/events"
 	"github.com/vipd/vipd/internal/fence/watchdog/watchdogtest"
 )
@@ -125,24 +126,8 @@ func (d *vipd) kill(how string, power bool) bool {
 
 // run runs the daemon until it ends, and returns its error.
 func (d *vipd) run() error {
-	cfg, w := d.config(d.host.file()), d.host.world
-	cfg.Machine, cfg.Listener, cfg.Wire = d.host.machineID(), w.network.listen(d.host.address, d.process), trusttest.Plain{Now: time.Now}
-	cfg.Dial = func(ctx context.Context, address string) (net.Conn, error) {
-		if d.host.noDescriptors.Load() {
-			return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.EMFILE}
-		}
-		conn, err := w.network.dial(ctx, d.process, d.host.address, address)
-		if err == nil && w.pairing != nil {
-			w.pairing.noteContact(d.host, w.at(netip.MustParseAddrPort(address).Addr()))
-		}
-		return conn, err
-	}
-	cfg.Store, cfg.Process, cfg.Record, cfg.Boot = d.openStore, &replacement{vipd: d}, d.record, d.boot
-	cfg.Network = ethernet{d}
-	cfg.TimeOfDay = d.host.timeOfDay
-	if cfg.Watchdog = d.dog; d.host.group != nil {
-		cfg.Environment = d.environment
-	}
+	cfg := d.config(d.host.file())
+	cfg.Host = d.hostConfig()
 	if d.host.rewire != nil {
 		d.host.rewire(d, &cfg)
 	}
@@ -172,21 +157,66 @@ func (d *vipd) config(settings *config.Config) daemon.Config {
 	if h.recordsEvents {
 		log = log.WithOptions(zap.WrapCore(recorder.Beside))
 	}
+	p := platform{calls{h, d.process}, d}
 	return daemon.Config{
-		Settings: d.settings, Read: func() (*config.Config, error) { return h.file(), nil }, Fit: func(context.Context, *config.Config) error { return nil },
-		Listen: h.listen, Owners: h.owners, JSON: new(atomic.Bool),
-		Version: "simulated", Started: time.Now(), Left: d.left, Rehearsed: d.rehearsed, Log: log, Level: zap.NewAtomicLevel(), Events: recorder,
-		Now: d.now, Platform: platform{calls{h, d.process}, d}, Disk: volume{d.handle, d}, Monitor: monitor,
-		Scripts: scripts, Systemd: unitCalls{&h.units.systemd, d}, Azure: h.azure, Probers: new(control.Probers),
-		LostSize: func(context.Context, netip.Addr, netip.Addr) (int, error) { return 0, nil },
-		TryStore: func(context.Context, string) error { return nil },
-		Agents:   agentCalls{&h.resources.agents, d},
-		Serve:    d.serve, Notify: func(string) {},
+		Settings: d.settings, Log: log, Events: recorder, Disk: volume{d.handle, d}, Kernel: p, Segment: p,
+		Previous: daemon.Previous{Left: d.left, Rehearsed: d.rehearsed},
+		Services: daemon.Services{
+			Checks: monitor, Hooks: scripts, Systemd: unitCalls{&h.units.systemd, d}, Agents: agentCalls{&h.resources.agents, d}, Cloud: p.Cloud,
+		},
+		Ports: daemon.Ports{Serve: d.serve, Reopen: h.listen, Probers: new(control.Probers), Problems: noDiagnostics},
 		Observe: func(n *election.Node) (agent.Mover, agent.Holders) {
 			o := observed{n.Mover, n.Holders, d}
 			return o, o
 		},
 	}
+}
+
+func noDiagnostics() []diag.Diagnostic { return nil }
+
+// hostConfig returns what the groups of the simulated host share.
+func (d *vipd) hostConfig() *daemon.HostConfig {
+	h := d.host
+	p := platform{calls{h, d.process}, d}
+	c := &daemon.HostConfig{
+		Program: daemon.Program{
+			Version: "simulated", Started: time.Now(), Level: zap.NewAtomicLevel(), JSON: new(atomic.Bool),
+			Notify: func(string) {}, Terminate: func() {}, Process: &replacement{vipd: d}, Record: d.record,
+		},
+		File: daemon.File{
+			Read: func() (*config.Config, error) { return h.file(), nil },
+			Fit:  func(context.Context, *config.Config) error { return nil },
+		},
+		Machine: daemon.Machine{
+			ID: h.machineID(), Boot: d.boot, Now: d.now, TimeOfDay: h.timeOfDay, Watchdog: d.dog, Probes: p.Probes, Shortages: noDiagnostics, Azure: h.azure,
+		},
+		Peers: daemon.Peers{
+			Listener: h.world.network.listen(h.address, d.process), Dial: d.dial, Wire: trusttest.Plain{Now: time.Now},
+			Store: d.openStore, TryStore: func(context.Context, string) error { return nil },
+			Resolve: p.ResolvePeers, LostSize: func(context.Context, netip.Addr, netip.Addr) (int, error) { return 0, nil },
+		},
+		Network: daemon.Network{
+			Links: ethernet{d}, Owners: h.owners, Contest: p.Contest, Served: p.Served,
+			DialService: p.DialService, ProbeOnce: p.ProbeOnce, StaticRoutes: p.StaticRoutes,
+		},
+	}
+	if h.group != nil {
+		c.Environment = d.environment
+	}
+	return c
+}
+
+// dial connects to another host.
+func (d *vipd) dial(ctx context.Context, address string) (net.Conn, error) {
+	if d.host.noDescriptors.Load() {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.EMFILE}
+	}
+	w := d.host.world
+	conn, err := w.network.dial(ctx, d.process, d.host.address, address)
+	if err == nil && w.pairing != nil {
+		w.pairing.noteContact(d.host, w.at(netip.MustParseAddrPort(address).Addr()))
+	}
+	return conn, err
 }
 
 // serve makes the API for operators available until the daemon ends or is killed.

@@ -181,7 +181,7 @@ func (h *host) losePower() {
 // takenPort belongs to another program on every host.
 var takenPort = netip.MustParseAddrPort("10.11.12.1:1")
 
-// listen implements [daemon.Config].Listen.
+// listen implements [daemon.Ports].Reopen.
 func (h *host) listen(_ context.Context, next *config.Config) ([]health.Check, error) {
 	if next.Probe.Listen != takenPort && !h.portTaken.Load() {
 		return nil, nil
@@ -190,7 +190,7 @@ func (h *host) listen(_ context.Context, next *config.Config) ([]health.Check, e
 	return nil, errors.New("address already in use")
 }
 
-// owners implements [daemon.Config].Owners.
+// owners implements [daemon.Network].Owners.
 func (h *host) owners(cfg vip.Config) ([]vip.Owner, error) {
 	if a := h.neighbour.Load(); a != nil && slices.Contains(ips(cfg.Addresses), a.String()) {
 		return []vip.Owner{{Addr: *a, Interface: "eth0"}}, nil

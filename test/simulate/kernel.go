@@ -296,12 +296,6 @@ func (calls) Dropped() uint64 { return 0 }
 // Announced counts nothing.
 func (calls) Announced() uint64 { return 0 }
 
-// Announce is not called: a session paces its announcements, see [platform.SendAnnouncements].
-func (calls) Announce() error { return errKernel }
-
-// AnnounceAdded is not called either.
-func (calls) AnnounceAdded() error { return errKernel }
-
 // Change records which addresses are behind the gate. The simulation binds them as one.
 func (c calls) Change(next vip.Config, validFor time.Duration) error {
 	addresses := ips(next.Addresses)

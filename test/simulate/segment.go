@@ -13,7 +13,7 @@ import (
 	"github.com/vipd/vipd/vip/route"
 )
 
-// platform is the [daemon.Platform] of one session. The segment of the VIPs loses nothing.
+// platform is the [daemon.Kernel], the [daemon.Segment] and the rest of the network of one session. The segment of the VIPs loses nothing.
 type platform struct {
 	calls
 	daemon *vipd

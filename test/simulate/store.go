@@ -50,7 +50,7 @@ type access struct {
 	process *process
 }
 
-// openStore implements [daemon.Config].Store.
+// openStore implements [daemon.Peers].Store.
 func (d *vipd) openStore(url string) (store.Register, error) {
 	return access{d.host.world.store, url, d.host, d.process}, nil
 }

@@ -23,8 +23,8 @@ type binary struct {
 // install is a set-up.
 func (b *binary) install(h *host) {
 	rewiring(func(_ *vipd, cfg *daemon.Config) {
-		read := cfg.Read
-		cfg.Process, cfg.Read = installed{cfg.Process, b}, func() (*config.Config, error) {
+		read := cfg.Host.File.Read
+		cfg.Host.Program.Process, cfg.Host.File.Read = installed{cfg.Host.Program.Process, b}, func() (*config.Config, error) {
 			if b.newerFile.Load() {
 				return nil, errors.New("unknown key")
 			}

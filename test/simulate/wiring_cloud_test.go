@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -60,17 +61,6 @@ func (p *provider) callCount() int {
 	return p.calls
 }
 
-// targets is a platform that notes what its driver is made for.
-type targets struct {
-	daemon.Platform
-	last *reconciler.Target
-}
-
-func (p targets) Cloud(t reconciler.Target) reconciler.Driver {
-	*p.last = t
-	return p.Platform.Cloud(t)
-}
-
 func TestCloudDriverGetsTheSettingsOfTheGroup(t *testing.T) {
 	var got reconciler.Target
 	wired(t, Profile{Nodes: 1, Cloud: true}, func(r *rig) {
@@ -80,7 +70,13 @@ func TestCloudDriverGetsTheSettingsOfTheGroup(t *testing.T) {
 			r.t.Errorf("the target is %+v, with %q", got, env)
 		}
 	}, quickProvider, func(h *host) { h.settings.Hooks.Interface = "eth0" },
-		rewiring(func(_ *vipd, cfg *daemon.Config) { cfg.Platform = targets{cfg.Platform, &got} }))
+		rewiring(func(_ *vipd, cfg *daemon.Config) {
+			open := cfg.Services.Cloud
+			cfg.Services.Cloud = func(t reconciler.Target) reconciler.Driver {
+				got = t
+				return open(t)
+			}
+		}))
 }
 
 func TestCloudIsLeftAloneOnceItsKeyIsRemoved(t *testing.T) {
@@ -97,7 +93,7 @@ func TestCloudIsLeftAloneOnceItsKeyIsRemoved(t *testing.T) {
 		if checks := monitor.Checks(); len(checks) != 1 {
 			r.t.Errorf("the checks are %+v", checks)
 		}
-	}, quickProvider, rewiring(func(_ *vipd, cfg *daemon.Config) { monitor = cfg.Monitor }))
+	}, quickProvider, rewiring(func(_ *vipd, cfg *daemon.Config) { monitor = cfg.Services.Checks }))
 }
 
 // The default group keeps its key cloud, as it does for a moment in a reload.
@@ -261,12 +257,15 @@ func TestCloudConfirmationSurvivesARestart(t *testing.T) {
 		r.within(3*time.Second, "the new process knows of it", func() bool { return r.holding(r.vm1).Cloud == reconciler.Unknown })
 	}, quickProvider, rewiring(func(_ *vipd, cfg *daemon.Config) {
 		if silent {
-			cfg.Platform = noProvider{cfg.Platform}
+			cfg.Services.Cloud = func(reconciler.Target) reconciler.Driver { return noProvider{} }
 		}
 	}))
 }
 
-// noProvider is a platform on which each call to the provider fails.
-type noProvider struct{ daemon.Platform }
+// noProvider is a driver whose provider refuses each call.
+type noProvider struct{}
 
-func (noProvider) Cloud(reconciler.Target) reconciler.Driver { return reconciler.Missing{} }
+func (noProvider) Read(context.Context) ([]reconciler.Write, error) {
+	return nil, reconciler.ErrRefused
+}
+func (noProvider) Verify(context.Context) error { return reconciler.ErrRefused }

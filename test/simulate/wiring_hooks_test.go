@@ -49,8 +49,8 @@ func slowPromotions(detach bool, isSlow *atomic.Bool) func(*host) {
 		scripts := d.settings.Load().Hooks
 		scripts.IgnoreFailure = true
 		scripts.Detach = detach
-		cfg.Scripts.Set(scripts)
-		cfg.Scripts.RunInstead(func(ctx context.Context, e hooks.Event) error {
+		cfg.Services.Hooks.Set(scripts)
+		cfg.Services.Hooks.RunInstead(func(ctx context.Context, e hooks.Event) error {
 			err := d.execute(ctx, e)
 			if e.State != string(agent.Master) || !isSlow.Load() {
 				return err

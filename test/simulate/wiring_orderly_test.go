@@ -113,7 +113,7 @@ func serverScript(stops bool) func(*host) {
 	return rewiring(func(d *vipd, cfg *daemon.Config) {
 		units := &d.host.units.systemd
 		units.Listen(server, "0.0.0.0:80")
-		cfg.Scripts.RunInstead(func(ctx context.Context, e hooks.Event) error {
+		cfg.Services.Hooks.RunInstead(func(ctx context.Context, e hooks.Event) error {
 			switch {
 			case e.State == string(agent.Master):
 				return errors.Join(d.execute(ctx, e), units.Start(ctx, server))

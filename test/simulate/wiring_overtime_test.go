@@ -18,8 +18,8 @@ func promotionsInOvertime(isSlow, killed *atomic.Bool) func(*host) {
 	return rewiring(func(d *vipd, cfg *daemon.Config) {
 		scripts := d.settings.Load().Hooks
 		scripts.Overtime = true
-		cfg.Scripts.Set(scripts)
-		cfg.Scripts.RunInstead(func(ctx context.Context, e hooks.Event) error {
+		cfg.Services.Hooks.Set(scripts)
+		cfg.Services.Hooks.RunInstead(func(ctx context.Context, e hooks.Event) error {
 			err := d.execute(ctx, e)
 			if e.State == string(agent.Master) && isSlow.Load() && !wait.Sleep(ctx, time.Hour) {
 				killed.Store(true)

@@ -206,7 +206,7 @@ func TestHookThatIsRemovedBeforeItStartsIsNoStop(t *testing.T) {
 		r.awaitAnyService(r.vm1, 1)
 	}, rewiring(func(d *vipd, cfg *daemon.Config) {
 		if d.host.name == "vm1" && scripts == nil {
-			scripts = cfg.Scripts
+			scripts = cfg.Services.Hooks
 		}
 	}))
 }

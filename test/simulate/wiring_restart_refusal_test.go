@@ -65,12 +65,6 @@ func TestRestartIsRefusedIfTheBinaryCouldNotContinue(t *testing.T) {
 	}, b.install)
 }
 
-func TestRestartIsRefusedWithoutAProcess(t *testing.T) {
-	wired(t, alone, func(r *rig) {
-		r.refusesRestart(r.vm1, "cannot replace its process")
-	}, rewiring(func(_ *vipd, cfg *daemon.Config) { cfg.Process = nil }))
-}
-
 func TestRestartIsRefusedIfTheReloadIs(t *testing.T) {
 	var unfit error
 	wired(t, alone, func(r *rig) {
@@ -82,7 +76,7 @@ func TestRestartIsRefusedIfTheReloadIs(t *testing.T) {
 			r.t.Errorf("with an unchanged file: %+v", outcome)
 		}
 	}, rewiring(func(_ *vipd, cfg *daemon.Config) {
-		cfg.Fit = func(context.Context, *config.Config) error { return unfit }
+		cfg.Host.File.Fit = func(context.Context, *config.Config) error { return unfit }
 	}))
 }
 
@@ -125,14 +119,14 @@ func TestRestartIgnoresTheDetectOfTheFile(t *testing.T) {
 }
 
 // brokenGate is a platform that says so.
-type brokenGate struct{ daemon.Platform }
+type brokenGate struct{ daemon.Kernel }
 
 func (brokenGate) Broken() error { return errKernel }
 
 func TestRestartMayReplaceABrokenGateWithAnother(t *testing.T) {
 	b := binary{plan: func(p *restart.Plan) error { p.GateErrors = map[string]string{"": "no room"}; return nil }}
 	wired(t, Profile{Nodes: 1}, func(r *rig) { r.must(r.dryRun(r.vm1)) },
-		b.install, rewiring(func(_ *vipd, cfg *daemon.Config) { cfg.Platform = brokenGate{cfg.Platform} }))
+		b.install, rewiring(func(_ *vipd, cfg *daemon.Config) { cfg.Kernel = brokenGate{cfg.Kernel} }))
 }
 
 func TestRestartWithAnotherLayoutIsRefusedUnderALease(t *testing.T) {

@@ -203,7 +203,7 @@ func TestRestartedStandbyStopsAUnitThatIsStartedByHand(t *testing.T) {
 }
 
 // refusingGate is a platform that can't take over the gate of the previous process.
-type refusingGate struct{ daemon.Platform }
+type refusingGate struct{ daemon.Kernel }
 
 func (refusingGate) Adopt(<-chan struct{}) error { return errKernel }
 
@@ -218,7 +218,7 @@ func TestRestartWithoutTheGateStartsAsAfterACrash(t *testing.T) {
 		if r.awaitService(r.vm1); len(outcome.Lost) != 1 || len(r.calls(string(agent.Master))) != 2 {
 			r.t.Errorf("%+v, after these hooks: %+v", outcome, r.calls(string(agent.Master)))
 		}
-	}, rewiring(func(_ *vipd, cfg *daemon.Config) { cfg.Platform = refusingGate{cfg.Platform} }))
+	}, rewiring(func(_ *vipd, cfg *daemon.Config) { cfg.Kernel = refusingGate{cfg.Kernel} }))
 }
 
 func TestRestartOnADiskThatHangsRemovesTheVIPWhenItsWaitEnds(t *testing.T) {

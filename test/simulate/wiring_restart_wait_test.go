@@ -154,7 +154,7 @@ func TestRestartWaitsForAReloadUntilItsCommandEnds(t *testing.T) {
 			release()
 		}
 	}, releasesUnhealthy, rewiring(func(_ *vipd, cfg *daemon.Config) {
-		cfg.Fit = func(context.Context, *config.Config) error { fit.pass(); return nil }
+		cfg.Host.File.Fit = func(context.Context, *config.Config) error { fit.pass(); return nil }
 	}))
 }
 
@@ -214,7 +214,7 @@ func TestRestartEndsTheRunningChecks(t *testing.T) {
 		}
 		r.restart(r.vm1)
 	}, b.install, rewiring(func(_ *vipd, cfg *daemon.Config) {
-		cfg.Monitor.RunInstead(func(ctx context.Context, _ health.Check) error {
+		cfg.Services.Checks.RunInstead(func(ctx context.Context, _ health.Check) error {
 			if slow.Swap(false) {
 				running.Store(true)
 				defer running.Store(false)

@@ -117,7 +117,7 @@ func TestShutdownAsksForTheTimeThatTheUnitsNeed(t *testing.T) {
 					c.Services[i].StopTimeout = 5 * time.Second
 				}
 			}), rewiring(func(_ *vipd, cfg *daemon.Config) {
-				cfg.Notify = func(state string) {
+				cfg.Host.Program.Notify = func(state string) {
 					if strings.HasPrefix(state, "EXTEND") {
 						got = state
 					}
@@ -139,7 +139,7 @@ func TestShutdownOfTheHostEndsTheDaemon(t *testing.T) {
 		r.vm1.touchUnits()
 		r.vm1.units.systemd.ShutDown()
 		r.within(time.Second, "the daemon is told to end", ended.Load)
-	}, rewiring(func(_ *vipd, cfg *daemon.Config) { cfg.Terminate = func() { ended.Store(true) } }), releasesUnhealthy)
+	}, rewiring(func(_ *vipd, cfg *daemon.Config) { cfg.Host.Program.Terminate = func() { ended.Store(true) } }), releasesUnhealthy)
 }
 
 func (r *rig) removeDefaultGroup() string { return r.reloadWith(layout{"web": {inside}}) }
@@ -369,8 +369,8 @@ func TestServiceStartWaitsOnceForTheVIPsOfAnotherGroup(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var bind snag
 			slowVM2 := rewiring(func(d *vipd, cfg *daemon.Config) {
-				if d.host.name == "vm2" && cfg.Group.Name == "" {
-					cfg.Platform = slowKernel{cfg.Platform, &bind}
+				if d.host.name == "vm2" {
+					cfg.Kernel = slowKernel{cfg.Kernel, &bind}
 				}
 			})
 			wired(t, Profile{Nodes: 3, Units: units, Roaming: true}, func(r *rig) {

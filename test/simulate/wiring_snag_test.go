@@ -35,19 +35,19 @@ func (r *rig) catch(s *snag) (release func()) {
 
 // slowKernel is a platform whose renewal of the addresses may hang, and the agent with it.
 type slowKernel struct {
-	daemon.Platform
+	daemon.Kernel
 	*snag
 }
 
 func (k slowKernel) Bind(validFor time.Duration) error {
 	k.pass()
-	return k.Platform.Bind(validFor)
+	return k.Kernel.Bind(validFor)
 }
 
 // inKernelOfVM1 is a set-up.
 func (s *snag) inKernelOfVM1(h *host) {
 	if h.name == "vm1" {
-		rewiring(func(_ *vipd, cfg *daemon.Config) { cfg.Platform = slowKernel{cfg.Platform, s} })(h)
+		rewiring(func(_ *vipd, cfg *daemon.Config) { cfg.Kernel = slowKernel{cfg.Kernel, s} })(h)
 	}
 }
 

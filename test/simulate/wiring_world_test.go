@@ -75,7 +75,7 @@ func (r *rig) end() {
 }
 
 func (r *rig) recordScripts(d *vipd, cfg *daemon.Config) {
-	cfg.Scripts.RunInstead(func(ctx context.Context, e hooks.Event) error {
+	cfg.Services.Hooks.RunInstead(func(ctx context.Context, e hooks.Event) error {
 		if e.OldHolder == d.host.name {
 			r.t.Errorf("%s calls its own fence device", d.host.name)
 		}

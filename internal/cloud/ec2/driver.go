@@ -1,5 +1,4 @@
-// Package ec2 is the driver for AWS. It is the only package that imports the SDK for EC2, which takes minutes to
-// compile, and only the main package imports it.
+// Package ec2 is the driver for AWS. It is the only package that imports the SDK for EC2.
 package ec2
 
 import (

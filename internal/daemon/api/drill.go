@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/agent"
 	"github.com/vipd/vipd/internal/control"
@@ -25,8 +24,8 @@ func (g *Group) Drill(ctx context.Context, o control.DrillOrder) (control.Drill,
 	if err != nil || o.DryRun {
 		return control.Drill{Kind: o.Kind, From: f.Before, Foretold: f.After, Why: f.Why}, feature.WithExitCode(err)
 	}
-	answer, err := g.Driller.Call(ctx, drill.Conductor(s, f), election.DrillCall{
-		Step: election.DrillConduct, Drill: cluster.Drill{Kind: o.Kind, By: g.requester(ctx)}, To: o.Node, Back: o.Back,
+	answer, err := g.Driller.Call(ctx, drill.Conductor(s, f), drill.Request{
+		Step: drill.StepConduct, Drill: cluster.Drill{Kind: o.Kind, By: g.requester(ctx)}, To: o.Node, Back: o.Back,
 	})
 	return g.redactor().Drill(publicDrill(answer.Drill, nil)), feature.WithExitCode(err)
 }

@@ -31,7 +31,7 @@ func (g *Group) TestPorts(ctx context.Context, t control.PortTest) ([]control.Po
 			continue
 		}
 		asking.Go(func() {
-			outcomes, err := g.Cluster.ConnectFrom(ctx, m.ID, t.Targets)
+			outcomes, err := g.Readiness.Verifier.ConnectFrom(ctx, m.ID, t.Targets)
 			if err != nil {
 				results[i].Error = err.Error()
 			}

@@ -99,26 +99,26 @@ func Conductor(s cluster.Status, f agent.Forecast) string {
 }
 
 // Call sends a drill step to a member, which may be this host.
-func (r *Runner) Call(ctx context.Context, id string, c election.DrillCall) (election.DrillAnswer, error) {
+func (r *Runner) Call(ctx context.Context, id string, c Request) (Answer, error) {
 	if id == r.Node.Status().ID {
-		return r.Handle(ctx, c)
+		return r.handle(ctx, c)
 	}
-	return r.Node.CallDrill(ctx, id, c)
+	return drillCall.CallMember(ctx, r.Node.Peers(), id, c)
 }
 
-// Handle performs a drill step on this host.
-func (r *Runner) Handle(ctx context.Context, c election.DrillCall) (election.DrillAnswer, error) {
+// handle performs a drill step on this host.
+func (r *Runner) handle(ctx context.Context, c Request) (Answer, error) {
 	switch c.Step {
-	case election.DrillConduct:
+	case StepConduct:
 		return r.conduct(ctx, c)
-	case election.DrillBegin:
+	case StepBegin:
 		return r.begin(ctx, c)
-	case election.DrillWatch:
-		return election.DrillAnswer{}, r.beginWatch(ctx, c.Target, control.DrillLimit)
-	case election.DrillTell:
+	case StepWatch:
+		return Answer{}, r.beginWatch(ctx, c.Target, control.DrillLimit)
+	case StepTell:
 		return r.tell(c.Drill)
 	}
-	return election.DrillAnswer{}, hint.New(fmt.Sprintf("this version of vipd knows no %q", c.Step), "install the same version on all hosts")
+	return Answer{}, hint.New(fmt.Sprintf("this version of vipd knows no %q", c.Step), "install the same version on all hosts")
 }
 
 var errSessionEnds = errors.New("vipd is being stopped on this host")
@@ -149,8 +149,8 @@ func (r *Runner) Run(ctx context.Context) error {
 }
 
 // conduct starts a drill and monitors it in the background.
-func (r *Runner) conduct(ctx context.Context, c election.DrillCall) (election.DrillAnswer, error) {
-	c.Step = election.DrillBegin
+func (r *Runner) conduct(ctx context.Context, c Request) (Answer, error) {
+	c.Step = StepBegin
 	begun, err := r.Call(ctx, r.Node.Status().Leader.ID, c)
 	if err != nil {
 		return begun, err
@@ -167,11 +167,11 @@ func (r *Runner) conduct(ctx context.Context, c election.DrillCall) (election.Dr
 }
 
 // follow monitors a drill to its end and returns the outcome.
-func (r *Runner) follow(ctx context.Context, begun election.DrillAnswer, back bool) cluster.Drill {
+func (r *Runner) follow(ctx context.Context, begun Answer, back bool) cluster.Drill {
 	d := begun.Drill
 	watchers := r.watchers(d)
 	for _, id := range watchers {
-		if _, err := r.Call(ctx, id, election.DrillCall{Step: election.DrillWatch, Drill: d, Target: begun.Target}); err != nil {
+		if _, err := r.Call(ctx, id, Request{Step: StepWatch, Drill: d, Target: begun.Target}); err != nil {
 			r.Log.Warn("a member does not watch the drill", zap.String("error", hint.Text(err)))
 		}
 	}
@@ -228,13 +228,13 @@ func takeovers(d cluster.Drill, h cluster.History) (successors []string, failure
 }
 
 // queryReport asks a member, given by name or id, what it did and saw.
-func (r *Runner) queryReport(ctx context.Context, who string, d cluster.Drill) (election.DrillAnswer, error) {
+func (r *Runner) queryReport(ctx context.Context, who string, d cluster.Drill) (Answer, error) {
 	st := r.Node.Status()
 	i := slices.IndexFunc(st.Members, func(m cluster.MemberStatus) bool { return m.Name == who || m.ID == who })
 	if i < 0 {
-		return election.DrillAnswer{}, cluster.UnknownMember(who)
+		return Answer{}, cluster.UnknownMember(who)
 	}
-	return r.Call(ctx, st.Members[i].ID, election.DrillCall{Step: election.DrillTell, Drill: d})
+	return r.Call(ctx, st.Members[i].ID, Request{Step: StepTell, Drill: d})
 }
 
 // watchers returns the ids of the members that can see the service from outside.
@@ -276,7 +276,7 @@ func (r *Runner) recoveryTimeout() time.Duration { return 2*time.Minute + 5*r.Se
 // awaitReturn waits until the previous holder responds, and returns its report.
 // After a simulated crash it is unreachable for a while, although a new leader
 // at first assumes that it is up.
-func (r *Runner) awaitReturn(ctx context.Context, d cluster.Drill) election.DrillAnswer {
+func (r *Runner) awaitReturn(ctx context.Context, d cluster.Drill) Answer {
 	ctx, cancel := context.WithTimeout(ctx, r.recoveryTimeout())
 	defer cancel()
 	for {

@@ -8,7 +8,6 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/internal/agent"
@@ -19,25 +18,25 @@ import (
 
 // begin runs on the holder. It rechecks that the drill is allowed, records its
 // start, and moves the VIPs a second later.
-func (r *Runner) begin(ctx context.Context, c election.DrillCall) (election.DrillAnswer, error) {
+func (r *Runner) begin(ctx context.Context, c Request) (Answer, error) {
 	st := r.Node.Status()
 	f, err := r.Forecast(st, c.Drill.Kind, c.To)
 	if err == nil && c.Drill.Kind == cluster.DrillCrash && r.Settings().Fences() {
 		err = hint.New("the next holder would fence this host", "run a stop drill instead")
 	}
 	if err != nil {
-		return election.DrillAnswer{}, err
+		return Answer{}, err
 	}
 	if r.drilling.Swap(true) {
-		return election.DrillAnswer{}, hint.New("another drill has just begun", "`vipd history` shows when it is over")
+		return Answer{}, hint.New("another drill has just begun", "`vipd history` shows when it is over")
 	}
 	r.stopped.Store(nil)
 	d := cluster.Drill{Term: st.Term, Kind: c.Drill.Kind, Time: time.Now(), By: c.Drill.By, From: f.Before, Foretold: f.After, Why: f.Why}
 	if err := r.Node.RecordDrill(ctx, d); err != nil {
 		r.drilling.Store(false)
-		return election.DrillAnswer{}, fmt.Errorf("record the drill: %w", err)
+		return Answer{}, fmt.Errorf("record the drill: %w", err)
 	}
-	return election.DrillAnswer{Drill: d, Target: r.Target()}, r.background(func(ctx context.Context) {
+	return Answer{Drill: d, Target: r.Target()}, r.background(func(ctx context.Context) {
 		defer r.drilling.Store(false)
 		if !wait.Sleep(ctx, watchBefore) {
 			return

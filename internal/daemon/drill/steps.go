@@ -4,7 +4,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/agent"
 	"github.com/vipd/vipd/internal/hint"
@@ -86,14 +85,14 @@ func (r *Runner) Steps(d cluster.Drill) (steps []cluster.DrillStep) {
 
 // tell reports what this host did and saw in a drill. The previous holder refuses until it has stopped the
 // service, and the conductor asks again.
-func (r *Runner) tell(d cluster.Drill) (election.DrillAnswer, error) {
+func (r *Runner) tell(d cluster.Drill) (Answer, error) {
 	held := d.From == r.Settings().Node.Name
 	if h := r.Agent.State().Hook; held && h.Running && stopsService(h) {
-		return election.DrillAnswer{}, errors.New("the service is still stopping")
+		return Answer{}, errors.New("the service is still stopping")
 	}
 	steps := r.Previous
 	if !held || d.Kind != cluster.DrillStop || steps == nil || r.resumed.Load() {
 		steps = r.Steps(d)
 	}
-	return election.DrillAnswer{Steps: steps, View: r.endWatch()}, nil
+	return Answer{Steps: steps, View: r.endWatch()}, nil
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/rpc"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/control"
@@ -21,6 +22,9 @@ type Feature struct {
 	Run func(ctx context.Context) error
 	// Start replaces Run for a feature that is not ready at once. It calls ready when others may rely on it.
 	Start func(ctx context.Context, ready func()) error
+
+	// Route registers the handlers of the feature's calls between hosts.
+	Route func(*rpc.Router)
 
 	// Configure applies a changed configuration. active is the part of want that is in effect, given the grants.
 	Configure func(want, active *config.Config)
@@ -51,6 +55,15 @@ func Doubt(host, why string) []hostreport.Problem {
 
 // List is the features of a group or of the host. Its methods call them in order.
 type List []Feature
+
+// Route calls each [Feature.Route].
+func (l List) Route(r *rpc.Router) {
+	for _, f := range l {
+		if f.Route != nil {
+			f.Route(r)
+		}
+	}
+}
 
 // Configure calls each [Feature.Configure].
 func (l List) Configure(want, active *config.Config) {

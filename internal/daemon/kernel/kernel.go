@@ -19,7 +19,6 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/internal/cloud"
 	"github.com/vipd/vipd/internal/daemon/restart"
 	"github.com/vipd/vipd/vip"
 	"github.com/vipd/vipd/vip/route"
@@ -34,7 +33,6 @@ type Linux struct {
 	routes  *route.Manager
 	log     *zap.Logger
 	process *restart.Process // has the inherited gate; may be nil
-	clouds  cloud.Opener
 
 	changes *vip.Changes // changes by other programs that Check has not yet examined
 	watched *vip.Changes // for a named group, the default group's watcher, which it shares; else nil
@@ -63,10 +61,9 @@ type Linux struct {
 var errNeverArmed = errors.New("the gate was never armed")
 
 // New returns the kernel of a group, without a gate. process may be nil.
-func New(cfg vip.Config, process *restart.Process, clouds cloud.Opener, log *zap.Logger) *Linux {
+func New(cfg vip.Config, process *restart.Process, log *zap.Logger) *Linux {
 	k := &Linux{Binder: vip.NewBinder(cfg), routes: route.NewManager(cfg.Instance, cfg.Routing, log), log: log, changes: vip.NewChanges()}
 	k.process = process
-	k.clouds = clouds
 	k.prepared = new(sync.Once)
 	k.broken.Store(&errNeverArmed)
 	return k
@@ -309,9 +306,6 @@ func (k *Linux) Added() []vip.Address {
 	}
 	return k.Config().Addresses
 }
-
-// AnnounceAdded announces the VIPs of Added.
-func (k *Linux) AnnounceAdded() error { return k.AnnounceOnly(k.Added()) }
 
 // Boottime reads the clock of the gate.
 func Boottime() lease.Instant { return lease.Instant(vip.Boottime()) }

@@ -20,7 +20,7 @@ import (
 func TestAGateThatIsRemovedAtOnceIsNoticed(t *testing.T) {
 	testkit.OwnNetwork(t)
 	cfg := vip.Config{Instance: "/run/test", Addresses: []vip.Address{{Prefix: netip.MustParsePrefix("192.0.2.100/32"), Interface: "lo"}}}
-	k := New(cfg, nil, nil, zap.NewNop())
+	k := New(cfg, nil, zap.NewNop())
 	if err := k.Arm(); err != nil {
 		t.Fatal(err)
 	}
@@ -67,7 +67,7 @@ func receives(t *testing.T, address string) bool {
 func TestAWithheldAddressStaysSilentWhileItsGroupServes(t *testing.T) {
 	testkit.OwnNetwork(t)
 	const granted, disputed = "192.0.2.100", "192.0.2.101"
-	k := New(loopbackVIPs(granted+"/32"), nil, nil, zap.NewNop())
+	k := New(loopbackVIPs(granted+"/32"), nil, zap.NewNop())
 	must(t, k.Arm())
 	must(t, k.Withhold(loopbackVIPs(disputed+"/32").Addresses))
 	k.SetDeadline(int64(Boottime().Add(time.Hour)))
@@ -81,7 +81,7 @@ func TestAWithheldAddressStaysSilentWhileItsGroupServes(t *testing.T) {
 	if receives(t, disputed) {
 		t.Error("the address answers after the daemon has stopped")
 	}
-	k = New(loopbackVIPs(granted+"/32", disputed+"/32"), nil, nil, zap.NewNop())
+	k = New(loopbackVIPs(granted+"/32", disputed+"/32"), nil, zap.NewNop())
 	must(t, k.Arm())
 	k.SetDeadline(int64(Boottime().Add(time.Hour)))
 	must(t, k.Bind(time.Hour))
@@ -98,7 +98,7 @@ func TestAGroupLeavesNoMapInMemory(t *testing.T) {
 		return strings.Count(string(maps), "bpf-map")
 	}
 	before := mapped()
-	k := New(loopbackVIPs("192.0.2.100/32"), nil, nil, zap.NewNop())
+	k := New(loopbackVIPs("192.0.2.100/32"), nil, zap.NewNop())
 	must(t, k.Arm())
 	must(t, k.Arm())
 	gate := k.gate.Load()
@@ -111,7 +111,7 @@ func TestAGroupLeavesNoMapInMemory(t *testing.T) {
 
 func TestChangeResetsOnlyTheConnectionsOfARemovedVIP(t *testing.T) {
 	testkit.OwnNetwork(t)
-	k := New(loopbackVIPs("192.0.2.100/32", "192.0.2.101/32"), nil, nil, zap.NewNop())
+	k := New(loopbackVIPs("192.0.2.100/32", "192.0.2.101/32"), nil, zap.NewNop())
 	must(t, k.Arm())
 	k.SetDeadline(int64(Boottime().Add(time.Hour)))
 	must(t, k.Bind(time.Hour))
@@ -139,7 +139,7 @@ func TestUnbindLeavesACopyOnlyBehindTheGate(t *testing.T) {
 	const address = "192.0.2.100"
 	testkit.IP(t, "link", "add", "kube-ipvs0", "arp", "off", "type", "bridge")
 	testkit.IP(t, "address", "add", address+"/32", "dev", "kube-ipvs0")
-	k := New(loopbackVIPs(address+"/32"), nil, nil, zap.NewNop())
+	k := New(loopbackVIPs(address+"/32"), nil, zap.NewNop())
 	must(t, k.Arm())
 	must(t, k.Bind(time.Hour))
 	must(t, k.Unbind())
@@ -153,7 +153,7 @@ func TestUnbindLeavesACopyOnlyBehindTheGate(t *testing.T) {
 	if receives(t, address) {
 		t.Error("the copy answers")
 	}
-	must(t, New(k.Config(), nil, nil, zap.NewNop()).Unbind())
+	must(t, New(k.Config(), nil, zap.NewNop()).Unbind())
 	if left, _ := k.Binder.Present(); len(left) > 0 {
 		t.Errorf("a daemon without a gate leaves %q", left)
 	}

@@ -16,7 +16,7 @@ func TestNoAddressIsBoundWithoutAGate(t *testing.T) {
 	before := vip.Config{Addresses: []vip.Address{{Prefix: netip.MustParsePrefix("192.0.2.100/32"), Interface: "nosuchlink"}}}
 	next := before
 	next.Addresses = append(next.Addresses[:1:1], vip.Address{Prefix: netip.MustParsePrefix("192.0.2.101/32"), Interface: "nosuchlink"})
-	k := New(before, nil, nil, zap.NewNop())
+	k := New(before, nil, zap.NewNop())
 	if err := k.Change(next, time.Second); err != nil {
 		t.Errorf("it has tried to: %v", err)
 	}
@@ -25,12 +25,5 @@ func TestNoAddressIsBoundWithoutAGate(t *testing.T) {
 	}
 	if err := k.Bind(time.Second); !errors.Is(err, errNeverArmed) {
 		t.Errorf("it has tried to: %v", err)
-	}
-}
-
-// After a restart, the agent goes on announcing what the previous process has added.
-func TestAnnounceAddedNeedsNoChange(t *testing.T) {
-	if err := New(vip.Config{}, nil, nil, zap.NewNop()).AnnounceAdded(); err != nil {
-		t.Error(err)
 	}
 }

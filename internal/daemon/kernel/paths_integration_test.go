@@ -134,7 +134,7 @@ func holder(t *testing.T, lines ...string) *Linux {
 			cfg.Routing.AddRule(rule)
 		}
 	}
-	return New(cfg, nil, nil, zap.NewNop())
+	return New(cfg, nil, zap.NewNop())
 }
 
 func bindAll(t *testing.T, k *Linux) {

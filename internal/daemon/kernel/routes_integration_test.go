@@ -35,7 +35,7 @@ func TestARouteThatFailsForADeletedVIPIsNoFault(t *testing.T) {
 		Instance:  filepath.Join(t.TempDir(), "vipd.sock"),
 		Addresses: []vip.Address{{Prefix: netip.MustParsePrefix("192.0.2.10/32"), Interface: "lo"}},
 		Routing:   oneRoute(t, "default via 198.51.100.1 src 192.0.2.10"),
-	}, nil, nil, zap.NewNop())
+	}, nil, zap.NewNop())
 	if err := k.installRoutes(); err != nil {
 		t.Errorf("without the VIP: %v", err)
 	}
@@ -50,7 +50,7 @@ func TestChangeFailsOnlyForANewRouteAndKeepsTheVIP(t *testing.T) {
 	now, next := loopbackVIPs("192.0.2.10/32"), loopbackVIPs("192.0.2.11/32")
 	now.Instance = filepath.Join(t.TempDir(), "vipd.sock")
 	next.Instance, next.Routing = now.Instance, oneRoute(t, "default via 198.51.100.1 table 100")
-	k := New(now, nil, nil, zap.NewNop())
+	k := New(now, nil, zap.NewNop())
 	must(t, k.Arm())
 	k.SetDeadline(int64(Boottime().Add(time.Hour)))
 	must(t, k.Bind(time.Hour))

@@ -11,7 +11,7 @@ import (
 
 // Duplicates looks for other machines with addresses that no gate covers yet.
 type Duplicates struct {
-	Owners func(vip.Config) ([]vip.Owner, error) // nil means the network
+	Owners func(vip.Config) ([]vip.Owner, error)
 }
 
 // Find probes the network for other machines that answer for the VIPs, for
@@ -23,12 +23,10 @@ func (d Duplicates) Find(lists []vip.Config) ([]vip.Owner, error) {
 	for i, list := range lists {
 		switch {
 		case len(list.Addresses) == 0:
-		case d.Owners != nil:
-			found[i], problems[i] = d.Owners(list)
 		case list.AnnounceRate > 0:
-			found[i], problems[i] = vip.NewBinder(list).Owners(vip.Questions)
+			found[i], problems[i] = d.Owners(list)
 		default:
-			wg.Go(func() { found[i], problems[i] = vip.NewBinder(list).Owners(vip.Questions) })
+			wg.Go(func() { found[i], problems[i] = d.Owners(list) })
 		}
 	}
 	wg.Wait()

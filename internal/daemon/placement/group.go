@@ -30,7 +30,7 @@ import (
 	"github.com/vipd/vipd/vip/route"
 )
 
-// Kernel is the part of the platform that a [Group] uses.
+// Kernel is the part of the kernel that a [Group] uses.
 type Kernel interface {
 	lease.Gate
 	// Bindable returns why the interfaces could not carry the VIPs, or nil.
@@ -41,7 +41,10 @@ type Kernel interface {
 	Withhold([]vip.Address) error
 	// Foreign lists the copies of the VIPs that another program has added to this host.
 	Foreign() ([]string, error)
-	// Owners and OwnersOf probe the network for other machines that answer for all or some of the VIPs.
+}
+
+// Segment probes the network for other machines that answer for all or some of the VIPs.
+type Segment interface {
 	Owners(questions int) ([]vip.Owner, error)
 	OwnersOf([]vip.Address) ([]vip.Owner, error)
 }
@@ -52,6 +55,7 @@ type Config struct {
 	Settings func() *config.Config // of the group
 	File     func() *config.Config // of all groups
 	Kernel   Kernel
+	Segment  Segment
 	// Pace limits the rate of this host's probes and announcements.
 	Pace *lanwatch.Queues
 	// Lock is shared by all groups and by the reload.

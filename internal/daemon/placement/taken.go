@@ -90,7 +90,7 @@ func (g *Group) watchTaken(ctx context.Context) error {
 		}
 		var found []vip.Owner
 		if p := g.placed.Load(); p.Want.VIP.Announce && !p.Want.VIP.NoDuplicateCheck {
-			found, _ = g.Pace.Ask(ctx, p.Taken, false, g.Pace.Charged(g.Kernel.OwnersOf)) // a host that cannot ask must not keep a VIP down
+			found, _ = g.Pace.Ask(ctx, p.Taken, false, g.Pace.Charged(g.Segment.OwnersOf)) // a host that cannot ask must not keep a VIP down
 		}
 		still := slices.DeleteFunc(slices.Clone(was.owners), func(o vip.Owner) bool {
 			return !slices.ContainsFunc(found, func(f vip.Owner) bool { return f.String() == o.String() })

@@ -188,12 +188,12 @@ func (g *Group) probeOwners(ctx context.Context, v *sightings) (cleared bool) {
 func (g *Group) findOwners(ctx context.Context) (owners []vip.Owner, err error) {
 	cfg := g.Active().VIP
 	if !cfg.Announce || cfg.NoDuplicateCheck || !g.Pace.IsLimited(cfg.Addresses) {
-		return g.Kernel.Owners(vip.Questions)
+		return g.Segment.Owners(vip.Questions)
 	}
 	ctx, cancel := context.WithTimeout(ctx, verdictTimeout*2/3)
 	defer cancel()
 	for range vip.Questions {
-		owners, err = g.Pace.Ask(ctx, cfg.Addresses, true, g.Pace.Charged(g.Kernel.OwnersOf))
+		owners, err = g.Pace.Ask(ctx, cfg.Addresses, true, g.Pace.Charged(g.Segment.OwnersOf))
 		if len(owners) > 0 || err != nil || ctx.Err() != nil {
 			break
 		}

@@ -21,7 +21,7 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// Network is the part of the platform that the end-to-end check uses; see [lanwatch.Network].
+// Network is the part of the VIPs' network that the end-to-end check uses; see [lanwatch.Network].
 type Network interface {
 	Config() vip.Config
 	Stations() ([]vip.Station, error)

@@ -32,8 +32,8 @@ type Verifier struct {
 func (v *Verifier) Open(machine []hostreport.Probe) {
 	v.sockets.Read = v.Network.Listeners
 	v.Monitor = NewMonitor(Config{
-		Status: v.Cluster.Outline, Ask: v.Cluster.Ask, Exchange: v.Cluster.ExchangeReadiness, Parts: v.parts, Changed: v.rank,
-		FetchListing: v.Cluster.FetchListing, Probes: append(machine, hostreport.Probe{Run: v.obstacles}),
+		Status: v.Cluster.Outline, Ask: v.Cluster.Ask, Exchange: v.exchangeWith, Parts: v.parts, Changed: v.rank,
+		FetchListing: v.fetchChunk, Probes: append(machine, hostreport.Probe{Run: v.obstacles}),
 	})
 }
 
@@ -65,17 +65,7 @@ func (v *Verifier) rank() {
 	}
 }
 
-// IsVIP implements [election.Verifier].
+// IsVIP reports whether this host configures ip as a VIP.
 func (v *Verifier) IsVIP(ip netip.Addr) bool {
 	return slices.ContainsFunc(v.File().Floating(), func(a vip.Address) bool { return a.Prefix.Addr() == ip })
-}
-
-// Connect implements [election.Verifier].
-func (v *Verifier) Connect(ctx context.Context, to []netip.AddrPort) []hostreport.Outcome {
-	return hostreport.Connect(ctx, func(ctx context.Context, address string) (net.Conn, error) {
-		if v.IsVIP(netip.MustParseAddrPort(address).Addr()) {
-			return v.DialService(ctx, address) // the node IP may be in another network or family
-		}
-		return v.Dial(ctx, address)
-	}, to)
 }

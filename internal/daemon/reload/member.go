@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/rpc"
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/config/rollout"
 	"github.com/vipd/vipd/internal/control"
@@ -41,7 +42,20 @@ func (h *Host) ReloadMember(ctx context.Context, r control.MemberReload) (contro
 	}
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
-	return h.Cluster.ReloadOn(ctx, hosts[i].ID, order)
+	return reloadCall.CallMember(ctx, h.Cluster.Peers(), hosts[i].ID, order)
+}
+
+// reloadCall makes a member validate or apply its own file, and carries no file or command. Its path and bodies are the
+// wire format.
+//
+//nolint:gochecknoglobals // never changed
+var reloadCall = rpc.Endpoint[rollout.Order, rollout.Answer]{Path: "/reload", Timeout: rpc.NoTimeout, SurvivesElection: true}
+
+// route registers the handler of the other members' orders.
+func (h *Host) route(r *rpc.Router) {
+	reloadCall.Handle(r, func(ctx context.Context, order rollout.Order) (rollout.Answer, error) {
+		return h.ObeyMember(ctx, rpc.CallerOf(ctx).ID, order)
+	})
 }
 
 // ObeyMember obeys the order of the member with the ID from.

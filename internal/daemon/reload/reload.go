@@ -71,6 +71,7 @@ func (h *Host) Features() feature.List {
 			s.Pending = h.pending.Load() != nil
 		}},
 		{Name: "witness.url", Diagnose: func(s cluster.Status) []diag.Diagnostic { return h.witnessDiagnostics(h.File(), s) }},
+		{Name: "reload of all hosts", Route: h.route},
 		{Name: "detect", Run: h.followDetect, Diagnose: feature.Local(h.detectDiagnostics)},
 	}
 }

@@ -247,7 +247,7 @@ func (r *rig) addGroup(part *config.Config) (run func()) {
 	_, _ = r.listen(name, part)
 	k := &kernel{r: r, name: name, now: describe(part.VIP)}
 	g.VIPs = placement.New(placement.Config{
-		Name: g.Name, Settings: g.Current.Load, File: r.File, Kernel: k, Lock: r.Lock, Stopping: g.Stopping, Log: r.Log,
+		Name: g.Name, Settings: g.Current.Load, File: r.File, Kernel: k, Segment: k, Lock: r.Lock, Stopping: g.Stopping, Log: r.Log,
 		All: func() []*placement.Group { return nil }, Vouched: func() bool { return true }, Configure: func(_, _ *config.Config) {}, Applied: func() {},
 	})
 	scripts := hooks.NewRunner(part.Hooks, r.Log)
@@ -295,6 +295,7 @@ func (r *rig) listen(group string, next *config.Config) ([]health.Check, error) 
 // kernel traces the changes of a group's VIPs, and whether they have routes.
 type kernel struct {
 	placement.Kernel
+	placement.Segment
 	r         *rig
 	name, now string
 }

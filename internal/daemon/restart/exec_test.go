@@ -173,7 +173,7 @@ func TestReceiveGivesEachDescriptorOutOnceAndClosesTheRest(t *testing.T) {
 			t.Errorf("own %t: the descriptors are %s and %s", own, state(pipe[0]), state(pipe[1]))
 		}
 	}
-	if none := From(t.Context()); none.Record() != nil || none.File("taken") != nil {
+	if none := (*Process)(nil); none.Record() != nil || none.File("taken") != nil {
 		t.Error("a nil Process has inherited something")
 	}
 }

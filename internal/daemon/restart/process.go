@@ -264,16 +264,3 @@ func (p *Process) Exec(record []byte, files map[string]int) error {
 	err = syscall.Exec(p.path, os.Args, append(os.Environ(), manifestVariable+"="+strconv.Itoa(fd))) //nolint:gosec // the daemon's own binary
 	return fmt.Errorf("execute %s: %w", p.path, err)
 }
-
-type contextKey struct{}
-
-// With returns a context that allows the daemon to replace p. A program that only embeds the daemon has none.
-func With(ctx context.Context, p *Process) context.Context {
-	return context.WithValue(ctx, contextKey{}, p)
-}
-
-// From returns the Process of [With], or nil.
-func From(ctx context.Context) *Process {
-	p, _ := ctx.Value(contextKey{}).(*Process)
-	return p
-}

@@ -15,7 +15,6 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/events"
 	"github.com/vipd/vipd/internal/hint"
-	"github.com/vipd/vipd/internal/store"
 	"github.com/vipd/vipd/internal/wait"
 )
 
@@ -23,7 +22,7 @@ import (
 type Keeper struct {
 	Node     *election.Node // of the default group
 	Settings func() *config.Config
-	TryStore func(ctx context.Context, url string) error // nil means the real store
+	TryStore func(ctx context.Context, url string) error
 	Log      *zap.Logger
 
 	refused     atomic.Pointer[diag.Diagnostic] // why the configured witness cannot be added yet, or nil
@@ -47,16 +46,7 @@ func (w *Keeper) Try(ctx context.Context, at string) error {
 		}
 		return w.Settings().PairMisfit(mode)
 	}
-	if w.TryStore != nil {
-		return w.TryStore(ctx, at)
-	}
-	s, err := store.Open(at, w.Settings().Witness.CredentialsFile)
-	if err != nil {
-		return err
-	}
-	defer s.Close()
-	_, err = s.Try(ctx)
-	return err
+	return w.TryStore(ctx, at)
 }
 
 // Run adds the configured witness once the cluster has two hosts. It does so

@@ -26,6 +26,17 @@ func (s *Stores) Object(location string) (store.Register, error) {
 	return r, nil
 }
 
+// Try tests whether the store at a URL can keep a witness. It reads the credentials anew, and uses its own connections.
+func (s *Stores) Try(ctx context.Context, location string) error {
+	tried, err := store.Open(location, s.File())
+	if err != nil {
+		return err
+	}
+	defer tried.Close()
+	_, err = tried.Try(ctx)
+	return err
+}
+
 // at returns the store at a URL, opened with the current credentials.
 func (s *Stores) at(location string) (*store.Store, error) {
 	s.mu.Lock()

@@ -28,6 +28,7 @@ func Declared(t testing.TB, root string) []string {
 		{"route admin", "internal/control", `^Admin\.`, literal(`^[A-Z]+ /.*`)},
 		{"peer call", "election", `^api[A-Z]`, literal(`^/.*`)},
 		{"peer call", "election/*", `^api[A-Z]|Call$`, literal(`^/.*`)},
+		{"peer call", "internal/daemon/*", `Call$`, literal(`^/.*`)},
 		{"peer protocol", "election/trust", `.`, literal(`^vipd-[a-z]+/\d+$`)},
 		{"reason code", "internal/diag", `^Reason[A-Z]`, literal(`.+`)},
 		{"lost code", "internal/diag", `^Lost[A-Z]`, literal(`.+`)},
