@@ -17,7 +17,7 @@ func TestWhoWouldBindOtherAddressesIsNamedByAllAndSucceedsLast(t *testing.T) {
 			h.cfg.Addresses = map[string][]string{
 				"vm1": {"10.0.0.5/24", "10.0.0.4/24"},
 				"vm2": {"10.0.0.6/24"},
-				"vm3": nil, // as a member of an earlier version
+				"vm3": nil, // a member without addresses
 				"vm4": {"10.0.0.4/24", "10.0.0.5/24"},
 			}[h.cfg.Name]
 		})

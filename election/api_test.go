@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// Earlier releases call these paths. A call that is served to more callers than before would be a hole.
+// These paths are the wire format. A call that is served to more callers than before would be a hole.
 func TestEachCallIsServedAtItsReleasedPathToItsCallers(t *testing.T) {
 	t.Parallel()
 	ofGroups := "/handover /ready /prepare /timing /inherit /pause /freeze /thaw /appoint /drill /drilled /report " +

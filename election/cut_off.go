@@ -2,7 +2,6 @@ package election
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -16,7 +15,7 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// No detour leads through a witness in a store, or through a member of an earlier release. A named group's leader whose
+// No detour leads through a witness in a store. A named group's leader whose
 // start needs the cluster's log then makes way, and is ineligible until it reaches that again.
 
 // stepDownIfCutOff runs on every host until ctx is done. A successor that answers is used soon. Otherwise the other
@@ -52,7 +51,7 @@ func (n *Node) stayIneligible(ctx context.Context) {
 		if n.group.Leading() {
 			n.releaseAndMakeWay(ctx)
 		}
-		if _, err := n.host.dirty.Write(ctx, nil); err == nil || errors.Is(err, dirty.ErrEarlierRelease) {
+		if _, err := n.host.dirty.Write(ctx, nil); err == nil {
 			return
 		}
 		wait.Sleep(ctx, max(n.group.Detect()/2, time.Second))

@@ -17,8 +17,7 @@ import (
 	"github.com/vipd/vipd/test/tier"
 )
 
-// setBack restarts a host with one step in its identity and none in its log, as after a snapshot of a release that knows of
-// no steps.
+// setBack restarts a host with one step in its identity and none in its log, as in a snapshot without steps.
 func (h *host) setBack(step cluster.Timing) {
 	h.t.Helper()
 	st := h.node.group.Machine.State()

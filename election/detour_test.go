@@ -73,7 +73,7 @@ func TestDetourLeadsOnlyToTheLeader(t *testing.T) {
 	})
 }
 
-// The third host cannot connect the second, like one of an earlier release.
+// The third host cannot connect the second.
 func TestGroupLeaderWithoutADetourMakesWayUntilItReachesTheClustersLeader(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()

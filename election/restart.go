@@ -63,8 +63,8 @@ func (n *Node) inherit(r *Record) {
 	}
 }
 
-// AnnounceRestart asks the members to wait for this host if it leads. A member that does not hear that, or is of an
-// earlier release, waits for detect as usual.
+// AnnounceRestart asks the members to wait for this host if it leads. A member that does not hear that
+// waits for detect as usual.
 func (n *Node) AnnounceRestart(ctx context.Context) {
 	if !n.group.Leading() {
 		return

@@ -97,20 +97,6 @@ func (b *Binder) Bindable() error {
 	return nil
 }
 
-// OtherNames returns the alternative names (ip-link(8), altname) of the
-// interfaces in this network namespace, by interface name.
-func OtherNames() (map[string][]string, error) {
-	links, err := netstate.Links()
-	if err != nil {
-		return nil, fmt.Errorf("list the names of the links: %w", explainNetlink(err))
-	}
-	names := make(map[string][]string)
-	for _, link := range links {
-		names[link.Attrs().Name] = link.Attrs().AltNames
-	}
-	return names, nil
-}
-
 // desired returns the kernel's representation of a VIP, as `ip address show`
 // would list it.
 func desired(a Address, link, seconds int) (netlink.Addr, error) {

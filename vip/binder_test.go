@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"os/exec"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -295,12 +294,7 @@ func TestALinkMayHaveSeveralNames(t *testing.T) {
 	a, _ := neighbours(t)
 	cfg := testConfig(float4)
 	cfg.Addresses[0].Interface = "enp9s0"
-	a.in(func() {
-		must(t, netlink.LinkAddAltName(a.link("eth0"), "enp9s0"))
-		if names, err := OtherNames(); err != nil || !slices.Contains(names["eth0"], "enp9s0") {
-			t.Errorf("names %v, %v", names, err)
-		}
-	})
+	a.in(func() { must(t, netlink.LinkAddAltName(a.link("eth0"), "enp9s0")) })
 	a.bind(cfg)
 }
 

@@ -36,7 +36,7 @@ func (g *Gate) pin() {
 	}
 }
 
-// unpin removes an instance's pins, also those that an earlier release has left behind.
+// unpin removes an instance's pins, also those that an earlier daemon has left behind.
 func unpin(instance string) {
 	paths, _ := filepath.Glob(pinPrefix(instance) + "*")
 	for _, path := range paths {

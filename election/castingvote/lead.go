@@ -6,7 +6,7 @@ import "go.uber.org/zap"
 
 // wantedLead returns what [pair.Ledger.Lead] should be after the last exchange.
 func (p *Pairing) wantedLead(s *pairState) uint64 {
-	if !s.consents { // 0.6.0 goes by the time of day alone
+	if !s.consents {
 		return 0
 	}
 	var reached uint64

@@ -63,11 +63,11 @@ type pairReport struct {
 	// Mute says that the sender's disk hangs and that it uses no vote, so the peer may count it as silent. The report
 	// has nothing else.
 	Mute bool `json:"mute,omitempty"`
-	// Nonce is the sender's, and Echo the last Nonce that it has got from its peer. 0.6.0 sends neither.
+	// Nonce is the sender's, and Echo the last Nonce that it has got from its peer.
 	Nonce string `json:"nonce,omitempty"`
 	Echo  string `json:"echo,omitempty"`
-	// Standing describes the sender's service, to decide which of two holders stays. 0.6.0 sends none.
-	Standing *pair.Standing `json:"standing,omitempty"`
+	// Standing describes the sender's service, to decide which of two holders stays.
+	Standing pair.Standing `json:"standing"`
 	// Carried says what may run on the sender, if the peer's log may lack that (Rule "carry").
 	Carried dirty.Record `json:"carried,omitzero"`
 	// Parts says that the sender's daemon is stopping, and that Carried is its last record.
@@ -185,10 +185,10 @@ func (p *Pairing) isSettled(s *pairState) bool {
 }
 
 // callInterval returns the time between calls. The interval is T/4 where two holders may be waiting to meet, and at
-// least a second for a peer of an earlier release, and outside the mode available for one that has long been silent.
+// least a second outside the mode available for a peer that has long been silent.
 func (p *Pairing) callInterval(s *pairState) time.Duration {
 	detect := p.host.Cluster.Detect()
-	if (s.earlier && p.silentFor(s) < detect/2) || (pair.ModeOf(s.Ledger.Voter) != pair.Available && p.silentFor(s) > 4*detect) {
+	if pair.ModeOf(s.Ledger.Voter) != pair.Available && p.silentFor(s) > 4*detect {
 		return max(detect/4, time.Second)
 	}
 	return detect / 4
@@ -209,12 +209,6 @@ func (p *Pairing) exchange(ctx context.Context) error {
 	sent := n.Now()
 	call := func() pairCall { return pairCall{peer.ID, p.report(peer.ID)} } // its tenures count back from now
 	theirs, err := apiPair.CallFresh(ctx, p.clusterVote.peers, string(peer.Address), call)
-	if errors.Is(err, rpc.ErrLegacyPeer) {
-		p.update(func(s *pairState) {
-			s.heard = n.Now()
-			s.earlier = true
-		})
-	}
 	if err != nil {
 		return err
 	}
@@ -287,12 +281,8 @@ func (p *Pairing) answer(ctx context.Context, call pairCall) (pairReport, error)
 	if call.To != p.host.Cluster.Self {
 		return pairReport{}, rpc.ErrUnexpectedPeer
 	}
-	// This precedes the lock, which a hung write may hold. 0.6.0 would take a report with Mute for an empty ledger, and
-	// so gets an error.
-	switch mute := p.isMute(); {
-	case mute && call.Report.Standing == nil:
-		return pairReport{}, errCannotVote
-	case mute:
+	// This precedes the lock, which a hung write may hold.
+	if p.isMute() {
 		return pairReport{Mute: true}, nil
 	}
 	p.writing.Lock()
@@ -314,7 +304,7 @@ func (p *Pairing) answer(ctx context.Context, call pairCall) (pairReport, error)
 // report returns this host's report for its peer.
 func (p *Pairing) report(to raft.ServerID) pairReport {
 	s := p.state.Load()
-	r := pairReport{Ledger: s.Ledger, Marks: p.marks.FullReport(to), Nonce: s.nonce, Echo: s.echo, Standing: new(p.standing(s))}
+	r := pairReport{Ledger: s.Ledger, Marks: p.marks.FullReport(to), Nonce: s.nonce, Echo: s.echo, Standing: p.standing(s)}
 	r.Carried = s.carried
 	r.Parts = s.parts
 	r.Unable = p.unavailableLogs()
@@ -337,21 +327,19 @@ func (p *Pairing) learn(from raft.ServerID, theirs pairReport) error {
 	}
 	// The marks come first. A host that was restored from a backup must know so before it acts on a vote.
 	p.marks.Learn(from, theirs.Marks)
-	standing := p.standingOf(theirs)
 	p.update(func(s *pairState) {
 		s.heard = p.host.Cluster.Now()
 		s.theirs = theirs.Ledger
-		s.standing = standing
+		s.standing = theirs.Standing
 		s.echo = theirs.Nonce
-		s.consents = theirs.Standing != nil
-		s.earlier = false
+		s.consents = true
 		s.mute = false
 		s.peerParts = theirs.Parts
 		if theirs.Carried.ID == string(from) && theirs.Carried.Number > s.peerCarried.Number {
 			s.peerCarried = theirs.Carried
 		}
 	})
-	if standing.Rank != s.standing.Rank { // the report may be a late one
+	if theirs.Standing.Rank != s.standing.Rank { // the report may be a late one
 		p.due.Send()
 	}
 	_, isPair := p.current() // a restored peer may be in a pair that has ended
@@ -364,7 +352,7 @@ func (p *Pairing) learn(from raft.ServerID, theirs pairReport) error {
 		return p.merge(theirs)
 	case group.LeftOut(ruleYield):
 		return nil
-	case s.active && !p.diskHangs() && s.Ledger.Outbids(p.standing(s), standing) && !group.LeftOut(ruleOutbid):
+	case s.active && !p.diskHangs() && s.Ledger.Outbids(p.standing(s), theirs.Standing) && !group.LeftOut(ruleOutbid):
 		if p.outbid(theirs) == nil { // with a full disk, the gates must still close
 			return nil
 		}

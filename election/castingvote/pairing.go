@@ -112,15 +112,13 @@ type pairState struct {
 	theirs pair.Ledger
 	// standing is what the peer has said there about its service: which groups it holds, and for how long.
 	standing pair.Standing
-	// consents says that the peer has sent a standing. Its release then knows Rule "consent", which 0.6.0 does not.
+	// consents says that the peer can take part in Rule "consent": it has reported, and its disk does not hang.
 	consents bool
 	// calling is since when this host's calls have not reached the peer, although the peer is heard; else 0. It reveals
 	// a network that passes calls in one direction only.
 	calling lease.Instant
 	// mute says that the peer cannot vote because its disk hangs. Its acknowledgements then do not count as contact.
 	mute bool
-	// earlier says that the peer runs a release without pairs.
-	earlier bool
 	// whole is the send time of the last call, if the peer has answered that it has no reason to fence this host;
 	// else 0.
 	whole lease.Instant
@@ -142,7 +140,7 @@ type pairState struct {
 	decided lease.Instant
 }
 
-// Stored is the state of the pair on this host's disk. It has a key of its own, which earlier releases leave alone. It
+// Stored is the state of the pair on this host's disk. It
 // is written in one piece, so a host cannot adopt the winner's ledger and forget to repair its logs.
 type Stored struct {
 	// Ledger says which host keeps each vote. It is the zero value until this host has been in a pair.
@@ -154,8 +152,8 @@ type Stored struct {
 	Discard bool `json:"discard,omitempty"`
 	// Keep has the IDs of the groups whose logs a discard must spare, because the winner could not send them again.
 	Keep []string `json:"keep,omitempty"`
-	// Rewind has the last index to keep of each log that has diverged, by the ID of the group. Without it, and on
-	// 0.6.0, Discard empties the logs.
+	// Rewind has the last index to keep of each log that has diverged, by the ID of the group. Without it,
+	// Discard empties the logs.
 	Rewind map[string]uint64 `json:"rewind,omitempty"`
 }
 

@@ -22,7 +22,7 @@ import (
 // and carries it, which means that each report to the peer includes the record. A daemon that stops does the same with
 // its last record. Both hosts commit the carried records before they next read the log.
 
-// keyCarried is the key of the carried record on this host's disk. Earlier releases leave it alone.
+// keyCarried is the key of the carried record on this host's disk.
 const keyCarried = "vipd/carried-record"
 
 // carriedLead is added to the number of a carried record. The log keeps the version with the highest number, and the
@@ -92,17 +92,16 @@ func (p *Pairing) CarriedBeyond(logged []dirty.Record) (newer []dirty.Record) {
 }
 
 // AwaitCarried returns an error unless this host knows what its peer carries. The two hosts' own votes can elect this
-// host before the hosts have met. Any one of four cases is enough:
+// host before the hosts have met. Any one of three cases is enough:
 //
 //   - The cluster is no pair, so nothing is carried.
 //   - This host is active: it has met its peer, whose report has the carried record, or has taken over from the peer.
-//   - The peer runs a release without pairs, which carries nothing.
 //   - The peer's last report has the same takeover as this host's ledger, so the loser has stored and sent its record.
 //     Before the first report, this case applies only to a host that knows of no takeover.
 func (p *Pairing) AwaitCarried(ctx context.Context) error {
 	knows := func() bool {
 		s, isPair := p.current()
-		return !isPair || s.active || s.earlier || s.Ledger.Takeover == s.theirs.Takeover
+		return !isPair || s.active || s.Ledger.Takeover == s.theirs.Takeover
 	}
 	if knows() {
 		return nil

@@ -15,7 +15,7 @@ import (
 // The record is the Raft term in which the host was told, and counts only while the host is in that term. So it needs no
 // erasing: a yield or a restore that undoes the removal brings a new leader, and `vipd recover` raises the term.
 
-// keyRemovedIn is the key of that term on this host's disk. Earlier releases leave it alone.
+// keyRemovedIn is the key of that term on this host's disk.
 const keyRemovedIn = "vipd/removed-in-term"
 
 // storedTerm returns the Raft term on the disk, in decimal digits. A missing or damaged term counts as 0. The store

@@ -130,7 +130,7 @@ func canRewind(st *datadir.Store, after uint64) bool {
 }
 
 // rewind removes the entries after an index. Raft's term goes back to the term of the last entry, since a later term
-// would depose a holder on 0.6.0. The time that this host has served in later terms is forgotten. A rewind can be
+// would depose the holder. The time that this host has served in later terms is forgotten. A rewind can be
 // repeated.
 func rewind(st *datadir.Store, after uint64) error {
 	last, err := st.LastIndex()

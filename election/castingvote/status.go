@@ -88,21 +88,6 @@ func (p *Pairing) standing(s *pairState) pair.Standing {
 	return own
 }
 
-// standingOf returns the peer's standing. 0.6.0 sends none, so its standing is derived from its tenures.
-func (p *Pairing) standingOf(theirs pairReport) (peer pair.Standing) {
-	if theirs.Standing != nil {
-		return *theirs.Standing
-	}
-	for _, c := range p.votes() {
-		if t := theirs.Tenures[c.group.Info.ID]; t.Lasts() && c.hasVIPs() {
-			peer.Holds = append(peer.Holds, c.group.Info.Name)
-			peer.Tenure = max(peer.Tenure, t.Began)
-		}
-	}
-	peer.Healthy = peer.Holds
-	return peer
-}
-
 // Tell implements [pair.Votes].
 func (p *Pairing) Tell(sight pair.Sight) {
 	if !p.state.Load().sight.Equal(sight) {

@@ -32,7 +32,7 @@ import (
 // A grant lasts as long as its claim. It is stored in the host's identity, so it survives a restart and needs no quorum
 // then.
 
-// The peer calls of this package. Paths and bodies are the wire format, which must stay compatible with earlier releases.
+// The peer calls of this package. Paths and bodies are the wire format.
 //
 //nolint:gochecknoglobals // never changed
 var (
@@ -144,14 +144,14 @@ func (c *Claims) Next() cluster.Claim {
 func (c *Claims) Granted(group string, addresses []string) error {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	last, granted, _ := c.loadStored()
+	_, granted, _ := c.loadStored()
 	lacking := slices.DeleteFunc(slices.Clone(addresses), func(a string) bool {
 		return containsSorted(granted[group], a) && (c.asked == nil || containsSorted(c.asked[group], a))
 	})
 	if len(lacking) == 0 {
 		return nil
 	}
-	if group == "" && (!c.group.IsMember() || (last.Number == 0 && c.hasLegacyPeer())) { // there are no groups
+	if group == "" && !c.group.IsMember() { // there are no groups
 		return nil
 	}
 	for _, d := range c.disputes {
@@ -179,7 +179,7 @@ func (c *Claims) AwaitGrant(ctx context.Context, group string, addresses []strin
 
 // AwaitsFirstGrant reports whether this host had never made a claim when it
 // started, and the cluster has not answered its first one yet. That is the case
-// after a join, and on the first start after an upgrade from a version without
+// after a join, and on the first start on data without
 // groups. It does not replace [Claims.Granted].
 func (c *Claims) AwaitsFirstGrant() bool {
 	c.mu.RLock()
@@ -197,12 +197,6 @@ func (c *Claims) Preview(addresses map[string][]string) []cluster.Dispute {
 	return c.group.Machine.State().Apply(cluster.Command{Claim: &claim}).Disputes()
 }
 
-// hasLegacyPeer reports whether any member predates groups, in which case there
-// are none.
-func (c *Claims) hasLegacyPeer() bool {
-	return slices.ContainsFunc(c.group.Machine.State().Members, func(m cluster.Member) bool { return m.Groups == nil })
-}
-
 // containsSorted reports whether a sorted list contains address.
 func containsSorted(sorted []string, address string) bool {
 	_, found := slices.BinarySearch(sorted, address)
@@ -217,7 +211,7 @@ func (c *Claims) SyncLoop(ctx context.Context) {
 	}
 	for ctx.Err() == nil {
 		changed := c.group.Changed.Next()
-		if c.group.IsMember() && !c.hasLegacyPeer() {
+		if c.group.IsMember() {
 			if err := errors.Join(c.saveEstablished(), c.submit(ctx, c.Next())); err != nil {
 				c.group.Log.Debug("the cluster does not know yet which addresses this host has", zap.Error(err))
 			}

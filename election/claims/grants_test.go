@@ -152,7 +152,7 @@ func TestAClaimThatTheDiskLacksVoidsItsGrants(t *testing.T) {
 	}
 }
 
-func TestAMemberWithoutGroupsExemptsOnlyAHostThatNeverClaimed(t *testing.T) {
+func TestStoredDataWithoutClaimsGrantsNothingBeforeTheFirst(t *testing.T) {
 	withClaimant(t, func(c claimant) {
 		c.commit(cluster.Command{Member: &cluster.Member{ID: "2", Name: "vm2"}})
 		c.expect("after a claim", "")
@@ -160,10 +160,8 @@ func TestAMemberWithoutGroupsExemptsOnlyAHostThatNeverClaimed(t *testing.T) {
 		if err := c.identity.Change(func(id *datadir.Identity) error { id.Claim = cluster.Claim{}; return nil }); err != nil {
 			c.t.Fatal(err)
 		}
-		c.expect("without a claim", "", disputed, undisputed)
+		c.expect("without a claim", "")
 		c.expect("without a claim", "web")
-		c.otherClaims(1)
-		c.expect("when all members know groups", "")
 		c.Claim("", nil)
 		if first := c.Next(); first.Number != 1 {
 			c.t.Errorf("the first claim is %v", first)

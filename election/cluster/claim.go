@@ -82,7 +82,7 @@ func (s State) Disputes() []Dispute {
 	names := make(map[string]map[string][]string) // member names, by address and group
 	for _, m := range s.Members {
 		claim, known := s.ClaimOf(m.ID)
-		if !known { // the member predates groups or has just been admitted
+		if !known { // the member has just been admitted, or the data has no claims
 			claim.Addresses = map[string][]string{"": withoutPrefix(m.Addresses)}
 		}
 		for group, addresses := range claim.Addresses {

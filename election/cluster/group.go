@@ -34,14 +34,10 @@ func (s State) Group(name string) (Group, bool) {
 }
 
 // Unfounded returns the names of configured groups that have not been
-// bootstrapped yet. It returns none while any member runs a version without
-// groups, because that member would drop the bootstrap record.
+// bootstrapped yet.
 func (s State) Unfounded() []string {
 	var names []string
 	for _, m := range s.Members {
-		if m.Groups == nil {
-			return nil
-		}
 		names = append(names, m.Groups...)
 	}
 	slices.Sort(names)

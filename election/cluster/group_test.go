@@ -25,9 +25,9 @@ func TestAGroupWaitsForMembersThatKnowNoGroups(t *testing.T) {
 		state State
 		want  []string
 	}{
-		"all know groups":        {with([]string{"web", "db"}, []string{}, []string{"web", "mail"}), []string{"mail", "web"}},
-		"one runs an older vipd": {with([]string{"web"}, nil), nil},
-		"all are founded":        {with([]string{"db"}), []string{}},
+		"some are new":      {with([]string{"web", "db"}, []string{}, []string{"web", "mail"}), []string{"mail", "web"}},
+		"one has no groups": {with([]string{"web"}, nil), []string{"web"}},
+		"all are founded":   {with([]string{"db"}), []string{}},
 	} {
 		if got := c.state.Unfounded(); !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s: %v, want %v", name, got, c.want)

@@ -30,7 +30,7 @@ type Change struct {
 	To     string    `json:"to"`
 	Term   uint64    `json:"term"`
 	Reason string    `json:"reason"`
-	// The codes of Reason and Lost; empty in data from earlier releases. See package diag.
+	// The codes of Reason and Lost; stored entries may lack them. See package diag.
 	ReasonCode string `json:"reason_code,omitempty"`
 	LostCode   string `json:"lost_code,omitempty"`
 
@@ -62,7 +62,7 @@ type Change struct {
 	Undone  string        `json:"undone,omitempty"` // such as "freeze, service stop"
 	Healed  time.Time     `json:"healed,omitzero"`  // when that host reported them
 
-	// Tracked says that the new holder reports when its service is up, which earlier releases do not.
+	// Tracked says that the new holder reports when its service is up. Otherwise its run is derived from this change.
 	Tracked bool `json:"tracked,omitempty"`
 }
 
@@ -141,7 +141,7 @@ func (c Cause) code() string {
 	case ByRecovery:
 		return diag.ReasonRecovery
 	}
-	return diag.ReasonUnknown // from a later release
+	return diag.ReasonUnknown // a cause that this version does not know
 }
 
 const (

@@ -1,7 +1,7 @@
 package cluster
 
 // Reach is a member's part in the end-to-end check, in which the standbys verify that the VIPs answer from
-// the holder. It is empty for a member that takes no part, as behind a load balancer or with an older vipd.
+// the holder. It is empty for a member that takes no part, as behind a load balancer.
 type Reach struct {
 	// MACs are the hardware addresses from which the member answers for the VIPs when it holds them.
 	MACs []string `json:"macs,omitempty"`

@@ -280,7 +280,7 @@ func (s State) Namesake(m Member) (Member, bool) {
 	return s.find(func(o Member) bool { return o.ID != m.ID && strings.EqualFold(o.Name, m.Name) })
 }
 
-// Versions lists each member's version. When the list changes, an older version
+// Versions lists each member's version. When the list changes, another version
 // may have dropped unknown fields from other members' records.
 func (s State) Versions() (text string) {
 	for _, m := range s.Members {

@@ -13,7 +13,7 @@ func renew(l Lineage, run string, times int) Lineage {
 }
 
 func TestLineageLacksTheMarksAfterItsBackup(t *testing.T) {
-	for name, backup := range map[string]Lineage{"earlier release": {}, "same run": renew(Lineage{}, "a", 3), "earlier run": renew(Lineage{}, "0", 3)} {
+	for name, backup := range map[string]Lineage{"no lineage": {}, "same run": renew(Lineage{}, "a", 3), "earlier run": renew(Lineage{}, "0", 3)} {
 		later := renew(backup, "a", 2)
 		if !later.Has(backup.Last()) || !later.Has(later.Last()) || !renew(later, "b", 1).Has(later.Last()) {
 			t.Errorf("%s: %v lacks one of its own marks", name, later)

@@ -52,8 +52,7 @@ func (b *fenceBoard) Posted() fence.Requests { return Fences(b.cluster.Machine.S
 func (b *fenceBoard) Changed() <-chan struct{} { return b.cluster.Changed.Next() }
 
 func (b *fenceBoard) Post(ctx context.Context, by string, requests []fence.Request) (fence.Requests, error) {
-	all, err := apiPostFences.CallLeader(ctx, b.peers, postedFences{by, requests})
-	return all, translateLegacy(err)
+	return apiPostFences.CallLeader(ctx, b.peers, postedFences{by, requests})
 }
 
 func (b *fenceBoard) Keep(requests []fence.Request) <-chan struct{} {

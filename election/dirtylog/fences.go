@@ -10,7 +10,7 @@ import (
 
 // This file stores the open requests for fences in the default group's log. A fence device may act on a request long
 // after it was made, so a host that is its target must not start a service meanwhile. Each member has one list of the
-// requests that it has made. It is wrapped in a claim, which earlier releases keep without reading it.
+// requests that it has made. It is wrapped in a claim.
 
 // fencesPrefix begins the ID under which the cluster's log stores a member's open requests.
 const fencesPrefix = "fences:"

@@ -2,7 +2,6 @@ package dirtylog
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -152,15 +151,7 @@ func (l *Log) Write(ctx context.Context, r *dirty.Record) ([]dirty.Record, error
 // send makes one such request to the leader.
 func (l *Log) send(ctx context.Context, r *dirty.Record) ([]dirty.Record, error) {
 	all, err := apiWriteDirty.CallLeader(ctx, l.peers, r)
-	return all, translateLegacy(l.witness.NoteCutOff(err))
-}
-
-// translateLegacy translates the error of a call that the other host does not know.
-func translateLegacy(err error) error {
-	if errors.Is(err, rpc.ErrLegacyPeer) {
-		return dirty.ErrEarlierRelease
-	}
-	return err
+	return all, l.witness.NoteCutOff(err)
 }
 
 // EndedClean returns the last argument of SetEndedClean on this host, or "".

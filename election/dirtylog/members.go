@@ -2,8 +2,6 @@ package dirtylog
 
 import (
 	"context"
-	"errors"
-	"slices"
 	"strings"
 	"time"
 
@@ -20,7 +18,7 @@ import (
 // a service may start: every other host must be clean, which means that the service is known not to run there, or be
 // fenced. It knows nothing of Raft, and this file decides nothing.
 //
-// Besides the records in the cluster's log, each group's own log has evidence that earlier releases rely on: the
+// Besides the records in the cluster's log, each group's own log has evidence too: the
 // unreleased holders, which have lost the lease without reporting that their service has stopped, and a failed stop in
 // a member's record. A proof that a host is clean must clear those too.
 
@@ -39,8 +37,7 @@ type clearRequest struct {
 	Term uint64 `json:"term"` // the proof covers only its tenures before this term
 }
 
-// Members implements [dirty.Members] for one group. A call to a member whose release does not know it fails with
-// [dirty.ErrEarlierRelease].
+// Members implements [dirty.Members] for one group.
 type Members struct {
 	group      *group.Group
 	replicator *group.Replicator
@@ -87,11 +84,10 @@ func (d *Members) Peers() (all []dirty.Peer) {
 			_, m, _ := d.group.Find(string(s.ID))
 			if known, ok := d.group.Host.Cluster.Machine.State().Member(m.ID); ok { // a new group has no record of a silent host
 				m.Name = known.Name
-				m.Version = known.Version
 			}
 			all = append(all, dirty.Peer{
-				Identity: dirty.Identity{ID: m.ID, Name: m.Name, Address: m.Address}, Version: m.Version, StopFailure: m.StopFailure,
-				Held: LastTermOf(d.group.Machine.State().History, m.Name), Candidate: !m.Witness, Paused: m.Paused, Unmanaged: m.Unmanaged,
+				Identity: dirty.Identity{ID: m.ID, Name: m.Name, Address: m.Address}, StopFailure: m.StopFailure,
+				Held: LastTermOf(d.group.Machine.State().History, m.Name), Candidate: !m.Witness, Unmanaged: m.Unmanaged,
 				Heard: d.group.Reachable(s.ID), Absent: m.Stopped || d.group.Contact(s.ID, d.group.Leader()) > d.group.Detect(),
 			})
 		}
@@ -155,12 +151,11 @@ func (d *Members) addressOf(id string) string {
 
 // Ask asks a member what may run there.
 func (d *Members) Ask(ctx context.Context, id string, q dirty.Question) (dirty.Answer, error) {
-	a, err := apiAskDirty.Call(ctx, d.peers, d.addressOf(id), q)
-	return a, translateLegacy(err)
+	return apiAskDirty.Call(ctx, d.peers, d.addressOf(id), q)
 }
 
 // Reserve announces that this host is about to fence a member, and fails with [dirty.ErrNeeded] if a quorum needs that
-// member. A leader of an earlier release takes no reservations, and the group's own check must then do.
+// member.
 func (d *Members) Reserve(ctx context.Context, id string, during time.Duration) error {
 	// This group is checked first, since its contacts may differ from those of the cluster's leader. A refusal here
 	// then leaves no reservation behind, which would count the member as gone for the other groups.
@@ -168,7 +163,7 @@ func (d *Members) Reserve(ctx context.Context, id string, during time.Duration) 
 		return dirty.ErrNeeded
 	}
 	switch granted, err := ReserveCall.CallLeader(ctx, d.peers, Reservation{id, d.group.Info.Name, during}); {
-	case granted, errors.Is(err, rpc.ErrLegacyPeer):
+	case granted:
 		return nil
 	case err != nil:
 		return d.ofCluster.NoteCutOff(err)
@@ -178,33 +173,18 @@ func (d *Members) Reserve(ctx context.Context, id string, during time.Duration) 
 
 // FenceFrom asks the member id to carry out a fence, and waits for the result. That member is not the target.
 func (d *Members) FenceFrom(ctx context.Context, id string, o dirty.Order) error {
-	return translateLegacy(apiFence.Call(ctx, d.peers, d.addressOf(id), o))
+	return apiFence.Call(ctx, d.peers, d.addressOf(id), o)
 }
 
 // ConfirmOn passes an operator's confirmation that the service has stopped to the member that it is about.
 func (d *Members) ConfirmOn(ctx context.Context, id string) error {
-	return translateLegacy(apiConfirm.Call(ctx, d.peers, d.addressOf(id), rpc.None{}))
+	return apiConfirm.Call(ctx, d.peers, d.addressOf(id), rpc.None{})
 }
 
 // Acquit has the group's leader remove a host from the unreleased holders and erase its failed stop, unless the host
-// has held in term or a later one. A leader of an earlier release can only be made to erase the failure, so the call
-// then fails if the host is still listed.
+// has held in term or a later one.
 func (d *Members) Acquit(ctx context.Context, id string, term uint64) error {
-	err := apiClear.CallLeader(ctx, d.peers, clearRequest{id, term})
-	if !errors.Is(err, rpc.ErrLegacyPeer) {
-		return err
-	}
-	st := d.group.Machine.State()
-	if m, _ := st.Member(id); dirty.Untag(m.StopFailure) != "" {
-		m.StopFailure = ""
-		if err := d.reporter.Send(ctx, m); err != nil {
-			return err
-		}
-	}
-	if slices.ContainsFunc(st.Unfenced, func(h cluster.Holder) bool { return h.ID == id }) {
-		return dirty.ErrEarlierRelease
-	}
-	return nil
+	return apiClear.CallLeader(ctx, d.peers, clearRequest{id, term})
 }
 
 // ReportUnmanaged sets whether an operator may run the service on this host by hand. It does not wait for the log.
@@ -219,7 +199,7 @@ func (d *Members) AwaitReport(ctx context.Context) {
 
 // ForgetUnmanaged clears [cluster.Member.Unmanaged] for another member, until the member reports the flag again.
 func (d *Members) ForgetUnmanaged(ctx context.Context, id string) error {
-	return translateLegacy(apiForgetUnmanaged.CallLeader(ctx, d.peers, id))
+	return apiForgetUnmanaged.CallLeader(ctx, d.peers, id)
 }
 
 // serveForget serves [Members.ForgetUnmanaged] on the leader.

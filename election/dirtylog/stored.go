@@ -14,10 +14,9 @@ import (
 
 // A host is dirty while a service may run on it. The logs have two kinds of evidence for that:
 //
-//   - The default group's log has a [dirty.Record] for each host. It is wrapped in a claim, which earlier releases keep
-//     without reading it.
+//   - The default group's log has a [dirty.Record] for each host. It is wrapped in a claim.
 //   - Each group's log lists its unreleased holders: hosts that have held the VIPs, and have neither reported a clean
-//     stop nor been fenced. Earlier releases know only these, and a failed stop in a member's record.
+//     stop nor been fenced. Data without dirty records has only these, and a failed stop in a member's record.
 //
 // The functions only read a state or build a command; the caller commits it.
 

@@ -8,7 +8,7 @@ import (
 	"github.com/vipd/vipd/election/rpc"
 )
 
-// The peer calls of this package. Paths and bodies are the wire format, which must stay compatible with earlier releases.
+// The peer calls of this package. Paths and bodies are the wire format.
 //
 //nolint:gochecknoglobals // never changed
 var (

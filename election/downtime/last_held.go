@@ -51,7 +51,7 @@ func (w *Tracker) CurrentDowntime() time.Duration {
 type lastHeld struct {
 	Ago      time.Duration    `json:"ago"`
 	Measured cluster.Accuracy `json:"measured"`
-	Change   time.Time        `json:"change,omitzero"` // of the member's last change of holder before that term; none up to 0.5.0
+	Change   time.Time        `json:"change,omitzero"` // of the member's last change of holder before that term; zero if it has none
 }
 
 // fits is false if the estimate is about a holder that h lacks, such as one that restored hosts have elected.

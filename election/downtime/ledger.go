@@ -15,12 +15,12 @@ import (
 
 // Run is a time in which one host had the VIPs and its service was up. Its JSON is stored.
 type Run struct {
-	Host   string    `json:"host"`
-	Term   uint64    `json:"term"`
-	Number int       `json:"number,omitempty"` // of the runs in that term
-	ID     int64     `json:"id,omitempty"`     // tells runs apart if restored hosts have used a term again
-	Began  time.Time `json:"began"`            // by the clock of the leader that has recorded it, like Ended
-	Legacy bool      `json:"legacy,omitempty"` // derived from a change of holder that an earlier release has recorded
+	Host    string    `json:"host"`
+	Term    uint64    `json:"term"`
+	Number  int       `json:"number,omitempty"` // of the runs in that term
+	ID      int64     `json:"id,omitempty"`     // tells runs apart if restored hosts have used a term again
+	Began   time.Time `json:"began"`            // by the clock of the leader that has recorded it, like Ended
+	Derived bool      `json:"legacy,omitempty"` // from a change of holder that is not [cluster.Change.Tracked]
 	End
 }
 
@@ -67,7 +67,7 @@ func (l Ledger) Wants(r Run, term uint64) bool {
 	if !known {
 		return i > 0 || len(l.Runs) == 0 // otherwise it is in the totals
 	}
-	same := r.ID == l.Runs[i].ID || l.Runs[i].Legacy
+	same := r.ID == l.Runs[i].ID || l.Runs[i].Derived
 	return same && r.Over() && (!l.isLate(i, term) || l.Runs[i].Measured != cluster.Exact)
 }
 
@@ -126,8 +126,8 @@ func (l Ledger) WithEstimate(r Run, e End) Ledger {
 	return l
 }
 
-// WithLegacy adds the runs of holders of earlier releases, who report none, from their changes of holder.
-func (l Ledger) WithLegacy(history cluster.Record) Ledger {
+// WithHistory adds the runs that follow from the untracked changes of holder, as in data without a ledger.
+func (l Ledger) WithHistory(history cluster.Record) Ledger {
 	if len(l.Runs) == 0 {
 		for _, d := range history.Days {
 			l = l.plus(d.Date, Total{Planned: d.Asked, Unplanned: d.Unheld - d.Asked, Longest: d.Longest})
@@ -145,7 +145,7 @@ func (l Ledger) WithLegacy(history cluster.Record) Ledger {
 		if len(l.Runs) > 0 && !last.Over() {
 			l.Runs[len(l.Runs)-1].End = EndBefore(c, c.Time.Add(-c.Unheld-c.Stopping), cmp.Or(c.Measured, cluster.AtLeast))
 		}
-		r := Run{Host: c.To, Term: c.Term, Began: c.Time.Add(c.Started), Legacy: true}
+		r := Run{Host: c.To, Term: c.Term, Began: c.Time.Add(c.Started), Derived: true}
 		if c.Term == last.Term {
 			r.Number = last.Number + 1
 		}

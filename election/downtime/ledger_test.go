@@ -76,7 +76,7 @@ func TestLedgerTakesNoEndFromAnotherRunOfTheSameTerm(t *testing.T) {
 	}{
 		"the same run":  {Run{Term: 2, ID: 40}, true},
 		"another run":   {Run{Term: 2, ID: 1}, false},
-		"a derived run": {Run{Term: 2, Legacy: true}, true},
+		"a derived run": {Run{Term: 2, Derived: true}, true},
 	} {
 		if l, _ := (Ledger{Runs: []Run{test.stored}}).With(report, 3); l.Last().Over() != test.taken {
 			t.Errorf("%s: %+v", name, l.Last())
@@ -117,9 +117,9 @@ func TestStoredHistoryWithoutALedgerKeepsItsDowntime(t *testing.T) {
 		{Time: at(99), From: "vm3", To: "vm1", Term: 4, Measured: cluster.AtMost, Unheld: 19 * s},
 		{Time: at(200), From: "vm1", To: "vm2", Term: 5, Measured: cluster.AtMost, Unheld: s, Tracked: true},
 	}}
-	l, failure := Ledger{}.WithLegacy(history), Outage{Began: at(60), Ended: at(70), Term: 2}
+	l, failure := Ledger{}.WithHistory(history), Outage{Began: at(60), Ended: at(70), Term: 2}
 	const want = "16-22/6 40-50/0 60-70/0 80-99/0 = 9+43"
-	if got, again := review(l, 0, failure), review(l.WithLegacy(history), 0, failure); got != want || again != want {
+	if got, again := review(l, 0, failure), review(l.WithHistory(history), 0, failure); got != want || again != want {
 		t.Errorf("got %s, then %s", got, again)
 	}
 }
@@ -144,7 +144,7 @@ func TestLedgerAsSeenAddsWhatNobodyCanRecord(t *testing.T) {
 
 func TestLedgerKeepsItsStoredForm(t *testing.T) {
 	r := run(3, 1, 2, true)
-	r.Number, r.Legacy = 1, true
+	r.Number, r.Derived = 1, true
 	const want = `{"runs":[{"host":"vm1","term":3,"number":1,"began":"1970-01-01T00:00:01Z","legacy":true,"ended":"1970-01-01T00:00:02Z",` +
 		`"measured":"exact","planned":true,"reason":"why"}],"days":[{"date":"1970-01-01","p":1,"u":2,"l":3}]}`
 	if got := (Ledger{[]Run{r}, []Day{{"1970-01-01", Total{1, 2, 3}}}}).Encode(nil); string(got) != want {

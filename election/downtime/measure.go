@@ -2,7 +2,6 @@ package downtime
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -78,7 +77,7 @@ func (w *Tracker) measureAfter(ctx context.Context) bool {
 	l, err := rpc.LeadCall.CallLeader(ctx, w.peers, rpc.None{})
 	end()
 	if err != nil || !l.Holding.Held || l.Term <= last.term {
-		return errors.Is(err, rpc.ErrLegacyPeer) // release 0.1.0 does not report how long it has held
+		return false
 	}
 	if l.Term > last.term+1 && w.group.Raft.AppliedIndex() < l.Commit {
 		return false // another host may have held in between
@@ -103,11 +102,11 @@ func (w *Tracker) measureAfter(ctx context.Context) bool {
 	return true
 }
 
-// flush sends the queued measurements to the leader. It returns true if the leader has all that it can record.
+// flush sends the queued measurements to the leader. It returns true if the leader has them all.
 func (w *Tracker) flush(ctx context.Context) bool {
 	err := w.measurements.drain(func(m cluster.Measurement) error { return apiMeasured.CallLeader(ctx, w.peers, m) })
 	if err != nil {
 		w.group.Log.Debug("the downtime is not recorded in the cluster yet", zap.Error(err))
 	}
-	return err == nil || errors.Is(err, rpc.ErrLegacyPeer)
+	return err == nil
 }

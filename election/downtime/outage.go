@@ -32,8 +32,8 @@ type Start struct {
 	Time time.Time
 }
 
-// WithSighting returns the list, oldest first, after a sighting, and whether that differs. A holder of an earlier release
-// reports nothing, so its start ends an outage.
+// WithSighting returns the list, oldest first, after a sighting, and whether that differs. A stored history may have a holder
+// without a sighting, whose start then ends an outage.
 func WithSighting(list []Outage, s Sighting, starts []Start) (next []Outage, changed bool) {
 	next = slices.Clone(list)
 	last := len(next) - 1

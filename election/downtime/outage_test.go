@@ -24,12 +24,12 @@ func TestOutageLastsUntilSomeHolderHasTheServiceUp(t *testing.T) {
 		want      string
 		writes    int
 	}{
-		"no failure":         {[]Sighting{up(1, 1), up(2, 2)}, nil, "", 0},
-		"without a move":     {[]Sighting{down(1, 1), down(1, 2), up(1, 5), up(1, 6)}, nil, "1-5 ", 2},
-		"across moves":       {[]Sighting{down(1, 1), down(2, 2), down(3, 3), up(3, 45)}, []Start{{2, outageAt(2)}, {3, outageAt(44)}}, "1-45 ", 4},
-		"two":                {[]Sighting{down(1, 1), up(2, 2), down(2, 7), up(2, 9)}, nil, "1-2 7-9 ", 4},
-		"an earlier release": {[]Sighting{down(1, 1), up(3, 900)}, []Start{{1, outageAt(0)}, {2, outageAt(3)}}, "1-3 ", 2},
-		"a slow clock":       {[]Sighting{down(1, 10), up(2, 4)}, nil, "10-10 ", 2},
+		"no failure":     {[]Sighting{up(1, 1), up(2, 2)}, nil, "", 0},
+		"without a move": {[]Sighting{down(1, 1), down(1, 2), up(1, 5), up(1, 6)}, nil, "1-5 ", 2},
+		"across moves":   {[]Sighting{down(1, 1), down(2, 2), down(3, 3), up(3, 45)}, []Start{{2, outageAt(2)}, {3, outageAt(44)}}, "1-45 ", 4},
+		"two":            {[]Sighting{down(1, 1), up(2, 2), down(2, 7), up(2, 9)}, nil, "1-2 7-9 ", 4},
+		"no sighting":    {[]Sighting{down(1, 1), up(3, 900)}, []Start{{1, outageAt(0)}, {2, outageAt(3)}}, "1-3 ", 2},
+		"a slow clock":   {[]Sighting{down(1, 10), up(2, 4)}, nil, "10-10 ", 2},
 	} {
 		var list []Outage
 		got, writes := "", 0

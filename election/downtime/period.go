@@ -66,8 +66,8 @@ func (l Ledger) periodsAfter(i int, failures []Outage, now time.Time) (periods [
 		p.Open = false
 		p.Term = l.Runs[i+1].Term
 	}
-	if r.Legacy {
-		periods = legacyFailures(r, failures, cmp.Or(r.Ended, p.Ended), now)
+	if r.Derived {
+		periods = derivedFailures(r, failures, cmp.Or(r.Ended, p.Ended), now)
 	}
 	if !r.Over() || (!p.Open && !p.Ended.After(p.Began)) {
 		return periods
@@ -90,8 +90,8 @@ func (l Ledger) periodsAfter(i int, failures []Outage, now time.Time) (periods [
 	return append(periods, p)
 }
 
-// legacyFailures returns the parts of a derived run, which lasts until end, in which the service had failed.
-func legacyFailures(r Run, failures []Outage, end, now time.Time) (periods []Period) {
+// derivedFailures returns the parts of a derived run, which lasts until end, in which the service had failed.
+func derivedFailures(r Run, failures []Outage, end, now time.Time) (periods []Period) {
 	for _, o := range failures {
 		p := Period{Began: o.Began, Ended: cmp.Or(o.Ended, end), Measured: cluster.Exact, Host: o.Host, Reason: o.Reason, After: r.Term}
 		if p.Began.Before(r.Began) {

@@ -30,7 +30,7 @@ func (w *Tracker) storedLedger() Ledger {
 
 // Ledger returns when the group was served. It does not block.
 func (w *Tracker) Ledger() Ledger {
-	return w.storedLedger().WithLegacy(w.group.Machine.State().Review(time.Time{}))
+	return w.storedLedger().WithHistory(w.group.Machine.State().Review(time.Time{}))
 }
 
 func (w *Tracker) answerClock(context.Context, rpc.None) (leaderClock, error) {

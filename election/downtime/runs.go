@@ -180,7 +180,7 @@ func (w *Tracker) reportRuns(ctx context.Context, mayWait bool) {
 		return // the change of holder comes first, and says why the previous run has ended
 	}
 	for _, r := range unreported {
-		if err := w.reportRun(ctx, r); err != nil && !errors.Is(err, rpc.ErrLegacyPeer) {
+		if err := w.reportRun(ctx, r); err != nil {
 			w.group.Log.Debug("the downtime is not in the history yet", zap.Error(err))
 			return
 		}

@@ -13,7 +13,7 @@ import (
 )
 
 // Tracker is the one recorder of downtime. [Tracker.SetTenure] tells it of each change on this host, and it derives
-// three records from those. All three are stored, because earlier releases read them:
+// three records from those. All three are stored:
 //
 //   - runs, in which clients were served. The downtime that vipd reports is the time between two runs (runs.go).
 //   - tenures, in which this host had the VIPs. The time between two is measured for the history (measure.go).

@@ -3,7 +3,7 @@ package fitness
 import "strings"
 
 // keyKilledUnits keeps the units that vipd has killed on this host and that have not started since, since what they
-// have left may outlast a reboot. Releases up to 0.7.0 leave the key alone.
+// have left may outlast a reboot.
 const keyKilledUnits = "vipd/killed-units"
 
 // KilledUnits returns the last argument of [Reporter.StoreKilledUnits].

@@ -39,7 +39,6 @@ func (r *Reporter) LossReason() (code, text string) {
 	case l.Silent:
 		return diag.LostDiskHung, cmp.Or(strings.Join(r.store.Trouble(), "; "), "data directory: a write hung")
 	case l.Late:
-		// Earlier releases look for the words "its clock stood still".
 		return diag.LostClockStopped,
 			"the others continued without this host: this host was probably suspended, and its clock stood still; did the hypervisor suspend or move it?"
 	case l.Unable:

@@ -8,7 +8,7 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-func TestWhatAnEarlierLeaderLeavesOutIsNotToldEachSecond(t *testing.T) {
+func TestWhatALeaderOfAnotherVersionLeavesOutIsNotToldEachSecond(t *testing.T) {
 	me := cluster.Member{ID: "a", Name: "vm1", Addresses: []string{"192.0.2.100/32"}}
 	var kept cluster.Member // what a leader keeps that knows nothing of addresses
 	var last sentReport

@@ -19,7 +19,7 @@ import (
 // Responses are in the order of the heartbeats.
 //
 // A heartbeat named boundName has the sender's bound in place of the term, for all later heartbeats on the connection. It
-// is answered like that of an unknown group, which is what earlier releases take it for.
+// is answered like that of an unknown group.
 const (
 	headerSize = 2
 	termSize   = 8

@@ -17,7 +17,7 @@ import (
 //     quarantine covers the bound of the candidate, and a candidate's quarantine the bounds of its voters.
 //
 // Raft's requests have the bound in the fields Leader and Candidate. Raft reads these only if the header has no
-// address, so earlier releases ignore it. They send their address there, which is text and so never begins with
+// address, so it ignores the bound. Raft itself puts an address there, which is text and so never begins with
 // boundMark. A vote has it in the field Peers, which only versions of Raft's protocol use that no release speaks.
 
 const (

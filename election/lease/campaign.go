@@ -204,7 +204,7 @@ func (c *campaign) better(other raft.ServerID) raft.ServerID {
 }
 
 // preferencePrefix marks the result of [campaign.better] in the address field
-// of a granted pre-vote. Raft and earlier releases do not read that field.
+// of a granted pre-vote. Raft does not read that field.
 const preferencePrefix = "prefers "
 
 // preferredIn returns the preference in a pre-vote response, if it has one.

@@ -71,6 +71,7 @@ func (r *scriptedRaft) Campaigning(term uint64) bool      { return r.stands && t
 func (r *scriptedRaft) Leading(term uint64) bool          { return term == r.term }
 func (r *scriptedRaft) LastIndex() uint64                 { return r.last }
 func (r *scriptedRaft) Snapshot() (index, term uint64)    { return 0, 0 }
+func (r *scriptedRaft) IsPast(_, _ uint64) bool           { return false }
 func (r *scriptedRaft) Forget(uint64) error               { return nil }
 func (r *scriptedRaft) CallAgain()                        { r.again++ }
 
@@ -420,7 +421,7 @@ func TestAPromiseCoversTheBoundThatTheLeaderSends(t *testing.T) {
 		{EncodeBound(3000), 12_850},
 		{EncodeBound(100), 10_950},
 		{EncodeBound(-1), 10_000 + Instant(promiseFor(maxBound))},
-		{[]byte("[::1]:760"), 10_950}, // an earlier release
+		{[]byte("[::1]:760"), 10_950}, // an address in place of a bound
 	} {
 		for _, fast := range []bool{false, true} {
 			g := newGuarded(t, succeed)

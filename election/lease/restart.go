@@ -15,7 +15,7 @@ import (
 
 // Record is the state of a suspended [Protocol]. A record is valid only on the boot that made it, since its instants
 // are readings of that boot's clock. A record is valid only once, and only if the Protocol never continues, since the
-// record would lack any later promise. Other releases read its JSON.
+// record would lack any later promise. Its JSON is stored.
 type Record struct {
 	Self       raft.ServerID `json:"self"`       // the member whose state this is
 	Started    Instant       `json:"started"`    // the last start without a record

@@ -59,8 +59,7 @@ var errNotStored = errors.New("this member cannot store the entries")
 // keep its list of members although the log has a later one. Such a snapshot comes from a call that timed out, or from
 // the leader's last attempt to reach a removed member that had this address.
 func (g *Guard) handleSnapshot(call raft.RPC, c *raft.InstallSnapshotRequest) (any, error) {
-	view, ok := g.raft.(*View) // replica is part of the released API, and cannot get another method
-	if !ok || !view.isPast(c.LastLogIndex, c.LastLogTerm) {
+	if !g.raft.IsPast(c.LastLogIndex, c.LastLogTerm) {
 		defer g.following.store(c.Term)()
 		return g.pass(call, c)
 	}
@@ -110,7 +109,7 @@ func (g *Guard) recordSnapshot(id raft.ServerID, index uint64) {
 	g.snapshots.Store(id, now)
 	if now.times == 3 {
 		g.log.Warn("a member does not catch up: it gets the same snapshot again and again", zap.String("member", string(id)),
-			zap.Uint64("index", index), zap.String("hint", "`vipd status` shows which version it runs; upgrade it if that is an older one"))
+			zap.Uint64("index", index), zap.String("hint", "`vipd status` and the log of that member may say why"))
 	}
 }
 

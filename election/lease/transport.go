@@ -33,6 +33,7 @@ type replica interface {
 	Leading(term uint64) bool
 	LastIndex() uint64
 	Snapshot() (index, term uint64)
+	IsPast(index, term uint64) bool
 	Forget(index uint64) error
 	CallAgain()
 }

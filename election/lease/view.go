@@ -163,9 +163,9 @@ func (v *View) LastEntry() (index, term uint64) {
 	return index, term
 }
 
-// isPast reports whether this member has a snapshot that includes the entry, or the entry and a later one. A snapshot that
+// IsPast reports whether this member has a snapshot that includes the entry, or the entry and a later one. A snapshot that
 // ends with that entry would then bring nothing new.
-func (v *View) isPast(index, term uint64) bool {
+func (v *View) IsPast(index, term uint64) bool {
 	snapshot, snapshotTerm := v.Snapshot()
 	var e raft.Log
 	isInstalled := snapshot > index || (snapshot == index && snapshotTerm == term)

@@ -22,7 +22,7 @@ const (
 	keyUnmanaged = "vipd/unmanaged"
 )
 
-// The peer calls of this package. Paths and bodies are the wire format, which must stay compatible with earlier releases.
+// The peer calls of this package. Paths and bodies are the wire format.
 //
 //nolint:gochecknoglobals // never changed
 var (

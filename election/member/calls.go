@@ -13,7 +13,7 @@ import (
 // An operator may run a command on any host, so most calls go to the leader. Those that change members have no timeout
 // of their own, since they take several steps that are a failure detection timeout apart.
 
-// Paths and bodies are the wire format, which must stay compatible with earlier releases.
+// Paths and bodies are the wire format.
 //
 //nolint:gochecknoglobals // never changed
 var (

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/hashicorp/raft"
 	"golang.org/x/sync/errgroup"
@@ -13,7 +12,6 @@ import (
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/pair"
 	"github.com/vipd/vipd/election/rpc"
-	"github.com/vipd/vipd/internal/hint"
 )
 
 // WitnessOf returns a member's view of the object-store witness. It blocks
@@ -39,9 +37,6 @@ func (w *StoreVote) TryStore(ctx context.Context, at string) error {
 			err := w.tryStoreOn(ctx, s, at)
 			_, m, _ := w.group.Find(string(s.ID))
 			if err != nil && pair.IsURL(at) {
-				if strings.Contains(err.Error(), "is not the URL of a store") { // the words of all earlier releases
-					return hint.New(m.Name+" runs a release of vipd that has no pairs", "upgrade vipd there, and repeat the command")
-				}
 				return fmt.Errorf("%s cannot be part of such a pair: %w", m.Name, err)
 			}
 			if _, silent := errors.AsType[*rpc.UnreachableError](err); silent {

@@ -24,7 +24,7 @@ import (
 // This file runs a group's witness in an object store on this host: a [StoreVote] follows the witness that the cluster
 // has configured, opens its object, and gives Raft a voter for it. Package witness has the protocol of that voter.
 
-// The peer calls of this package. Paths and bodies are the wire format, which must stay compatible with earlier releases.
+// The peer calls of this package. Paths and bodies are the wire format.
 //
 //nolint:gochecknoglobals // never changed
 var (

@@ -27,7 +27,7 @@ type Ledger struct {
 	// takeover, and tells which of the peer's entries must then be removed.
 	Forks map[string]Fork `json:"forks,omitempty"`
 	// Lead is how many terms a takeover adds to the time of day, because the groups' terms have got ahead of the clock.
-	// 0.6.0 drops it, and the next meeting of later releases computes it again.
+	// A stored ledger may lack it. The next meeting then computes it.
 	Lead uint64 `json:"lead,omitempty"`
 }
 

@@ -52,7 +52,7 @@ func ParseMode(name string) (Mode, error) {
 const (
 	// scheme begins the URL by which a pair is configured in place of a witness.
 	scheme = "pair://"
-	// idPrefix begins like the ID of a witness in a store, which earlier releases know not to call or count on.
+	// idPrefix begins like the ID of a witness in a store, which members neither call nor count on.
 	idPrefix = "store-pair-"
 )
 

@@ -20,7 +20,7 @@ type returns struct {
 
 // process is one run of a peer's daemon.
 type process struct {
-	id    string             // from its welcome message; empty for a release that sends none
+	id    string             // from its welcome message
 	lives context.Context    // done once another process has answered at the address
 	end   context.CancelFunc // ends lives
 }

@@ -2,7 +2,6 @@ package restore
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -23,7 +22,7 @@ import (
 // each follower compares checksums of its log with those of each new leader, and discards its own if they contradict
 // each other.
 
-// The peer calls of this package. Paths and bodies are the wire format, which must stay compatible with earlier releases.
+// The peer calls of this package. Paths and bodies are the wire format.
 //
 //nolint:gochecknoglobals // never changed
 var (
@@ -72,8 +71,6 @@ func (c *Checker) hasDiverged(ctx context.Context) bool {
 	if !c.group.Leading() {
 		leader, err := apiLog.CallLeader(ctx, c.peers, rpc.None{})
 		switch {
-		// A leader of an earlier release cannot be asked, so only replaced entries show a divergence.
-		case errors.Is(err, rpc.ErrLegacyPeer):
 		case err != nil, leader.Term != own.Term, c.group.Raft.CurrentTerm() != own.Term:
 			return false
 		case own.Contradicts(leader, snapshot):

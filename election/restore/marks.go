@@ -33,7 +33,7 @@ import (
 // The marks are also in the greeting, the first message of each connection. A connection carries no Raft request while
 // either host lacks the mark that the other has for it.
 
-// The peer calls of this package. Paths and bodies are the wire format, which must stay compatible with earlier releases.
+// The peer calls of this package. Paths and bodies are the wire format.
 //
 //nolint:gochecknoglobals // never changed
 var (
@@ -90,8 +90,7 @@ type markContact struct {
 }
 
 // StoredMarks is the part of [Marks] that survives a restart. It is written in one piece, so the lineage accepts a lost
-// mark only together with the restrictions for that restore. It has a key of its own, which earlier releases leave
-// alone.
+// mark only together with the restrictions for that restore.
 type StoredMarks struct {
 	Own     datadir.Lineage                `json:"own"`
 	Peers   map[raft.ServerID]datadir.Mark `json:"peers,omitempty"`
@@ -315,7 +314,7 @@ func (m *Marks) sendMark(ctx context.Context, peer raft.Server) {
 	defer m.mu.Unlock()
 	c := m.contacts[peer.ID]
 	c.busy = false
-	if err == nil || errors.Is(err, rpc.ErrLegacyPeer) {
+	if err == nil {
 		c.sent = mark
 		c.retry = 0
 	}
@@ -416,7 +415,7 @@ func (m *Marks) Greeting(client trust.Peer) string {
 var errRestoreUnsettled = errors.New("one of the two hosts was restored from a backup and has not recorded that yet")
 
 // CheckGreeting returns an error if either end of a new connection lacks the mark that the other has for
-// it, and then has the two exchange their reports. Earlier releases send no greeting.
+// it, and then has the two exchange their reports.
 func (m *Marks) CheckGreeting(server trust.Peer, greeting string) error {
 	var theirs MarkReport
 	if json.Unmarshal([]byte(greeting), &theirs) != nil || group.LeftOut(ruleRestore) {

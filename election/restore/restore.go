@@ -39,7 +39,7 @@ type logSummary struct {
 	LastIndex uint64          `json:"last_index"`         // of the last entry
 	Voters    []raft.ServerID `json:"voters"`             // according to this log; sorted
 	Restored  bool            `json:"restored,omitempty"` // this log has not caught up after a restore
-	Leads     bool            `json:"leads,omitempty"`    // in Term; never sent up to 0.5.0
+	Leads     bool            `json:"leads,omitempty"`    // in Term
 	// Expected has the voters as far as the host knows, which differ from Voters if its log is too old. Earlier
 	// releases send none.
 	Expected []group.VoterAddress `json:"expected,omitempty"`

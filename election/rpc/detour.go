@@ -21,7 +21,7 @@ import (
 
 // A host can lead a named group although its link to the cluster's leader is cut. Its calls then take a detour: another
 // member connects it to the leader, and copies the bytes. The handshake is end to end, so the leader knows the real
-// caller, and may be of any release. The methods in this file run on every host.
+// caller. The methods in this file run on every host.
 
 // detourPath takes the leader's address in the parameter "to". After the response, the connection leads there.
 const detourPath = "/detour"

@@ -109,7 +109,7 @@ type refusal struct {
 	None    bool   `json:"no_leader,omitempty"`
 	Unknown bool   `json:"unknown,omitempty"` // the request named something that does not exist
 	Removed bool   `json:"removed,omitempty"` // the caller was removed from the cluster
-	// Quarantine stands for [lease.ErrQuarantine]. Earlier releases neither send nor read it, and go by Message.
+	// Quarantine stands for [lease.ErrQuarantine].
 	Quarantine bool `json:"quarantine,omitempty"`
 }
 
@@ -134,7 +134,7 @@ func (r refusal) err() error {
 		return cluster.Unknown(r.Message, r.Hint)
 	case r.Removed:
 		return peerport.Refuse(cluster.ErrRemoved, r.Message, r.Hint)
-	case r.Quarantine, r.Message == lease.ErrQuarantine.Error(): // an earlier release sends only the text
+	case r.Quarantine:
 		return lease.ErrQuarantine
 	case r.Hint != "":
 		return hint.New(r.Message, r.Hint)

@@ -10,26 +10,22 @@ import (
 	"github.com/vipd/vipd/election/lease"
 )
 
-// releasedQuarantine is the text by which earlier releases report and recognize the quarantine.
-const releasedQuarantine = "started less than detect ago: promises from before are forgotten and may still run"
-
-func TestQuarantineIsSentWithItsCodeAndItsReleasedText(t *testing.T) {
+func TestQuarantineIsSentWithItsCode(t *testing.T) {
 	response := httptest.NewRecorder()
 	answer(response, nil, lease.ErrQuarantine)
-	want := `{"error":"` + releasedQuarantine + `","quarantine":true}`
+	want := `{"error":"` + lease.ErrQuarantine.Error() + `","quarantine":true}`
 	if got := strings.TrimSpace(response.Body.String()); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
 
-func TestQuarantineIsRecognizedByItsCodeOrItsReleasedText(t *testing.T) {
+func TestQuarantineIsRecognizedByItsCode(t *testing.T) {
 	for name, c := range map[string]struct {
 		body string
 		want bool
 	}{
-		"the code with another text":     {`{"error":"just started","quarantine":true}`, true},
-		"the text of an earlier release": {`{"error":"` + releasedQuarantine + `"}`, true},
-		"another refusal":                {`{"error":"just started"}`, false},
+		"the code with another text": {`{"error":"just started","quarantine":true}`, true},
+		"another refusal":            {`{"error":"just started"}`, false},
 	} {
 		response := httptest.NewRecorder()
 		response.WriteHeader(http.StatusConflict)

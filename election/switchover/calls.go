@@ -8,12 +8,12 @@ import (
 	"github.com/vipd/vipd/election/rpc"
 )
 
-// The peer calls of this package. Paths and bodies are the wire format, which must stay compatible with earlier releases.
+// The peer calls of this package. Paths and bodies are the wire format.
 //
 //nolint:gochecknoglobals // never changed
 var (
 	HandOverCall = rpc.Endpoint[Move, Moved]{Path: "/handover", Scope: rpc.PerGroup, Leader: true, Timeout: rpc.NoTimeout, SurvivesElection: true}
-	ReadyCall    = rpc.Endpoint[rpc.None, cluster.Member]{Path: "/ready", Scope: rpc.PerGroup} // release 0.1.0 answers {}
+	ReadyCall    = rpc.Endpoint[rpc.None, cluster.Member]{Path: "/ready", Scope: rpc.PerGroup}
 	PrepareCall  = rpc.Command[rpc.None]{Path: "/prepare", Scope: rpc.PerGroup, Timeout: rpc.NoTimeout}
 	apiTiming    = rpc.Endpoint[Rhythm, time.Duration]{Path: "/timing", Scope: rpc.PerGroup}
 	InheritCall  = rpc.Command[[]cluster.Connection]{Path: "/inherit", Scope: rpc.PerGroup}

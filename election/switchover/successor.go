@@ -255,9 +255,6 @@ func (v *Mover) Ready(ctx context.Context, m cluster.Member, least lease.Fitness
 	if rpc.IsOutOfSockets(err) {
 		return m, nil // this host can't ask, and should hand over all the more
 	}
-	if now.ID == "" { // release 0.1.0 sends no record
-		now = m
-	}
 	now = now.Beside(v.reporter.Reported())
 	if err == nil && !Suffices(now, least) {
 		err = errors.New("unhealthy: " + now.Reason)

@@ -2,7 +2,6 @@ package switchover
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -16,8 +15,7 @@ import (
 // This file finds out whether members can write. Their heartbeats do not show that, since those wait for no disk, and
 // nor does the log: Raft sends entries only after the leader has stored them.
 
-// apiWrite asks a member for a test write. Its path is the wire format, which must stay compatible with earlier
-// releases.
+// apiWrite asks a member for a test write. Its path is the wire format.
 //
 //nolint:gochecknoglobals // never changed
 var apiWrite = rpc.Command[rpc.None]{Path: "/write", Scope: rpc.PerGroup}
@@ -82,7 +80,7 @@ func (m *Disks) othersCanWrite(ctx context.Context) bool {
 		m.background.Go(func() { answers <- apiWrite.Call(ctx, m.peers, string(server.Address), rpc.None{}) })
 	}
 	for range hosts {
-		if err := <-answers; err == nil || errors.Is(err, rpc.ErrLegacyPeer) {
+		if err := <-answers; err == nil {
 			missing--
 		}
 		if missing <= 0 {

@@ -123,7 +123,7 @@ func (t *Host) store(ctx context.Context) error {
 		id.Detect = step.Detect
 		id.Timing = step
 		if step.Next != 0 {
-			// A release that knows no changes would use one value for leases and promises. It refuses to start on 0.
+			// During a change, leases and promises have different lengths, so the stored identity has no single detect.
 			id.Detect = 0
 		}
 		return nil

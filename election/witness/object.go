@@ -34,7 +34,7 @@ type object struct {
 	Entries []raft.Log `json:"-"`
 
 	// Bound is the longest failure detection timeout that the last leader may use. A host with an outdated, shorter one
-	// waits by this instead. Earlier releases drop it.
+	// waits by this instead. A stored object may lack it.
 	Bound time.Duration `json:"Bound,omitempty"`
 }
 
@@ -47,7 +47,7 @@ type snapshot struct {
 	State              []byte `json:"State"`              // a snapshot of [cluster.Machine]
 
 	// Checksums identify the last entries up to Index, so that a leader can still tell whether they are of its own
-	// history. A snapshot from a leader has none, and earlier releases drop them.
+	// history. A snapshot from a leader has none, and a stored object may lack them.
 	Checksums []datadir.LineageEntry `json:"Checksums,omitempty"`
 }
 

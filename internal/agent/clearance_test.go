@@ -17,7 +17,7 @@ func (s *scenario) service(t *testing.T, word, rest string) Event {
 		e := Claimed{Term: s.state.Lease.Term}
 		for host := range strings.FieldsSeq(rest) {
 			parts := append(strings.Split(host, ":"), "")
-			finding := slices.Index([]string{"silent", "returning", "mute", "stopping", "failed", "serving", "earlier", "unverified"}, parts[1])
+			finding := slices.Index([]string{"silent", "returning", "mute", "stopping", "failed", "serving", "unverified"}, parts[1])
 			if finding < 0 {
 				t.Fatalf("unknown finding in %q", host)
 			}

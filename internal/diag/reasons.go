@@ -1,7 +1,7 @@
 package diag
 
 // The codes beside the reason of a change of holder. They are stored, and a released code keeps its meaning. A
-// reason without a code is from an earlier release, or has been through a downgrade.
+// stored reason may have no code.
 const (
 	ReasonFirstHolder       = "first_holder"
 	ReasonHolderUnreachable = "holder_unreachable"

@@ -12,7 +12,7 @@ type Event struct {
 	Number  uint64    `json:"number"`
 	Time    time.Time `json:"time"`           // by the clock of this host
 	Kind    string    `json:"kind,omitempty"` // the name of a [Kind]; "" unless the event is notable
-	Type    string    `json:"type,omitempty"` // finer than Kind, and as stable; "" in plain log entries and from earlier releases
+	Type    string    `json:"type,omitempty"` // finer than Kind, and as stable; "" in plain log entries, and a stored event may lack it
 	Level   string    `json:"level"`          // debug, info, warn, error or dpanic
 	Message string    `json:"message"`        // for people; the wording may change between releases
 	// Details is a JSON object with the log entry's fields.

@@ -45,36 +45,12 @@ const (
 	Untested       PortVerdict = "untested"        // nothing shows that clients fare like the standbys
 )
 
-// PortResults returns the results of a host of any release.
+// PortResults returns [Part.PortTest], or the zero value.
 func (p Part) PortResults() PortTest {
-	if p.PortTest != nil {
-		return *p.PortTest
+	if p.PortTest == nil {
+		return PortTest{}
 	}
-	test := PortTest{Port: p.Port, Hosts: make(map[string]PortState)}
-	for id, passes := range p.Passes {
-		switch passes {
-		case Yes:
-			test.Hosts[id] = PortOpen
-		case No:
-			test.Hosts[id] = PortClosed
-		}
-	}
-	return test
-}
-
-// Passes returns [PortTest.Hosts] as [Part.Passes].
-func (t PortTest) Passes() map[string]Evidence {
-	passes := make(map[string]Evidence)
-	for id, state := range t.Hosts {
-		switch state {
-		case PortOpen:
-			passes[id] = Yes
-		case PortClosed:
-			passes[id] = No
-		case PortPrivate:
-		}
-	}
-	return passes
+	return *p.PortTest
 }
 
 // PortTests are the results of the running hosts, by member ID.

@@ -63,7 +63,6 @@ type Part struct {
 	DiskTrouble bool      `json:"disk_trouble,omitempty"` // real writes fail or hang
 	Segments    []Segment `json:"segments,omitempty"`
 	Settings    []string  `json:"settings,omitempty"`  // those of the keys below that are set here, and relay
-	Notifies    bool      `json:"notifies,omitempty"`  // has a notify hook; peers up to 0.7.0 would warn without it
 	Exclusive   []string  `json:"exclusive,omitempty"` // names of the exclusive checks
 	Probed      Evidence  `json:"probed,omitempty"`    // a load balancer probes this host
 	Fencing     *Fencing  `json:"fencing,omitempty"`   // nil without a fence agent
@@ -74,21 +73,17 @@ type Part struct {
 	// lately.
 	WriteTime time.Duration `json:"write_time,omitempty"`
 
-	// Listing is the ID of the settings that must agree between the hosts, see package drift; "" up to 0.7.0.
+	// Listing is the ID of the settings that must agree between the hosts, see package drift.
 	Listing string `json:"listing,omitempty"`
 
 	// Warnings are about the items of the key services on this host.
 	Warnings []diag.Diagnostic `json:"warnings,omitempty"`
 	// ByHand are those items that run on this host while it is unmanaged.
 	ByHand []string `json:"by_hand,omitempty"`
-	// Resources has the OCF resources that may run here, by name, with the failure of their stop or "".
-	Resources map[string]string `json:"resources,omitempty"`
 
-	PortTest *PortTest `json:"port_test,omitempty"` // nil up to 0.8.0, and without a VIP
-	// Port and Passes repeat PortTest if drill.probe is set. Only then does a blocked port lower a host's rank, which a
-	// member of an earlier release would derive from any result here.
-	Port   uint16              `json:"port,omitempty"`
-	Passes map[string]Evidence `json:"passes,omitempty"` // by member ID: a connection to Port gets through to that host
+	PortTest *PortTest `json:"port_test,omitempty"` // nil without a VIP
+	// Port repeats that of PortTest if drill.probe is set. Only then does a blocked port lower a host's rank.
+	Port uint16 `json:"port,omitempty"`
 
 	SelfCheck SelfCheck `json:"self_check,omitzero"`
 	// FenceTurn is the silence after which this host of a pair may fence its peer, if it must wait for its turn; else

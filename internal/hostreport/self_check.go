@@ -8,7 +8,6 @@ import (
 
 // SelfCheck is what a host sees on itself without trying a start. It is only reported: unlike [Report.Problems], it
 // does not change how the election ranks the host. What concerns the whole host is in the default group's [Part].
-// Releases up to 0.8.0 neither send nor read it.
 type SelfCheck struct {
 	// Findings have the effect [NoService], [Doubt] or [Notice], and name the groups that they concern.
 	Findings []Problem `json:"findings,omitempty"`

@@ -21,8 +21,7 @@ import (
 )
 
 const (
-	// idleTimeout is how long the runner stays without a request: its daemon has no scripts any more, or
-	// was replaced by an earlier release.
+	// idleTimeout is how long the runner stays without a request: its daemon has no scripts any more.
 	idleTimeout = time.Minute
 	// killGrace is how long a stopping runner waits for a killed script.
 	killGrace = time.Second

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/fence/dirty"
 	"github.com/vipd/vipd/internal/services/ocf"
 	"github.com/vipd/vipd/internal/services/ocf/ocftest"
 	"github.com/vipd/vipd/internal/services/systemd/systemdtest"
@@ -89,13 +90,13 @@ func TestResourceStopFailsUnlessAProbeFindsItStopped(t *testing.T) {
 			r.expect(r.Stop(r.Context()), want)
 			r.crash()
 			r.boot(nil)
-			if failure := ocf.Failure(r.set.Unstopped()); !strings.Contains(failure, want) {
+			if failure := dirty.Tagged(r.Items()); !strings.Contains(failure, want) {
 				r.Errorf("the next daemon knows of %q", failure)
 			}
 			time.Sleep(time.Minute)
 			r.agents.Set("a:/1", false)
 			time.Sleep(time.Minute)
-			if r.set.Unstopped() != nil || r.agents.Load() != nil {
+			if !r.Stopped() || r.agents.Load() != nil {
 				r.Errorf("after a stop by hand, the records are %v", r.agents.Load())
 			}
 		})
@@ -194,7 +195,7 @@ func TestResourceWhoseProbeFailsOnAStandbyIsStoppedOnce(t *testing.T) {
 		time.Sleep(time.Minute)
 		r.calls("stop a:/1")
 		r.agents.Break("monitor", 8)
-		if time.Sleep(time.Minute); ocf.Failure(r.set.Unstopped()) == "" {
+		if time.Sleep(time.Minute); dirty.Tagged(r.Items()) == "" {
 			r.Error("a promoted resource counts as stopped")
 		}
 	})

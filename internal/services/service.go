@@ -55,7 +55,7 @@ func (s Service) StartLimit() time.Duration { return cmp.Or(s.StartTimeout, jobT
 // IsUnit reports whether systemd runs the item.
 func (s Service) IsUnit() bool { return s.OCF == nil }
 
-// isOCF reports whether the item is an OCF resource. Releases up to 0.4.0 are told of a failed stop only for those.
+// isOCF reports whether the item is an OCF resource.
 func (s Service) isOCF() bool { return s.OCF != nil }
 
 // Same reports whether two items differ at most in their timeouts and their check level.

@@ -10,7 +10,7 @@ import (
 )
 
 // cutoverState is where a host is in a migration. Each command derives it again, so it is also right after a
-// reboot, after an interrupted command, and after a cutover by an earlier release. "States" in docs/keepalived.md says
+// reboot, after an interrupted command, and after a cutover without a saved origin. "States" in docs/keepalived.md says
 // what an operator can rely on.
 type cutoverState int
 

@@ -91,8 +91,8 @@ func TestCutoverWithholdsTheFileIfSomethingElseStartsTheUnit(t *testing.T) {
 	})
 }
 
-// Release 0.7.0 saved no origin, and left such a keepalived running.
-func TestCutoverCompletesAndRollsBackThatOfAnEarlierRelease(t *testing.T) {
+// A finished cutover may have saved no origin, and left such a keepalived running.
+func TestCutoverCompletesAndRollsBackOneWithoutAStoredOrigin(t *testing.T) {
 	inBubble(t, func(t *testing.T, dir string) {
 		earlier := migration(t, dir, underKeepalived(), backupHasJoined)
 		earlier.hosts[0].origin = ""

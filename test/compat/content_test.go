@@ -68,7 +68,7 @@ func (d *dump) addGroup(f compat.Fixture, reported control.Status) {
 		}
 	}
 	outages := downtime.Outages(state)
-	ledger := new(downtime.Cache).Ledger(state).WithLegacy(state.Review(time.Time{}))
+	ledger := new(downtime.Cache).Ledger(state).WithHistory(state.Review(time.Time{}))
 	periods, total := ledger.Review(outages, time.Time{}, f.Time())
 	compat.CheckDowntime(d.t, reported, periods)
 	add(d, "outage", outages...)

@@ -1,7 +1,5 @@
 package main
 
-import "slices"
-
 // daemonTargets are the parts of the daemon that decide about services, fencing, cloud claims, restarts and spread.
 var daemonTargets = []target{
 	{
@@ -51,13 +49,9 @@ var daemonTargets = []target{
 		files: []string{"units.go"}, tests: []string{"units_test.go"},
 	},
 	{
-		dir: "internal/daemon/supervisor", wiring: true, plain: true, only: forEarlierMembers,
-		files: []string{"dirty.go", "earlier_releases.go"}, tests: []string{"earlier_releases_test.go"},
-	},
-	{
-		dir: "internal/daemon", wiring: true, plain: true, testedIn: "test/simulate", skip: slices.Concat(forEarlierMembers, waitForPort),
+		dir: "internal/daemon", wiring: true, plain: true, testedIn: "test/simulate", skip: waitForPort,
 		files: []string{
-			"restart.go", "resume.go", "cloudclaim/cloudclaim.go", "supervisor/dirty.go", "supervisor/earlier_releases.go",
+			"restart.go", "resume.go", "cloudclaim/cloudclaim.go", "supervisor/dirty.go", "supervisor/renamed_group.go",
 			"supervisor/confirm.go", "supervisor/end.go", "supervisor/fence.go",
 			"supervisor/fence_devices.go", "supervisor/scripts.go", "supervisor/units.go",
 		},
@@ -93,9 +87,6 @@ var daemonTargets = []target{
 		tests: []string{"spreader_test.go", "failover_test.go", "view_test.go"},
 	},
 }
-
-// forEarlierMembers names the changes that only a member of an earlier release can notice. The simulator has none.
-var forEarlierMembers = []string{"ReportCondition", "awaitRecordedFailure", "fetchUnstopped"}
 
 // waitForPort are the changes to the wait for the port after a start. A needless wait takes no time in the simulator.
 var waitForPort = []string{"!x.Up", "Renotified", "NoteStart"}

@@ -11,13 +11,13 @@ import (
 	"github.com/vipd/vipd/internal/control"
 )
 
-// Timing returns a profile in which an operator changes detect, also over a slow network, downgrades and
-// upgrades hosts, and recovers the cluster from a lost majority.
+// Timing returns a profile in which an operator changes detect, also over a slow network,
+// and recovers the cluster from a lost majority.
 func Timing(seed uint64) Profile {
 	p := withDetectChanges(narrow(Profile{Groups: seed%2 == 1, Fenced: newRandom(seed, 21).in(2), Weight: map[string]int{
 		"partition": 4, "one-way cut": 2, "process killed": 2, "power lost": 1, "transfer": 4,
 	}}))
-	maps.Copy(p.Weight, map[string]int{"downgraded": 5, "detect too short": 1, "recover": 1})
+	maps.Copy(p.Weight, map[string]int{"detect too short": 1, "recover": 1})
 	p.Rounds = 2
 	return p
 }

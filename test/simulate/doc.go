@@ -9,8 +9,8 @@
 // goroutine may leak.
 //
 // In the profile [Operations] an operator adds, renames and removes groups, moves VIPs between them, adds and
-// removes the witness and replaces hosts, all during faults. In the profile [Timing] an operator changes detect,
-// downgrades hosts and recovers from a lost majority. In the profile [Restores] an operator restores hosts from
+// removes the witness and replaces hosts, all during faults. In the profile [Timing] an operator changes detect
+// and recovers from a lost majority. In the profile [Restores] an operator restores hosts from
 // backups, and another machine serves the VIPs during an outage. In the profile [Fencing] a fenced host stays off
 // until an operator repairs it. In the profile [Pairs] two hosts have a casting vote, in one of the three modes. Between
 // the rounds it stages the failures for which a mode makes a promise, and in the end the pair gets a third vote.

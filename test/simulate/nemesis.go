@@ -101,7 +101,6 @@ var faults = map[string]func(*nemesis){
 	"change detect":             changeDetect,
 	"detect too short":          detectTooShort,
 	"change of detect missed":   missDetectChange,
-	"downgraded":                downgrade,
 	"restored":                  restoreHosts,
 	"restored without witness":  restoreWithoutWitness,
 	"rolled back":               rollBack,

@@ -26,7 +26,7 @@ func Pairs(seed uint64) Profile {
 			"process killed": 4, "power lost": 4, "all lose their power": 1, "stopped in good order": 4,
 			"process stopped": 4, "goroutines held up": 3,
 			"slow disk": 2, "failing disk": 1, "hanging disk": 1, "service unhealthy": 3, "hook slow": 1,
-			"transfer": 6, "pause": 2, "freeze": 2, "reload": 2, "restart": 2, "rotate": 1, "downgraded": 1,
+			"transfer": 6, "pause": 2, "freeze": 2, "reload": 2, "restart": 2, "rotate": 1,
 			"hint followed": 2, "peer confirmed": 3, "mode changed": 1,
 		},
 	}

@@ -3,6 +3,8 @@ package simulate
 import (
 	"context"
 	"encoding/json"
+	"maps"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -243,4 +245,17 @@ func (d *disk) forgetDefault() {
 			d.data.logs[index] = entry
 		}
 	}
+}
+
+func withoutFields(object []byte, names ...string) []byte {
+	var fields map[string]json.RawMessage
+	if err := json.Unmarshal(object, &fields); err != nil {
+		panic(err)
+	}
+	maps.DeleteFunc(fields, func(name string, _ json.RawMessage) bool { return slices.Contains(names, name) })
+	rest, err := json.Marshal(fields)
+	if err != nil {
+		panic(err)
+	}
+	return rest
 }

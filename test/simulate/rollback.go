@@ -112,7 +112,7 @@ func (d *vipd) replicatedState() string {
 	d.handle.mu.Lock()
 	disk := d.host.disk.contents().clone()
 	d.handle.mu.Unlock()
-	stored := disk.replay(disk.high, func(command []byte) []byte { return command })
+	stored := disk.replay(disk.high)
 	shown, _ := json.Marshal(cluster.State{Frozen: s.Frozen, History: s.History}) // it has no values that fail
 	return fmt.Sprintf("%s in its status, and at index %d %s", shown, stored.meta.Index, stored.body)
 }

@@ -200,7 +200,7 @@ func TestDefaultGroupThatReturnsStopsItsUnitsWithoutAGrant(t *testing.T) {
 	}, laidOut(layout{"": {outside}}, "www"))
 }
 
-// An earlier release knows only the group's record of holders. The simulator fails on a release that is not true.
+// The group's record of holders is evidence too. The simulator fails on a release that is not true.
 func TestRemovedGroupRecordsNoReleaseAfterAFailedStop(t *testing.T) {
 	wired(t, Profile{Nodes: 3, Fenced: true}, func(r *rig) {
 		r.vm1.scripts.notify.fails.Store(true)

@@ -9,7 +9,7 @@ import (
 
 // An intent tells the other host of a pair that the sender is about to take over. It is a request for a VIP with a mark,
 // and so passes wherever a probe does. It goes to the peer's MAC address, because a switch may suppress a broadcast, and
-// a host without the VIP has not joined its multicast group. Releases up to 0.7.0 see an ordinary request.
+// a host without the VIP has not joined its multicast group. Other machines see an ordinary request.
 
 // intentMark is in the same field as [offerMark].
 const intentMark Mark = "\x02vipd\x02"

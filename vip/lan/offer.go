@@ -10,7 +10,7 @@ import (
 // Offer tells a VIP's holder that the sender is healthy, and would take over. It travels in a request for the VIP, and so
 // passes where a firewall blocks the peer port. The holder decides whether it lets go.
 //
-// 0.7.0 sends and reads only the mark, which stands for the zero value.
+// A request with only the mark stands for the zero value.
 type Offer struct {
 	// Unanswered says that the holder answers this request, but not the sender's pings on this network. It is
 	// sent only in the mode available.

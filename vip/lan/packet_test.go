@@ -62,7 +62,7 @@ func TestClaimedIgnoresUnsolicitedAdvertisementsUnlessTheRequestHasNoSender(t *t
 	}
 }
 
-func TestOfferOfAnEarlierReleaseHasNoDetails(t *testing.T) {
+func TestOfferWithOnlyTheMarkHasNoDetails(t *testing.T) {
 	v4 := netip.MustParseAddr("192.0.2.100")
 	v6 := netip.MustParseAddr("2001:db8::100")
 	mac := [6]byte{optionNonce, 2, detailsTag, 3, 1, 1}

@@ -141,16 +141,3 @@ func TestCompareFilesFindsAVIPInAnotherGroup(t *testing.T) {
 		}
 	}
 }
-
-func TestWithVIPsAppliesOnlyTheChangesOfItsGroup(t *testing.T) {
-	changes := map[string]string{
-		"vip.addresses[192.0.2.9]":            "192.0.2.9/32 on eth0",
-		"groups.web.vip.addresses[192.0.2.1]": "",
-		"groups.web.vip.addresses[192.0.2.3]": "192.0.2.3/24 on eth0, label eth0:a",
-		"groups.web.grace":                    "1s",
-	}
-	got := vips("192.0.2.1/32", "192.0.2.2/32").WithVIPs("web", changes).VIPTexts()
-	if !slices.Equal(got, []string{"192.0.2.2/32", "192.0.2.3/24"}) {
-		t.Errorf("got %q", got)
-	}
-}

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
-	"strings"
 )
 
 // This file compares whole files, for `vipd reload --all`: first the files that the hosts run, then the files that the
@@ -91,20 +90,4 @@ func (d Difference) separates(host, other string) bool {
 	a, appliesToHost := d.On(host)
 	b, appliesToOther := d.On(other)
 	return appliesToHost && appliesToOther && a.Variant != b.Variant
-}
-
-// WithVIPs returns a listing of nothing but the VIPs of l, after a host of release 0.8.0 has applied changes to them.
-// Such a host tells only the changes to its file. changes has the new text by key, such as "192.0.2.1/24 on eth0", or
-// "" for a VIP that goes. Keys that are not those of the group's VIPs are ignored.
-func (l Listing) WithVIPs(group string, changes map[string]string) Listing {
-	texts := make(map[string]string)
-	for _, s := range l.Settings[VIPKey] {
-		texts[KeyIn(group, s.Key)] = s.Text
-	}
-	for key, text := range changes {
-		if Covers(KeyIn(group, VIPKey), key) {
-			texts[key], _, _ = strings.Cut(text, " ")
-		}
-	}
-	return OnlyVIPs(slices.Sorted(maps.Values(texts)), texts[KeyIn(group, VIPKey)] != "")
 }

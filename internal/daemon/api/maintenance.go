@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -73,7 +72,7 @@ func (g *Group) checkNoCopy(ctx context.Context) error {
 	since := time.Now()
 	for g.Node.Orders.Halted() {
 		found, err := g.findCopies(ctx, since)
-		if err != nil && !errors.Is(err, dirty.ErrEarlierRelease) {
+		if err != nil {
 			return feature.WithExitCode(err)
 		}
 		overdue := time.Since(since) > probeWait

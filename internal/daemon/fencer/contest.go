@@ -54,7 +54,7 @@ func drift(after time.Duration) time.Duration {
 	return min(after/10, time.Minute+after/1000)
 }
 
-// contestOf returns the schedule that follows from the hosts' ranks. A peer on 0.6.0 has none, and goes by the IDs.
+// contestOf returns the schedule that follows from the hosts' ranks. If a rank is unknown, the IDs decide.
 func contestOf(s pair.Status, detect time.Duration, file *config.Config) *Contest {
 	own := s.Rank
 	peer := s.Theirs.Rank

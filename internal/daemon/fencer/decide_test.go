@@ -76,7 +76,7 @@ func TestContestFollowsTheFiles(t *testing.T) {
 		"one in a group":    {pair.Rank{Name: "vm2", Priority: 100, InGroups: 101}, Contest{OwnWait: 5 * time.Second, PeerWait: time.Minute}},
 		"the same":          {pair.Rank{Name: "vm2", Priority: 100, InGroups: 100}, Contest{First: true, OwnWait: 5 * time.Second, PeerWait: time.Minute}},
 		"an earlier name":   {pair.Rank{Name: "vm0", Priority: 100, InGroups: 100}, Contest{OwnWait: 5 * time.Second, PeerWait: time.Minute}},
-		"0.6.0":             {pair.Rank{}, Contest{OwnWait: 5 * time.Second, PeerWait: 5 * time.Second}},
+		"no rank":           {pair.Rank{}, Contest{OwnWait: 5 * time.Second, PeerWait: 5 * time.Second}},
 	} {
 		s := pair.Status{Rank: RankOf(file)}
 		s.Theirs.Rank = c.peer

@@ -2,7 +2,6 @@ package fencer
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -10,7 +9,6 @@ import (
 	"github.com/vipd/vipd/internal/daemon/feature"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/fence"
-	"github.com/vipd/vipd/internal/fence/dirty"
 	"github.com/vipd/vipd/internal/hostreport"
 )
 
@@ -83,11 +81,9 @@ func (f *Fencer) keepPosted(ctx context.Context, outdated <-chan struct{}) {
 		case <-ctx.Done():
 			return
 		}
-		wrote, err := f.correctLog(ctx)
+		wrote, _ := f.correctLog(ctx) // after a failure, the next review asks again
 		pause := time.Duration(0)
-		if errors.Is(err, dirty.ErrEarlierRelease) {
-			pause = inquiryInterval
-		} else if wrote {
+		if wrote {
 			pause = pollInterval // until this host has applied it
 		}
 		select {

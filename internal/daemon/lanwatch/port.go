@@ -114,7 +114,7 @@ func (p *ServicePort) round(ctx context.Context) *hostreport.PortTest {
 		p.chooseTarget(service)
 	} else if told := r.tests[r.Leader.ID]; told.Holder == r.Leader.ID && told.VIP.IsValid() {
 		p.setPort(told.Port)
-	} else if service.Probe.IsValid() { // as with a holder of an earlier release
+	} else if service.Probe.IsValid() { // the holder has not reported yet
 		p.setPort(service.Probe.Port())
 	}
 	r.own = hostreport.PortTest{Port: p.port, Holder: r.Leader.ID, VIP: p.tenure.vip}

@@ -104,7 +104,7 @@ func OwnSubnet(a vip.Address, isVIP func(netip.Addr) bool) bool {
 	return slices.ContainsFunc(vip.PrefixesOn(a.Interface), func(p netip.Prefix) bool { return p.Contains(a.Prefix.Addr()) && !isVIP(p.Addr()) })
 }
 
-// judges reports whether a standby takes part in the end-to-end check. One of an earlier release has no segments.
+// judges reports whether a standby takes part in the end-to-end check. One that has not reported yet has no segments.
 func judges(m cluster.MemberStatus, segments []hostreport.Segment) bool {
 	return len(m.Reach.MACs) > 0 && (len(segments) == 0 || slices.ContainsFunc(segments, func(s hostreport.Segment) bool { return s.Shared != hostreport.No }))
 }

@@ -44,7 +44,7 @@ func Path(unit string) string {
 	return "/run/vipd/" + unit + ".json"
 }
 
-// Service says how to stop the service of one group. Another release may read it.
+// Service says how to stop the service of one group. Its JSON is stored.
 type Service struct {
 	File      string `json:"file"`
 	Socket    string `json:"socket"`

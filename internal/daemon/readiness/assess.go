@@ -139,7 +139,7 @@ func (v view) doubts(m cluster.MemberStatus) []diag.Diagnostic {
 	var why string
 	switch {
 	case !reported:
-		why = "has not reported yet, or runs an earlier release"
+		why = "has not reported yet"
 	case m.ObstacleKind(v.Detect) == cluster.ObstacleExclusive:
 		why = "takes over only once its exclusive check passes"
 	case len(v.unmetChecks(m)) > 0:

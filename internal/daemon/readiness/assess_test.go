@@ -46,9 +46,12 @@ func (s *scene) problem(name string, effect hostreport.Effect, groups ...string)
 	s.Reports[name] = r
 }
 
-func (s *scene) passes(holder, standby hostreport.Evidence) {
-	s.set("vm1", hostreport.Part{Port: 80, Passes: map[string]hostreport.Evidence{"vm2": standby}})
-	s.set("vm3", hostreport.Part{Port: 80, Passes: map[string]hostreport.Evidence{"vm1": holder, "vm2": standby}})
+func (s *scene) passes(holder, standby hostreport.PortState) {
+	tested := func(hosts map[string]hostreport.PortState) hostreport.Part {
+		return hostreport.Part{Port: 80, PortTest: &hostreport.PortTest{Port: 80, Hosts: hosts}}
+	}
+	s.set("vm1", tested(map[string]hostreport.PortState{"vm2": standby}))
+	s.set("vm3", tested(map[string]hostreport.PortState{"vm1": holder, "vm2": standby}))
 }
 
 // demotePreferred lets vm2 win the election with a failing weighted check, because the last run of the service has
@@ -97,9 +100,9 @@ func TestAssessJudgesOnlyWhatTheReportsShow(t *testing.T) {
 			s.segments(segment{InSubnet: true}, segment{InSubnet: true, Shared: no, Proxied: true}, segment{InSubnet: true, Shared: yes})
 		}, Ready, "vm2", ""},
 
-		"the port is closed on vm2":        {func(s *scene) { s.passes(yes, no) }, NotReady, "vm2", diag.CodeServicePortBlocked},
-		"it is open only to others":        {func(s *scene) { s.passes(no, no) }, Ready, "vm2", ""},
-		"the port is closed on the holder": {func(s *scene) { s.passes(no, yes) }, Ready, "vm2", diag.CodeServicePortBlocked},
+		"the port is closed on vm2":        {func(s *scene) { s.passes(hostreport.PortOpen, hostreport.PortClosed) }, NotReady, "vm2", diag.CodeServicePortBlocked},
+		"it is open only to others":        {func(s *scene) { s.passes(hostreport.PortClosed, hostreport.PortClosed) }, Ready, "vm2", ""},
+		"the port is closed on the holder": {func(s *scene) { s.passes(hostreport.PortClosed, hostreport.PortOpen) }, Ready, "vm2", diag.CodeServicePortBlocked},
 		"a unit on a standby":              {func(s *scene) { s.warns("vm3", diag.OnStandby("a")) }, Ready, "vm2", diag.UnitOnStandby},
 		"this host's own warning":          {func(s *scene) { s.warns("vm1", diag.Busy("a", "restarting")) }, Ready, "vm2", ""},
 		"a failed stop":                    {func(s *scene) { s.warns("vm3", diag.StopFailed("a", "busy", "")) }, Ready, "vm2", ""},
@@ -194,7 +197,7 @@ func TestNoServiceNamesEveryKnownReasonOfThisHost(t *testing.T) {
 	for want, change := range map[string]func(*scene){
 		"":            func(s *scene) { s.problem("vm3", hostreport.NoService) },
 		"descriptors": func(s *scene) { s.problem("vm2", hostreport.NoService) },
-		"firewall":    func(s *scene) { s.passes(yes, no) },
+		"firewall":    func(s *scene) { s.passes(hostreport.PortOpen, hostreport.PortClosed) },
 		"eth0": func(s *scene) {
 			s.segments(hostreport.Segment{VIP: "v", InSubnet: true}, hostreport.Segment{VIP: "v", Interface: "eth0", Shared: no})
 		},

@@ -14,7 +14,7 @@ import (
 // This file compares the configurations of a group's running hosts, for the warnings, the next failover and
 // `vipd diff`. Package drift finds the differences. No host is taken to be right.
 
-// listingOf returns the settings of a host. If it has not reported them, as an earlier release never does, the result
+// listingOf returns the settings of a host. If it has not reported them, as a host without a vote never does, the result
 // has only its VIPs, and complete is false.
 func (v view) listingOf(m cluster.Member) (_ drift.Listing, complete bool) {
 	if reported, found := v.Listings[v.part(m).Listing]; found {
@@ -100,7 +100,7 @@ func newMismatch(key string, own, reference drift.Entry) mismatch {
 	return m
 }
 
-// codeOf returns the code of a difference. Some keys have had their own since earlier releases.
+// codeOf returns the code of a difference. Some keys have their own.
 func codeOf(d diag.DifferentKey) diag.Code {
 	isIn := func(sections ...string) bool {
 		return slices.ContainsFunc(sections, func(section string) bool { return drift.Covers(section, d.Key) })
@@ -192,7 +192,7 @@ func (v view) diff() drift.Report {
 		}
 		r.Hosts = append(r.Hosts, m.Name)
 		if _, complete := v.listingOf(m.Member); !complete {
-			const why = "only its VIPs are known; it runs an earlier release, has no vote, or has not reported yet"
+			const why = "only its VIPs are known; it has no vote, or has not reported yet"
 			r.Skipped = append(r.Skipped, drift.Skipped{Host: m.Name, Why: why})
 		}
 	}

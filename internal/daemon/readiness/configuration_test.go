@@ -27,9 +27,9 @@ func (s *scene) configure(t *testing.T, i int, keys string) {
 
 func TestComparisonWarnsWithTheCodeOfEachKey(t *testing.T) {
 	const (
-		notify  = "hooks: {notify: /bin/a}"
-		fence   = "hooks: {notify: /bin/a, fence: /bin/b}"
-		earlier = "an earlier release"
+		notify   = "hooks: {notify: /bin/a}"
+		fence    = "hooks: {notify: /bin/a, fence: /bin/b}"
+		unlisted = "no listing"
 	)
 	for name, c := range map[string]struct {
 		files []string
@@ -38,7 +38,7 @@ func TestComparisonWarnsWithTheCodeOfEachKey(t *testing.T) {
 		want  string
 	}{
 		"own names": {
-			[]string{"hooks: {notify: /bin/a vm1 vm2}", "hooks: {notify: /bin/a vm2 vm1}", earlier}, nil, Ready, "",
+			[]string{"hooks: {notify: /bin/a vm1 vm2}", "hooks: {notify: /bin/a vm2 vm1}", unlisted}, nil, Ready, "",
 		},
 		"the successor lacks a hook": {
 			[]string{notify, "", notify},
@@ -60,32 +60,32 @@ func TestComparisonWarnsWithTheCodeOfEachKey(t *testing.T) {
 			"setting_missing vm1: vm1 and vm3 have different settings: only vm3 has hooks.fence",
 		},
 		"another order": {
-			[]string{"services: [a, b]", "services: [b, a]", earlier},
+			[]string{"services: [a, b]", "services: [b, a]", unlisted},
 			nil, Unknown,
 			"setting_missing vm2: vm1 and vm2 have different settings: services",
 		},
 		"other liveness": {
-			[]string{"services: [{unit: a, liveness: 80}]", "services: [a]", earlier},
+			[]string{"services: [{unit: a, liveness: 80}]", "services: [a]", unlisted},
 			nil, Unknown,
 			"checks_differ vm2: vm1 and vm2 have different checks: only vm1 has services[a.service].liveness",
 		},
 		"one key is missing, and another differs": {
-			[]string{"hooks: {event: /bin/a, notify: /bin/b}", "hooks: {notify: /bin/c}", earlier},
+			[]string{"hooks: {event: /bin/a, notify: /bin/b}", "hooks: {notify: /bin/c}", unlisted},
 			nil, Unknown,
 			"config_differs vm2: vm1 and vm2 have different settings: hooks.notify, only vm1 has hooks.event",
 		},
-		"the holder runs an earlier release": {
-			[]string{earlier, "grace: 1s", ""},
+		"the holder has no listing": {
+			[]string{unlisted, "grace: 1s", ""},
 			nil, Ready,
 			"config_differs vm3: vm2 and vm3 have different settings: grace",
 		},
-		"an earlier release with the same VIPs": {
-			[]string{notify, earlier, notify},
+		"no listing, and the same VIPs": {
+			[]string{notify, unlisted, notify},
 			func(s *scene) { s.Members[1].Addresses = []string{"192.0.2.20/32"} },
 			Ready, "",
 		},
-		"an earlier release with other VIPs": {
-			[]string{notify, notify, earlier},
+		"no listing, and other VIPs": {
+			[]string{notify, notify, unlisted},
 			func(s *scene) { s.Members[2].Addresses = []string{"192.0.2.20/24"} },
 			Ready, "vips_differ vm3: vm1 and vm3 have different VIPs: vip.addresses[192.0.2.20]",
 		},
@@ -98,7 +98,7 @@ func TestComparisonWarnsWithTheCodeOfEachKey(t *testing.T) {
 		s := newScene()
 		s.Listings = make(map[string]drift.Listing)
 		for i, keys := range c.files {
-			if keys != earlier {
+			if keys != unlisted {
 				s.configure(t, i, keys)
 			}
 		}

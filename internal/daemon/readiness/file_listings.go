@@ -38,18 +38,3 @@ func (v *Verifier) Offered(ctx context.Context, peer, id string) (drift.Listing,
 	v.offer(id, listing) // the other hosts usually name the same one
 	return listing.Listing, nil
 }
-
-// Reported returns the listings of a member's running configuration by group, as far as this host knows them.
-func (v *Verifier) Reported(id string) map[string]drift.Listing {
-	k := v.Knowledge(v.Cluster.Outline().ID)
-	all := make(map[string]drift.Listing)
-	for _, g := range v.Groups() {
-		s := g.Node.Outline()
-		for _, m := range s.Hosts() {
-			if m.ID == id {
-				all[g.Name], _ = newView(s, g.Name, k).listingOf(m.Member)
-			}
-		}
-	}
-	return all
-}

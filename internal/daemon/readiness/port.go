@@ -77,7 +77,6 @@ func (g *Group) reportPort(p *hostreport.Part) {
 	p.PortTest = g.port.Result()
 	if p.PortTest != nil && g.Settings().ExplicitDrillProbe() != "" {
 		p.Port = p.PortTest.Port
-		p.Passes = p.PortTest.Passes()
 	}
 }
 

@@ -123,7 +123,7 @@ func TestAssessGivesTheReasonsOfItsVerdict(t *testing.T) {
 		"a witness does not fence":   {func(s *scene) { witness(s); s.fences("vm3", "", "vm1") }, ready},
 		"nor does a host that stops": {func(s *scene) { s.Members[2].Stopped = true; s.fences("vm3", "", "vm1") }, noQuorum},
 
-		"no report of the group":  {func(s *scene) { clear(s.Reports["vm2"].Groups) }, "unknown vm2; vm2 has not reported yet, or runs an earlier release"},
+		"no report of the group":  {func(s *scene) { clear(s.Reports["vm2"].Groups) }, "unknown vm2; vm2 has not reported yet"},
 		"a slow hook":             {func(s *scene) { witness(s); s.Members[1].SlowHook = "BACKUP" }, "unknown vm2; vm2 still runs its BACKUP hook"},
 		"the VIP is out of reach": {reach("refused", 2), "unknown vm2; vm2 cannot reach the VIP, and the fault may be its own"},
 		"it was in a former term": {reach("refused", 1), ready},
@@ -154,7 +154,7 @@ func TestProblemOfANamedGroupIsABriefWarningThere(t *testing.T) {
 func TestNoServiceNamesAHostOnlyOnceItIsAMember(t *testing.T) {
 	s := newScene()
 	s.ID = "vm2"
-	s.passes(hostreport.Yes, hostreport.No)
+	s.passes(hostreport.PortOpen, hostreport.PortClosed)
 	if got := NoService(s.Status, "", s.Knowledge); !strings.Contains(got, "vm2") {
 		t.Errorf("a member: %q", got)
 	}

@@ -1,7 +1,6 @@
 package reload
 
 import (
-	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -34,11 +33,7 @@ func newForecaster(g groupState, group, holder string, hosts []rollout.Host, fil
 		outlooks: map[string]rollout.Outlook{}, vips: map[string][]string{},
 	}
 	for _, h := range hosts {
-		o, found := h.Outlook(group)
-		if found && h.Listings == nil {
-			o = withBounds(o, len(h.Changes) > 0)
-		}
-		if found {
+		if o, found := h.Outlook(group); found {
 			f.outlooks[h.Name] = o
 		}
 	}
@@ -46,29 +41,6 @@ func newForecaster(g groupState, group, holder string, hosts []rollout.Host, fil
 		f.vips[file.Host] = file.Groups[group].VIPTexts()
 	}
 	return f
-}
-
-// withBounds completes the outlook of a member of 0.8.0. That release looks only at checks, services and spread, so
-// any change there may end badly.
-func withBounds(o rollout.Outlook, hasChanges bool) rollout.Outlook {
-	const highestPriority = 254
-	o.Best = rollout.Condition{Obstacle: o.Obstacle, Ineligible: o.Leaves, Priority: o.Priority}
-	o.Worst = o.Best
-	o.Early = o.Best
-	o.EarlyLowest = o.Priority
-	if !hasChanges {
-		return o
-	}
-	if !o.Leaves {
-		o.Early = rollout.Condition{Priority: highestPriority}
-	}
-	if o.Doubt != "" {
-		o.Best.Priority = highestPriority
-	}
-	o.EarlyLowest = 1
-	o.Doubt = earlierRelease + ", which does not tell all effects, such as restarts of units"
-	o.Worst = rollout.Condition{Obstacle: cmp.Or(o.Obstacle, o.Doubt), Ineligible: true, Priority: 1}
-	return o
 }
 
 // stage is the condition that a prediction assumes for a host.

@@ -2,6 +2,7 @@ package reload
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -25,8 +26,6 @@ type Listings interface {
 	Offer(file *config.Config) map[string]string
 	// Offered returns a listing that a member has offered.
 	Offered(ctx context.Context, member, id string) (drift.Listing, error)
-	// Reported returns what a member has told of its running configuration.
-	Reported(member string) map[string]drift.Listing
 }
 
 // PlanReload handles [control.PostReloadPlan].
@@ -73,10 +72,6 @@ func (h *Host) compareFiles(ctx context.Context, r *rollout.Rollout, ids map[str
 	var running []drift.File
 	for i := range r.Hosts {
 		host := &r.Hosts[i]
-		if host.Listings == nil && len(host.Changes) > 0 {
-			const why = earlierRelease + ", and tells only its VIPs"
-			r.Skipped = append(r.Skipped, drift.Skipped{Host: host.Name, Why: why})
-		}
 		before, after, err := h.listingsOf(ctx, *host, ids[host.Name])
 		if err != nil {
 			host.State = rollout.Unreachable
@@ -101,16 +96,12 @@ func (h *Host) compareFiles(ctx context.Context, r *rollout.Rollout, ids map[str
 	return next
 }
 
-// earlierRelease is said of a member that runs 0.8.0. Still earlier ones do not validate their files for others.
-const earlierRelease = "vipd runs an earlier release there"
-
 // listingsOf returns the settings that a host runs, and those in its file, by group.
 func (h *Host) listingsOf(
 	ctx context.Context, host rollout.Host, id string,
 ) (running, inFile map[string]drift.Listing, err error) {
 	if host.Listings == nil {
-		running = h.Listings.Reported(id)
-		return running, inferredListings(running, host.Answer), nil
+		return nil, nil, errors.New("it has not sent them")
 	}
 	if running, err = h.fetchListings(ctx, id, host.Listings.Running); err != nil {
 		return nil, nil, err
@@ -131,37 +122,6 @@ func (h *Host) fetchListings(
 		all[group] = listing
 	}
 	return all, nil
-}
-
-// inferredListings returns what follows about the file of a member of 0.8.0 from its changes. Without changes, the file
-// is what the member runs. Otherwise only its VIPs are known.
-func inferredListings(running map[string]drift.Listing, answer rollout.Answer) map[string]drift.Listing {
-	if len(answer.Changes) == 0 {
-		return running
-	}
-	changes := make(map[string]string)
-	groups := map[string]bool{"": true}
-	for _, c := range answer.Changes {
-		changes[c.Key] = c.To
-		if inGroup, found := strings.CutPrefix(c.Key, "groups."); found {
-			name, _, _ := strings.Cut(inGroup, ".")
-			groups[name] = true
-		}
-	}
-	for group := range running {
-		groups[group] = true
-	}
-	inFile := make(map[string]drift.Listing)
-	for group := range groups {
-		var listing drift.Listing
-		if answer.Omitted == 0 { // or VIPs may be among the omitted changes
-			listing = running[group].WithVIPs(group, changes)
-		}
-		// The entries of may_differ may change too. In doubt they stay, so that nothing is refused on a guess.
-		listing.MayDiffer = running[group].MayDiffer
-		inFile[group] = listing
-	}
-	return inFile
 }
 
 // groupState is what a forecast for a group starts from.

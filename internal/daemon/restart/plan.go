@@ -22,7 +22,7 @@ type Plan struct {
 	Refusal string `json:"refusal,omitempty"` // why it would not start; the other fields may then be missing
 
 	// Address, DataDir and Socket are the settings that identify the member, and that a restart must not change.
-	// Releases up to 0.9.0 also compare Detect.
+	// The running daemon may also compare Detect.
 	Address netip.AddrPort `json:"address"`
 	DataDir string         `json:"data_dir"`
 	Socket  string         `json:"socket"`

@@ -38,6 +38,10 @@ func (g *Group) openDirty() {
 	g.Dirty = g.Host.Keeper.Group(g.Name, questioned{members, &g.questions}, recordDaemon{g})
 }
 
+// ReportCondition gives the election the condition with which a new agent begins. The agent reports only changes, so
+// without this call a host would stay ineligible after `vipd restart`.
+func (g *Group) ReportCondition() { g.Node.Reporter.SetCondition(g.Agent.State().Told) }
+
 // recordDaemon implements [dirty.Daemon] for a group.
 type recordDaemon struct{ g *Group }
 
@@ -69,10 +73,6 @@ func (d recordDaemon) CatchUp(ctx context.Context) { d.g.Node.StatusOfAll(ctx) }
 func (d recordDaemon) Probe(since time.Time, all bool) []string { return d.g.Units.Probe(since, all) }
 
 func (d recordDaemon) Runs(ctx context.Context, id string) bool { return d.g.Host.hears(ctx, id) }
-
-func (d recordDaemon) Readiness(ctx context.Context, id string) (map[string]dirty.Unstopped, error) {
-	return d.g.Host.fetchUnstopped(ctx, id)
-}
 
 // StopTime returns how long the service may take to stop: a running hook, that of the state, notify, and the items.
 func (g *Group) StopTime() time.Duration {
@@ -159,10 +159,7 @@ func (r Record) Survey(ctx context.Context, unreleased []dirty.Identity) ([]dirt
 func (r Record) Fenced(id string) { r.g.Dirty.Fenced(id) }
 
 // Flush waits until the cluster has this host's record.
-func (r Record) Flush(ctx context.Context) {
-	r.g.Dirty.Flush(ctx)
-	r.g.awaitRecordedFailure(ctx)
-}
+func (r Record) Flush(ctx context.Context) { r.g.Dirty.Flush(ctx) }
 
 // dirtyDiagnostics returns the failed stops of all hosts, and this holder's wait once it has lasted a second.
 func (g *Group) dirtyDiagnostics(s cluster.Status) (all []diag.Diagnostic) {

@@ -41,12 +41,9 @@ func (g *Group) measure(_ cluster.Status, s *control.Scrape) {
 
 // verify fills in this host's readiness report, from which the other hosts judge whether it could take over.
 func (g *Group) verify(p *hostreport.Part) {
-	c := g.Settings()
-	p.Notifies = c.Hooks.Notifies()
 	// A report is shown for readiness.Interval.
 	p.Warnings = slices.Concat(g.unitDiagnostics(), g.hookDiagnostics(hostreport.Interval))
 	p.Fencing = g.fencing()
-	p.Resources = g.resources.Unstopped()
 	p.ByHand = g.runByHand()
 }
 

@@ -25,7 +25,7 @@ func (g *Group) SetPaused(_ context.Context, paused bool) error {
 	g.pausing <- struct{}{}
 	defer func() { <-g.pausing }()
 	// Only a paused host can be unmanaged, so that state ends before the pause does.
-	if !paused || !g.Node.Paused() { // an earlier release may have ended the last pause
+	if !paused || !g.Node.Paused() { // stored data may have the host as unmanaged without a pause
 		if err := g.manage(); err != nil {
 			return err
 		}

@@ -2,7 +2,6 @@ package supervisor
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -92,7 +91,7 @@ func (m questioned) Ask(ctx context.Context, id string, q dirty.Question) (dirty
 		}
 	}
 	answer, err := m.Members.Ask(ctx, id, q)
-	if err == nil || errors.Is(err, dirty.ErrEarlierRelease) {
+	if err == nil {
 		m.questions.remove(id)
 	}
 	return answer, err

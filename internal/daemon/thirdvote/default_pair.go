@@ -45,7 +45,7 @@ func (w *Keeper) FormDefaultPair(ctx context.Context) error {
 	return nil
 }
 
-// addDefaultPair first asks the other host, which may be down, or run a release without pairs.
+// addDefaultPair first asks the other host, which may be down.
 func (w *Keeper) addDefaultPair(ctx context.Context) error {
 	if err := w.Node.Witness.TryStore(ctx, pair.Default.URL()); err != nil {
 		return err

@@ -92,7 +92,7 @@ func (k RelayKeeper) Greet(term uint64) {
 }
 
 // peers returns the other members and the key of the group, which tells its packets from those of other groups in
-// the same tunnel. The default group has the key of the cluster, as in earlier releases. 0 is no key.
+// the same tunnel. The default group has the key of the cluster. 0 is no key.
 func (k RelayKeeper) peers() ([]netip.Addr, uint32) {
 	members, _ := k.Node.Tunnel()
 	_, key := k.Host.Tunnel()

@@ -17,7 +17,7 @@ type cleanAnswer struct {
 	want Run
 	// markedAt identifies this host's mark. Without that mark, the other host would have been free to start.
 	markedAt time.Time
-	// term is that of this host's lease. Between two terms, a release without records may have held.
+	// term is that of this host's lease. Between two terms, another host may have held.
 	term uint64
 	// report is the [Record.Report] of the host that has answered. A later one may be of a resource that somebody has
 	// started there by hand.

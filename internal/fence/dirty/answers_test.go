@@ -79,16 +79,3 @@ func TestCleanAnswerOutlastsEachKindOfSilence(t *testing.T) {
 		})
 	}
 }
-
-func TestSilenceOfADowngradedHostIsNoCleanAnswer(t *testing.T) {
-	inSite(t, func(s *site) {
-		s.vm1.tell("", serving())
-		version := s.vm1.Version
-		s.vm1.Version = "1"
-		s.vm1.held = 4 // which supersedes its record
-		s.vm1.silent = true
-		s.vm2.finds("", withOCF(marked()), "")
-		s.vm1.Version = version
-		s.vm2.finds("", withOCF(marked()), "vm1 silent")
-	})
-}

@@ -72,19 +72,6 @@ func TestFenceIsGivenUpOnceTheHostHasRecordedItsStop(t *testing.T) {
 	})
 }
 
-func TestHostStartsNothingUnderARecordOfItsStop(t *testing.T) {
-	inSite(t, func(s *site) {
-		s.vm1.leases = map[string]uint64{"": 3}
-		s.vm1.tell("", fenced(stopping()))
-		s.earlierLeader = true
-		s.vm1.finds("", changed(fenced(marked()), func(r *Report) { r.Listed = []string{"disk", "db"} }), "")
-		s.earlierLeader = false
-		s.vm1.tell("", fenced(clean()))
-		s.earlierLeader = true
-		s.vm1.finds("", fenced(marked()), errOldPromise.Error())
-	})
-}
-
 func TestMachineThatJoinsAgainAnswersForItsFormerID(t *testing.T) {
 	rejoin := func(s *site, r Report) {
 		s.held(serving())

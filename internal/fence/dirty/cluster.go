@@ -22,8 +22,7 @@ type Log interface {
 	Records() []Record
 	// Changed returns a channel that is closed when the records or the leader may have changed.
 	Changed() <-chan struct{}
-	// Write asks the leader to commit r, or nothing if r is nil. It returns the records of that moment or a later one,
-	// or [ErrEarlierRelease].
+	// Write asks the leader to commit r, or nothing if r is nil. It returns the records of that moment or a later one.
 	Write(ctx context.Context, r *Record) ([]Record, error)
 	// EndedClean returns the last argument of SetEndedClean on this host, which survives the process.
 	EndedClean() (process string)
@@ -36,8 +35,7 @@ type Log interface {
 	IsFencingPair() bool
 }
 
-// Members is one group of the cluster, as one host sees it. The election implements it. Calls to a member fail with
-// [ErrEarlierRelease] if it does not know them.
+// Members is one group of the cluster, as one host sees it. The election implements it.
 type Members interface {
 	// Peers returns the other hosts. It does not block, like the next two.
 	Peers() []Peer
@@ -80,16 +78,13 @@ type Identity struct {
 // Peer is another member.
 type Peer struct {
 	Identity
-	// Version is that of the daemon that the member has last reported.
-	Version string
-	// StopFailure is the failed stop in its member record, where releases up to 0.4.0 report one.
+	// StopFailure is the failed stop in its member record; see [Tagged].
 	StopFailure string
 	Held        uint64 // the last term in which it has held the group; 0 if the history has none
 	Candidate   bool   // it has the group in its file
 	Heard       bool   // it has acknowledged a heartbeat of this leader within detect
 	Absent      bool   // it has shut down, or has been silent for longer than detect
-	Paused      bool
-	Unmanaged   bool // an operator may run the service there by hand; 0.6.0 and earlier do not say
+	Unmanaged   bool   // an operator may run the service there by hand
 }
 
 // Scope describes a group on this host.

@@ -40,12 +40,12 @@ type site struct {
 	late             []Record   // writes that have timed out, and may still arrive
 	unreleased       []Identity // of each group
 
-	noLeader, earlierLeader, delays bool
-	fencingPair                     bool
-	outage                          time.Duration
-	elected                         time.Time
-	leader                          string
-	voters                          []string
+	noLeader, delays bool
+	fencingPair      bool
+	outage           time.Duration
+	elected          time.Time
+	leader           string
+	voters           []string
 }
 
 // machine is a host with one process of the daemon.
@@ -60,7 +60,6 @@ type machine struct {
 	silent, mute, removed, lags      bool
 	paused, unmanaged                bool
 	witness, absent                  bool
-	earlier                          map[string]Unstopped // not nil: it runs an earlier release
 	stateErr, confirmErr, releaseErr error
 	confirmations, questionsSent     int
 	doubted                          []string
@@ -150,10 +149,6 @@ func (d groupDaemon) Probe(since time.Time, all bool) []string {
 	return d.m.doubted
 }
 
-func (d groupDaemon) Readiness(_ context.Context, id string) (map[string]Unstopped, error) {
-	return d.m.find(id).earlier, nil
-}
-
 func (s *site) find(id string) *machine {
 	all := []*machine{s.vm1, s.vm2, s.vm3}
 	return all[slices.IndexFunc(all, func(m *machine) bool { return m.ID == id || m.formerID == id })]
@@ -213,7 +208,7 @@ func withOCF(r Report) Report {
 
 func hooksOnly(r Report) Report { r.Items, r.Listed = nil, nil; return r }
 
-var findings = [...]string{"silent", "returning", "mute", "stopping", "failed", "serving", "earlier", "unverified", "resetting", "unmanaged"}
+var findings = [...]string{"silent", "returning", "mute", "stopping", "failed", "serving", "unverified", "resetting", "unmanaged"}
 
 // finds checks the result of a survey, such as "vm1 failed: busy".
 func (m *machine) finds(group string, r Report, want string) []Host {
@@ -273,8 +268,6 @@ func (m *machine) Write(_ context.Context, r *Record) ([]Record, error) {
 	noLeader := m.noLeader
 	m.mu.Unlock()
 	switch {
-	case m.earlierLeader:
-		return nil, ErrEarlierRelease
 	case noLeader:
 		return nil, errDown
 	case r != nil && m.delays:
@@ -302,8 +295,8 @@ func (m *machine) Peers() (all []Peer) {
 	for _, o := range []*machine{m.vm1, m.vm2, m.vm3} {
 		if o != m && !o.removed {
 			all = append(all, Peer{
-				Identity: o.identity(), Version: o.Version, StopFailure: o.stopFailure, Held: o.held,
-				Candidate: !o.witness, Heard: !o.silent, Absent: o.absent && !m.follows, Paused: o.paused, Unmanaged: o.unmanaged,
+				Identity: o.identity(), StopFailure: o.stopFailure, Held: o.held,
+				Candidate: !o.witness, Heard: !o.silent, Absent: o.absent && !m.follows, Unmanaged: o.unmanaged,
 			})
 		}
 	}
@@ -324,14 +317,11 @@ func (m *machine) AwaitState(context.Context) error    { return m.stateErr }
 
 // reach returns the error of a call to a member.
 func (m *machine) reach(id string) (*machine, error) {
-	switch o := m.find(id); {
-	case o.silent || o.mute:
+	o := m.find(id)
+	if o.silent || o.mute {
 		return o, errDown
-	case o.earlier != nil:
-		return o, ErrEarlierRelease
-	default:
-		return o, nil
 	}
+	return o, nil
 }
 
 func (m *machine) Ask(_ context.Context, id string, q Question) (Answer, error) {

@@ -105,15 +105,11 @@ func (g *Group) confirmOther(ctx context.Context, s suspect, p proof) error {
 // to which it could pass the confirmation.
 func (g *Group) confirmOn(ctx context.Context, s suspect, p proof) (done bool, err error) {
 	runs := func(r Run) bool { return !r.empty() && !r.Left && p.covers(r) }
-	there := "run the command on " + s.Name
-	a, earlier, err := g.ask(ctx, s, Question{})
-	switch {
+	a, err := g.ask(ctx, s, Question{})
 	// A host that the cluster's leader hears is not down, even if this one cannot reach it. The confirmation is then
 	// refused.
-	case err != nil:
-		return g.daemon.Runs(ctx, s.ID), hint.New("vipd runs on "+s.Name+", and does not answer this host", there+", or power it off")
-	case earlier:
-		return slices.ContainsFunc(a.Runs, runs), hint.New("vipd runs on "+s.Name+", and still tries to stop the resource", there)
+	if err != nil {
+		return g.daemon.Runs(ctx, s.ID), hint.New("vipd runs on "+s.Name+", and does not answer this host", "run the command on "+s.Name+", or power it off")
 	}
 	asking, cancel := context.WithTimeout(ctx, 2*cleanFlush+max(time.Second, g.members.Scope().Detect))
 	defer cancel()
@@ -122,7 +118,7 @@ func (g *Group) confirmOn(ctx context.Context, s suspect, p proof) (done bool, e
 	}
 	// The member is asked again, because a confirmation covers only its failed stops. The release is recorded only if
 	// nothing else may run there.
-	if a, _, err = g.ask(ctx, s, Question{}); err != nil || slices.ContainsFunc(a.Runs, runs) {
+	if a, err = g.ask(ctx, s, Question{}); err != nil || slices.ContainsFunc(a.Runs, runs) {
 		return true, nil // the holder asks it until the rest has stopped
 	}
 	return true, g.recordRelease(ctx, p)

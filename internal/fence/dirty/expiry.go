@@ -21,8 +21,7 @@ type expiry struct {
 }
 
 // recordedInTenure reports whether a member has written its record with fencing, and has not held since. A member that
-// has held since may have started without a record: after a downgrade, or while the cluster's leader ran an earlier
-// release.
+// has held since may have started without a record of that tenure.
 func (s suspect) recordedInTenure(group string) bool {
 	term, watched := s.record.Tenures[group]
 	coversLastTenure := s.peer.Held != 0 && term >= s.peer.Held

@@ -3,7 +3,6 @@ package dirty
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -11,7 +10,6 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/fence/watchdog"
-	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/internal/wait"
 )
 
@@ -44,8 +42,6 @@ type Daemon interface {
 	Probe(since time.Time, all bool) []string
 	// Runs reports whether the cluster's leader hears a member.
 	Runs(ctx context.Context, id string) bool
-	// Readiness fetches the report of a member of an earlier release, by group.
-	Readiness(ctx context.Context, id string) (map[string]Unstopped, error)
 }
 
 // Group is one group's access to the records. Its methods are safe for concurrent use.
@@ -90,15 +86,9 @@ func (g *Group) Mark(ctx context.Context) error {
 	if g.daemon.Watchdog().Device == "" {
 		return nil
 	}
-	if _, err := g.publish(ctx); !errors.Is(err, ErrEarlierRelease) {
-		return err
-	}
-	return nil
+	_, err := g.publish(ctx)
+	return err
 }
-
-// errOldPromise keeps a host from starting under a record that says it has stopped, or that has another watchdog.
-var errOldPromise = hint.New("the cluster's leader runs an earlier version of vipd, and cannot record this host's start",
-	"install the same version on all hosts")
 
 // publish arms the watchdog, if the group has one, and writes the last report to the log.
 func (g *Group) publish(ctx context.Context) ([]Record, error) {
@@ -107,17 +97,7 @@ func (g *Group) publish(ctx context.Context) ([]Record, error) {
 	if err := g.guard(); err != nil {
 		return nil, err
 	}
-	all, err := g.keeper.sync(ctx)
-	// A leader of an earlier release takes no write. Without a record for this term, successors go by the group's log,
-	// and the start is safe. A record for this term is believed, and so must not say "stopped" or promise a reset.
-	if errors.Is(err, ErrEarlierRelease) && g.keeper.outdated() {
-		r := g.keeper.ownRecord()
-		fenceable := slices.ContainsFunc(r.Runs, func(run Run) bool { return run.Group == g.name && run.Watchdog == 0 })
-		if term, watched := r.Tenures[g.name]; watched && term == g.daemon.Lease() && !fenceable {
-			return nil, errOldPromise
-		}
-	}
-	return all, err
+	return g.keeper.sync(ctx)
 }
 
 // End says that the agent has ended. What may still run stays on record.
@@ -252,7 +232,7 @@ func (g *Group) Flush(ctx context.Context) {
 func (k *Keeper) Remains(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, failedFlush)
 	defer cancel()
-	if err := k.flush(ctx); err != nil && !errors.Is(err, ErrEarlierRelease) {
+	if err := k.flush(ctx); err != nil {
 		return "", err
 	}
 	if runs := k.ownRuns(); len(runs) > 0 {

@@ -94,7 +94,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 		changed := k.log.Changed()
 		var later <-chan time.Time
 		if k.outdated() || (k.log.IsFencingPair() && !k.hasFinalRecord()) {
-			if _, err := k.sync(ctx); err != nil && !errors.Is(err, ErrEarlierRelease) {
+			if _, err := k.sync(ctx); err != nil {
 				later = time.After(retryInterval)
 			}
 		}
@@ -152,8 +152,8 @@ func (k *Keeper) flush(ctx context.Context) error {
 	for k.outdated() {
 		changed := k.log.Changed()
 		_, err := k.sync(ctx)
-		if err == nil || errors.Is(err, ErrEarlierRelease) {
-			return err
+		if err == nil {
+			return nil
 		}
 		select {
 		case <-changed:
@@ -223,8 +223,8 @@ func (k *Keeper) answer(q Question) (a Answer) {
 		if k.log.Self().owns(q.Yours) {
 			k.follow(q.Yours)
 		}
-		// The group's log has this host as an unreleased holder, of which the record may know nothing: an earlier
-		// release may have run here. So the service counts as running until a stop is verified.
+		// The group's log has this host as an unreleased holder, of which the record may know nothing, as with data without
+		// dirty records. So the service counts as running until a stop is verified.
 		if q.Held != nil {
 			o.inherit([]Run{{Group: *q.Held, Service: true}}, false)
 		}

@@ -309,12 +309,14 @@ func TestKeeperNotesACleanExitOnlyIfTheLogLacksIt(t *testing.T) {
 		}
 		s.vm1.tell("", serving())
 		s.vm1.in("").Report(clean())
-		s.earlierLeader = true
+		s.noLeader = true
+		ctx, cancel := context.WithTimeout(s.t.Context(), time.Second)
+		defer cancel()
+		s.vm1.keeper.Close(ctx)
 		began := time.Now()
-		s.vm1.keeper.Close(s.t.Context())
 		note := s.vm1.note
 		s.vm1.start("first")
-		if s.vm1.keeper.Close(s.t.Context()); note == "" || s.vm1.note != note || time.Since(began) > 0 {
+		if s.vm1.keeper.Close(ctx); note == "" || s.vm1.note != note || time.Since(began) > 0 {
 			t.Errorf("the note was %q, and is %q after %v", note, s.vm1.note, time.Since(began))
 		}
 	})

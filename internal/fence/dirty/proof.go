@@ -1,6 +1,7 @@
 package dirty
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -117,14 +118,9 @@ func (g *Group) recordProofs(ctx context.Context) error {
 	return nil
 }
 
-// record writes a proof to the cluster's log and to the group's. A leader of an earlier release takes none.
+// record writes a proof to the cluster's log and to the group's.
 func (g *Group) record(ctx context.Context, p proof) error {
-	for _, err := range []error{g.keeper.clear(ctx, p), g.recordRelease(ctx, p)} {
-		if err != nil && !errors.Is(err, ErrEarlierRelease) {
-			return err
-		}
-	}
-	return nil
+	return cmp.Or(g.keeper.clear(ctx, p), g.recordRelease(ctx, p))
 }
 
 // ErrNeeded is the error of a fence that would cost the quorum.

@@ -3,7 +3,6 @@ package dirty
 import (
 	"context"
 	"errors"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -222,10 +221,6 @@ func TestConfirmationFailsWhereItHasNoEffect(t *testing.T) {
 		if _, err := g.Confirm(s.t.Context(), "vm9"); !errors.Is(err, ErrUnknownHost) {
 			t.Errorf("an unknown host: %v", err)
 		}
-		s.vm3.earlier, s.vm3.stopFailure = map[string]Unstopped{"": {"disk": "busy"}}, tag+"busy"
-		if _, err := g.Confirm(s.t.Context(), "vm3"); err == nil || !strings.Contains(err.Error(), "vipd runs on vm3") {
-			t.Errorf("an earlier release that runs: %v", err)
-		}
 		s.vm1.tell("", failed())
 		s.noLeader, s.vm1.silent = true, true
 		if _, err := g.Confirm(s.t.Context(), "vm1"); err == nil {
@@ -276,11 +271,11 @@ func TestConfirmationOfAnotherHostReportsWhatIsNotRecorded(t *testing.T) {
 		if _, err := g.Confirm(s.t.Context(), "vm1"); err != nil || s.records[0].Runs == nil {
 			t.Errorf("a host that serves is clean on record (%v)", err)
 		}
-		s.vm1.silent, s.vm1.earlier, s.delays = true, map[string]Unstopped{"": {"disk": "busy"}}, true
+		s.vm1.silent, s.delays = true, true
 		if _, err := g.Confirm(s.t.Context(), "vm1"); !errors.Is(err, errDown) {
 			t.Errorf("the cluster's log: %v", err)
 		}
-		s.vm3.earlier, s.vm3.stopFailure, s.vm2.releaseErr = map[string]Unstopped{"": nil}, tag+"busy", errDown
+		s.vm3.silent, s.vm3.stopFailure, s.vm2.releaseErr = true, tag+"busy", errDown
 		if _, err := g.Confirm(s.t.Context(), "vm3"); !errors.Is(err, errDown) {
 			t.Errorf("the group's log: %v", err)
 		}

@@ -3,8 +3,6 @@ package dirty
 import (
 	"slices"
 	"time"
-
-	"github.com/vipd/vipd/internal/hint"
 )
 
 // This file has the data that the cluster's log stores about the service: one record for each machine, with one run for
@@ -12,8 +10,6 @@ import (
 //
 // The host itself writes reports, which say what may run. Other hosts write proofs, which only remove runs. A tenure is
 // the time for which one host has a group's lease in one term, and a run is identified by its group and that term.
-//
-// Earlier releases read the same JSON, and drop the fields that they do not know.
 
 // Record is what the cluster's log says about one machine. It outlasts groups and membership. Its JSON is stored.
 type Record struct {
@@ -44,7 +40,7 @@ type Writer struct {
 	Machine string `json:"machine,omitempty"`
 	// Boot identifies the boot of that machine; "" if it is unknown.
 	Boot string `json:"boot,omitempty"`
-	// Version is the daemon's version. If the member now runs another, the record may be left from before a downgrade.
+	// Version is the daemon's version.
 	Version string `json:"version"`
 	// Process is a random name for one process of the daemon.
 	Process string `json:"process"`
@@ -87,8 +83,7 @@ const (
 	maxFailure   = 300
 )
 
-// hookMark is among the Addresses of a run whose service a hook has started, so that only a hook can stop it. A field
-// of its own would be dropped by a leader of an earlier release.
+// hookMark is among the Addresses of a run whose service a hook has started, so that only a hook can stop it.
 const hookMark = "hook"
 
 // hooked reports whether a hook has started the run's service.
@@ -155,6 +150,3 @@ func firstFailure(runs []Run) string {
 	}
 	return ""
 }
-
-// ErrEarlierRelease is the error of a call to a member whose release has no records.
-var ErrEarlierRelease = hint.New("the leader or that host runs an earlier version of vipd", "install the same version on all hosts")

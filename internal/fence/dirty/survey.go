@@ -3,7 +3,6 @@ package dirty
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -29,7 +28,6 @@ const (
 	Stopping                  // it answers, and has not stopped yet
 	Failed                    // it answers that its stop has failed
 	Serving                   // it runs a resource of this group under the lease of another
-	Earlier                   // it has held, and its release cannot give proof
 	Unverified                // nothing is on record, but it is running and has not probed its resources or not answered
 	Resetting                 // it has a watchdog, and this host has no other way to fence it
 	Unmanaged                 // it does not answer, and an operator may run the service there; only from [Group.Running]
@@ -110,11 +108,7 @@ func (g *Group) gather(records []Record, unreleased []Identity, want Run, all bo
 	}) {
 		s := of(Identity{r.ID, r.Name, r.Address})
 		s.record = r
-		s.runs = filter(r.Runs, func(run Run) bool {
-			// An earlier release keeps no record. Once it has held, the group's log says whether it has stopped.
-			superseded := s.peer.Version != r.Version && run.Group == g.name && s.peer.Held > run.Term
-			return run.blocks(want) && ((all && !superseded) || run.Failure != "")
-		})
+		s.runs = filter(r.Runs, func(run Run) bool { return run.blocks(want) && (all || run.Failure != "") })
 	}
 	return list
 }
@@ -135,9 +129,8 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 	unreleased = slices.DeleteFunc(slices.Clone(unreleased), func(id Identity) bool { return !slices.Contains(scope.Unreleased, id) })
 	want, report := g.want()
 	records := g.keeper.Records()
-	// current says that records are the leader's, as of this host's mark. Only then do all runs count, and not just the
-	// failed stops.
-	current := false
+	// Only an exclusive group reads the leader's records, as of this host's mark. Only then do all runs count, and not
+	// just the failed stops.
 	if report.Exclusive {
 		// gather reads the members' records and the history, which are stale until a new leader has applied the earlier
 		// terms.
@@ -145,21 +138,19 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 			return nil, err
 		}
 		// Mark, then read: the write that commits this host's mark returns the other records.
-		switch all, err := g.publish(ctx); {
-		case err == nil:
-			records = all
-			current = true
-		case !errors.Is(err, ErrEarlierRelease):
+		all, err := g.publish(ctx)
+		if err != nil {
 			return nil, err
 		}
+		records = all
 	}
 	// A pair's peer that is known to be off is cleared before the questions, which would only wait for it.
-	list, err := g.withoutOff(ctx, g.gather(records, unreleased, want, current))
+	list, err := g.withoutOff(ctx, g.gather(records, unreleased, want, report.Exclusive))
 	if err != nil {
 		return nil, err
 	}
 	// A wait for a watchdog must not begin on a stale record, whose host may have released the guard since.
-	if current {
+	if report.Exclusive {
 		g.watch(ctx, list, want)
 	}
 	// A member that is up is asked about OCF resources even with a clean record: one may run there, and not be probed
@@ -175,7 +166,7 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 		asking.Go(func() { found[i] = g.examine(ctx, *s, want, since, false) })
 	}
 	asking.Wait()
-	if current && report.Marked {
+	if report.Exclusive && report.Marked {
 		g.applyCleanAnswers(list, found, want, since)
 	}
 	if !report.Exclusive && ctx.Err() == nil {
@@ -273,8 +264,8 @@ func (g *Group) examine(ctx context.Context, s suspect, want Run, since time.Tim
 	if s.peer.ID == "" {
 		return h
 	}
-	answer, earlier, err := g.ask(ctx, s, Question{Age: age(since), Probe: probe})
-	if err != nil && probe && g.mayBeUnmanaged(s) {
+	answer, err := g.ask(ctx, s, Question{Age: age(since), Probe: probe})
+	if err != nil && probe && s.peer.Unmanaged {
 		h.Finding = Unmanaged
 		return h
 	}
@@ -283,15 +274,10 @@ func (g *Group) examine(ctx context.Context, s suspect, want Run, since time.Tim
 	}
 	blocks := func(r Run) bool { return r.blocks(want) }
 	runs := filter(answer.Runs, func(r Run) bool { return !r.empty() && blocks(r) })
-	// A host's answer is newer than its record, and so replaces the recorded failure.
-	if !earlier {
-		h.Failure = ""
-	} else if slices.ContainsFunc(answer.Runs, func(r Run) bool { return r.Group == g.name }) { // it can't while the group is down there
-		h.Failure = firstFailure(s.runs)
-	}
 	doubted := slices.ContainsFunc(answer.Doubted, blocks)
 	serving := filter(runs, func(r Run) bool { return r.Serves && r.Group != g.name })
-	h.Failure = cmp.Or(firstFailure(runs), h.Failure)
+	// A host's answer is newer than its record, and so replaces the recorded failure.
+	h.Failure = firstFailure(runs)
 	switch {
 	case len(serving) > 0:
 		h.Finding = Serving
@@ -303,8 +289,6 @@ func (g *Group) examine(ctx context.Context, s suspect, want Run, since time.Tim
 		}
 	case h.Failure != "":
 		h.Finding = Failed
-	case earlier && s.unreleased:
-		h.Finding = Earlier
 	case len(runs) > 0, s.unreleased && slices.ContainsFunc(answer.Unprobed, blocks), doubted && !probe:
 		h.Finding = Stopping
 		h.Limit += g.daemon.StopTime()
@@ -317,11 +301,6 @@ func (g *Group) examine(ctx context.Context, s suspect, want Run, since time.Tim
 		return nil
 	}
 	return h
-}
-
-// mayBeUnmanaged also holds for a paused and dirty member whose release may not say.
-func (g *Group) mayBeUnmanaged(s suspect) bool {
-	return s.peer.Unmanaged || (s.peer.Paused && s.onRecord() && s.peer.Version != g.keeper.log.Self().Version)
 }
 
 // unanswered completes h for a member that has not answered.
@@ -347,7 +326,7 @@ func (g *Group) hears(id string) bool {
 
 // ask asks a member until it answers. A new leader gives a member that it has not heard yet up to a second, or two of
 // the longest round trips that detect allows for if that is more.
-func (g *Group) ask(ctx context.Context, s suspect, q Question) (a Answer, earlier bool, err error) {
+func (g *Group) ask(ctx context.Context, s suspect, q Question) (Answer, error) {
 	detect := g.members.Scope().Detect
 	brief := max(briefAnswer, min(detect, time.Second), detect*2/5)
 	q.Yours = s.record
@@ -366,12 +345,9 @@ func (g *Group) ask(ctx context.Context, s suspect, q Question) (a Answer, earli
 		}
 	}).Stop()
 	for {
-		if a, err = g.members.Ask(ctx, s.ID, q); errors.Is(err, ErrEarlierRelease) {
-			a, err = g.askEarlier(ctx, s.ID)
-			earlier = true
-		}
+		a, err := g.members.Ask(ctx, s.ID, q)
 		if err == nil || !wait.Sleep(ctx, briefAnswer/2) {
-			return a, earlier, err
+			return a, err
 		}
 	}
 }

@@ -19,7 +19,6 @@ func TestSurveyJudgesAnotherHost(t *testing.T) {
 		"its stop has failed":    {func(s *site) { s.vm1.tell("", failed()) }, "vm1 failed: busy"},
 		"it is silent":           {func(s *site) { s.vm1.tell("", serving()); s.vm1.silent = true }, "vm1 silent"},
 		"it is silent, failed":   {func(s *site) { s.vm1.tell("", failed()); s.vm1.silent = true }, "vm1 silent: busy"},
-		"its version is unknown": {func(s *site) { s.vm1.tell("", serving()); s.vm1.silent, s.vm1.Version = true, "" }, "vm1 silent"},
 		"it only acknowledges":   {func(s *site) { s.vm1.tell("", serving()); s.vm1.mute = true }, "vm1 mute"},
 		"it was removed":         {func(s *site) { s.vm1.tell("", serving()); s.vm1.removed = true }, "vm1 silent"},
 		"all were silent":        {func(s *site) { s.vm1.tell("", serving()); s.vm1.silent, s.outage = true, 5*time.Second }, "vm1 returning"},
@@ -107,26 +106,17 @@ func TestSilentHostIsReturningWhileItsFenceIsDeferred(t *testing.T) {
 }
 
 func TestRunningNamesASilentUnmanagedHostUntilItIsConfirmed(t *testing.T) {
-	for name, unmanage := range map[string]func(*machine){
-		"this release": func(m *machine) { m.unmanaged = true },
-		"an earlier one": func(m *machine) {
-			m.Version = "1"
-			m.paused = true
-			m.tell("", stopping())
-		},
-	} {
-		inSite(t, func(s *site) {
-			unmanage(s.vm1)
-			s.vm1.silent = true
-			s.vm2.tell("", clean())
-			before, _ := s.vm2.in("").Running(s.t.Context(), time.Now())
-			_, err := s.vm2.in("").Confirm(s.t.Context(), "vm1")
-			after, _ := s.vm2.in("").Running(s.t.Context(), time.Now())
-			if len(before) != 1 || before[0].Finding != Unmanaged || err != nil || len(after) > 0 {
-				t.Errorf("%s: %+v before the confirmation (%v), and %+v after it", name, before, err, after)
-			}
-		})
-	}
+	inSite(t, func(s *site) {
+		s.vm1.unmanaged = true
+		s.vm1.silent = true
+		s.vm2.tell("", clean())
+		before, _ := s.vm2.in("").Running(s.t.Context(), time.Now())
+		_, err := s.vm2.in("").Confirm(s.t.Context(), "vm1")
+		after, _ := s.vm2.in("").Running(s.t.Context(), time.Now())
+		if len(before) != 1 || before[0].Finding != Unmanaged || err != nil || len(after) > 0 {
+			t.Errorf("%+v before the confirmation (%v), and %+v after it", before, err, after)
+		}
+	})
 }
 
 func TestSurveyWaitsForAnAnswerByWhatItKnows(t *testing.T) {
@@ -232,44 +222,12 @@ func TestGroupsThatWaitForEachOtherRetryInTurn(t *testing.T) {
 	})
 }
 
-func TestEarlierReleaseIsJudgedByWhatItReports(t *testing.T) {
-	downgrade := func(m *machine, r Report) { m.tell("", r); m.Version = "1" }
-	for name, c := range map[string]struct {
-		report map[string]Unstopped
-		before func(s *site)
-		want   string
-	}{
-		"clean":              {map[string]Unstopped{"": nil}, func(*site) {}, ""},
-		"no release":         {map[string]Unstopped{"": nil}, func(s *site) { s.unreleased = []Identity{s.vm1.identity()} }, "vm1 earlier"},
-		"stopping":           {map[string]Unstopped{"": {"other": ""}}, func(*site) {}, "vm1 stopping"},
-		"failed":             {map[string]Unstopped{"": {"disk": "busy"}}, func(*site) {}, "vm1 failed: disk did not stop: busy"},
-		"in another group":   {map[string]Unstopped{"db": {"disk": ""}}, func(*site) {}, "vm1 serving"},
-		"failed in another":  {map[string]Unstopped{"db": {"disk": "busy"}}, func(*site) {}, "vm1 failed: disk did not stop: busy"},
-		"repaired":           {map[string]Unstopped{"": nil}, func(s *site) { s.vm1.stopFailure = tag + "busy" }, ""},
-		"its group is down":  {map[string]Unstopped{"db": nil}, func(s *site) { s.vm1.stopFailure = tag + "busy" }, "vm1 failed: busy"},
-		"downgraded, silent": {map[string]Unstopped{}, func(s *site) { downgrade(s.vm1, serving()); s.vm1.silent, s.vm1.held = true, 4 }, ""},
-		"another version":    {nil, func(s *site) { downgrade(s.vm1, serving()); s.vm1.silent, s.vm1.held = true, 3 }, "vm1 silent"},
-		"the same version":   {nil, func(s *site) { s.vm1.tell("", serving()); s.vm1.silent, s.vm1.held = true, 4 }, "vm1 silent"},
-		"another group":      {nil, func(s *site) { s.vm1.tell("db", stopping()); s.vm1.Version, s.vm1.silent, s.vm1.held = "1", true, 4 }, "vm1 silent"},
-		"downgraded, failed": {map[string]Unstopped{"": nil}, func(s *site) { downgrade(s.vm1, failed()) }, "vm1 failed: busy"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			inSite(t, func(s *site) {
-				s.vm1.earlier = c.report
-				c.before(s)
-				s.vm2.finds("", withOCF(marked()), c.want)
-			})
-		})
-	}
-}
-
-// Nobody can write a record then, so only a failed stop can be trusted to be still true.
-func TestEarlierLeaderLeavesOnlyFailuresOnRecord(t *testing.T) {
+func TestRecordOfASilentHostCountsAlthoughItHasHeldSince(t *testing.T) {
 	inSite(t, func(s *site) {
 		s.vm1.tell("", serving())
-		s.vm3.tell("", failed())
-		s.vm1.silent, s.vm3.silent, s.earlierLeader = true, true, true
-		s.vm2.finds("", marked(), "vm3 silent: busy")
+		s.vm1.silent = true
+		s.vm1.held = 4
+		s.vm2.finds("", withOCF(marked()), "vm1 silent")
 	})
 }
 
@@ -325,7 +283,7 @@ func TestSurveyFailsWithoutCurrentKnowledge(t *testing.T) {
 		s.vm3.releaseErr = errDown
 		s.vm3.finds("", plain(marked()), "vm1 failed: busy") // a group that needs no proof waits for no write
 		s.vm3.finds("", marked(), "record a fence: "+errDown.Error())
-		s.vm3.releaseErr = ErrEarlierRelease
+		s.vm3.releaseErr = nil
 		s.vm3.finds("", marked(), "")
 	})
 }

@@ -10,24 +10,18 @@ import (
 
 func TestRunningSuspectsAnOperatorOnlyOnASilentHostThatMayBeUnmanaged(t *testing.T) {
 	for name, c := range map[string]struct {
-		unmanaged, paused, older, answers, off bool
-		want                                   string
+		unmanaged, answers, off bool
+		want                    string
 	}{
-		"unmanaged":                  {unmanaged: true, want: "vm1 unmanaged"},
-		"unmanaged, and it answers":  {unmanaged: true, answers: true, want: "vm1 stopping"},
-		"unmanaged, and it was off":  {unmanaged: true, off: true, want: "vm1 unmanaged"},
-		"it was off":                 {off: true},
-		"paused":                     {paused: true, want: "vm1 silent"},
-		"an older release":           {older: true, want: "vm1 silent"},
-		"paused on an older release": {paused: true, older: true, want: "vm1 unmanaged"},
+		"unmanaged":                 {unmanaged: true, want: "vm1 unmanaged"},
+		"unmanaged, and it answers": {unmanaged: true, answers: true, want: "vm1 stopping"},
+		"unmanaged, and it was off": {unmanaged: true, off: true, want: "vm1 unmanaged"},
+		"it was off":                {off: true},
+		"managed":                   {want: "vm1 silent"},
 	} {
 		inSite(t, func(s *site) {
-			if c.older {
-				s.vm1.Version = "1"
-			}
 			s.vm1.tell("", stopping())
 			s.vm1.unmanaged = c.unmanaged
-			s.vm1.paused = c.paused
 			s.vm1.silent = !c.answers
 			s.vm2.keeper.NoteOff(Off{ID: s.vm1.ID, Holds: func() bool { return c.off }})
 			hosts, err := s.vm2.in("").Running(s.t.Context(), time.Now())

@@ -407,14 +407,3 @@ func TestHostThatCannotArmStartsNothing(t *testing.T) {
 		}
 	})
 }
-
-func TestHostStartsNothingUnderARecordThatItCannotCorrect(t *testing.T) {
-	withWatchdogs(t, func(s *site, freeze func()) {
-		s.vm1.tell("", clean())
-		freeze()
-		s.earlierLeader, s.unreleased = true, nil
-		s.vm1.finds("", marked(), errOldPromise.Error())
-		s.vm1.lease("", 5)
-		s.vm1.finds("", marked(), "")
-	})
-}

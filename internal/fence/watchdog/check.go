@@ -83,7 +83,7 @@ func (s *System) name(device string) (string, error) {
 	if err := unix.Stat(s.Root+device, &node); errors.Is(err, fs.ErrNotExist) {
 		return "", hint.New("the watchdog "+device+" does not exist",
 			"give the machine a watchdog, or run `modprobe softdog` and add softdog to a file in /etc/modules-load.d; "+
-				"if only the daemon misses it, that runs in the unit of an earlier release: run `systemctl restart vipd`")
+				"if only the daemon misses it, its unit was started without access to it: run `systemctl restart vipd`")
 	} else if err != nil {
 		return "", denied(device, err)
 	}

@@ -66,7 +66,7 @@ func (s *System) own() (Note, string) {
 	return Note{}, ""
 }
 
-// Load implements [Host]. An earlier release may have promised a reset sooner than the driver keeps to. Such a note
+// Load implements [Host]. A stored note may promise a reset sooner than the driver keeps to. Such a note
 // matches no file's settings, so the device is armed and recorded again, as after a reload.
 func (s *System) Load() Note {
 	n, _ := s.own()

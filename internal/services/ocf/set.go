@@ -1,7 +1,6 @@
 package ocf
 
 import (
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -76,23 +75,6 @@ func (s *Set) Keep(instances []*Instance) {
 	s.save()
 }
 
-// Unstopped returns the resources that are not known to be stopped, by name. The value says how the stop has failed,
-// and is empty if it has not.
-func (s *Set) Unstopped() map[string]string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	var all map[string]string
-	for _, i := range s.instances {
-		if name := i.resource.Name; (i.failure != "" || i.status.Phase != Stopped) && all[name] == "" {
-			if all == nil {
-				all = make(map[string]string)
-			}
-			all[name] = i.failure
-		}
-	}
-	return all
-}
-
 // releasesDisk reports whether the resource mounts a block device that no earlier resource, which stops later, has
 // mounted too.
 func (i *Instance) releasesDisk() bool {
@@ -111,16 +93,6 @@ func (i *Instance) releasesDisk() bool {
 		}
 	}
 	return true
-}
-
-// Failure describes the first failed stop in a result of [Set.Unstopped]; "" if there is none.
-func Failure(unstopped map[string]string) string {
-	for _, name := range slices.Sorted(maps.Keys(unstopped)) {
-		if unstopped[name] != "" {
-			return name + " did not stop: " + unstopped[name]
-		}
-	}
-	return ""
 }
 
 // Confirm takes the operator's word that the resources whose stop has failed do not run. From their next monitor on they

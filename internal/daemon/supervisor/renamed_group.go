@@ -1,52 +1,19 @@
 package supervisor
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/vipd/vipd/internal/config"
-	"github.com/vipd/vipd/internal/fence/dirty"
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// A member of a release up to 0.4.0 does not read the record of the dirty hosts. This file tells it of a failed stop
-// in the ways that it knows, and reads its own reports.
+// This file has a host fenced that may still run the service of a group which another has replaced.
 
 // unstoppedRetry is the pause between two attempts, and between two checks of the grants.
 const unstoppedRetry = 50 * time.Millisecond
-
-// recordTimeout limits the wait for the member's record.
-const recordTimeout = 10 * time.Second
-
-// ReportCondition gives the election the condition with which a new agent begins. The agent reports only changes, so
-// without this call a host would stay ineligible after `vipd restart`. A failed stop of an OCF resource is repeated,
-// since the report would otherwise erase it.
-func (g *Group) ReportCondition() {
-	c := g.Agent.State().Told
-	c.StopFailure = cmp.Or(dirty.Tagged(g.Units.Items()), c.StopFailure)
-	g.Node.Reporter.SetCondition(c)
-}
-
-// awaitRecordedFailure waits until this member's record has the failed stop of an OCF resource, if there is one.
-func (g *Group) awaitRecordedFailure(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
-	defer cancel()
-	for dirty.Tagged(g.Units.Items()) != "" && dirty.Untag(g.Node.RecordedStopFailure()) == "" && wait.Sleep(ctx, unstoppedRetry/2) {
-	}
-}
-
-// fetchUnstopped asks a member for the OCF resources in its readiness report.
-func (h *Host) fetchUnstopped(ctx context.Context, id string) (map[string]dirty.Unstopped, error) {
-	parts, err := h.Fetch(ctx, id)
-	groups := make(map[string]dirty.Unstopped)
-	for name, part := range parts {
-		groups[name] = part.Resources
-	}
-	return groups, err
-}
 
 // RequestFencing enters this host as an unreleased holder in the groups that replace g in file, if g's service may still
 // run. Their logs know nothing of the holders under the old name. The caller has yet to give up g's claim, and a new
