@@ -33,11 +33,8 @@ type Status struct {
 	Failover *Failover `json:"failover,omitempty"`
 	Lease    Lease     `json:"lease"`
 	Gate     Gate      `json:"gate"`
-	// Deprecated: Fence is a copy of Gate.
-	Fence Gate `json:"fence"`
-
-	VIP   VIP   `json:"vip"`
-	Probe Probe `json:"probe"`
+	VIP      VIP       `json:"vip"`
+	Probe    Probe     `json:"probe"`
 	// Services are the units of the key services, in the order of their start.
 	Services []Unit  `json:"services"`
 	Checks   []Check `json:"checks"`
@@ -331,7 +328,6 @@ func (s Status) Complete() Status {
 
 // normalized returns s without null lists, apart from those of its groups.
 func (s Status) normalized() Status {
-	s.Fence = s.Gate
 	s.Cluster.Members = nonNil(s.Cluster.Members)
 	for i := range s.Cluster.Members {
 		s.Cluster.Members[i].Checks = nonNil(s.Cluster.Members[i].Checks)
