@@ -46,7 +46,8 @@ func (c *Config) route(d *scriptrunner.Dispatcher) {
 	}
 	if c.hasCloudScript() {
 		s := &c.Cloud.Script
-		s.Route = scriptrunner.Route{Spec: scriptrunner.Spec{Group: c.Group, Key: scriptrunner.CloudKey, Command: s.Command, Sandboxed: c.SandboxScripts}, Dispatcher: d}
+		spec := scriptrunner.Spec{Group: c.Group, Key: scriptrunner.CloudKey, Command: s.Command, Sandboxed: c.SandboxScripts}
+		s.Route = scriptrunner.Route{Spec: spec, Dispatcher: d}
 		s.Vet = func() (program.User, error) { return vet(s.Command, "") }
 	}
 	user := c.Hooks.User.Name

@@ -124,7 +124,8 @@ func fullListener(t *testing.T) (net.Listener, string) {
 func TestADaemonThatIsStoppedForLongDoesNotAnswer(t *testing.T) {
 	tier.CI(t)
 	_, path := fullListener(t)
-	if _, err := control.GetStatus.Call(t.Context(), control.NewClient(path, "vipd")); err == nil || !strings.Contains(err.Error(), "the daemon does not answer on ") {
+	_, err := control.GetStatus.Call(t.Context(), control.NewClient(path, "vipd"))
+	if err == nil || !strings.Contains(err.Error(), "the daemon does not answer on ") {
 		t.Errorf("got %v", err)
 	}
 }

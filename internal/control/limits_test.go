@@ -42,7 +42,8 @@ func TestAStuckDaemonIsGivenUpInTime(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				begin := time.Now()
 				w := httptest.NewRecorder()
-				newMux([]Handler{GetStatus.Handle(stuck{}.Status), PostLeave.Handle(stuck{}.Leave)}, zap.NewNop()).ServeHTTP(w, fromUser(0, httptest.NewRequest(test.method, test.path, nil)))
+				server := newMux([]Handler{GetStatus.Handle(stuck{}.Status), PostLeave.Handle(stuck{}.Leave)}, zap.NewNop())
+				server.ServeHTTP(w, fromUser(0, httptest.NewRequest(test.method, test.path, nil)))
 				if took := time.Since(begin); took != test.want {
 					t.Errorf("answered after %v, want %v", took, test.want)
 				}

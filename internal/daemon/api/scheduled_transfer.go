@@ -56,7 +56,7 @@ func (k Scheduler) Run(ctx context.Context) error {
 		if !k.Node.Leading() {
 			continue
 		}
-		appointment := k.Node.Orders.Appointment() //nolint:contextcheck // its wait has a timeout
+		appointment := k.Node.Orders.Appointment()
 		due, missed := appointment.Due(time.Now())
 		if !due {
 			continue

@@ -95,7 +95,8 @@ func TestThePageSaysWhoHoldsAndWhatIsWrong(t *testing.T) {
 		"all is well": {well(), []string{
 			"<title>vm1 (this host) holds 42.159.241.126</title>", `class="verdict good"`, "no warnings",
 			"ready; priority 100, vm1 has 150", "<rect height=\"100%\" width=\"83%\">",
-			"vm1 held from 02:12:05 on: vm2 was unreachable for 500ms", "at most 480 ms", "5.0 s of downtime since 2026-10-24 03:14 (0 ms planned, 5.0 s unplanned); 99.9998 % available",
+			"vm1 held from 02:12:05 on: vm2 was unreachable for 500ms", "at most 480 ms",
+			"5.0 s of downtime since 2026-10-24 03:14 (0 ms planned, 5.0 s unplanned); 99.9998 % available",
 			"asked for by an operator", "appsvc", "2 needed",
 		}},
 		"a lost member": {
