@@ -153,7 +153,7 @@ func graveTexts(t *testing.T) []string {
 	t.Helper()
 	var found []string
 	walk(t, func(name string) {
-		if strings.HasSuffix(name, "_test.go") || strings.HasPrefix(name, root+"/test/") || strings.Contains(name, "/controltest/") {
+		if strings.HasSuffix(name, "_test.go") || strings.HasPrefix(name, root+"/test/") {
 			return
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
