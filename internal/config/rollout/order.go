@@ -27,8 +27,7 @@ type Answer struct {
 	HalfApplied bool      `json:"half_applied,omitempty"`
 	Plan        string    `json:"plan"`   // identifies the changes
 	Groups      []Outlook `json:"groups"` // only after a dry run
-	// Listings names the host's settings, for the comparison of the files. Only the answer to a dry run has listings,
-	// and no answer of 0.8.0 has.
+	// Listings names the host's settings, for the comparison of the files. Only the answer to a dry run has listings.
 	Listings *Listings `json:"listings,omitempty"`
 }
 
@@ -54,8 +53,7 @@ type Change struct {
 	To   string `json:"to"`   // "" if the setting is gone
 }
 
-// Outlook is what one host expects in one group after its reload. Release 0.8.0 neither sends nor reads Spreads and the
-// fields from Best on. The command of 0.8.0 forecasts from the other fields, so those must stay filled.
+// Outlook is what one host expects in one group after its reload.
 type Outlook struct {
 	Group  string `json:"group"` // "" is the default group
 	Holds  bool   `json:"holds,omitempty"`
