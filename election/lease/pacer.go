@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // pacer saves CPU time on an idle leader. It holds back Raft's empty AppendEntries requests and answers them from the
@@ -21,9 +23,9 @@ type pacer struct {
 	ending  <-chan struct{} // see [Guard.End]
 	done    <-chan struct{} // see [Guard.Close]
 
-	heartbeats sync.Map      // raft.ServerID → *peerHeartbeat
-	attending  atomic.Int32  // see [Guard.Attend]
-	wakeRaft   chan struct{} // see callAgain
+	heartbeats sync.Map     // raft.ServerID → *peerHeartbeat
+	attending  atomic.Int32 // see [Guard.Attend]
+	wakeRaft   wait.Signal  // see callAgain
 }
 
 // appendCall sends AppendEntries over the network.
@@ -83,10 +85,7 @@ func (pc *pacer) awaitBatchedAck(id raft.ServerID, target raft.ServerAddress, ar
 	if pc.beat.Line(id, target) == 0 {
 		pc.lost(id)
 	} else {
-		select {
-		case pc.wakeRaft <- struct{}{}:
-		default: // a wakeup of callAgain is already pending
-		}
+		pc.wakeRaft.Send()
 	}
 	select {
 	case o := <-done:

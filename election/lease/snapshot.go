@@ -7,6 +7,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // AppendEntries names the entry that precedes the new ones, and the follower
@@ -98,7 +100,7 @@ func (g *Guard) snapshotRepeats(id raft.ServerID, index uint64) int {
 // help. Raft has its own backoff for unreachable peers.
 func (g *Guard) resendDelay(id raft.ServerID, index uint64) time.Duration {
 	if times := g.snapshotRepeats(id, index); times > 0 {
-		return min(snapshotBackoff<<min(times-1, 10), maxSnapshotBackoff)
+		return wait.Backoff(times-1, snapshotBackoff, maxSnapshotBackoff)
 	}
 	return 0
 }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
+
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // This file has the [Guard], and the plumbing that makes it a transport for Raft. It ensures two things on which the
@@ -95,7 +97,7 @@ func NewGuard(w wire, p *Protocol, own replica, ranking Ranking, beat Beat, log 
 	}
 	g.hedge.crowd = ranking.Crowd
 	g.pacer = &pacer{
-		detect: p.Detect, now: p.now, maySend: p.maySend, raft: own, beat: beat, hedge: &g.hedge, ending: g.ending, done: g.done, wakeRaft: make(chan struct{}, 1),
+		detect: p.Detect, now: p.now, maySend: p.maySend, raft: own, beat: beat, hedge: &g.hedge, ending: g.ending, done: g.done, wakeRaft: wait.NewSignal(),
 	}
 	g.workers.Go(g.takeRequests)
 	g.workers.Go(g.serve)
