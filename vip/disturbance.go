@@ -24,7 +24,7 @@ import (
 // or a virtual machine has migrated. Neighbours and switches may then have
 // stale entries.
 func (b *Binder) AwaitLinkChange(ctx context.Context) error {
-	socket, err := openNetlink(unix.RTNLGRP_LINK)
+	socket, err := netstate.Subscribe(nil, unix.RTNLGRP_LINK)
 	if err != nil {
 		return fmt.Errorf("watch the interfaces: %w", explainNetlink(err))
 	}

@@ -26,7 +26,7 @@ const resolveAttempts = 8
 // The kernel flushes an interface's neighbours when its carrier is lost. The next request is lost too, and the
 // kernel repeats it only after a second, which may be longer than a lease.
 func ResolvePeers(ctx context.Context, peers func() ([]netip.Addr, time.Duration)) error {
-	socket, err := openNetlink(unix.RTNLGRP_LINK)
+	socket, err := netstate.Subscribe(nil, unix.RTNLGRP_LINK)
 	if err != nil {
 		return fmt.Errorf("watch the interfaces: %w", explainNetlink(err))
 	}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/internal/netstate"
 )
 
 const longLifetime = QuietExtension + 5*time.Second
@@ -16,7 +18,7 @@ const longLifetime = QuietExtension + 5*time.Second
 // eventsDuring counts the events about addresses and routes that f causes in the kernel of h.
 func (h *host) eventsDuring(f func()) (events int) {
 	h.in(func() {
-		socket, err := openNetlink(unix.RTNLGRP_IPV4_IFADDR, unix.RTNLGRP_IPV6_IFADDR, unix.RTNLGRP_IPV4_ROUTE, unix.RTNLGRP_IPV6_ROUTE)
+		socket, err := netstate.Subscribe(nil, unix.RTNLGRP_IPV4_IFADDR, unix.RTNLGRP_IPV6_IFADDR, unix.RTNLGRP_IPV4_ROUTE, unix.RTNLGRP_IPV6_ROUTE)
 		must(h.t, err)
 		defer socket.Close()
 		f()

@@ -1,23 +1,18 @@
 package vip
 
 import (
-	"encoding/binary"
-	"fmt"
 	"slices"
-	"syscall"
 
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/internal/netstate"
 )
 
 // batchSize is the number of requests per system call. Their responses fit into a
 // socket's receive buffer (net.core.rmem_default).
 const batchSize = 100
-
-// ackSize exceeds the largest netlink acknowledgement. An error response
-// includes the request.
-const ackSize = 1 << 10
 
 // transact sends rtnetlink requests in batches. It returns each request's
 // result, nil for success, or an error if there are no results. Package netlink
@@ -57,48 +52,18 @@ func (b batch) sendTo(protocol int) (answers []error, err error) {
 	if b.requests == 0 {
 		return nil, nil
 	}
-	socket, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, protocol)
+	socket, err := netstate.Open(protocol)
 	if err != nil {
 		return nil, err
 	}
 	defer unix.Close(socket)
 	answers = make([]error, b.requests)
 	for i, message := range b.messages {
-		if _, err := unix.Write(socket, message); err != nil {
-			return nil, err
-		}
-		if err := readAnswers(socket, answers[:min((i+1)*batchSize, b.requests)]); err != nil {
+		if err := netstate.Send(socket, message, answers[:min((i+1)*batchSize, b.requests)]); err != nil {
 			return nil, err
 		}
 	}
 	return answers, nil
-}
-
-// readAnswers records failures until the last request is acknowledged. The
-// kernel has queued all responses by the time the write returns.
-func readAnswers(socket int, answers []error) error {
-	buffer := make([]byte, ackSize)
-	for {
-		n, _, err := unix.Recvfrom(socket, buffer, unix.MSG_DONTWAIT)
-		if err != nil {
-			return err
-		}
-		received, err := syscall.ParseNetlinkMessage(buffer[:n])
-		if err != nil {
-			return err
-		}
-		for _, m := range received {
-			if m.Header.Type != unix.NLMSG_ERROR || int(m.Header.Seq) >= len(answers) || len(m.Data) < 4 {
-				return fmt.Errorf("the kernel answered a request with message %d", m.Header.Type)
-			}
-			if code := binary.NativeEndian.Uint32(m.Data); code != 0 {
-				answers[m.Header.Seq] = unix.Errno(-code) // the kernel sends a negative errno
-			}
-			if int(m.Header.Seq) == len(answers)-1 {
-				return nil
-			}
-		}
-	}
 }
 
 // addressRequest returns the request that adds (RTM_NEWADDR) or deletes

@@ -13,8 +13,10 @@ import (
 	"syscall"
 
 	"github.com/vishvananda/netlink/nl"
+	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
 
+	"github.com/vipd/vipd/internal/netstate"
 	"github.com/vipd/vipd/internal/wait"
 )
 
@@ -122,17 +124,46 @@ func Watch(ctx context.Context, changes *Changes, ready func()) error {
 	return nil
 }
 
+// maxMessageSize is the maximum size of an rtnetlink message in bytes.
+const maxMessageSize = 64 << 10
+
+// withoutRenewals returns a socket filter that drops the notifications for mere lifetime renewals, which
+// [Binder.Renew] may cause every second. The kernel sends RTM_NEWADDR for both new
+// and renewed addresses, but only a new one has equal creation and update times
+// (cstamp and tstamp in struct ifa_cacheinfo, in hundredths of a second).
+func withoutRenewals() []bpf.Instruction {
+	const attributes = unix.SizeofNlMsghdr + unix.SizeofIfAddrmsg
+	const (
+		made    = unix.SizeofRtAttr + 8
+		changed = unix.SizeofRtAttr + 12
+	)
+	newAddress := binary.BigEndian.Uint16(binary.NativeEndian.AppendUint16(nil, unix.RTM_NEWADDR)) // the filter loads in network byte order
+	return []bpf.Instruction{
+		bpf.LoadAbsolute{Off: 4, Size: 2}, // the type of the message
+		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: uint32(newAddress), SkipTrue: 10},
+		bpf.LoadConstant{Dst: bpf.RegX, Val: unix.IFA_CACHEINFO},
+		bpf.LoadConstant{Dst: bpf.RegA, Val: attributes},
+		bpf.LoadExtension{Num: bpf.ExtNetlinkAttr},
+		bpf.JumpIf{Cond: bpf.JumpEqual, Val: 0, SkipTrue: 6},
+		bpf.TAX{},
+		bpf.LoadIndirect{Off: made, Size: 4},
+		bpf.StoreScratch{Src: bpf.RegA, N: 0},
+		bpf.LoadIndirect{Off: changed, Size: 4},
+		bpf.LoadScratch{Dst: bpf.RegX, N: 0},
+		bpf.JumpIfX{Cond: bpf.JumpNotEqual, SkipTrue: 1},
+		bpf.RetConstant{Val: maxMessageSize},
+		bpf.RetConstant{Val: 0},
+	}
+}
+
 // watch records changes for the lifetime of one subscription. It fails only if
 // it cannot subscribe.
 func watch(ctx context.Context, changes *Changes, ready func()) error {
-	socket, err := openNetlink(unix.RTNLGRP_LINK, unix.RTNLGRP_TC, unix.RTNLGRP_IPV4_IFADDR, unix.RTNLGRP_IPV6_IFADDR)
+	socket, err := netstate.Subscribe(withoutRenewals(), unix.RTNLGRP_LINK, unix.RTNLGRP_TC, unix.RTNLGRP_IPV4_IFADDR, unix.RTNLGRP_IPV6_IFADDR)
 	if err != nil {
 		return err
 	}
 	defer socket.Close()
-	if err := dropRenewals(socket); err != nil {
-		return err
-	}
 	defer context.AfterFunc(ctx, func() { _ = socket.Close() })() // unblocks Read
 	changes.Doubt()
 	ready()

@@ -1,3 +1,3 @@
 // Package netstate reads the kernel's network state over netlink: links, addresses, routes, neighbours, qdiscs and sockets.
-// It changes nothing.
+// It also has the netlink sockets with which other packages watch and change that state.
 package netstate

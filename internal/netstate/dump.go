@@ -1,6 +1,7 @@
 package netstate
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"iter"
@@ -69,10 +70,7 @@ func (q query) each(take func(header, attributes []byte) bool) error {
 			}
 			switch size := len(q.header); {
 			case m.Header.Type == unix.NLMSG_DONE, m.Header.Type == unix.NLMSG_ERROR:
-				if code := number(m.Data); code != 0 {
-					return unix.Errno(-code)
-				}
-				return interrupted
+				return cmp.Or(failure(m), interrupted)
 			case len(m.Data) >= size && !take(m.Data[:size], m.Data[size:]):
 				return nil
 			}
@@ -83,7 +81,7 @@ func (q query) each(take func(header, attributes []byte) bool) error {
 // send opens a socket and sends the request. The kernel applies its filters only with strict checking, which it lacks
 // before Linux 4.20. A witness runs there too, so callers apply the filters again.
 func (q query) send() (socket int, err error) {
-	if socket, err = unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.NETLINK_ROUTE); err != nil {
+	if socket, err = Open(unix.NETLINK_ROUTE); err != nil {
 		return -1, err
 	}
 	request := nl.NewNetlinkRequest(q.kind, unix.NLM_F_DUMP)

@@ -1,10 +1,8 @@
 package route
 
 import (
-	"errors"
 	"fmt"
 	"slices"
-	"syscall"
 
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
@@ -45,31 +43,25 @@ func hasKeepalivedSet(family uint8, table string) bool {
 
 // deleteTable sends a batch, since nftables accepts changes only in one.
 func deleteTable(family uint8, table string) error {
-	socket, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.NETLINK_NETFILTER)
+	socket, err := netstate.Open(unix.NETLINK_NETFILTER)
 	if err != nil {
 		return err
 	}
 	defer unix.Close(socket)
-	bracket := func(message int) []byte {
+	bracket := func(message int) *nl.NetlinkRequest {
 		r := nl.NewNetlinkRequest(message, 0)
 		r.AddRawData([]byte{unix.AF_UNSPEC, unix.NFNETLINK_V0, 0, unix.NFNL_SUBSYS_NFTABLES})
-		return r.Serialize()
+		return r
 	}
-	deletion := nftablesRequest(unix.NFT_MSG_DELTABLE, unix.NLM_F_ACK, family, table).Serialize()
-	batch := slices.Concat(bracket(unix.NFNL_MSG_BATCH_BEGIN), deletion, bracket(unix.NFNL_MSG_BATCH_END))
-	if err := unix.Sendto(socket, batch, 0, &unix.SockaddrNetlink{Family: unix.AF_NETLINK}); err != nil {
+	deletion := nftablesRequest(unix.NFT_MSG_DELTABLE, unix.NLM_F_ACK, family, table)
+	var batch []byte
+	for _, r := range []*nl.NetlinkRequest{bracket(unix.NFNL_MSG_BATCH_BEGIN), deletion, bracket(unix.NFNL_MSG_BATCH_END)} {
+		r.Seq = 0 // the first answer counts, whether it is about the deletion or the whole batch
+		batch = append(batch, r.Serialize()...)
+	}
+	answers := make([]error, 1)
+	if err := netstate.Send(socket, batch, answers); err != nil {
 		return err
 	}
-	reply := make([]byte, unix.Getpagesize())
-	n, _, err := unix.Recvfrom(socket, reply, unix.MSG_DONTWAIT) // the kernel has answered within the call above
-	if err != nil {
-		return err
-	}
-	if n < unix.SizeofNlMsghdr+4 {
-		return errors.New("the kernel's reply is too short")
-	}
-	if code := -nl.NativeEndian().Uint32(reply[unix.SizeofNlMsghdr:]); code != 0 {
-		return syscall.Errno(code)
-	}
-	return nil
+	return answers[0]
 }

@@ -3,13 +3,14 @@ package route
 import (
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"os"
 	"time"
 
 	"go.uber.org/zap"
 	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/internal/netstate"
 )
 
 // repairPause is the minimum interval between repairs, in case another program keeps deleting an entry.
@@ -97,32 +98,7 @@ func awaitMessages(socket *os.File) bool {
 
 // subscribe opens an rtnetlink socket for the messages of [deletions].
 func subscribe() (*os.File, error) {
-	program, err := bpf.Assemble(deletions())
-	if err != nil {
-		return nil, err
-	}
-	filter := make([]unix.SockFilter, len(program))
-	for i, p := range program {
-		filter[i] = unix.SockFilter{Code: p.Op, Jt: p.Jt, Jf: p.Jf, K: p.K}
-	}
-	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, unix.NETLINK_ROUTE)
-	if err != nil {
-		return nil, fmt.Errorf("open rtnetlink: %w", err)
-	}
-	local := unix.SockaddrNetlink{Family: unix.AF_NETLINK}
-	for _, group := range []uint{unix.RTNLGRP_LINK, unix.RTNLGRP_IPV4_ROUTE, unix.RTNLGRP_IPV6_ROUTE, unix.RTNLGRP_IPV4_RULE, unix.RTNLGRP_IPV6_RULE} {
-		local.Groups |= 1 << (group - 1)
-	}
-	err = unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER,
-		&unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}) //nolint:gosec // a few instructions
-	if err == nil {
-		err = unix.Bind(fd, &local)
-	}
-	if err != nil {
-		_ = unix.Close(fd)
-		return nil, fmt.Errorf("subscribe to rtnetlink: %w", err)
-	}
-	return os.NewFile(uintptr(fd), "rtnetlink"), nil
+	return netstate.Subscribe(deletions(), unix.RTNLGRP_LINK, unix.RTNLGRP_IPV4_ROUTE, unix.RTNLGRP_IPV6_ROUTE, unix.RTNLGRP_IPV4_RULE, unix.RTNLGRP_IPV6_RULE)
 }
 
 // deletions returns a socket filter, so that the changes of a routing daemon do not wake vipd. It passes the deletion
