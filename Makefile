@@ -8,10 +8,8 @@ endif
 export PATH := $(dir $(GO)):$(PATH)
 
 # A reproducible build has no cgo, paths or timestamps. The demo, the packages, the tests and the tools use the same
-# settings, so that they find each package in the build cache. Debug information would be stripped anyway. Without
-# optimization the EC2 SDK compiles in half the time; its calls wait for the network.
-EC2_SDK     := github.com/aws/aws-sdk-go-v2/service/ec2
-BUILD_FLAGS := -trimpath -buildvcs=false -gcflags=all=-dwarf=false '-gcflags=$(EC2_SDK)=-dwarf=false -N -l'
+# settings, so that they find each package in the build cache. Debug information would be stripped anyway.
+BUILD_FLAGS := -trimpath -buildvcs=false -gcflags=all=-dwarf=false
 export CGO_ENABLED := 0
 export GOFLAGS := $(strip $(subst $(BUILD_FLAGS),,$(GOFLAGS)) $(BUILD_FLAGS))
 
@@ -29,7 +27,7 @@ TOOL := $(GO) tool -modfile=tools/go.mod
 # A recipe stops at its first failing command, also in the middle of a loop.
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
-.PHONY: first-build suites ci services workloads slowness clouds kernels watchdogs kubernetes drbd recipes templates help build install package repository image sbom reproduce demo takeover test stress race verify simulate steady mutate mutants fuzz bench chaos attack upgrade operations fixtures acceptance azure selinux storage stores evidence model check deps clean
+.PHONY: suites ci services workloads slowness clouds kernels watchdogs kubernetes drbd recipes templates help build install package repository image sbom reproduce demo takeover test stress race verify simulate steady mutate mutants fuzz bench chaos attack upgrade operations fixtures acceptance azure selinux storage stores evidence model check deps clean
 
 # "make help" lists the targets with a comment after "##". CONTRIBUTING.md has the others.
 help:
@@ -42,17 +40,12 @@ COMPILE := $(GO) build -ldflags '-s -w -X main.version=$(VERSION)'
 # workspace ARCH names the workspace that an architecture needs; see the file.
 workspace = $(if $(filter riscv64 loong64,$(1)),GOWORK=$(CURDIR)/tools/bolt.work)
 
-# Go says nothing while it compiles.
-first-build:
-	@test "$$(GOPROXY=off $(GO) list -f '{{.Stale}}' $(EC2_SDK) 2>/dev/null)" = false || \
-		echo 'The first build downloads and compiles the dependencies: about 3 minutes on two cores. The demo, the packages and the tests share it.'
-
-build: first-build ## bin/vipd, one static binary
+build: ## bin/vipd, one static binary
 	$(call workspace,$(shell $(GO) env GOARCH)) $(COMPILE) -o bin/vipd ./cmd/vipd
 	@$(call give_back,bin)
 
 # The same for any architecture. Go decides what to rebuild.
-bin/vipd-%: first-build
+bin/vipd-%: FORCE
 	GOARCH=$* $(call workspace,$*) $(COMPILE) -o $@ ./cmd/vipd
 	@$(call give_back,bin)
 

@@ -1,7 +1,6 @@
 # The runs under the race detector, for tools/test. All but "quick" give the property tests random seeds.
 #
-# The lab is left out: -race would instrument only its probers, which then starve the daemons. So is the EC2 SDK, which
-# would have to be compiled once more.
+# The lab is left out: -race would instrument only its probers, which then starve the daemons.
 
 simulator=./test/simulate
 
@@ -25,7 +24,7 @@ race_units() {
 	local bubbles plain
 	mapfile -t bubbles < <(packages '"testing/synctest"|/grouptest"' | without $simulator ./election)
 	mapfile -t plain < <(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | sed "s|^$(go list -m)|.|" |
-		without $simulator ./election ./internal/cloud/ec2 "${bubbles[@]}")
+		without $simulator ./election "${bubbles[@]}")
 	raced synctest "${one_thread[@]}" -p 3 "$@" "${bubbles[@]}"
 	raced plain -p 3 "$@" "${plain[@]}"
 }

@@ -15,7 +15,7 @@ import (
 func TestNoTwoMethodsDifferByCaseOnly(t *testing.T) {
 	seen := make(map[string]string) // directory, type and method in lower case, to the method
 	walk(t, func(name string) {
-		if strings.HasSuffix(name, "_test.go") || filepath.Base(name) == "deprecated.go" { // released names are fixed
+		if strings.HasSuffix(name, "_test.go") {
 			return
 		}
 		for _, d := range parsed(t, name).Decls {

@@ -16,7 +16,7 @@ func TestEachBuildTagIsChecked(t *testing.T) {
 	if listed == nil {
 		t.Fatal(".golangci.yml lists no build tags")
 	}
-	known := append(strings.Split(listed[1], ", "), "mutants", "race")
+	known := append(strings.Split(listed[1], ", "), "mutants")
 	constraint, word := regexp.MustCompile(`(?m)^//go:build (.*)`), regexp.MustCompile(`[\w.]+`)
 	walk(t, func(name string) {
 		found := constraint.FindStringSubmatch(testkit.Read(t, name))

@@ -23,9 +23,6 @@ import (
 // OpenRecord opens this host's record. dog may be nil. clean is what the previous process has passed on, see
 // [dirty.Keeper.CleanProcess].
 func (h *Host) OpenRecord(boot, clean string, dog watchdog.Host, log *zap.Logger) {
-	if dog == nil {
-		dog = &watchdog.System{Instance: h.File().Socket}
-	}
 	records, _ := h.Cluster.Dirty()
 	h.Keeper = dirty.NewKeeper(records, boot, dog, log)
 	h.Keeper.NoteCleanEnd(clean)
