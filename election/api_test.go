@@ -12,9 +12,9 @@ import (
 func TestEachCallIsServedAtItsReleasedPathToItsCallers(t *testing.T) {
 	t.Parallel()
 	ofGroups := "/handover /ready /prepare /timing /inherit /pause /freeze /thaw /appoint /drill /drilled /report " +
-		"/lead /contacts /events /measured /lastheld /clock /run"
+		"/lead /events /measured /lastheld /clock /run"
 	ofHosts := "/remove /removable /leave /removed /token /revoke /rotate /claim /witness /witness/try /witness/add " +
-		"/witness/read /witness/remove /detect /detect/set /detect/applied"
+		"/witness/read /witness/remove /detect /detect/set"
 	all := strings.Fields(ofGroups + " " + ofHosts + " /cluster /join /enrol /forming")
 	bubble(t, func(t *testing.T) {
 		_, hosts := formGroups(t, 1, "web")

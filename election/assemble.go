@@ -74,7 +74,7 @@ func (n *Node) assemble(cfg Config) {
 	})
 	n.store.OnFull(n.Reporter.ApplyFitness)
 	n.disks = switchover.NewDisks(g, n.peers, &n.background)
-	n.Orders = maintenance.New(g, n.replicator, n.peers, cfg.Version)
+	n.Orders = maintenance.New(g, n.replicator, n.peers)
 	n.checker = restore.NewChecker(g, n.peers, h.marks, n.Reporter)
 
 	n.Tenures = downtime.NewTracker(g, n.replicator, n.peers, cfg.Disk, n.Reporter, h.marks, h.pairing)

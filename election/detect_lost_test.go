@@ -11,9 +11,7 @@ import (
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/election/rpc"
 	"github.com/vipd/vipd/election/switchover"
-	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/test/tier"
 )
 
@@ -88,25 +86,6 @@ func TestDetectChangesOnAllHostsAfterOneHasLostSteps(t *testing.T) {
 			}
 		}
 	}
-}
-
-func TestAHostConfirmsNothingToAnEarlierReleaseThatHasLostSteps(t *testing.T) {
-	t.Parallel()
-	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, defaultDetect)
-		defer haltAll(t, hosts)
-		setDetect(t, hosts[0], time.Second, hosts)
-		timing := hosts[1].node.host.timing
-		if number, err := timing.AnswerEarlierLeader(t.Context(), rpc.None{}); err != nil || number != hosts[0].node.Timing().Number {
-			t.Errorf("under a leader that has all steps: %d, %v", number, err)
-		}
-		hosts[2].setBack(cluster.Timing{Detect: time.Second})
-		moveLease(t, hosts, hosts[2])
-		_, err := timing.AnswerEarlierLeader(t.Context(), rpc.None{})
-		if d, _ := diag.Of(err); d.Code != diag.CodeDetectForgotten {
-			t.Errorf("under a leader that has lost them: %v", err)
-		}
-	})
 }
 
 func TestAHostWithAnOldDetectCannotJoinThroughALeaderThatHasLostSteps(t *testing.T) {

@@ -129,7 +129,7 @@ func TestARestartDuringAChangeKeepsTheLongerBound(t *testing.T) {
 				}
 				h.start()
 				if n := h.node; n.Detect() != min(defaultDetect, to) || n.group.Protocol.Bound() != max(defaultDetect, to) || n.identity.Get().Detect != 0 {
-					t.Errorf("to %s: %s starts with detect %s and bound %s; earlier versions read %s", to,
+					t.Errorf("to %s: %s starts with detect %s and bound %s; its identity has %s", to,
 						n.group.Name, n.Detect(), n.group.Protocol.Bound(), n.identity.Get().Detect)
 				}
 				if warnings := strings.Join(h.node.Status().Trouble, "\n"); !strings.Contains(warnings, "detect is being changed") {
@@ -218,7 +218,6 @@ func TestOnlyAHostWithThePresentDetectJoins(t *testing.T) {
 		if _, err := early.join(hosts[0]); err != nil {
 			t.Errorf("after following the hint: %v", err)
 		}
-		wantError(t, "an earlier version", timing.AllowsEnrolment(hosts[0].node.Timing(), 0), "does not support")
 		if _, err := late.join(hosts[0]); err != nil {
 			t.Fatal(err)
 		}

@@ -155,7 +155,7 @@ func TestAHostThatIsNoMemberMayOnlyAskHowToJoin(t *testing.T) {
 			rpc.Route(fitness.ReportCall), rpc.Route(rpc.LeadCall), rpc.Route(member.RemovedCall),
 			rpc.Route(pki.TokenCall), rpc.Route(pki.RevokeCall), rpc.Route(pki.RotateCall),
 		} {
-			if err := as.Call(t.Context(), "10.11.12.4", r, struct{}{}, new(rpc.None)); !errors.Is(err, rpc.ErrLegacyPeer) {
+			if err := as.Call(t.Context(), "10.11.12.4", r, struct{}{}, new(rpc.None)); !errors.Is(err, rpc.ErrUnknownCall) {
 				t.Errorf("%s: %v", r.Path, err)
 			}
 		}

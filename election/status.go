@@ -240,11 +240,3 @@ func (n *Node) CommittedStatus(ctx context.Context) (cluster.Status, error) {
 	}
 	return n.Status(), nil
 }
-
-// answerContacts serves followers that run release 0.1.0.
-func (n *Node) answerContacts(context.Context, rpc.None) (map[string]time.Duration, error) {
-	if !n.group.Leading() {
-		return nil, cluster.ErrNoLeader
-	}
-	return n.contacts(), nil
-}

@@ -53,7 +53,7 @@ func TestPinnedProgramsAreReplacedInOneStep(t *testing.T) {
 		changes uint64
 	}{
 		{"with pins", func() {}, 1},
-		{"after a release without pins", func() { unpin(cfg.Instance) }, 2},
+		{"after a daemon without pins", func() { unpin(cfg.Instance) }, 2},
 		{"with pins again", func() {}, 1},
 	} {
 		c.prepare()

@@ -48,7 +48,7 @@ type Member struct {
 	Reach Reach `json:"reach,omitzero"`
 
 	// Only in the default group's log: the names of the groups that the member
-	// configures.
+	// configures. A member sends an empty list rather than null, with which a peer may make no claims.
 	Groups []string `json:"groups"`
 
 	// NoAddress says that the member has the group without an address, which an empty Addresses does not.

@@ -24,7 +24,7 @@ type Witness struct {
 
 	Removed bool `json:"removed,omitempty"` // an operator removed the last witness; the other fields are empty
 	// Default says that nobody has chosen a third vote since the bootstrap, so that two hosts become a pair by
-	// themselves. With an ID, this is the casting vote of that pair. A cluster from 0.9.0 or before never has it.
+	// themselves. With an ID, this is the casting vote of that pair. A stored cluster may lack it.
 	Default bool `json:"default,omitempty"`
 }
 

@@ -45,8 +45,7 @@ type Config struct {
 	Detect  time.Duration        // failure detection timeout, T
 	Address string               // this host's peer address
 	Now     func() lease.Instant // the clock of the leases, for the send times
-	// Dial connects to the member at address, and fails if it does not support
-	// batched heartbeats. It must return when ctx is done.
+	// Dial connects to the member at address. It must return when ctx is done.
 	Dial func(ctx context.Context, address string) (net.Conn, raft.ServerID, error)
 	// Alarm times the batches. Nil means GoAlarm.
 	Alarm Alarm

@@ -5,6 +5,5 @@
 // The package makes no decisions. Each group's [Guard] (see election/lease)
 // supplies the heartbeats and interprets the responses; batching can only delay
 // or lose them, as any network can. If a batch is not answered by the next
-// tick, the guards send regular RPCs, unless it is large and has arrived. They
-// always do so for members whose version does not support batches.
+// tick, the guards send regular RPCs, unless it is large and has arrived.
 package heartbeat

@@ -12,7 +12,6 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/group"
 	"github.com/vipd/vipd/election/rpc"
-	"github.com/vipd/vipd/internal/hint"
 )
 
 const (
@@ -37,16 +36,14 @@ type Orders struct {
 	group      *group.Group
 	replicator *group.Replicator
 	peers      *rpc.Peers
-	version    string // of this host
 }
 
 // New returns the orders of a group. version is that of this host's vipd.
-func New(g *group.Group, replicator *group.Replicator, peers *rpc.Peers, version string) *Orders {
+func New(g *group.Group, replicator *group.Replicator, peers *rpc.Peers) *Orders {
 	return &Orders{
 		group:      g,
 		replicator: replicator,
 		peers:      peers,
-		version:    version,
 	}
 }
 
@@ -104,11 +101,6 @@ func (m *Orders) Halted() bool {
 func (m *Orders) SetHalted(ctx context.Context, halted bool) error {
 	if !halted {
 		return apiHalt.CallLeader(ctx, m.peers, nil)
-	}
-	for _, o := range m.group.Host.Cluster.Machine.State().Members {
-		if own := m.version; o.Version != own && o.Address != cluster.StoredAddress {
-			return hint.New(o.Name+" runs another version of vipd, and might start the service", "install the same version on all hosts")
-		}
 	}
 	return apiHalt.CallLeader(ctx, m.peers, &cluster.Freeze{By: m.group.Name, Time: time.Now()})
 }

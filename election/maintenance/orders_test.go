@@ -16,7 +16,7 @@ import (
 func TestHaltThatALaterEntryEndsDoesNotCountInAReplay(t *testing.T) {
 	t.Parallel()
 	grouptest.Run(t, func(t *testing.T, l grouptest.Leader) {
-		m := New(l.Group, l.Replicator, l.Peers, "")
+		m := New(l.Group, l.Replicator, l.Peers)
 		m.Route(l.Router)
 		if err := errors.Join(m.SetHalted(t.Context(), true), m.SetHalted(t.Context(), false)); err != nil {
 			t.Fatal(err)

@@ -44,9 +44,6 @@ func (r *Roster) Admit(ctx context.Context, m cluster.Member) (JoinResponse, err
 	}
 	var answer JoinResponse
 	err := r.Change(ctx, func() error {
-		if st := r.group.Machine.State(); m.Groups == nil && len(st.Groups)+len(st.Claims) > 0 {
-			return hint.New("the cluster keeps groups of addresses apart, and this version of vipd knows none", "install the version of the members on this host")
-		}
 		if err := timing.CheckDetectCurrent(r.group, m); err != nil {
 			return err
 		}

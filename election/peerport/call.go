@@ -11,7 +11,6 @@ import (
 
 	"github.com/vipd/vipd/election/trust"
 	"github.com/vipd/vipd/internal/hint"
-	"github.com/vipd/vipd/internal/wait"
 )
 
 // This file is the client's side of a connection to another host. It takes three steps: the TCP connection, a TLS
@@ -99,7 +98,6 @@ func (l *Lane) handshake(ctx context.Context, conn *trackedConn, address, protoc
 		if err := l.expects(peer, address); err != nil {
 			return nil, fmt.Errorf("%s: %w", address, err)
 		}
-		l.supportsBeats.Store(address, w.Beats)
 		peer.Joins = false // the peer is a member now and will soon replace its join certificate
 	}
 	// If ctx has ended, the deadline may be set at any moment, so the connection is useless.
@@ -113,18 +111,8 @@ func (l *Lane) handshake(ctx context.Context, conn *trackedConn, address, protoc
 	return &authenticatedConn{Conn: secure, peer: peer, tcp: tcp, protocol: w.Protocol}, nil
 }
 
-// ConnectBeats opens a connection for batched heartbeats. It first waits until a Raft
-// connection has shown whether the member's version supports [trust.Beats].
+// ConnectBeats opens a connection for batched heartbeats.
 func (l *Lane) ConnectBeats(ctx context.Context, address string) (net.Conn, error) {
-	speaks, known := l.supportsBeats.Load(address)
-	for ; !known; speaks, known = l.supportsBeats.Load(address) {
-		if !wait.Sleep(ctx, 5*time.Millisecond) {
-			return nil, context.Cause(ctx)
-		}
-	}
-	if speaks != true {
-		return nil, errors.New("the member does not support batched heartbeats")
-	}
 	return l.Connect(ctx, address, trust.Beats, l.cfg.Keys())
 }
 

@@ -67,14 +67,13 @@ type Port struct {
 	unauthenticated *queue         // those of hosts without a certificate
 	serving         sync.WaitGroup // the accept loop and the incoming handshakes
 
-	mu            sync.Mutex              // guards the next four fields
-	lanes         map[string]*Lane        // the running groups, by ID
-	open          map[net.Conn]trust.Peer // nil after Close; the Peer is zero until the handshake completes
-	refused       *RefusedError           // the last rejection of this host by a member
-	refusedAt     time.Time
-	supportsBeats sync.Map // address → bool: the member supports batched heartbeats
-	redialers     sync.Map // address → *redialer
-	rafts, calls  turns    // limit the outgoing handshakes: for Raft, and for other calls
+	mu           sync.Mutex              // guards the next four fields
+	lanes        map[string]*Lane        // the running groups, by ID
+	open         map[net.Conn]trust.Peer // nil after Close; the Peer is zero until the handshake completes
+	refused      *RefusedError           // the last rejection of this host by a member
+	refusedAt    time.Time
+	redialers    sync.Map // address → *redialer
+	rafts, calls turns    // limit the outgoing handshakes: for Raft, and for other calls
 }
 
 // New returns a port that accepts no connections until [Port.Open]. The caller

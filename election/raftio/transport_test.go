@@ -115,8 +115,7 @@ func exchange(t *testing.T, from, to network) (heard, answered []any) {
 	return heard, answered
 }
 
-// TestMembersWithTheTransportOfRaftUnderstandThis is for members of earlier versions, which use that
-// transport.
+// TestMembersWithTheTransportOfRaftUnderstandThis keeps the wire format that of Raft's own transport.
 func TestMembersWithTheTransportOfRaftUnderstandThis(t *testing.T) {
 	wantHeard, wantAnswered := exchange(t, rafts(t), rafts(t))
 	for name, pair := range map[string][2]network{

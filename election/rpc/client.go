@@ -229,8 +229,8 @@ func (c Client) Dial(ctx context.Context, address string) (net.Conn, error) {
 	return c.port.Connect(ctx, address, c.protocol, c.keys)
 }
 
-// ErrLegacyPeer says that the other host does not know the path of a call.
-var ErrLegacyPeer = hint.New("that host runs an earlier version of vipd, which does not support this request", "install the same version on all hosts")
+// ErrUnknownCall says that the other host does not know the path of a call.
+var ErrUnknownCall = hint.New("that host runs an earlier version of vipd, which does not support this request", "install the same version on all hosts")
 
 func decode(response *http.Response, out any) error {
 	body, err := io.ReadAll(io.LimitReader(response.Body, MaxBody))
@@ -238,7 +238,7 @@ func decode(response *http.Response, out any) error {
 		return err
 	}
 	if response.StatusCode == http.StatusNotFound {
-		return ErrLegacyPeer
+		return ErrUnknownCall
 	}
 	if response.StatusCode != http.StatusOK {
 		var r refusal

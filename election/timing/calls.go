@@ -12,11 +12,10 @@ import (
 //
 //nolint:gochecknoglobals // never changed
 var (
-	SetDetectCall    = rpc.Command[time.Duration]{Path: "/detect/set", Leader: true, Timeout: rpc.NoTimeout}
-	apiDetect        = rpc.Endpoint[rpc.None, cluster.Timing]{Path: "/detect", Leader: true}
-	apiDetectStep    = rpc.Endpoint[rpc.None, hostTiming]{Path: "/detect/step", SurvivesElection: true}
-	apiDetectApplied = rpc.Endpoint[rpc.None, uint64]{Path: "/detect/applied"} // see [Host.AnswerEarlierLeader]
-	apiRaftDetect    = rpc.Command[time.Duration]{Path: "/detect/raft", SurvivesElection: true}
+	SetDetectCall = rpc.Command[time.Duration]{Path: "/detect/set", Leader: true, Timeout: rpc.NoTimeout}
+	apiDetect     = rpc.Endpoint[rpc.None, cluster.Timing]{Path: "/detect", Leader: true}
+	apiDetectStep = rpc.Endpoint[rpc.None, hostTiming]{Path: "/detect/step", SurvivesElection: true}
+	apiRaftDetect = rpc.Command[time.Duration]{Path: "/detect/raft", SurvivesElection: true}
 )
 
 // Route registers the peer calls that every host answers.
@@ -24,7 +23,6 @@ func (t *Host) Route(r *rpc.Router) {
 	apiDetectStep.Handle(r, func(context.Context, rpc.None) (hostTiming, error) {
 		return hostTiming{Latest: t.host.LatestTiming(), Applied: *t.applied.Load()}, nil
 	})
-	apiDetectApplied.Handle(r, t.AnswerEarlierLeader)
 	apiRaftDetect.Handle(r, t.handleRaftDetect)
 }
 

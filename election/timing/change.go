@@ -193,7 +193,7 @@ func (c *Changer) completeDetectChange(ctx context.Context, step cluster.Timing)
 var errDetectChanging = hint.New("the cluster is changing detect", "repeat the command when `vipd status` on a member no longer says so")
 
 // AllowsEnrolment returns an error if a host with that detect must not get a certificate now. The certificate lets it
-// join, and it would keep promises of the wrong length. detect is 0 if the host's release does not send it.
+// join, and it would keep promises of the wrong length.
 func AllowsEnrolment(now cluster.Timing, detect time.Duration) error {
 	switch {
 	// Detect has never changed, so the joining host's own comparison with the cluster's value is enough.
@@ -201,8 +201,6 @@ func AllowsEnrolment(now cluster.Timing, detect time.Duration) error {
 		return nil
 	case now.Next != 0:
 		return errDetectChanging
-	case detect == 0:
-		return hint.New("the cluster has changed detect, which this version of vipd does not support", "install the version of the members on this host")
 	case detect != now.Detect:
 		return DetectDiffers(detect, now.Detect)
 	}

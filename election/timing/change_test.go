@@ -14,11 +14,11 @@ func TestOnlyAHostWithTheSettledDetectMayEnrol(t *testing.T) {
 		detect  time.Duration
 		allowed bool
 	}{
-		"detect was never changed":  {cluster.Timing{Detect: time.Second}, 0, true},
-		"the same detect":           {settled, time.Second, true},
-		"another detect":            {settled, 2 * time.Second, false},
-		"a release without changes": {settled, 0, false},
-		"during a change":           {cluster.Timing{Number: 8, Detect: time.Second, Next: 2 * time.Second}, time.Second, false},
+		"detect was never changed": {cluster.Timing{Detect: time.Second}, 0, true},
+		"the same detect":          {settled, time.Second, true},
+		"another detect":           {settled, 2 * time.Second, false},
+		"no detect":                {settled, 0, false},
+		"during a change":          {cluster.Timing{Number: 8, Detect: time.Second, Next: 2 * time.Second}, time.Second, false},
 	} {
 		if err := AllowsEnrolment(c.step, c.detect); (err == nil) != c.allowed {
 			t.Errorf("%s: %v", name, err)

@@ -14,7 +14,6 @@ import (
 	"github.com/vipd/vipd/test/compat"
 )
 
-// Release 0.2.0 ignores the one field that was added, so it reads what this version writes.
 func TestAnObjectOfAReleaseIsWrittenBackAsItWasButForItsFormat(t *testing.T) {
 	f := compat.Extract(t, compat.SecondRelease)
 	st := f.State(t)

@@ -77,9 +77,6 @@ func (p *linuxProcess) Replace(record func() ([]byte, error)) error {
 	for _, l := range p.groups {
 		maps.Copy(files, l.descriptors())
 		public = append(public, l.ports.Listeners()...)
-		if l.running.Load() != nil {
-			defer l.kernel.HandOverRoutes()()
-		}
 	}
 	for _, l := range public {
 		defer l.Pause()()

@@ -12,7 +12,7 @@ func RestartPlan(c *config.Config, version string) restart.Plan {
 		Version: version, Formats: []int{restart.Format}, Address: c.Node.Address, DataDir: c.DataDir, Socket: c.Socket, Detect: c.Detect,
 		Layouts: make(map[string]string),
 	}
-	// The running daemon may be of a release that holds with such storage, and its successor would stop the service.
+	// The running daemon may hold with such storage, and its successor would stop the service.
 	p.Refusal = hint.Text(c.UnfencedStorage())
 	for _, part := range c.All() {
 		p.Layouts[part.Group] = config.RestartLayout(part)

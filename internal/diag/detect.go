@@ -9,8 +9,6 @@ import (
 var (
 	CodeDetectTooShort = declare("detect_too_short",
 		"`vipd detect` refuses a value that the network cannot carry")
-	CodeDetectForgotten = declare("detect_forgotten",
-		"the leader lost a change of `detect` in a downgrade")
 	CodeDetectChanging = declare("detect_changing",
 		"a change of `detect` waits for a member")
 	CodeDetectIgnored = declare("detect_ignored",
@@ -23,15 +21,6 @@ func DetectTooShort(detect time.Duration, member string, roundTrip, least time.D
 		Code: CodeDetectTooShort, Severity: Warning, Subject: member,
 		Text: fmt.Sprintf("detect %s is too short for this network: a round trip to %s takes %s", detect, member, roundTrip),
 		Hint: fmt.Sprintf("give at least %s; `vipd doctor --watch 10m` recommends a value", least),
-	}
-}
-
-// DetectForgotten says that a leader of an earlier release has lost a change of detect in a downgrade.
-func DetectForgotten() Diagnostic {
-	return Diagnostic{
-		Code: CodeDetectForgotten, Severity: Warning,
-		Text: "the leader has lost the last change of detect in a downgrade",
-		Hint: "upgrade the leader, and repeat the command",
 	}
 }
 

@@ -16,7 +16,7 @@ type Code string
 
 // Other is the code of a warning that arrived as plain text.
 var Other = declare("other",
-	"a warning from an earlier release, which has no codes")
+	"a warning without a code of its own")
 
 // Severity says how urgent a problem is.
 type Severity string

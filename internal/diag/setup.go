@@ -33,10 +33,6 @@ var (
 		"the peer port is taken")
 	CodeSetupUnitUnusable = declare("setup_unit_unusable",
 		"a unit is missing or masked")
-	CodeSetupUnitUmbrella = declare("setup_unit_umbrella",
-		"only in earlier versions: a unit only groups others")
-	CodeSetupUnitHasStarter = declare("setup_unit_has_starter",
-		"only in earlier versions: another unit can start the service")
 	CodeSetupFirewall = declare("setup_firewall",
 		"the firewall blocks vipd's ports")
 	CodeSetupFileEdited = declare("setup_file_edited",

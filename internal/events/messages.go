@@ -1,6 +1,6 @@
 package events
 
-// Message returns the log message of the type. To reword one, add its old text to package oldtext.
+// Message returns the log message of the type. To reword one, add its old text to [reworded].
 func (t Type) Message() string { return messages[t] }
 
 var messages = map[Type]string{ //nolint:gochecknoglobals // a constant table

@@ -46,7 +46,7 @@ func outsiders(l loot) []attack {
 func (l loot) orders(as *trust.Credentials) speech {
 	all := []speech{asOutsider(as, trust.Raft, "")}
 	for path, body := range map[string]string{
-		"/prepare": "{}", "/ready": "{}", "/lead": "{}", "/contacts": "{}", "/thaw": "{}", "/freeze": `{"by":"attacker"}`,
+		"/prepare": "{}", "/ready": "{}", "/lead": "{}", "/thaw": "{}", "/freeze": `{"by":"attacker"}`,
 		"/rotate": `""`, "/token": `{"ttl":3600000000000,"uses":1}`, "/remove": `"vm2"`, "/handover": `{"target":"vm3"}`, "/report": "{}",
 	} {
 		all = append(all, asOutsider(as, trust.Members, request("POST", path, body)))

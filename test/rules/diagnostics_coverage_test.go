@@ -33,7 +33,6 @@ var raisedBy = map[string]string{
 	"TestASecondClusterAtTheAddressOfAMemberIsWarnedOf":                       "foreign_cluster",
 	"TestInvalidFileIsReported":                                               "config_invalid",
 	"TestDetectBelowFiveRoundTripsIsRefused":                                  "detect_too_short",
-	"TestAHostConfirmsNothingToAnEarlierReleaseThatHasLostSteps":              "detect_forgotten",
 	"TestARestartDuringAChangeKeepsTheLongerBound":                            "detect_changing",
 	"TestGroupThatCannotStartLeavesTheDaemonRunning":                          "group_failed",
 	"TestGroupWithoutAddressIsNotRenamedByOneReload":                          "group_renamed",
@@ -100,11 +99,8 @@ var raisedBy = map[string]string{
 // needSystemd are refusals of a setup that need root and a booted host. `make acceptance` provokes them.
 var needSystemd = []string{"setup_unsupported", "setup_vip_in_use"}
 
-// retired are the released codes that nothing raises any more.
-var retired = []string{"setup_unit_umbrella", "setup_unit_has_starter"}
-
 func TestEveryCodeIsRaisedByATest(t *testing.T) {
-	tests, covered := testNames(t), slices.Concat(needSystemd, retired)
+	tests, covered := testNames(t), slices.Clone(needSystemd)
 	for test, codes := range raisedBy {
 		if covered = append(covered, strings.Fields(codes)...); !tests[test] {
 			t.Errorf("%s: there is no %s", codes, test)

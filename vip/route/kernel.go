@@ -96,7 +96,7 @@ func (r Route) request(k *kernel, hops []hop) (*netlink.Route, error) {
 func (r Route) add(k *kernel) (added bool, err error) {
 	added, err = r.create(k)
 	if added && r.hasDefaultScope() {
-		err = r.asGlobal().delete(k) // of the previous process, see [Manager.HandOver]
+		err = r.asGlobal().delete(k) // of the previous process
 	}
 	return added, err
 }

@@ -17,7 +17,7 @@ import (
 type Listing struct {
 	// Settings has an entry for each key that applies to the host, also if the key is not set. The index is the key
 	// as the manual names it, such as checks[].interval. A key without an entry is not compared with this host,
-	// which may be a witness, or run a release that lacks the key.
+	// which may be a witness, or run a version that lacks the key.
 	Settings map[string][]Setting `json:"settings"`
 	// MayDiffer has the entries of the key may_differ that concern the group.
 	MayDiffer []string `json:"may_differ,omitempty"`

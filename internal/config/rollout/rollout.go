@@ -21,7 +21,7 @@ type State string
 const (
 	Valid       State = "valid"       // the host has accepted its file, and not applied it
 	Refused     State = "refused"     // the host cannot apply its file
-	Unreachable State = "unreachable" // the host has not answered, or runs a release that does not know the order
+	Unreachable State = "unreachable" // the host has not answered
 	Applied     State = "applied"
 	Unknown     State = "unknown" // the host got the order to apply its file, and the outcome is not known
 )

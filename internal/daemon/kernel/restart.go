@@ -31,10 +31,6 @@ func (k *Linux) Adopt(settled <-chan struct{}) error {
 	return nil
 }
 
-// HandOverRoutes leaves the routes in a form that a process of any release can delete. They cannot be changed until
-// undo is called.
-func (k *Linux) HandOverRoutes() (undo func()) { return k.routes.HandOver() }
-
 // Descriptors returns the gate's descriptors by the names under which [Linux.Adopt] looks for them.
 func (k *Linux) Descriptors() map[string]int {
 	files := make(map[string]int)

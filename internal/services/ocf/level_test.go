@@ -69,7 +69,7 @@ func TestCheckLevelIsInTheEnvironmentOnlyIfItIsSet(t *testing.T) {
 	if env := (Call{CheckLevel: 20}).environment(); !slices.Contains(env, "OCF_CHECK_LEVEL=20") {
 		t.Errorf("got %v", env)
 	}
-	if env := (Call{}).environment(); len(env) != 2 { // the script runner of an earlier release refuses the variable
+	if env := (Call{}).environment(); len(env) != 2 { // a script runner may refuse the variable
 		t.Errorf("got %v", env)
 	}
 }
