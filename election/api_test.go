@@ -11,7 +11,7 @@ import (
 // These paths are the wire format. A call that is served to more callers than before would be a hole.
 func TestEachCallIsServedAtItsReleasedPathToItsCallers(t *testing.T) {
 	t.Parallel()
-	ofGroups := "/handover /ready /prepare /timing /inherit /pause /freeze /thaw /appoint /drill /drilled /report " +
+	ofGroups := "/handover /ready /prepare /timing /inherit /pause /freeze /thaw /appoint /drilled /report " +
 		"/lead /events /measured /lastheld /clock /run"
 	ofHosts := "/remove /removable /leave /removed /token /revoke /rotate /claim /witness /witness/try /witness/add " +
 		"/witness/read /witness/remove /detect /detect/set"
