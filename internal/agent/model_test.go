@@ -62,7 +62,8 @@ func start(ctx context.Context) *host { return startWith(ctx, Policy{}) }
 func startWith(ctx context.Context, p Policy) *host {
 	h := &host{bound: true, hookTime: 50 * time.Millisecond, changed: make(chan struct{}, 1), drift: make(chan struct{}, 1), ended: make(chan struct{})}
 	h.agent = New(Config{
-		Policy: p, Election: h, Mover: h, Holders: h, Record: recordModel{h}, Kernel: kernelModel{h}, Hooks: hookModel{h}, Validity: 3 * time.Second, Lease: h.changed, Drift: h.drift,
+		Policy: p, Election: h, Mover: h, Holders: h, Record: recordModel{h}, Kernel: kernelModel{h}, Hooks: hookModel{h},
+		Validity: 3 * time.Second, Lease: h.changed, Drift: h.drift,
 		AwaitProbes: func(_ context.Context, to cluster.Member) { h.note("appoint " + to.Name); time.Sleep(5 * time.Second) },
 		Alive:       func() { h.set(func() { h.alive++ }) }, Log: zap.NewNop(),
 		BeforeBind: h.awaitGrant, LastHolder: func() (cluster.Member, bool) { return cluster.Member{Name: "vm2"}, true },

@@ -35,7 +35,7 @@ var internalTargets = []target{
 		tests: []string{
 			"own_test.go", "keeper_test.go", "survey_test.go", "proof_test.go", "watchdog_test.go", "answers_test.go",
 			"confirm_test.go", "hook_test.go", "clean_test.go", "leave_test.go", "fence_test.go", "off_test.go", "unmanaged_test.go",
-			"rejoin_test.go", "unlisted_test.go",
+			"rejoin_test.go", "unlisted_test.go", "lapse_test.go", "stored_test.go",
 		},
 	},
 	{

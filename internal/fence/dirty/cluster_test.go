@@ -58,7 +58,7 @@ type machine struct {
 	note, stopFailure                string
 	addresses, hosts                 []string
 	silent, mute, removed, lags      bool
-	paused, unmanaged                bool
+	unmanaged                        bool
 	witness, absent                  bool
 	stateErr, confirmErr, releaseErr error
 	confirmations, questionsSent     int

@@ -104,7 +104,7 @@ func (g *Group) confirmOther(ctx context.Context, s suspect, p proof) error {
 // confirmOn leaves a confirmation to the member that it is about. done is false if the member is down, or has no group
 // to which it could pass the confirmation.
 func (g *Group) confirmOn(ctx context.Context, s suspect, p proof) (done bool, err error) {
-	runs := func(r Run) bool { return !r.empty() && !r.Left && p.covers(r) }
+	runs := func(r Run) bool { return !r.Left && p.covers(r) }
 	a, err := g.ask(ctx, s, Question{})
 	// A host that the cluster's leader hears is not down, even if this one cannot reach it. The confirmation is then
 	// refused.

@@ -1,6 +1,10 @@
 package dirty
 
-import "testing"
+import (
+	"context"
+	"testing"
+	"time"
+)
 
 // failedUnit is the report of a group without fencing in which the stop of one item has failed.
 func failedUnit(name string) Report {
@@ -50,4 +54,21 @@ func TestEndingHostRecordsAFailedStopOnlyWithFencingOrStorage(t *testing.T) {
 			s.vm2.finds("", successor, want)
 		})
 	}
+}
+
+// A question that was cancelled says nothing about its host.
+func TestCancelledSurveyLeavesAFailedStopOnRecord(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", failedUnit("app.service"))
+		s.vm1.silent = true
+		g := s.vm2.in("")
+		g.Report(plain(marked()))
+		ctx, cancel := context.WithCancel(s.t.Context())
+		cancel()
+		_, err := g.Survey(ctx, nil)
+		time.Sleep(time.Second)
+		if err == nil || len(g.Failures()) != 1 {
+			t.Errorf("the failures are %+v after the error %v", g.Failures(), err)
+		}
+	})
 }

@@ -273,7 +273,7 @@ func (g *Group) examine(ctx context.Context, s suspect, want Run, since time.Tim
 		return g.unanswered(s, h)
 	}
 	blocks := func(r Run) bool { return r.blocks(want) }
-	runs := filter(answer.Runs, func(r Run) bool { return !r.empty() && blocks(r) })
+	runs := filter(answer.Runs, blocks)
 	doubted := slices.ContainsFunc(answer.Doubted, blocks)
 	serving := filter(runs, func(r Run) bool { return r.Serves && r.Group != g.name })
 	// A host's answer is newer than its record, and so replaces the recorded failure.
