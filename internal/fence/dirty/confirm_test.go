@@ -178,3 +178,30 @@ func TestConfirmationDoesNotCoverAStopThatFailsAfterTheCommand(t *testing.T) {
 		})
 	}
 }
+
+func TestConfirmationIsRefusedOnlyForANewFailureOfTheNamedHost(t *testing.T) {
+	const refused = "while the command waited"
+	for name, c := range map[string]struct {
+		on, who       string
+		waits         time.Duration
+		before, after Report // of vm1
+		want          string
+	}{
+		"this host":               {"id-vm1", "", briefAnswer / 2, serving(), failed(), refused},
+		"this host by its name":   {"id-vm1", "vm1", briefAnswer / 2, serving(), failed(), refused},
+		"this host by its ID":     {"id-vm1", "id-vm1", briefAnswer / 2, serving(), failed(), refused},
+		"another by its ID":       {"id-vm3", "id-vm1", time.Second, serving(), failed(), refused},
+		"a third host fails":      {"id-vm3", "vm2", time.Second, serving(), failed(), ""},
+		"the failure ends itself": {"id-vm3", "vm1", time.Second, failed(), clean(), ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSite(t, func(s *site) {
+				s.vm1.tell("", c.before)
+				m := s.find(c.on)
+				m.catchUpTime = c.waits
+				time.AfterFunc(c.waits/2, func() { s.vm1.tell("", c.after) })
+				m.confirms(c.who, c.want)
+			})
+		})
+	}
+}

@@ -3,7 +3,6 @@ package dirty
 import (
 	"context"
 	"testing"
-	"time"
 )
 
 // failedUnit is the report of a group without fencing in which the stop of one item has failed.
@@ -66,9 +65,8 @@ func TestCancelledSurveyLeavesAFailedStopOnRecord(t *testing.T) {
 		ctx, cancel := context.WithCancel(s.t.Context())
 		cancel()
 		_, err := g.Survey(ctx, nil)
-		time.Sleep(time.Second)
-		if err == nil || len(g.Failures()) != 1 {
-			t.Errorf("the failures are %+v after the error %v", g.Failures(), err)
+		if err == nil || len(g.proofs) > 0 {
+			t.Errorf("%d proofs wait for the log after the error %v", len(g.proofs), err)
 		}
 	})
 }

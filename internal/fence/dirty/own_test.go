@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // describe lists runs like "a: service disk (busy), left b: service".
@@ -215,5 +216,35 @@ func TestOwnRunIsAwaitedFromAQuestionUntilItsStop(t *testing.T) {
 		if got := o.parts["a"].awaited; got != c.want {
 			t.Errorf("%s: awaited is %t", name, got)
 		}
+	}
+}
+
+// The watchdog is released after a stop, so a later run must not promise a reset.
+func TestGuardEndsWithItsRun(t *testing.T) {
+	o := own{parts: map[string]*part{}}
+	o.update("", marked())
+	o.parts[""].watchdog = time.Minute
+	o.update("", clean())
+	o.update("", stopping())
+	if runs := o.runs(false); len(runs) != 1 || runs[0].Watchdog != 0 {
+		t.Errorf("the runs are %+v", runs)
+	}
+}
+
+func TestGuardOfAStoppedRunIsNotTakenOver(t *testing.T) {
+	p := part{Report: clean()}
+	p.takeOver("", &Run{Service: true, Items: []string{"disk"}, Watchdog: time.Minute})
+	if p.watchdog != 0 {
+		t.Errorf("the group promises a reset within %s", p.watchdog)
+	}
+}
+
+func TestEndingHostAnswersNoFailureThatItWouldNotRecord(t *testing.T) {
+	r := plain(failed())
+	r.Ending = true
+	o := own{parts: map[string]*part{}}
+	o.update("", r)
+	if runs := o.runs(true); len(runs) > 0 {
+		t.Errorf("the answer has %+v", runs)
 	}
 }
