@@ -221,7 +221,7 @@ func TestOwnRunIsAwaitedFromAQuestionUntilItsStop(t *testing.T) {
 
 // The watchdog is released after a stop, so a later run must not promise a reset.
 func TestGuardEndsWithItsRun(t *testing.T) {
-	o := own{parts: map[string]*part{}}
+	o := newOwn()
 	o.update("", marked())
 	o.parts[""].watchdog = time.Minute
 	o.update("", clean())
@@ -242,7 +242,7 @@ func TestGuardOfAStoppedRunIsNotTakenOver(t *testing.T) {
 func TestEndingHostAnswersNoFailureThatItWouldNotRecord(t *testing.T) {
 	r := plain(failed())
 	r.Ending = true
-	o := own{parts: map[string]*part{}}
+	o := newOwn()
 	o.update("", r)
 	if runs := o.runs(true); len(runs) > 0 {
 		t.Errorf("the answer has %+v", runs)
