@@ -31,7 +31,7 @@ import (
 )
 
 // newNode returns a node with only its Raft group. The caller gives it its peers, and calls [Node.assemble].
-func (h *localHost) newNode(info cluster.Group, cfg Config) *Node {
+func (h *localHost) newNode(info cluster.GroupInfo, cfg Config) *Node {
 	detect, bound := h.timing.Current()
 	n := &Node{host: h, version: cfg.Version, identity: h.shared.Identity, watched: wait.NewSignal()}
 	n.store = datadir.NewStore(cfg.Disk, bound, cfg.Log, func(bool) { // called inside a write
@@ -120,7 +120,7 @@ func newDefaultGroup(cfg Config, id datadir.Identity, stored restore.StoredMarks
 		Active:    cfg.Resume != nil && cfg.Resume.Paired,
 	})
 
-	n := h.newNode(cluster.Group{}, cfg)
+	n := h.newNode(cluster.GroupInfo{}, cfg)
 	n.peers = rpc.NewPeers(n.group)
 	n.assemble(cfg)
 	h.assemble(n, cfg)
@@ -163,7 +163,7 @@ func (h *localHost) assemble(n *Node, cfg Config) {
 }
 
 // newNamedGroup creates the node of a named group.
-func (h *localHost) newNamedGroup(g cluster.Group, cfg Config) *Node {
+func (h *localHost) newNamedGroup(g cluster.GroupInfo, cfg Config) *Node {
 	n := h.newNode(g, cfg)
 	n.peers = h.peers.ForGroup(n.group, h.port.Lane(g.ID, rpc.NewAccess(n.group).Expects))
 	n.assemble(cfg)

@@ -28,7 +28,7 @@ func (n *Node) SetPaused(paused bool) error {
 	return nil
 }
 
-func setPausedIn(id *datadir.Identity, g cluster.Group, paused bool) {
+func setPausedIn(id *datadir.Identity, g cluster.GroupInfo, paused bool) {
 	id.PausedIn = slices.DeleteFunc(slices.Clone(id.PausedIn), func(group string) bool { return group == g.ID })
 	if paused {
 		id.PausedIn = append(id.PausedIn, g.ID)

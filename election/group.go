@@ -28,19 +28,21 @@ import (
 
 // Rests reports whether a group is dormant: no host configures it any more and its members are up to date, so that no
 // member runs it.
-func (n *Node) Rests(g cluster.Group) bool { return n.host.shared.Cluster.Machine.State().Rests(g.ID) }
+func (n *Node) Rests(g cluster.GroupInfo) bool {
+	return n.host.shared.Cluster.Machine.State().Rests(g.ID)
+}
 
 // Groups returns this host's named groups: those whose logs it has initialized, and those that the cluster has
 // bootstrapped since.
-func (n *Node) Groups() []cluster.Group { return n.group.Host.KnownGroups() }
+func (n *Node) Groups() []cluster.GroupInfo { return n.group.Host.KnownGroups() }
 
 // HasBegun reports whether this host has initialized its log of a group.
-func (n *Node) HasBegun(g cluster.Group) bool { return n.identity.HasBegun(g) }
+func (n *Node) HasBegun(g cluster.GroupInfo) bool { return n.identity.HasBegun(g) }
 
 // OpenGroup is like [Open] for a named group. It uses only the fields Witness,
 // Disk, Gate, Log, Resume and Settings of cfg. The disk must come from
 // [datadir.OpenGroup].
-func (n *Node) OpenGroup(g cluster.Group, cfg Config) (*Node, error) {
+func (n *Node) OpenGroup(g cluster.GroupInfo, cfg Config) (*Node, error) {
 	cfg.closeGate()
 	// A change of detect reaches only the groups that are listed as running, so none may happen until this one is.
 	release := n.host.timing.Hold()

@@ -50,7 +50,7 @@ func takePart(h *host) *inGroups {
 
 func (h *host) logOf(group string) string { return filepath.Join(h.dir, "groups", group) }
 
-func (g *inGroups) open(ctx context.Context, node *Node, group cluster.Group) {
+func (g *inGroups) open(ctx context.Context, node *Node, group cluster.GroupInfo) {
 	disk, err := datadir.OpenGroup(g.logOf(group.Name), node.HasBegun(group), g.cfg.Log)
 	if err != nil {
 		g.t.Error(err)

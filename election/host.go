@@ -34,7 +34,7 @@ type localHost struct {
 	voter    *member.StoreVote
 	handlers *atomic.Pointer[Handlers]
 
-	pki           *pki.Keeper
+	pki           *pki.Certificates
 	access        *rpc.Access
 	detectChanger *timing.Changer
 	joiner        *join.Joiner
@@ -46,7 +46,7 @@ type localHost struct {
 	roster        *member.Roster
 	outdated      *outdated.Watch
 	bootstrap     *join.Bootstrap
-	timing        *timing.Host
+	timing        *timing.Stepper
 	marks         *restore.Marks
 	pairing       *castingvote.Pairing
 }

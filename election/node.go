@@ -92,7 +92,7 @@ type Node struct {
 	Orders     *maintenance.Orders
 	Tenures    *downtime.Tracker
 	// These belong to the host, and are the same on all its nodes.
-	PKI      *pki.Keeper
+	PKI      *pki.Certificates
 	Claims   *claims.Claims
 	Joiner   *join.Joiner
 	Roster   *member.Roster

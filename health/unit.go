@@ -18,7 +18,7 @@ type Unit struct {
 
 // try reads the state of the unit once.
 func (u Unit) try(ctx context.Context) error {
-	state, err := systemd.Host{}.State(ctx, u.Name)
+	state, err := systemd.Bus{}.State(ctx, u.Name)
 	switch {
 	case err != nil:
 		return fmt.Errorf("ask systemd about %s: %w", u, err)
@@ -31,7 +31,7 @@ func (u Unit) try(ctx context.Context) error {
 // follow returns the probe for a series of runs. Call end after the last.
 func (u Unit) follow(ctx context.Context) (probe Own, end func()) {
 	changed := wait.NewSignal()
-	f := services.Follow(ctx, systemd.Host{}, services.Default(u.Name), func() {
+	f := services.Follow(ctx, systemd.Bus{}, services.Default(u.Name), func() {
 		changed.Send()
 	})
 	return Own{What: u.String(), Changed: func() <-chan struct{} { return changed }, Try: func(ctx context.Context) error {
@@ -48,7 +48,7 @@ func (u Unit) follow(ctx context.Context) (probe Own, end func()) {
 
 // IsShuttingDown reports whether systemd is shutting down or rebooting this
 // host. It returns false if systemd does not respond within 10 seconds.
-func IsShuttingDown(ctx context.Context) bool { return systemd.Host{}.ShuttingDown(ctx) }
+func IsShuttingDown(ctx context.Context) bool { return systemd.Bus{}.ShuttingDown(ctx) }
 
 // following returns the runner for a series of runs, which is r unless it checks a unit. Call end after the last.
 func (r *runner) following(ctx context.Context) (_ *runner, end func()) {

@@ -50,6 +50,6 @@ func isRetried(ctx context.Context, file string) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	s, err := systemd.Host{}.State(ctx, config.Unit(strings.TrimSuffix(filepath.Base(file), ".yaml"))+".service")
+	s, err := systemd.Bus{}.State(ctx, config.Unit(strings.TrimSuffix(filepath.Base(file), ".yaml"))+".service")
 	return err == nil && s.Restarts > 0
 }

@@ -37,7 +37,7 @@ func (o *options) reloadAll(ctx context.Context, c *cobra.Command, daemon *contr
 	if failure == nil && !dryRun {
 		// Apply overwrites the hosts' warnings, so the ones that the plan has shown are copied first.
 		shown := slices.Clone(r.Hosts)
-		r.Apply(ctx, send, func(h rollout.Host) { say(outcomeLines(h, shown)) })
+		r.Apply(ctx, send, func(h rollout.Participant) { say(outcomeLines(h, shown)) })
 		failure = applyFailure(r)
 	}
 	if o.format == formatJSON {
@@ -56,7 +56,7 @@ func planLines(r *rollout.Rollout) (lines []string) {
 		}
 		headline := display.Plural(len(h.Changes)+h.Omitted, "change") + " to apply"
 		changes := h.Changes
-		same := slices.IndexFunc(r.Hosts[:i], func(o rollout.Host) bool {
+		same := slices.IndexFunc(r.Hosts[:i], func(o rollout.Participant) bool {
 			return o.State == h.State && o.Plan == h.Plan
 		})
 		switch {
@@ -120,7 +120,7 @@ func hostLines(host, headline string, changes []rollout.Change, warnings []strin
 }
 
 // failureLines says why a host has not validated or applied its file.
-func failureLines(h rollout.Host) []string {
+func failureLines(h rollout.Participant) []string {
 	if h.Error != "" {
 		return []string{display.Plain(h.Name + ": " + h.Error)}
 	}
@@ -148,11 +148,11 @@ func forecastLine(f rollout.Forecast) string {
 }
 
 // outcomeLines says whether a host has applied its file. It leaves out the warnings that the plan has shown.
-func outcomeLines(h rollout.Host, plan []rollout.Host) []string {
+func outcomeLines(h rollout.Participant, plan []rollout.Participant) []string {
 	if h.State != rollout.Applied {
 		return failureLines(h)
 	}
-	shown := plan[slices.IndexFunc(plan, func(o rollout.Host) bool { return o.Name == h.Name })].Warnings
+	shown := plan[slices.IndexFunc(plan, func(o rollout.Participant) bool { return o.Name == h.Name })].Warnings
 	warnings := slices.DeleteFunc(slices.Clone(h.Warnings), func(w string) bool { return slices.Contains(shown, w) })
 	if len(h.Changes)+len(warnings) == 0 {
 		return nil

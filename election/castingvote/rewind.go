@@ -60,7 +60,7 @@ func forgetAfter(st *datadir.Store, id *datadir.Identity, after uint64) error {
 		// The same command marks an existing group as dormant, or wakes it. Its log has votes and entries that the peer
 		// relies on, and must not begin again.
 		if c.Group != nil && !slices.Contains(older, c.Group.ID) {
-			id.Begun = slices.DeleteFunc(slices.Clone(id.Begun), func(g cluster.Group) bool { return g.ID == c.Group.ID })
+			id.Begun = slices.DeleteFunc(slices.Clone(id.Begun), func(g cluster.GroupInfo) bool { return g.ID == c.Group.ID })
 		}
 		if c.Claim != nil && c.Claim.ID == id.ID {
 			id.Granted = nil
@@ -104,7 +104,7 @@ func lastSnapshot(st *datadir.Store) (cluster.State, error) {
 
 // RewindGroup carries out a pending rewind of a named group's log. If that is impossible, the comparison with the next
 // leader's log has it discarded (Rule "one history").
-func (p *Pairing) RewindGroup(g cluster.Group, st *datadir.Store) error {
+func (p *Pairing) RewindGroup(g cluster.GroupInfo, st *datadir.Store) error {
 	after, due := p.state.Load().Rewind[g.ID]
 	if !due {
 		return nil

@@ -43,7 +43,7 @@ func TestNoRewindReachesIntoASnapshot(t *testing.T) {
 
 func TestRewindForgetsOnlyTheGroupsThatItsEntriesHaveCreated(t *testing.T) {
 	grouptest.Run(t, func(t *testing.T, l grouptest.Leader) {
-		groups := []cluster.Group{{ID: "1", Name: "in-snapshot"}, {ID: "2", Name: "in-log"}, {ID: "3", Name: "undone"}}
+		groups := []cluster.GroupInfo{{ID: "1", Name: "in-snapshot"}, {ID: "2", Name: "in-log"}, {ID: "3", Name: "undone"}}
 		l.Commit(t, cluster.Command{Group: &groups[0]})
 		if err := l.Group.Raft.Snapshot().Error(); err != nil {
 			t.Fatal(err)

@@ -158,7 +158,7 @@ func (p *Pairing) Status() pair.Status {
 	last := p.lastContact(s)
 	status := pair.Status{
 		Mode:      pair.ModeOf(s.Ledger.Voter),
-		Peer:      pair.Host{ID: m.ID, Name: m.Name, Address: m.Address},
+		Peer:      pair.Member{ID: m.ID, Name: m.Name, Address: m.Address},
 		Silent:    n.Now().Sub(last),
 		Contact:   int64(last),
 		OneWay:    p.isOneWay(s),
@@ -195,11 +195,11 @@ func (p *Pairing) Status() pair.Status {
 	return status
 }
 
-func (p *Pairing) groupStatus(c *Casting, s *pairState, needsLog bool) pair.Group {
+func (p *Pairing) groupStatus(c *Casting, s *pairState, needsLog bool) pair.Seat {
 	lacks := c.lacks()
 	me := c.reporter.AfterTakeover()
 	fork := s.Ledger.Forks[c.group.Info.ID]
-	return pair.Group{
+	return pair.Seat{
 		Name:       c.group.Info.Name,
 		Holds:      c.holds(),
 		Keeps:      s.Ledger.Vote(c.group.Info.ID).Keeper == string(c.group.Self),

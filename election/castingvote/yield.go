@@ -119,7 +119,7 @@ func (p *Pairing) unavailableLogs() []string {
 
 // awaitsGroups reports whether a group in this host's file has a log that is about to be opened.
 func (p *Pairing) awaitsGroups() bool {
-	return p.host.Cluster.Now().Sub(p.started) < groupsOpenTime && slices.ContainsFunc(p.host.Identity.Get().Begun, func(g cluster.Group) bool {
+	return p.host.Cluster.Now().Sub(p.started) < groupsOpenTime && slices.ContainsFunc(p.host.Identity.Get().Begun, func(g cluster.GroupInfo) bool {
 		return !p.host.Groups.IsOpen(g) && slices.Contains(p.host.Cluster.Role.ReportedGroups(), g.Name)
 	})
 }

@@ -2,10 +2,10 @@ package cluster
 
 import "slices"
 
-// Group is a group of VIPs with its own Raft log, lease and holder. The cluster
+// GroupInfo is a group of VIPs with its own Raft log, lease and holder. The cluster
 // bootstraps a group exactly once, when a member first configures it, because a
 // second log could elect a second holder.
-type Group struct {
+type GroupInfo struct {
 	ID       string    `json:"id"` // random
 	Name     string    `json:"name"`
 	Founders []Founder `json:"founders"`         // the cluster's voters at bootstrap
@@ -25,10 +25,10 @@ type Founder struct {
 }
 
 // Group returns the named group.
-func (s State) Group(name string) (Group, bool) {
-	i := slices.IndexFunc(s.Groups, func(g Group) bool { return g.Name == name })
+func (s State) Group(name string) (GroupInfo, bool) {
+	i := slices.IndexFunc(s.Groups, func(g GroupInfo) bool { return g.Name == name })
 	if i < 0 {
-		return Group{}, false
+		return GroupInfo{}, false
 	}
 	return s.Groups[i], true
 }
@@ -60,7 +60,7 @@ func (s State) Abandoned(group string) bool {
 // membership change wakes it, because applying the change takes the previous
 // members.
 func (s State) Rests(id string) bool {
-	i := slices.IndexFunc(s.Groups, func(g Group) bool { return g.ID == id })
+	i := slices.IndexFunc(s.Groups, func(g GroupInfo) bool { return g.ID == id })
 	return i >= 0 && s.Abandoned(s.Groups[i].Name) && s.Leaving == "" && slices.Equal(s.Groups[i].Rested, s.ids())
 }
 
@@ -74,15 +74,15 @@ func (s State) ids() (all []string) {
 }
 
 // AtRest returns g marked as dormant with the current members.
-func (s State) AtRest(g Group) Group {
+func (s State) AtRest(g GroupInfo) GroupInfo {
 	g.Rested = s.ids()
 	return g
 }
 
 // withGroup returns s with g added. Of an existing group, it only updates
 // Rested.
-func (s State) withGroup(g Group) State {
-	i := slices.IndexFunc(s.Groups, func(o Group) bool { return o.Name == g.Name })
+func (s State) withGroup(g GroupInfo) State {
+	i := slices.IndexFunc(s.Groups, func(o GroupInfo) bool { return o.Name == g.Name })
 	s.Groups = slices.Clone(s.Groups)
 	if i < 0 {
 		if s.Frozen != nil {

@@ -6,16 +6,16 @@ import (
 )
 
 func TestAGroupIsFoundedOnce(t *testing.T) {
-	first, second := Group{ID: "a", Name: "web", Founders: []Founder{{"1", "x"}}}, Group{ID: "b", Name: "web"}
+	first, second := GroupInfo{ID: "a", Name: "web", Founders: []Founder{{"1", "x"}}}, GroupInfo{ID: "b", Name: "web"}
 	s := State{}.Apply(Command{Group: &first}).Apply(Command{Group: &second})
-	if !reflect.DeepEqual(s.Groups, []Group{first}) {
+	if !reflect.DeepEqual(s.Groups, []GroupInfo{first}) {
 		t.Errorf("the groups are %v", s.Groups)
 	}
 }
 
 func TestAGroupWaitsForMembersThatKnowNoGroups(t *testing.T) {
 	with := func(groups ...[]string) State {
-		s := State{Groups: []Group{{ID: "a", Name: "db"}}}
+		s := State{Groups: []GroupInfo{{ID: "a", Name: "db"}}}
 		for i, g := range groups {
 			s.Members = append(s.Members, Member{ID: string(rune('a' + i)), Groups: g})
 		}

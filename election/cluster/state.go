@@ -48,11 +48,11 @@ type State struct {
 	// Only in the default group's log: the named groups, and the member that is
 	// about to be removed. The groups remove that member first, while it can
 	// still acknowledge the change.
-	Groups  []Group `json:"groups,omitempty"`
-	Leaving string  `json:"leaving,omitempty"` // a member ID
-	Claims  []Claim `json:"claims,omitempty"`
+	Groups  []GroupInfo `json:"groups,omitempty"`
+	Leaving string      `json:"leaving,omitempty"` // a member ID
+	Claims  []Claim     `json:"claims,omitempty"`
 
-	// Only in a named group's log: the value of [Group.MissedFreezes] that Frozen
+	// Only in a named group's log: the value of [GroupInfo.MissedFreezes] that Frozen
 	// reflects.
 	FreezesSeen uint64 `json:"freezes_seen,omitempty"`
 
@@ -86,7 +86,7 @@ type Command struct {
 	Drill  *Drill  `json:"drill,omitempty"`  // adds or updates a drill
 	// Replaces the scheduled switchover; the zero value cancels it.
 	Appoint *Appointment `json:"appoint,omitempty"`
-	Group   *Group       `json:"group,omitempty"`   // bootstraps a group or marks it dormant
+	Group   *GroupInfo   `json:"group,omitempty"`   // bootstraps a group or marks it dormant
 	Leaving *string      `json:"leaving,omitempty"` // ID of the member being removed; "" cancels the removal
 	Claim   *Claim       `json:"claim,omitempty"`   // replaces an earlier claim of that member
 	Witness *Witness     `json:"witness,omitempty"` // replaces the object-store witness; the zero value removes it

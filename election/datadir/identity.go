@@ -36,8 +36,8 @@ type Identity struct {
 
 	// The groups whose logs this host has initialized. It must never initialize
 	// one again, because it would forget its votes.
-	Begun    []cluster.Group `json:"begun,omitempty"`
-	PausedIn []string        `json:"paused_in,omitempty"` // IDs of the groups in which this host is paused
+	Begun    []cluster.GroupInfo `json:"begun,omitempty"`
+	PausedIn []string            `json:"paused_in,omitempty"` // IDs of the groups in which this host is paused
 	// Claim is this host's last list of the VIPs that it wants to bind. It is stored before it is sent, so a later one
 	// in the cluster's log reveals a restored disk.
 	Claim cluster.Claim `json:"claim,omitzero"`

@@ -11,10 +11,10 @@ import (
 // quiet is a host that has lost no lease, and has neither a restored peer nor a pair.
 type quiet struct{}
 
-func (quiet) LossReason() (code, text string)              { return "", "" }
-func (quiet) WhyLost() string                              { return "" }
-func (quiet) HadRestoredLeader(cluster.Group, uint64) bool { return false }
-func (quiet) Silence() (time.Duration, bool)               { return 0, false }
+func (quiet) LossReason() (code, text string)                  { return "", "" }
+func (quiet) WhyLost() string                                  { return "" }
+func (quiet) HadRestoredLeader(cluster.GroupInfo, uint64) bool { return false }
+func (quiet) Silence() (time.Duration, bool)                   { return 0, false }
 
 func newTracker(l grouptest.Leader) *Tracker {
 	w := NewTracker(l.Group, l.Replicator, l.Peers, l.Group.Data.Disk, quiet{}, quiet{}, quiet{})

@@ -86,7 +86,7 @@ type lossReporter interface {
 // restoreWatcher knows which peers were restored from a backup.
 type restoreWatcher interface {
 	// HadRestoredLeader reports whether the leader of a term in a group was such a peer.
-	HadRestoredLeader(g cluster.Group, term uint64) bool
+	HadRestoredLeader(g cluster.GroupInfo, term uint64) bool
 }
 
 // silenceWatcher is this host's part in a pair.

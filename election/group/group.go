@@ -23,7 +23,7 @@ import (
 type Group struct {
 	Host    *Host
 	Role    Role
-	Info    cluster.Group // the zero value for the default group
+	Info    cluster.GroupInfo // the zero value for the default group
 	Self    raft.ServerID
 	Name    string         // this host's name
 	Address netip.AddrPort // this host's address

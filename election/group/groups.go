@@ -31,7 +31,7 @@ func (g *Set) Len() int {
 }
 
 // IsOpen reports whether a group is running on this host.
-func (g *Set) IsOpen(group cluster.Group) bool {
+func (g *Set) IsOpen(group cluster.GroupInfo) bool {
 	return slices.ContainsFunc(g.All(), func(m *Group) bool { return m.Info.ID == group.ID })
 }
 
@@ -68,7 +68,7 @@ func (g *Set) RemoveLogs() (err error) {
 
 // KnownGroups returns this host's named groups: those whose logs it has initialized,
 // and those that the cluster has bootstrapped since.
-func (h *Host) KnownGroups() []cluster.Group {
+func (h *Host) KnownGroups() []cluster.GroupInfo {
 	all := slices.Clone(h.Identity.Get().Begun)
 	for _, g := range h.Cluster.Machine.State().Groups {
 		if !h.Identity.HasBegun(g) && h.Cluster.IsMember() { // otherwise an interrupted recovery needs the logs

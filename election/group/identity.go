@@ -35,8 +35,8 @@ const ruleOneLog = "one log"
 
 // HasBegun reports whether this host has initialized its log of a group. The host must never initialize that log again,
 // because the host would forget its votes (Rule "one log").
-func (o *Identity) HasBegun(g cluster.Group) bool {
-	return !LeftOut(ruleOneLog) && slices.ContainsFunc(o.Get().Begun, func(b cluster.Group) bool { return b.ID == g.ID })
+func (o *Identity) HasBegun(g cluster.GroupInfo) bool {
+	return !LeftOut(ruleOneLog) && slices.ContainsFunc(o.Get().Begun, func(b cluster.GroupInfo) bool { return b.ID == g.ID })
 }
 
 // Change updates the identity, first on disk and then in memory. A hung disk blocks only other calls of Change. change

@@ -118,7 +118,7 @@ func IsStored(s raft.Server) bool { return lease.IsStored(s.ID) }
 
 // InitialConfiguration returns the configuration in the first entry of a group's log. All founders are voters. It
 // depends only on the cluster's record of the group, so it is the same on every host.
-func InitialConfiguration(g cluster.Group) (c raft.Configuration) {
+func InitialConfiguration(g cluster.GroupInfo) (c raft.Configuration) {
 	for _, f := range g.Founders {
 		c.Servers = append(c.Servers, raft.Server{ID: raft.ServerID(f.ID), Address: raft.ServerAddress(f.Address)})
 	}

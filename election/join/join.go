@@ -167,7 +167,7 @@ func (j *Joiner) AwaitLeader(ctx context.Context) error {
 
 // Join makes this host a member of the cluster of peer, which may be any
 // member. It blocks until this host is a voter, which takes a few T, or has to
-// wait for a third host to become one. token comes from [pki.Keeper.CreateToken] on a
+// wait for a third host to become one. token comes from [pki.Certificates.CreateToken] on a
 // member, and may be empty when resuming an earlier join.
 //
 // On a member, Join returns true. If that member is not a voter yet or was

@@ -32,7 +32,7 @@ func (m *Orders) CommitFreeze(ctx context.Context, f *cluster.Freeze) error {
 	return m.replicator.Commit(ctx, cluster.Command{Freeze: f, Thaw: f == nil, FreezesSeen: m.missedFreezes()})
 }
 
-// missedFreezes returns [cluster.Group.MissedFreezes] for the group of this node.
+// missedFreezes returns [cluster.GroupInfo.MissedFreezes] for the group of this node.
 func (m *Orders) missedFreezes() uint64 {
 	g, _ := m.group.Host.Cluster.Machine.State().Group(m.group.Info.Name)
 	return g.MissedFreezes

@@ -83,8 +83,8 @@ func (r *Roster) canElect(voters []raft.Server) bool {
 // newGroup returns the record of a group with a new ID. If the voters include an object-store witness, newGroup creates
 // the witness's object. The object must exist before the group is committed: afterwards, a missing object could be one
 // that was deleted after it voted.
-func (r *Roster) newGroup(ctx context.Context, name string, voters []raft.Server) (cluster.Group, error) {
-	g := cluster.Group{ID: datadir.NewID(), Name: name}
+func (r *Roster) newGroup(ctx context.Context, name string, voters []raft.Server) (cluster.GroupInfo, error) {
+	g := cluster.GroupInfo{ID: datadir.NewID(), Name: name}
 	for _, s := range voters {
 		g.Founders = append(g.Founders, cluster.Founder{ID: string(s.ID), Address: string(s.Address)})
 	}

@@ -61,7 +61,7 @@ func (r *Roster) MarkDormantGroups(ctx context.Context) error {
 // isCatchingUp reports whether a member in contact has restored or discarded its log of a group, and has not caught up.
 // A member catches up only under a leader, and until then cannot help to replace a lost member. Without ask, only
 // members that have said so are asked again.
-func (r *Roster) isCatchingUp(ctx context.Context, g cluster.Group, ask bool) bool {
+func (r *Roster) isCatchingUp(ctx context.Context, g cluster.GroupInfo, ask bool) bool {
 	return slices.ContainsFunc(r.group.View.Configuration().Servers, func(s raft.Server) bool {
 		if s.ID != r.group.Self && (lease.IsStored(s.ID) || !r.group.Reachable(s.ID)) {
 			return false

@@ -67,7 +67,7 @@ type Roster struct {
 // restoreReports knows which members have not caught up after a restore.
 type restoreReports interface {
 	// IsBehind reports whether a member has last said so about a group.
-	IsBehind(member raft.ServerID, g cluster.Group) bool
+	IsBehind(member raft.ServerID, g cluster.GroupInfo) bool
 	// Exchange asks a member again.
 	Exchange(ctx context.Context, peer raft.Server) (restore.MarkReport, error)
 }

@@ -261,7 +261,7 @@ func (w *StoreVote) Prepare(ctx context.Context) error {
 
 // CreateInitialObject creates the object for a group that is about to be bootstrapped
 // with the witness.
-func (w *StoreVote) CreateInitialObject(ctx context.Context, g cluster.Group) error {
+func (w *StoreVote) CreateInitialObject(ctx context.Context, g cluster.GroupInfo) error {
 	now := w.group.Role.Witness().For(g.ID)
 	if pair.IsVoter(now.ID) {
 		return nil

@@ -30,13 +30,13 @@ type Votes interface {
 // Status is a host's view of its pair. Mode is empty unless the voters are two hosts and a casting vote.
 type Status struct {
 	Mode Mode
-	Peer Host
+	Peer Member
 	// PeerMACs has the hardware addresses with which the peer has last said that it answers for VIPs.
 	PeerMACs []string
 	Theirs   Standing // from the last exchange
 	// LastAnswer is the peer's [Sight.LastAnswer], by this host's clock.
 	LastAnswer time.Time
-	Groups     []Group // the running groups with VIPs
+	Groups     []Seat // the running groups with VIPs
 
 	Silent time.Duration // since the last contact with the peer, or else since the start
 	// Contact is the time of that contact. It identifies the silence: a ground is valid only while Contact has not
@@ -69,8 +69,8 @@ type Status struct {
 	RankIsKnown bool
 }
 
-// Group is this host's part in a group.
-type Group struct {
+// Seat is this host's part in a group.
+type Seat struct {
 	Name  string
 	Holds bool // it has the lease
 	Keeps bool // its ledger gives it the vote
@@ -90,5 +90,5 @@ type Group struct {
 	Challenger bool
 }
 
-// Host identifies a host of a pair.
-type Host struct{ ID, Name, Address string }
+// Member identifies a host of a pair.
+type Member struct{ ID, Name, Address string }

@@ -13,7 +13,7 @@ var (
 )
 
 // Route registers the peer calls that the leader answers.
-func (p *Keeper) Route(r *rpc.Router) {
+func (p *Certificates) Route(r *rpc.Router) {
 	EnrolCall.Handle(r, p.registrar.enrol)
 	TokenCall.Handle(r, p.registrar.makeToken)
 	RevokeCall.Handle(r, p.registrar.revoke)

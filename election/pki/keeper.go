@@ -22,10 +22,10 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// Keeper is this host's view of the cluster's public key infrastructure: its
+// Certificates is this host's view of the cluster's public key infrastructure: its
 // certificate, the CA and the join tokens. Its methods run on any member and
 // forward leader-only operations.
-type Keeper struct {
+type Certificates struct {
 	group     *group.Group
 	identity  *group.Identity
 	access    *rpc.Access
@@ -43,8 +43,8 @@ type reporter interface {
 }
 
 // NewKeeper returns the keeper of this host's certificate. g is the default group.
-func NewKeeper(g *group.Group, peers *rpc.Peers, access *rpc.Access, registrar *registrar, reporter reporter) *Keeper {
-	return &Keeper{
+func NewKeeper(g *group.Group, peers *rpc.Peers, access *rpc.Access, registrar *registrar, reporter reporter) *Certificates {
+	return &Certificates{
 		group:     g,
 		identity:  g.Host.Identity,
 		access:    access,
@@ -56,8 +56,8 @@ func NewKeeper(g *group.Group, peers *rpc.Peers, access *rpc.Access, registrar *
 	}
 }
 
-// NoteChange tells [Keeper.Maintain] that the replicated state of a group may have changed. It does not block.
-func (p *Keeper) NoteChange(g *group.Group) {
+// NoteChange tells [Certificates.Maintain] that the replicated state of a group may have changed. It does not block.
+func (p *Certificates) NoteChange(g *group.Group) {
 	if g == p.group {
 		p.due.Send()
 	} else {
@@ -68,14 +68,14 @@ func (p *Keeper) NoteChange(g *group.Group) {
 const (
 	// RotateBeforeExpiry is how long before it expires the CA is replaced.
 	RotateBeforeExpiry = 365 * 24 * time.Hour
-	// TrustInterval is how often [Keeper.Maintain] runs without a signal.
+	// TrustInterval is how often [Certificates.Maintain] runs without a signal.
 	TrustInterval = 10 * time.Second
 )
 
 // Maintain renews this host's certificate as needed and closes connections to hosts
 // that are no longer trusted. On the leader, it also completes pending removals
 // and CA rotations.
-func (p *Keeper) Maintain(ctx context.Context) {
+func (p *Certificates) Maintain(ctx context.Context) {
 	periodic := time.NewTicker(TrustInterval)
 	defer periodic.Stop()
 	for all := true; ; {
@@ -107,7 +107,7 @@ func (p *Keeper) Maintain(ctx context.Context) {
 // reporting it to the cluster. The CA is persisted too, so that a host can
 // renew an expired certificate: without a valid one it cannot reach a leader,
 // and so cannot know which of its log entries are committed.
-func (p *Keeper) renew() error {
+func (p *Certificates) renew() error {
 	me := p.identity.Get()
 	authority := p.group.Machine.State().Authority
 	own := me.Credentials
@@ -142,7 +142,7 @@ func (p *Keeper) renew() error {
 // stillTrusted reports whether a connection may stay open. Member RPC
 // connections always may: they are short-lived, and may be telling a member of
 // its removal.
-func (p *Keeper) stillTrusted(peer trust.Peer) bool {
+func (p *Certificates) stillTrusted(peer trust.Peer) bool {
 	if !trust.IsRaft(peer.Protocol) {
 		return true
 	}
@@ -155,7 +155,7 @@ func (p *Keeper) stillTrusted(peer trust.Peer) bool {
 // case, the rotation continues until every member has a new certificate. If a
 // rotation is already in progress, Rotate waits for it and starts another,
 // since a key may have been compromised in the meantime.
-func (p *Keeper) Rotate(ctx context.Context) error {
+func (p *Certificates) Rotate(ctx context.Context) error {
 	for {
 		before := p.group.Machine.State().Authority
 		if err := p.rotateFrom(ctx, before); err != nil || !before.Changing() {
@@ -164,7 +164,7 @@ func (p *Keeper) Rotate(ctx context.Context) error {
 	}
 }
 
-func (p *Keeper) rotateFrom(ctx context.Context, before trust.Authority) error {
+func (p *Certificates) rotateFrom(ctx context.Context, before trust.Authority) error {
 	if err := p.peers.RetryWithoutLeader(ctx, func() error { return RotateCall.CallLeader(ctx, p.peers, before.Fingerprint()) }); err != nil {
 		return err
 	}
@@ -187,7 +187,7 @@ type Trust struct {
 }
 
 // Trust returns the state of this host's certificate and the cluster's CA.
-func (p *Keeper) Trust() Trust {
+func (p *Certificates) Trust() Trust {
 	st := p.group.Machine.State()
 	t := Trust{Rotating: st.Authority.Changing(), Waiting: outdated(st, p.group.View.Configuration())}
 	if own := p.identity.Get().Credentials; own != nil && !own.Joins() {
@@ -218,7 +218,7 @@ func outdated(st cluster.State, c raft.Configuration) []string {
 
 // CreateToken creates a join token. text is what the joining host must present;
 // it cannot be retrieved later.
-func (p *Keeper) CreateToken(ctx context.Context, u cluster.Use) (text string, t cluster.Token, err error) {
+func (p *Certificates) CreateToken(ctx context.Context, u cluster.Use) (text string, t cluster.Token, err error) {
 	if err := u.Check(); err != nil {
 		return "", t, err
 	}
@@ -232,7 +232,7 @@ func (p *Keeper) CreateToken(ctx context.Context, u cluster.Use) (text string, t
 
 // Tokens returns the tokens that this member knows, the newest first. Tokens that are used up,
 // revoked or expired stay in the list for a week.
-func (p *Keeper) Tokens() []cluster.Token {
+func (p *Certificates) Tokens() []cluster.Token {
 	tokens := slices.Clone(p.group.Machine.State().Tokens)
 	slices.Reverse(tokens)
 	return tokens
@@ -240,7 +240,7 @@ func (p *Keeper) Tokens() []cluster.Token {
 
 // RevokeToken revokes a token. It returns a [cluster.UnknownError] if there is
 // no such token.
-func (p *Keeper) RevokeToken(ctx context.Context, id string) error {
+func (p *Certificates) RevokeToken(ctx context.Context, id string) error {
 	return RevokeCall.CallLeader(ctx, p.peers, id)
 }
 

@@ -18,7 +18,7 @@ import (
 
 // oldLog is this host's log of a group from the old cluster.
 type oldLog struct {
-	cluster.Group
+	cluster.GroupInfo
 	*datadir.Store
 }
 
@@ -72,7 +72,7 @@ func (r *Recovery) createCluster(self datadir.Identity, authority trust.Authorit
 		if err := g.SetIdentity(datadir.Identity{ID: self.ID, Cluster: g.ID}); err != nil {
 			return fmt.Errorf("group %s: %w", g.Name, err)
 		}
-		self.Begun = append(self.Begun, g.Group)
+		self.Begun = append(self.Begun, g.GroupInfo)
 	}
 	if err := r.store.SetIdentity(self); err != nil {
 		return err

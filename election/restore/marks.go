@@ -355,7 +355,7 @@ func (m *Marks) FullReport(to raft.ServerID) MarkReport {
 }
 
 // IsBehind reports whether a member has last said that it has not caught up in a group.
-func (m *Marks) IsBehind(member raft.ServerID, g cluster.Group) bool {
+func (m *Marks) IsBehind(member raft.ServerID, g cluster.GroupInfo) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if member == m.host.Cluster.Self {
@@ -366,7 +366,7 @@ func (m *Marks) IsBehind(member raft.ServerID, g cluster.Group) bool {
 
 // HadRestoredLeader reports whether this host has revealed a restore to the leader of a term. Its own log may have
 // another tenure in that term.
-func (m *Marks) HadRestoredLeader(g cluster.Group, term uint64) bool {
+func (m *Marks) HadRestoredLeader(g cluster.GroupInfo, term uint64) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.suspect[g.ID] == term

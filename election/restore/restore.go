@@ -223,9 +223,9 @@ func (m *Marks) AwaitDivergence(ctx context.Context) error {
 // The request is cleared last, so a crash repeats the work.
 func DiscardLogs(st *datadir.Store, id *datadir.Identity, stored *StoredMarks, keep []string) error {
 	var err error
-	id.Begun = slices.DeleteFunc(slices.Clone(id.Begun), func(g cluster.Group) bool { return slices.Contains(stored.Restore.Discard, g.ID) })
+	id.Begun = slices.DeleteFunc(slices.Clone(id.Begun), func(g cluster.GroupInfo) bool { return slices.Contains(stored.Restore.Discard, g.ID) })
 	if stored.Restore.Diverged {
-		id.Begun = slices.DeleteFunc(id.Begun, func(g cluster.Group) bool { return !slices.Contains(keep, g.ID) })
+		id.Begun = slices.DeleteFunc(id.Begun, func(g cluster.GroupInfo) bool { return !slices.Contains(keep, g.ID) })
 		// The grants of VIPs rest on claims in the discarded log.
 		id.Granted = nil
 		id.Established = nil

@@ -19,7 +19,7 @@ var (
 )
 
 // Route registers the peer calls that every host answers.
-func (t *Host) Route(r *rpc.Router) {
+func (t *Stepper) Route(r *rpc.Router) {
 	apiDetectStep.Handle(r, func(context.Context, rpc.None) (hostTiming, error) {
 		return hostTiming{Latest: t.host.LatestTiming(), Applied: *t.applied.Load()}, nil
 	})

@@ -35,7 +35,7 @@ import (
 
 // SetDetect changes detect for the whole cluster, while the holders keep their leases. It blocks until this host uses the
 // new value. If ctx ends first, the change continues. The old value cancels a change that is in progress.
-func (t *Host) SetDetect(ctx context.Context, detect time.Duration) error {
+func (t *Stepper) SetDetect(ctx context.Context, detect time.Duration) error {
 	h := t.host
 	if detect > h.Cluster.Detect() {
 		// The network may be too slow for the present value to elect the leader that the change needs.

@@ -30,8 +30,8 @@ import (
 // ruleDetectOrder names the rule that a mutation test disables to make hosts jump straight to the new value.
 const ruleDetectOrder = "detect"
 
-// Host applies the steps of a change of detect to all groups on this host. change.go has the leader's side.
-type Host struct {
+// Stepper applies the steps of a change of detect to all groups on this host. change.go has the leader's side.
+type Stepper struct {
 	host  *group.Host
 	peers *rpc.Peers      // of the default group
 	beat  *heartbeat.Beat // sends the heartbeats, whose interval follows detect
@@ -43,13 +43,13 @@ type Host struct {
 	// applied is the last step that is on the disk and whose detect this host has reached; never nil. The leader takes
 	// the next step only when all hosts report this one.
 	applied atomic.Pointer[cluster.Timing]
-	// raftDetect passes requests for longer Raft timeouts to [Host.KeepLongerTimeouts].
+	// raftDetect passes requests for longer Raft timeouts to [Stepper.KeepLongerTimeouts].
 	raftDetect chan time.Duration
 }
 
 // NewHost starts with the cluster's detect as it is on the disk. The configured one is for a host without a cluster.
-func NewHost(h *group.Host, configured time.Duration) *Host {
-	t := &Host{host: h, raftDetect: make(chan time.Duration, 1)}
+func NewHost(h *group.Host, configured time.Duration) *Stepper {
+	t := &Stepper{host: h, raftDetect: make(chan time.Duration, 1)}
 	id := h.Identity.Get()
 	step := id.Timing
 	if step.Number == 0 {
@@ -61,19 +61,19 @@ func NewHost(h *group.Host, configured time.Duration) *Host {
 }
 
 // Connect gives t the parts that are built after it. Call it before the default group starts.
-func (t *Host) Connect(peers *rpc.Peers, beat *heartbeat.Beat) {
+func (t *Stepper) Connect(peers *rpc.Peers, beat *heartbeat.Beat) {
 	t.peers = peers
 	t.beat = beat
 }
 
 // Hold keeps detect from changing until release is called, so that a group that is being opened misses no change.
-func (t *Host) Hold() (release func()) {
+func (t *Stepper) Hold() (release func()) {
 	t.mu.Lock()
 	return t.mu.Unlock
 }
 
-// Current returns this host's detect and bound. Once the default group runs, call it only under [Host.Hold].
-func (t *Host) Current() (detect, bound time.Duration) { return t.detect, t.bound }
+// Current returns this host's detect and bound. Once the default group runs, call it only under [Stepper.Hold].
+func (t *Stepper) Current() (detect, bound time.Duration) { return t.detect, t.bound }
 
 // durations returns a host's detect and bound in a step (Rule "detect").
 func durations(step cluster.Timing) (detect, bound time.Duration) {
@@ -84,7 +84,7 @@ func durations(step cluster.Timing) (detect, bound time.Duration) {
 }
 
 // Follow applies each new step until ctx ends. The disk may hang.
-func (t *Host) Follow(ctx context.Context) {
+func (t *Stepper) Follow(ctx context.Context) {
 	n := t.host.Cluster
 	for ctx.Err() == nil {
 		changed := n.Changed.Next()
@@ -108,7 +108,7 @@ func (t *Host) Follow(ctx context.Context) {
 
 // store writes a new step to the disk, so that a restart keeps its bound. It takes the step from the leader: a host that
 // has joined later finds outdated steps in its log.
-func (t *Host) store(ctx context.Context) error {
+func (t *Stepper) store(ctx context.Context) error {
 	h := t.host
 	if t.host.LatestTiming().Number == h.Identity.Get().Timing.Number {
 		return nil
@@ -133,7 +133,7 @@ func (t *Host) store(ctx context.Context) error {
 // approach applies the stored bound, and moves detect toward the stored value by a fifth at most. The age of the last
 // heartbeat must stay within the new detect, also on hosts that are a moment ahead. A jump would let the lease expire
 // or start an election.
-func (t *Host) approach() {
+func (t *Stepper) approach() {
 	h := t.host
 	step := h.Identity.Get().Timing
 	if step.Number == 0 {

@@ -63,7 +63,7 @@ const longerTimeoutsLast = 2 * group.CommitTimeout
 
 // askForLongerTimeouts runs while an operator raises detect, until ctx ends. Whenever there is no leader, it times a call to each
 // host. If that is slow, it asks all hosts to lengthen Raft's timeouts, to limit at most, so that they can elect one.
-func (t *Host) askForLongerTimeouts(ctx context.Context, limit time.Duration) {
+func (t *Stepper) askForLongerTimeouts(ctx context.Context, limit time.Duration) {
 	n := t.host.Cluster
 	for n.Changed.Until(ctx, func() bool { return n.Leader() == "" }) {
 		var mu sync.Mutex
@@ -89,7 +89,7 @@ func (t *Host) askForLongerTimeouts(ctx context.Context, limit time.Duration) {
 }
 
 // callAll calls all hosts at once, including this one.
-func (t *Host) callAll(ctx context.Context, call func(ctx context.Context, address string)) {
+func (t *Stepper) callAll(ctx context.Context, call func(ctx context.Context, address string)) {
 	ctx, cancel := context.WithTimeout(ctx, group.CommitTimeout/3) // the command waits CommitTimeout for a leader
 	defer cancel()
 	var calls sync.WaitGroup
@@ -101,8 +101,8 @@ func (t *Host) callAll(ctx context.Context, call func(ctx context.Context, addre
 	calls.Wait()
 }
 
-// handleRaftDetect passes a request for longer Raft timeouts to [Host.KeepLongerTimeouts].
-func (t *Host) handleRaftDetect(_ context.Context, raftDetect time.Duration) error {
+// handleRaftDetect passes a request for longer Raft timeouts to [Stepper.KeepLongerTimeouts].
+func (t *Stepper) handleRaftDetect(_ context.Context, raftDetect time.Duration) error {
 	select {
 	case t.raftDetect <- min(raftDetect, maxDetect):
 	default: // the caller repeats it
@@ -112,7 +112,7 @@ func (t *Host) handleRaftDetect(_ context.Context, raftDetect time.Duration) err
 
 // KeepLongerTimeouts lengthens the timeouts of the cluster's Raft on request, and then for as long as detect is being changed.
 // Leases and promises keep their lengths. It runs until ctx ends.
-func (t *Host) KeepLongerTimeouts(ctx context.Context) {
+func (t *Stepper) KeepLongerTimeouts(ctx context.Context) {
 	var expired <-chan time.Time
 	for {
 		var raftDetect time.Duration

@@ -44,7 +44,7 @@ type Clearance struct {
 
 // Awaited is a host whose proof this one waits for.
 type Awaited struct {
-	dirty.Host
+	dirty.Suspect
 	Since time.Time // when the wait for the host began
 }
 
@@ -210,7 +210,7 @@ func (d *decision) claimAgainIn(pause time.Duration) {
 }
 
 // judge returns the hosts to fence, and those to wait for.
-func (d *decision) judge(found []dirty.Host) (due []dirty.Host, awaited []Awaited) {
+func (d *decision) judge(found []dirty.Suspect) (due []dirty.Suspect, awaited []Awaited) {
 	for _, h := range found {
 		// A host's time runs from the first claim that found the host. A host that was already due with the same
 		// finding gets no new time.
@@ -232,7 +232,7 @@ func (d *decision) judge(found []dirty.Host) (due []dirty.Host, awaited []Awaite
 
 // waitsFor reports whether a host gets more time for its proof. A host that gets none is fenced, unless it is
 // [dirty.Unverified]. Without fencing, a silent host counts as crashed, unless it has reported a failed stop.
-func (p Policy) waitsFor(h dirty.Host, overdue bool) bool {
+func (p Policy) waitsFor(h dirty.Suspect, overdue bool) bool {
 	switch h.Finding {
 	case dirty.Serving, dirty.Resetting:
 		return true

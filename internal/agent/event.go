@@ -112,7 +112,7 @@ type (
 		Term uint64
 		Err  string
 		// Dirty has the evidence on the hosts that may be dirty.
-		Dirty []dirty.Host
+		Dirty []dirty.Suspect
 		// CutOff says that Err comes from not reaching the cluster's leader.
 		CutOff bool
 	}

@@ -85,7 +85,7 @@ func (s State) FenceFailure() string {
 }
 
 // planFencing applies the result of a claim. granted says that no host but those that are due keeps this one from starting.
-func (d *decision) planFencing(due []dirty.Host, granted bool) {
+func (d *decision) planFencing(due []dirty.Suspect, granted bool) {
 	f := &d.Fencing
 	// A holder that already serves keeps its VIPs when a standby becomes dirty: it fences that host, and does not
 	// interrupt its own service.
@@ -104,7 +104,7 @@ func (d *decision) planFencing(due []dirty.Host, granted bool) {
 		f.Unfenced = append(f.Unfenced, cluster.Member{ID: h.ID, Name: h.Name, Address: h.Address, StopFailure: h.Failure})
 		f.Findings[h.ID] = h.Finding
 	}
-	if !slices.ContainsFunc(due, func(h dirty.Host) bool { return h.ID == f.Target.ID }) {
+	if !slices.ContainsFunc(due, func(h dirty.Suspect) bool { return h.ID == f.Target.ID }) {
 		f.Err = ""
 	}
 }

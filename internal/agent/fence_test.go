@@ -22,7 +22,7 @@ func TestLateAnswersAboutFencing(t *testing.T) {
 		t.Errorf("a fence that has outlasted the lease is not recorded: %v", actions)
 	}
 	s.Lease.Held, s.Fencing.Unfenced = true, nil // the old holder is fenced already
-	if after, _ := Step(s, Claimed{Term: 7, Dirty: []dirty.Host{{Identity: identityOf(old)}}}, time.Now()); len(after.Fencing.Unfenced) != 0 {
+	if after, _ := Step(s, Claimed{Term: 7, Dirty: []dirty.Suspect{{Identity: identityOf(old)}}}, time.Now()); len(after.Fencing.Unfenced) != 0 {
 		t.Error("a second answer for the same term brings back a host that is fenced already")
 	}
 }

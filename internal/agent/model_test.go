@@ -161,9 +161,9 @@ func (recordModel) Report(SetRun)         {}
 func (recordModel) ConfirmUnits()         {}
 func (recordModel) Flush(context.Context) {}
 
-func (recordModel) Survey(_ context.Context, unreleased []dirty.Identity) (hosts []dirty.Host, _ error) {
+func (recordModel) Survey(_ context.Context, unreleased []dirty.Identity) (hosts []dirty.Suspect, _ error) {
 	for _, id := range unreleased {
-		hosts = append(hosts, dirty.Host{Identity: id})
+		hosts = append(hosts, dirty.Suspect{Identity: id})
 	}
 	return hosts, nil
 }

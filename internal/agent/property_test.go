@@ -420,12 +420,12 @@ func (w *world) claim(a Claim, err error) Event {
 	}
 	names := []string{"vm1", "vm2"}[rapid.IntRange(0, 2).Draw(w.t, "fenced already"):]
 	for _, name := range names {
-		c.Dirty = append(c.Dirty, dirty.Host{Identity: dirty.Identity{ID: name, Name: name}})
+		c.Dirty = append(c.Dirty, dirty.Suspect{Identity: dirty.Identity{ID: name, Name: name}})
 	}
 	awaits := w.s.Policy.Service && rapid.IntRange(0, 3).Draw(w.t, "awaits") == 0
 	if awaits {
 		finding := rapid.SampledFrom([]dirty.Finding{dirty.Serving, dirty.Stopping}).Draw(w.t, "finding")
-		c.Dirty = append(c.Dirty, dirty.Host{Identity: dirty.Identity{ID: "vm3", Name: "vm3"}, Finding: finding, Limit: 1000 * time.Hour})
+		c.Dirty = append(c.Dirty, dirty.Suspect{Identity: dirty.Identity{ID: "vm3", Name: "vm3"}, Finding: finding, Limit: 1000 * time.Hour})
 	}
 	if w.void || a.Term != w.s.Lease.Term {
 		return c

@@ -18,7 +18,7 @@ type Record interface {
 	ConfirmUnits()
 	// Survey writes the last report to the log, and then returns the other hosts and the unreleased holders that may be
 	// dirty.
-	Survey(ctx context.Context, unreleased []dirty.Identity) ([]dirty.Host, error)
+	Survey(ctx context.Context, unreleased []dirty.Identity) ([]dirty.Suspect, error)
 	// Fenced takes the proof for a host of the last survey.
 	Fenced(id string)
 	// Flush waits, for a limited time, until the next holder would know the last report.

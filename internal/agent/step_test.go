@@ -247,7 +247,7 @@ func (s *scenario) others(word, rest string, err error) Event {
 	case "claimed":
 		e := Claimed{Term: s.state.Lease.Term}
 		for name := range strings.FieldsSeq(rest) {
-			e.Dirty = append(e.Dirty, dirty.Host{Identity: dirty.Identity{Name: name}})
+			e.Dirty = append(e.Dirty, dirty.Suspect{Identity: dirty.Identity{Name: name}})
 		}
 		return e
 	case "recorded":

@@ -63,7 +63,7 @@ func thisHost() (host, error) {
 	if err != nil {
 		return h, err
 	}
-	h.mountOf = systemd.Host{}.InspectMount
+	h.mountOf = systemd.Bus{}.InspectMount
 	h.links = make(map[string]net.Flags)
 	links, err := netstate.Links()
 	if err != nil {

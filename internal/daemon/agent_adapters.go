@@ -20,7 +20,7 @@ import (
 type agentKernel struct {
 	Kernel
 	segment   Segment
-	vips      *placement.Group
+	vips      *placement.Placer
 	greet     func(term uint64) // see [traffic.RelayKeeper.Greet]
 	sender    *lanwatch.Sender
 	resets    *lanwatch.Resets

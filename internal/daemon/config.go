@@ -66,14 +66,14 @@ type Services struct {
 	Checks  *health.Monitor
 	Hooks   *hooks.Runner
 	Systemd services.Systemd
-	Agents  ocf.Host
+	Agents  ocf.Runner
 	Cloud   cloud.Opener
 }
 
 // Ports is where operators, load balancers and monitoring reach a group.
 type Ports struct {
 	// Serve serves the operator API until ctx is done.
-	Serve func(ctx context.Context, d *api.Group) error
+	Serve func(ctx context.Context, d *api.GroupServer) error
 	// Reopen moves the probe and admin listeners to the addresses in next, and returns their health checks. On error they
 	// stay where they were.
 	Reopen   func(ctx context.Context, next *config.Config) ([]health.Check, error)
@@ -129,7 +129,7 @@ type Machine struct {
 	Now       func() lease.Instant
 	TimeOfDay func() time.Time
 	Alarm     heartbeat.Alarm // nil means Go's timers
-	Watchdog  watchdog.Host
+	Watchdog  watchdog.Kernel
 	// Probes returns the tests of whether the machine could take over.
 	Probes func(*config.Config) []hostreport.Probe
 	// Shortages returns warnings about resources that are running out. It must not block.

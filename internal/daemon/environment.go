@@ -28,7 +28,7 @@ type Environment interface {
 // runSessions runs the sessions of one group in turn, and closes env. A new one starts after a drill has stopped
 // vipd and, in the default group, after the host has left its cluster or must discard its logs. h is nil for the default group, each of whose
 // sessions opens a host.
-func runSessions(ctx context.Context, env Environment, h *host, g cluster.Group) error {
+func runSessions(ctx context.Context, env Environment, h *host, g cluster.GroupInfo) error {
 	defer env.Close()
 	open := Open
 	if h != nil {
@@ -64,7 +64,7 @@ func runSessions(ctx context.Context, env Environment, h *host, g cluster.Group)
 }
 
 // takePart runs the sessions of a named group until ctx is done, the group stops, or it fails.
-func (h *host) takePart(ctx context.Context, g cluster.Group) error {
+func (h *host) takePart(ctx context.Context, g cluster.GroupInfo) error {
 	env, err := h.Environment(ctx, h.cfg.settings().In(g.Name))
 	if err != nil {
 		return err

@@ -91,7 +91,7 @@ func (g *group) listFeatures() feature.List {
 }
 
 // namedFeatures returns the further features of a named group.
-func (h *host) namedFeatures(info cluster.Group, g *group) feature.List {
+func (h *host) namedFeatures(info cluster.GroupInfo, g *group) feature.List {
 	return feature.List{
 		{Name: "configuration", Run: func(ctx context.Context) error { return h.reloader.CatchUp(ctx, g.reload) }},
 		{

@@ -45,10 +45,10 @@ type group struct {
 	alive  atomic.Int64  // Unix time of the agent's last heartbeat; 0 before the first
 
 	features   feature.List
-	vips       *placement.Group
-	service    *supervisor.Group
-	cloud      *cloudclaim.Group
-	readiness  *readiness.Group
+	vips       *placement.Placer
+	service    *supervisor.Supervisor
+	cloud      *cloudclaim.Claimer
+	readiness  *readiness.GroupCheck
 	drills     *drill.Runner
 	probes     traffic.Timer
 	responder  *traffic.ProbeResponder
@@ -57,11 +57,11 @@ type group struct {
 	resets     lanwatch.Resets
 	sender     *lanwatch.Sender
 	tickles    *traffic.TickleQueue
-	evacuation evacuate.Group
-	takeover   *takeover.Group
+	evacuation evacuate.Evacuee
+	takeover   *takeover.Watched
 	tenure     tenureReport
-	reload     *reload.Group
-	api        *api.Group
+	reload     *reload.Target
+	api        *api.GroupServer
 }
 
 func (g *group) isStopping() bool { return g.stops.Load() > 0 }
@@ -184,8 +184,8 @@ func (g *group) releaseKernel(member bool) error {
 	return g.cfg.Kernel.Close()
 }
 
-func (g *group) forTakeover() *takeover.Group {
-	return &takeover.Group{
+func (g *group) forTakeover() *takeover.Watched {
+	return &takeover.Watched{
 		Active: g.vips.Active,
 		Led:    func() bool { return g.node.Outline().Leader.ID != "" },
 		Served: func(ctx context.Context) bool {

@@ -29,7 +29,7 @@ import (
 
 // openGroup prepares the kernel, and opens the election with openNode. The group does not run yet. Some parts refer to
 // each other, so they get closures that read fields which are set later.
-func (h *host) openGroup(info cluster.Group, cfg Config, openNode func(election.Config) (*election.Node, error)) (*group, error) {
+func (h *host) openGroup(info cluster.GroupInfo, cfg Config, openNode func(election.Config) (*election.Node, error)) (*group, error) {
 	previous := h.prepareKernel(info.Name, &cfg)
 	c := cfg.settings()
 	g := &group{
@@ -47,7 +47,7 @@ func (h *host) openGroup(info cluster.Group, cfg Config, openNode func(election.
 		Segment:   cfg.Segment,
 		Pace:      &h.queues,
 		Lock:      h.reloads,
-		All:       partsOf(h, func(g *group) *placement.Group { return g.vips }),
+		All:       partsOf(h, func(g *group) *placement.Placer { return g.vips }),
 		Vouched:   func() bool { return h.vouches(g.name) },
 		Stopping:  g.isStopping,
 		Ending:    g.ending,
@@ -172,7 +172,7 @@ func (g *group) connectNetwork() {
 		Resets:       &g.resets,
 		Log:          cfg.Log,
 	})
-	g.readiness = &readiness.Group{
+	g.readiness = &readiness.GroupCheck{
 		Verifier: h.verifier,
 		Name:     g.name,
 		Node:     g.node,
@@ -267,14 +267,14 @@ func (g *group) connectOperators() {
 		Log:           cfg.Log,
 		CarriesGroups: func() bool { return g == h.main && len(h.activeGroups()) > 0 },
 	})
-	g.evacuation = evacuate.Group{
+	g.evacuation = evacuate.Evacuee{
 		Node:     g.node,
 		Transfer: g.agent.Transfer,
 		Drained:  g.responder.Drained,
 		Settings: cfg.settings,
 		Log:      cfg.Log,
 	}
-	g.reload = &reload.Group{
+	g.reload = &reload.Target{
 		Name:        g.name,
 		Node:        g.node,
 		Current:     cfg.Settings,
@@ -290,18 +290,18 @@ func (g *group) connectOperators() {
 		Level:       h.Program.Level,
 		JSON:        h.Program.JSON,
 	}
-	g.api = &api.Group{
-		Host:      h.api,
-		Name:      g.name,
-		Node:      g.node,
-		Agent:     g.agent,
-		Settings:  cfg.settings,
-		Features:  g.allFeatures,
-		Service:   g.service,
-		Driller:   g.drills,
-		Readiness: g.readiness,
-		Monitor:   cfg.Services.Checks,
-		Recorder:  cfg.Events,
-		Log:       cfg.Log,
+	g.api = &api.GroupServer{
+		HostServer: h.api,
+		Name:       g.name,
+		Node:       g.node,
+		Agent:      g.agent,
+		Settings:   cfg.settings,
+		Features:   g.allFeatures,
+		Service:    g.service,
+		Driller:    g.drills,
+		Readiness:  g.readiness,
+		Monitor:    cfg.Services.Checks,
+		Recorder:   cfg.Events,
+		Log:        cfg.Log,
 	}
 }

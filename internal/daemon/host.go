@@ -60,12 +60,12 @@ type host struct {
 	features   feature.List
 	queues     lanwatch.Queues
 	duplicates lanwatch.Duplicates
-	witness    *thirdvote.Keeper
-	takeover   *takeover.Host
+	witness    *thirdvote.Provider
+	takeover   *takeover.Watcher
 	verifier   *readiness.Verifier
-	services   *supervisor.Host
-	reloader   *reload.Host
-	api        *api.Host
+	services   *supervisor.Shared
+	reloader   *reload.Reloader
+	api        *api.HostServer
 	spreader   *spread.Spreader
 	azure      *evacuate.Evacuator // nil without scheduled events
 }
@@ -81,7 +81,7 @@ func Open(cfg Config) (*Session, error) {
 		duplicates: lanwatch.Duplicates{Owners: cfg.Host.Network.Owners},
 	}
 	h.inherited.load(h.Program.Record, h.Machine.Now(), cfg.Log)
-	g, err := h.openGroup(cluster.Group{}, cfg, func(c election.Config) (_ *election.Node, err error) {
+	g, err := h.openGroup(cluster.GroupInfo{}, cfg, func(c election.Config) (_ *election.Node, err error) {
 		if h.node, err = election.Open(c); err == nil {
 			h.connect()
 		}
@@ -103,7 +103,7 @@ func Open(cfg Config) (*Session, error) {
 		h.azure = evacuate.New(evacuate.Config{
 			Azure:  h.Machine.Azure,
 			Node:   h.node,
-			Groups: partsOf(h, func(g *group) *evacuate.Group { return &g.evacuation }),
+			Groups: partsOf(h, func(g *group) *evacuate.Evacuee { return &g.evacuation }),
 			Log:    cfg.Log,
 		})
 	} else {
@@ -123,7 +123,7 @@ func Open(cfg Config) (*Session, error) {
 // connect creates the parts that the groups share.
 func (h *host) connect() {
 	cfg := &h.cfg
-	h.witness = &thirdvote.Keeper{
+	h.witness = &thirdvote.Provider{
 		Node:     h.node,
 		Settings: cfg.settings,
 		TryStore: h.Peers.TryStore,
@@ -132,7 +132,7 @@ func (h *host) connect() {
 	h.verifier = &readiness.Verifier{
 		Cluster:     h.node,
 		File:        cfg.settings,
-		Groups:      partsOf(h, func(g *group) *readiness.Group { return g.readiness }),
+		Groups:      partsOf(h, func(g *group) *readiness.GroupCheck { return g.readiness }),
 		Dial:        h.Peers.Dial,
 		DialService: h.Network.DialService,
 		Network:     h.Network.Links,
@@ -140,7 +140,7 @@ func (h *host) connect() {
 	}
 	obstacles := func(ctx context.Context) []hostreport.Problem { return h.takeover.Obstacles(ctx) }
 	h.verifier.Open(append(h.Machine.Probes(cfg.settings()), hostreport.Probe{Run: obstacles}))
-	h.services = &supervisor.Host{
+	h.services = &supervisor.Shared{
 		Cluster:   h.node,
 		File:      cfg.settings,
 		Devices:   fence.NewWatcher(),
@@ -150,12 +150,12 @@ func (h *host) connect() {
 	}
 	h.services.OpenRecord(h.Machine.Boot, h.inherited.Clean, h.Machine.Watchdog, cfg.Log)
 	h.connectFencing()
-	h.reloader = &reload.Host{
+	h.reloader = &reload.Reloader{
 		Cluster:      h.node,
 		File:         cfg.settings,
 		Read:         h.File.Read,
 		Fit:          h.File.Fit,
-		Groups:       partsOf(h, func(g *group) *reload.Group { return g.reload }),
+		Groups:       partsOf(h, func(g *group) *reload.Target { return g.reload }),
 		Stopping:     h.isStopping,
 		StaticRoutes: h.Network.StaticRoutes,
 		Duplicates:   h.duplicates,
@@ -166,13 +166,13 @@ func (h *host) connect() {
 		Lock:         h.reloads,
 		Log:          cfg.Log,
 	}
-	h.api = &api.Host{
+	h.api = &api.HostServer{
 		Reloader:          h.reloader,
 		Restarter:         h,
 		Comparer:          h.verifier,
 		Cluster:           h.node,
 		File:              cfg.settings,
-		Groups:            partsOf(h, func(g *group) *api.Group { return g.api }),
+		Groups:            partsOf(h, func(g *group) *api.GroupServer { return g.api }),
 		Active:            h.activeGroups,
 		Shared:            func() feature.List { return h.features },
 		Witnesses:         h.witness,
@@ -209,7 +209,7 @@ func (h *host) connectFencing() {
 		Changed: h.node.NextChange,
 		Detect:  h.node.Detect,
 		File:    cfg.settings,
-		Groups:  partsOf(h, func(g *group) *takeover.Group { return g.takeover }),
+		Groups:  partsOf(h, func(g *group) *takeover.Watched { return g.takeover }),
 		Network: h.Network.Links,
 		Pace:    h.queues.Await,
 		Fencer:  h.services.Fencer,
@@ -257,7 +257,7 @@ func (h *host) mustExitNow() bool { return h.stops.Load() >= 3 }
 
 // openNamedGroup opens a named group, which is listed in [host.groups] while it
 // runs.
-func (h *host) openNamedGroup(info cluster.Group, cfg Config) (*Session, error) {
+func (h *host) openNamedGroup(info cluster.GroupInfo, cfg Config) (*Session, error) {
 	if !h.node.HasBegun(info) {
 		h.spreader.Begin(info.Name)
 	}

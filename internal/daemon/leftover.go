@@ -20,5 +20,5 @@ func HasLeftService() bool {
 // StopLeftService stops that service, unless another daemon takes over within a few seconds.
 func StopLeftService(ctx context.Context, log *zap.Logger) error {
 	unit := leftover.Unit()
-	return leftover.Stop(ctx, leftover.Path(unit), unit, systemd.Host{}, log)
+	return leftover.Stop(ctx, leftover.Path(unit), unit, systemd.Bus{}, log)
 }

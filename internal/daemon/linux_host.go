@@ -40,7 +40,7 @@ type linuxHost struct {
 }
 
 // linuxMachine returns the real machine, and watches its resources until ctx is done.
-func linuxMachine(ctx context.Context, cfg *config.Config, dog watchdog.Host, log *zap.Logger) Machine {
+func linuxMachine(ctx context.Context, cfg *config.Config, dog watchdog.Kernel, log *zap.Logger) Machine {
 	capacity := new(readiness.Capacity)
 	go capacity.Run(ctx, cfg.DataDir)                         // not awaited: it may hang with the disk
 	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // see [Machine.Boot] for an empty one

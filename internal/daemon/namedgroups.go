@@ -40,7 +40,7 @@ func (h *host) runNamedGroups(ctx context.Context) {
 // runNamedGroup runs one group until ctx ends, or until this host has left its cluster. The group
 // restarts whenever a reload adds it to this host's file or removes it, and pauses while it is dormant.
 // After a failure it starts again, and the other groups are not affected.
-func (h *host) runNamedGroup(ctx context.Context, g cluster.Group) {
+func (h *host) runNamedGroup(ctx context.Context, g cluster.GroupInfo) {
 	failures := 0
 	for ctx.Err() == nil {
 		if h.dormant(g) {
@@ -70,7 +70,7 @@ func (h *host) runNamedGroup(ctx context.Context, g cluster.Group) {
 
 // dormant reports whether a group is in no member's file, so that no host runs it. A group in this host's
 // file is not dormant: the cluster may just not know of the file yet.
-func (h *host) dormant(g cluster.Group) bool {
+func (h *host) dormant(g cluster.GroupInfo) bool {
 	return h.cfg.settings().In(g.Name).Node.Witness && h.node.Rests(g)
 }
 
@@ -86,7 +86,7 @@ func (h *host) activeGroups() (names []string) {
 }
 
 // awaitDormant blocks until h.dormant(g) equals want. It returns false if ctx ends first.
-func (h *host) awaitDormant(ctx context.Context, g cluster.Group, want bool) bool {
+func (h *host) awaitDormant(ctx context.Context, g cluster.GroupInfo, want bool) bool {
 	for {
 		changed := h.node.NextChange()
 		if want == h.dormant(g) {
@@ -101,7 +101,7 @@ func (h *host) awaitDormant(ctx context.Context, g cluster.Group, want bool) boo
 }
 
 // stopWhenDormant stops a group when it becomes dormant.
-func (h *host) stopWhenDormant(ctx context.Context, info cluster.Group, g *group) error {
+func (h *host) stopWhenDormant(ctx context.Context, info cluster.GroupInfo, g *group) error {
 	if h.awaitDormant(ctx, info, true) {
 		g.stopOnce()
 	}

@@ -51,12 +51,12 @@ func (h *Host) peers() ([]peer, error) {
 }
 
 // facts returns the part of the examination that the daemon shares.
-func (h *Host) facts() hostfacts.Host {
-	return hostfacts.Host{Node: h.cfg.Node.Address.Addr(), VIPs: h.cfg.Floating(), Files: h.files}
+func (h *Host) facts() hostfacts.Machine {
+	return hostfacts.Machine{Node: h.cfg.Node.Address.Addr(), VIPs: h.cfg.Floating(), Files: h.files}
 }
 
 // read returns the text of a file, and "" if it can't be read.
-func (h *Host) read(name string) string { return hostfacts.Host{Files: h.files}.Read(name) }
+func (h *Host) read(name string) string { return hostfacts.Machine{Files: h.files}.Read(name) }
 
 // members returns the names of the other hosts that can hold, by their node IPs.
 func (h *Host) members() map[netip.Addr]string {

@@ -87,7 +87,7 @@ func unitWarnings(ctx context.Context, s Subject) (all []diag.Diagnostic) {
 	}
 	for _, part := range cfg.All() {
 		for i, item := range part.Services {
-			warnings, _ := services.Inspect(ctx, systemd.Host{}, item, listed) // preflight.Try reports the error
+			warnings, _ := services.Inspect(ctx, systemd.Bus{}, item, listed) // preflight.Try reports the error
 			all = append(all, warnings...)
 			if os.Geteuid() == 0 {
 				all = append(all, services.Validate(ctx, cfg.AgentHost(part.Group), item, i == 0)...)

@@ -11,7 +11,7 @@ import (
 )
 
 // slowAgent answers only meta-data.
-type slowAgent struct{ ocf.Host }
+type slowAgent struct{ ocf.Runner }
 
 func (slowAgent) Run(context.Context, *ocf.Resource, ocf.Call) (int, string, error) {
 	return 0, `<resource-agent><actions><action name="start" timeout="60s"/><action name="stop" timeout="90s"/>

@@ -72,7 +72,7 @@ func (h *Host) probeRemedy(listen string) string {
 	}
 	remedy += "; on Azure it comes from 168.63.129.16"
 	// See "load-balancer-custom-probe-overview" in Azure's documentation, under Limitations.
-	if (hostfacts.Host{Files: h.files}).Sysctl("ipv4/tcp_timestamps") > 0 {
+	if (hostfacts.Machine{Files: h.files}).Sysctl("ipv4/tcp_timestamps") > 0 {
 		remedy += ", and may fail with TCP timestamps: sysctl -w net.ipv4.tcp_timestamps=0"
 	}
 	return remedy

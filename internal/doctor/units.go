@@ -24,7 +24,7 @@ func (h *Host) unreachedUnits(ctx context.Context, group *config.Config) (found 
 	for _, a := range group.VIP.Addresses {
 		subject.VIPs = append(subject.VIPs, a.Prefix.Addr())
 	}
-	warnings, _ := unit.ExaminePorts(ctx, systemd.Host{}, subject)
+	warnings, _ := unit.ExaminePorts(ctx, systemd.Bus{}, subject)
 	for _, d := range warnings {
 		found = append(found, Finding{What: d.Text, Why: "clients get no answer", Remedy: d.Hint})
 	}

@@ -21,7 +21,7 @@ func watchdogs(ctx context.Context, s Subject) (found []diag.Diagnostic) {
 }
 
 // advisedBy returns the timeouts of a resource, with those that its agent advises in place of missing ones.
-func advisedBy(ctx context.Context, agents ocf.Host) func(*ocf.Resource) ocf.Timing {
+func advisedBy(ctx context.Context, agents ocf.Runner) func(*ocf.Resource) ocf.Timing {
 	return func(r *ocf.Resource) ocf.Timing {
 		meta, _ := ocf.Inspect(ctx, agents, r) // the check of the host reports the problems
 		return meta.Timing(r)

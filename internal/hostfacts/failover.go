@@ -33,7 +33,7 @@ type Surroundings struct {
 }
 
 // Findings returns what would keep clients from being served if this host took over.
-func (h Host) Findings(s Surroundings) (found []hostreport.Problem) {
+func (h Machine) Findings(s Surroundings) (found []hostreport.Problem) {
 	loopback, _ := LoopbackNetworks() // without the interfaces nothing is known
 	routes := h.DirectRoutes()
 	for _, group := range s.Groups {
@@ -52,7 +52,7 @@ func (h Host) Findings(s Surroundings) (found []hostreport.Problem) {
 
 // SourceChecks says for each group with VIPs whether this host drops what clients behind a router send to a VIP. A
 // group with routes or rules is left out, since those change the answer once this host holds.
-func (h Host) SourceChecks(groups []Group) map[string]hostreport.Evidence {
+func (h Machine) SourceChecks(groups []Group) map[string]hostreport.Evidence {
 	gateways := h.GatewayLinks()
 	checks := make(map[string]hostreport.Evidence)
 	for _, group := range groups {
@@ -72,7 +72,7 @@ func hasVIP(group Group, ip netip.Addr) bool {
 }
 
 // subnetsOn returns the networks to which an interface is attached by other addresses than the VIPs.
-func (h Host) subnetsOn(name string) []netip.Prefix {
+func (h Machine) subnetsOn(name string) []netip.Prefix {
 	link, err := net.InterfaceByName(name)
 	if err != nil || link.Flags&net.FlagLoopback != 0 {
 		return nil
@@ -84,7 +84,7 @@ func (h Host) subnetsOn(name string) []netip.Prefix {
 
 // clientsOnLoopback finds an IPv4 network on lo that overlaps the subnet in which clients reach a VIP. With IPv6, only
 // the address itself is local.
-func (h Host) clientsOnLoopback(s Surroundings, group Group, networks []LoopbackNetwork) []diag.Diagnostic {
+func (h Machine) clientsOnLoopback(s Surroundings, group Group, networks []LoopbackNetwork) []diag.Diagnostic {
 	for _, n := range networks {
 		for _, a := range group.VIP.Addresses {
 			ip := a.Prefix.Addr()
@@ -99,7 +99,7 @@ func (h Host) clientsOnLoopback(s Surroundings, group Group, networks []Loopback
 
 // strandedServices finds the services that the boot has failed to start without a VIP. A hook or an item of the group
 // might start such a service in a failover, so a group that has either is left alone.
-func (h Host) strandedServices(s Surroundings, group Group) (found []diag.Diagnostic) {
+func (h Machine) strandedServices(s Surroundings, group Group) (found []diag.Diagnostic) {
 	if group.StartsService {
 		return nil
 	}
@@ -126,8 +126,8 @@ func realServers(s Surroundings, group Group, routes []DirectRoute) (found []dia
 
 // shadowedPeers finds a member behind a router that the route of a VIP's wide prefix would put on the link. A route
 // with a longer prefix may still lead there, so this is only a doubt.
-func (h Host) shadowedPeers(s Surroundings, group Group) (found []diag.Diagnostic) {
-	// The peers are sorted, since [Host.Findings] reports only the first, and the warning should not vary.
+func (h Machine) shadowedPeers(s Surroundings, group Group) (found []diag.Diagnostic) {
+	// The peers are sorted, since [Machine.Findings] reports only the first, and the warning should not vary.
 	for _, peer := range slices.SortedFunc(maps.Keys(s.Members), netip.Addr.Compare) {
 		for _, a := range group.VIP.Addresses {
 			if !a.Prefix.Contains(peer) {

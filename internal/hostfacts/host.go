@@ -14,28 +14,28 @@ import (
 	"github.com/vipd/vipd/vip"
 )
 
-// Host is this host. The interfaces and their addresses are those of the calling thread.
-type Host struct {
+// Machine is this host. The interfaces and their addresses are those of the calling thread.
+type Machine struct {
 	Node  netip.Addr    // the node IP
 	VIPs  []vip.Address // of all groups
 	Files fs.FS         // the host's file system, from its root
 }
 
 // Read returns the text of a file, and "" if it can't be read.
-func (h Host) Read(name string) string {
+func (h Machine) Read(name string) string {
 	text, _ := fs.ReadFile(h.Files, name) // a missing file is treated as empty
 	return string(text)
 }
 
 // Sysctl returns a number from /proc/sys/net, and 0 if the kernel does not have it.
-func (h Host) Sysctl(name string) int {
+func (h Machine) Sysctl(name string) int {
 	value, _ := strconv.Atoi(strings.TrimSpace(h.Read("proc/sys/net/" + name)))
 	return value
 }
 
 // LinkSetting returns the effective value of a net.ipv4.conf setting for an
 // interface: the maximum of its own and that of "all" (ip-sysctl).
-func (h Host) LinkSetting(link, name string) int {
+func (h Machine) LinkSetting(link, name string) int {
 	return max(h.Sysctl("ipv4/conf/all/"+name), h.Sysctl("ipv4/conf/"+link+"/"+name))
 }
 
@@ -72,7 +72,7 @@ func IsLoopback(link string) bool {
 // LineWith finds the first line of a file that mentions a VIP and satisfies
 // about. It returns the line number, counting from 1, and the VIP. The number
 // is 0 if there is no such line.
-func (h Host) LineWith(file string, about func(line string) bool) (number int, ip netip.Addr) {
+func (h Machine) LineWith(file string, about func(line string) bool) (number int, ip netip.Addr) {
 	for line := range strings.Lines(h.Read(file)) {
 		number++
 		line = strings.TrimSpace(line)
@@ -94,6 +94,6 @@ func (h Host) LineWith(file string, about func(line string) bool) (number int, i
 func notInAddress(r rune) bool { return !strings.ContainsRune("0123456789abcdefABCDEF.:", r) }
 
 // IsVIP reports whether ip is a VIP.
-func (h Host) IsVIP(ip netip.Addr) bool {
+func (h Machine) IsVIP(ip netip.Addr) bool {
 	return slices.ContainsFunc(h.VIPs, func(a vip.Address) bool { return a.Prefix.Addr() == ip })
 }

@@ -11,7 +11,7 @@ import (
 type DirectRoute struct{ Service, Server netip.Addr }
 
 // DirectRoutes returns this host's direct routes whose service is a VIP.
-func (h Host) DirectRoutes() []DirectRoute {
+func (h Machine) DirectRoutes() []DirectRoute {
 	routes := directRoutes(h.Read("proc/net/ip_vs"))
 	return slices.DeleteFunc(routes, func(r DirectRoute) bool { return !h.IsVIP(r.Service) })
 }

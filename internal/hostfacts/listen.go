@@ -10,7 +10,7 @@ import (
 // This file finds the services whose configuration names a VIP as the address to listen on.
 
 // NeedsVIP returns where a service is configured to listen on a VIP, unless this host may bind addresses that it lacks.
-func (h Host) NeedsVIP(service string) (where string, ip netip.Addr) {
+func (h Machine) NeedsVIP(service string) (where string, ip netip.Addr) {
 	where, ip = h.listensOnFloating("etc/" + service)
 	if where == "" || h.Sysctl(Family(ip)+"/ip_nonlocal_bind") == 1 {
 		return "", netip.Addr{}
@@ -28,7 +28,7 @@ func Family(ip netip.Addr) string {
 
 // listensOnFloating looks for a VIP in a service's listen directives. It
 // returns the position, as file:line, and the VIP.
-func (h Host) listensOnFloating(folder string) (where string, ip netip.Addr) {
+func (h Machine) listensOnFloating(folder string) (where string, ip netip.Addr) {
 	const largest = 1 << 20 // bytes; a larger file is not configuration
 	_ = fs.WalkDir(h.Files, folder, func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
@@ -62,7 +62,7 @@ var bindsTransparently = regexp.MustCompile(`^bind\s[^#]*\stransparent(\s|$)`)
 var listens = regexp.MustCompile(`(?i)^\W*(listen|bind)`)
 
 // StartsAtBoot reports whether a unit is enabled.
-func (h Host) StartsAtBoot(unit string) bool {
+func (h Machine) StartsAtBoot(unit string) bool {
 	links, _ := fs.Glob(h.Files, "etc/systemd/system/*.wants/"+unit) // a name that is no pattern matches nothing
 	return len(links) > 0
 }

@@ -36,7 +36,7 @@ func LoopbackNetworks() (found []LoopbackNetwork, err error) {
 
 // StrictLinks lists the interfaces on which strict reverse path filtering drops what clients behind a router send to
 // the VIPs, because the reply would leave on one of the gateways (rp_filter in ip-sysctl, RFC 3704 §2.2).
-func (h Host) StrictLinks(vips []vip.Address, gateways []string) []string {
+func (h Machine) StrictLinks(vips []vip.Address, gateways []string) []string {
 	const strict = 1
 	return slices.DeleteFunc(h.clientLinks(vips), func(link string) bool {
 		return len(gateways) == 0 || slices.Contains(gateways, link) || h.LinkSetting(link, "rp_filter") != strict
@@ -45,7 +45,7 @@ func (h Host) StrictLinks(vips []vip.Address, gateways []string) []string {
 
 // clientLinks lists the interfaces on which packets for the VIPs arrive. For a
 // VIP on a loopback interface, that is the interface of node.address.
-func (h Host) clientLinks(vips []vip.Address) []string {
+func (h Machine) clientLinks(vips []vip.Address) []string {
 	var links []string
 	for _, a := range vips {
 		link := a.Interface
@@ -61,7 +61,7 @@ func (h Host) clientLinks(vips []vip.Address) []string {
 
 // GatewayLinks lists the interfaces with an IPv4 default route (proc_net(5),
 // route).
-func (h Host) GatewayLinks() []string {
+func (h Machine) GatewayLinks() []string {
 	var links []string
 	for line := range strings.Lines(h.Read("proc/thread-self/net/route")) {
 		const (
@@ -79,7 +79,7 @@ func (h Host) GatewayLinks() []string {
 // SourceDrops returns how many packets reverse path filtering has dropped since
 // boot, or "" if that is unknown. The file has the counters' names on one line
 // and their values on the next.
-func (h Host) SourceDrops() string {
+func (h Machine) SourceDrops() string {
 	var names []string
 	for line := range strings.Lines(h.Read("proc/thread-self/net/netstat")) {
 		fields := strings.Fields(line)

@@ -63,12 +63,12 @@ func Inspect(ctx context.Context, host Systemd, item Service, listed []Service) 
 // InspectOrder warns of the services that own, vipd's unit, is ordered after, and that neither the boot
 // nor list starts. So a hook does, and would wait for vipd when it stops them. It is silent where it cannot tell.
 func InspectOrder(ctx context.Context, own string, list []Service) (warnings []diag.Diagnostic) {
-	d, _ := inspect(ctx, systemd.Host{}, own)
+	d, _ := inspect(ctx, systemd.Bus{}, own)
 	for _, name := range d.After {
 		if !strings.HasSuffix(name, ".service") || strings.HasPrefix(name, "vipd") || lists(list, name) {
 			continue
 		}
-		if before, err := inspect(ctx, systemd.Host{}, name); err == nil && before.Disabled && before.Booted == "" {
+		if before, err := inspect(ctx, systemd.Bus{}, name); err == nil && before.Disabled && before.Booted == "" {
 			warnings = append(warnings, diag.BeforeVipd(name, own))
 		}
 	}

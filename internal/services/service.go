@@ -152,14 +152,14 @@ func (s Service) Describe(format func(time.Duration) string) string {
 }
 
 // Validate returns the warnings of an item's agent, if it has one. first says that no other item starts before it.
-func Validate(ctx context.Context, agents ocf.Host, s Service, first bool) []diag.Diagnostic {
+func Validate(ctx context.Context, agents ocf.Runner, s Service, first bool) []diag.Diagnostic {
 	if s.OCF != nil {
 		return ocf.Validate(ctx, agents, s.OCF, first)
 	}
 	return nil
 }
 
-// Systemd is the service manager of a host. [systemd.Host] implements it, and describes the methods.
+// Systemd is the service manager of a host. [systemd.Bus] implements it, and describes the methods.
 type Systemd interface {
 	State(ctx context.Context, unit string) (systemd.State, error)
 	Watch(ctx context.Context, unit string, report func(systemd.State, error))

@@ -42,7 +42,7 @@ func memberFiles() map[string]string {
 // followed is a unit on a real systemd, with a watch.
 type followed struct {
 	*testing.T
-	systemd.Host
+	systemd.Bus
 	unit string
 	last atomic.Pointer[systemd.State]
 }

@@ -92,7 +92,7 @@ func TestSystemdStopSucceedsIfTheLastProcessEndsBetweenTwoQueries(t *testing.T) 
 	ctx, cancel := context.WithTimeout(t.Context(), long)
 	defer cancel()
 	delayCalls(t, "GetAll", 1500*time.Millisecond)
-	var host systemd.Host
+	var host systemd.Bus
 	if err := host.Start(ctx, unit); err != nil {
 		t.Fatal(err)
 	}
@@ -177,7 +177,7 @@ func (c stopCase) verify(t *testing.T) {
 			t.Fatalf("%s: %v\n%s", line, err, out)
 		}
 	}
-	var host systemd.Host
+	var host systemd.Bus
 	if err := host.Start(ctx, c.unit); (err != nil) != (c.unit == "unstarted.service") {
 		t.Fatalf("the start: %v", err)
 	}

@@ -39,7 +39,7 @@ func withDaemons(t *testing.T, p Profile, test func(context.Context, contract)) 
 }
 
 // vm returns the API of a host, counted from 1, once the effects of the previous command have spread.
-func (c contract) vm(i int) *api.Group {
+func (c contract) vm(i int) *api.GroupServer {
 	time.Sleep(3 * time.Second)
 	return c.world.await(func() *vipd { return c.world.daemonOf(c.world.hosts[i-1]) }).operators
 }

@@ -47,9 +47,9 @@ type vipd struct {
 	leaving   atomic.Bool                    // `vipd leave` runs, or has succeeded
 	ready     atomic.Bool                    // the fields below are set
 	session   *daemon.Session
-	node      *election.Node // of the session
-	agent     *agent.Agent   // of the session
-	operators *api.Group     // the API for operators
+	node      *election.Node   // of the session
+	agent     *agent.Agent     // of the session
+	operators *api.GroupServer // the API for operators
 
 	truncated  atomic.Bool // the daemon has deleted the end of its log, and not replaced it yet
 	diskFailed atomic.Bool // the daemon has written to a faulty disk
@@ -220,7 +220,7 @@ func (d *vipd) dial(ctx context.Context, address string) (net.Conn, error) {
 }
 
 // serve makes the API for operators available until the daemon ends or is killed.
-func (d *vipd) serve(ctx context.Context, operators *api.Group) error {
+func (d *vipd) serve(ctx context.Context, operators *api.GroupServer) error {
 	d.operators = operators
 	d.ready.Store(true)
 	select {

@@ -185,7 +185,7 @@ func (r *rig) reloadAll(between func()) string {
 	send := sendFrom(r.vm2)
 	all := r.planReload()
 	between()
-	all.Apply(r.t.Context(), send, func(rollout.Host) {})
+	all.Apply(r.t.Context(), send, func(rollout.Participant) {})
 	var words []string
 	for _, h := range all.Hosts {
 		words = append(words, h.Name+":"+string(h.State))

@@ -92,7 +92,7 @@ func (w *world) judgeReloadOfAll() rollout.Verdict {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(len(w.hosts))*w.commandTimeout())
 	defer cancel()
 	plan, err := d.operators.PlanReload(ctx)
-	plan.Apply(ctx, sendFrom(d.host), func(rollout.Host) {})
+	plan.Apply(ctx, sendFrom(d.host), func(rollout.Participant) {})
 	i := slices.IndexFunc(plan.Forecasts, func(f rollout.Forecast) bool { return f.Group == "" })
 	w.timeline.add(d.host.name, "operator: reloads all hosts: %s; %+v", orDone(err), plan.Forecasts)
 	if i < 0 || !plan.All(rollout.Applied) {

@@ -146,7 +146,7 @@ func TestReloadOfAllHostsRefusesOnlyANewDifference(t *testing.T) {
 				r.awaitReadiness()
 				r.vm3.rewrites(d.edit)
 				plan := r.planReload()
-				plan.Apply(r.t.Context(), sendFrom(r.vm2), func(h rollout.Host) { t.Errorf("%s got the order", h.Name) })
+				plan.Apply(r.t.Context(), sendFrom(r.vm2), func(h rollout.Participant) { t.Errorf("%s got the order", h.Name) })
 				if len(plan.NewDifferences) != 1 || plan.NewDifferences[0].Key != d.key {
 					t.Errorf("the new differences are %+v", plan.NewDifferences)
 				}
@@ -197,7 +197,7 @@ func TestReloadPlanNamesTheUnitsThatThenStop(t *testing.T) {
 				for _, unit := range names { // so that no restart fits between two looks
 					r.vm1.units.systemd.Slow(unit, time.Second)
 				}
-				r.running.Go(func() { plan.Apply(r.t.Context(), sendFrom(r.vm2), func(rollout.Host) {}) })
+				r.running.Go(func() { plan.Apply(r.t.Context(), sendFrom(r.vm2), func(rollout.Participant) {}) })
 				stopped := make(map[string]bool)
 				for range 300 {
 					time.Sleep(100 * time.Millisecond)

@@ -26,8 +26,8 @@ const (
 	Unknown     State = "unknown" // the host got the order to apply its file, and the outcome is not known
 )
 
-// Host is one host in a rollout.
-type Host struct {
+// Participant is one host in a rollout.
+type Participant struct {
 	Name  string `json:"name"`
 	State State  `json:"state"`
 	Error string `json:"error,omitempty"` // why the host has not answered
@@ -36,8 +36,8 @@ type Host struct {
 
 // Rollout is the state of a reload on all hosts.
 type Rollout struct {
-	Hosts     []Host     `json:"hosts"`     // in the order in which they apply their files
-	Forecasts []Forecast `json:"forecasts"` // for each group that has a holder; none unless [Rollout.MayApply]
+	Hosts     []Participant `json:"hosts"`     // in the order in which they apply their files
+	Forecasts []Forecast    `json:"forecasts"` // for each group that has a holder; none unless [Rollout.MayApply]
 	// NewDifferences are the differences between the files that the running configurations do not have. They stop the
 	// rollout.
 	NewDifferences []drift.Difference `json:"new_differences"`
@@ -51,7 +51,7 @@ type Rollout struct {
 func (r *Rollout) MayApply() bool { return r.All(Valid) && len(r.NewDifferences) == 0 }
 
 // Outlook returns what a host expects in a group.
-func (h Host) Outlook(group string) (_ Outlook, found bool) {
+func (h Participant) Outlook(group string) (_ Outlook, found bool) {
 	i := slices.IndexFunc(h.Groups, func(o Outlook) bool { return o.Group == group })
 	if i < 0 {
 		return Outlook{}, false
@@ -63,7 +63,7 @@ func (h Host) Outlook(group string) (_ Outlook, found bool) {
 // adds the forecasts.
 func Validate(ctx context.Context, names []string, send Send) *Rollout {
 	r := &Rollout{
-		Hosts: make([]Host, len(names)), Forecasts: []Forecast{},
+		Hosts: make([]Participant, len(names)), Forecasts: []Forecast{},
 		NewDifferences: []drift.Difference{}, OldDifferences: []drift.Difference{}, Skipped: []drift.Skipped{},
 	}
 	var asking sync.WaitGroup
@@ -72,13 +72,13 @@ func Validate(ctx context.Context, names []string, send Send) *Rollout {
 	}
 	asking.Wait()
 	// Only the answers say who holds, so the hosts are sorted afterwards.
-	slices.SortStableFunc(r.Hosts, func(a, b Host) int { return cmp.Compare(a.turn(), b.turn()) })
+	slices.SortStableFunc(r.Hosts, func(a, b Participant) int { return cmp.Compare(a.turn(), b.turn()) })
 	return r
 }
 
-func validate(ctx context.Context, name string, send Send) Host {
+func validate(ctx context.Context, name string, send Send) Participant {
 	answer, err := send(ctx, Order{Node: name, DryRun: true})
-	h := Host{Name: name, State: Valid, Answer: answer.Complete()}
+	h := Participant{Name: name, State: Valid, Answer: answer.Complete()}
 	switch {
 	case err != nil:
 		h.State = Unreachable
@@ -91,7 +91,7 @@ func validate(ctx context.Context, name string, send Send) Host {
 
 // turn orders the hosts: standbys, then holders, and last the holders of a group that gains a VIP from another. Such a
 // holder refuses its file until the other hosts have reloaded.
-func (h Host) turn() (turn int) {
+func (h Participant) turn() (turn int) {
 	for _, g := range h.Groups {
 		switch {
 		case g.Holds && g.Gains:
@@ -119,7 +119,7 @@ func (r *Rollout) All(s State) bool { return len(r.Named(s)) == len(r.Hosts) }
 // Apply has the hosts apply their files in turn, if [Rollout.MayApply]. Apply stops at the first host that fails, so
 // the holders keep their configuration if a standby fails. It also stops when ctx ends. done is called for each host
 // that got the order.
-func (r *Rollout) Apply(ctx context.Context, send Send, done func(Host)) {
+func (r *Rollout) Apply(ctx context.Context, send Send, done func(Participant)) {
 	if !r.MayApply() {
 		return
 	}
@@ -136,7 +136,7 @@ func (r *Rollout) Apply(ctx context.Context, send Send, done func(Host)) {
 	}
 }
 
-func (h *Host) apply(ctx context.Context, send Send) {
+func (h *Participant) apply(ctx context.Context, send Send) {
 	answer, err := send(ctx, Order{Node: h.Name, Plan: h.Plan})
 	if err != nil {
 		h.Error = hint.Text(err)
@@ -162,7 +162,7 @@ const recheckTimeout = 5 * time.Second
 
 // stateAfterError finds out whether a host has applied its file although its answer was lost, also after an interrupt.
 // A dry run waits for a reload that is in progress, and finds no changes after one that has succeeded.
-func (h *Host) stateAfterError(ctx context.Context, send Send) State {
+func (h *Participant) stateAfterError(ctx context.Context, send Send) State {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recheckTimeout)
 	defer cancel()
 	now := validate(ctx, h.Name, send)

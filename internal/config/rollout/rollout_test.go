@@ -27,7 +27,7 @@ func TestApplyFindsOutWhatAHostDidWhoseAnswerIsLost(t *testing.T) {
 			return Answer{}, errors.New("interrupted")
 		}
 		r := Validate(ctx, []string{"vm1", "vm2"}, send)
-		r.Apply(ctx, send, func(Host) {})
+		r.Apply(ctx, send, func(Participant) {})
 		if r.Hosts[0].State != want || r.Hosts[1].State != Valid || len(ordered) != 1 {
 			t.Errorf("want %s and valid, got %+v after orders to %q", want, r.Hosts, ordered)
 		}

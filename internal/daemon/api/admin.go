@@ -14,13 +14,13 @@ import (
 
 // admin serves the metrics and the status page.
 type admin struct {
-	session     func() *Group // returns the running group to report on; nil between sessions
+	session     func() *GroupServer // returns the running group to report on; nil between sessions
 	recorder    *events.Recorder
 	singleGroup bool // report on this group only, not on all groups of the host
 }
 
 // Admin returns what the admin endpoint serves. session returns the default group; nil between sessions.
-func Admin(session func() *Group, recorder *events.Recorder) *control.Admin {
+func Admin(session func() *GroupServer, recorder *events.Recorder) *control.Admin {
 	a := admin{session: session, recorder: recorder}
 	return &control.Admin{Scrape: a.scrape, Events: recorder, Page: page.New(a)}
 }
@@ -67,13 +67,13 @@ func (a admin) Explain(ctx context.Context, c control.Change) (explain.Incident,
 
 // In returns the page's view of one group, or nil if there is no such group.
 func (a admin) In(name string) page.Host {
-	session := func() *Group {
+	session := func() *GroupServer {
 		g := a.session()
 		if g == nil {
 			return nil
 		}
 		parts := g.Groups()
-		i := slices.IndexFunc(parts, func(part *Group) bool { return feature.DisplayName(part.Settings()) == name })
+		i := slices.IndexFunc(parts, func(part *GroupServer) bool { return feature.DisplayName(part.Settings()) == name })
 		if i < 0 {
 			return nil
 		}

@@ -24,17 +24,17 @@ import (
 	"github.com/vipd/vipd/internal/events"
 )
 
-// Host answers the requests that concern the host and its membership. All fields are required.
-type Host struct {
+// HostServer answers the requests that concern the host and its membership. All fields are required.
+type HostServer struct {
 	Reloader
 	Restarter
 	Comparer
 	Cluster   *election.Node        // of the default group
 	File      func() *config.Config // of all groups
-	Groups    func() []*Group       // those that run, the default group first
+	Groups    func() []*GroupServer // those that run, the default group first
 	Active    func() []string       // the names of the named groups that are not dormant
 	Shared    func() feature.List   // the host's features
-	Witnesses *thirdvote.Keeper
+	Witnesses *thirdvote.Provider
 	IsVIP     func(netip.Addr) bool
 	Ending    <-chan struct{} // closed when the session ends
 	Version   string
@@ -70,25 +70,25 @@ type Comparer interface {
 	Diff(context.Context) (control.Diff, error)
 }
 
-// Group serves the control socket of one group. Its own methods apply to that group. Host-wide requests go to the
+// GroupServer serves the control socket of one group. Its own methods apply to that group. Host-wide requests go to the
 // Host, whichever socket they arrive on. All fields are required.
-type Group struct {
-	*Host
+type GroupServer struct {
+	*HostServer
 	Name      string
 	Node      *election.Node
 	Agent     *agent.Agent
 	Settings  func() *config.Config
 	Features  func() feature.List
-	Service   *supervisor.Group
+	Service   *supervisor.Supervisor
 	Driller   *drill.Runner
-	Readiness *readiness.Group
+	Readiness *readiness.GroupCheck
 	Monitor   *health.Monitor
 	Recorder  *events.Recorder
 	Log       *zap.Logger
 }
 
 // Handlers returns a handler for each route of the control socket.
-func (g *Group) Handlers() []control.Handler {
+func (g *GroupServer) Handlers() []control.Handler {
 	return []control.Handler{
 		control.GetStatus.Handle(g.Status),
 		control.GetLeader.Handle(g.Leader),
@@ -140,20 +140,20 @@ func (g *Group) Handlers() []control.Handler {
 	}
 }
 
-func (g *Group) redactor() control.Redactor { return g.Settings().Redact() }
+func (g *GroupServer) redactor() control.Redactor { return g.Settings().Redact() }
 
 // Pause keeps a host from holding the addresses.
-func (g *Group) Pause(ctx context.Context, t control.Target) error {
+func (g *GroupServer) Pause(ctx context.Context, t control.Target) error {
 	return g.setMemberPaused(ctx, t, true)
 }
 
 // Resume undoes Pause.
-func (g *Group) Resume(ctx context.Context, t control.Target) error {
+func (g *GroupServer) Resume(ctx context.Context, t control.Target) error {
 	return g.setMemberPaused(ctx, t, false)
 }
 
 // setMemberPaused pauses or resumes this host or another member.
-func (g *Group) setMemberPaused(ctx context.Context, t control.Target, paused bool) error {
+func (g *GroupServer) setMemberPaused(ctx context.Context, t control.Target, paused bool) error {
 	if t.Node == "" || t.Node == g.Settings().Node.Name || t.Node == g.Node.Status().ID {
 		return feature.WithExitCode(g.Service.SetPaused(ctx, paused))
 	}
@@ -161,20 +161,22 @@ func (g *Group) setMemberPaused(ctx context.Context, t control.Target, paused bo
 }
 
 // Freeze disables switchovers in the cluster.
-func (g *Group) Freeze(ctx context.Context) error {
+func (g *GroupServer) Freeze(ctx context.Context) error {
 	return feature.WithExitCode(g.Node.Orders.Freeze(ctx))
 }
 
 // Thaw undoes Freeze.
-func (g *Group) Thaw(ctx context.Context) error { return feature.WithExitCode(g.Node.Orders.Thaw(ctx)) }
+func (g *GroupServer) Thaw(ctx context.Context) error {
+	return feature.WithExitCode(g.Node.Orders.Thaw(ctx))
+}
 
 // Events returns the notable events of this host.
-func (g *Group) Events(_ context.Context, after uint64) (control.EventLines, error) {
+func (g *GroupServer) Events(_ context.Context, after uint64) (control.EventLines, error) {
 	return g.Recorder.Notable(after), nil
 }
 
 // Simulate predicts which member would hold in a what-if scenario.
-func (g *Group) Simulate(ctx context.Context, suppose control.Suppose) (control.Forecast, error) {
+func (g *GroupServer) Simulate(ctx context.Context, suppose control.Suppose) (control.Forecast, error) {
 	s := g.withSilentMembers(g.awaitAnswers(ctx))
 	if s.Cluster == "" || s.Removed {
 		return control.Forecast{}, feature.WithExitCode(s.NoLeader())
@@ -187,7 +189,7 @@ func (g *Group) Simulate(ctx context.Context, suppose control.Suppose) (control.
 }
 
 // Leader returns the member that holds the addresses.
-func (g *Group) Leader(ctx context.Context) (control.Leader, error) {
+func (g *GroupServer) Leader(ctx context.Context) (control.Leader, error) {
 	s := g.Node.StatusOfAll(ctx)
 	h, holds := s.Holder()
 	if !holds {

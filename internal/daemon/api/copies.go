@@ -12,7 +12,7 @@ import (
 
 // serviceCopy is a host on which a stopped service may still run.
 type serviceCopy struct {
-	dirty.Host
+	dirty.Suspect
 	byHand bool // the host is unmanaged, so vipd will not stop it
 }
 
@@ -24,7 +24,7 @@ func (c serviceCopy) pending() bool {
 type serviceCopies []serviceCopy
 
 // findCopies asks all hosts. A probe counts only if it began after since.
-func (g *Group) findCopies(ctx context.Context, since time.Time) (found serviceCopies, err error) {
+func (g *GroupServer) findCopies(ctx context.Context, since time.Time) (found serviceCopies, err error) {
 	hosts, err := g.Service.Dirty.Running(ctx, since)
 	for _, h := range hosts {
 		found = append(found, serviceCopy{h, h.Finding == dirty.Stopping && g.Service.RunsByHand(ctx, h.ID)})

@@ -17,7 +17,7 @@ const diagnosticsInterval = 2 * time.Second
 
 // LogDiagnostics logs each diagnostic when it is raised and when it is cleared. Like the metrics, it asks no other
 // host, so only the leader logs the state of its service and its contact with the members.
-func (h *Host) LogDiagnostics(ctx context.Context, stopping func() bool) {
+func (h *HostServer) LogDiagnostics(ctx context.Context, stopping func() bool) {
 	var before []groupDiagnostic
 	var took time.Duration
 	// A busy host looks less often, and leaves the CPU to the heartbeats.

@@ -11,7 +11,7 @@ import (
 
 // review returns the availability in the period of r, with the downtime and the failures of the service that reach
 // into it, newest first. All views take their figures from here. s is this host's status.
-func (g *Group) review(s cluster.Status, r cluster.Record, now time.Time) (h control.History) {
+func (g *GroupServer) review(s cluster.Status, r cluster.Record, now time.Time) (h control.History) {
 	failures := g.Node.Holders.Outages()
 	periods, sum := g.Node.Tenures.Ledger().AsSeen(s, now).Review(failures, r.Since, now)
 	h.Availability = control.Available(r.Since, heldUntil(s, now), publicSum(r.Sum)).
@@ -46,7 +46,7 @@ func heldUntil(s cluster.Status, now time.Time) time.Time {
 
 // totalDowntime is [control.Scrape.TotalDowntime]. It counts only what is recorded, since a host that is merely cut off would
 // take that for downtime, and have to take it back.
-func (g *Group) totalDowntime() *time.Duration {
+func (g *GroupServer) totalDowntime() *time.Duration {
 	ledger := g.Node.Tenures.Ledger()
 	if len(ledger.Runs) == 0 {
 		return nil

@@ -18,7 +18,7 @@ import (
 
 // Drill has a drill conducted, and returns what the conductor reports. A dry run returns only the prediction. The
 // result is redacted, since it can quote a script's output.
-func (g *Group) Drill(ctx context.Context, o control.DrillOrder) (control.Drill, error) {
+func (g *GroupServer) Drill(ctx context.Context, o control.DrillOrder) (control.Drill, error) {
 	s := g.Node.StatusOfAll(ctx)
 	f, err := ForecastDrill(s, o.Kind, o.Node)
 	if err != nil || o.DryRun {
@@ -31,7 +31,7 @@ func (g *Group) Drill(ctx context.Context, o control.DrillOrder) (control.Drill,
 }
 
 // Drills returns the last drills, the newest first.
-func (g *Group) Drills(context.Context) ([]control.Drill, error) {
+func (g *GroupServer) Drills(context.Context) ([]control.Drill, error) {
 	var drills []control.Drill
 	history := g.Node.Status().History
 	for _, d := range slices.Backward(g.Node.Drills()) {

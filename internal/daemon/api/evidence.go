@@ -17,7 +17,7 @@ import (
 const peerQueryTimeout = 2 * time.Second
 
 // Evidence collects the events of a period from all members concurrently.
-func (g *Group) Evidence(ctx context.Context, p control.Period) (control.Evidence, error) {
+func (g *GroupServer) Evidence(ctx context.Context, p control.Period) (control.Evidence, error) {
 	s := g.Node.Status()
 	if s.Cluster == "" || s.Removed {
 		return control.Evidence{}, feature.WithExitCode(s.NoLeader())
@@ -36,7 +36,7 @@ func (g *Group) Evidence(ctx context.Context, p control.Period) (control.Evidenc
 }
 
 // memberEvents fetches one member's events.
-func (g *Group) memberEvents(ctx context.Context, m cluster.MemberStatus, p control.Period, names *strings.Replacer) control.Account {
+func (g *GroupServer) memberEvents(ctx context.Context, m cluster.MemberStatus, p control.Period, names *strings.Replacer) control.Account {
 	seen, err := g.Node.EventsOf(ctx, m.ID, p.From, p.To)
 	if err != nil {
 		return control.Account{Name: m.Name, Missing: hint.Text(err)}

@@ -10,7 +10,7 @@ import (
 )
 
 // History returns the downtime and the changes of holder.
-func (g *Group) History(ctx context.Context, window time.Duration) (control.History, error) {
+func (g *GroupServer) History(ctx context.Context, window time.Duration) (control.History, error) {
 	s := g.Node.StatusOfAll(ctx)
 	if s.Cluster == "" || s.Removed {
 		return control.History{}, feature.WithExitCode(s.NoLeader())

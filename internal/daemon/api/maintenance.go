@@ -20,7 +20,7 @@ const stopPoll = 100 * time.Millisecond
 const stopWait = 270 * time.Second
 
 // StopService handles [control.PostServiceStop].
-func (g *Group) StopService(ctx context.Context) error {
+func (g *GroupServer) StopService(ctx context.Context) error {
 	if !g.Node.Orders.Halted() {
 		if err := g.Service.Host.Fencer.CheckStop(ctx); err != nil {
 			return err
@@ -54,9 +54,9 @@ func (g *Group) StopService(ctx context.Context) error {
 const probeWait = 10 * time.Second
 
 // StartService handles [control.PostServiceStart].
-func (g *Group) StartService(ctx context.Context) error {
+func (g *GroupServer) StartService(ctx context.Context) error {
 	if g.Node.Orders.Halted() {
-		g.Host.TakeOverIdle(ctx)
+		g.HostServer.TakeOverIdle(ctx)
 	}
 	if err := g.checkNoCopy(ctx); err != nil {
 		return err
@@ -67,7 +67,7 @@ func (g *Group) StartService(ctx context.Context) error {
 
 // checkNoCopy has all hosts probe a stopped service again, and returns an error if it may run on one that answers or is
 // unmanaged. It waits for a stop in progress, such as that of an item which a reload has just removed.
-func (g *Group) checkNoCopy(ctx context.Context) error {
+func (g *GroupServer) checkNoCopy(ctx context.Context) error {
 	control.SetProgress(ctx, "the hosts to say where the service runs")
 	since := time.Now()
 	for g.Node.Orders.Halted() {
@@ -95,7 +95,7 @@ func (g *Group) checkNoCopy(ctx context.Context) error {
 }
 
 // UnmanageService handles [control.PostServiceUnmanage].
-func (g *Group) UnmanageService(ctx context.Context) error {
+func (g *GroupServer) UnmanageService(ctx context.Context) error {
 	if err := g.Service.SetPaused(ctx, true); err != nil {
 		return err
 	}
@@ -122,7 +122,7 @@ func (g *Group) UnmanageService(ctx context.Context) error {
 }
 
 // unmanage also waits a moment for the log, so that the other hosts know even if this one falls silent next.
-func (g *Group) unmanage(ctx context.Context) error {
+func (g *GroupServer) unmanage(ctx context.Context) error {
 	if err := g.Service.Unmanage(); err != nil {
 		return err
 	}
@@ -134,8 +134,8 @@ func (g *Group) unmanage(ctx context.Context) error {
 }
 
 // ConfirmStopped handles [control.PostConfirmStopped].
-func (g *Group) ConfirmStopped(ctx context.Context, t control.Target) error {
-	if err := g.Host.TakeOver(ctx, t.Node); err != nil {
+func (g *GroupServer) ConfirmStopped(ctx context.Context, t control.Target) error {
+	if err := g.HostServer.TakeOver(ctx, t.Node); err != nil {
 		return feature.WithExitCode(err)
 	}
 	return feature.WithExitCode(g.Service.ConfirmStopped(ctx, t.Node))

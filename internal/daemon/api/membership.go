@@ -20,7 +20,7 @@ import (
 
 // Init bootstraps a cluster. Without f.Force it refuses if a cluster seems to
 // exist already, or if another host has the VIPs.
-func (h *Host) Init(ctx context.Context, f control.Founding) (control.Formed, error) {
+func (h *HostServer) Init(ctx context.Context, f control.Founding) (control.Formed, error) {
 	use := h.firstTokenUse(f)
 	if err := use.Check(); err != nil {
 		return control.Formed{}, control.UsageError("name 1 to 100 uses", "%v", err)
@@ -47,7 +47,7 @@ func (h *Host) Init(ctx context.Context, f control.Founding) (control.Formed, er
 }
 
 // Join makes this host a member.
-func (h *Host) Join(ctx context.Context, peer, token string) (control.Joined, error) {
+func (h *HostServer) Join(ctx context.Context, peer, token string) (control.Joined, error) {
 	address, err := peerAddress(ctx, peer, h.File().Node.Address.Addr(), net.DefaultResolver.LookupNetIP)
 	if err != nil {
 		return control.Joined{}, err
@@ -82,7 +82,7 @@ func (h *Host) Join(ctx context.Context, peer, token string) (control.Joined, er
 
 // Leave removes this host from the cluster; a leader hands over first. The
 // daemon's next session serves later commands.
-func (h *Host) Leave(ctx context.Context, l control.Leaving) error {
+func (h *HostServer) Leave(ctx context.Context, l control.Leaving) error {
 	s := h.Cluster.Status()
 	if s.Cluster == "" {
 		return nil
@@ -109,7 +109,7 @@ func (h *Host) Leave(ctx context.Context, l control.Leaving) error {
 
 // handOverAll hands over every group that this host leads, except as a witness,
 // which leads only if no member can hold.
-func (h *Host) handOverAll(ctx context.Context) error {
+func (h *HostServer) handOverAll(ctx context.Context) error {
 	moving, ctx := errgroup.WithContext(ctx)
 	for _, g := range h.Groups() {
 		if st := g.Node.Status(); st.Leading && len(st.Members) > 1 && !g.Settings().Node.Witness {
@@ -135,7 +135,7 @@ func othersSuffice(s cluster.Status) bool {
 }
 
 // Remove takes a member out of the cluster.
-func (h *Host) Remove(ctx context.Context, r control.Removal) error {
+func (h *HostServer) Remove(ctx context.Context, r control.Removal) error {
 	if r.DryRun {
 		return feature.WithExitCode(h.Cluster.Joiner.Removable(ctx, r.Node))
 	}
@@ -150,7 +150,7 @@ func (h *Host) Remove(ctx context.Context, r control.Removal) error {
 // twoVotersWarning returns a function to call after removing the member who, a
 // name or ID. It logs a warning if the cluster no longer tolerates a failure,
 // unless the operator has accepted that.
-func (h *Host) twoVotersWarning(ctx context.Context, who string, l control.Leaving) func() {
+func (h *HostServer) twoVotersWarning(ctx context.Context, who string, l control.Leaving) func() {
 	if l.TwoVoters || h.File().AllowTwoVoters {
 		return func() {}
 	}
@@ -164,11 +164,11 @@ func (h *Host) twoVotersWarning(ctx context.Context, who string, l control.Leavi
 }
 
 // LogLevel returns the current log level.
-func (h *Host) LogLevel(context.Context) (control.LogLevel, error) {
+func (h *HostServer) LogLevel(context.Context) (control.LogLevel, error) {
 	return control.LogLevel{Level: h.Level.String()}, nil
 }
 
 // SetLogLevel changes the log level, for later sessions too.
-func (h *Host) SetLogLevel(_ context.Context, l control.LogLevel) error {
+func (h *HostServer) SetLogLevel(_ context.Context, l control.LogLevel) error {
 	return h.Level.UnmarshalText([]byte(l.Level))
 }

@@ -34,7 +34,7 @@ const (
 // awaitPair waits until this host, which has just joined, is one of a pair. It returns at once if no pair is
 // configured or being formed. The leader forms the pair that its file names. If it does not, this host asks for the one in its own file,
 // and so learns why.
-func (h *Host) awaitPair(ctx context.Context) error {
+func (h *HostServer) awaitPair(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, pairTimeout+10*h.Cluster.Detect())
 	defer cancel()
 	at := h.File().Witness.URL
@@ -64,8 +64,8 @@ func (h *Host) awaitPair(ctx context.Context) error {
 }
 
 // isPaired reports whether both hosts and the casting vote are voters in all groups, and this host has met the other.
-func (h *Host) isPaired(s cluster.Status) bool {
-	lagging := slices.ContainsFunc(h.Groups(), func(g *Group) bool { return !allVote(g.Node.Status()) })
+func (h *HostServer) isPaired(s cluster.Status) bool {
+	lagging := slices.ContainsFunc(h.Groups(), func(g *GroupServer) bool { return !allVote(g.Node.Status()) })
 	return allVote(s) && !lagging && h.Cluster.Pair().Status().Active
 }
 

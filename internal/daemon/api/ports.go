@@ -12,7 +12,7 @@ import (
 )
 
 // TestPorts handles [control.PostTestPorts].
-func (g *Group) TestPorts(ctx context.Context, t control.PortTest) ([]control.PortResult, error) {
+func (g *GroupServer) TestPorts(ctx context.Context, t control.PortTest) ([]control.PortResult, error) {
 	for _, target := range t.Targets {
 		if ip := target.Addr(); ip != g.Settings().Node.Address.Addr() && !g.IsVIP(ip) {
 			return nil, control.UsageError("name node.address or a VIP", "%s is not an address of this host", ip)

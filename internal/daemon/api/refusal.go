@@ -14,7 +14,7 @@ import (
 
 // ExplainRefusal replaces the error of a refused switchover by its present cause, where the state has one. The result
 // still matches err.
-func (g *Group) ExplainRefusal(ctx context.Context, err error) error {
+func (g *GroupServer) ExplainRefusal(ctx context.Context, err error) error {
 	_, unknown := errors.AsType[*cluster.UnknownError](err)
 	switch {
 	case err == nil, unknown, errors.Is(err, cluster.ErrNoLeader):

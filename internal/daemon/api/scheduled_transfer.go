@@ -19,7 +19,7 @@ import (
 
 // scheduleTransfer schedules a switchover. The target's health is not checked, since it
 // may change by then.
-func (g *Group) scheduleTransfer(ctx context.Context, t control.Transfer, s cluster.Status) (control.Moved, error) {
+func (g *GroupServer) scheduleTransfer(ctx context.Context, t control.Transfer, s cluster.Status) (control.Moved, error) {
 	to := ""
 	for _, m := range s.Members {
 		if t.Node == m.Name || t.Node == m.ID {

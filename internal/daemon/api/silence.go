@@ -18,7 +18,7 @@ import (
 const answerTime = 500 * time.Millisecond
 
 // awaitAnswers returns the status once every member has answered the leader, or has had answerTime to do so.
-func (g *Group) awaitAnswers(ctx context.Context) cluster.Status {
+func (g *GroupServer) awaitAnswers(ctx context.Context) cluster.Status {
 	s := g.Node.StatusOfAll(ctx)
 	mayAnswer := func(m cluster.MemberStatus) bool {
 		return m.Unheard && !m.Stopped && m.Contact < min(answerTime, s.Detect)
@@ -32,7 +32,7 @@ func (g *Group) awaitAnswers(ctx context.Context) cluster.Status {
 
 // withSilentMembers marks as unreachable the members that have not answered a new leader within answerTime, and the
 // silent peer of a pair.
-func (g *Group) withSilentMembers(s cluster.Status) cluster.Status {
+func (g *GroupServer) withSilentMembers(s cluster.Status) cluster.Status {
 	peerSilence, isPair := g.Node.Pair().Silence()
 	corrected := false
 	s.Members = slices.Clone(s.Members)

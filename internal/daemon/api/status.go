@@ -16,10 +16,10 @@ import (
 // The public formats have no place for the host. Its features and the list of groups are folded into the default
 // group's status and metrics, which this file encodes.
 
-func (g *Group) isDefault() bool { return g.Name == "" }
+func (g *GroupServer) isDefault() bool { return g.Name == "" }
 
 // reporting returns the features that the group's status and metrics cover.
-func (g *Group) reporting() feature.List {
+func (g *GroupServer) reporting() feature.List {
 	if g.isDefault() {
 		return slices.Concat(g.Features(), g.Shared())
 	}
@@ -32,7 +32,7 @@ const groupsTimeout = 2 * time.Second
 
 // Status returns the group's status. The default group's includes those of all
 // named groups, which are queried concurrently.
-func (g *Group) Status(ctx context.Context) (control.Status, error) {
+func (g *GroupServer) Status(ctx context.Context) (control.Status, error) {
 	g.Node.Witness.Probe(ctx) // all groups use the same store
 	if !g.isDefault() {
 		status := g.describe(g.awaitAnswers(ctx))
@@ -57,7 +57,7 @@ func (g *Group) Status(ctx context.Context) (control.Status, error) {
 }
 
 // Scrape returns the group's metrics. It contacts no other host and does not block.
-func (g *Group) Scrape() control.Scrape {
+func (g *GroupServer) Scrape() control.Scrape {
 	s := g.Node.Status()
 	state := g.Agent.State()
 	measured := g.Node.Figures()
@@ -76,7 +76,7 @@ func (g *Group) Scrape() control.Scrape {
 	return scrape
 }
 
-func (g *Group) describe(s cluster.Status) control.Status {
+func (g *GroupServer) describe(s cluster.Status) control.Status {
 	status := g.describeNow(s)
 	status.History = publicHistory(s.History)
 	if len(status.History) > 0 {
@@ -90,7 +90,7 @@ func (g *Group) describe(s cluster.Status) control.Status {
 }
 
 // describeNow is describe without the history.
-func (g *Group) describeNow(s cluster.Status) control.Status {
+func (g *GroupServer) describeNow(s cluster.Status) control.Status {
 	s = g.withSilentMembers(s)
 	status := control.Status{
 		Time: time.Now(), Instance: g.Settings().Name, Group: g.Settings().Group, Node: g.nodeStatus(s), Cluster: publicCluster(s), Holder: publicHolder(s),
@@ -118,7 +118,7 @@ func (g *Group) describeNow(s cluster.Status) control.Status {
 	return status
 }
 
-func (g *Group) nodeStatus(s cluster.Status) control.Node {
+func (g *GroupServer) nodeStatus(s cluster.Status) control.Node {
 	state := g.Agent.State()
 	own := g.Settings().Node
 	n := control.Node{

@@ -11,7 +11,7 @@ import (
 )
 
 // CreateToken creates a join token.
-func (h *Host) CreateToken(ctx context.Context, use control.TokenUse) (control.NewToken, error) {
+func (h *HostServer) CreateToken(ctx context.Context, use control.TokenUse) (control.NewToken, error) {
 	text, t, err := h.Cluster.PKI.CreateToken(ctx, cluster.Use{TTL: use.TTL.Duration(), Uses: use.Uses})
 	if err != nil {
 		return control.NewToken{}, feature.WithExitCode(err)
@@ -20,7 +20,7 @@ func (h *Host) CreateToken(ctx context.Context, use control.TokenUse) (control.N
 }
 
 // Tokens lists the tokens that this host knows.
-func (h *Host) Tokens(context.Context) ([]control.Token, error) {
+func (h *HostServer) Tokens(context.Context) ([]control.Token, error) {
 	var tokens []control.Token
 	for _, t := range h.Cluster.PKI.Tokens() {
 		tokens = append(tokens, publicToken(t))
@@ -29,17 +29,17 @@ func (h *Host) Tokens(context.Context) ([]control.Token, error) {
 }
 
 // RevokeToken revokes a join token.
-func (h *Host) RevokeToken(ctx context.Context, id string) error {
+func (h *HostServer) RevokeToken(ctx context.Context, id string) error {
 	return feature.WithExitCode(h.Cluster.PKI.RevokeToken(ctx, id))
 }
 
 // Rotate replaces the CA and all certificates.
-func (h *Host) Rotate(ctx context.Context) error {
+func (h *HostServer) Rotate(ctx context.Context) error {
 	return feature.WithExitCode(h.Cluster.PKI.Rotate(ctx))
 }
 
 // joinCommand returns the command that joins another host to this cluster.
-func (h *Host) joinCommand(token string) string {
+func (h *HostServer) joinCommand(token string) string {
 	own := h.File().Node.Address
 	peer := own.String()
 	if own.Port() == rpc.DefaultPort {

@@ -27,7 +27,7 @@ const settleTimeout = 10 * time.Second
 const startWrites = 12
 
 // Transfer performs or schedules a switchover, and returns the outcome.
-func (g *Group) Transfer(ctx context.Context, t control.Transfer) (control.Moved, error) {
+func (g *GroupServer) Transfer(ctx context.Context, t control.Transfer) (control.Moved, error) {
 	s := g.Node.Ask(ctx)
 	began := time.Now()
 	switch {
@@ -68,7 +68,7 @@ func (g *Group) Transfer(ctx context.Context, t control.Transfer) (control.Moved
 }
 
 // handOverWait says what a switchover waits for until the holder has released, as far as this host's file tells.
-func (g *Group) handOverWait(from string, t control.Transfer) string {
+func (g *GroupServer) handOverWait(from string, t control.Transfer) string {
 	steps := cmp.Or(t.Node, "a successor") + " to be ready"
 	if c := g.Settings(); !t.Hasty {
 		if len(c.Hooks.Prepare) > 0 {
@@ -82,7 +82,7 @@ func (g *Group) handOverWait(from string, t control.Transfer) string {
 }
 
 // cloudTimeout returns how long a transfer waits for the cloud provider. A command may take five minutes.
-func (g *Group) cloudTimeout() time.Duration {
+func (g *GroupServer) cloudTimeout() time.Duration {
 	if c := g.Settings().Cloud; c != nil {
 		return min(c.Timeout, maxCloudWait)
 	}
@@ -97,7 +97,7 @@ func awaitsCloud(s cluster.Status) bool {
 }
 
 // requester describes who issued a command, and on which member.
-func (g *Group) requester(ctx context.Context) string {
+func (g *GroupServer) requester(ctx context.Context) string {
 	return control.Asker(ctx) + " on " + g.Settings().Node.Name
 }
 

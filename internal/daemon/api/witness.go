@@ -14,7 +14,7 @@ import (
 )
 
 // Witness queries every member's view of the witness concurrently.
-func (g *Group) Witness(ctx context.Context) ([]control.WitnessView, error) {
+func (g *GroupServer) Witness(ctx context.Context) ([]control.WitnessView, error) {
 	s := g.Node.Status()
 	w := g.Node.Witness.Status()
 	if s.Cluster == "" || s.Removed {
@@ -35,7 +35,7 @@ func (g *Group) Witness(ctx context.Context) ([]control.WitnessView, error) {
 	return views, nil
 }
 
-func (g *Group) witnessView(ctx context.Context, of cluster.Member) control.WitnessView {
+func (g *GroupServer) witnessView(ctx context.Context, of cluster.Member) control.WitnessView {
 	w, err := g.Node.Witness.WitnessOf(ctx, of.ID)
 	if err != nil {
 		return control.WitnessView{Name: of.Name, Missing: hint.Text(err)}
@@ -48,7 +48,7 @@ func (g *Group) witnessView(ctx context.Context, of cluster.Member) control.Witn
 }
 
 // AddWitness adds a witness in an object store, or makes the two hosts a pair.
-func (h *Host) AddWitness(ctx context.Context, at control.WitnessPlace) error {
+func (h *HostServer) AddWitness(ctx context.Context, at control.WitnessPlace) error {
 	if pair.IsURL(at.URL) {
 		mode, err := pair.ParseURL(at.URL)
 		if err != nil {
@@ -66,7 +66,7 @@ func (h *Host) AddWitness(ctx context.Context, at control.WitnessPlace) error {
 }
 
 // RemoveWitness takes the witness in a store out of the cluster.
-func (h *Host) RemoveWitness(ctx context.Context) error {
+func (h *HostServer) RemoveWitness(ctx context.Context) error {
 	if h.Cluster.Witness.Status().ID == "" && h.Cluster.Status().Cluster != "" {
 		return nil
 	}

@@ -22,7 +22,7 @@ import (
 	"github.com/vipd/vipd/internal/hostreport"
 )
 
-// Config holds the dependencies of a [Group]. All fields are required.
+// Config holds the dependencies of a [Claimer]. All fields are required.
 type Config struct {
 	Name        string
 	Node        *election.Node
@@ -35,15 +35,15 @@ type Config struct {
 	Log         *zap.Logger
 }
 
-// Group points the provider at this host while it holds the group's VIPs.
-type Group struct {
+// Claimer points the provider at this host while it holds the group's VIPs.
+type Claimer struct {
 	Config
 	Reconciler *cloud.Reconciler
 }
 
 // New returns a group that claims nothing until its feature runs.
-func New(c Config) *Group {
-	g := &Group{Config: c}
+func New(c Config) *Claimer {
+	g := &Claimer{Config: c}
 	g.Reconciler = cloud.New(cloud.Config{
 		Open: c.Open, View: g.cloudView, Changed: c.Node.NextChange, Bound: c.NextTenure, Log: c.Log, Redact: g.redact,
 		OthersReach: func(term uint64) bool {
@@ -54,10 +54,10 @@ func New(c Config) *Group {
 	return g
 }
 
-func (g *Group) redact(text string) string { return g.Settings().Redact()(text) }
+func (g *Claimer) redact(text string) string { return g.Settings().Redact()(text) }
 
 // Feature returns the reconciler and its reports.
-func (g *Group) Feature() feature.Feature {
+func (g *Claimer) Feature() feature.Feature {
 	return feature.Feature{
 		Name: "cloud", Run: g.Reconciler.Run, Configure: g.setCloud, Checks: g.checks,
 		Diagnose: g.cloudDiagnostics, Measure: g.measure, Verify: g.verify, Obstacles: g.obstacles,
@@ -67,7 +67,7 @@ func (g *Group) Feature() feature.Feature {
 // cloudCheck names the holder check that fails when this host cannot claim. No check in a file can have that name.
 const cloudCheck = "cloud claim"
 
-func (g *Group) cloudView() cloud.View {
+func (g *Claimer) cloudView() cloud.View {
 	s := g.Node.Status()
 	v := cloud.View{Term: s.Term, Member: s.Member && !s.Removed, Reachable: s.Reachable}
 	if t := g.Tenure(); t.Stage >= placement.Leased {
@@ -78,7 +78,7 @@ func (g *Group) cloudView() cloud.View {
 }
 
 // anyStandby reports whether the readiness report of a running member other than the leader passes test.
-func (g *Group) anyStandby(s cluster.Status, test func(hostreport.Part) bool) bool {
+func (g *Claimer) anyStandby(s cluster.Status, test func(hostreport.Part) bool) bool {
 	reports := g.Knowledge(s.ID).Reports
 	return slices.ContainsFunc(s.Members, func(m cluster.MemberStatus) bool {
 		return m.ID != s.Leader.ID && !m.Stopped && m.Contact <= s.Detect && test(reports[m.ID].Groups[g.Name])
@@ -86,7 +86,7 @@ func (g *Group) anyStandby(s cluster.Status, test func(hostreport.Part) bool) bo
 }
 
 // setCloud gives the reconciler the active part of the configuration, so that it claims no VIP without a grant.
-func (g *Group) setCloud(_, active *config.Config) {
+func (g *Claimer) setCloud(_, active *config.Config) {
 	if active.Cloud == nil || !active.HasVIP() { // a group that leaves the file loses its VIPs first
 		g.Reconciler.Set(nil)
 		return
@@ -101,7 +101,7 @@ func (g *Group) setCloud(_, active *config.Config) {
 }
 
 // Complete adds to the report of a holder whether the provider points at it.
-func (g *Group) Complete(h cluster.Holding) cluster.Holding {
+func (g *Claimer) Complete(h cluster.Holding) cluster.Holding {
 	if !h.Held {
 		return h
 	}
@@ -113,7 +113,7 @@ func (g *Group) Complete(h cluster.Holding) cluster.Holding {
 }
 
 // cloudDiagnostics explains the holder's report on any host.
-func (g *Group) cloudDiagnostics(s cluster.Status) []diag.Diagnostic {
+func (g *Claimer) cloudDiagnostics(s cluster.Status) []diag.Diagnostic {
 	holder, holds := s.Holder()
 	if !holds {
 		return nil
@@ -134,7 +134,7 @@ func (g *Group) cloudDiagnostics(s cluster.Status) []diag.Diagnostic {
 }
 
 // checks returns the holder check for the key cloud if c has that.
-func (g *Group) checks(c *config.Config) []health.Check {
+func (g *Claimer) checks(c *config.Config) []health.Check {
 	if c.Cloud == nil {
 		return nil
 	}
@@ -144,7 +144,7 @@ func (g *Group) checks(c *config.Config) []health.Check {
 
 // obstacles reports a standby's last verification. It makes no calls itself, since it is asked more often than rate
 // limits allow.
-func (g *Group) obstacles() []hostreport.Problem {
+func (g *Claimer) obstacles() []hostreport.Problem {
 	c := g.Settings()
 	access := g.Reconciler.Access()
 	switch {
@@ -157,13 +157,13 @@ func (g *Group) obstacles() []hostreport.Problem {
 	}
 }
 
-func (g *Group) verify(p *hostreport.Part) {
+func (g *Claimer) verify(p *hostreport.Part) {
 	if access := g.Reconciler.Access(); access.Err == nil {
 		p.CloudTerm = access.Term
 	}
 }
 
-func (g *Group) measure(_ cluster.Status, s *control.Scrape) {
+func (g *Claimer) measure(_ cluster.Status, s *control.Scrape) {
 	if g.Settings().Cloud != nil {
 		s.Figures.Cloud = new(g.Reconciler.Counts())
 	}

@@ -41,8 +41,8 @@ const (
 // Config is what an [Evacuator] needs of its host.
 type Config struct {
 	Azure  Metadata
-	Node   *election.Node  // the default group's, whose log has the state of the cluster
-	Groups func() []*Group // the running groups, the default group first
+	Node   *election.Node    // the default group's, whose log has the state of the cluster
+	Groups func() []*Evacuee // the running groups, the default group first
 	Log    *zap.Logger
 }
 
@@ -59,9 +59,9 @@ type Evacuator struct {
 	approved []string // ids of events; used only by Follow
 }
 
-// Group holds a group's dependencies and evacuation state. All exported fields
+// Evacuee holds a group's dependencies and evacuation state. All exported fields
 // are required.
-type Group struct {
+type Evacuee struct {
 	Node     *election.Node
 	Transfer func(context.Context, switchover.Move) (switchover.Moved, error)
 	Drained  func() bool // load balancers send no new connections to this host for it to relay
@@ -164,7 +164,7 @@ func (m *Evacuator) Follow(ctx context.Context) error {
 		}
 		if s := m.status(ctx, last.events); s.Member {
 			v := m.view(last, s)
-			v.Undrained = slices.ContainsFunc(m.cfg.Groups(), func(g *Group) bool { return !g.Drained() })
+			v.Undrained = slices.ContainsFunc(m.cfg.Groups(), func(g *Evacuee) bool { return !g.Drained() })
 			p := azure.Decide(v)
 			m.imminent.Store(p.Imminent)
 			if last.started || time.Since(last.at) > firstAnswerTimeout {
@@ -220,7 +220,7 @@ func (m *Evacuator) view(last response, s cluster.Status) azure.View {
 }
 
 // viewOf narrows v to one group, to decide whether that group hands over.
-func (m *Evacuator) viewOf(part *Group, v azure.View) azure.View {
+func (m *Evacuator) viewOf(part *Evacuee, v azure.View) azure.View {
 	s := part.Node.Status()
 	s.Members = s.Ranked()
 	hosts := v.Hosts
@@ -296,7 +296,7 @@ func (m *Evacuator) handOverAll(ctx context.Context, v azure.View) {
 
 // postpones reports whether a hand-over has to wait because of an earlier one. That limits the moves which a faulty
 // metadata service can cause, but must not make the group miss an event.
-func (g *Group) postpones(h azure.HandOver) bool {
+func (g *Evacuee) postpones(h azure.HandOver) bool {
 	now := time.Now()
 	resumes := g.moved.Add(moveDelay)
 	switch {
@@ -311,14 +311,14 @@ func (g *Group) postpones(h azure.HandOver) bool {
 }
 
 // needs returns how long a switchover may take.
-func (g *Group) needs() time.Duration {
+func (g *Evacuee) needs() time.Duration {
 	cfg := g.Settings()
 	return cfg.DrainTime + cfg.LongestProbeWait() + 2*cfg.Hooks.Timeout
 }
 
 // handOver hands over one group. If time is short, it skips the warm-up and the
 // drain time.
-func (g *Group) handOver(ctx context.Context, h azure.HandOver) {
+func (g *Evacuee) handOver(ctx context.Context, h azure.HandOver) {
 	_, err := g.Transfer(ctx, switchover.Move{
 		Target: h.To, Reason: h.Reason, Cause: cluster.ByCloud, Hasty: h.Started || time.Until(h.NotBefore) < g.needs(),
 	})

@@ -25,7 +25,7 @@ type Members interface {
 	FenceFrom(ctx context.Context, id string, o dirty.Order) error
 }
 
-// Evidence tells a fence that other proof has made it unnecessary. [dirty.Group] implements it.
+// Evidence tells a fence that other proof has made it unnecessary. [dirty.Access] implements it.
 type Evidence interface {
 	// CancelOnProof returns a context that ends with [dirty.ErrProved] once the host is no longer on record.
 	CancelOnProof(ctx context.Context, id string) (_ context.Context, stop func())
@@ -41,8 +41,8 @@ type Local interface {
 	FenceTime() time.Duration
 }
 
-// Group fences for one group, on the host that leads it. All fields are required.
-type Group struct {
+// GroupFencer fences for one group, on the host that leads it. All fields are required.
+type GroupFencer struct {
 	Members  Members
 	Evidence Evidence
 	Local    Local
@@ -54,7 +54,7 @@ const shortenTimeout = 250 * time.Millisecond
 // Fence fences a host by any member, and fails with [dirty.ErrNeeded] if the quorum needs that host. Once there is
 // other proof, Fence gives up with [dirty.ErrProved]: a dead device would hold up the service, and a late call could
 // hit the repaired host.
-func (g Group) Fence(ctx context.Context, o dirty.Order) error {
+func (g GroupFencer) Fence(ctx context.Context, o dirty.Order) error {
 	defer g.shortenReservation(ctx, o.Host.ID)
 	fencing, stop := g.Evidence.CancelOnProof(ctx, o.Host.ID)
 	defer stop()
@@ -67,7 +67,7 @@ func (g Group) Fence(ctx context.Context, o dirty.Order) error {
 }
 
 // fenceByAny tries this host, and then each of the others. If all fail, the result is this host's error.
-func (g Group) fenceByAny(ctx context.Context, o dirty.Order) error {
+func (g GroupFencer) fenceByAny(ctx context.Context, o dirty.Order) error {
 	peers := g.Members.Peers()
 	if _, err := g.reserve(ctx, o.Host.ID); err != nil {
 		return err
@@ -96,12 +96,12 @@ func (g Group) fenceByAny(ctx context.Context, o dirty.Order) error {
 }
 
 // reserve announces one attempt to fence a host, and returns how long that attempt may take.
-func (g Group) reserve(ctx context.Context, id string) (time.Duration, error) {
+func (g GroupFencer) reserve(ctx context.Context, id string) (time.Duration, error) {
 	limit := g.Local.FenceTime() + time.Second + 2*g.Members.Scope().Detect
 	return limit, g.Members.Reserve(ctx, id, limit)
 }
 
-func (g Group) fenceFrom(ctx context.Context, id string, o dirty.Order, limit time.Duration) error {
+func (g GroupFencer) fenceFrom(ctx context.Context, id string, o dirty.Order, limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	return g.Members.FenceFrom(ctx, id, o)
@@ -109,7 +109,7 @@ func (g Group) fenceFrom(ctx context.Context, id string, o dirty.Order, limit ti
 
 // shortenReservation lets a reservation end after detect. The reservation must not end at once: for that long, the last
 // acknowledgement of the fenced host still makes that host look like a part of the quorum.
-func (g Group) shortenReservation(ctx context.Context, id string) {
+func (g GroupFencer) shortenReservation(ctx context.Context, id string) {
 	ctx, cancel := context.WithTimeout(ctx, shortenTimeout)
 	defer cancel()
 	_ = g.Members.Reserve(ctx, id, g.Members.Scope().Detect) // or else the reservation expires

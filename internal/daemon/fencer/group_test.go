@@ -34,7 +34,7 @@ func newSite() *site {
 }
 
 func (s *site) fence(ctx context.Context) error {
-	return Group{Members: s, Evidence: s, Local: s}.Fence(ctx, dirty.Order{Host: dirty.Identity{ID: "vm1"}})
+	return GroupFencer{Members: s, Evidence: s, Local: s}.Fence(ctx, dirty.Order{Host: dirty.Identity{ID: "vm1"}})
 }
 
 // prove makes other proof for vm1 arrive.

@@ -99,11 +99,11 @@ func (i *imminentGrant) excuses(refusal error) bool {
 }
 
 // ExpectFirstGrant makes the default group wait for its first grant without a fault.
-func (g *Group) ExpectFirstGrant() { g.awaitsFirstGrant = g.Node.Claims.AwaitsFirstGrant }
+func (g *Placer) ExpectFirstGrant() { g.awaitsFirstGrant = g.Node.Claims.AwaitsFirstGrant }
 
 // expectsGrant is [imminentGrant.pending]. A group that is not established may be another one under a new name,
 // unless its VIPs were unused.
-func (g *Group) expectsGrant(refusal error) bool {
+func (g *Placer) expectsGrant(refusal error) bool {
 	if g.awaitsFirstGrant != nil && g.awaitsFirstGrant() {
 		return true
 	}
@@ -113,7 +113,7 @@ func (g *Group) expectsGrant(refusal error) bool {
 
 // awaitGrant blocks until the VIPs are granted, for at most grantTimeout. The end of the lease interrupts the wait,
 // because the agent must then stop the service.
-func (g *Group) awaitGrant() (completed bool) {
+func (g *Placer) awaitGrant() (completed bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), grantTimeout)
 	defer cancel()
 	held := g.Node.Lease().Held // not in a grace period
@@ -150,7 +150,7 @@ type vipClaim struct {
 
 // Claim sets the VIPs that this host may have for the group. If the gate still covers a VIP that is given up, the gate
 // closes before the cluster learns of the change. The cluster may grant that VIP to another group at once.
-func (g *Group) Claim(addresses []string) {
+func (g *Placer) Claim(addresses []string) {
 	own := slices.Compact(slices.Sorted(slices.Values(addresses)))
 	if before := g.claimed.own.Swap(&own); before != nil && len(*before) == 0 {
 		g.claimed.unused.Store(len(own) > 0 && len(g.Cluster.Claims.Preview(map[string][]string{g.Name: own})) == 0)
@@ -188,7 +188,7 @@ func (unansweredError) AwaitsCluster() {}
 
 // watchGrants keeps the gate in line with the grants, and makes the agent retry
 // as soon as the VIPs are granted.
-func (g *Group) watchGrants(ctx context.Context) error {
+func (g *Placer) watchGrants(ctx context.Context) error {
 	refused := false
 	for {
 		changed := g.Cluster.NextChange()
@@ -206,17 +206,17 @@ func (g *Group) watchGrants(ctx context.Context) error {
 }
 
 // Claimed returns the VIPs of the last call of Claim, sorted.
-func (g *Group) Claimed() []string { return *g.claimed.own.Load() }
+func (g *Placer) Claimed() []string { return *g.claimed.own.Load() }
 
 // Block keeps a group that lacks a grant from serving until Unblock is called. The result says whether this call has
 // blocked the group.
-func (g *Group) Block() bool {
+func (g *Placer) Block() bool {
 	err := g.grants.check()
 	return err != nil && g.blocked.CompareAndSwap(nil, &err)
 }
 
 // Unblock ends the effect of Block.
-func (g *Group) Unblock() {
+func (g *Placer) Unblock() {
 	if g.blocked.Swap(nil) != nil && g.grants.check() == nil {
 		g.reportBindable()
 	}

@@ -30,7 +30,7 @@ import (
 	"github.com/vipd/vipd/vip/route"
 )
 
-// Kernel is the part of the kernel that a [Group] uses.
+// Kernel is the part of the kernel that a [Placer] uses.
 type Kernel interface {
 	lease.Gate
 	// Bindable returns why the interfaces could not carry the VIPs, or nil.
@@ -49,7 +49,7 @@ type Segment interface {
 	OwnersOf([]vip.Address) ([]vip.Owner, error)
 }
 
-// Config holds the dependencies of a [Group]. All fields are required.
+// Config holds the dependencies of a [Placer]. All fields are required.
 type Config struct {
 	Name     string
 	Settings func() *config.Config // of the group
@@ -60,8 +60,8 @@ type Config struct {
 	Pace *lanwatch.Queues
 	// Lock is shared by all groups and by the reload.
 	Lock    Lock
-	All     func() []*Group // the groups on this host
-	Vouched func() bool     // the first lease needs no probe
+	All     func() []*Placer // the groups on this host
+	Vouched func() bool      // the first lease needs no probe
 	// Stopping reports whether the group was asked to stop. Its placement then stays as it is.
 	Stopping func() bool
 	Ending   <-chan struct{} // closed when the group's features are cancelled
@@ -73,8 +73,8 @@ type Config struct {
 	Applied   func()
 }
 
-// Group is one group's VIPs on this host.
-type Group struct {
+// Placer is one group's VIPs on this host.
+type Placer struct {
 	Config
 	Permit        *permit.Permit // the election's gate
 	Node, Cluster *election.Node // of this group and of the default group; see Attach
@@ -86,7 +86,7 @@ type Group struct {
 	claimed vipClaim
 	// vacancy tells the permit whether another machine may have the VIPs.
 	vacancy *vacancy
-	// tenures is sent when the result of [Group.Tenure] may have changed.
+	// tenures is sent when the result of [Placer.Tenure] may have changed.
 	tenures *wait.Broadcast
 	// taken has the VIPs that are left to other machines; nil if there are none.
 	taken  atomic.Pointer[taken]
@@ -94,9 +94,9 @@ type Group struct {
 	// blocked is the refusal that a reload has frozen, so that the group does not begin to serve in the middle of it;
 	// else nil.
 	blocked atomic.Pointer[error]
-	// cutOff is the last argument of [Group.SetCutOff]; nil before the first.
+	// cutOff is the last argument of [Placer.SetCutOff]; nil before the first.
 	cutOff atomic.Pointer[error]
-	// recheck makes [Group.followGrants] compute the placement again.
+	// recheck makes [Placer.followGrants] compute the placement again.
 	recheck wait.Signal
 
 	// awaitsFirstGrant reports whether the cluster has yet to answer this host's first claim. It is nil except in the
@@ -105,9 +105,9 @@ type Group struct {
 }
 
 // New returns a group whose gate stays closed. Open the election with its Permit, and then call Attach.
-func New(cfg Config) *Group {
+func New(cfg Config) *Placer {
 	c := cfg.Settings()
-	g := &Group{Config: cfg, tenures: new(wait.Broadcast), recheck: wait.NewSignal()}
+	g := &Placer{Config: cfg, tenures: new(wait.Broadcast), recheck: wait.NewSignal()}
 	g.vacancy = &vacancy{verdicts: g.tenures, wanted: wait.NewSignal(), left: wait.NewSignal()}
 	g.Permit = permit.New(cfg.Kernel, g.vacancy.wanted.Send, g.tenures.Send)
 	g.vacancy.permit = g.Permit
@@ -119,7 +119,7 @@ func New(cfg Config) *Group {
 }
 
 // Attach claims the VIPs in the log of the cluster.
-func (g *Group) Attach(node, cluster *election.Node) {
+func (g *Placer) Attach(node, cluster *election.Node) {
 	g.Node = node
 	g.Cluster = cluster
 	g.claimed.node = cluster
@@ -128,7 +128,7 @@ func (g *Group) Attach(node, cluster *election.Node) {
 }
 
 // granted returns nil if the VIPs of a configuration may be bound, and otherwise why not.
-func (g *Group) granted(part *config.Config) error {
+func (g *Placer) granted(part *config.Config) error {
 	if reason := g.blocked.Load(); reason != nil {
 		return *reason
 	}
@@ -136,16 +136,16 @@ func (g *Group) granted(part *config.Config) error {
 }
 
 // Now returns the current placement.
-func (g *Group) Now() *Placement { return g.placed.Load() }
+func (g *Placer) Now() *Placement { return g.placed.Load() }
 
 // Active returns the part of the configuration that is in effect.
-func (g *Group) Active() *config.Config { return g.Now().Active }
+func (g *Placer) Active() *config.Config { return g.Now().Active }
 
 // Recheck has the placement compared with the configuration and the grants again. It does not block.
-func (g *Group) Recheck() { g.recheck.Send() }
+func (g *Placer) Recheck() { g.recheck.Send() }
 
 // MayBind returns nil if the VIPs are granted and no other machine has them. It may wait for a grant and a probe.
-func (g *Group) MayBind() error {
+func (g *Placer) MayBind() error {
 	// The grant comes first. Until then another group may rightly serve the VIPs, and a probe would only find its
 	// holder.
 	if err := g.grants.await(); err != nil {
@@ -155,7 +155,7 @@ func (g *Group) MayBind() error {
 }
 
 // Bindable returns why this host could not bind the VIPs, or nil.
-func (g *Group) Bindable() error {
+func (g *Placer) Bindable() error {
 	if err := g.grants.obstacle(); err != nil {
 		return err
 	}
@@ -169,19 +169,19 @@ func (g *Group) Bindable() error {
 }
 
 // SetCutOff says why clients would not reach this host although its interfaces work; nil means that they would.
-func (g *Group) SetCutOff(err error) {
+func (g *Placer) SetCutOff(err error) {
 	g.cutOff.Store(&err)
 	g.reportBindable()
 }
 
-// IsCutOff reports whether the last call of [Group.SetCutOff] had an error.
-func (g *Group) IsCutOff() bool {
+// IsCutOff reports whether the last call of [Placer.SetCutOff] had an error.
+func (g *Placer) IsCutOff() bool {
 	err := g.cutOff.Load()
 	return err != nil && *err != nil
 }
 
 // reportBindable tells the agent that an obstacle has come or gone.
-func (g *Group) reportBindable() {
+func (g *Placer) reportBindable() {
 	err := g.Bindable()
 	_, ofRoutes := errors.AsType[route.Failure](err)
 	_, isWait := errors.AsType[unansweredError](err)
@@ -190,7 +190,7 @@ func (g *Group) reportBindable() {
 
 // AwaitVIPs blocks until the VIPs are granted and no other machine serves them. That may be the previous holder, in
 // another group or in the cluster that it has recovered.
-func (g *Group) AwaitVIPs(ctx context.Context) error {
+func (g *Placer) AwaitVIPs(ctx context.Context) error {
 	if !g.AwaitTenure(ctx, func() bool { return g.grants.check() == nil && g.vacancy.await() == nil }) {
 		return context.Cause(ctx)
 	}
@@ -198,7 +198,7 @@ func (g *Group) AwaitVIPs(ctx context.Context) error {
 }
 
 // Features returns the loops that follow the grants and the other machines.
-func (g *Group) Features() feature.List {
+func (g *Placer) Features() feature.List {
 	return feature.List{
 		{Name: "vacancy", Run: g.watchVacancy, Diagnose: g.diagnose},
 		{Name: "taken VIPs", Run: g.watchTaken},
@@ -207,14 +207,14 @@ func (g *Group) Features() feature.List {
 	}
 }
 
-func (g *Group) diagnose(cluster.Status) []diag.Diagnostic {
+func (g *Placer) diagnose(cluster.Status) []diag.Diagnostic {
 	if d := g.vacancy.owner.Load(); d != nil {
 		return []diag.Diagnostic{*d}
 	}
 	return g.taken.Load().diagnostics()
 }
 
-func (g *Group) describe(_ cluster.Status, status *control.Status) {
+func (g *Placer) describe(_ cluster.Status, status *control.Status) {
 	here := g.Agent.State().Addresses
 	c := g.Settings()
 	v := &status.VIP

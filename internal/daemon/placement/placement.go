@@ -43,11 +43,11 @@ type Placement struct {
 func (p *Placement) Idle() bool { return p.Postponed || !p.Active.HasVIP() }
 
 // place returns the placement of want under the current grants, and beside other machines.
-func (g *Group) place(want *config.Config) *Placement { return g.withoutTaken(g.placeGranted(want)) }
+func (g *Placer) place(want *config.Config) *Placement { return g.withoutTaken(g.placeGranted(want)) }
 
 // placeGranted returns the placement of want under the current grants. If a grant is missing and nothing can be
 // withheld, Active keeps the VIP, and so the whole gate stays closed.
-func (g *Group) placeGranted(want *config.Config) *Placement {
+func (g *Placer) placeGranted(want *config.Config) *Placement {
 	before := g.placed.Load()
 	p := &Placement{Want: want, Active: want}
 	established := g.isEstablished()
@@ -94,15 +94,15 @@ func (g *Group) placeGranted(want *config.Config) *Placement {
 
 // mayDisturb reports whether the group's first hooks could act on the service of another group that still has the
 // addresses. A holder would start it. A standby would stop it, which matters only if that group is on this host.
-func (g *Group) mayDisturb(addresses []string) bool {
-	return g.Node.Lease().Held || g.Agent.State().Hook.Role == agent.Master || slices.ContainsFunc(g.All(), func(o *Group) bool {
+func (g *Placer) mayDisturb(addresses []string) bool {
+	return g.Node.Lease().Held || g.Agent.State().Hook.Role == agent.Master || slices.ContainsFunc(g.All(), func(o *Placer) bool {
 		return o != g && len(config.Except(addresses, o.Claimed())) < len(addresses)
 	})
 }
 
 // isEstablished reports whether the group has had all its addresses granted on this host, even before a restart.
 // Then its service does not replace that of another group.
-func (g *Group) isEstablished() bool {
+func (g *Placer) isEstablished() bool {
 	had := config.VIPAddresses(g.placed.Load().Active)
 	if len(had) > 0 && g.claimed.granted(had) == nil {
 		g.Cluster.Claims.Establish(g.Name)
@@ -112,7 +112,7 @@ func (g *Group) isEstablished() bool {
 
 // sourcesRemain reports whether all other groups that claim one of the addresses are still in this host's file.
 // Otherwise g may be such a group under a new name, and must not start the service before the old group has stopped it.
-func (g *Group) sourcesRemain(addresses []string) (remain bool) {
+func (g *Placer) sourcesRemain(addresses []string) (remain bool) {
 	for _, m := range g.Cluster.Status().Hosts() {
 		for name, claimed := range g.Cluster.Claims.Claimed(m.ID) {
 			if name == g.Name || len(config.Except(addresses, claimed)) == len(addresses) {
@@ -129,13 +129,13 @@ func (g *Group) sourcesRemain(addresses []string) (remain bool) {
 
 // canWithhold reports whether VIPs may move between the two gates. The VIPs are briefly behind neither gate, which is
 // safe only if no other program has added them to this host.
-func (g *Group) canWithhold() bool {
+func (g *Placer) canWithhold() bool {
 	return preflight.CheckNotForeign(g.Kernel) == nil
 }
 
 // Activate applies want, as far as it is granted. On error nothing has changed. The caller holds the [Lock], and
 // releases the claim on a VIP only afterwards, since another group may bind the VIP as soon as the claim is gone.
-func (g *Group) Activate(ctx context.Context, want *config.Config) error {
+func (g *Placer) Activate(ctx context.Context, want *config.Config) error {
 	before := g.placed.Load()
 	after := g.place(want)
 	now := before.Active
@@ -186,7 +186,7 @@ func DisplacesVIPs(now, next *config.Config) bool {
 
 // changeKernel moves the VIPs between the two gates and the interfaces. On
 // error nothing has changed.
-func (g *Group) changeKernel(before, after *Placement, validFor time.Duration) error {
+func (g *Placer) changeKernel(before, after *Placement, validFor time.Duration) error {
 	change := func(to *Placement) error {
 		if g.claimed.granted(config.VIPAddresses(to.Active)) != nil {
 			return g.Kernel.Change(to.Active.VIP, 0)
@@ -216,7 +216,7 @@ func (g *Group) changeKernel(before, after *Placement, validFor time.Duration) e
 }
 
 // Outdated reports whether the configuration or the grants call for another placement.
-func (g *Group) Outdated() bool {
+func (g *Placer) Outdated() bool {
 	if g.Stopping() {
 		return false
 	}
@@ -226,7 +226,7 @@ func (g *Group) Outdated() bool {
 }
 
 // Reconcile updates an outdated placement. The caller holds the [Lock].
-func (g *Group) Reconcile(ctx context.Context) error {
+func (g *Placer) Reconcile(ctx context.Context) error {
 	if !g.Outdated() {
 		return nil
 	}
@@ -234,7 +234,7 @@ func (g *Group) Reconcile(ctx context.Context) error {
 }
 
 // followGrants keeps the placement in line with the grants until ctx ends.
-func (g *Group) followGrants(ctx context.Context) error {
+func (g *Placer) followGrants(ctx context.Context) error {
 	failure := ""
 	disputed := false
 	for {

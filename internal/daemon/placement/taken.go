@@ -41,7 +41,7 @@ func (t *taken) diagnostics() []diag.Diagnostic {
 }
 
 // leaveTo withholds the VIPs of owners, unless no other VIP would be left.
-func (g *Group) leaveTo(owners []vip.Owner) {
+func (g *Placer) leaveTo(owners []vip.Owner) {
 	next := &taken{owners: owners, since: time.Now()}
 	if was := g.taken.Load(); was != nil {
 		next.owners = append(slices.DeleteFunc(slices.Clone(was.owners), func(o vip.Owner) bool {
@@ -56,7 +56,7 @@ func (g *Group) leaveTo(owners []vip.Owner) {
 }
 
 // withoutTaken returns p with the taken VIPs withheld too.
-func (g *Group) withoutTaken(p *Placement) *Placement {
+func (g *Placer) withoutTaken(p *Placement) *Placement {
 	gone := g.taken.Load().addresses()
 	all := config.VIPAddresses(p.Active)
 	if left := len(config.Except(all, gone)); left == 0 || left == len(all) {
@@ -73,7 +73,7 @@ func (g *Group) withoutTaken(p *Placement) *Placement {
 
 // watchTaken gives the taken VIPs back to the group once their owners have fallen silent. If another MAC address
 // answers instead, that is the holder's.
-func (g *Group) watchTaken(ctx context.Context) error {
+func (g *Placer) watchTaken(ctx context.Context) error {
 	for {
 		if g.taken.Load() == nil {
 			select {

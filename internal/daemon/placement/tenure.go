@@ -29,8 +29,8 @@ type Tenure struct {
 	Stage Stage
 }
 
-// Tenure reads the live lease, since the agent may lag. It does not block. See also [Group.NextTenure].
-func (g *Group) Tenure() Tenure {
+// Tenure reads the live lease, since the agent may lag. It does not block. See also [Placer.NextTenure].
+func (g *Placer) Tenure() Tenure {
 	state := g.Agent.State()
 	allowed := g.Permit.Allows()
 	holding := state.Holding(time.Now())
@@ -46,14 +46,14 @@ func (g *Group) Tenure() Tenure {
 }
 
 // Has returns a function that reports whether this host has reached a stage.
-func (g *Group) Has(s Stage) func() bool { return func() bool { return g.Tenure().Stage >= s } }
+func (g *Placer) Has(s Stage) func() bool { return func() bool { return g.Tenure().Stage >= s } }
 
 // Serves reports whether clients reach the group's VIPs on this host. A leader may have the lease without any.
-func (g *Group) Serves() bool { return g.Tenure().Stage >= Bound && g.placed.Load().Active.HasVIP() }
+func (g *Placer) Serves() bool { return g.Tenure().Stage >= Bound && g.placed.Load().Active.HasVIP() }
 
 // AwaitTenure blocks until done, which is called again after each change of the tenure, and reports false if ctx
 // ends first.
-func (g *Group) AwaitTenure(ctx context.Context, done func() bool) bool {
+func (g *Placer) AwaitTenure(ctx context.Context, done func() bool) bool {
 	for {
 		changed := g.tenures.Next()
 		if done() {
@@ -68,10 +68,10 @@ func (g *Group) AwaitTenure(ctx context.Context, done func() bool) bool {
 }
 
 // ended reports whether the group's features have been cancelled.
-func (g *Group) ended() bool { return wait.IsClosed(g.Ending) }
+func (g *Placer) ended() bool { return wait.IsClosed(g.Ending) }
 
 // NextTenure returns a channel that is closed when the tenure may have changed.
-func (g *Group) NextTenure() <-chan struct{} { return g.tenures.Next() }
+func (g *Placer) NextTenure() <-chan struct{} { return g.tenures.Next() }
 
 // NoteTenure is called when the agent has bound or released the VIPs, or started the service.
-func (g *Group) NoteTenure() { g.tenures.Send() }
+func (g *Placer) NoteTenure() { g.tenures.Send() }

@@ -78,14 +78,14 @@ func (k *vacancy) await() error {
 	}
 }
 
-// sightings is the state of [Group.watchVacancy].
+// sightings is the state of [Placer.watchVacancy].
 type sightings struct {
 	since    time.Time // since when the group has no holder; zero if it may have one
 	answered time.Time // when another owner last answered
 }
 
 // watchVacancy keeps the permit informed, and probes for it.
-func (g *Group) watchVacancy(ctx context.Context) error {
+func (g *Placer) watchVacancy(ctx context.Context) error {
 	k := g.vacancy
 	var v sightings
 	wanted := false
@@ -152,7 +152,7 @@ func vacancyLimit(s cluster.Status) time.Duration {
 }
 
 // servedByPeer reports whether another member holds the VIPs.
-func (g *Group) servedByPeer(ctx context.Context, s cluster.Status) bool {
+func (g *Placer) servedByPeer(ctx context.Context, s cluster.Status) bool {
 	if s.Leader.ID == "" || s.Leader.ID == s.ID || !s.Leader.Able {
 		return false
 	}
@@ -162,7 +162,7 @@ func (g *Group) servedByPeer(ctx context.Context, s cluster.Status) bool {
 
 // probeOwners probes once, and reports whether that has cleared this host. After another owner has fallen
 // silent, the next lease probes again.
-func (g *Group) probeOwners(ctx context.Context, v *sightings) (cleared bool) {
+func (g *Placer) probeOwners(ctx context.Context, v *sightings) (cleared bool) {
 	k := g.vacancy
 	owners, err := g.findOwners(ctx)
 	if err != nil { // a host that cannot ask must not keep the service down
@@ -185,7 +185,7 @@ func (g *Group) probeOwners(ctx context.Context, v *sightings) (cleared bool) {
 }
 
 // findOwners runs the duplicate check. Under vip.announce_rate it asks for as many VIPs as it can before the agent gives up.
-func (g *Group) findOwners(ctx context.Context) (owners []vip.Owner, err error) {
+func (g *Placer) findOwners(ctx context.Context) (owners []vip.Owner, err error) {
 	cfg := g.Active().VIP
 	if !cfg.Announce || cfg.NoDuplicateCheck || !g.Pace.IsLimited(cfg.Addresses) {
 		return g.Segment.Owners(vip.Questions)
@@ -202,7 +202,7 @@ func (g *Group) findOwners(ctx context.Context) (owners []vip.Owner, err error) 
 }
 
 // noteOwners tells the agent and the log when the other owners change.
-func (g *Group) noteOwners(owners []vip.Owner) {
+func (g *Placer) noteOwners(owners []vip.Owner) {
 	var now *diag.Diagnostic
 	if len(owners) > 0 {
 		now = new(diag.ServedElsewhere(lanwatch.OwnersText(owners)))

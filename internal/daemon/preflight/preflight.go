@@ -188,7 +188,7 @@ func checkUnits(ctx context.Context, c *config.Config) error {
 	all := config.Errors{Problems: c.CheckResources(ctx)}
 	for _, part := range c.All() {
 		for i, item := range part.Services {
-			if _, err := services.Inspect(ctx, systemd.Host{}, item, feature.Units(c)); err != nil {
+			if _, err := services.Inspect(ctx, systemd.Bus{}, item, feature.Units(c)); err != nil {
 				if placed, ok := errors.AsType[*config.Errors](part.ServiceProblem(i, err)); ok {
 					all.Problems = append(all.Problems, placed.Problems...)
 				}

@@ -154,7 +154,7 @@ func (v view) configDoubts(successor cluster.MemberStatus) (found []diag.Diagnos
 }
 
 // diagnoseConfig is the feature's [feature.Feature.Diagnose].
-func (g *Group) diagnoseConfig(s cluster.Status) []diag.Diagnostic {
+func (g *GroupCheck) diagnoseConfig(s cluster.Status) []diag.Diagnostic {
 	if !s.Member || s.Removed {
 		return nil
 	}

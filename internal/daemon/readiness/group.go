@@ -31,8 +31,8 @@ type Network interface {
 	Resolve(some []vip.Address, enough func([]vip.Owner) bool) ([]vip.Owner, error)
 }
 
-// Group is one group as a [Verifier] sees it. All exported fields are required.
-type Group struct {
+// GroupCheck is one group as a [Verifier] sees it. All exported fields are required.
+type GroupCheck struct {
 	Verifier *Verifier
 	Name     string
 	Node     *election.Node
@@ -53,7 +53,7 @@ type Group struct {
 }
 
 // Features returns the tests of the network, and the verdict.
-func (g *Group) Features() feature.List {
+func (g *GroupCheck) Features() feature.List {
 	return feature.List{
 		{Name: "end-to-end check", Run: g.runEndToEnd, Diagnose: g.unreachable, Measure: func(s cluster.Status, scrape *control.Scrape) {
 			isOther := func(d diag.Diagnostic) bool { return d.Code != diag.CodeVIPUnreachable }
@@ -65,7 +65,7 @@ func (g *Group) Features() feature.List {
 	}
 }
 
-func (g *Group) verify(p *hostreport.Part) {
+func (g *GroupCheck) verify(p *hostreport.Part) {
 	cfg := g.Settings()
 	p.Store = storeLink(g.Node.Witness.Status())
 	p.DiskTrouble = g.Node.DiskFails()
@@ -83,7 +83,7 @@ func (g *Group) verify(p *hostreport.Part) {
 	}
 }
 
-func (g *Group) lastSegments() []hostreport.Segment {
+func (g *GroupCheck) lastSegments() []hostreport.Segment {
 	if segments := g.segments.Load(); segments != nil {
 		return *segments
 	}
@@ -123,7 +123,7 @@ func sharedSettings(cfg *config.Config) (keys []string) {
 }
 
 // addReadiness completes a status with the failover readiness.
-func (g *Group) addReadiness(s cluster.Status, status *control.Status) {
+func (g *GroupCheck) addReadiness(s cluster.Status, status *control.Status) {
 	if !s.Member || s.Removed {
 		return
 	}
@@ -147,19 +147,19 @@ func (g *Group) addReadiness(s cluster.Status, status *control.Status) {
 }
 
 // Foresee is the function [Foresee] with what this host knows now.
-func (g *Group) Foresee(s cluster.Status) (successor.Prediction, []diag.Diagnostic) {
+func (g *GroupCheck) Foresee(s cluster.Status) (successor.Prediction, []diag.Diagnostic) {
 	return Foresee(s, g.Name, g.Verifier.Knowledge(s.ID))
 }
 
 // unreachable returns a diagnostic for each standby whose end-to-end check or test of the port fails.
-func (g *Group) unreachable(s cluster.Status) []diag.Diagnostic {
+func (g *GroupCheck) unreachable(s cluster.Status) []diag.Diagnostic {
 	k := g.Verifier.Knowledge(s.ID)
 	segments := func(id string) []hostreport.Segment { return k.Reports[id].Groups[g.Name].Segments }
 	return diag.Sorted(append(lanwatch.Unreachable(s, segments), newView(s, g.Name, k).unreachablePort()...))
 }
 
 // runEndToEnd checks the holder's VIPs while this host is a standby.
-func (g *Group) runEndToEnd(ctx context.Context) error {
+func (g *GroupCheck) runEndToEnd(ctx context.Context) error {
 	k := g.Network
 	check := lanwatch.Reach{
 		Targets: func() ([]vip.Address, string) {

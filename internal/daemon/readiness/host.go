@@ -52,12 +52,12 @@ func (h HostCheck) look(ctx context.Context) (seen hostreport.SelfCheck) {
 		return seen
 	}
 	s := hostfacts.Surroundings{Self: cfg.Node.Name, Members: h.members()}
-	s.Failed, _ = systemd.Host{}.FailedServices(ctx) // without systemd none has failed
+	s.Failed, _ = systemd.Bus{}.FailedServices(ctx) // without systemd none has failed
 	for _, group := range cfg.All() {
 		starts := group.Hooks.Notifies() || len(group.Services) > 0
 		s.Groups = append(s.Groups, hostfacts.Group{Name: group.Group, VIP: group.VIP, StartsService: starts})
 	}
-	facts := hostfacts.Host{Node: cfg.Node.Address.Addr(), VIPs: cfg.Floating(), Files: h.Files}
+	facts := hostfacts.Machine{Node: cfg.Node.Address.Addr(), VIPs: cfg.Floating(), Files: h.Files}
 	seen.Findings = append(seen.Findings, facts.Findings(s)...)
 	seen.DropsRouted = facts.SourceChecks(s.Groups)
 	return seen

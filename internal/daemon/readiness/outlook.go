@@ -9,7 +9,7 @@ import (
 )
 
 // addOutlook completes a ready failover with the successor's last run, and with what it would wait for.
-func (g *Group) addOutlook(s cluster.Status, f *control.Failover) {
+func (g *GroupCheck) addOutlook(s cluster.Status, f *control.Failover) {
 	if f.State != control.FailoverReady {
 		return
 	}

@@ -15,7 +15,7 @@ import (
 // hosts have in common is taken to be intended, such as a firewall that admits only clients.
 
 // watchServicePort runs this host's part of the test.
-func (g *Group) watchServicePort(ctx context.Context) error {
+func (g *GroupCheck) watchServicePort(ctx context.Context) error {
 	g.port.Run(ctx, lanwatch.PortConfig{
 		Service:  g.service,
 		Status:   g.Node.Outline,
@@ -36,7 +36,7 @@ func (g *Group) watchServicePort(ctx context.Context) error {
 }
 
 // PeerAnswers is the ping of a pair, which shares its budget with the test; see [lanwatch.Outside.Answers].
-func (g *Group) PeerAnswers(p lan.Ping) bool {
+func (g *GroupCheck) PeerAnswers(p lan.Ping) bool {
 	s := g.Verifier.Cluster.Outline()
 	peer := ""
 	for _, m := range s.Hosts() {
@@ -47,7 +47,7 @@ func (g *Group) PeerAnswers(p lan.Ping) bool {
 	return g.Verifier.Outside.Answers(peer, p)
 }
 
-func (g *Group) service() lanwatch.Service {
+func (g *GroupCheck) service() lanwatch.Service {
 	cfg := g.Settings()
 	if cfg.Node.Witness { // it is often on another network, whose firewall says nothing about the clients
 		return lanwatch.Service{}
@@ -55,7 +55,7 @@ func (g *Group) service() lanwatch.Service {
 	return lanwatch.Service{VIPs: cfg.VIP.Addresses, Probe: hostreport.Target(cfg.ExplicitDrillProbe()), Ports: g.Ports()}
 }
 
-func (g *Group) runningParts(s cluster.Status) map[string]hostreport.Part {
+func (g *GroupCheck) runningParts(s cluster.Status) map[string]hostreport.Part {
 	v := newView(s, g.Name, g.Verifier.Knowledge(s.ID))
 	parts := make(map[string]hostreport.Part)
 	for _, m := range v.running {
@@ -65,7 +65,7 @@ func (g *Group) runningParts(s cluster.Status) map[string]hostreport.Part {
 }
 
 // TestedPort returns the TCP port that the last holder has named, or 0.
-func (g *Group) TestedPort() uint16 {
+func (g *GroupCheck) TestedPort() uint16 {
 	if test := g.port.Result(); test != nil && test.Port != lan.Echo {
 		return test.Port
 	}
@@ -73,7 +73,7 @@ func (g *Group) TestedPort() uint16 {
 }
 
 // reportPort adds this host's results to its report.
-func (g *Group) reportPort(p *hostreport.Part) {
+func (g *GroupCheck) reportPort(p *hostreport.Part) {
 	p.PortTest = g.port.Result()
 	if p.PortTest != nil && g.Settings().ExplicitDrillProbe() != "" {
 		p.Port = p.PortTest.Port

@@ -61,7 +61,7 @@ func (v view) foreseenWarnings() (all []diag.Diagnostic) {
 
 // HolderBinds returns [hostreport.SelfCheck.Binds] of another host that leads the group, and whether there is a report
 // of one.
-func (g *Group) HolderBinds() (binds []hostreport.Bind, reported bool) {
+func (g *GroupCheck) HolderBinds() (binds []hostreport.Bind, reported bool) {
 	s := g.Node.Outline()
 	part, reported := g.Verifier.Knowledge(s.ID).Reports[s.Leader.ID].Groups[g.Name]
 	return part.SelfCheck.Binds, reported && s.Leader.ID != s.ID

@@ -19,7 +19,7 @@ type Verifier struct {
 	*Monitor
 	Cluster     *election.Node        // of the default group
 	File        func() *config.Config // of all groups
-	Groups      func() []*Group
+	Groups      func() []*GroupCheck
 	Dial        func(ctx context.Context, address string) (net.Conn, error) // from the node's address
 	DialService func(ctx context.Context, address string) (net.Conn, error) // as a client would
 	Network     lan.Network

@@ -16,12 +16,12 @@ import (
 // On a member, the cluster's detect replaces that of the file in the daemon's settings.
 
 // SetDetect handles [control.PostDetect].
-func (h *Host) SetDetect(ctx context.Context, d control.Detect) error {
+func (h *Reloader) SetDetect(ctx context.Context, d control.Detect) error {
 	return feature.WithExitCode(h.Cluster.SetDetect(ctx, d.Detect.Duration()))
 }
 
 // ReadFile reads the configuration file, and returns it with the detect that is in force.
-func (h *Host) ReadFile() (*config.Config, error) {
+func (h *Reloader) ReadFile() (*config.Config, error) {
 	file, err := h.Read()
 	if err != nil {
 		return nil, err
@@ -36,7 +36,7 @@ func (h *Host) ReadFile() (*config.Config, error) {
 // followDetect applies the cluster's detect to the settings, like a reload.
 // During a change the settings have the longer value, because the lifetimes of
 // a VIP and of a relay keepalive must cover every host's detect.
-func (h *Host) followDetect(ctx context.Context) error {
+func (h *Reloader) followDetect(ctx context.Context) error {
 	for ctx.Err() == nil {
 		changed := h.Cluster.NextChange()
 		if t := h.Cluster.Timing(); t.Detect > 0 && t.Longer() != h.File().Detect {
@@ -54,7 +54,7 @@ func (h *Host) followDetect(ctx context.Context) error {
 	return nil
 }
 
-func (h *Host) applyDetect(ctx context.Context, detect time.Duration) error {
+func (h *Reloader) applyDetect(ctx context.Context, detect time.Duration) error {
 	end, err := h.Lock.Begin(ctx)
 	if err != nil {
 		return err
@@ -64,7 +64,7 @@ func (h *Host) applyDetect(ctx context.Context, detect time.Duration) error {
 	return err
 }
 
-func (h *Host) detectDiagnostics() []diag.Diagnostic {
+func (h *Reloader) detectDiagnostics() []diag.Diagnostic {
 	t := h.Cluster.Timing()
 	file := time.Duration(h.fileDetect.Load())
 	if t.Detect == 0 || t.Next != 0 || t.Detect == file {

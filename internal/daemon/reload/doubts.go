@@ -17,7 +17,7 @@ import (
 
 // Keys and sections, as a group has them.
 const (
-	// foreseenKeys are part of the outlook, or [Host.doubtAbout] looks at their values.
+	// foreseenKeys are part of the outlook, or [Reloader.doubtAbout] looks at their values.
 	foreseenKeys = "node.priority priority preempt preempt_delay all_unhealthy spread checks vip.addresses"
 	// harmlessKeys cannot change the health of a host that has accepted its file.
 	harmlessKeys = "log admin may_differ cluster allow_two_voters witness detect grace drain_time drill " +
@@ -28,7 +28,7 @@ const (
 
 // doubtAbout says which change in a group may affect this host's health in a way that a dry run cannot try. It returns
 // "" if there is none. The checks have doubts of their own.
-func (h *Host) doubtAbout(ctx context.Context, g *Group, next *config.Config) string {
+func (h *Reloader) doubtAbout(ctx context.Context, g *Target, next *config.Config) string {
 	now := g.Current.Load()
 	if !next.HasVIP() {
 		return ""
@@ -54,8 +54,8 @@ func (h *Host) doubtAbout(ctx context.Context, g *Group, next *config.Config) st
 	return ""
 }
 
-// doubtAboutVIPs is [Host.doubtAbout] for the list of VIPs.
-func (h *Host) doubtAboutVIPs(ctx context.Context, now, next *config.Config) string {
+// doubtAboutVIPs is [Reloader.doubtAbout] for the list of VIPs.
+func (h *Reloader) doubtAboutVIPs(ctx context.Context, now, next *config.Config) string {
 	added := addressesOnlyIn(next, now)
 	removed := addressesOnlyIn(now, next)
 	for _, a := range added {

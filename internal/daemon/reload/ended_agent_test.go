@@ -17,7 +17,7 @@ import (
 )
 
 // serviceOfEndedAgent returns a service with a unit and further keys. Its agent was cancelled during the MASTER hook.
-func (r *rig) serviceOfEndedAgent(units *systemdtest.Host, hooked bool, keys string) *supervisor.Group {
+func (r *rig) serviceOfEndedAgent(units *systemdtest.Host, hooked bool, keys string) *supervisor.Supervisor {
 	file := r.parse("top 1 | services: [{unit: app, stop_timeout: 1s}], " + keys)
 	c := r.groups[0].Service.Config
 	c.Name, c.Systemd, c.Scripts = "ended", units, hooks.NewRunner(file.Hooks, r.Log)

@@ -13,7 +13,7 @@ import (
 // watchFile checks every minute whether the configuration file differs from the
 // running configuration. Otherwise an unapplied change would go unnoticed until
 // the next restart, when a mistake in it would stop vipd from starting.
-func (h *Host) watchFile(ctx context.Context) error {
+func (h *Reloader) watchFile(ctx context.Context) error {
 	for wait.Sleep(ctx, wait.Coalesced(time.Minute)) {
 		settings := h.File()
 		if pending := pendingChanges(settings, h.ReadFile); settings == h.File() {
@@ -39,7 +39,7 @@ func pendingChanges(now *config.Config, read func() (*config.Config, error)) *di
 	return new(diag.ConfigPending(now.File, keys))
 }
 
-func (h *Host) pendingDiagnostics(cluster.Status) []diag.Diagnostic {
+func (h *Reloader) pendingDiagnostics(cluster.Status) []diag.Diagnostic {
 	if d := h.pending.Load(); d != nil {
 		return []diag.Diagnostic{*d}
 	}

@@ -27,7 +27,7 @@ type forecaster struct {
 	holdDowns map[string]time.Time
 }
 
-func newForecaster(g groupState, group, holder string, hosts []rollout.Host, files []drift.File) forecaster {
+func newForecaster(g groupState, group, holder string, hosts []rollout.Participant, files []drift.File) forecaster {
 	f := forecaster{
 		status: g.status, holder: holder, holdDowns: g.holdDowns,
 		outlooks: map[string]rollout.Outlook{}, vips: map[string][]string{},

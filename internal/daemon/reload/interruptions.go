@@ -12,7 +12,7 @@ import (
 // A reload stops items of services on the holder, which clients notice. This file names them for a dry run.
 
 // interruptions returns a warning for each item that runs on this host, and that applying file would stop.
-func (h *Host) interruptions(file *config.Config) (warnings []string) {
+func (h *Reloader) interruptions(file *config.Config) (warnings []string) {
 	for _, g := range h.Groups() {
 		if !g.VIPs.Serves() {
 			continue
@@ -48,7 +48,7 @@ func stoppedItems(now, next *config.Config) []config.Service {
 
 // fateOf says what becomes of an item that leaves its place in a group, whose new configuration is next. It returns ""
 // if the item runs on, because this host also serves the group to which the item moves.
-func (h *Host) fateOf(item config.Service, next, file *config.Config) string {
+func (h *Reloader) fateOf(item config.Service, next, file *config.Config) string {
 	hasItsName := func(s config.Service) bool { return s.Unit == item.Unit }
 	if slices.ContainsFunc(next.Services, hasItsName) {
 		return "restarted"
@@ -57,7 +57,7 @@ func (h *Host) fateOf(item config.Service, next, file *config.Config) string {
 		if !slices.ContainsFunc(part.Services, hasItsName) {
 			continue
 		}
-		isServedHere := slices.ContainsFunc(h.Groups(), func(g *Group) bool {
+		isServedHere := slices.ContainsFunc(h.Groups(), func(g *Target) bool {
 			return g.Name == part.Group && g.VIPs.Serves()
 		})
 		if isServedHere && next.HasVIP() && slices.ContainsFunc(part.Services, item.Same) {

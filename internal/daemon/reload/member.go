@@ -23,7 +23,7 @@ import (
 const memberTimeout = 2 * time.Minute
 
 // ReloadMember handles [control.PostReloadMember].
-func (h *Host) ReloadMember(ctx context.Context, r control.MemberReload) (control.MemberReloaded, error) {
+func (h *Reloader) ReloadMember(ctx context.Context, r control.MemberReload) (control.MemberReloaded, error) {
 	order := rollout.Order(r)
 	s := h.Cluster.Ask(ctx)
 	if order.Node == "" || order.Node == s.ID || order.Node == h.File().Node.Name {
@@ -52,14 +52,14 @@ func (h *Host) ReloadMember(ctx context.Context, r control.MemberReload) (contro
 var reloadCall = rpc.Endpoint[rollout.Order, rollout.Answer]{Path: "/reload", Timeout: rpc.NoTimeout, SurvivesElection: true}
 
 // route registers the handler of the other members' orders.
-func (h *Host) route(r *rpc.Router) {
+func (h *Reloader) route(r *rpc.Router) {
 	reloadCall.Handle(r, func(ctx context.Context, order rollout.Order) (rollout.Answer, error) {
 		return h.ObeyMember(ctx, rpc.CallerOf(ctx).ID, order)
 	})
 }
 
 // ObeyMember obeys the order of the member with the ID from.
-func (h *Host) ObeyMember(ctx context.Context, from string, order rollout.Order) (rollout.Answer, error) {
+func (h *Reloader) ObeyMember(ctx context.Context, from string, order rollout.Order) (rollout.Answer, error) {
 	for _, m := range h.Cluster.Outline().Members {
 		if m.ID == from && !order.DryRun {
 			h.Log.Info("a member has asked for a reload", zap.String("member", m.Name))
@@ -69,7 +69,7 @@ func (h *Host) ObeyMember(ctx context.Context, from string, order rollout.Order)
 }
 
 // obey validates or applies this host's file. A refusal is part of the answer, and no error.
-func (h *Host) obey(ctx context.Context, order rollout.Order) (rollout.Answer, error) {
+func (h *Reloader) obey(ctx context.Context, order rollout.Order) (rollout.Answer, error) {
 	end, err := h.Lock.Begin(ctx)
 	if err != nil {
 		return rollout.Answer{}, err
@@ -83,7 +83,7 @@ func (h *Host) obey(ctx context.Context, order rollout.Order) (rollout.Answer, e
 	return answer, nil
 }
 
-func (h *Host) obeyLocked(ctx context.Context, order rollout.Order) rollout.Answer {
+func (h *Reloader) obeyLocked(ctx context.Context, order rollout.Order) rollout.Answer {
 	now := h.File()
 	next, err := h.ReadFile()
 	if err != nil {
@@ -115,7 +115,7 @@ func (h *Host) obeyLocked(ctx context.Context, order rollout.Order) rollout.Answ
 
 // rehearse is the dry run of a reload that all hosts are about to make. The dry run ignores that the other hosts still
 // have a VIP in another group, since they reload first. The real reload checks for such a VIP.
-func (h *Host) rehearse(
+func (h *Reloader) rehearse(
 	ctx context.Context, next *config.Config, changes []config.Change,
 ) ([]rollout.Outlook, []string, error) {
 	if err := h.validateOnHost(ctx, next, changes); err != nil {

@@ -20,14 +20,14 @@ import (
 // conditions: the best and the worst that may result.
 
 // outlooks returns the outlook of each running group, and a warning for each new check that fails.
-func (h *Host) outlooks(ctx context.Context, file *config.Config) (all []rollout.Outlook, warnings []string) {
+func (h *Reloader) outlooks(ctx context.Context, file *config.Config) (all []rollout.Outlook, warnings []string) {
 	results := make(map[string][]expectedResult)
 	groups := h.Groups()
 	// The checks of all groups in the file are tried first. A group that does not run yet gets no outlook, but its
 	// failing checks get their warnings.
 	for _, next := range file.All() {
-		var running *Group
-		if i := slices.IndexFunc(groups, func(g *Group) bool { return g.Name == next.Group }); i >= 0 {
+		var running *Target
+		if i := slices.IndexFunc(groups, func(g *Target) bool { return g.Name == next.Group }); i >= 0 {
 			running = groups[i]
 		}
 		results[next.Group] = h.expectResults(ctx, running, next)
@@ -62,7 +62,7 @@ type expectedResult struct {
 
 // expectResults takes the results of the checks that stay as they are, and tries the others. g is nil if the group
 // does not run yet.
-func (h *Host) expectResults(ctx context.Context, g *Group, next *config.Config) []expectedResult {
+func (h *Reloader) expectResults(ctx context.Context, g *Target, next *config.Config) []expectedResult {
 	results := make([]expectedResult, len(next.Checks))
 	var trying sync.WaitGroup
 	for i, check := range next.Checks {
@@ -78,7 +78,7 @@ func (h *Host) expectResults(ctx context.Context, g *Group, next *config.Config)
 }
 
 // resultOf returns the present result of a check, if the group runs one of that name that tests the same.
-func (g *Group) resultOf(check health.Check) (health.Result, bool) {
+func (g *Target) resultOf(check health.Check) (health.Result, bool) {
 	if g == nil {
 		return health.Result{}, false
 	}
@@ -93,7 +93,7 @@ func (g *Group) resultOf(check health.Check) (health.Result, bool) {
 	return results[i], true
 }
 
-func (h *Host) try(ctx context.Context, check health.Check) expectedResult {
+func (h *Reloader) try(ctx context.Context, check health.Check) expectedResult {
 	r := expectedResult{Check: check, isNew: true}
 	if _, isScript := check.Probe.(health.Script); isScript {
 		r.doubt = "check " + check.Name + " is a script, which was not tried"
@@ -115,7 +115,7 @@ func (h *Host) try(ctx context.Context, check health.Check) expectedResult {
 
 // outlook returns what this host expects in the group once next is applied. doubt concerns the changed keys other than
 // checks. Such a change may turn the result of any check.
-func (g *Group) outlook(next *config.Config, results []expectedResult, doubt string) rollout.Outlook {
+func (g *Target) outlook(next *config.Config, results []expectedResult, doubt string) rollout.Outlook {
 	s := g.Node.Outline()
 	var self cluster.Member
 	if i := slices.IndexFunc(s.Members, func(m cluster.MemberStatus) bool { return m.ID == s.ID }); i >= 0 {
@@ -161,7 +161,7 @@ func (g *Group) outlook(next *config.Config, results []expectedResult, doubt str
 }
 
 // hasOtherTrouble reports whether something other than a check of the file makes this host unhealthy now.
-func (g *Group) hasOtherTrouble() bool {
+func (g *Target) hasOtherTrouble() bool {
 	inFile := g.Current.Load().Checks
 	ownCheckFails := slices.ContainsFunc(g.Monitor.Verdict().Checks, func(r health.Result) bool {
 		return !r.Healthy && !slices.ContainsFunc(inFile, func(c health.Check) bool { return c.Name == r.Name })

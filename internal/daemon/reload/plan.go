@@ -29,7 +29,7 @@ type Listings interface {
 }
 
 // PlanReload handles [control.PostReloadPlan].
-func (h *Host) PlanReload(ctx context.Context) (control.ReloadPlan, error) {
+func (h *Reloader) PlanReload(ctx context.Context) (control.ReloadPlan, error) {
 	ids := h.memberIDs()
 	names := slices.Sorted(maps.Keys(ids))
 	r := rollout.Validate(ctx, names, func(ctx context.Context, o rollout.Order) (rollout.Answer, error) {
@@ -54,7 +54,7 @@ func (h *Host) PlanReload(ctx context.Context) (control.ReloadPlan, error) {
 }
 
 // memberIDs returns the IDs of the members that have a file, by name. Outside a cluster, that is only this host.
-func (h *Host) memberIDs() map[string]string {
+func (h *Reloader) memberIDs() map[string]string {
 	s := h.Cluster.Outline()
 	if len(s.Hosts()) == 0 || s.Removed {
 		return map[string]string{h.File().Node.Name: s.ID}
@@ -68,7 +68,7 @@ func (h *Host) memberIDs() map[string]string {
 
 // compareFiles enters the differences between the hosts' files into r, and returns the files. A host whose settings
 // cannot be fetched becomes unreachable.
-func (h *Host) compareFiles(ctx context.Context, r *rollout.Rollout, ids map[string]string) (next []drift.File) {
+func (h *Reloader) compareFiles(ctx context.Context, r *rollout.Rollout, ids map[string]string) (next []drift.File) {
 	var running []drift.File
 	for i := range r.Hosts {
 		host := &r.Hosts[i]
@@ -97,8 +97,8 @@ func (h *Host) compareFiles(ctx context.Context, r *rollout.Rollout, ids map[str
 }
 
 // listingsOf returns the settings that a host runs, and those in its file, by group.
-func (h *Host) listingsOf(
-	ctx context.Context, host rollout.Host, id string,
+func (h *Reloader) listingsOf(
+	ctx context.Context, host rollout.Participant, id string,
 ) (running, inFile map[string]drift.Listing, err error) {
 	if host.Listings == nil {
 		return nil, nil, errors.New("it has not sent them")
@@ -110,7 +110,7 @@ func (h *Host) listingsOf(
 	return running, inFile, err
 }
 
-func (h *Host) fetchListings(
+func (h *Reloader) fetchListings(
 	ctx context.Context, member string, ids map[string]string,
 ) (map[string]drift.Listing, error) {
 	all := make(map[string]drift.Listing)
@@ -131,7 +131,7 @@ type groupState struct {
 }
 
 // groupStates asks the leaders of all groups for their status at once.
-func (h *Host) groupStates(ctx context.Context) map[string]groupState {
+func (h *Reloader) groupStates(ctx context.Context) map[string]groupState {
 	groups := h.Groups()
 	statuses := make([]cluster.Status, len(groups))
 	var asking sync.WaitGroup

@@ -24,13 +24,13 @@ import (
 	"github.com/vipd/vipd/internal/hint"
 )
 
-// Host applies the configuration file to all groups on this host. All exported fields are required.
-type Host struct {
+// Reloader applies the configuration file to all groups on this host. All exported fields are required.
+type Reloader struct {
 	Cluster      *election.Node        // of the default group
 	File         func() *config.Config // the running configuration
 	Read         func() (*config.Config, error)
 	Fit          func(context.Context, *config.Config) error // validates a file against this host
-	Groups       func() []*Group                             // the default group first
+	Groups       func() []*Target                            // the default group first
 	Stopping     func() bool
 	StaticRoutes func() ([]string, error)
 	Duplicates   lanwatch.Duplicates
@@ -45,13 +45,13 @@ type Host struct {
 	fileDetect atomic.Int64                    // the detect in the file when it was last read
 }
 
-// Group is what a reload changes in one group. All fields are required.
-type Group struct {
+// Target is what a reload changes in one group. All fields are required.
+type Target struct {
 	Name        string
 	Node        *election.Node
 	Current     *atomic.Pointer[config.Config]
-	VIPs        *placement.Group
-	Service     *supervisor.Group
+	VIPs        *placement.Placer
+	Service     *supervisor.Supervisor
 	Features    func() feature.List
 	Monitor     *health.Monitor
 	Listen      func(ctx context.Context, next *config.Config) ([]health.Check, error) // moves the ports
@@ -64,7 +64,7 @@ type Group struct {
 }
 
 // Features returns the loops that follow the file and the cluster's detect. Call it before the first reload.
-func (h *Host) Features() feature.List {
+func (h *Reloader) Features() feature.List {
 	h.fileDetect.Store(int64(h.File().Detect))
 	return feature.List{
 		{Name: "configuration file", Run: h.watchFile, Diagnose: h.pendingDiagnostics, Measure: func(_ cluster.Status, s *control.Scrape) {
@@ -79,7 +79,7 @@ func (h *Host) Features() feature.List {
 // Reload applies the current configuration file to all groups, or changes
 // nothing and returns all reasons. Concurrent calls are serialized, and each
 // reads the file afresh.
-func (h *Host) Reload(ctx context.Context, r control.Reload) (control.Reloaded, error) {
+func (h *Reloader) Reload(ctx context.Context, r control.Reload) (control.Reloaded, error) {
 	end, err := h.Lock.Begin(ctx)
 	if err != nil {
 		return control.Reloaded{}, err
@@ -95,7 +95,7 @@ func (h *Host) Reload(ctx context.Context, r control.Reload) (control.Reloaded, 
 	return answer, nil
 }
 
-func (h *Host) reloadLocked(ctx context.Context, dryRun bool) (control.Reloaded, error) {
+func (h *Reloader) reloadLocked(ctx context.Context, dryRun bool) (control.Reloaded, error) {
 	next, err := h.ReadFile()
 	if err != nil {
 		return control.Reloaded{}, err
@@ -108,8 +108,8 @@ func (h *Host) reloadLocked(ctx context.Context, dryRun bool) (control.Reloaded,
 	return answer, err
 }
 
-// ReloadWith validates and applies next. The caller holds [Host.Lock].
-func (h *Host) ReloadWith(ctx context.Context, next *config.Config, changes []config.Change, dryRun bool) (control.Reloaded, error) {
+// ReloadWith validates and applies next. The caller holds [Reloader.Lock].
+func (h *Reloader) ReloadWith(ctx context.Context, next *config.Config, changes []config.Change, dryRun bool) (control.Reloaded, error) {
 	if err := h.validate(ctx, next, changes); err != nil {
 		return control.Reloaded{}, err
 	}
@@ -137,7 +137,7 @@ func (h *Host) ReloadWith(ctx context.Context, next *config.Config, changes []co
 }
 
 // advice returns the warnings about a file that this host accepts.
-func (h *Host) advice(ctx context.Context, next *config.Config) []string {
+func (h *Reloader) advice(ctx context.Context, next *config.Config) []string {
 	found := append(h.detectDiagnostics(), h.witnessDiagnostics(next, h.Cluster.Status())...)
 	groups := h.Groups()
 	for _, g := range groups {

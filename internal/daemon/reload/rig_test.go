@@ -56,13 +56,13 @@ var errInjected = errors.New("injected fault")
 // they ask of the kernel, the ports and the hooks.
 type rig struct {
 	*testing.T
-	*Host
+	*Reloader
 	dir       string
 	running   sync.WaitGroup
 	listeners map[string]pipeListener
-	services  *supervisor.Host
+	services  *supervisor.Shared
 	logs      *observer.ObservedLogs
-	groups    []*Group
+	groups    []*Target
 	listing   sync.Mutex  // held to change groups, and to read it in a loop of the host
 	standby   atomic.Bool // the agents see no lease
 	foreign   atomic.Bool // another program has added a VIP, so none can be withheld
@@ -76,13 +76,13 @@ type rig struct {
 	ports  map[uint16]string // the group that has each
 }
 
-func (r *rig) listGroups() []*Group {
+func (r *rig) listGroups() []*Target {
 	r.listing.Lock()
 	defer r.listing.Unlock()
 	return r.groups
 }
 
-func (r *rig) setGroups(groups []*Group) {
+func (r *rig) setGroups(groups []*Target) {
 	r.listing.Lock()
 	defer r.listing.Unlock()
 	r.groups = groups
@@ -98,7 +98,7 @@ func withRig(t *testing.T, file string, test func(*rig)) {
 		t.Cleanup(func() { r.running.Wait(); time.Sleep(time.Minute) })
 		r.onDisk = r.parse(file)
 		node, _ := r.startNode("vm1", vm1)
-		r.Host = &Host{
+		r.Reloader = &Reloader{
 			Cluster: node, File: func() *config.Config { return r.listGroups()[0].Current.Load() }, Groups: r.listGroups,
 			Read: func() (*config.Config, error) { r.mu.Lock(); defer r.mu.Unlock(); return r.onDisk, nil },
 			Fit:  func(context.Context, *config.Config) error { return nil }, Stopping: func() bool { return false },
@@ -107,7 +107,7 @@ func withRig(t *testing.T, file string, test func(*rig)) {
 			Publish:  func(context.Context) {},
 		}
 		r.Duplicates.Owners = func(vip.Config) ([]vip.Owner, error) { return nil, nil }
-		r.services = &supervisor.Host{Cluster: node, File: r.File, Devices: r.Devices}
+		r.services = &supervisor.Shared{Cluster: node, File: r.File, Devices: r.Devices}
 		r.services.OpenRecord("boot", "", new(watchdogtest.Kernel).Start(), r.Log)
 		records, _ := node.Dirty()
 		r.services.Fencer = fencer.New(fencer.Config{
@@ -234,7 +234,7 @@ func (r *rig) claims() string {
 // addGroup opens a group, which run starts.
 func (r *rig) addGroup(part *config.Config) (run func()) {
 	name, stopping := cmp.Or(part.Group, "top"), new(atomic.Bool)
-	g := &Group{
+	g := &Target{
 		Name: part.Group, Node: r.Cluster, Current: new(atomic.Pointer[config.Config]), Monitor: health.NewMonitor(nil, r.Log),
 		Restartable: part.Group != "", Stopping: stopping.Load, StopOnce: func() { stopping.Store(true); _ = r.note(name, "stops") },
 		Listen: func(_ context.Context, next *config.Config) ([]health.Check, error) { return r.listen(name, next) },
@@ -248,7 +248,7 @@ func (r *rig) addGroup(part *config.Config) (run func()) {
 	k := &kernel{r: r, name: name, now: describe(part.VIP)}
 	g.VIPs = placement.New(placement.Config{
 		Name: g.Name, Settings: g.Current.Load, File: r.File, Kernel: k, Segment: k, Lock: r.Lock, Stopping: g.Stopping, Log: r.Log,
-		All: func() []*placement.Group { return nil }, Vouched: func() bool { return true }, Configure: func(_, _ *config.Config) {}, Applied: func() {},
+		All: func() []*placement.Placer { return nil }, Vouched: func() bool { return true }, Configure: func(_, _ *config.Config) {}, Applied: func() {},
 	})
 	scripts := hooks.NewRunner(part.Hooks, r.Log)
 	scripts.RunInstead(func(_ context.Context, e hooks.Event) error { return r.note(name, e.State) })
@@ -334,7 +334,7 @@ func (k *kernel) Change(next vip.Config, _ time.Duration) error {
 
 type agentKernel struct {
 	agent.Kernel
-	vips *placement.Group
+	vips *placement.Placer
 }
 
 func (k agentKernel) Bind(time.Duration) error                 { return k.vips.MayBind() }

@@ -11,14 +11,14 @@ import (
 // then goes ahead: its group keeps serving its other VIPs, and binds the new ones once the others have reloaded.
 
 // awaitsOnlyHolders reports whether all members that keep the addresses from this host would refuse next themselves.
-func (h *Host) awaitsOnlyHolders(addresses []string, next *config.Config) bool {
+func (h *Reloader) awaitsOnlyHolders(addresses []string, next *config.Config) bool {
 	awaited := h.keepers(h.Cluster.Outline().ID, addresses, next)
 	wouldAccept := func(id string) bool { return len(h.keepers(id, h.received(id, next), next)) == 0 }
 	return len(awaited) > 0 && !slices.ContainsFunc(awaited, wouldAccept)
 }
 
 // keepers returns the IDs of the members, apart from one, that claim one of the addresses for another group than next.
-func (h *Host) keepers(except string, addresses []string, next *config.Config) (ids []string) {
+func (h *Reloader) keepers(except string, addresses []string, next *config.Config) (ids []string) {
 	for _, m := range h.Cluster.Outline().Hosts() {
 		if _, keeps := h.claimedElsewhere(m.ID, addresses, next); keeps && m.ID != except {
 			ids = append(ids, m.ID)
@@ -28,7 +28,7 @@ func (h *Host) keepers(except string, addresses []string, next *config.Config) (
 }
 
 // received returns the addresses that next adds to the groups that another member leads and has VIPs in.
-func (h *Host) received(id string, next *config.Config) (addresses []string) {
+func (h *Reloader) received(id string, next *config.Config) (addresses []string) {
 	for _, g := range h.Groups() {
 		if had := h.Cluster.Claims.Claimed(id)[g.Name]; len(had) > 0 && g.Node.Outline().Leader.ID == id {
 			addresses = append(addresses, config.Except(config.VIPAddresses(next.In(g.Name)), had)...)

@@ -30,9 +30,9 @@ import (
 // transaction applies a configuration file to all of its groups or to none. [transaction.prepare] gives up no claim, so
 // a rollback needs no new grant, and removes no VIP or route before [transaction.move], so clients do not notice one.
 // Only [transaction.commit] removes the others. The commit releases the VIPs that leave a group after the hooks of a
-// removed group have stopped its service. The caller holds [Host.Lock].
+// removed group have stopped its service. The caller holds [Reloader.Lock].
 type transaction struct {
-	host *Host
+	host *Reloader
 	file *config.Config
 	// changes has one element for each group that the file is applied to.
 	changes []*groupChange
@@ -49,7 +49,7 @@ const (
 
 // groupChange is one group's part of a transaction.
 type groupChange struct {
-	*Group
+	*Target
 	// now and next are the group's configuration before and after the reload.
 	now, next *config.Config
 	// restarts says that the group stops and starts again with the file, since the file adds or removes it. The group
@@ -62,13 +62,13 @@ type groupChange struct {
 var ErrRollback = errors.New("the previous configuration is not fully restored; the daemon keeps trying")
 
 // apply applies file to the groups, or changes nothing. The warnings say what went wrong after the commit.
-func (h *Host) apply(ctx context.Context, groups []*Group, file *config.Config) (warnings []string, err error) {
+func (h *Reloader) apply(ctx context.Context, groups []*Target, file *config.Config) (warnings []string, err error) {
 	t := &transaction{host: h, file: file}
 	for _, g := range groups {
 		t.moving = append(t.moving, config.LeavingVIPs(g.Current.Load(), file)...)
 	}
 	for _, g := range groups {
-		c := &groupChange{Group: g, now: g.Current.Load(), next: file.In(g.Name)}
+		c := &groupChange{Target: g, now: g.Current.Load(), next: file.In(g.Name)}
 		c.restarts = g.RestartsFor(c.next)
 		if c.restarts {
 			c.next = config.WithoutVIPs(c.now, t.moving)
@@ -83,7 +83,7 @@ func (h *Host) apply(ctx context.Context, groups []*Group, file *config.Config) 
 
 // RestartsFor reports whether the group must restart to apply next: it is
 // already stopping, or this host switches between candidate and witness.
-func (g *Group) RestartsFor(next *config.Config) bool {
+func (g *Target) RestartsFor(next *config.Config) bool {
 	return g.Restartable && (g.Stopping() || g.Current.Load().Node.Witness != next.Node.Witness)
 }
 
@@ -304,14 +304,14 @@ func (c *groupChange) commit(ctx context.Context, file *config.Config) (err erro
 
 // CatchUp applies any reload that a group missed while it was starting. It
 // retries until it succeeds or ctx is done.
-func (h *Host) CatchUp(ctx context.Context, g *Group) error {
+func (h *Reloader) CatchUp(ctx context.Context, g *Target) error {
 	for logged := false; ; logged = true {
 		end, err := h.Lock.Begin(ctx)
 		if err != nil {
 			return nil //nolint:nilerr // the group stops
 		}
 		if file := h.File(); !reflect.DeepEqual(g.Current.Load(), file.In(g.Name)) {
-			_, err = h.apply(ctx, []*Group{g}, file)
+			_, err = h.apply(ctx, []*Target{g}, file)
 		}
 		end()
 		if err == nil {
@@ -329,10 +329,10 @@ func (h *Host) CatchUp(ctx context.Context, g *Group) error {
 // claimForNewGroups updates the claims of the groups that have not been
 // bootstrapped. All other groups are running or about to, and update their own
 // claims, since only they know when their VIPs are unbound.
-func (h *Host) claimForNewGroups(now, next *config.Config) {
+func (h *Reloader) claimForNewGroups(now, next *config.Config) {
 	founded := h.Cluster.Groups()
 	for _, part := range slices.Concat(now.Groups, next.Groups) {
-		if !slices.ContainsFunc(founded, func(g cluster.Group) bool { return g.Name == part.Group }) {
+		if !slices.ContainsFunc(founded, func(g cluster.GroupInfo) bool { return g.Name == part.Group }) {
 			h.Cluster.Claims.Claim(part.Group, config.VIPAddresses(next.In(part.Group)))
 		}
 	}

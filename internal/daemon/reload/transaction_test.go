@@ -30,7 +30,7 @@ func details(err error) string {
 	return ""
 }
 
-func (r *rig) wantServing(groups ...*Group) {
+func (r *rig) wantServing(groups ...*Target) {
 	r.Helper()
 	for _, g := range groups {
 		r.must(r.Cluster.Claims.Granted(g.Name, config.VIPAddresses(g.Current.Load())))
@@ -149,7 +149,7 @@ func TestReloadBindsAMovedVIPBeforeItEnds(t *testing.T) {
 }
 
 // withDispute runs a test on a host whose default group is blocked by VIP 2, which a peer has in the group web.
-func withDispute(t *testing.T, test func(r *rig, top *Group, peer *election.Node)) {
+func withDispute(t *testing.T, test func(r *rig, top *Target, peer *election.Node)) {
 	t.Helper()
 	withRig(t, "top 1; web 3", func(r *rig) {
 		r.foreign.Store(true)
@@ -165,7 +165,7 @@ func withDispute(t *testing.T, test func(r *rig, top *Group, peer *election.Node
 }
 
 func TestGroupWithoutAGrantServesOnlyAfterTheCommit(t *testing.T) {
-	withDispute(t, func(r *rig, top *Group, _ *election.Node) {
+	withDispute(t, func(r *rig, top *Target, _ *election.Node) {
 		r.beforeChange = func() {
 			if top.VIPs.Permit.Allows() {
 				r.Error("the gate may open before the commit")
@@ -179,7 +179,7 @@ func TestGroupWithoutAGrantServesOnlyAfterTheCommit(t *testing.T) {
 
 func TestRollbackEndsOnlyItsOwnBlock(t *testing.T) {
 	for _, earlier := range []bool{false, true} {
-		withDispute(t, func(r *rig, top *Group, peer *election.Node) {
+		withDispute(t, func(r *rig, top *Target, peer *election.Node) {
 			if earlier {
 				top.VIPs.Block()
 			}

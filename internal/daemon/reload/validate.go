@@ -18,7 +18,7 @@ import (
 )
 
 // validate returns all reasons not to apply next. It changes nothing.
-func (h *Host) validate(ctx context.Context, next *config.Config, changes []config.Change) error {
+func (h *Reloader) validate(ctx context.Context, next *config.Config, changes []config.Change) error {
 	if err := h.validateOnHost(ctx, next, changes); err != nil {
 		return err
 	}
@@ -26,7 +26,7 @@ func (h *Host) validate(ctx context.Context, next *config.Config, changes []conf
 }
 
 // validateOnHost returns the reasons not to apply next that would remain if the running members reloaded first.
-func (h *Host) validateOnHost(ctx context.Context, next *config.Config, changes []config.Change) (err error) {
+func (h *Reloader) validateOnHost(ctx context.Context, next *config.Config, changes []config.Change) (err error) {
 	if problems := next.Obstacles(changes); len(problems) > 0 {
 		err = &config.Errors{Problems: problems}
 	}
@@ -40,7 +40,7 @@ func (h *Host) validateOnHost(ctx context.Context, next *config.Config, changes 
 
 // refuseStranding returns an error if next moves an address out of a group for which an absent member claims
 // it. The new group would get no grant until that member has reloaded too.
-func (h *Host) refuseStranding(ctx context.Context, next *config.Config) error {
+func (h *Reloader) refuseStranding(ctx context.Context, next *config.Config) error {
 	var added []string
 	for _, part := range next.All() {
 		added = append(added, config.Except(config.VIPAddresses(part), config.VIPAddresses(h.File().In(part.Group)))...)
@@ -73,7 +73,7 @@ func (h *Host) refuseStranding(ctx context.Context, next *config.Config) error {
 }
 
 // claimedElsewhere returns one of the addresses that a member claims for another group than next has it in.
-func (h *Host) claimedElsewhere(id string, addresses []string, next *config.Config) (address string, found bool) {
+func (h *Reloader) claimedElsewhere(id string, addresses []string, next *config.Config) (address string, found bool) {
 	for name, claimed := range h.Cluster.Claims.Claimed(id) {
 		for _, a := range config.Except(claimed, config.VIPAddresses(next.In(name))) {
 			if slices.Contains(addresses, a) {
@@ -86,7 +86,7 @@ func (h *Host) claimedElsewhere(id string, addresses []string, next *config.Conf
 
 // refuseDisputed returns an error if a group that this host serves would get an address that another member has
 // in another group. That member may have reloaded just before, so its new claim gets time to arrive.
-func (h *Host) refuseDisputed(ctx context.Context, next *config.Config) error {
+func (h *Reloader) refuseDisputed(ctx context.Context, next *config.Config) error {
 	var added []string
 	for _, g := range h.Groups() {
 		if g.VIPs.Serves() {
@@ -121,7 +121,7 @@ func afterClaims(ctx context.Context, check func() error) error {
 
 // checkFileStable returns an error if the file has changed since it was read: a
 // program may still be writing it.
-func (h *Host) checkFileStable(next *config.Config) error {
+func (h *Reloader) checkFileStable(next *config.Config) error {
 	again, err := h.ReadFile()
 	if err != nil || len(config.Difference(next, config.WithRestartKeys(again, next))) > 0 {
 		return hint.New(next.File+" was changed while it was read", "run the command again once the file is complete")
@@ -131,7 +131,7 @@ func (h *Host) checkFileStable(next *config.Config) error {
 
 // previewDisputes returns the disputes that applying file on this host would
 // cause.
-func (h *Host) previewDisputes(file *config.Config) []cluster.Dispute {
+func (h *Reloader) previewDisputes(file *config.Config) []cluster.Dispute {
 	all := make(map[string][]string)
 	for _, part := range file.All() {
 		all[part.Group] = config.VIPAddresses(part)
@@ -142,7 +142,7 @@ func (h *Host) previewDisputes(file *config.Config) []cluster.Dispute {
 // checkAddedNotInUse returns an error if a machine outside the cluster answers for an address that next adds. The
 // holder of a group checks that. A group that is new here may have no holder, so every host checks, but
 // ignores the addresses that another member claims: that member may answer by now.
-func (h *Host) checkAddedNotInUse(ctx context.Context, next *config.Config) error {
+func (h *Reloader) checkAddedNotInUse(ctx context.Context, next *config.Config) error {
 	if h.Cluster.Status().Cluster == "" {
 		return nil // init checks
 	}
@@ -152,7 +152,7 @@ func (h *Host) checkAddedNotInUse(ctx context.Context, next *config.Config) erro
 	for _, part := range next.All() {
 		added := config.WithoutVIPs(part, config.IPs(now.Floating()))
 		switch {
-		case slices.ContainsFunc(h.Groups(), func(g *Group) bool { return g.Name == part.Group && g.Node.Lease().Held }):
+		case slices.ContainsFunc(h.Groups(), func(g *Target) bool { return g.Name == part.Group && g.Node.Lease().Held }):
 			lists = append(lists, added.VIP)
 			served = append(served, config.VIPAddresses(added)...)
 		case len(now.In(part.Group).VIP.Addresses) == 0:
@@ -170,7 +170,7 @@ func (h *Host) checkAddedNotInUse(ctx context.Context, next *config.Config) erro
 }
 
 // claimedByOthers lists the addresses that other members claim, for any group.
-func (h *Host) claimedByOthers() (all []string) {
+func (h *Reloader) claimedByOthers() (all []string) {
 	s := h.Cluster.Status()
 	for _, m := range s.Hosts() {
 		for _, addresses := range h.Cluster.Claims.Claimed(m.ID) {
@@ -184,9 +184,9 @@ func (h *Host) claimedByOthers() (all []string) {
 
 // watchStaticRoutes is called before a reload. The function that it returns warns of the routes that vipd does
 // not manage and that the kernel has since deleted with a VIP.
-func (h *Host) watchStaticRoutes(next *config.Config) (warnings func() []string) {
+func (h *Reloader) watchStaticRoutes(next *config.Config) (warnings func() []string) {
 	var before []string
-	if slices.ContainsFunc(h.Groups(), func(g *Group) bool {
+	if slices.ContainsFunc(h.Groups(), func(g *Target) bool {
 		return g.VIPs.Serves() && len(g.Current.Load().VIP.Without(next.In(g.Name).VIP).Addresses) > 0
 	}) {
 		before, _ = h.StaticRoutes() // the warning is not worth refusing the reload

@@ -13,7 +13,7 @@ import (
 
 // witnessDiagnostics reports a witness.url that is not the cluster's third vote. Once that has been chosen, only a
 // command changes it, since the hosts' files need not agree.
-func (h *Host) witnessDiagnostics(file *config.Config, s cluster.Status) []diag.Diagnostic {
+func (h *Reloader) witnessDiagnostics(file *config.Config, s cluster.Status) []diag.Diagnostic {
 	written := file.Witness.URL
 	if written == "" {
 		return nil

@@ -19,7 +19,7 @@ import (
 // does not listen at the VIPs. It only reports them, and stops nothing.
 
 // auditUnits examines the files and the ports of the group's units until ctx ends. It begins when the group first has one.
-func (g *Group) auditUnits(ctx context.Context) error {
+func (g *Supervisor) auditUnits(ctx context.Context) error {
 	for next := g.configured.Next(); len(g.Active().Services) == 0; next = g.configured.Next() {
 		select {
 		case <-next:
@@ -44,7 +44,7 @@ func (g *Group) auditUnits(ctx context.Context) error {
 }
 
 // whyUnserved returns why clients do not reach the units although systemd calls them active, or "".
-func (g *Group) whyUnserved() string {
+func (g *Supervisor) whyUnserved() string {
 	for _, d := range g.unitDiagnostics() {
 		if slices.Contains(diag.Unserving(), d.Code) {
 			return d.Text
@@ -54,12 +54,12 @@ func (g *Group) whyUnserved() string {
 }
 
 // unitDiagnostics returns what this host knows about the group's items. The other hosts show it too.
-func (g *Group) unitDiagnostics() []diag.Diagnostic {
+func (g *Supervisor) unitDiagnostics() []diag.Diagnostic {
 	return slices.Concat(g.Units.Diagnostics(), g.audit.Diagnostics())
 }
 
 // UnitWarnings returns what is unwise about the units of file.
-func (g *Group) UnitWarnings(ctx context.Context, file *config.Config) (all []diag.Diagnostic) {
+func (g *Supervisor) UnitWarnings(ctx context.Context, file *config.Config) (all []diag.Diagnostic) {
 	listed := feature.Units(file)
 	for _, item := range listed {
 		found, _ := services.Inspect(ctx, g.Systemd, item, listed) // the file has been validated
@@ -69,7 +69,7 @@ func (g *Group) UnitWarnings(ctx context.Context, file *config.Config) (all []di
 }
 
 // DrillTarget returns what the members probe in a drill: drill.probe, the port of a check, or one of the units.
-func (g *Group) DrillTarget() string {
+func (g *Supervisor) DrillTarget() string {
 	c := g.Settings()
 	learned := ""
 	if ports := g.audit.Ports(); len(ports) > 0 && len(c.VIP.Addresses) > 0 {
@@ -80,7 +80,7 @@ func (g *Group) DrillTarget() string {
 
 // Ports returns the TCP ports that are known to be the service's, the best one first: that of drill.probe or of a
 // check, those of the key liveness, and those on which the units listen.
-func (g *Group) Ports() (ports []uint16) {
+func (g *Supervisor) Ports() (ports []uint16) {
 	c := g.Settings()
 	ports = append(ports, hostreport.Target(c.DrillProbe).Port())
 	for _, item := range c.Services {
@@ -92,7 +92,7 @@ func (g *Group) Ports() (ports []uint16) {
 
 // portsOfUnits returns the TCP ports on which the units listen, or else the one on which they did on the last holder.
 // A port of drill.probe or of a check says nothing about the units, since another program or the kernel may serve it.
-func (g *Group) portsOfUnits() []uint16 {
+func (g *Supervisor) portsOfUnits() []uint16 {
 	if ports := g.audit.Ports(); len(ports) > 0 {
 		return ports
 	}

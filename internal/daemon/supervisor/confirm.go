@@ -19,8 +19,8 @@ import (
 // The statement is refused where vipd knows better: for an item that is seen running, and for a host that is alive and
 // cannot be asked.
 
-// ConfirmStopped records an operator's word about a member, by default this host; see [dirty.Group.Confirm].
-func (g *Group) ConfirmStopped(ctx context.Context, member string) error {
+// ConfirmStopped records an operator's word about a member, by default this host; see [dirty.Access.Confirm].
+func (g *Supervisor) ConfirmStopped(ctx context.Context, member string) error {
 	changed, err := g.Dirty.Confirm(ctx, member)
 	if errors.Is(err, dirty.ErrUnknownHost) {
 		err = cluster.UnknownMember(member)
@@ -35,7 +35,7 @@ func (g *Group) ConfirmStopped(ctx context.Context, member string) error {
 const confirmWait = time.Second
 
 // confirmHere applies a confirmation to the failed stops on this host.
-func (g *Group) confirmHere(ctx context.Context) error {
+func (g *Supervisor) confirmHere(ctx context.Context) error {
 	if err := g.Agent.ConfirmStopped(ctx); err != nil {
 		return err
 	}
@@ -53,7 +53,7 @@ func (g *Group) confirmHere(ctx context.Context) error {
 
 // hears reports whether the cluster's leader goes on hearing a member for a whole detect. In doubt the result is true.
 // One look would not do, since the last heartbeat of a host that has just died is still recent.
-func (h *Host) hears(ctx context.Context, id string) bool {
+func (h *Shared) hears(ctx context.Context, id string) bool {
 	began := time.Now()
 	for {
 		s := h.Cluster.Ask(ctx)

@@ -22,14 +22,14 @@ import (
 
 // OpenRecord opens this host's record. dog may be nil. clean is what the previous process has passed on, see
 // [dirty.Keeper.CleanProcess].
-func (h *Host) OpenRecord(boot, clean string, dog watchdog.Host, log *zap.Logger) {
+func (h *Shared) OpenRecord(boot, clean string, dog watchdog.Kernel, log *zap.Logger) {
 	records, _ := h.Cluster.Dirty()
 	h.Keeper = dirty.NewKeeper(records, boot, dog, log)
 	h.Keeper.NoteCleanEnd(clean)
 }
 
 // openDirty adds the group to the host's record. It permits no start yet.
-func (g *Group) openDirty() {
+func (g *Supervisor) openDirty() {
 	_, members := g.Node.Dirty()
 	g.Units.Permit(nil)
 	g.Dirty = g.Host.Keeper.Group(g.Name, questioned{members, &g.questions}, recordDaemon{g})
@@ -37,10 +37,10 @@ func (g *Group) openDirty() {
 
 // ReportCondition gives the election the condition with which a new agent begins. The agent reports only changes, so
 // without this call a host would stay ineligible after `vipd restart`.
-func (g *Group) ReportCondition() { g.Node.Reporter.SetCondition(g.Agent.State().Told) }
+func (g *Supervisor) ReportCondition() { g.Node.Reporter.SetCondition(g.Agent.State().Told) }
 
 // recordDaemon implements [dirty.Daemon] for a group.
-type recordDaemon struct{ g *Group }
+type recordDaemon struct{ g *Supervisor }
 
 func (d recordDaemon) Defers(host dirty.Identity, lasted, led time.Duration) bool {
 	return d.g.defers(host, lasted, led)
@@ -72,13 +72,13 @@ func (d recordDaemon) Probe(since time.Time, all bool) []string { return d.g.Uni
 func (d recordDaemon) Runs(ctx context.Context, id string) bool { return d.g.Host.hears(ctx, id) }
 
 // StopTime returns how long the service may take to stop: a running hook, that of the state, notify, and the items.
-func (g *Group) StopTime() time.Duration {
+func (g *Supervisor) StopTime() time.Duration {
 	c := g.Active()
 	return c.Grace + 3*c.Hooks.Timeout + g.Units.StopTime()
 }
 
 // End is called when the group's agent has ended. stopped says that the STOP hooks have run since, with the result err.
-func (g *Group) End(stopped bool, err error) {
+func (g *Supervisor) End(stopped bool, err error) {
 	// The last report comes first, since the end keeps on record whatever the last report has as running.
 	Record{g}.Report(agent.SetRun{Report: finalReport(g.Agent.State().Run.Told.Report, stopped, err)})
 	g.Dirty.End()
@@ -100,14 +100,14 @@ func finalReport(last dirty.Report, stopped bool, err error) dirty.Report {
 
 // Close tells the cluster that this host is clean, once all groups have ended. They may have handed over the
 // cluster's log just now.
-func (h *Host) Close(ctx context.Context) {
+func (h *Shared) Close(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, min(time.Second+2*h.Cluster.Detect(), 5*time.Second))
 	defer cancel()
 	h.Keeper.Close(ctx)
 }
 
 // Record implements [agent.Record].
-type Record struct{ g *Group }
+type Record struct{ g *Supervisor }
 
 // Observe returns what may run on this host.
 func (r Record) Observe(others bool) agent.Observed {
@@ -130,7 +130,7 @@ func (r Record) ConfirmUnits() { r.g.Units.Confirm() }
 
 // Survey returns the hosts that may be dirty for the group's service. The survey fails while this host must start
 // nothing: during maintenance, or while a fence may still hit it.
-func (r Record) Survey(ctx context.Context, unreleased []dirty.Identity) ([]dirty.Host, error) {
+func (r Record) Survey(ctx context.Context, unreleased []dirty.Identity) ([]dirty.Suspect, error) {
 	if r.g.Node.Orders.Halted() || r.g.Units.Unmanaged() { // the agent learns of it in a moment
 		return nil, errHalted
 	}
@@ -159,7 +159,7 @@ func (r Record) Fenced(id string) { r.g.Dirty.Fenced(id) }
 func (r Record) Flush(ctx context.Context) { r.g.Dirty.Flush(ctx) }
 
 // dirtyDiagnostics returns the failed stops of all hosts, and this holder's wait once it has lasted a second.
-func (g *Group) dirtyDiagnostics(s cluster.Status) (all []diag.Diagnostic) {
+func (g *Supervisor) dirtyDiagnostics(s cluster.Status) (all []diag.Diagnostic) {
 	state := g.Agent.State()
 	settings := g.Settings()
 	if state.Clearance.Long {
@@ -167,8 +167,8 @@ func (g *Group) dirtyDiagnostics(s cluster.Status) (all []diag.Diagnostic) {
 	}
 	failed := g.Dirty.Failures()
 	for _, m := range s.Members {
-		if failure := dirty.Untag(m.StopFailure); failure != "" && !slices.ContainsFunc(failed, func(h dirty.Host) bool { return h.ID == m.ID }) {
-			failed = append(failed, dirty.Host{Identity: dirty.Identity{Name: m.Name}, Failure: failure})
+		if failure := dirty.Untag(m.StopFailure); failure != "" && !slices.ContainsFunc(failed, func(h dirty.Suspect) bool { return h.ID == m.ID }) {
+			failed = append(failed, dirty.Suspect{Identity: dirty.Identity{Name: m.Name}, Failure: failure})
 		}
 	}
 	for _, h := range failed {
@@ -186,7 +186,7 @@ func (g *Group) dirtyDiagnostics(s cluster.Status) (all []diag.Diagnostic) {
 
 // CheckClean returns an error if this host must not leave, because it could give no proof afterwards. A host that was
 // removed can give no proof before it has left and joined again.
-func (h *Host) CheckClean(ctx context.Context) error {
+func (h *Shared) CheckClean(ctx context.Context) error {
 	if s := h.Cluster.Status(); s.Removed || !s.Member {
 		return nil
 	}

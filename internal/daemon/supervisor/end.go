@@ -15,7 +15,7 @@ import (
 
 // EndNamed is called when a named group has ended. If its agent was cancelled, it stops the service, since the group
 // may not start again for a long time.
-func (g *Group) EndNamed(ctx context.Context) {
+func (g *Supervisor) EndNamed(ctx context.Context) {
 	defer g.setLeftover(nil)
 	if state := g.Agent.State(); state.Orders.Done || !state.MayRun() {
 		g.End(false, nil)
@@ -30,7 +30,7 @@ func (g *Group) EndNamed(ctx context.Context) {
 
 // Remove has the agent stop the service of a default group that has left the file. The group keeps running for the
 // cluster. ctx must not end.
-func (g *Group) Remove(ctx context.Context, file *config.Config) error {
+func (g *Supervisor) Remove(ctx context.Context, file *config.Config) error {
 	failure, ended := g.Agent.StopForRemoval(ctx)
 	mayRun := g.Agent.State().MayRun()
 	if ended != nil {

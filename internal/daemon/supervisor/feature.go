@@ -18,7 +18,7 @@ import (
 // and the failover readiness.
 
 // Features returns the loops and the reports of the service.
-func (g *Group) Features() feature.List {
+func (g *Supervisor) Features() feature.List {
 	return feature.List{
 		{Name: "proofs", Run: g.Dirty.Run, Diagnose: g.dirtyDiagnostics},
 		{Name: "unlisted units", Run: func(ctx context.Context) error { return g.Dirty.ProbeUnlisted(ctx, g.Units.IsUnitStopped) }},
@@ -30,17 +30,17 @@ func (g *Group) Features() feature.List {
 	}
 }
 
-func (g *Group) describe(_ cluster.Status, status *control.Status) {
+func (g *Supervisor) describe(_ cluster.Status, status *control.Status) {
 	status.Hooks = g.hooksStatus()
 	status.Services = g.unitsStatus()
 }
 
-func (g *Group) measure(_ cluster.Status, s *control.Scrape) {
+func (g *Supervisor) measure(_ cluster.Status, s *control.Scrape) {
 	s.Scripts = g.Scripts.Tallies()
 }
 
 // verify fills in this host's readiness report, from which the other hosts judge whether it could take over.
-func (g *Group) verify(p *hostreport.Part) {
+func (g *Supervisor) verify(p *hostreport.Part) {
 	// A report is shown for readiness.Interval.
 	p.Warnings = slices.Concat(g.unitDiagnostics(), g.hookDiagnostics(hostreport.Interval))
 	p.Fencing = g.fencing()
@@ -48,14 +48,14 @@ func (g *Group) verify(p *hostreport.Part) {
 }
 
 // obstacles returns the reasons to doubt that the scripts would work in a failover.
-func (g *Group) obstacles() []hostreport.Problem {
+func (g *Supervisor) obstacles() []hostreport.Problem {
 	if c := g.Settings(); len(c.ScriptDiagnostics()) > 0 {
 		return feature.Doubt(c.Node.Name, "runs its scripts in the sandbox, where they may fail")
 	}
 	return nil
 }
 
-func (g *Group) hooksStatus() control.Hooks {
+func (g *Supervisor) hooksStatus() control.Hooks {
 	state := g.Agent.State()
 	h := control.Hooks{
 		Configured: g.Settings().Hooks.Notifies(), Last: feature.CorrectForClockStep(state.Hook.Since), LastState: string(state.Hook.Role),
@@ -74,11 +74,11 @@ func (g *Group) hooksStatus() control.Hooks {
 	return h
 }
 
-func (g *Group) diagnoseHooks(cluster.Status) []diag.Diagnostic { return g.hookDiagnostics(0) }
+func (g *Supervisor) diagnoseHooks(cluster.Status) []diag.Diagnostic { return g.hookDiagnostics(0) }
 
 // hookDiagnostics reports the scripts that the agent counts as done: those that have been running for a minimum time,
 // and a start that was killed.
-func (g *Group) hookDiagnostics(minimum time.Duration) (all []diag.Diagnostic) {
+func (g *Supervisor) hookDiagnostics(minimum time.Duration) (all []diag.Diagnostic) {
 	role := string(g.Agent.State().Hook.Role)
 	detached := g.Scripts.Detached()
 	for _, state := range slices.Sorted(maps.Keys(detached)) {
@@ -92,7 +92,7 @@ func (g *Group) hookDiagnostics(minimum time.Duration) (all []diag.Diagnostic) {
 	return all
 }
 
-func (g *Group) unitsStatus() (all []control.Unit) {
+func (g *Supervisor) unitsStatus() (all []control.Unit) {
 	for _, r := range g.Units.Reports() {
 		all = append(all, control.Unit{Name: r.Unit, Agent: r.Agent, State: r.State, Since: feature.CorrectForClockStep(r.Since), Reason: r.Reason})
 	}

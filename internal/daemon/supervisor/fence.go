@@ -27,7 +27,7 @@ import (
 // Holders delays the query for hosts to fence, see [Config.AwaitVIPs].
 type Holders struct {
 	agent.Holders
-	g *Group
+	g *Supervisor
 }
 
 // Claim implements [agent.Holders]. A claim logs this host as the holder, and returns the earlier holders without a
@@ -51,13 +51,13 @@ func (x *Hooks) Fence(ctx context.Context, m cluster.Member, term uint64, reason
 		return err
 	}
 	_, members := x.g.Node.Dirty()
-	group := fencer.Group{Members: members, Evidence: x.g.Dirty, Local: x.g}
+	group := fencer.GroupFencer{Members: members, Evidence: x.g.Dirty, Local: x.g}
 	host := dirty.Identity{ID: m.ID, Name: m.Name, Address: m.Address}
 	return group.Fence(ctx, dirty.Order{Host: host, Term: term, Reason: reason})
 }
 
 // FenceTime implements [fencer.Local].
-func (g *Group) FenceTime() time.Duration { return fenceTimeout(g.Active()) }
+func (g *Supervisor) FenceTime() time.Duration { return fenceTimeout(g.Active()) }
 
 // fenceTimeout returns how long one call of the fence script or agent may take.
 func fenceTimeout(c *config.Config) time.Duration {
@@ -81,7 +81,7 @@ func checkCanFence(c *config.Config, target dirty.Identity) error {
 }
 
 // checkTarget returns an error if this host's fence script or agent would not reach the host of an order.
-func (g *Group) checkTarget(o dirty.Order) error {
+func (g *Supervisor) checkTarget(o dirty.Order) error {
 	c := g.Active()
 	if err := checkCanFence(c, o.Host); err != nil {
 		return err
@@ -96,7 +96,7 @@ func (g *Group) checkTarget(o dirty.Order) error {
 }
 
 // FenceHere fences with this host's script or agent, for itself or for the group's leader.
-func (g *Group) FenceHere(ctx context.Context, o dirty.Order) error {
+func (g *Supervisor) FenceHere(ctx context.Context, o dirty.Order) error {
 	if err := g.checkTarget(o); err != nil {
 		return err
 	}
@@ -104,7 +104,7 @@ func (g *Group) FenceHere(ctx context.Context, o dirty.Order) error {
 }
 
 // Device returns the group's fence script or agent for a host.
-func (g *Group) Device(host dirty.Identity) fencer.Device {
+func (g *Supervisor) Device(host dirty.Identity) fencer.Device {
 	c := g.Active()
 	device := c.Hooks.Agent
 	if device == nil {
@@ -120,7 +120,7 @@ func (g *Group) Device(host dirty.Identity) fencer.Device {
 }
 
 // isOff asks the fence agent whether a host is off. The answer is proof too, and so needs the same checks as a fence.
-func (g *Group) isOff(ctx context.Context, device *fence.Device, host dirty.Identity) (bool, error) {
+func (g *Supervisor) isOff(ctx context.Context, device *fence.Device, host dirty.Identity) (bool, error) {
 	if err := g.checkTarget(dirty.Order{Host: host}); err != nil {
 		return false, err
 	}
@@ -131,7 +131,7 @@ func (g *Group) isOff(ctx context.Context, device *fence.Device, host dirty.Iden
 }
 
 // runAgent does not let a script stand in for the agent after a reload, since a script may only cut off the storage.
-func (g *Group) runAgent(ctx context.Context, o dirty.Order) error {
+func (g *Supervisor) runAgent(ctx context.Context, o dirty.Order) error {
 	if g.Active().Hooks.Agent == nil {
 		return dirty.ErrNotDue
 	}
@@ -139,7 +139,7 @@ func (g *Group) runAgent(ctx context.Context, o dirty.Order) error {
 }
 
 // runFence calls the fence script or agent once. After a failure, all devices are tested again.
-func (g *Group) runFence(ctx context.Context, o dirty.Order) error {
+func (g *Supervisor) runFence(ctx context.Context, o dirty.Order) error {
 	if err := g.checkTarget(o); err != nil {
 		return err
 	}
@@ -159,19 +159,19 @@ func (g *Group) runFence(ctx context.Context, o dirty.Order) error {
 
 // defers reports whether the fence of a silent host has to wait. lasted is how long this host was without a leader
 // before its election, and led how long it has led since.
-func (g *Group) defers(host dirty.Identity, lasted, led time.Duration) bool {
+func (g *Supervisor) defers(host dirty.Identity, lasted, led time.Duration) bool {
 	return g.Active().Fences() && g.Host.Fencer.Defers(host, lasted, led)
 }
 
 // started returns when this host began to start the service, and whether that still runs.
-func (g *Group) started() (time.Time, bool) {
+func (g *Supervisor) started() (time.Time, bool) {
 	hook := g.Agent.State().Hook
 	return hook.Since, hook.Role == agent.Master && hook.Wanted == agent.Master
 }
 
 // fenceObstacle keeps the group away from a host that may yet be switched off. A service that has run undisturbed since
 // before the request stays: most likely the requester was cut off, and never reached the device.
-func (g *Group) fenceObstacle() error {
+func (g *Supervisor) fenceObstacle() error {
 	since, runs := g.started()
 	if !runs {
 		since = time.Now()

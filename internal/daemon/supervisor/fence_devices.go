@@ -46,7 +46,7 @@ func checkNotReplaced(s cluster.Status, previous dirty.Identity, byName bool) er
 
 // fencing says which other hosts this one could fence with the group's agent; nil if the group has none. Groups with
 // the same settings share the tests. It does not block.
-func (g *Group) fencing() *hostreport.Fencing {
+func (g *Supervisor) fencing() *hostreport.Fencing {
 	cfg := g.Active()
 	device := cfg.Hooks.Agent
 	if device == nil {
@@ -72,7 +72,7 @@ func (g *Group) fencing() *hostreport.Fencing {
 
 // testFenceDevice asks the agent for the status of a member. A device that calls a running host off belongs to
 // another machine, and off would succeed without any effect.
-func (g *Group) testFenceDevice(ctx context.Context, device *fence.Device, m cluster.Member) error {
+func (g *Supervisor) testFenceDevice(ctx context.Context, device *fence.Device, m cluster.Member) error {
 	ran := g.Host.Cluster.Responds(ctx, m.ID) // it may be starting or stopping, so ask before and after
 	err := g.Scripts.FenceStatus(ctx, device, m.Name)
 	if errors.Is(err, fence.ErrOff) && ran && g.Host.Cluster.Responds(ctx, m.ID) {
@@ -82,7 +82,7 @@ func (g *Group) testFenceDevice(ctx context.Context, device *fence.Device, m clu
 }
 
 // MissingTargets returns a warning for each present member that next has no fencing target for.
-func (g *Group) MissingTargets(next *config.Config) (all []diag.Diagnostic) {
+func (g *Supervisor) MissingTargets(next *config.Config) (all []diag.Diagnostic) {
 	device := next.In(g.Name).Hooks.Agent
 	for _, m := range g.Node.Status().Hosts() {
 		if device != nil && !m.Witness && (fence.Call{Device: device, Action: fence.Off, Host: m.Name}).Check() != nil {

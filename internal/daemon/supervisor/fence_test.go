@@ -26,7 +26,7 @@ func TestDeviceSaysWhatItsCallProvesAndForHowLongItMayAct(t *testing.T) {
 		"an agent":                    {withAgent(), true, true, time.Minute},
 		"an agent that only observes": {observer, true, false, time.Minute},
 	} {
-		g := &Group{Config: Config{Active: func() *config.Config { return c.file }}}
+		g := &Supervisor{Config: Config{Active: func() *config.Config { return c.file }}}
 		d := g.Device(vm2)
 		if (d.Key != "") != c.shared || d.CutsPower != c.cutsPower || d.Horizon != c.horizon {
 			t.Errorf("%s: got %+v", name, d)
@@ -141,7 +141,7 @@ func TestFenceIsNoProofIfAReloadRemovesItsScriptMeanwhile(t *testing.T) {
 func TestSilentHostGetsTimeAfterAnOutageOnlyIfItWouldBeFenced(t *testing.T) {
 	const outage = 5 * time.Second
 	withRig(t, withScript(), func(r *rig) {
-		d := recordDaemon{r.Group}
+		d := recordDaemon{r.Supervisor}
 		if !d.Defers(vm2, outage, time.Second) {
 			r.t.Error("the host gets no time to return")
 		}

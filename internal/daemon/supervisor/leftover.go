@@ -14,7 +14,7 @@ import (
 
 // listLeftovers keeps the entry up to date until ctx is done. It stays after that only if the agent was cancelled
 // on a member where the service may run. Outside a cluster, the service may be keepalived's by now.
-func (g *Group) listLeftovers(ctx context.Context) error {
+func (g *Supervisor) listLeftovers(ctx context.Context) error {
 	if leftover.Unit() == "" {
 		return nil
 	}
@@ -39,7 +39,7 @@ func (g *Group) listLeftovers(ctx context.Context) error {
 }
 
 // leftover returns the entry, or nil if there is no service, or if an operator or keepalived decides about it.
-func (g *Group) leftover() *leftover.Service {
+func (g *Supervisor) leftover() *leftover.Service {
 	c := g.Active()
 	items := g.Units.ToStop()
 	hasService := c.Hooks.Notifies() || len(items) > 0
@@ -49,7 +49,7 @@ func (g *Group) leftover() *leftover.Service {
 	return leftover.ServiceOf(c, items)
 }
 
-func (g *Group) setLeftover(s *leftover.Service) {
+func (g *Supervisor) setLeftover(s *leftover.Service) {
 	path := leftover.Path(leftover.Unit())
 	if path == "" {
 		return

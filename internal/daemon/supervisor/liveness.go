@@ -22,7 +22,7 @@ import (
 
 // livenessCheck returns the holder check of a unit with that key. One failed run is proof, since it has watched the
 // processes for [systemd.FrozenPatience]. killedOn is as for services.Manager.CheckLiveness.
-func (g *Group) livenessCheck(s config.Service, killedOn func(ctx context.Context, unit string) string) health.Check {
+func (g *Supervisor) livenessCheck(s config.Service, killedOn func(ctx context.Context, unit string) string) health.Check {
 	return health.Check{
 		Name: systemd.LivenessCheckName(s.Unit, s.Liveness), Holder: true, Interval: time.Second, Timeout: time.Minute,
 		Probe: health.Own{What: "liveness of " + s.Unit, Try: func(ctx context.Context) error {
@@ -31,12 +31,12 @@ func (g *Group) livenessCheck(s config.Service, killedOn func(ctx context.Contex
 	}
 }
 
-// askTimeout limits the questions of [Group.killedElsewhere], which delay the replacement of a frozen unit.
+// askTimeout limits the questions of [Supervisor.killedElsewhere], which delay the replacement of a frozen unit.
 const askTimeout = 500 * time.Millisecond
 
 // killedElsewhere returns another host that has killed a unit, and that no operator has resumed since, or "". It asks
 // the hosts, because their regular reports may be from before the kill.
-func (g *Group) killedElsewhere(ctx context.Context, unit string) string {
+func (g *Supervisor) killedElsewhere(ctx context.Context, unit string) string {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	isKill := func(d diag.Diagnostic) bool { return d.Code == diag.UnitKilled && d.Subject == unit }
@@ -54,7 +54,7 @@ func (g *Group) killedElsewhere(ctx context.Context, unit string) string {
 }
 
 // storeKills keeps the killed units on this host's disk until ctx ends.
-func (g *Group) storeKills(ctx context.Context) error {
+func (g *Supervisor) storeKills(ctx context.Context) error {
 	stored := g.Node.Reporter.KilledUnits()
 	for {
 		changed := g.Units.Changed()
@@ -73,7 +73,7 @@ func (g *Group) storeKills(ctx context.Context) error {
 }
 
 // killObstacles keeps a host with a killed unit from counting as ready.
-func (g *Group) killObstacles() []hostreport.Problem {
+func (g *Supervisor) killObstacles() []hostreport.Problem {
 	killed := g.Units.Killed()
 	if len(killed) == 0 {
 		return nil

@@ -37,7 +37,7 @@ func withServer(t *testing.T, test func(*server)) {
 		defer s.PowerOff()
 		units := configtest.Serving("", "192.0.2.20/24", webUnit).Services
 		units[0].Liveness = netip.MustParseAddrPort("127.0.0.1:80")
-		g := &Group{Units: services.NewManager(s, ocf.NewSet(ocf.System{}, zap.NewNop()), units, zap.NewNop())}
+		g := &Supervisor{Units: services.NewManager(s, ocf.NewSet(ocf.System{}, zap.NewNop()), units, zap.NewNop())}
 		go g.Units.Run(t.Context())
 		if err := g.Units.Start(t.Context()); err != nil {
 			t.Fatal(err)

@@ -21,7 +21,7 @@ type mark struct {
 }
 
 // report passes the agent's report on. The permit and the mark change in the order that keeps each start on record.
-func (g *Group) report(x agent.SetRun) {
+func (g *Supervisor) report(x agent.SetRun) {
 	m := &g.mark
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -41,7 +41,7 @@ func (g *Group) report(x agent.SetRun) {
 
 // applyMark puts a delayed mark into effect. The call must precede each survey, which is only valid if this host was
 // marked before it read the other records.
-func (g *Group) applyMark() {
+func (g *Supervisor) applyMark() {
 	m := &g.mark
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -52,7 +52,7 @@ func (g *Group) applyMark() {
 }
 
 // noteStart updates the host's record. The caller holds g.mark.mu.
-func (g *Group) noteStart() {
+func (g *Supervisor) noteStart() {
 	r := g.mark.last.Report
 	r.Marked = g.mark.inEffect
 	r.Items = g.Units.Items()

@@ -21,7 +21,7 @@ type outage struct {
 }
 
 // observeOutage updates g.outage. It reports whether the service runs again on a host on which it had failed too.
-func (g *Group) observeOutage() (repaired bool) {
+func (g *Supervisor) observeOutage() (repaired bool) {
 	o := &g.outage
 	state := g.Agent.State()
 	backsOff := state.Backoff.Failure != ""
@@ -48,7 +48,7 @@ func (g *Group) observeOutage() (repaired bool) {
 
 // observeStart reports whether the last failure on this host may be a start that needs more time: when a holder check
 // failed, the units ran and had not opened their port yet, and they have run since.
-func (g *Group) observeStart() bool {
+func (g *Supervisor) observeStart() bool {
 	state := g.Agent.State()
 	switch s := state.Service; {
 	case state.Hook.Role == agent.Master && state.Hook.Err != "":

@@ -21,7 +21,7 @@ import (
 // because they must not take the silence of an unmanaged host for proof that nothing runs there.
 
 // SetPaused pauses or resumes this host.
-func (g *Group) SetPaused(_ context.Context, paused bool) error {
+func (g *Supervisor) SetPaused(_ context.Context, paused bool) error {
 	g.pausing <- struct{}{}
 	defer func() { <-g.pausing }()
 	// Only a paused host can be unmanaged, so that state ends before the pause does.
@@ -38,7 +38,7 @@ func (g *Group) SetPaused(_ context.Context, paused bool) error {
 }
 
 // Unmanage leaves the service on this paused host to an operator.
-func (g *Group) Unmanage() error {
+func (g *Supervisor) Unmanage() error {
 	g.pausing <- struct{}{}
 	defer func() { <-g.pausing }()
 	if !g.Node.Paused() {
@@ -53,7 +53,7 @@ func (g *Group) Unmanage() error {
 }
 
 // manage ends the effect of Unmanage. The caller holds g.pausing.
-func (g *Group) manage() error {
+func (g *Supervisor) manage() error {
 	if err := g.Node.Orders.SetUnmanaged(false); err != nil {
 		return err
 	}
@@ -62,14 +62,14 @@ func (g *Group) manage() error {
 }
 
 // setUnmanaged applies the stored state to the items, and reports it to the other members.
-func (g *Group) setUnmanaged(unmanaged bool) {
+func (g *Supervisor) setUnmanaged(unmanaged bool) {
 	g.Units.Unmanage(unmanaged)
 	_, members := g.Node.Dirty()
 	members.ReportUnmanaged(unmanaged)
 }
 
 // runByHand returns the items that run on this host while it is unmanaged, sorted.
-func (g *Group) runByHand() (names []string) {
+func (g *Supervisor) runByHand() (names []string) {
 	if !g.Units.Unmanaged() {
 		return nil
 	}
@@ -83,7 +83,7 @@ func (g *Group) runByHand() (names []string) {
 }
 
 // RunsByHand reports whether a member says that it is unmanaged, and runs a part of the service.
-func (g *Group) RunsByHand(ctx context.Context, id string) bool {
+func (g *Supervisor) RunsByHand(ctx context.Context, id string) bool {
 	s := g.Node.Status()
 	if id == s.ID {
 		return len(g.runByHand()) > 0

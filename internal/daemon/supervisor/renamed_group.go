@@ -18,7 +18,7 @@ const unstoppedRetry = 50 * time.Millisecond
 // RequestFencing enters this host as an unreleased holder in the groups that replace g in file, if g's service may still
 // run. Their logs know nothing of the holders under the old name. The caller has yet to give up g's claim, and a new
 // holder asks whom to fence only once it has the grant.
-func (g *Group) RequestFencing(ctx context.Context, file *config.Config, mayRun bool) (err error) {
+func (g *Supervisor) RequestFencing(ctx context.Context, file *config.Config, mayRun bool) (err error) {
 	if !mayRun {
 		return nil
 	}
@@ -34,7 +34,7 @@ func (g *Group) RequestFencing(ctx context.Context, file *config.Config, mayRun 
 }
 
 // requestFencingIn repeats the request to one group, which may be restarting, until ctx ends.
-func (h *Host) requestFencingIn(ctx context.Context, name string) error {
+func (h *Shared) requestFencingIn(ctx context.Context, name string) error {
 	err := errors.New("the group does not run")
 	for {
 		if node := h.NodeOf(name); node != nil {

@@ -39,7 +39,7 @@ var (
 
 // rig is the service of vm1, which has the lease of a cluster of one. Its agent does not run.
 type rig struct {
-	*Group
+	*Supervisor
 	t       *testing.T
 	running sync.WaitGroup
 	dog     watchdogtest.Kernel
@@ -62,7 +62,7 @@ func withRig(t *testing.T, file *config.Config, test func(*rig)) {
 		})
 		r.file.Store(file)
 		host := r.openHost()
-		r.Group = New(Config{
+		r.Supervisor = New(Config{
 			Host: host, Node: host.Cluster, Settings: r.file.Load, Active: r.file.Load, Scripts: hooks.NewRunner(file.Hooks, zap.NewNop()),
 			AwaitVIPs: func(context.Context) error { return nil }, OCF: ocf.System{}, Log: zap.NewNop(),
 		})
@@ -82,9 +82,9 @@ func (r *rig) must(err error) {
 	}
 }
 
-func (r *rig) openHost() *Host {
+func (r *rig) openHost() *Shared {
 	node := r.startNode()
-	h := &Host{Cluster: node, File: r.file.Load, Devices: fence.NewWatcher()}
+	h := &Shared{Cluster: node, File: r.file.Load, Devices: fence.NewWatcher()}
 	h.OpenRecord("boot", "", r.dog.Start(), zap.NewNop())
 	records, _ := node.Dirty()
 	h.Fencer = fencer.New(fencer.Config{

@@ -26,7 +26,7 @@ import (
 
 // Hooks runs the operator's scripts and units for the agent.
 type Hooks struct {
-	g         *Group
+	g         *Supervisor
 	notifying lease.Mutex // held during Run and stopAfterAgent
 	last      string      // the state of the last notify; guarded by notifying, like the next two
 	lastErr   error
@@ -120,7 +120,7 @@ func (x *Hooks) stopAfterAgent(ctx context.Context, reason string) (ofHooks, ofU
 
 // HookWarnings warns if next has no hooks left for what a hook has started on this host. The file's own warnings cover
 // the other missing hooks, and a group that leaves the file stops with its present ones.
-func (g *Group) HookWarnings(next *config.Config) []diag.Diagnostic {
+func (g *Supervisor) HookWarnings(next *config.Config) []diag.Diagnostic {
 	missing := services.MissingStops(next.Hooks)
 	if len(missing) == 0 || len(next.Hooks.States[string(agent.Master)]) > 0 || !next.HasVIP() || !g.Agent.State().Run.Hooked {
 		return nil
@@ -141,7 +141,7 @@ const ScriptCheckInterval = 10 * time.Second
 // watchScripts reports to the agent whether the scripts, the watchdog and the units can be started: every 10 s, and
 // when a unit changes. The check of the scripts may hang on disk I/O; when ctx is done, a hung check is
 // abandoned.
-func (g *Group) watchScripts(ctx context.Context) error {
+func (g *Supervisor) watchScripts(ctx context.Context) error {
 	var ofScripts error
 	seen := make(chan error, 1)
 	due := time.After(0)

@@ -27,9 +27,9 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// Host is what the services of all groups share. The caller sets the fields above Keeper, calls OpenRecord, and sets
+// Shared is what the services of all groups share. The caller sets the fields above Keeper, calls OpenRecord, and sets
 // Fencer.
-type Host struct {
+type Shared struct {
 	Cluster *election.Node        // of the default group
 	File    func() *config.Config // of all groups
 	// Devices has the results of the periodic tests of the fence devices.
@@ -48,9 +48,9 @@ type Host struct {
 	leftovers leftover.List
 }
 
-// Config holds the dependencies of a [Group]. All fields are required.
+// Config holds the dependencies of a [Supervisor]. All fields are required.
 type Config struct {
-	Host *Host
+	Host *Shared
 	Name string
 	Node *election.Node
 	// Settings returns the group's present configuration.
@@ -62,7 +62,7 @@ type Config struct {
 	// Monitor runs the group's health checks.
 	Monitor *health.Monitor
 	Systemd services.Systemd
-	OCF     ocf.Host
+	OCF     ocf.Runner
 	Log     *zap.Logger
 	// AwaitVIPs blocks until the VIPs are granted and no other machine serves them.
 	AwaitVIPs func(context.Context) error
@@ -76,8 +76,8 @@ type Config struct {
 	TestedPort func() uint16
 }
 
-// Group is one group's service on this host.
-type Group struct {
+// Supervisor is one group's service on this host.
+type Supervisor struct {
 	Config
 	Agent *agent.Agent // set by the caller before anything runs
 	Hooks *Hooks
@@ -86,7 +86,7 @@ type Group struct {
 	// Interruptions knows when those items do not listen yet, or restart.
 	Interruptions *services.Interruptions
 	// Dirty is the group's access to the records of all hosts.
-	Dirty *dirty.Group
+	Dirty *dirty.Access
 
 	// audit has the last findings about the units' files and ports.
 	audit      services.Audit
@@ -96,15 +96,15 @@ type Group struct {
 	// questions has the members that the running survey waits for.
 	questions questions
 	outage    outage
-	// startsSlowly is the last result of [Group.observeStart]. Only the agent's goroutine uses it.
+	// startsSlowly is the last result of [Supervisor.observeStart]. Only the agent's goroutine uses it.
 	startsSlowly bool
 	resources    *ocf.Set      // the OCF resources among Units
 	pausing      chan struct{} // semaphore: held while a pause is recorded and reported to the agent
 }
 
 // New returns a service that may not start yet.
-func New(c Config) *Group {
-	g := &Group{Config: c, resources: ocf.NewSet(c.OCF, c.Log), pausing: make(chan struct{}, 1)}
+func New(c Config) *Supervisor {
+	g := &Supervisor{Config: c, resources: ocf.NewSet(c.OCF, c.Log), pausing: make(chan struct{}, 1)}
 	g.Hooks = &Hooks{g: g}
 	g.Units = services.NewManager(c.Systemd, g.resources, c.Active().Services, c.Log)
 	g.Units.RequireProof(feature.IsExclusive(c.Active()))
@@ -117,16 +117,16 @@ func New(c Config) *Group {
 }
 
 // Record returns the record for the group's agent.
-func (g *Group) Record() Record { return Record{g} }
+func (g *Supervisor) Record() Record { return Record{g} }
 
 // handler answers other members: the record takes their questions and confirmations, and the device their fences.
 type handler struct {
-	*dirty.Group
+	*dirty.Access
 	fencer.Local
 }
 
 // Handler returns this host's end of the other members' calls about the group's service.
-func (g *Group) Handler() dirty.Handler { return handler{g.Dirty, g} }
+func (g *Supervisor) Handler() dirty.Handler { return handler{g.Dirty, g} }
 
 // Holders returns the holders for the group's agent.
-func (g *Group) Holders(of agent.Holders) Holders { return Holders{of, g} }
+func (g *Supervisor) Holders(of agent.Holders) Holders { return Holders{of, g} }

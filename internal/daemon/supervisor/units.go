@@ -18,7 +18,7 @@ import (
 // that runs only where the service has been started.
 
 // unitChecks returns a holder check for each unit of c.
-func (g *Group) unitChecks(c *config.Config) (all []health.Check) {
+func (g *Supervisor) unitChecks(c *config.Config) (all []health.Check) {
 	for _, s := range c.Services {
 		all = append(all, health.Check{Name: s.Unit, Holder: true, Interval: time.Second, Timeout: time.Minute, Probe: health.Own{
 			What: "unit " + s.Unit, Changed: g.Units.Changed, Try: func(context.Context) error { return g.Units.Check(s.Unit) },
@@ -31,7 +31,7 @@ func (g *Group) unitChecks(c *config.Config) (all []health.Check) {
 }
 
 // configure applies the part of the configuration that is in effect.
-func (g *Group) configure(_, active *config.Config) {
+func (g *Supervisor) configure(_, active *config.Config) {
 	g.Scripts.Set(active.Hooks)
 	g.Units.RequireProof(feature.IsExclusive(active))
 	g.Units.Set(active.Services, unitsOfOthers(g.Host.File(), g.Name))
@@ -51,7 +51,7 @@ func unitsOfOthers(file *config.Config, group string) (all []config.Service) {
 }
 
 // CheckService runs the holder checks and supervises the units for the agent, until ctx ends.
-func (g *Group) CheckService(ctx context.Context, x agent.StartChecks) {
+func (g *Supervisor) CheckService(ctx context.Context, x agent.StartChecks) {
 	var supervising sync.WaitGroup
 	defer supervising.Wait()
 	if !x.Up && !g.Agent.State().Service.Renotified {
@@ -68,7 +68,7 @@ func (g *Group) CheckService(ctx context.Context, x agent.StartChecks) {
 }
 
 // Restarted is the same method of the units, and also allows for a detached script that starts the service.
-func (g *Group) Restarted(ctx context.Context) time.Time {
+func (g *Supervisor) Restarted(ctx context.Context) time.Time {
 	last := g.Units.Restarted(ctx)
 	if started := g.Scripts.DetachedStart(); started.After(last) && !g.Agent.State().Service.Passed {
 		return started
@@ -77,7 +77,7 @@ func (g *Group) Restarted(ctx context.Context) time.Time {
 }
 
 // Environment returns the variables that check scripts have in common with hooks.
-func (g *Group) Environment() []string {
+func (g *Supervisor) Environment() []string {
 	state := g.Agent.State()
 	hooks := g.Active().Hooks
 	return []string{
@@ -90,7 +90,7 @@ func (g *Group) Environment() []string {
 }
 
 // Resume continues after `vipd restart` from the role of the last hook, and the last results of the checks.
-func (g *Group) Resume(hook agent.Hook, unitsStarted bool, checks []health.Result) {
+func (g *Supervisor) Resume(hook agent.Hook, unitsStarted bool, checks []health.Result) {
 	g.Hooks.last = string(hook.LastNotified())
 	if hook.Role != "" {
 		g.Units.Resume(unitsStarted && hook.Role == agent.Master, passedChecks(checks)...)

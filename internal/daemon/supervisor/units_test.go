@@ -32,7 +32,7 @@ func TestUnitChecksWatchLivenessOnlyWithThatKey(t *testing.T) {
 	port := netip.MustParseAddrPort("127.0.0.1:80")
 	c := configtest.Serving("", "192.0.2.1/24", "a.service", "b.service")
 	c.Services[1].Liveness = port
-	g := &Group{Units: services.NewManager(new(systemdtest.Host), ocf.NewSet(ocf.System{}, zap.NewNop()), c.Services, zap.NewNop())}
+	g := &Supervisor{Units: services.NewManager(new(systemdtest.Host), ocf.NewSet(ocf.System{}, zap.NewNop()), c.Services, zap.NewNop())}
 	var names []string
 	for _, check := range g.unitChecks(c) {
 		names = append(names, check.Name)
@@ -56,7 +56,7 @@ func TestCheckServiceAwaitsThePortOnlyAfterAStart(t *testing.T) {
 		"a hook that a reload has added": {renotified: true},
 	} {
 		file := configtest.Serving("", "192.0.2.1/24", "a.service")
-		g := &Group{Units: services.NewManager(new(systemdtest.Host), ocf.NewSet(ocf.System{}, zap.NewNop()), file.Services, zap.NewNop())}
+		g := &Supervisor{Units: services.NewManager(new(systemdtest.Host), ocf.NewSet(ocf.System{}, zap.NewNop()), file.Services, zap.NewNop())}
 		g.Monitor = health.NewMonitor(nil, zap.NewNop())
 		g.Agent = agent.New(agent.Config{Resume: &agent.State{Service: agent.Service{Renotified: c.renotified}}})
 		awaits := false
@@ -79,7 +79,7 @@ func TestUnitCheckFailsOnceItsUnitHasDied(t *testing.T) {
 		host := new(systemdtest.Host)
 		defer host.PowerOff()
 		c := configtest.Serving("", "192.0.2.1/24", "a.service")
-		g := &Group{Units: services.NewManager(host, ocf.NewSet(ocf.System{}, zap.NewNop()), c.Services, zap.NewNop())}
+		g := &Supervisor{Units: services.NewManager(host, ocf.NewSet(ocf.System{}, zap.NewNop()), c.Services, zap.NewNop())}
 		go g.Units.Run(t.Context())
 		if err := g.Units.Start(t.Context()); err != nil {
 			t.Fatal(err)

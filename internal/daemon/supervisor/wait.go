@@ -15,7 +15,7 @@ import (
 // have asked each host that may still run the service, and each must have given proof of its stop.
 
 // describeWait returns the diagnostic for a start that has no clearance yet.
-func (g *Group) describeWait(c agent.Clearance) diag.Diagnostic {
+func (g *Supervisor) describeWait(c agent.Clearance) diag.Diagnostic {
 	self := g.Settings().Node.Name
 	silent := g.Unanswered()
 	switch {
@@ -32,7 +32,7 @@ func (g *Group) describeWait(c agent.Clearance) diag.Diagnostic {
 
 // Unanswered returns the names of the hosts that the running survey has asked, and that have not answered.
 // It does not ask the election, which calls it.
-func (g *Group) Unanswered() []string {
+func (g *Supervisor) Unanswered() []string {
 	g.questions.mu.Lock()
 	defer g.questions.mu.Unlock()
 	return slices.Sorted(maps.Values(g.questions.open))
@@ -41,8 +41,8 @@ func (g *Group) Unanswered() []string {
 // surveying marks the context of a survey, since hosts are asked for other purposes too.
 type surveying struct{}
 
-// survey is [dirty.Group.Survey], and keeps track of its questions.
-func (g *Group) survey(ctx context.Context, unreleased []dirty.Identity) ([]dirty.Host, error) {
+// survey is [dirty.Access.Survey], and keeps track of its questions.
+func (g *Supervisor) survey(ctx context.Context, unreleased []dirty.Identity) ([]dirty.Suspect, error) {
 	defer g.questions.clear()
 	return g.Dirty.Survey(context.WithValue(ctx, surveying{}, true), unreleased)
 }

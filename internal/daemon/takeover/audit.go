@@ -17,8 +17,8 @@ import (
 // the clients, the standby also notices that the holder has lost the latter (Rule "cut off").
 
 // audit makes one test that is due, and reports whether there was one. More tests in one step could delay a failover.
-func (h *Host) audit(ctx context.Context, s pair.Status) bool {
-	a := asker{Host: h, peerMACs: s.PeerMACs}
+func (h *Watcher) audit(ctx context.Context, s pair.Status) bool {
+	a := asker{Watcher: h, peerMACs: s.PeerMACs}
 	for _, w := range h.watches {
 		if w.linkDown != nil {
 			continue
@@ -42,10 +42,10 @@ func (h *Host) audit(ctx context.Context, s pair.Status) bool {
 }
 
 // isSeparate reports whether a network can fail without the peer link.
-func (h *Host) isSeparate(key segmentKey) bool { return key.link != h.links.toPeer }
+func (h *Watcher) isSeparate(key segmentKey) bool { return key.link != h.links.toPeer }
 
 // isOwn returns a test for the addresses of the pair.
-func (h *Host) isOwn(s pair.Status) func(netip.Addr) bool {
+func (h *Watcher) isOwn(s pair.Status) func(netip.Addr) bool {
 	return func(ip netip.Addr) bool {
 		isVIP := slices.ContainsFunc(h.File().Floating(), func(a vip.Address) bool { return a.Prefix.Addr() == ip })
 		return isVIP || ip == addressOf(s.Peer)
@@ -55,7 +55,7 @@ func (h *Host) isOwn(s pair.Status) func(netip.Addr) bool {
 // auditSegment asks a reference, which is another machine on the network, or looks for more. The result says whether
 // either was due. A holder counts as cut off only if the peer misses the holder, and the holder cannot reach the
 // machine that the peer reaches.
-func (h *Host) auditSegment(ctx context.Context, a asker, s pair.Status, w *watch, segment *segment) bool {
+func (h *Watcher) auditSegment(ctx context.Context, a asker, s pair.Status, w *watch, segment *segment) bool {
 	if s.Mode == pair.Confirm && !h.isSeparate(segment.segmentKey) {
 		return false
 	}
@@ -96,14 +96,14 @@ func (h *Host) auditSegment(ctx context.Context, a asker, s pair.Status, w *watc
 //
 // If this host has had an answer since the first time, the peer misses this host for another cause, such as isolated
 // ports. The last machine may then merely have left the network, so the peer gets the time to notice the departure.
-func (h *Host) isLostAlone(s *segment, first, last time.Time) bool {
+func (h *Watcher) isLostAlone(s *segment, first, last time.Time) bool {
 	betweenChecks := time.Second + max(probeInterval(h.Detect()), time.Duration(len(h.watches))*packetGap)
 	peerWouldKnow := last.Sub(s.answered) > 2*betweenChecks+(vip.Questions+1)*lan.Timeout
 	return s.evidence() == lost && (s.answered.Before(first) || peerWouldKnow)
 }
 
 // references returns [pair.Sight.References].
-func (h *Host) references() map[netip.Addr][]netip.Addr {
+func (h *Watcher) references() map[netip.Addr][]netip.Addr {
 	all := make(map[netip.Addr][]netip.Addr)
 	for _, w := range h.watches {
 		for _, p := range w.probes {
@@ -137,7 +137,7 @@ func (w *watch) missedOn(key segmentKey, s pair.Status) (reference netip.Addr, m
 }
 
 // auditProbe tests whether this standby sees the holder answer.
-func (h *Host) auditProbe(ctx context.Context, a asker, w *watch, p *probe) {
+func (h *Watcher) auditProbe(ctx context.Context, a asker, w *watch, p *probe) {
 	interval := auditInterval
 	if h.isSeparate(p.segmentKey) {
 		interval = max(2*probeInterval(h.Detect()), time.Duration(len(h.watches))*packetGap)
@@ -174,14 +174,14 @@ func (h *Host) auditProbe(ctx context.Context, a asker, w *watch, p *probe) {
 	p.due = time.Now().Add(interval)
 }
 
-func (*Host) peerServes(ctx context.Context, w *watch) bool {
+func (*Watcher) peerServes(ctx context.Context, w *watch) bool {
 	ctx, cancel := context.WithTimeout(ctx, 2*lan.Timeout)
 	defer cancel()
 	return w.Served(ctx)
 }
 
 // cutOff makes this host hand over the groups that its peer misses on a segment.
-func (h *Host) cutOff(s pair.Status, segment *segment) {
+func (h *Watcher) cutOff(s pair.Status, segment *segment) {
 	for _, w := range h.watches {
 		if _, missed := w.missedOn(segment.segmentKey, s); missed {
 			w.setCutOff(segment, later(segment.answered, s.LastAnswer))
@@ -214,7 +214,7 @@ func (w *watch) clearCutOff() {
 }
 
 // sight returns what the peer should know.
-func (h *Host) sight(s pair.Status) (sight pair.Sight) {
+func (h *Watcher) sight(s pair.Status) (sight pair.Sight) {
 	sight.Rank = s.Rank
 	if s.Silent < h.Detect()/4 || !s.RankIsKnown { // a silent peer goes by the old one
 		sight.Rank = fencer.RankOf(h.File())

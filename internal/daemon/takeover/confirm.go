@@ -21,7 +21,7 @@ const electionTime = 5 * time.Second
 // Confirm takes an operator's word that neither vipd nor a service runs on a member, given by name or ID. Confirm does
 // nothing unless the member is this host's peer, and cannot elect this host. It succeeds only if all groups then have a
 // leader.
-func (h *Host) Confirm(ctx context.Context, member string) error {
+func (h *Watcher) Confirm(ctx context.Context, member string) error {
 	s := h.Votes.Status()
 	isPeer := s.Mode != "" && (member == s.Peer.Name || member == s.Peer.ID)
 	inContact := s.Active && s.Silent < h.Detect()/2 && !s.OneWay
@@ -46,7 +46,7 @@ func (h *Host) Confirm(ctx context.Context, member string) error {
 
 // TakeOverIdle takes over from a silent peer in the mode available, which a host with a stopped service does not do by
 // itself. After a failure, the caller finds no leader.
-func (h *Host) TakeOverIdle(ctx context.Context) {
+func (h *Watcher) TakeOverIdle(ctx context.Context) {
 	s := h.Votes.Status()
 	if s.Mode == "" || h.isLed() {
 		return
@@ -57,7 +57,7 @@ func (h *Host) TakeOverIdle(ctx context.Context) {
 }
 
 // obey takes over if [decide] allows that on an order, and the peer has not been in contact since the status s.
-func (h *Host) obey(ctx context.Context, s pair.Status, o order) (tookOver bool, _ error) {
+func (h *Watcher) obey(ctx context.Context, s pair.Status, o order) (tookOver bool, _ error) {
 	f := New(h.Config).lookOnce(ctx) // with observations of its own, since the loop may be fencing
 	f.order = o
 	d := decide(f)
@@ -71,11 +71,11 @@ func (h *Host) obey(ctx context.Context, s pair.Status, o order) (tookOver bool,
 	return err == nil, err
 }
 
-func (h *Host) isLed() bool {
-	return !slices.ContainsFunc(h.Groups(), func(g *Group) bool { return !g.Led() })
+func (h *Watcher) isLed() bool {
+	return !slices.ContainsFunc(h.Groups(), func(g *Watched) bool { return !g.Led() })
 }
 
-func (h *Host) awaitLeaders(ctx context.Context) error {
+func (h *Watcher) awaitLeaders(ctx context.Context) error {
 	detect := h.Detect()
 	ctx, cancel := context.WithTimeout(ctx, electionTime+4*detect)
 	defer cancel()
@@ -88,13 +88,13 @@ func (h *Host) awaitLeaders(ctx context.Context) error {
 }
 
 // lookOnce returns the facts that an order depends on: the state of the links, and for which groups the peer answers.
-func (h *Host) lookOnce(ctx context.Context) facts {
+func (h *Watcher) lookOnce(ctx context.Context) facts {
 	s := h.Votes.Status()
 	h.refresh(s, 0)
 	found := h.findPeer(ctx, s)
 	f := facts{Status: s, detect: h.Detect()}
 	for _, w := range h.watches {
-		g := groupFacts{Group: w.status, linkDown: w.linkDown, peer: absent}
+		g := groupFacts{Seat: w.status, linkDown: w.linkDown, peer: absent}
 		if slices.Contains(found, w) {
 			g.peer = seen
 		}
@@ -104,11 +104,11 @@ func (h *Host) lookOnce(ctx context.Context) facts {
 }
 
 // findPeer returns the groups for which the peer answers in the first round in which it answers at all.
-func (h *Host) findPeer(ctx context.Context, s pair.Status) []*watch {
+func (h *Watcher) findPeer(ctx context.Context, s pair.Status) []*watch {
 	if s.OneWay { // the peer says what it holds
 		return nil
 	}
-	a := asker{Host: h, peerMACs: s.PeerMACs, urgent: true}
+	a := asker{Watcher: h, peerMACs: s.PeerMACs, urgent: true}
 	probed := slices.DeleteFunc(slices.Clone(h.watches), func(w *watch) bool { return !w.canProbe(s) })
 	h.search.doubtful = true // so that no group stands for another
 	for range vip.Questions {

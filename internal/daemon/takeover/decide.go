@@ -47,7 +47,7 @@ const (
 
 // groupFacts are the facts about a group with VIPs.
 type groupFacts struct {
-	pair.Group
+	pair.Seat
 	wanted bool     // this host would serve more of the group after a takeover
 	idle   bool     // it has nothing to start there, so the group is no reason to fence or to ask for a confirmation
 	peer   sighting // whether the peer answers for the VIPs

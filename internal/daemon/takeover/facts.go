@@ -13,11 +13,11 @@ import (
 // release.go. It sends no packet.
 
 // facts collects what this host has observed.
-func (h *Host) facts(s pair.Status) facts {
+func (h *Watcher) facts(s pair.Status) facts {
 	f := facts{Status: s, detect: h.Detect(), misfit: h.File().PairMisfit(s.Mode)}
 	if s.Mode == pair.Fence {
 		h.Fencer.NoteNetwork(h.network(s))
-		f.canFence = slices.ContainsFunc(h.Groups(), func(g *Group) bool { return g.Active().Hooks.Agent != nil })
+		f.canFence = slices.ContainsFunc(h.Groups(), func(g *Watched) bool { return g.Active().Hooks.Agent != nil })
 		f.fence = h.Fencer.PeerCase(s)
 		f.proof = h.Fencer.Proof(s.Peer.ID)
 	}
@@ -33,9 +33,9 @@ func (h *Host) facts(s pair.Status) facts {
 	return f
 }
 
-func (h *Host) groupFacts(w *watch, s pair.Status) groupFacts {
+func (h *Watcher) groupFacts(w *watch, s pair.Status) groupFacts {
 	g := groupFacts{
-		Group:           w.status,
+		Seat:            w.status,
 		wanted:          w.isWanted(s),
 		peer:            h.sighting(w, s),
 		missed:          w.misses > 0,
@@ -68,7 +68,7 @@ func (w *watch) isWanted(s pair.Status) bool {
 }
 
 // network sums up whether this host reaches the clients of any group, and since when.
-func (h *Host) network(s pair.Status) fencer.Network {
+func (h *Watcher) network(s pair.Status) fencer.Network {
 	n := fencer.Network{CutOff: true, Troubled: h.stalled}
 	for _, w := range h.watches {
 		isLost := w.linkDown != nil || w.weakest() == lost
@@ -90,7 +90,7 @@ func (h *Host) network(s pair.Status) fencer.Network {
 // evidence says whether this host reaches the network of a group's clients. A host that has just started knows no machine
 // whose silence would tell, and its switch port may not forward yet. In the mode available, where it would take over, it
 // therefore counts as cut off until any machine has answered.
-func (h *Host) evidence(w *watch, s pair.Status) evidence {
+func (h *Watcher) evidence(w *watch, s pair.Status) evidence {
 	if s.Mode == pair.Available && !h.hasMet && w.isUntried() {
 		return lost
 	}

@@ -34,7 +34,7 @@ func intentWait(isLower bool) time.Duration {
 // intents hears the peer's intents.
 type intents struct {
 	last      atomic.Pointer[time.Time]         // when the last intent arrived; nil if none has
-	listeners map[segmentKey]context.CancelFunc // only [Host.run] uses them
+	listeners map[segmentKey]context.CancelFunc // only [Watcher.run] uses them
 }
 
 // isPending reports whether this host still waits because of the last intent.
@@ -55,7 +55,7 @@ func (i *intents) listenOnly(keys []segmentKey) {
 }
 
 // listenForIntents listens on the networks of all groups that this host might take.
-func (h *Host) listenForIntents(ctx context.Context, s pair.Status) {
+func (h *Watcher) listenForIntents(ctx context.Context, s pair.Status) {
 	var keys []segmentKey
 	for _, w := range h.watches {
 		if s.Mode == pair.Available && !w.status.Holds && w.canProbe(s) {
@@ -74,7 +74,7 @@ func (h *Host) listenForIntents(ctx context.Context, s pair.Status) {
 	}
 }
 
-func (h *Host) hearIntents(ctx context.Context, key segmentKey, peerMACs []string) {
+func (h *Watcher) hearIntents(ctx context.Context, key segmentKey, peerMACs []string) {
 	heard := func(from net.HardwareAddr) {
 		if slices.Contains(peerMACs, from.String()) {
 			h.intents.last.Store(new(time.Now()))
@@ -109,7 +109,7 @@ func intentsFor(watches []*watch, s pair.Status) (all []lan.Intent) {
 }
 
 // sendIntents only logs a failure, since a host that cannot send must not keep the service down.
-func (h *Host) sendIntents(ctx context.Context, all []lan.Intent) {
+func (h *Watcher) sendIntents(ctx context.Context, all []lan.Intent) {
 	for _, intent := range all {
 		if !h.Pace(ctx, intent.Link, true) {
 			return
@@ -121,7 +121,7 @@ func (h *Host) sendIntents(ctx context.Context, all []lan.Intent) {
 }
 
 // intentsOfRound returns the intents for the next round of probes, and notes whether a takeover may follow that round.
-func (h *Host) intentsOfRound(s pair.Status) []lan.Intent {
+func (h *Watcher) intentsOfRound(s pair.Status) []lan.Intent {
 	h.search.intends = s.Mode == pair.Available && h.search.hurry && intends(h.facts(s))
 	if !h.search.intends {
 		return nil
@@ -134,9 +134,9 @@ func (h *Host) intentsOfRound(s pair.Status) []lan.Intent {
 // extendIntent keeps sending while a takeover is stored and its groups elect this host, which may take long. The
 // sending ends when this host holds those groups, when the takeover can no longer start a lease, or when stop is
 // called.
-func (h *Host) extendIntent(ctx context.Context, f facts, d decision) (stop context.CancelFunc) {
+func (h *Watcher) extendIntent(ctx context.Context, f facts, d decision) (stop context.CancelFunc) {
 	ctx, stop = context.WithTimeout(ctx, 2*f.detect)
-	isTaken := func(g pair.Group) bool { return !g.Holds && !slices.Contains(d.except, g.Name) }
+	isTaken := func(g pair.Seat) bool { return !g.Holds && !slices.Contains(d.except, g.Name) }
 	taken := slices.DeleteFunc(slices.Clone(h.watches), func(w *watch) bool {
 		return f.Mode != pair.Available || f.OneWay || !isTaken(w.status) || !w.canProbe(f.Status)
 	})

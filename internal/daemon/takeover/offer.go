@@ -20,7 +20,7 @@ import (
 // "let go" and "serve"). The probes then go unanswered, and the standby takes over as after any failure.
 
 // offerOn returns the offer for the next probe on a network; nil if the holder should stay whatever it says.
-func (h *Host) offerOn(w *watch, p *probe, s pair.Status) *lan.Offer {
+func (h *Watcher) offerOn(w *watch, p *probe, s pair.Status) *lan.Offer {
 	missedElsewhere := slices.ContainsFunc(w.probes, func(other *probe) bool {
 		return other.link != p.link && other.service.missed >= vip.Questions
 	})
@@ -44,7 +44,7 @@ func (h *Host) offerOn(w *watch, p *probe, s pair.Status) *lan.Offer {
 
 // promisesFence reports whether this host will fence a holder that lets go. Such a holder gives up even the networks
 // that it still serves, and this host could take none of them without the device.
-func (h *Host) promisesFence(s pair.Status) bool {
+func (h *Watcher) promisesFence(s pair.Status) bool {
 	h.Fencer.Inquire(dirty.Identity(s.Peer))
 	return h.search.wouldFence && !h.search.fenceFailed && h.Fencer.DeviceAnswers(s)
 }
@@ -60,7 +60,7 @@ func (w *watch) bid() pair.Bid {
 }
 
 // bids returns the bids for the reports to the peer. They stand in for the offers where calls pass in one direction.
-func (h *Host) bids(s pair.Status) map[string]pair.Bid {
+func (h *Watcher) bids(s pair.Status) map[string]pair.Bid {
 	if s.Mode != pair.Available || !s.OneWay {
 		return nil
 	}
@@ -93,7 +93,7 @@ type heardOffer struct {
 }
 
 // listen lets a holder hear the offers of a peer that it cannot reach, also while it waits to be fenced.
-func (h *Host) listen(ctx context.Context, w *watch, s pair.Status) {
+func (h *Watcher) listen(ctx context.Context, w *watch, s pair.Status) {
 	awaitsFence := s.Mode == pair.Fence && s.Suspended
 	if s.Mode == pair.Confirm || (!w.status.Holds && !awaitsFence) {
 		w.endListening()
@@ -108,7 +108,7 @@ func (h *Host) listen(ctx context.Context, w *watch, s pair.Status) {
 		w.listeners = append(w.listeners, l)
 		h.listening.Go(func() { l.hearOffers(ctx, h.Network) })
 		if s.Mode == pair.Available {
-			h.listening.Go(func() { l.watchClients(ctx, h.Network, w.Group, h.Detect()) })
+			h.listening.Go(func() { l.watchClients(ctx, h.Network, w.Watched, h.Detect()) })
 		}
 	}
 }
@@ -142,7 +142,7 @@ func (l *listener) hearOffers(ctx context.Context, network lan.Network) {
 }
 
 // watchClients looks once after each offer, so the holder of a dead peer pays nothing.
-func (l *listener) watchClients(ctx context.Context, network lan.Network, g *Group, timeout time.Duration) {
+func (l *listener) watchClients(ctx context.Context, network lan.Network, g *Watched, timeout time.Duration) {
 	for {
 		select {
 		case <-l.heard:
@@ -158,7 +158,7 @@ func (l *listener) watchClients(ctx context.Context, network lan.Network, g *Gro
 }
 
 // weighOffers fills in the facts that follow from the peer's offers.
-func (h *Host) weighOffers(w *watch, s pair.Status, g *groupFacts) {
+func (h *Watcher) weighOffers(w *watch, s pair.Status, g *groupFacts) {
 	var bid pair.Bid
 	if s.OneWay {
 		g.offered = slices.Contains(s.Theirs.Healthy, w.status.Name)
@@ -189,7 +189,7 @@ func (h *Host) weighOffers(w *watch, s pair.Status, g *groupFacts) {
 }
 
 // whyUnserved returns how this host confirms what an offer misses, or "" if it does not.
-func (h *Host) whyUnserved(w *watch, l *listener, offer *heardOffer) string {
+func (h *Watcher) whyUnserved(w *watch, l *listener, offer *heardOffer) string {
 	if offer.Unanswered && l.ignores.Load() {
 		return "this host answers no client on " + l.link
 	}

@@ -25,7 +25,7 @@ func probeInterval(detect time.Duration) time.Duration {
 
 // asker sends the requests of one step.
 type asker struct {
-	*Host
+	*Watcher
 	peerMACs []string // as the peer has last told them
 	// silentPeer is the status during a search. Only then can the peer have a MAC address that it has not told.
 	silentPeer *pair.Status

@@ -25,7 +25,7 @@ type findings struct {
 }
 
 // publish replaces the findings, and tells the peer what this host sees.
-func (h *Host) publish(f facts, waits diag.Diagnostic) {
+func (h *Watcher) publish(f facts, waits diag.Diagnostic) {
 	name := h.File().Node.Name
 	found := findings{waits: waits, unanswered: h.unanswered(f.Status)}
 	h.search.wouldFence = f.Mode == pair.Fence && wouldFence(f)
@@ -56,7 +56,7 @@ func (h *Host) publish(f facts, waits diag.Diagnostic) {
 }
 
 // unanswered returns a diagnostic for each group whose holder no longer answers this host's pings on some network.
-func (h *Host) unanswered(s pair.Status) (all []diag.Diagnostic) {
+func (h *Watcher) unanswered(s pair.Status) (all []diag.Diagnostic) {
 	for _, w := range h.probed(s) {
 		if i := slices.IndexFunc(w.probes, func(p *probe) bool { return p.service.unanswered >= vip.Questions }); i >= 0 {
 			all = append(all, diag.PeerDropsIP(s.Peer.Name, w.probes[i].vips[0]))
@@ -67,13 +67,13 @@ func (h *Host) unanswered(s pair.Status) (all []diag.Diagnostic) {
 
 // expectsProbes reports whether the file suggests that the probes work for one of some groups. Behind a load balancer or
 // in a cloud they cannot, and nothing can be done about a warning.
-func (h *Host) expectsProbes(mode pair.Mode, groups []string) bool {
+func (h *Watcher) expectsProbes(mode pair.Mode, groups []string) bool {
 	return mode == pair.Available && slices.ContainsFunc(h.watches, func(w *watch) bool {
 		return slices.Contains(groups, w.status.Name) && !config.IsUnchecked(w.cfg)
 	})
 }
 
-func (h *Host) diagnose() []diag.Diagnostic {
+func (h *Watcher) diagnose() []diag.Diagnostic {
 	found := h.found.Load()
 	if found == nil {
 		return nil
@@ -85,13 +85,13 @@ func (h *Host) diagnose() []diag.Diagnostic {
 }
 
 // stillWaits reports false as soon as the peer is back or this host has taken over, which the next step may notice later.
-func (h *Host) stillWaits() bool {
+func (h *Watcher) stillWaits() bool {
 	s := h.Votes.Status()
 	return len(s.Lacks) > 0 && facts{Status: s, detect: h.Detect()}.isApart()
 }
 
 // Obstacles returns what would keep this host from taking over, for its readiness report.
-func (h *Host) Obstacles(context.Context) []hostreport.Problem {
+func (h *Watcher) Obstacles(context.Context) []hostreport.Problem {
 	if found := h.found.Load(); found != nil {
 		return found.obstacles
 	}

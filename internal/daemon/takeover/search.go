@@ -68,7 +68,7 @@ type sightings struct {
 }
 
 // needed returns how many probes must fail.
-func (h *Host) needed(mode pair.Mode) int {
+func (h *Watcher) needed(mode pair.Mode) int {
 	switch {
 	case !h.search.doubtful:
 		return vip.Questions
@@ -79,7 +79,7 @@ func (h *Host) needed(mode pair.Mode) int {
 }
 
 // sighting says whether the peer serves a group.
-func (h *Host) sighting(w *watch, s pair.Status) sighting {
+func (h *Watcher) sighting(w *watch, s pair.Status) sighting {
 	switch {
 	case s.OneWay && slices.Contains(s.Theirs.Holds, w.status.Name):
 		return seen
@@ -99,19 +99,19 @@ func (w *watch) canProbe(s pair.Status) bool {
 	return len(w.probes) > 0 && len(s.PeerMACs) > 0 && w.linkDown == nil
 }
 
-func (h *Host) seeks(s pair.Status) bool {
+func (h *Watcher) seeks(s pair.Status) bool {
 	return slices.ContainsFunc(h.watches, func(w *watch) bool { return w.isWanted(s) })
 }
 
 // isInconclusive reports whether the next round should follow at once.
-func (h *Host) isInconclusive(s pair.Status) bool {
+func (h *Watcher) isInconclusive(s pair.Status) bool {
 	isUnsure := slices.ContainsFunc(h.probed(s), func(w *watch) bool { return !w.status.Holds && !w.next.After(w.probed) })
 	isFading := slices.ContainsFunc(h.watches, func(w *watch) bool { return w.network == fading && w.linkDown == nil })
 	return isUnsure || isFading
 }
 
 // probed returns the groups in which the peer's answer matters.
-func (h *Host) probed(s pair.Status) []*watch {
+func (h *Watcher) probed(s pair.Status) []*watch {
 	seeks := h.seeks(s)
 	return slices.DeleteFunc(slices.Clone(h.watches), func(w *watch) bool {
 		matters := seeks
@@ -124,13 +124,13 @@ func (h *Host) probed(s pair.Status) []*watch {
 
 // round sends the probes that are due. A round takes [lan.Timeout] even if this host cannot ask, so that a process that
 // was stalled hears from its peer first.
-func (h *Host) round(ctx context.Context, s pair.Status) {
+func (h *Watcher) round(ctx context.Context, s pair.Status) {
 	probed := h.probed(s)
 	due := slices.DeleteFunc(slices.Clone(probed), func(w *watch) bool {
 		again := h.search.hurry && !w.status.Holds && w.misses > 0
 		return !again && time.Now().Before(w.next)
 	})
-	a := asker{Host: h, peerMACs: s.PeerMACs, silentPeer: &s, urgent: h.search.hurry || s.Silent < 3*h.Detect()}
+	a := asker{Watcher: h, peerMACs: s.PeerMACs, silentPeer: &s, urgent: h.search.hurry || s.Silent < 3*h.Detect()}
 	intents := h.intentsOfRound(s)
 	if len(due) == 0 && !h.search.hurry {
 		h.checkSegments(ctx, a, s, false)
@@ -154,7 +154,7 @@ func (h *Host) round(ctx context.Context, s pair.Status) {
 }
 
 // lookAll returns the groups for which the peer answers.
-func (h *Host) lookAll(ctx context.Context, a asker, s pair.Status, due []*watch) (found []*watch) {
+func (h *Watcher) lookAll(ctx context.Context, a asker, s pair.Status, due []*watch) (found []*watch) {
 	maxAge := verifyInterval
 	if s.Silent < s.Mode.SilenceLimit(h.Detect()) { // a hung peer's gate is still open
 		maxAge = forever
@@ -181,7 +181,7 @@ func (h *Host) lookAll(ctx context.Context, a asker, s pair.Status, due []*watch
 
 // sample returns the groups to probe. Under vip.announce_rate, one after the other stands for all until the peer has
 // been seen: the probes of many groups would delay a failover by seconds.
-func (h *Host) sample(due []*watch) []*watch {
+func (h *Watcher) sample(due []*watch) []*watch {
 	limited := slices.ContainsFunc(due, func(w *watch) bool { return w.cfg.VIP.AnnounceRate > 0 })
 	holds := slices.ContainsFunc(due, func(w *watch) bool { return w.status.Holds })
 	if !limited || holds || h.search.doubtful || len(due) <= vip.Questions {
@@ -215,7 +215,7 @@ func (w *watch) look(ctx context.Context, a asker, s pair.Status, maxAge time.Du
 }
 
 // note records the result of a probe, one of so many groups'.
-func (h *Host) note(w *watch, s pair.Status, answered bool, groups int) {
+func (h *Watcher) note(w *watch, s pair.Status, answered bool, groups int) {
 	now := time.Now()
 	w.probed = now
 	w.next = now.Add(max(probeInterval(h.Detect()), time.Duration(groups)*packetGap) - lan.Timeout)
@@ -241,7 +241,7 @@ func (h *Host) note(w *watch, s pair.Status, answered bool, groups int) {
 
 // noteRival follows a peer that holds too. When the rival has gone, the neighbours may still have its MAC address, so
 // the first miss causes an announcement.
-func (h *Host) noteRival(w *watch, s pair.Status) {
+func (h *Watcher) noteRival(w *watch, s pair.Status) {
 	switch {
 	case w.misses == 0 && w.rivalSince.IsZero():
 		w.rivalSince = w.lastSeen
@@ -261,7 +261,7 @@ func (h *Host) noteRival(w *watch, s pair.Status) {
 
 // checkSegments renews the evidence that is a second old or fading, or with now all. The probes that were sent without a
 // network prove nothing.
-func (h *Host) checkSegments(ctx context.Context, a asker, s pair.Status, now bool) {
+func (h *Watcher) checkSegments(ctx context.Context, a asker, s pair.Status, now bool) {
 	if s.Mode == pair.Confirm {
 		return
 	}

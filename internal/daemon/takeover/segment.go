@@ -173,7 +173,7 @@ func (s *segment) survey(ctx context.Context, a asker, isOwn func(netip.Addr) bo
 		isNeeded := n.Gateway || len(s.references) < maxReferences || s.misses > 0
 		return isKnown || !isNeeded || isOwn(n.Addr) || a.isPeer(n.MAC)
 	})
-	// The router is noted before any request, because [Host.auditProbe] needs it where no machine has answered.
+	// The router is noted before any request, because [Watcher.auditProbe] needs it where no machine has answered.
 	if len(candidates) > 0 && candidates[0].Gateway {
 		s.router = candidates[0].Addr
 	}

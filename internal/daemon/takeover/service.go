@@ -55,13 +55,13 @@ func listensAt(all []netstate.Listener, at netip.AddrPort) bool {
 }
 
 // listeningPorts returns the ports of the group's service on which one of some sockets listens at a VIP.
-func (g *Group) listeningPorts(all []netstate.Listener, ip netip.Addr) []uint16 {
+func (g *Watched) listeningPorts(all []netstate.Listener, ip netip.Addr) []uint16 {
 	return slices.DeleteFunc(g.ServicePorts(), func(port uint16) bool { return !listensAt(all, netip.AddrPortFrom(ip, port)) })
 }
 
 // isService reports whether a request for an address is one for the group's service, given this host's sockets. Where
 // the file does not say what the service is, it is whatever listens there. A VIP without any socket serves only ping.
-func (g *Group) isService(all []netstate.Listener, at netip.AddrPort) bool {
+func (g *Watched) isService(all []netstate.Listener, at netip.AddrPort) bool {
 	switch known := g.listeningPorts(all, at.Addr()); {
 	case len(known) > 0 || len(g.Active().Services) > 0:
 		return slices.Contains(known, at.Port())
@@ -78,7 +78,7 @@ type ownSockets struct {
 }
 
 // servicePorts returns [pair.Sight.ServicePorts]. It guesses none.
-func (h *Host) servicePorts() map[netip.Addr]uint16 {
+func (h *Watcher) servicePorts() map[netip.Addr]uint16 {
 	told := make(map[netip.Addr]uint16)
 	for _, w := range h.watches {
 		if !w.status.Holds || len(w.ServicePorts()) == 0 {

@@ -110,7 +110,7 @@ func TestHostThatServedNobodyDoesNotBlameItsSuccessorAtOnce(t *testing.T) {
 		w.ignores = true
 		w.offer = &lan.Offer{Unanswered: true}
 		w.after(3*time.Second, func() {
-			w.own = pair.Group{Lacks: true, Gains: true, Healthy: true}
+			w.own = pair.Seat{Lacks: true, Gains: true, Healthy: true}
 			w.answered = true
 		})
 		w.after(secondChance, func() {

@@ -29,8 +29,8 @@ import (
 	"github.com/vipd/vipd/vip/lan"
 )
 
-// Group is what a takeover needs of a group. It stays the same while the group runs.
-type Group struct {
+// Watched is what a takeover needs of a group. It stays the same while the group runs.
+type Watched struct {
 	Active func() *config.Config      // the configuration in effect
 	Led    func() bool                // the group has a leader
 	Served func(context.Context) bool // that leader says that it has bound the VIPs
@@ -49,13 +49,13 @@ type Group struct {
 	MayStart     func() bool // the service needs no further write to the cluster's log
 }
 
-// Config holds the dependencies of a [Host]. All fields are required.
+// Config holds the dependencies of a [Watcher]. All fields are required.
 type Config struct {
 	Votes   pair.Votes
 	Changed func() <-chan struct{} // closed when the host joins a pair, and at other changes of the cluster
 	Detect  func() time.Duration
 	File    func() *config.Config
-	Groups  func() []*Group
+	Groups  func() []*Watched
 	Network lan.Network
 	Fencer  *fencer.Fencer
 	// Pace waits until one more packet may leave an interface, and reports false if ctx is done first.
@@ -63,16 +63,16 @@ type Config struct {
 	Log  *zap.Logger
 }
 
-// Host watches the peer in one loop. While the two are in contact, it tests what a takeover would need (audit.go). Once
+// Watcher watches the peer in one loop. While the two are in contact, it tests what a takeover would need (audit.go). Once
 // the peer is silent, the host searches for the peer (search.go), and acts on what [decide] and [whyRelease] make of
 // the results.
-type Host struct {
+type Watcher struct {
 	Config
 
 	found      atomic.Pointer[findings] // of the last step, for the status; nil without a pair
 	probeFails atomic.Bool              // the last probe for the VIPs could not be sent
 
-	// Only [Host.run] uses these.
+	// Only [Watcher.run] uses these.
 	search    search                  // of the present silence; zero while the hosts are in contact
 	stalled   time.Time               // when this process last resumed after a stall, in which it may have missed reports
 	hasMet    bool                    // this process has been in contact with the peer
@@ -85,18 +85,18 @@ type Host struct {
 }
 
 // New returns a host whose feature has yet to run.
-func New(cfg Config) *Host {
-	h := &Host{Config: cfg, links: links{network: cfg.Network}, segments: make(map[segmentKey]*segment)}
+func New(cfg Config) *Watcher {
+	h := &Watcher{Config: cfg, links: links{network: cfg.Network}, segments: make(map[segmentKey]*segment)}
 	h.intents.listeners = make(map[segmentKey]context.CancelFunc)
 	return h
 }
 
 // Feature returns the feature of the host.
-func (h *Host) Feature() feature.Feature {
+func (h *Watcher) Feature() feature.Feature {
 	return feature.Feature{Name: "takeover", Run: h.run, Diagnose: feature.Local(h.diagnose)}
 }
 
-func (h *Host) run(ctx context.Context) error {
+func (h *Watcher) run(ctx context.Context) error {
 	defer h.listening.Wait()
 	for ctx.Err() == nil {
 		// The channels are taken before the status is read, so that no change in between is missed.
@@ -123,7 +123,7 @@ func (h *Host) run(ctx context.Context) error {
 }
 
 // step does what is due, and returns the delay until the next one.
-func (h *Host) step(ctx context.Context, s pair.Status) time.Duration {
+func (h *Watcher) step(ctx context.Context, s pair.Status) time.Duration {
 	suspect := suspectAfter(s.Mode, h.Detect())
 	h.hasMet = h.hasMet || s.OneWay || (s.Active && s.Silent < suspect) // the silence also counts from the start
 	switch {
@@ -146,7 +146,7 @@ func (h *Host) step(ctx context.Context, s pair.Status) time.Duration {
 }
 
 // endSearch forgets all that was observed during a silence, so that none of it counts as evidence in the next.
-func (h *Host) endSearch() {
+func (h *Watcher) endSearch() {
 	h.search = search{}
 	h.intents.listenOnly(nil)
 	h.intents.last.Store(nil)
@@ -166,7 +166,7 @@ func (h *Host) endSearch() {
 }
 
 // stepInContact reports whether more may be due.
-func (h *Host) stepInContact(ctx context.Context, s pair.Status) bool {
+func (h *Watcher) stepInContact(ctx context.Context, s pair.Status) bool {
 	h.endSearch()
 	h.refresh(s, 2*time.Second)
 	h.release(h.facts(s))
@@ -195,7 +195,7 @@ func suspectAfter(mode pair.Mode, detect time.Duration) time.Duration {
 }
 
 // stepApart looks for the peer, and acts.
-func (h *Host) stepApart(ctx context.Context, s pair.Status) time.Duration {
+func (h *Watcher) stepApart(ctx context.Context, s pair.Status) time.Duration {
 	detect := h.Detect()
 	pause := min(max(detect/4, lan.Timeout/2), time.Second)
 	// The peer has reported since the last step, so this is a new silence, and the old probes do not count.
@@ -261,7 +261,7 @@ func (h *Host) stepApart(ctx context.Context, s pair.Status) time.Duration {
 }
 
 // consider decides, and says what this host waits for. The failure of the last attempt says more than the next one.
-func (h *Host) consider(f facts) decision {
+func (h *Watcher) consider(f facts) decision {
 	d := decide(f)
 	switch {
 	case d.isDue && h.search.due.IsZero():
@@ -281,7 +281,7 @@ func (h *Host) consider(f facts) decision {
 const retryInterval = 2 * time.Second
 
 // act takes over, once it has the proof that the decision needs.
-func (h *Host) act(ctx context.Context, f facts, d decision) (pause time.Duration) {
+func (h *Watcher) act(ctx context.Context, f facts, d decision) (pause time.Duration) {
 	// The probes justify one attempt. The next attempt needs a new series.
 	h.search.rounds = 0
 	h.search.hurry = false
@@ -305,7 +305,7 @@ func (h *Host) act(ctx context.Context, f facts, d decision) (pause time.Duratio
 	return pause
 }
 
-func (h *Host) takeOver(ctx context.Context, f facts, d decision) error {
+func (h *Watcher) takeOver(ctx context.Context, f facts, d decision) error {
 	// The intents go on from before the write, so that a slow disk leaves no gap in which the peer takes over too.
 	withdraw := h.extendIntent(ctx, f, d)
 	err := h.Votes.TakeOver(f.Contact, d.reason, d.except...)
@@ -316,7 +316,7 @@ func (h *Host) takeOver(ctx context.Context, f facts, d decision) error {
 }
 
 // fence asks the fencer for proof that the peer is off.
-func (h *Host) fence(ctx context.Context, peer dirty.Identity) (proof string, _ error) {
+func (h *Watcher) fence(ctx context.Context, peer dirty.Identity) (proof string, _ error) {
 	device, exists := h.Fencer.Agent(peer)
 	if !exists {
 		return "", errNoAgent
@@ -335,7 +335,7 @@ func (h *Host) fence(ctx context.Context, peer dirty.Identity) (proof string, _ 
 }
 
 // release gives up what this host should not keep, and takes back what its peer has not taken.
-func (h *Host) release(f facts) {
+func (h *Watcher) release(f facts) {
 	if mayResume(f) {
 		h.Log.Warn("the other host has not taken over, so this host serves again")
 		h.Votes.Resume()

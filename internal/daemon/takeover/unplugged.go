@@ -10,7 +10,7 @@ import (
 
 // noteUnplugged looks for such a bridge among a group's networks. Neither sign would do alone. The other machines may
 // merely be off, and spanning tree may have another path than the port without a carrier.
-func (h *Host) noteUnplugged(w *watch, peerSilence time.Duration) {
+func (h *Watcher) noteUnplugged(w *watch, peerSilence time.Duration) {
 	i := slices.IndexFunc(w.segments, func(s *segment) bool {
 		return s.cable != "" && s.evidence() == lost && !h.links.state(s.cable).Carrier
 	})

@@ -20,8 +20,8 @@ import (
 
 // watch is what this host has observed for one group with VIPs.
 type watch struct {
-	*Group
-	status pair.Group     // the group's votes and health at the last step
+	*Watched
+	status pair.Seat      // the group's votes and health at the last step
 	cfg    *config.Config // from which the next three follow
 
 	probes   []*probe   // one for each network on which the VIPs are announced
@@ -90,7 +90,7 @@ func (l *links) check(name string, ignoreCarrier bool) error {
 }
 
 // refresh brings the watches in line with the groups, and reads the interfaces if they are older than maxAge.
-func (h *Host) refresh(s pair.Status, maxAge time.Duration) {
+func (h *Watcher) refresh(s pair.Status, maxAge time.Duration) {
 	reread := time.Since(h.links.read) >= maxAge
 	if reread {
 		h.links.reset(addressOf(s.Peer))
@@ -98,7 +98,7 @@ func (h *Host) refresh(s pair.Status, maxAge time.Duration) {
 	var current []*watch
 	for _, g := range h.Groups() {
 		cfg := g.Active()
-		i := slices.IndexFunc(s.Groups, func(status pair.Group) bool { return status.Name == cfg.Group })
+		i := slices.IndexFunc(s.Groups, func(status pair.Seat) bool { return status.Name == cfg.Group })
 		if i < 0 {
 			continue
 		}
@@ -118,21 +118,21 @@ func (h *Host) refresh(s pair.Status, maxAge time.Duration) {
 	h.watches = current
 }
 
-func addressOf(peer pair.Host) netip.Addr {
+func addressOf(peer pair.Member) netip.Addr {
 	address, _ := netip.ParseAddrPort(peer.Address) // Raft dials it
 	return address.Addr()
 }
 
-func (h *Host) watchOf(g *Group) *watch {
+func (h *Watcher) watchOf(g *Watched) *watch {
 	for _, w := range h.watches {
-		if w.Group == g {
+		if w.Watched == g {
 			return w
 		}
 	}
-	return &watch{Group: g, missedSince: make(map[*segment]time.Time)}
+	return &watch{Watched: g, missedSince: make(map[*segment]time.Time)}
 }
 
-func (w *watch) setStatus(status pair.Group) {
+func (w *watch) setStatus(status pair.Seat) {
 	if status.Holds != w.status.Holds {
 		w.sightings = sightings{}
 		for _, p := range w.probes { // what the peer answered in an earlier tenure says nothing about its next one
@@ -179,7 +179,7 @@ func (w *watch) announceAfterSplit(s pair.Status) {
 
 // examine finds the networks of a group's clients, and whether this host is attached to any. Those of a VIP on lo, and of
 // a group without an address, are behind the default route or on the peer's network.
-func (h *Host) examine(w *watch, s pair.Status) {
+func (h *Watcher) examine(w *watch, s pair.Status) {
 	var keys []segmentKey
 	var problems []error
 	vips := make(map[segmentKey][]netip.Addr)
@@ -216,7 +216,7 @@ func (h *Host) examine(w *watch, s pair.Status) {
 	w.setProbes(vips)
 }
 
-func (h *Host) segment(key segmentKey) *segment {
+func (h *Watcher) segment(key segmentKey) *segment {
 	if h.segments[key] == nil {
 		h.segments[key] = &segment{segmentKey: key}
 	}

@@ -47,9 +47,9 @@ var (
 
 // world is a standby with one group and a gateway. Its peer has served, and falls silent when the test begins.
 type world struct {
-	*Host
+	*Watcher
 	began   time.Time
-	group   *Group
+	group   *Watched
 	device  fencer.Device
 	changed wait.Broadcast
 
@@ -57,7 +57,7 @@ type world struct {
 
 	mu     sync.Mutex
 	status pair.Status
-	own    pair.Group
+	own    pair.Seat
 	cfg    *config.Config
 
 	heard      bool // the peer is not silent
@@ -123,7 +123,7 @@ func (w *world) Status() pair.Status {
 	s := w.status
 	own := w.own
 	own.PeerLeads = w.heard && !own.Holds
-	s.Groups = []pair.Group{own}
+	s.Groups = []pair.Seat{own}
 	if w.heard {
 		s.Contact = time.Now().UnixNano()
 	}
@@ -149,7 +149,7 @@ func (w *world) Suspend() {
 	w.change(func() {
 		w.released = time.Since(w.began)
 		w.suspensions++
-		w.own = pair.Group{Keeps: true, Lacks: true, Gains: true, Healthy: true}
+		w.own = pair.Seat{Keeps: true, Lacks: true, Gains: true, Healthy: true}
 		w.status.Active = false
 		w.status.Suspended = true
 	})
@@ -167,7 +167,7 @@ func (w *world) Resume() {
 func (w *world) Release(string, string) {
 	w.change(func() {
 		w.released = time.Since(w.began)
-		w.own = pair.Group{Lacks: true}
+		w.own = pair.Seat{Lacks: true}
 	})
 }
 
@@ -187,7 +187,7 @@ func (w *world) setUnplugged(reason string, attached time.Time) {
 	})
 }
 
-func (w *world) hold()        { w.own = pair.Group{Holds: true, Keeps: true, Healthy: true} }
+func (w *world) hold()        { w.own = pair.Seat{Holds: true, Keeps: true, Healthy: true} }
 func (w *world) beUnhealthy() { w.own.Healthy = false }
 
 func (w *world) is(flag *bool) (set bool) {
@@ -270,7 +270,7 @@ func (w *world) ping(p lan.Ping) bool {
 	return false
 }
 
-// Ping is not for this package, which must ask [Group].Answers.
+// Ping is not for this package, which must ask [Watched].Answers.
 func (*world) Ping(lan.Ping) bool { panic("a ping past its owner") }
 
 func answers(o *lanwatch.Outside) func(lan.Ping) bool {
@@ -351,10 +351,10 @@ func (w *world) fence(context.Context, dirty.Order) error {
 func newWorld(mode pair.Mode) *world {
 	w := &world{
 		status: pair.Status{
-			Mode: mode, Peer: pair.Host{Name: "vm1", Address: "10.0.0.4:7600"}, PeerMACs: []string{peerMAC.String()},
+			Mode: mode, Peer: pair.Member{Name: "vm1", Address: "10.0.0.4:7600"}, PeerMACs: []string{peerMAC.String()},
 			Active: true, PeerIsWhole: true, RankIsKnown: true,
 		},
-		own: pair.Group{Lacks: true, Gains: true, Healthy: true},
+		own: pair.Seat{Lacks: true, Gains: true, Healthy: true},
 		cfg: new(config.Config),
 	}
 	w.asksFor = 80
@@ -363,7 +363,7 @@ func newWorld(mode pair.Mode) *world {
 	if mode == pair.Fence {
 		w.cfg.Hooks.Agent = &fence.Device{Timeout: fenceTimeout}
 	}
-	w.group = &Group{
+	w.group = &Watched{
 		Active:       w.file,
 		Led:          func() bool { return true },
 		Served:       func(context.Context) bool { return true },
@@ -376,12 +376,12 @@ func newWorld(mode pair.Mode) *world {
 		IsStopped:    func() bool { return false },
 		MayStart:     func() bool { return true },
 	}
-	w.Host = New(Config{
+	w.Watcher = New(Config{
 		Votes:   w,
 		Changed: w.changed.Next,
 		Detect:  func() time.Duration { return detect },
 		File:    w.file,
-		Groups:  func() []*Group { return []*Group{w.group} },
+		Groups:  func() []*Watched { return []*Watched{w.group} },
 		Network: w,
 		Fencer:  w.newFencer(),
 		Pace:    func(context.Context, string, bool) bool { return true },

@@ -17,13 +17,13 @@ import (
 const thirdVoterDelay = 2 * time.Second
 
 // ExpectsDefaultPair reports whether the cluster will become a pair by itself, judged by this host's file.
-func (w *Keeper) ExpectsDefaultPair() bool {
+func (w *Provider) ExpectsDefaultPair() bool {
 	file := w.Settings()
 	return file.Witness.URL == "" && !file.AllowTwoVoters && w.Node.Roster.IsDefaultPairDue()
 }
 
 // FormDefaultPair forms that pair whenever it is due and this host leads, until ctx is done.
-func (w *Keeper) FormDefaultPair(ctx context.Context) error {
+func (w *Provider) FormDefaultPair(ctx context.Context) error {
 	isDue := func() bool { return w.Node.Leading() && w.ExpectsDefaultPair() }
 	for ctx.Err() == nil {
 		changed := w.Node.NextChange()
@@ -46,7 +46,7 @@ func (w *Keeper) FormDefaultPair(ctx context.Context) error {
 }
 
 // addDefaultPair first asks the other host, which may be down.
-func (w *Keeper) addDefaultPair(ctx context.Context) error {
+func (w *Provider) addDefaultPair(ctx context.Context) error {
 	if err := w.Node.Witness.TryStore(ctx, pair.Default.URL()); err != nil {
 		return err
 	}

@@ -18,8 +18,8 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// Keeper adds the cluster's witness, and checks that all hosts can use it.
-type Keeper struct {
+// Provider adds the cluster's witness, and checks that all hosts can use it.
+type Provider struct {
 	Node     *election.Node // of the default group
 	Settings func() *config.Config
 	TryStore func(ctx context.Context, url string) error
@@ -30,7 +30,7 @@ type Keeper struct {
 }
 
 // Add adds a witness after all hosts have tested the store.
-func (w *Keeper) Add(ctx context.Context, at string) error {
+func (w *Provider) Add(ctx context.Context, at string) error {
 	if err := w.Node.Witness.TryStore(ctx, at); err != nil {
 		return err
 	}
@@ -38,7 +38,7 @@ func (w *Keeper) Add(ctx context.Context, at string) error {
 }
 
 // Try tests from this host whether a store can keep a witness, or whether its file allows the mode of a pair.
-func (w *Keeper) Try(ctx context.Context, at string) error {
+func (w *Provider) Try(ctx context.Context, at string) error {
 	if pair.IsURL(at) {
 		mode, err := pair.ParseURL(at)
 		if err != nil {
@@ -52,7 +52,7 @@ func (w *Keeper) Try(ctx context.Context, at string) error {
 // Run adds the configured witness once the cluster has two hosts. It does so
 // only once, so that an operator can remove the witness permanently. Testing a
 // store costs hundreds of requests, so retries back off, up to a minute.
-func (w *Keeper) Run(ctx context.Context) error {
+func (w *Provider) Run(ctx context.Context) error {
 	var next, asked time.Time
 	attempts := 0
 	for wait.Poll(ctx, w.Node.NextChange, w.isInUse) {
@@ -76,7 +76,7 @@ func (w *Keeper) Run(ctx context.Context) error {
 }
 
 // isInUse reports whether there is a witness in the file or in the cluster, or still a warning about one.
-func (w *Keeper) isInUse() bool {
+func (w *Provider) isInUse() bool {
 	return w.Settings().Witness.URL != "" || w.Node.Witness.Status().ID != "" || len(w.Diagnostics()) > 0
 }
 
@@ -90,7 +90,7 @@ const witnessCheckInterval = 30 * time.Second
 // checkPeers returns a warning if another host cannot use the witness's store although
 // this host can, for example because it joined without credentials. Otherwise
 // it returns nil.
-func (w *Keeper) checkPeers(ctx context.Context, now cluster.WitnessStatus) *diag.Diagnostic {
+func (w *Provider) checkPeers(ctx context.Context, now cluster.WitnessStatus) *diag.Diagnostic {
 	if now.ID == "" || now.Trouble != "" {
 		return nil
 	}
@@ -105,7 +105,7 @@ func (w *Keeper) checkPeers(ctx context.Context, now cluster.WitnessStatus) *dia
 }
 
 // addConfigured tries to add the configured witness, and records any failure.
-func (w *Keeper) addConfigured(ctx context.Context, at string) {
+func (w *Provider) addConfigured(ctx context.Context, at string) {
 	err := w.Add(ctx, at)
 	if err == nil || ctx.Err() != nil {
 		return
@@ -118,14 +118,14 @@ func (w *Keeper) addConfigured(ctx context.Context, at string) {
 
 // isMissing reports whether this host leads a cluster of at least two hosts,
 // all reachable, to which the witness at a URL has yet to be added.
-func (w *Keeper) isMissing(ctx context.Context, at string) bool {
+func (w *Provider) isMissing(ctx context.Context, at string) bool {
 	s := w.Node.Status()
 	allReachable := !slices.ContainsFunc(s.Members, func(m cluster.MemberStatus) bool { return m.Contact < 0 || m.Contact > s.Detect })
 	return s.Leading && len(s.Members) > 1 && w.Node.Membership.IsWitnessDue(ctx, at) && allReachable
 }
 
 // Diagnostics reports a witness that cannot be added, or that another host cannot use.
-func (w *Keeper) Diagnostics() (all []diag.Diagnostic) {
+func (w *Provider) Diagnostics() (all []diag.Diagnostic) {
 	for _, d := range []*diag.Diagnostic{w.refused.Load(), w.peerWarning.Load()} {
 		if d != nil {
 			all = append(all, *d)

@@ -27,7 +27,7 @@ type cleanAnswer struct {
 // applyCleanAnswers remembers the suspects that have just answered that they are clean, and removes the findings of the
 // silent ones whose earlier answer still counts. found has the finding for each of list, or nil. The survey must have
 // read the records after this host's mark was committed.
-func (g *Group) applyCleanAnswers(list []*suspect, found []*Host, want Run, markedAt time.Time) {
+func (g *Access) applyCleanAnswers(list []*suspect, found []*Suspect, want Run, markedAt time.Time) {
 	term := g.daemon.Lease()
 	valid := make(map[string]cleanAnswer)
 	g.mu.Lock()
@@ -49,6 +49,6 @@ func (g *Group) applyCleanAnswers(list []*suspect, found []*Host, want Run, mark
 }
 
 // isUnanswered reports whether h is the finding for a dirty host that has not answered. h may be nil.
-func (h *Host) isUnanswered() bool {
+func (h *Suspect) isUnanswered() bool {
 	return h != nil && (h.Finding == Silent || h.Finding == Returning || h.Finding == Mute)
 }

@@ -53,7 +53,7 @@ type machine struct {
 	*site
 	Writer
 	keeper *Keeper
-	groups map[string]*Group
+	groups map[string]*Access
 
 	note, stopFailure                string
 	addresses, hosts                 []string
@@ -105,12 +105,12 @@ func (m *machine) start(boot string) {
 		m.process.Kill()
 	}
 	m.process = m.dog.Start()
-	m.keeper, m.groups = NewKeeper(m, boot, m.process, zap.NewNop()), make(map[string]*Group)
+	m.keeper, m.groups = NewKeeper(m, boot, m.process, zap.NewNop()), make(map[string]*Access)
 }
 
 func (m *machine) identity() Identity { return Identity{m.ID, m.Name, m.Address} }
 
-func (m *machine) in(name string) *Group {
+func (m *machine) in(name string) *Access {
 	if m.groups[name] == nil {
 		m.groups[name] = m.keeper.Group(name, m, groupDaemon{m, name})
 	}
@@ -211,7 +211,7 @@ func hooksOnly(r Report) Report { r.Items, r.Listed = nil, nil; return r }
 var findings = [...]string{"silent", "returning", "mute", "stopping", "failed", "serving", "unverified", "resetting", "unmanaged"}
 
 // finds checks the result of a survey, such as "vm1 failed: busy".
-func (m *machine) finds(group string, r Report, want string) []Host {
+func (m *machine) finds(group string, r Report, want string) []Suspect {
 	m.t.Helper()
 	m.in(group).Report(r)
 	hosts, err := m.in(group).Survey(m.t.Context(), m.Scope().Unreleased)
@@ -332,7 +332,7 @@ func (m *machine) Ask(_ context.Context, id string, q Question) (Answer, error) 
 	if err != nil {
 		return Answer{}, err
 	}
-	return (&Group{keeper: o.keeper, members: o}).Answer(q), nil
+	return (&Access{keeper: o.keeper, members: o}).Answer(q), nil
 }
 
 // Reserve and FenceFrom are for the fencer. The records start no fence.

@@ -15,13 +15,13 @@ import (
 // confirmation itself, and only to its failed stops. Another host writes the confirmation into the record only if the
 // confirmed host is down.
 
-// ErrUnknownHost is the error of [Group.Confirm] for a host that is no member, and not on record.
+// ErrUnknownHost is the error of [Access.Confirm] for a host that is no member, and not on record.
 var ErrUnknownHost = errors.New("no such host")
 
 // Confirm takes an operator's word about a host, given by name or ID; "" is this host. If the host is silent, the
 // confirmation covers all resources of the group. Otherwise it covers the failed stops, and what no group looks after
 // there. changed reports whether anything was on record.
-func (g *Group) Confirm(ctx context.Context, who string) (changed bool, err error) {
+func (g *Access) Confirm(ctx context.Context, who string) (changed bool, err error) {
 	records, err := g.readForConfirmation(ctx, who)
 	if err != nil {
 		return false, err
@@ -55,7 +55,7 @@ func (g *Group) Confirm(ctx context.Context, who string) (changed bool, err erro
 // readForConfirmation returns the present records. That can take seconds without a leader, and the operator's word is
 // not about a stop that fails meanwhile, so such a failure is an error. Another host's failure that arrives at once is
 // no news, since this host's copy of the log may only have lagged.
-func (g *Group) readForConfirmation(ctx context.Context, who string) ([]Record, error) {
+func (g *Access) readForConfirmation(ctx context.Context, who string) ([]Record, error) {
 	began := time.Now()
 	before, _ := g.failureOn(who, g.keeper.Records())
 	g.daemon.CatchUp(ctx)
@@ -70,8 +70,8 @@ func (g *Group) readForConfirmation(ctx context.Context, who string) ([]Record, 
 	return records, nil
 }
 
-// failureOn returns the failed stop of a host that is named as for [Group.Confirm], and whether that is this host.
-func (g *Group) failureOn(who string, records []Record) (failure string, isOwn bool) {
+// failureOn returns the failed stop of a host that is named as for [Access.Confirm], and whether that is this host.
+func (g *Access) failureOn(who string, records []Record) (failure string, isOwn bool) {
 	concerns := g.concerns()
 	if self := g.keeper.log.Self(); who == "" || who == self.Name || who == self.ID {
 		return firstFailure(filter(g.keeper.ownRuns(), concerns)), true
@@ -83,7 +83,7 @@ func (g *Group) failureOn(who string, records []Record) (failure string, isOwn b
 }
 
 // confirmOther writes the proof for a host, unless the host knows better.
-func (g *Group) confirmOther(ctx context.Context, s suspect, p proof) error {
+func (g *Access) confirmOther(ctx context.Context, s suspect, p proof) error {
 	// The member itself is asked first, since a proof that this host writes could clear a run that the member sees
 	// running.
 	if s.peer.ID != "" {
@@ -103,7 +103,7 @@ func (g *Group) confirmOther(ctx context.Context, s suspect, p proof) error {
 
 // confirmOn leaves a confirmation to the member that it is about. done is false if the member is down, or has no group
 // to which it could pass the confirmation.
-func (g *Group) confirmOn(ctx context.Context, s suspect, p proof) (done bool, err error) {
+func (g *Access) confirmOn(ctx context.Context, s suspect, p proof) (done bool, err error) {
 	runs := func(r Run) bool { return !r.Left && p.covers(r) }
 	a, err := g.ask(ctx, s, Question{})
 	// A host that the cluster's leader hears is not down, even if this one cannot reach it. The confirmation is then
@@ -125,7 +125,7 @@ func (g *Group) confirmOn(ctx context.Context, s suspect, p proof) (done bool, e
 }
 
 // ConfirmHere implements [Handler].
-func (g *Group) ConfirmHere(ctx context.Context) error {
+func (g *Access) ConfirmHere(ctx context.Context) error {
 	concerns := g.concerns()
 	// The runs are read before the confirmation removes them, to tell the operator if none was a failed stop.
 	runs := filter(g.keeper.answer(Question{}).Runs, func(r Run) bool { return concerns(r) && !r.Serves })

@@ -46,7 +46,7 @@ func (s suspect) timeout(group string) (longest time.Duration) {
 
 // watch begins or continues the wait for each suspect with a watchdog. The list must come from the leader's log. A holder
 // that has recorded its stop and not its release is recorded as released.
-func (g *Group) watch(ctx context.Context, list []*suspect, want Run) {
+func (g *Access) watch(ctx context.Context, list []*suspect, want Run) {
 	// The lease is read before a wait begins, so that the whole wait lies within this host's lease.
 	term := g.daemon.Lease()
 	expiries := make(map[string]expiry)
@@ -74,7 +74,7 @@ func (g *Group) watch(ctx context.Context, list []*suspect, want Run) {
 }
 
 // expire turns the waits that are over into proofs. No other host can have had the lease within one term.
-func (g *Group) expire() {
+func (g *Access) expire() {
 	now := time.Now()
 	// The lease is read after the time, which shows that it was still held when the wait was over.
 	term := g.daemon.Lease()
@@ -91,7 +91,7 @@ func (g *Group) expire() {
 }
 
 // awaitReset changes the finding for a host that only its watchdog can fence.
-func (g *Group) awaitReset(h *Host) {
+func (g *Access) awaitReset(h *Suspect) {
 	g.mu.Lock()
 	e, watched := g.expiries[h.ID]
 	g.mu.Unlock()

@@ -19,7 +19,7 @@ import (
 // To mark a host is to record it as dirty for all that it is about to start. A group is exclusive if the log has all
 // that may run in it; otherwise the log has only its failed stops.
 
-// Daemon is what a [Group] needs of the daemon that it runs in. Package internal/daemon/supervisor implements it.
+// Daemon is what a [Access] needs of the daemon that it runs in. Package internal/daemon/supervisor implements it.
 type Daemon interface {
 	// Defers reports whether a silent host is not to be fenced yet, given [Members.Outage]. It does not block.
 	Defers(host Identity, lasted, led time.Duration) bool
@@ -44,8 +44,8 @@ type Daemon interface {
 	Runs(ctx context.Context, id string) bool
 }
 
-// Group is one group's access to the records. Its methods are safe for concurrent use.
-type Group struct {
+// Access is one group's access to the records. Its methods are safe for concurrent use.
+type Access struct {
 	// name is "" for the default group.
 	name    string
 	keeper  *Keeper
@@ -62,27 +62,27 @@ type Group struct {
 	proofs []*proof
 	// expiries has, by ID, the running waits for other hosts' watchdogs.
 	expiries map[string]expiry
-	// proved wakes [Group.Run] for a new element of proofs.
+	// proved wakes [Access.Run] for a new element of proofs.
 	proved wait.Signal
 }
 
-// Group adds a group, which [Group.End] must remove before another of that name is added.
-func (k *Keeper) Group(name string, members Members, daemon Daemon) *Group {
+// Group adds a group, which [Access.End] must remove before another of that name is added.
+func (k *Keeper) Group(name string, members Members, daemon Daemon) *Access {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.groups[name] = &Group{name: name, keeper: k, members: members, daemon: daemon, proved: wait.NewSignal()}
+	k.groups[name] = &Access{name: name, keeper: k, members: members, daemon: daemon, proved: wait.NewSignal()}
 	return k.groups[name]
 }
 
 // Report records what the agent knows about this host. It does not block.
-func (g *Group) Report(r Report) { g.keeper.change(func(o *own) { o.update(g.name, r) }, g.name) }
+func (g *Access) Report(r Report) { g.keeper.change(func(o *own) { o.update(g.name, r) }, g.name) }
 
 // Reconfigured says that [Daemon.Watchdog] may have changed. It does not block.
-func (g *Group) Reconfigured() { g.keeper.guard.due.Send() }
+func (g *Access) Reconfigured() { g.keeper.guard.due.Send() }
 
 // Mark returns once the log has the last report of a group with a watchdog. The call must precede the entry that makes
 // this host the holder, since a successor has no proof for a holder without a record.
-func (g *Group) Mark(ctx context.Context) error {
+func (g *Access) Mark(ctx context.Context) error {
 	if g.daemon.Watchdog().Device == "" {
 		return nil
 	}
@@ -91,7 +91,7 @@ func (g *Group) Mark(ctx context.Context) error {
 }
 
 // publish arms the watchdog, if the group has one, and writes the last report to the log.
-func (g *Group) publish(ctx context.Context) ([]Record, error) {
+func (g *Access) publish(ctx context.Context) ([]Record, error) {
 	// The device comes first: a successor trusts a timeout in the record, so the device must be armed by the time the
 	// record is committed.
 	if err := g.guard(); err != nil {
@@ -101,10 +101,10 @@ func (g *Group) publish(ctx context.Context) ([]Record, error) {
 }
 
 // End says that the agent has ended. What may still run stays on record.
-func (g *Group) End() { g.keeper.change(func(o *own) { o.end(g.name) }) }
+func (g *Access) End() { g.keeper.change(func(o *own) { o.end(g.name) }) }
 
 // Answer implements [Handler].
-func (g *Group) Answer(q Question) Answer {
+func (g *Access) Answer(q Question) Answer {
 	if q.Leaver != "" {
 		return g.answerLeaver(q)
 	}
@@ -112,7 +112,7 @@ func (g *Group) Answer(q Question) Answer {
 }
 
 // want returns what this host would start, and the report from which that follows.
-func (g *Group) want() (Run, Report) {
+func (g *Access) want() (Run, Report) {
 	var r Report
 	var hosts []string
 	g.keeper.mu.Lock()
@@ -127,7 +127,7 @@ func (g *Group) want() (Run, Report) {
 
 // Inherited reports whether the group's service may run on this host from before its agent began, and whether a hook has
 // started it.
-func (g *Group) Inherited() (mayRun, hooked bool) {
+func (g *Access) Inherited() (mayRun, hooked bool) {
 	g.keeper.mu.Lock()
 	defer g.keeper.mu.Unlock()
 	runs := filter(g.keeper.own.left, func(r Run) bool { return r.Service && r.Group == g.name })
@@ -135,7 +135,7 @@ func (g *Group) Inherited() (mayRun, hooked bool) {
 }
 
 // TakeReset returns the group's items after whose failed stop the watchdog has reset this host, each only once.
-func (g *Group) TakeReset() (items []string) {
+func (g *Access) TakeReset() (items []string) {
 	g.keeper.mu.Lock()
 	defer g.keeper.mu.Unlock()
 	o := &g.keeper.own
@@ -149,7 +149,7 @@ func (g *Group) TakeReset() (items []string) {
 }
 
 // Awaited reports whether another host waits for the stop of what the group runs on this one.
-func (g *Group) Awaited() bool {
+func (g *Access) Awaited() bool {
 	g.keeper.mu.Lock()
 	defer g.keeper.mu.Unlock()
 	p := g.keeper.own.parts[g.name]
@@ -157,13 +157,13 @@ func (g *Group) Awaited() bool {
 }
 
 // Suspects reports whether the log has another host as dirty for a resource of the group. It does not block.
-func (g *Group) Suspects() bool {
+func (g *Access) Suspects() bool {
 	want, _ := g.want()
 	return slices.ContainsFunc(g.gather(g.keeper.Records(), nil, want, true), func(s *suspect) bool { return len(s.runs) > 0 })
 }
 
 // Failures returns the hosts, this one included, that have failed to stop a resource of the group. It does not block.
-func (g *Group) Failures() (hosts []Host) {
+func (g *Access) Failures() (hosts []Suspect) {
 	concerns := g.concerns()
 	self := g.keeper.log.Self()
 	for _, r := range append(filter(g.keeper.Records(), func(r Record) bool { return !self.owns(r) }), Record{Writer: self, Runs: g.keeper.ownRuns()}) {
@@ -173,7 +173,7 @@ func (g *Group) Failures() (hosts []Host) {
 			items = union(items, run.Items)
 		}
 		if failure := firstFailure(runs); failure != "" {
-			hosts = append(hosts, Host{
+			hosts = append(hosts, Suspect{
 				Identity: Identity{r.ID, r.Name, r.Address}, Finding: Failed, Failure: failure,
 				Items: strings.Join(items, ", "), ItemCount: len(items),
 			})
@@ -184,7 +184,7 @@ func (g *Group) Failures() (hosts []Host) {
 
 // concerns returns a test for the runs that an operator sees in this group. The default group has those of the groups
 // that do not run here.
-func (g *Group) concerns() func(Run) bool {
+func (g *Access) concerns() func(Run) bool {
 	want, _ := g.want()
 	g.keeper.mu.Lock()
 	running := slices.Collect(maps.Keys(g.keeper.own.parts))
@@ -194,7 +194,7 @@ func (g *Group) concerns() func(Run) bool {
 	}
 }
 
-// The limits of [Group.Flush].
+// The limits of [Access.Flush].
 const (
 	cleanFlush  = time.Second
 	failedFlush = 10 * time.Second
@@ -202,7 +202,7 @@ const (
 
 // Flush blocks until the log has this host's last report, for a limited time. After a failed stop, Flush also tells the
 // other hosts, whose copies of the log may lag.
-func (g *Group) Flush(ctx context.Context) {
+func (g *Access) Flush(ctx context.Context) {
 	own := func(r Run) bool { return r.Group == g.name }
 	failed := firstFailure(filter(g.keeper.ownRuns(), own)) != ""
 	limit := cleanFlush

@@ -28,7 +28,7 @@ type Keeper struct {
 	turn          chan struct{} // semaphore: held while the own record is written
 	// due wakes [Keeper.Run] after a change of own.
 	due wait.Signal
-	// inherited wakes [Group.ProbeUnlisted] once the record of an earlier process has been read.
+	// inherited wakes [Access.ProbeUnlisted] once the record of an earlier process has been read.
 	inherited wait.Broadcast
 	// guard is the host's watchdog, which all groups share.
 	guard *watchdogGuard
@@ -41,7 +41,7 @@ type Keeper struct {
 	// own is what may run on this host. The log's record follows from it.
 	own own
 	// groups has the groups by name. Each group that has a part in own is among them.
-	groups map[string]*Group
+	groups map[string]*Access
 	// seen has records from the leader's answers and from callers. One counts only while it is newer than this host's
 	// copy of the log, which may lag.
 	seen []Record
@@ -58,17 +58,17 @@ type Keeper struct {
 	// which may not be on the disk yet.
 	endedClean string
 
-	// leaving says that this host shuts down, and has begun [Group.Leave].
+	// leaving says that this host shuts down, and has begun [Access.Leave].
 	leaving        bool
 	leavers        map[string]time.Time // when each member has last said that it leaves
 	quorumEndHeard time.Time            // when a leaving member has last said that the quorum ends with it
 }
 
 // NewKeeper returns the keeper of a host. boot identifies its present boot, and may be empty.
-func NewKeeper(log Log, boot string, dog watchdog.Host, messages *zap.Logger) *Keeper {
+func NewKeeper(log Log, boot string, dog watchdog.Kernel, messages *zap.Logger) *Keeper {
 	k := &Keeper{
 		log: log, boot: boot, process: rand.Text()[:12], turn: make(chan struct{}, 1), due: wait.NewSignal(),
-		own: newOwn(), groups: make(map[string]*Group), leavers: make(map[string]time.Time),
+		own: newOwn(), groups: make(map[string]*Access), leavers: make(map[string]time.Time),
 	}
 	k.useWatchdog(dog, messages)
 	return k

@@ -13,7 +13,7 @@ import (
 
 // lapse removes the findings of the silent hosts whose failed stop no longer counts. found has the finding for each of
 // list, or nil. The caller's group is not exclusive.
-func (g *Group) lapse(list []*suspect, found []*Host, want Run) {
+func (g *Access) lapse(list []*suspect, found []*Suspect, want Run) {
 	term := g.members.Scope().Term
 	for i, s := range list {
 		if found[i] == nil || found[i].Finding != Silent || s.needsProof() {

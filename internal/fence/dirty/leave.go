@@ -25,7 +25,7 @@ const (
 // Leave is called on the default group when this host shuts down, and all its groups have ended. If the quorum ends
 // with this host, Leave has the others stop their services with fencing, and blocks until the log has those stops or
 // urgent is true.
-func (g *Group) Leave(ctx context.Context, urgent func() bool) {
+func (g *Access) Leave(ctx context.Context, urgent func() bool) {
 	k := g.keeper
 	k.mu.Lock()
 	k.leaving = true // before the first question, so that of two members that leave, one knows of the other
@@ -61,7 +61,7 @@ func (k *Keeper) isAwaited() bool {
 }
 
 // askAll returns the answers of the members that give one in time, by ID.
-func (g *Group) askAll(ctx context.Context, q Question) map[string]Answer {
+func (g *Access) askAll(ctx context.Context, q Question) map[string]Answer {
 	ctx, cancel := context.WithTimeout(ctx, max(briefAnswer, min(g.members.Scope().Detect, time.Second)))
 	defer cancel()
 	var mu sync.Mutex
@@ -82,7 +82,7 @@ func (g *Group) askAll(ctx context.Context, q Question) map[string]Answer {
 
 // endsQuorum reports whether there is a quorum now, and none without the members that leave. Only the leader knows
 // whether one that does not answer this host is down.
-func (g *Group) endsQuorum(answers map[string]Answer) bool {
+func (g *Access) endsQuorum(answers map[string]Answer) bool {
 	scope := g.members.Scope()
 	self := g.keeper.log.Self().ID
 	absent := answers[scope.Leader].Absent
@@ -99,7 +99,7 @@ func (g *Group) endsQuorum(answers map[string]Answer) bool {
 }
 
 // absent returns the members that are down, or have just said that they leave: the log learns that only after their end.
-func (g *Group) absent() (ids []string) {
+func (g *Access) absent() (ids []string) {
 	peers := g.members.Peers()
 	detect := g.members.Scope().Detect
 	g.keeper.mu.Lock()
@@ -112,8 +112,8 @@ func (g *Group) absent() (ids []string) {
 	return ids
 }
 
-// answerLeaver answers the questions of [Group.Leave].
-func (g *Group) answerLeaver(q Question) Answer {
+// answerLeaver answers the questions of [Access.Leave].
+func (g *Access) answerLeaver(q Question) Answer {
 	k := g.keeper
 	a := Answer{Absent: g.absent()}
 	k.mu.Lock()
@@ -137,7 +137,7 @@ func (g *Group) answerLeaver(q Question) Answer {
 func (p *part) stopsForLeaver() bool { return p.Fenced && !p.Lingers }
 
 // QuorumEnding reports whether this host must stop the group's service now, while the log can still record that.
-func (g *Group) QuorumEnding() bool {
+func (g *Access) QuorumEnding() bool {
 	k := g.keeper
 	k.mu.Lock()
 	defer k.mu.Unlock()

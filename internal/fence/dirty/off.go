@@ -80,7 +80,7 @@ func (k *Keeper) recordOff(ctx context.Context) (err error) {
 }
 
 // withoutOff records that proof for a suspect, and returns the others.
-func (g *Group) withoutOff(ctx context.Context, list []*suspect) ([]*suspect, error) {
+func (g *Access) withoutOff(ctx context.Context, list []*suspect) ([]*suspect, error) {
 	term := g.members.Scope().Term
 	i := slices.IndexFunc(list, func(s *suspect) bool { return g.keeper.IsOff(s.ID) })
 	if i < 0 {

@@ -44,7 +44,7 @@ func (s suspect) proof(covers func(Run) bool, term uint64) proof {
 
 // recordRelease removes a host from the group's unreleased holders. A machine that has joined again is removed under
 // both its IDs.
-func (g *Group) recordRelease(ctx context.Context, p proof) error {
+func (g *Access) recordRelease(ctx context.Context, p proof) error {
 	if p.former != "" {
 		if err := g.members.Acquit(ctx, p.former, p.term); err != nil {
 			return err
@@ -54,7 +54,7 @@ func (g *Group) recordRelease(ctx context.Context, p proof) error {
 }
 
 // remember keeps what a fence of each suspect would prove.
-func (g *Group) remember(list []*suspect, want Run) {
+func (g *Access) remember(list []*suspect, want Run) {
 	surveyed := make(map[string]proof)
 	term := g.members.Scope().Term
 	for _, s := range list {
@@ -67,7 +67,7 @@ func (g *Group) remember(list []*suspect, want Run) {
 
 // Fenced says that a host of the last survey is fenced. The proof is recorded in the background, with or without the
 // lease.
-func (g *Group) Fenced(id string) {
+func (g *Access) Fenced(id string) {
 	g.mu.Lock()
 	p, found := g.surveyed[id]
 	g.mu.Unlock()
@@ -77,7 +77,7 @@ func (g *Group) Fenced(id string) {
 }
 
 // addProof has a proof recorded in the background.
-func (g *Group) addProof(p proof) {
+func (g *Access) addProof(p proof) {
 	g.mu.Lock()
 	g.proofs = append(g.proofs, &p)
 	g.mu.Unlock()
@@ -85,7 +85,7 @@ func (g *Group) addProof(p proof) {
 }
 
 // Run records the proofs until ctx is done.
-func (g *Group) Run(ctx context.Context) error {
+func (g *Access) Run(ctx context.Context) error {
 	for {
 		var retry <-chan time.Time
 		if g.recordProofs(ctx) != nil {
@@ -101,7 +101,7 @@ func (g *Group) Run(ctx context.Context) error {
 }
 
 // recordProofs makes one attempt to record the fences so far.
-func (g *Group) recordProofs(ctx context.Context) error {
+func (g *Access) recordProofs(ctx context.Context) error {
 	g.mu.Lock()
 	proofs := slices.Clone(g.proofs)
 	g.mu.Unlock()
@@ -119,7 +119,7 @@ func (g *Group) recordProofs(ctx context.Context) error {
 }
 
 // record writes a proof to the cluster's log and to the group's.
-func (g *Group) record(ctx context.Context, p proof) error {
+func (g *Access) record(ctx context.Context, p proof) error {
 	return cmp.Or(g.keeper.clear(ctx, p), g.recordRelease(ctx, p))
 }
 
@@ -141,7 +141,7 @@ func IsVoid(err error) bool { return errors.Is(err, ErrProved) || errors.Is(err,
 // CancelOnProof returns a context that ends with the cause [ErrProved] once this host's copies of the logs have lost
 // what they have against a host now. If they have nothing, they may only lag, and the context does not end by itself.
 // The caller must call stop.
-func (g *Group) CancelOnProof(ctx context.Context, id string) (_ context.Context, stop func()) {
+func (g *Access) CancelOnProof(ctx context.Context, id string) (_ context.Context, stop func()) {
 	var watching sync.WaitGroup
 	ctx, cancel := context.WithCancelCause(ctx)
 	if g.onRecord(id) {
@@ -163,7 +163,7 @@ func (g *Group) CancelOnProof(ctx context.Context, id string) (_ context.Context
 
 // IsProvedSinceSurvey reports whether the log has lost what the last survey found against a host. The cluster's leader
 // is asked, since this host's copy may lag. In doubt the result is false.
-func (g *Group) IsProvedSinceSurvey(ctx context.Context, id string) bool {
+func (g *Access) IsProvedSinceSurvey(ctx context.Context, id string) bool {
 	g.mu.Lock()
 	surveyed := g.surveyed[id]
 	g.mu.Unlock()
@@ -177,7 +177,7 @@ func (g *Group) IsProvedSinceSurvey(ctx context.Context, id string) bool {
 }
 
 // onRecord reports whether this host's copies of the logs have anything against a host. It does not block.
-func (g *Group) onRecord(id string) bool {
+func (g *Access) onRecord(id string) bool {
 	want, _ := g.want()
 	suspects := g.gather(g.keeper.Records(), g.members.Scope().Unreleased, want, true)
 	return slices.ContainsFunc(suspects, func(s *suspect) bool {

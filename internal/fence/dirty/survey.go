@@ -30,15 +30,15 @@ const (
 	Serving                   // it runs a resource of this group under the lease of another
 	Unverified                // nothing is on record, but it is running and has not probed its resources or not answered
 	Resetting                 // it has a watchdog, and this host has no other way to fence it
-	Unmanaged                 // it does not answer, and an operator may run the service there; only from [Group.Running]
+	Unmanaged                 // it does not answer, and an operator may run the service there; only from [Access.Running]
 )
 
-// Host is another host that may be dirty.
-type Host struct {
+// Suspect is another host that may be dirty.
+type Suspect struct {
 	Identity
 	Finding   Finding
 	Failure   string // its last reported failed stop
-	Items     string // all that may run there, for operators; only from [Group.Failures]
+	Items     string // all that may run there, for operators; only from [Access.Failures]
 	ItemCount int    `json:"-"` // how many Items lists
 	// Limit is how long a host that is Mute, Stopping or Unverified may take. For one that is Serving it is its head
 	// start, in case it only waits for this host. For one that is Resetting it is the rest of the wait.
@@ -72,7 +72,7 @@ func (s suspect) failure() string {
 func (s suspect) onRecord() bool { return s.unreleased || len(s.runs) > 0 || s.failure() != "" }
 
 // gather returns all other hosts that are members or on record. Unless all is set, only failed stops count.
-func (g *Group) gather(records []Record, unreleased []Identity, want Run, all bool) (list []*suspect) {
+func (g *Access) gather(records []Record, unreleased []Identity, want Run, all bool) (list []*suspect) {
 	of := func(id Identity) *suspect {
 		i := slices.IndexFunc(list, func(s *suspect) bool { return s.ID == id.ID })
 		if i < 0 {
@@ -116,7 +116,7 @@ func (g *Group) gather(records []Record, unreleased []Identity, want Run, all bo
 // Survey writes this host's last report to the log, and returns the other hosts that may be dirty for what it would
 // start. unreleased are the earlier holders without a release in the group's log. Unless the group is exclusive, Survey
 // makes no call before a stop has failed.
-func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, error) {
+func (g *Access) Survey(ctx context.Context, unreleased []Identity) ([]Suspect, error) {
 	// The proofs so far are written before the records are read. Otherwise a host that has just been fenced would be
 	// found dirty, and fenced again.
 	g.expire()
@@ -159,7 +159,7 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 		needsProbe := s.peer.ID != "" && !s.peer.Absent && report.Exclusive && hasOCF(report.Items)
 		return !s.onRecord() && !needsProbe
 	})
-	found := make([]*Host, len(list))
+	found := make([]*Suspect, len(list))
 	since := g.markedAt()
 	var asking sync.WaitGroup
 	for i, s := range list {
@@ -174,8 +174,8 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 	}
 	// What a fence would prove is fixed before the agent gets the findings, and so before any fence begins.
 	g.remember(list, want)
-	var hosts []Host
-	for _, h := range slices.Concat(found, []*Host{g.examineSelf(want)}) {
+	var hosts []Suspect
+	for _, h := range slices.Concat(found, []*Suspect{g.examineSelf(want)}) {
 		if h != nil {
 			g.awaitReset(h)
 			hosts = append(hosts, *h)
@@ -184,10 +184,10 @@ func (g *Group) Survey(ctx context.Context, unreleased []Identity) ([]Host, erro
 	return hosts, context.Cause(ctx)
 }
 
-// Running returns the hosts, this one included, on which a resource of the group may run. Unlike [Group.Survey],
+// Running returns the hosts, this one included, on which a resource of the group may run. Unlike [Access.Survey],
 // Running needs no lease, and asks every member that has the group. A host is Unverified until it has probed after
 // since.
-func (g *Group) Running(ctx context.Context, since time.Time) (hosts []Host, err error) {
+func (g *Access) Running(ctx context.Context, since time.Time) (hosts []Suspect, err error) {
 	records, err := g.keeper.log.Write(ctx, nil)
 	if err != nil {
 		return nil, err
@@ -197,7 +197,7 @@ func (g *Group) Running(ctx context.Context, since time.Time) (hosts []Host, err
 	own := g.keeper.answer(Question{Age: age(since), Probe: true})
 	blocks := func(r Run) bool { return r.blocks(want) }
 	runs := filter(own.Runs, blocks)
-	switch h := (Host{Identity: Identity{self.ID, self.Name, self.Address}, Failure: firstFailure(runs)}); {
+	switch h := (Suspect{Identity: Identity{self.ID, self.Name, self.Address}, Failure: firstFailure(runs)}); {
 	case h.Failure != "":
 		h.Finding = Failed
 		hosts = append(hosts, h)
@@ -224,7 +224,7 @@ func (g *Group) Running(ctx context.Context, since time.Time) (hosts []Host, err
 func age(since time.Time) time.Duration { return max(time.Since(since), 1) }
 
 // markedAt returns since when this host has wanted to start.
-func (g *Group) markedAt() time.Time {
+func (g *Access) markedAt() time.Time {
 	g.keeper.mu.Lock()
 	defer g.keeper.mu.Unlock()
 	if p := g.keeper.own.parts[g.name]; p != nil {
@@ -235,13 +235,13 @@ func (g *Group) markedAt() time.Time {
 
 // examineSelf returns this host while another of its groups still has an item of want. That group would stop the item
 // under this one.
-func (g *Group) examineSelf(want Run) *Host {
+func (g *Access) examineSelf(want Run) *Suspect {
 	self := g.keeper.log.Self()
 	g.keeper.mu.Lock()
 	defer g.keeper.mu.Unlock()
 	for group, p := range g.keeper.own.parts {
 		if group != g.name && (overlap(p.Listed, want.Items) || overlap(p.running(group).Items, want.Items)) {
-			return &Host{Identity: Identity{self.ID, self.Name, self.Address}, Finding: Serving}
+			return &Suspect{Identity: Identity{self.ID, self.Name, self.Address}, Finding: Serving}
 		}
 	}
 	return nil
@@ -257,9 +257,9 @@ func hasOCF(items map[string]Item) bool {
 }
 
 // examine asks one host, and returns nil if the host is clean. For since and probe, see [Question].Age.
-func (g *Group) examine(ctx context.Context, s suspect, want Run, since time.Time, probe bool) *Host {
+func (g *Access) examine(ctx context.Context, s suspect, want Run, since time.Time, probe bool) *Suspect {
 	scope := g.members.Scope()
-	h := &Host{Identity: s.Identity, Failure: s.failure(), Limit: answerLimit + scope.Detect}
+	h := &Suspect{Identity: s.Identity, Failure: s.failure(), Limit: answerLimit + scope.Detect}
 	// A host that is no member cannot be asked, and so is Silent.
 	if s.peer.ID == "" {
 		return h
@@ -304,7 +304,7 @@ func (g *Group) examine(ctx context.Context, s suspect, want Run, since time.Tim
 }
 
 // unanswered completes h for a member that has not answered.
-func (g *Group) unanswered(s suspect, h *Host) *Host {
+func (g *Access) unanswered(s suspect, h *Suspect) *Suspect {
 	lasted, led := g.members.Outage()
 	switch heard := g.hears(s.ID); {
 	case heard && s.onRecord():
@@ -320,13 +320,13 @@ func (g *Group) unanswered(s suspect, h *Host) *Host {
 	return h
 }
 
-func (g *Group) hears(id string) bool {
+func (g *Access) hears(id string) bool {
 	return slices.ContainsFunc(g.members.Peers(), func(p Peer) bool { return p.ID == id && p.Heard })
 }
 
 // ask asks a member until it answers. A new leader gives a member that it has not heard yet up to a second, or two of
 // the longest round trips that detect allows for if that is more.
-func (g *Group) ask(ctx context.Context, s suspect, q Question) (Answer, error) {
+func (g *Access) ask(ctx context.Context, s suspect, q Question) (Answer, error) {
 	detect := g.members.Scope().Detect
 	brief := max(briefAnswer, min(detect, time.Second), detect*2/5)
 	q.Yours = s.record

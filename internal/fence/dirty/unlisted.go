@@ -15,7 +15,7 @@ const unlistedInterval = 2 * time.Second
 
 // ProbeUnlisted takes the group's unlisted items off the record once isStopped verifies their stop. It returns when ctx
 // is done.
-func (g *Group) ProbeUnlisted(ctx context.Context, isStopped func(ctx context.Context, item string) bool) error {
+func (g *Access) ProbeUnlisted(ctx context.Context, isStopped func(ctx context.Context, item string) bool) error {
 	k := g.keeper
 	for ctx.Err() == nil {
 		// The channel is taken first, so that a record that is read during the probes is not missed.

@@ -33,7 +33,7 @@ var errRearming = errors.New("the watchdog is getting its new settings")
 
 // watchdogGuard is the watchdog of a host.
 type watchdogGuard struct {
-	host watchdog.Host
+	host watchdog.Kernel
 	log  *zap.Logger
 	// due wakes [Keeper.RunWatchdog] after a change of the runs or the settings.
 	due wait.Signal
@@ -51,7 +51,7 @@ type watchdogGuard struct {
 }
 
 // useWatchdog takes over what an earlier process has guarded.
-func (k *Keeper) useWatchdog(host watchdog.Host, log *zap.Logger) {
+func (k *Keeper) useWatchdog(host watchdog.Kernel, log *zap.Logger) {
 	k.guard = &watchdogGuard{host: host, log: log, due: wait.NewSignal(), turn: make(chan struct{}, 1), timer: watchdog.New(host)}
 	var runs []Run
 	_ = json.Unmarshal(k.guard.timer.Note().Runs, &runs) // without a note there are none
@@ -206,7 +206,7 @@ func (k *Keeper) arm(s watchdog.Settings) error {
 	return err
 }
 
-// setFailure stores the result for [Group.Obstacle].
+// setFailure stores the result for [Access.Obstacle].
 func (k *Keeper) setFailure(err error) {
 	k.mu.Lock()
 	k.guard.failure = err
@@ -259,7 +259,7 @@ func (k *Keeper) endReleases() {
 }
 
 // guard returns nil if the group may start its service as far as the watchdog is concerned.
-func (g *Group) guard() error {
+func (g *Access) guard() error {
 	if _, err := g.keeper.syncWatchdog(); g.daemon.Watchdog().Device == "" {
 		return nil
 	} else if err != nil {
@@ -275,7 +275,7 @@ func (g *Group) guard() error {
 }
 
 // Obstacle returns why this host could not arm the group's watchdog, or nil.
-func (g *Group) Obstacle() error {
+func (g *Access) Obstacle() error {
 	k := g.keeper
 	device := g.daemon.Watchdog().Device
 	if device == "" {
@@ -292,4 +292,4 @@ func (g *Group) Obstacle() error {
 }
 
 // NextObstacle returns a channel that is closed when this host next fails to arm its watchdog.
-func (g *Group) NextObstacle() <-chan struct{} { return g.keeper.obstacles.Next() }
+func (g *Access) NextObstacle() <-chan struct{} { return g.keeper.obstacles.Next() }

@@ -20,7 +20,7 @@ import (
 // Opening a watchdog starts it, and one with the option nowayout can never be stopped. So the device is not opened, and
 // everything is read from sysfs.
 
-// Check implements [Host].
+// Check implements [Kernel].
 func (s *System) Check(device string) error {
 	name, err := s.name(device)
 	if err != nil {

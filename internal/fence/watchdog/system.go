@@ -16,11 +16,11 @@ import (
 	"github.com/vipd/vipd/internal/hint"
 )
 
-// This file implements [Host] and [File] on Linux. The note is a file in /run, and so outlives the daemon and ends with
+// This file implements [Kernel] and [File] on Linux. The note is a file in /run, and so outlives the daemon and ends with
 // the boot, just like an armed watchdog. The note also serves as the lock by which two instances of vipd keep from
 // using the same device.
 
-// System is the real [Host].
+// System is the real [Kernel].
 type System struct {
 	Instance string // the path of its control socket
 	Root     string // is put before /dev, /run, /sys and the like; only tests set it
@@ -66,7 +66,7 @@ func (s *System) own() (Note, string) {
 	return Note{}, ""
 }
 
-// Load implements [Host]. A stored note may promise a reset sooner than the driver keeps to. Such a note
+// Load implements [Kernel]. A stored note may promise a reset sooner than the driver keeps to. Such a note
 // matches no file's settings, so the device is armed and recorded again, as after a reload.
 func (s *System) Load() Note {
 	n, _ := s.own()
@@ -76,7 +76,7 @@ func (s *System) Load() Note {
 	return n
 }
 
-// Save implements [Host].
+// Save implements [Kernel].
 func (s *System) Save(n Note) error {
 	_, path := s.own()
 	place := os.Rename
@@ -107,7 +107,7 @@ func (s *System) Save(n Note) error {
 	return nil
 }
 
-// Remove implements [Host].
+// Remove implements [Kernel].
 func (s *System) Remove() error {
 	if _, path := s.own(); path != "" {
 		return os.Remove(path)
@@ -115,7 +115,7 @@ func (s *System) Remove() error {
 	return nil
 }
 
-// Open implements [Host].
+// Open implements [Kernel].
 func (s *System) Open(device string) (File, error) {
 	var f *os.File
 	// The inherited descriptor comes first. The kernel lets only one descriptor have the device, so another open would

@@ -37,8 +37,8 @@ type Note struct {
 	Runs   json.RawMessage `json:"runs"`   // what may run, for the next process
 }
 
-// Host is the operating system as one instance of vipd sees it; see [System].
-type Host interface {
+// Kernel is the operating system as one instance of vipd sees it; see [System].
+type Kernel interface {
 	// Check returns why the device is of no use to this instance, or nil. It does not open it.
 	Check(device string) error
 	// Open starts the watchdog, unless it is running.
@@ -65,7 +65,7 @@ type File interface {
 
 // Timer is the watchdog of one instance. It is not safe for concurrent use.
 type Timer struct {
-	host Host
+	host Kernel
 	// note is the present state. Its Device is set from before the device is opened until it is known to be stopped.
 	note Note
 	file File // nil while the device is closed
@@ -73,7 +73,7 @@ type Timer struct {
 
 // New continues from the note of an earlier process. The device is not opened: the death of each process that has the
 // device open feeds the watchdog, so a series of crashes would never end in a reset.
-func New(host Host) *Timer { return &Timer{host: host, note: host.Load()} }
+func New(host Kernel) *Timer { return &Timer{host: host, note: host.Load()} }
 
 // Note returns the present state; the zero value while the watchdog is disarmed.
 func (t *Timer) Note() Note { return t.note }

@@ -11,8 +11,8 @@ import (
 	"github.com/vipd/vipd/internal/program"
 )
 
-// Host runs the agents of one group, and stores its records until the host boots again; see [System].
-type Host interface {
+// Runner runs the agents of one group, and stores its records until the host boots again; see [System].
+type Runner interface {
 	// Run runs an action, and kills its process group when ctx is done. It returns once that has ended. err says why
 	// the agent has not run.
 	Run(ctx context.Context, r *Resource, c Call) (code int, output string, err error)
@@ -75,7 +75,7 @@ type result struct {
 }
 
 // call runs an action within its timeout. One that is refused, since an earlier one hangs, has timed out too.
-func call(ctx context.Context, runs *program.Runner, host Host, r *Resource, c Call) result {
+func call(ctx context.Context, runs *program.Runner, host Runner, r *Resource, c Call) result {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	done := make(chan result, 1)

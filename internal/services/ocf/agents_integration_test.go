@@ -14,7 +14,7 @@ import (
 )
 
 // installed runs meta-data of the installed agents, without a network and with a /run of their own.
-type installed struct{ Host }
+type installed struct{ Runner }
 
 func (installed) Run(ctx context.Context, r *Resource, c Call) (int, string, error) {
 	cmd := exec.CommandContext(ctx, "unshare", "--net", "--mount", "sh", "-c", `mount -t tmpfs run /run && exec "$0" "$1"`, r.Path(), c.Action)

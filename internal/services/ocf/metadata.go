@@ -31,7 +31,7 @@ func (e ParamError) Unwrap() error { return e.error }
 
 // Inspect runs the agent's meta-data action. It returns all reasons why r cannot run on this host; those about a
 // parameter are of the type [ParamError].
-func Inspect(ctx context.Context, host Host, r *Resource) (Metadata, []error) {
+func Inspect(ctx context.Context, host Runner, r *Resource) (Metadata, []error) {
 	result := call(ctx, new(program.Runner), host, r, Call{Action: "meta-data", Timeout: defaultTimeout})
 	if result.Code != codeSuccess {
 		return Metadata{}, []error{result.err()}
@@ -112,7 +112,7 @@ func span(text string) time.Duration {
 
 // Validate runs the agent's validate-all action, if it has one, and returns a warning if that fails. first says
 // that no other item starts before r.
-func Validate(ctx context.Context, host Host, r *Resource, first bool) []diag.Diagnostic {
+func Validate(ctx context.Context, host Runner, r *Resource, first bool) []diag.Diagnostic {
 	m, problems := Inspect(ctx, host, r)
 	if len(problems) > 0 || m.advice("validate-all").Name == "" {
 		return nil

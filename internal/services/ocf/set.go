@@ -20,7 +20,7 @@ type Record struct {
 // Set holds the resources of one group on this host. Its methods, and those of its instances, are safe for
 // concurrent use.
 type Set struct {
-	host Host
+	host Runner
 	log  *zap.Logger
 
 	mu        sync.Mutex // also guards the instances
@@ -29,7 +29,7 @@ type Set struct {
 }
 
 // NewSet returns a set with the resources that an earlier daemon may have left running.
-func NewSet(host Host, log *zap.Logger) *Set {
+func NewSet(host Runner, log *zap.Logger) *Set {
 	s := &Set{host: host, log: log, saved: host.Load()}
 	for _, r := range s.saved {
 		i := s.Instance(r.Resource)

@@ -16,7 +16,7 @@ import (
 	"github.com/vipd/vipd/internal/services/systemd"
 )
 
-// System is the real [Host]. A daemon has the script runner run its agents, outside the sandbox.
+// System is the real [Runner]. A daemon has the script runner run its agents, outside the sandbox.
 type System struct {
 	Group      string
 	Dispatcher *scriptrunner.Dispatcher // nil outside a daemon
@@ -33,7 +33,7 @@ func Spec(group string, r *Resource) scriptrunner.Spec {
 // stateDirectory is where agents keep their state: HA_RSCTMP in ocf-directories.
 const stateDirectory = "/run/resource-agents"
 
-// Run implements [Host].
+// Run implements [Runner].
 func (s System) Run(ctx context.Context, r *Resource, c Call) (code int, output string, err error) {
 	if c.Action == "meta-data" {
 		if err := checkAgent(r); err != nil {
@@ -56,7 +56,7 @@ func (s System) Run(ctx context.Context, r *Resource, c Call) (code int, output 
 	// The agent Filesystem looks only at its own mount table.
 	if c.ReleasesDisk && exit.ExitCode() == codeNotRunning {
 		source, _ := r.Mount()
-		if err := (systemd.Host{}).AwaitRelease(ctx, source); err != nil {
+		if err := (systemd.Bus{}).AwaitRelease(ctx, source); err != nil {
 			return codeFailed, out.End() + "\n" + reasonPrefix + hint.Text(err), nil
 		}
 	}
@@ -99,7 +99,7 @@ func bootID() string {
 	return string(id)
 }
 
-// Load implements [Host].
+// Load implements [Runner].
 func (s System) Load() []Record {
 	var content stored
 	if data, err := os.ReadFile(s.File); err != nil || json.Unmarshal(data, &content) != nil || content.Boot != bootID() {
@@ -108,7 +108,7 @@ func (s System) Load() []Record {
 	return content.Records
 }
 
-// Save implements [Host].
+// Save implements [Runner].
 func (s System) Save(records []Record) error {
 	if len(records) == 0 {
 		return os.RemoveAll(s.File)

@@ -14,7 +14,7 @@ import (
 // services the last one has left failed.
 
 // IsLeftOutOfBoot reports whether this process is the main one of a service that the next boot would not start.
-func (Host) IsLeftOutOfBoot(ctx context.Context, unit string) (leftOut bool, err error) {
+func (Bus) IsLeftOutOfBoot(ctx context.Context, unit string) (leftOut bool, err error) {
 	err = attempt(ctx, func(c *conn) error {
 		r := &reader{conn: c}
 		// Only a disabled unit needs the further questions: another unit may still start it at boot.
@@ -33,7 +33,7 @@ func (Host) IsLeftOutOfBoot(ctx context.Context, unit string) (leftOut bool, err
 }
 
 // FailedServices returns the names of the services that have failed, and that systemd does not restart, sorted.
-func (Host) FailedServices(ctx context.Context) (names []string, err error) {
+func (Bus) FailedServices(ctx context.Context) (names []string, err error) {
 	var failed []sd.UnitStatus
 	err = attempt(ctx, func(c *conn) error {
 		method := manager + ".ListUnitsByPatterns"

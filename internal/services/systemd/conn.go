@@ -40,8 +40,8 @@ const BusyTimeout = 10 * time.Second
 // ErrAbsent says that systemd does not manage this host, or cannot be reached from this container.
 var ErrAbsent = hint.New("this host does not run systemd", "without systemd, start and stop the service with hooks.notify")
 
-// Host is the systemd of this host. Its methods are safe for concurrent use.
-type Host struct{}
+// Bus is the systemd of this host. Its methods are safe for concurrent use.
+type Bus struct{}
 
 // conn is a connection that ends with the context that it was opened with.
 type conn struct {

@@ -20,7 +20,7 @@ import (
 const releaseTimeout = 3 * time.Second
 
 // AwaitRelease returns an error if the block device of a file system that has just been unmounted stays in use.
-func (Host) AwaitRelease(ctx context.Context, s mount.Source) error {
+func (Bus) AwaitRelease(ctx context.Context, s mount.Source) error {
 	return retry(ctx, func(c *conn) error { return c.awaitRelease(ctx, s) })
 }
 

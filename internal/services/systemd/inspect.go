@@ -34,7 +34,7 @@ type Definition struct {
 }
 
 // Inspect returns the definition of a unit.
-func (Host) Inspect(ctx context.Context, unit string) (d Definition, err error) {
+func (Bus) Inspect(ctx context.Context, unit string) (d Definition, err error) {
 	err = retry(ctx, func(c *conn) error {
 		r := &reader{conn: c}
 		d = r.definition(ctx, unit)

@@ -17,7 +17,7 @@ func IsMountUnit(unit string) bool {
 }
 
 // InspectMount returns what a unit mounts; see [IsMountUnit].
-func (Host) InspectMount(ctx context.Context, unit string) (s mount.Source, err error) {
+func (Bus) InspectMount(ctx context.Context, unit string) (s mount.Source, err error) {
 	if name, auto := strings.CutSuffix(unit, ".automount"); auto {
 		unit = name + ".mount"
 	}

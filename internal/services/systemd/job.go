@@ -28,7 +28,7 @@ const ShippedStopTimeout = 2 * time.Minute
 
 // Start starts a unit and waits for the job, and for those of its parts. It fails unless the unit runs afterwards. If ctx
 // ends first, the job goes on.
-func (Host) Start(ctx context.Context, unit string) error {
+func (Bus) Start(ctx context.Context, unit string) error {
 	return explainDenial(unit, retry(ctx, func(c *conn) error {
 		if err := c.subscribe(ctx); err != nil {
 			return err
@@ -99,7 +99,7 @@ func (c *conn) resetStartLimit(ctx context.Context, unit string) {
 // Stop stops a unit with its members, and first its triggers, which would start it again. It leaves the units in spare
 // alone. It fails unless all are stopped afterwards, without [Remains] or a disk in use. If ctx ends first, the job goes
 // on. Without systemd no unit runs, so that is no error.
-func (Host) Stop(ctx context.Context, unit string, spare ...string) error {
+func (Bus) Stop(ctx context.Context, unit string, spare ...string) error {
 	err := retry(ctx, func(c *conn) error {
 		if err := c.subscribe(ctx); err != nil {
 			return err

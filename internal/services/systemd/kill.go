@@ -15,7 +15,7 @@ import (
 // frozen. The methods that only pass a call on exist so that a simulated host can replace them.
 
 // ControlGroups returns those of a unit and its members. A unit without processes may have none.
-func (Host) ControlGroups(ctx context.Context, unit string) (groups []string, err error) {
+func (Bus) ControlGroups(ctx context.Context, unit string) (groups []string, err error) {
 	err = attempt(ctx, func(c *conn) error {
 		r := &reader{conn: c}
 		for _, name := range r.family(ctx, unit) {
@@ -32,16 +32,16 @@ func (Host) ControlGroups(ctx context.Context, unit string) (groups []string, er
 }
 
 // IsFrozen is [IsFrozen].
-func (Host) IsFrozen(ctx context.Context, groups []string, span time.Duration) bool {
+func (Bus) IsFrozen(ctx context.Context, groups []string, span time.Duration) bool {
 	return IsFrozen(ctx, groups, span)
 }
 
 // Traffic is [netstate.TrafficAt].
-func (Host) Traffic(ports []uint16) (netstate.Traffic, error) { return netstate.TrafficAt(ports) }
+func (Bus) Traffic(ports []uint16) (netstate.Traffic, error) { return netstate.TrafficAt(ports) }
 
 // Kill kills all processes of a unit, and waits until systemd has noticed. A stop command that fails after that is no
 // failed stop.
-func (Host) Kill(ctx context.Context, unit string) error {
+func (Bus) Kill(ctx context.Context, unit string) error {
 	return explainDenial(unit, retry(ctx, func(c *conn) error {
 		c.thaw(ctx, unit)
 		before, err := c.ownState(ctx, unit)

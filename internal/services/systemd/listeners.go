@@ -24,7 +24,7 @@ import (
 // that no warning rests on a guess.
 
 // Listeners returns the IP sockets on which a unit and its members listen. known is false if there may be others.
-func (Host) Listeners(ctx context.Context, unit string) (found []netstate.Listener, known bool, err error) {
+func (Bus) Listeners(ctx context.Context, unit string) (found []netstate.Listener, known bool, err error) {
 	all, err := netstate.Listeners()
 	if err != nil {
 		return nil, false, err

@@ -37,7 +37,7 @@ type Lack struct {
 }
 
 // Needs returns what the start of a unit would meet. A unit that runs needs nothing.
-func (Host) Needs(ctx context.Context, unit string) (n Needs, err error) {
+func (Bus) Needs(ctx context.Context, unit string) (n Needs, err error) {
 	err = attempt(ctx, func(c *conn) error {
 		w := &startWalk{reader: reader{conn: c}, needs: Needs{Mounts: make(map[string]string)}}
 		if w.isStartable(ctx, unit) {
@@ -50,7 +50,7 @@ func (Host) Needs(ctx context.Context, unit string) (n Needs, err error) {
 }
 
 // Sockets returns all sockets on which this host listens.
-func (Host) Sockets() ([]netstate.Listener, error) { return netstate.Listeners() }
+func (Bus) Sockets() ([]netstate.Listener, error) { return netstate.Listeners() }
 
 // stake says which failures of a unit would fail the start that is being foreseen.
 type stake int

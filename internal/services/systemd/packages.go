@@ -11,7 +11,7 @@ import (
 // start it again a few seconds later, which should not cause a failover.
 
 // Upgrading reports whether dpkg or rpm is changing packages. Some packages stop their unit while they are replaced.
-func (Host) Upgrading() bool {
+func (Bus) Upgrading() bool {
 	locks, _ := os.ReadFile("/proc/locks") // without it, nothing is locked
 	holder := func(file string) string { return lockHolder(string(locks), file) }
 	rpmRuns := holder("/var/lib/rpm/.rpm.lock") != "" || holder("/usr/lib/sysimage/rpm/.rpm.lock") != ""

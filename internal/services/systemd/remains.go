@@ -84,7 +84,7 @@ func (c *conn) remains(ctx context.Context, unit string, s State) (r Remains, er
 }
 
 // ResetFailed makes systemd forget that a unit has failed, and so how its stop commands have ended.
-func (Host) ResetFailed(ctx context.Context, unit string) error {
+func (Bus) ResetFailed(ctx context.Context, unit string) error {
 	return retry(ctx, func(c *conn) error {
 		return c.manager().CallWithContext(ctx, manager+".ResetFailedUnit", 0, unit).Err
 	})

@@ -22,8 +22,8 @@ type State struct {
 	Remains  Remains // of a unit that is Stopped
 	Disk     string  // the block device that a Stopped mount unit, or such a member, has not released
 	Part     string  // the unit is active, and the other fields are those of this part, which does not run
-	Words    string  // the last error line before the service failed by its exit code, or was restarted by Restart=; only [Host.Watch] sets it
-	Emptied  bool    // it is active, and its daemon has ended; only [Host.Watch] can tell
+	Words    string  // the last error line before the service failed by its exit code, or was restarted by Restart=; only [Bus.Watch] sets it
+	Emptied  bool    // it is active, and its daemon has ended; only [Bus.Watch] can tell
 }
 
 // Running reports whether the unit is active, as `systemctl is-active` does.
@@ -105,7 +105,7 @@ func (c *conn) ownState(ctx context.Context, unit string) (s State, err error) {
 }
 
 // State returns the state of a unit.
-func (Host) State(ctx context.Context, unit string) (s State, err error) {
+func (Bus) State(ctx context.Context, unit string) (s State, err error) {
 	err = retry(ctx, func(c *conn) (err error) {
 		s, err = c.state(ctx, unit)
 		return err
@@ -115,7 +115,7 @@ func (Host) State(ctx context.Context, unit string) (s State, err error) {
 
 // ShuttingDown reports whether systemd is shutting down or rebooting this host. It returns false if
 // systemd does not respond within [BusyTimeout].
-func (Host) ShuttingDown(ctx context.Context) bool {
+func (Bus) ShuttingDown(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, BusyTimeout)
 	defer cancel()
 	var state string

@@ -22,7 +22,7 @@ import (
 //
 // A signal only causes the state to be read. Signals also show states that last for no time, such as
 // "failed" just before an automatic restart.
-func (Host) Watch(ctx context.Context, unit string, report func(State, error)) {
+func (Bus) Watch(ctx context.Context, unit string, report func(State, error)) {
 	var processes vitality
 	for failures := 0; ; failures++ {
 		err := attempt(ctx, func(c *conn) error {

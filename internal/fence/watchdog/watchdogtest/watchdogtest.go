@@ -25,7 +25,7 @@ type Kernel struct {
 	resets  int
 }
 
-// Process is the [watchdog.Host] of one process.
+// Process is the [watchdog.Kernel] of one process.
 type Process struct {
 	*Kernel
 	// Before, if set, is called before each call that a stall can delay.
@@ -126,10 +126,10 @@ func (p *Process) Kill() {
 	p.locked(func() { p.dead = true })
 }
 
-// Check implements [watchdog.Host].
+// Check implements [watchdog.Kernel].
 func (p *Process) Check(string) error { return p.call(func() error { return p.fault }) }
 
-// Open implements [watchdog.Host].
+// Open implements [watchdog.Kernel].
 func (p *Process) Open(string) (watchdog.File, error) {
 	err := p.call(func() error {
 		if p.open != nil {
@@ -148,13 +148,13 @@ func (p *Process) Open(string) (watchdog.File, error) {
 	return p, nil
 }
 
-// Load implements [watchdog.Host].
+// Load implements [watchdog.Kernel].
 func (p *Process) Load() (n watchdog.Note) {
 	p.locked(func() { n = p.note })
 	return n
 }
 
-// Save implements [watchdog.Host].
+// Save implements [watchdog.Kernel].
 func (p *Process) Save(n watchdog.Note) error {
 	return p.call(func() error {
 		p.note = n
@@ -162,7 +162,7 @@ func (p *Process) Save(n watchdog.Note) error {
 	})
 }
 
-// Remove implements [watchdog.Host].
+// Remove implements [watchdog.Kernel].
 func (p *Process) Remove() error { return p.Save(watchdog.Note{}) }
 
 // SetTimeout implements [watchdog.File].

@@ -41,7 +41,7 @@ type Host struct {
 // ID returns the name of a resource in a Host.
 func ID(r *ocf.Resource) string { return r.Name + ":" + r.Params["dir"] }
 
-// Run implements [ocf.Host].
+// Run implements [ocf.Runner].
 func (h *Host) Run(ctx context.Context, r *ocf.Resource, c ocf.Call) (code int, output string, err error) {
 	if c.Action == "start" || c.Action == "stop" {
 		time.Sleep(Step)
@@ -84,14 +84,14 @@ func (h *Host) mark(id string, runs bool) {
 	}
 }
 
-// Load implements [ocf.Host].
+// Load implements [ocf.Runner].
 func (h *Host) Load() []ocf.Record {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.records
 }
 
-// Save implements [ocf.Host].
+// Save implements [ocf.Runner].
 func (h *Host) Save(records []ocf.Record) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
