@@ -91,7 +91,7 @@ linters:
       - path: ^internal/diag/
         linters: [gochecknoglobals]
       # Raft no longer reads these fields, so they carry the sender's bound, see election/lease/bound.go.
-      - path: ^election/(lease|beat)/
+      - path: ^election/(lease|heartbeat)/
         text: "SA1019: .*Request\\)\\.(Leader|Candidate) "
       # The functions in a table have one signature.
       - path: _test\.go

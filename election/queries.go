@@ -2,7 +2,12 @@ package election
 
 import (
 	"context"
+	"encoding/binary"
+	"net/netip"
+	"slices"
 	"time"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
@@ -13,11 +18,14 @@ import (
 	"github.com/vipd/vipd/internal/fence/dirty"
 )
 
-// The types of package group that a [Config] has.
+// The daemon may not import package group, and gets these types of a [Config] from here.
 type (
-	Settings  = group.Settings
+	// Settings may change while a member runs, see [Node.Set].
+	Settings = group.Settings
+	// Formation configures the automatic bootstrap.
 	Formation = group.Formation
-	Record    = group.Record
+	// Record is what a node passes on to the process that replaces its own.
+	Record = group.Record
 )
 
 // SetDetect changes detect for the whole cluster, while the holders keep their leases. It blocks until this host uses the
@@ -89,3 +97,31 @@ func OpenRecovery(cfg Config, group func(name string) (datadir.Disk, error)) (*r
 		Log:     cfg.Log,
 	}, group)
 }
+
+// Tunnel returns the sorted IPv4 node addresses of the other members that can
+// hold, and a tunnel key that only members know. The key changes with the CA,
+// and is 0 on a host without a cluster.
+func (n *Node) Tunnel() (members []netip.Addr, key uint32) {
+	st := n.group.Machine.State()
+	authority := st.Authority
+	if authority.IsZero() { // just started; the log is not applied yet
+		authority = n.identity.Get().Authority
+	}
+	secret := authority.Secret("tunnel")
+	if secret == nil {
+		return nil, 0
+	}
+	for _, s := range n.group.View.Configuration().Servers {
+		at, err := netip.ParseAddrPort(string(s.Address))
+		if m, _ := st.Member(string(s.ID)); err == nil && at.Addr().Is4() && s.ID != raft.ServerID(n.identity.Get().ID) && !m.Witness {
+			members = append(members, at.Addr())
+		}
+	}
+	slices.SortFunc(members, netip.Addr.Compare)
+	return members, binary.BigEndian.Uint32(secret)
+}
+
+// NextChange returns a channel that is closed at the next change of the
+// replicated state, the leader or this host's lease. Call it before reading the
+// state that may change.
+func (n *Node) NextChange() <-chan struct{} { return n.group.Changed.Next() }

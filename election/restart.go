@@ -52,7 +52,7 @@ func (cfg Config) closeGate() {
 // inherit prepares an assembled node for r, which may be nil. A holder's tenure continues, so that the restart does not
 // count as downtime.
 func (n *Node) inherit(r *Record) {
-	n.group.Resumed.Record = (*group.Record)(r)
+	n.group.Resumed.Record = r
 	n.group.Resumed.Replaying.Store(r != nil)
 	if r == nil {
 		return

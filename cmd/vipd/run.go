@@ -1,12 +1,14 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"sync"
 	"sync/atomic"
 
 	"github.com/spf13/cobra"
 	"go.uber.org/zap"
+	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/internal/cloud/ec2"
 	"github.com/vipd/vipd/internal/config"
@@ -73,4 +75,15 @@ the configuration.`,
 			return final(daemon.Run(ctx, cfg, daemon.Options{Version: programVersion(), Log: log, Level: level, JSON: json, Process: process, AWS: ec2.Open}))
 		},
 	}
+}
+
+// disableCoreDumps makes this process non-dumpable (PR_SET_DUMPABLE, prctl(2)). That
+// keeps its memory, which holds the cluster's keys, out of core dumps and away
+// from the same user's other processes, such as the operator's scripts.
+// Programs that it starts are not affected.
+func disableCoreDumps() error {
+	if err := unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0); err != nil {
+		return fmt.Errorf("keep the memory of vipd out of core dumps: %w", err)
+	}
+	return nil
 }

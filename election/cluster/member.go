@@ -173,3 +173,51 @@ func (m Member) Check() error {
 	}
 	return nil
 }
+
+// Reach is a member's part in the end-to-end check, in which the standbys verify that the VIPs answer from
+// the holder. It is empty for a member that takes no part, as behind a load balancer.
+type Reach struct {
+	// MACs are the hardware addresses from which the member answers for the VIPs when it holds them.
+	MACs []string `json:"macs,omitempty"`
+	// Failure says how the VIPs fail when this member tries them; empty if they work, or it cannot judge.
+	Failure string `json:"failure,omitempty"`
+	Probe   bool   `json:"probe,omitempty"` // the VIPs answer, and it is drill.probe that fails
+	// Isolated says that the member's gateway on that network does not answer either, so the fault is probably its own.
+	Isolated bool   `json:"isolated,omitempty"`
+	Term     uint64 `json:"term,omitempty"` // of the holder that Failure is about
+	Seen     int64  `json:"seen,omitempty"` // when Failure was last confirmed, roughly, in Unix seconds
+}
+
+// DefaultPriority is the priority of a member that does not report a priority.
+const DefaultPriority = 100
+
+// Priority returns a host's priority, 1 to 254, after applying the check
+// weights to base. A base of 0 means [DefaultPriority].
+func Priority(base int, checks []Check) int {
+	return min(max(cmp.Or(base, DefaultPriority)+priorityAdjustment(checks), 1), 254)
+}
+
+// priorityAdjustment returns the priority adjustment from the check weights. As in
+// keepalived.conf(5), a negative weight applies while the check fails, and a
+// positive one while it succeeds.
+func priorityAdjustment(checks []Check) int {
+	sum := 0
+	for _, c := range checks {
+		if c.Healthy == (c.Weight > 0) {
+			sum += c.Weight
+		}
+	}
+	return sum
+}
+
+// BasePriority returns the member's priority without its checks.
+func (m Member) BasePriority() int { return cmp.Or(m.Base, DefaultPriority) }
+
+// EffectivePriority returns the member's priority, 1 to 254. A member that has not reported
+// yet has [DefaultPriority]. A member that its cloud is about to interrupt has 1.
+func (m Member) EffectivePriority() int {
+	if m.Cloud.Interrupts {
+		return 1
+	}
+	return cmp.Or(m.Priority, DefaultPriority)
+}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"net/netip"
 	"slices"
 	"time"
 
@@ -240,4 +241,10 @@ type Lease struct {
 	Replaced bool
 	// RaisedFrom is the term whose lease this one continues, if the holder of a pair has raised its term; else 0.
 	RaisedFrom uint64
+}
+
+// Connection is a client's TCP connection to a VIP.
+type Connection struct {
+	Address netip.AddrPort `json:"address"` // the VIP and the service port
+	Client  netip.AddrPort `json:"client"`
 }

@@ -41,3 +41,39 @@ func (s Status) CheckVoluntary(target string) error {
 	}
 	return hint.New(to.Name+" would not serve the clients: "+to.NoService, "fix that first; `vipd pause` on the holder moves the VIP in any case")
 }
+
+// Preempts reports whether m, if it is configured to preempt, takes over from holder now. heldDown says
+// that m is in its hold-down, see [History.HoldDown].
+//
+// With weighted checks, preemption is the failover. So the hold-down and an earlier failure of m's service
+// protect only a holder whose checks are as good as m's.
+func (m Member) Preempts(holder Member, heldDown bool) bool {
+	failedRecently := heldDown || m.ServiceFailed
+	return m.Outranks(holder) && m.CanServe() && (!failedRecently || m.relieves(holder))
+}
+
+// CanServe reports whether m could start the service at once, and would then serve clients.
+func (m Member) CanServe() bool { return m.SlowHook == "" && m.NoService == "" }
+
+// relieves reports whether a weighted check fails on holder and not on m. m need not have that check: often
+// only the preferred host tracks the service.
+func (m Member) relieves(holder Member) bool {
+	return slices.ContainsFunc(holder.Checks, func(c Check) bool {
+		return c.Weight != 0 && !c.Healthy && !slices.ContainsFunc(m.Checks, func(own Check) bool { return own.Name == c.Name && !own.Healthy })
+	})
+}
+
+// risk ranks equally healthy members by how likely clients are to be served there, 0 being the best.
+func (m Member) risk() int {
+	switch {
+	case m.NoService != "":
+		return 4
+	case m.Cloud.Interrupts:
+		return 3
+	case m.SlowHook != "":
+		return 2
+	case m.ServiceFailed:
+		return 1
+	}
+	return 0
+}

@@ -2,6 +2,7 @@ package downtime
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
@@ -17,7 +18,7 @@ import (
 //
 //   - runs, in which clients were served. The downtime that vipd reports is the time between two runs (runs.go).
 //   - tenures, in which this host had the VIPs. The time between two is measured for the history (measure.go).
-//   - sightings, which say when and why a holder's service failed (outages.go).
+//   - sightings, which say when and why a holder's service failed (outage.go).
 type Tracker struct {
 	group      *group.Group
 	reporter   lossReporter
@@ -151,4 +152,33 @@ func (w *Tracker) FinalReport(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// The peer calls of this package. Paths and bodies are the wire format.
+//
+//nolint:gochecknoglobals // never changed
+var (
+	apiMeasured = rpc.Command[cluster.Measurement]{Path: "/measured", Scope: rpc.PerGroup, Leader: true, Deferrable: true}
+	apiLastHeld = rpc.Endpoint[uint64, lastHeld]{Path: "/lastheld", Scope: rpc.PerGroup} // before that term
+	apiClock    = rpc.Endpoint[rpc.None, leaderClock]{Path: "/clock", Scope: rpc.PerGroup, Leader: true}
+	apiRun      = rpc.Command[runReport]{Path: "/run", Scope: rpc.PerGroup, Leader: true, Deferrable: true}
+)
+
+// Route registers the peer calls of the group.
+func (w *Tracker) Route(r *rpc.Router) {
+	apiMeasured.Handle(r, w.recordMeasured)
+	apiLastHeld.Handle(r, w.answerLastHeld)
+	apiClock.Handle(r, w.answerClock)
+	apiRun.Handle(r, w.recordRun)
+}
+
+// recordMeasured adds a member's measurement to the history.
+func (w *Tracker) recordMeasured(ctx context.Context, m cluster.Measurement) error {
+	switch history := w.group.Machine.State().History; {
+	case history.Last().Term < m.Term:
+		return errors.New("the holder of that term is not in the history yet")
+	case !history.Lacks(m):
+		return nil
+	}
+	return w.replicator.Commit(ctx, cluster.Command{Measurement: &m})
 }

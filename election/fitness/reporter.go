@@ -37,7 +37,7 @@ type Reporter struct {
 	vote       castingVote
 	due        wait.Signal // signalled when the report has changed
 
-	failureChanged wait.Signal // see service_failed.go
+	failureChanged wait.Signal // see stored.go
 
 	applying  lease.Mutex // serializes ApplyFitness
 	unmanaged atomic.Bool

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
+	"syscall"
 
 	"github.com/hashicorp/raft"
 
@@ -111,4 +113,15 @@ func (p *Peers) ConnectBeats(ctx context.Context, address string) (net.Conn, raf
 		return nil, "", err
 	}
 	return conn, raft.ServerID(peerport.PeerOf(conn).ID), nil
+}
+
+// IsOutOfSockets reports whether a call has failed because this host can open no connection. That says
+// nothing about the peer, and the connections that Raft has keep working.
+func IsOutOfSockets(err error) bool {
+	failed, ok := errors.AsType[*UnreachableError](err)
+	if !ok {
+		return false
+	}
+	errno, ok := errors.AsType[syscall.Errno](failed.err)
+	return ok && slices.Contains([]syscall.Errno{syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM}, errno)
 }

@@ -1,5 +1,11 @@
 package config
 
+import (
+	"strings"
+
+	"github.com/vipd/vipd/vip"
+)
+
 // holder reads the keys that only apply to a host that can hold VIPs. If there
 // are groups, the top level may have no VIPs and only supply their defaults.
 func (r *reader) holder(m mapping, c *Config) {
@@ -69,4 +75,21 @@ func (r *reader) witness(m, node mapping) {
 			r.refuse(v, "a witness votes and never holds the VIP: remove it", "has no effect in the file of a witness")
 		}
 	}
+}
+
+// relay reads whether this host forwards packets for the VIPs to the holder.
+func (r *reader) relay(v value, c *Config) {
+	if v.node != nil && isBoolean(v.node) { // True and TRUE, as for other keys
+		v.node.Value = strings.ToLower(v.node.Value)
+	}
+	mode := r.choice(v, "false", "true", "direct")
+	own := c.Node.Address
+	if mode == "false" {
+		return
+	}
+	if own.IsValid() && !own.Addr().Is4() {
+		r.refuse(v, "remove relay, or give this host an IPv4 address in node.address",
+			"the hosts relay over IPv4, and node.address is %s", own.Addr())
+	}
+	c.VIP.Relay = &vip.RelayConfig{Own: own.Addr(), Port: own.Port(), Direct: mode == "direct"}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
 // RestartLayout describes what a group has on its holder: VIPs, routes, rules and units. A process can continue a group only
@@ -40,4 +41,19 @@ func WithRestartKeys(file, now *Config) *Config {
 		}
 	}
 	return file
+}
+
+// WithDetect returns a copy of c and its groups with another detect.
+func (c *Config) WithDetect(detect time.Duration) *Config {
+	next := *c
+	next.Detect = detect
+	next.Groups = nil
+	if c.VIP.Relay != nil {
+		next.VIP.Relay = new(*c.VIP.Relay)
+		next.VIP.Relay.Valid = detect
+	}
+	for _, g := range c.Groups {
+		next.Groups = append(next.Groups, g.WithDetect(detect))
+	}
+	return &next
 }

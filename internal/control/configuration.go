@@ -1,6 +1,8 @@
 package control
 
 import (
+	"time"
+
 	"github.com/vipd/vipd/internal/config/drift"
 	"github.com/vipd/vipd/internal/config/rollout"
 )
@@ -18,3 +20,16 @@ type MemberReloaded = rollout.Answer
 type ReloadPlan = rollout.Rollout
 
 func (r MemberReload) check() error { return Target{Node: r.Node}.check() }
+
+// Detect is the failure detection time: how long a holder may be unreachable
+// before a failover.
+type Detect struct {
+	Detect Millis `json:"detect_ms"`
+}
+
+func (d Detect) check() error {
+	if detect := d.Detect.Duration(); detect < 50*time.Millisecond || detect > time.Minute {
+		return UsageError("give a duration from 50ms to 1m", "detect cannot be %s", detect)
+	}
+	return nil
+}

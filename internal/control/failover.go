@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/vipd/vipd/internal/diag"
 )
@@ -95,4 +96,30 @@ type PortResult struct {
 	Member   string   `json:"member"`
 	Outcomes []string `json:"outcomes"` // by target: "connected", "refused", "dropped", or "" if there was no attempt
 	Error    string   `json:"error"`    // why the member made no attempts
+}
+
+// Beyond its state, a ready failover says how far it is proven, and how long it may take. Both are
+// information, and raise no warning.
+
+// LastRun says when a successor last had the VIPs with its service up, by the history of the cluster. Exactly one field
+// is set.
+type LastRun struct {
+	Ended time.Time `json:"ended,omitzero"` // when the successor's last run ended
+	Never bool      `json:"never,omitempty"`
+	// NotSince is the beginning of a history that has no run of the successor, and does not reach back to the first
+	// holder.
+	NotSince time.Time `json:"not_since,omitzero"`
+}
+
+// The values of [FailoverWait.Cause].
+const (
+	WaitFenceTurn = "fence_turn" // in a pair, the successor may fence a silent holder only in its turn
+	WaitWatchdog  = "watchdog"   // a silent holder counts as stopped only once its watchdog has expired
+	WaitStop      = "stop"       // a holder that still runs stops the service first, which was slow the last time
+)
+
+// FailoverWait is a time that some failovers would take, beyond detect and the start of the service.
+type FailoverWait struct {
+	Cause string `json:"cause"` // one of the Wait constants
+	Time  Millis `json:"time_ms"`
 }

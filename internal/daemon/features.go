@@ -17,7 +17,9 @@ import (
 	"github.com/vipd/vipd/internal/daemon/feature"
 	"github.com/vipd/vipd/internal/daemon/kernel"
 	"github.com/vipd/vipd/internal/daemon/lanwatch"
+	"github.com/vipd/vipd/internal/daemon/readiness"
 	"github.com/vipd/vipd/internal/daemon/thirdvote"
+	"github.com/vipd/vipd/internal/hostreport"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -229,4 +231,26 @@ func (h *host) resolvePeers(ctx context.Context) error {
 		h.cfg.Log.Warn("a brief loss of carrier may cost the lease", zap.Error(err))
 	}
 	return nil
+}
+
+// selfChecks returns the features with which a host examines itself for a group's next failover.
+// The default group's report also carries what the features of the host have to tell.
+func (g *group) selfChecks() feature.List {
+	units := readiness.UnitsCheck{
+		Settings:    g.vips.Active,
+		Systemd:     g.cfg.Services.Systemd,
+		Manager:     g.service.Units,
+		HolderBinds: g.readiness.HolderBinds,
+	}
+	if g.name != "" {
+		return feature.List{units.Feature()}
+	}
+	ofHost := func(p *hostreport.Part) { g.host.features.Verify(p) }
+	return feature.List{units.Feature(), {Name: "report of the host", Verify: ofHost}}
+}
+
+// selfCheck returns the feature with which it examines what all groups need.
+func (h *host) selfCheck() feature.Feature {
+	check := readiness.HostCheck{File: h.cfg.settings, Status: h.node.Outline, Systemd: h.main.cfg.Services.Systemd, Files: h.Machine.Files}
+	return check.Feature()
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/vipd/vipd/election"
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/daemon/spread"
 	"github.com/vipd/vipd/internal/wait"
 )
 
@@ -106,4 +107,22 @@ func (h *host) stopWhenDormant(ctx context.Context, info cluster.GroupInfo, g *g
 		g.stopOnce()
 	}
 	return nil
+}
+
+func (h *host) newSpreader() *spread.Spreader {
+	var configured []string
+	for _, part := range h.cfg.settings().All() {
+		if part.Spread && part.HasVIP() {
+			configured = append(configured, part.Group)
+		}
+	}
+	return spread.New(h.spreadGroups, configured, h.node.Status().Cluster != "", h.cfg.Log)
+}
+
+func (h *host) spreadGroups() (all []spread.Local) {
+	for _, g := range h.all() {
+		c := g.cfg.settings()
+		all = append(all, spread.Local{Name: g.name, Node: g.node, Spread: c.Spread && c.HasVIP(), PreemptDelay: c.PreemptDelay, Take: g.node.Mover.Preempt})
+	}
+	return all
 }

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 	"time"
+	"unicode"
 	"unicode/utf8"
 )
 
@@ -78,4 +79,71 @@ func Name(name string) string {
 		return "nobody"
 	}
 	return Fit(Plain(name), NameWidth)
+}
+
+// Clock formats t in the zone of now: the time of day, with the date if t is on
+// another day.
+func Clock(t, now time.Time) string {
+	t = t.In(now.Location())
+	switch {
+	case t.IsZero():
+		return "an unknown time"
+	case t.Format(time.DateOnly) == now.Format(time.DateOnly):
+		return t.Format(time.TimeOnly)
+	}
+	return t.Format("2006-01-02 15:04")
+}
+
+// Plain sanitizes text for a terminal or a browser. White space becomes a plain
+// space, and every other unprintable character, including bidirectional
+// overrides, a question mark.
+func Plain(text string) string {
+	return strings.Map(func(r rune) rune {
+		switch {
+		case unicode.IsSpace(r):
+			return ' '
+		case !unicode.IsPrint(r):
+			return '?'
+		}
+		return r
+	}, text)
+}
+
+// Span formats a duration with at most two units, for warnings and the status.
+func Span(d time.Duration) string {
+	d = max(d, 0)
+	switch {
+	case d < time.Second:
+		return fmt.Sprintf("%d ms", d.Milliseconds())
+	case d < 10*time.Second:
+		return fmt.Sprintf("%.1f s", d.Truncate(100*time.Millisecond).Seconds())
+	case d < time.Minute:
+		return fmt.Sprintf("%d s", int(d.Seconds()))
+	case d < time.Hour:
+		return fmt.Sprintf("%d min", int(d.Minutes()))
+	case d < 48*time.Hour:
+		return fmt.Sprintf("%d h %d min", int(d.Hours()), int(d.Minutes())%60)
+	default:
+		return fmt.Sprintf("%d days", int(d.Hours())/24)
+	}
+}
+
+// EscapeJSON replaces the characters that JSON encoders leave alone and terminals obey with \u escapes:
+// the C1 controls, and those that reverse the direction of text. Valid JSON keeps its value.
+func EscapeJSON(text string) string {
+	obeyed := func(r rune) bool {
+		return r >= unicode.MaxASCII && (unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r))
+	}
+	if !strings.ContainsFunc(text, obeyed) {
+		return text
+	}
+	var escaped strings.Builder
+	for _, r := range text {
+		if obeyed(r) {
+			fmt.Fprintf(&escaped, `\u%04x`, r)
+		} else {
+			escaped.WriteRune(r)
+		}
+	}
+	return escaped.String()
 }

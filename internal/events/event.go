@@ -2,6 +2,8 @@ package events
 
 import (
 	"encoding/json"
+	"errors"
+	"io"
 	"time"
 )
 
@@ -35,3 +37,30 @@ func (e Event) Detail(name string) string {
 
 // size returns the event's approximate memory use in bytes.
 func (e Event) size() int { return 120 + len(e.Details) }
+
+// Write writes events as JSON Lines.
+func Write(w io.Writer, all []Event) error {
+	encoder := json.NewEncoder(w)
+	encoder.SetEscapeHTML(false) // people read this too
+	for _, e := range all {
+		if err := encoder.Encode(e); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Read reads what [Write] has written. On error, it returns the events before
+// the first invalid line.
+func Read(r io.Reader) (found []Event, err error) {
+	decoder := json.NewDecoder(r)
+	for {
+		var e Event
+		if err := decoder.Decode(&e); errors.Is(err, io.EOF) {
+			return found, nil
+		} else if err != nil {
+			return found, err
+		}
+		found = append(found, e)
+	}
+}

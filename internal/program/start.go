@@ -158,3 +158,52 @@ func (c Command) start(out io.Writer) (*Process, error) {
 func resetOOMScore(pid int) {
 	_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", pid), []byte("0"), 0)
 }
+
+// forward returns a file for a program's output that leads to out. Call finish after the program's exit; it returns the
+// error of out. Package exec would drop what it has not read at the end of its WaitDelay.
+func forward(out io.Writer) (file io.Writer, finish func() error, err error) {
+	if _, isFile := out.(*os.File); isFile || out == nil {
+		return out, func() error { return nil }, nil
+	}
+	r, w, err := os.Pipe()
+	if err != nil {
+		return nil, nil, err
+	}
+	var failure error
+	consumer := Consume(r, func(output io.Reader) { _, failure = io.Copy(out, output) })
+	return w, func() error {
+		_ = w.Close()
+		if consumer.Wait(OutputGrace) {
+			return failure
+		}
+		_ = r.Close()
+		<-consumer.Ended()
+		return nil // out has taken all of the program's own output
+	}, nil
+}
+
+// User is an account of this host. The zero value is the user of this process.
+type User struct {
+	// Name is the name of the account.
+	Name string
+	// Credential holds the account's UID, GID and supplementary groups. If Name
+	// is set and Credential is nil, [Start] fails.
+	Credential *syscall.Credential
+	// Home is HOME for the program; empty means /root.
+	Home string
+}
+
+// validate rejects a name without a Credential: the script would run as root.
+func (u User) validate() error {
+	if u.Name != "" && u.Credential == nil {
+		return fmt.Errorf("the user %s has not been resolved", u.Name)
+	}
+	return nil
+}
+
+func (u User) home() string {
+	if u.Home == "" {
+		return "/root"
+	}
+	return u.Home
+}

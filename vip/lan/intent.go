@@ -1,10 +1,13 @@
 package lan
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net"
 	"net/netip"
+
+	"golang.org/x/net/bpf"
 )
 
 // An intent tells the other host of a pair that the sender is about to take over. It is a request for a VIP with a mark,
@@ -48,3 +51,26 @@ func (Linux) HearIntents(ctx context.Context, link string, is6 bool, heard func(
 }
 
 func isIntent(request []byte, is6 bool) bool { return intentMark.Marks(request, is6).IsValid() }
+
+// Mark tells vipd on other hosts what a request means. Any other machine sees an ordinary request.
+type Mark string
+
+// The marks with which hosts settle who creates the cluster for a VIP. They are in the same field as [offerMark].
+const (
+	Bid       Mark = "\x02vipd\x03" // the sender is about to create it
+	Objection Mark = "\x02vipd\x04" // the receiver must not
+)
+
+// MarkFilter returns a socket filter for the packets that can have a [Mark].
+func MarkFilter(is6 bool) []bpf.Instruction { return requestFilter(is6) }
+
+// Marks returns the VIP for which a request has this mark, or the zero Addr.
+func (m Mark) Marks(request []byte, is6 bool) netip.Addr {
+	switch {
+	case !is6 && len(request) >= arpSize && Mark(request[arpTargetMAC:arpTarget]) == m:
+		return netip.AddrFrom4([4]byte(request[arpTarget:]))
+	case is6 && len(request) > ndOptions && bytes.HasSuffix(request[ndOptions:], []byte(m)):
+		return netip.AddrFrom16([16]byte(request[ndTarget:]))
+	}
+	return netip.Addr{}
+}

@@ -2,11 +2,13 @@ package api
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/daemon/feature"
 )
 
 // review returns the availability in the period of r, with the downtime and the failures of the service that reach
@@ -53,4 +55,26 @@ func (g *GroupServer) totalDowntime() *time.Duration {
 	}
 	_, sum := ledger.Review(g.Node.Holders.Outages(), time.Time{}, time.Now())
 	return new(sum.Planned + sum.Unplanned)
+}
+
+// History returns the downtime and the changes of holder.
+func (g *GroupServer) History(ctx context.Context, window time.Duration) (control.History, error) {
+	s := g.Node.StatusOfAll(ctx)
+	if s.Cluster == "" || s.Removed {
+		return control.History{}, feature.WithExitCode(s.NoLeader())
+	}
+	var since time.Time
+	if window > 0 {
+		since = time.Now().Add(-window)
+	}
+	r := g.Node.Holders.Review(since)
+	now := time.Now()
+	h := g.review(s, r, now)
+	h.Time = now
+	h.Changes = publicHistory(r.Changes)
+	g.redactor().Changes(h.Changes)
+	for _, d := range slices.Backward(r.Days) {
+		h.Days = append(h.Days, publicDay(d))
+	}
+	return h, nil
 }

@@ -96,3 +96,6 @@ func (r *Runner) tell(d cluster.Drill) (Answer, error) {
 	}
 	return Answer{Steps: steps, View: r.endWatch()}, nil
 }
+
+// Busy reports whether this host has a part in a drill that is in progress.
+func (r *Runner) Busy() bool { return r.drilling.Load() || r.watching.Load() != nil || r.Restarts() }

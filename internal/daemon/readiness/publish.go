@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/vipd/vipd/internal/hostreport"
 	"github.com/vipd/vipd/internal/wait"
 )
 
@@ -43,4 +44,13 @@ func (m *Monitor) isPublished(version int) bool {
 // wake makes [Monitor.Run] look for news now, and not at its next tick.
 func (m *Monitor) wake() {
 	m.woken.Send()
+}
+
+// Fetch asks a member for its present parts, by group.
+func (m *Monitor) Fetch(ctx context.Context, id string) (map[string]hostreport.Part, error) {
+	answer, err := m.cfg.Exchange(ctx, id, m.message())
+	if err != nil {
+		return nil, err
+	}
+	return answer.Own.Groups, nil
 }
