@@ -3,11 +3,12 @@ package config
 import (
 	"errors"
 	"fmt"
+	"slices"
+
 	"github.com/vipd/vipd/election/pair"
 	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/internal/services"
 	"github.com/vipd/vipd/vip"
-	"slices"
 )
 
 // CheckPair returns an [*Errors] with the settings that contradict a mode of a pair, or nil. The modes are "confirm",
