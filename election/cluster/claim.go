@@ -17,7 +17,7 @@ import (
 // Claim is a member's address reservation: the VIPs that it may bind, by group name. The default group is "". Addresses
 // have no prefix length.
 //
-// A claim whose ID is no member's stores other data for package claimrecord, and takes part in no dispute.
+// A claim whose ID is no member's stores other data (see claim_record.go), and takes part in no dispute.
 type Claim struct {
 	ID        string              `json:"id"`     // member ID
 	Number    uint64              `json:"number"` // per-member sequence number, so that a delayed claim cannot replace a newer one

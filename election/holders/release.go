@@ -17,8 +17,8 @@ type releases struct {
 
 var errTermReleased = errors.New("this host has released the VIPs in this term, and holds again after an election")
 
-// holdAgain makes sure that the next holder fences this member, which may have released term. No command that all
-// releases of vipd know takes a release back, so the member gives up the term. The only voter cannot be elected again,
+// holdAgain makes sure that the next holder fences this member, which may have released term. No command of the log
+// takes a release back, so the member gives up the term. The only voter cannot be elected again,
 // and enters itself among the hosts to fence instead. So does a holder that enables fencing during its term, whose
 // switchover would otherwise count as a clean release.
 func (h *History) holdAgain(ctx context.Context, term uint64) error {

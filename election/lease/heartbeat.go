@@ -10,11 +10,11 @@ import (
 	"github.com/vipd/vipd/internal/events"
 )
 
-// This file connects the guard to package beat, which sends the heartbeats of all groups on a host in one message per
+// This file connects the guard to package heartbeat, which sends the heartbeats of all groups on a host in one message per
 // peer, called a batch. A heartbeat in a batch is an AppendEntries request without entries, and the lease rules treat
 // it as one: the follower promises before it acknowledges, and the leader counts its lease from the send time.
 
-// Beat batches heartbeats to other members, see package beat, so that Raft's
+// Beat batches heartbeats to other members, see package heartbeat, so that Raft's
 // heartbeats do not cost a message and a wakeup each.
 type Beat interface {
 	// Line returns the ID of the connection that will carry the results of

@@ -19,7 +19,7 @@ import (
 // leave that mode: the leader first shortens its lease to what the hosts alone support, and only then withdraws the
 // promise. In the other order, a rival could be elected while the gate is still open.
 //
-// A pair's casting vote has no object. The host that keeps it answers for it, and package pairing decides when that
+// A pair's casting vote has no object. The host that keeps it answers for it, and package castingvote decides when that
 // counts. Rule names refer to docs/design.md, and leftOut is false except in mutation tests.
 
 // StoredPrefix is the ID prefix of object-store witnesses. Host IDs are

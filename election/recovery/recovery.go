@@ -42,12 +42,12 @@ type Recovery struct {
 	// Veto, if set, is the last check of [Recovery.Perform] before it changes anything.
 	Veto func() error
 
-	cfg     Config
-	group   func(name string) (datadir.Disk, error)
-	store   *datadir.Store
-	machine *cluster.Machine
-	stored  bool           // this host and the object-store witness form a quorum, in the cluster and in its groups
-	timing  cluster.Timing // of the new cluster
+	cfg           Config
+	group         func(name string) (datadir.Disk, error)
+	store         *datadir.Store
+	machine       *cluster.Machine
+	witnessCounts bool           // this host and the object-store witness form a quorum, in the cluster and in its groups
+	timing        cluster.Timing // of the new cluster
 }
 
 // How long [Recovery.Perform] waits for each member that is declared lost.
@@ -108,7 +108,7 @@ func (r *Recovery) read() error {
 		return err
 	}
 	r.splitMembers(members.Servers, id.ID)
-	r.stored = witnessSuffices(members) && !restore.LoadMarks(r.store).Restore.Pending() // a restored host does not vote
+	r.witnessCounts = witnessSuffices(members) && !restore.LoadMarks(r.store).Restore.Pending() // a restored host does not vote
 	if r.Self.ID == "" {
 		return hint.New("this host is no voting member of its cluster, so it may lack what the others agreed on",
 			"recover on a host that is one; if none is left, stop vipd here, empty the data directory, start vipd, and create a new cluster")
@@ -195,7 +195,8 @@ func (r *Recovery) Perform(ctx context.Context, lost []string) (founded string, 
 	if err != nil {
 		return "", err
 	}
-	r.stored = r.stored && !slices.ContainsFunc(groups, r.needsAnotherHost)
+	// A witness that answers forbids the recovery only if no group needs another host besides.
+	r.witnessCounts = r.witnessCounts && !slices.ContainsFunc(groups, r.needsAnotherHost)
 	if err := r.checkUnreachable(ctx); err != nil {
 		return "", err
 	}
@@ -210,9 +211,13 @@ func (r *Recovery) Perform(ctx context.Context, lost []string) (founded string, 
 		return "", err
 	}
 	self.Credentials = credentials
+	// Nothing has changed so far. The new identity goes first: after an interruption, this host then belongs to no
+	// cluster, and cannot vote in the old one with a rewritten log.
 	if err := r.store.SetIdentity(self); err != nil {
 		return "", fmt.Errorf("record the new cluster: %w", err)
 	}
+	// The marks are of the old members, and a restore that is pending would keep the only voter from voting. So they go
+	// before the logs make this host that voter.
 	if err := restore.SaveMarks(r.store, restore.StoredMarks{}); err != nil {
 		return "", fmt.Errorf("record the new cluster: %w", err)
 	}
@@ -271,7 +276,7 @@ func (r *Recovery) checkUnreachable(ctx context.Context) error {
 // and forms a quorum with it.
 func (r *Recovery) checkWitnessLost(ctx context.Context) error {
 	w := r.machine.State().Witness
-	if r.cfg.Store == nil || w.ID == "" || !r.stored {
+	if r.cfg.Store == nil || w.ID == "" || !r.witnessCounts {
 		return nil
 	}
 	object, err := r.cfg.Store(w.URL)

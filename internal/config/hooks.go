@@ -40,6 +40,20 @@ func (r *reader) hooks(v value, c *Config) {
 			r.wrongKind(m.get("instance"))
 		}
 	}
+	r.hookCommands(m, c)
+	r.places.user = m.get("user")
+	r.places.fenceFailure = m.get("fence_failure")
+	c.Hooks.User.Name = r.user(r.places.user)
+	r.hooksAndFencing(m, c)
+	if m.get("timeout").node != nil { // the file asks for a wait and a kill
+		c.Hooks.Detach = false
+	} else {
+		c.Hooks.Overtime = c.Hooks.Notifies()
+	}
+}
+
+// hookCommands reads the keys of hooks that name a script.
+func (r *reader) hookCommands(m mapping, c *Config) {
 	r.places.hooks = make(map[string]value)
 	command := func(name string) []string {
 		v := m.get(name)
@@ -55,25 +69,19 @@ func (r *reader) hooks(v value, c *Config) {
 		}
 	}
 	c.Hooks.Notify = command("notify")
-	c.Hooks.Overtime = c.Hooks.Notifies() && m.get("timeout").node == nil
 	c.Hooks.Prepare = command("prepare")
 	c.Hooks.Fence = command("fence")
 	c.Hooks.Event = command("event")
-	standsAlone := m.get("event").node != nil || (c.Hooks.Agent != nil && m.get("fence_failure").node != nil)
-	standsAlone = standsAlone && m.get("prepare").node == nil && m.get("fence").node == nil
-	if len(c.Hooks.States) == 0 && len(c.Services) == 0 && !standsAlone {
+	// Something has to start the service, unless the section is there only for the events or for a fence agent.
+	startsService := len(c.Hooks.States) > 0 || len(c.Services) > 0
+	hasOtherUse := m.get("event").node != nil || (c.Hooks.Agent != nil && m.get("fence_failure").node != nil)
+	needsService := m.get("prepare").node != nil || m.get("fence").node != nil
+	if !startsService && (needsService || !hasOtherUse) {
 		r.required(m, "notify")
-	}
-	r.places.user = m.get("user")
-	r.places.fenceFailure = m.get("fence_failure")
-	c.Hooks.User.Name = r.user(r.places.user)
-	r.hooksAndFencing(m, c)
-	if m.get("timeout").node != nil { // the file asks for a wait and a kill
-		c.Hooks.Detach = false
 	}
 }
 
-// hookTimeoutValue leaves the overtime out, so that the default agrees with that of a release without it.
+// hookTimeoutValue leaves the overtime out, since hosts agree if their limits for the other states do.
 func hookTimeoutValue(c *Config) drift.Value {
 	return textValue(FormatDuration(cmp.Or(c.Hooks.Timeout, defaultHookTimeout)))
 }
@@ -86,17 +94,15 @@ func hookTimeoutText(c *Config) string {
 
 // hooksAndFencing rejects the keys of hooks that contradict fencing, or need it.
 func (r *reader) hooksAndFencing(m mapping, c *Config) {
-	key := "fence"
-	switch fence := m.get("fence"); {
-	case fence.node == nil && c.Hooks.Agent == nil:
+	fence := m.get("fence")
+	key := choose(fence.node != nil, "fence", "fencing") // the one that the messages blame
+	if fence.node == nil && c.Hooks.Agent == nil {
 		r.requires(m.get("fence_failure"), "fence or a fence agent")
-		key = "fencing"
 		if !c.Fences() {
 			return
 		}
-	case fence.node == nil:
-		key = "fencing"
-	case c.Hooks.Agent != nil:
+	}
+	if fence.node != nil && c.Hooks.Agent != nil {
 		r.refuse(value{path: fence.path, at: fence.key}, "keep one of them", "cannot be used together with a fence agent")
 	}
 	if c.StopLast {

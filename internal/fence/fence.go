@@ -1,5 +1,5 @@
 // Package fence knows the interface of the standard fence agents (FenceAgentAPI.md in ClusterLabs/fence-agents): what
-// an agent reads, and what its output and its metadata mean. It starts no program; package script does.
+// an agent reads, and what its output and its metadata mean. It starts no program; package scriptrunner does.
 //
 // An agent gets no arguments and no variables, only name=value lines on standard input. No error of this package has
 // a value in it, or any text from a parameter file.

@@ -13,7 +13,7 @@ import (
 )
 
 // This file decides whether a unit with the key liveness is killed. A frozen unit would ignore its stop until systemd's
-// timeout, so it is killed first, and its stop is then verified like any other. Package liveness says what is frozen.
+// timeout, so it is killed first, and its stop is then verified like any other. Package systemd says what is frozen.
 
 const (
 	// groupsLifetime is how long the control groups of a unit are used before systemd is asked again.

@@ -64,6 +64,7 @@ func Decide(c Case) Verdict {
 		return Due
 	case !c.Contest.Agreed:
 		return NoOrder
+	// In a split, each host of a pair wants to switch the other off. Each waits for its turn, so that one stays on.
 	case c.Contest.Turn() > c.Contest.Silent:
 		return NoTurn
 	}
