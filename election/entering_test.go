@@ -230,7 +230,8 @@ func TestWhoIsEnrolledMayJoinAndNothingElse(t *testing.T) {
 			rpc.Route(pki.TokenCall):  pki.TokenRequest{Use: cluster.Use{TTL: time.Hour, Uses: 1}, By: "vm3"},
 			rpc.Route(pki.RotateCall): "", rpc.Route(member.RemoveCall): "vm2", rpc.Route(maintenance.FreezeCall): cluster.Freeze{},
 			rpc.Route(fitness.ReportCall): cluster.Member{ID: "x"}, rpc.Route(rpc.LeadCall): struct{}{},
-			rpc.Route(switchover.HandOverCall): switchover.Move{Target: "vm2"}, rpc.Route(member.LeaveCall): string(hosts[1].node.group.Self), rpc.Route(pki.RevokeCall): token.ID,
+			rpc.Route(switchover.HandOverCall): switchover.Move{Target: "vm2"}, rpc.Route(member.LeaveCall): string(hosts[1].node.group.Self),
+			rpc.Route(pki.RevokeCall):       token.ID,
 			rpc.Route(maintenance.ThawCall): struct{}{}, rpc.Route(member.RemovedCall): hosts[0].node.group.Self,
 		} {
 			if err := late.node.peers.AsMember().Call(t.Context(), "10.11.12.4", r, in, new(rpc.None)); err == nil || err.Error() != rpc.ErrNoMember.Error() {

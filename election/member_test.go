@@ -39,7 +39,8 @@ func TestAHandOverMovesTheLeaseAndLeavesItsReason(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, defaultDetect)
 		began := time.Now()
-		if _, err := hosts[1].node.Mover.Move(t.Context(), switchover.Move{Target: "vm3", Cause: cluster.ByOperator}); err != nil { // asked on a member that does not lead
+		// This member does not lead.
+		if _, err := hosts[1].node.Mover.Move(t.Context(), switchover.Move{Target: "vm3", Cause: cluster.ByOperator}); err != nil {
 			t.Fatal(err)
 		}
 		await(t, "vm3 holds", func() bool { return hosts[2].node.Lease().Held })

@@ -47,7 +47,9 @@ type StoreVote struct {
 }
 
 // NewStoreVote returns the witness of a group. tryStore tests from this host whether a store is suitable.
-func NewStoreVote(g *group.Group, peers *rpc.Peers, casting castingVote, ownLog func() datadir.LineageLog, tryStore func(ctx context.Context, url string) error) *StoreVote {
+func NewStoreVote(
+	g *group.Group, peers *rpc.Peers, casting castingVote, ownLog func() datadir.LineageLog, tryStore func(ctx context.Context, url string) error,
+) *StoreVote {
 	return &StoreVote{group: g, peers: peers, store: g.Data, casting: casting, ownLog: ownLog, tryStore: tryStore}
 }
 

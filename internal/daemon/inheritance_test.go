@@ -23,7 +23,8 @@ func inherit(text []byte) *inheritance {
 // recordFor returns the record of a process that had these settings a second ago.
 func recordFor(t *testing.T, c *config.Config) []byte {
 	t.Helper()
-	text, err := record{Made: lease.Instant(59 * time.Second), Detect: time.Second, Groups: map[string]*groupRecord{"": {Layout: config.RestartLayout(c)}}}.encode()
+	groups := map[string]*groupRecord{"": {Layout: config.RestartLayout(c)}}
+	text, err := record{Made: lease.Instant(59 * time.Second), Detect: time.Second, Groups: groups}.encode()
 	if err != nil {
 		t.Fatal(err)
 	}

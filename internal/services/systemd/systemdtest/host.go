@@ -110,6 +110,7 @@ func (h *Host) follow(u *unit, stages ...stage) {
 	})
 }
 
+//nolint:gochecknoglobals // never changed
 var (
 	running  = stage{active: "active"}
 	stopped  = stage{active: "inactive"}
