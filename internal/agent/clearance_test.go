@@ -120,3 +120,12 @@ func TestHolderTellsItsPeersOfALongWaitForProof(t *testing.T) {
 		}
 	}
 }
+
+func TestBackoffIsShortWhileNobodyServes(t *testing.T) {
+	now := time.Now()
+	s := State{Backoff: Backoff{Failures: 5, Until: now.Add(time.Hour)}}
+	after, _ := Step(s, Observed{Unserved: true}, now)
+	if !after.BackoffEnd().Before(s.BackoffEnd()) {
+		t.Errorf("it ends at %v, as before", after.BackoffEnd())
+	}
+}

@@ -415,3 +415,14 @@ func TestHolderIsConfirmedAfterAReloadWasUndoneAtOnce(t *testing.T) {
 		f.expect(t, Confirmed, false)
 	})
 }
+
+func TestReconcilerBeginsWhenAReloadAddsATarget(t *testing.T) {
+	reconciling(t, func(t *testing.T, f *fake) {
+		f.Set(nil)
+		f.after(time.Minute, func() {})
+		set := func() { go f.Set(&Target{Settings: Settings{Interval: 30 * time.Second, Timeout: 2 * time.Minute}}) }
+		if reads, _ := f.after(time.Minute, set); reads == 0 {
+			t.Error("the provider is not asked")
+		}
+	})
+}

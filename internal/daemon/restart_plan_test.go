@@ -3,6 +3,9 @@ package daemon
 import (
 	"errors"
 	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -62,5 +65,22 @@ func TestReloadBeforeARestartLeavesTheKeysOfANewProcess(t *testing.T) {
 	}
 	if file.Node.Name != "new" || added.Node.Name != "new" {
 		t.Error("the file was modified")
+	}
+}
+
+func TestRestartIsRefusedWithStorageWithoutFencing(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "vipd.yaml")
+	const text = "node: {name: vm1, address: 192.0.2.9}\nvip: {interface: eth0, addresses: [192.0.2.1]}\nservices: [mariadb]"
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c, err := config.Load(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	share := &ocf.Resource{Name: "nas", Provider: "heartbeat", Type: "Filesystem", Params: map[string]string{"fstype": "nfs"}}
+	c.Services = append([]config.Service{services.Of(share)}, c.Services...)
+	if p := RestartPlan(c, "v2"); !strings.Contains(p.Refusal, "mariadb") {
+		t.Errorf("the refusal is %q", p.Refusal)
 	}
 }

@@ -59,6 +59,8 @@ func TestJudgeTellsWhatBecomesOfAUnit(t *testing.T) {
 		loop + "1m":                                                         Up,
 		"active activating 10s":                                             Down,
 		"active activating activating/start 1h":                             Restarting,
+		"crash crash active crash activating/start 1h":                      Restarting,
+		"active activating active deactivating/restart 1m":                  Restarting,
 		"active crash activating/start 1h":                                  Restarting,
 		"active crash activating/start 10s crash activating/start":          Down,
 		"active deactivating/restart activating/start 1h":                   Restarting,

@@ -267,3 +267,23 @@ func TestNewDaemonBlamesNobodyForWhatAFailedStopHasLeft(t *testing.T) {
 		f.wantCodes(diag.UnitOnStandby)
 	})
 }
+
+func TestMountUnitWhoseDiskIsInUseIsUnverified(t *testing.T) {
+	if o := observeUnit("srv.mount", systemd.State{Active: "inactive", Disk: "/dev/sdb"}); !o.Unverified {
+		t.Errorf("got %+v", o)
+	}
+}
+
+func TestFailedStopIsNotRememberedAcrossAStartWithoutNeedOfProof(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		f.failStop(failedUnmount)
+		f.m.RequireProof(false)
+		f.Leave("b", systemd.Remains{})
+		f.Break("b", true)
+		if f.m.Start(f.Context()) == nil {
+			f.Fatal("a broken unit starts")
+		}
+		f.must(f.m.Stop(f.Context()))
+		f.wantClean()
+	})
+}

@@ -34,15 +34,18 @@ type owner struct {
 
 // forDaemon returns a file that only root and the group vipd can read, for a daemon that runs as another user.
 func forDaemon(path string) file {
-	f := file{path: path, mode: 0o640}
-	group, err := user.LookupGroup("vipd")
-	if err != nil || os.Geteuid() != 0 { // then the file keeps the group of this process
-		return f
+	return file{path: path, mode: 0o640, owner: groupOwner("vipd")}
+}
+
+// groupOwner returns root with that group. Without the group, or without the right to give it a file, the owner stays
+// that of this process.
+func groupOwner(name string) owner {
+	group, err := user.LookupGroup(name)
+	if err != nil || os.Geteuid() != 0 {
+		return owner{}
 	}
-	if id, err := strconv.Atoi(group.Gid); err == nil {
-		f.owner = owner{isKnown: true, group: id}
-	}
-	return f
+	id, _ := strconv.Atoi(group.Gid) // it is a number on Linux
+	return owner{isKnown: true, group: id}
 }
 
 // private returns f, unless it is new or open to all users: an operator will add passwords to it.

@@ -61,7 +61,7 @@ var daemonTargets = []target{
 			"wiring_rename_test.go", "wiring_resources_test.go",
 			"wiring_restart_test.go", "wiring_restart_refusal_test.go", "wiring_restart_wait_test.go",
 			"wiring_services_test.go", "wiring_warmup_test.go", "wiring_watchdog_test.go", "hang_test.go",
-			"wiring_hooks_test.go",
+			"wiring_hooks_test.go", "wiring_repair_test.go",
 		},
 		except: []string{
 			// The targets above have these.

@@ -29,13 +29,13 @@ var internalTargets = []target{
 		dir: "internal/fence/dirty", wiring: true, plain: true,
 		files: []string{
 			"record.go", "own.go", "keeper.go", "write.go", "survey.go", "proof.go", "confirm.go",
-			"reservations.go", "expiry.go", "leave.go", "answers.go", "off.go", "unlisted.go",
+			"reservations.go", "expiry.go", "leave.go", "answers.go", "off.go", "unlisted.go", "lapse.go",
 		},
 		except: []string{"Run", "NewKeeper", "change"},
 		tests: []string{
 			"own_test.go", "keeper_test.go", "survey_test.go", "proof_test.go", "watchdog_test.go", "answers_test.go",
 			"confirm_test.go", "hook_test.go", "clean_test.go", "leave_test.go", "fence_test.go", "off_test.go", "unmanaged_test.go",
-			"rejoin_test.go", "unlisted_test.go", "lapse_test.go", "stored_test.go",
+			"rejoin_test.go", "unlisted_test.go", "lapse_test.go", "lapse_test.go", "stored_test.go",
 		},
 	},
 	{
@@ -64,7 +64,7 @@ var internalTargets = []target{
 	{
 		dir: "internal/setup", wiring: true, plain: true, files: []string{"file.go", "setup.go", "units.go"},
 		except: []string{"write", "readFile", "Execute", "list"},
-		tests:  []string{"setup_test.go", "rollback_test.go", "steps_test.go", "units_test.go", "check_test.go"},
+		tests:  []string{"setup_test.go", "rollback_test.go", "steps_test.go", "units_test.go", "check_test.go", "file_test.go"},
 	},
 	{
 		dir: "internal/scriptrunner", wiring: true, plain: true,

@@ -13,7 +13,7 @@ import (
 
 // harmless matches the statements that only log, lock or release a context.
 var harmless = regexp.MustCompile(`^(defer )?([\w.]*\.(Lock|Unlock)\(\)|(cancel|done)\(\)|([\w.]*\b[lL]og|` +
-	`event\.\w+)\.(Debug|Info|Warn|Error)\(|\w+\.log[A-Z]\w*\()`)
+	`events\.\w+)\.(Debug|Info|Warn|Error)\(|\w+\.log[A-Z]\w*\()`)
 
 // visitFunction changes the body of a function.
 func (r *rewriter) visitFunction(signature *ast.FuncType, body *ast.BlockStmt) {

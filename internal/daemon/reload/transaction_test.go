@@ -70,6 +70,16 @@ func TestReloadAddsBeforeItRemoves(t *testing.T) {
 	}
 }
 
+func TestRoutesOfAMovedVIPAreAddedOnlyAtTheCommit(t *testing.T) {
+	withRig(t, "top 1 2; web 3", func(r *rig) {
+		r.foreign.Store(true) // so that the move of VIP 2 is a step of the reload
+		_, err := r.reload("top 1; web 3 2 routed")
+		if trace := r.takeTrace(); err != nil || trace != "top [1]; web [3 2]; web [3 2] routed" {
+			r.Errorf("got %q and %v", trace, err)
+		}
+	})
+}
+
 func TestReloadThatFailsChangesNothing(t *testing.T) {
 	from := "top 1 2" + port(81) + "; web 3" + port(82)
 	to := "top 1 4" + port(83) + "; web 3 2 5" + port(84)

@@ -34,7 +34,7 @@ type Shared struct {
 	File    func() *config.Config // of all groups
 	// Devices has the results of the periodic tests of the fence devices.
 	Devices   *fence.Watcher
-	Terminate func()                            // stops the daemon; may be nil
+	Terminate func()                            // stops the daemon
 	NodeOf    func(group string) *election.Node // nil if the group does not run
 	// Fetch asks a member for its readiness report.
 	Fetch func(ctx context.Context, id string) (map[string]hostreport.Part, error)

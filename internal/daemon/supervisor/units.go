@@ -59,7 +59,7 @@ func (g *Supervisor) CheckService(ctx context.Context, x agent.StartChecks) {
 	}
 	supervising.Go(func() { g.Interruptions.Run(ctx) })
 	supervising.Go(func() {
-		if g.Units.Supervise(ctx) && g.Host.Terminate != nil {
+		if g.Units.Supervise(ctx) {
 			g.Host.Terminate()
 		}
 	})

@@ -2,6 +2,7 @@ package dirty
 
 import (
 	"context"
+	"slices"
 	"testing"
 )
 
@@ -67,6 +68,48 @@ func TestCancelledSurveyLeavesAFailedStopOnRecord(t *testing.T) {
 		_, err := g.Survey(ctx, nil)
 		if err == nil || len(g.proofs) > 0 {
 			t.Errorf("%d proofs wait for the log after the error %v", len(g.proofs), err)
+		}
+	})
+}
+
+func TestFailedStopDoesNotLapseIfTheGroupsLogShowsFencingOrStorage(t *testing.T) {
+	for name, evidence := range map[string]func(*site){
+		"a holder without a release": func(s *site) { s.unreleased = []Identity{s.vm1.identity()} },
+		"a resource in its record":   func(s *site) { s.vm1.stopFailure = tag + "busy" },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSite(t, func(s *site) {
+				s.vm1.tell("", failedUnit("app.service"))
+				s.vm1.silent = true
+				evidence(s)
+				s.vm2.finds("", plain(marked()), "vm1 silent: busy")
+			})
+		})
+	}
+}
+
+func TestLapseTakesOnlyThatFailureOffTheRecord(t *testing.T) {
+	inSite(t, func(s *site) {
+		running := serving()
+		running.Listed = []string{"app.service"}
+		running.Items = map[string]Item{"app.service": {State: MayRun}}
+		s.vm1.tell("", failedUnit("app.service"))
+		s.vm1.tell("other", failedUnit("other.service"))
+		s.vm1.tell("running", running)
+		s.vm1.silent = true
+		successor := plain(marked())
+		successor.Listed = running.Listed
+		s.vm2.finds("", successor, "")
+		if err := s.vm2.in("").recordProofs(s.t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		r := s.records[0]
+		var groups []string
+		for _, run := range r.Runs {
+			groups = append(groups, run.Group)
+		}
+		if !slices.Equal(groups, []string{"other", "running"}) || r.Presumed != r.Number {
+			t.Errorf("the record is %+v", r)
 		}
 	})
 }
