@@ -118,7 +118,7 @@ func TestRestartIgnoresTheDetectOfTheFile(t *testing.T) {
 	wired(t, Profile{Nodes: 1}, func(r *rig) { r.must(r.dryRun(r.vm1)) }, b.install)
 }
 
-// brokenGate is a platform that says so.
+// brokenGate is a kernel that says so.
 type brokenGate struct{ daemon.Kernel }
 
 func (brokenGate) Broken() error { return errKernel }

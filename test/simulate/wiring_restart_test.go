@@ -202,7 +202,7 @@ func TestRestartedStandbyStopsAUnitThatIsStartedByHand(t *testing.T) {
 	}, releasesUnhealthy, quickStopTimeout)
 }
 
-// refusingGate is a platform that can't take over the gate of the previous process.
+// refusingGate is a kernel that can't take over the gate of the previous process.
 type refusingGate struct{ daemon.Kernel }
 
 func (refusingGate) Adopt(<-chan struct{}) error { return errKernel }

@@ -33,7 +33,7 @@ func (r *rig) catch(s *snag) (release func()) {
 	return release
 }
 
-// slowKernel is a platform whose renewal of the addresses may hang, and the agent with it.
+// slowKernel is a kernel whose renewal of the addresses may hang, and the agent with it.
 type slowKernel struct {
 	daemon.Kernel
 	*snag

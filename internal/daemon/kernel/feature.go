@@ -14,9 +14,9 @@ import (
 )
 
 // This file reports the state of the gate, the routes and the relay in the status and the metrics. The values are read
-// from the platform each time, so that they show what the kernel enforces, and not what the daemon intends.
+// from the kernel each time, so that they show what the kernel enforces, and not what the daemon intends.
 
-// Observed is the part of a platform that [Feature] reports on.
+// Observed is the part of the kernel that [Feature] reports on.
 type Observed interface {
 	Watch(ctx context.Context, ready func()) error
 	Deadline() lease.Instant

@@ -31,7 +31,7 @@ type HostCheck struct {
 	File    func() *config.Config // of all groups
 	Status  func() cluster.Status // of the default group
 	Systemd services.Systemd
-	Files   fs.FS // the host's file system, from its root; nil on a platform that is not this machine
+	Files   fs.FS // the host's file system, from its root; nil in a simulation
 }
 
 // Feature returns the loop, and its part of the default group's report.
