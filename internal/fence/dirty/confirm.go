@@ -52,34 +52,42 @@ func (g *Access) Confirm(ctx context.Context, who string) (changed bool, err err
 	return changed, err
 }
 
-// readForConfirmation returns the present records. That can take seconds without a leader, and the operator's word is
-// not about a stop that fails meanwhile, so such a failure is an error. Another host's failure that arrives at once is
+// readForConfirmation returns the present records. That can take seconds, without a leader or with a silent member. The
+// operator's word is not about a stop that fails meanwhile, so such a failure is an error. What the leader has at once is
 // no news, since this host's copy of the log may only have lagged.
 func (g *Access) readForConfirmation(ctx context.Context, who string) ([]Record, error) {
-	began := time.Now()
-	before, _ := g.failureOn(who, g.keeper.Records())
+	own := g.keeper.ownRuns()
+	soon, cancel := context.WithTimeout(ctx, briefAnswer)
+	defer cancel()
+	before := g.failureOn(who, own, g.readRecords(soon))
 	g.daemon.CatchUp(ctx)
-	records := g.keeper.Records()
-	if all, err := g.keeper.log.Write(ctx, nil); err == nil { // a failure shows when a proof is written
-		records = all
-	}
-	failure, isOwn := g.failureOn(who, records)
-	if failure != "" && failure != before && (isOwn || time.Since(began) > briefAnswer) {
+	records := g.readRecords(ctx)
+	if failure := g.failureOn(who, g.keeper.ownRuns(), records); failure != "" && failure != before {
 		return nil, hint.New("a stop has failed while the command waited: "+failure, "make sure that the service has stopped, and repeat the command")
 	}
 	return records, nil
 }
 
-// failureOn returns the failed stop of a host that is named as for [Access.Confirm], and whether that is this host.
-func (g *Access) failureOn(who string, records []Record) (failure string, isOwn bool) {
+// readRecords returns the leader's records, or else this host's copy from before the call. The leader's failure to answer
+// shows when a proof is written.
+func (g *Access) readRecords(ctx context.Context) []Record {
+	copied := g.keeper.Records()
+	if all, err := g.keeper.log.Write(ctx, nil); err == nil {
+		return all
+	}
+	return copied
+}
+
+// failureOn returns the failed stop of a host that is named as for [Access.Confirm]. own are the runs of this host.
+func (g *Access) failureOn(who string, own []Run, records []Record) (failure string) {
 	concerns := g.concerns()
 	if self := g.keeper.log.Self(); who == "" || who == self.Name || who == self.ID {
-		return firstFailure(filter(g.keeper.ownRuns(), concerns)), true
+		return firstFailure(filter(own, concerns))
 	}
 	for _, r := range filter(records, func(r Record) bool { return r.Name == who || r.ID == who }) {
 		failure = cmp.Or(failure, firstFailure(filter(r.Runs, concerns)))
 	}
-	return failure, false
+	return failure
 }
 
 // confirmOther writes the proof for a host, unless the host knows better.

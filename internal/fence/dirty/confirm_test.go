@@ -179,6 +179,16 @@ func TestConfirmationDoesNotCoverAStopThatFailsAfterTheCommand(t *testing.T) {
 	}
 }
 
+// Catching up takes long whenever a member is silent, which says nothing about the age of a failure.
+func TestConfirmationCoversAFailureThatOnlyThisHostsLogHasLacked(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", failed())
+		s.vm3.lags = true
+		s.vm3.catchUpTime = 2 * time.Second
+		s.vm3.confirms("vm1", "")
+	})
+}
+
 func TestConfirmationIsRefusedOnlyForANewFailureOfTheNamedHost(t *testing.T) {
 	const refused = "while the command waited"
 	for name, c := range map[string]struct {
@@ -199,7 +209,13 @@ func TestConfirmationIsRefusedOnlyForANewFailureOfTheNamedHost(t *testing.T) {
 				s.vm1.tell("", c.before)
 				m := s.find(c.on)
 				m.catchUpTime = c.waits
-				time.AfterFunc(c.waits/2, func() { s.vm1.tell("", c.after) })
+				time.AfterFunc(c.waits/2, func() {
+					if m == s.vm1 {
+						m.in("").Report(c.after) // the log does not have it yet
+					} else {
+						s.vm1.tell("", c.after)
+					}
+				})
 				m.confirms(c.who, c.want)
 			})
 		})
