@@ -132,6 +132,7 @@ func TestTooOldHolderIsNeitherFencedNorDoubled(t *testing.T) {
 			s.undisturbed("the standbys are upgraded", holder, func() {
 				s.replaceStandbys(holder, current)
 				s.refuses(standby, control.CodeUsage, holder.Name, "restart")
+				s.refuses(standby, control.CodeFailed, holder.Name, "service", "stop")
 			})
 			s.transfer()
 			s.fenced()

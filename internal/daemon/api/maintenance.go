@@ -21,6 +21,9 @@ const stopWait = 270 * time.Second
 
 // StopService handles [control.PostServiceStop].
 func (g *GroupServer) StopService(ctx context.Context) error {
+	if old := g.Node.Outdated.Diagnostics(); len(old) > 0 { // it may not know the order, and start the service
+		return old[0].Err()
+	}
 	if !g.Node.Orders.Halted() {
 		if err := g.Service.Host.Fencer.CheckStop(ctx); err != nil {
 			return err
