@@ -38,7 +38,7 @@ type Orders struct {
 	peers      *rpc.Peers
 }
 
-// New returns the orders of a group. version is that of this host's vipd.
+// New returns the orders of a group.
 func New(g *group.Group, replicator *group.Replicator, peers *rpc.Peers) *Orders {
 	return &Orders{
 		group:      g,

@@ -30,7 +30,7 @@ func (v *Verifier) Route(r *rpc.Router) {
 	})
 	listingCall.Handle(r, func(_ context.Context, part drift.Request) (drift.Chunk, error) { return v.ListingChunk(part) })
 	connectCall.Handle(r, func(ctx context.Context, to []netip.AddrPort) ([]hostreport.Outcome, error) {
-		caller, _ := netip.ParseAddrPort(v.Cluster.Peers().AddressOf(rpc.CallerOf(ctx).ID)) // zero for a stranger
+		caller, _ := netip.ParseAddrPort(v.Cluster.Peers().AddressOf(rpc.CallerOf(ctx).ID)) // zero unless it is a member
 		return v.connectFor(ctx, caller.Addr(), to)
 	})
 }

@@ -26,7 +26,7 @@ func (s *Stores) Object(location string) (store.Register, error) {
 	return r, nil
 }
 
-// Try tests whether the store at a URL can keep a witness. It reads the credentials anew, and uses its own connections.
+// Try tests whether the store at a URL can keep a witness. It reads the credentials again, and uses its own connections.
 func (s *Stores) Try(ctx context.Context, location string) error {
 	tried, err := store.Open(location, s.File())
 	if err != nil {
