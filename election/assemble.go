@@ -72,7 +72,6 @@ func (n *Node) assemble(cfg Config) {
 	n.Reporter = fitness.New(g, n.replicator, n.peers, cluster.Member{
 		ID: string(g.Self), Name: cfg.Name, Address: cfg.Address.String(), Version: cfg.Version, Witness: cfg.Witness,
 	})
-	n.store.OnFull(n.Reporter.ApplyFitness)
 	n.disks = switchover.NewDisks(g, n.peers, &n.background)
 	n.Orders = maintenance.New(g, n.replicator, n.peers)
 	n.checker = restore.NewChecker(g, n.peers, h.marks, n.Reporter)

@@ -39,13 +39,17 @@ func TestAHostWithManyFailingChecksIsHeardAndHandsOver(t *testing.T) {
 	})
 }
 
-func TestWhatCannotBeRecordedIsNoReasonToStay(t *testing.T) {
+func TestWhatCannotBeRecordedIsNoReasonToStayOnceOthersCanWrite(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, defaultDetect)
 		hosts[0].drive.fail(noRoom)
-		if err := hosts[0].node.Mover.Intend("its check fails", cluster.ByItself); err != nil && hosts[0].node.Leading() {
-			t.Errorf("it leads on: %v", err)
+		if err := hosts[0].node.Mover.Intend("its check fails", cluster.ByItself); err == nil {
+			t.Error("it may leave before another host has shown that it can write")
+		}
+		time.Sleep(hangTime(defaultDetect) * 3 / 4)
+		if err := hosts[0].node.Mover.Intend("its check fails", cluster.ByItself); err != nil {
+			t.Errorf("it must stay: %v", err)
 		}
 		hosts[0].drive.fail(nil)
 		haltAll(t, hosts)

@@ -212,10 +212,8 @@ func (f *follower) isWell() {
 	if f.gate.until != 0 {
 		f.t.Errorf("the gate is open until %d", f.gate.until)
 	}
-	select {
-	case err := <-f.store.Lost():
-		f.t.Errorf("the disk was given up: %v", err)
-	default:
+	if err := f.store.Condition().Failure; err != nil {
+		f.t.Errorf("a write has failed: %v", err)
 	}
 	if err := f.raft.Shutdown().Error(); err != nil {
 		f.t.Error(err)

@@ -23,7 +23,7 @@ type drive struct {
 	hangAt  string        // hangs from the first write of this key on; "any" is any write
 	hung    chan struct{} // not nil while the drive hangs
 	logFull atomic.Bool   // entries do not fit, but terms and votes do
-	err     error         // how writes of terms and entries end
+	err     error         // how writes of values and entries end
 
 	ledgerFull atomic.Bool  // the ledger of a pair does not fit
 	refused    atomic.Int64 // attempts to write it
@@ -105,6 +105,9 @@ func (d *drivenDisk) Set(key, value []byte) error {
 	if string(key) == castingvote.KeyPair && d.drive.ledgerFull.Load() {
 		d.drive.refused.Add(1)
 		return noRoom
+	}
+	if err := d.drive.failure(); err != nil {
+		return err
 	}
 	return d.Disk.Set(key, value)
 }

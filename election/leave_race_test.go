@@ -69,13 +69,20 @@ func TestRemovalByALeaderThatHasNotAppliedItsLogReachesTheGroups(t *testing.T) {
 		for _, h := range hosts {
 			h.stopAll()
 		}
-		hosts[1].drive.logFull.Store(true)
 		for i, h := range hosts {
+			h.drive.logFull.Store(true)
 			h.start()
 			hosts[i] = takePart(h.host)
 		}
 		leader, leaver := hosts[0], hosts[1]
-		await(t, "a leader without state", func() bool { return leader.node.group.Leading() && len(leader.node.group.Machine.State().Groups) == 0 })
+		await(t, "a leader", func() bool { return leader.node.group.Leading() || leaver.node.group.Leading() })
+		if leaver.node.group.Leading() {
+			leader, leaver = leaver, leader
+		}
+		if groups := leader.node.group.Machine.State().Groups; len(groups) > 0 {
+			t.Fatalf("the leader knows of %v", groups)
+		}
+		leader.drive.logFull.Store(false)
 		time.AfterFunc(defaultDetect/2, func() { leaver.drive.logFull.Store(false) })
 		await(t, "the member is removed", func() bool {
 			if leaver.holds("web") {

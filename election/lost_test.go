@@ -10,45 +10,47 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vipd/vipd/test/tier"
+	"github.com/vipd/vipd/internal/hint"
 )
 
 // noRoom is the error of the kernel for a write without room on the disk.
 var noRoom = &fs.PathError{Op: "write", Path: "raft.db", Err: syscall.ENOSPC}
 
-// wantEnd waits until a member ends by itself because of its disk, and closes the member.
-func wantEnd(t *testing.T, h *host) {
+// wantFailure waits until the status of a member names the error of its disk, and fails if the member ends soon after.
+func wantFailure(t *testing.T, h *host, err error) {
 	t.Helper()
+	await(t, "the status has the error", func() bool { return strings.Contains(h.troubles(), err.Error()) })
 	select {
 	case err := <-h.done:
-		if err == nil || !strings.Contains(err.Error(), "data directory: a write failed: ") {
-			t.Errorf("it ended with %v", err)
-		}
-	case <-time.After(time.Minute):
-		t.Fatal("it goes on")
-	}
-	began := time.Now()
-	if err := h.node.Close(); err != nil {
-		t.Error(err)
-	}
-	if took := time.Since(began); took > time.Second {
-		t.Errorf("it took %s to close", took)
+		t.Fatalf("it has ended with %v", err)
+	case <-time.After(20 * time.Second):
 	}
 }
 
-func TestAHolderWhoseWriteFailsEndsAndIsReplaced(t *testing.T) {
+// awaitRecovery waits until no host reports its disk, and all have the same log.
+func awaitRecovery(t *testing.T, hosts []*host) {
+	t.Helper()
+	await(t, "all have recovered", func() bool {
+		last := hosts[0].node.group.Raft.LastIndex()
+		return !slices.ContainsFunc(hosts, func(h *host) bool { return h.node.DiskFails() || h.node.group.Raft.LastIndex() != last })
+	})
+}
+
+func TestAHolderWhoseWriteFailsIsReplacedAndRecovers(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, defaultDetect)
 		hosts[0].drive.fail(syscall.EIO)
 		write(hosts[0])
-		wantEnd(t, hosts[0])
 		awaitHolder(t, hosts, hosts[1:])
-		haltAll(t, hosts[1:])
+		wantFailure(t, hosts[0], syscall.EIO)
+		hosts[0].drive.fail(nil)
+		awaitRecovery(t, hosts)
+		haltAll(t, hosts)
 	})
 }
 
 // Raft itself would panic when it can't write its term.
-func TestACandidateThatCannotWriteItsTermEndsAndAnotherIsElected(t *testing.T) {
+func TestACandidateThatCannotWriteItsTermGoesOnWhenItCan(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, defaultDetect)
 		best := hosts[1]
@@ -57,16 +59,32 @@ func TestACandidateThatCannotWriteItsTermEndsAndAnotherIsElected(t *testing.T) {
 		}
 		best.drive.fail(syscall.EIO)
 		w.isolate(hosts[0].cfg.Address.String(), true)
-		wantEnd(t, best)
+		wantFailure(t, best, syscall.EIO)
 		best.drive.fail(nil)
-		best.start()
+		awaitHolder(t, hosts, hosts[1:])
 		w.isolate(hosts[0].cfg.Address.String(), false)
-		awaitHolder(t, hosts, hosts)
 		haltAll(t, hosts)
 	})
 }
 
-// A full disk may have room again, and its content is intact.
+func TestAMemberIsStoppedAtOnceWhileItsWritesFail(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		w, hosts := form(t, 3, defaultDetect)
+		for _, h := range hosts {
+			h.drive.fail(syscall.EROFS)
+		}
+		write(hosts[0])
+		w.isolate(hosts[0].cfg.Address.String(), true) // a candidate then writes its term
+		time.Sleep(10 * time.Second)
+		for _, h := range hosts {
+			began := time.Now()
+			if err := h.halt(); err != nil || time.Since(began) > 2*time.Second {
+				t.Errorf("%s has stopped after %s: %v", h.cfg.Name, time.Since(began), err)
+			}
+		}
+	})
+}
+
 func TestAFollowerWhoseDiskIsFullStaysAndSaysSo(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, defaultDetect)
@@ -85,79 +103,68 @@ func TestAFollowerWhoseDiskIsFullStaysAndSaysSo(t *testing.T) {
 	})
 }
 
-// Raft deposes a leader that cannot append. A lease for each such leader would start and stop the service without end.
-func TestNobodyHoldsWhileAllLogsAreFull(t *testing.T) {
-	tier.CI(t)
+func TestTheHolderStaysAndRefusesCommandsWhileNobodyCanWrite(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		bubble(t, func(t *testing.T) {
 			_, hosts := form(t, n, defaultDetect)
 			for _, h := range hosts {
-				h.drive.logFull.Store(true)
+				h.drive.fail(noRoom)
 			}
-			write(hosts[0])
-			time.Sleep(20 * time.Second) // each member has tried to append by then
-			terms := map[uint64]bool{}
-			for range 3000 {
-				time.Sleep(10 * time.Millisecond)
-				for _, h := range hosts {
-					if l := h.node.Lease(); l.Held {
-						terms[l.Term] = true
-					}
+			term := hosts[0].node.Lease().Term
+			for range 2 { // the first command finds the failure, and the second knows of it
+				began := time.Now()
+				err := hosts[0].node.Orders.Freeze(t.Context())
+				if text := hint.Text(err); !strings.Contains(text, noRoom.Error()) || !strings.Contains(text, "free some space") || time.Since(began) > time.Second {
+					t.Errorf("%d hosts: after %s, a freeze returns %v", n, time.Since(began), text)
 				}
 			}
-			if len(terms) > 0 {
-				t.Errorf("%d hosts: %d leases in 30 s", n, len(terms))
+			wantFailure(t, hosts[0], noRoom)
+			if l := hosts[0].node.Lease(); !l.Held || l.Term != term {
+				t.Errorf("%d hosts: the lease of term %d is now %+v", n, term, l)
 			}
 			for _, h := range hosts {
-				h.drive.logFull.Store(false)
+				h.drive.fail(nil)
 			}
-			awaitHolder(t, hosts, hosts)
-			await(t, "no member reports trouble", func() bool {
-				return !slices.ContainsFunc(hosts, func(h *host) bool { return h.node.DiskFails() })
-			})
+			awaitRecovery(t, hosts)
 			haltAll(t, hosts)
 		})
 	}
 }
 
-func TestAStartWhoseTermCannotBeWrittenSaysSo(t *testing.T) {
-	for _, c := range []struct {
-		err  error
-		want string
-	}{
-		{syscall.EIO, "data directory: a write failed: input/output error"},
-		{noRoom, "failed to save current term: write raft.db: no space left on device"},
-	} {
-		bubble(t, func(t *testing.T) {
-			w, hosts := form(t, 1, defaultDetect)
-			haltAll(t, hosts)
-			h := hosts[0]
-			h.drive.fail(c.err)
-			h.cfg.Listener = w.listen(h.cfg.Address.String())
-			h.cfg.Disk = &drivenDisk{h.disk(), h.drive}
-			if _, err := Open(h.cfg); err == nil || !strings.Contains(err.Error(), c.want) {
-				t.Errorf("got %v, want %s", err, c.want)
-			}
-		})
-	}
+func TestAMemberThatStartsOnAFailingDiskSupportsTheLease(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		_, hosts := form(t, 3, defaultDetect)
+		term := hosts[0].node.Lease().Term
+		haltAll(t, hosts[1:2])
+		hosts[1].drive.fail(syscall.EROFS)
+		hosts[1].start()
+		wantFailure(t, hosts[1], syscall.EROFS)
+		haltAll(t, hosts[2:])
+		time.Sleep(time.Minute)
+		if l := hosts[0].node.Lease(); !l.Held || l.Term != term {
+			t.Errorf("the lease of term %d is now %+v", term, l)
+		}
+		hosts[1].drive.fail(nil)
+		awaitRecovery(t, hosts[:2])
+		haltAll(t, hosts[:2])
+	})
 }
 
-// Raft removes entries to write other entries in their place. If that write fails, raft still
-// believes that the removed entries are there.
-func TestAFollowerWithoutRoomForWhatReplacesItsEntriesEndsAndCatchesUp(t *testing.T) {
+// Raft removes entries to write other entries in their place. If that write returned an error, raft would still
+// believe that the removed entries are there.
+func TestAFollowerWithoutRoomForWhatReplacesItsEntriesCatchesUpLater(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		w, hosts := form(t, 3, defaultDetect)
 		old := hosts[0]
 		w.isolate(old.cfg.Address.String(), true)
 		old.node.group.Raft.Apply([]byte(`{"intent":{"term":1,"reason":"nobody else has this"}}`), 0)
-		now := awaitHolder(t, hosts, hosts[1:])
+		awaitHolder(t, hosts, hosts[1:])
 		time.Sleep(4 * defaultDetect)
-		old.drive.fail(noRoom)
+		old.drive.logFull.Store(true)
 		w.isolate(old.cfg.Address.String(), false)
-		wantEnd(t, old)
-		old.drive.fail(nil)
-		old.start()
-		await(t, "it has caught up", func() bool { return old.node.group.Raft.LastIndex() == now.node.group.Raft.LastIndex() })
+		wantFailure(t, old, noRoom)
+		old.drive.logFull.Store(false)
+		awaitRecovery(t, hosts)
 		haltAll(t, hosts)
 	})
 }

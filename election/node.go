@@ -221,10 +221,6 @@ func (n *Node) start() error {
 	})
 	if err != nil {
 		err = hint.New(fmt.Sprintf("data directory: open the log and the snapshots: %v", err), datadir.WayOut(err, cluster.RejoinHint))
-		select {
-		case err = <-n.store.Lost():
-		default:
-		}
 		return errors.Join(err, n.group.Guard.Close())
 	}
 	n.store.Started()
@@ -261,8 +257,8 @@ func (n *Node) raftConfig() *raft.Config {
 }
 
 // Run runs the node until ctx is done, and then returns nil. It returns
-// [ErrLeft] if this host has left its cluster, [restore.ErrDiverged] after a restore, and
-// another error if the disk has become unreliable.
+// [ErrLeft] if this host has left its cluster, and [restore.ErrDiverged] after a restore.
+// A disk that cannot be written does not end it.
 func (n *Node) Run(ctx context.Context, h Handlers) error {
 	n.handleWith(h)
 	g, ctx := errgroup.WithContext(ctx)
@@ -319,8 +315,6 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 			return nil
 		case <-n.host.joiner.HasLeft():
 			return ErrLeft
-		case err := <-n.store.Lost():
-			return err
 		}
 	})
 	return g.Wait()
@@ -370,6 +364,7 @@ func (n *Node) shutDown() error {
 	n.host.beat.Leave(n.group.Info.ID)
 	n.group.Guard.End()
 	end := n.group.Raft.Shutdown()
+	n.store.GiveUp()
 	n.peers.Port.Close() // aborts the outgoing RPCs that Raft waits for
 	err := end.Error()   // closes the transport as well
 	n.replicator.End()

@@ -1,6 +1,10 @@
 package castingvote
 
-import "go.uber.org/zap"
+import (
+	"encoding/json"
+
+	"go.uber.org/zap"
+)
 
 // While they are in contact, the hosts agree on how far their terms are ahead of the time of day (Rule "lead").
 
@@ -33,7 +37,8 @@ func (p *Pairing) updateLead() {
 	if p.diskHangs() {
 		return
 	}
-	if err := Save(p.host.Cluster.Data, p.state.Load().Stored); err != nil {
+	text, _ := json.Marshal(p.state.Load().Stored) // it has nothing that could fail
+	if err := p.host.Cluster.Data.TrySet([]byte(KeyPair), text); err != nil {
 		p.host.Cluster.Log.Debug("the lead of the pair's terms is not stored yet", zap.Error(err))
 	}
 }

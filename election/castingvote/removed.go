@@ -35,11 +35,10 @@ func isRemovalStored(st *datadir.Store) bool {
 	return string(removedIn) == storedTerm(st)
 }
 
-// storeRemoval records that this host was told of its removal. Store.SetUint64 would end the daemon on a full disk, so
-// the term is written as text.
+// storeRemoval records that this host was told of its removal. The term is written as text.
 func storeRemoval(st *datadir.Store) error {
 	if isRemovalStored(st) {
 		return nil
 	}
-	return st.Set([]byte(keyRemovedIn), []byte(storedTerm(st)))
+	return st.TrySet([]byte(keyRemovedIn), []byte(storedTerm(st)))
 }

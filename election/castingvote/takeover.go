@@ -37,7 +37,7 @@ var (
 	errBehind      = hint.New("this host has not caught up with the other since its log was discarded",
 		"start vipd on the other host; if that is lost for good, see `vipd recover --help`")
 	errRewinding = hint.New("this host is removing the entries from its log that the other host lacked", "try again in a moment")
-	errDiskHangs = hint.New("a write to its data directory hangs", "check this host's disk")
+	errDiskHangs = hint.New("a write to its data directory hangs or fails", "check this host's disk; `vipd status` has the error")
 )
 
 // checkAble returns why this host could not take over, whatever its peer does.

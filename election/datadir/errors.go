@@ -1,9 +1,11 @@
 package datadir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
+	"runtime/debug"
 	"strings"
 	"syscall"
 
@@ -13,13 +15,38 @@ import (
 	"github.com/vipd/vipd/internal/hint"
 )
 
-// This file classifies the errors of the data directory, and adds the hint that tells an operator what to do. One
-// distinction matters for safety: after a write to a full disk the files are still intact, and the member may go on.
-// After any other failure their content is unknown.
+// This file classifies the errors of the data directory, and adds the hint that tells an operator what to do.
+
+// errUnreadable is the error of a read that the disk has not answered. bbolt reads through a mapping, where that is a
+// SIGBUS.
+var errUnreadable = fmt.Errorf("read: %w", syscall.EIO)
+
+// containFault runs f, and turns a fault on mapped memory into [errUnreadable]. Any other panic goes on.
+func containFault(f func() error) (err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		p := recover()
+		if _, isFault := p.(interface{ Addr() uintptr }); isFault {
+			err = errUnreadable
+		} else if p != nil {
+			panic(p)
+		}
+	}()
+	return f()
+}
 
 // corruptError returns the error for a corrupt file in the data directory.
 func corruptError(path string, err error) error {
 	return hint.New(fmt.Sprintf("%s is damaged: %v", path, err), cluster.RejoinHint)
+}
+
+// unreadableError returns the error for a file that could not be verified. If the disk or the process is at fault, the
+// file may be intact, and the operator must not be told to delete it.
+func unreadableError(path string, err error) error {
+	if isDiskError(err) || errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
+		return openError(path, err)
+	}
+	return corruptError(path, err)
 }
 
 // openError returns the error for a data directory that can't be opened, with a hint.
@@ -44,18 +71,23 @@ func WayOut(err error, otherwise string) string {
 	switch {
 	case hasErrno(err, syscall.EROFS):
 		return "the file system has become read-only: see `dmesg`; repair it, or move data_dir elsewhere"
-	case hasErrno(err, syscall.ENOSPC), hasErrno(err, syscall.EDQUOT):
+	case isFull(err):
 		return "free some space on that file system; vipd needs a few MiB"
 	}
 	return otherwise
 }
 
-// isFull reports whether a write failed for lack of space, which may be
-// temporary. A failed sync does not count, because part of the data may have
-// reached the disk.
-func isFull(err error) bool {
-	path, ok := errors.AsType[*fs.PathError](err)
-	return ok && path.Op == "write" && (hasErrno(err, syscall.ENOSPC) || hasErrno(err, syscall.EDQUOT))
+// Remedy returns the hint for a write that has failed.
+func Remedy(err error) string {
+	return cmp.Or(hint.Of(err), WayOut(err, "see `dmesg` for errors of the disk"))
+}
+
+// isFull reports whether an operation has failed for lack of space or inodes.
+func isFull(err error) bool { return hasErrno(err, syscall.ENOSPC) || hasErrno(err, syscall.EDQUOT) }
+
+// isDiskError reports whether an operation has failed because the disk is full, read-only or faulty.
+func isDiskError(err error) bool {
+	return isFull(err) || hasErrno(err, syscall.EROFS) || hasErrno(err, syscall.EIO)
 }
 
 // hasErrno reports whether err wraps number or quotes its text.

@@ -7,13 +7,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
-	boltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 	bbolterrors "go.etcd.io/bbolt/errors"
 	"go.uber.org/zap"
@@ -50,30 +47,25 @@ type Disk interface {
 // dataDir is a Disk in one directory, which holds format, snapshots/ and
 // raft.db, a bbolt database that is synced on each write.
 type dataDir struct {
-	*boltdb.BoltStore               // raft.db: the log, and all values by key
-	*raft.FileSnapshotStore         // the last two snapshots
-	path                    string  // the directory
-	reserve                 reserve // keeps space for raft.db on a disk that fills up
+	*database
+	*snapshots
+	path string // the directory
 }
 
 const (
-	fileName       = "raft.db"
-	newFileName    = "raft.db.new" // temporary name while the database is created
-	stampName      = "held"        // an empty file whose mtime says when there last was a holder
-	snapshotsDir   = "snapshots"
-	snapshotSuffix = ".tmp" // marks an incomplete snapshot
+	fileName    = "raft.db"
+	newFileName = "raft.db.new" // temporary name while the database is created
+	stampName   = "held"        // an empty file whose mtime says when there last was a holder
 )
 
 // Open opens or creates a member's data in dir and locks it. It fails if the
 // files are corrupt, or after one second if another process has them open. A
 // power loss at any point leaves the files intact. A directory in a newer
-// format is rejected and left untouched.
+// format is rejected and left untouched. Existing data also opens on a disk that
+// cannot be written.
 func Open(dir string, log *zap.Logger) (Disk, error) {
 	if err := checkFormat(dir); err != nil {
 		return nil, err
-	}
-	if err := makeDir(dir); err != nil {
-		return nil, openError(dir, err)
 	}
 	path := filepath.Join(dir, fileName)
 	info, err := os.Lstat(path)
@@ -115,7 +107,7 @@ func OpenGroup(dir string, begun bool, log *zap.Logger) (Disk, error) {
 // open opens a directory that has a complete raft.db.
 func open(dir string, log *zap.Logger) (Disk, error) {
 	path := filepath.Join(dir, fileName)
-	db, err := openDB(path)
+	db, err := openDatabase(path)
 	if err != nil {
 		return nil, openError(path, err)
 	}
@@ -126,23 +118,7 @@ func open(dir string, log *zap.Logger) (Disk, error) {
 	if err := markFormat(dir); err != nil { // a full disk must not keep this member from voting
 		log.Debug("the format of the data directory is not recorded", zap.Error(err))
 	}
-	file, err := os.OpenFile(path, os.O_WRONLY, 0)
-	if err != nil {
-		return nil, errors.Join(openError(path, err), db.Close())
-	}
-	d := &dataDir{db, snapshots, dir, reserve{file: file}}
-	d.reserve.refill()
-	return d, nil
-}
-
-// openDB opens or creates a database. It waits for a second if another process has locked it, and turns a panic of
-// bbolt into an error.
-func openDB(path string) (db *boltdb.BoltStore, err error) {
-	err = raftio.Contain(func() error {
-		db, err = boltdb.New(boltdb.Options{Path: path, BoltOptions: &bbolt.Options{Timeout: time.Second}})
-		return err
-	})
-	return db, err
+	return &dataDir{db, snapshots, dir}, nil
 }
 
 // create creates an empty raft.db atomically. It removes any snapshots and
@@ -150,11 +126,14 @@ func openDB(path string) (db *boltdb.BoltStore, err error) {
 func create(dir string) error {
 	path := filepath.Join(dir, fileName)
 	unfinished := filepath.Join(dir, newFileName)
+	if err := makeDir(dir); err != nil {
+		return err
+	}
 	if err := errors.Join(removeAuxiliaryFiles(dir), os.RemoveAll(unfinished)); err != nil {
 		return err
 	}
 	// The database is built under another name, since a half-written raft.db would count as damaged at the next start.
-	db, err := openDB(unfinished)
+	db, err := openBolt(unfinished, false)
 	if err != nil {
 		return err
 	}
@@ -164,7 +143,7 @@ func create(dir string) error {
 	if err := os.Link(unfinished, path); err != nil && !errors.Is(err, fs.ErrExist) { // never overwrites a file
 		return err
 	}
-	return errors.Join(os.Remove(unfinished), syncDir(dir))
+	return errors.Join(os.Remove(unfinished), os.Mkdir(filepath.Join(dir, snapshotsDir), 0o700), syncDir(dir))
 }
 
 // verifyDB verifies the whole database, so that corruption is found now rather
@@ -190,7 +169,7 @@ func verifyDB(path string) error {
 		return checkLog(path)
 	})
 	if err != nil {
-		return corruptError(path, err)
+		return unreadableError(path, err)
 	}
 	return nil
 }
@@ -230,93 +209,6 @@ func lock(file *os.File) error {
 	return bbolterrors.ErrTimeout
 }
 
-// openSnapshots opens the snapshot store, and fails if the newest snapshot is
-// unreadable. Raft would silently fall back to an older one and lose entries
-// that it had acknowledged.
-func openSnapshots(dir string, log *zap.Logger) (*raft.FileSnapshotStore, error) {
-	path := filepath.Join(dir, snapshotsDir)
-	if err := makeDir(path); err != nil {
-		return nil, openError(path, err)
-	}
-	snapshots, err := raft.NewFileSnapshotStoreWithLogger(dir, 2, raftio.NewLogger(log))
-	if err != nil {
-		return nil, openError(path, err)
-	}
-	names, err := snapshotNames(path)
-	if err != nil {
-		return nil, openError(path, err)
-	}
-	if len(names) == 0 {
-		return snapshots, nil
-	}
-	newest := names[len(names)-1]
-	_, content, err := snapshots.Open(newest)
-	if err != nil {
-		return nil, corruptError(filepath.Join(path, newest), err)
-	}
-	return snapshots, content.Close()
-}
-
-// snapshotNames returns the names of the complete snapshots, the oldest first. It removes the
-// remains of unfinished snapshots.
-func snapshotNames(path string) ([]string, error) {
-	entries, err := os.ReadDir(path)
-	if err != nil {
-		return nil, err
-	}
-	var names []string
-	for _, e := range entries {
-		switch {
-		case !e.IsDir():
-		case strings.HasSuffix(e.Name(), snapshotSuffix):
-			err = errors.Join(err, os.RemoveAll(filepath.Join(path, e.Name())))
-		default:
-			names = append(names, e.Name())
-		}
-	}
-	slices.SortFunc(names, func(a, b string) int { return slices.Compare(snapshotSortKey(a), snapshotSortKey(b)) })
-	return names, err
-}
-
-// snapshotSortKey parses a snapshot's name into its sort key: term, index,
-// milliseconds.
-func snapshotSortKey(name string) []uint64 {
-	age := make([]uint64, 3)
-	_, _ = fmt.Sscanf(name, "%d-%d-%d", &age[0], &age[1], &age[2])
-	return age
-}
-
-// Create starts a snapshot. Raft syncs the snapshot's two files and later the
-// parent directory; Create syncs the directory that contains the two files.
-func (d *dataDir) Create(
-	version raft.SnapshotVersion, index, term uint64, c raft.Configuration, configured uint64, t raft.Transport,
-) (raft.SnapshotSink, error) {
-	sink, err := d.FileSnapshotStore.Create(version, index, term, c, configured, t)
-	if err != nil {
-		return nil, err
-	}
-	dir := filepath.Join(d.path, snapshotsDir, sink.ID()+snapshotSuffix)
-	if err := errors.Join(makePrivate(dir), syncDir(dir)); err != nil {
-		return nil, errors.Join(err, sink.Cancel())
-	}
-	return sink, nil
-}
-
-// makePrivate lets only the owner read a directory and its files. Raft makes them with modes 0755
-// and 0644.
-func makePrivate(dir string) error {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return err
-	}
-	for _, e := range entries {
-		if err := os.Chmod(filepath.Join(dir, e.Name()), 0o600); err != nil {
-			return err
-		}
-	}
-	return os.Chmod(dir, 0o700) //nolint:gosec // a directory
-}
-
 // Remove deletes the member's data. It deletes raft.db first, because without
 // it the host is not a member, see [create].
 func (d *dataDir) Remove() error {
@@ -324,20 +216,6 @@ func (d *dataDir) Remove() error {
 		return err
 	}
 	return removeAuxiliaryFiles(d.path)
-}
-
-// RemoveSnapshots deletes all snapshots. It first renames them to unfinished ones, because after a crash a half-deleted
-// snapshot under its own name would count as damage.
-func (d *dataDir) RemoveSnapshots() error {
-	path := filepath.Join(d.path, snapshotsDir)
-	names, err := snapshotNames(path)
-	for _, name := range names {
-		err = errors.Join(err, os.Rename(filepath.Join(path, name), filepath.Join(path, name+snapshotSuffix)))
-	}
-	if err = errors.Join(err, syncDir(path)); err == nil {
-		_, err = snapshotNames(path)
-	}
-	return err
 }
 
 // removeAuxiliaryFiles removes the files that are meaningless without raft.db.

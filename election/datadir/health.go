@@ -1,32 +1,38 @@
 package datadir
 
 import (
+	"context"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/internal/events"
+	"github.com/vipd/vipd/internal/wait"
 )
 
-// This file tells the rest of the daemon how the disk of a [Store] is doing. It distinguishes three problems:
-//
-//   - A write hangs. It may still complete, so the member only makes way as the leader, if others can write.
-//   - The disk is full. The files are intact, and the member goes on without new entries.
-//   - A write has failed in any other way. The disk is lost: its content is unknown, and the daemon must exit.
+// This file tells the rest of the daemon how the disk of a [Store] is doing. A disk that cannot be written is in one
+// state, whether it hangs, is full, is read-only or returns errors: a write has not completed yet. The member then only
+// makes way as the leader, if others can write.
 //
 // Reading the state never waits for the disk, since it is needed most while a write hangs.
 
-// health tracks a store's write errors and hung writes.
+// health tracks a store's failed and hung writes.
 type health struct {
 	log       *zap.Logger
 	changed   func(hangs bool)          // called at each change of condition, possibly inside a write
 	watchdog  *watchdog                 // times the writes
 	condition atomic.Pointer[Condition] // the watchdog's last result; nil at the start
-	failure   atomic.Pointer[string]    // error of the last write; nil or empty after a success
-	full      atomic.Bool               // the last attempt to extend the log failed for lack of space
-	onFull    func()                    // called when full changes; may be nil
-	lost      chan error                // receives the one error that makes the disk unreliable; buffered
+	failed    wait.Broadcast            // see [Store.NextFailure]
+	lacking   atomic.Pointer[string]    // why the leader's snapshot is not stored; nil if none is missing
+
+	patience context.Context // ends with [Store.GiveUp]
+	giveUp   context.CancelFunc
+
+	probeMu sync.Mutex // guards probing, and orders the start of a probe with giveUp
+	probing bool
+	probes  sync.WaitGroup
 }
 
 // NewStore returns a store that logs write problems and reports them through
@@ -34,15 +40,11 @@ type health struct {
 // set if a write is hung. changed may run inside a write, so it must not wait
 // for one.
 func NewStore(d Disk, detect time.Duration, log *zap.Logger, changed func(hangs bool)) *Store {
-	h := &health{log: log, changed: changed, lost: make(chan error, 1)}
+	h := &health{log: log, changed: changed}
+	h.patience, h.giveUp = context.WithCancel(context.Background())
 	h.watchdog = newWatchdog(hangLimit(detect), h.recordCondition)
 	return &Store{Disk: d, health: h}
 }
-
-// Lost returns a channel that receives one error after a write has failed,
-// unless the disk was merely full. The content of the files is then unknown
-// until they are reopened and verified.
-func (s *Store) Lost() <-chan error { return s.health.lost }
 
 // Condition reports whether writes complete in time.
 func (s *Store) Condition() Condition {
@@ -52,19 +54,8 @@ func (s *Store) Condition() Condition {
 	return Condition{}
 }
 
-// Full reports whether the last attempt to extend the log failed for lack of space.
-func (s *Store) Full() bool { return s.health.full.Load() }
-
-// OnFull sets a function that is called, inside a write, whenever Full changes. Call it before the first write.
-func (s *Store) OnFull(changed func()) { s.health.onFull = changed }
-
-// extended records the result of an attempt to extend the log, and returns err. h may be nil.
-func (h *health) extended(err error) error {
-	if full := err != nil && isFull(err); h != nil && h.full.Swap(full) != full && h.onFull != nil {
-		h.onFull()
-	}
-	return err
-}
+// NextFailure returns a channel that is closed when a write next fails, or fails again. [Condition.Failure] is set by then.
+func (s *Store) NextFailure() <-chan struct{} { return s.health.failed.Next() }
 
 // Writes returns the write statistics. It does not wait for pending writes.
 func (s *Store) Writes() Writes { return s.health.watchdog.writes() }
@@ -82,37 +73,33 @@ func (s *Store) Trouble() []string {
 	if c := s.Condition(); c.Trouble != "" {
 		trouble = append(trouble, c.Trouble)
 	}
-	if failure := s.health.failure.Load(); failure != nil && *failure != "" {
-		trouble = append(trouble, *failure)
+	if lacking := s.health.lacking.Load(); lacking != nil {
+		trouble = append(trouble, *lacking)
 	}
 	return trouble
 }
 
-// recordWrite records and logs the result of a write.
-func (h *health) recordWrite(err error) {
-	if err == nil && h.full.Load() {
-		return // a term or a vote still fits where an entry does not
+// recordSnapshot records the result of storing the leader's snapshot.
+func (h *health) recordSnapshot(err error) {
+	if err == nil {
+		h.lacking.Store(nil)
+		return
 	}
-	failure := ""
-	if err != nil {
-		failure = "data directory: " + err.Error()
-	}
-	before := h.failure.Swap(&failure)
-	changed := (before == nil && err != nil) || (before != nil && *before != failure)
-	switch {
-	case changed && err != nil:
-		h.log.Error("the data directory can't be written", zap.Error(err))
-	case changed:
-		h.log.Info("the data directory can be written again")
-	}
+	// The first error stays. Each attempt names another path, and each new text of a member's trouble costs a log entry.
+	lacking := "data directory: cannot store the leader's snapshot: " + err.Error()
+	h.lacking.CompareAndSwap(nil, &lacking)
 }
 
 // recordCondition records and logs a change of condition reported by the watchdog.
 func (h *health) recordCondition(c Condition) {
 	before := h.condition.Swap(&c)
 	switch {
+	case c.Failure != nil:
+		h.log.Error("the data directory can't be written", zap.Error(c.Failure), zap.String("hint", Remedy(c.Failure)))
 	case c.Hangs:
 		events.DiskHangs.Error(h.log, zap.Duration("limit", h.watchdog.limit()))
+	case before != nil && before.Failure != nil:
+		h.log.Info("the data directory can be written again")
 	case before != nil && before.Hangs:
 		h.log.Warn("the hung write to the data directory has completed", zap.String("reason", c.Trouble))
 	case c.Trouble == "":

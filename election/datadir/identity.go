@@ -104,7 +104,7 @@ func (s *Store) IsOf(group string) bool {
 	return s.identity(&id) == nil && id.Cluster == group
 }
 
-// SetIdentity writes the identity of this member.
+// SetIdentity writes the identity of this member, like [Store.TrySet].
 func (s *Store) SetIdentity(id Identity) error { return s.put(keyIdentity, id) }
 
 // idSize is the size of ids of hosts and clusters, in bytes.

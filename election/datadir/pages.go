@@ -26,6 +26,7 @@ const (
 	pageHead     = 16 // id uint64, flags uint16, count uint16, overflow uint32
 	elementSize  = 16
 	metaSize     = 64 // up to the checksum
+	metaEnd      = 40 // where a meta page has the number of pages
 	boltMagic    = 0xED0CDAED
 	boltVersion  = 2
 	branchPage   = 0x01
@@ -57,7 +58,7 @@ func checkPages(data []byte) error {
 	// A meta page has the page size at offset 8, the root at 16, the freelist at 32, the number of pages at 40, the
 	// transaction ID at 48, and the checksum at 56.
 	f.size = uint64(binary.NativeEndian.Uint32(meta[8:]))
-	f.end = binary.NativeEndian.Uint64(meta[40:])
+	f.end = binary.NativeEndian.Uint64(meta[metaEnd:])
 	if f.end > uint64(len(data))/f.size {
 		return fmt.Errorf("it has %d bytes, and should have %d pages of %d", len(data), f.end, f.size)
 	}

@@ -84,3 +84,82 @@ func TestTheLogGrowsOnAFullFileSystem(t *testing.T) {
 		}
 	}
 }
+
+// usedDir returns a file system that only this thread sees, with a data directory that has an entry and a snapshot.
+func usedDir(t *testing.T, options string) string {
+	t.Helper()
+	runtime.LockOSThread() // the thread and its mounts end with the test
+	dir := t.TempDir()
+	if err := tmpfs(dir, 0, options); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = unix.Unmount(dir, unix.MNT_DETACH) })
+	s := mustOpen(t, dir)
+	if err := errors.Join(s.StoreLog(&raft.Log{Index: 1, Term: 1}), takeSnapshot(s, 1), s.Close()); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+func wantData(t *testing.T, s *Store) {
+	t.Helper()
+	list, err := s.List()
+	if err = errors.Join(err, s.GetLog(1, new(raft.Log))); err != nil || len(list) != 1 {
+		t.Fatalf("%d snapshots: %v", len(list), err)
+	}
+}
+
+func TestDataOpensOnAReadOnlyFileSystemAndIsWrittenAfterARemount(t *testing.T) {
+	dir := usedDir(t, "")
+	if err := unix.Mount("", dir, "", unix.MS_REMOUNT|unix.MS_RDONLY, ""); err != nil {
+		t.Fatal(err)
+	}
+	s := mustOpen(t, dir)
+	if err := s.Set([]byte("a"), []byte("b")); !errors.Is(err, unix.EROFS) || !strings.Contains(err.Error(), dir) {
+		t.Errorf("a write returns %v", err)
+	}
+	wantData(t, s)
+	if err := errors.Join(unix.Mount("", dir, "", unix.MS_REMOUNT, ""), s.Set([]byte("a"), []byte("b"))); err != nil {
+		t.Error(err)
+	}
+	wantData(t, s)
+}
+
+func TestDataOpensAndIsWrittenWithoutInodes(t *testing.T) {
+	dir := usedDir(t, "nr_inodes=32")
+	for i := 0; os.WriteFile(filepath.Join(dir, fmt.Sprint("filler", i)), nil, 0o600) == nil; i++ {
+	}
+	s := mustOpen(t, dir)
+	if err := takeSnapshot(s, 2); err == nil {
+		t.Error("a snapshot needs no inode")
+	}
+	wantData(t, s)
+	if err := s.StoreLog(&raft.Log{Index: 2, Term: 1}); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestAFullFileSystemHasNoRoomBeforeAWriteFailsAndKeepsNoRemains(t *testing.T) {
+	dir := usedDir(t, "size=4m")
+	s := mustOpen(t, dir)
+	filler := filepath.Join(dir, "filler")
+	if err := os.WriteFile(filler, make([]byte, 4<<20), 0o600); !errors.Is(err, unix.ENOSPC) {
+		t.Fatalf("filling the file system: %v", err)
+	}
+	err := takeSnapshot(s, 2)
+	if left, _ := os.ReadDir(filepath.Join(dir, snapshotsDir)); err == nil || len(left) != 1 {
+		t.Errorf("a snapshot returns %v, and leaves %v", err, left)
+	}
+	index := uint64(2)
+	for ; s.CheckRoom() == nil; index++ {
+		if err := s.StoreLog(&raft.Log{Index: index, Term: 1, Data: make([]byte, 10<<10)}); err != nil {
+			t.Fatalf("entry %d: %v", index, err)
+		}
+	}
+	if index < 30 {
+		t.Errorf("there is no room after %d entries", index)
+	}
+	if err := errors.Join(os.Remove(filler), s.CheckRoom()); err != nil {
+		t.Error(err)
+	}
+}

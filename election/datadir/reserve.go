@@ -1,48 +1,64 @@
 package datadir
 
 import (
+	"encoding/binary"
+	"io/fs"
 	"os"
 
-	"github.com/hashicorp/raft"
 	"golang.org/x/sys/unix"
 )
 
 // Each election writes a term, a vote and a log entry, so a cluster whose disks are full could not fail over. This file
 // sets space aside for those writes in advance.
 
-// reserveSize is how much disk space raft.db keeps allocated beyond its end: room for hundreds of elections.
-const reserveSize = 1 << 20
+const (
+	// reserveSize is how much disk space raft.db keeps allocated beyond its end. A change of holder logs up to 30 KiB,
+	// so it lasts for some 30 of them.
+	reserveSize = 1 << 20
+	// leastRoom is how much of it a host must have left to be worth a change of holder.
+	leastRoom = 256 << 10
+)
 
 // reserve preallocates blocks for raft.db, so that elections go on after another program has filled the file
 // system. It changes neither the size nor the content of the file. This is best effort: some file systems cannot
-// preallocate, and copy-on-write ones need new blocks anyway.
+// preallocate, and copy-on-write ones need new blocks anyway. Calls of its methods must not overlap.
 type reserve struct {
-	file      *os.File // a second descriptor of raft.db, used only to allocate
-	allocated int64    // up to this offset, blocks have been allocated
+	file      *os.File
+	allocated int64 // up to this offset, blocks have been allocated
 }
 
-// refill restores the reserve after the file has grown. Calls must not overlap.
+// refill restores the reserve after the file has grown.
 func (r *reserve) refill() {
-	info, err := r.file.Stat()
-	if err != nil {
-		return
-	}
-	if want := info.Size() + reserveSize; want > r.allocated && unix.Fallocate(int(r.file.Fd()), unix.FALLOC_FL_KEEP_SIZE, 0, want) == nil {
-		r.allocated = want
+	if info, err := r.file.Stat(); err == nil {
+		_ = r.allocate(info.Size() + reserveSize) // the next write tries again
 	}
 }
 
-// StoreLogs appends entries to the log, and then refills the reserve. Raft calls it from one goroutine.
-func (d *dataDir) StoreLogs(logs []*raft.Log) error {
-	err := d.BoltStore.StoreLogs(logs)
-	if err == nil {
-		d.reserve.refill()
+// allocate makes sure that the file has blocks up to an offset.
+func (r *reserve) allocate(end int64) error {
+	if end <= r.allocated {
+		return nil
 	}
-	return err
+	if err := unix.Fallocate(int(r.file.Fd()), unix.FALLOC_FL_KEEP_SIZE, 0, end); err != nil {
+		return err
+	}
+	r.allocated = end
+	return nil
 }
 
-// Close closes the database.
-func (d *dataDir) Close() error {
-	_ = d.reserve.file.Close() // nothing was written through it
-	return d.BoltStore.Close()
+// CheckRoom returns an error if the file system is full and the reserve is nearly used up. A small write still succeeds
+// then, but the entries of a new holder would not.
+func (d *database) CheckRoom() error {
+	d.writing.Lock()
+	defer d.writing.Unlock()
+	if d.file == nil {
+		return nil // each write fails anyway
+	}
+	// Both meta pages have the number of pages in use, and one commit's difference does not matter.
+	used := binary.NativeEndian.Uint64(d.metas[pageHead+metaEnd:]) * uint64(os.Getpagesize())
+	err := d.reserve.allocate(int64(used) + leastRoom) //nolint:gosec // at most the size of the file
+	if err != nil && isFull(err) {
+		return &fs.PathError{Op: "extend", Path: d.path, Err: err}
+	}
+	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"iter"
 	"runtime"
@@ -17,57 +16,116 @@ import (
 	"github.com/vipd/vipd/internal/hint"
 )
 
-// This file stands between Raft and the disk. Raft logs most write errors and carries on, but after a failed write or
-// sync nobody knows what the files hold. A member that went on could acknowledge entries or cast votes that a restart
-// then forgets. So the first such failure disables all writes, and makes the daemon exit. A disk that is merely full is
-// the exception, because the write has then changed nothing.
-//
-// Every write also runs under the watchdog of watchdog.go, since Raft does not notice one that hangs.
+// This file stands between Raft and the disk. Raft logs most write errors and carries on, and does not notice a write
+// that hangs. So a failed write is repeated (repeat.go), and every write runs under the watchdog of watchdog.go.
 
-// Store wraps a Disk and monitors its writes. After a failed write it refuses all further ones. A Store that does not
-// come from [NewStore] does neither; it serves to read and prepare a disk before Raft starts.
+// Store wraps a Disk and monitors its writes. After [Store.Started], a write of the log or of a value blocks until it has
+// succeeded, unless its method says otherwise. A Store that does not come from [NewStore] does neither; it serves to read
+// and prepare a disk before Raft starts.
 type Store struct {
 	Disk
 
-	health  *health     // nil disables monitoring
-	started atomic.Bool // Raft is running on its own goroutines
-
-	disabled  atomic.Bool // a write has failed; no more are attempted
-	truncated atomic.Bool // the log's tail was deleted and nothing has been appended since
+	health    *health     // nil disables monitoring
+	started   atomic.Bool // Raft is running on its own goroutines
+	unwritten error       // why Raft could not write its term again at its start; nil if it could
 }
 
 // keyIdentity is the key of the [Identity], which is stored as JSON.
 const keyIdentity = "vipd/identity"
 
-// SetUint64 writes a number, which for Raft is its term. Once Raft runs, any failure disables all writes and ends the
-// calling goroutine, even on a full disk: Raft must not act in a term that it has not stored.
+// SetUint64 writes a number, which for Raft is its term. If it fails after [Store.GiveUp], it ends the calling
+// goroutine: Raft must not act in a term that it has not stored, and would panic at an error.
 func (s *Store) SetUint64(key []byte, value uint64) error {
-	err := s.write(func() error { return s.Disk.SetUint64(key, value) })
-	if err != nil && s.started.Load() {
-		s.DisableWrites(err)
-		runtime.Goexit() // otherwise Raft's main loop would panic without a useful message
+	err := s.persist(func() error { return s.Disk.SetUint64(key, value) })
+	if err == nil {
+		return nil
+	}
+	if s.repeats() {
+		runtime.Goexit()
+	}
+	// Raft writes its term again when it starts. A member that cannot do so can still acknowledge heartbeats.
+	if stored, unread := s.Disk.GetUint64(key); unread == nil && stored == value && s.health != nil {
+		s.unwritten = err
+		return nil
 	}
 	return err
 }
 
 // Set writes a value.
 func (s *Store) Set(key, value []byte) error {
-	return s.write(func() error { return s.Disk.Set(key, value) })
+	return s.persist(func() error { return s.Disk.Set(key, value) })
 }
 
-// put writes a value as JSON.
+// TrySet is [Store.Set] for a caller that would rather have an error than wait for the repair of the disk. It may still
+// block on a disk that hangs. After an error, the value may have been stored all the same.
+func (s *Store) TrySet(key, value []byte) error {
+	if err := s.attempt(func() error { return s.Disk.Set(key, value) }); err != nil {
+		return hint.Add(err, Remedy(err))
+	}
+	return nil
+}
+
+// put writes a value as JSON, like [Store.TrySet].
 func (s *Store) put(key string, value any) error {
 	b, err := json.Marshal(value)
 	if err != nil {
 		return err
 	}
-	return s.Set([]byte(key), b)
+	return s.TrySet([]byte(key), b)
+}
+
+// CheckRoom returns an error if the disk is so full that only small writes still succeed. It may block on a hung disk.
+func (s *Store) CheckRoom() error {
+	disk, ok := s.Disk.(interface{ CheckRoom() error })
+	if !ok {
+		return nil
+	}
+	if err := disk.CheckRoom(); err != nil {
+		return hint.Add(err, Remedy(err))
+	}
+	return nil
+}
+
+// Get reads a value.
+func (s *Store) Get(key []byte) (value []byte, err error) {
+	err = s.read(func() error {
+		value, err = s.Disk.Get(key)
+		return err
+	})
+	return value, err
+}
+
+// GetUint64 reads a number.
+func (s *Store) GetUint64(key []byte) (value uint64, err error) {
+	err = s.read(func() error {
+		value, err = s.Disk.GetUint64(key)
+		return err
+	})
+	return value, err
+}
+
+// FirstIndex returns the index of the first entry, or 0.
+func (s *Store) FirstIndex() (index uint64, err error) {
+	err = s.read(func() error {
+		index, err = s.Disk.FirstIndex()
+		return err
+	})
+	return index, err
+}
+
+// LastIndex returns the index of the last entry, or 0.
+func (s *Store) LastIndex() (index uint64, err error) {
+	err = s.read(func() error {
+		index, err = s.Disk.LastIndex()
+		return err
+	})
+	return index, err
 }
 
 // GetLog reads a log entry. It returns an error for an entry that would make
 // Raft panic.
 func (s *Store) GetLog(index uint64, entry *raft.Log) error {
-	if err := s.Disk.GetLog(index, entry); err != nil {
+	if err := s.read(func() error { return s.Disk.GetLog(index, entry) }); err != nil {
 		return err
 	}
 	return raftio.CheckEntry(entry, index)
@@ -111,16 +169,11 @@ func (s *Store) Names() map[string]string {
 	return names
 }
 
-// StoreLogs appends entries to the log. If they replace a deleted tail, any
-// failure disables all writes, because Raft believes that the deleted entries
-// still exist.
+// StoreLogs appends entries to the log.
 func (s *Store) StoreLogs(logs []*raft.Log) error {
-	err := s.write(func() error { return s.health.extended(s.Disk.StoreLogs(logs)) })
-	switch {
-	case err == nil:
-		s.truncated.Store(false)
-	case s.truncated.Load():
-		s.DisableWrites(err)
+	err := s.persist(func() error { return s.Disk.StoreLogs(logs) })
+	if err == nil && s.health != nil {
+		s.health.lacking.Store(nil)
 	}
 	return err
 }
@@ -128,13 +181,9 @@ func (s *Store) StoreLogs(logs []*raft.Log) error {
 // StoreLog writes one entry to the log.
 func (s *Store) StoreLog(log *raft.Log) error { return s.StoreLogs([]*raft.Log{log}) }
 
-// DeleteRange removes entries of the log. If they include the last one, Raft is about to replace them, and
-// [Store.StoreLogs] must not fail.
+// DeleteRange removes entries of the log.
 func (s *Store) DeleteRange(first, last uint64) error {
-	if end, err := s.LastIndex(); err == nil && last >= end {
-		s.truncated.Store(true)
-	}
-	return s.write(func() error { return s.Disk.DeleteRange(first, last) })
+	return s.persist(func() error { return s.Disk.DeleteRange(first, last) })
 }
 
 // DiscardLog deletes all entries and snapshots, and keeps all values. Raft must not
@@ -148,25 +197,26 @@ func (s *Store) DiscardLog() error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(s.DeleteRange(0, last), s.write(disk.RemoveSnapshots))
+	return errors.Join(s.DeleteRange(0, last), s.once(disk.RemoveSnapshots))
 }
 
-// Create starts a snapshot and blocks on the first disk writes. The snapshot is
-// durable only once the sink is closed.
+// Create starts a snapshot, which is durable only once the sink is closed.
 func (s *Store) Create(
 	version raft.SnapshotVersion, index, term uint64, c raft.Configuration, configured uint64, t raft.Transport,
-) (sink raft.SnapshotSink, err error) {
-	err = s.write(func() error {
-		sink, err = s.Disk.Create(version, index, term, c, configured, t)
-		return err
-	})
-	return &watchedSink{SnapshotSink: sink, store: s}, err
+) (raft.SnapshotSink, error) {
+	sink, err := s.Disk.Create(version, index, term, c, configured, t)
+	if err != nil {
+		return nil, err
+	}
+	last, _ := s.LastIndex() // Raft itself reports log errors
+	return &watchedSink{SnapshotSink: sink, store: s, needed: index > last}, nil
 }
 
 // watchedSink is a snapshot that is being written.
 type watchedSink struct {
 	raft.SnapshotSink
 	store   *Store
+	needed  bool         // the log lacks its last entry, so it is the leader's
 	content bytes.Buffer // a copy of all that was written, for Close to validate
 }
 
@@ -179,64 +229,34 @@ func (w *watchedSink) Write(b []byte) (int, error) {
 // Close finishes the snapshot and makes it durable. It is idempotent. Invalid
 // content from a peer is discarded, since it would otherwise be the newest
 // snapshot at the next start.
+//
+// A failure is not repeated, since Raft or the leader tries again later. The reserve
+// has no room for snapshots, and a member must still be able to vote from it.
 func (w *watchedSink) Close() error {
 	if err := cluster.NewMachine(nil).Restore(io.NopCloser(bytes.NewReader(w.content.Bytes()))); err != nil {
 		return errors.Join(err, w.Cancel())
 	}
-	return w.store.write(func() error {
-		if err := w.SnapshotSink.Close(); err != nil {
-			return err
-		}
-		return w.store.health.extended(nil) // a snapshot from the leader replaces the entries that did not fit
-	})
-}
-
-// write runs one write under the watchdog and records its result.
-func (s *Store) write(f func() error) error {
-	if s.disabled.Load() {
-		return errWritesDisabled
-	}
-	if s.health != nil {
-		defer s.health.watchdog.watch()()
-	}
-	err := raftio.Contain(f)
-	if s.health != nil {
-		s.health.recordWrite(err)
-	}
-	if err != nil && !isFull(err) {
-		s.DisableWrites(err) // bbolt would carry on as if the write had succeeded
+	err := w.store.once(w.SnapshotSink.Close)
+	if h := w.store.health; h != nil && w.needed {
+		h.recordSnapshot(err)
 	}
 	return err
 }
 
-var errWritesDisabled = errors.New("an earlier write has failed")
-
-// DisableWrites disables all writes, because the content of the disk is unknown, or not what Raft believes.
-// [Store.Lost] then receives err.
-func (s *Store) DisableWrites(err error) {
-	if s.health != nil && !s.disabled.Swap(true) {
-		s.health.lost <- hint.New(fmt.Sprintf("data directory: a write failed: %v", err),
-			WayOut(err, "see `dmesg` for disk errors; vipd verifies the files at its next start"))
-	}
-}
-
 // identity reads the identity. If there is none, the error has the text "not found", as raft expects.
 func (s *Store) identity(id *Identity) error {
-	b, err := s.Disk.Get([]byte(keyIdentity))
+	b, err := s.Get([]byte(keyIdentity))
 	if err != nil {
 		return err
 	}
 	return json.Unmarshal(b, id)
 }
 
-// Started tells the store that Raft is running on its own goroutines. From then
-// on, a failure to persist a term exits the calling goroutine.
-func (s *Store) Started() { s.started.Store(true) }
-
-// Close stops the watchdog, without waiting for a hung write, and closes the
-// disk.
+// Close stops the watchdog and the probe, and closes the disk.
 func (s *Store) Close() error {
+	s.GiveUp()
 	if s.health != nil {
+		s.health.probes.Wait()
 		s.health.watchdog.stop()
 	}
 	return s.Disk.Close()

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -13,7 +14,8 @@ import (
 // interrupted; the watchdog only reports it. It has nothing to do with the watchdog device that resets a host.
 //
 // Writes to one file queue up, so a write may last long on a disk that is only slow. What counts is therefore the
-// stall: the time in which writes are pending and none completes.
+// stall: the time in which writes are pending and none completes. A write that has failed and is being repeated counts
+// as hung at once. Its stall lasts until it succeeds, since a full disk may take small writes meanwhile.
 
 // recoveryPeriod is how long after a hang the disk is considered healthy again.
 const recoveryPeriod = 10 * time.Second
@@ -28,15 +30,16 @@ const urgentLimit = time.Second
 // Condition says whether disk writes complete in time. The zero value means
 // healthy.
 type Condition struct {
-	Hangs   bool   // a write is overdue
-	Trouble string // empty if healthy; if Hangs is false, a write has recently hung
+	Hangs   bool   // a write is overdue, or has failed and is being repeated
+	Failure error  // the error of that write; nil if it is only overdue
+	Trouble string // empty if healthy; if Hangs is false, a write has recently hung or failed
 }
 
 // Writes holds the disk write statistics since startup.
 type Writes struct {
 	Ended int           // how many have completed, with or without an error
 	Took  time.Duration // total duration
-	Hangs int           // how often a write was overdue
+	Hangs int           // how often a write was overdue or failed
 }
 
 // Speed says how long writes take, without the time in which they wait for each other.
@@ -60,11 +63,13 @@ type watchdog struct {
 	lock      chan struct{}
 	urgent    bool             // see [Store.SetUrgent]
 	pending   int              // writes that have begun and not completed
+	failing   int              // those of them that have failed and are being repeated
+	failure   error            // the error with which the first of these began; nil if there is none
 	stalled   time.Time        // see [Speed.Stalled]
-	recent    [3]time.Duration // the stalls that the last writes have ended, in no order
+	recent    [3]time.Duration // the stalls that the last writes have ended, the newest first
 	completed time.Time        // when the last write completed
 	ended     time.Time        // when the last hang ended
-	took      time.Duration    // how long that hang lasted
+	recovered string           // the trouble that is reported after that hang
 	last      Condition        // as last passed to onChange
 	count     Writes
 	timer     *time.Timer // calls [watchdog.check] at the next time-based change
@@ -91,26 +96,58 @@ func (w *watchdog) watch() (ended func()) {
 	return func() { w.finish(began) }
 }
 
-// finish records the end of a write, which ends the stall. Any other pending write begins a new one.
+// fail records that a pending write has failed and will be repeated. The caller must call the returned function when the
+// repetitions end.
+func (w *watchdog) fail(err error) (ended func()) {
+	w.lock <- struct{}{}
+	defer func() { <-w.lock }()
+	w.failing++
+	if w.failure == nil {
+		w.failure = err
+	}
+	w.update(time.Now())
+	return func() {
+		w.lock <- struct{}{}
+		defer func() { <-w.lock }()
+		w.failing--
+	}
+}
+
+// finish records the end of a write.
 func (w *watchdog) finish(began time.Time) {
 	w.lock <- struct{}{}
 	defer func() { <-w.lock }()
 	now := time.Now()
-	stall := now.Sub(w.stalled)
-	if stall >= w.limit() {
-		w.ended = now
-		w.took = stall
-	}
-	w.recent[w.count.Ended%len(w.recent)] = stall
-	w.completed = now
 	w.count.Ended++
 	w.count.Took += now.Sub(began)
 	w.pending--
+	if w.failing == 0 {
+		w.endStall(now)
+	}
+	w.update(now)
+}
+
+// endStall ends the stall. Any other pending write begins a new one. The caller must hold the lock.
+func (w *watchdog) endStall(now time.Time) {
+	stall := now.Sub(w.stalled)
+	switch {
+	case w.failure != nil:
+		w.ended = now
+		w.recovered = fmt.Sprintf("data directory: writes failed until %s: %v", now.Format(time.TimeOnly), w.failure)
+	case stall >= w.limit():
+		w.ended = now
+		w.recovered = fmt.Sprintf("data directory: a write took %s, at %s", stall.Round(100*time.Millisecond), now.Format(time.TimeOnly))
+	}
+	if w.failure == nil { // an outage of the disk says nothing about its speed
+		copy(w.recent[1:], w.recent[:])
+		w.recent[0] = stall
+	}
+	w.failure = nil
+	w.completed = now
 	w.stalled = time.Time{}
 	if w.pending > 0 {
 		w.stalled = now
 	}
-	w.update(now)
 }
 
 // limit returns the stall after which a write counts as hung now. The caller must hold the lock.
@@ -157,11 +194,11 @@ func (w *watchdog) stop() { w.timer.Stop() }
 // update reports a changed condition, and sets the timer for the next change. The caller must hold the lock.
 func (w *watchdog) update(now time.Time) {
 	c, next := w.condition(now)
-	if c != w.last {
-		w.last = c
-		if c.Hangs {
+	if c.Trouble != w.last.Trouble {
+		if c.Hangs && !w.last.Hangs {
 			w.count.Hangs++
 		}
+		w.last = c
 		w.onChange(c)
 	}
 	if w.pending > 0 {
@@ -174,10 +211,10 @@ func (w *watchdog) update(now time.Time) {
 }
 
 // signalIfLate signals a stall that has lasted for half the limit. It returns the time until the timer must fire, which
-// is next unless the signal is due before that. The caller must hold the lock.
+// is next, 0 for never, unless the signal is due before that. The caller must hold the lock.
 func (w *watchdog) signalIfLate(now time.Time, next time.Duration) time.Duration {
 	if rest := w.stalled.Add(w.limit() / 2).Sub(now); rest > 0 {
-		return min(next, rest)
+		return min(cmp.Or(next, rest), rest)
 	}
 	w.late.Send()
 	return next
@@ -186,10 +223,13 @@ func (w *watchdog) signalIfLate(now time.Time, next time.Duration) time.Duration
 // condition returns the disk's condition and the time until it may change on
 // its own, or 0 if only a write can change it.
 func (w *watchdog) condition(now time.Time) (c Condition, next time.Duration) {
+	if w.failure != nil {
+		return Condition{Hangs: true, Failure: w.failure, Trouble: "data directory: " + w.failure.Error()}, 0
+	}
 	if w.pending > 0 {
 		next = w.stalled.Add(w.limit()).Sub(now)
 		if next <= 0 {
-			return Condition{true, "data directory: a write hangs since " + w.stalled.Format(time.TimeOnly)}, 0
+			return Condition{Hangs: true, Trouble: "data directory: a write hangs since " + w.stalled.Format(time.TimeOnly)}, 0
 		}
 	}
 	// A disk counts as troubled for a while after a hang, so that its host's health does not flap.
@@ -197,7 +237,7 @@ func (w *watchdog) condition(now time.Time) (c Condition, next time.Duration) {
 		if next == 0 || rest < next {
 			next = rest
 		}
-		return Condition{false, fmt.Sprintf("data directory: a write took %s, at %s", w.took.Round(100*time.Millisecond), w.ended.Format(time.TimeOnly))}, next
+		return Condition{Trouble: w.recovered}, next
 	}
 	return Condition{}, next
 }

@@ -1,15 +1,10 @@
 package datadir
 
 import (
-	"cmp"
 	"slices"
-	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/hashicorp/raft"
-	"go.uber.org/zap"
 )
 
 func TestTheWatchdogTellsOfAHangOnceAndOfItsEnd(t *testing.T) {
@@ -49,24 +44,3 @@ func TestTheWatchdogTellsOfAHangOnceAndOfItsEnd(t *testing.T) {
 		}
 	})
 }
-
-func TestAfterAWriteThatFailedNothingIsWritten(t *testing.T) {
-	disk := &failingDisk{Disk: mustOpen(t, t.TempDir()).Disk, err: syscall.EDQUOT} // from a sync: part of the data may be on the disk
-	s := NewStore(disk, time.Second, zap.NewNop(), func(bool) {})
-	entry := &raft.Log{Index: 1, Term: 1}
-	if err := s.StoreLog(entry); err == nil || len(s.Lost()) != 1 {
-		t.Errorf("%v; told %d times", err, len(s.Lost()))
-	}
-	disk.err = nil
-	if err := s.StoreLog(entry); err == nil {
-		t.Error("another entry is written")
-	}
-}
-
-// failingDisk fails to write entries with err, unless err is nil.
-type failingDisk struct {
-	Disk
-	err error
-}
-
-func (d *failingDisk) StoreLogs(logs []*raft.Log) error { return cmp.Or(d.err, d.Disk.StoreLogs(logs)) }

@@ -48,7 +48,7 @@ func (w *Tracker) NoteServedAlone(ctx context.Context) {
 		}
 		r.Ended = time.Now()
 		text, _ := json.Marshal(r) // it has nothing that could fail
-		if err := w.group.Data.Set([]byte(keyServedAlone), text); err != nil {
+		if err := w.group.Data.TrySet([]byte(keyServedAlone), text); err != nil {
 			w.group.Log.Debug("cannot record the time on disk", zap.Error(err))
 		}
 	}

@@ -54,7 +54,7 @@ func (w *Tracker) SaveRun(r Run) {
 	saved := make(chan struct{})
 	go func() {
 		defer close(saved)
-		_ = w.group.Data.Set([]byte(keyLastRun), text) // otherwise the next leader estimates the end
+		_ = w.group.Data.TrySet([]byte(keyLastRun), text) // otherwise the next leader estimates the end
 	}()
 	select {
 	case <-saved:

@@ -122,8 +122,7 @@ func (r *Reporter) SetCondition(c Condition) {
 	r.ApplyFitness()
 }
 
-// ApplyFitness passes the condition on to the lease protocol and the cluster. A member whose log is full gets
-// no lease: Raft would depose it at once, and each election would start and stop the service.
+// ApplyFitness passes the condition on to the lease protocol and the cluster.
 func (r *Reporter) ApplyFitness() {
 	r.applying.Lock()
 	defer r.applying.Unlock()
@@ -135,7 +134,7 @@ func (r *Reporter) ApplyFitness() {
 		fitness = min(fitness, lease.Unwell)
 	}
 	r.mu.Unlock()
-	if cutOff || r.store.Full() {
+	if cutOff {
 		fitness = lease.Unable
 	}
 	r.vote.SetEligible(eligible)
@@ -284,7 +283,7 @@ func (r *Reporter) record(restored bool) cluster.Member {
 // diskFitness returns the best fitness that the disk allows this member.
 func (r *Reporter) diskFitness() lease.Fitness {
 	switch c := r.store.Condition(); {
-	case c.Hangs, r.store.Full():
+	case c.Hangs:
 		return lease.Unable
 	case c.Trouble != "":
 		return lease.Unwell

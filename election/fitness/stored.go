@@ -46,5 +46,5 @@ func (r *Reporter) KilledUnits() []string {
 
 // StoreKilledUnits writes the names of units to this host's disk. It may block on a hung one.
 func (r *Reporter) StoreKilledUnits(units []string) error {
-	return r.store.Set([]byte(keyKilledUnits), []byte(strings.Join(units, " ")))
+	return r.store.TrySet([]byte(keyKilledUnits), []byte(strings.Join(units, " ")))
 }

@@ -1,38 +1,10 @@
 package group
 
-import (
-	"slices"
+import "github.com/hashicorp/raft"
 
-	"github.com/hashicorp/raft"
-
-	"github.com/vipd/vipd/election/datadir"
-	"github.com/vipd/vipd/election/lease"
-)
-
-// This file wraps the log that Raft writes, to catch two events that Raft itself passes over:
-//
-//   - A leader uses a new list of members although it could not write it.
-//   - A follower replaces entries that it has already applied. Raft rules that out, but only as long as no member
-//     forgets committed entries, which one that was restored from a backup does.
-
-// changeGuard ends the group if its leader can't write a change of members, even on a disk that is merely full. Raft
-// adopts the new configuration regardless, and would go on with members that are in no log and return at the next start.
-// A follower adopts a configuration only after it has written it.
-type changeGuard struct {
-	*datadir.Store
-	view *lease.View
-}
-
-// StoreLogs writes entries to the log.
-func (g changeGuard) StoreLogs(logs []*raft.Log) error {
-	// Leadership is read before the write, since a leader whose write has failed may step down at once.
-	own := slices.ContainsFunc(logs, func(l *raft.Log) bool { return l.Type == raft.LogConfiguration && g.view.Leading(l.Term) })
-	err := g.Store.StoreLogs(logs)
-	if err != nil && own {
-		g.DisableWrites(err)
-	}
-	return err
-}
+// This file wraps the log that Raft writes, to catch an event that Raft itself passes over: a follower replaces entries
+// that it has already applied. Raft rules that out, but only as long as no member forgets committed entries, which one
+// that was restored from a backup does.
 
 // overwriteGuard sets [Group.Overwritten] when Raft replaces entries that this member has applied. Raft never applies
 // an index twice, so the replicated state would differ from the leader's for good. Package restore then has the log
@@ -57,5 +29,5 @@ func (g overwriteGuard) DeleteRange(from, to uint64) error {
 
 // LogStore returns the log that Raft writes to: the data directory, behind the guards of this file and of yield.go.
 func (g *Group) LogStore() raft.LogStore {
-	return yieldingLog{overwriteGuard{changeGuard{g.Data, g.View}, g}, g}
+	return yieldingLog{overwriteGuard{g.Data, g}, g}
 }

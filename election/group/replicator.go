@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -13,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/internal/hint"
 )
 
@@ -57,6 +59,9 @@ func (r *Replicator) Commit(ctx context.Context, c cluster.Command) error {
 	if len(body) > maxEntry {
 		return fmt.Errorf("the log entry has %d bytes; the limit is %d", len(body), maxEntry)
 	}
+	if err := r.diskFailure(); err != nil { // or the entry would take effect whenever the disk is repaired
+		return err
+	}
 	f := r.group.Raft.Apply(body, CommitTimeout)
 	if err := r.AwaitFuture(ctx, f); err != nil {
 		return fmt.Errorf("replicate: %w", err)
@@ -82,7 +87,7 @@ func (r *Replicator) CommitUnlessHung(c cluster.Command) error {
 			return err
 		case <-poll.C:
 			if r.group.Data.Condition().Hangs || r.group.Protocol.IsSilent(term) {
-				return ErrOwnDisk
+				return cmp.Or(r.diskFailure(), ErrOwnDisk)
 			}
 		}
 	}
@@ -94,6 +99,9 @@ func (r *Replicator) Barrier(ctx context.Context) error {
 	// The term is read before the barrier. Read afterwards, it could be a later term, for which the barrier says
 	// nothing.
 	term := r.group.Raft.CurrentTerm()
+	if err := r.diskFailure(); err != nil {
+		return err
+	}
 	err := r.AwaitFuture(ctx, r.group.Raft.Barrier(CommitTimeout))
 	if err == nil {
 		r.applied.Store(term)
@@ -113,22 +121,43 @@ func (r *Replicator) AwaitState(ctx context.Context) error {
 // HasState reports whether this member has been elected in the present term, and has applied the entries of earlier ones.
 func (r *Replicator) HasState() bool { return r.applied.Load() == r.group.Raft.CurrentTerm() }
 
-// AwaitFuture waits for f to commit, for at most CommitTimeout.
+// diskFailure returns an [ErrOwnDisk] with the error and the remedy if this member leads and its writes fail, or else nil.
+func (r *Replicator) diskFailure() error {
+	failure := r.group.Data.Condition().Failure
+	if failure == nil || !r.group.Leading() {
+		return nil
+	}
+	return hint.Explain(ErrOwnDisk, fmt.Sprintf("%s cannot write to its data directory: %v", r.group.Name, failure), datadir.Remedy(failure))
+}
+
+// AwaitFuture waits for f to commit, for at most CommitTimeout, and only as long as this member's writes do not fail.
 func (r *Replicator) AwaitFuture(ctx context.Context, f raft.Future) error {
 	ctx, cancel := context.WithTimeout(ctx, CommitTimeout)
 	defer cancel()
-	select {
-	case err := <-outcome(f, r.ended):
-		if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost) || errors.Is(err, raft.ErrRaftShutdown) {
-			return cluster.ErrNoLeader
+	done := outcome(f, r.ended)
+	for {
+		select {
+		case err := <-done:
+			return commitError(err)
+		case <-r.group.Data.NextFailure():
+			if err := r.diskFailure(); err != nil {
+				return hint.Add(err, hint.Of(err)+"; the change may still take effect then")
+			}
+		case <-ctx.Done():
+			return ErrNotConfirmed
 		}
-		if errors.Is(err, raft.ErrLeadershipTransferInProgress) { // nothing was appended, so callers may retry
-			return fmt.Errorf("%w: %w", cluster.ErrNoLeader, err)
-		}
-		return err
-	case <-ctx.Done():
-		return ErrNotConfirmed
 	}
+}
+
+// commitError translates the result of a future, which may be nil.
+func commitError(err error) error {
+	if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost) || errors.Is(err, raft.ErrRaftShutdown) {
+		return cluster.ErrNoLeader
+	}
+	if errors.Is(err, raft.ErrLeadershipTransferInProgress) { // nothing was appended, so callers may retry
+		return fmt.Errorf("%w: %w", cluster.ErrNoLeader, err)
+	}
+	return err
 }
 
 // Outcome returns a channel that receives the result of f, at the latest when Raft has shut down.

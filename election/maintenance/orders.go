@@ -129,7 +129,7 @@ func (m *Orders) SetUnmanaged(unmanaged bool) error {
 	if m.Unmanaged() == unmanaged {
 		return nil
 	}
-	if err := m.group.Data.Set([]byte(keyUnmanaged), []byte(map[bool]string{true: "yes", false: "no"}[unmanaged])); err != nil {
+	if err := m.group.Data.TrySet([]byte(keyUnmanaged), []byte(map[bool]string{true: "yes", false: "no"}[unmanaged])); err != nil {
 		return fmt.Errorf("record whether the service is managed: %w", err)
 	}
 	return nil

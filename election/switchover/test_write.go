@@ -1,11 +1,13 @@
 package switchover
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/pair"
 	"github.com/vipd/vipd/election/rpc"
@@ -30,13 +32,14 @@ func (m *Disks) Route(r *rpc.Router) {
 	apiWrite.Handle(r, func(ctx context.Context, _ rpc.None) error { return m.TestWrite(ctx) })
 }
 
-// TestWrite writes to this member's log file, as a vote would. It fails as soon as the disk counts as hung.
+// TestWrite writes to this member's log file, as a vote would. It fails as soon as the disk counts as hung, and
+// if the disk has no room for more than that.
 func (m *Disks) TestWrite(ctx context.Context) error {
 	if m.group.Data.Condition().Hangs { // or each call would leave a goroutine behind
-		return errHangs
+		return m.whyHung()
 	}
 	written := make(chan error, 1)
-	m.background.Go(func() { written <- m.group.Data.Set([]byte(keyTest), []byte{1}) })
+	m.background.Go(func() { written <- cmp.Or(m.group.Data.Set([]byte(keyTest), []byte{1}), m.group.Data.CheckRoom()) })
 	poll := time.NewTicker(pollInterval)
 	defer poll.Stop()
 	for !m.group.Data.Condition().Hangs {
@@ -47,6 +50,14 @@ func (m *Disks) TestWrite(ctx context.Context) error {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
+	}
+	return m.whyHung()
+}
+
+// whyHung returns the error of a test write on a disk that counts as hung.
+func (m *Disks) whyHung() error {
+	if failure := m.group.Data.Condition().Failure; failure != nil {
+		return hint.New("it cannot write to its data directory: "+failure.Error(), "on that host, "+datadir.Remedy(failure))
 	}
 	return errHangs
 }
