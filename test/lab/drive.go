@@ -64,11 +64,27 @@ func (h *Host) InstallDrive(image DriveImage) (*Drive, error) {
 	if err := os.Mkdir(d.Dir, 0o755); err != nil {
 		return nil, err
 	}
-	return d, run("mount", "-t", "ext4", "-o", "noatime", loopPath(d.loop), d.Dir)
+	return d, run("mount", "-t", "ext4", "-o", "noatime,errors=remount-ro", loopPath(d.loop), d.Dir)
 }
 
 // SetSpeed changes the speed, also for the requests that wait.
 func (d *Drive) SetSpeed(s DriveSpeed) { d.medium.setSpeed(s) }
+
+// Fill takes all free space, also the part that is reserved for root.
+func (d *Drive) Fill() (free func() error, err error) {
+	// fallocate is fast, but leaves some blocks. Others become free when the kernel has placed the delayed writes.
+	const script = `fallocate -l "$(($(stat -f -c '%a * %S' "$0")))" "$0/filler"
+while head -c 4096 /dev/zero >>"$0/filler"; do dd if=/dev/zero bs=4k >>"$0/filler"; sync "$0/filler"; done`
+	free = func() error { return run("rm", filepath.Join(d.Dir, "filler")) }
+	return free, run("sh", "-c", script, d.Dir)
+}
+
+// TurnReadOnly lets one write of the journal fail. The drive then works again, but ext4 stays read-only.
+func (d *Drive) TurnReadOnly() error {
+	d.SetSpeed(DriveSpeed{Failing: true})
+	defer d.SetSpeed(DriveSpeed{})
+	return run("sh", "-c", `touch "$0/lost"; sync -f "$0"; ! touch "$0/refused"`, d.Dir)
+}
 
 // remove takes the drive away while this process still serves it, so that the kernel logs no I/O errors. What fails here
 // is left to the reaper.

@@ -9,6 +9,7 @@ import (
 
 	fusefs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
+	"golang.org/x/sys/unix"
 )
 
 // DriveSpeed is how a [Drive] serves its requests, one after the other. The zero value is as fast as possible.
@@ -16,6 +17,7 @@ type DriveSpeed struct {
 	Flush   time.Duration // the time of each flush
 	Rate    int           // bytes per second, read or written; 0 is no limit
 	Stalled bool          // no request ends
+	Failing bool          // each write and flush ends with EIO; ext4 then turns read-only until it is mounted again
 }
 
 // mediumBlock is the size of the blocks of the file system, and of the pieces in which a medium keeps changes.
@@ -113,6 +115,9 @@ func (m *medium) Read(_ context.Context, _ fusefs.FileHandle, data []byte, at in
 func (m *medium) Write(_ context.Context, _ fusefs.FileHandle, data []byte, at int64) (uint32, syscall.Errno) {
 	m.serving.Lock()
 	defer m.serving.Unlock()
+	if speed, _ := m.await(); speed.Failing {
+		return 0, unix.EIO
+	}
 	m.transfer(len(data))
 	for rest := data; len(rest) > 0; {
 		within := at % mediumBlock
@@ -132,6 +137,9 @@ func (m *medium) Fsync(context.Context, fusefs.FileHandle, uint32) syscall.Errno
 	m.serving.Lock()
 	defer m.serving.Unlock()
 	speed, changed := m.await()
+	if speed.Failing {
+		return unix.EIO
+	}
 	select {
 	case <-changed:
 	case <-time.After(speed.Flush):

@@ -17,6 +17,7 @@ type KeepalivedConfig struct {
 	Notify       string        // path of the notify script, "" for none
 	Check        string        // path of the check script, run each second with rise 2; "" for none
 	Fall         int           // failures of the check in a row that count; 0 means 2
+	TrackFile    string        // path of a file with a number; unless that is 0, the host is in the state FAULT; "" for none
 	PreemptDelay time.Duration // how long a host that has started leaves the address with one of lower priority; whole seconds
 	Groups       int           // how many instances there are in place of that for the floating address, see GroupAddress
 	Launcher     []string      // starts the daemon's command line, see [Cgroup.Launcher]
@@ -59,6 +60,9 @@ func (h *Host) keepalivedConf(cfg KeepalivedConfig) string {
 	if cfg.Check != "" {
 		line("vrrp_script appsvc {\n script %q\n interval 1\n fall %d\n rise 2\n}", cfg.Check, cmp.Or(cfg.Fall, 2))
 	}
+	if cfg.TrackFile != "" {
+		line("track_file maintenance {\n file %q\n}", cfg.TrackFile)
+	}
 	if cfg.Groups == 0 {
 		b.WriteString(h.keepalivedInstance(cfg, "vipd", firstRouterID, h.lab.Floating))
 	}
@@ -91,6 +95,9 @@ func (h *Host) keepalivedInstance(cfg KeepalivedConfig, name string, routerID in
 	line(" }\n virtual_ipaddress {\n  %s\n }", vip)
 	if cfg.Check != "" {
 		line(" track_script {\n  appsvc\n }")
+	}
+	if cfg.TrackFile != "" {
+		line(" track_file {\n  maintenance weight 0\n }")
 	}
 	if cfg.Notify != "" {
 		line(" notify %q", cfg.Notify)

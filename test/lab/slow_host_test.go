@@ -78,6 +78,30 @@ func TestDriveIsAsSlowAsItsSpeedAndKeepsTheData(t *testing.T) {
 	timeOf(t, h, "dd if=drive/copy bs=1M iflag=direct | cmp - original")
 }
 
+func TestDriveRefusesWritesWithTheErrorOfItsFault(t *testing.T) {
+	t.Parallel()
+	for want, begin := range map[string]func(*Drive) error{
+		"No space left on device": func(d *Drive) error {
+			_, err := d.Fill()
+			return err
+		},
+		"Read-only file system": (*Drive).TurnReadOnly,
+		"Input/output error": func(d *Drive) error {
+			d.SetSpeed(DriveSpeed{Failing: true})
+			return nil
+		},
+	} {
+		h := newTestLab(t, Config{Hosts: 1}).Hosts[0]
+		if err := begin(newDrive(t, h)); err != nil {
+			t.Fatal(err)
+		}
+		r, err := h.Exec(t.Context(), "env", "LC_ALL=C", "dd", "if=/dev/zero", "of=drive/file", "bs=4k", "count=1", "conv=fsync")
+		if err != nil || !strings.Contains(r.Stderr, want) {
+			t.Errorf("a write ends with %q (%v), want %q", r.Stderr, err, want)
+		}
+	}
+}
+
 func TestDriveAndCgroupEndWithTheLab(t *testing.T) {
 	t.Parallel()
 	l := newTestLab(t, Config{Hosts: 1})
