@@ -261,7 +261,7 @@ workloads: root deps-acceptance $(if $(PACKAGE),,package)
 	$(GO) run ./test/remains $(GO) run ./test/workloads -rows '$(value ROWS)' -detect $(DETECT) \
 		-package "$(or $(PACKAGE),$$(ls -t dist/vipd_*_$$($(GO) env GOARCH).deb | head -1))"
 
-# vipd and keepalived on hosts with slow disks, scarce memory or CPU time, or a full link. CELLS=regexp chooses by
+# vipd and keepalived on hosts with slow or failing disks, scarce memory or CPU time, or a full link. CELLS=regexp chooses by
 # CLUSTER/CONDITION/HOSTS/EVENT, DETECT=… replaces the detection time, and VIPD=… tests that program instead of this checkout.
 CELLS ?= .
 VIPD  :=

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -28,6 +29,7 @@ type victims string
 
 const (
 	onHolder   victims = "holder"
+	onStandby  victims = "standby" // the one that would take over
 	onStandbys victims = "standbys"
 	onAll      victims = "all"
 )
@@ -40,11 +42,13 @@ const (
 	command    event = "command"    // one that should move nothing
 	switchover event = "switchover" // by the operator
 	crash      event = "crash"      // of the holder
+	shutdown   event = "shutdown"   // of the standby that would take over last
+	restarts   event = "restarts"   // of the standbys' daemons in turn, when a snapshot is due
 )
 
 func clusters() []cluster   { return []cluster{three, pair} }
-func allVictims() []victims { return []victims{onHolder, onStandbys, onAll} }
-func events() []event       { return []event{none, command, switchover, crash} }
+func allVictims() []victims { return []victims{onHolder, onStandby, onStandbys, onAll} }
+func events() []event       { return []event{none, command, switchover, crash, shutdown, restarts} }
 
 // cell is one comparison.
 type cell struct {
@@ -66,7 +70,24 @@ func cells(detect time.Duration) (all []cell) {
 			}
 		}
 	}
-	return all
+	all = slices.DeleteFunc(all, func(c cell) bool { return !c.isInTable() })
+	return append(all, moveCells(detect)...)
+}
+
+// isInTable leaves out the combinations that would show nothing new.
+func (c cell) isInTable() bool {
+	switch {
+	case c.event == restarts: // a daemon cannot start on the other disks with errors
+		return c.condition.disk == full && c.victims == onAll
+	case c.condition.disk == failed && c.event == crash && !c.canElect(): // the failover would wait for a reboot
+		return false
+	case c.condition.hasErrors(): // only a write meets an error
+		return c.event != none && c.victims != onStandbys
+	case c.victims == onStandby: // vipd must pass this host over
+		return c.condition.disk == stalled && c.cluster == three && c.event != none
+	default:
+		return c.event != shutdown
+	}
 }
 
 func (c cell) name() string {
@@ -79,12 +100,17 @@ func (c cell) leadTime() time.Duration { return time.Second + c.detect }
 // eventTime is how long the condition lasts after the event has begun: long enough for the slowest move that is allowed,
 // and for a second outage after it.
 func (c cell) eventTime() time.Duration {
-	const watch = 5 * time.Second
+	watch := 5 * time.Second
+	if c.condition.hasErrors() || c.victims == onStandby {
+		watch = 8 * time.Second // vipd may give a write 4 s before it acts
+	}
 	switch c.event {
 	case crash:
 		return watch + 2*c.detect + c.moveAllowance()
 	case switchover: // its preparation has slow steps too, while the holder still serves
 		return watch + 2*c.detect + 2*c.moveAllowance()
+	case restarts:
+		return watch + 2*c.detect + 2*restartPause
 	default:
 		return watch + 2*c.detect
 	}
@@ -98,6 +124,8 @@ type result struct {
 	vipd, keepalived experience
 	err              error  // the cell did not run to its end
 	logs             string // of vipd
+	// yardstick is the outage of keepalived with which that of a planned move is compared.
+	yardstick time.Duration
 }
 
 // run runs both systems at the same time, so that both meet the same load of the machine.
@@ -114,21 +142,30 @@ func (c cell) run(ctx context.Context, s systems) (r result) {
 }
 
 func (c cell) runOn(ctx context.Context, sys system, image lab.DriveImage) (seen experience, logs string, err error) {
+	logs, err = c.onSite(ctx, sys, image, func(s *site) (err error) {
+		seen, err = c.observe(ctx, s)
+		return err
+	})
+	return seen, logs, err
+}
+
+// onSite calls use with a healthy site for the cell, and removes the site afterwards.
+func (c cell) onSite(ctx context.Context, sys system, image lab.DriveImage, use func(*site) error) (logs string, err error) {
 	hosts := 3
 	if c.cluster == pair {
 		hosts = 2
 	}
 	l, err := lab.New(lab.Config{Hosts: hosts, Gateway: true})
 	if err != nil {
-		return seen, "", err
+		return "", err
 	}
 	s := &site{Lab: l, system: sys, detect: c.detect}
-	err = s.start(ctx, image)
+	err = s.start(ctx, image, c.probeInterval())
 	if err == nil {
-		seen, err = c.observe(ctx, s)
+		err = use(s)
 	}
 	logs = s.logs()
-	return seen, logs, errors.Join(err, l.Close())
+	return logs, errors.Join(err, l.Close())
 }
 
 // observe takes a healthy site through the condition and the event.
@@ -143,6 +180,11 @@ func (c cell) observe(ctx context.Context, s *site) (experience, error) {
 		repairs = append(repairs, repair)
 	}
 	lab.Pause(ctx, c.leadTime())
+	if c.event == restarts {
+		if err := s.system.makeSnapshotDue(ctx, s.holder); err != nil {
+			return experience{}, err
+		}
+	}
 
 	// A command may wait as long as the condition lasts, or fail. The client is to judge, so its answer is only noted.
 	commanding, cancel := context.WithTimeout(ctx, c.eventTime()+c.recoveryTime())
@@ -151,7 +193,7 @@ func (c cell) observe(ctx context.Context, s *site) (experience, error) {
 	var said string
 	var err error
 	var operator sync.WaitGroup
-	operator.Go(func() { said, err = s.cause(commanding, c.event) })
+	operator.Go(func() { said, err = c.operate(commanding, s) })
 	lab.Pause(ctx, c.eventTime())
 
 	repaired := s.prober.Now()
@@ -167,6 +209,22 @@ func (c cell) observe(ctx context.Context, s *site) (experience, error) {
 	seen := experienceOf(s.prober.Timeline(began).Between(began, ended), s.holder.Name, happened, repaired)
 	seen.said = said
 	return seen, errors.Join(err, repairErr, s.prober.Stop())
+}
+
+// commandInterval is the time between two commands on disks with errors.
+const commandInterval = 2 * time.Second
+
+// operate causes the event. On disks with errors it repeats a command, since the first error may not be the one that harms.
+func (c cell) operate(ctx context.Context, s *site) (said string, err error) {
+	last := time.Now().Add(c.eventTime() - commandInterval)
+	for {
+		said, err = s.cause(ctx, c.event)
+		repeats := c.event == command && c.condition.hasErrors() && time.Now().Before(last)
+		if err != nil || !repeats || ctx.Err() != nil {
+			return said, err
+		}
+		lab.Pause(ctx, commandInterval)
+	}
 }
 
 // lastAnswers is the time that the prober gets for reading the answers to its last probes.

@@ -9,13 +9,22 @@ import (
 	"github.com/vipd/vipd/test/lab"
 )
 
-// condition is a way in which a host is slow.
+// diskState says what becomes of a host's writes.
+type diskState int
+
+const (
+	working diskState = iota // however slowly
+	stalled                  // they wait for the end of the condition
+	full                     // those fail that need more space, for which vipd has a reserve
+	failed                   // all fail, and only a reboot would end that
+)
+
+// condition is a way in which a host is slow, or its disk fails.
 type condition struct {
 	name string
 	// step is how long the condition can delay one step of a failover: a flush, a round trip, or a turn on the CPU.
 	step time.Duration
-	// stalls is true if the host cannot write at all.
-	stalls bool
+	disk diskState
 	// detect is the detection time that a lease needs under the condition, see docs/limits.md; 0 is vipd's default.
 	detect time.Duration
 	begin  func(ctx context.Context, m *machine) (repair func() error, err error)
@@ -43,13 +52,36 @@ const (
 func conditions() []condition {
 	return []condition{
 		{name: "slow-disk", step: slowFlush, begin: driveSpeed(lab.DriveSpeed{Flush: slowFlush})},
-		{name: "stalled-disk", stalls: true, begin: driveSpeed(lab.DriveSpeed{Stalled: true})},
+		{name: "stalled-disk", disk: stalled, begin: driveSpeed(lab.DriveSpeed{Stalled: true})},
 		{name: "busy-disk", step: backupQueue, begin: runBackup},
 		{name: "memory", step: 100 * time.Millisecond, begin: evictPages},
 		{name: "cpu-quota", step: cpuPause, begin: exhaustQuota},
 		{name: "busy-link", step: 2 * linkQueue, detect: time.Second, begin: upload(linkQueue)},
 		{name: "bloated-link", step: 2 * bloatedQueue, detect: 3 * time.Second, begin: upload(bloatedQueue)},
+		{name: "full-disk", disk: full, begin: fillDrive},
+		{name: "read-only-disk", disk: failed, begin: turnReadOnly},
+		{name: "failing-disk", disk: failed, begin: driveSpeed(lab.DriveSpeed{Failing: true})},
 	}
+}
+
+// flushConditions returns the disks on which the planned moves are made: the slowest first, since its moves take longest.
+func flushConditions() (all []condition) {
+	for _, flush := range []time.Duration{slowFlush, 50 * time.Millisecond, 5 * time.Millisecond} {
+		all = append(all, condition{name: "flush-" + flush.String(), step: flush, begin: driveSpeed(lab.DriveSpeed{Flush: flush})})
+	}
+	return all
+}
+
+// hasErrors reports whether the disk answers writes with an error.
+func (c condition) hasErrors() bool { return c.disk == full || c.disk == failed }
+
+// cannotWrite reports whether the host stores nothing while the condition lasts.
+func (c condition) cannotWrite() bool { return c.disk == stalled || c.disk == failed }
+
+func fillDrive(_ context.Context, m *machine) (func() error, error) { return m.drive.Fill() }
+
+func turnReadOnly(_ context.Context, m *machine) (func() error, error) {
+	return m.restoreDrive, m.drive.TurnReadOnly()
 }
 
 func driveSpeed(speed lab.DriveSpeed) func(context.Context, *machine) (func() error, error) {

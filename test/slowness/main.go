@@ -74,27 +74,55 @@ func (t *table) Do(ctx context.Context, vipd string, stdout, _ io.Writer) (code 
 		return 1, err
 	}
 	r := &report{stdout: stdout, dir: t.out, results: map[string]result{}}
-	todo := make(chan cell)
-	var workers sync.WaitGroup
-	for i := range t.parallel {
-		workers.Go(func() {
-			lab.Pause(ctx, time.Duration(i)*stagger)
-			for c := range todo {
-				if result := c.run(ctx, systems); ctx.Err() == nil {
-					r.add(c, result)
+	var single, shared []func()
+	for _, c := range t.chosen {
+		if c.isPlanned() {
+			continue
+		}
+		single = append(single, func() {
+			if result := c.run(ctx, systems); ctx.Err() == nil {
+				r.add(c, result)
+			}
+		})
+	}
+	for _, moves := range seriesOf(t.chosen) {
+		shared = append(shared, func() {
+			for i, result := range moves.run(ctx, systems) {
+				if ctx.Err() == nil {
+					r.add(moves[i], result)
 				}
 			}
 		})
 	}
-	for _, c := range t.chosen {
+	runAll(ctx, single, t.parallel)
+	runAll(ctx, shared, min(t.parallel, parallelSeries))
+	return 0, errors.Join(r.finish(t.chosen), ctx.Err())
+}
+
+const (
+	// stagger keeps the first cells from starting all their daemons at once.
+	stagger = 2 * time.Second
+	// parallelSeries is low because the load of other sites would count as outage in a move of a few milliseconds.
+	parallelSeries = 3
+)
+
+// runAll runs so many jobs at a time, and begins none after ctx has ended.
+func runAll(ctx context.Context, jobs []func(), parallel int) {
+	todo := make(chan func())
+	var workers sync.WaitGroup
+	for i := range min(parallel, len(jobs)) {
+		workers.Go(func() {
+			lab.Pause(ctx, time.Duration(i)*stagger)
+			for job := range todo {
+				job()
+			}
+		})
+	}
+	for _, job := range jobs {
 		if ctx.Err() == nil {
-			todo <- c
+			todo <- job
 		}
 	}
 	close(todo)
 	workers.Wait()
-	return 0, errors.Join(r.finish(t.chosen), ctx.Err())
 }
-
-// stagger keeps the first cells from starting all their daemons at once.
-const stagger = 2 * time.Second

@@ -28,7 +28,7 @@ func (r *report) add(c cell, got result) {
 	defer r.mu.Unlock()
 	r.results[c.name()] = got
 	v, why := c.judge(got)
-	fmt.Fprintf(r.stdout, "%-6s %-40s vipd: %v; keepalived: %v\n", v, c.name(), got.vipd, got.keepalived)
+	fmt.Fprintf(r.stdout, "%-6s %-42s vipd: %v; keepalived: %v\n", v, c.name(), got.vipd, got.keepalived)
 	if got.vipd.said != "" {
 		fmt.Fprintf(r.stdout, "       %s\n", got.vipd.said)
 	}
@@ -54,7 +54,8 @@ func (r *report) finish(chosen []cell) error {
 		}
 	}
 	path := filepath.Join(r.dir, "summary.md")
-	err := errors.Join(r.err, os.WriteFile(path, []byte(r.summary(chosen)), 0o644))
+	summary := r.summary(chosen, conditions(), events()) + "\n" + r.summary(chosen, flushConditions(), plannedMoves())
+	err := errors.Join(r.err, os.WriteFile(path, []byte(summary), 0o644))
 	failed := counts[lost] + counts[broken]
 	fmt.Fprintf(r.stdout, "%d equal, %d slower, %d waiting for a disk, %d lost, %d broken; see %s\n",
 		counts[equal], counts[slower], counts[waits], counts[lost], counts[broken], path)
@@ -65,18 +66,18 @@ func (r *report) finish(chosen []cell) error {
 	return err
 }
 
-// summary returns the table for docs/benchmarks.md: for each condition and event, the longest outage of each system in
+// summary returns a table for docs/benchmarks.md: for each condition and event, the longest outage of each system in
 // any cluster and on any hosts.
-func (r *report) summary(chosen []cell) string {
+func (r *report) summary(chosen []cell, rows []condition, columns []event) string {
 	var b strings.Builder
 	b.WriteString("| longest outage, ms (vipd / keepalived) |")
-	for _, e := range events() {
+	for _, e := range columns {
 		fmt.Fprintf(&b, " %s |", e)
 	}
-	b.WriteString("\n" + strings.Repeat("|---", 1+len(events())) + "|\n")
-	for _, condition := range conditions() {
+	b.WriteString("\n" + strings.Repeat("|---", 1+len(columns)) + "|\n")
+	for _, condition := range rows {
 		fmt.Fprintf(&b, "| %s |", condition.name)
-		for _, e := range events() {
+		for _, e := range columns {
 			fmt.Fprintf(&b, " %s |", r.worst(chosen, condition.name, e))
 		}
 		b.WriteString("\n")

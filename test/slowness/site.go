@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 const (
 	probeInterval = 20 * time.Millisecond
 	startTimeout  = 2 * time.Minute
+	restartPause  = 3 * time.Second // after the restart of one host's daemon
 )
 
 // machine is a host with resources of its own. The daemon's program and data are on its drive.
@@ -35,12 +37,13 @@ type site struct {
 	system   system
 	detect   time.Duration
 	machines []*machine
-	holder   *machine // before the condition
+	holder   *machine // before the event
+	paused   *machine // by the last planned move; else nil
 	prober   *lab.Prober
 }
 
 // start starts the system, and waits until it is healthy and one host answers.
-func (s *site) start(ctx context.Context, image lab.DriveImage) error {
+func (s *site) start(ctx context.Context, image lab.DriveImage, probeEvery time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	for _, h := range s.Hosts {
@@ -54,10 +57,15 @@ func (s *site) start(ctx context.Context, image lab.DriveImage) error {
 		return err
 	}
 	var err error
-	if s.prober, err = s.StartProberFor(s.Floating, probeInterval); err != nil {
+	if s.prober, err = s.StartProberFor(s.Floating, probeEvery); err != nil {
 		return err
 	}
-	holder, err := s.prober.Settled(ctx, time.Second+s.detect, nil)
+	return s.awaitHolder(ctx, time.Second+s.detect, nil)
+}
+
+// awaitHolder waits until one wanted host alone has answered for the time steady, and notes it as the holder.
+func (s *site) awaitHolder(ctx context.Context, steady time.Duration, wanted func(*lab.Host) bool) error {
+	holder, err := s.prober.Settled(ctx, steady, wanted)
 	if err != nil {
 		return err
 	}
@@ -80,13 +88,24 @@ func (s *site) equip(h *lab.Host, image lab.DriveImage) (_ *machine, err error) 
 	return m, err
 }
 
+// standbys returns the machines other than the holder, the highest priority first.
+func (s *site) standbys() []*machine {
+	return slices.DeleteFunc(slices.Clone(s.machines), func(m *machine) bool { return m == s.holder })
+}
+
+// priority returns the priority of the machine at an index, in both systems. With adjacent priorities, both of
+// keepalived's backups would take over at once.
+func priority(index int) int { return 150 - 50*index }
+
 // chosen returns the machines that are to have a condition.
 func (s *site) chosen(v victims) []*machine {
 	switch v {
 	case onHolder:
 		return []*machine{s.holder}
+	case onStandby:
+		return s.standbys()[:1]
 	case onStandbys:
-		return slices.DeleteFunc(slices.Clone(s.machines), func(m *machine) bool { return m == s.holder })
+		return s.standbys()
 	default:
 		return s.machines
 	}
@@ -101,9 +120,27 @@ func (s *site) cause(ctx context.Context, e event) (said string, err error) {
 		return s.system.switchover(ctx, s.holder)
 	case crash:
 		return "", errors.Join(s.holder.Crash(), s.holder.daemon.Signal(unix.SIGSTOP)) // a dead host uses no CPU time
+	case shutdown:
+		standbys := s.standbys()
+		return complaint(standbys[len(standbys)-1].daemon.Stop()), nil
+	case restarts:
+		for _, m := range s.standbys() {
+			said = cmp.Or(said, complaint(m.daemon.Restart()))
+			lab.Pause(ctx, restartPause)
+		}
+		return said, nil
 	default:
 		return "", nil
 	}
+}
+
+// complaint returns the first line of an error that the operator gets, or "" for nil.
+func complaint(err error) string {
+	if err == nil {
+		return ""
+	}
+	line, _, _ := strings.Cut(err.Error(), "\n")
+	return line
 }
 
 func (s *site) logs() string {

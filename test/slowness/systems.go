@@ -23,6 +23,12 @@ type system interface {
 	command(ctx context.Context, holder *machine) (said string, err error)
 	// switchover asks the holder to hand the VIP over. It returns a refusal as text.
 	switchover(ctx context.Context, holder *machine) (said string, err error)
+	// makeSnapshotDue gives so many commands that the system, if it has a log, compacts it at its next start.
+	makeSnapshotDue(ctx context.Context, holder *machine) error
+	// prepare undoes what is left of the last planned move, and waits until the hosts are ready for the next.
+	prepare(ctx context.Context, s *site, next event) error
+	// move begins a planned move, or the system's equivalent. It returns a refusal as text.
+	move(ctx context.Context, s *site, e event) (said string, err error)
 }
 
 // systems are the two that the table compares.

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/vipd/vipd/test/lab"
@@ -78,15 +77,22 @@ func (c cell) moveAllowance() time.Duration { return moveSteps * c.condition.ste
 
 // holderStepsAside reports whether a host that can write is meant to take over from a holder that cannot.
 func (c cell) holderStepsAside() bool {
-	return c.condition.stalls && c.victims == onHolder && (c.event == command || c.event == switchover)
+	return c.condition.disk != working && c.victims == onHolder && c.event != none && c.event != crash
 }
 
-// standbysStall reports whether no host can store a move while the condition lasts.
-func (c cell) standbysStall() bool { return c.condition.stalls && c.victims != onHolder }
+// canElect reports whether a successor and a majority can store a move while the condition lasts.
+func (c cell) canElect() bool {
+	if !c.condition.cannotWrite() || c.victims == onHolder {
+		return true
+	}
+	// The other standby needs the vote of the holder.
+	return c.victims == onStandby && c.cluster == three && c.event != crash
+}
 
 // mustMove reports whether another host has to serve before the condition ends.
 func (c cell) mustMove() bool {
-	return (c.event == crash && !c.standbysStall()) || (c.event == switchover && !c.condition.stalls)
+	holderCanWrite := !c.condition.cannotWrite() || c.victims != onHolder
+	return c.canElect() && (c.event == crash || (c.event == switchover && holderCanWrite))
 }
 
 // allowance returns how much longer than under keepalived clients may wait, and in how many outages.
@@ -94,7 +100,7 @@ func (c cell) allowance() (extra time.Duration, outages int) {
 	switch {
 	case c.holderStepsAside():
 		return 3 * c.detect, 1
-	case c.event == crash && c.standbysStall(): // counted from the end of the stall
+	case c.event == crash && !c.canElect(): // counted from the end of the stall
 		return 3 * c.detect, 1
 	case c.event == crash || c.event == switchover:
 		return c.detect/2 + c.moveAllowance(), 1
@@ -109,16 +115,17 @@ func (c cell) judge(r result) (verdict, string) {
 	theirs := r.keepalived
 	extra, outages := c.allowance()
 	excess := ours.outage - theirs.outage
-	waited := c.event == crash && c.standbysStall()
+	waited := c.event == crash && !c.canElect()
 	if waited {
 		excess = ours.outage - ours.unrepaired
 	}
 	switch {
 	case r.err != nil:
-		line, _, _ := strings.Cut(r.err.Error(), "\n")
-		return broken, line
+		return broken, complaint(r.err)
 	case !theirs.served:
 		return broken, "keepalived does not serve at the end: " + theirs.timeline
+	case c.isPlanned():
+		return c.judgeMove(r)
 	case ours.overlap > 0 && (c.cluster == three || theirs.overlap == 0):
 		return lost, "two hosts answered"
 	case !ours.served:
@@ -135,5 +142,31 @@ func (c cell) judge(r result) (verdict, string) {
 		return waits, ""
 	default:
 		return slower, ""
+	}
+}
+
+// judgeMove is [cell.judge] for a planned move, which may cost half of keepalived's outage. A restart may cost nothing.
+func (c cell) judgeMove(r result) (verdict, string) {
+	ours := r.vipd
+	moves := c.event != restart
+	var limit time.Duration
+	if moves {
+		limit = r.yardstick / 2
+	}
+	switch {
+	case r.keepalived.moved != moves:
+		return broken, "keepalived has not done the equivalent: " + r.keepalived.timeline
+	case ours.overlap > 0:
+		return lost, "two hosts answered"
+	case !ours.served:
+		return lost, "nobody serves at the end"
+	case moves && !ours.moved:
+		return lost, "the VIP did not move"
+	case !moves && ours.moved:
+		return lost, "the VIP moved"
+	case ours.outage > limit:
+		return lost, fmt.Sprintf("clients waited %s, and the limit is %s", lab.Millis(ours.outage), lab.Millis(limit))
+	default:
+		return equal, ""
 	}
 }

@@ -63,9 +63,29 @@ func TestVerdictFollowsWhatTheClientSaw(t *testing.T) {
 		{"pair/busy-link/all/none", split, split, equal},
 		{"pair/busy-link/all/none", split, calm, lost},
 		{"three/memory/all/crash", failover, "a 1000, - 14000", broken},
+		{"three/read-only-disk/standby/shutdown", calm, calm, equal},
+		{"three/read-only-disk/standby/shutdown", "a 1000, - 200, a 13800", calm, lost},
+		{"three/failing-disk/holder/command", failover, calm, slower},
+		{"three/failing-disk/all/command", failover, calm, lost},
+		{"three/failing-disk/standby/switchover", calm, handover, lost},
+		{"pair/failing-disk/standby/switchover", calm, handover, equal},
+		{"three/stalled-disk/standby/switchover", "a 1000, - 1500, b 12500", handover, lost},
+		{"three/stalled-disk/standby/crash", "a 1000, - 11500, b 2500", failover, waits},
+		{"three/full-disk/all/crash", "a 1000, - 11500, b 2500", failover, lost},
+		{"three/full-disk/all/restarts", "a 1000, - 200, a 13800", calm, lost},
+		{"three/flush-600ms/all/transfer", "a 1000, - 40, b 13960", handover, equal},
+		{"three/flush-600ms/all/transfer", "a 1000, - 60, b 13940", handover, lost},
+		{"three/flush-600ms/all/pause", "a 1000, - 40, b 1000, - 40, b 12920", handover, lost},
+		{"three/flush-5ms/all/stop", calm, handover, lost},
+		{"three/flush-5ms/all/stop", "a 1000, b 14000", calm, broken},
+		{"pair/flush-50ms/all/preemption", "a 1000, ab 40, b 13960", "a 1000, ab 40, b 13960", lost},
+		{"pair/flush-50ms/all/restart", calm, calm, equal},
+		{"pair/flush-50ms/all/restart", "a 1000, - 20, a 13980", "a 1000, - 100, a 13900", lost},
+		{"pair/flush-50ms/all/restart", "a 1000, b 14000", calm, lost},
 	} {
 		c := all[slices.IndexFunc(all, func(c cell) bool { return c.name() == test.cell })]
-		got, why := c.judge(result{vipd: seen(t, test.vipd), keepalived: seen(t, test.keepalived)})
+		theirs := seen(t, test.keepalived)
+		got, why := c.judge(result{vipd: seen(t, test.vipd), keepalived: theirs, yardstick: theirs.outage})
 		if got != test.want {
 			t.Errorf("%s with %q against %q is %s (%s), want %s", test.cell, test.vipd, test.keepalived, got, why, test.want)
 		}

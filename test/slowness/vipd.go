@@ -3,8 +3,11 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,9 +21,10 @@ type vipd struct{ binary string }
 func (vipd) cpuWeight() int { return lab.UnitWeight }
 
 func (v vipd) start(ctx context.Context, s *site) (err error) {
-	for _, m := range s.machines {
+	for i, m := range s.machines {
 		cfg := lab.VipdConfig{
-			Binary: v.binary, Detect: s.detect, LocksMemory: true, Launcher: m.unit.Launcher(),
+			Binary: v.binary, Detect: s.detect, Node: priorityKey(priority(i)),
+			LocksMemory: true, Pins: true, Launcher: m.unit.Launcher(),
 			Installed: filepath.Join(m.drive.Dir, programs, "vipd"), DataDir: filepath.Join(m.drive.Dir, "data"),
 		}
 		if len(s.machines) == 2 {
@@ -33,6 +37,13 @@ func (v vipd) start(ctx context.Context, s *site) (err error) {
 	if err := s.FormCluster(ctx); err != nil {
 		return err
 	}
+	return awaitReady(ctx, s)
+}
+
+func priorityKey(value int) string { return fmt.Sprintf("priority: %d", value) }
+
+// awaitReady waits until the status says that a failover would work.
+func awaitReady(ctx context.Context, s *site) error {
 	for {
 		lab.Pause(ctx, time.Second)
 		r, err := s.Hosts[0].Vipd(ctx, "status", "-o", "json")
@@ -57,6 +68,63 @@ func (vipd) command(ctx context.Context, holder *machine) (string, error) {
 
 func (vipd) switchover(ctx context.Context, holder *machine) (string, error) {
 	return order(ctx, holder, "transfer")
+}
+
+func (v vipd) makeSnapshotDue(ctx context.Context, holder *machine) error {
+	const commands = 70 // a snapshot is due after 128 entries
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	for range commands {
+		said, err := v.command(ctx, holder)
+		if err != nil {
+			return err
+		}
+		if said != "" {
+			return errors.New(said)
+		}
+	}
+	return nil
+}
+
+func (vipd) prepare(ctx context.Context, s *site, _ event) error {
+	if s.paused != nil {
+		said, err := order(ctx, s.paused, "resume")
+		if err != nil {
+			return err
+		}
+		if said != "" {
+			return errors.New(said)
+		}
+		s.paused = nil
+	}
+	return awaitReady(ctx, s)
+}
+
+func (vipd) move(ctx context.Context, s *site, e event) (said string, err error) {
+	switch e {
+	case stop:
+		return complaint(s.holder.daemon.Stop()), nil
+	case preemption:
+		return promote(ctx, s, s.standbys()[0])
+	case pause:
+		s.paused = s.holder
+	}
+	return order(ctx, s.holder, string(e))
+}
+
+// promote gives a standby the highest priority, and lets it preempt at once.
+func promote(ctx context.Context, s *site, m *machine) (said string, err error) {
+	const name = "vipd.yaml"
+	file, err := os.ReadFile(filepath.Join(m.Dir, name))
+	if err != nil {
+		return "", err
+	}
+	old := priority(slices.Index(s.machines, m))
+	text := strings.Replace(string(file), priorityKey(old), priorityKey(priority(0)+1), 1)
+	if _, err := m.WriteFile(name, text+"preempt: true\npreempt_delay: 0s\n", 0o644); err != nil {
+		return "", err
+	}
+	return order(ctx, m, "reload")
 }
 
 // order runs a command, and returns the first line of its refusal.
