@@ -120,6 +120,8 @@ func (d *drivenDisk) SetUint64(key []byte, value uint64) error {
 	return d.Disk.SetUint64(key, value)
 }
 
+func (d *drivenDisk) Confirm() error { return d.drive.failure() }
+
 func (d *drivenDisk) DeleteRange(first, last uint64) error {
 	d.drive.wait("delete")
 	return d.Disk.DeleteRange(first, last)

@@ -1,6 +1,7 @@
 package election
 
 import (
+	"errors"
 	"io/fs"
 	"runtime"
 	"slices"
@@ -9,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/vipd/vipd/internal/hint"
 )
@@ -147,6 +150,38 @@ func TestAMemberThatStartsOnAFailingDiskSupportsTheLease(t *testing.T) {
 		hosts[1].drive.fail(nil)
 		awaitRecovery(t, hosts[:2])
 		haltAll(t, hosts[:2])
+	})
+}
+
+// After a failed sync, the next process reads an entry that the disk may lack.
+func TestAMemberThatStartsOnAFailingDiskAcknowledgesNoEntryThatItFinds(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		_, hosts := form(t, 3, defaultDetect)
+		leader := hosts[0].node.group
+		haltAll(t, hosts[1:2])
+		time.Sleep(time.Second)
+		hosts[2].drive.hang("log")
+		write(hosts[0])
+		disk := hosts[1].disk()
+		stored, err := disk.LastIndex()
+		for index := stored + 1; index <= leader.Raft.LastIndex(); index++ {
+			var entry raft.Log
+			err = errors.Join(err, leader.Data.GetLog(index, &entry), disk.StoreLog(&entry))
+		}
+		if err := errors.Join(err, disk.Close()); err != nil {
+			t.Fatal(err)
+		}
+		committed := leader.Raft.CommitIndex()
+		hosts[1].drive.fail(syscall.EIO)
+		hosts[1].start()
+		time.Sleep(time.Minute)
+		if now := leader.Raft.CommitIndex(); now != committed {
+			t.Errorf("the entries %d to %d are committed", committed+1, now)
+		}
+		hosts[1].drive.fail(nil)
+		await(t, "they are committed", func() bool { return leader.Raft.CommitIndex() > committed })
+		hosts[2].drive.repair()
+		haltAll(t, hosts)
 	})
 }
 

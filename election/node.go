@@ -206,6 +206,7 @@ func (n *Node) start() error {
 	layer := raftio.Layer{StreamLayer: n.peers.Port.Raft(), Timeouts: n.group}
 	calls := raftio.NewTransport(layer, n.group.CallTimeout(), n.group.Log)
 	calls.Crowd = n.host.shared.Crowd
+	calls.Admit = n.store.Admit
 	n.background.Go(calls.Serve)
 	n.group.Calls = calls
 	wire := n.casting.Wire(witness.Wire{Network: calls, Voter: n.Witness.Voter})

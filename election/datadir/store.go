@@ -27,6 +27,7 @@ type Store struct {
 
 	health    *health     // nil disables monitoring
 	started   atomic.Bool // Raft is running on its own goroutines
+	confirmed atomic.Bool // see [Store.Admit]
 	unwritten error       // why Raft could not write its term again at its start; nil if it could
 }
 

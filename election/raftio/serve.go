@@ -54,6 +54,11 @@ func (t *Transport) serveRPC(l *rpcConn) error {
 	if err != nil {
 		return err
 	}
+	if t.Admit != nil && call.Reader == nil {
+		if err := t.Admit(call); err != nil {
+			return l.reply(raft.RPCResponse{Error: err})
+		}
+	}
 	// The buffer lets the consumer respond without blocking, even after this goroutine has given up.
 	answer := make(chan raft.RPCResponse, 1)
 	call.RespChan = answer

@@ -24,6 +24,9 @@ type Transport struct {
 	// Crowd lengthens the wait for a response on a host with many groups. It may be nil, and is set before the first
 	// RPC.
 	Crowd *Crowd
+	// Admit may refuse an incoming RPC other than a snapshot, and may block it without holding up others. It may be nil,
+	// and is set before the first RPC.
+	Admit func(raft.RPC) error
 
 	layer raft.StreamLayer // makes and accepts the connections
 	limit atomic.Int64     // the time.Duration that an RPC may take, and a wait for a connection too
