@@ -14,7 +14,7 @@ var (
 	CodeDiskSlow = declare("disk_slow",
 		"a member's disk is [so slow](design.md#slow-and-failing-disks) that a failover takes at least three times `detect`; the text says how long")
 	CodeLogStalled = declare("log_stalled",
-		"the disk of the leader hangs, or those of so many members that the log cannot advance; the holder keeps the VIP, but commands and failovers wait")
+		"the disk of the leader hangs or fails, or those of so many members that the log cannot advance; the holder keeps the VIP, but commands and failovers wait")
 	CodeDiskSpaceLow = declare("disk_space_low",
 		"the data directory's file system is almost full")
 	CodeInodesLow = declare("inodes_low",
@@ -39,19 +39,19 @@ func DiskSlow(member string, write, failover time.Duration) Diagnostic {
 	}
 }
 
-// LogStalled says that no entry can be committed, because the disks of those members hang.
+// LogStalled says that no entry can be committed, because the disks of those members hang or fail.
 func LogStalled(members []string) Diagnostic {
 	return Diagnostic{
 		CodeLogStalled, Warning, "",
-		"the log cannot advance, because writes hang on " + strings.Join(members, ", ") + ": commands and failovers wait, and the holder keeps the VIP",
-		"see `dmesg` and `iostat -x 1` there",
+		"the log cannot advance, because writes hang or fail on " + strings.Join(members, ", ") + ": commands and failovers wait, and the holder keeps the VIP",
+		"see `vipd status`, `dmesg` and `iostat -x 1` there",
 	}
 }
 
 // DiskSpaceLow says that the file system of the data directory is almost full.
 func DiskSpaceLow(dir string) Diagnostic {
 	return Diagnostic{
-		CodeDiskSpaceLow, Warning, dir, "the file system of " + dir + " is almost full, and a host that cannot write there cannot hold the VIP",
+		CodeDiskSpaceLow, Warning, dir, "the file system of " + dir + " is almost full, and a host that cannot write there cannot take over",
 		"free some space; see `df -h " + word(dir) + "`",
 	}
 }

@@ -24,7 +24,7 @@ func disk(_ context.Context, h *Host) ([]Finding, error) {
 	}
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		return []Finding{{
-			What: "the disk of " + h.cfg.DataDir + " is full", Why: "once its reserve is used up, this host cannot hold the VIP",
+			What: "the disk of " + h.cfg.DataDir + " is full", Why: "once its reserve is used up, this host neither votes nor takes over",
 			Remedy: fmt.Sprintf("free some space: `df -h %[1]s` and `df -i %[1]s` show what has run out", hint.Quote(h.cfg.DataDir)),
 		}}, nil
 	}

@@ -26,6 +26,7 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/events"
 	"github.com/vipd/vipd/internal/fence/watchdog/watchdogtest"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // restartDelay is how long systemd waits before it restarts a daemon that has died.
@@ -51,9 +52,9 @@ type vipd struct {
 	agent     *agent.Agent     // of the session
 	operators *api.GroupServer // the API for operators
 
-	truncated  atomic.Bool // the daemon has deleted the end of its log, and not replaced it yet
-	diskFailed atomic.Bool // the daemon has written to a faulty disk
-	diskClosed atomic.Bool
+	diskFailed  atomic.Bool // the daemon has written to a faulty disk
+	diskClosed  atomic.Bool
+	socketFails wait.Signal // ends a named group with [errSocket]; nil in the default group
 
 	restartsBegun, restartsEnded atomic.Int32 // calls of `vipd restart`
 
@@ -223,7 +224,10 @@ func (d *vipd) dial(ctx context.Context, address string) (net.Conn, error) {
 func (d *vipd) serve(ctx context.Context, operators *api.GroupServer) error {
 	d.operators = operators
 	d.ready.Store(true)
+	var err error
 	select {
+	case <-d.socketFails:
+		err = errSocket
 	case <-d.process.killed:
 		return errDead
 	case <-ctx.Done():
@@ -231,7 +235,7 @@ func (d *vipd) serve(ctx context.Context, operators *api.GroupServer) error {
 	d.host.world.mu.Lock()
 	defer d.host.world.mu.Unlock()
 	d.stopping = true
-	return nil
+	return err
 }
 
 func (d *vipd) now() lease.Instant {

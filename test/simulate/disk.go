@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -32,6 +33,9 @@ type diskFaults struct {
 	delay time.Duration // the highest latency of a write
 	fails int           // one write in so many fails; 0: none fails
 	hang  chan struct{} // writes wait until hang is closed; may be nil
+
+	readOnly  bool // every write fails, and has no effect
+	onReserve bool // snapshots do not fit, but the log has its reserve
 }
 
 // data are the contents of a disk.
@@ -67,6 +71,12 @@ func (d *disk) set(f diskFaults) {
 		close(d.faults.hang)
 	}
 	d.faults = f
+}
+
+func (d *disk) present() diskFaults {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.faults
 }
 
 func (d *disk) setLatency(latency time.Duration) {
@@ -136,17 +146,16 @@ func (h *handle) crash() {
 	}
 }
 
-var errIO = errors.New("input/output error")
-
-// keyIdentity is written at once and never fails, since the daemon writes the identity under a
+// keyIdentity is written or refused at once, since the daemon writes the identity under a
 // lock, see mutex in package lease.
 const keyIdentity = "vipd/identity"
 
 func (h *handle) write(do func(*data)) error {
 	h.process.pass()
-	h.disk.mu.Lock()
-	faults := h.disk.faults
-	h.disk.mu.Unlock()
+	faults := h.disk.present()
+	if faults.readOnly && !h.process.dead.Load() {
+		return syscall.EROFS
+	}
 	w := &write{do}
 	h.mu.Lock()
 	h.pending[w] = struct{}{}
@@ -169,7 +178,7 @@ func (h *handle) write(do func(*data)) error {
 	h.mu.Unlock()
 	h.process.pass()
 	if failed {
-		return errIO
+		return syscall.EIO
 	}
 	return nil
 }
@@ -178,7 +187,7 @@ func (h *handle) write(do func(*data)) error {
 func (h *handle) Set(key, value []byte) error {
 	value = bytes.Clone(value)
 	do := func(d *data) { d.values[string(key)] = value }
-	if string(key) == keyIdentity {
+	if string(key) == keyIdentity && !h.disk.present().readOnly {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		do(h.data)

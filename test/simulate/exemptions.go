@@ -101,9 +101,9 @@ var (
 		limit: "an election can choose a different eligible host",
 	})
 	exFailedDisk = exempt(exemption{
-		name:   "failed disk",
-		reason: "Raft can't go on after a write to its log has failed. The daemon exits, and systemd restarts it.",
-		limit:  "vipd exits if a write to its Raft log fails",
+		name:   "start or leave on a failed disk",
+		reason: "A start that must write first has no Raft yet that could wait for the disk. systemd starts the daemon again.",
+		limit:  "if its start or `vipd leave` must change the data directory",
 	})
 	exStuckAtLeave = exempt(exemption{
 		name:   "leave that can't remove the address",

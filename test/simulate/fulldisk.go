@@ -5,7 +5,6 @@ import (
 	"io/fs"
 	"slices"
 	"syscall"
-	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -24,16 +23,25 @@ func (v volume) StoreLog(entry *raft.Log) error { return v.StoreLogs([]*raft.Log
 
 // StoreLogs writes entries, unless there is no space.
 func (v volume) StoreLogs(entries []*raft.Log) error {
-	h, change := v.vipd.host, slices.IndexFunc(entries, func(e *raft.Log) bool { return e.Type == raft.LogConfiguration })
-	if cmp.Or(h.parent, h).diskFull.Load() || change >= 0 && h.fillsAtChange.Swap(false) {
-		leads := change >= 0 && entries[change].AppendedAt.Equal(time.Now()) // a follower gets the entry later
-		if leads || v.vipd.truncated.Load() {                                // Raft believes that its change or the deleted entries exist, so the daemon must end
-			v.vipd.diskFailed.Store(true)
-		}
+	isChange := slices.ContainsFunc(entries, func(e *raft.Log) bool { return e.Type == raft.LogConfiguration })
+	if v.isFull() || (isChange && v.vipd.host.fillsAtChange.Swap(false)) {
 		return errFull
 	}
-	v.vipd.truncated.Store(false)
 	return v.watch(func() error { return v.handle.StoreLogs(entries) })
+}
+
+// isFull reports whether even the reserve is used up. Each disk has room for a dead process, whose writes have no effect.
+func (v volume) isFull() bool {
+	h := v.vipd.host
+	return cmp.Or(h.parent, h).diskFull.Load() && !v.process.dead.Load()
+}
+
+// CheckRoom fails if entries do not fit.
+func (v volume) CheckRoom() error {
+	if v.isFull() {
+		return errFull
+	}
+	return nil
 }
 
 // Set writes a value.
@@ -48,9 +56,6 @@ func (v volume) SetUint64(key []byte, value uint64) error {
 
 // DeleteRange removes entries.
 func (v volume) DeleteRange(first, last uint64) error {
-	if end, err := v.LastIndex(); err == nil && last >= end {
-		v.vipd.truncated.Store(true)
-	}
 	return v.watch(func() error { return v.handle.DeleteRange(first, last) })
 }
 
@@ -66,14 +71,16 @@ type watchedSink struct {
 }
 
 // Close writes the snapshot.
-func (s watchedSink) Close() error { return s.volume.watch(s.SnapshotSink.Close) }
+func (s watchedSink) Close() error {
+	if s.volume.isFull() || s.volume.disk.present().onReserve {
+		return errFull
+	}
+	return s.volume.watch(s.SnapshotSink.Close)
+}
 
-// watch records that a write hangs or fails, which may end the daemon. A slow write must not.
+// watch records that a write hangs or fails, which may keep the daemon from starting or leaving. A slow write must not.
 func (v volume) watch(write func() error) error {
-	v.disk.mu.Lock()
-	hangs := v.disk.faults.hang != nil
-	v.disk.mu.Unlock()
-	if hangs {
+	if v.disk.present().hang != nil {
 		v.vipd.diskFailed.Store(true)
 	}
 	err := write()

@@ -11,6 +11,7 @@ import (
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/daemon"
+	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
 )
 
@@ -117,15 +118,34 @@ func (d *vipd) beginGroup(h *host, begun bool) (*vipd, error) {
 		return nil, errDead
 	case last != nil && last.process == d.process && !last.diskClosed.Load():
 		return nil, errors.New("the data directory is locked")
+	case h.staysFailed.Load():
+		return nil, errSocket
 	case !begun && (d.host.diskFull.Load() || h.diskFull.Load()):
 		return nil, errFull
 	case !begun:
 		h.disk.wipe()
 	}
 	h.kernel.drift = make(chan struct{}, 1)
-	h.daemon = &vipd{host: h, process: d.process, handle: h.disk.open(d.process)}
+	h.daemon = &vipd{host: h, process: d.process, handle: h.disk.open(d.process), socketFails: wait.NewSignal()}
 	h.opener = h.daemon
 	return h.daemon, nil
+}
+
+var errSocket = errors.New("the group's socket has failed")
+
+// failGroup ends the named group of h with an error. The daemon tries to start it again every few seconds.
+func (h *host) failGroup() {
+	if d := h.session(); d != nil {
+		h.world.timeline.add(h.name, "the group fails")
+		d.socketFails.Send()
+	}
+}
+
+// failAnyGroup fails the named group on a random host.
+func (n *nemesis) failAnyGroup() {
+	if n.group != nil {
+		n.group.named(n.host().name).failGroup()
+	}
 }
 
 // dies applies the death of the daemon to the named groups.

@@ -77,6 +77,7 @@ type host struct {
 	notReady      atomic.Bool // see readyCheck
 	renamed       atomic.Bool // the operator has renamed the exclusive check
 	diskFull      atomic.Bool // for all groups; in a named group, only its log can't be created
+	staysFailed   atomic.Bool // a named group does not start
 	fillsAtChange atomic.Bool // the disk has no space for the next write of a change of members
 	weightedFails atomic.Bool // the check with a weight fails
 	weighs        atomic.Bool // the file has that check although the profile is not Varied

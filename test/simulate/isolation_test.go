@@ -67,8 +67,8 @@ func TestGroupThatFailsStopsItsServiceAndStartsAgain(t *testing.T) {
 	}, func(t *testing.T, w *world, _ *host) {
 		in := w.group.serving(true).host
 		daemon := in.parent.session()
-		in.disk.set(diskFaults{fails: 1})
-		_ = in.session().operators.Freeze(t.Context()) // any write
+		in.staysFailed.Store(true)
+		in.failGroup()
 		time.Sleep(20 * time.Second)
 		if in.parent.session() != daemon || !in.parent.reportsFailedGroup(t) {
 			t.Error("the daemon has restarted, or does not warn")

@@ -44,6 +44,7 @@ var faults = map[string]func(*nemesis){
 	"failing disk":              (*nemesis).failingDisk,
 	"hanging disk":              (*nemesis).hangingDisk,
 	"service unhealthy":         (*nemesis).failCheck,
+	"group fails":               (*nemesis).failAnyGroup,
 	"full disk":                 fillDisk,
 	"route fails":               routeFails,
 	"primary changes":           changePrimary,
@@ -193,6 +194,7 @@ func (n *nemesis) heal() {
 func (h *host) heal() {
 	h.disk.set(diskFaults{})
 	h.diskFull.Store(false)
+	h.staysFailed.Store(false)
 	h.replica.Store(false)
 	h.unhealthy.Store(false)
 	h.weightedFails.Store(false)

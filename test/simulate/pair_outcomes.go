@@ -305,7 +305,7 @@ func (n *nemesis) loseWinner(loser *host) {
 	n.checkNoDeadEnd(loser, "the loss of a takeover's winner")
 }
 
-// failGroupsDisk lets a write to the log of a named group fail on its holder, which ends the group there.
+// failGroupsDisk lets a write to the log of a named group fail on its holder, which must serve on.
 func (n *nemesis) failGroupsDisk(*host) {
 	if n.group == nil {
 		return

@@ -50,8 +50,11 @@ func TestPairEndsTwoHoldersBehindABlockedPort(t *testing.T) {
 	staged(t, pairOf(pair.Available), invRivalsBecomeOne, (*nemesis).splitBehindBlockedPort)
 }
 
-func TestPairStopsTheServiceOfAGroupWhoseDiskFails(t *testing.T) {
-	inEachMode(t, invGroupEndStops, (*nemesis).failGroupsDisk)
+func TestPairStopsTheServiceOfAGroupThatFails(t *testing.T) {
+	inEachMode(t, invGroupEndStops, func(n *nemesis, _ *host) {
+		n.group.serving(true).host.failGroup()
+		time.Sleep(n.detect)
+	})
 }
 
 func TestPairHasNoDeadEnd(t *testing.T) {

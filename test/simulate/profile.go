@@ -73,6 +73,7 @@ func Everything(seed uint64) Profile {
 		"weighted check fails": 3, "prepare hook": 2, "fence hook": 2, "stray tunnel packets": 1,
 	}, Varied: true, Restarts: true, Relay: seed%3 != 0, Groups: seed%4 == 1}
 	if p.Groups {
+		p.Weight["group fails"] = 1
 		p.Weight["group in no file"] = 4
 	}
 	if p.Monitored = newRandom(seed, 6).in(2); p.Monitored {

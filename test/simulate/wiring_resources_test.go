@@ -325,9 +325,8 @@ func TestFailedStopInAGroupThatHasFailedIsAwaitedOrFenced(t *testing.T) {
 				r.awaitService(r.vm1.group)
 				r.group.failFencing(true)
 				r.strand(failed)
-				failed.disk.set(diskFaults{fails: 1})
+				r.failGroup(failed)
 				r.moveTo(next)
-				r.within(2*r.detect, "the group fails", func() bool { return failed.session() == nil })
 				r.group.failFencing(false)
 				r.throughout(6*time.Second, "the resource runs once", func() bool { return len(resourceRunsOn(r.group)) < 2 })
 				if next.isServing() != p.Fenced {

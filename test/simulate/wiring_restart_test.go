@@ -263,8 +263,7 @@ func TestGroupThatFailsAfterARestartTellsItsStopHookTheLastState(t *testing.T) {
 		r.awaitService(web)
 		r.restart(r.vm1)
 		d := r.await(web.session)
-		web.disk.set(diskFaults{fails: 1})
-		_ = web.freezeNow() // its write fails
+		web.failGroup()
 		// The world compares each hook's previous state with the last that it has seen.
 		r.within(time.Minute, "the STOP hook runs", func() bool { return d.hookState().last == "STOP" })
 	}, laidOut(layout{"web": {inside}}))

@@ -227,11 +227,11 @@ func (r *rig) returnToRival(hosts ...*host) {
 	time.Sleep(3 * r.detect)
 }
 
-// failGroup makes a named group fail on a host, through its disk.
+// failGroup makes a named group fail on a host, until that is healed.
 func (r *rig) failGroup(h *host) {
 	r.t.Helper()
-	h.disk.set(diskFaults{fails: 1})
-	_ = h.session().operators.Freeze(r.t.Context()) // any write
+	h.staysFailed.Store(true)
+	h.failGroup()
 	r.within(2*r.detect, "the group fails", func() bool { return h.session() == nil })
 }
 

@@ -116,8 +116,8 @@ func (w *world) tolerance() time.Duration { return 2*w.longestStall() + 10*time.
 func (w *world) longestStall() time.Duration { return w.detect }
 
 // checkExit checks why a daemon or one of its groups has ended. Neither may end because it was about to open
-// its gate against the rules. A daemon ends only when it is asked to, when it has left the cluster, for a
-// fault of the disk that has the cluster's log, or as the only voter, which begins a new term that way.
+// its gate against the rules. A daemon ends only when it is asked to, when it has left the cluster, if its
+// disk fails before it has started, or as the only voter, which begins a new term that way.
 func (w *world) checkExit(d *vipd, err error) {
 	alone := d.node != nil && !d.process.dead.Load() && d.node.Status().Needed == 1
 	w.mu.Lock()
@@ -133,7 +133,8 @@ func (w *world) checkExit(d *vipd, err error) {
 	_, rehearsed := errors.AsType[*daemon.RehearsedError](err)
 	asked := rehearsed || errors.Is(err, election.ErrLeft) || d.agent != nil && d.agent.State().Orders.Stopping
 	if !d.process.dead.Load() {
-		w.judgeLocked(invNoUnaskedExit, err == nil || asked).unless(exOnlyVoter, alone).unless(exFailedDisk, d.diskFailed.Load()).
+		w.judgeLocked(invNoUnaskedExit, err == nil || asked).unless(exOnlyVoter, alone).
+			unless(exFailedDisk, d.diskFailed.Load() && (d.session == nil || d.leaving.Load())).
 			unless(exDiverged, errors.Is(err, restore.ErrDiverged) && (w.restored || w.pairing != nil)).
 			unless(exStuckAtLeave, d.leaving.Load() && errors.Is(err, errKernel)).
 			orFail("%s: the daemon exits unasked: %v", h.name, err)
