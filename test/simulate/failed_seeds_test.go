@@ -13,6 +13,7 @@ var failedSeeds = []struct {
 	profile string // as for PROFILE=…
 	seed    uint64
 }{
+	{"pair", 1},            // the simulator switched a fenced host on before its device could be asked
 	{"pair", 700002},       // the cluster's log followed a holder that was paused in the default group
 	{"pair", 726801039},    // a stopped process kept a lock that the simulator cannot wait for
 	{"pair", 726801046},    // a delayed heartbeat hid the downtime after its sender's end

@@ -26,6 +26,9 @@ type bmc struct {
 	delay  atomic.Int64 // of the answer "off" to this machine, in nanoseconds
 	takes  atomic.Int64 // to switch this machine off, the same
 
+	// staysOff keeps the machine off after a fence until [world.switchFencedOn], also without [Profile.StaysOff].
+	staysOff atomic.Bool
+
 	accepted acceptedFences
 	switched atomic.Int64 // [host.boots] after the last of them
 

@@ -95,7 +95,8 @@ func (w *world) checkGroupEnd(d *vipd, err error) {
 }
 
 // fenceHost cuts the power of a host, as a fence hook that asks the hypervisor does. Delayed actions
-// of the host then have no effect. The host starts again a while later, but see [Profile.StaysOff].
+// of the host then have no effect. vipd only ever switches off. Here the host starts again sooner than any operator would
+// start it, to provoke races, unless [Profile.StaysOff] or its [bmc] says otherwise.
 func (w *world) fenceHost(name string) {
 	h := w.named(name)
 	if h == nil {
@@ -109,7 +110,7 @@ func (w *world) fenceHost(name string) {
 		return
 	}
 	w.mu.Lock()
-	h.fenced = w.profile.StaysOff
+	h.fenced = w.profile.StaysOff || h.scripts.device.staysOff.Load()
 	w.totals.Fencings++
 	w.mu.Unlock()
 	w.powerCycle(h, "is fenced")

@@ -307,15 +307,38 @@ func resumeAfterRequest(r *rig) {
 	r.within(2*r.detect, "the warning ends", func() bool { return r.says(r.vm2, diag.CodeFencePending).Code == "" })
 }
 
-// The first call of the agent times out, and the fenced host starts again by itself.
+// A fence that outlasts its agent proves nothing until the device reports "off". If the host is switched on before the
+// next inquiry, it must be fenced again.
 func TestPairFencesWithADeviceThatIsSlowerThanTheTimeout(t *testing.T) {
 	tier.CI(t)
 	p := fencingPair
 	p.SlowDevices = true
 	wired(t, p, func(r *rig) {
 		time.Sleep(2 * r.detect)
-		r.vm1.scripts.device.takes.Store(int64(agentLimit / 2))
+		device := &r.vm1.scripts.device
+		device.takes.Store(int64(hookTimeout + time.Second)) // between two inquiries
+		device.staysOff.Store(true)
+		isFenced := func() bool { return len(r.fencedHosts()) == 1 }
 		r.setSplit(true)
-		r.within(5*time.Minute, "vm2 serves", r.vm2.isServing)
+		r.within(r.takeoverTime(), "vm1 is off", isFenced)
+
+		r.mu.Lock()
+		r.vm1.down = false
+		r.mu.Unlock()
+		r.switchFencedOn()
+		r.within(r.takeoverTime(), "vm1 is off again", func() bool { return isFenced() || r.vm2.isServing() })
+		if !isFenced() {
+			t.Error("vm2 serves, and has never seen vm1 off")
+		}
+		r.within(3*time.Second+r.detect, "vm2 serves after its next inquiry", r.vm2.isServing)
 	})
+}
+
+// With so short a detection time, a host that started again by itself would be on before almost every inquiry.
+func TestPairServesInASplitWhoseFenceOutlastsItsAgent(t *testing.T) {
+	tier.CI(t)
+	p := withoutGroups(pairOf(pair.Fence))
+	p.SlowDevices = true
+	p.Detect = 100 * time.Millisecond
+	staged(t, p, invSplitLeavesOne, func(n *nemesis, _ *host) { n.splitUntilDevicesReturn(0, 0) })
 }

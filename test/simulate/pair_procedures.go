@@ -282,10 +282,25 @@ func (n *nemesis) splitPair(holder *host) {
 // checkFencedSplit lets a split last while the fenced host boots again.
 func (n *nemesis) checkFencedSplit() {
 	boots := []int64{n.hosts[0].boots.Load(), n.hosts[1].boots.Load()}
-	time.Sleep(3 * n.takeoverTime())
-	if n.profile.SlowDevices { // a host that is started again before its device was asked must be fenced in another turn
-		time.Sleep(3 * n.takeoverTime())
+	// A fence that outlasts its agent is proved only by a later inquiry. So the host stays off, as it does behind a real
+	// device, until an operator switches it on.
+	for _, h := range n.hosts {
+		h.scripts.device.staysOff.Store(n.profile.SlowDevices)
 	}
+	time.Sleep(3 * n.takeoverTime())
+	for _, h := range n.hosts {
+		h.scripts.device.staysOff.Store(false)
+	}
+	if len(n.fencedHosts()) > 0 {
+		n.judgeSplit(boots)
+		n.repairFenced()
+		time.Sleep(n.takeoverTime())
+	}
+	n.judgeSplit(boots)
+}
+
+// judgeSplit checks that exactly one host has stayed on since the hosts had these numbers of boots, and serves all groups.
+func (n *nemesis) judgeSplit(boots []int64) {
 	var on []*host
 	for i, h := range n.hosts {
 		if h.boots.Load() == boots[i] {
