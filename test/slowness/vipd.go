@@ -108,8 +108,10 @@ func (vipd) move(ctx context.Context, s *site, e event) (said string, err error)
 		return promote(ctx, s, s.standbys()[0])
 	case pause:
 		s.paused = s.holder
+		return order(ctx, s.holder, "pause")
+	default:
+		return order(ctx, s.holder, string(e))
 	}
-	return order(ctx, s.holder, string(e))
 }
 
 // promote gives a standby the highest priority, and lets it preempt at once.
