@@ -12,6 +12,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/election/group"
+	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/pair"
 	"github.com/vipd/vipd/election/recovery"
 	"github.com/vipd/vipd/election/rpc"
@@ -39,6 +40,11 @@ func (n *Node) Detect() time.Duration { return n.group.Detect() }
 
 // Timing returns the cluster's detect as far as this host knows. It is zero on a host without a cluster.
 func (n *Node) Timing() cluster.Timing { return n.host.shared.LatestTiming() }
+
+// PauseSince is [lease.Protocol.PauseSince].
+func (n *Node) PauseSince(deadline lease.Instant) time.Duration {
+	return n.group.Protocol.PauseSince(deadline)
+}
 
 // Dirty returns the record of the dirty hosts, and this node's group for it.
 func (n *Node) Dirty() (dirty.Log, dirty.Members) { return n.host.dirty, n.dirtyMembers }

@@ -148,7 +148,7 @@ func (h *History) markRestart(c *cluster.Change, last cluster.Change) {
 		c.Reason = "vipd was restarted"
 		c.Again = true
 		c.Asked = true
-		c.Unheld = max(0, h.group.Protocol.LedSince().Sub(r.Lease.Until))
+		c.Unheld = h.group.Protocol.PauseSince(r.Lease.Until)
 		c.Measured = cluster.Exact
 	}
 }

@@ -14,6 +14,7 @@ type report struct {
 	resumed     Instant       // when it did so for the first time after a silence of T
 	terms       []termContact // see [Protocol.HeardIn]; for each recent term with a leader, newest last
 	led         Instant       // time of the first acknowledgement in this member's last term as leader
+	firstOpened Instant       // when this process first set a deadline of its own for the gate
 	lastQueried Instant       // when Current last returned a lease
 	late        uint64        // last term whose lease was still running after a later term had begun
 	loss        Loss
@@ -59,6 +60,7 @@ func (p *Protocol) noteUsed(now Instant) {
 // noteRenewal records that the lease is about to be extended, or reacquired
 // after expiry.
 func (p *Protocol) noteRenewal(now Instant) {
+	p.report.firstOpened = cmp.Or(p.report.firstOpened, now)
 	if p.held.until != 0 {
 		p.noteUsed(now)
 	}
@@ -275,6 +277,14 @@ func (p *Protocol) LedSince() Instant {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.report.led
+}
+
+// PauseSince returns for how long the gate stayed closed after an inherited deadline, until this process first acquired a
+// lease. It is 0 if that came in time, or has not come yet.
+func (p *Protocol) PauseSince(deadline Instant) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return max(0, p.report.firstOpened.Sub(deadline))
 }
 
 // LastAcked returns the send time of the last request that peer acknowledged in

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
@@ -224,9 +225,9 @@ func (h *host) Restarted(context.Context) (control.Restarted, error) {
 		case !before.Addresses.Complete || before.Policy.Bare:
 		case now.Lease.Held && now.Addresses.Complete && now.Hook.Since.Equal(before.Hook.Since):
 			outcome.Kept = append(outcome.Kept, g.displayName())
-			if last := g.node.Status().History.Last(); last.Again && last.Asked {
-				outcome.Pause = max(outcome.Pause, control.Millis(last.Unheld))
-			}
+			// The history has the same figure, but on slow disks only much later.
+			closed := cmp.Or(in.Groups[name].Election.Lease.Until, in.Made)
+			outcome.Pause = max(outcome.Pause, control.Millis(g.node.PauseSince(closed)))
 		default:
 			outcome.Lost = append(outcome.Lost, g.displayName())
 		}
