@@ -28,7 +28,8 @@ func (v *Voter) campaign(args *raft.RequestPreVoteRequest) {
 	// Like any candidate, the witness stores its term and its own vote before it asks for another vote. Otherwise the
 	// other host could get the witness's vote in the same term.
 	if _, err := v.change(0, func(next *object) bool {
-		campaigns = v.mayTakeVote(next) && next.isQuorum(v.ID, v.Self) && next.ahead(args.LastLogIndex, args.LastLogTerm)
+		campaigns = next.isQuorum(v.ID, v.Self) && next.ahead(args.LastLogIndex, args.LastLogTerm)
+		campaigns = campaigns && v.mayTakeVote(next, args.LastLogIndex, args.LastLogTerm)
 		if campaigns {
 			next.Term = max(next.Term+1, args.Term)
 			next.Vote = v.ID

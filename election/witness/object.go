@@ -66,6 +66,12 @@ func (o *object) ahead(index, term uint64) bool {
 	return t > term || (t == term && i > index)
 }
 
+// behind reports whether a log that ends with this entry is more up to date than the witness's.
+func (o *object) behind(index, term uint64) bool {
+	i, t := o.last()
+	return t < term || (t == term && i < index)
+}
+
 // matches reports whether the log agrees with that of a leader that has this
 // entry. The snapshot's entries are committed, so every leader has them.
 func (o *object) matches(index, term uint64) bool {

@@ -223,7 +223,7 @@ func (v *Voter) RequestPreVote(args *raft.RequestPreVoteRequest) (resp raft.Requ
 	ahead := false
 	err := v.read(v.renewal()/10, func(o *object) {
 		resp.Term = max(args.Term, o.Term)
-		free := v.mayTakeVote(o)
+		free := v.mayTakeVote(o, args.LastLogIndex, args.LastLogTerm)
 		ahead = free && o.ahead(args.LastLogIndex, args.LastLogTerm)
 		resp.Granted = free && !ahead && o.Term <= args.Term
 	})
@@ -245,7 +245,8 @@ func (v *Voter) RequestVote(args *raft.RequestVoteRequest) (resp raft.RequestVot
 			resp.Term = max(args.Term, o.Term)
 			resp.Peers = lease.EncodeBound(o.Bound)
 			resp.Granted = o.Term < args.Term || (o.Term == args.Term && (o.Vote == "" || o.Vote == v.Self))
-			resp.Granted = resp.Granted && v.Raft.Term() == args.Term && v.mayTakeVote(o) && !o.ahead(args.LastLogIndex, args.LastLogTerm)
+			resp.Granted = resp.Granted && v.Raft.Term() == args.Term && !o.ahead(args.LastLogIndex, args.LastLogTerm)
+			resp.Granted = resp.Granted && v.mayTakeVote(o, args.LastLogIndex, args.LastLogTerm)
 			// A repeated request gets the same vote without another write.
 			if !resp.Granted || (o.Term == args.Term && o.Vote == v.Self) {
 				return false
@@ -277,11 +278,15 @@ func (v *Voter) RequestVote(args *raft.RequestVoteRequest) (resp raft.RequestVot
 // mayTakeVote reports whether this host may take the witness's vote (Rule "stored vote"): it is promised to nobody
 // else, or this host has observed this exact version for longer than a promise lasts. The check runs just before a
 // write is sent, and that write succeeds only on the same version.
-func (v *Voter) mayTakeVote(o *object) bool {
+//
+// index and term are those of this host's last entry. The witness's log must list this host, unless it is older: the
+// host may have joined while the store was unreachable (Rule "votes").
+func (v *Voter) mayTakeVote(o *object, index, term uint64) bool {
 	s := v.last()
 	unchanged := s.since != 0 && v.Now().Sub(s.since) >= v.promise(o)
 	free := o.Promised == "" || o.Promised == v.Self
-	return o.hasMember(v.Self) && (free || unchanged || leftOut(ruleObservation))
+	isEligible := o.hasMember(v.Self) || (o.hasMember(v.ID) && o.behind(index, term))
+	return isEligible && (free || unchanged || leftOut(ruleObservation))
 }
 
 // noteVote records a vote, whose promise counts once this host is the leader of

@@ -267,3 +267,39 @@ func TestLeaderWritesAChangedBoundOnceWithoutAnEntry(t *testing.T) {
 		}
 	})
 }
+
+func TestHostThatHasJoinedWhileTheStoreWasUnreachableGetsTheVote(t *testing.T) {
+	for name, c := range map[string]struct {
+		listed          []raft.Server // in the witness's log, which ends with entry 2 of term 2
+		lastIndex, term uint64
+		want            bool
+	}{
+		"its log is longer":              {members.Servers[2:], 3, 2, true},
+		"its log is of a later term":     {members.Servers[2:], 1, 3, true},
+		"its log is no newer":            {members.Servers[2:], 2, 2, false},
+		"the witness is no member there": {members.Servers[:1], 3, 2, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				a, b, _, _ := newHosts(t)
+				a.term.Store(2)
+				without := raft.EncodeConfiguration(raft.Configuration{Servers: c.listed})
+				stored, err := a.AppendEntries(&raft.AppendEntriesRequest{Term: 2, PrevLogEntry: 1, PrevLogTerm: 1, Entries: []*raft.Log{
+					{Index: 2, Term: 2, Type: raft.LogConfiguration, Data: without},
+				}})
+				if err != nil || !stored.Success {
+					t.Fatalf("%+v, %v", stored, err)
+				}
+				a.leads.Store(false)
+				time.Sleep(time.Second) // until b's copy of the object is out of date
+				b.term.Store(4)
+				b.stands.Store(true)
+				pre := b.RequestPreVote(&raft.RequestPreVoteRequest{Term: 4, LastLogIndex: c.lastIndex, LastLogTerm: c.term})
+				vote, _ := b.RequestVote(&raft.RequestVoteRequest{Term: 4, LastLogIndex: c.lastIndex, LastLogTerm: c.term})
+				if pre.Granted != c.want || vote.Granted != c.want {
+					t.Errorf("pre-vote %v, vote %v, want %v", pre.Granted, vote.Granted, c.want)
+				}
+			})
+		})
+	}
+}
