@@ -422,9 +422,12 @@ func TestALeaveIsAcknowledgedOnlyWhenItIsCommitted(t *testing.T) {
 				w.part(h.cfg.Address.String(), other.cfg.Address.String(), true)
 			}
 		}
-		first, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-		defer cancel()
-		_ = vm5.node.Joiner.Leave(first, holdsNothing)
+		// This is the step of a leave whose checks have passed just before the partition.
+		done := hosts[0].node.group.Guard.Attend()
+		time.Sleep(time.Millisecond)
+		hosts[0].node.group.Raft.RemoveServer(vm5.node.group.Self, 0, 0)
+		time.Sleep(50 * time.Millisecond)
+		done()
 		if vm5.node.group.IsMember() {
 			t.Fatal("vm5 has not got the entry that takes it out")
 		}

@@ -34,6 +34,8 @@ var (
 	apiRemoveWitness = rpc.Command[rpc.None]{Path: "/witness/remove", Leader: true, Timeout: rpc.NoTimeout}
 	// apiServers returns a group's members from its leader. It fails while a change is not complete on all of them.
 	apiServers = rpc.Endpoint[rpc.None, []raft.Server]{Path: "/servers", Scope: rpc.PerGroup, Leader: true}
+	// apiAllWrite asks a group's leader whether all hosts that it reaches can write.
+	apiAllWrite = rpc.Command[rpc.None]{Path: "/all-write", Scope: rpc.PerGroup, Leader: true}
 )
 
 // JoinResponse is the response to a join request.
@@ -46,9 +48,12 @@ type JoinResponse struct {
 func (r *Roster) Route(router *rpc.Router) {
 	JoinCall.Handle(router, r.Admit)
 	RemoveCall.Handle(router, r.remove)
-	RemovableCall.Handle(router, func(_ context.Context, who string) error {
-		_, _, err := r.Removable(who)
-		return err
+	RemovableCall.Handle(router, func(ctx context.Context, who string) error {
+		s, _, err := r.Removable(who)
+		if err != nil {
+			return err
+		}
+		return r.membership.checkRemainderWrites(ctx, s.ID)
 	})
 	LeaveCall.Handle(router, r.leave)
 	RemovedCall.Handle(router, func(_ context.Context, id raft.ServerID) error { return r.group.Host.HandleRemoved(id) })
@@ -56,5 +61,8 @@ func (r *Roster) Route(router *rpc.Router) {
 	apiRemoveWitness.Handle(router, r.witnessAdmin().removeWitness)
 }
 
-// Route registers the peer call that the leader of each group answers.
-func (r *Membership) Route(router *rpc.Router) { apiServers.Handle(router, r.settledServers) }
+// Route registers the peer calls that the leader of each group answers.
+func (r *Membership) Route(router *rpc.Router) {
+	apiServers.Handle(router, r.settledServers)
+	apiAllWrite.Handle(router, r.answerAllWrite)
+}

@@ -6,7 +6,8 @@
 //     store, and creates the named groups.
 //   - A [Sync] repeats the cluster's changes in one named group.
 //   - Both go through the group's [Membership], which changes one member at a time, and leaves T between two changes so
-//     that no lease outlasts the majority that it rests on. T is the failure detection timeout.
+//     that no lease outlasts the majority that it rests on. T is the failure detection timeout. It changes the
+//     voters only if a majority of the new ones has just shown that it can write.
 //
 // Package join has the side of the host that joins or leaves. Each loop runs in one goroutine, and all other methods
 // are safe for concurrent use.

@@ -156,8 +156,11 @@ func (r *Roster) dropFromGroups(ctx context.Context, id raft.ServerID) error {
 	if len(r.group.Machine.State().Groups) == 0 {
 		return nil
 	}
-	// This refusal precedes the mark, so that no group drops a member that another group cannot drop.
+	// These refusals precede the mark, so that no group drops a member that another group cannot drop.
 	if err := r.pair.CheckHasVotesOf(id); err != nil {
+		return err
+	}
+	if err := r.membership.checkRemainderWrites(ctx, id); err != nil {
 		return err
 	}
 	// The leader of each group sees this mark in the cluster's state, and drops the member, see [Sync.syncMembers].

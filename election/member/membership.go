@@ -154,10 +154,12 @@ func (r *Membership) awaitStepInterval(ctx context.Context) error {
 	return context.Cause(ctx) // do not start a step that nobody waits for
 }
 
-// await blocks until condition is true, for at most CommitTimeout. It fails if
+var errTimeout = fmt.Errorf("timed out after %s", group.CommitTimeout)
+
+// await blocks until condition is true. It fails with [errTimeout] after CommitTimeout, and if
 // this host is not the leader.
 func (r *Membership) await(ctx context.Context, condition func() bool) error {
-	ctx, cancel := context.WithTimeout(ctx, group.CommitTimeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, group.CommitTimeout, errTimeout)
 	defer cancel()
 	holds := false
 	switch {

@@ -54,7 +54,7 @@ func (r *Roster) ledBy(id raft.ServerID) *group.Group {
 }
 
 // remove removes a member, given by name or ID. The leader cannot be removed, and must hand over first. The call also
-// fails if the remaining reachable voters would not form a quorum.
+// fails if the remaining reachable voters would not form a quorum, or cannot write.
 func (r *Roster) remove(ctx context.Context, who string) error {
 	// The quorum check below counts the members that have answered, and a new leader has no answers yet.
 	r.awaitContact(ctx, who)
@@ -162,7 +162,12 @@ func (r *Membership) drop(ctx context.Context, id raft.ServerID) error {
 			return fmt.Errorf("take the vote from the witness: %w", err)
 		}
 	}
-	return r.step(ctx, func() raft.IndexFuture { return r.group.Raft.RemoveServer(id, 0, group.CommitTimeout) })
+	return r.removeFromConfiguration(ctx, id)
+}
+
+// removeFromConfiguration is the step that removes a member.
+func (r *Membership) removeFromConfiguration(ctx context.Context, id raft.ServerID) error {
+	return r.changeVoters(ctx, r.votersWithout(id), func() raft.IndexFuture { return r.group.Raft.RemoveServer(id, 0, group.CommitTimeout) })
 }
 
 // confirmReachable reports whether a member acknowledges a request sent from now on. The wait takes at most T.

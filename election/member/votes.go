@@ -20,7 +20,7 @@ import (
 // reachable, or the leader would lose its own lease. A witness in an object store is demoted again when only one host
 // is left.
 //
-// T is the failure detection timeout. Each promotion or demotion is one [Membership.step].
+// T is the failure detection timeout. Each promotion or demotion is one [Membership.changeVoters].
 
 // promote makes voters of the members that have caught up or do so within T. A second host stays a non-voter until
 // there is a third host or an object-store witness, unless the operator allows a pair. An object-store witness only
@@ -29,15 +29,13 @@ import (
 func (r *Membership) promote(ctx context.Context) error {
 	// The target is fixed before the wait, or an entry that is committed meanwhile could leave no member caught up.
 	caughtUp := r.group.Raft.CommitIndex()
-	settling, cancel := context.WithTimeout(ctx, r.group.Detect())
-	_ = r.awaitReplicated(settling) // a member with a full disk never catches up, and must not block the others
-	cancel()
+	r.awaitStragglers(ctx)
 	for _, id := range r.group.Role.MayVote(r.waiting(caughtUp)) {
 		_, m, member := r.group.Find(string(id))
 		if !member || (lease.IsStored(id) && r.hostsWithout("") < 2) {
 			continue
 		}
-		// step would wait too, but the check below must come after the wait.
+		// changeVoters would wait too, but the check below must come after the wait.
 		if err := r.awaitStepInterval(ctx); err != nil {
 			return err
 		}
@@ -46,15 +44,12 @@ func (r *Membership) promote(ctx context.Context) error {
 			// quorum.
 			continue
 		}
-		if err := r.step(ctx, func() raft.IndexFuture {
+		if err := r.changeVoters(ctx, append(r.group.View.Voters(), id), func() raft.IndexFuture {
 			return r.group.Raft.AddVoter(id, raft.ServerAddress(m.Address), 0, group.CommitTimeout)
 		}); err != nil {
 			return fmt.Errorf("give %s its vote: %w", m.Name, err)
 		}
-		// All reachable members learn of each new voter before the next one is added.
-		if err := r.awaitReplicated(ctx); err != nil {
-			return fmt.Errorf("tell all members of %s: %w", m.Name, err)
-		}
+		r.awaitStragglers(ctx) // so that the members show the new voter when the command returns
 	}
 	return nil
 }
@@ -82,7 +77,7 @@ func (r *Membership) demote(ctx context.Context, gone raft.ServerID) error {
 	if id == "" {
 		return nil
 	}
-	return r.step(ctx, func() raft.IndexFuture { return r.group.Raft.DemoteVoter(id, 0, group.CommitTimeout) })
+	return r.changeVoters(ctx, r.votersWithout(id), func() raft.IndexFuture { return r.group.Raft.DemoteVoter(id, 0, group.CommitTimeout) })
 }
 
 // electable reports whether id is reachable, and a quorum would be reachable if
@@ -124,10 +119,15 @@ func (r *Roster) KeepPromoting(ctx context.Context) {
 	}
 }
 
-// awaitReplicated waits until every reachable member has all currently committed
-// entries. Raft does not vote for a candidate that it does not know as a voter.
-// If the leader failed before all members learned of a new voter, that voter
-// and an uninformed member could not elect a leader.
+// awaitStragglers is [Membership.awaitReplicated] for at most T. A member that cannot write never catches up, and must
+// not block the others. It can still elect a voter that it has missed (Rule "votes").
+func (r *Membership) awaitStragglers(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, r.group.Detect())
+	defer cancel()
+	_ = r.awaitReplicated(ctx)
+}
+
+// awaitReplicated waits until every reachable member has all currently committed entries.
 func (r *Membership) awaitReplicated(ctx context.Context) error {
 	target := r.group.Raft.CommitIndex()
 	return r.await(ctx, func() bool {

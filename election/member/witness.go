@@ -101,6 +101,13 @@ func (w witnessAdmin) promoteWitness(ctx context.Context, made cluster.Witness) 
 	if err := w.roster.membership.promote(ctx); err != nil {
 		return err
 	}
+	// The witness never campaigns by itself, so it is of use only to a host that knows of its vote.
+	if err := w.roster.membership.awaitReplicated(ctx); errors.Is(err, errTimeout) {
+		return hint.New("the third vote was added, but not all members have stored that yet",
+			"`vipd status` shows whose disk fails; stop no host until that member has caught up")
+	} else if err != nil {
+		return err
+	}
 	if mode := pair.ModeOf(id); mode != "" {
 		w.group.Log.Info("the cluster is a pair", zap.String("mode", string(mode)), zap.Bool("votes", w.group.IsVoter(id)))
 	} else {
@@ -196,7 +203,7 @@ func (w witnessAdmin) drop(ctx context.Context, after cluster.Witness) error {
 	if err := w.roster.dropFromGroups(ctx, id); err != nil {
 		return err
 	}
-	if err := w.roster.membership.step(ctx, func() raft.IndexFuture { return w.group.Raft.RemoveServer(id, 0, group.CommitTimeout) }); err != nil {
+	if err := w.roster.membership.removeFromConfiguration(ctx, id); err != nil {
 		return fmt.Errorf("remove the witness: %w", err)
 	}
 	if err := errors.Join(w.replicator.Commit(ctx, cluster.Command{Witness: &after}),

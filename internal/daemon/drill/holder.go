@@ -66,6 +66,10 @@ func (r *Runner) record(ctx context.Context, d cluster.Drill) {
 // trigger triggers the drill's switchover or failure, by mechanisms that also
 // exist outside drills.
 func (r *Runner) trigger(ctx context.Context, d cluster.Drill, to string) error {
+	// A member whose idle disk has stalled looks healthy, and the election may need its vote.
+	if err := r.Node.Membership.CheckAllWrite(ctx); err != nil {
+		return fmt.Errorf("the VIPs have not moved: %w", err)
+	}
 	st := r.Node.Status()
 	if _, err := r.Forecast(st, d.Kind, to); err != nil {
 		return err

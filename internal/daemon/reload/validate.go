@@ -35,7 +35,33 @@ func (h *Reloader) validateOnHost(ctx context.Context, next *config.Config, chan
 	if err = errors.Join(err, h.Fit(ctx, next), h.checkFileStable(next), refuseUnlinkedRename(h.File(), next)); err != nil {
 		return err
 	}
-	return h.refuseStranding(ctx, next)
+	if err := h.refuseStranding(ctx, next); err != nil {
+		return err
+	}
+	return h.refuseUnwritable(ctx, next)
+}
+
+// refuseUnwritable returns an error if next moves a VIP that this host serves to another group, and a member cannot
+// write. The VIP is down until all members have stored their new claims, and a new group has elected its holder.
+func (h *Reloader) refuseUnwritable(ctx context.Context, next *config.Config) error {
+	moving := h.servedAndMoving(next)
+	if len(moving) == 0 {
+		return nil
+	}
+	if err := h.Cluster.Membership.CheckAllWrite(ctx); err != nil {
+		return fmt.Errorf("%s can't move to another group: %w", moving[0], err)
+	}
+	return nil
+}
+
+// servedAndMoving returns the VIPs that this host serves and that next moves to another group.
+func (h *Reloader) servedAndMoving(next *config.Config) (moving []string) {
+	for _, g := range h.Groups() {
+		if g.VIPs.Serves() {
+			moving = append(moving, config.LeavingVIPs(g.Current.Load(), next)...)
+		}
+	}
+	return moving
 }
 
 // refuseStranding returns an error if next moves an address out of a group for which an absent member claims
@@ -50,10 +76,8 @@ func (h *Reloader) refuseStranding(ctx context.Context, next *config.Config) err
 	}
 	s := h.Cluster.Ask(ctx)
 	if s.Reachable < 0 { // nothing is known of the members
-		for _, g := range h.Groups() {
-			if moving := config.LeavingVIPs(g.Current.Load(), next); len(moving) > 0 && g.VIPs.Serves() {
-				return hint.New(moving[0]+" can't move to another group while the cluster has no leader", "see `vipd status`, and repeat the command")
-			}
+		if moving := h.servedAndMoving(next); len(moving) > 0 {
+			return hint.New(moving[0]+" can't move to another group while the cluster has no leader", "see `vipd status`, and repeat the command")
 		}
 		return nil
 	}
