@@ -142,6 +142,8 @@ var (
 	invSlowFailover     = declare("On slow disks, a failover takes at most detect plus twelve flushes, and no second outage follows", isSlow)
 	invSlowProcedures   = declare("On slow disks, a switchover, a start of all hosts and a join finish", isSlow)
 	invSlownessIsShown  = declare("The status of each host warns of a slow disk, and of a log that cannot advance", isSlow)
+	invCommandKeepsVIP  = declare("While disks stall, no command leaves a group without a holder for longer than a switchover may take", isSlow)
+	invMajorityElects   = declare("After a change of voters, a working majority elects, also with a member that has missed the change", isSlow, hasThreeHosts)
 )
 
 // Majorities that lack one link or the witness.
@@ -221,6 +223,7 @@ func mayNeedNoProof(p Profile) bool { return !p.Fenced && !p.OCF && !p.VIPAfter 
 func isForecast(p Profile) bool { return p.Varied || p.Staged || hasPairProcedures(p) }
 
 func isSlow(p Profile) bool        { return p.Slow }
+func hasThreeHosts(p Profile) bool { return p.Nodes >= 3 }
 func isPair(p Profile) bool        { return p.Pair != "" }
 func isUnchosen(p Profile) bool    { return p.Unchosen }
 func isNoPair(p Profile) bool      { return p.Pair == "" }
