@@ -92,6 +92,9 @@ func (h *health) recordSnapshot(err error) {
 
 // recordCondition records and logs a change of condition reported by the watchdog.
 func (h *health) recordCondition(c Condition) {
+	if c.Failure == nil && h.patience.Err() != nil { // a write that was given up has not succeeded
+		return
+	}
 	before := h.condition.Swap(&c)
 	switch {
 	case c.Failure != nil:

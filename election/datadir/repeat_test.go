@@ -86,6 +86,16 @@ func TestAWriteThatFailsHangsUntilItSucceeds(t *testing.T) {
 	})
 }
 
+func TestAWriteThatIsGivenUpDoesNotCountAsARecovery(t *testing.T) {
+	onFailingDisk(t, func(t *testing.T, disk *failingDisk, s *Store) {
+		disk.entries.Store(true)
+		time.AfterFunc(time.Minute, s.GiveUp)
+		if err := s.StoreLog(&raft.Log{Index: 1, Term: 1}); err == nil || s.Condition().Failure == nil {
+			t.Errorf("%v, %+v", err, s.Condition())
+		}
+	})
+}
+
 func TestAnIdleStoreNoticesThatItsDiskWorksAgain(t *testing.T) {
 	onFailingDisk(t, func(t *testing.T, disk *failingDisk, s *Store) {
 		disk.values.Store(true)

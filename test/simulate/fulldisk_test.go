@@ -2,11 +2,16 @@ package simulate
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/vipd/vipd/election/pair"
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/hint"
 )
 
-// Raft's leader adopts a new configuration even if it could not write the entry.
+// Raft's leader would adopt a new configuration even if the write of the entry returned an error.
 func TestLeaveIsNotLostOnTheFullDiskOfTheLeader(t *testing.T) {
 	inQuietWorld(t, Profile{Nodes: 2, TwoVoters: true, Detect: time.Second}, 0, func(t *testing.T, n *nemesis) {
 		holder := n.serving(true).host
@@ -33,6 +38,26 @@ func TestFollowerWithAFullDiskOutlivesAChangeOfMembers(t *testing.T) {
 			t.Error("the follower has not got the change, or has exited")
 		}
 	})
+}
+
+func TestTransferOnReadOnlyDisksIsRefusedWithTheirFault(t *testing.T) {
+	for name, p := range map[string]Profile{"three hosts": {Nodes: 3}, "pair": {Nodes: 2, Pair: pair.Available}} {
+		t.Run(name, func(t *testing.T) {
+			wired(t, p, func(r *rig) {
+				for _, h := range r.hosts {
+					h.disk.set(diskFaults{readOnly: true})
+				}
+				operators := r.vm1.session().operators
+				_ = operators.Freeze(r.t.Context()) // any write
+				time.Sleep(15 * time.Second)
+				_, err := operators.Transfer(r.t.Context(), control.Transfer{})
+				if text := hint.Text(err); !strings.Contains(text, "writes hang or fail") && !strings.Contains(text, "read-only") {
+					r.t.Errorf("the transfer returns %q", text)
+				}
+				r.throughout(10*time.Second, "vm1 serves", r.vm1.isServing)
+			})
+		})
+	}
 }
 
 // leaveNow runs `vipd leave` on h, which may fail, and waits until all have acted on it.

@@ -22,7 +22,14 @@ func (g *GroupServer) ExplainRefusal(ctx context.Context, err error) error {
 	case g.Node.Orders.Halt() != nil:
 		return hint.Explain(err, "no member can take over: "+diag.HaltReason, "run `vipd service start` first")
 	case err.Error() == switchover.ErrNoSuccessor.Error(): // of a remote leader's error, only the text arrives
-		return whyNoSuccessor(g.Node.Ask(ctx), err)
+		s := g.Node.Ask(ctx)
+		// The members' records say nothing then, since they are part of the log.
+		for _, d := range g.describe(s).Complete().Diagnostics {
+			if d.Code == diag.CodeLogStalled {
+				return hint.Explain(err, "no member can take over: "+d.Text, d.Hint)
+			}
+		}
+		return whyNoSuccessor(s, err)
 	}
 	return err
 }
