@@ -55,8 +55,8 @@ func (d *database) CheckRoom() error {
 		return nil // each write fails anyway
 	}
 	// Both meta pages have the number of pages in use, and one commit's difference does not matter.
-	used := binary.NativeEndian.Uint64(d.metas[pageHead+metaEnd:]) * uint64(os.Getpagesize())
-	err := d.reserve.allocate(int64(used) + leastRoom) //nolint:gosec // at most the size of the file
+	pages := int64(binary.NativeEndian.Uint64(d.metas[pageHead+metaEnd:])) //nolint:gosec // checkPages has seen it
+	err := d.reserve.allocate(pages*int64(os.Getpagesize()) + leastRoom)
 	if err != nil && isFull(err) {
 		return &fs.PathError{Op: "extend", Path: d.path, Err: err}
 	}

@@ -89,7 +89,7 @@ func TestDaemonsThatEndUnaskedAreTold(t *testing.T) {
 		{At: 9 * second, Host: "vm2", Kind: "start"},
 	}
 	r.Faults = append(r.Faults, fault{Kind: "disk fails", Hosts: []string{"vm2"}, From: 8 * second, To: 9 * second})
-	if diff := cmp.Diff(r.Events[1:3], r.unasked()); diff != "" {
+	if diff := cmp.Diff([]event{r.Events[1], r.Events[2], r.Events[4]}, r.unasked()); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }

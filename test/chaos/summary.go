@@ -36,7 +36,6 @@ func (r record) figures() []figure {
 			Bad: len(r.falseOKs()) > 0,
 		},
 		{Name: "hooks out of order", Value: fmt.Sprint(len(r.Hooks)), Bad: len(r.Hooks) > 0},
-		{Name: "exits after a failed write, as designed", Value: fmt.Sprint(len(r.startsWithout("kill", "reboot")) - len(r.unasked()))},
 		{Name: "daemons that exited unasked", Value: fmt.Sprint(len(r.unasked()))},
 		{Name: "probes", Value: fmt.Sprintf("%d rounds of one a millisecond, %d missed, %d unclear", int(all/time.Millisecond), r.Missed, r.Unclear)},
 	}
@@ -59,14 +58,11 @@ func (r record) backs() string {
 	return fmt.Sprintf("median %s, p95 %s, longest %s", quantile(0.5), quantile(0.95), quantile(1))
 }
 
-// unasked lists the starts of daemons that no fault had ended. A daemon exits when a write to its disk fails.
-func (r record) unasked() []event { return r.startsWithout("kill", "reboot", "disk fails") }
-
-// startsWithout lists the starts of daemons on hosts that had none of these faults just before.
-func (r record) startsWithout(kinds ...string) []event {
+// unasked lists the starts of daemons that no fault had ended.
+func (r record) unasked() []event {
 	return slices.DeleteFunc(slices.Clone(r.Events), func(e event) bool {
 		return e.Kind != "start" || slices.ContainsFunc(r.active(e.At-r.Restart, e.At+time.Millisecond), func(f fault) bool {
-			return slices.Contains(kinds, f.Kind) && slices.Contains(f.Hosts, e.Host)
+			return (f.Kind == "kill" || f.Kind == "reboot") && slices.Contains(f.Hosts, e.Host)
 		})
 	})
 }
