@@ -50,6 +50,7 @@
  *   -DCHANGES=<membership changes per term>
  *   -DCALM=<ticks allowed for recovery once faults stop>
  *   -DSTILL (no time passes)
+ *   -DUNWRITTEN (a member acknowledges heartbeats of terms that it has not entered)
  */
 
 #define FOLLOWER 0
@@ -72,6 +73,9 @@ typedef Member {
 	unsigned abdicated : 3;
 	unsigned obeyed : 3;
 	unsigned heldTerm : 3;
+#if defined(UNWRITTEN) && defined(CRASH)
+	unsigned startTerm : 3;	/* Raft's term at the last start */
+#endif
 	/* kernel */
 	unsigned gate : 3;	/* ticks until it closes */
 #ifdef MEMBERSHIP
@@ -222,7 +226,7 @@ inline send(msg) {	/* lost if there is no room */
 #endif
 
 /* A heartbeat of an earlier term than Raft's may still be acknowledged, see HEARS. */
-#ifdef WITHOUT_WRITE_TERM
+#if defined(WITHOUT_WRITE_TERM) || defined(UNWRITTEN)
 #define MAY_BE_HEARD(x)	(KIND(x) == APPEND)
 #else
 #define MAY_BE_HEARD(x)	(KIND(x) == APPEND && (m[TO(x)].promisedTerm == TERM(x) || TERM(busy[TO(x)]) == TERM(x)))
@@ -484,8 +488,17 @@ inline judge(i) {	/* check Raft's response against the rules, then send it */
  * being written. By then Raft may be in a later term, as a candidate that has not
  * yet requested votes, or with a vote that the rules have yet to check. The response
  * says nothing about the log.
+ *
+ * A member whose Raft waits for a disk also acknowledges a later term, which it
+ * cannot write. UNWRITTEN allows more than the code does: any term that is not
+ * before the one in which Raft has started. It is an option because it multiplies
+ * the states.
  */
-#ifdef WITHOUT_WRITE_TERM
+#if defined(UNWRITTEN) && defined(CRASH) && !defined(WITHOUT_START_TERM)
+#define WRITES_FOR(i, x)	(TERM(x) >= m[i].startTerm)
+#elif defined(UNWRITTEN)
+#define WRITES_FOR(i, x)	true
+#elif defined(WITHOUT_WRITE_TERM)
 #define WRITES_FOR(i, x)	(KIND(busy[i]) == APPEND)
 #else
 #define WRITES_FOR(i, x)	(KIND(busy[i]) == APPEND && TERM(busy[i]) == TERM(x))
@@ -549,6 +562,9 @@ inline crash(i) {
 inline restart(i) {
 	printf("| %c starts again\n", NAME(i));
 	m[i].role = FOLLOWER; m[i].gate = 0;
+#if defined(UNWRITTEN) && defined(CRASH)
+	m[i].startTerm = (m[i].term > 1 -> m[i].term : 0);	/* no message has a term before 1 */
+#endif
 #ifndef WITHOUT_QUARANTINE
 	m[i].quarantine = T;
 #endif
