@@ -36,7 +36,7 @@ type database struct {
 	closed  bool
 	file    *os.File // a second descriptor, beside bbolt's; nil while bolt is read-only
 	metas   []byte   // the meta pages, mapped from file and locked in memory
-	doubted []byte   // a copy of metas after a failed write, until it is on the disk
+	doubted []byte   // a copy of metas after a failed write or the opening, until it is on the disk
 	damage  error    // a panic of bbolt, after which nothing is written any more
 	reserve reserve
 }
@@ -54,7 +54,7 @@ func openDatabase(path string) (*database, error) {
 
 // openForWriting opens the file for writing. If that fails, it leaves the file open for reading if it can.
 func (d *database) openForWriting() error {
-	err := syncMetas(d.path)
+	err := checkWritable(d.path)
 	if err != nil && d.bolt != nil { // readers do not wait for a disk that still fails
 		return err
 	}
@@ -66,14 +66,14 @@ func (d *database) openForWriting() error {
 	}
 	if err != nil {
 		_ = d.release()
-		d.bolt, _ = openBolt(d.path, true) // err says enough
+		d.bolt, _ = openBolt(d.path, &bbolt.Options{ReadOnly: true}) // err says enough
 	}
 	return err
 }
 
 // acquire opens all that a write needs.
 func (d *database) acquire() (err error) {
-	if d.bolt, err = openBolt(d.path, false); err != nil {
+	if d.bolt, err = openBolt(d.path, withoutCommit()); err != nil {
 		return err
 	}
 	if d.file, err = os.OpenFile(d.path, os.O_RDWR, 0); err != nil {
@@ -83,7 +83,8 @@ func (d *database) acquire() (err error) {
 		return err
 	}
 	// Linux could otherwise drop a meta page that the disk lacks or cannot return, and bbolt reads these under its locks.
-	_ = unix.Mlock(d.metas) // RLIMIT_MEMLOCK may forbid it
+	_ = unix.Mlock(d.metas)          // RLIMIT_MEMLOCK may forbid it
+	d.doubted = bytes.Clone(d.metas) // the last write of an earlier process may have failed
 	d.reserve = reserve{file: d.file}
 	d.reserve.refill()
 	return nil
@@ -116,35 +117,40 @@ func (d *database) Close() error {
 	return d.release()
 }
 
-// openBolt opens a database, or creates it unless readOnly is set. It waits for a second if another process has locked it,
+// openBolt opens a database, or creates it unless it is only to be read. It waits for a second if another process has locked it,
 // and turns a panic of bbolt into an error.
-func openBolt(path string, readOnly bool) (db *boltdb.BoltStore, err error) {
+func openBolt(path string, options *bbolt.Options) (db *boltdb.BoltStore, err error) {
+	options.Timeout = time.Second
 	err = raftio.Contain(func() error {
 		return containFault(func() error {
-			db, err = boltdb.New(boltdb.Options{Path: path, BoltOptions: &bbolt.Options{Timeout: time.Second, ReadOnly: readOnly}})
+			db, err = boltdb.New(boltdb.Options{Path: path, BoltOptions: options})
 			return err
 		})
 	})
 	return db, err
 }
 
+// withoutCommit returns the options that open an existing database for writing without a flush, which would outlast the
+// lease in `vipd restart`. raft-boltdb commits to create its buckets, unless the options say read-only once bbolt has
+// opened the file. bbolt has read them by then.
+func withoutCommit() *bbolt.Options {
+	options := new(bbolt.Options)
+	options.OpenFile = func(path string, flag int, mode os.FileMode) (*os.File, error) {
+		options.ReadOnly = true
+		return os.OpenFile(path, flag, mode)
+	}
+	return options
+}
+
 func metasSize() int { return 2 * os.Getpagesize() }
 
-// syncMetas makes the meta pages of a database durable. The last write of an earlier process may have failed.
-func syncMetas(path string) error {
+// checkWritable returns an error unless a file can be opened for writing.
+func checkWritable(path string) error {
 	file, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return err
 	}
-	defer file.Close()
-	if err := lock(file); err != nil { // another process may be committing
-		return err
-	}
-	metas := make([]byte, metasSize())
-	if _, err := file.ReadAt(metas, 0); err != nil {
-		return err
-	}
-	return writeMetas(file, metas)
+	return file.Close()
 }
 
 // writeMetas writes the meta pages and syncs them. A power loss meanwhile spares the older one, which does not change.
@@ -181,7 +187,9 @@ func (d *database) prepare() error {
 	case d.damage != nil:
 		return d.damage
 	case d.file == nil:
-		return d.openForWriting()
+		if err := d.openForWriting(); err != nil {
+			return err
+		}
 	case d.doubted == nil:
 		return nil
 	}

@@ -133,7 +133,7 @@ func create(dir string) error {
 		return err
 	}
 	// The database is built under another name, since a half-written raft.db would count as damaged at the next start.
-	db, err := openBolt(unfinished, false)
+	db, err := openBolt(unfinished, new(bbolt.Options))
 	if err != nil {
 		return err
 	}
@@ -183,9 +183,9 @@ func checkLog(path string) error {
 	}
 	defer db.Close()
 	return db.View(func(tx *bbolt.Tx) error {
-		entries := tx.Bucket([]byte("logs")) // as raft-boltdb names it
-		if entries == nil {
-			return nil
+		entries := tx.Bucket([]byte("logs")) // as raft-boltdb names them
+		if entries == nil || tx.Bucket([]byte("conf")) == nil {
+			return errors.New("it has no log")
 		}
 		return entries.ForEach(func(index, entry []byte) error {
 			if err := raftio.CheckValue(entry); err != nil {

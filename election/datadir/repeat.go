@@ -53,13 +53,17 @@ func (s *Store) once(write func() error) error {
 // persist runs a write under the watchdog until it succeeds. The write must be idempotent, since a failed one may have
 // taken effect.
 func (s *Store) persist(write func() error) error {
-	return s.once(func() error {
+	err := s.once(func() error {
 		err := write()
 		if err == nil || !s.repeats() {
 			return err
 		}
 		return s.repeat(err, write)
 	})
+	if err == nil { // so that no vote waits in [Store.Admit] behind another write
+		s.confirmed.Store(true)
+	}
+	return err
 }
 
 // repeat repeats an operation that has failed with err. The caller must run it under the watchdog.

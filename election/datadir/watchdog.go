@@ -61,6 +61,7 @@ type watchdog struct {
 	// A channel used as the lock for the fields below. A sync.Mutex would stop
 	// virtual time (testing/synctest) while [watchdog.onChange] waits.
 	lock      chan struct{}
+	suspended chan struct{}    // closed when writes may begin again; nil unless [Store.Suspend] holds them back
 	urgent    bool             // see [Store.SetUrgent]
 	pending   int              // writes that have begun and not completed
 	failing   int              // those of them that have failed and are being repeated
@@ -85,9 +86,9 @@ func newWatchdog(limit time.Duration, tell func(Condition)) *watchdog {
 // watch records the start of a write. The caller must call the returned
 // function when it completes.
 func (w *watchdog) watch() (ended func()) {
-	began := time.Now()
-	w.lock <- struct{}{}
+	w.lockUnlessSuspended()
 	defer func() { <-w.lock }()
+	began := time.Now()
 	w.pending++
 	if w.pending == 1 {
 		w.stalled = began

@@ -1,8 +1,11 @@
 package hostreport
 
 import (
+	"context"
 	"sync/atomic"
 	"time"
+
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // This file says how slow a host's disk is. Real writes show that at once, but an idle member has none, so the probe of
@@ -28,6 +31,9 @@ func SlowWrite(took time.Duration) time.Duration {
 type WriteTimer struct {
 	write   atomic.Int64 // a time.Duration, from SlowWrite
 	suspect atomic.Bool  // real writes have been slow since the last test
+
+	flushing  atomic.Bool // a test write is under way
+	suspended atomic.Bool // see [WriteTimer.Suspend]
 }
 
 // WriteTime returns how long a write of the log would take, as [SlowWrite] does.
@@ -43,8 +49,14 @@ func (t *WriteTimer) isDue() bool { return t.WriteTime() > 0 || t.suspect.Load()
 func (t *WriteTimer) Measure(flush func() error) error {
 	// The flag is cleared before the test, so that a suspicion that arises meanwhile causes another test.
 	t.suspect.Store(false)
+	// This flag is set before the other is read, so that Suspend either waits for a flush or prevents it.
+	t.flushing.Store(true)
+	defer t.flushing.Store(false)
 	var write time.Duration
 	for attempt := range 3 {
+		if t.suspended.Load() {
+			return nil // the last result stands
+		}
 		began := time.Now()
 		if err := flush(); err != nil {
 			t.write.Store(0)
@@ -60,4 +72,13 @@ func (t *WriteTimer) Measure(flush func() error) error {
 	}
 	t.write.Store(int64(write))
 	return nil
+}
+
+// Suspend skips the test writes until resume is called, and waits for one that is under way, or until ctx is done. A
+// flush would delay the execve(2) of `vipd restart`.
+func (t *WriteTimer) Suspend(ctx context.Context) (resume func()) {
+	t.suspended.Store(true)
+	for t.flushing.Load() && wait.Sleep(ctx, time.Millisecond) {
+	}
+	return func() { t.suspended.Store(false) }
 }

@@ -1,6 +1,7 @@
 package hostreport
 
 import (
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,4 +36,28 @@ func TestWriteTimerReportsOnlySlownessThatLasts(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestSuspendedWriteTimerEndsItsFlushAndBeginsNoOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var timer WriteTimer
+		var flushes atomic.Int32
+		measure := func() {
+			_ = timer.Measure(func() error {
+				time.Sleep(600 * time.Millisecond)
+				flushes.Add(1)
+				return nil
+			})
+		}
+		go measure()
+		synctest.Wait()
+		resume := timer.Suspend(t.Context())
+		if measure(); flushes.Load() != 1 {
+			t.Errorf("%d flushes have ended", flushes.Load())
+		}
+		resume()
+		if measure(); flushes.Load() == 1 {
+			t.Error("the tests do not go on")
+		}
+	})
 }
