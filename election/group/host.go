@@ -81,6 +81,7 @@ func (h *Host) HandleRemoved(id raft.ServerID) error {
 func (h *Host) NoteRemoved() {
 	if !h.IsRemoved() && !h.IsLeaving() {
 		events.SelfRemoved.Warn(h.Cluster.Log, zap.String("hint", hint.Of(cluster.ErrWasRemoved)))
+		defer h.Cluster.Changed.Send()
 	}
 	h.removed.Store(int64(h.Cluster.Now()))
 }
