@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"net/netip"
 	"sync"
@@ -212,12 +213,15 @@ func (n *Node) start() error {
 	wire := n.casting.Wire(witness.Wire{Network: calls, Voter: n.Witness.Voter})
 	ranking := lease.Ranking{Order: n.group.Order, Handicap: n.Reporter.CampaignDelay, Grace: n.group.Grace, Crowd: n.host.shared.Crowd}
 	n.group.Guard = lease.NewGuard(wire, n.group.Protocol, n.group.View, ranking, n.host.beat, n.group.Log)
+	n.group.Ballot = &lease.Ballot{StableStore: n.store, Guard: n.group.Guard}
+	if resumed := n.group.Resumed.Record; resumed != nil {
+		n.group.Ballot.Resume(resumed.Ballot)
+	}
 	var r *raft.Raft
 	err := raftio.Contain(func() (err error) { // Raft panics if entries are missing
 		n.role.load()
 		journal := &lease.Journal{LogStore: n.group.LogStore(), Guard: n.group.Guard}
-		ballot := &lease.Ballot{StableStore: n.store, Guard: n.group.Guard}
-		r, err = raft.NewRaft(n.raftConfig(), n.casting.StateMachine(), journal, ballot, n.store, n.group.Guard)
+		r, err = raft.NewRaft(n.raftConfig(), n.casting.StateMachine(), journal, n.group.Ballot, n.store, n.group.Guard)
 		return err
 	})
 	if err != nil {
@@ -298,6 +302,8 @@ func (n *Node) Run(ctx context.Context, h Handlers) error {
 	n.background.Go(func() { n.Reporter.KeepServiceFailed(ctx) })
 	n.background.Go(func() { n.keepConnected(ctx) })
 	n.background.Go(func() { n.disks.Run(ctx) })
+	n.background.Go(func() { n.disks.SettleLoop(ctx) })
+	n.background.Go(func() { n.passPeersAhead(ctx) })
 	n.background.Go(func() { n.checker.CatchUp(ctx) })
 	n.background.Go(func() { n.compactAtStart(ctx) })
 	n.background.Go(func() { n.checker.CompareLogs(ctx) })
@@ -372,6 +378,7 @@ func (n *Node) shutDown() error {
 	n.role.close()
 	n.group.Guard.Drain()
 	n.background.Wait()
+	n.disks.Settle(math.MaxUint64) // last, since no further reservation can follow
 	err = errors.Join(err, n.store.Close())
 	select {
 	case <-n.host.joiner.HasLeft():

@@ -18,7 +18,8 @@ import (
 // This file carries a node across `vipd restart`, which replaces the process without a failover (Rule "restart" in
 // docs/design.md). The steps are:
 //
-//  1. A leader announces the restart, so that the other members do not elect a successor meanwhile.
+//  1. A leader has the members write for its election, and announces the restart, so that they do not elect a successor
+//     meanwhile.
 //  2. The old process suspends the node, and gets a [Record] of its promises, its lease and its progress.
 //  3. The new process opens the node with that record. It leaves the gate open, and needs no quarantine, the pause in
 //     which a started member waits out the promises that it has forgotten.
@@ -63,6 +64,30 @@ func (n *Node) inherit(r *Record) {
 	}
 }
 
+// PrepareRestart blocks until a holder can be elected again without a write, and fails if it cannot. The reservation for
+// that goes into the [Record]. If the next process does not read that, this member settles instead.
+func (n *Node) PrepareRestart(ctx context.Context, readsReservation bool) error {
+	if n.Lease().Held {
+		if err := n.Mover.ArrangeOwn(ctx, n.group.Raft.CurrentTerm()+1); err != nil {
+			return err
+		}
+	}
+	if readsReservation {
+		return nil
+	}
+	return n.disks.SettleNow(ctx)
+}
+
+// SuspendWrites holds back this node's writes until resume is called, and waits for those that have begun. It fails only
+// for a holder, whose lease would not outlast the restart.
+func (n *Node) SuspendWrites(ctx context.Context) (resume func(), err error) {
+	resume = n.store.Suspend(ctx)
+	if !n.store.IsSynced() && n.Lease().Held {
+		err = group.ErrOwnDisk
+	}
+	return resume, err
+}
+
 // AnnounceRestart asks the members to wait for this host if it leads. A member that does not hear that
 // waits for detect as usual.
 func (n *Node) AnnounceRestart(ctx context.Context) {
@@ -98,9 +123,17 @@ func (n *Node) Suspend() (r Record, abandon func()) {
 	r.Applied = n.group.Raft.AppliedIndex()
 	r.Paired = n.host.pairing.IsActive()
 	r.Runs = n.Tenures.EncodeEndedRuns()
-	// This comes last: it keeps the protocol's lock, which some of the calls above need.
-	r.Lease, abandon = n.group.Protocol.Suspend()
-	return r, abandon
+	// These come last: the first keeps the protocol's lock, which some of the calls above need.
+	var resumeLease, resumeBallot func()
+	r.Lease, resumeLease = n.group.Protocol.Suspend()
+	r.Ballot, resumeBallot = n.group.Ballot.Suspend()
+	if !n.store.IsSynced() {
+		r.Ballot = lease.Reservation{}
+	}
+	return r, func() {
+		resumeBallot()
+		resumeLease()
+	}
 }
 
 // Resuming reports whether the node was opened with a [Record], and has not caught up with the cluster since.

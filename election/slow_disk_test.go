@@ -134,52 +134,6 @@ func TestFailoverOnSlowDisksTakesTwelveFlushesAtMost(t *testing.T) {
 	}
 }
 
-func TestSwitchoverOnSlowDisksReachesItsTarget(t *testing.T) {
-	t.Parallel()
-	for _, slow := range [][]int{{0}, {2}, {0, 1, 2}} {
-		t.Run(fmt.Sprint(slow), func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				_, hosts := form(t, 3, defaultDetect)
-				mover := hosts[0].node.Mover
-				to, err := mover.Successor(t.Context(), "vm3", lease.Ready)
-				if err != nil {
-					t.Fatal(err)
-				}
-				for _, i := range slow {
-					hosts[i].drive.slow(1200 * time.Millisecond)
-				}
-				write(hosts[0])
-				if err := mover.HandOver(t.Context(), to, 0); err != nil {
-					t.Error(err)
-				}
-				if next := awaitHolder(t, hosts, hosts); next != hosts[2] {
-					t.Errorf("%s holds", next.cfg.Name)
-				}
-				mustKeepLease(t, hosts[2], 15*time.Second)
-				haltAll(t, hosts)
-			})
-		})
-	}
-}
-
-func TestSuccessorWhoseIdleDiskHangsFailsToPrepare(t *testing.T) {
-	t.Parallel()
-	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, defaultDetect)
-		time.Sleep(3 * time.Second)
-		to, err := hosts[0].node.Mover.Successor(t.Context(), "vm2", lease.Ready)
-		if err != nil {
-			t.Fatal(err)
-		}
-		hosts[1].drive.hang("any")
-		if hosts[0].node.Mover.Prepare(t.Context(), to) == nil {
-			t.Error("the holder would stop its service for it")
-		}
-		hosts[1].drive.repair()
-		haltAll(t, hosts)
-	})
-}
-
 // With a long detect, a write may take longer than closeTimeout and not count as hung.
 func TestStopWaitsForAWriteThatIsNotYetHung(t *testing.T) {
 	t.Parallel()

@@ -68,7 +68,8 @@ func (n *Node) Outline() cluster.Status {
 	slices.SortFunc(s.Members, func(a, b cluster.MemberStatus) int { return cluster.CompareNames(a.Name, b.Name) })
 	q := n.group.QuorumWithout("")
 	s.Needed = q.Needed
-	if s.Leading {
+	// After a restart, a holder counts as leading only once it has applied the log, which takes seconds on a slow disk.
+	if s.Leading || s.Lease.Held {
 		h := n.ownHolding()
 		s.Reachable = q.Reachable
 		s.Holding = &h

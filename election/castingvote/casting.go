@@ -221,8 +221,8 @@ func (c *Casting) electionTerm(above uint64) uint64 {
 	return c.pairing.state.Load().Ledger.ElectionTerm(string(c.group.Self), above)
 }
 
-// raiseTerm elects this host above a term. A running lease continues.
-func (c *Casting) raiseTerm(above uint64) {
+// RaiseTerm elects this host above a term. A running lease continues.
+func (c *Casting) RaiseTerm(above uint64) {
 	floor := c.electionTerm(max(above, c.group.Raft.CurrentTerm())) - 1
 	err := raftio.CheckTerm(floor, c.group.Raft.CurrentTerm())
 	if err == nil {

@@ -2,6 +2,7 @@ package castingvote
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -23,8 +24,12 @@ import (
 //
 // T is the failure detection timeout.
 
+// partTimeout limits [Casting.Part]. It covers a write on each host, behind those of the switchover.
+const partTimeout = 2 * group.CommitTimeout
+
 // Part gives the vote of a group that ends to a peer that is up. The default group ends last, and also gives those of
-// the groups that have ended while the peer was silent. The call blocks for a second and 2 T at most.
+// the groups that have ended while the peer was silent. The peer's lease needs this host until both have stored
+// the move. So the call blocks for as long as that takes on slow disks, unless this host's hangs or the peer falls silent.
 func (c *Casting) Part(ctx context.Context) {
 	p := c.pairing
 	s, isPair := p.current()
@@ -39,14 +44,15 @@ func (c *Casting) Part(ctx context.Context) {
 		p.ended.Store(c.group.Info.ID, pair.Log{Last: c.Position(), Term: c.group.Raft.CurrentTerm()})
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, group.BriefTimeout+2*c.group.Detect())
+	ctx, cancel := context.WithTimeout(ctx, partTimeout)
 	defer cancel()
 	done := make(chan struct{})
 	p.background.Go(func() { // the disk may hang
 		defer close(done)
 		c.giveAtEnd(ctx)
 	})
-	for !p.diskHangs() { // or this host's heartbeats would only delay the takeover
+	// With a disk that hangs, this host's heartbeats would only delay the takeover.
+	for !p.diskHangs() && p.silentFor(p.state.Load()) <= group.BriefTimeout+2*c.group.Detect() {
 		select {
 		case <-done:
 			return
@@ -74,7 +80,12 @@ func (c *Casting) giveAtEnd(ctx context.Context) {
 	if !isNews && !s.parts {
 		return
 	}
-	if err := p.exchange(ctx); err != nil && isNews {
+	// A call times out while a slow disk stores the move, and the next one then confirms it.
+	err = p.exchange(ctx)
+	for err != nil && isNews && !errors.Is(err, errCannotVote) && wait.Sleep(ctx, c.group.Detect()/10) {
+		err = p.exchange(ctx)
+	}
+	if err != nil && isNews {
 		c.group.Log.Warn("the other host may not have got the casting vote", zap.Error(err))
 	}
 }

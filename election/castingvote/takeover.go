@@ -172,7 +172,7 @@ func (p *Pairing) campaign() {
 		_, last := c.group.Protocol.Lost()
 		hasLed := c.group.Leading() || last == c.group.Self // Raft would wait for T after the vote has deposed it
 		if kept && hasLed && c.group.Raft.CurrentTerm() < vote.Term {
-			campaigns.Go(func() { c.raiseTerm(vote.Term) })
+			campaigns.Go(func() { c.RaiseTerm(vote.Term) })
 		} else {
 			c.group.Protocol.StandAlone(c.group.Raft, c.group.Log)
 		}
@@ -217,7 +217,7 @@ func (p *Pairing) passTerms(loser pairReport) {
 			continue
 		}
 		if _, kept := c.kept(); kept && c.group.Leading() {
-			campaigns.Go(func() { c.raiseTerm(max(reached, l.Takeover.Term)) })
+			campaigns.Go(func() { c.RaiseTerm(max(reached, l.Takeover.Term)) })
 		} else {
 			c.peerTerm.Store(reached)
 		}

@@ -239,7 +239,7 @@ type Lease struct {
 	Superseded bool
 	// Replaced means that the history has a later holder than that of Term.
 	Replaced bool
-	// RaisedFrom is the term whose lease this one continues, if the holder of a pair has raised its term; else 0.
+	// RaisedFrom is the term whose lease this one continues, if the holder has raised its term; else 0.
 	RaisedFrom uint64
 }
 

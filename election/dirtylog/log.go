@@ -196,9 +196,9 @@ func (l *Log) commit(ctx context.Context, r *dirty.Record) ([]dirty.Record, erro
 	}
 	var err error
 	if r == nil {
-		err = l.replicator.Barrier(ctx)
+		err = l.replicator.BarrierNow(ctx)
 	} else {
-		err = l.replicator.Commit(ctx, WriteCommand(r))
+		err = l.replicator.CommitNow(ctx, WriteCommand(r))
 	}
 	if err != nil {
 		return nil, err

@@ -35,7 +35,8 @@ type Group struct {
 	Machine      *cluster.Machine
 	View         *lease.View
 	Protocol     *lease.Protocol
-	Guard        *lease.Guard // nil until the node has started, like [Group.Raft]
+	Guard        *lease.Guard // nil until the node has started, like the next two
+	Ballot       *lease.Ballot
 	Raft         *raft.Raft
 	Calls        *raftio.Transport
 	Data         *datadir.Store

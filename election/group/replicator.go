@@ -43,6 +43,7 @@ type Replicator struct {
 	ended   chan struct{}  // closed when Raft has shut down
 	late    sync.WaitGroup // commits that may outlive CommitUnlessHung
 	applied atomic.Uint64  // the term of the last barrier that has succeeded
+	lulls   lulls
 }
 
 // NewReplicator returns the replicator of a group.
@@ -50,8 +51,16 @@ func NewReplicator(g *Group) *Replicator {
 	return &Replicator{group: g, ended: make(chan struct{})}
 }
 
-// Commit replicates c and blocks until it is committed.
+// Commit replicates c and blocks until it is committed. It first waits for the end of a lull, see lull.go.
 func (r *Replicator) Commit(ctx context.Context, c cluster.Command) error {
+	if err := r.awaitLull(ctx); err != nil {
+		return err
+	}
+	return r.CommitNow(ctx, c)
+}
+
+// CommitNow is [Replicator.Commit] for an entry that a change of holder needs, and so ignores a lull.
+func (r *Replicator) CommitNow(ctx context.Context, c cluster.Command) error {
 	body, err := json.Marshal(c)
 	if err != nil {
 		return err
@@ -72,13 +81,13 @@ func (r *Replicator) Commit(ctx context.Context, c cluster.Command) error {
 	return nil
 }
 
-// CommitUnlessHung is like [Replicator.Commit], but fails with [ErrOwnDisk] once this member's own disk hangs, or it
+// CommitUnlessHung is like [Replicator.CommitNow], but fails with [ErrOwnDisk] once this member's own disk hangs, or it
 // has made way for that reason. c may then still take effect.
 func (r *Replicator) CommitUnlessHung(c cluster.Command) error {
 	term := r.group.Raft.CurrentTerm()
 	done := make(chan error, 1)
 	// Nothing interrupts a commit that waits for the disk, so the commit runs beside the check for a hung write.
-	r.late.Go(func() { done <- r.Commit(context.Background(), c) })
+	r.late.Go(func() { done <- r.CommitNow(context.Background(), c) })
 	poll := time.NewTicker(hangPoll)
 	defer poll.Stop()
 	for {
@@ -94,8 +103,16 @@ func (r *Replicator) CommitUnlessHung(c cluster.Command) error {
 }
 
 // Barrier is a Raft barrier: it blocks until all of this leader's entries,
-// including its configuration, are committed and applied locally.
+// including its configuration, are committed and applied locally. It first waits for the end of a lull.
 func (r *Replicator) Barrier(ctx context.Context) error {
+	if err := r.awaitLull(ctx); err != nil {
+		return err
+	}
+	return r.BarrierNow(ctx)
+}
+
+// BarrierNow is to [Replicator.Barrier] what [Replicator.CommitNow] is to [Replicator.Commit].
+func (r *Replicator) BarrierNow(ctx context.Context) error {
 	// The term is read before the barrier. Read afterwards, it could be a later term, for which the barrier says
 	// nothing.
 	term := r.group.Raft.CurrentTerm()
@@ -115,7 +132,7 @@ func (r *Replicator) AwaitState(ctx context.Context) error {
 	if r.HasState() {
 		return nil
 	}
-	return r.Barrier(ctx)
+	return r.BarrierNow(ctx)
 }
 
 // HasState reports whether this member has been elected in the present term, and has applied the entries of earlier ones.

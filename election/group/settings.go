@@ -39,10 +39,11 @@ type Formation struct {
 
 // Record is what a node passes on to the process that replaces its own; see [lease.Record].
 type Record struct {
-	Lease   lease.Record `json:"lease"`
-	Leading bool         `json:"leading"`
-	Applied uint64       `json:"applied"`          // the index of the last applied entry
-	Paired  bool         `json:"paired,omitempty"` // the host may use its casting votes
+	Lease   lease.Record      `json:"lease"`
+	Ballot  lease.Reservation `json:"ballot,omitzero"` // the zero value unless all writes have been flushed
+	Leading bool              `json:"leading"`
+	Applied uint64            `json:"applied"`          // the index of the last applied entry
+	Paired  bool              `json:"paired,omitempty"` // the host may use its casting votes
 	// Runs has the ended runs that no leader has got yet, as JSON. A slice would make records incomparable.
 	Runs string `json:"runs,omitempty"`
 }

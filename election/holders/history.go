@@ -107,7 +107,7 @@ type Claim struct {
 func (h *History) Record(ctx context.Context, term uint64) error {
 	// The barrier comes first. A new leader may not have applied the last change of holder, which the new entry
 	// describes and must not repeat.
-	if err := h.replicator.Barrier(ctx); err != nil {
+	if err := h.replicator.BarrierNow(ctx); err != nil {
 		return err // this member is no longer the leader
 	}
 	holder := cluster.Change{Time: time.Now(), To: h.group.Name, Term: term, Reason: "the first holder", ReasonCode: diag.ReasonFirstHolder, Tracked: true}
@@ -126,7 +126,7 @@ func (h *History) Record(ctx context.Context, term uint64) error {
 	if settings.Fences {
 		c.By = h.own()
 	}
-	return h.replicator.Commit(ctx, c)
+	return h.replicator.CommitNow(ctx, c)
 }
 
 // markRaisedTerm describes c as no change for the clients if it continues the lease of last.
@@ -135,7 +135,7 @@ func (h *History) markRaisedTerm(c *cluster.Change, last cluster.Change) {
 		return
 	}
 	c.ReasonCode = diag.ReasonQuorumRegained
-	c.Reason = "the hosts of the pair have met again"
+	c.Reason = "a member has returned in a later term"
 	c.Again = true
 	c.Asked = true
 	c.Measured = cluster.Exact

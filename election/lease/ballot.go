@@ -8,7 +8,8 @@ import (
 )
 
 // This file makes a vote survive a crash in one piece. Raft elects at most one leader per term only if each member
-// remembers for whom it has voted, and the lease relies on that.
+// remembers for whom it has voted, and the lease relies on that. reservation.go has the one case in which a term or a
+// vote is not written at once.
 
 // Ballot wraps Raft's stable store so that a vote's term and candidate are
 // written atomically (Rule "votes"). Raft writes the term first and the
@@ -16,18 +17,32 @@ import (
 // candidate would appear to have the new term's vote. Ballot therefore buffers
 // the term until the candidate arrives.
 //
-// As with Raft's own stores, writes must not be concurrent. Each method blocks
-// as long as the underlying store's does.
+// As with Raft's own stores, Raft's writes must not be concurrent. Each method
+// blocks as long as the underlying store's does.
 type Ballot struct {
 	// StableStore gets all other keys unchanged, and the vote as one JSON value under [VoteKey].
 	raft.StableStore
 	// Guard learns of the writes of terms and votes, which a slow disk draws out. It may be nil.
 	Guard *Guard
-	// current is the last current term that was written; 0 before the first.
-	current uint64
 	// term is the term of the vote that Raft is writing. Losing it in a crash is harmless, since Raft sends the vote
 	// only after it has written the candidate.
 	term uint64
+
+	// writing is held while a term or a vote is written, and before mu.
+	writing Mutex
+
+	// mu guards the fields below. It is never held during I/O.
+	mu Mutex
+	// current is the term that Raft is in, and stored the one on the disk, which is never lower. Both are 0 until Raft has
+	// written its term, which it does when it starts.
+	current uint64
+	stored  uint64
+	// reserved is the last term that needs no write, because stored is above it; 0 if there is none.
+	reserved uint64
+	// last is the last vote, or the zero value until one has been read or cast. A read of the disk may wait for a flush.
+	last vote
+	// isUnwritten says that the disk does not have that vote.
+	isUnwritten bool
 }
 
 // VoteKey is the key of the vote in the underlying store.
@@ -62,16 +77,36 @@ func (b *Ballot) SetUint64(key []byte, value uint64) error {
 // setCurrent writes the current term if it has changed. A candidate that hears its leader again writes the same term once
 // more, and that heartbeat must not wait for the disk.
 func (b *Ballot) setCurrent(term uint64) error {
-	if term != 0 && term == b.current {
+	if term != 0 && term == b.currentTerm() {
 		return nil
 	}
 	defer b.Guard.noteTerm(time.Now())
-	err := b.StableStore.SetUint64([]byte(currentTerm), term)
-	// The term is remembered only after the write, so that a failed write is not skipped when Raft repeats it.
-	if err == nil {
-		b.current = term
+	enter := func() { b.current = term }
+	return b.keepOrWrite(term, enter, func() error {
+		// The term is remembered only after the write, so that a failed write is not skipped when Raft repeats it.
+		return b.writeTerm(term, func() {
+			enter()
+			b.reserved = 0
+		})
+	})
+}
+
+func (b *Ballot) currentTerm() uint64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.current
+}
+
+// writeTerm stores a term, and then calls written under b.mu. The caller must hold b.writing.
+func (b *Ballot) writeTerm(term uint64, written func()) error {
+	if err := b.StableStore.SetUint64([]byte(currentTerm), term); err != nil {
+		return err
 	}
-	return err
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.stored = term
+	written()
+	return nil
 }
 
 // Set writes a value. The candidate of a vote is written together with the term.
@@ -79,27 +114,49 @@ func (b *Ballot) Set(key, value []byte) error {
 	if string(key) != voteCandidate {
 		return b.StableStore.Set(key, value)
 	}
-	whole, err := json.Marshal(vote{Term: b.term, Candidate: value})
-	if err != nil {
-		return err
+	v := vote{Term: b.term, Candidate: value}
+	keep := func() {
+		b.last = v
+		b.isUnwritten = true
 	}
-	err = b.StableStore.Set([]byte(VoteKey), whole)
+	err := b.keepOrWrite(v.Term, keep, func() error { return b.writeVote(v) })
 	if err == nil {
-		b.Guard.noteVote(b.term)
+		b.Guard.noteVote(v.Term)
 	}
 	return err
 }
 
-// GetUint64 reads a number. The term of a vote comes from the disk, never from the buffer.
-func (b *Ballot) GetUint64(key []byte) (uint64, error) {
-	if string(key) != voteTerm {
-		return b.StableStore.GetUint64(key)
+// writeVote stores the last vote. The caller must hold b.writing.
+func (b *Ballot) writeVote(v vote) error {
+	whole, err := json.Marshal(v)
+	if err != nil {
+		return err
 	}
-	v, err := b.vote()
-	return v.Term, err
+	if err := b.StableStore.Set([]byte(VoteKey), whole); err != nil {
+		return err
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.last = v
+	b.isUnwritten = false
+	return nil
 }
 
-// Get reads a value. The candidate of a vote comes from the same stored value as its term.
+// GetUint64 reads a number. The term of a vote is that of the last whole vote, never the buffered one.
+func (b *Ballot) GetUint64(key []byte) (uint64, error) {
+	switch string(key) {
+	case voteTerm:
+		v, err := b.vote()
+		return v.Term, err
+	case currentTerm:
+		if term := b.currentTerm(); term != 0 {
+			return term, nil
+		}
+	}
+	return b.StableStore.GetUint64(key)
+}
+
+// Get reads a value. The candidate of a vote comes from the same value as its term.
 func (b *Ballot) Get(key []byte) ([]byte, error) {
 	if string(key) != voteCandidate {
 		return b.StableStore.Get(key)
@@ -108,12 +165,25 @@ func (b *Ballot) Get(key []byte) ([]byte, error) {
 	return v.Candidate, err
 }
 
-// vote reads the last vote.
-func (b *Ballot) vote() (v vote, err error) {
+// vote returns the last vote.
+func (b *Ballot) vote() (vote, error) {
+	b.mu.Lock()
+	v := b.last
+	b.mu.Unlock()
+	if v.Term != 0 {
+		return v, nil
+	}
 	whole, err := b.StableStore.Get([]byte(VoteKey))
 	if err != nil {
 		return v, err // includes "not found", which Raft recognises by its text
 	}
-	err = json.Unmarshal(whole, &v)
-	return v, err
+	if err := json.Unmarshal(whole, &v); err != nil {
+		return vote{}, err
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.last.Term == 0 { // Raft may have voted during the read
+		b.last = v
+	}
+	return b.last, nil
 }

@@ -42,13 +42,17 @@ func (g *Guard) handleSerially(call raft.RPC) (any, error) {
 // granting one: promises and votes are checked under the protocol's lock, and each rules the other out (Rule "serial").
 func (g *Guard) HearNow(c *raft.AppendEntriesRequest) bool {
 	p := g.protocol
-	// Only Raft may accept a leader, since the protocol has forgotten the votes from before the start. So Raft must be in
-	// the heartbeat's term, and have just acknowledged that leader or be storing what it has sent. A Raft that has begun
-	// to campaign must see the heartbeat to become a follower again.
-	acked, storing := g.following.state()
+	// The protocol has forgotten the votes from before the start, so the heartbeat must not be of a term before Raft's.
+	term := g.raft.Term()
+	if term == 0 || c.Term < term || raftio.CheckTerm(c.Term, term) != nil {
+		return false
+	}
+	// A new leader is for Raft to see, and so is any leader if Raft has begun to campaign. But a Raft that is busy may be
+	// waiting for a disk that cannot store the leader's term. The promise needs no disk.
+	acked := g.following.lastAck()
 	age := p.now().Sub(acked.at)
-	isAccepted := storing == c.Term || (acked.term == c.Term && age < p.Length())
-	if c.Term == 0 || !isAccepted || g.raft.Term() != c.Term || g.raft.Campaigning(c.Term+1) {
+	isFollowing := acked.term == c.Term && age < p.Length() && !g.raft.Campaigning(c.Term+1)
+	if !isFollowing && !g.serial.held.Load() {
 		return false
 	}
 	// The promise is recorded before the caller sends the acknowledgement, on which the leader's lease will rest.
@@ -56,7 +60,7 @@ func (g *Guard) HearNow(c *raft.AppendEntriesRequest) bool {
 		return false
 	}
 	// Heartbeats are 0.15 T apart, so this is the third since Raft has seen one.
-	if age >= p.Detect()*2/5 {
+	if !isFollowing || age >= p.Detect()*2/5 {
 		g.remindRaft(*c)
 	}
 	return true
@@ -102,11 +106,6 @@ func (g *Guard) handleAppend(call raft.RPC, c *raft.AppendEntriesRequest, pass p
 	}
 	// The leader's bound is recorded first, since the promise below must cover it.
 	g.protocol.learnBound(c.Leader)
-	// While Raft writes the entries, [Guard.HearNow] answers this leader's heartbeats, so that a slow disk costs no
-	// lease.
-	if len(c.Entries) > 0 {
-		defer g.following.store(c.Term)()
-	}
 	response, err := g.appendAfterSnapshot(call, c, pass)
 	stallPoint()
 	if a, ok := response.(*raft.AppendEntriesResponse); err == nil && ok && a.Success && a.Term == c.Term {

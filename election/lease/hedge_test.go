@@ -171,12 +171,15 @@ func TestAnAttemptThatIsAnsweredLateCountsFromWhenItLeft(t *testing.T) {
 
 func TestEntriesAreSentOnce(t *testing.T) {
 	testHedged(t, func(t *testing.T, h hedging) {
-		call := &raft.AppendEntriesRequest{Term: 7, Entries: []*raft.Log{{Index: 1}}}
-		if err := h.AppendEntries("a", "10.0.0.1:7600", call, &raft.AppendEntriesResponse{}); err != nil {
-			t.Fatal(err)
+		// A heartbeat goes beside the first entries only, since the leader has no acknowledgement yet.
+		for _, attempts := range []int{2, 3} {
+			call := &raft.AppendEntriesRequest{Term: 7, Entries: []*raft.Log{{Index: 1}}}
+			if err := h.AppendEntries("a", "10.0.0.1:7600", call, &raft.AppendEntriesResponse{}); err != nil {
+				t.Fatal(err)
+			}
+			h.wantAttempts(t, attempts)
 		}
-		h.wantAttempts(t, 1)
-	}, reply{after: time.Second})
+	}, reply{after: time.Second}, reply{after: time.Second}, reply{after: time.Second})
 }
 
 // Raft reuses one request for its next call. An attempt may then still be about to send the call

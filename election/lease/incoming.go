@@ -11,7 +11,7 @@ import (
 // This file queues the incoming RPCs for Raft, which handles one at a time and writes to the disk meanwhile. A write can
 // take minutes, and the sender must be able to tell that from a dead member. So two answers bypass the queue:
 //
-//   - A heartbeat of the leader whose entries are being written is acknowledged, which keeps that leader's lease.
+//   - A heartbeat is acknowledged, which keeps the leader's lease, unless it is of a term before Raft's.
 //   - Any other request that has waited for T/4 is refused as busy. The sender then knows that the member is up, keeps
 //     its connection, and asks again. T is the failure detection timeout.
 
@@ -39,33 +39,20 @@ func (p *Protocol) whyBusy() error {
 
 // following is what Raft has last done for a leader. Its mutex is never held during I/O.
 type following struct {
-	mu      sync.Mutex
-	acked   termContact // the last acknowledgement by Raft itself
-	storing uint64      // the term of the leader whose entries or snapshot Raft is handling now; else 0
+	mu    sync.Mutex
+	acked termContact // the last acknowledgement by Raft itself
 }
 
-func (f *following) state() (acked termContact, storing uint64) {
+func (f *following) lastAck() termContact {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.acked, f.storing
+	return f.acked
 }
 
 func (f *following) noteAck(term uint64, at Instant) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.acked = termContact{term: term, at: at}
-}
-
-// store records that Raft handles a request of the leader of term that makes it write, until end is called.
-func (f *following) store(term uint64) (end func()) {
-	f.setStoring(term)
-	return func() { f.setStoring(0) }
-}
-
-func (f *following) setStoring(term uint64) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.storing = term
 }
 
 // takeRequests takes the incoming RPCs from the transport, and never waits for Raft. Batched heartbeats arrive through

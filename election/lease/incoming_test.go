@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/vipd/vipd/election/raftio"
 )
 
 // writing returns a member whose Raft is busy with a request, and a function that lets the write end.
@@ -40,8 +42,8 @@ func TestHeartbeatIsAcknowledgedWhileEntriesOfItsTermAreWritten(t *testing.T) {
 		if a, ok := response.(*raft.AppendEntriesResponse); !ok || !a.Success || a.Term != 7 || g.promised.until != g.clock+950 {
 			t.Errorf("got %+v, %v; promised %+v", response, err, g.promised)
 		}
-		if g.HearNow(heartbeatIn(6)) || g.HearNow(heartbeatIn(8)) {
-			t.Error("a heartbeat of another term is acknowledged")
+		if g.HearNow(heartbeatIn(6)) {
+			t.Error("a heartbeat of an earlier term is acknowledged")
 		}
 		end()
 		g.clock += 750
@@ -63,21 +65,24 @@ func TestHeartbeatWithoutRaftCoversTheBoundOfItsOwnSender(t *testing.T) {
 	})
 }
 
-func TestHeartbeatWaitsForAnyOtherRequestOfAnUnknownLeader(t *testing.T) {
+func TestHeartbeatOfALaterTermIsAcknowledgedWhileRaftWritesThatTerm(t *testing.T) {
 	for name, request := range map[string]raft.WithRPCHeader{
 		"a vote":      &raft.RequestVoteRequest{RPCHeader: from("c", "10.0.0.3:7600"), Term: 8},
-		"a heartbeat": heartbeatIn(7),
+		"a heartbeat": heartbeatIn(8),
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				g, end := writing(t, request)
 				defer end()
-				if g.HearNow(heartbeatIn(7)) {
-					t.Error("it is acknowledged")
+				if g.HearNow(heartbeatIn(raftio.MaxTerm + 1)) {
+					t.Error("a term that Raft would refuse is acknowledged")
+				}
+				if !g.HearNow(heartbeatIn(8)) || g.promised.term != 8 || g.promised.until != g.clock+950 {
+					t.Errorf("promised %+v", g.promised)
 				}
 				g.raft.term = 0
-				if g.HearNow(new(raft.AppendEntriesRequest)) {
-					t.Error("a heartbeat without a term is acknowledged")
+				if g.HearNow(heartbeatIn(8)) {
+					t.Error("it is acknowledged before Raft has read its term")
 				}
 			})
 		})

@@ -1,9 +1,15 @@
 package lease
 
-import "github.com/hashicorp/raft"
+import (
+	"errors"
 
-// This file moves a leader to a much later term without closing its gate. The holder of a pair needs that when its peer
-// has reached higher terms alone: hooks use the term as a fencing token, so it must not fall.
+	"github.com/hashicorp/raft"
+)
+
+// This file moves a leader to a later term without closing its gate. A holder needs that in two cases:
+//
+//   - The peer of a pair has reached higher terms alone. Hooks use the term as a fencing token, so it must not fall.
+//   - A member has crashed during a reservation (reservation.go), and has started above the holder's term.
 //
 // Raft changes its term only through an election, and a new term normally starts without a lease. So the protocol
 // treats this like `vipd restart` (Rule "restart"): the old lease runs on without extensions, and the new term inherits
@@ -53,3 +59,26 @@ func (p *Protocol) RaisedFrom(term uint64) uint64 {
 	}
 	return p.restart.inherited
 }
+
+var errPeerAhead = errors.New("this member is in a later term, which the holder is about to pass")
+
+// holdsAgainst reports whether this member, the leader of term, should hold on although a peer has answered from a
+// later one. Raft would step down, and clients would wait for an election. Withholding the answer is safe, since a
+// network may lose it too. The lease ends by itself if the peer's term has a leader, and Raft then gets the answer.
+func (g *Guard) holdsAgainst(term, answered uint64) bool {
+	if answered <= term || answered > term+2 { // a reservation stores term+2
+		return false
+	}
+	if held, until := g.protocol.Current(); held != term || until == 0 {
+		return false
+	}
+	select {
+	case g.ahead <- answered:
+	default: // the peer is asked again soon
+	}
+	return true
+}
+
+// PeerAhead receives the term of a peer that cannot follow this holder until [Guard.RaiseTerm] has passed that term. It
+// supports one reader, which may get a term that has been passed since.
+func (g *Guard) PeerAhead() <-chan uint64 { return g.ahead }

@@ -168,12 +168,6 @@ func (g *Guard) mayRepeat(began Instant) bool {
 	}
 }
 
-// peerWrite says how long a peer takes to store entries.
-type peerWrite struct {
-	took  time.Duration // the last request that has succeeded
-	began Instant       // when the request in flight was first sent; 0 if there is none
-}
-
 // awaitStored sends a request with entries through call, and repeats it at once while the follower is only slow. Raft would
 // wait for up to T, and for longer after each failure. A repetition finds the entries stored, and writes nothing.
 func (g *Guard) awaitStored(id raft.ServerID, term uint64, call func() (raft.AppendEntriesResponse, error)) (raft.AppendEntriesResponse, error) {
@@ -182,9 +176,8 @@ func (g *Guard) awaitStored(id raft.ServerID, term uint64, call func() (raft.App
 	}
 	p := g.protocol
 	began := p.now()
-	took := g.lastWrite(id).took
-	// The start is stored before the call, so that [Guard.WriteTime] grows while the follower writes.
-	g.writes.Store(id, peerWrite{took: took, began: began})
+	g.storing.Store(id, began)
+	defer g.storing.CompareAndDelete(id, began)
 	// A timeout alone may mean a dead follower. It counts as slowness only while heartbeats are acknowledged.
 	isSlow := func(err error) bool {
 		return isBusy(err) || (isTimeout(err) && p.now().Sub(p.LastAcked(id)) < p.Length())
@@ -194,24 +187,22 @@ func (g *Guard) awaitStored(id raft.ServerID, term uint64, call func() (raft.App
 		resp, err = call()
 	}
 	if err == nil && resp.Success {
-		took = p.now().Sub(began)
+		g.writes.Store(id, p.now().Sub(began))
 	}
-	g.writes.Store(id, peerWrite{took: took})
 	return resp, err
 }
 
-func (g *Guard) lastWrite(id raft.ServerID) peerWrite {
+// WriteTime returns how long a peer has taken for the last entries that it has stored for this leader, or 0 if there
+// were none.
+func (g *Guard) WriteTime(id raft.ServerID) time.Duration {
 	kept, _ := g.writes.Load(id)
-	w, _ := kept.(peerWrite)
-	return w
+	took, _ := kept.(time.Duration)
+	return took
 }
 
-// WriteTime returns how long a peer has taken to store this leader's last entries, or has been taking for the present
-// ones if that is longer. The result is 0 if this member has sent no entries.
-func (g *Guard) WriteTime(id raft.ServerID) time.Duration {
-	w := g.lastWrite(id)
-	if w.began == 0 {
-		return w.took
-	}
-	return max(w.took, g.protocol.now().Sub(w.began))
+// IsStoring reports whether a peer has been sent entries less than some time ago, and has yet to answer.
+func (g *Guard) IsStoring(id raft.ServerID, limit time.Duration) bool {
+	kept, _ := g.storing.Load(id)
+	began, isSent := kept.(Instant)
+	return isSent && g.protocol.now().Sub(began) < limit
 }

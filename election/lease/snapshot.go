@@ -62,7 +62,6 @@ var errNotStored = errors.New("this member cannot store the entries")
 // the leader's last attempt to reach a removed member that had this address.
 func (g *Guard) handleSnapshot(call raft.RPC, c *raft.InstallSnapshotRequest) (any, error) {
 	if !g.raft.IsPast(c.LastLogIndex, c.LastLogTerm) {
-		defer g.following.store(c.Term)()
 		return g.pass(call, c)
 	}
 	// The snapshot follows the request on the connection, and would be taken for the next request.

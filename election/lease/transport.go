@@ -62,13 +62,17 @@ type Guard struct {
 	responses chan raft.RPCResponse
 	// following tells [Guard.HearNow] whose heartbeats it may acknowledge without Raft.
 	following following
-	// writes maps a peer's raft.ServerID to the [peerWrite] of the last request that has brought it entries.
+	// writes maps a peer's raft.ServerID to the time.Duration of [Guard.WriteTime].
 	writes sync.Map
+	// storing maps it to the [Instant] at which the entries that it has not answered yet were first sent.
+	storing sync.Map
 	// progress maps a peer's raft.ServerID to the uint64 index of the last entry that it has acknowledged. Raft keeps
 	// its own copy private.
 	progress sync.Map
 	// snapshots maps a peer's raft.ServerID to the [snapshotProgress] of the last snapshot that was sent to it.
 	snapshots sync.Map
+	// ahead gets the term of a peer for which this holder must raise its own, see raise.go.
+	ahead     chan uint64
 	turns     chan raft.RPC                  // the incoming RPCs, each when its turn has come; unbuffered
 	calls     chan raft.RPC                  // the RPCs that Raft may see; unbuffered
 	reminders chan raft.AppendEntriesRequest // a heartbeat that was answered without Raft, for Raft to see
@@ -93,7 +97,7 @@ func NewGuard(w wire, p *Protocol, own replica, ranking Ranking, beat Beat, log 
 	g := &Guard{
 		wire: w, protocol: p, raft: own, campaign: newCampaign(p, ranking), hedge: hedgeFor(p.Detect), log: log,
 		responses: make(chan raft.RPCResponse, 1), calls: make(chan raft.RPC), ending: make(chan struct{}), done: make(chan struct{}),
-		reminders: make(chan raft.AppendEntriesRequest, 1), turns: make(chan raft.RPC),
+		reminders: make(chan raft.AppendEntriesRequest, 1), turns: make(chan raft.RPC), ahead: make(chan uint64, 1),
 	}
 	g.hedge.crowd = ranking.Crowd
 	g.pacer = &pacer{
@@ -119,6 +123,7 @@ func (g *Guard) AppendEntries(id raft.ServerID, target raft.ServerAddress, args 
 	call := func() (raft.AppendEntriesResponse, error) { return g.append(id, target, &own) }
 	switch {
 	case len(own.Entries) > 0:
+		g.askForLease(id, target, own)
 		*resp, err = g.awaitStored(id, own.Term, call)
 	case IsStored(id): // heartbeat batches do not reach an object store
 		*resp, err = hedged(&g.hedge, call)
@@ -128,11 +133,24 @@ func (g *Guard) AppendEntries(id raft.ServerID, target raft.ServerAddress, args 
 	if err == nil && g.isStaleResponse(own.Term, resp.Term) {
 		return errStaleTerm
 	}
+	if err == nil && g.holdsAgainst(own.Term, resp.Term) {
+		return errPeerAhead
+	}
 	// A heartbeat carries no log position.
 	if has := own.PrevLogEntry + uint64(len(own.Entries)); err == nil && resp.Success && resp.Term == own.Term && has > 0 {
 		g.progress.Store(id, has)
 	}
 	return err
+}
+
+// askForLease sends a heartbeat beside entries of a leader that nobody has acknowledged yet. The peer answers those only
+// after its write, and Raft's own first heartbeat comes T/10 to T/5 after the election.
+func (g *Guard) askForLease(id raft.ServerID, target raft.ServerAddress, entries raft.AppendEntriesRequest) {
+	if acknowledgedIn, _ := g.protocol.Current(); acknowledgedIn == entries.Term || IsStored(id) {
+		return
+	}
+	heartbeat := raft.AppendEntriesRequest{RPCHeader: entries.RPCHeader, Term: entries.Term}
+	g.hedge.attempts.Go(func() { _, _ = g.append(id, target, &heartbeat) }) // Raft learns the rest from its own request
 }
 
 var errStaleTerm = errors.New("this member does not lead any more in the term of the call")

@@ -31,13 +31,7 @@ type Handlers struct {
 func (v *Mover) Route(r *rpc.Router, h Handlers) {
 	HandOverCall.Handle(r, h.Move)
 	ReadyCall.Handle(r, v.answerReady)
-	PrepareCall.Handle(r, func(ctx context.Context, _ rpc.None) error {
-		// An idle disk may hang unnoticed, and the holder must learn that before it stops its service.
-		if err := v.disk.TestWrite(ctx); err != nil {
-			return err
-		}
-		return h.Prepare(ctx)
-	})
+	PrepareCall.Handle(r, func(ctx context.Context, _ rpc.None) error { return h.Prepare(ctx) })
 	apiTiming.Handle(r, func(_ context.Context, of Rhythm) (time.Duration, error) { return h.Timing(of), nil })
 	InheritCall.Handle(r, func(_ context.Context, c []cluster.Connection) error {
 		h.Inherit(c)

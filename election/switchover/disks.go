@@ -15,9 +15,6 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// This file decides what a hung disk means for a leader. A leader needs no disk to serve, so it makes way only on proof
-// that other members can write, which it gets by asking them for a test write.
-
 // This file decides when a member with a stalled disk makes way. A stall is a time in which writes are pending and none
 // completes, and after H it counts as a hang. A follower then refuses to take over, which costs nobody anything. A
 // leader would give up the VIPs, so a leader needs more evidence:
@@ -42,6 +39,7 @@ type Disks struct {
 	group      *group.Group
 	peers      *rpc.Peers
 	background *sync.WaitGroup // takes the goroutines that may hang with the disk
+	reserved   wait.Signal     // gets a token after each reservation, see reserve.go
 
 	proven   atomic.Bool // during the present stall, a quorum without this leader has completed a test write
 	makesWay atomic.Bool // and this leader has waited for long enough since
@@ -49,7 +47,7 @@ type Disks struct {
 
 // NewDisks returns the monitor of a group. The caller must call [Disks.Apply] whenever the condition of the disk changes.
 func NewDisks(g *group.Group, peers *rpc.Peers, background *sync.WaitGroup) *Disks {
-	return &Disks{group: g, peers: peers, background: background}
+	return &Disks{group: g, peers: peers, background: background, reserved: wait.NewSignal()}
 }
 
 // Apply tells the lease protocol whether this member must make way for its disk. It may be called inside a write.
@@ -62,6 +60,12 @@ func (m *Disks) Apply() {
 // pair needs no other vote.
 func (m *Disks) IsReplaceable() bool {
 	return m.proven.Load() || slices.ContainsFunc(m.group.View.Voters(), pair.IsVoter)
+}
+
+// awaitsOperator reports whether this leader's disk hangs in a pair whose peer takes over only when it is told to.
+func (m *Disks) awaitsOperator() bool {
+	confirms := func(id raft.ServerID) bool { return pair.ModeOf(string(id)) == pair.Confirm }
+	return m.group.Data.Condition().Hangs && slices.ContainsFunc(m.group.View.Voters(), confirms)
 }
 
 // Run watches each long stall until ctx is done.

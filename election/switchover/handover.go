@@ -15,7 +15,6 @@ import (
 	"github.com/vipd/vipd/election/group"
 	"github.com/vipd/vipd/election/rpc"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/internal/wait"
 )
 
@@ -26,7 +25,7 @@ type Mover struct {
 	replicator *group.Replicator
 	reporter   reporter
 	orders     haltSource
-	disk       disk
+	disks      *Disks
 	peers      *rpc.Peers
 	// unhealthyTerm is the term in which this member last agreed to take over while
 	// unhealthy; 0 if it was healthy then.
@@ -34,14 +33,14 @@ type Mover struct {
 }
 
 // New returns the mover of a group.
-func New(g *group.Group, replicator *group.Replicator, peers *rpc.Peers, reporter reporter, orders haltSource, d disk) *Mover {
+func New(g *group.Group, replicator *group.Replicator, peers *rpc.Peers, reporter reporter, orders haltSource, disks *Disks) *Mover {
 	return &Mover{
 		group:      g,
 		replicator: replicator,
 		peers:      peers,
 		reporter:   reporter,
 		orders:     orders,
-		disk:       d,
+		disks:      disks,
 	}
 }
 
@@ -55,14 +54,6 @@ type reporter interface {
 type haltSource interface {
 	// Halt returns who has stopped the service on all hosts, or nil.
 	Halt() *cluster.Freeze
-}
-
-// disk knows whether the members can write.
-type disk interface {
-	// TestWrite fails if this member could not store a vote.
-	TestWrite(ctx context.Context) error
-	// IsReplaceable reports whether another host could take over from this leader although its disk hangs.
-	IsReplaceable() bool
 }
 
 // Move is a switchover request.
@@ -79,8 +70,7 @@ type Moved struct {
 	HookErr string `json:"hook_error,omitempty"` // error of the script that stops the service
 }
 
-// Prepare makes the successor test its disk and warm up the service before this member stops the service, and waits for
-// the successor's answer.
+// Prepare makes the successor warm up the service before this member stops it, and waits for the successor's answer.
 func (v *Mover) Prepare(ctx context.Context, to cluster.Member) error {
 	err := PrepareCall.Call(ctx, v.peers, to.Address, rpc.None{})
 	if err == nil {
@@ -137,15 +127,12 @@ func (v *Mover) Intend(reason string, cause cluster.Cause) error {
 	switch {
 	case err == nil, errors.Is(err, cluster.ErrNoLeader) && !errors.Is(err, raft.ErrLeadershipTransferInProgress):
 		return err
-	case errors.Is(err, group.ErrNotConfirmed), errors.Is(err, group.ErrOwnDisk) && !v.disk.IsReplaceable():
-		return errLogStalled
+	case errors.Is(err, group.ErrNotConfirmed), errors.Is(err, group.ErrOwnDisk) && !v.disks.IsReplaceable():
+		return ErrNoElection
 	}
 	v.group.Log.Warn("cannot record the reason for the switchover; continuing", zap.String("reason", reason), zap.Error(err))
 	return nil
 }
-
-var errLogStalled = hint.New("too few members can write to their disks to elect a successor, so the holder stays",
-	"`vipd status` shows whose disk hangs")
 
 // HandOver permanently gives up the lease of term, closes the gate, and only then tells the successor to take over. A
 // term of 0 means the current one. If the term has changed, the call fails without giving anything up.
@@ -192,13 +179,14 @@ func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) er
 	}
 }
 
-// handOverWrites is how many writes one after the other a switchover may wait for after the abdication: the last entry
-// on both hosts, and the term and the vote on the successor and on a voter.
+// handOverWrites is how many writes one after the other a switchover may wait for after the abdication, if they were not
+// made before: the last entry on both hosts, and the term and the vote on the successor and on a voter.
 const handOverWrites = 6
 
 // awaitTimeout returns when a switchover to a member that has begun now has taken too long, or ctx is done. The 2 T
 // start again for as long as the writes may take at the speed of the slower of the two disks, and this leader of term
-// goes on sending. The speed is read in each round, since a write that is under way may be the first slow one.
+// goes on sending. Only the
+// successor's completed writes count, or a disk that has stalled would extend the wait for itself.
 func (v *Mover) awaitTimeout(ctx context.Context, to raft.ServerID, term uint64) error {
 	detect := v.group.Detect()
 	began := time.Now()

@@ -175,6 +175,11 @@ func (v *Mover) SuccessorNow(ctx context.Context, target string, least lease.Fit
 	if target != "" {
 		return v.namedSuccessor(ctx, target, least)
 	}
+	return v.bestSuccessor(ctx, least, func(raft.ServerID) bool { return true })
+}
+
+// bestSuccessor returns the best of the wanted members that would take over.
+func (v *Mover) bestSuccessor(ctx context.Context, least lease.Fitness, wanted func(raft.ServerID) bool) (cluster.Member, error) {
 	me := v.reporter.Reported()
 	ids := v.group.Candidates()
 	slices.SortStableFunc(ids, v.group.SuccessorOrder(v.group.Self))
@@ -182,7 +187,7 @@ func (v *Mover) SuccessorNow(ctx context.Context, target string, least lease.Fit
 		s, m, ok := v.group.Find(string(id))
 		m = m.Beside(me)
 		// The checks that need no call come first. The records may be stale, so the member itself has the last word.
-		if !ok || !Suffices(m, least) || !v.canSucceed(s) {
+		if !ok || !wanted(id) || !Suffices(m, least) || !v.canSucceed(s) {
 			continue
 		}
 		if m, err := v.Ready(ctx, m, least); err == nil {
@@ -286,6 +291,11 @@ func (v *Mover) Chosen() bool {
 	return v.unhealthyTerm.Load()+1 == term && v.group.Protocol.HasObeyed(term-1)
 }
 
+// canSucceed reports whether a member is a voter in contact that has the committed entries. A holder also takes one whose
+// disk is still storing them, since it serves while [Mover.Arrange] waits for that.
 func (v *Mover) canSucceed(s raft.Server) bool {
-	return s.Suffrage == raft.Voter && v.group.Reachable(s.ID) && v.group.Guard.Matched(s.ID) >= v.group.Raft.CommitIndex()
+	g := v.group
+	_, lease := g.Protocol.Current()
+	hasLog := g.Guard.Matched(s.ID) >= g.Raft.CommitIndex() || (lease != 0 && g.Guard.IsStoring(s.ID, g.Data.Speed().Limit))
+	return s.Suffrage == raft.Voter && g.Reachable(s.ID) && hasLog
 }

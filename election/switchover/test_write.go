@@ -20,7 +20,12 @@ import (
 // apiWrite asks a member for a test write. Its path is the wire format.
 //
 //nolint:gochecknoglobals // never changed
-var apiWrite = rpc.Command[rpc.None]{Path: "/write", Scope: rpc.PerGroup}
+var apiWrite = rpc.Command[writeRequest]{Path: "/write", Scope: rpc.PerGroup}
+
+// writeRequest says what to write.
+type writeRequest struct {
+	Reserve uint64 `json:"reserve,omitempty"` // a term to reserve, see reserve.go; 0 for a write that has no effect
+}
 
 // keyTest is the key that a test write stores. Nothing reads it.
 const keyTest = "vipd/test"
@@ -29,17 +34,22 @@ var errHangs = hint.New("a write to its data directory hangs", "check that host'
 
 // Route registers the peer call for a test write.
 func (m *Disks) Route(r *rpc.Router) {
-	apiWrite.Handle(r, func(ctx context.Context, _ rpc.None) error { return m.TestWrite(ctx) })
+	apiWrite.Handle(r, func(ctx context.Context, w writeRequest) error {
+		if w.Reserve != 0 {
+			return m.reserve(ctx, w.Reserve)
+		}
+		return m.awaitWrite(ctx, func() error { return m.group.Data.Set([]byte(keyTest), []byte{1}) })
+	})
 }
 
-// TestWrite writes to this member's log file, as a vote would. It fails as soon as the disk counts as hung, and
-// if the disk has no room for more than that.
-func (m *Disks) TestWrite(ctx context.Context) error {
+// awaitWrite runs a write to this member's log file. It fails as soon as the disk counts as hung, and if the disk has no
+// room for more than that.
+func (m *Disks) awaitWrite(ctx context.Context, write func() error) error {
 	if m.group.Data.Condition().Hangs { // or each call would leave a goroutine behind
 		return m.whyHung()
 	}
 	written := make(chan error, 1)
-	m.background.Go(func() { written <- cmp.Or(m.group.Data.Set([]byte(keyTest), []byte{1}), m.group.Data.CheckRoom()) })
+	m.background.Go(func() { written <- cmp.Or(write(), m.group.Data.CheckRoom()) })
 	poll := time.NewTicker(pollInterval)
 	defer poll.Stop()
 	for !m.group.Data.Condition().Hangs {
@@ -88,7 +98,7 @@ func (m *Disks) othersCanWrite(ctx context.Context) bool {
 	answers := make(chan error, len(hosts))
 	for _, id := range hosts {
 		server, _, _ := m.group.Find(string(id))
-		m.background.Go(func() { answers <- apiWrite.Call(ctx, m.peers, string(server.Address), rpc.None{}) })
+		m.background.Go(func() { answers <- apiWrite.Call(ctx, m.peers, string(server.Address), writeRequest{}) })
 	}
 	for range hosts {
 		if err := <-answers; err == nil {

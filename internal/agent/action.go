@@ -60,15 +60,16 @@ type (
 	}
 	// Prepare prepares a switchover. With Warm, the successor runs its prepare
 	// hook. With Recheck, the election verifies that the successor is still
-	// eligible. The reason for the switchover is then recorded. Result:
-	// [Prepared].
+	// eligible. The election is then arranged, see [Mover]. Result: [Prepared].
 	Prepare struct {
-		ID      int
-		To      cluster.Member
-		Warm    bool
-		Recheck bool
-		Reason  string
-		Cause   cluster.Cause
+		ID       int
+		To       cluster.Member
+		Warm     bool
+		Recheck  bool
+		Arranged bool   // that has been done, and the switchover is timed: a write would make it miss its moment
+		Target   string // as the request has named the successor; empty if any will do
+		Reason   string
+		Cause    cluster.Cause
 	}
 	// AwaitProbes agrees on a switchover time with the successor and waits until
 	// then. Result: [Waited].

@@ -98,8 +98,10 @@ type (
 	}
 	// Prepared is the result of [Prepare].
 	Prepared struct {
-		ID  int
-		Err error
+		ID         int
+		Unarranged bool            // the successor is ready, and Err says why its election may not finish
+		Instead    *cluster.Member // the successor, if it is not the one that was to be prepared
+		Err        error
 	}
 	// Waited is the result of [AwaitProbes] and [Wait].
 	Waited struct{ ID int }

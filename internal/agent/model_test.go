@@ -17,6 +17,7 @@ import (
 	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/holders"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/internal/fence/dirty"
 )
 
@@ -199,9 +200,9 @@ func (h *host) Successor(_ context.Context, _ string, least lease.Fitness) (clus
 	return *h.other, nil
 }
 
-func (h *host) Intend(reason string, cause cluster.Cause) error {
-	h.note(strings.TrimSpace("intend: " + reason + " " + string(cause)))
-	return nil
+func (h *host) Arrange(_ context.Context, to cluster.Member, m switchover.Move) (cluster.Member, error) {
+	h.note(strings.TrimSpace("intend: " + m.Reason + " " + string(m.Cause)))
+	return to, nil
 }
 
 func (h *host) HandOver(_ context.Context, to cluster.Member, _ uint64) error {

@@ -9,8 +9,9 @@ import (
 // leader.
 type Move struct {
 	Stage   Stage           `json:"Stage"`
-	ID      int             `json:"ID"` // ID of the awaited result; only increases, so stale results are ignored
-	To      *cluster.Member `json:"To"` // nil if there is no successor and this host just stops
+	ID      int             `json:"ID"`               // ID of the awaited result; only increases, so stale results are ignored
+	To      *cluster.Member `json:"To"`               // nil if there is no successor and this host just stops
+	Target  string          `json:"Target,omitempty"` // as the request has named the successor; empty if any will do
 	Reason  string          `json:"Reason"`
 	Cause   cluster.Cause   `json:"Cause"`
 	Request int             `json:"Request"` // ID of the request that started it; 0 if none
@@ -72,6 +73,7 @@ func (d *decision) startMove(to *cluster.Member, asked *Request) {
 	switch {
 	case asked != nil:
 		m.Request = asked.ID
+		m.Target = asked.Target
 		m.Reason = asked.Reason
 		m.Cause = asked.Cause
 		m.Hasty = asked.Hasty
@@ -108,20 +110,27 @@ func (d *decision) prepare(warm bool) {
 	m := &d.Move
 	recheck := m.Warm || warm || m.Stage != Preparing
 	m.Warm = warm
-	d.do(Prepare{ID: m.nextID(), To: *m.To, Warm: warm, Recheck: recheck, Reason: m.Reason, Cause: m.Cause})
+	d.do(Prepare{ID: m.nextID(), To: *m.To, Warm: warm, Recheck: recheck, Arranged: m.Stage == Timing, Target: m.Target, Reason: m.Reason, Cause: m.Cause})
 }
 
 // notePrepared continues the switchover. If the successor fails to warm up, a
 // requested switchover is refused, but a host that should not hold hands over
-// anyway. If the successor is no longer eligible, the agent looks for another.
+// anyway. If the successor is no longer eligible, the agent looks for another. Only a host that is stopping
+// goes on although the election may not finish.
 func (d *decision) notePrepared(e Prepared) {
 	m := &d.Move
+	if m.awaits(e.ID) && e.Instead != nil {
+		m.To = e.Instead
+	}
+	if d.Orders.Stopping && m.Request == 0 && e.Unarranged {
+		e.Err = nil
+	}
 	switch {
 	case !m.awaits(e.ID):
 	case e.Err != nil && m.Request != 0:
 		d.do(Reply{Request: m.Request, Err: e.Err})
 		m.end()
-	case e.Err != nil && m.Warm:
+	case e.Err != nil && m.Warm && !e.Unarranged:
 		d.prepare(false)
 	case e.Err != nil:
 		m.end()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/internal/hint"
 )
 
@@ -22,8 +23,9 @@ type Mover interface {
 	Successor(ctx context.Context, target string, least lease.Fitness) (cluster.Member, error)
 	// Prepare asks a member to run its prepare hook.
 	Prepare(ctx context.Context, to cluster.Member) error
-	// Intend records the reason for the upcoming switchover.
-	Intend(reason string, cause cluster.Cause) error
+	// Arrange records the reason for the upcoming switchover, and returns once its election will wait for no disk. Unless
+	// m names the successor, the result may be another than to.
+	Arrange(ctx context.Context, to cluster.Member, m switchover.Move) (cluster.Member, error)
 	// HandOver gives up the lease of a term; term 0 means the current lease.
 	HandOver(ctx context.Context, to cluster.Member, term uint64) error
 	// Bequeath sends this host's client connection list to the new holder.
@@ -41,8 +43,19 @@ func (a *Agent) findSuccessor(ctx context.Context, x FindSuccessor) Found {
 	return Found{Request: x.Request, To: &to}
 }
 
-// prepareSuccessor warms up and rechecks the successor as x requests, then records the
-// reason for the switchover.
+// prepareMove takes the steps that x requests.
+func (a *Agent) prepareMove(ctx context.Context, x Prepare) Prepared {
+	if err := a.prepareSuccessor(ctx, x); err != nil || x.Arranged {
+		return Prepared{ID: x.ID, Err: err}
+	}
+	to, err := a.cfg.Mover.Arrange(ctx, x.To, switchover.Move{Target: x.Target, Reason: x.Reason, Cause: x.Cause})
+	if err != nil || to.ID == x.To.ID {
+		return Prepared{ID: x.ID, Err: err, Unarranged: err != nil}
+	}
+	return Prepared{ID: x.ID, Instead: &to}
+}
+
+// prepareSuccessor warms up and rechecks the successor as x requests.
 func (a *Agent) prepareSuccessor(ctx context.Context, x Prepare) error {
 	if x.Warm {
 		warming := ctx
@@ -65,7 +78,7 @@ func (a *Agent) prepareSuccessor(ctx context.Context, x Prepare) error {
 			return err
 		}
 	}
-	return a.cfg.Mover.Intend(x.Reason, x.Cause)
+	return nil
 }
 
 // handOver gives up the lease. If the clean release is not recorded, the next

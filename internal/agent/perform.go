@@ -191,7 +191,7 @@ func (a *Agent) performBlocking(ctx context.Context, action Action) Event {
 	case FindSuccessor:
 		return a.findSuccessor(ctx, x)
 	case Prepare:
-		return Prepared{ID: x.ID, Err: a.prepareSuccessor(ctx, x)}
+		return a.prepareMove(ctx, x)
 	case AwaitProbes:
 		a.cfg.AwaitProbes(ctx, x.To)
 		return Waited{x.ID}

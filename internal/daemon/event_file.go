@@ -26,7 +26,7 @@ const eventFile = "events.jsonl"
 
 const (
 	persistDelay      = 10 * time.Second // delay between an incident and the write, so that the failover is over
-	finalWriteTimeout = time.Second      // how long shutdown waits for the disk
+	finalWriteTimeout = 5 * time.Second  // how long a shutdown or a restart waits for a slow disk
 	maxEventsSize     = 4 << 20          // maximum number of bytes to read
 )
 

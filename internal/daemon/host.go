@@ -63,6 +63,7 @@ type host struct {
 	witness    *thirdvote.Provider
 	takeover   *takeover.Watcher
 	verifier   *readiness.Verifier
+	probes     []hostreport.Probe // those of the verifier
 	services   *supervisor.Shared
 	reloader   *reload.Reloader
 	api        *api.HostServer
@@ -139,7 +140,8 @@ func (h *host) connect() {
 		Outside:     &lanwatch.Outside{Ping: h.Network.Links.Ping, Knock: h.Network.Links.Knock, Once: h.Network.ProbeOnce},
 	}
 	obstacles := func(ctx context.Context) []hostreport.Problem { return h.takeover.Obstacles(ctx) }
-	h.verifier.Open(append(h.Machine.Probes(cfg.settings()), hostreport.Probe{Run: obstacles}))
+	h.probes = append(h.Machine.Probes(cfg.settings()), hostreport.Probe{Run: obstacles})
+	h.verifier.Open(h.probes)
 	h.services = &supervisor.Shared{
 		Cluster:   h.node,
 		File:      cfg.settings,

@@ -213,7 +213,15 @@ func (h *host) replace(ctx context.Context, plan restart.Plan, outcome control.R
 		return busyError{errors.New("this host is fencing another")}
 	}
 	defer allowFence()
+	if err := prepareElections(ctx, groups, plan); err != nil {
+		return err
+	}
 	defer h.Program.Process.Flush(ctx)()
+	resumeWrites, err := h.suspendWrites(ctx, groups)
+	defer resumeWrites()
+	if err != nil {
+		return err
+	}
 	var announcing sync.WaitGroup
 	for _, g := range groups {
 		announcing.Go(func() { g.node.AnnounceRestart(ctx) })

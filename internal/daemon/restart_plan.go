@@ -10,7 +10,7 @@ import (
 func RestartPlan(c *config.Config, version string) restart.Plan {
 	p := restart.Plan{
 		Version: version, Formats: []int{restart.Format}, Address: c.Node.Address, DataDir: c.DataDir, Socket: c.Socket, Detect: c.Detect,
-		Layouts: make(map[string]string),
+		Reservations: true, Layouts: make(map[string]string),
 	}
 	// The running daemon may hold with such storage, and its successor would stop the service.
 	p.Refusal = hint.Text(c.UnfencedStorage())

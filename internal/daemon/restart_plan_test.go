@@ -34,7 +34,7 @@ func TestRestartPlanDescribesEachGroup(t *testing.T) {
 	web, disk := configtest.Serving("web", "192.0.2.2/24"), &ocf.Resource{Name: "disk", Provider: "test", Type: "Disk"}
 	web.Services, witness.Node.Witness, c.Groups = []config.Service{services.Of(disk)}, true, []*config.Config{web, witness}
 	want := restart.Plan{
-		Version: "v2", Formats: []int{restart.Format}, Address: c.Node.Address, DataDir: "/data", Socket: "/socket", Detect: time.Second,
+		Version: "v2", Reservations: true, Formats: []int{restart.Format}, Address: c.Node.Address, DataDir: "/data", Socket: "/socket", Detect: time.Second,
 		Layouts: map[string]string{
 			"":    "route " + r.String() + "\nrule " + rule.String() + "\nunit a.service\nunit b.service\nvip 192.0.2.1/24 eth0  \n.",
 			"web": "ocf " + disk.Digest() + "\nunit disk\nvip 192.0.2.2/24 eth0  \n.",

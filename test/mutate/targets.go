@@ -65,6 +65,10 @@ var leaseTargets = []target{
 		},
 	},
 	{
+		dir: "election/lease", files: []string{"ballot.go", "reservation.go"}, tests: []string{"ballot_test.go", "reservation_test.go"},
+		functions: []string{"setCurrent", "writeTerm", "Set", "writeVote", "Reserve", "keepOrWrite", "keep", "Settle", "Suspend", "Resume"},
+	},
+	{
 		dir: "election/claims", plain: true, files: []string{"claims.go"}, tests: []string{"grants_test.go"},
 		functions: []string{"loadStored", "Next", "Granted", "submit", "filterClaim", "persist", "record"},
 	},

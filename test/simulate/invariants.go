@@ -141,6 +141,8 @@ var (
 	invHungHolderYields = declare("If only the holder's disk hangs, a host that can write takes over", isSlow, isNoPair)
 	invSlowFailover     = declare("On slow disks, a failover takes at most detect plus twelve flushes, and no second outage follows", isSlow)
 	invSlowProcedures   = declare("On slow disks, a switchover, a start of all hosts and a join finish", isSlow)
+	invMoveNeedsNoFlush = declare("Without fencing, clients wait for no flush in a switchover, a stop or a restart", isSlow, isNotFenced)
+	invVotesSurvive     = declare("When a switchover ends, the disks of a majority rule out another vote in its term", isSlow)
 	invSlownessIsShown  = declare("The status of each host warns of a slow disk, and of a log that cannot advance", isSlow)
 	invCommandKeepsVIP  = declare("While disks stall, no command leaves a group without a holder for longer than a switchover may take", isSlow)
 	invMajorityElects   = declare("After a change of voters, a working majority elects, also with a member that has missed the change", isSlow, hasThreeHosts)
@@ -222,6 +224,7 @@ func mayNeedNoProof(p Profile) bool { return !p.Fenced && !p.OCF && !p.VIPAfter 
 // isForecast reports whether a run compares the forecast of the next failover with what then happens.
 func isForecast(p Profile) bool { return p.Varied || p.Staged || hasPairProcedures(p) }
 
+func isNotFenced(p Profile) bool   { return !p.Fenced }
 func isSlow(p Profile) bool        { return p.Slow }
 func hasThreeHosts(p Profile) bool { return p.Nodes >= 3 }
 func isPair(p Profile) bool        { return p.Pair != "" }

@@ -180,13 +180,6 @@ func (r slowRound) crashHolder() {
 	})
 }
 
-func (r slowRound) switchOver() {
-	to := r.others(r.holder())[0]
-	err := r.askTransfer(r.hosts[r.rng.below(len(r.hosts))], to)
-	arrived := err == nil && r.within(r.patience(), func() bool { return r.reaches(to) })
-	r.judge(invSlowProcedures, arrived).orFail("%s does not serve after a switchover to it: %v", to.name, err)
-}
-
 func (r slowRound) startAll() {
 	for _, h := range r.hosts {
 		h.retire()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/internal/agent"
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/control"
@@ -221,19 +222,40 @@ func TestRestartWithoutTheGateStartsAsAfterACrash(t *testing.T) {
 	}, rewiring(func(_ *vipd, cfg *daemon.Config) { cfg.Kernel = refusingGate{cfg.Kernel} }))
 }
 
-func TestRestartOnADiskThatHangsRemovesTheVIPWhenItsWaitEnds(t *testing.T) {
+func TestRestartOnADiskThatHangsAfterwardsKeepsTheVIP(t *testing.T) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true, Detect: time.Second}, func(r *rig) {
+		r.slowStart(r.vm1, 10*time.Millisecond)
+		r.must(r.vm1.session().restart(r.t.Context()))
+		r.stallDisk(r.vm1)
+		r.throughout(time.Minute, "vm1 answers", r.answers)
+	})
+}
+
+// unreadDisk blocks the reads of numbers until its channel is closed.
+type unreadDisk struct {
+	datadir.Disk
+	hang chan struct{}
+}
+
+func (d unreadDisk) GetUint64(key []byte) (uint64, error) {
+	<-d.hang
+	return d.Disk.GetUint64(key)
+}
+
+func TestRestartOnADiskThatCannotBeReadRemovesTheVIPWhenItsWaitEnds(t *testing.T) {
 	wired(t, Profile{Nodes: 2, TwoVoters: true, Detect: time.Second}, func(r *rig) {
 		bound := func() bool {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			return r.vm1.kernel.has(r.vm1.clock.now())
 		}
+		hang := make(chan struct{})
+		rewiring(func(_ *vipd, cfg *daemon.Config) { cfg.Disk = unreadDisk{cfg.Disk, hang} })(r.vm1)
 		r.slowStart(r.vm1, 10*time.Millisecond)
 		r.must(r.vm1.session().restart(r.t.Context()))
-		r.vm1.disk.set(diskFaults{hang: make(chan struct{})})
 		r.throughout(election.RestartTimeout+r.detect, "the VIP is bound", bound)
 		r.within(3*r.detect/2, "the VIP is removed", func() bool { return !bound() })
-		r.vm1.disk.set(diskFaults{})
+		close(hang)
 		r.awaitService(r.vm2)
 	}, func(h *host) { h.kernel.noExpiry = true })
 }

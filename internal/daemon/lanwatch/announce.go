@@ -81,7 +81,7 @@ func (a *Announcer) Run(ctx context.Context) error {
 	return nil
 }
 
-func holds(s cluster.Status) bool { return s.Leading && s.Holding != nil && s.Holding.Held }
+func holds(s cluster.Status) bool { return s.Holding != nil && s.Holding.Held }
 
 // step is the interval between the announcements of a burst, and between checks
 // of an unreachable member.

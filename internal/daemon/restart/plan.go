@@ -20,6 +20,8 @@ type Plan struct {
 	Version string `json:"version"`
 	Formats []int  `json:"formats"`           // of the records that it can read
 	Refusal string `json:"refusal,omitempty"` // why it would not start; the other fields may then be missing
+	// Reservations says that it reads the term and the vote that a record has for a reserved election.
+	Reservations bool `json:"reservations,omitempty"`
 
 	// Address, DataDir and Socket are the settings that identify the member, and that a restart must not change.
 	// The running daemon may also compare Detect.

@@ -1,0 +1,131 @@
+package switchover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/group"
+	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/wait"
+)
+
+// This file decides when a planned election may begin: in a switchover, in `vipd restart`, and to pass the term of a
+// member that is ahead. The holder serves until that election can finish without a write:
+//
+//   - The candidate and a quorum have reserved its term (reserve.go).
+//   - The candidate has the whole log, and all of it is committed, so that no voter is busy with an entry.
+//   - No other entry follows meanwhile, see [group.Replicator.BeginLull].
+
+// ErrNoElection says that an election could not finish, whoever stands.
+var ErrNoElection = hint.New("too few members can write to their disks for an election, so the holder stays",
+	"`vipd status` shows whose disk hangs")
+
+var errCandidateLags = errors.New("it does not store the log")
+
+// Arrange records the reason for a switchover, and blocks until its election needs no disk. The lease is not affected.
+// The result is the member to hand over to. That is another than to if m names none, and to cannot write.
+func (v *Mover) Arrange(ctx context.Context, to cluster.Member, m Move) (cluster.Member, error) {
+	err := v.beforeElection(ctx, v.group.Raft.CurrentTerm()+1, func(ctx context.Context, t *turnout) (err error) {
+		if err := v.Intend(m.Reason, m.Cause); err != nil {
+			return err
+		}
+		// A holder that cannot serve makes way even then, so that an operator may confirm the takeover.
+		if isAsked := m.Cause != cluster.ByItself || m.Target != ""; isAsked && v.disks.awaitsOperator() {
+			return ErrNoElection
+		}
+		to, err = v.awaitSuccessor(ctx, t, to, m.Target == "")
+		return err
+	})
+	return to, err
+}
+
+// ArrangeOwn blocks until this leader can be elected again in term without a write. It fails if it cannot.
+func (v *Mover) ArrangeOwn(ctx context.Context, term uint64) error {
+	return v.beforeElection(ctx, term, func(ctx context.Context, t *turnout) error {
+		return v.awaitElectable(ctx, t, v.group.Self, group.CommitTimeout)
+	})
+}
+
+// beforeElection asks the voters to reserve term, and calls await in a lull. After a success the lull goes on for as
+// long as await has taken, and at least a second. That covers the stop of the service, unless the stop takes longer than
+// the entry that it might then have to wait for.
+func (v *Mover) beforeElection(ctx context.Context, term uint64, await func(context.Context, *turnout) error) error {
+	began := time.Now()
+	endLull := v.replicator.BeginLull()
+	// The calls outlast the wait for a quorum. The other voters then follow the winner without a write too.
+	asking, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	err := await(ctx, v.disks.askVoters(asking, term))
+	rest := max(time.Since(began), group.BriefTimeout)
+	if err != nil {
+		rest = 0
+	}
+	time.AfterFunc(rest, cancel)
+	endLull(rest)
+	return err
+}
+
+// awaitSuccessor waits until to is electable, or if mayChange is set, another member that can take over. It turns to
+// that one when to has failed, or has taken as long as a write that hangs. A holder whose service has failed so waits
+// for only a second on fast disks.
+func (v *Mover) awaitSuccessor(ctx context.Context, t *turnout, to cluster.Member, mayChange bool) (cluster.Member, error) {
+	least := lease.Ready
+	if !to.Healthy {
+		least = lease.Unwell
+	}
+	for began := time.Now(); ; {
+		err := v.awaitElectable(ctx, t, raft.ServerID(to.ID), v.group.Data.Speed().Limit)
+		if err == nil || errors.Is(err, ErrNoElection) || errors.Is(err, cluster.ErrNoLeader) || ctx.Err() != nil {
+			return to, err
+		}
+		mayGoOn := time.Since(began) < group.CommitTimeout
+		if other, found := v.otherSuccessor(ctx, t, to, least); mayChange && found && mayGoOn {
+			to = other
+		} else if !errors.Is(err, errCandidateLags) || !mayGoOn {
+			return to, hint.Explain(err, fmt.Sprintf("%s can't take over: %v", to.Name, err), "check that host's disk, or name another member, or none")
+		}
+	}
+}
+
+// otherSuccessor returns the best member that can take over, unless that is to or has failed to reserve the term.
+func (v *Mover) otherSuccessor(ctx context.Context, t *turnout, to cluster.Member, least lease.Fitness) (_ cluster.Member, found bool) {
+	other, err := v.bestSuccessor(ctx, least, func(id raft.ServerID) bool {
+		_, failure := t.answer(id)
+		return string(id) != to.ID && failure == nil
+	})
+	return other, err == nil
+}
+
+// awaitElectable waits, for at most limit, until candidate can be elected without a write.
+func (v *Mover) awaitElectable(ctx context.Context, t *turnout, candidate raft.ServerID, limit time.Duration) error {
+	g := v.group
+	began := time.Now()
+	for n := 0; ; n++ {
+		hasQuorum, mayGetQuorum := t.quorum(g.Reachable)
+		answered, failure := t.answer(candidate)
+		last := g.Raft.LastIndex()
+		hasLog := candidate == g.Self || g.Guard.Matched(candidate) >= last
+		switch {
+		case !g.Leading():
+			return cluster.ErrNoLeader
+		case failure != nil:
+			return failure
+		case !mayGetQuorum:
+			return ErrNoElection
+		case answered && hasLog && hasQuorum && g.Raft.CommitIndex() >= last:
+			return nil
+		case time.Since(began) >= limit && (!answered || !hasLog):
+			return errCandidateLags
+		case time.Since(began) >= group.CommitTimeout:
+			return ErrNoElection
+		}
+		if !wait.Sleep(ctx, wait.Backoff(n/8, time.Millisecond, 20*time.Millisecond)) {
+			return context.Cause(ctx)
+		}
+	}
+}
