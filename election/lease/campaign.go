@@ -239,11 +239,12 @@ func sleep(d time.Duration, done <-chan struct{}) error {
 // the ranking forbid granting it.
 func (g *Guard) handlePreVote(call raft.RPC, c *raft.RequestPreVoteRequest) (any, error) {
 	refused := &raft.RequestPreVoteResponse{RPCHeader: g.header(), Term: g.raft.Term()}
-	candidate, ok := g.eligible(c.RPCHeader, c.Term, false)
+	isMissed := g.hasMissed(c.RPCHeader, c.LastLogIndex, c.LastLogTerm)
+	candidate, ok := g.eligible(c.RPCHeader, c.Term, false, isMissed)
 	if !ok || g.protocol.awaitsRestart(candidate) {
 		return refused, nil
 	}
-	if g.protocol.sponsors(candidate) { // Raft would look for it in its configuration
+	if isMissed || g.protocol.sponsors(candidate) { // Raft would look for it in its configuration
 		return &raft.RequestPreVoteResponse{RPCHeader: g.header(), Term: max(c.Term, refused.Term), Granted: c.Term >= refused.Term}, nil
 	}
 	// Raft is asked before the ranking. [campaign.grant] holds back this member's own campaign, which must not happen

@@ -124,7 +124,8 @@ func (g *Guard) handleAppend(call raft.RPC, c *raft.AppendEntriesRequest, pass p
 func (g *Guard) handleVote(call raft.RPC, c *raft.RequestVoteRequest) (any, error) {
 	// The candidate's bound comes first, because it may extend the quarantine that the next line checks.
 	g.protocol.learnBound(c.Candidate)
-	candidate, ok := g.eligible(c.RPCHeader, c.Term, c.LeadershipTransfer)
+	isMissed := g.hasMissed(c.RPCHeader, c.LastLogIndex, c.LastLogTerm)
+	candidate, ok := g.eligible(c.RPCHeader, c.Term, c.LeadershipTransfer, isMissed)
 	if !ok {
 		return &raft.RequestVoteResponse{RPCHeader: g.header(), Term: g.raft.Term()}, nil
 	}
@@ -134,8 +135,13 @@ func (g *Guard) handleVote(call raft.RPC, c *raft.RequestVoteRequest) (any, erro
 	if leftOut(rulePromise) {
 		asked.LeadershipTransfer = true
 	}
-	if g.protocol.sponsors(candidate) {
+	if isMissed || g.protocol.sponsors(candidate) {
 		asked.ID = nil // or Raft looks for it in its configuration
+	}
+	// Raft stores a vote under the candidate's address, and repeats it to that address without comparing the logs. The
+	// member that this candidate has replaced may have the same address.
+	if isMissed {
+		asked.Addr = c.ID
 	}
 	// Until Raft has entered the candidate's term, a late acknowledgement can still renew this member's own lease. That
 	// is why the protocol is asked again below.
@@ -153,22 +159,34 @@ func (g *Guard) handleVote(call raft.RPC, c *raft.RequestVoteRequest) (any, erro
 }
 
 // eligible returns the candidate and whether the rules allow voting for it
-// (Rule "votes"). The local configuration must list both the candidate, with
-// its address, and this member; an unlisted member is new or was removed.
+// (Rule "votes"). The local configuration must list this member, and the candidate with
+// its address, unless isMissed, which is the result of [Guard.hasMissed].
 // A restored member goes by its sponsor's configuration instead (Rule "restore").
 //
 // This member may vote even if its configuration lists it as a non-voter.
 // Candidates only ask voters, so the entry that promotes it exists and has just
 // not arrived. Without this vote, a single-member cluster that was adding its
 // second member could never elect a leader again.
-func (g *Guard) eligible(h raft.RPCHeader, term uint64, transfer bool) (candidate raft.ServerID, ok bool) {
+func (g *Guard) eligible(h raft.RPCHeader, term uint64, transfer, isMissed bool) (candidate raft.ServerID, ok bool) {
 	candidate = raft.ServerID(h.ID)
 	members := g.raft.Configuration().Servers
 	isCandidate := func(s raft.Server) bool { return s.ID == candidate && s.Address == g.wire.DecodePeer(h.Addr) }
 	isSelf := func(s raft.Server) bool { return s.ID == g.protocol.self }
-	listed := slices.ContainsFunc(members, isCandidate) && slices.ContainsFunc(members, isSelf)
+	listed := (isMissed || slices.ContainsFunc(members, isCandidate)) && slices.ContainsFunc(members, isSelf)
 	known := h.ProtocolVersion == raft.ProtocolVersionMax && candidate != "" && (listed || g.protocol.sponsors(candidate))
 	return candidate, known && g.protocol.mayVote(term, candidate, transfer) == nil
+}
+
+// hasMissed reports whether a candidate, whose log ends with index and term, has become a voter by entries that this member
+// lacks. The candidate's own configuration counts then (Raft dissertation §4.1). It refuses its vote to this member for
+// the older log, so without this member's vote neither could be elected.
+func (g *Guard) hasMissed(h raft.RPCHeader, index, term uint64) bool {
+	voter := raft.Server{Suffrage: raft.Voter, ID: raft.ServerID(h.ID), Address: g.wire.DecodePeer(h.Addr)}
+	if slices.Contains(g.raft.Configuration().Servers, voter) {
+		return false
+	}
+	ownIndex, ownTerm := g.raft.LastEntry()
+	return term > ownTerm || (term == ownTerm && index > ownIndex)
 }
 
 // handleTimeoutNow accepts TimeoutNow only from a leader that has abdicated in

@@ -70,6 +70,7 @@ func (r *scriptedRaft) Term() uint64                      { return r.term }
 func (r *scriptedRaft) Campaigning(term uint64) bool      { return r.stands && term == r.term+1 }
 func (r *scriptedRaft) Leading(term uint64) bool          { return term == r.term }
 func (r *scriptedRaft) LastIndex() uint64                 { return r.last }
+func (r *scriptedRaft) LastEntry() (index, term uint64)   { return r.last, r.term }
 func (r *scriptedRaft) Snapshot() (index, term uint64)    { return 0, 0 }
 func (r *scriptedRaft) IsPast(_, _ uint64) bool           { return false }
 func (r *scriptedRaft) Forget(uint64) error               { return nil }
@@ -256,6 +257,56 @@ func TestVotesGoOnlyToWhomTheConfigurationKnows(t *testing.T) {
 				t.Errorf("got %+v, %v; want granted %v", vote, err, c.want)
 			}
 		})
+	}
+}
+
+func TestUnknownCandidateGetsTheVoteOnlyForANewerLog(t *testing.T) {
+	for _, c := range []struct {
+		name        string
+		index, term uint64 // this member's log ends with entry 5 of term 7
+		own         raft.ServerID
+		want        bool
+	}{
+		{"a longer log", 6, 7, "b", true},
+		{"a later term", 4, 8, "b", true},
+		{"the same log", 5, 7, "b", false},
+		{"a longer log of an earlier term", 6, 6, "b", false},
+		{"asked of one that is no member", 6, 7, "b-old", false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			g := newGuarded(t, func(command any) any { // as Raft, which knows a, b and c, and has voted for c
+				if v, is := command.(*raft.RequestVoteRequest); is {
+					if string(v.Addr) == "10.0.0.3:7600" {
+						t.Error("Raft takes the candidate for the member that had its address")
+					}
+					return &raft.RequestVoteResponse{Term: v.Term, Granted: len(v.ID) == 0}
+				}
+				return &raft.RequestPreVoteResponse{Term: 7}
+			})
+			g.raft.last = 5
+			g.raft.configuration.Servers[1].ID = c.own
+			header := from("x", "10.0.0.3:7600")
+			pre, err := g.ask(&raft.RequestPreVoteRequest{RPCHeader: header, Term: 9, LastLogIndex: c.index, LastLogTerm: c.term})
+			if err != nil || pre.(*raft.RequestPreVoteResponse).Granted != c.want {
+				t.Errorf("pre-vote: got %+v, %v", pre, err)
+			}
+			vote, err := g.ask(&raft.RequestVoteRequest{RPCHeader: header, Term: 9, LastLogIndex: c.index, LastLogTerm: c.term})
+			if err != nil || vote.(*raft.RequestVoteResponse).Granted != c.want {
+				t.Errorf("vote: got %+v, %v", vote, err)
+			}
+		})
+	}
+}
+
+func TestKnownVoterWithANewerLogReachesRaftUnchanged(t *testing.T) {
+	header := from("c", "10.0.0.3:7600")
+	g := newGuarded(t, func(command any) any {
+		v := command.(*raft.RequestVoteRequest)
+		return &raft.RequestVoteResponse{Term: v.Term, Granted: string(v.ID) == "c" && string(v.Addr) == string(header.Addr)}
+	})
+	vote, err := g.ask(&raft.RequestVoteRequest{RPCHeader: header, Term: 9, LastLogIndex: 6, LastLogTerm: 8})
+	if err != nil || !vote.(*raft.RequestVoteResponse).Granted {
+		t.Errorf("got %+v, %v", vote, err)
 	}
 }
 

@@ -34,6 +34,7 @@ type replica interface {
 	Campaigning(term uint64) bool
 	Leading(term uint64) bool
 	LastIndex() uint64
+	LastEntry() (index, term uint64)
 	Snapshot() (index, term uint64)
 	IsPast(index, term uint64) bool
 	Forget(index uint64) error

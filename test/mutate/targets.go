@@ -59,7 +59,7 @@ var leaseTargets = []target{
 			"NewProtocol", "Acknowledged", "extend", "voters", "majority", "open", "fault", "promise", "mayFollow", "checkLeader", "mayVote", "vote", "recordCandidacy",
 			"checkVote", "boundToOther", "Abdicate", "close", "HasAbdicated", "silent", "maySend", "stepAsideIfHung",
 			"acceptTimeoutNow", "checkMayTakeOver", "SetFitness", "Current",
-			"handleAppend", "handleVote", "eligible", "handleTimeoutNow", "checkResponse", "append", "TimeoutNow",
+			"handleAppend", "handleVote", "eligible", "hasMissed", "handleTimeoutNow", "checkResponse", "append", "TimeoutNow",
 			"handleSerially", "Hear", "HearNow", "recordResponse", "Speak", "Answered", "Configuration", "decodeBound", "learnBound", "SetRestored",
 			"mayCount", "coverBound", "checkForgotten", "Suspend", "ResumeProtocol", "carried", "promiseCovering",
 		},
