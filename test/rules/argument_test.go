@@ -15,7 +15,9 @@ var arguments = []struct {
 	files []string
 	rules int // at least
 }{
-	{"| rule | what it says |", []string{"election/lease/protocol.go", "election/lease/guard.go", "election/lease/timing.go", "vip/bpf/program.go"}, 10},
+	{"| rule | what it says |", []string{
+		"election/lease/protocol.go", "election/lease/guard.go", "election/lease/timing.go", "election/lease/reservation.go", "vip/bpf/program.go",
+	}, 10},
 	{"| rule of the witness | what it says |", []string{"election/lease/stored.go", "election/witness/voter.go", "election/witness/change.go"}, 4},
 }
 
