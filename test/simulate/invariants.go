@@ -76,7 +76,7 @@ var (
 	invServiceRunsOnce  = declare("The MASTER hook does not begin while the service runs on another host")
 	invStoppedStays     = declare("No host starts a service that an operator has stopped", draws("service stopped"))
 	invServiceStops     = declare("A host stops its service when its lease and grace period have ended")
-	invGroupEndStops    = declare("A group that fails stops its service", hasGroups, draws("failing disk"))
+	invGroupEndStops    = declare("A group that fails stops its service", hasGroups, draws("group fails"))
 	invExclusiveCheck   = declare("A host does not start the service while its exclusive check fails", draws("primary changes"))
 	invLastResort       = declare("The last resort starts the service even without its routes", draws("route fails"))
 	invCheckNeedsStart  = declare("A holder check runs only while the service is started", isMonitored)
@@ -138,7 +138,7 @@ var (
 // Slowness that lasts, see slowness.go.
 var (
 	invSlowHolderStays  = declare("A holder that serves keeps its VIP while disks are slow, and while the standbys' disks or all disks stall", isSlow)
-	invHungHolderYields = declare("If only the holder's disk hangs, a host that can write takes over", isSlow, isNoPair)
+	invHungHolderYields = declare("If only the holder's disk hangs or fails, a host that can write takes over", isSlow, isNoPair)
 	invSlowFailover     = declare("On slow disks, a failover takes at most detect plus twelve flushes, and no second outage follows", isSlow)
 	invSlowProcedures   = declare("On slow disks, a switchover, a start of all hosts and a join finish", isSlow)
 	invMoveNeedsNoFlush = declare("Without fencing, clients wait for no flush in a switchover, a stop or a restart", isSlow, isNotFenced)
@@ -146,6 +146,14 @@ var (
 	invSlownessIsShown  = declare("The status of each host warns of a slow disk, and of a log that cannot advance", isSlow)
 	invCommandKeepsVIP  = declare("While disks stall, no command leaves a group without a holder for longer than a switchover may take", isSlow)
 	invMajorityElects   = declare("After a change of voters, a working majority elects, also with a member that has missed the change", isSlow, hasThreeHosts)
+)
+
+// Disks that are full, read-only or faulty for minutes.
+var (
+	invDiskErrorKeepsVIP     = declare("A holder keeps its VIP while disks fail and no other host has shown that it can write", isSlow)
+	invDiskErrorEndsNoDaemon = declare("No daemon exits because its disk fails", isSlow)
+	invDiskErrorIsShown      = declare("The status and a command name the error of a disk", isSlow)
+	invDiskErrorEnds         = declare("A host recovers by itself once its disk works", isSlow)
 )
 
 // Majorities that lack one link or the witness.

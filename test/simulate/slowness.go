@@ -77,6 +77,7 @@ func (n *nemesis) playSlowly() {
 		r := n.slowDown()
 		events := []func(){r.command, r.stallStandbys, r.stallAll, r.hangHolder, r.crashHolder, r.crashHolder, r.switchOver, r.startAll, r.joinAgain}
 		events = append(events, r.commandDuringStall, r.commandDuringStall, r.replaceBehindStandby, r.stopHolder, r.restartHost)
+		events = append(events, r.diskErrors()...)
 		for len(events) > 0 && r.settle() {
 			i := n.rng.below(len(events))
 			n.count(&n.totals.Faults)
