@@ -1,6 +1,6 @@
 # vipd as a static pod that holds the VIP of a Kubernetes control plane. On each control plane host,
 # run "install -d -m 0700 /var/lib/vipd", write /etc/vipd/vipd.yaml, and put this file in
-# /etc/kubernetes/manifests/. See docs/container.md.
+# /etc/kubernetes/manifests/. See docs/recipes.md.
 apiVersion: v1
 kind: Pod
 metadata:

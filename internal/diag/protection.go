@@ -5,7 +5,7 @@ import "fmt"
 // The codes for configurations that leave data unprotected.
 var (
 	CodeStorageUnfenced = declare("storage_unfenced",
-		"an item of `services` can write to [shared storage](storage.md#unprotected-data) without fencing")
+		"an item of `services` can write to [shared storage](fencing.md#unprotected-data) without fencing")
 	CodeFenceAgentUnfit = declare("fence_agent_unfit",
 		"the [fence agent](fencing.md#agents) needs unfencing, or switches nothing off")
 	CodeSecretReadable = declare("secret_readable",

@@ -14,7 +14,7 @@ var (
 	CodeMemberOffSegment = declare("member_off_segment",
 		"a member is not in the VIP's subnet or VLAN, or reaches nobody there")
 	CodeServicePortBlocked = declare("service_port_blocked",
-		"a host's firewall blocks [the service's port](metrics.md#the-test-of-the-services-port), unlike another's")
+		"a host's firewall blocks [the service's port](monitoring.md#the-test-of-the-services-port), unlike another's")
 	CodeDataDirUnwritable = declare("data_dir_unwritable",
 		"a test write to a member's `data_dir` fails")
 	CodeOutOfDescriptors = declare("out_of_descriptors",

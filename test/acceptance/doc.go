@@ -10,7 +10,7 @@
 // come from that host. Two hosts must never answer at once, as measured by a probe of each host
 // every millisecond. The exit code is 0 only then.
 //
-// With -storage, other hosts follow docs/storage.md and the recipe for PostgreSQL on a shared disk, and fence
+// With -storage, other hosts follow docs/fencing.md and the recipe for PostgreSQL on a shared disk, and fence
 // each other through simulated BMCs. No row that the client saw committed may be lost, and the file system must
 // never be mounted twice.
 //

@@ -101,7 +101,7 @@ func warns(ctx context.Context, on *lab.System, line string, texts ...string) er
 	return err
 }
 
-// acceptStorage follows docs/storage.md, and tests the recipe on a pair and then on three hosts.
+// acceptStorage follows docs/fencing.md, and tests the recipe on a pair and then on three hosts.
 func acceptStorage(ctx context.Context, deb, cache string, stdout, stderr io.Writer) error {
 	root, err := debian.Root(ctx, storageScript, cache, stdout)
 	if err != nil {

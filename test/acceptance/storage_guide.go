@@ -12,9 +12,9 @@ import (
 	"github.com/vipd/vipd/test/lab"
 )
 
-const storageGuide = "docs/storage.md"
+const storageGuide = "docs/fencing.md"
 
-// acceptStorageGuide follows docs/storage.md on two hosts and a witness.
+// acceptStorageGuide follows "Shared storage" in docs/fencing.md on two hosts and a witness.
 func acceptStorageGuide(ctx context.Context, root, deb string, stdout, stderr io.Writer) error {
 	s, err := openStorage(3, "/var/www/html", root, deb)
 	if err != nil {
@@ -72,7 +72,7 @@ func (r *reader) moveFilesToDisk(ctx context.Context) {
 		"lanplus: 1", "lanplus: 1, cipher: 3",
 	)
 	r.enter(ctx, "echo password="+bmcPassword+" | install -m 600 /dev/stdin /etc/vipd/fence.key", servers...)
-	add(ownBMCs.Replace(r.code("docs/fencing.md", "Agents", "fence_ipmilan")))
+	add(ownBMCs.Replace(r.code(storageGuide, "Agents", "fence_ipmilan")))
 
 	r.enter(ctx, r.code(storageGuide, apply, "vipd check"), r.hosts...)
 	r.session(ctx, r.code(storageGuide, apply, "vipd reload"))

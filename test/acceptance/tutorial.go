@@ -37,7 +37,7 @@ func (s *site) again(ctx context.Context) error {
 	if err := s.everywhere(ctx, "apt install apache2 ./vipd_*.deb"); err != nil {
 		return err
 	}
-	if err := s.follow(ctx, s.readme, "Form a cluster", 1); err != nil {
+	if err := s.follow(ctx, s.readme, "Form a cluster", 3); err != nil {
 		return err
 	}
 	return s.inTurn(ctx, func() error { return s.follow(ctx, s.readme, "Form a cluster", 2) })

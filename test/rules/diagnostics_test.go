@@ -72,17 +72,30 @@ func TestHidingHasNoCycles(t *testing.T) {
 	}
 }
 
-// After a merge conflict in the table, take either side and run this test with -update.
+// codeRow matches a row of the manual's table of codes: the code, its severity, its meaning and the action.
+var codeRow = regexp.MustCompile("(?m)^\\| `(\\w+)` \\| ([^|]*) \\| [^|]* \\| ([^|]*) \\|$")
+
+// The catalog has the codes and their meanings, and the page has the severities and the actions. For a new code, run this
+// test with -update, and fill in the two empty cells.
 func TestManualListsEveryCode(t *testing.T) {
-	const page, head = "../../docs/codes.md", "| code | meaning |\n|---|---|\n"
+	const page, head = "../../docs/codes.md", "| code | severity | meaning | action |\n|---|---|---|---|\n"
 	before, rest, found := strings.Cut(testkit.Read(t, page), head)
 	if !found {
 		t.Fatalf("%s has no table of codes", page)
 	}
-	_, after, _ := strings.Cut("\n"+rest, "\n\n")
+	table, after, _ := strings.Cut("\n"+rest, "\n\n")
+	type advice struct{ severity, action string }
+	written := make(map[diag.Code]advice)
+	for _, row := range codeRow.FindAllStringSubmatch(table, -1) {
+		written[diag.Code(row[1])] = advice{severity: row[2], action: row[3]}
+	}
 	var rows strings.Builder
 	for _, e := range diag.Catalog() {
-		fmt.Fprintf(&rows, "| `%s` | %s |\n", e.Code, e.Meaning)
+		a := written[e.Code]
+		if a.severity == "" || a.action == "" {
+			t.Errorf("write a severity and an action for %s into %s", e.Code, page)
+		}
+		fmt.Fprintf(&rows, "| `%s` | %s | %s | %s |\n", e.Code, a.severity, e.Meaning, a.action)
 	}
 	testkit.Golden(t, page, before+head+rows.String()+"\n"+after)
 }

@@ -140,7 +140,7 @@ func TestKubernetesInstallsWithThePackage(t *testing.T) {
 	n.typeSession(form, prompts{"vm1": n.second.terminal, "vm2": n.first.terminal, "vm3": n.plane})
 	n.second.await("it has the VIP", "ip address show eth0 | grep -F 10.11.12.10/")
 
-	n.joinSecond(n.initFirst(n.section("container.md", "With the package").span("kubeadm init")))
+	n.joinSecond(n.initFirst(n.section("recipes.md", "With the package").span("kubeadm init")))
 	client := n.startClient()
 	n.awaitHolder(n.first)
 	n.awaitQuiet(n.first.terminal, n.second.terminal)
@@ -148,7 +148,7 @@ func TestKubernetesInstallsWithThePackage(t *testing.T) {
 	n.awaitHolder(n.second)
 }
 
-func (n *nodes) podSteps() section { return n.section("container.md", "As a static pod") }
+func (n *nodes) podSteps() section { return n.section("recipes.md", "As a static pod") }
 
 // configure-node has loaded the image, and has written its name into the package's vipd-pod.yaml.
 func TestKubernetesInstallsWithThePod(t *testing.T) {

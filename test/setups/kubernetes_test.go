@@ -72,7 +72,7 @@ func (s *site) runBeside(h *lab.Host, pod *lab.Daemon, command string) {
 }
 
 func (s *site) controlPlaneSteps() section {
-	return s.section("container.md", "Test the control plane")
+	return s.section("recipes.md", "Test the control plane")
 }
 
 // awaitAPIServer waits for /livez, as kubeadm does. That passes before vipd's check of /readyz.
@@ -114,7 +114,7 @@ func TestKubernetesServesThroughTheVIP(t *testing.T) {
 		terminals[h.Name] = s.terminal(h)
 	}
 	s.typeSession(s.formSteps().block(2), terminals)
-	terminals["vm1"].awaitOutput("vipd status || true", s.section("container.md", "Kubernetes control plane").span("UN"))
+	terminals["vm1"].awaitOutput("vipd status || true", s.section("recipes.md", "Kubernetes control plane").span("UN"))
 	s.startEtcd(s.Hosts)
 	servers := map[*lab.Host]*lab.Daemon{}
 	startServer := func(h *lab.Host) {

@@ -134,7 +134,7 @@ var (
 	exSplitPair = exempt(exemption{
 		name:   "split of a pair in the mode available",
 		reason: "Not even ARP passes between the hosts, or they have not been together for 2 × detect since. The mode prefers two holders to none.",
-		limit:  "**A pair in the mode `available` can have two holders,**",
+		limit:  "**A pair in `available` mode can have two holders,**",
 	})
 	exBlindTakeover = exempt(exemption{
 		name:   "takeover without neighbours",
@@ -144,7 +144,7 @@ var (
 	exSlowClock = exempt(exemption{
 		name:   "takeover by a slow clock",
 		reason: "Until the hosts of a pair meet, only the time of day tells one of them about the other's terms.",
-		limit:  "`VIPD_TERM` can fall until the hosts meet",
+		limit:  "`VIPD_TERM` can fall until the hosts reconnect",
 	})
 	exTakeoverUndoes = exempt(exemption{
 		name:   "takeover in a pair",

@@ -1,4 +1,4 @@
-# /etc/vipd/vipd.yaml for the three hosts of a Kubernetes control plane; see docs/container.md.
+# /etc/vipd/vipd.yaml for the three hosts of a Kubernetes control plane; see docs/recipes.md.
 # Only node.address differs.
 node:
   address: 10.11.12.4

@@ -3,7 +3,7 @@
 # With two hosts, form the cluster with `vipd init --pair fence`; see docs/two-hosts.md.
 #
 # The disk is only as safe as the fencing, which has not run against real devices. Test a failover on your hardware before
-# you trust it with data, and read docs/storage.md.
+# you trust it with data, and read docs/fencing.md.
 #
 # On each host, where the user postgres must have the same UID:
 #   apt install postgresql resource-agents psmisc fence-agents ipmitool
