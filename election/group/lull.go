@@ -58,3 +58,32 @@ func (r *Replicator) awaitLull(ctx context.Context) error {
 	}
 	return ErrNotConfirmed
 }
+
+// activity counts the commits and barriers that are under way.
+type activity struct {
+	mu      sync.Mutex
+	running int
+	ended   time.Time // when the last one did
+}
+
+func (a *activity) begin() (end func()) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.running++
+	return func() {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.running--
+		a.ended = time.Now()
+	}
+}
+
+// idleAfter is how long a caller may take between a barrier and the commit that follows from it.
+const idleAfter = 5 * time.Millisecond
+
+// IsIdle reports whether this leader is not adding an entry. Raft's last index does not show one that it is still writing.
+func (r *Replicator) IsIdle() bool {
+	r.busy.mu.Lock()
+	defer r.busy.mu.Unlock()
+	return r.busy.running == 0 && time.Since(r.busy.ended) >= idleAfter
+}

@@ -44,6 +44,7 @@ type Replicator struct {
 	late    sync.WaitGroup // commits that may outlive CommitUnlessHung
 	applied atomic.Uint64  // the term of the last barrier that has succeeded
 	lulls   lulls
+	busy    activity
 }
 
 // NewReplicator returns the replicator of a group.
@@ -71,6 +72,7 @@ func (r *Replicator) CommitNow(ctx context.Context, c cluster.Command) error {
 	if err := r.diskFailure(); err != nil { // or the entry would take effect whenever the disk is repaired
 		return err
 	}
+	defer r.busy.begin()()
 	f := r.group.Raft.Apply(body, CommitTimeout)
 	if err := r.AwaitFuture(ctx, f); err != nil {
 		return fmt.Errorf("replicate: %w", err)
@@ -119,6 +121,7 @@ func (r *Replicator) BarrierNow(ctx context.Context) error {
 	if err := r.diskFailure(); err != nil {
 		return err
 	}
+	defer r.busy.begin()()
 	err := r.AwaitFuture(ctx, r.group.Raft.Barrier(CommitTimeout))
 	if err == nil {
 		r.applied.Store(term)

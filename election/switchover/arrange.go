@@ -19,7 +19,7 @@ import (
 // member that is ahead. The holder serves until that election can finish without a write:
 //
 //   - The candidate and a quorum have reserved its term (reserve.go).
-//   - The candidate has the whole log, and all of it is committed, so that no voter is busy with an entry.
+//   - They have the whole log, so that none of them is busy with an entry.
 //   - No other entry follows meanwhile, see [group.Replicator.BeginLull].
 
 // ErrNoElection says that an election could not finish, whoever stands.
@@ -101,27 +101,32 @@ func (v *Mover) otherSuccessor(ctx context.Context, t *turnout, to cluster.Membe
 	return other, err == nil
 }
 
-// awaitElectable waits, for at most limit, until candidate can be elected without a write.
+// awaitElectable waits until candidate can be elected without a write. After limit, it fails if the candidate is not
+// ready. Otherwise it then accepts voters that are still busy with entries, which only delays the election.
 func (v *Mover) awaitElectable(ctx context.Context, t *turnout, candidate raft.ServerID, limit time.Duration) error {
 	g := v.group
 	began := time.Now()
+	needed := g.Raft.LastIndex()
 	for n := 0; ; n++ {
-		hasQuorum, mayGetQuorum := t.quorum(g.Reachable)
+		isLate := time.Since(began) >= limit
+		if !isLate {
+			needed = g.Raft.LastIndex()
+		}
+		hasLog := func(id raft.ServerID) bool { return id == g.Self || g.Guard.Matched(id) >= needed }
+		hasQuorum, mayGetQuorum := t.quorum(g.Reachable, func(id raft.ServerID) bool { return isLate || hasLog(id) })
 		answered, failure := t.answer(candidate)
-		last := g.Raft.LastIndex()
-		hasLog := candidate == g.Self || g.Guard.Matched(candidate) >= last
+		isReady := answered && hasLog(candidate)
+		isQuiet := isLate || v.replicator.IsIdle() || g.Data.Condition().Hangs // a hung entry reaches no other member
 		switch {
 		case !g.Leading():
 			return cluster.ErrNoLeader
 		case failure != nil:
 			return failure
-		case !mayGetQuorum:
-			return ErrNoElection
-		case answered && hasLog && hasQuorum && g.Raft.CommitIndex() >= last:
+		case isReady && hasQuorum && isQuiet:
 			return nil
-		case time.Since(began) >= limit && (!answered || !hasLog):
+		case isLate && !isReady:
 			return errCandidateLags
-		case time.Since(began) >= group.CommitTimeout:
+		case !mayGetQuorum, time.Since(began) >= group.CommitTimeout:
 			return ErrNoElection
 		}
 		if !wait.Sleep(ctx, wait.Backoff(n/8, time.Millisecond, 20*time.Millisecond)) {

@@ -118,9 +118,9 @@ func (t *turnout) answer(id raft.ServerID) (answered bool, err error) {
 	return answered, err
 }
 
-// quorum reports whether enough voters are ready, or else whether more answers may change that. A voter that is no host
+// quorum reports whether enough voters have reserved the term and are idle, or else whether that may change. A voter that is no host
 // has no disk to wait for. It counts once the hosts in contact have answered, since those vote sooner than a store.
-func (t *turnout) quorum(reachable func(raft.ServerID) bool) (isReady, isOpen bool) {
+func (t *turnout) quorum(reachable, isIdle func(raft.ServerID) bool) (isReady, isOpen bool) {
 	missing := len(t.voters)/2 + 1
 	stored := 0
 	awaited := 0
@@ -129,9 +129,9 @@ func (t *turnout) quorum(reachable func(raft.ServerID) bool) (isReady, isOpen bo
 		switch answered, err := t.answer(id); {
 		case lease.IsStored(id):
 			stored++
-		case answered && err == nil:
+		case err != nil:
+		case answered && isIdle(id):
 			missing--
-		case answered:
 		case reachable(id):
 			awaited++
 		default:
