@@ -29,7 +29,13 @@ type Handlers struct {
 
 // Route registers the peer calls of the group.
 func (v *Mover) Route(r *rpc.Router, h Handlers) {
-	HandOverCall.Handle(r, h.Move)
+	HandOverCall.Handle(r, func(ctx context.Context, m Move) (Moved, error) {
+		moved, err := h.Move(ctx, m)
+		if to, _, found := v.group.Find(moved.To); found {
+			moved.WriteTime = v.group.Guard.WriteTime(to.ID)
+		}
+		return moved, err
+	})
 	ReadyCall.Handle(r, v.answerReady)
 	PrepareCall.Handle(r, func(ctx context.Context, _ rpc.None) error { return h.Prepare(ctx) })
 	apiTiming.Handle(r, func(_ context.Context, of Rhythm) (time.Duration, error) { return h.Timing(of), nil })

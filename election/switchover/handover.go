@@ -68,6 +68,8 @@ type Move struct {
 type Moved struct {
 	To      string `json:"to,omitempty"`         // the name of the member that was told to take over
 	HookErr string `json:"hook_error,omitempty"` // error of the script that stops the service
+	// WriteTime is how long the last entries have taken on that member's disk; 0 if that is not known.
+	WriteTime time.Duration `json:"write_time,omitempty"`
 }
 
 // Prepare makes the successor warm up the service before this member stops it, and waits for the successor's answer.

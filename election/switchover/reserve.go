@@ -15,8 +15,8 @@ import (
 )
 
 // This file has the voters write for a planned election while the holder still serves. Each reserves the election's
-// term, and can then vote in it without its disk, see [lease.Ballot.Reserve]. Once the term has a leader, each settles
-// by itself: it stores its true term and vote.
+// term, and can then vote in it without its disk, see [lease.Ballot.Reserve]. Once the history has the term's holder, each
+// settles by itself: it stores its true term and vote. Any sooner, those writes would delay a start that needs a commit.
 
 // reservationLifetime is how long a member waits for the election. A holder that takes longer to stop its service gets
 // an election with writes.
@@ -43,7 +43,7 @@ func (m *Disks) SettleLoop(ctx context.Context) {
 		term := m.group.Ballot.Reserved()
 		if term == 0 {
 			changed = nil
-		} else if m.group.Raft.CurrentTerm() >= term && m.group.Leader() != "" {
+		} else if m.group.Machine.State().History.Last().Term >= term {
 			m.Settle(term)
 			continue
 		}

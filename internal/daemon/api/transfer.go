@@ -56,7 +56,7 @@ func (g *GroupServer) Transfer(ctx context.Context, t control.Transfer) (control
 		return control.Moved{}, feature.WithExitCode(g.ExplainRefusal(ctx, err))
 	}
 	m := handOver{from: s.Leader.Name, to: moved.To, term: s.Term, began: began, cloudTimeout: g.cloudTimeout()}
-	m.diskTime = startWrites * g.Node.DiskSpeed().Slowest
+	m.diskTime = startWrites * max(g.Node.DiskSpeed().Slowest, moved.WriteTime)
 	answer, err := m.awaitOutcome(ctx, g.Node.AskPatiently)
 	if err == nil && moved.HookErr != "" {
 		err = &control.Error{
