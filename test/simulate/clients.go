@@ -50,7 +50,7 @@ func (w *world) inspectClients() {
 			v.ailing = true
 		case v.failed:
 			started := d != nil && d.script.up && d.script.running == ""
-			if v.failed = false; started && h.kernel.armed && !h.isStalled() && (file.Cloud == nil || h.hasCloudAddresses()) {
+			if v.failed = false; started && h.kernel.armed && !h.isStalled() && !h.isUnplugged() && (file.Cloud == nil || h.hasCloudAddresses()) {
 				v.served = d
 			}
 		}

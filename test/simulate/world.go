@@ -166,7 +166,8 @@ func (w *world) checkGates(h *host, opens bool) {
 			open = append(open, fmt.Sprintf("%s for another %s", other.name, other.kernel.deadline.Sub(now)))
 		}
 	}
-	if len(open) > 1 && !w.hasVIP() { // no probe can tell that the peer leads it
+	// No probe can tell that a host leads a group in which it has no VIP, and such a host answers no client.
+	if len(open) > 1 && w.vips != nil && slices.ContainsFunc(w.hosts, func(h *host) bool { return len(h.kernel.gated) == 0 }) {
 		w.pairing.noteSplit()
 	}
 	w.doubled = w.doubled || len(open) > 1
