@@ -108,3 +108,22 @@ func TestRestartReportsThePauseThatClientsSeeOnSlowDisks(t *testing.T) {
 		}
 	})
 }
+
+// The record of a holder that was ineligible for a moment stays so while its disk is slow.
+func TestSuccessorOfAHolderWithAStaleRecordDoesNotProbe(t *testing.T) {
+	wired(t, Profile{Nodes: 3, Detect: 200 * time.Millisecond}, func(r *rig) {
+		time.Sleep(5 * time.Second)
+		reporter := r.vm1.session().node.Reporter
+		stale := reporter.Reported()
+		stale.Able = false
+		r.must(reporter.Send(r.t.Context(), stale))
+		r.stallDisk(r.vm1)
+		r.throughout(10*r.detect, "vm1 serves", r.vm1.isServing)
+		if s := r.vm2.session().node.Status(); s.Leader.Name != "vm1" || s.Leader.Able {
+			r.t.Fatalf("vm2 knows the leader as %+v", s.Leader)
+		}
+		r.vm1.retire()
+		r.within(4*r.detect, "vm2 has the lease", func() bool { return r.vm2.session().node.Lease().Held })
+		r.within(100*time.Millisecond, "vm2 answers", r.answers)
+	})
+}

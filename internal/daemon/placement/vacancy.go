@@ -103,12 +103,9 @@ func (g *Placer) watchVacancy(ctx context.Context) error {
 		pause := time.Hour
 		switch {
 		case cleared && v.since.IsZero():
-		case cleared && time.Since(v.since) < limit:
-			pause = limit - time.Since(v.since)
-		// The group has been without a holder for longer than a failover takes. Another machine may have got the VIPs
-		// meanwhile.
-		case cleared:
-			g.Permit.SetVacant(false)
+		// The leader is asked halfway, so that the rest of the limit still covers a failover.
+		case cleared && time.Since(v.since) < limit/2:
+			pause = limit/2 - time.Since(v.since)
 		// While a member serves the VIPs, a probe would only find that member. The member's service is the evidence
 		// instead.
 		case g.Vouched() || g.servedByPeer(ctx, s):
@@ -117,6 +114,12 @@ func (g *Placer) watchVacancy(ctx context.Context) error {
 			v = sightings{}
 			unconfirmed = 0
 			continue
+		case cleared && time.Since(v.since) < limit:
+			pause = limit - time.Since(v.since)
+		// The group has been without a holder for longer than a failover takes. Another machine may have got the VIPs
+		// meanwhile.
+		case cleared:
+			g.Permit.SetVacant(false)
 		case wanted || k.owner.Load() != nil:
 			if g.probeOwners(ctx, &v) {
 				continue
@@ -151,9 +154,9 @@ func vacancyLimit(s cluster.Status) time.Duration {
 	return max(vacancyDetects*s.Detect, time.Second)
 }
 
-// servedByPeer reports whether another member holds the VIPs.
+// servedByPeer reports whether another member holds the VIPs. It asks the leader, whose record may be out of date.
 func (g *Placer) servedByPeer(ctx context.Context, s cluster.Status) bool {
-	if s.Leader.ID == "" || s.Leader.ID == s.ID || !s.Leader.Able {
+	if s.Leader.ID == "" || s.Leader.ID == s.ID {
 		return false
 	}
 	s = g.Node.Ask(ctx)
