@@ -26,6 +26,7 @@ func (settled) Term() uint64                      { return 7 }
 func (settled) Campaigning(uint64) bool           { return false }
 func (settled) Leading(uint64) bool               { return true }
 func (settled) LastIndex() uint64                 { return 0 }
+func (settled) LastEntry() (index, term uint64)   { return 0, 0 }
 func (settled) Snapshot() (index, term uint64)    { return 0, 0 }
 func (settled) IsPast(_, _ uint64) bool           { return false }
 func (settled) Forget(uint64) error               { return nil }

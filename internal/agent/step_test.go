@@ -234,6 +234,10 @@ func (s *scenario) others(word, rest string, err error) Event {
 		return Found{Request: s.request(), Err: errors.New("no other healthy member is in contact")}
 	case "prepared":
 		return Prepared{ID: s.preparing, Err: err}
+	case "prepared-instead":
+		return Prepared{ID: s.preparing, Instead: &cluster.Member{Name: rest, Healthy: true}}
+	case "unarranged":
+		return Prepared{ID: s.preparing, Err: errors.New(rest), Unarranged: true}
 	case "prepared-late":
 		return Prepared{ID: s.preparing - 1, Err: err}
 	case "waited-late":
@@ -328,6 +332,9 @@ func describe(a Action) string {
 			map[lease.Fitness]string{lease.Unwell: ", unhealthy if necessary"}[a.Least]
 	case Prepare:
 		what := map[[2]bool]string{{true, true}: "prepare", {false, true}: "look again", {false, false}: "record"}[[2]bool{a.Warm, a.Recheck}]
+		if a.Arranged {
+			what += ", without a write,"
+		}
 		return fmt.Sprintf("%s to hand over to %s: %s", what, a.To.Name, a.Reason) +
 			map[cluster.Cause]string{cluster.ByOperator: " (by an operator)"}[a.Cause]
 	case AwaitProbes:

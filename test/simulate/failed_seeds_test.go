@@ -46,6 +46,10 @@ var failedSeeds = []struct {
 	{"slow", 344412361},    // a named group had a vip.announce_rate that the bound of the failover did not count
 	{"fencing", 491238784}, // a confirmation that had waited for a leader covered a stop that failed meanwhile
 	{"", 913533724},        // with grace and without fencing, a host recorded a release after a failed stop hook
+	{"slow", 100},          // a planned election began while a voter was still writing an entry
+	{"slow", 127},          // `vipd transfer` allowed for its own host's disk, and not for the successor's
+	{"pair", 101},          // the simulator expected a probe to find a holder that has no VIP in the group
+	{"pair", 104},          // the simulator counted clients as served by a host without a cable
 }
 
 func TestSeedsThatHaveFailed(t *testing.T) {

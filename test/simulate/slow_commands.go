@@ -12,7 +12,7 @@ import (
 
 // stalledCommands returns the commands that need an election or change the voters, in this kind of cluster.
 func (r slowRound) stalledCommands() []func(*nemesis) {
-	commands := []func(*nemesis){(*nemesis).transfer, (*nemesis).drill, (*nemesis).rotate}
+	commands := []func(*nemesis){(*nemesis).transfer, (*nemesis).drill, (*nemesis).rotate, restartHolder}
 	switch {
 	case r.profile.Stored:
 		return append(commands, removeWitness)
@@ -20,6 +20,19 @@ func (r slowRound) stalledCommands() []func(*nemesis) {
 		return append(commands, changeMode)
 	}
 	return append(commands, (*nemesis).remove, (*nemesis).remove, (*nemesis).leave)
+}
+
+// restartHolder runs `vipd restart` on the holder, whose new process starts quickly.
+func restartHolder(n *nemesis) {
+	d := n.serving(false)
+	if d == nil {
+		return
+	}
+	n.mu.Lock()
+	d.host.restarted.startTime = n.detect / 20
+	d.host.restarted.fails = false
+	n.mu.Unlock()
+	n.command(d, "restart", d.restart, func(error) {})
 }
 
 // commandDuringStall runs a command while one standby, all standbys or all hosts cannot write. If the cluster could spare

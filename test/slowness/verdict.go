@@ -162,6 +162,8 @@ func (c cell) judgeMove(r result) (verdict, string) {
 		return lost, "nobody serves at the end"
 	case moves && !ours.moved:
 		return lost, "the VIP did not move"
+	case !moves && ours.said != "":
+		return lost, "the restart has failed"
 	case !moves && ours.moved:
 		return lost, "the VIP moved"
 	case ours.outage > limit:
