@@ -202,6 +202,9 @@ func TestStandbyThatCannotWriteSupportsALaterHolder(t *testing.T) {
 		transfer(t, hosts[0], "vm2")
 		haltAll(t, hosts[:1])
 		mustKeepLease(t, hosts[1], 30*time.Second)
+		if s := hosts[2].node.Ask(t.Context()); s.Leader.Name != "vm2" || s.Holding == nil || !s.Holding.Held {
+			t.Errorf("its status has the leader %q, and %+v", s.Leader.Name, s.Holding)
+		}
 		hosts[2].drive.repair()
 		haltAll(t, hosts[1:])
 	})
@@ -293,6 +296,20 @@ func TestDefaultPairKeepsItsHolderIfOnlyAnOperatorCouldReplaceIt(t *testing.T) {
 		_, err := arrange(t.Context(), hosts[0], "vm2", func() { hosts[0].drive.hang("any") })
 		if !errors.Is(err, switchover.ErrNoElection) {
 			t.Errorf("the holder would give the VIP up: %v", err)
+		}
+		hosts[0].drive.repair()
+		haltAll(t, hosts)
+	})
+}
+
+func TestHolderThatCannotWriteHandsOverWithoutItsDisk(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		hosts := formVoters(t, 3)
+		hosts[0].drive.hang("any")
+		mustBeBrief(t, unheldDuring(t, hosts, func() { transfer(t, hosts[0], "vm3") }))
+		if !hosts[2].node.Lease().Held {
+			t.Error("vm3 does not hold")
 		}
 		hosts[0].drive.repair()
 		haltAll(t, hosts)

@@ -80,7 +80,7 @@ func TestAHostJoinsThoughTheAddressMovesMeanwhile(t *testing.T) {
 			_, err := late.join(hosts[0])
 			joined <- err
 		}()
-		await(t, "it hears the leader", func() bool { return late.node.group.View.Leader() != "" })
+		await(t, "it hears the leader", func() bool { return late.node.group.LeaderAddress() != "" })
 		if _, err := hosts[0].node.Mover.Move(t.Context(), switchover.Move{Target: "vm2", Cause: cluster.ByOperator}); err != nil {
 			t.Fatal(err)
 		}

@@ -378,7 +378,9 @@ func (n *Node) shutDown() error {
 	n.role.close()
 	n.group.Guard.Drain()
 	n.background.Wait()
-	n.disks.Settle(math.MaxUint64) // last, since no further reservation can follow
+	// This comes last, when no further reservation can follow. A term that cannot be written ends its goroutine.
+	n.background.Go(func() { n.disks.Settle(math.MaxUint64) })
+	n.background.Wait()
 	err = errors.Join(err, n.store.Close())
 	select {
 	case <-n.host.joiner.HasLeft():

@@ -87,10 +87,27 @@ func (g *Group) StepDown(term uint64, reason string) {
 	}
 }
 
-// Leader returns the leader as raft knows it; empty without a leader.
+// Leader returns the leader that this member knows; empty without a leader.
 func (g *Group) Leader() raft.ServerID {
-	_, id := g.Raft.LeaderWithID()
+	_, id := g.leader()
 	return id
+}
+
+// LeaderAddress returns the address of [Group.Leader].
+func (g *Group) LeaderAddress() string {
+	address, _ := g.leader()
+	return string(address)
+}
+
+// leader returns Raft's leader. While a write hangs Raft learns of no new one, so the heartbeats count instead.
+func (g *Group) leader() (raft.ServerAddress, raft.ServerID) {
+	if g.Data.Condition().Hangs {
+		if heard, id := g.Protocol.LastHeard(); id != g.Self && heard != 0 && g.Now().Sub(heard) < g.Detect() {
+			server, _, _ := g.Find(string(id))
+			return server.Address, id
+		}
+	}
+	return g.Raft.LeaderWithID()
 }
 
 // Candidates returns the other voters, most recent contact first.

@@ -227,6 +227,11 @@ func (g *Guard) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *ra
 	return g.wire.TimeoutNow(id, target, &stamped, resp)
 }
 
+// CallSuccessor is [Guard.TimeoutNow] for a leader whose Raft waits for its disk, and so would never send the request.
+func (g *Guard) CallSuccessor(id raft.ServerID, target raft.ServerAddress) error {
+	return g.TimeoutNow(id, target, &raft.TimeoutNowRequest{RPCHeader: g.header()}, new(raft.TimeoutNowResponse))
+}
+
 // stamp prefixes the sender's ID in a TimeoutNow request with the term in which
 // the sender abdicated. Raft's own request has no term, so members would obey a
 // stale one.

@@ -96,16 +96,6 @@ func (v *View) Term() uint64 {
 	return 0
 }
 
-// Leader returns the address of the leader; empty without a leader.
-func (v *View) Leader() string {
-	r := v.raft.Load()
-	if r == nil {
-		return ""
-	}
-	address, _ := r.LeaderWithID()
-	return string(address)
-}
-
 // Campaigning reports whether Raft is a candidate whose next term would be term. A candidate requests pre-votes for
 // that term without entering it.
 func (v *View) Campaigning(term uint64) bool {

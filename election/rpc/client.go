@@ -160,7 +160,7 @@ func (c Client) limitRetry(ctx context.Context, cancel context.CancelCauseFunc, 
 	isOnlySlow := func() bool {
 		heard, _ := g.Protocol.LastHeard()
 		inContact := g.View.Leading(term) || g.Now().Sub(heard) < g.Detect()
-		return r.Leader && inContact && g.View.Leader() == address && g.View.Term() == term
+		return r.Leader && inContact && g.LeaderAddress() == address && g.View.Term() == term
 	}
 	pause := group.BriefTimeout + 2*g.Detect()
 	for wait.Sleep(ctx, pause) && time.Now().Before(end) && isOnlySlow() {
@@ -171,9 +171,9 @@ func (c Client) limitRetry(ctx context.Context, cancel context.CancelCauseFunc, 
 // watchLeader cancels an RPC when the leader changes, unless the new leader is
 // the host at address.
 func (c Client) watchLeader(ctx context.Context, cancel context.CancelCauseFunc, address string) {
-	was := c.group.View.Leader()
+	was := c.group.LeaderAddress()
 	if c.group.Changed.Until(ctx, func() bool {
-		now := c.group.View.Leader()
+		now := c.group.LeaderAddress()
 		return now != "" && now != was && now != address
 	}) {
 		cancel(cluster.ErrNoLeader)

@@ -38,11 +38,11 @@ func (e Endpoint[Request, Response]) callByDetour(ctx context.Context, p *Peers,
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	lost := p.group.View.Leader()
+	lost := p.group.LeaderAddress()
 	servers := p.group.View.Configuration().Servers
 	go func() {
 		p.group.Changed.Until(ctx, func() bool {
-			now := p.group.View.Leader()
+			now := p.group.LeaderAddress()
 			return now != "" && now != lost
 		})
 		cancel()
@@ -141,7 +141,7 @@ func (p *Peers) RouteDetour(r *Router, dial peerport.Dialer) {
 // serveDetour connects a member to the leader, and to no other address, for the time of one call.
 func (p *Peers) serveDetour(dial peerport.Dialer) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		to := p.group.View.Leader()
+		to := p.group.LeaderAddress()
 		if to == "" || to != r.URL.Query().Get("to") {
 			answer(w, nil, cluster.ErrNoLeader)
 			return

@@ -68,7 +68,7 @@ func (p *Peers) callLeader(ctx context.Context, r Route, in, out any) error {
 	if err := p.CheckMember(); err != nil {
 		return err
 	}
-	address := p.group.View.Leader()
+	address := p.group.LeaderAddress()
 	if address == "" {
 		return cluster.ErrNoLeader
 	}

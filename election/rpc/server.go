@@ -87,7 +87,7 @@ func onLeader[In, Out any](m *group.Group, f func(context.Context, In) (Out, err
 		if m.Leading() {
 			return f(ctx, in)
 		}
-		if leader, id := m.Raft.LeaderWithID(); leader != "" && id != m.Self {
+		if leader := m.LeaderAddress(); leader != "" && m.Leader() != m.Self {
 			return out, redirect(leader)
 		}
 		return out, cluster.ErrNoLeader

@@ -113,10 +113,12 @@ func (v *Mover) awaitElectable(ctx context.Context, t *turnout, candidate raft.S
 			needed = g.Raft.LastIndex()
 		}
 		hasLog := func(id raft.ServerID) bool { return id == g.Self || g.Guard.Matched(id) >= needed }
-		hasQuorum, mayGetQuorum := t.quorum(g.Reachable, func(id raft.ServerID) bool { return isLate || hasLog(id) })
+		hangs := g.Data.Condition().Hangs
+		isAwaited := func(id raft.ServerID) bool { return g.Reachable(id) && (id != g.Self || !hangs) }
+		hasQuorum, mayGetQuorum := t.quorum(isAwaited, func(id raft.ServerID) bool { return isLate || hasLog(id) })
 		answered, failure := t.answer(candidate)
 		isReady := answered && hasLog(candidate)
-		isQuiet := isLate || v.replicator.IsIdle() || g.Data.Condition().Hangs // a hung entry reaches no other member
+		isQuiet := isLate || v.replicator.IsIdle() || hangs // a hung entry reaches no other member
 		switch {
 		case !g.Leading():
 			return cluster.ErrNoLeader

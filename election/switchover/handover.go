@@ -154,7 +154,7 @@ func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) er
 	// its gate may open at once (Rule "abdication").
 	v.group.StepDown(term, "switchover to "+to.Name)
 	defer v.group.Guard.SuspendElectionTimeout()() // Raft would give the transfer up after T
-	failed := v.replicator.Outcome(v.group.Raft.LeadershipTransferToServer(raft.ServerID(to.ID), raft.ServerAddress(to.Address)))
+	failed := v.callSuccessor(raft.ServerID(to.ID), raft.ServerAddress(to.Address))
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	go func() { cancel(v.awaitTimeout(ctx, raft.ServerID(to.ID), term)) }()
@@ -175,10 +175,22 @@ func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) er
 			// Raft reports success once this member has left its term, which may be before the successor is elected.
 			failed = nil
 		case <-changed:
+		case <-time.After(pollInterval): // nothing signals a leader that only the heartbeats show
 		case <-ctx.Done():
 			return fmt.Errorf("hand over to %s: nobody has taken over: %w", to.Name, context.Cause(ctx))
 		}
 	}
+}
+
+// callSuccessor tells a member to take over, and returns a channel for the result. Raft does that only once its own write
+// has completed. If that hangs and the others need no vote from this member, they are told without Raft.
+func (v *Mover) callSuccessor(id raft.ServerID, address raft.ServerAddress) <-chan error {
+	if !v.group.Data.Condition().Hangs || !v.disks.proven.Load() {
+		return v.replicator.Outcome(v.group.Raft.LeadershipTransferToServer(id, address))
+	}
+	result := make(chan error, 1)
+	result <- v.group.Guard.CallSuccessor(id, address)
+	return result
 }
 
 // handOverWrites is how many writes one after the other a switchover may wait for after the abdication, if they were not

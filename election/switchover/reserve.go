@@ -22,7 +22,7 @@ import (
 // an election with writes.
 const reservationLifetime = 30 * time.Second
 
-// reserve reserves a term on this member. It fails as soon as the disk counts as hung.
+// reserve reserves a term on this member. It fails on a disk that hangs.
 func (m *Disks) reserve(ctx context.Context, term uint64) error {
 	if err := raftio.CheckTerm(term+1, m.group.Raft.CurrentTerm()); err != nil {
 		return err
@@ -66,7 +66,7 @@ func (m *Disks) Settle(upTo uint64) {
 	}
 }
 
-// SettleNow settles any reservation. It fails as soon as the disk counts as hung.
+// SettleNow settles any reservation. It fails on a disk that hangs.
 func (m *Disks) SettleNow(ctx context.Context) error {
 	if m.group.Ballot.Reserved() == 0 {
 		return nil

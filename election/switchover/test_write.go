@@ -42,17 +42,17 @@ func (m *Disks) Route(r *rpc.Router) {
 	})
 }
 
-// awaitWrite runs a write to this member's log file. It fails as soon as the disk counts as hung, and if the disk has no
-// room for more than that.
+// awaitWrite runs a write to this member's log file. It fails once [Disks.isHopeless], and if the disk has no room
+// for more than that.
 func (m *Disks) awaitWrite(ctx context.Context, write func() error) error {
-	if m.group.Data.Condition().Hangs { // or each call would leave a goroutine behind
+	if m.isHopeless() { // or each call would leave a goroutine behind
 		return m.whyHung()
 	}
 	written := make(chan error, 1)
 	m.background.Go(func() { written <- cmp.Or(write(), m.group.Data.CheckRoom()) })
 	poll := time.NewTicker(pollInterval)
 	defer poll.Stop()
-	for !m.group.Data.Condition().Hangs {
+	for !m.isHopeless() {
 		select {
 		case err := <-written:
 			return err
@@ -62,6 +62,14 @@ func (m *Disks) awaitWrite(ctx context.Context, write func() error) error {
 		}
 	}
 	return m.whyHung()
+}
+
+// isHopeless reports whether a write has failed, or has hung for half as long again as the limit. On the slowest disks a
+// write that grows the file can just exceed that limit, which is no reason to refuse a command.
+func (m *Disks) isHopeless() bool {
+	c := m.group.Data.Condition()
+	speed := m.group.Data.Speed()
+	return c.Failure != nil || (c.Hangs && !speed.Stalled.IsZero() && time.Since(speed.Stalled) >= speed.Limit*3/2)
 }
 
 // whyHung returns the error of a test write on a disk that counts as hung.

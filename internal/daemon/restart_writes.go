@@ -48,7 +48,9 @@ func (h *host) suspendWrites(ctx context.Context, groups []*group) (resume func(
 			probes = append(probes, p.Timer.Suspend(ctx))
 		}
 	}
-	err = suspending.Wait()
+	if err = suspending.Wait(); err != nil { // the next attempt is refused if the disk goes on hanging
+		err = busyError{err}
+	}
 	return func() {
 		for _, resume := range append(resumes, probes...) {
 			resume()
