@@ -162,14 +162,13 @@ func TestSuccessorThatCannotWriteIsPassedOver(t *testing.T) {
 	}
 }
 
-func TestHolderWhoseServiceHasFailedWaitsASecondForItsSuccessor(t *testing.T) {
+func TestUnhealthyHolderWaitsBrieflyForAStalledSuccessor(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		hosts := formVoters(t, 3)
-		hosts[0].node.store.SetUrgent(true)
 		began := time.Now()
 		to, err := arrange(t.Context(), hosts[0], "", func() { hosts[1].drive.hang("any") })
-		if took := time.Since(began); err != nil || to.Name != "vm3" || took > 1100*time.Millisecond {
+		if took := time.Since(began); err != nil || to.Name != "vm3" || took > 200*time.Millisecond {
 			t.Errorf("the successor is %s after %s: %v", to.Name, took, err)
 		}
 		hosts[1].drive.repair()
@@ -304,14 +303,40 @@ func TestDefaultPairKeepsItsHolderIfOnlyAnOperatorCouldReplaceIt(t *testing.T) {
 
 func TestHolderThatCannotWriteHandsOverWithoutItsDisk(t *testing.T) {
 	t.Parallel()
+	faults := map[string]func(*drive){
+		"a stall":    func(d *drive) { d.hang("any") },
+		"a full log": func(d *drive) { d.logFull.Store(true) },
+	}
+	for name, fault := range faults {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				hosts := formVoters(t, 3)
+				fault(hosts[0].drive)
+				mustBeBrief(t, unheldDuring(t, hosts, func() { transfer(t, hosts[0], "vm3") }))
+				if !hosts[2].node.Lease().Held {
+					t.Error("vm3 does not hold")
+				}
+				hosts[0].drive.repair()
+				hosts[0].drive.logFull.Store(false)
+				haltAll(t, hosts)
+			})
+		})
+	}
+}
+
+func TestHolderThatCannotWriteStaysIfAStandbyCannotEither(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		hosts := formVoters(t, 3)
-		hosts[0].drive.hang("any")
-		mustBeBrief(t, unheldDuring(t, hosts, func() { transfer(t, hosts[0], "vm3") }))
-		if !hosts[2].node.Lease().Held {
-			t.Error("vm3 does not hold")
+		_, err := arrange(t.Context(), hosts[0], "", func() {
+			hosts[0].drive.logFull.Store(true)
+			hosts[2].drive.fail(noRoom)
+		})
+		if !errors.Is(err, switchover.ErrNoElection) {
+			t.Errorf("the holder would give the VIP up: %v", err)
 		}
-		hosts[0].drive.repair()
+		hosts[0].drive.logFull.Store(false)
+		hosts[2].drive.fail(nil)
 		haltAll(t, hosts)
 	})
 }

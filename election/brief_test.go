@@ -38,20 +38,3 @@ func TestAHostWithManyFailingChecksIsHeardAndHandsOver(t *testing.T) {
 		haltAll(t, hosts)
 	})
 }
-
-func TestWhatCannotBeRecordedIsNoReasonToStayOnceOthersCanWrite(t *testing.T) {
-	t.Parallel()
-	bubble(t, func(t *testing.T) {
-		_, hosts := form(t, 3, defaultDetect)
-		hosts[0].drive.fail(noRoom)
-		if err := hosts[0].node.Mover.Intend("its check fails", cluster.ByItself); err == nil {
-			t.Error("it may leave before another host has shown that it can write")
-		}
-		time.Sleep(hangTime(defaultDetect) * 3 / 4)
-		if err := hosts[0].node.Mover.Intend("its check fails", cluster.ByItself); err != nil {
-			t.Errorf("it must stay: %v", err)
-		}
-		hosts[0].drive.fail(nil)
-		haltAll(t, hosts)
-	})
-}

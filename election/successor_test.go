@@ -12,7 +12,7 @@ import (
 )
 
 // The quickest standby completes an entry's majority, so all others lag for a moment after each write.
-func TestSuccessorWaitsBrieflyForTheBestMemberToCatchUp(t *testing.T) {
+func TestUnhealthyHolderWaitsBrieflyForTheBestMemberToCatchUp(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -30,7 +30,11 @@ func TestSuccessorWaitsBrieflyForTheBestMemberToCatchUp(t *testing.T) {
 				time.Sleep(test.detect)
 				hosts[1].drive.slow(test.latency)
 				write(hosts[0])
-				if to, err := hosts[0].node.Mover.Successor(t.Context(), "", lease.Ready); err != nil || to.Name != test.want {
+				to, err := hosts[0].node.Mover.Successor(t.Context(), "", lease.Ready)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if to, err = hosts[0].node.Mover.Arrange(t.Context(), to, switchover.Move{}); err != nil || to.Name != test.want {
 					t.Errorf("got %q, %v; want %s", to.Name, err, test.want)
 				}
 				hosts[1].drive.slow(0)

@@ -32,18 +32,23 @@ var errCandidateLags = errors.New("it does not store the log")
 // The result is the member to hand over to. That is another than to if m names none, and to cannot write.
 func (v *Mover) Arrange(ctx context.Context, to cluster.Member, m Move) (cluster.Member, error) {
 	err := v.beforeElection(ctx, v.group.Raft.CurrentTerm()+1, func(ctx context.Context, t *turnout) (err error) {
-		if err := v.Intend(m.Reason, m.Cause); err != nil {
+		// If only this member cannot write, the reservations show whether the others can do without it.
+		err = v.Intend(m.Reason, m.Cause) //nolint:contextcheck // the commit has a timeout of its own
+		if err != nil && !errors.Is(err, group.ErrOwnDisk) {
 			return err
 		}
 		// A holder that cannot serve makes way even then, so that an operator may confirm the takeover.
-		if isAsked := m.Cause != cluster.ByItself || m.Target != ""; isAsked && v.disks.awaitsOperator() {
+		if !m.isUrgent() && v.disks.awaitsOperator() {
 			return ErrNoElection
 		}
-		to, err = v.awaitSuccessor(ctx, t, to, m.Target == "")
+		to, err = v.awaitSuccessor(ctx, t, to, m)
 		return err
 	})
 	return to, err
 }
+
+// isUrgent reports whether the holder hands over by itself, because it cannot serve.
+func (m Move) isUrgent() bool { return m.Cause == cluster.ByItself && m.Target == "" }
 
 // ArrangeOwn blocks until this leader can be elected again in term without a write. It fails if it cannot.
 func (v *Mover) ArrangeOwn(ctx context.Context, term uint64) error {
@@ -70,35 +75,43 @@ func (v *Mover) beforeElection(ctx context.Context, term uint64, await func(cont
 	return err
 }
 
-// awaitSuccessor waits until to is electable, or if mayChange is set, another member that can take over. It turns to
-// that one when to has failed, or has taken as long as a write that hangs. A holder whose service has failed so waits
-// for only a second on fast disks.
-func (v *Mover) awaitSuccessor(ctx context.Context, t *turnout, to cluster.Member, mayChange bool) (cluster.Member, error) {
+// awaitSuccessor waits until to is electable, or another member that can take over if m names none. It turns to that
+// one when to has failed, or has taken as long as a write that hangs. While clients are not served, it waits only briefly.
+func (v *Mover) awaitSuccessor(ctx context.Context, t *turnout, to cluster.Member, m Move) (cluster.Member, error) {
 	least := lease.Ready
 	if !to.Healthy {
 		least = lease.Unwell
 	}
+	limit := v.group.Data.Speed().Limit
+	if m.isUrgent() {
+		limit = v.briefLag()
+	}
 	for began := time.Now(); ; {
-		err := v.awaitElectable(ctx, t, raft.ServerID(to.ID), v.group.Data.Speed().Limit)
+		err := v.awaitElectable(ctx, t, raft.ServerID(to.ID), limit)
 		if err == nil || errors.Is(err, ErrNoElection) || errors.Is(err, cluster.ErrNoLeader) || ctx.Err() != nil {
 			return to, err
 		}
 		mayGoOn := time.Since(began) < group.CommitTimeout
-		if other, found := v.otherSuccessor(ctx, t, to, least); mayChange && found && mayGoOn {
-			to = other
-		} else if !errors.Is(err, errCandidateLags) || !mayGoOn {
+		if m.Target == "" && mayGoOn {
+			if other, err := v.otherSuccessor(ctx, t, to, least); err == nil {
+				to = other
+				continue
+			}
+		}
+		if !errors.Is(err, errCandidateLags) || !mayGoOn {
 			return to, hint.Explain(err, fmt.Sprintf("%s can't take over: %v", to.Name, err), "check that host's disk, or name another member, or none")
 		}
 	}
 }
 
-// otherSuccessor returns the best member that can take over, unless that is to or has failed to reserve the term.
-func (v *Mover) otherSuccessor(ctx context.Context, t *turnout, to cluster.Member, least lease.Fitness) (_ cluster.Member, found bool) {
-	other, err := v.bestSuccessor(ctx, least, func(id raft.ServerID) bool {
-		_, failure := t.answer(id)
-		return string(id) != to.ID && failure == nil
+// otherSuccessor returns the best member but to that can take over. Unless to has failed, that member must be ready.
+func (v *Mover) otherSuccessor(ctx context.Context, t *turnout, to cluster.Member, least lease.Fitness) (cluster.Member, error) {
+	_, lost := t.answer(raft.ServerID(to.ID))
+	return v.bestSuccessor(ctx, least, func(id raft.ServerID) bool {
+		answered, failure := t.answer(id)
+		isReady := answered && v.group.Guard.Matched(id) >= v.group.Raft.CommitIndex()
+		return string(id) != to.ID && failure == nil && (isReady || lost != nil)
 	})
-	return other, err == nil
 }
 
 // awaitElectable waits until candidate can be elected without a write. After limit, it fails if the candidate is not
@@ -114,8 +127,10 @@ func (v *Mover) awaitElectable(ctx context.Context, t *turnout, candidate raft.S
 		}
 		hasLog := func(id raft.ServerID) bool { return id == g.Self || g.Guard.Matched(id) >= needed }
 		hangs := g.Data.Condition().Hangs
-		isAwaited := func(id raft.ServerID) bool { return g.Reachable(id) && (id != g.Self || !hangs) }
-		hasQuorum, mayGetQuorum := t.quorum(isAwaited, func(id raft.ServerID) bool { return isLate || hasLog(id) })
+		isStuck := func(id raft.ServerID) bool { return id == g.Self && hangs }
+		isAwaited := func(id raft.ServerID) bool { return g.Reachable(id) && !isStuck(id) }
+		isIdle := func(id raft.ServerID) bool { return (isLate || hasLog(id)) && !isStuck(id) }
+		hasQuorum, mayGetQuorum := t.quorum(isAwaited, isIdle)
 		answered, failure := t.answer(candidate)
 		isReady := answered && hasLog(candidate)
 		isQuiet := isLate || v.replicator.IsIdle() || hangs // a hung entry reaches no other member

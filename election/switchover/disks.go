@@ -41,8 +41,8 @@ type Disks struct {
 	background *sync.WaitGroup // takes the goroutines that may hang with the disk
 	reserved   wait.Signal     // gets a token after each reservation, see reserve.go
 
-	proven   atomic.Bool // during the present stall, a quorum without this leader has completed a test write
-	makesWay atomic.Bool // and this leader has waited for long enough since
+	// makesWay says that others have completed a test write during the present stall, and this leader has waited since.
+	makesWay atomic.Bool
 }
 
 // NewDisks returns the monitor of a group. The caller must call [Disks.Apply] whenever the condition of the disk changes.
@@ -54,12 +54,6 @@ func NewDisks(g *group.Group, peers *rpc.Peers, background *sync.WaitGroup) *Dis
 func (m *Disks) Apply() {
 	leads := m.group.View.Leading(m.group.View.Term())
 	m.group.Protocol.SetHanging(m.makesWay.Load() || (m.group.Data.Condition().Hangs && !leads))
-}
-
-// IsReplaceable reports whether another host could take over from this leader although its disk hangs. The peer of a
-// pair needs no other vote.
-func (m *Disks) IsReplaceable() bool {
-	return m.proven.Load() || slices.ContainsFunc(m.group.View.Voters(), pair.IsVoter)
 }
 
 // awaitsOperator reports whether this leader's disk hangs in a pair whose peer takes over only when it is told to.
@@ -101,10 +95,9 @@ func (m *Disks) watch(ctx context.Context) {
 	for wait.Sleep(ctx, pollInterval) && lasts() {
 		m.Apply() // the member may have stopped leading
 	}
-	// The proof ends first, or it could set the flags again.
+	// The proof ends first, or it could set the flag again.
 	end()
 	proving.Wait()
-	m.proven.Store(false)
 	m.makesWay.Store(false)
 	m.Apply()
 }
@@ -114,7 +107,6 @@ func (m *Disks) awaitProof(ctx context.Context) bool {
 	for attempt := 0; ; attempt++ {
 		asked := time.Now()
 		if m.group.Raft.State() == raft.Leader && m.othersCanWrite(ctx) {
-			m.proven.Store(true)
 			return m.awaitOwnDisk(ctx, time.Since(asked))
 		}
 		if !wait.Sleep(ctx, wait.Backoff(attempt, firstTestPause, maxTestPause)) {

@@ -13,8 +13,10 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/group"
+	"github.com/vipd/vipd/election/pair"
 	"github.com/vipd/vipd/election/rpc"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/internal/wait"
 )
 
@@ -120,16 +122,15 @@ func (v *Mover) Bequeath(ctx context.Context, to cluster.Member, connections []c
 }
 
 // Intend records the reason and the initiator of the coming switchover, without affecting the lease. The call blocks
-// for one commit, which also shows that a quorum can write, as the successor's election needs. Without that proof the
-// call fails, since nobody would hold. If only this member's own disk is full or hangs, the error is logged and the
-// switchover proceeds.
+// for one commit, which also shows that a quorum can write. It fails without that proof, with [group.ErrOwnDisk] if this
+// member's own disk is the cause.
 func (v *Mover) Intend(reason string, cause cluster.Cause) error {
 	reason = cluster.Brief(diag.WithoutHints(reason)) // a hint would be stale in the history
 	err := v.replicator.CommitUnlessHung(cluster.Command{Intent: &cluster.Intent{Term: v.group.Raft.CurrentTerm(), Reason: reason, Cause: cause}})
 	switch {
-	case err == nil, errors.Is(err, cluster.ErrNoLeader) && !errors.Is(err, raft.ErrLeadershipTransferInProgress):
+	case err == nil, errors.Is(err, group.ErrOwnDisk), errors.Is(err, cluster.ErrNoLeader) && !errors.Is(err, raft.ErrLeadershipTransferInProgress):
 		return err
-	case errors.Is(err, group.ErrNotConfirmed), errors.Is(err, group.ErrOwnDisk) && !v.disks.IsReplaceable():
+	case errors.Is(err, group.ErrNotConfirmed):
 		return ErrNoElection
 	}
 	v.group.Log.Warn("cannot record the reason for the switchover; continuing", zap.String("reason", reason), zap.Error(err))
@@ -177,15 +178,19 @@ func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) er
 		case <-changed:
 		case <-time.After(pollInterval): // nothing signals a leader that only the heartbeats show
 		case <-ctx.Done():
+			if v.group.Data.Condition().Hangs {
+				return hint.New("this host has made way for "+to.Name+", and cannot follow another leader while it cannot write",
+					"`vipd status` on "+to.Name+" shows who holds")
+			}
 			return fmt.Errorf("hand over to %s: nobody has taken over: %w", to.Name, context.Cause(ctx))
 		}
 	}
 }
 
 // callSuccessor tells a member to take over, and returns a channel for the result. Raft does that only once its own write
-// has completed. If that hangs and the others need no vote from this member, they are told without Raft.
+// has completed. If that hangs, the member is told without Raft, except in a pair: it would need this member's vote.
 func (v *Mover) callSuccessor(id raft.ServerID, address raft.ServerAddress) <-chan error {
-	if !v.group.Data.Condition().Hangs || !v.disks.proven.Load() {
+	if !v.group.Data.Condition().Hangs || slices.ContainsFunc(v.group.View.Voters(), pair.IsVoter) {
 		return v.replicator.Outcome(v.group.Raft.LeadershipTransferToServer(id, address))
 	}
 	result := make(chan error, 1)

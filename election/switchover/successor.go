@@ -120,14 +120,17 @@ func (v *Mover) callTime(members ...raft.ServerID) (total time.Duration) {
 	return total
 }
 
-// awaitBest gives the best member T/4, but at most 250 ms, to catch up with the log. A quicker member may have
+// briefLag returns how long the best member may delay a switchover that is urgent: T/4, but at most 250 ms.
+func (v *Mover) briefLag() time.Duration { return min(v.group.Detect(), SuccessorTimeout) / 4 }
+
+// awaitBest gives the best member [Mover.briefLag] to catch up with the log. A quicker member may have
 // just completed an entry's majority, and would be chosen in its place. Without a lease nobody serves, and speed
 // comes first.
 func (v *Mover) awaitBest(ctx context.Context, least lease.Fitness) {
 	if _, until := v.group.Protocol.Current(); until == 0 {
 		return
 	}
-	timeout := min(v.group.Detect(), SuccessorTimeout) / 4
+	timeout := v.briefLag()
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for v.bestLags(least, v.group.Now().Sub(v.group.Protocol.LedSince()) < timeout) {

@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -52,7 +53,7 @@ func (h *host) suspendWrites(ctx context.Context, groups []*group) (resume func(
 		err = busyError{err}
 	}
 	return func() {
-		for _, resume := range append(resumes, probes...) {
+		for _, resume := range slices.Concat(resumes, probes) {
 			resume()
 		}
 	}, err
