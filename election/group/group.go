@@ -102,7 +102,7 @@ func (g *Group) LeaderAddress() string {
 // leader returns Raft's leader. While a write hangs Raft learns of no new one, so the heartbeats count instead.
 func (g *Group) leader() (raft.ServerAddress, raft.ServerID) {
 	if g.Data.Condition().Hangs {
-		if heard, id := g.Protocol.LastHeard(); id != g.Self && heard != 0 && g.Now().Sub(heard) < g.Detect() {
+		if id, term := g.Guard.UnseenLeader(); term >= g.Raft.CurrentTerm() && id != "" {
 			server, _, _ := g.Find(string(id))
 			return server.Address, id
 		}

@@ -56,8 +56,12 @@ func (g *Guard) HearNow(c *raft.AppendEntriesRequest) bool {
 		return false
 	}
 	// The promise is recorded before the caller sends the acknowledgement, on which the leader's lease will rest.
-	if p.promiseCovering(c.Term, p.internID(c.ID), decodeBound(c.Leader)) != nil {
+	leader := p.internID(c.ID)
+	if p.promiseCovering(c.Term, leader, decodeBound(c.Leader)) != nil {
 		return false
+	}
+	if !isFollowing {
+		g.following.unseen.Store(&leadership{leader, c.Term})
 	}
 	// Heartbeats are 0.15 T apart, so this is the third since Raft has seen one.
 	if !isFollowing || age >= p.Detect()*2/5 {

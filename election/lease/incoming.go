@@ -3,6 +3,7 @@ package lease
 import (
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -41,6 +42,23 @@ func (p *Protocol) whyBusy() error {
 type following struct {
 	mu    sync.Mutex
 	acked termContact // the last acknowledgement by Raft itself
+
+	unseen atomic.Pointer[leadership] // the last leader that was acknowledged before Raft had seen it; nil if none was
+}
+
+// leadership is a leader with its term.
+type leadership struct {
+	id   raft.ServerID
+	term uint64
+}
+
+// UnseenLeader returns the last leader that [Guard.HearNow] has acknowledged while Raft was busy, or zeros. It takes no
+// lock.
+func (g *Guard) UnseenLeader() (id raft.ServerID, term uint64) {
+	if l := g.following.unseen.Load(); l != nil {
+		return l.id, l.term
+	}
+	return "", 0
 }
 
 func (f *following) lastAck() termContact {

@@ -80,6 +80,9 @@ func TestHeartbeatOfALaterTermIsAcknowledgedWhileRaftWritesThatTerm(t *testing.T
 				if !g.HearNow(heartbeatIn(8)) || g.promised.term != 8 || g.promised.until != g.clock+950 {
 					t.Errorf("promised %+v", g.promised)
 				}
+				if id, term := g.UnseenLeader(); id != "a" || term != 8 {
+					t.Errorf("it knows the leader %q of term %d", id, term)
+				}
 				g.raft.term = 0
 				if g.HearNow(heartbeatIn(8)) {
 					t.Error("it is acknowledged before Raft has read its term")
