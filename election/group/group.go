@@ -89,18 +89,18 @@ func (g *Group) StepDown(term uint64, reason string) {
 
 // Leader returns the leader that this member knows; empty without a leader.
 func (g *Group) Leader() raft.ServerID {
-	_, id := g.leader()
+	_, id := g.knownLeader()
 	return id
 }
 
 // LeaderAddress returns the address of [Group.Leader].
 func (g *Group) LeaderAddress() string {
-	address, _ := g.leader()
+	address, _ := g.knownLeader()
 	return string(address)
 }
 
-// leader returns Raft's leader. While a write hangs Raft learns of no new one, so the heartbeats count instead.
-func (g *Group) leader() (raft.ServerAddress, raft.ServerID) {
+// knownLeader returns Raft's leader. While a write hangs Raft learns of no new one, so the heartbeats count instead.
+func (g *Group) knownLeader() (raft.ServerAddress, raft.ServerID) {
 	if g.Data.Condition().Hangs {
 		if id, term := g.Guard.UnseenLeader(); term >= g.Raft.CurrentTerm() && id != "" {
 			server, _, _ := g.Find(string(id))

@@ -63,6 +63,7 @@ func (v *Mover) ArrangeOwn(ctx context.Context, term uint64) error {
 func (v *Mover) beforeElection(ctx context.Context, term uint64, await func(context.Context, *turnout) error) error {
 	began := time.Now()
 	endLull := v.replicator.BeginLull()
+	v.disks.arranged.Add(1)
 	// The calls outlast the wait for a quorum. The other voters then follow the winner without a write too.
 	asking, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	err := await(ctx, v.disks.askVoters(asking, term))
@@ -70,7 +71,10 @@ func (v *Mover) beforeElection(ctx context.Context, term uint64, await func(cont
 	if err != nil {
 		rest = 0
 	}
-	time.AfterFunc(rest, cancel)
+	time.AfterFunc(rest, func() {
+		cancel()
+		v.disks.arranged.Add(-1)
+	})
 	endLull(rest)
 	return err
 }

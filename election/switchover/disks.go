@@ -22,7 +22,8 @@ import (
 //  1. At H/2, or later if its writes usually take that long, it asks the other voters for a test write.
 //  2. If a quorum of them completes one, it waits for another H/2, and for as long as the test has taken. Disks that
 //     share their storage stall together, and do not recover at quite the same moment.
-//  3. If its own write has still not completed, it stops sending heartbeats, and the others elect one of them.
+//  3. If its own write has still not completed, and no switchover is under way, it stops sending heartbeats.
+//     The others then elect one of them.
 //
 // H is shorter while the leader's service has failed, and can so change during a stall.
 
@@ -43,6 +44,8 @@ type Disks struct {
 
 	// makesWay says that others have completed a test write during the present stall, and this leader has waited since.
 	makesWay atomic.Bool
+	// arranged counts the planned elections that are near. A switchover makes way at less cost to clients than silence.
+	arranged atomic.Int32
 }
 
 // NewDisks returns the monitor of a group. The caller must call [Disks.Apply] whenever the condition of the disk changes.
@@ -121,6 +124,9 @@ func (m *Disks) awaitOwnDisk(ctx context.Context, test time.Duration) bool {
 	proven := time.Now()
 	for {
 		rest := m.group.Data.Speed().Limit/2 + test - time.Since(proven)
+		if m.arranged.Load() > 0 {
+			rest = pollInterval
+		}
 		if rest <= 0 {
 			return ctx.Err() == nil
 		}
