@@ -294,11 +294,13 @@ func (p *Port) DropAll() {
 // track registers conn until it is closed, which also calls leave. If the port is closed already, it closes conn.
 func (p *Port) track(conn net.Conn, leave func()) *trackedConn {
 	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.open == nil {
-		_ = conn.Close()
-	} else {
+	isOpen := p.open != nil
+	if isOpen {
 		p.open[conn] = trust.Peer{}
+	}
+	p.mu.Unlock()
+	if !isOpen {
+		_ = conn.Close()
 	}
 	return &trackedConn{Conn: conn, port: p, release: leave}
 }
