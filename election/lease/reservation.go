@@ -11,17 +11,15 @@ import "fmt"
 //
 // The disk has no key for this. To any other process, a reservation is just a later term.
 
-// Reserve lets this member go through an election in term without a write. It blocks for one write, unless that term is
-// reserved already.
+// Reserve lets this member go through an election in term without a write. It blocks for one write even if that term
+// is reserved already, so that a success shows that the disk works now.
 func (b *Ballot) Reserve(term uint64) error {
 	b.writing.Lock()
 	defer b.writing.Unlock()
 	if current := b.currentTerm(); current >= term {
 		return fmt.Errorf("term %d cannot be reserved in term %d", term, current)
 	}
-	if b.Reserved() >= term {
-		return nil
-	}
+	term = max(term, b.Reserved())
 	_, _ = b.vote() // so that the election finds it in memory; Raft reads it again after an error
 	return b.writeTerm(term+1, func() { b.reserved = term })
 }

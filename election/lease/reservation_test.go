@@ -79,7 +79,7 @@ func wantBelief(t *testing.T, b *Ballot, want string) {
 
 func TestElectionInAReservedTermNeedsNoWrite(t *testing.T) {
 	b, disk := reservedBallot(t)
-	if err := errors.Join(b.Reserve(8), castVote(b, 8, "b")); err != nil || disk.writes != 0 {
+	if err := castVote(b, 8, "b"); err != nil || disk.writes != 0 {
 		t.Errorf("%d writes: %v", disk.writes, err)
 	}
 	wantBelief(t, b, "term 8, voted for b in 8")
@@ -87,6 +87,14 @@ func TestElectionInAReservedTermNeedsNoWrite(t *testing.T) {
 	if b.Reserve(8) == nil {
 		t.Error("the present term is reserved")
 	}
+}
+
+func TestRepeatedReservationWritesAgainAndNeverLess(t *testing.T) {
+	b, disk := reservedBallot(t)
+	if err := errors.Join(b.Reserve(10), b.Reserve(8)); err != nil || disk.writes != 2 || b.Reserved() != 10 {
+		t.Errorf("term %d is reserved after %d writes: %v", b.Reserved(), disk.writes, err)
+	}
+	wantBelief(t, &Ballot{StableStore: disk}, "term 11, voted for a in 7")
 }
 
 func TestElectionAfterTheReservedTermIsWritten(t *testing.T) {

@@ -48,6 +48,7 @@ var failedSeeds = []struct {
 	{"", 913533724},        // with grace and without fencing, a host recorded a release after a failed stop hook
 	{"slow", 100},          // a planned election began while a voter was still writing an entry
 	{"slow", 127},          // `vipd transfer` allowed for its own host's disk, and not for the successor's
+	{"slow", 690163661},    // an earlier reservation passed for proof that the successor could write
 	{"pair", 101},          // the simulator expected a probe to find a holder that has no VIP in the group
 	{"pair", 104},          // the simulator counted clients as served by a host without a cable
 }
