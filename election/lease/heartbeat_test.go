@@ -380,6 +380,20 @@ func TestAcknowledgementDoesNotWaitForRaft(t *testing.T) {
 	})
 }
 
+func TestBusyRaftIsToldOfANewLeaderAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newEar(t)
+		h.hears()
+		h.serial.Lock()
+		isHeard := h.HearNow(&raft.AppendEntriesRequest{RPCHeader: from("c", "10.0.0.3:7600"), Term: 8})
+		h.serial.Unlock()
+		synctest.Wait()
+		if !isHeard || h.asked != 2 {
+			t.Errorf("acknowledged: %v; Raft has got %d heartbeats", isHeard, h.asked)
+		}
+	})
+}
+
 func TestRaftAnswersTheNextHeartbeatItself(t *testing.T) {
 	tests := map[string]func(h *ear){
 		"after 0.75 T":                      func(h *ear) { h.clock += 750 },

@@ -249,3 +249,47 @@ func TestSuspendedBallotKeepsRaftFromVoting(t *testing.T) {
 		}
 	})
 }
+
+func TestBallotWritesAllThatIsNoReservedTermOrVote(t *testing.T) {
+	disk := raft.NewInmemStore()
+	b := &Ballot{StableStore: disk}
+	if err := errors.Join(disk.SetUint64([]byte(currentTerm), 3), b.SetUint64([]byte(currentTerm), 0)); err != nil {
+		t.Fatal(err)
+	}
+	if term, err := disk.GetUint64([]byte(currentTerm)); term != 0 {
+		t.Errorf("the disk has term %d: %v", term, err)
+	}
+	if err := errors.Join(b.Reserve(1), b.Set([]byte("other"), []byte("value"))); err != nil {
+		t.Fatal(err)
+	}
+	if value, err := disk.Get([]byte("other")); string(value) != "value" {
+		t.Errorf("the disk has %q: %v", value, err)
+	}
+}
+
+func TestSettledVoteIsNotWrittenAgain(t *testing.T) {
+	b, disk := reservedBallot(t)
+	if err := errors.Join(castVote(b, 8, "b"), b.Settle(8), b.Reserve(9), b.Settle(9)); err != nil || disk.writes != 4 {
+		t.Errorf("%d writes: %v", disk.writes, err)
+	}
+}
+
+func TestElectionInAReservedTermReadsNoVoteFromTheDisk(t *testing.T) {
+	_, disk := reservedBallot(t)
+	b := &Ballot{StableStore: disk}
+	if err := errors.Join(b.SetUint64([]byte(currentTerm), 9), b.Reserve(10)); err != nil {
+		t.Fatal(err)
+	}
+	disk.StableStore = raft.NewInmemStore()
+	wantBelief(t, b, "term 9, voted for a in 7")
+}
+
+func TestGuardLearnsOfAVoteInMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, _ := reservedBallot(t)
+		b.Guard = newGuarded(t, succeed).Guard
+		if err := castVote(b, 8, "b"); err != nil || b.Guard.campaign.voting.state().votedIn != 8 {
+			t.Errorf("a candidate would wait for its own vote: %v", err)
+		}
+	})
+}
