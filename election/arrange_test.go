@@ -12,6 +12,7 @@ import (
 	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/group"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/pair"
 	"github.com/vipd/vipd/election/switchover"
 )
 
@@ -291,7 +292,8 @@ func TestRestartIntoAnEarlierReleaseLeavesNoReservation(t *testing.T) {
 func TestDefaultPairKeepsItsHolderIfOnlyAnOperatorCouldReplaceIt(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		hosts := formVoters(t, 2)
+		_, holder, standby := formPair(t, pair.Confirm)
+		hosts := []*host{holder, standby}
 		_, err := arrange(t.Context(), hosts[0], "vm2", func() { hosts[0].drive.hang("any") })
 		if !errors.Is(err, switchover.ErrNoElection) {
 			t.Errorf("the holder would give the VIP up: %v", err)
@@ -337,6 +339,23 @@ func TestHolderThatCannotWriteStaysIfAStandbyCannotEither(t *testing.T) {
 		}
 		hosts[0].drive.logFull.Store(false)
 		hosts[2].drive.fail(nil)
+		haltAll(t, hosts)
+	})
+}
+
+func TestPairsHolderIsElectedWithoutItsPeerOnlyIfItKeepsTheVote(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		_, holder, standby := formPair(t, pair.Confirm)
+		hosts := []*host{holder, standby}
+		hosts[1].drive.fail(noRoom)
+		n := hosts[0].node
+		for _, keepsVote := range []bool{true, false} {
+			if err := n.Mover.ArrangeOwn(t.Context(), n.Lease().Term+1, keepsVote); (err == nil) != keepsVote {
+				t.Errorf("it keeps the vote: %v; the result is %v", keepsVote, err)
+			}
+		}
+		hosts[1].drive.fail(nil)
 		haltAll(t, hosts)
 	})
 }

@@ -33,7 +33,7 @@ func (n *Node) passPeersAhead(ctx context.Context) {
 		if !holds() {
 			continue
 		}
-		if err := n.Mover.ArrangeOwn(ctx, ahead+1); err != nil {
+		if err := n.Mover.ArrangeOwn(ctx, ahead+1, n.casting.IsKept()); err != nil {
 			g.Log.Debug("the term of a member that is ahead is not passed yet", zap.Error(err))
 		} else if holds() {
 			n.casting.RaiseTerm(ahead)

@@ -68,7 +68,7 @@ func (n *Node) inherit(r *Record) {
 // that goes into the [Record]. If the next process does not read that, this member settles instead.
 func (n *Node) PrepareRestart(ctx context.Context, readsReservation bool) error {
 	if n.Lease().Held {
-		if err := n.Mover.ArrangeOwn(ctx, n.group.Raft.CurrentTerm()+1); err != nil {
+		if err := n.Mover.ArrangeOwn(ctx, n.group.Raft.CurrentTerm()+1, n.casting.IsKept()); err != nil {
 			return err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -11,6 +12,7 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/group"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/pair"
 	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/internal/wait"
 )
@@ -50,9 +52,13 @@ func (v *Mover) Arrange(ctx context.Context, to cluster.Member, m Move) (cluster
 // isUrgent reports whether the holder hands over by itself, because it cannot serve.
 func (m Move) isUrgent() bool { return m.Cause == cluster.ByItself && m.Target == "" }
 
-// ArrangeOwn blocks until this leader can be elected again in term without a write. It fails if it cannot.
-func (v *Mover) ArrangeOwn(ctx context.Context, term uint64) error {
+// ArrangeOwn blocks until this leader can be elected again in term without a write. It fails if it cannot. A pair's
+// casting vote counts only if keepsVote says that this host may use it.
+func (v *Mover) ArrangeOwn(ctx context.Context, term uint64, keepsVote bool) error {
 	return v.beforeElection(ctx, term, func(ctx context.Context, t *turnout) error {
+		if i := slices.IndexFunc(t.voters, pair.IsVoter); i >= 0 && !keepsVote {
+			t.note(t.voters[i], ErrNoElection)
+		}
 		return v.awaitElectable(ctx, t, v.group.Self, group.CommitTimeout)
 	})
 }

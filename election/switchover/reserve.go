@@ -127,9 +127,9 @@ func (t *turnout) quorum(reachable, isIdle func(raft.ServerID) bool) (isReady, i
 	absent := 0
 	for _, id := range t.voters {
 		switch answered, err := t.answer(id); {
+		case err != nil:
 		case lease.IsStored(id):
 			stored++
-		case err != nil:
 		case answered && isIdle(id):
 			missing--
 		case reachable(id):

@@ -49,6 +49,7 @@ var failedSeeds = []struct {
 	{"slow", 100},          // a planned election began while a voter was still writing an entry
 	{"slow", 127},          // `vipd transfer` allowed for its own host's disk, and not for the successor's
 	{"slow", 690163661},    // an earlier reservation passed for proof that the successor could write
+	{"slow", 121060041},    // a restart counted on a casting vote that the peer kept
 	{"pair", 101},          // the simulator expected a probe to find a holder that has no VIP in the group
 	{"pair", 104},          // the simulator counted clients as served by a host without a cable
 }
