@@ -201,7 +201,7 @@ func hookRows(c *config.Config) [][]string {
 	}
 	if c.StopLast {
 		rows = append(rows, []string{"stop_last", "in a switchover the service is stopped after the VIP has moved"})
-	} else if wait := longestStopHooks(c.Hooks); wait > 0 {
+	} else if wait := longestStopHooks(c.Hooks); wait > 0 && !c.Hooks.Detach { // a detached hook is awaited for a second only
 		rows = append(rows, []string{"hang", hungHookText(c, wait)})
 	}
 	return rows

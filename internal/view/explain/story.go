@@ -227,7 +227,7 @@ func (f facts) advice(detect time.Duration) []string {
 	if f.stopTook >= whole/3 {
 		found = append(found, fmt.Sprintf("The VIP waited %s for the notify script to stop the service. "+
 			"`hooks.stop_last: true` moves the VIP first, if the service may briefly run on two hosts; "+
-			"otherwise shorten `hooks.timeout`.", display.Span(f.stopTook)))
+			"otherwise make the script quicker.", display.Span(f.stopTook)))
 	}
 	if took := f.started.duration("took"); took >= whole/3 {
 		found = append(found, fmt.Sprintf("The notify script took %s to start the service. "+
