@@ -219,7 +219,7 @@ func (r *Reconciler) read(ctx context.Context, ro role) (writes []Write, due boo
 	writes, err := driver.Read(ctx)
 	r.update(ctx, ro, func() {
 		t := &r.tenure
-		switch was := t.confirmed; {
+		switch was := *t; {
 		case err != nil:
 			t.unanswered(err)
 			r.note(err)
@@ -229,14 +229,17 @@ func (r *Reconciler) read(ctx context.Context, ro role) (writes []Write, due boo
 			}
 		case len(writes) == 0:
 			t.found()
-			if !was {
+			if !was.confirmed {
 				r.cfg.Log.Info("the cloud provider confirms that the address points at this host")
 			}
 			r.note(nil)
 		default:
 			t.servesSome = r.target.AWS != nil && r.target.AWS.SecondaryIPs() && len(writes) < len(r.target.Addresses)
 			due = t.missed()
-			if was {
+			if was.confirmed && !t.stolen {
+				r.cfg.Log.Info("the cloud provider's answer may be stale, or a late call has moved the address; this host claims it again")
+			}
+			if t.stolen && !was.stolen {
 				r.counts.Thefts++
 				events.CloudAddressStolen.Warn(r.cfg.Log, zap.Uint64("term", ro.term))
 			}

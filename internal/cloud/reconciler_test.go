@@ -21,6 +21,7 @@ type fake struct {
 	changed           chan struct{}
 	here              [2]bool
 	readErr, writeErr error
+	stale             int   // how many reads still show both addresses elsewhere, as EC2 may after it has shown a change
 	ignores           bool  // accepts writes without applying them
 	secondErr         error // of the write for the second address
 	others            bool
@@ -39,10 +40,11 @@ func (f *fake) Read(ctx context.Context) (writes []Write, err error) {
 	defer f.mu.Unlock()
 	f.reads++
 	for i, here := range f.here {
-		if !here {
+		if !here || f.stale > 0 {
 			writes = append(writes, func(ctx context.Context) error { return f.write(ctx, i) })
 		}
 	}
+	f.stale = max(0, f.stale-1)
 	return writes, f.readErr
 }
 
@@ -155,6 +157,51 @@ func TestReconcilerReadsFastAfterAMoveAndAReturn(t *testing.T) {
 			t.Errorf("after a member's return: %d writes, %+v", writes, f.Counts())
 		}
 		f.expect(t, Repaired, false)
+	})
+}
+
+func TestAStaleReadAfterAMoveIsNoTheft(t *testing.T) {
+	for _, claims := range []bool{true, false} { // without a claim, the first read was the stale one
+		reconciling(t, func(t *testing.T, f *fake) {
+			f.after(time.Second, func() { f.hold(); f.here = [2]bool{!claims, !claims} })
+			for _, stale := range []int{1, 3, 2} {
+				if _, writes := f.after(2*time.Second, func() { f.stale = stale }); writes == 0 {
+					t.Error("the claim is not repeated")
+				}
+				f.expect(t, Confirmed, false)
+				f.after(4*time.Second, func() {})
+			}
+			f.after(time.Minute, func() {})
+			if n := f.Counts().Thefts; n != 0 {
+				t.Errorf("%d thefts", n)
+			}
+		})
+	}
+}
+
+func TestATheftSoonAfterAMoveIsReportedIfItLasts(t *testing.T) {
+	reconciling(t, func(t *testing.T, f *fake) {
+		f.after(time.Second, f.hold)
+		f.after(15*time.Second, func() { f.here, f.ignores = [2]bool{}, true })
+		f.expect(t, Pending, false)
+		f.after(30*time.Second, func() {})
+		f.after(45*time.Second, func() { f.ignores = false })
+		f.expect(t, Repaired, false)
+		if n := f.Counts().Thefts; n != 1 {
+			t.Errorf("%d thefts", n)
+		}
+	})
+}
+
+func TestRepairsDoNotHideAFightForTheAddress(t *testing.T) {
+	reconciling(t, func(t *testing.T, f *fake) {
+		f.after(time.Second, f.hold)
+		for range 12 {
+			f.after(5*time.Second, func() { f.here[0] = false })
+		}
+		if f.Counts().Thefts == 0 {
+			t.Error("no theft is reported")
+		}
 	})
 }
 

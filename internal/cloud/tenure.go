@@ -31,6 +31,9 @@ const (
 	freeClaims   = 3                // in a row, before a fight for the address is slowed down
 	isolatedTime = 10 * time.Second // without an answer, while a standby gets one, before a new holder hands over
 	repairedTime = time.Minute
+
+	// SettleTime is how long after a confirmation a provider may still give an earlier answer, as EC2 does.
+	SettleTime = 30 * time.Second
 )
 
 // tenure is what the holder knows about the provider in one term.
@@ -41,6 +44,8 @@ type tenure struct {
 	alert     time.Time // when the fast reads began
 	repaired  time.Time
 	stolen    bool
+	settles   time.Time // until when a read that points elsewhere may be stale
+	doubted   time.Time // of the first such read since the last confirmation; zero if there is none
 
 	servesSome bool // the last read has found some secondary IPs here, and no standby can verify that it would get more
 	blind      bool // a claim was accepted while the reads failed, and none has succeeded since
@@ -61,7 +66,10 @@ func (t *tenure) in(term uint64) tenure {
 	if term == t.term {
 		return *t
 	}
-	return tenure{term: term, confirmed: t.confirmed && term == t.term+1}
+	if t.confirmed && term == t.term+1 {
+		return tenure{term: term, confirmed: true, settles: t.settles}
+	}
+	return tenure{term: term}
 }
 
 // found records that the provider points at this host.
@@ -69,12 +77,17 @@ func (t *tenure) found() {
 	if t.stolen {
 		t.repaired = time.Now()
 	}
+	if !t.confirmed && t.doubted.IsZero() { // a repair in doubt does not prolong the time, which would hide a fight
+		t.settles = time.Now().Add(SettleTime)
+	}
 	if !t.confirmed {
 		t.alert = time.Now()
 	} else if time.Since(t.lastClaim) > fastPeriod {
 		t.claims = 0
 	}
-	*t = tenure{term: t.term, confirmed: true, answered: true, alert: t.alert, repaired: t.repaired, claims: t.claims, lastClaim: t.lastClaim}
+	*t = tenure{
+		term: t.term, confirmed: true, answered: true, alert: t.alert, repaired: t.repaired, settles: t.settles, claims: t.claims, lastClaim: t.lastClaim,
+	}
 }
 
 // missed records that the provider points elsewhere, and reports whether a claim is due.
@@ -85,11 +98,24 @@ func (t *tenure) missed() bool {
 		t.failing = time.Time{}
 		t.refusals = 0
 	}
-	t.stolen = t.stolen || t.confirmed
+	t.suspectTheft()
 	t.confirmed = false
 	t.answered = true
 	t.blind = false
 	return time.Since(t.lastClaim) >= t.claimPause()
+}
+
+// suspectTheft judges a read that points elsewhere. Until the provider has settled, that only casts doubt on its
+// confirmation. The claim is repeated all the same, since the read may be true.
+func (t *tenure) suspectTheft() {
+	switch {
+	case !t.confirmed && t.doubted.IsZero():
+	case time.Now().Before(t.settles):
+		t.doubted = cmp.Or(t.doubted, time.Now())
+	default:
+		t.stolen = true
+		t.doubted = time.Time{}
+	}
 }
 
 // claimPause is the least time between the last claim and the next.
@@ -179,9 +205,11 @@ func backoff(n int, limit time.Duration) time.Duration {
 }
 
 func (t *tenure) state() (State, error) {
+	err := cmp.Or(t.readErr, t.claimErr)
+	mayBeStale := err == nil && time.Since(t.doubted) < applyTime
 	switch {
-	case !t.confirmed:
-		return Pending, cmp.Or(t.readErr, t.claimErr)
+	case !t.confirmed && !mayBeStale:
+		return Pending, err
 	case t.readErr != nil:
 		return Unknown, t.readErr
 	case time.Since(t.repaired) < repairedTime:

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/vipd/vipd/internal/cloud"
 	"github.com/vipd/vipd/test/testkit"
 )
 
@@ -54,6 +55,7 @@ func (r *recipe) follows(owner func() *Host, steal func(by *Host)) {
 	if result, err := next.Vipd(t.Context(), "transfer", next.Name); err != nil || result.Code != 0 || owner() != next { // may take minutes on a busy machine
 		t.Fatalf("after the transfer to %s the address points at %s: %+v, %v", next, owner(), result, err)
 	}
+	time.Sleep(cloud.SettleTime) // until then a theft looks like a stale read
 	steal(r.Others(next)[0])
 	r.awaitOwner(owner, next)
 	r.everyPluginSays(t, 1, "has taken it back")

@@ -97,6 +97,9 @@ func (d *driver) createRoute(ctx context.Context, table string, to netip.Prefix)
 	in := &ec2.CreateRouteInput{RouteTableId: &table, NetworkInterfaceId: &d.eni}
 	in.DestinationCidrBlock, in.DestinationIpv6CidrBlock = destination(to)
 	_, err := d.client.createRoute(ctx, in)
+	if errorCode(err) == "RouteAlreadyExists" { // the read was stale
+		return d.replaceRoute(ctx, table, to, nil)
+	}
 	return d.explain("CreateRoute in "+table, err)
 }
 

@@ -156,6 +156,15 @@ func TestRoutesAreReplacedOrCreatedDespiteAMissingTable(t *testing.T) {
 	}
 }
 
+func TestARouteThatAStaleReadHasMissedIsReplaced(t *testing.T) {
+	answers := map[string]string{"DescribeRouteTables": routeTable, "CreateRoute": "400 RouteAlreadyExists"}
+	d, a := open(t, cloud.AWS{RouteTables: []string{"rtb-2"}}, answers, "10.9.0.2")
+	const route = "&DestinationCidrBlock=10.9.0.2%2F32&NetworkInterfaceId=eni-1&RouteTableId=rtb-2"
+	if err := claim(t, d, a, "Action=CreateRoute"+route, "Action=ReplaceRoute"+route); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestVerifyMakesOnlyDryRuns(t *testing.T) {
 	d, a := open(t, cloud.AWS{RouteTables: []string{"rtb-2"}, ElasticIP: "eipalloc-1"}, map[string]string{
 		"DescribeNetworkInterfaces": interfaceWith("10.0.1.4"), "DescribeRouteTables": routeTable,
