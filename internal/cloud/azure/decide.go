@@ -49,6 +49,7 @@ type HandOver struct {
 	To       string
 	Reason   string
 	Occasion string // deduplication key: one switchover per occasion
+	Drained  bool   // To has an event too, so load balancers have yet to take it back
 	Event
 }
 
@@ -60,8 +61,9 @@ type Notice struct {
 }
 
 const (
-	distantThreshold = time.Hour // the usual notice is up to 15 min; days for failing hardware
-	maxReported      = 8         // events per host, since each goes into the replicated state
+	distantThreshold = time.Hour   // the usual notice is up to 15 min; days for failing hardware
+	lastCall         = time.Minute // before the start of an event, which can then wait no longer
+	maxReported      = 8           // events per host, since each goes into the replicated state
 )
 
 // danger is how imminent a host's interruption is.
@@ -101,7 +103,9 @@ type decision struct {
 //
 // An affected holder hands over to a host at lower risk: once when the event is
 // announced, and again when a distant event becomes near. Until the event is
-// over, the host ranks last among the healthy members.
+// over, the host ranks last among the healthy members. Azure lists a started
+// event for up to ten minutes, so a host that is eligible again has probably got
+// through it. Such a host takes over if the holder's own event cannot wait.
 //
 // An event is approved once the members that it interrupts hold nothing. Only
 // the one member with the maintenance lock may be interrupted, and a quorum
@@ -215,36 +219,54 @@ func (d decision) threat(h Host) danger {
 
 // handOver returns the hand-over that is due; nil if none is.
 func (d decision) handOver(self Host) *HandOver {
-	to := d.successor(self)
-	if !self.Leads || to == "" || d.Frozen {
+	to, found := d.successor(self)
+	if !self.Leads || !found || d.Frozen {
 		return nil
 	}
 	for _, e := range slices.SortedFunc(slices.Values(d.known), byStart) {
 		occasion := fmt.Sprint(e.ID, " ", d.danger(e))
 		if e.affects(self) && d.danger(e) == d.threat(self) && !slices.Contains(d.HandedOver, occasion) {
-			return &HandOver{to, d.text(e), occasion, e}
+			return &HandOver{to.Name, d.text(e), occasion, d.threat(to) >= near, e}
 		}
 	}
 	return nil
 }
 
-// successor returns the best host at lower risk than the holder, or "" if there
-// is none.
-func (d decision) successor(holder Host) string {
-	if to := d.firstBelow(min(near, d.threat(holder)), holder); to != "" {
-		return to
-	}
-	return d.firstBelow(d.threat(holder), holder) // an evicted host gives way even to one that has a near event
-}
-
-// firstBelow returns the best eligible host other than holder whose danger is below limit.
-func (d decision) firstBelow(limit danger, holder Host) string {
-	for _, h := range d.Hosts {
-		if h.Name != holder.Name && h.Fit && d.threat(h) < limit && !d.interrupted(h) {
-			return h.Name
+// successor returns the best host at lower risk than the holder, if there is one.
+func (d decision) successor(holder Host) (Host, bool) {
+	threat := d.threat(holder)
+	for _, suits := range []func(Host) bool{
+		func(h Host) bool { return d.threat(h) < min(near, threat) },
+		func(h Host) bool { return d.threat(h) < threat && !d.interrupted(h) }, // an evicted host gives way to one that has a near event
+		func(h Host) bool { return d.threat(h) < threat },
+		func(h Host) bool { return d.isDue(holder) && d.isThrough(h) },
+	} {
+		if to, found := d.standby(holder, suits); found {
+			return to, true
 		}
 	}
-	return ""
+	return Host{}, false
+}
+
+// standby returns the best eligible host other than holder that suits.
+func (d decision) standby(holder Host, suits func(Host) bool) (Host, bool) {
+	for _, h := range d.Hosts {
+		if h.Name != holder.Name && h.Fit && suits(h) {
+			return h, true
+		}
+	}
+	return Host{}, false
+}
+
+// isDue reports whether an event for a host is about to start.
+func (d decision) isDue(h Host) bool {
+	return slices.ContainsFunc(d.known, func(e Event) bool { return e.affects(h) && !e.Started && e.NotBefore.Sub(d.Now) <= lastCall })
+}
+
+// isThrough reports whether a host stays, and has no near event that is still to start.
+func (d decision) isThrough(h Host) bool {
+	awaitsEvent := slices.ContainsFunc(d.known, func(e Event) bool { return e.affects(h) && !e.Started && d.danger(e) >= near })
+	return d.threat(h) < evicted && !awaitsEvent
 }
 
 // interrupted reports whether an event for a host has started.
@@ -306,13 +328,17 @@ func (d decision) judge(e Event) (approved bool, outcome string) {
 
 // whyHeld says why an event for the holder is not approved.
 func (d decision) whyHeld(holder Host) string {
+	_, handsOver := d.successor(holder)
+	later, waits := d.standby(holder, d.isThrough)
 	switch {
 	case d.Frozen:
 		return "; " + holder.Name + " keeps the VIPs, since the cluster is frozen"
-	case d.successor(holder) == "":
-		return "; " + holder.Name + " keeps the VIPs, since no other host can take over"
+	case handsOver:
+		return "; vipd approves that when " + holder.Name + " has handed over"
+	case waits:
+		return "; " + holder.Name + " keeps the VIPs until the event for " + later.Name + " is over, or its own is due"
 	}
-	return "; vipd approves that when " + holder.Name + " has handed over"
+	return "; " + holder.Name + " keeps the VIPs, since no other host can take over"
 }
 
 // remaining counts the reachable voters that neither e nor a started event

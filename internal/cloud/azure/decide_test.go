@@ -37,6 +37,14 @@ func (v *View) host(name string) *Host {
 	return &v.Hosts[slices.IndexFunc(v.Hosts, func(h Host) bool { return h.Name == name })]
 }
 
+// afterFreezeOfVM2 lets the holder decide about an event. Its only successor is back from a freeze, which Azure goes on
+// listing as started for up to ten minutes.
+func (v *View) afterFreezeOfVM2(e Event) {
+	v.as("vm1")
+	v.host("vm3").Fit = false
+	v.Read = []Event{{ID: "a", Kind: "Freeze", VMs: []string{"prod-vm2"}, Started: true}, e}
+}
+
 func TestDecide(t *testing.T) {
 	type want struct {
 		leaves     string // the successor
@@ -120,6 +128,26 @@ func TestDecide(t *testing.T) {
 				{ID: "c", Kind: "Reboot", VMs: []string{"prod-vm2"}, Started: true},
 			}
 		}, want{leaves: "vm3", endangered: true, says: "when vm1 has handed over"}},
+		"the holder is evicted, and the past event of its standby is still listed": {func(v *View) {
+			v.afterFreezeOfVM2(Event{ID: "b", Kind: "Preempt", VMs: []string{"prod-vm1"}, NotBefore: now.Add(30 * time.Second)})
+		}, want{leaves: "vm2", endangered: true, says: "when vm1 has handed over"}},
+		"the holder's restart can wait for the end of that event": {func(v *View) {
+			v.afterFreezeOfVM2(reboot("b", "prod-vm1"))
+		}, want{endangered: true, says: "vm1 keeps the VIPs until the event for vm2 is over, or its own is due"}},
+		"it can wait no longer": {func(v *View) {
+			v.afterFreezeOfVM2(reboot("b", "prod-vm1"))
+			v.Now = now.Add(14 * time.Minute)
+		}, want{leaves: "vm2", endangered: true, says: "when vm1 has handed over"}},
+		"the standby is to restart as well": {func(v *View) {
+			v.afterFreezeOfVM2(reboot("b", "prod-vm1", "prod-vm2"))
+			v.Now = now.Add(14 * time.Minute)
+		}, want{endangered: true, says: "since no other host can take over"}},
+		"the past events of both are still listed": {func(v *View) {
+			v.afterFreezeOfVM2(Event{ID: "b", Kind: "Reboot", VMs: []string{"prod-vm1"}, Started: true})
+		}, want{endangered: true, says: "Azure restarts vm1 now"}},
+		"both are evicted": {func(v *View) {
+			v.afterFreezeOfVM2(Event{ID: "b", Kind: "Preempt", VMs: []string{"prod-vm1", "prod-vm2"}, NotBefore: now.Add(30 * time.Second)})
+		}, want{endangered: true, says: "since no other host can take over"}},
 		"the holder is evicted after many events for another host": {func(v *View) {
 			v.as("vm1")
 			for _, id := range strings.Split("abcdefgh", "") {

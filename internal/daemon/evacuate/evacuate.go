@@ -35,6 +35,7 @@ const (
 	unreachableAfter   = 10 * time.Second // how long a host must be unreachable before the others approve its user-initiated events
 	retryDelay         = 30 * time.Second // after a hand-over that failed, unless the event is closer
 	moveDelay          = 10 * time.Minute // after a hand-over, for events that can wait
+	readmission        = 10 * time.Second // for load balancers to take a drained successor back, before its predecessor drains
 	margin             = time.Minute      // an event cannot wait if less than this would be left
 )
 
@@ -56,7 +57,8 @@ type Evacuator struct {
 	notices  atomic.Pointer[[]azure.Notice]
 	imminent atomic.Bool
 
-	approved []string // ids of events; used only by Follow
+	approved []string  // ids of events; used only by Follow
+	bridged  time.Time // when the last hand-over to a drained host ended; used only by Follow
 }
 
 // Evacuee holds a group's dependencies and evacuation state. All exported fields
@@ -139,7 +141,7 @@ func (m *Evacuator) noteOutage(since time.Time, err error) {
 	}
 }
 
-// Imminent reports whether an event is about to interrupt this host.
+// Imminent reports whether load balancers should drain this host, since an event is about to interrupt it.
 func (m *Evacuator) Imminent() bool { return m.imminent.Load() }
 
 // Diagnostics describes the upcoming events and how they are being handled.
@@ -166,7 +168,8 @@ func (m *Evacuator) Follow(ctx context.Context) error {
 			v := m.view(last, s)
 			v.Undrained = slices.ContainsFunc(m.cfg.Groups(), func(g *Evacuee) bool { return !g.Drained() })
 			p := azure.Decide(v)
-			m.imminent.Store(p.Imminent)
+			bridges := p.HandOver != nil && p.HandOver.Drained // this host may be the load balancer's only backend
+			m.imminent.Store(p.Imminent && !bridges && time.Since(m.bridged) > readmission)
 			if last.started || time.Since(last.at) > firstAnswerTimeout {
 				m.cfg.Node.Reporter.SetCloud(cluster.Cloud{VM: last.vm, Events: ScheduledEvents(p.Report), Interrupts: p.Endangered, Turn: p.Turn})
 				for _, g := range m.cfg.Groups()[1:] {
@@ -176,6 +179,9 @@ func (m *Evacuator) Follow(ctx context.Context) error {
 			m.act(ctx, p)
 			if len(p.Notices) > 0 {
 				m.handOverAll(ctx, v)
+			}
+			if bridges {
+				m.bridged = time.Now()
 			}
 		}
 	}
