@@ -14,12 +14,14 @@ const (
 	fetchRetryDelay = 2 * time.Second  // minimum time between fetches
 	maxFetchDelay   = 30 * time.Second // maximum backoff after failed fetches
 	staticRefresh   = 5 * time.Minute  // refresh interval for credentials that do not expire
+	expiryMargin    = time.Second      // by which a stated expiry may be wrong, since it is in whole seconds
 )
 
 // A provider fetches the credentials that a cloud gives this machine.
 type provider struct {
-	cloud  string
-	advice string // the hint if there are none
+	cloud   string
+	advice  string // the hint if there are none
+	extends bool   // the cloud accepts expired credentials while it cannot issue new ones
 	// fetch returns credentials and their expiry; the zero time if they have none. clientID selects one of
 	// several identities, and may be empty.
 	fetch func(ctx context.Context, clientID string) (keys, time.Time, error)
@@ -27,8 +29,9 @@ type provider struct {
 
 // identity caches a provider's credentials. A request waits only for the first
 // ones; later ones are fetched in the background, at half the lifetime of the
-// current ones. While the provider fails, the old credentials stay in use even
-// after they expire, since AWS extends them during such an outage.
+// current ones. Azure may give out the same token until it has expired, so
+// around the expiry each request waits for a fetch. While the provider fails, the
+// old credentials stay in use for as long as the cloud accepts them.
 type identity struct {
 	provider
 	clientID string
@@ -53,7 +56,7 @@ func (i *identity) keys(ctx context.Context) (keys, error) {
 		i.fetching = make(chan struct{})
 		go i.refresh(context.WithoutCancel(ctx))
 	}
-	unusable := i.cached == nil || i.refused || i.expired(now)
+	unusable := i.cached == nil || i.refused || i.expired(now.Add(expiryMargin))
 	if fetching := i.fetching; fetching != nil && i.err == nil && unusable {
 		i.mu.Unlock()
 		select {
@@ -63,7 +66,7 @@ func (i *identity) keys(ctx context.Context) (keys, error) {
 		i.mu.Lock()
 	}
 	switch {
-	case i.cached == nil && i.err != nil:
+	case i.err != nil && (i.cached == nil || (i.expired(now) && !i.extends)):
 		return nil, i.err
 	case i.cached == nil:
 		return nil, hint.Explain(context.Cause(ctx), "get the identity of this machine from "+i.cloud+": no answer in time", i.advice)
@@ -71,7 +74,7 @@ func (i *identity) keys(ctx context.Context) (keys, error) {
 	return i.cached, nil
 }
 
-func (i *identity) expired(now time.Time) bool { return !i.expires.IsZero() && now.After(i.expires) }
+func (i *identity) expired(now time.Time) bool { return !i.expires.IsZero() && !now.Before(i.expires) }
 
 // refresh fetches credentials once.
 func (i *identity) refresh(ctx context.Context) {
@@ -90,7 +93,7 @@ func (i *identity) refresh(ctx context.Context) {
 	i.err = nil
 	if err != nil {
 		i.err = fmt.Errorf("get the identity of this machine from %s: %w", i.cloud, err)
-		i.due = i.fetched.Add(i.delay)
+		i.schedule(i.delay)
 		if hint.Of(err) == "" {
 			i.err = hint.Add(i.err, i.advice)
 		}
@@ -99,9 +102,20 @@ func (i *identity) refresh(ctx context.Context) {
 	i.cached = fresh
 	i.expires = expires
 	i.refused = false
-	i.due = i.fetched.Add(staticRefresh)
-	if !expires.IsZero() {
-		i.due = i.fetched.Add(max(expires.Sub(i.fetched)/2, maxFetchDelay))
+	if expires.IsZero() {
+		i.schedule(staticRefresh)
+	} else {
+		i.schedule(max(expires.Sub(i.fetched)/2, maxFetchDelay))
+	}
+}
+
+// schedule sets the next fetch a pause after the last one, or just before the expiry if that comes first.
+func (i *identity) schedule(pause time.Duration) {
+	i.due = i.fetched.Add(pause)
+	last := i.expires.Add(-expiryMargin)
+	isOver := i.expires.Add(expiryMargin).Before(i.fetched) // also without an expiry
+	if !isOver && last.Before(i.due) {
+		i.due = last
 	}
 }
 
@@ -110,5 +124,5 @@ func (i *identity) noteRefusal() {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	i.refused = true
-	i.due = i.fetched.Add(i.delay)
+	i.schedule(i.delay)
 }

@@ -11,7 +11,7 @@ import (
 // container's credentials, and the role of the instance. The chain is built for each fetch, so that it caches nothing.
 func awsProvider(region string, dial dialer) provider {
 	return provider{
-		cloud: "AWS",
+		cloud: "AWS", extends: true,
 		advice: "give the instance a role (an instance profile); " +
 			"outside AWS, write aws_access_key_id and aws_secret_access_key into the file that witness.credentials_file names",
 		fetch: func(ctx context.Context, _ string) (keys, time.Time, error) {

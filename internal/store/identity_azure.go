@@ -27,7 +27,8 @@ func azureProvider(server string, dial dialer) provider {
 	return provider{
 		cloud: "Azure",
 		advice: "`az vm identity assign` gives it one; if it has several, write azure_client_id into the file that " +
-			"witness.credentials_file names; outside Azure, write azure_account_key or azure_sas there",
+			"witness.credentials_file names; outside Azure, write azure_account_key or azure_sas there, " +
+			"or for Azure Arc add SupplementaryGroups=himds with `systemctl edit vipd`",
 		fetch: func(ctx context.Context, clientID string) (keys, time.Time, error) {
 			if isInClear(server) {
 				return nil, time.Time{}, hint.New("its token is not sent to "+server+" without TLS",
@@ -35,7 +36,8 @@ func azureProvider(server string, dial dialer) provider {
 			}
 			var options azidentity.ManagedIdentityCredentialOptions
 			options.Transport = credential.MetadataClient(dial)
-			options.Retry = policy.RetryOptions{MaxRetries: 3, RetryDelay: 200 * time.Millisecond, TryTimeout: connectTimeout}
+			// Microsoft asks for a second after a server error, and the library takes up to a fifth off the delay.
+			options.Retry = policy.RetryOptions{MaxRetries: 1, RetryDelay: 1300 * time.Millisecond, TryTimeout: connectTimeout}
 			if clientID != "" {
 				options.ID = azidentity.ClientID(clientID)
 			}

@@ -156,11 +156,14 @@ func signedBy(key string) func(*http.Request, []byte) string {
 }
 
 func TestAzureIsAskedAgainAfterATransientError(t *testing.T) {
-	m, asked := &machine{lifetime: time.Hour}, atomic.Int32{}
+	m, failed := &machine{lifetime: time.Hour}, atomic.Pointer[time.Time]{}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if asked.Add(1) == 1 {
-			w.WriteHeader(http.StatusGone)
+		if failed.CompareAndSwap(nil, new(time.Now())) {
+			w.WriteHeader(http.StatusInternalServerError)
 			return
+		}
+		if pause := time.Since(*failed.Load()); pause < time.Second { // as Microsoft asks
+			t.Errorf("the request is repeated after %v", pause)
 		}
 		m.ServeHTTP(w, r)
 	}))
@@ -169,6 +172,14 @@ func TestAzureIsAskedAgainAfterATransientError(t *testing.T) {
 	s := opened(t, "azure://shop/vipd?endpoint="+c.start(t), "", to(server.URL))
 	if _, _, err := s.Register("one").Read(t.Context(), ""); !errors.Is(err, store.ErrNone) {
 		t.Error(err)
+	}
+}
+
+func TestARequestIsRepeatedIfItsTokenHasExpiredOnTheWay(t *testing.T) {
+	c := &cloud{codes: azureCodes, refuses: azureAccepts("Bearer key2")}
+	s := opened(t, "azure://shop/vipd?endpoint="+c.start(t), "", to((&machine{lifetime: time.Second}).start(t)))
+	if _, err := s.Register("one").Swap(t.Context(), "", []byte("vote")); err != nil {
+		t.Fatal(err)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"regexp"
 	"slices"
@@ -100,9 +101,8 @@ func (o object) remove(ctx context.Context) error {
 	return err
 }
 
-// roundTrip sends one request and returns the response. The transport retries a PUT
-// only if none of it was sent, because the request has no Idempotency-Key, see
-// [http.Transport].
+// roundTrip sends a request and returns the response. If the store refuses the credentials and there are newer ones, as
+// when a token has expired on the way, it repeats the request once.
 func (o object) roundTrip(ctx context.Context, method, condition, value string, u upload) (answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -110,6 +110,24 @@ func (o object) roundTrip(ctx context.Context, method, condition, value string, 
 	if err != nil {
 		return answer{}, err
 	}
+	a, err := o.send(ctx, k, method, condition, value, u)
+	content, repeatable := u.body.(*bytes.Reader)
+	if err != nil || !a.refusesCredentials() || !repeatable {
+		return a, err
+	}
+	if newer, err := o.store.keys.keys(ctx); err == nil && !maps.Equal(newer, k) {
+		u.body = io.NewSectionReader(content, 0, content.Size()) // the transport may still be reading the first body
+		if u.size == 0 {
+			u.body = http.NoBody
+		}
+		return o.send(ctx, newer, method, condition, value, u)
+	}
+	return a, nil
+}
+
+// send sends one request. The transport retries a PUT only if none of it was sent, because the request has no
+// Idempotency-Key, see [http.Transport].
+func (o object) send(ctx context.Context, k keys, method, condition, value string, u upload) (answer, error) {
 	request, err := http.NewRequestWithContext(ctx, method, o.url, u.body)
 	if err != nil {
 		return answer{}, err

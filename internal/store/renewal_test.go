@@ -31,6 +31,7 @@ func TestCredentialsAreRenewedInTheBackground(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := new(slowProvider)
 		i := p.identity()
+		i.extends = true
 		expect := func(token string, wait time.Duration) {
 			t.Helper()
 			began := time.Now()
@@ -67,6 +68,46 @@ func TestRefusedCredentialsAreReplacedWithBackOff(t *testing.T) {
 		}
 		if n := p.calls.Load(); n < 2 || n > 6 {
 			t.Errorf("%d fetches in a minute of refusals", n)
+		}
+	})
+}
+
+// Azure's metadata service may give out the same token until it has expired, and states its life in whole seconds.
+func TestATokenIsReplacedAsItExpires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var expires time.Time
+		calls := 0
+		i := &identity{provider: provider{fetch: func(context.Context, string) (keys, time.Time, error) {
+			calls++
+			if !time.Now().Before(expires) {
+				expires = time.Now().Add(45500 * time.Millisecond)
+			}
+			return keys{"bearer": expires.Format(time.RFC3339Nano)}, time.Now().Add(time.Until(expires).Round(time.Second)), nil
+		}}}
+		for range 2000 {
+			k, err := i.keys(t.Context())
+			if until, _ := time.Parse(time.RFC3339Nano, k["bearer"]); err != nil || !time.Now().Before(until) {
+				t.Fatalf("at %v: got %v, %v", time.Now(), k, err)
+			}
+			time.Sleep(300 * time.Millisecond)
+		}
+		if synctest.Wait(); calls > 120 {
+			t.Errorf("%d fetches for 14 tokens", calls)
+		}
+	})
+}
+
+func TestAnExpiredTokenGivesWayToTheErrorOfItsSource(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := new(slowProvider)
+		i := p.identity()
+		if _, err := i.keys(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		p.down.Store(true)
+		time.Sleep(2 * time.Hour)
+		if k, err := i.keys(t.Context()); err == nil {
+			t.Errorf("got %v", k)
 		}
 	})
 }
