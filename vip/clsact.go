@@ -74,6 +74,7 @@ func replaceableIngress(link netlink.Link) (bool, error) {
 func hasFilters(link netlink.Link) (bool, error) {
 	request := nl.NewNetlinkRequest(unix.RTM_GETTFILTER, unix.NLM_F_DUMP)
 	request.AddData(&nl.TcMsg{Ifindex: int32(link.Attrs().Index), Parent: parentOf(ingress)}) //nolint:gosec // an interface index
-	messages, err := retryDump(func() ([][]byte, error) { return request.Execute(unix.NETLINK_ROUTE, unix.RTM_NEWTFILTER) })
+	key := func(message []byte) string { return string(message) }
+	messages, err := netstate.Complete(key, func() ([][]byte, error) { return request.Execute(unix.NETLINK_ROUTE, unix.RTM_NEWTFILTER) })
 	return len(messages) > 0, err
 }

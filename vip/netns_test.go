@@ -285,7 +285,7 @@ func stale(link netlink.Link, addr string) error {
 // neighbour is the hardware address at which the kernel believes addr to be.
 func neighbour(t *testing.T, link netlink.Link, addr string) net.HardwareAddr {
 	t.Helper()
-	entries, err := retryDump(func() ([]netlink.Neigh, error) { return netlink.NeighList(link.Attrs().Index, netlink.FAMILY_ALL) })
+	entries, err := netlink.NeighList(link.Attrs().Index, netlink.FAMILY_ALL)
 	must(t, err)
 	for _, entry := range entries {
 		if entry.IP.Equal(netip.MustParseAddr(addr).AsSlice()) {

@@ -191,7 +191,8 @@ func linkAt(index int) netlink.Link {
 
 // filtersOn lists all filters of an interface for one direction.
 func filtersOn(link netlink.Link, d direction) ([]netlink.Filter, error) {
-	return retryDump(func() ([]netlink.Filter, error) { return netlink.FilterList(link, parentOf(d)) })
+	key := func(f netlink.Filter) string { return f.Attrs().String() }
+	return netstate.Complete(key, func() ([]netlink.Filter, error) { return netlink.FilterList(link, parentOf(d)) })
 }
 
 // explainTC adds a hint to an error of tc: which kernel modules or which capabilities are missing.
@@ -208,16 +209,4 @@ func exists(link netlink.Link) bool {
 	_, err := netlink.LinkByIndex(link.Attrs().Index)
 	_, gone := errors.AsType[netlink.LinkNotFoundError](err)
 	return !gone
-}
-
-// retryDump retries a netlink dump that a concurrent change interrupted
-// (NLM_F_DUMP_INTR), up to 10 times.
-func retryDump[T any](dump func() ([]T, error)) ([]T, error) {
-	for range 10 {
-		list, err := dump()
-		if !errors.Is(err, netlink.ErrDumpInterrupted) {
-			return list, err
-		}
-	}
-	return dump()
 }

@@ -23,21 +23,42 @@ type query struct {
 	attributes []*nl.RtAttr
 }
 
-// list returns what decode accepts of a dump. It repeats a dump that a concurrent change has interrupted.
-func list[T any](q query, decode func(header, attributes []byte) (T, bool)) (found []T, err error) {
-	for range 10 {
-		found = nil
+// list returns what decode accepts of a dump, see [Complete].
+func list[T any, K comparable](q query, key func(T) K, decode func(header, attributes []byte) (T, bool)) ([]T, error) {
+	return Complete(key, func() (found []T, err error) {
 		err = q.each(func(header, attributes []byte) bool {
 			if item, ok := decode(header, attributes); ok {
 				found = append(found, item)
 			}
 			return true
 		})
+		return found, err
+	})
+}
+
+// dumpAttempts limits the dumps for one call of [Complete].
+const dumpAttempts = 5
+
+// Complete repeats a dump that a concurrent change has interrupted. On a busy host, each attempt may be. An interrupted
+// dump can only repeat or skip an object where the change has shifted the end of a batch, so Complete then returns
+// the objects of all attempts, the latest for each key. Each of those has existed during the call.
+func Complete[T any, K comparable](key func(T) K, dump func() ([]T, error)) (merged []T, err error) {
+	places := make(map[K]int)
+	for range dumpAttempts {
+		found, err := dump()
 		if !errors.Is(err, netlink.ErrDumpInterrupted) {
-			break
+			return found, err
+		}
+		for _, object := range found {
+			if i, seen := places[key(object)]; seen {
+				merged[i] = object
+			} else {
+				places[key(object)] = len(merged)
+				merged = append(merged, object)
+			}
 		}
 	}
-	return found, err
+	return merged, nil
 }
 
 // readBuffer has room for the most that the kernel puts into one read.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"net"
 	"net/netip"
 
@@ -17,7 +18,7 @@ import (
 func Links() ([]netlink.Link, error) {
 	const skipStatistics = 1 << 3 // RTEXT_FILTER_SKIP_STATS
 	q := query{unix.RTM_GETLINK, make([]byte, unix.SizeofIfInfomsg), []*nl.RtAttr{nl.NewRtAttr(unix.IFLA_EXT_MASK, nl.Uint32Attr(skipStatistics))}}
-	return list(q, func(header, data []byte) (netlink.Link, bool) {
+	return list(q, LinkKey, func(header, data []byte) (netlink.Link, bool) {
 		l := &netlink.GenericLink{LinkAttrs: netlink.LinkAttrs{Index: int(number(header[4:])), RawFlags: number(header[8:])}}
 		if l.RawFlags&unix.IFF_UP != 0 {
 			l.Flags |= net.FlagUp
@@ -31,6 +32,9 @@ func Links() ([]netlink.Link, error) {
 		return l, true
 	})
 }
+
+// LinkKey identifies an interface for [Complete].
+func LinkKey(l netlink.Link) int { return l.Attrs().Index }
 
 func decodeLink(l *netlink.GenericLink, kind uint16, value []byte) {
 	switch kind {
@@ -60,7 +64,7 @@ func decodeLink(l *netlink.GenericLink, kind uint16, value []byte) {
 // for all. An address with a peer has the prefix length of a host.
 func Addresses(family uint8, index int, wanted func(netip.Addr) bool) ([]netlink.Addr, error) {
 	header := binary.NativeEndian.AppendUint32([]byte{family, 0, 0, 0}, uint32(index)) //nolint:gosec // an index is positive
-	return list(query{unix.RTM_GETADDR, header, nil}, func(header, data []byte) (netlink.Addr, bool) {
+	return list(query{unix.RTM_GETADDR, header, nil}, AddressKey, func(header, data []byte) (netlink.Addr, bool) {
 		local := Attribute(data, unix.IFA_LOCAL)
 		peer := Attribute(data, unix.IFA_ADDRESS)
 		bits := int(header[1])
@@ -87,11 +91,15 @@ func Addresses(family uint8, index int, wanted func(netip.Addr) bool) ([]netlink
 	})
 }
 
+// AddressKey identifies an address for [Complete].
+func AddressKey(a netlink.Addr) string { return fmt.Sprint(a.LinkIndex, " ", a.IPNet) }
+
 // Neighbours lists the neighbour cache of an interface, with each entry's family, state and addresses.
 func Neighbours(index int) ([]netlink.Neigh, error) {
 	onLink := nl.NewRtAttr(unix.NDA_IFINDEX, nl.Uint32Attr(uint32(index))) //nolint:gosec // an index is positive
 	q := query{unix.RTM_GETNEIGH, make([]byte, unix.SizeofNdMsg), []*nl.RtAttr{onLink}}
-	return list(q, func(header, data []byte) (netlink.Neigh, bool) {
+	key := func(n netlink.Neigh) string { return string(n.IP) + string(n.HardwareAddr) }
+	return list(q, key, func(header, data []byte) (netlink.Neigh, bool) {
 		return netlink.Neigh{
 			LinkIndex: index, Family: int(header[0]), State: int(binary.NativeEndian.Uint16(header[8:])),
 			IP: bytes.Clone(Attribute(data, unix.NDA_DST)), HardwareAddr: bytes.Clone(Attribute(data, unix.NDA_LLADDR)),

@@ -5,10 +5,12 @@ package netstate
 import (
 	"fmt"
 	"net"
+	"net/netip"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/test/testkit"
@@ -62,5 +64,36 @@ func TestFiltersApplyWithoutStrictChecking(t *testing.T) {
 	must(testkit.ImitateLinux419())
 	if diff := cmp.Diff(want, read()); diff != "" {
 		t.Errorf("as on Linux 4.19 (-want +got):\n%s", diff)
+	}
+}
+
+func TestAddressesAreListedWhileOthersKeepChanging(t *testing.T) {
+	testkit.OwnNetwork(t)
+	testkit.IP(t, "link", "add", "near", "type", "veth", "peer", "name", "far")
+	near, err := netlink.LinkByName("near")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const lasting = 1000
+	address := func(n int) *netlink.Addr {
+		return &netlink.Addr{IPNet: netlink.NewIPNet(net.IPv4(10, 0, byte(n/250), byte(n%250+1)))}
+	}
+	for n := range lasting {
+		if err := netlink.AddrAdd(near, address(n)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	changes := 0
+	found, err := Addresses(unix.AF_INET, 0, func(ip netip.Addr) bool {
+		if ip.As4()[3] == 1 { // several times in each dump
+			changes++
+			if err := netlink.AddrAdd(near, address(lasting+changes/200*250+changes%200+1)); err != nil {
+				t.Error(err)
+			}
+		}
+		return !ip.IsLoopback() && ip.As4()[2] < lasting/250
+	})
+	if err != nil || len(found) != lasting {
+		t.Errorf("got %d of %d addresses, %v", len(found), lasting, err)
 	}
 }

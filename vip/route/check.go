@@ -1,13 +1,11 @@
 package route
 
 import (
-	"errors"
 	"fmt"
 	"net"
 	"net/netip"
 	"slices"
 
-	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/internal/hint"
@@ -27,9 +25,7 @@ func (s Set) Check(vips []netip.Prefix) error {
 	}
 	defer k.Close()
 	addrs, err := netstate.Addresses(0, 0, nil)
-	if errors.Is(err, netlink.ErrDumpInterrupted) {
-		return nil // the change that interrupted it causes another check
-	} else if err != nil {
+	if err != nil {
 		return fmt.Errorf("list addresses: %w", err)
 	}
 	c := checker{kernel: k, own: slices.Clone(vips)}

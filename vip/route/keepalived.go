@@ -59,7 +59,7 @@ func RemoveVMACs() (names []string, _ error) {
 }
 
 func isInUse(link netlink.Link) bool {
-	addresses, err := netlink.AddrList(link, netlink.FAMILY_ALL)
+	addresses, err := netstate.Addresses(0, link.Attrs().Index, nil)
 	for _, a := range addresses {
 		if !a.IP.IsLinkLocalUnicast() {
 			return true

@@ -8,6 +8,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/internal/netstate"
 )
 
 // Network is a snapshot of this host's addresses and of its main routing table.
@@ -35,23 +37,11 @@ type Address struct {
 
 // ReadNetwork returns the present state of the network.
 func ReadNetwork() (n Network, err error) {
-	for range 5 { // a change during a dump interrupts it
-		if n, err = readNetwork(); !errors.Is(err, netlink.ErrDumpInterrupted) {
-			break
-		}
-	}
-	if err != nil {
-		return n, fmt.Errorf("read the addresses and routes of this host: %w", err)
-	}
-	return n, nil
-}
-
-func readNetwork() (n Network, err error) {
-	links, linkErr := netlink.LinkList()
-	addresses, addressErr := netlink.AddrList(nil, netlink.FAMILY_ALL)
-	routes, routeErr := netlink.RouteList(nil, netlink.FAMILY_ALL)
+	links, linkErr := netstate.Complete(netstate.LinkKey, netlink.LinkList)
+	addresses, addressErr := netstate.Complete(netstate.AddressKey, func() ([]netlink.Addr, error) { return netlink.AddrList(nil, netlink.FAMILY_ALL) })
+	routes, routeErr := netstate.Complete(netlink.Route.String, func() ([]netlink.Route, error) { return netlink.RouteList(nil, netlink.FAMILY_ALL) })
 	if err := errors.Join(linkErr, addressErr, routeErr); err != nil {
-		return n, err
+		return n, fmt.Errorf("read the addresses and routes of this host: %w", err)
 	}
 	names := make(map[int]string)
 	usable := make(map[int]bool)
