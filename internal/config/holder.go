@@ -50,7 +50,7 @@ func readService(r *reader, m mapping, c *Config) {
 	r.cloud(m.get("cloud"), c)
 	r.probe(m.get("probe"), c)
 	readDrill(r, m.get("drill"), c)
-	r.protectResources(c)
+	r.refuseSandboxedResources(c)
 	c.places = r.places // the hazards need them
 	r.refuseHazards(c)
 	drain := m.get("drain_time")

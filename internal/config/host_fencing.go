@@ -82,11 +82,12 @@ func (c *Config) checkFencing(h host, files permissionChecker) {
 			"%s gives no usable metadata: %v", quote(d.Agent), err)
 		return
 	}
-	c.places.protection.found.update(func(f *findings) { f.agent = m })
+	flaw := m.Flaw(d.Agent, allParams(d, stored))
+	c.places.protection.found.update(func(f *findings) { f.flaw = flaw })
 	files.checkFenceNames(m, d, at, stored)
 	var limit time.Duration
 	for _, target := range d.Targets {
-		limit = max(limit, m.Limit(paramsFor(d, target, stored)))
+		limit = max(limit, m.Limit(fence.Paced(d.Agent, paramsFor(d, target, stored))))
 	}
 	at.setLimit(limit)
 }
@@ -94,6 +95,14 @@ func (c *Config) checkFencing(h host, files permissionChecker) {
 // paramsFor returns all parameters for a target. Later ones prevail.
 func paramsFor(d *fence.Device, target fence.Settings, stored map[string][]fence.Param) []fence.Param {
 	return slices.Concat(d.Common.Params, stored[d.Common.File], target.Params, stored[target.File])
+}
+
+// allParams returns the parameters of all targets. stored may be nil.
+func allParams(d *fence.Device, stored map[string][]fence.Param) (all []fence.Param) {
+	for _, s := range settingsByTarget(d) {
+		all = append(append(all, s.Params...), stored[s.File]...)
+	}
+	return all
 }
 
 // passes runs an examination, and reports whether it finds nothing, even if another has reported the same path.
@@ -108,8 +117,8 @@ func (c permissionChecker) passes(examine func(permissionChecker)) bool {
 
 // settingsByTarget returns the settings of d by target, and the common ones under "".
 func settingsByTarget(d *fence.Device) map[string]fence.Settings {
-	all := maps.Clone(d.Targets)
-	all[""] = d.Common
+	all := map[string]fence.Settings{"": d.Common}
+	maps.Copy(all, d.Targets)
 	return all
 }
 

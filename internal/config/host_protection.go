@@ -23,7 +23,7 @@ type hostFindings struct {
 
 type findings struct {
 	mounts  map[string]mount.Source // by unit; replaced, never changed
-	agent   fence.Metadata
+	flaw    fence.Flaw              // of the agent, by its metadata and all its parameters
 	secrets []diag.Diagnostic
 }
 

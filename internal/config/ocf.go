@@ -81,20 +81,12 @@ func (r *reader) agent(v value) (provider, kind string) {
 	return "", ""
 }
 
-// protectResources rejects the OCF items that the rest of the group makes unsafe. All else must have been read.
-func (r *reader) protectResources(c *Config) {
+// refuseSandboxedResources rejects the OCF items of a group whose scripts run in the sandbox.
+func (r *reader) refuseSandboxedResources(c *Config) {
 	for _, res := range c.resources() {
-		switch at := r.places.resources[res]; {
-		case c.SandboxScripts:
-			r.refuse(at.agent, "set sandbox_scripts: false for this group, or list systemd units instead", "OCF agents cannot run in the sandbox")
-		case !res.IsStorage() || r.places.protection.unfenced[res.Name]:
-		case !c.hasRealFencing():
-			r.refuse(at.agent, "configure fencing (/usr/share/doc/vipd/docs/fencing.md), "+
-				"or add allow_unfenced: true to this item if no other host can write to its disks",
-				"%s uses storage, which a frozen or cut-off holder would go on writing to, and the group has no fencing", res.Agent())
-		case c.FenceProceeds:
-			r.refuse(at.agent, "remove fence_failure: proceed, or add allow_unfenced: true to this item",
-				"%s uses storage, and a new holder would take it even if fencing fails", res.Agent())
+		if c.SandboxScripts {
+			r.refuse(r.places.resources[res].agent, "set sandbox_scripts: false for this group, or list systemd units instead",
+				"OCF agents cannot run in the sandbox")
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 
@@ -23,10 +24,11 @@ type hazard struct {
 }
 
 // refuseHazards rejects storage without fencing. It rejects an unfit fence agent if that is the cause, or if the group is
-// strict. The hazards that depend on the host are known during [Config.CheckHost].
+// strict and the agent lets a host go on serving. The hazards that depend on the host are known during [Config.CheckHost].
 func (r *reader) refuseHazards(c *Config) {
 	refused := c.storageHazards()
-	if c.places.protection.strict || len(refused) > 0 {
+	strict := c.places.protection.strict && c.FenceFlaw() != fence.CutsOnlyNetwork
+	if strict || len(refused) > 0 {
 		refused = append(refused, c.agentHazards()...)
 	}
 	for _, h := range refused {
@@ -38,7 +40,11 @@ func (r *reader) refuseHazards(c *Config) {
 func (c *Config) UnfencedStorage() error {
 	r := &reader{source: c.source, prevents: Holding}
 	for _, group := range c.All() {
-		for _, h := range group.storageHazards() {
+		hazards := group.storageHazards()
+		if len(hazards) > 0 {
+			hazards = append(hazards, group.agentHazards()...)
+		}
+		for _, h := range hazards {
 			r.refuse(h.at, h.Hint, "%s", h.Text)
 		}
 	}
@@ -56,16 +62,14 @@ func (c *Config) agentWarnings() (warnings []error) {
 	return warnings
 }
 
-// fencesFirst reports whether a new holder starts nothing before fencing has succeeded.
-func (c *Config) fencesFirst() bool { return c.hasRealFencing() && !c.FenceProceeds }
-
-// hasRealFencing reports whether the group has fencing, other than by an agent that switches nothing off.
-func (c *Config) hasRealFencing() bool {
-	return c.Fences() && c.FenceFlaw() != fence.SwitchesNothingOff
+// fencesFirst reports whether a new holder starts nothing before fencing has succeeded. An unfit agent succeeds while
+// its target can still write, and so does not count, even beside a watchdog.
+func (c *Config) fencesFirst() bool {
+	return c.Fences() && c.FenceFlaw() == fence.NoFlaw && !c.FenceProceeds
 }
 
-// storageHazards returns the mount units of block devices, and the items that may write to a network file system. The
-// OCF agents for block devices are refused by [reader.protectResources].
+// storageHazards returns the mount units and OCF items of block devices, and the items that may write to a network
+// file system.
 func (c *Config) storageHazards() (all []hazard) {
 	if c.fencesFirst() {
 		return nil
@@ -78,6 +82,8 @@ func (c *Config) storageHazards() (all []hazard) {
 		}
 		switch source, mounts := s.Mount(c.places.protection.found.get().mounts); {
 		case c.places.protection.unfenced[s.Unit]:
+		case s.OCF != nil && s.OCF.IsStorage():
+			all = append(all, hazard{c.places.resources[s.OCF].agent, diag.ResourceUnfenced(s.OCF.Agent(), c.FenceProceeds)})
 		case s.IsUnit() && source.IsDevice():
 			all = append(all, hazard{at, diag.DeviceUnfenced(s.Unit, source.What, c.FenceProceeds)})
 		case source.IsWritableShare():
@@ -90,12 +96,12 @@ func (c *Config) storageHazards() (all []hazard) {
 }
 
 // FenceFlaw returns why the group's fence agent is unfit, if it is. Before [Config.CheckHost] has read the agent's
-// metadata, only its name counts.
+// metadata, only its name and the parameters in the file count.
 func (c *Config) FenceFlaw() fence.Flaw {
 	if c.Hooks.Agent == nil {
 		return fence.NoFlaw
 	}
-	return c.places.protection.found.get().agent.Flaw(c.Hooks.Agent.Agent)
+	return cmp.Or(c.places.protection.found.get().flaw, fence.Metadata{}.Flaw(c.Hooks.Agent.Agent, allParams(c.Hooks.Agent, nil)))
 }
 
 func (c *Config) agentHazards() []hazard {
@@ -104,6 +110,8 @@ func (c *Config) agentHazards() []hazard {
 		return []hazard{{at, diag.FenceAgentNeedsUnfencing(filepath.Base(c.Hooks.Agent.Agent))}}
 	case fence.SwitchesNothingOff:
 		return []hazard{{at, diag.FenceAgentSwitchesNothingOff(filepath.Base(c.Hooks.Agent.Agent))}}
+	case fence.CutsOnlyNetwork:
+		return []hazard{{at, diag.FenceAgentCutsOnlyNetwork(filepath.Base(c.Hooks.Agent.Agent))}}
 	default:
 		return nil
 	}

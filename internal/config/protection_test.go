@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -130,6 +131,42 @@ func TestFenceAgentThatIsUnfitIsAWarning(t *testing.T) {
 			t.Errorf("%s: got the flaw %d, want %d", test.name, got, test.flaw)
 		}
 	}
+}
+
+func TestAnAgentThatLeavesItsHostRunningDoesNotProtectStorage(t *testing.T) {
+	agent := func(name, on string) string {
+		return testkit.Script(t, strings.NewReplacer("fence_x", name, "<actions>", `<actions><action name="on" `+on+"/>",
+			"<parameters>", `<parameters><parameter name="network_fencing"/>`).Replace(describingAgent))
+	}
+	azure := agent("fence_azure_arm", "")
+	stored := filepath.Join(t.TempDir(), "fence.key")
+	if err := os.WriteFile(stored, []byte("network-fencing=1"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const login = ", params: {login: a}, "
+	for fencing, want := range map[string]string{
+		azure + login + twoTargets: "",
+		azure + ", params: {login: a, network_fencing: true}, " + twoTargets:        "cuts only the network",
+		azure + login + "targets: {vm1: {ip: a}, vm2: {ip: b, network-fencing: 0}}": "cuts only the network",
+		azure + login + twoTargets + ", params_file: " + stored:                     "cuts only the network",
+		agent("fence_aws_vpc_net", "") + login + twoTargets:                         "cuts only the network",
+		agent("fence_ifmib", `automatic="1"`) + login + twoTargets:                  "needs unfencing",
+		agent("fence_scsi", `on_target="1"`) + login + twoTargets:                   "needs unfencing",
+	} {
+		fencing = "\nfencing: {agent: " + fencing + "}"
+		for _, item := range []string{"disk.mount", "{ocf: a:LVM-activate}", "{ocf: a:iSCSILogicalUnit}", "{ocf: a:Filesystem, params: {fstype: ext4}}"} {
+			c, err := onHostWithMounts("services: [" + item + "]" + fencing)
+			if got := hint.Text(err); strings.Contains(got, "the group has no fencing") != (want != "") || !strings.Contains(got, want) {
+				t.Errorf("%s with %s: got %v, want %q", item, fencing, err, want)
+			}
+			if c != nil && (c.UnfencedStorage() == nil) != (want == "") {
+				t.Errorf("%s with %s: a restart is refused with %v", item, fencing, c.UnfencedStorage())
+			}
+		}
+		expectWarning(t, "services: [{unit: disk.mount, allow_unfenced: true}]"+fencing, diag.CodeFenceAgentUnfit, want)
+	}
+	expectWarning(t, "services: [a]\nvip_after: a\nfencing: {agent: "+agent("fence_aws_vpc_net", "")+login+twoTargets+"}",
+		diag.CodeFenceAgentUnfit, "cuts only the network")
 }
 
 func TestAllowUnfencedIsAChangeForAReload(t *testing.T) {

@@ -7,7 +7,7 @@ var (
 	CodeStorageUnfenced = declare("storage_unfenced",
 		"an item of `services` can write to [shared storage](fencing.md#unprotected-data) without fencing")
 	CodeFenceAgentUnfit = declare("fence_agent_unfit",
-		"the [fence agent](fencing.md#agents) needs unfencing, or switches nothing off")
+		"the [fence agent](fencing.md#agents) needs unfencing, cuts only the network, or switches nothing off")
 	CodeSecretReadable = declare("secret_readable",
 		"the configuration has a password, and all users can read it")
 	CodeParamInDoubt = declare("param_in_doubt",
@@ -20,6 +20,15 @@ func DeviceUnfenced(unit, device string, proceeds bool) Diagnostic {
 	return Diagnostic{
 		CodeStorageUnfenced, Warning, unit, unit + " uses the block device " + device + ", which two hosts could write to at once, and " + lack,
 		remedy + ", or write {unit: " + unit + ", allow_unfenced: true} if no other host can write to that device",
+	}
+}
+
+// ResourceUnfenced is [DeviceUnfenced] for an OCF agent.
+func ResourceUnfenced(agent string, proceeds bool) Diagnostic {
+	lack, remedy := unfenced(proceeds)
+	return Diagnostic{
+		CodeStorageUnfenced, Warning, agent, agent + " uses storage, which a frozen or cut-off holder would go on writing to, and " + lack,
+		remedy + ", or add allow_unfenced: true to this item if no other host can write to its disks",
 	}
 }
 
@@ -53,6 +62,14 @@ func FenceAgentNeedsUnfencing(agent string) Diagnostic {
 // FenceAgentSwitchesNothingOff says that the success of an agent does not end a host.
 func FenceAgentSwitchesNothingOff(agent string) Diagnostic {
 	return Diagnostic{CodeFenceAgentUnfit, Warning, agent, agent + " switches nothing off, so it cannot keep a hung host from writing", powerAgentHint}
+}
+
+// FenceAgentCutsOnlyNetwork says that an agent succeeds while its target still reaches its disks.
+func FenceAgentCutsOnlyNetwork(agent string) Diagnostic {
+	return Diagnostic{
+		CodeFenceAgentUnfit, Warning, agent, agent + " cuts only the network before it succeeds, so it cannot keep a host from writing to a shared disk",
+		"use an agent that waits until the host is off: fence_azure_arm without the parameter network_fencing, or fence_aws",
+	}
 }
 
 // SecretReadable says that all users can read a configuration file with a password.

@@ -98,6 +98,7 @@ func (c Call) Input() (input string, clean func(output string) string, err error
 		}
 		all = slices.Concat(all, s.Params, stored)
 	}
+	all = Paced(c.Device.Agent, all)
 	last := make(map[string]int) // the index of the parameter that prevails
 	for i, p := range all {
 		last[p.Canonical()] = i

@@ -1,6 +1,9 @@
 package fence
 
 import (
+	"cmp"
+	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -16,8 +19,30 @@ func (m Metadata) Limit(params []Param) time.Duration {
 		n, _ := strconv.ParseUint(m.valueOf(name, params), 10, 16) // the agent refuses anything else
 		return time.Duration(n) * time.Second
 	}
-	// power_timeout counts polls, each of a second and a call of the device.
-	return seconds("delay") + seconds("login_timeout") + seconds("power_wait") + seconds("power_timeout")*3/2
+	// power_timeout counts polls, each of a pause and a call of the device.
+	polls := seconds("power_timeout") / time.Second
+	poll := max(seconds(pollPause), time.Second) + time.Second/2
+	return seconds("delay") + seconds("login_timeout") + seconds("power_wait") + polls*poll //nolint:durationcheck // polls is a number
+}
+
+// pollPause is the parameter for the seconds between two polls of the device.
+const pollPause = "stonith_status_sleep"
+
+// Paced returns the parameters that the agent at a path gets for params. fence_azure_arm polls each second, and Azure
+// lets a VM be read 12 times a minute after the first 36, so a slow power-off would be noticed up to a minute late.
+// Unless params set the pause, the agent polls less often, and for as many seconds as before.
+func Paced(agent string, params []Param) []Param {
+	const pause = 5
+	isPause := func(p Param) bool { return p.Canonical() == pollPause }
+	if filepath.Base(agent) != "fence_azure_arm" || slices.ContainsFunc(params, isPause) {
+		return params
+	}
+	seconds, err := strconv.Atoi(cmp.Or(Metadata{}.valueOf("power_timeout", params), "150")) // the agent's default
+	if err != nil {
+		return params // the agent refuses it
+	}
+	polls := (seconds + pause - 1) / pause
+	return slices.Concat(params, []Param{{Name: pollPause, Value: strconv.Itoa(pause)}, {Name: "power_timeout", Value: strconv.Itoa(polls)}})
 }
 
 // valueOf returns the last value that params give a parameter, or else the agent's default.

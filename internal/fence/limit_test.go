@@ -16,6 +16,7 @@ func TestDefaultTimeoutFollowsTheAgent(t *testing.T) {
 	for want, params := range map[time.Duration][]Param{
 		230 * time.Second: nil,
 		260 * time.Second: {{Name: "delay", Value: `"30"`}},
+		830 * time.Second: {{Name: "stonith_status_sleep", Value: "5"}},
 		time.Minute:       {{Name: "power_timeout", Value: "900"}, {Name: "power-timeout", Value: "20"}},
 	} {
 		d := Device{Timeout: time.Minute, AgentLimit: func() time.Duration { return m.Limit(params) }}
@@ -25,6 +26,25 @@ func TestDefaultTimeoutFollowsTheAgent(t *testing.T) {
 		d.IsDefaultTimeout = true
 		if d.CallTimeout() != want {
 			t.Errorf("%v: the timeout is %s", params, d.CallTimeout())
+		}
+	}
+}
+
+// Azure lets a VM be read 12 times a minute, once a reserve of 36 reads is used up.
+func TestAzureIsPolledNoMoreOftenThanItAllows(t *testing.T) {
+	for _, test := range []struct {
+		agent  string
+		params []Param
+		want   string
+	}{
+		{"/usr/sbin/fence_azure_arm", nil, "stonith_status_sleep=5\npower_timeout=30\n"},
+		{"/usr/sbin/fence_azure_arm", []Param{{Name: "power-timeout", Value: "241"}}, "stonith_status_sleep=5\npower_timeout=49\n"},
+		{"/usr/sbin/fence_azure_arm", []Param{{Name: "stonith-status-sleep", Value: "2"}}, "stonith-status-sleep=2\n"},
+		{"/usr/sbin/fence_ipmilan", nil, ""},
+	} {
+		d := &Device{Agent: test.agent, Targets: map[string]Settings{"vm1": {Params: test.params}}}
+		if got, _, err := (Call{Device: d, Action: Off, Host: "vm1"}).Input(); err != nil || got != test.want+"action=off\n" {
+			t.Errorf("%s with %v: got %q, %v", test.agent, test.params, got, err)
 		}
 	}
 }
