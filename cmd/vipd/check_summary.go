@@ -171,9 +171,6 @@ func probeText(p config.Probe) string {
 	if p.WaitForHook {
 		text += ", yes once MASTER has succeeded"
 	}
-	if p.Threshold > 1 {
-		text += fmt.Sprintf(", the load balancer wants %d successes", p.Threshold)
-	}
 	return text
 }
 

@@ -14,7 +14,7 @@ type BalancerConfig struct {
 	Port        int           // which port of the hosts the health probe asks; 0 means 80
 	TCP         bool          // the probe only connects; otherwise the probe asks for http://<fixed address>:<Port>/
 	Interval    time.Duration // between two probes of a host, and the longest time of a probe; 0 means 5 s
-	Threshold   int           // how many successes in a row put a host in, and how many probes without an answer take a host out; 0 means 1
+	Threshold   int           // how many probes without an answer take a host out, and how many TCP probes put it in; 0 means 1
 	AllProbedUp bool          // while no host is healthy, new flows go to all hosts (Azure's noHealthyBackendsBehavior)
 }
 
@@ -22,8 +22,8 @@ type BalancerConfig struct {
 // Balancer with floating IP (https://learn.microsoft.com/azure/load-balancer, "Health probes"):
 //
 //   - It probes the fixed address of each host, each host at its own time. Only status 200, or with
-//     a TCP probe a connection, counts as a success. An explicit no (another status, a reset) takes
-//     the host out at once, silence only after Threshold probes.
+//     a TCP probe a connection, counts as a success. Status 200 puts the host in at once. An explicit
+//     no (another status, a reset) takes it out at once, silence only after Threshold probes.
 //   - It spreads new flows over the healthy hosts by a hash of addresses, protocol and ports. An
 //     established TCP flow stays on its host, also when the host becomes unhealthy. UDP flows move.
 //   - It changes only the address of the frame, so the host answers the client directly. Only TCP
@@ -94,7 +94,7 @@ func (b *Balancer) run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case f := <-found:
-			states[f.host] = states[f.host].after(f.err, b.cfg.Threshold)
+			states[f.host] = states[f.host].after(f.err, b.cfg)
 		}
 	}
 }

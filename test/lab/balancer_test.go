@@ -32,13 +32,13 @@ func TestOnlySilenceWaitsForTheThreshold(t *testing.T) {
 		probes, state string // for each probe: whether the host is well afterwards
 	}{
 		{1, "+.+5+r+", "w-w-w-w"},
-		{2, "++.+..+.++", "-wwww----w"},
-		{3, "+++..5+++r", "--www---w-"},
+		{2, "++.+..+.++", "wwwww-wwww"},
+		{3, "+++..5+++r", "wwwww-www-"},
 	} {
 		var s health
 		got := ""
 		for _, probe := range test.probes {
-			s = s.after(results[probe], test.threshold)
+			s = s.after(results[probe], BalancerConfig{Threshold: test.threshold})
 			got += map[bool]string{true: "w", false: "-"}[s.well]
 		}
 		if got != test.state {

@@ -14,14 +14,16 @@ type health struct {
 	series int // probes in a row that speak for the opposite
 }
 
-// after returns the health after one more probe, whose error is nil after a success.
-func (s health) after(err error, threshold int) health {
+// after returns the health after one more probe, whose error is nil after a success. The answer to an HTTP probe counts
+// at once, in both directions. Only silence, and the success of a TCP probe, must repeat.
+func (s health) after(err error, cfg BalancerConfig) health {
 	if (err == nil) == s.well {
 		return health{well: s.well}
 	}
 	s.series++
+	saysYes := err == nil && !cfg.TCP
 	saysNo := err != nil && !errors.Is(cause(err), os.ErrDeadlineExceeded)
-	if saysNo || s.series >= threshold {
+	if saysYes || saysNo || s.series >= cfg.Threshold {
 		return health{well: !s.well}
 	}
 	return s

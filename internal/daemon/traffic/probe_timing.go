@@ -53,7 +53,7 @@ func (m *Timer) last() timing {
 type timing struct {
 	at        time.Time
 	interval  time.Duration // between two probes of a host
-	successes int           // on the successor, the load balancer's success threshold; 0 on the holder
+	successor bool          // this host is to take over
 	term      uint64        // on the successor, the holder's term
 }
 
@@ -63,19 +63,18 @@ const (
 )
 
 // handoverDelay returns how long a holder should wait before handing over. By
-// then both hosts have been probed within the last half interval, and the
-// successor as many times as the success threshold requires. The wait is at
-// most about one and a half intervals, plus one for each further success. It is
-// 0 if the load balancer does not probe both hosts, or if the wait would exceed
-// longest. since is the time since the successor's last probe.
-func handoverDelay(holder switchover.Rhythm, since time.Duration, successes int, longest time.Duration) time.Duration {
+// then both hosts have been probed within the last half interval. The wait is at
+// most about one and a half intervals. It is 0 if the load balancer does not
+// probe both hosts, or if the wait would exceed longest. since is the time since
+// the successor's last probe.
+func handoverDelay(holder switchover.Rhythm, since, longest time.Duration) time.Duration {
 	interval := holder.Interval
 	if since >= interval*3/2 {
 		return 0
 	}
-	no := holder.Next                                                   // when the deciding probe reaches the holder
-	yes := max(0, interval-since) + time.Duration(successes-1)*interval // when it reaches the successor
-	for no < yes-interval/2 {
+	no := holder.Next             // when the deciding probe reaches the holder
+	yes := max(0, interval-since) // when it reaches the successor
+	if no < yes-interval/2 {
 		no += interval
 	}
 	if no > yes+interval/2 {
@@ -99,12 +98,13 @@ func (t timing) delays(now time.Time) bool {
 }
 
 // invites reports whether the successor passes probes at now although it does
-// not hold yet. It does so for enough probes before the switchover to reach the
-// threshold, and for one interval afterwards, while the old holder stops the
-// service.
+// not hold yet. It does so for the probe whose response it delays, and for one
+// interval after the switchover, while the old holder stops the service. Azure
+// acts on the first success whatever its threshold, so an earlier one would send
+// clients to a closed gate.
 func (t timing) invites(now time.Time) bool {
 	left := t.at.Sub(now)
-	return t.successes > 0 && left < t.lead()+time.Duration(t.successes-1)*t.interval && left > -t.interval
+	return t.successor && left < t.lead() && left > -t.interval
 }
 
 // AwaitProbes agrees on a switchover time with the successor, and blocks until
@@ -131,15 +131,14 @@ func (m *Timer) AwaitProbes(ctx context.Context, successor cluster.Member) {
 // Schedule answers a holder that is about to hand over to this host, see [election.Handlers].
 func (m *Timer) Schedule(holder switchover.Rhythm) time.Duration {
 	probers := m.Probers.Last()
-	cfg := m.Settings()
 	i := slices.IndexFunc(probers, func(p control.Prober) bool { return p.Address == holder.Address })
 	if i < 0 {
 		return 0
 	}
-	delay := handoverDelay(holder, time.Since(probers[i].Last), cfg.Probe.Threshold, cfg.LongestProbeWait())
+	delay := handoverDelay(holder, time.Since(probers[i].Last), m.Settings().LongestProbeWait())
 	if delay > 0 {
 		m.timing.Store(&timing{
-			at: time.Now().Add(delay), interval: holder.Interval, successes: cfg.Probe.Threshold, term: m.Node.Status().Term,
+			at: time.Now().Add(delay), interval: holder.Interval, successor: true, term: m.Node.Status().Term,
 		})
 	}
 	return delay

@@ -23,39 +23,37 @@ func answers(a timing, began time.Time, r switchover.Rhythm) map[time.Time]time.
 func TestALoadBalancerFollowsAPlannedMoveAtOnceWheneverItProbes(t *testing.T) {
 	const interval, steps = 5 * time.Second, 40
 	began := time.Now()
-	for successes := 1; successes <= 3; successes++ {
-		for i := range steps * steps {
-			holder := switchover.Rhythm{Interval: interval, Next: time.Duration(i/steps) * interval / steps}
-			successor := switchover.Rhythm{Interval: interval, Next: time.Duration(i%steps) * interval / steps}
-			wait := handoverDelay(holder, interval-successor.Next, successes, time.Minute)
-			if most := interval*3/2 + interval/jitterDivisor + time.Duration(successes-1)*interval; wait <= 0 || wait > most {
-				t.Fatalf("holder %v, successor %v: waits for %v, want up to %v", holder, successor, wait, most)
+	for i := range steps * steps {
+		holder := switchover.Rhythm{Interval: interval, Next: time.Duration(i/steps) * interval / steps}
+		successor := switchover.Rhythm{Interval: interval, Next: time.Duration(i%steps) * interval / steps}
+		wait := handoverDelay(holder, interval-successor.Next, time.Minute)
+		if most := interval*3/2 + interval/jitterDivisor; wait <= 0 || wait > most {
+			t.Fatalf("holder %v, successor %v: waits for %v, want up to %v", holder, successor, wait, most)
+		}
+		a := timing{at: began.Add(wait), interval: interval}
+		out := false
+		for probed, answered := range answers(a, began, holder) {
+			out = out || answered.Equal(a.at)
+			if answered.Sub(probed) > interval*2/3 {
+				t.Errorf("the holder answers after %v", answered.Sub(probed))
 			}
-			a := timing{at: began.Add(wait), interval: interval}
-			out := false
-			for probed, answered := range answers(a, began, holder) {
-				out = out || answered.Equal(a.at)
-				if answered.Sub(probed) > interval*2/3 {
-					t.Errorf("the holder answers after %v", answered.Sub(probed))
-				}
+		}
+		a.successor = true
+		in, yes := false, 0
+		for probed, answered := range answers(a, began, successor) {
+			if answered.Equal(a.at) {
+				in = true
 			}
-			a.successes = successes
-			in, yes := false, 0
-			for probed, answered := range answers(a, began, successor) {
-				if answered.Equal(a.at) {
-					in = true
-				}
-				if !answered.After(a.at) && a.invites(answered) {
-					yes++
-				}
-				if answered.Sub(probed) > interval*2/3 {
-					t.Errorf("the successor answers after %v", answered.Sub(probed))
-				}
+			if !answered.After(a.at) && a.invites(answered) {
+				yes++
 			}
-			if !out || !in || yes != successes {
-				t.Fatalf("holder %v, successor %v, after %v: the holder says no %t, the successor yes %t, after %d successes, want %d",
-					holder, successor, wait, out, in, yes, successes)
+			if answered.Sub(probed) > interval*2/3 {
+				t.Errorf("the successor answers after %v", answered.Sub(probed))
 			}
+		}
+		if !out || !in || yes != 1 {
+			t.Fatalf("holder %v, successor %v, after %v: the holder says no %t, the successor yes %t, after %d successes, want 1",
+				holder, successor, wait, out, in, yes)
 		}
 	}
 }
@@ -63,9 +61,8 @@ func TestALoadBalancerFollowsAPlannedMoveAtOnceWheneverItProbes(t *testing.T) {
 func TestAMoveDoesNotWaitForProbesThatDoNotComeSoon(t *testing.T) {
 	often, seldom := switchover.Rhythm{Interval: 5 * time.Second, Next: time.Second}, switchover.Rhythm{Interval: time.Minute, Next: 50 * time.Second}
 	for name, wait := range map[string]time.Duration{
-		"the successor is not probed any more": handoverDelay(often, 8*time.Second, 1, 30*time.Second),
-		"once a minute":                        handoverDelay(seldom, time.Second, 1, 30*time.Second),
-		"many successes":                       handoverDelay(often, time.Second, 10, 30*time.Second),
+		"the successor is not probed any more": handoverDelay(often, 8*time.Second, 30*time.Second),
+		"once a minute":                        handoverDelay(seldom, time.Second, 30*time.Second),
 	} {
 		if wait != 0 {
 			t.Errorf("%s: waits for %v", name, wait)
