@@ -434,7 +434,7 @@ resource "azurerm_role_assignment" "witness" {
 
 resource "azurerm_role_definition" "fence" {
   count       = var.fence ? 1 : 0
-  name        = "vipd fence, ${data.azurerm_resource_group.vipd.name}"
+  name        = "vipd fence, ${data.azurerm_resource_group.vipd.id}" # must be unique in the whole tenant
   scope       = data.azurerm_resource_group.vipd.id
   description = "Can only power off a machine and read its power state."
 

@@ -69,3 +69,18 @@ run "another_service" {
     error_message = "The machine does not know its service."
   }
 }
+
+run "role_name_is_unique_in_the_tenant" {
+  command = plan
+  variables {
+    fence = true
+  }
+  override_data {
+    target = data.azurerm_resource_group.vipd
+    values = { id = "/subscriptions/1/resourceGroups/vipd" }
+  }
+  assert {
+    condition     = strcontains(azurerm_role_definition.fence[0].name, "/subscriptions/1/resourceGroups/vipd")
+    error_message = "A resource group of the same name in another subscription would get the same role name."
+  }
+}
