@@ -120,23 +120,23 @@ func (o *options) deliver(c *cobra.Command, r *keepalived.Result, to string) err
 const longestPlace = 200
 
 // linesText reports the source lines that were changed or dropped. Lines with the same keyword and reason are listed
-// once, since the hosts' files are mostly alike.
+// once, since the hosts' files are mostly alike. What needs review is left to the marks below.
 func linesText(lines []keepalived.Line) string {
 	type kind struct{ keyword, why string }
 	listed := make(map[kind]bool)
 	var rows [][]string
 	for _, l := range lines {
 		keyword, _, _ := strings.Cut(l.Text, " ")
-		if l.Fate != keepalived.Taken && !listed[kind{keyword, l.Why}] {
-			listed[kind{keyword, l.Why}] = true
-			rows = append(rows, []string{fmt.Sprintf("%s:%d", l.File, l.Line), string(l.Fate), l.Text, l.Why})
+		if l.Fate != keepalived.Taken && l.Rest != "" && !listed[kind{keyword, l.Rest}] {
+			listed[kind{keyword, l.Rest}] = true
+			rows = append(rows, []string{fmt.Sprintf("%s:%d", l.File, l.Line), string(l.Fate), l.Text, l.Rest})
 		}
 	}
 	var text strings.Builder
 	for _, line := range display.Table(rows, longestPlace, 10, 40) {
 		text.WriteString(display.Plain(line) + "\n")
 	}
-	fmt.Fprintf(&text, "the other lines were taken over, or are like one of these; -o json lists all %d\n", len(lines))
+	fmt.Fprintf(&text, "the other lines were taken over, are like one of these, or are marked below; -o json lists all %d\n", len(lines))
 	return text.String()
 }
 

@@ -79,7 +79,7 @@ func (s section) check(t tracker, used names) (m mapping, ok bool) {
 		if t.weightFrom.value() == "0" || t.list == "track_file" {
 			t.weightFrom.taken("a check without a weight")
 		}
-		t.item.taken("a check, with all_unhealthy: release, so a host on which it fails never holds; if it passes on one host only, add exclusive: true")
+		t.item.taken("a check, with all_unhealthy: release, so a host on which it fails never holds")
 	}
 	t.definition.taken("checks")
 	return m, true
@@ -199,12 +199,9 @@ func (s section) scriptCheck(m mapping, t tracker) bool {
 		if word := c.ShellSyntax(); word != "" {
 			line.changed("without %s, which keepalived 2 passes as an argument", word)
 		}
-		switch started := s.startsService(strings.TrimSuffix(builtin.Value, ".service")); {
-		case started && t.weight == 0:
-			line.changed("notify_master starts this service, so the check fails on a standby: add when: holder").review()
-		case started:
+		if t.weight != 0 && s.stopsService(strings.TrimSuffix(builtin.Value, ".service")) {
 			m.set("exclusive", true, line)
-			line.changed("exclusive: true, because notify_master starts this service, so the check fails on a standby")
+			line.changed("exclusive: true, because notify_backup stops this service, so the check fails on a standby")
 		}
 		user.unused("vipd starts no program for this check")
 	} else {
@@ -270,10 +267,11 @@ func explainHang(t tracker) {
 	}
 }
 
-// startsService reports whether a notify_master line names a service.
-func (s section) startsService(name string) bool {
+// stopsService reports whether a notify_backup line stops a service. That notify_master starts it would say nothing,
+// since the service may run on all hosts.
+func (s section) stopsService(name string) bool {
 	return slices.ContainsFunc(s.owners(), func(owner *statement) bool {
-		words := strings.Fields(owner.first("notify_master").value())
-		return slices.Contains(words, "start") && (slices.Contains(words, name) || slices.Contains(words, name+".service"))
+		words := strings.Fields(owner.first("notify_backup").value())
+		return slices.Contains(words, "stop") && (slices.Contains(words, name) || slices.Contains(words, name+".service"))
 	})
 }

@@ -57,6 +57,7 @@ func Import(of []Host, o Options) (*Result, error) {
 		return nil, err
 	}
 	c.allowDifferences()
+	c.announceWarnings()
 	var r report
 	for _, h := range hosts {
 		// The report marks each statement without a fate as dropped, so the balancer first marks those that it keeps.

@@ -73,10 +73,18 @@ func TestTheMeaningIsKeptOrTheLineIsMarked(t *testing.T) {
 			name: "instances that behave alike are merged", text: instanceText("A", 100) + instanceText("B", 101),
 			has: "- 10.0.0.100 - 10.0.0.101", lacks: "groups",
 		}, {
-			name: "a weighted check of what notify_master starts is exclusive",
+			name: "a weighted check of what notify_backup stops is exclusive",
+			text: "vrrp_script a {\nscript \"pgrep -x nginx\"\nweight 2\n}\n" +
+				instanceText("A", 100, "track_script { a }", `notify_backup "/bin/systemctl stop nginx"`),
+			has: "exclusive: true",
+		}, {
+			name: "what notify_master starts may run on all hosts",
 			text: "vrrp_script a {\nscript \"pgrep -x nginx\"\nweight 2\n}\n" +
 				instanceText("A", 100, "track_script { a }", `notify_master "/bin/systemctl start nginx"`),
-			has: "exclusive: true",
+			lacks: "exclusive",
+		}, {
+			name: "a script for a split brain has a replacement", text: instanceText("A", 100, "notify_master_rx_lower_pri /bin/route"),
+			todo: "cloud.script",
 		}, {
 			name: "weights are kept", text: scriptText("a", "weight 20") + scriptText("b", "weight 9") + instanceText("A", 100, "track_script {\na\nb weight -5\n}"),
 			has: "weight: 20 - name: b script: /bin/b weight: -5", lacks: "all_unhealthy",
@@ -242,7 +250,7 @@ func TestTheMeaningIsKeptOrTheLineIsMarked(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			r := importTexts(t, test.text, test.text, test.text)
-			file, todo := oneLine(r.Files[0]), strings.Join(r.Todo, "\n")
+			file, todo := oneLine(r.Files[0]), strings.Join(slices.DeleteFunc(r.Todo, announcesChecks), "\n")
 			if !strings.Contains(file, test.has) || test.lacks != "" && strings.Contains(file, test.lacks) {
 				t.Errorf("want %q and not %q in\n%s", test.has, test.lacks, file)
 			}

@@ -82,22 +82,33 @@ func harmless() []reason {
 			lvs_netlink_cmd_rcv_bufs lvs_netlink_cmd_rcv_bufs_force lvs_netlink_monitor_rcv_bufs lvs_netlink_monitor_rcv_bufs_force`,
 		},
 		{why: "vipd creates no virtual interfaces", keywords: `vmac_xmit_base vmac_prefix vmac_addr_prefix disable_local_igmp`},
-		{why: "it only concerns a FIFO", keywords: `notify_priority_changes vrrp_notify_priority_changes fifo_write_vrrp_states_on_reload`},
+		{why: "it only concerns a FIFO; `vipd status` shows the present priorities", keywords: `notify_priority_changes vrrp_notify_priority_changes fifo_write_vrrp_states_on_reload`},
 		{why: "a member's name is its host name (node.name)", keywords: `router_id`},
 		{why: "vipd always refuses scripts that other users could change", keywords: `enable_script_security script_security`},
 		{why: "vipd waits for the first result, which counts at once", keywords: `init_fail`},
 		{why: "vipd binds each VIP as a primary address, and waits for a missing interface", keywords: `promote_secondaries dynamic_interfaces`},
 		{why: "vipd always runs a script by the path in its file, with all groups of its user", keywords: `use_symlink_paths set_supplementary_groups`},
+		{why: "log.level sets how much vipd logs", keywords: `debug`},
+		{
+			why: "vipd.service has a high CPU weight: for more, set Nice=, CPUAffinity= or MemorySwapMax= with `systemctl edit vipd`",
+			keywords: `max_auto_priority min_auto_priority_delay vrrp_priority vrrp_no_swap vrrp_rt_priority vrrp_cpu_affinity
+			vrrp_rlimit_rttime vrrp_rlimit_rtime`,
+		},
+		{
+			why:      "vipd writes no dumps: `vipd status -o json` has its state, and admin.listen its metrics",
+			keywords: `json_version state_dump_file stats_dump_file json_dump_file state_file_location stats_file_location json_file_location`,
+		},
+		{why: "`vipd reload` always checks the file first, as `vipd check` does", keywords: `reload_check_config`},
+		{why: "to run several daemons on a host, use vipd@NAME.service", keywords: `instance`},
 		{
 			why: "it only concerns keepalived's own processes and files",
-			keywords: `debug instance use_pid_dir child_wait_time process_names process_name vrrp_process_name bfd_process_name
-			max_auto_priority min_auto_priority_delay vrrp_priority vrrp_no_swap vrrp_rt_priority vrrp_cpu_affinity vrrp_rlimit_rttime vrrp_rlimit_rtime
+			keywords: `use_pid_dir child_wait_time process_names process_name vrrp_process_name bfd_process_name
 			bfd_priority bfd_no_swap bfd_rt_priority bfd_cpu_affinity bfd_rlimit_rttime bfd_rlimit_rtime
 			vrrp_netlink_cmd_rcv_bufs vrrp_netlink_cmd_rcv_bufs_force vrrp_netlink_monitor_rcv_bufs vrrp_netlink_monitor_rcv_bufs_force
 			process_monitor_rcv_bufs process_monitor_rcv_bufs_force vrrp_rx_bufs_policy vrrp_rx_bufs_multiplier kernel_rx_buf_size
 			snmp_socket dbus_service_name dbus_no_interface_name startup_script_timeout shutdown_script_timeout random_seed
-			reload_check_config reload_file include_check config_save_dir tmp_config_directory data_use_instance json_version
-			iproute_usr_dir iproute_etc_dir state_dump_file stats_dump_file json_dump_file state_file_location stats_file_location json_file_location`,
+			reload_file include_check config_save_dir tmp_config_directory data_use_instance
+			iproute_usr_dir iproute_etc_dir`,
 		},
 	}
 }
@@ -110,17 +121,26 @@ func consequential() []reason {
 			why:      "vipd does not configure IPVS: if the host uses it, run ipvsadm at boot, with --start-daemon, --set or --clear",
 			keywords: `lvs_sync_daemon lvs_sync_daemon_interface lvs_timeouts lvs_flush lvs_flush_on_stop lvs_flush_onstop`, lvs: true,
 		},
-		{why: "these do not move with a VIP: put them into the host's network configuration", keywords: `static_ipaddress static_routes static_rules`},
+		{
+			why:      "these do not move with a VIP: put them into the host's network configuration; vip.routes and vip.rules are for those that should move",
+			keywords: `static_ipaddress static_routes static_rules`,
+		},
 		{why: "vipd does not track static addresses, routes and rules: test them with a script in checks", keywords: `track_group`},
 		{
 			why: "vipd has no virtual MAC: the VIP is on the instance's interface, and neighbours learn the holder's " +
 				"MAC from gratuitous ARP. Remove static ARP entries, and firewall rules for the virtual interface",
 			keywords: `use_vmac use_vmac_addr use_ipvlan`,
 		},
-		{why: "vipd has no BFD, so this check is lost: test the neighbour with a script", keywords: `track_bfd bfd_instance`},
+		{why: "vipd has no BFD, so this check is lost: test the neighbour with checks[].script or checks[].tcp", keywords: `track_bfd bfd_instance`},
 		{
-			why:      "vipd runs hooks for MASTER, BACKUP, FAULT and STOP, and hooks.event for other events; it has no FIFO",
-			keywords: `notify_fifo vrrp_notify_fifo notify_fifo_script vrrp_notify_fifo_script notify_deleted notify_master_rx_lower_pri`,
+			why:      "vipd has no FIFO: hooks.notify gets each state as an argument, and hooks.event the other events",
+			keywords: `notify_fifo vrrp_notify_fifo notify_fifo_script vrrp_notify_fifo_script`,
+		},
+		{why: "vipd has no state DELETED: put the command into hooks.stop, which runs when vipd stops", keywords: `notify_deleted`},
+		{
+			why: "vipd runs no hook when two holders meet. If the script points a provider's address or route at this host, " +
+				"use cloud.script, which claims it again whenever it points elsewhere; see /usr/share/doc/vipd/docs/clouds.md",
+			keywords: `notify_master_rx_lower_pri`,
 		},
 		{
 			why:      "vipd runs no script when it starts or ends: add ExecStartPre=+COMMAND or ExecStopPost=+COMMAND with `systemctl edit vipd`",
@@ -128,7 +148,7 @@ func consequential() []reason {
 		},
 		{why: "vipd runs in the network namespace of its units: set NetworkNamespacePath= in vipd, vipd-close and vipd-scripts", keywords: `net_namespace`},
 		{why: "the members talk outside any VRF: node.address must be reachable there", keywords: `vrf`},
-		{why: "vipd compares the name of a process only: use a script with pgrep -f if the arguments matter", keywords: `full_command param_match`},
+		{why: "vipd compares the name of a process only: use checks[].script with pgrep -f if the arguments matter", keywords: `full_command param_match`},
 		{
 			why:      "vipd may hold as soon as it has a quorum: to wait longer, raise preempt_delay, or add a check for what must be ready",
 			keywords: `vrrp_startup_delay vrrp_delay_after_boot`,
@@ -137,7 +157,7 @@ func consequential() []reason {
 			why:      "vipd reacts to the carrier at once: for a delay, set vip.track_carrier: false, and add a check with link, fall and rise",
 			keywords: `interface_up_down_delays`,
 		},
-		{why: "vipd does not poll interfaces: if `ip link` does not show their carrier, test it with a script", keywords: `linkbeat_use_polling linkbeat_interfaces`},
+		{why: "vipd does not poll interfaces: if `ip link` does not show their carrier, use checks[].script", keywords: `linkbeat_use_polling linkbeat_interfaces`},
 		{
 			why:      "vipd has neither SNMP nor D-Bus, so monitoring that uses them ends: use admin.listen and the alerts in /usr/share/doc/vipd/docs/metrics.md",
 			keywords: `enable_snmp_vrrp enable_snmp_keepalived enable_snmp_rfc enable_snmp_rfcv2 enable_snmp_rfcv3 enable_traps enable_dbus`,

@@ -28,6 +28,8 @@ type Line struct {
 	Text string `json:"text"` // the statement, without a password
 	Fate Fate   `json:"fate"`
 	Why  string `json:"why"`
+	// Rest is the part of Why that Result.Todo does not have.
+	Rest string `json:"-"`
 }
 
 // outcome is the fate of a statement. Dropped overrides Changed, which overrides Taken.
@@ -119,18 +121,26 @@ func (r *report) add(h *host) {
 	all := r.visible(slices.Clone(h.directives), h.root.block)
 	slices.SortStableFunc(all, func(a, b *statement) int { return a.Order - b.Order })
 	for _, s := range all {
-		r.lines = append(r.lines, Line{File: s.At.File, Line: s.At.Line, Text: s.text(), Fate: s.fate, Why: strings.Join(slices.Concat(s.reasons, s.notes), "; ")})
-		if len(s.urgent) == 0 {
-			continue
+		why := slices.Concat(s.reasons, s.notes)
+		line := Line{File: s.At.File, Line: s.At.Line, Text: s.text(), Fate: s.fate, Why: strings.Join(why, "; ")}
+		if len(s.urgent) > 0 && r.mark(s) {
+			why = slices.DeleteFunc(why, func(reason string) bool { return slices.Contains(s.urgent, reason) })
 		}
-		text := fmt.Sprintf("%.60s: %s", s.text(), strings.Join(s.urgent, "; "))
-		if i, seen := r.index[text]; seen {
-			r.todo[i].repeats++
-		} else {
-			r.index[text] = len(r.todo)
-			r.todo = append(r.todo, action{place: fmt.Sprintf("%s:%d", s.At.File, s.At.Line), text: text})
-		}
+		line.Rest = strings.Join(why, "; ")
+		r.lines = append(r.lines, line)
 	}
+}
+
+// mark adds a statement to the actions, and reports whether Result.Todo has room for it.
+func (r *report) mark(s *statement) bool {
+	text := fmt.Sprintf("%.60s: %s", s.text(), strings.Join(s.urgent, "; "))
+	if i, seen := r.index[text]; seen {
+		r.todo[i].repeats++
+	} else {
+		r.index[text] = len(r.todo)
+		r.todo = append(r.todo, action{place: fmt.Sprintf("%s:%d", s.At.File, s.At.Line), text: text})
+	}
+	return r.index[text] < maxActions
 }
 
 // visible appends the statements of a block to all, except those within a dropped statement. It drops

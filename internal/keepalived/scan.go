@@ -77,14 +77,8 @@ func (s *scan) add(f ScriptFinding) {
 
 // file examines a script.
 func (s *scan) file(name, text string) {
-	lines := strings.Split(text, "\n")
-	for i := 0; i < len(lines); i++ {
-		first := i
-		for i+1 < len(lines) && strings.HasSuffix(lines[i], `\`) {
-			lines[i] = strings.TrimSuffix(lines[i], `\`)
-			i++
-		}
-		s.line(fmt.Sprintf("%s:%d", name, first+1), path.Dir(name), strings.Join(lines[first:i+1], " "))
+	for number, line := range commandsOf(text) {
+		s.line(fmt.Sprintf("%s:%d", name, number), path.Dir(name), line)
 	}
 }
 

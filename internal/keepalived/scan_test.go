@@ -34,8 +34,14 @@ func TestUsesOfKeepalivedAreFound(t *testing.T) {
 			`os.system("systemctl stop keepalived")`, `subprocess.run(["systemctl", "stop", "keepalived"])`, `echo "$(killall keepalived)"`,
 		},
 		diag.RestartsKeepalived: {"systemctl restart keepalived", "service keepalived restart"},
-		diag.StartsKeepalived:   {"systemctl start keepalived", "/usr/sbin/keepalived -D", "keepalived -f /etc/k.conf"},
-		diag.ReloadsKeepalived:  {"systemctl reload keepalived", "kill -HUP $(cat /run/keepalived.pid)"},
+		diag.StartsKeepalived: {
+			"systemctl start keepalived", "/usr/sbin/keepalived -D", "keepalived -f /etc/k.conf", "keepalived -D -S 0", "keepalived $OPTIONS",
+			"cat <<E\nusage\nE\nkeepalived", "bash <<E\nsystemctl start keepalived\nE", "ssh vm2 <<'E'\nsystemctl start keepalived\nE",
+			"cat <<E\n$(systemctl start keepalived)\nE", "n=$((1<<2))\nkeepalived -D", "# cat <<E\nkeepalived -D\nE", "cat <<<E\nkeepalived -D\nE",
+			"echo 'a\nb'; keepalived -D", "echo it\\'s\nkeepalived -D\necho 'a'", "sh -c '\nsystemctl start keepalived\n'",
+			"'''help\n'''\nos.system('/usr/sbin/keepalived start')", "cat <<E | sudo sh\nkeepalived -D\nE",
+		},
+		diag.ReloadsKeepalived: {"systemctl reload keepalived", "kill -HUP $(cat /run/keepalived.pid)"},
 		diag.QueriesKeepalived: {
 			"pidof keepalived", "n=`ps -C keepalived --no-header | wc -l`", "systemctl is-active -q keepalived", "killall -0 keepalived",
 			"[ -f /var/run/keepalived.pid ]", "service keepalived status", "if pgrep -x keepalived >/dev/null; then :; fi",
@@ -62,6 +68,10 @@ func TestHarmlessMentionsAreNotFound(t *testing.T) {
 		`M="keepalived service will stop"; echo $M | mail -s "keepalived stop" root`,
 		"D=/etc/keepalived\nrm $D/MASTER; systemctl stop nginx", "kill $(cat /run/nginx.pid)",
 		"cat <<E\nkeepalived has changed its state\nE", `log_msg "keepalived restart"`, "grep -q MASTER /tmp/keepalived.state", "chown keepalived /tmp/a",
+		"cat <<END\n  up  start keepalived\n  down  stop keepalived\nEND", "cat >&2 <<-'E'\n\trun `systemctl stop keepalived`\n\tE",
+		"mail root <<E\nrun \\`systemctl start keepalived\\`\nE", "echo \"usage:\n  up  start keepalived\n  down  stop keepalived\"",
+		"USAGE='\n  down  stop keepalived\n'\necho $USAGE", "\"\"\"Helper.\n\ndown: stop keepalived\n\"\"\"", `usage "stop keepalived first"`,
+		`parser.add_argument("--down", help="stop keepalived")`,
 		"ip address | grep -w 10.0.0.9", "ip a | grep 10.0.0.9/32", "ip a | grep 110.0.0.9/24",
 		"ip route add 10.0.0.0/24 dev eth0", "echo 10.0.0.9/24", "V=10.0.0.9/24; ping ${V%/*}",
 	} {

@@ -3,6 +3,7 @@ package keepalived
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -57,7 +58,7 @@ func TestScriptsBesideTheFileAreRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	r, err := Import([]Host{{in, "10.0.0.1"}}, Options{Read: Files})
-	if err != nil || len(r.Todo) != 4 {
+	if err != nil || len(r.Todo) != 5 {
 		t.Fatalf("got %+v, %v", r, err)
 	}
 	for i, want := range []string{"/opt/lib:3 stops keepalived", "10.0.0.100/32", "hooks.fault runs this notify_stop"} {
@@ -65,7 +66,8 @@ func TestScriptsBesideTheFileAreRead(t *testing.T) {
 			t.Errorf("got %q, want %q in it", r.Todo[i], want)
 		}
 	}
-	if got := strings.Count(fmt.Sprint(r.Lines), "the script is not here"); got != 1 {
+	isRead := func(l Line) bool { return !strings.Contains(l.Why, "the script is not here") }
+	if got := len(slices.DeleteFunc(r.Lines, isRead)); got != 1 {
 		t.Errorf("%d scripts are reported as unread", got)
 	}
 }

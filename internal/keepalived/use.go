@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/vipd/vipd/internal/diag"
 )
@@ -84,13 +85,13 @@ func (c command) action() diag.KeepalivedUse {
 	case c.has("status is-active is-failed is-enabled systemctl service rc-service pidof pgrep ps grep egrep awk pstree docker podman supervisorctl monit"),
 		slices.ContainsFunc(c, pidFile.MatchString):
 		return diag.QueriesKeepalived
-	case first >= 0 && isKeepalived(c[first]) && (strings.Contains(c[first], "/") || !slices.ContainsFunc(c[first+1:], isPlainWord)):
+	case first >= 0 && isKeepalived(c[first]) && (strings.Contains(c[first], "/") || !beginsSentence(c[first+1:])):
 		return diag.StartsKeepalived
 	}
 	return 0
 }
 
-// isPlainWord reports whether a word is neither an option nor a path, as in a sentence.
-func isPlainWord(word string) bool {
-	return !strings.HasPrefix(word, "-") && !strings.HasPrefix(word, "/")
+// beginsSentence reports whether the first of some words is in lower case, unlike an option, a path or a variable.
+func beginsSentence(words []string) bool {
+	return len(words) > 0 && unicode.IsLower(rune(words[0][0]))
 }

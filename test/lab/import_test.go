@@ -6,6 +6,7 @@ import (
 	"context"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -85,10 +86,12 @@ func TestFromKeepalivedToVipd(t *testing.T) {
 	t.Log(all.Summary())
 }
 
-// needsReview reports whether an import has marked more than the paths of the hooks. Those differ, because each host of a
-// lab has its own directory.
+// needsReview reports whether an import has marked more than its checks and the paths of the hooks. The paths differ,
+// because each host of a lab has its own directory.
 func needsReview(made *keepalived.Result) bool {
-	return slices.ContainsFunc(made.Todo, func(todo string) bool { return !otherHook.MatchString(todo) })
+	return slices.ContainsFunc(made.Todo, func(todo string) bool {
+		return !otherHook.MatchString(todo) && !strings.HasPrefix(todo, keepalived.FailingChecks)
+	})
 }
 
 var otherHook = regexp.MustCompile(`^hooks\.(notify|master|backup|fault|stop) differs: `)
