@@ -90,5 +90,5 @@ while :; do
 		;;
 	esac
 	[ "$(date +%s)" -lt "$end" ] || fail "$machine is not fenced: after $WAIT s its state is $state; look at it in the portal"
-	sleep 2
+	sleep 5 # Azure lets a VM be read 12 times a minute
 done
