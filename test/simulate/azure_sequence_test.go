@@ -51,3 +51,19 @@ func TestScheduledEventIsNotIgnoredAfterAnEarlierOne(t *testing.T) {
 		})
 	}
 }
+
+// The standbys are back from a freeze, which Azure goes on listing as started.
+func TestEvictedHolderHandsOverToAStandbyWithAPastEvent(t *testing.T) {
+	onAzure(t, func(t *testing.T, w *world, cloud *cloud) {
+		holder := w.serving(true)
+		announce := func(e azure.Event) { cloud.change(e.ID, func(listed *azure.Event) bool { *listed = e; return true }) }
+		announce(azure.Event{ID: "a", Kind: "Freeze", VMs: []string{"prod-vm2", "prod-vm3"}, Started: true})
+		time.Sleep(20 * time.Second)
+		announce(azure.Event{ID: "b", Kind: "Preempt", VMs: []string{"prod-vm1"}, NotBefore: time.Now().Add(30 * time.Second).UTC()})
+		before := w.moves(t)
+		time.Sleep(25 * time.Second)
+		if n := w.moves(t) - before; n != 1 || w.serving(true) == holder {
+			t.Errorf("%d moves, and %s holds", n, name(w.serving(true)))
+		}
+	})
+}
