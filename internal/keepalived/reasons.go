@@ -82,7 +82,10 @@ func harmless() []reason {
 			lvs_netlink_cmd_rcv_bufs lvs_netlink_cmd_rcv_bufs_force lvs_netlink_monitor_rcv_bufs lvs_netlink_monitor_rcv_bufs_force`,
 		},
 		{why: "vipd creates no virtual interfaces", keywords: `vmac_xmit_base vmac_prefix vmac_addr_prefix disable_local_igmp`},
-		{why: "it only concerns a FIFO; `vipd status` shows the present priorities", keywords: `notify_priority_changes vrrp_notify_priority_changes fifo_write_vrrp_states_on_reload`},
+		{
+			why:      "it only concerns a FIFO; `vipd status` shows the present priorities",
+			keywords: `notify_priority_changes vrrp_notify_priority_changes fifo_write_vrrp_states_on_reload`,
+		},
 		{why: "a member's name is its host name (node.name)", keywords: `router_id`},
 		{why: "vipd always refuses scripts that other users could change", keywords: `enable_script_security script_security`},
 		{why: "vipd waits for the first result, which counts at once", keywords: `init_fail`},

@@ -58,8 +58,8 @@ var (
 	assignment   = regexp.MustCompile(lead + `(?:(\w+)=|for\s+(\w+)\s+in\s|read\s+(?:-r\s+)?(\w+)[^<]*<)(.*)`)
 	shellLiteral = regexp.MustCompile(`^(?:"[^"]*"|'[^']*'|\([^)]*\)|[^\s"'])*\s*$`)
 	substitution = regexp.MustCompile("\\$\\([^)]*\\)|`[^`]*`")
-	message      = regexp.MustCompile(`(?i)` + lead + `(?:\S*/)?(?:echo|printf?|logger|mailx?|mutt|sendmail|wall|curl|wget|die|warn\w*|info|error|debug|msg|usage|help|` +
-		`(?:\w*_)?log(?:_?\w*)?|(?:report|notify|send|alert)\w*)(?:[\s(]|\.(?:info|warn|error|debug)|$)`)
+	message      = regexp.MustCompile(`(?i)` + lead + `(?:\S*/)?(?:echo|printf?|logger|mailx?|mutt|sendmail|wall|curl|wget|die|warn\w*|info|error|debug|msg|` +
+		`usage|help|(?:\w*_)?log(?:_?\w*)?|(?:report|notify|send|alert)\w*)(?:[\s(]|\.(?:info|warn|error|debug)|$)`)
 )
 
 // expand replaces the variables that are known, and the usual expressions for the script's directory.
