@@ -5,8 +5,11 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+	"slices"
+	"strings"
 	"time"
 
+	"github.com/vipd/vipd/internal/display"
 	"github.com/vipd/vipd/internal/program"
 	"github.com/vipd/vipd/internal/wait"
 )
@@ -164,7 +167,17 @@ func (r *runner) run(ctx context.Context) (output string, err error) {
 	check := r.check
 	out := program.Tail{Limit: program.BriefOutput}
 	err = r.runs.Run(ctx, "", func(ctx context.Context) error { return r.try(ctx, check, &out) })
-	return out.End(), err
+	output = out.End()
+	return output, explain(err, output)
+}
+
+// explain adds to the error of a run what its output says about the cause, and the last line.
+func explain(err error, output string) error {
+	if err == nil || output == "" {
+		return err
+	}
+	lines := slices.Compact([]string{display.Cause(output), display.LastLine(output)})
+	return fmt.Errorf("%w: %s", err, strings.Join(lines, " / "))
 }
 
 // timeoutError is the error of a run that timed out.

@@ -156,13 +156,13 @@ func TestAFailingCheckIsReportedAfterFallRunsAndItsRecoveryAfterRise(t *testing.
 		s.after(time.Second / 2)
 		s.set("web", behaviour{fails: true})
 		reports, v := s.after(time.Second), m.Verdict()
-		if len(reports) != 2 || !v.Healthy || v.Checks[0].Failures != 1 || v.Checks[0].Reason != "exit status 1" {
+		if len(reports) != 2 || !v.Healthy || v.Checks[0].Failures != 1 || v.Checks[0].Reason != "exit status 1: web was here" {
 			t.Errorf("after one failure: %+v", v)
 		}
 		reports = s.after(time.Second)
 		now := s.began.Add(2 * time.Second)
-		want := Verdict{Known: true, Reason: "web: exit status 1", Checks: []Result{{
-			Name: "web", Known: true, Since: now, Last: now, Output: "web was here", Reason: "exit status 1", Failures: 2,
+		want := Verdict{Known: true, Reason: "web: exit status 1: web was here", Checks: []Result{{
+			Name: "web", Known: true, Since: now, Last: now, Output: "web was here", Reason: "exit status 1: web was here", Failures: 2,
 		}}}
 		if diff := cmp.Diff(want, reports[2]); diff != "" {
 			t.Errorf("after two failures (-want +got):\n%s", diff)
@@ -224,7 +224,7 @@ func TestACheckWithAWeightSaysNothingOfTheHealthOfTheHost(t *testing.T) {
 		if len(reports) != before+2 {
 			t.Errorf("%d reports of two changes", len(reports)-before)
 		}
-		if r := reports[len(reports)-1].Checks[3]; r.Weight != -3 || r.Healthy || r.Reason != "exit status 1" {
+		if r := reports[len(reports)-1].Checks[3]; r.Weight != -3 || r.Healthy || r.Reason != "exit status 1: "+r.Name+" was here" {
 			t.Errorf("the check itself: %+v", r)
 		}
 		s.set("web", behaviour{fails: true})
@@ -239,7 +239,7 @@ func TestAHangingCheckCountsAsFailedAtItsTimeout(t *testing.T) {
 		s := newScripts(map[string]behaviour{"web": {takes: time.Hour}})
 		s.monitor(t, check("web"))
 		v := s.after(500 * time.Millisecond)[1]
-		if v.Healthy || v.Reason != "web: still running after 500ms, killed" || v.Checks[0].Took != 500*time.Millisecond {
+		if v.Healthy || v.Reason != "web: still running after 500ms, killed: web was here" || v.Checks[0].Took != 500*time.Millisecond {
 			t.Errorf("at the timeout: %+v", v)
 		}
 	})
@@ -250,7 +250,7 @@ func TestACheckThatCannotBeKilledFailsOnAndIsNotStartedAgain(t *testing.T) {
 		s := newScripts(map[string]behaviour{"web": {takes: 4500 * time.Millisecond, deaf: true}})
 		m := s.monitor(t, check("web"))
 		v := s.after(500*time.Millisecond + program.KillGrace)[1]
-		if v.Healthy || v.Reason != "web: still running after 500ms, killed, but it hangs in the kernel" {
+		if v.Healthy || v.Reason != "web: still running after 500ms, killed, but it hangs in the kernel: web was here" {
 			t.Errorf("after the timeout: %+v", v)
 		}
 		s.set("web", behaviour{})

@@ -15,14 +15,15 @@ import (
 
 func TestScriptsAreJudgedByTheirExitStatus(t *testing.T) {
 	tests := map[string]struct{ script, want, output string }{
-		"success":                 {"#!/bin/sh\necho fine\n", "", "fine"},
-		"failure":                 {"#!/bin/sh\necho why >&2\nexit 2\n", "exit status 2", "why"},
-		"killed":                  {"#!/bin/sh\nkill -9 $$\n", "signal: killed", ""},
-		"without interpreter":     {"echo fine\n", "", "fine"},
-		"missing interpreter":     {"#!/nonexistent/bash\n", "no such file", ""},
-		"clean environment":       {"#!/bin/sh\necho $LANG $HOME $SECRET\n", "", "C.UTF-8 /root"},
-		"much output":             {"#!/bin/sh\nhead -c 200000 /dev/zero | tr '\\0' x\necho end\n", "", strings.Repeat("x", program.BriefOutput-4) + "end"},
-		"a child fails unnoticed": {"#!/bin/sh\nfalse\ntrue\n", "", ""},
+		"success":                   {"#!/bin/sh\necho fine\n", "", "fine"},
+		"failure":                   {"#!/bin/sh\necho why >&2\nexit 2\n", "exit status 2: why", "why"},
+		"a summary after the cause": {"#!/bin/sh\necho a\necho b: error\necho c\nexit 1\n", "exit status 1: b: error / c", "a\nb: error\nc"},
+		"killed":                    {"#!/bin/sh\nkill -9 $$\n", "signal: killed", ""},
+		"without interpreter":       {"echo fine\n", "", "fine"},
+		"missing interpreter":       {"#!/nonexistent/bash\n", "no such file", ""},
+		"clean environment":         {"#!/bin/sh\necho $LANG $HOME $SECRET\n", "", "C.UTF-8 /root"},
+		"much output":               {"#!/bin/sh\nhead -c 200000 /dev/zero | tr '\\0' x\necho end\n", "", strings.Repeat("x", program.BriefOutput-4) + "end"},
+		"a child fails unnoticed":   {"#!/bin/sh\nfalse\ntrue\n", "", ""},
 	}
 	t.Setenv("SECRET", "of the daemon")
 	for name, test := range tests {
@@ -96,7 +97,7 @@ func timesOut(t *testing.T, text string) (output string) {
 	for timeout := 300 * time.Millisecond; ; timeout *= 2 {
 		r := runner{check: Check{Probe: Script{Command: []string{file}}, Timeout: timeout}, try: try}
 		output, err := r.run(t.Context())
-		if err == nil || err.Error() != "still running after "+timeout.String()+", killed" { // the reason is not "hangs in the kernel"
+		if err == nil || strings.TrimSuffix(err.Error(), ": begun") != "still running after "+timeout.String()+", killed" { // the reason is not "hangs in the kernel"
 			t.Errorf("got %v", err)
 		}
 		if _, err := os.Stat(begun); err == nil || timeout > time.Minute {

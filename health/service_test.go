@@ -48,7 +48,7 @@ func TestAHolderCheckRunsOnlyOnTheHolder(t *testing.T) {
 		s.wantService(t, time.Minute, ServiceVerdict{})
 		stop := hold(t, m, 1, false)
 		s.wantService(t, 500*time.Millisecond, ServiceVerdict{ID: 1})
-		s.wantService(t, time.Second, ServiceVerdict{ID: 1, Failure: "web: exit status 1"})
+		s.wantService(t, time.Second, ServiceVerdict{ID: 1, Failure: "web: exit status 1: web was here"})
 		stop()
 		s.wantService(t, time.Minute, ServiceVerdict{})
 		if diff := cmp.Diff([]Result{{Name: "web", Holder: true, Standby: true, Healthy: true}}, m.Verdict().Checks); diff != "" {
@@ -69,9 +69,9 @@ func TestFailuresInTheStartPeriodDoNotCount(t *testing.T) {
 		if r := m.Verdict().Checks[0]; !r.Starting || r.Failures != 1 || r.Reason == "" {
 			t.Errorf("just after the start period: %+v", r)
 		}
-		s.wantService(t, time.Second, ServiceVerdict{ID: 1, Failure: "web: exit status 1"})
+		s.wantService(t, time.Second, ServiceVerdict{ID: 1, Failure: "web: exit status 1: web was here"})
 		s.set("web", behaviour{})
-		s.wantService(t, time.Second, ServiceVerdict{ID: 1, Failure: "web: exit status 1"})
+		s.wantService(t, time.Second, ServiceVerdict{ID: 1, Failure: "web: exit status 1: web was here"})
 		s.wantService(t, time.Second, ServiceVerdict{ID: 1, Up: true})
 	})
 }
@@ -88,7 +88,7 @@ func TestTheFirstSuccessEndsTheStartPeriod(t *testing.T) {
 		s.wantService(t, time.Second, ServiceVerdict{ID: 1, Up: true}) // long before its interval is over
 		s.set("web", behaviour{fails: true})
 		s.wantService(t, time.Minute, ServiceVerdict{ID: 1, Up: true})
-		s.wantService(t, time.Minute, ServiceVerdict{ID: 1, Failure: "web: exit status 1"})
+		s.wantService(t, time.Minute, ServiceVerdict{ID: 1, Failure: "web: exit status 1: web was here"})
 	})
 }
 
@@ -97,7 +97,7 @@ func TestAHungHolderCheckFailsAndDoesNotHoldUpTheStop(t *testing.T) {
 		s := newScripts(map[string]behaviour{"web": {takes: time.Minute, dies: 50 * time.Millisecond}})
 		m := s.monitor(t, holderCheck("web", 0))
 		stop := hold(t, m, 1, true)
-		s.wantService(t, 2100*time.Millisecond, ServiceVerdict{ID: 1, Failure: "web: still running after 500ms, killed"})
+		s.wantService(t, 2100*time.Millisecond, ServiceVerdict{ID: 1, Failure: "web: still running after 500ms, killed: web was here"})
 		stop()
 		if s.running["web"] != 0 {
 			t.Error("a run outlasts the stop")

@@ -76,7 +76,7 @@ func TestANewCheckChangesNothingUntilItHasRun(t *testing.T) {
 			t.Errorf("after one run: %+v", v)
 		}
 		s.after(time.Second)
-		if v := m.Verdict(); v.Healthy || v.Reason != "new: exit status 1" {
+		if v := m.Verdict(); v.Healthy || v.Reason != "new: exit status 1: new was here" {
 			t.Errorf("after two failures: %+v", v)
 		}
 	})

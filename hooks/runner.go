@@ -13,6 +13,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/vipd/vipd/internal/display"
 	"github.com/vipd/vipd/internal/events"
 	"github.com/vipd/vipd/internal/fence"
 	"github.com/vipd/vipd/internal/hint"
@@ -299,6 +300,9 @@ func (r *Runner) execute(ctx context.Context, s Script, e Event) error {
 	err := r.runs.Run(ctx, key, func(ctx context.Context) error { return route.Run(ctx, cfg.TimeoutOf(s), job) })
 	select {
 	case last := <-lastLine:
+		if !s.IsAgent() { // the words of a fence agent are interpreted
+			last = display.Abridge(last, display.CauseWidth)
+		}
 		if err != nil && last != "" {
 			return fmt.Errorf("%w: %s", err, last)
 		}

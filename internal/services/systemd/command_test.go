@@ -39,17 +39,3 @@ func TestLastRunBlamesOnlyAStopCommand(t *testing.T) {
 		}
 	}
 }
-
-func TestErrorLineIsTheLastThatSaysSo(t *testing.T) {
-	for log, want := range map[string]string{
-		"": "",
-		"[emerg] unknown directive \"lisen\"\nconfiguration file test failed\n":          "[emerg] unknown directive \"lisen\"",
-		"[ALERT] parsing [/etc/h.cfg:37]: unknown keyword\n[ALERT] Fatal errors found\n": "[ALERT] parsing [/etc/h.cfg:37]: unknown keyword",
-		"[warn] old directive in /etc/n.conf:3\n[emerg] bind() failed\n":                 "[emerg] bind() failed",
-		"starting\nno such file\n": "no such file",
-	} {
-		if got := errorLine(log); got != want {
-			t.Errorf("%q: got %q", log, got)
-		}
-	}
-}

@@ -3,11 +3,10 @@ package systemd
 import (
 	"context"
 	"fmt"
-	"regexp"
-	"slices"
 	"strings"
 	"time"
 
+	"github.com/vipd/vipd/internal/display"
 	"github.com/vipd/vipd/internal/program"
 )
 
@@ -19,8 +18,6 @@ const (
 	journalTimeout = 500 * time.Millisecond
 	// wordsAge is how long before the failure of a unit a line may have been logged to explain it.
 	wordsAge = 2 * time.Second
-	// maxWords is in characters.
-	maxWords = 140
 )
 
 // wordsBefore returns the line that explains why a unit has just failed, or was restarted. A unit that has failed
@@ -46,27 +43,5 @@ func lastWords(ctx context.Context, unit string, since time.Time) string {
 	if err != nil || p.Wait(ctx, journalTimeout) != nil {
 		return ""
 	}
-	return errorLine(log.String())
-}
-
-var (
-	errorWord   = regexp.MustCompile(`(?i)\b(emerg|alert|crit|critical|fatal|error|panic)\b`)
-	warningWord = regexp.MustCompile(`(?i)\b(warn|warning|notice|note)\b`)
-	placeInFile = regexp.MustCompile(`/[\w.-]+:\d+\b|\bline \d+`)
-)
-
-// errorLine returns the last line that blames a line of a file, or else the last that says it is an error, or else the
-// last of all.
-func errorLine(log string) string {
-	lines := strings.Split(strings.TrimSpace(log), "\n")
-	slices.Reverse(lines)
-	i := slices.IndexFunc(lines, func(line string) bool { return placeInFile.MatchString(line) && !warningWord.MatchString(line) })
-	if i < 0 {
-		i = max(0, slices.IndexFunc(lines, errorWord.MatchString))
-	}
-	line := []rune(strings.TrimSpace(lines[i]))
-	if len(line) > maxWords {
-		return string(line[:maxWords]) + "…"
-	}
-	return string(line)
+	return display.Cause(log.String())
 }

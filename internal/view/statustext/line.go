@@ -32,7 +32,7 @@ func Line(s control.Status) string {
 	said := ""
 	for i, d := range all {
 		text := diag.WithoutHints(d.Text)
-		d.Text = display.Fit(withoutCause(text, said), problemLength)
+		d.Text = display.Abridge(withoutCause(text, said), problemLength)
 		said = said + text + "\n"
 		if i > 0 || utf8.RuneCountInString(line+"; "+d.String()) > lineLength {
 			d.Hint = ""

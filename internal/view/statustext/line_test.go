@@ -38,7 +38,7 @@ func TestLineGivesACommonCauseOnce(t *testing.T) {
 
 func TestLineCountsTheWarningsForWhichItHasNoRoom(t *testing.T) {
 	got := Line(failedEverywhere(7, func(host int) string { return fmt.Sprint(strings.Repeat("long ", 59), host) }))
-	if len(got) > 420 || !strings.Contains(got, "THE SERVICE IS DOWN") || !strings.HasSuffix(got, "…; 6 more warnings") {
+	if len(got) > 420 || !strings.Contains(got, "THE SERVICE IS DOWN") || !strings.HasSuffix(got, "long 7; 6 more warnings") {
 		t.Errorf("%d characters: %s", len(got), got)
 	}
 }
