@@ -84,22 +84,3 @@ func (a admin) In(name string) page.Host {
 	}
 	return nil
 }
-
-// Pulse returns the remaining lease time on the holder. On any other host it
-// returns the time until the leader counts as unreachable.
-func (a admin) Pulse() page.Pulse {
-	g := a.session()
-	if g == nil || (!a.singleGroup && len(g.Groups()) > 1) {
-		return page.Pulse{}
-	}
-	st := g.Node.Status()
-	if st.Lease.Held {
-		return page.Pulse{What: "Lease of " + g.Settings().Node.Name, Left: control.Millis(st.Lease.Left), Of: control.Millis(st.Length)}
-	}
-	for _, m := range st.Members {
-		if m.ID == st.Leader.ID && m.ID != st.ID && m.Contact >= 0 {
-			return page.Pulse{What: "Until " + m.Name + " counts as lost", Left: control.Millis(max(0, st.Detect-m.Contact)), Of: control.Millis(st.Detect)}
-		}
-	}
-	return page.Pulse{}
-}

@@ -16,14 +16,13 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/control"
-	"github.com/vipd/vipd/internal/display"
 	"github.com/vipd/vipd/internal/events"
 	"github.com/vipd/vipd/internal/view/explain"
 )
 
 const (
 	cacheLifetime = time.Second            // how long a status is cached for all browsers
-	pulseInterval = 200 * time.Millisecond // interval between pulses
+	pulseInterval = 500 * time.Millisecond // between the events by which a browser knows that the host answers
 	maxWatchers   = 32
 	writeTimeout  = 2 * time.Second // write timeout for an event
 )
@@ -38,23 +37,9 @@ type Host interface {
 	// Explain collects all members' events around a change of holder. It may take
 	// a few seconds.
 	Explain(ctx context.Context, c control.Change) (explain.Incident, error)
-	// Pulse returns the live countdown. It must not block.
-	Pulse() Pulse
 	// In returns the host's view of one group; nil if there is no such group.
 	In(group string) Host
 }
-
-// Pulse is a countdown that a healthy holder keeps resetting: the remaining
-// lease on the holder, and elsewhere the time until the holder counts as
-// unreachable.
-type Pulse struct {
-	What string         `json:"what"` // the label; "" if no holder is known
-	Left control.Millis `json:"left_ms"`
-	Of   control.Millis `json:"of_ms"` // Left after a renewal
-}
-
-// Percent returns how much is left.
-func (p Pulse) Percent() int { return int(100 * max(0, p.Left) / max(1, p.Of)) }
 
 //go:embed page.html
 var document string
@@ -146,10 +131,7 @@ func (p *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
-	text, err := p.render("page", struct {
-		seen
-		Pulse Pulse
-	}{now, p.pulse()})
+	text, err := p.render("page", now)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
@@ -163,12 +145,6 @@ func (p *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	p.explains.ask(r.Context(), now.status) // for the next request
-}
-
-func (p *Page) pulse() Pulse {
-	now := p.host.Pulse()
-	now.What = display.Plain(now.What)
-	return now
 }
 
 // render renders a part of the document.
@@ -210,7 +186,7 @@ func (p *Page) currentSnapshot(ctx context.Context) (seen, error) {
 	return p.cached, nil
 }
 
-// stream streams the pulse periodically, and the status whenever it changes,
+// stream sends a pulse periodically, and the status whenever it changes,
 // until the browser disconnects.
 func (p *Page) stream(w http.ResponseWriter, r *http.Request) {
 	select {
@@ -230,13 +206,13 @@ func (p *Page) stream(w http.ResponseWriter, r *http.Request) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	for {
-		news := event("pulse", p.pulse())
+		news := "event: pulse\ndata: {}\n\n"
 		now, err := p.currentSnapshot(ctx)
 		if err != nil {
 			return
 		}
 		if now.Verdict != shown.Verdict || now.Details != shown.Details {
-			news += event("state", now)
+			news += stateEvent(now)
 			shown = now
 		}
 		if p.explains.due(now.status) {
@@ -254,11 +230,11 @@ func (p *Page) stream(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// event returns a server-sent event. JSON has no line breaks, which would end the data.
-func event(name string, data any) string {
-	text, err := json.Marshal(data)
+// stateEvent returns a server-sent event. JSON has no line breaks, which would end the data.
+func stateEvent(now seen) string {
+	text, err := json.Marshal(now)
 	if err != nil {
 		panic(err) // this package's types always marshal
 	}
-	return fmt.Sprintf("event: %s\ndata: %s\n\n", name, text)
+	return fmt.Sprintf("event: state\ndata: %s\n\n", text)
 }

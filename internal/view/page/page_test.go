@@ -51,15 +51,6 @@ func (h *fakeHost) Explain(_ context.Context, c control.Change) (i explain.Incid
 	return i, err
 }
 
-func (h *fakeHost) Pulse() Pulse {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.status.Holder == nil {
-		return Pulse{}
-	}
-	return Pulse{What: "Lease of " + h.status.Holder.Name, Left: 312 * ms, Of: 375 * ms}
-}
-
 // In returns the group web alone.
 func (h *fakeHost) In(group string) Host {
 	for _, g := range h.status.Groups {
@@ -94,7 +85,7 @@ func TestThePageSaysWhoHoldsAndWhatIsWrong(t *testing.T) {
 	}{
 		"all is well": {well(), []string{
 			"<title>vm1 (this host) holds 42.159.241.126</title>", `class="verdict good"`, "no warnings",
-			"ready; priority 100, vm1 has 150", "<rect height=\"100%\" width=\"83%\">",
+			"ready; priority 100, vm1 has 150",
 			"vm1 held from 02:12:05 on: vm2 was unreachable for 500ms", "at most 480 ms",
 			"5.0 s of downtime since 2026-10-24 03:14 (0 ms planned, 5.0 s unplanned); 99.9998 % available",
 			"asked for by an operator", "appsvc", "2 needed",
@@ -218,7 +209,7 @@ func stream(t *testing.T, url string) *bufio.Scanner {
 }
 
 // next returns the data of the next event with a name.
-func next(t *testing.T, events *bufio.Scanner, name string) (data struct{ Title, Verdict, What string }) {
+func next(t *testing.T, events *bufio.Scanner, name string) (data struct{ Title, Verdict string }) {
 	t.Helper()
 	for events.Scan() {
 		if events.Text() == "event: "+name && events.Scan() {
@@ -238,9 +229,7 @@ func TestABrowserIsToldWhatChangesAndNothingElse(t *testing.T) {
 	server := httptest.NewServer(New(h))
 	t.Cleanup(server.Close) // after the streams are closed
 	events := stream(t, server.URL)
-	if got := next(t, events, "pulse"); got.What != "Lease of vm1" {
-		t.Errorf("the pulse is %+v", got)
-	}
+	next(t, events, "pulse")
 	if got := next(t, events, "state"); !strings.Contains(got.Verdict, "vm1 (this host) holds") {
 		t.Errorf("the first state is %+v", got)
 	}

@@ -40,15 +40,20 @@ func (a axis) bar(i interval, tip string) (b bar, visible bool) {
 	return b, b.Length > 0
 }
 
-// timeline returns who served when and the downtime in between, starting at the oldest listed change, and
-// that start time. It advances once a minute.
+// timeline returns who served when and the downtime in between, and the time at which that begins. It covers the time of
+// the total in [control.Status.Availability], and advances once a minute.
 func timeline(s control.Status) (lanes []lane, began string) {
 	if len(s.History) == 0 {
 		return nil, ""
 	}
-	shown := s.History[:min(len(s.History), shownChanges)]
 	end := s.Time.Truncate(time.Minute).Add(time.Minute)
-	a := axis{end.Add(-max(time.Minute, end.Sub(shown[len(shown)-1].Time))), end}
+	a := axis{s.History[len(s.History)-1].Time, end}
+	if s.Availability != nil && !s.Availability.Since.IsZero() {
+		a.from = s.Availability.Since
+	}
+	if !a.from.Before(end) { // the clocks differ
+		a.from = end.Add(-time.Minute)
+	}
 	down, gaps := downtimeLane(s, a)
 	if len(down.Bars) > 0 {
 		lanes = append(lanes, down)
@@ -59,7 +64,7 @@ func timeline(s control.Status) (lanes []lane, began string) {
 		}
 	}
 	until := end
-	for i, c := range shown {
+	for i, c := range s.History {
 		if i == 0 && s.Holder != nil && s.Holder.Name != c.To { // the history lags
 			until = c.Time
 		} else if i == 0 && s.Holder == nil && s.Availability != nil && !isDown(s) { // the bar ends at the last contact

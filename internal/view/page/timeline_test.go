@@ -40,3 +40,17 @@ func TestTimelineDrawsNoHolderThroughDowntime(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+func TestTimelineCoversTheTimeOfItsTotal(t *testing.T) {
+	began := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	s := control.Status{
+		Time: began.Add(99 * time.Minute), Holder: &control.Holder{Name: "vm1"}, Availability: &control.Availability{Since: began},
+		Downtime: []control.Downtime{{Time: began.Add(10 * time.Minute), Lasted: control.Millis(time.Minute)}},
+	}
+	for i := range 2 * shownChanges {
+		s.History = append(s.History, control.Change{Time: began.Add(time.Duration(95-5*i) * time.Minute), To: "vm1"})
+	}
+	if lanes, from := timeline(s); from != "00:00:00" || lanes[0].Name != "downtime" || lanes[0].Bars[0].At != 10 {
+		t.Errorf("from %s: %+v", from, lanes)
+	}
+}
