@@ -36,7 +36,6 @@ func (h *Reloader) doubtAbout(ctx context.Context, g *Target, next *config.Confi
 	if doubt := h.doubtAboutVIPs(ctx, now, next); doubt != "" {
 		return doubt
 	}
-	getsHooks := (next.Hooks.Notifies() && !now.Hooks.Notifies()) || (next.RunsService() && !now.RunsService())
 	understood := strings.Fields(foreseenKeys + " " + harmlessKeys)
 	for _, c := range config.Difference(now, next) {
 		key := strings.TrimPrefix(c.Key, drift.KeyIn(g.Name, ""))
@@ -48,10 +47,16 @@ func (h *Reloader) doubtAbout(ctx context.Context, g *Target, next *config.Confi
 			return "the effect of " + c.Key + " cannot be tried beforehand"
 		}
 	}
-	if getsHooks { // other changed hooks do not run before the next change of the state
+	if getsHooks(now, next) {
 		return "the new hooks run at once, and may fail"
 	}
 	return ""
+}
+
+// getsHooks reports whether a reload runs the MASTER hook. Other changed hooks do not run before the next change of the
+// state.
+func getsHooks(now, next *config.Config) bool {
+	return (next.Hooks.Notifies() && !now.Hooks.Notifies()) || (next.RunsService() && !now.RunsService())
 }
 
 // doubtAboutVIPs is [Reloader.doubtAbout] for the list of VIPs.

@@ -60,11 +60,10 @@ func TestAnswerToAMemberFitsIntoACall(t *testing.T) {
 
 func TestDryRunTriesNewChecksExceptScripts(t *testing.T) {
 	for keys, want := range map[string]rollout.Outlook{
-		"tcp: 80":               {Priority: 100, Obstacle: "check a fails"},
-		"tcp: 80, weight: -20":  {Priority: 80},
-		"tcp: 80, weight: 20":   {Priority: 100},
-		"tcp: 80, when: holder": {Priority: 100, Doubt: "check a fails now"},
-		"script: /bin/a":        {Priority: 100, Doubt: "check a is a script, which was not tried"},
+		"tcp: 80":              {Priority: 100, Obstacle: "check a fails"},
+		"tcp: 80, weight: -20": {Priority: 80},
+		"tcp: 80, weight: 20":  {Priority: 100},
+		"script: /bin/a":       {Priority: 100, Doubt: "check a is a script, which was not tried"},
 	} {
 		withRig(t, "top 1", func(r *rig) {
 			r.write("top 1 | checks: [{name: a, " + keys + "}]")
@@ -81,6 +80,25 @@ func TestDryRunTriesNewChecksExceptScripts(t *testing.T) {
 			}
 			if trace := r.takeTrace(); trace != "" {
 				t.Errorf("%s: a dry run has done %s", keys, trace)
+			}
+		})
+	}
+}
+
+func TestHolderCheckThatFailsIsRefusedUnlessTheReloadStartsTheService(t *testing.T) {
+	const check = "checks: [{name: a, tcp: 80, when: holder}]"
+	for file, isRefused := range map[string]bool{
+		"top 1 | " + check: true,
+		"top 1 | " + check + ", hooks: {notify: /bin/true}": false,
+	} {
+		withRig(t, "top 1", func(r *rig) {
+			r.write(file)
+			answer, text := r.rehearsed()
+			if strings.Contains(fmt.Sprint(answer.Refusals), "check a fails") != isRefused || len(answer.Warnings) > 0 {
+				t.Errorf("%s: %s", file, text)
+			}
+			if _, err := r.Reload(r.Context(), control.Reload{}); (err != nil) != isRefused {
+				t.Errorf("%s: the reload of this host alone ends with %v", file, err)
 			}
 		})
 	}

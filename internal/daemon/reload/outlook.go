@@ -56,7 +56,7 @@ type expectedResult struct {
 	health.Check
 	isNew   bool // or changed, so the host assumes a result until its first run
 	fails   bool
-	failure error  // of the trial; nil if the check has not changed, was not tried or has passed
+	failure error  // of the trial; nil if the check has not changed, was not tried, has passed or is a holder check
 	doubt   string // why the result is not certain; "" if it is
 }
 
@@ -103,8 +103,7 @@ func (h *Reloader) try(ctx context.Context, check health.Check) expectedResult {
 	switch {
 	case errors.Is(err, errors.ErrUnsupported):
 		r.doubt = "check " + check.Name + " was not tried"
-	case err != nil && check.Holder: // the same reload may start what it tests
-		r.failure = err
+	case err != nil && check.Holder: // [Reloader.refuseFailingHolderChecks] decides whether that matters
 		r.doubt = "check " + check.Name + " fails now"
 	case err != nil:
 		r.failure = err

@@ -38,7 +38,7 @@ func (h *Reloader) validateOnHost(ctx context.Context, next *config.Config, chan
 	if err := h.refuseStranding(ctx, next); err != nil {
 		return err
 	}
-	return h.refuseUnwritable(ctx, next)
+	return errors.Join(h.refuseUnwritable(ctx, next), h.refuseFailingHolderChecks(ctx, next))
 }
 
 // refuseUnwritable returns an error if next moves a VIP that this host serves to another group, and a member cannot
