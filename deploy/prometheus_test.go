@@ -44,6 +44,8 @@ func TestEachAlertUsesMetricsThatExistAndSaysWhatToDo(t *testing.T) {
 	for _, heading := range regexp.MustCompile(`(?m)^### (Vipd\w+)$`).FindAllStringSubmatch(manual, -1) {
 		explained = append(explained, heading[1])
 	}
+	// Copies of the rules of 0.9.0 link to the last three headings.
+	alerts = append(alerts, "VipdServiceDown", "VipdUnreachable", "VipdAddressConflict")
 	if diff := cmp.Diff(alerts, explained); diff != "" {
 		t.Errorf("docs/metrics.md (-alerts +headings):\n%s", diff)
 	}

@@ -1,42 +1,33 @@
 # Alerts for Prometheus. docs/metrics.md says what each one means and what to do. The job of the hosts is called vipd.
+# Prometheus renames the label cluster to exported_cluster if a target has one of its own, so the rules group by both.
 groups:
   - name: vipd
     rules:
       - alert: VipdNobodyHolds
-        expr: sum by (job, cluster, group) (vipd_holder) == 0
+        expr: sum by (job, cluster, exported_cluster, group) (vipd_holder) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: No host holds the VIPs of group {{ $labels.group }} in cluster {{ $labels.cluster }}.
+          summary: No host holds the VIPs of group {{ $labels.group }} in cluster {{ or $labels.exported_cluster $labels.cluster }}.
           runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdnobodyholds
-      - alert: VipdServiceDown
-        expr: max by (job, cluster, group) (vipd_service_up) == 0
+      - alert: VipdCritical
+        expr: max by (job, cluster, exported_cluster, group) (vipd_diagnostic{severity="critical"})
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: The service of group {{ $labels.group }} in cluster {{ $labels.cluster }} is down on the holder.
-          runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdservicedown
-      - alert: VipdUnreachable
-        expr: max by (job, cluster, group) (vipd_vip_unreachable) > 0
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: The VIPs of group {{ $labels.group }} in cluster {{ $labels.cluster }} are held, but a standby cannot reach them.
-          runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdunreachable
-      - alert: VipdAddressConflict
-        expr: vipd_address_conflict == 1
-        labels: {severity: critical}
-        annotations:
-          summary: Another host answers for the VIPs of group {{ $labels.group }} that {{ $labels.instance }} holds.
-          runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdaddressconflict
+          summary: >-
+            The status of group {{ $labels.group }} in cluster {{ or $labels.exported_cluster $labels.cluster }} is critical:
+            {{- range printf "max by (code) (vipd_diagnostic{severity='critical', job=%q, cluster=%q, exported_cluster=%q, group=%q})"
+            $labels.job $labels.cluster $labels.exported_cluster $labels.group | query | sortByLabel "code" }} {{ .Labels.code }}{{ end }}.
+          runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdcritical
       - alert: VipdClusterDown
         expr: >-
-          count by (job, cluster) (last_over_time(vipd_has_leader[1d]) and on (job, instance) up == 0) unless on (job, cluster) vipd_has_leader
+          count by (job, cluster, exported_cluster) (last_over_time(vipd_has_leader[1d]) and on (job, instance) up == 0) unless on (job, cluster, exported_cluster) vipd_has_leader
           or on (job) max by (job) (up{job="vipd"}) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: No member of cluster {{ or $labels.cluster $labels.job }} answers monitoring, so its VIPs are probably down.
+          summary: No member of cluster {{ or $labels.exported_cluster $labels.cluster $labels.job }} answers monitoring, so its VIPs are probably down.
           runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdclusterdown
       - alert: VipdDown
         expr: up{job="vipd"} == 0
@@ -56,14 +47,14 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: If cluster {{ $labels.cluster }} loses one more voter, the VIPs of group {{ $labels.group }} go down.
+          summary: If cluster {{ or $labels.exported_cluster $labels.cluster }} loses one more voter, the VIPs of group {{ $labels.group }} go down.
           runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdjustaquorum
       - alert: VipdFailoverNotReady
-        expr: min by (job, cluster, group) (vipd_failover_ready) == 0
+        expr: min by (job, cluster, exported_cluster, group) (vipd_failover_ready) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: If the holder of group {{ $labels.group }} in cluster {{ $labels.cluster }} fails now, its VIPs go down.
+          summary: If the holder of group {{ $labels.group }} in cluster {{ or $labels.exported_cluster $labels.cluster }} fails now, its VIPs go down.
           runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdfailovernotready
       - alert: VipdWitnessAway
         expr: vipd_witness_silence_seconds > 120 or vipd_witness_lost == 1
@@ -119,11 +110,11 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is running out of disk space, inodes, file descriptors or conntrack entries."
           runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdresourceslow
-      - alert: VipdMovesOften
-        expr: max by (job, cluster, group) (sum by (job, cluster, group, instance) (increase(vipd_holder_changes_total{cause=~"holder|loss"}[1h]))) > 2
+      - alert: VipdMovesOften # increase() extrapolates, so two moves give a little more than 2
+        expr: max by (job, cluster, exported_cluster, group) (sum by (job, cluster, exported_cluster, group, instance) (increase(vipd_holder_changes_total{cause=~"holder|loss"}[1h]))) > 2.5
         labels: {severity: warning}
         annotations:
-          summary: The VIPs of group {{ $labels.group }} in cluster {{ $labels.cluster }} have moved more than twice in an hour, not counting moves by operators and for scheduled cloud events.
+          summary: The VIPs of group {{ $labels.group }} in cluster {{ or $labels.exported_cluster $labels.cluster }} have moved more than twice in an hour, not counting moves by operators and for scheduled cloud events.
           runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdmovesoften
       - alert: VipdCertificateEnds
         expr: vipd_certificate_expiry_timestamp_seconds - time() < 60 * 24 * 3600
@@ -133,11 +124,11 @@ groups:
           summary: The certificate of {{ $labels.instance }} was not renewed, and expires in {{ humanizeDuration $value }}.
           runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdcertificateends
       - alert: VipdVersionsDiffer
-        expr: count by (job, cluster) (count by (job, cluster, version) (vipd_member_info)) > 1
+        expr: count by (job, cluster, exported_cluster) (count by (job, cluster, exported_cluster, version) (vipd_member_info)) > 1
         for: 2h
         labels: {severity: info}
         annotations:
-          summary: The members of cluster {{ $labels.cluster }} run different versions.
+          summary: The members of cluster {{ or $labels.exported_cluster $labels.cluster }} run different versions.
           runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdversionsdiffer
       - alert: VipdWarnings
         expr: vipd_warnings > 0

@@ -8,8 +8,6 @@ tests:
       - {series: 'up{job="vipd", instance="vm1"}', values: 1x180}
       - {series: 'vipd_holder{job="vipd", instance="vm1", cluster="a", member="vm1"}', values: 1x60 0x120}
       - {series: 'vipd_holder{job="vipd", instance="vm2", cluster="a", member="vm2"}', values: 0x61 1x119}
-      - {series: 'vipd_address_conflict{job="vipd", instance="vm1"}', values: 0x180}
-      - {series: 'vipd_vip_unreachable{job="vipd", instance="vm1", cluster="a"}', values: 0x180}
       - {series: 'vipd_member_silence_seconds{job="vipd", instance="vm1", cluster="a", member="vm2"}', values: 0.05x180}
       - {series: 'vipd_voters_reachable{job="vipd", instance="vm1", cluster="a"}', values: 3x180}
       - {series: 'vipd_voters_needed{job="vipd", instance="vm1", cluster="a"}', values: 2x180}
@@ -49,21 +47,37 @@ tests:
   - name: the service of one of two groups is down
     interval: 1m
     input_series:
-      - {series: 'vipd_service_up{job="vipd", instance="vm1", cluster="a", group="web"}', values: 1x180}
-      - {series: 'vipd_service_up{job="vipd", instance="vm1", cluster="a", group="db"}', values: 0x180}
+      - {series: 'vipd_diagnostic{job="vipd", instance="vm1", cluster="a", group="web", code="member_paused", severity="warning"}', values: 1x180}
+      # The failure moves to another host, and has another code there.
+      - {series: 'vipd_diagnostic{job="vipd", instance="vm1", cluster="a", group="db", code="service_down", severity="critical"}', values: 1 stale}
+      - {series: 'vipd_diagnostic{job="vipd", instance="vm2", cluster="a", group="db", code="no_successor", severity="critical"}', values: _ 1x179}
     promql_expr_test:
       - expr: 'ALERTS{alertstate="firing"}'
-        eval_time: 3h
+        eval_time: 1m
         exp_samples:
-          - {labels: 'ALERTS{alertname="VipdServiceDown", alertstate="firing", job="vipd", cluster="a", group="db", severity="critical"}', value: 1}
+          - {labels: 'ALERTS{alertname="VipdCritical", alertstate="firing", job="vipd", cluster="a", group="db", severity="critical"}', value: 1}
+    alert_rule_test:
+      - alertname: VipdCritical
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {job: vipd, cluster: a, group: db, severity: critical}
+            exp_annotations:
+              summary: "The status of group db in cluster a is critical: no_successor."
+              runbook_url: https://github.com/vipd/vipd/blob/main/docs/metrics.md#vipdcritical
+
+  - name: two moves in an hour, with scrapes that are not aligned with the evaluations
+    interval: 61s
+    input_series:
+      - {series: 'vipd_holder_changes_total{job="vipd", instance="vm1", cluster="a", cause="loss"}', values: 5x90 6x10 7x30}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS[3h])', eval_time: 130m}
 
   - name: everything is wrong
     interval: 1m
     input_series:
       - {series: 'up{job="vipd", instance="vm3"}', values: 0x180}
       - {series: 'vipd_holder{job="vipd", instance="vm1", cluster="a", member="vm1"}', values: 0x180}
-      - {series: 'vipd_address_conflict{job="vipd", instance="vm1"}', values: 1x180}
-      - {series: 'vipd_vip_unreachable{job="vipd", instance="vm1", cluster="a"}', values: 1x180}
+      - {series: 'vipd_diagnostic{job="vipd", instance="vm1", cluster="a", code="address_conflict", severity="critical"}', values: 1x180}
       - {series: 'vipd_member_silence_seconds{job="vipd", instance="vm1", cluster="a", member="vm3"}', values: 0+60x180}
       - {series: 'vipd_voters_reachable{job="vipd", instance="vm1", cluster="a"}', values: 2x180}
       - {series: 'vipd_voters_needed{job="vipd", instance="vm1", cluster="a"}', values: 2x180}
@@ -93,8 +107,7 @@ tests:
         eval_time: 3h
         exp_samples:
           - {labels: '{alertname="VipdNobodyHolds"}', value: 1}
-          - {labels: '{alertname="VipdUnreachable"}', value: 1}
-          - {labels: '{alertname="VipdAddressConflict"}', value: 1}
+          - {labels: '{alertname="VipdCritical"}', value: 1}
           - {labels: '{alertname="VipdDown"}', value: 1}
           - {labels: '{alertname="VipdMemberSilent"}', value: 1}
           - {labels: '{alertname="VipdJustAQuorum"}', value: 1}

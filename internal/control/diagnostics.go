@@ -42,6 +42,9 @@ func diagnosticSamples(s Scrape) []sample {
 	var samples []sample
 	for _, d := range s.diagnose() {
 		labels := []string{"code", string(d.Code), "severity", string(d.Severity), "subject", d.Subject}
+		if s.Cluster.ID != "" { // an alert must outlast a move of the cause to another host
+			labels = append([]string{"cluster", s.Cluster.ID}, labels...)
+		}
 		if d.Code != diag.CodeHolderUnknown && !slices.ContainsFunc(samples, func(x sample) bool { return slices.Equal(x.labels, labels) }) {
 			samples = append(samples, sample{1, labels})
 		}
