@@ -42,7 +42,7 @@ func TestTheElectionKnowsWhetherThisHostHolds(t *testing.T) {
 		time.Sleep(time.Second)
 		wantTenure(cluster.Tenure{Held: true, Term: 3, Started: true, Up: true})
 		h.agent.Report(HealthChanged{Reason: "appsvc fails"}) // and no other host is there
-		wantTenure(cluster.Tenure{Held: true, Term: 3, Started: true, Up: true})
+		wantTenure(cluster.Tenure{Held: true, Term: 3, Started: true, Why: "appsvc fails"})
 		h.elect(3, false)
 		wantTenure(cluster.Tenure{Why: "appsvc fails"})
 	})

@@ -108,5 +108,6 @@ func (d *decision) noteFound(e Found) {
 		d.startMove(nil, nil)
 	default:
 		d.Search.markAlone()
+		d.Health.noteNoSuccessor()
 	}
 }
