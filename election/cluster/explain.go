@@ -14,7 +14,7 @@ func (s *Status) Explain(now time.Time) {
 	for i := range s.Members {
 		m := &s.Members[i]
 		m.Member = m.Beside(s.Leader)
-		if m.HoldDown.Before(now) || !m.Preempt || m.EffectivePriority() <= s.Leader.EffectivePriority() || m.relieves(s.Leader) {
+		if m.HoldDown.Before(now) || !m.Preempt || m.EffectivePriority() <= s.Leader.EffectivePriority() || m.Relieves(s.Leader) {
 			m.HoldDown = time.Time{}
 		}
 		if m.RetryAt <= now.Unix() {

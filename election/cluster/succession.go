@@ -49,15 +49,15 @@ func (s Status) CheckVoluntary(target string) error {
 // protect only a holder whose checks are as good as m's.
 func (m Member) Preempts(holder Member, heldDown bool) bool {
 	failedRecently := heldDown || m.ServiceFailed
-	return m.Outranks(holder) && m.CanServe() && (!failedRecently || m.relieves(holder))
+	return m.Outranks(holder) && m.CanServe() && (!failedRecently || m.Relieves(holder))
 }
 
 // CanServe reports whether m could start the service at once, and would then serve clients.
 func (m Member) CanServe() bool { return m.SlowHook == "" && m.NoService == "" }
 
-// relieves reports whether a weighted check fails on holder and not on m. m need not have that check: often
+// Relieves reports whether a weighted check fails on holder and not on m. m need not have that check: often
 // only the preferred host tracks the service.
-func (m Member) relieves(holder Member) bool {
+func (m Member) Relieves(holder Member) bool {
 	return slices.ContainsFunc(holder.Checks, func(c Check) bool {
 		return c.Weight != 0 && !c.Healthy && !slices.ContainsFunc(m.Checks, func(own Check) bool { return own.Name == c.Name && !own.Healthy })
 	})

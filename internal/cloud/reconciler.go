@@ -27,6 +27,8 @@ type Config struct {
 	View    func() View
 	Changed func() <-chan struct{} // closed when the lease or the leader may have changed
 	Bound   func() <-chan struct{} // closed when Serving may have changed
+	// Updated is called after each result of a call, which may have changed [Reconciler.State].
+	Updated func()
 	// OthersReach reports whether a standby has verified its access to the provider in that term.
 	OthersReach func(term uint64) bool
 	Redact      func(string) string
@@ -274,6 +276,7 @@ func (r *Reconciler) verify(ctx context.Context, ro role) {
 
 // update calls f with r.mu held, unless the role has ended: a cancelled call says nothing about the provider.
 func (r *Reconciler) update(ctx context.Context, ro role, f func()) bool {
+	defer r.cfg.Updated() // after r.mu is released
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	current := ctx.Err() == nil && r.changes == ro.target

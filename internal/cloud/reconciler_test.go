@@ -109,7 +109,8 @@ func reconciling(t *testing.T, test func(t *testing.T, f *fake)) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fake{view: View{Member: true}, changed: make(chan struct{})}
 		f.Reconciler = New(Config{
-			Open: func(Target) Driver { return f }, View: func() View { time.Sleep(get(f, &f.lag)); return get(f, &f.view) },
+			Updated: func() {},
+			Open:    func(Target) Driver { return f }, View: func() View { time.Sleep(get(f, &f.lag)); return get(f, &f.view) },
 			Changed:     func() <-chan struct{} { return nil },
 			Bound:       func() <-chan struct{} { return get(f, &f.changed) },
 			OthersReach: func(uint64) bool { return get(f, &f.others) }, Redact: func(s string) string { return s }, Log: zap.NewNop(),

@@ -32,7 +32,7 @@ func holderChecks() Config {
 			onHolder("file", 10*time.Second, health.File{Path: "/run/ready"}),
 			usual("everywhere", 0, health.Link{Name: "eth0"}),
 		},
-		Hooks:      told(hooks.Config{Timeout: 30 * time.Second, Instance: "holder", Interface: "eth0"}, "198.51.100.126"),
-		DrillProbe: "tcp://198.51.100.126:80", DataDir: "/var/lib/vipd/holder", Socket: "/run/vipd/holder.sock",
+		Hooks:   told(hooks.Config{Timeout: 30 * time.Second, Instance: "holder", Interface: "eth0"}, "198.51.100.126"),
+		DataDir: "/var/lib/vipd/holder", Socket: "/run/vipd/holder.sock",
 	}
 }

@@ -93,9 +93,7 @@ type Config struct {
 	DrainTime time.Duration
 	// Probe configures the endpoint for load balancer health probes.
 	Probe Probe
-	// DrillProbe is the URL on a VIP that members probe during a drill;
-	// tcp://IP:PORT means a TCP connect. It is empty if it is not configured and
-	// cannot be derived from a check.
+	// DrillProbe is drill.probe as a URL on a VIP, in which tcp://IP:PORT stands for a port; "" if it is not set.
 	DrillProbe string
 	// Admin configures the monitoring endpoint.
 	Admin Admin
@@ -182,7 +180,6 @@ type places struct {
 	cloud      value            // the program of cloud.script
 	user       value            // hooks.user
 	listen     value            // probe.listen
-	drill      value            // drill.probe
 	secret     value            // cluster.secret_file
 	hooks      map[string]value // the program of each hook, by hook name
 	fencing    fencingPlaces

@@ -75,10 +75,9 @@ func TestGoodFilesMeanThis(t *testing.T) {
 				usual("there", 253, health.File{Path: "/run/ready"}),
 				usual("maintenance", -253, health.File{Path: "/run/maintenance", Absent: true}),
 			},
-			DrillProbe: "tcp://198.51.100.126:80", // the first check that tells a port
-			Hooks:      told(hooks.Config{Timeout: 30 * time.Second, Instance: "checks", Interface: "eth0"}, "198.51.100.126"),
-			DataDir:    "/var/lib/vipd/checks",
-			Socket:     "/run/vipd/checks.sock",
+			Hooks:   told(hooks.Config{Timeout: 30 * time.Second, Instance: "checks", Interface: "eth0"}, "198.51.100.126"),
+			DataDir: "/var/lib/vipd/checks",
+			Socket:  "/run/vipd/checks.sock",
 		},
 		"smallest.yaml": {
 			Name: "smallest",

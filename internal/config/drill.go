@@ -4,21 +4,14 @@ import (
 	"fmt"
 	"net/netip"
 	"net/url"
-	"strings"
-
-	"github.com/vipd/vipd/health"
 )
 
-// readDrill reads the target that members probe during a drill. By default it
-// is derived from the first TCP or HTTP check. The VIPs and the checks must
-// have been read first.
+// readDrill reads drill.probe. The VIPs must have been read first.
 func readDrill(r *reader, v value, c *Config) {
 	if v.node == nil {
-		c.DrillProbe = c.defaultDrillProbe()
 		return
 	}
 	v = r.required(r.mapping(v), "probe")
-	r.places.drill = v
 	text, ok := r.text(v)
 	port, isPort := parsePort(text)
 	switch {
@@ -39,38 +32,8 @@ func readDrill(r *reader, v value, c *Config) {
 	}
 }
 
-// ExplicitDrillProbe returns DrillProbe if the file sets drill.probe, and "" if it is derived from a check.
-func (c *Config) ExplicitDrillProbe() string {
-	if c.places.drill.node == nil {
-		return ""
-	}
-	return c.DrillProbe
-}
-
-// defaultDrillProbe returns the port of the first TCP or HTTP check on the first VIP, as
-// a URL, or "" if there is none.
-func (c *Config) defaultDrillProbe() string {
-	for _, check := range c.Checks {
-		if len(c.VIP.Addresses) == 0 {
-			return ""
-		}
-		switch p := check.Probe.(type) {
-		case health.TCP:
-			return c.vipURL(p.Address.Port())
-		case health.HTTP:
-			u, err := url.Parse(p.URL)
-			if err != nil {
-				continue
-			}
-			port, ok := parsePort(u.Port())
-			if !ok {
-				port = map[string]uint16{"http": 80, "https": 443}[strings.ToLower(u.Scheme)]
-			}
-			return c.vipURL(port)
-		}
-	}
-	return ""
-}
+// ExplicitDrillProbe returns DrillProbe.
+func (c *Config) ExplicitDrillProbe() string { return c.DrillProbe }
 
 // vipURL returns a tcp:// URL for port on the first VIP.
 func (c *Config) vipURL(port uint16) string {

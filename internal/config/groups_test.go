@@ -31,7 +31,7 @@ func groupsApart() Config {
 	web.Probe, web.DrainTime = Probe{Listen: netip.MustParseAddrPort("10.11.12.4:761"), Threshold: 1}, 5*time.Second
 	db := ownOf(top, "db_2", address("192.0.2.20/32", "eth0"))
 	db.Node.Priority, db.Hooks.Priority = 80, 80
-	db.Checks, db.DrillProbe = []health.Check{usual("postgres", 0, health.TCP{Address: netip.MustParseAddrPort("127.0.0.1:5432")})}, "tcp://192.0.2.20:5432"
+	db.Checks = []health.Check{usual("postgres", 0, health.TCP{Address: netip.MustParseAddrPort("127.0.0.1:5432")})}
 	db.Preempt, db.ReleaseUnwell, db.Grace, db.VIP.Quiet = false, true, 0, false
 	top.Groups = []*Config{web, db}
 	return top
@@ -46,12 +46,12 @@ func groupBeside() Config {
 		Name: "groups-beside", Node: node("vm1", "10.11.12.4:7600"),
 		VIP:    vip.Config{Addresses: []vip.Address{address("192.0.2.10/32", "eth0")}, Announce: true, AnnounceInterval: 3 * time.Second, Instance: "/srv/sock"},
 		Detect: 500 * time.Millisecond, PreemptDelay: 30 * time.Second, ReleaseUnwell: true,
-		Checks: check(80), DrillProbe: "tcp://192.0.2.10:80",
+		Checks:  check(80),
 		Hooks:   told(hooks.Config{Timeout: 30 * time.Second, Instance: "groups-beside", Interface: "eth0"}, "192.0.2.10"),
 		DataDir: "/var/lib/vipd/groups-beside", Socket: "/srv/sock",
 	}
 	second := ownOf(top, "second", address("192.0.2.20/32", "eth1"))
-	second.VIP.Announce, second.Checks, second.DrillProbe = false, check(81), "tcp://192.0.2.20:81"
+	second.VIP.Announce, second.Checks = false, check(81)
 	top.Groups = []*Config{second}
 	return top
 }
@@ -60,7 +60,7 @@ func groupBeside() Config {
 func ownOf(top Config, name string, addresses ...vip.Address) *Config {
 	c := top
 	c.Group, c.Groups = name, nil
-	c.Checks, c.DrillProbe = nil, ""
+	c.Checks = nil
 	c.DataDir += "/groups/" + name
 	c.Socket = strings.TrimSuffix(top.Socket, ".sock") + "+" + name + strings.TrimPrefix(top.Socket, strings.TrimSuffix(top.Socket, ".sock"))
 	c.VIP = vip.Config{Addresses: addresses, Announce: true, AnnounceInterval: 3 * time.Second, Quiet: top.VIP.Quiet, Instance: c.Socket}

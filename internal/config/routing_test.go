@@ -34,7 +34,6 @@ func TestAReloadSeesRoutesNoAddressAndExclusive(t *testing.T) {
 		"vip.routes":                "default via 192.0.2.1",
 		"vip.rules":                 "from all to 10.0.0.0/8 table 7 priority 16384",
 		"checks[db]":                CheckText(before.Groups[0].Checks[0]) + "; exclusive",
-		"drill.probe":               "",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)

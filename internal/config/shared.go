@@ -126,7 +126,7 @@ func probePortValue(c *Config) drift.Value {
 // drillValue is the value of drill.probe. A port alone stands for that port of the first VIP, which is left out
 // because the order of the VIPs may differ.
 func drillValue(c *Config) drift.Value {
-	url := c.ExplicitDrillProbe()
+	url := c.DrillProbe
 	if strings.HasPrefix(url, "tcp://") {
 		return textValue(url[strings.LastIndexByte(url, ':')+1:])
 	}

@@ -20,7 +20,7 @@ func TestAnAddressOverridesTrackCarrier(t *testing.T) {
 	}
 }
 
-func TestOnlyADrillProbeInTheFileIsExplicit(t *testing.T) {
+func TestDrillProbeIsNotDerivedFromACheck(t *testing.T) {
 	for drill, want := range map[string]string{"": "", "drill: {probe: 80}\n": "tcp://192.0.2.1:80"} {
 		group := "vip: {interface: eth0, addresses: [192.0.2.1]}\nchecks: [{name: web, tcp: 80}]\n" + drill
 		for _, file := range []string{group, "groups:\n  web:\n    " + strings.ReplaceAll(group, "\n", "\n    ")} {
@@ -28,7 +28,7 @@ func TestOnlyADrillProbeInTheFileIsExplicit(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := c.All()[len(c.Groups)].ExplicitDrillProbe(); got != want {
+			if got := c.All()[len(c.Groups)].DrillProbe; got != want {
 				t.Errorf("got %q, want %q for\n%s", got, want, file)
 			}
 		}

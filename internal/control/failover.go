@@ -29,6 +29,8 @@ type Failover struct {
 	// UntestedPort is the service's port if firewalls keep the hosts from testing the port on each other, as a firewall
 	// does that admits only clients.
 	UntestedPort uint16 `json:"untested_port,omitempty"`
+	// NoPort says that the holder knows no TCP port of the service, so that the hosts only ping the VIP.
+	NoPort bool `json:"no_port,omitempty"`
 }
 
 // Word returns the state for people.

@@ -235,6 +235,9 @@ type VIP struct {
 	Answering bool     `json:"answering"`           // this host serves clients
 	RelaysTo  string   `json:"relays_to,omitempty"` // the node IP of the holder to which this host forwards packets
 
+	// Ports are the TCP ports of the service, the main one first, as the last holder has named them.
+	Ports []uint16 `json:"ports,omitempty"`
+
 	NoAddress bool         `json:"no_address,omitempty"` // the group is configured without an address
 	Routes    []RouteState `json:"routes,omitempty"`
 	Rules     []RouteState `json:"rules,omitempty"`

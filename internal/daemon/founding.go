@@ -14,7 +14,7 @@ import (
 	"github.com/vipd/vipd/internal/daemon/lanwatch"
 	"github.com/vipd/vipd/internal/daemon/placement"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/hostreport"
+	"github.com/vipd/vipd/internal/serviceport"
 	"github.com/vipd/vipd/internal/services"
 	"github.com/vipd/vipd/internal/services/systemd"
 	"github.com/vipd/vipd/vip"
@@ -73,11 +73,7 @@ func (h *host) contest(ctx context.Context, cfg *config.Config) error {
 // likelyPorts returns the TCP ports of a group's service, which does not run yet. It guesses only those of a web server,
 // and not for another service: a load balancer may give the VIP's other ports to other backends.
 func likelyPorts(part *config.Config) []uint16 {
-	ports := []uint16{hostreport.Target(part.DrillProbe).Port()}
-	for _, item := range part.Services {
-		ports = append(ports, item.Liveness.Port())
-	}
-	ports = slices.DeleteFunc(ports, func(port uint16) bool { return port == 0 })
+	ports := serviceport.Named(part)
 	hasWebServer := slices.ContainsFunc(part.Services, func(item services.Service) bool { return systemd.IsWebServer(item.Unit) })
 	if hasWebServer || (len(ports) == 0 && len(part.Services) == 0) {
 		ports = append(ports, 80, 443)

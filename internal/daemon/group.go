@@ -193,7 +193,7 @@ func (g *group) forTakeover() *takeover.Watched {
 			return held
 		},
 		Answers:      g.readiness.PeerAnswers,
-		ServicePorts: func() []uint16 { return g.service.Ports() },
+		ServicePorts: g.readiness.Ports,
 		Announce:     func() { _ = g.sender.Announce(g.cfg.Kernel.Config().Addresses) }, // the announcer repeats it
 		SetQuiet:     g.sender.SetQuiet,
 		SetCutOff:    g.setCutOff,

@@ -86,6 +86,15 @@ func (g *group) setUnplugged(why string, attached time.Time) {
 	g.reportTenure()
 }
 
+// reviewTenure reports the tenure again, since the claim of a cloud provider's address may have changed.
+func (g *group) reviewTenure() {
+	g.tenure.mu.Lock()
+	defer g.tenure.mu.Unlock()
+	if g.tenure.ofAgent.Up {
+		g.reportTenure()
+	}
+}
+
 // reportTenure is called with g.tenure.mu held.
 func (g *group) reportTenure() {
 	t := g.tenure.ofAgent
@@ -105,6 +114,10 @@ func (g *group) reportTenure() {
 	if g.tenure.unreachable && t.Up {
 		t.Up = false
 		t.Why = "the VIP did not answer"
+	}
+	if t.Up && g.cloud.IsPending(t.Term) {
+		t.Up = false
+		t.Why = "the cloud provider had not confirmed the holder"
 	}
 	g.node.Tenures.SetTenure(t)
 }

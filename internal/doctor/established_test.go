@@ -3,7 +3,6 @@ package doctor
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"net/netip"
 	"slices"
 	"strings"
@@ -112,25 +111,22 @@ func TestServicesKnowTheUnitOfTheExampleHook(t *testing.T) {
 	if found := h.hookedUnits(h.cfg); len(found) != 2 {
 		t.Errorf("enabled and running: %+v", found)
 	}
-	files["proc/71/fd/3"] = &fstest.MapFile{Mode: fs.ModeSymlink, Data: []byte("socket:[900]")}
-	h.listeners = func() ([]netstate.Listener, error) {
-		return []netstate.Listener{
-			{At: netip.MustParseAddrPort("0.0.0.0:80"), Inode: 900},
-			{At: netip.MustParseAddrPort("0.0.0.0:22"), Inode: 901},
-			{At: netip.MustParseAddrPort("0.0.0.0:53"), Inode: 900, UDP: true},
-		}, nil
-	}
-	if ports := h.listeningPorts(h.cfg); len(ports) != 1 || ports[0] != 80 {
-		t.Errorf("it listens on %v", ports)
-	}
 }
 
-func TestServicePortOfAStandbyIsThatOfLiveness(t *testing.T) {
+func TestFirewallTestsTheMainPortAndEachWebPort(t *testing.T) {
 	h := standby()
-	h.cfg.DrillProbe = ""
-	h.cfg.Services = []config.Service{{Unit: "apache2.service", Liveness: netip.MustParseAddrPort("127.0.0.1:80")}}
-	if got := h.service(h.cfg, false).ports; !slices.Equal(got, []uint16{80}) {
-		t.Errorf("the ports are %v", got)
+	h.cfg.Services = []config.Service{{Unit: "apache2.service", Liveness: netip.MustParseAddrPort("127.0.0.1:81")}}
+	for _, c := range []struct{ named, want []uint16 }{
+		{nil, []uint16{81}},
+		{[]uint16{8080, 80, 443, 8404}, []uint16{8080, 80, 443}},
+	} {
+		var got []uint16
+		for _, n := range h.service(h.cfg, control.VIP{Ports: c.named}) {
+			got = append(got, n.port)
+		}
+		if !slices.Equal(got, c.want) {
+			t.Errorf("the holder has named %v, and the ports are %v", c.named, got)
+		}
 	}
 }
 

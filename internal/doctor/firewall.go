@@ -44,10 +44,8 @@ type attempt struct{ connected, refused, dropped, untried []string }
 func (h *Host) attempts(ctx context.Context, needs []need, rules ruleset) map[netip.AddrPort]attempt {
 	var targets []netip.AddrPort
 	for _, n := range needs {
-		for _, number := range n.ports {
-			if at := netip.AddrPortFrom(n.at, number); n.at.IsValid() && !slices.Contains(targets, at) {
-				targets = append(targets, at)
-			}
+		if at := netip.AddrPortFrom(n.at, n.port); n.at.IsValid() && n.port != 0 && !slices.Contains(targets, at) {
+			targets = append(targets, at)
 		}
 	}
 	all := make(map[netip.AddrPort]attempt)
@@ -91,30 +89,23 @@ type filter struct {
 	attempts map[netip.AddrPort]attempt
 }
 
-// judge returns the findings if all ports of n are closed, nothing if one is open, and otherwise why that is unknown.
+// judge returns a finding if the port of n is closed, nothing if it is open, and otherwise why that is unknown.
 func (f filter) judge(n need) (closed []Finding, doubt string) {
-	switch unknown := len(n.ports) == 0 && !f.absent; {
-	case unknown && n.holds:
+	switch {
+	case n.port != 0:
+	case f.absent:
+		return nil, ""
+	case n.holds:
 		return nil, "the service's port is not known: set drill.probe to it"
-	case unknown:
+	default:
 		return nil, "the service's port is not known here: set drill.probe, or run this on the holder"
 	}
-	for _, number := range n.ports {
-		what, why := f.judgePort(n, port{n.protocol, number})
-		switch {
-		case what != "":
-			closed = append(closed, Finding{What: what, Why: n.why, Remedy: f.rules.remedy(port{n.protocol, number}) + n.advice})
-		case why != "":
-			doubt = why
-		default:
-			return nil, ""
-		}
-	}
-	// A doubt outweighs the closed ports, since the port in doubt may be open, and one open port is enough.
-	if doubt != "" {
+	p := port{n.protocol, n.port}
+	what, doubt := f.judgePort(n, p)
+	if what == "" {
 		return nil, doubt
 	}
-	return closed, ""
+	return []Finding{{What: what, Why: n.why, Remedy: f.rules.remedy(p) + n.advice}}, ""
 }
 
 // judgePort says what shows a port to be closed, or why that is unknown. Both are empty if it is open.

@@ -1,8 +1,6 @@
 package doctor
 
 import (
-	"fmt"
-	"io/fs"
 	"net"
 	"net/netip"
 	"slices"
@@ -12,18 +10,20 @@ import (
 	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/hostfacts"
 	"github.com/vipd/vipd/internal/hostreport"
+	"github.com/vipd/vipd/internal/netstate"
+	"github.com/vipd/vipd/internal/serviceport"
 	"github.com/vipd/vipd/vip"
 )
 
 // need is something that other hosts must reach on this one.
 type need struct {
 	protocol string
-	ports    []uint16   // one of them is enough; empty if they are not known
-	at       netip.Addr // where the members can test them; zero if nowhere
+	port     uint16     // 0 if it is not known
+	at       netip.Addr // where the members can test it; zero if nowhere
 	from     caller
 	listens  bool // so a refusal comes from a firewall
 	inUse    bool // packets are known to arrive
-	holds    bool // the ports are those of a service that this host serves now
+	holds    bool // the port is that of a service that this host serves now
 	why      string
 	advice   string // added to the remedy
 }
@@ -42,7 +42,7 @@ func (h *Host) needed() []need {
 	own := h.cfg.Node.Address
 	runs := h.statusErr == nil
 	listener := func(at netip.AddrPort, why string) need {
-		n := need{protocol: "tcp", ports: []uint16{at.Port()}, from: selected, listens: runs, why: why}
+		n := need{protocol: "tcp", port: at.Port(), from: selected, listens: runs, why: why}
 		if at.Addr().IsUnspecified() || at.Addr() == own.Addr() {
 			n.at = own.Addr()
 		}
@@ -64,15 +64,15 @@ func (h *Host) needed() []need {
 			needs = append(needs, n)
 		}
 		if group.VIP.Relay != nil { // a successor is ready only if its relay packets get to the holder and back
-			relay.ports = []uint16{own.Port()}
+			relay.port = own.Port()
 			hasReadySuccessor := s.Lease.Held && s.Failover != nil && s.Failover.State == control.FailoverReady
 			relay.inUse = relay.inUse || s.VIP.RelaysTo != "" || hasReadySuccessor
 		}
 		if len(group.VIP.Addresses) > 0 {
-			needs = append(needs, h.service(group, s.VIP.Answering))
+			needs = append(needs, h.service(group, s.VIP)...)
 		}
 	}
-	if relay.ports != nil {
+	if relay.port != 0 {
 		needs = append(needs, relay)
 	}
 	if p := h.cfg.Admin.Listen; p.IsValid() && !p.Addr().IsLoopback() {
@@ -91,30 +91,41 @@ func (h *Host) statusOf(group *config.Config) control.Status {
 	return control.Status{}
 }
 
-// service returns the ports of a group's service: that of drill.probe if it is set, else those of a check and of its
-// listening sockets. The members test them on the VIP if this host holds it on their network, else on the node IP.
-func (h *Host) service(group *config.Config, holds bool) need {
-	n := need{protocol: "tcp", at: h.cfg.Node.Address.Addr(), from: clients, why: "clients are not served while this host holds"}
-	n.holds = holds
-	target := hostreport.Target(group.DrillProbe)
-	listening := h.listeningPorts(group)
-	if target.IsValid() {
-		n.ports = []uint16{target.Port()}
+// service returns the main port of a group's service, and its web ports. Firewalls often close the others on purpose. The
+// members test a port on the VIP if this host serves it on their network, else on the node IP.
+func (h *Host) service(group *config.Config, vips control.VIP) (needs []need) {
+	sockets, _ := h.listeners() // without them, the file may still name a port
+	own := serviceport.Host{File: h.cfg, Group: group, Sockets: sockets}.List()
+	ports := vips.Ports
+	if len(ports) == 0 { // no holder has named any
+		ports = append(serviceport.Certain(own), serviceport.Named(&config.Config{Services: group.Services})...)
 	}
-	if group.ExplicitDrillProbe() == "" {
-		n.ports = slices.Compact(slices.Sorted(slices.Values(append(n.ports, listening...))))
-		n.advice = "; if clients use another port, set drill.probe to it"
+	n := need{protocol: "tcp", at: h.cfg.Node.Address.Addr(), from: clients, holds: vips.Answering}
+	n.why = "clients are not served while this host holds"
+	if len(ports) == 0 {
+		return []need{n}
 	}
-	// A port of liveness is the last resort, for a standby, where the units have no sockets.
-	for _, item := range group.Services {
-		if len(n.ports) == 0 && item.Liveness.IsValid() {
-			n.ports = []uint16{item.Liveness.Port()}
+	if group.DrillProbe == "" {
+		n.advice = "; if clients use only another port, set drill.probe to it"
+	}
+	for i, port := range ports {
+		if (i == 0 || netstate.IsWebPort(port)) && slices.Index(ports, port) == i {
+			n.port = port
+			needs = append(needs, h.atVIP(n, group, sockets))
 		}
 	}
+	return needs
+}
+
+// atVIP moves the test of a service's port to a VIP at which this host listens, if there is one.
+func (h *Host) atVIP(n need, group *config.Config, sockets []netstate.Listener) need {
+	probe := hostreport.Target(group.DrillProbe).Addr()
 	for _, a := range group.VIP.Addresses {
-		if ip := a.Prefix.Addr(); holds && h.onLink(a) && (ip == target.Addr() || !target.IsValid()) {
+		ip := a.Prefix.Addr()
+		listens := slices.ContainsFunc(sockets, func(l netstate.Listener) bool { return !l.UDP && l.At.Port() == n.port && l.Accepts(ip) })
+		if n.holds && h.onLink(a) && (ip == probe || (listens && !probe.IsValid())) {
 			n.at = ip
-			n.listens = !slices.ContainsFunc(n.ports, func(p uint16) bool { return !slices.Contains(listening, p) })
+			n.listens = listens
 			break
 		}
 	}
@@ -127,40 +138,6 @@ func (h *Host) onLink(a vip.Address) bool {
 	ip := a.Prefix.Addr()
 	isItsSubnet := func(p netip.Prefix) bool { return p.Contains(ip) && !h.facts().IsVIP(p.Addr()) }
 	return err == nil && !ip.IsLinkLocalUnicast() && slices.ContainsFunc(hostfacts.PrefixesOn(*link), isItsSubnet)
-}
-
-// listeningPorts returns the TCP ports on which something listens on a VIP of the group, or one of its units on all
-// addresses.
-func (h *Host) listeningPorts(group *config.Config) (ports []uint16) {
-	open := h.socketsOf(h.unitsOf(group))
-	all, _ := h.listeners() // the other sources of the service's ports remain
-	for _, l := range all {
-		if l.UDP {
-			continue
-		}
-		at := netip.AddrPortFrom(l.At.Addr().Unmap(), l.At.Port())
-		unitOnAll := at.Addr().IsUnspecified() && slices.Contains(open, fmt.Sprintf("socket:[%d]", l.Inode))
-		onVIP := slices.ContainsFunc(group.VIP.Addresses, func(a vip.Address) bool { return a.Prefix.Addr() == at.Addr() })
-		if unitOnAll || (onVIP && at != group.Probe.Listen) {
-			ports = append(ports, at.Port())
-		}
-	}
-	return ports
-}
-
-// socketsOf returns the targets of the file descriptors that the processes of the units have open.
-func (h *Host) socketsOf(units []string) (targets []string) {
-	for _, unit := range units {
-		for _, pid := range h.processesOf(unit) {
-			descriptors, _ := fs.Glob(h.files, "proc/"+pid+"/fd/*") // the pattern is valid
-			for _, name := range descriptors {
-				if target, err := fs.ReadLink(h.files, name); err == nil {
-					targets = append(targets, target)
-				}
-			}
-		}
-	}
-	return targets
 }
 
 // processesOf returns the process IDs in the control group of a unit. An instance of a template has a slice of its own.

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
+	"strconv"
 	"sync"
 	"syscall"
 )
@@ -56,6 +57,19 @@ func Target(probe string) netip.AddrPort {
 	if err != nil {
 		return netip.AddrPort{}
 	}
-	at, _ := netip.ParseAddrPort(net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme])))
-	return at
+	ip, err := netip.ParseAddr(u.Hostname())
+	if err != nil {
+		return netip.AddrPort{}
+	}
+	return netip.AddrPortFrom(ip, PortOf(probe))
+}
+
+// PortOf returns the TCP port of a URL, or 0.
+func PortOf(address string) uint16 {
+	u, err := url.Parse(address)
+	if err != nil {
+		return 0
+	}
+	port, _ := strconv.ParseUint(cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme]), 10, 16)
+	return uint16(port)
 }

@@ -2,11 +2,13 @@ package hostreport
 
 import "net/netip"
 
-// PortTest is a host's part in the test of a group's service port. Each host knocks at the others, the standbys knock
+// PortTest is a host's part in the test of one port of a group's service. Each host knocks at the others, the standbys knock
 // at the VIP, and the holder draws the conclusion about the VIP, since only it sees the clients.
 type PortTest struct {
 	// Port is that of the service, as the holder has last named it. It is 0 if none is known, and the hosts then ping.
 	Port uint16 `json:"port,omitempty"`
+	// IsGuess says that the port may not be the service's. Only clients that fail there are reported.
+	IsGuess bool `json:"guess,omitempty"`
 	// Address is this host's own on the clients' network, where the others knock. If it is zero, they use the node IP.
 	Address netip.Addr `json:"address,omitzero"`
 	// Hosts has the results at the other hosts' own addresses, by member ID.
@@ -45,15 +47,34 @@ const (
 	Untested       PortVerdict = "untested"        // nothing shows that clients fare like the standbys
 )
 
-// PortResults returns [Part.PortTest], or the zero value.
-func (p Part) PortResults() PortTest {
+// PortResults returns the host's results for each port, those of the main one first.
+func (p Part) PortResults() []PortTest {
 	if p.PortTest == nil {
-		return PortTest{}
+		return nil
 	}
-	return *p.PortTest
+	return append([]PortTest{*p.PortTest}, p.MorePorts...)
 }
 
-// PortTests are the results of the running hosts, by member ID.
+// SetPortResults is the inverse of [Part.PortResults].
+func (p *Part) SetPortResults(all []PortTest) {
+	if len(all) > 0 {
+		p.PortTest = &all[0]
+		p.MorePorts = all[1:]
+	}
+}
+
+// ResultAt returns the host's results for a port. If it has none, it returns those of another port, which still have the
+// host's address.
+func ResultAt(all []PortTest, port uint16) (found PortTest) {
+	for _, found = range all {
+		if found.Port == port {
+			break
+		}
+	}
+	return found
+}
+
+// PortTests are the results of the running hosts for one port, by member ID.
 type PortTests map[string]PortTest
 
 // AtHost returns the state of a port at a member's own address, if all hosts with a result agree on it.

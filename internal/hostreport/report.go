@@ -82,9 +82,9 @@ type Part struct {
 	// ByHand are those items that run on this host while it is unmanaged.
 	ByHand []string `json:"by_hand,omitempty"`
 
-	PortTest *PortTest `json:"port_test,omitempty"` // nil without a VIP
-	// Port repeats that of PortTest if drill.probe is set. Only then does a blocked port lower a host's rank.
-	Port uint16 `json:"port,omitempty"`
+	// PortTest is about the service's main port, and nil without a VIP. MorePorts are about its other ports.
+	PortTest  *PortTest  `json:"port_test,omitempty"`
+	MorePorts []PortTest `json:"more_ports,omitempty"`
 
 	SelfCheck SelfCheck `json:"self_check,omitzero"`
 	// FenceTurn is the silence after which this host of a pair may fence its peer, if it must wait for its turn; else

@@ -16,6 +16,13 @@ import (
 // Package nl sets its byte order at the first use, without a lock. That must not be two requests at once.
 var _ = nl.NativeEndian()
 
+// FirstEphemeralPort begins the kernel's default ip_local_port_range. A port in there may differ at each start of a
+// server, and the sockets of UDP clients there look like those of servers.
+const FirstEphemeralPort = 32768
+
+// IsWebPort reports whether a port is that of HTTP or HTTPS.
+func IsWebPort(port uint16) bool { return port == 80 || port == 443 }
+
 // Listener is a listening TCP socket, or a UDP socket that is not connected.
 type Listener struct {
 	At  netip.AddrPort

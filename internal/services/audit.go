@@ -38,12 +38,14 @@ type Subject struct {
 	Listed  []Service    // of all groups
 	VIPs    []netip.Addr // at which clients should reach the items now; none on a standby
 	Started time.Time    // a restart may change the sockets
+	// Open has the addresses on which anything on the host listens. A change, as by a reload of a server, causes a new look.
+	Open []netip.AddrPort
 	// IsProbed says that the standbys test the service from outside, so that its sockets need no warning.
 	IsProbed bool
 }
 
 func (s Subject) equal(o Subject) bool {
-	sameRun := s.Started.Equal(o.Started) && s.IsProbed == o.IsProbed && slices.Equal(s.VIPs, o.VIPs)
+	sameRun := s.Started.Equal(o.Started) && s.IsProbed == o.IsProbed && slices.Equal(s.VIPs, o.VIPs) && slices.Equal(s.Open, o.Open)
 	return sameRun && slices.EqualFunc(s.Listed, o.Listed, Service.Same) && slices.EqualFunc(s.Items, o.Items, Service.Same)
 }
 
@@ -54,7 +56,7 @@ func (a *Audit) Diagnostics() []diag.Diagnostic {
 	return a.warnings
 }
 
-// Ports returns the TCP ports on which the units accept clients at the first VIP, sorted.
+// Ports returns the TCP ports on which the units accept clients at a VIP, sorted.
 func (a *Audit) Ports() []uint16 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -111,7 +113,7 @@ func ExaminePorts(ctx context.Context, host Systemd, s Subject) (warnings []diag
 	reached := false
 	for _, l := range listeners {
 		reached = reached || slices.ContainsFunc(s.VIPs, l.Accepts)
-		if !l.UDP && l.Accepts(s.VIPs[0]) {
+		if !l.UDP && slices.ContainsFunc(s.VIPs, l.Accepts) {
 			ports = append(ports, l.At.Port())
 		}
 	}

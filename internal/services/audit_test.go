@@ -71,7 +71,7 @@ func TestAuditWarnsIfNoPortIsOnAVIP(t *testing.T) {
 		"loopback":          {"127.0.0.1:5432 [::1]:5432", "", nil, true, nil},
 		"the node's IP":     {"192.0.2.4:80", "", nil, true, nil},
 		"behind a proxy":    {"127.0.0.1:5432", "0.0.0.0:443 [::]:443 192.0.2.20:80", nil, false, []uint16{80, 443}},
-		"the second VIP":    {"[2001:db8::20]:80", "", nil, false, nil},
+		"the second VIP":    {"[2001:db8::20]:80", "", nil, false, []uint16{80}},
 		"no socket":         {"", "", nil, false, nil},
 		"an agent's daemon": {"127.0.0.1:5432", "", []Service{agent}, false, nil},
 		"a file system":     {"127.0.0.1:5432", "", []Service{Of(&ocf.Resource{Name: "disk", Type: "Filesystem"})}, true, nil},

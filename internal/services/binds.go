@@ -14,12 +14,8 @@ import (
 // are, so the holder tells the standbys. A port that the file names for another purpose, such as drill.probe, says
 // nothing: it may belong to a proxy that runs on all hosts.
 
-const (
-	// maxBinds keeps a host's report short.
-	maxBinds = 8
-	// firstEphemeral begins the kernel's default ip_local_port_range. A port in there may differ at each start.
-	firstEphemeral = 32768
-)
+// maxBinds keeps a host's report short.
+const maxBinds = 8
 
 // Binds returns where the running items listen, the lowest ports first. The key liveness stands in for the sockets that
 // this process cannot attribute to a unit.
@@ -38,7 +34,7 @@ func Binds(ctx context.Context, host Systemd, items []Service) (binds []hostrepo
 			binds = append(binds, hostreport.Bind{Unit: item.Unit, At: item.Liveness})
 		}
 		for _, l := range listeners {
-			isFixed := l.At.Port() < firstEphemeral || l.At.Port() == item.Liveness.Port()
+			isFixed := l.At.Port() < netstate.FirstEphemeralPort || l.At.Port() == item.Liveness.Port()
 			if known && !l.UDP && isFixed {
 				binds = append(binds, hostreport.Bind{Unit: item.Unit, At: l.At, V6Only: l.V6Only})
 			}

@@ -50,8 +50,8 @@ type Interruptions struct {
 
 	mu      sync.Mutex
 	present Interruption
-	// learned is the first port of the last result of Found that had one. It outlasts a stop of the items.
-	learned uint16
+	// learned is the last result of Found that had a port. It outlasts a stop of the items.
+	learned []uint16
 }
 
 // Present returns the interruption that lasts, or the zero value.
@@ -64,14 +64,14 @@ func (w *Interruptions) Present() Interruption {
 // NoteStart says that the items have just been started. Call it before anything can report them as up, so that no
 // moment of service precedes the wait for their port. It does not block.
 func (w *Interruptions) NoteStart() {
-	if w.port() != 0 {
+	if w.expect().main != 0 {
 		w.set(ByStart)
 	}
 }
 
 // Run follows the items while this host serves, until ctx is done.
 func (w *Interruptions) Run(ctx context.Context) {
-	defer w.port() // learns the port for the next start
+	defer w.expect() // learns the ports for the next start
 	defer w.set(Uninterrupted)
 	reloads := w.Units.restartingReloads()
 	cause := w.Present().Cause
@@ -104,13 +104,13 @@ func (w *Interruptions) follow(ctx context.Context, cause Cause, reloads int) Ca
 		// The items are examined before the port. In the other order, a port that closes between the two questions
 		// could be taken for that of items that are up again.
 		up := w.Units.AreUp()
-		listens, known := w.Units.listensAt(ctx, w.port())
+		listens, known := w.Units.listensAt(ctx, w.expect())
 		if !up {
 			upSince = time.Now()
 		}
 		overdue := time.Since(upSince) > ListenTimeout
 		if overdue {
-			w.forgetPort()
+			w.forgetPorts()
 		}
 		if up && (listens || !known || overdue) {
 			w.set(Uninterrupted)
@@ -143,30 +143,45 @@ func (w *Interruptions) set(cause Cause) {
 	w.Report(next)
 }
 
-// port returns the TCP port at which the items serve, or 0 if none is known. The key liveness takes precedence, since a
-// server may open a port for its management first.
-func (w *Interruptions) port() uint16 {
-	// After a reload has removed the last item, no item will ever listen at the learned port.
+// expectation says by which sockets the items are known to serve again.
+type expectation struct {
+	main uint16   // the TCP port of the key liveness, or else the first of last; 0 if none is known
+	last []uint16 // on which they have served before
+}
+
+// isMetBy reports whether a socket shows that the items serve. A server may open a port for its management long before
+// the main one. But it may also have left the main port, which a web port or one that it did not have before suggests.
+func (e expectation) isMetBy(l netstate.Listener) bool {
+	port := l.At.Port()
+	isPrivate := port >= netstate.FirstEphemeralPort || (l.At.Addr().IsLoopback() && len(e.last) > 0)
+	cameWithMain := slices.Contains(e.last, e.main) && slices.Contains(e.last, port) && !netstate.IsWebPort(port)
+	return !l.UDP && (port == e.main || (!isPrivate && !cameWithMain))
+}
+
+func (w *Interruptions) expect() expectation {
+	// After a reload has removed the last item, no item will ever listen at the learned ports.
 	if w.Units.listsNothing() {
-		w.forgetPort()
-		return 0
+		w.forgetPorts()
+		return expectation{}
 	}
-	if port := w.Units.livenessPort(); port != 0 {
-		return port
-	}
+	e := expectation{main: w.Units.livenessPort()}
 	found := w.Found()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(found) > 0 {
-		w.learned = found[0]
+		w.learned = found
 	}
-	return w.learned
+	e.last = w.learned
+	if e.main == 0 && len(e.last) > 0 {
+		e.main = e.last[0]
+	}
+	return e
 }
 
-func (w *Interruptions) forgetPort() {
+func (w *Interruptions) forgetPorts() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.learned = 0
+	w.learned = nil
 }
 
 // isRestarting reports whether a unit that vipd has started is on its way back. The caller holds Manager.mu.
@@ -208,10 +223,10 @@ func (m *Manager) livenessPort() uint16 {
 	return 0
 }
 
-// listensAt reports whether an item listens at a TCP port. known is false if such a listener is neither seen nor ruled
+// listensAt reports whether an item listens as expected. known is false if such a listener is neither seen nor ruled
 // out.
-func (m *Manager) listensAt(ctx context.Context, port uint16) (listens, known bool) {
-	if port == 0 {
+func (m *Manager) listensAt(ctx context.Context, e expectation) (listens, known bool) {
+	if e.main == 0 {
 		return false, false
 	}
 	m.mu.Lock()
@@ -221,6 +236,6 @@ func (m *Manager) listensAt(ctx context.Context, port uint16) (listens, known bo
 	}
 	m.mu.Unlock()
 	listeners, complete := listenersOf(ctx, m.host, items)
-	listens = slices.ContainsFunc(listeners, func(l netstate.Listener) bool { return !l.UDP && l.At.Port() == port })
+	listens = slices.ContainsFunc(listeners, e.isMetBy)
 	return listens, listens || complete
 }

@@ -84,6 +84,9 @@ func trial(s control.Status, run control.LastRun) string {
 
 // untested has a sentence if the hosts cannot test the service's port on each other.
 func untested(s control.Status) []string {
+	if s.Failover.NoPort {
+		return []string{"no TCP port of the service is known, so only the VIP is tested"}
+	}
 	if s.Failover.UntestedPort == 0 {
 		return nil
 	}

@@ -46,6 +46,9 @@ func TestRecipeNginx(t *testing.T) {
 	g.awaitWarning("nginx")
 	g.shell(old, g.code("vipd resume"))
 	g.survivesPowerCut()
+	g.noticesClosedPort("tcp dport 80")
+	const broken = "/etc/nginx/conf.d/broken.conf"
+	g.noticesDeadService("echo lisen 80 >"+broken+"; systemctl kill --signal=KILL nginx || true", "rm "+broken+"; vipd resume")
 }
 
 func TestRecipeHAProxy(t *testing.T) {
@@ -63,6 +66,8 @@ func TestRecipeHAProxy(t *testing.T) {
 	g.survivesSwitchover()
 	g.survivesStop("haproxy")
 	g.survivesPowerCut()
+	g.noticesClosedPort("tcp dport 80")
+	g.noticesDeadService("systemctl stop haproxy", "systemctl start haproxy")
 }
 
 func TestRecipePatroni(t *testing.T) {
@@ -118,6 +123,8 @@ func TestRecipePatroni(t *testing.T) {
 
 	g.survivesPowerCut()
 	awaitReplicas()
+	g.noticesClosedPort("tcp dport 5432")
+	g.noticesDeadService("systemctl stop patroni", "systemctl start patroni")
 }
 
 const natHeading = "NAT gateway"
@@ -147,6 +154,8 @@ func TestRecipeNATGateway(t *testing.T) {
 	g.must(provider.IP("link set " + old.Name + "-eth1 up"))
 	old, _ = g.survivesPowerCut()
 	g.survives("vipd transfer to the rebooted host", g.typing("vipd transfer "+old.Name))
+	g.eventually(old, "vipd status | grep 'no TCP port of the service is known'")
+	g.noticesClosedPort("icmp type echo-request") // a gateway has neither a port nor a program to kill
 }
 
 func TestRecipeBGP(t *testing.T) {
@@ -190,4 +199,6 @@ systemctl daemon-reload`)
 	g.shell(worst, "systemctl start vipd")
 	fromWorst(func() (old, next *Host) { return g.survivesStop("bgp") })
 	fromWorst(g.survivesPowerCut)
+	g.noticesClosedPort("tcp dport 80")
+	g.noticesDeadService("systemctl stop bird", "systemctl start bird")
 }

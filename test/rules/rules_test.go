@@ -30,7 +30,7 @@ var layers = [][]string{
 		"internal/services", "internal/store",
 	},
 	{"election"},
-	{"internal/agent", "internal/config", "internal/control", "internal/keepalived", "internal/view"},
+	{"internal/agent", "internal/config", "internal/control", "internal/keepalived", "internal/serviceport", "internal/view"},
 	{"internal/daemon/"},
 	{"internal/daemon"},
 	{"cmd", "internal/doctor", "internal/setup"},

@@ -14,8 +14,9 @@ type cabling struct {
 	deaf        string // the host whose firewall drops all IP; ARP passes
 	dropsPings  bool   // the hosts drop each other's, and still serve their clients
 
-	ports map[string]portRule // what the hosts' firewalls do to the service's port, by address
-	idle  bool                // no client connects
+	ports  map[string]portRule // what the hosts' firewalls do to the service's port, by address
+	idle   bool                // no client connects
+	server server
 }
 
 func (c *cabling) separates(a, b string) bool {

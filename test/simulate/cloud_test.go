@@ -80,6 +80,9 @@ func TestCloudOutageMovesNothing(t *testing.T) {
 		}
 		time.Sleep(3 * time.Minute)
 		allReport(t, w, diag.CloudUnconfirmed, true)
+		if status, _ := standbys[0].session().operators.Status(t.Context()); !hasOpenDowntime(status) {
+			t.Errorf("the history has no downtime: %+v", status.Downtime)
+		}
 		w.provider.set("", w.hosts...)
 		w.checkCloud()
 		time.Sleep(3 * time.Second)

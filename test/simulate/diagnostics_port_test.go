@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/pair"
-	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/view"
@@ -19,7 +18,7 @@ const portLag = 30 * time.Second
 
 func portTruths() map[diag.Code]truth {
 	closePort := func(s *scene, h *host) func() {
-		s.namePort()
+		s.awaitKnocks()
 		s.setPortRule(portClosed, h)
 		return func() { s.setPortRule(portOpen, h) }
 	}
@@ -59,20 +58,15 @@ func portTruths() map[diag.Code]truth {
 	}
 }
 
-// namePort gives all files the port that a check with tcp would, without drill.probe, and waits for the first knocks.
-func (s *scene) namePort() {
-	for _, h := range s.hosts {
-		s.edit(h, func(c *config.Config) { c.DrillProbe = "tcp://" + outside + ":80" })
-	}
-	time.Sleep(time.Minute)
-}
+// awaitKnocks waits until the hosts have tested the ports.
+func (s *scene) awaitKnocks() { time.Sleep(time.Minute) }
 
 // inPortScenes runs a test on three hosts and on a pair.
 func inPortScenes(t *testing.T, test func(s *scene, holder *host)) {
 	t.Helper()
 	for _, p := range []Profile{{}, {Nodes: 2, Pair: pair.Available}} {
 		inScene(t, 1, p, func(s *scene) {
-			s.namePort()
+			s.awaitKnocks()
 			test(s, s.serving(false).host)
 		})
 	}
@@ -123,7 +117,7 @@ func TestPortThatClosesOnTheHolderIsCriticalAndDowntime(t *testing.T) {
 func TestVIPThatAnswersNoARPIsDowntime(t *testing.T) {
 	tier.CI(t)
 	inScene(t, 1, Profile{}, func(s *scene) {
-		s.namePort()
+		s.awaitKnocks()
 		holder := s.serving(false).host
 		before := len(s.statusOn(holder).Downtime)
 		s.recable(func(cables *cabling) { cables.idle = true })
@@ -177,19 +171,33 @@ func TestPortThatOnlyTheHostsCannotReachRaisesNothing(t *testing.T) {
 	}
 }
 
-func TestPortThatIsClosedOnAStandbyStaysBadAfterASwitchoverToIt(t *testing.T) {
+func TestSwitchoverAvoidsAStandbyWhosePortIsClosed(t *testing.T) {
 	inPortScenes(t, func(s *scene, holder *host) {
-		successor := s.named(s.statusOn(holder).Failover.Successor)
-		s.setPortRule(portClosed, successor)
+		blocked := s.named(s.statusOn(holder).Failover.Successor)
+		s.setPortRule(portClosed, blocked)
 		s.observe(portLag + 5*time.Second)
-		if f := s.statusOn(holder).Failover; f.State != control.FailoverNotReady || f.Successor != successor.name {
+		hasOther := len(s.hosts) > 2
+		if f := s.statusOn(holder).Failover; (f.State == control.FailoverReady) != hasOther || (f.Successor != blocked.name) != hasOther {
 			s.fail("next failover: %s, to %s", f.Text(), f.Successor)
 		}
-		_, err := holder.session().operators.Transfer(s.t.Context(), control.Transfer{})
-		s.must(err)
-		s.observe(portLag + usualLag)
+		if _, err := holder.session().operators.Transfer(s.t.Context(), control.Transfer{}); (err == nil) != hasOther {
+			s.fail("the transfer ends with %v", err)
+		}
+		if s.serving(false).host == blocked {
+			s.fail("%s holds, although its port is closed", blocked.name)
+		}
+	})
+}
+
+// A pause must move the VIP even if only a blocked host is left.
+func TestPortThatIsClosedOnAStandbyStaysBadAfterASwitchoverToIt(t *testing.T) {
+	inPortScenes(t, func(s *scene, holder *host) {
+		s.setPortRule(portClosed, s.world.others(holder)...)
+		s.observe(portLag + 5*time.Second)
+		holder.session().setPaused(true, nil)
+		time.Sleep(portLag + usualLag)
 		for _, h := range s.hosts {
-			if status := s.statusOn(h); !isCritical(status) || status.Holder.Name != successor.name {
+			if status := s.statusOn(h); !isCritical(status) || status.Holder.Name == holder.name {
 				s.fail("%s says that %s holds, with %q", h.name, status.Holder.Name, status.Warnings)
 			}
 		}

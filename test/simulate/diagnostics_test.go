@@ -67,6 +67,7 @@ type scene struct {
 	shown   map[diag.Code]time.Time // when a status last had the code
 	leader  *host                   // as of the last sample; nil if there is none
 	cuts    map[[2]*host]bool
+	differs disagreements
 }
 
 // claim is a diagnostic in the status of a host.
@@ -157,6 +158,7 @@ func inScene(t *testing.T, seed uint64, p Profile, test func(s *scene)) {
 			nemesis: newNemesis(w, seed), t: t, cloud: &cloud{t: t, world: w, dead: make(map[string]bool)}, truths: truths(),
 			marks: make(map[claim]bool), allowed: make(map[claim]time.Time), due: make(map[claim]time.Time),
 			raised: make(map[diag.Code]bool), shown: make(map[diag.Code]time.Time),
+			differs: disagreements{make(map[*host]time.Time), make(map[*host]time.Time)},
 		}
 		s.rng = newRandom(seed, 2)
 		defer func() {
@@ -198,6 +200,7 @@ func (s *scene) observe(d time.Duration) {
 				asking.Go(func() {
 					if status, err := x.operators.Status(s.t.Context()); err == nil {
 						s.compare(x, status.Complete())
+						s.compareJudges(x.host, status.Complete())
 					}
 				})
 			}

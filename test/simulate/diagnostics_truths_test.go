@@ -135,7 +135,8 @@ func serviceTruths() map[diag.Code]truth {
 		}},
 		diag.CodeHookFailed: {onHolder: true, combines: true, cause: failStop, holds: func(_ *scene, v, _ *host) verdict {
 			failed := runs(v) && v.daemon.script.failed
-			return judged(failed && v.daemon.script.last != string(agent.Master), failed)
+			// A stop that fails after a failed start counts as done, since the service has ended.
+			return judged(failed && v.daemon.script.last != string(agent.Master) && !v.tenure().hasCrashed, failed)
 		}},
 		diag.CodeServiceNotStopped: {ofMember: true, onHolder: true, cause: failStop, holds: func(s *scene, v, h *host) verdict {
 			failed := runs(h) && h.daemon.script.failed && h.daemon.script.last != string(agent.Master)

@@ -32,6 +32,7 @@ type Config struct {
 	NextTenure  func() <-chan struct{}
 	Knowledge   func(self string) readiness.Knowledge
 	Environment func() []string // for a script
+	Updated     func()          // the result of [Claimer.IsPending] may have changed
 	Log         *zap.Logger
 }
 
@@ -46,6 +47,7 @@ func New(c Config) *Claimer {
 	g := &Claimer{Config: c}
 	g.Reconciler = cloud.New(cloud.Config{
 		Open: c.Open, View: g.cloudView, Changed: c.Node.NextChange, Bound: c.NextTenure, Log: c.Log, Redact: g.redact,
+		Updated: c.Updated,
 		OthersReach: func(term uint64) bool {
 			return g.anyStandby(g.Node.Status(), func(p hostreport.Part) bool { return p.CloudTerm == term })
 		},
@@ -89,6 +91,7 @@ func (g *Claimer) anyStandby(s cluster.Status, test func(hostreport.Part) bool) 
 func (g *Claimer) setCloud(_, active *config.Config) {
 	if active.Cloud == nil || !active.HasVIP() { // a group that leaves the file loses its VIPs first
 		g.Reconciler.Set(nil)
+		g.Updated()
 		return
 	}
 	t := &cloud.Target{Settings: *active.Cloud, Interface: active.Hooks.Interface, Env: func() []string {
@@ -98,6 +101,12 @@ func (g *Claimer) setCloud(_, active *config.Config) {
 		t.Addresses = append(t.Addresses, a.Prefix.Addr())
 	}
 	g.Reconciler.Set(t)
+}
+
+// IsPending reports whether the provider has yet to confirm this host, which holds in that term.
+func (g *Claimer) IsPending(term uint64) bool {
+	state, _ := g.Reconciler.State(term) // the status has the error
+	return state == cloud.Pending
 }
 
 // Complete adds to the report of a holder whether the provider points at it.

@@ -10,7 +10,7 @@ import (
 
 // This file schedules the regular test within the budget of [Outside]. Routine knocks use three or four of a host's
 // five SYNs in a minute. The rest confirm a miss within seconds. The targets on one host take turns, so each is tested
-// less often if there are many.
+// less often if there are many. A service's minor ports together get as many turns as its main one.
 
 const (
 	// testInterval is the time between two knocks at one target.
@@ -30,17 +30,26 @@ const (
 type routine struct {
 	asked     time.Time // when anybody last wanted to know about the target
 	queued    time.Time // when [Outside.Test] last found the target due, and could not send
+	due       time.Time // when the next routine knock should be sent
+	isMinor   bool      // see [Place]
 	isHurried bool      // the last result may be outdated, so the next knock does not wait for its interval
 	isRested  bool      // the last knock has been followed by restInterval
 	isUnsent  bool      // the last knock could not be sent
 }
 
+// Place says which of a service's ports a target has. The first is the main one, and the others are minor.
+type Place struct{ Index, Of int }
+
+func (p Place) isMinor() bool { return p.Index > 0 }
+
 // Order asks for the regular test of a target.
 type Order struct {
 	Target
+	Place   Place
 	From    netip.Addr // see [lan.Knock]
 	MayRest bool       // nothing would be reported if the target stayed closed
 	Hurry   bool       // something has changed, so the last result may be outdated
+	Yields  bool       // no knock is sent this time, since another target needs the budget
 	// Responds reports whether the host answers on the peer port. If not, its silence is not a firewall's.
 	Responds func() bool
 }
@@ -59,15 +68,14 @@ func (o *Outside) Test(order Order) Result {
 	t := order.Target
 	r := o.recordOf(t)
 	r.isHurried = r.isHurried || order.Hurry || (r.isRested && !order.MayRest)
-	interval := testInterval
-	if order.MayRest && o.isClosed(t, r) {
-		interval = restInterval
-	}
+	r.isMinor = order.Place.isMinor()
+	o.schedule(order, r)
 	switch idle := time.Since(r.tried); {
+	case order.Yields:
 	// An urgent knock passes the queue and the interval, but never exceeds the budget.
 	case o.isUrgent(t, r) && idle >= retryPause && len(o.spent(t)) < budget:
 		o.knock(order, r)
-	case idle >= interval && o.hasTurn(t, r):
+	case time.Since(r.due) >= 0 && o.hasTurn(t, r):
 		o.knock(order, r)
 	}
 	r.isRested = r.isRested || (order.MayRest && o.isClosed(t, r))
@@ -75,6 +83,22 @@ func (o *Outside) Test(order Order) Result {
 }
 
 // The callers of the following methods hold o.mu.
+
+// schedule sets when a target is due. The first knocks at a service's ports are spread out.
+func (o *Outside) schedule(order Order, r *record) {
+	interval := testInterval
+	if r.isMinor {
+		interval *= time.Duration(order.Place.Of - 1)
+	}
+	if order.MayRest && o.isClosed(order.Target, r) {
+		interval = max(interval, restInterval)
+	}
+	if !r.tried.IsZero() {
+		r.due = r.tried.Add(interval)
+	} else if r.due.IsZero() {
+		r.due = time.Now().Add(time.Duration(order.Place.Index-1) * testInterval)
+	}
+}
 
 func (o *Outside) knock(order Order, r *record) {
 	responds := true
@@ -91,9 +115,11 @@ func (o *Outside) knock(order Order, r *record) {
 	r.note(order.Target, reply)
 }
 
-// isUrgent reports whether a target lacks a result that can be relied on.
+// isUrgent reports whether a target lacks a result that can be relied on. A minor port that has never worked can wait:
+// firewalls close many of those, and the main port needs the budget.
 func (o *Outside) isUrgent(t Target, r *record) bool {
-	return r.tried.IsZero() || r.isHurried || (r.failures > 0 && !o.isClosed(t, r))
+	isUnsure := r.tried.IsZero() || (r.failures > 0 && !o.isClosed(t, r))
+	return r.isHurried || (isUnsure && (r.hasWorked || !r.isMinor))
 }
 
 // isClosed reports whether enough knocks have failed. One is enough at an address that has never worked, if the same
@@ -112,7 +138,7 @@ func (o *Outside) isClosed(t Target, r *record) bool {
 }
 
 // hasTurn reports whether a routine knock may be sent now. Otherwise the target waits in the queue, in which the one
-// that was tried longest ago is first.
+// that has been due for longest is first.
 func (o *Outside) hasTurn(t Target, r *record) bool {
 	// The target joins the queue before any refusal, so that it keeps its place while the budget is spent.
 	r.queued = time.Now()
@@ -121,7 +147,7 @@ func (o *Outside) hasTurn(t Target, r *record) bool {
 		return false
 	}
 	for other, waiting := range o.records {
-		if other.sharesBudget(t) && time.Since(waiting.queued) < queueTime && waiting.tried.Before(r.tried) {
+		if other.sharesBudget(t) && time.Since(waiting.queued) < queueTime && waiting.due.Before(r.due) {
 			return false
 		}
 	}

@@ -4,151 +4,70 @@ import (
 	"context"
 	"maps"
 	"net/netip"
-	"reflect"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/hostreport"
-	"github.com/vipd/vipd/internal/wait"
+	"github.com/vipd/vipd/internal/serviceport"
 	"github.com/vipd/vipd/vip"
 	"github.com/vipd/vipd/vip/lan"
 )
 
-// ServicePort is this host's part in the test of a group's service port; see [hostreport.PortTest]. A host knocks at the
-// standbys' own addresses, where the service need not run, since a refusal has passed the firewall too. A standby also
-// knocks at the VIP. The holder's part is in port_holder.go. The test only reports. The zero value is ready for use.
-type ServicePort struct {
-	last atomic.Pointer[hostreport.PortTest]
-
-	// The other fields belong to Run.
+// portTest is the part of [ServicePorts] that tests one port. A host knocks at the standbys' own addresses, where the
+// service need not run, since a refusal has passed the firewall too. A standby also knocks at the VIP. The holder's
+// verdict is in port_holder.go.
+type portTest struct {
 	cfg          PortConfig
-	port         uint16 // outlasts a holder, whose successor may take long to learn it
-	hasAnswered  bool   // a standby has got through to port at the VIP, with any holder
-	holder       string // the member ID that tenure is about
+	port         serviceport.Port // its address is zero while the holder names none
+	hasAnswered  bool             // a standby has got through to the port at the VIP, with any holder
 	tenure       tenure
 	closed       []string // the IDs of the hosts that were reported closed in the last round
 	wasVIPClosed bool     // in that round
 }
 
-// PortConfig holds the dependencies of [ServicePort.Run]. All are required.
-type PortConfig struct {
-	Service  func() Service
-	Status   func() cluster.Status
-	Parts    func(cluster.Status) map[string]hostreport.Part // of the running hosts, by member ID
-	Segments func() []hostreport.Segment                     // this host's
-	Serves   func() bool                                     // this host holds, and has started the service
-	IsCutOff func() bool                                     // this host knows that it has lost the clients' network
-	Responds func(ctx context.Context, id string) bool
-	Outside  *Outside
-	Network  lan.Network
-	Sockets  *Sockets
-	// Changed is called with each new result, which the other hosts should learn at once.
-	Changed func(context.Context, hostreport.PortTest)
+// unname notes that the holder no longer asks for knocks at the VIP.
+func (p *portTest) unname() {
+	p.port.At = netip.AddrPortFrom(netip.Addr{}, p.port.At.Port())
+	p.tenure.suspicion = suspicion{}
 }
 
-// Service is what this host knows about a group's service.
-type Service struct {
-	VIPs  []vip.Address
-	Probe netip.AddrPort // drill.probe, if it is set
-	Ports []uint16       // that may be the service's, the best one first
-}
-
-// Result returns the last result; nil if this host takes no part.
-func (p *ServicePort) Result() *hostreport.PortTest { return p.last.Load() }
-
-// Run tests until ctx ends.
-func (p *ServicePort) Run(ctx context.Context, cfg PortConfig) {
-	p.cfg = cfg
-	changed := time.Now()
-	for wait.Sleep(ctx, wait.Coalesced(pauseAfter(changed))) {
-		test := p.round(ctx)
-		if reflect.DeepEqual(test, p.last.Load()) {
-			continue
-		}
-		changed = time.Now()
-		p.last.Store(test)
-		if test == nil {
-			test = new(hostreport.PortTest)
-		}
-		cfg.Changed(ctx, *test)
-	}
-}
-
-// pauseAfter returns the time between two rounds, given the last change of the result. A miss is such a change, so it
-// is confirmed quickly.
-func pauseAfter(changed time.Time) time.Duration {
-	if time.Since(changed) < hostreport.Interval {
-		return time.Second
-	}
-	return 2 * time.Second
-}
-
-// portRound is what one round goes by.
+// portRound is what one round goes by, for one port.
 type portRound struct {
-	cluster.Status
-	service Service
-	others  []cluster.MemberStatus // the running hosts that could hold, except those that miss the VIP's network
-	tests   hostreport.PortTests   // of those, and this host's last
-	own     hostreport.PortTest    // the result so far
-	// isVIPMissed says that the VIP fails the check of [Reach] for all standbys that can judge. They do not knock then.
-	isVIPMissed bool
+	*groupRound
+	place Place
+	tests hostreport.PortTests // see [groupRound.results]
+	own   hostreport.PortTest  // the result so far
 }
 
-func (p *ServicePort) round(ctx context.Context) *hostreport.PortTest {
-	service := p.cfg.Service()
-	if len(service.VIPs) == 0 {
-		return nil
+func (r *groupRound) forPort(port uint16, place Place) *portRound {
+	tests := make(hostreport.PortTests)
+	for id, results := range r.results {
+		tests[id] = hostreport.ResultAt(results, port)
 	}
-	r := p.begin(service)
-	// What was learned under another holder is dropped first, so that none of it enters this round's verdict.
-	if r.Leader.ID != p.holder {
-		p.holder = r.Leader.ID
-		p.tenure = tenure{}
-	}
+	return &portRound{groupRound: r, place: place, tests: tests, own: hostreport.PortTest{Port: port, Holder: r.Leader.ID}}
+}
+
+func (p *portTest) round(ctx context.Context, r *portRound) hostreport.PortTest {
 	isHolder := r.Leader.ID == r.ID
+	r.own.IsGuess = p.port.IsGuess
 	if isHolder {
-		p.chooseTarget(service)
-	} else if told := r.tests[r.Leader.ID]; told.Holder == r.Leader.ID && told.VIP.IsValid() {
-		p.setPort(told.Port)
-	} else if service.Probe.IsValid() { // the holder has not reported yet
-		p.setPort(service.Probe.Port())
+		r.own.VIP = p.port.At.Addr()
 	}
-	r.own = hostreport.PortTest{Port: p.port, Holder: r.Leader.ID, VIP: p.tenure.vip}
 	// Without a holder, or without a network, silence says nothing about the port. The result then names only the
 	// target.
 	if r.Leader.ID == "" || p.cfg.IsCutOff() || r.missesVIP(r.self()) {
-		return &r.own
+		return r.own
 	}
-	p.hasAnswered = p.hasAnswered || r.tests.AnswersAtVIP(r.Leader.ID, p.port)
+	p.hasAnswered = p.hasAnswered || r.tests.AnswersAtVIP(r.Leader.ID, r.own.Port)
 	r.own.Address = p.ownAddress(r)
 	// The knocks come before the verdict, which compares the VIP with this round's results at the standbys.
 	isPending := p.knock(ctx, r)
 	if isHolder {
 		r.own.Verdict = p.judge(ctx, r, isPending)
 	}
-	return &r.own
-}
-
-func (p *ServicePort) begin(service Service) *portRound {
-	r := &portRound{Status: p.cfg.Status(), service: service, tests: make(hostreport.PortTests)}
-	parts := p.cfg.Parts(r.Status)
-	for _, m := range r.Hosts() {
-		part, runs := parts[m.ID]
-		if runs && m.ID != r.ID && !m.Witness && m.Contact <= r.Detect && !r.missesVIP(m.Member) {
-			r.others = append(r.others, m)
-			r.tests[m.ID] = part.PortResults()
-		}
-	}
-	if last := p.last.Load(); last != nil {
-		r.tests[r.ID] = *last
-	}
-	missed := Unreachable(r.Status, func(id string) []hostreport.Segment { return parts[id].Segments })
-	r.isVIPMissed = slices.ContainsFunc(missed, func(d diag.Diagnostic) bool { return d.Severity == diag.Critical })
-	return r
+	return r.own
 }
 
 func (r *portRound) self() cluster.Member {
@@ -160,21 +79,8 @@ func (r *portRound) self() cluster.Member {
 	return cluster.Member{}
 }
 
-// missesVIP reports whether a member gets no answer to ARP for a VIP. [Reach] reports that fault.
-func (r *portRound) missesVIP(m cluster.Member) bool {
-	return m.Reach.Failure != "" && !m.Reach.Probe && m.Reach.Term == r.Term
-}
-
-func (p *ServicePort) setPort(port uint16) {
-	if port != p.port {
-		p.port = port
-		p.hasAnswered = false
-		p.tenure.suspicion = suspicion{}
-	}
-}
-
 // ownAddress returns [hostreport.PortTest.Address]. A firewall may treat the peers' network unlike that of the clients.
-func (p *ServicePort) ownAddress(r *portRound) netip.Addr {
+func (p *portTest) ownAddress(r *portRound) netip.Addr {
 	a, found := r.target()
 	isShared := slices.ContainsFunc(p.cfg.Segments(), func(s hostreport.Segment) bool {
 		ip, _ := netip.ParseAddr(s.VIP) // this host has written it
@@ -193,13 +99,10 @@ func (p *ServicePort) ownAddress(r *portRound) netip.Addr {
 
 // target returns the VIP that the holder has named or, until it has, the first. found is false if this host lacks it.
 func (r *portRound) target() (a vip.Address, found bool) {
-	named := r.namedVIP()
-	for _, a := range r.service.VIPs {
-		if a.Prefix.Addr() == named || !named.IsValid() {
-			return a, true
-		}
+	if named := r.namedVIP(); named.IsValid() {
+		return r.service.addressOf(named)
 	}
-	return vip.Address{}, false
+	return r.service.VIPs[0], true
 }
 
 // namedVIP returns the VIP at which the holder wants the standbys to knock; the zero Addr if there is none.
@@ -214,10 +117,11 @@ func (r *portRound) namedVIP() netip.Addr {
 }
 
 // knock fills in the results at the other hosts and the VIP. It reports whether one of them is about to change.
-func (p *ServicePort) knock(ctx context.Context, r *portRound) (isPending bool) {
+func (p *portTest) knock(ctx context.Context, r *portRound) (isPending bool) {
 	// When one host turns out closed, the same rules may just have reached the others.
 	closed := r.closedHosts()
 	hurry := slices.ContainsFunc(closed, func(id string) bool { return !slices.Contains(p.closed, id) })
+	hurryAtVIP := hurry && !r.isVIPClosed()
 	hurry = hurry || (r.isVIPClosed() && !p.wasVIPClosed)
 	p.closed = closed
 	p.wasVIPClosed = r.isVIPClosed()
@@ -229,8 +133,14 @@ func (p *ServicePort) knock(ctx context.Context, r *portRound) (isPending bool) 
 	for _, m := range r.others {
 		orders := r.ordersFor(m.Member, p.hasAnswered)
 		knocking.Go(func() {
+			yields := false
 			for _, order := range orders {
-				order.Hurry = hurry && !order.VIP && !slices.Contains(closed, m.ID)
+				order.Yields = yields
+				order.Hurry = hurry && !slices.Contains(closed, m.ID)
+				if order.VIP {
+					order.Hurry = hurryAtVIP
+				}
+				order.Place = r.place
 				order.Responds = func() bool { return p.cfg.Responds(ctx, m.ID) }
 				result := p.cfg.Outside.Test(order)
 				mu.Lock()
@@ -241,6 +151,7 @@ func (p *ServicePort) knock(ctx context.Context, r *portRound) (isPending bool) 
 					hosts[m.ID] = result.State
 				}
 				mu.Unlock()
+				yields = order.VIP && result.Pending // the budget goes first to the address that clients use
 			}
 		})
 	}
@@ -285,9 +196,10 @@ func (r *portRound) isClosedEverywhere() bool {
 
 // ordersFor returns the tests of another host.
 //
-// The holder's own address is needed only to compare it with a closed one, or if the VIP has never answered. Hosts
-// cannot be compared at different kinds of address, since a firewall may admit the port for the VIP alone. Pings are
-// compared only when those of the VIP have ceased.
+// The holder's own address is needed only to compare it with a closed one, or if a VIP that is closed does not
+// prove an outage: it has never answered, or the port is not the main one. Hosts cannot be compared at different kinds of
+// address, since a firewall may admit the port for the VIP alone. Pings are compared only when those of the VIP have
+// ceased.
 func (r *portRound) ordersFor(m cluster.Member, hasAnswered bool) (orders []Order) {
 	told := r.tests[r.Leader.ID]
 	isHolder := m.ID == r.Leader.ID
@@ -296,7 +208,7 @@ func (r *portRound) ordersFor(m cluster.Member, hasAnswered bool) (orders []Orde
 		mayRest := told.Verdict == hostreport.Untested || told.Verdict == hostreport.ClientsConnect
 		orders = append(orders, Order{Target: Target{m.ID, at, true}, From: r.own.Address, MayRest: mayRest})
 	}
-	needsComparison := len(r.closedHosts()) > 0 || (r.isVIPClosed() && !hasAnswered)
+	needsComparison := len(r.closedHosts()) > 0 || (r.isVIPClosed() && (!hasAnswered || r.place.isMinor()))
 	if r.own.Port == lan.Echo {
 		needsComparison = r.Leader.ID == r.ID && r.isVIPClosed()
 	}

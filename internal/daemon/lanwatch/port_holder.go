@@ -5,7 +5,6 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
@@ -16,8 +15,8 @@ import (
 	"github.com/vipd/vipd/vip/lan"
 )
 
-// This file is the holder's part in [ServicePort]. The holder names the VIP and the port at which the standbys knock,
-// and says what it means if none gets through. The standbys cannot tell an outage from a firewall that admits only
+// This file is the holder's part in a [portTest]. The holder says what it means if no standby gets through at the VIP.
+// The standbys cannot tell an outage from a firewall that admits only
 // clients, or from a server whose queue is full. The holder can, by its sockets and by watching the clients.
 
 const (
@@ -25,21 +24,18 @@ const (
 	watchTime = 3 * time.Second
 	// fullMemory is how long a full queue explains silence. The standbys' next knock comes within that time.
 	fullMemory = 2 * testInterval
-	// learnTime is how long a new holder may take to find the port of its predecessor among those of its units.
-	learnTime = 30 * time.Second
+	// clientMemory is how long clients that got no answer count for [portTest.askClients].
+	clientMemory = time.Minute
 )
 
-// tenure is what a [ServicePort] knows under one holder.
+// tenure is what a [portTest] knows under one holder.
 type tenure struct {
 	beside      vip.Address // the VIP in whose subnet address is
 	address     netip.Addr  // this host's own
 	addressRead time.Time
 
 	// The other fields are set only on the holder.
-	vip     netip.Addr // see [hostreport.PortTest]
-	since   time.Time  // when the service was first seen started; zero while it is not
-	listens bool       // at vip and the port, in the last round
-	fullAt  time.Time  // when that socket's queue was last full
+	fullAt time.Time // when the queue of the port's socket was last full
 	suspicion
 }
 
@@ -47,112 +43,98 @@ type tenure struct {
 type suspicion struct {
 	verdict   hostreport.PortVerdict
 	reception lan.Reception // the best so far
-}
 
-// Sockets caches the sockets on which this host listens, for all groups. It is safe for concurrent use.
-type Sockets struct {
-	Read func() []netstate.Listener
-
-	mu   sync.Mutex
-	all  []netstate.Listener
-	read time.Time
-}
-
-// at returns the sockets that accept TCP connections at an address.
-func (s *Sockets) at(address netip.AddrPort) (found []netstate.Listener) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if time.Since(s.read) >= 2*time.Second {
-		s.all = s.Read()
-		s.read = time.Now()
-	}
-	for _, l := range s.all {
-		if !l.UDP && l.At.Port() == address.Port() && l.Accepts(address.Addr()) {
-			found = append(found, l)
-		}
-	}
-	return found
-}
-
-// chooseTarget names drill.probe, or else the best port on which something listens at a VIP. It guesses none.
-func (p *ServicePort) chooseTarget(service Service) {
-	if !p.cfg.Serves() {
-		p.tenure.vip = netip.Addr{}
-		p.tenure.since = time.Time{}
-		p.tenure.suspicion = suspicion{}
-		return
-	}
-	if p.tenure.since.IsZero() {
-		p.tenure.since = time.Now()
-	}
-	mayLearn := p.port != lan.Echo && len(service.Ports) == 0 && time.Since(p.tenure.since) < learnTime
-	at, isListening := p.listeningAt(service)
-	isNamed := slices.ContainsFunc(service.VIPs, func(a vip.Address) bool { return a.Prefix.Addr() == p.tenure.vip })
-	switch {
-	case service.Probe.IsValid():
-		at = service.Probe
-	case isListening:
-	case isNamed && slices.Contains(service.Ports, p.port): // the server has ceased to listen
-		at = netip.AddrPortFrom(p.tenure.vip, p.port)
-	case !isNamed && (mayLearn || slices.Contains(service.Ports, p.port)): // the server may still be starting
-		p.tenure.vip = netip.Addr{}
-		return
-	default:
-		at = netip.AddrPortFrom(service.VIPs[0].Prefix.Addr(), lan.Echo)
-	}
-	p.tenure.vip = at.Addr()
-	p.setPort(at.Port())
-	if at.Port() == lan.Echo {
-		return
-	}
-	listeners := p.cfg.Sockets.at(at)
-	p.tenure.listens = len(listeners) > 0
-	if slices.ContainsFunc(listeners, func(l netstate.Listener) bool { return l.Full }) {
-		p.tenure.fullAt = time.Now()
-	}
-}
-
-func (p *ServicePort) listeningAt(service Service) (at netip.AddrPort, found bool) {
-	for _, port := range service.Ports {
-		for _, a := range service.VIPs {
-			at = netip.AddrPortFrom(a.Prefix.Addr(), port)
-			if !at.Addr().IsLinkLocalUnicast() && len(p.cfg.Sockets.at(at)) > 0 {
-				return at, true
-			}
-		}
-	}
-	return netip.AddrPort{}, false
+	// The other fields belong to [portTest.askClients].
+	looked    time.Time
+	ignored   int       // looks that have seen clients fail
+	ignoredAt time.Time // the last of those
 }
 
 // judge returns [hostreport.PortTest.Verdict]. isPending says that this host's results at the standbys may be outdated.
-func (p *ServicePort) judge(ctx context.Context, r *portRound, isPending bool) hostreport.PortVerdict {
+func (p *portTest) judge(ctx context.Context, r *portRound, isPending bool) hostreport.PortVerdict {
 	s := &p.tenure.suspicion
-	atVIP := r.tests.AtVIP(r.ID, p.port)
+	port := r.own.Port
+	if !r.own.VIP.IsValid() {
+		return ""
+	}
+	if slices.ContainsFunc(p.cfg.Sockets.at(p.port.At), func(l netstate.Listener) bool { return l.Full }) {
+		p.tenure.fullAt = time.Now()
+	}
 	// Behind a load balancer or a router, the standbys reach only the holder's own address.
-	isSuspect := atVIP == hostreport.PortClosed || r.isVIPMissed || (p.port != lan.Echo && r.isAloneClosed())
+	isClosedHere := port != lan.Echo && (r.isAloneClosed() || r.isClosedEverywhere())
+	isSuspect := r.isVIPClosed() || r.isVIPMissed || isClosedHere
+	// A port that has never answered a standby, on any host, may be meant for the clients alone.
+	shouldAnswer := p.hasAnswered || r.isAloneClosed()
 	switch {
-	case !p.tenure.vip.IsValid(), r.tests.AnswersAtVIP(r.ID, p.port):
+	case r.tests.AnswersAtVIP(r.ID, port):
 		*s = suspicion{}
 	// A full queue comes before any suspicion, since it explains the silence without a firewall.
 	case time.Since(p.tenure.fullAt) < fullMemory:
 		s.verdict = hostreport.ServerFull
 	case !isSuspect: // that clients have connected stays true, for when a standby can tell again
 		s.verdict = ""
-	// A port that has never answered a standby may be meant for the clients alone.
-	case !p.hasAnswered && !r.isAloneClosed():
-		s.verdict = hostreport.Untested
-	default:
+	case (shouldAnswer || r.isVIPMissed) && !r.place.isMinor():
 		if s.reception != lan.Served {
-			s.reception = max(s.reception, p.watchClients(ctx, r))
+			s.reception = max(s.reception, p.watchClients(ctx, r, port))
 		}
 		s.verdict = p.weigh(r, isPending)
+	case shouldAnswer:
+		s.verdict = p.askClients(func() lan.Reception { return p.watchClients(ctx, r, port) })
+	// An operator may have closed some ports on purpose, and strangers may still try those. That is no outage while
+	// any other port serves.
+	case r.place.isMinor(), port == lan.Echo, r.answersAtAnyPort():
+		s.verdict = hostreport.Untested
+	default:
+		s.verdict = p.askClients(func() lan.Reception {
+			reception := p.watchClients(ctx, r, port)
+			if reception == lan.Ignored {
+				reception = max(reception, p.watchClients(ctx, r, lan.Echo))
+			}
+			return reception
+		})
 	}
 	return s.verdict
 }
 
-// weigh returns the verdict on a port that should answer and does not. What the holder has seen of real clients comes
+// askClients returns the verdict on a port at which failing knocks prove no outage. Only clients that keep failing do,
+// since a single one may be a stranger whom the firewall is meant to keep out. While none fails, it rarely looks.
+func (p *portTest) askClients(look func() lan.Reception) hostreport.PortVerdict {
+	s := &p.tenure.suspicion
+	if time.Since(s.ignoredAt) >= clientMemory {
+		s.ignored = 0
+	}
+	if s.reception != lan.Served && (s.ignored > 0 || time.Since(s.looked) >= testInterval/2) {
+		s.reception = look()
+		s.looked = time.Now()
+		if s.reception == lan.Ignored {
+			s.ignored++
+			s.ignoredAt = s.looked
+		}
+	}
+	switch {
+	case s.reception == lan.Served:
+		return hostreport.ClientsConnect
+	case s.ignored >= confirmations:
+		return hostreport.Unreachable
+	}
+	return hostreport.Untested
+}
+
+// answersAtAnyPort reports whether a standby gets through to some TCP port at this holder's VIPs.
+func (r *groupRound) answersAtAnyPort() bool {
+	for _, results := range r.results {
+		for _, t := range results {
+			if t.Holder == r.ID && t.AtVIP == hostreport.PortOpen {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// weigh returns the verdict on a main port that should answer and does not. What the holder has seen of real clients comes
 // first, since the knocks only stand in for clients.
-func (p *ServicePort) weigh(r *portRound, isPending bool) hostreport.PortVerdict {
+func (p *portTest) weigh(r *portRound, isPending bool) hostreport.PortVerdict {
 	t := p.tenure
 	switch {
 	case t.reception == lan.Served:
@@ -161,7 +143,7 @@ func (p *ServicePort) weigh(r *portRound, isPending bool) hostreport.PortVerdict
 		return hostreport.Unreachable
 	case !r.isVIPClosed(): // the firewall may admit the port for the VIP alone
 		return hostreport.Untested
-	case p.port != lan.Echo && !t.listens:
+	case r.own.Port != lan.Echo && len(p.cfg.Sockets.at(p.port.At)) == 0:
 		return hostreport.Unreachable
 	// The last verdict stays until the knocks at the standbys are confirmed, because the next case depends on them.
 	case isPending:
@@ -172,13 +154,14 @@ func (p *ServicePort) weigh(r *portRound, isPending bool) hostreport.PortVerdict
 	return hostreport.Unreachable
 }
 
-// watchClients takes watchTime unless a client is served, even if a flood or an error ends the look early.
-func (p *ServicePort) watchClients(ctx context.Context, r *portRound) lan.Reception {
+// watchClients takes watchTime unless a client is served, even if a flood or an error ends the look early. With the port
+// [lan.Echo], it watches all clients of the VIP.
+func (p *portTest) watchClients(ctx context.Context, r *portRound, port uint16) lan.Reception {
 	a, _ := r.target() // this host has named it
 	began := time.Now()
 	reception := p.cfg.Network.WatchClients(ctx, lan.Visit{
 		Link:    a.Interface,
-		At:      netip.AddrPortFrom(p.tenure.vip, p.port),
+		At:      netip.AddrPortFrom(r.own.VIP, port),
 		Timeout: watchTime,
 		IsPeer: func(mac net.HardwareAddr) bool {
 			return slices.ContainsFunc(r.others, func(m cluster.MemberStatus) bool {

@@ -28,6 +28,7 @@ type Verdict struct {
 	Warnings []diag.Diagnostic
 	// UntestedPort is the service's port if the hosts' firewalls keep them from testing it; else 0.
 	UntestedPort uint16
+	NoPort       bool // the holder knows no port of the service
 }
 
 // view is one group as this host sees it.
@@ -54,6 +55,7 @@ func Assess(s cluster.Status, group string, k Knowledge) Verdict {
 	verdict.Reasons = diag.Sorted(verdict.Reasons)
 	verdict.Warnings = append(v.warnings(), v.foreseenWarnings()...)
 	verdict.UntestedPort = v.untestedPort()
+	verdict.NoPort = v.lacksPort()
 	return verdict
 }
 
@@ -76,14 +78,22 @@ func NoService(s cluster.Status, group string, k Knowledge) string {
 	}
 	v := newView(s, group, k)
 	found := v.failures(self)
-	// The answer lowers this host's rank. The test of the port does that only where drill.probe asks for it.
-	if v.part(v.Leader).Port == 0 {
-		found = slices.DeleteFunc(found, func(d diag.Diagnostic) bool { return d.Code == diag.CodeServicePortBlocked })
+	// The answer keeps this host from preempting. With weighted checks that is the failover, which a mere forecast
+	// must not prevent.
+	if v.isOnlyRelief(self) {
+		found = v.provenFailures(self)
 	}
 	if len(found) > 0 {
 		return found[0].Text
 	}
 	return ""
+}
+
+// isOnlyRelief reports whether a weighted check fails on the holder, and no standby but m would take over for that.
+func (v view) isOnlyRelief(m cluster.MemberStatus) bool {
+	return m.Relieves(v.Leader) && !slices.ContainsFunc(v.running, func(other cluster.MemberStatus) bool {
+		return other.ID != m.ID && other.Preempt && other.Preempts(v.Leader, true)
+	})
 }
 
 func newView(s cluster.Status, group string, k Knowledge) view {
@@ -127,10 +137,15 @@ func (v view) judge(p successor.Prediction) Verdict {
 
 // failures returns why clients would not be served by m although it holds.
 func (v view) failures(m cluster.MemberStatus) []diag.Diagnostic {
+	return append(v.provenFailures(m), v.blockedPorts(m)...)
+}
+
+// provenFailures leaves out a blocked port, which a firewall may still open for clients.
+func (v view) provenFailures(m cluster.MemberStatus) []diag.Diagnostic {
 	if m.Witness {
 		return nil
 	}
-	return slices.Concat(v.facts.Problems(m, hostreport.NoService), v.offSegment(m), v.blockedPort(m))
+	return slices.Concat(v.facts.Problems(m, hostreport.NoService), v.offSegment(m))
 }
 
 // doubts returns why vipd cannot tell whether m would serve.

@@ -48,7 +48,7 @@ func (s *scene) problem(name string, effect hostreport.Effect, groups ...string)
 
 func (s *scene) passes(holder, standby hostreport.PortState) {
 	tested := func(hosts map[string]hostreport.PortState) hostreport.Part {
-		return hostreport.Part{Port: 80, PortTest: &hostreport.PortTest{Port: 80, Hosts: hosts}}
+		return hostreport.Part{PortTest: &hostreport.PortTest{Port: 80, Hosts: hosts}}
 	}
 	s.set("vm1", tested(map[string]hostreport.PortState{"vm2": standby}))
 	s.set("vm3", tested(map[string]hostreport.PortState{"vm1": holder, "vm2": standby}))

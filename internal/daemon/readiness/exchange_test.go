@@ -25,7 +25,7 @@ type hosts struct {
 	status cluster.Status
 	silent string            // the leader has no contact with it
 	cut    map[string]bool   // by "vm1>vm2"
-	ports  map[string]uint16 // what each host reports
+	terms  map[string]uint64 // what each host reports
 	calls  map[string]int    // by "vm1>vm2", and the calls of Changed by "vm1"
 }
 
@@ -33,7 +33,7 @@ func withHosts(t *testing.T, test func(*hosts)) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &hosts{
 			T: t, monitors: map[string]*Monitor{}, status: newScene().Status,
-			cut: map[string]bool{}, ports: map[string]uint16{}, calls: map[string]int{},
+			cut: map[string]bool{}, terms: map[string]uint64{}, calls: map[string]int{},
 		}
 		for _, m := range h.status.Members {
 			h.monitors[m.ID] = NewMonitor(h.config(m.ID))
@@ -64,7 +64,7 @@ func (h *hosts) config(self string) Config {
 		Parts: func() map[string]hostreport.Part {
 			h.mu.Lock()
 			defer h.mu.Unlock()
-			return map[string]hostreport.Part{"": {Port: h.ports[self]}}
+			return map[string]hostreport.Part{"": {CloudTerm: h.terms[self]}}
 		},
 		Exchange: func(_ context.Context, to string, m hostreport.Message) (hostreport.Message, error) {
 			h.mu.Lock()
@@ -116,10 +116,10 @@ func TestMonitorsCallOncePerIntervalAndAtOnceWithNews(t *testing.T) {
 			calls["vm1"] < 5 || calls["vm1"] > 6 || calls["vm1>vm1"] > 0 {
 			h.Errorf("the calls of six quiet intervals are %v", calls)
 		}
-		for port := range uint16(3) {
-			calls := h.after(3*time.Second, func() { h.ports["vm2"] = 80 + port })
+		for term := range uint64(3) {
+			calls := h.after(3*time.Second, func() { h.terms["vm2"] = 80 + term })
 			for _, self := range []string{"vm1", "vm2"} {
-				if got := h.knows(self).Reports["vm2"].Groups[""].Port; got != 80+port || calls[self] == 0 {
+				if got := h.knows(self).Reports["vm2"].Groups[""].CloudTerm; got != 80+term || calls[self] == 0 {
 					h.Errorf("%s knows of port %d after the calls %v", self, got, calls)
 				}
 			}
@@ -130,10 +130,10 @@ func TestMonitorsCallOncePerIntervalAndAtOnceWithNews(t *testing.T) {
 func TestMonitorRelaysReportsPastABlockedLink(t *testing.T) {
 	withHosts(t, func(h *hosts) {
 		h.after(2*hostreport.Interval, func() { h.cutLinks("vm2>vm3 vm3>vm2") })
-		for port := range uint16(3) {
-			calls := h.after(4*time.Second, func() { h.ports["vm3"] = 80 + port })
+		for term := range uint64(3) {
+			calls := h.after(4*time.Second, func() { h.terms["vm3"] = 80 + term })
 			k := h.knows("vm2")
-			if k.Reports["vm3"].Groups[""].Port != 80+port || h.link("vm2", "vm3") != "blocked" || len(k.Down) > 0 || calls["vm3>vm2"] != 2 {
+			if k.Reports["vm3"].Groups[""].CloudTerm != 80+term || h.link("vm2", "vm3") != "blocked" || len(k.Down) > 0 || calls["vm3>vm2"] != 2 {
 				h.Errorf("vm2 knows %+v after the calls %v", k, calls)
 			}
 		}

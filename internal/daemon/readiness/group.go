@@ -34,22 +34,22 @@ type Network interface {
 
 // GroupCheck is one group as a [Verifier] sees it. All exported fields are required.
 type GroupCheck struct {
-	Verifier *Verifier
-	Name     string
-	Node     *election.Node
-	Settings func() *config.Config
-	All      func() feature.List // the group's features
-	Network  Network
-	Ports    func() []uint16 // that may be the service's, the best one first
-	Serves   func() bool     // this host holds, and has started the service
-	IsCutOff func() bool     // this host knows that it has lost the clients' network
+	Verifier  *Verifier
+	Name      string
+	Node      *election.Node
+	Settings  func() *config.Config
+	All       func() feature.List // the group's features
+	Network   Network
+	UnitPorts func() []uint16 // on which the group's units listen at a VIP
+	Serves    func() bool     // this host holds, and has started the service
+	IsCutOff  func() bool     // this host knows that it has lost the clients' network
 	// SetUnreachable says on the holder whether the test of the port shows that clients are not served.
 	SetUnreachable func(bool)
 	Pace           *lanwatch.Queues
 	Log            *zap.Logger
 
 	segments atomic.Pointer[[]hostreport.Segment]
-	port     lanwatch.ServicePort
+	ports    lanwatch.ServicePorts
 	listing  ownListing
 }
 
@@ -60,7 +60,7 @@ func (g *GroupCheck) Features() feature.List {
 			isOther := func(d diag.Diagnostic) bool { return d.Code != diag.CodeVIPUnreachable }
 			scrape.UnreachableFrom = len(slices.DeleteFunc(g.unreachable(s), isOther))
 		}},
-		{Name: "service port", Run: g.watchServicePort},
+		{Name: "service ports", Run: g.watchServicePorts},
 		{Name: "comparison", Diagnose: g.diagnoseConfig},
 		{Name: "readiness", Describe: g.addReadiness, Verify: g.verify},
 	}
@@ -76,7 +76,7 @@ func (g *GroupCheck) verify(p *hostreport.Part) {
 	id, listing := g.listing.get(cfg, g.Verifier.Cluster.Outline().Hosts(), g.Verifier.IsVIP)
 	g.Verifier.offer(id, listing)
 	p.Listing = id
-	g.reportPort(p)
+	p.SetPortResults(g.ports.Results())
 	for _, c := range cfg.Checks {
 		if c.Exclusive {
 			p.Exclusive = append(p.Exclusive, c.Name)
@@ -138,6 +138,8 @@ func (g *GroupCheck) addReadiness(s cluster.Status, status *control.Status) {
 		status.Failover.Condition = "as soon as " + s.Leader.Name + " is silent; whether it still has the VIP is unchecked"
 	}
 	status.Failover.UntestedPort = v.UntestedPort
+	status.Failover.NoPort = v.NoPort
+	status.VIP.Ports = g.LastPorts()
 	g.addOutlook(s, status.Failover)
 	if v.Reasons == nil {
 		status.Failover.Reasons = []control.Diagnostic{}
@@ -156,7 +158,7 @@ func (g *GroupCheck) Foresee(s cluster.Status) (successor.Prediction, []diag.Dia
 func (g *GroupCheck) unreachable(s cluster.Status) []diag.Diagnostic {
 	k := g.Verifier.Knowledge(s.ID)
 	segments := func(id string) []hostreport.Segment { return k.Reports[id].Groups[g.Name].Segments }
-	return diag.Sorted(append(lanwatch.Unreachable(s, segments), newView(s, g.Name, k).unreachablePort()...))
+	return diag.Sorted(append(lanwatch.Unreachable(s, segments), newView(s, g.Name, k).unreachablePorts()...))
 }
 
 // runEndToEnd checks the holder's VIPs while this host is a standby.
@@ -165,7 +167,7 @@ func (g *GroupCheck) runEndToEnd(ctx context.Context) error {
 	check := lanwatch.Reach{
 		Targets: func() ([]vip.Address, string) {
 			if cfg := g.Settings(); cfg.VIP.Announce {
-				return k.Config().Addresses, cfg.ExplicitDrillProbe()
+				return k.Config().Addresses, cfg.DrillProbe
 			}
 			return nil, ""
 		},

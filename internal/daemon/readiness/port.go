@@ -3,21 +3,24 @@ package readiness
 import (
 	"context"
 	"net/netip"
+	"slices"
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/daemon/lanwatch"
-	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/hostreport"
+	"github.com/vipd/vipd/internal/netstate"
+	"github.com/vipd/vipd/internal/serviceport"
 	"github.com/vipd/vipd/vip/lan"
 )
 
-// This file runs a group's test of the service's port, and turns the results of all hosts into diagnostics. What all
-// hosts have in common is taken to be intended, such as a firewall that admits only clients.
+// This file finds the ports of a group's service, and runs this host's part in their test. port_findings.go turns the
+// results of all hosts into diagnostics.
 
-// watchServicePort runs this host's part of the test.
-func (g *GroupCheck) watchServicePort(ctx context.Context) error {
-	g.port.Run(ctx, lanwatch.PortConfig{
+// watchServicePorts runs this host's part of the test.
+func (g *GroupCheck) watchServicePorts(ctx context.Context) error {
+	g.ports.Run(ctx, lanwatch.PortConfig{
 		Service:  g.service,
+		Ports:    g.listPorts,
 		Status:   g.Node.Outline,
 		Parts:    g.runningParts,
 		Segments: g.lastSegments,
@@ -27,12 +30,56 @@ func (g *GroupCheck) watchServicePort(ctx context.Context) error {
 		Outside:  g.Verifier.Outside,
 		Network:  g.Verifier.Network,
 		Sockets:  &g.Verifier.sockets,
-		Changed: func(ctx context.Context, test hostreport.PortTest) {
-			g.SetUnreachable(test.Verdict == hostreport.Unreachable)
+		Changed: func(ctx context.Context, results []hostreport.PortTest) {
+			g.SetUnreachable(slices.ContainsFunc(results, func(t hostreport.PortTest) bool { return t.Verdict == hostreport.Unreachable }))
 			g.Verifier.Publish(ctx)
 		},
 	})
 	return nil
+}
+
+// Sockets returns those on which this host listens. The caller must not modify the result.
+func (v *Verifier) Sockets() []netstate.Listener { return v.sockets.All() }
+
+func (g *GroupCheck) listPorts() []serviceport.Port {
+	h := serviceport.Host{File: g.Verifier.File(), Group: g.Settings(), Sockets: g.Verifier.Sockets(), OfUnits: g.UnitPorts()}
+	for _, other := range g.Verifier.Groups() {
+		if other != g {
+			h.OfOthers = append(h.OfOthers, other.UnitPorts()...)
+		}
+	}
+	return h.List()
+}
+
+// Ports returns the TCP ports that are known to be the service's on this host, the main one first.
+func (g *GroupCheck) Ports() []uint16 { return serviceport.Certain(g.listPorts()) }
+
+// LastPorts is [GroupCheck.Ports] as the last holder has named them.
+func (g *GroupCheck) LastPorts() (ports []uint16) {
+	for _, t := range g.ports.Results() {
+		if t.Port != lan.Echo && !t.IsGuess {
+			ports = append(ports, t.Port)
+		}
+	}
+	return ports
+}
+
+// DrillTarget returns what the members probe in a drill of this holder, as a URL; "" if no port is known.
+func (g *GroupCheck) DrillTarget() string {
+	cfg := g.Settings()
+	if cfg.DrillProbe != "" || len(cfg.VIP.Addresses) == 0 {
+		return cfg.DrillProbe
+	}
+	if list := g.listPorts(); len(serviceport.Certain(list)) > 0 {
+		return "tcp://" + list[0].At.String()
+	}
+	// The kernel serves a port without any socket for IPVS, or for a container.
+	for _, port := range serviceport.Named(cfg) {
+		if !slices.ContainsFunc(g.Verifier.Sockets(), func(l netstate.Listener) bool { return !l.UDP && l.At.Port() == port }) {
+			return "tcp://" + netip.AddrPortFrom(cfg.VIP.Addresses[0].Prefix.Addr(), port).String()
+		}
+	}
+	return ""
 }
 
 // PeerAnswers is the ping of a pair, which shares its budget with the test; see [lanwatch.Outside.Answers].
@@ -52,7 +99,7 @@ func (g *GroupCheck) service() lanwatch.Service {
 	if cfg.Node.Witness { // it is often on another network, whose firewall says nothing about the clients
 		return lanwatch.Service{}
 	}
-	return lanwatch.Service{VIPs: cfg.VIP.Addresses, Probe: hostreport.Target(cfg.ExplicitDrillProbe()), Ports: g.Ports()}
+	return lanwatch.Service{VIPs: cfg.VIP.Addresses, Named: serviceport.Named(cfg)}
 }
 
 func (g *GroupCheck) runningParts(s cluster.Status) map[string]hostreport.Part {
@@ -62,90 +109,4 @@ func (g *GroupCheck) runningParts(s cluster.Status) map[string]hostreport.Part {
 		parts[m.ID] = v.part(m.Member)
 	}
 	return parts
-}
-
-// TestedPort returns the TCP port that the last holder has named, or 0.
-func (g *GroupCheck) TestedPort() uint16 {
-	if test := g.port.Result(); test != nil && test.Port != lan.Echo {
-		return test.Port
-	}
-	return 0
-}
-
-// reportPort adds this host's results to its report.
-func (g *GroupCheck) reportPort(p *hostreport.Part) {
-	p.PortTest = g.port.Result()
-	if p.PortTest != nil && g.Settings().ExplicitDrillProbe() != "" {
-		p.Port = p.PortTest.Port
-	}
-}
-
-func (v view) portTests() hostreport.PortTests {
-	tests := make(hostreport.PortTests)
-	for _, m := range v.running {
-		tests[m.ID] = v.part(m.Member).PortResults()
-	}
-	return tests
-}
-
-// portVerdict returns the holder's verdict, unless the holder's report is from before its tenure.
-func (v view) portVerdict() hostreport.PortVerdict {
-	if told := v.part(v.Leader).PortResults(); told.Holder == v.Leader.ID {
-		return told.Verdict
-	}
-	return ""
-}
-
-// blockedPort reports a host to whose service port no host gets through, while all get through to another's.
-func (v view) blockedPort(m cluster.MemberStatus) []diag.Diagnostic {
-	tests := v.portTests()
-	port := tests[v.Leader.ID].Port
-	isOpen := func(other cluster.Member) bool { return tests.AtHost(other.ID, port) == hostreport.PortOpen }
-	_, open, found := v.model(m, isOpen)
-	if port == 0 || !found || tests.AtHost(m.ID, port) != hostreport.PortClosed {
-		return nil
-	}
-	isExplained := v.portVerdict() == hostreport.ClientsConnect || v.portVerdict() == hostreport.ServerFull
-	if m.ID == v.Leader.ID && (isExplained || tests.AnswersAtVIP(m.ID, port)) {
-		return nil
-	}
-	return []diag.Diagnostic{diag.ServicePortBlocked(m.Name, open, port)}
-}
-
-// unreachablePort returns a diagnostic for each standby that does not get through, if the holder agrees that clients
-// do not either.
-func (v view) unreachablePort() (found []diag.Diagnostic) {
-	if v.portVerdict() != hostreport.Unreachable {
-		return nil
-	}
-	tests := v.portTests()
-	told := tests[v.Leader.ID]
-	for _, m := range v.Members {
-		if t := tests[m.ID]; t.AtVIP == hostreport.PortClosed || t.Hosts[v.Leader.ID] == hostreport.PortClosed {
-			found = append(found, diag.PortUnreachable(v.Leader.Name, m.Name, netip.AddrPortFrom(told.VIP, told.Port)))
-		}
-	}
-	return found
-}
-
-// untestedPort returns [Verdict.UntestedPort]. A closed port that raises a warning is not untested.
-func (v view) untestedPort() uint16 {
-	tests := v.portTests()
-	port := tests[v.Leader.ID].Port
-	if v.portVerdict() == hostreport.ClientsConnect {
-		return port
-	}
-	isClosed := false
-	for _, t := range tests {
-		for _, state := range t.Hosts {
-			if t.Port == port && state == hostreport.PortOpen {
-				return 0
-			}
-			isClosed = isClosed || t.Port == port
-		}
-	}
-	if !isClosed || v.portVerdict() == hostreport.Unreachable {
-		return 0
-	}
-	return port
 }

@@ -3,6 +3,7 @@ package readiness
 import (
 	"testing"
 
+	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/hostreport"
 )
 
@@ -32,14 +33,22 @@ func TestPortIsUntestedOnlyIfNoHostGetsThrough(t *testing.T) {
 	}
 }
 
-func TestClosedPortLowersNoRankWithoutADrillProbe(t *testing.T) {
-	s := newScene()
-	s.knocks("vm2")
-	if v := Assess(s.Status, "", s.Knowledge); len(v.Reasons)+len(v.Warnings) == 0 {
-		t.Errorf("the closed port is not reported: %+v", v)
-	}
-	s.ID = "vm2"
-	if why := NoService(s.Status, "", s.Knowledge); why != "" {
-		t.Errorf("vm2 would not serve: %s", why)
+func TestBlockedStandbyRanksLastUnlessOnlyItCanRelieveTheHolder(t *testing.T) {
+	for name, c := range map[string]struct{ holderFails, otherPreempts, ranksLast bool }{
+		"a healthy holder":         {ranksLast: true},
+		"a holder that fails":      {holderFails: true},
+		"another would relieve it": {holderFails: true, otherPreempts: true, ranksLast: true},
+	} {
+		s := newScene()
+		s.knocks("vm2")
+		s.ID = "vm2"
+		s.Leader.Checks = []cluster.Check{{Name: "web", Weight: 2, Healthy: !c.holderFails}}
+		if c.otherPreempts {
+			s.Members[2].Priority = 200
+			s.Members[2].Preempt = true
+		}
+		if why := NoService(s.Status, "", s.Knowledge); (why != "") != c.ranksLast {
+			t.Errorf("%s: the election is told %q", name, why)
+		}
 	}
 }

@@ -20,14 +20,14 @@ func TestPublishDeliversAtOnceAndWaitsForNoPeerThatFails(t *testing.T) {
 					h.cutLinks(c.cut)
 					h.silent = c.silent
 				})
-				h.after(0, func() { h.ports["vm1"] = 80 })
+				h.after(0, func() { h.terms["vm1"] = 80 })
 				began := time.Now()
 				h.monitors["vm1"].Publish(h.Context())
 				if took := time.Since(began); took > 10*time.Millisecond {
 					h.Errorf("it has taken %s", took)
 				}
-				if port := h.knows("vm3").Reports["vm1"].Groups[""].Port; port != 80 {
-					h.Errorf("vm3 knows the port %d", port)
+				if term := h.knows("vm3").Reports["vm1"].Groups[""].CloudTerm; term != 80 {
+					h.Errorf("vm3 knows the term %d", term)
 				}
 			})
 		})

@@ -255,13 +255,14 @@ func (r *rig) addGroup(part *config.Config) (run func()) {
 	g.Service = supervisor.New(supervisor.Config{
 		Host: r.services, Name: g.Name, Node: r.Cluster, Settings: g.Current.Load, Active: g.VIPs.Active, Claimed: g.VIPs.Claimed, Scripts: scripts,
 		InTrial: func() bool { return false }, SetUnserved: func(string) {}, SetInterrupted: func(services.Interruption) {},
-		TestedPort: func() uint16 { return 0 },
-		Systemd:    new(systemdtest.Host), OCF: ocf.System{}, Log: r.Log,
+		LastPorts: func() []uint16 { return nil },
+		Systemd:   new(systemdtest.Host), OCF: ocf.System{}, Log: r.Log,
 	})
 	g.VIPs.Attach(r.Cluster, r.Cluster)
 	a := agent.New(agent.Config{
 		Policy: feature.Policy(part), Election: sharedElection{r.Cluster, &r.standby}, Holders: r.Cluster.Holders, Record: g.Service.Record(), Mover: r.Cluster.Mover,
 		Kernel: agentKernel{vips: g.VIPs}, Hooks: onlyStopHook{g.Service.Hooks}, Validity: time.Minute, Alive: func() {}, Log: r.Log,
+		CheckService: func(context.Context, agent.StartChecks) {},
 	})
 	g.VIPs.Agent, g.Service.Agent = a, a
 	r.setGroups(append(r.groups, g))

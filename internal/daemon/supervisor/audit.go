@@ -1,7 +1,6 @@
 package supervisor
 
 import (
-	"cmp"
 	"context"
 	"net/netip"
 	"slices"
@@ -11,7 +10,8 @@ import (
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/daemon/feature"
 	"github.com/vipd/vipd/internal/diag"
-	"github.com/vipd/vipd/internal/hostreport"
+	"github.com/vipd/vipd/internal/netstate"
+	"github.com/vipd/vipd/internal/serviceport"
 	"github.com/vipd/vipd/internal/services"
 )
 
@@ -32,8 +32,9 @@ func (g *Supervisor) auditUnits(ctx context.Context) error {
 		c := g.Active()
 		s := services.Subject{Items: c.Services, Listed: feature.Units(g.Host.File())}
 		if g.Agent.State().Holding(time.Now()).Service == cluster.ServiceUp && len(c.Services) > 0 {
-			s.IsProbed = c.ExplicitDrillProbe() != ""
+			s.IsProbed = c.DrillProbe != ""
 			s.Started = g.Units.LastDisturbed()
+			s.Open = openAddresses(g.Sockets())
 			for _, a := range c.VIP.Addresses {
 				s.VIPs = append(s.VIPs, a.Prefix.Addr())
 			}
@@ -41,6 +42,17 @@ func (g *Supervisor) auditUnits(ctx context.Context) error {
 		return s
 	})
 	return nil
+}
+
+// openAddresses returns where some sockets accept TCP connections, sorted.
+func openAddresses(all []netstate.Listener) (open []netip.AddrPort) {
+	for _, l := range all {
+		if !l.UDP {
+			open = append(open, l.At)
+		}
+	}
+	slices.SortFunc(open, netip.AddrPort.Compare)
+	return slices.Compact(open)
 }
 
 // whyUnserved returns why clients do not reach the units although systemd calls them active, or "".
@@ -68,37 +80,16 @@ func (g *Supervisor) UnitWarnings(ctx context.Context, file *config.Config) (all
 	return all
 }
 
-// DrillTarget returns what the members probe in a drill: drill.probe, the port of a check, or one of the units.
-func (g *Supervisor) DrillTarget() string {
-	c := g.Settings()
-	learned := ""
-	if ports := g.audit.Ports(); len(ports) > 0 && len(c.VIP.Addresses) > 0 {
-		learned = "tcp://" + netip.AddrPortFrom(c.VIP.Addresses[0].Prefix.Addr(), ports[0]).String()
-	}
-	return cmp.Or(c.DrillProbe, learned)
-}
+// UnitPorts returns the TCP ports on which the group's units accept clients at a VIP.
+func (g *Supervisor) UnitPorts() []uint16 { return g.audit.Ports() }
 
-// Ports returns the TCP ports that are known to be the service's, the best one first: that of drill.probe or of a
-// check, those of the key liveness, and those on which the units listen.
-func (g *Supervisor) Ports() (ports []uint16) {
-	c := g.Settings()
-	ports = append(ports, hostreport.Target(c.DrillProbe).Port())
-	for _, item := range c.Services {
-		ports = append(ports, item.Liveness.Port())
-	}
-	ports = append(ports, g.audit.Ports()...)
-	return slices.DeleteFunc(ports, func(port uint16) bool { return port == 0 })
-}
-
-// portsOfUnits returns the TCP ports on which the units listen, or else the one on which they did on the last holder.
-// A port of drill.probe or of a check says nothing about the units, since another program or the kernel may serve it.
-func (g *Supervisor) portsOfUnits() []uint16 {
+// expectedPorts returns the TCP ports that the units will probably open, the main one first. Those are the ones that they
+// have, or else had on the last holder. The port of drill.probe or of a check says nothing about the units, since
+// another program or the kernel may serve it.
+func (g *Supervisor) expectedPorts() []uint16 {
 	if ports := g.audit.Ports(); len(ports) > 0 {
 		return ports
 	}
-	port := g.TestedPort()
-	if port == 0 || port == hostreport.Target(g.Settings().DrillProbe).Port() {
-		return nil
-	}
-	return []uint16{port}
+	ofChecks := serviceport.Named(&config.Config{DrillProbe: g.Settings().DrillProbe, Checks: g.Settings().Checks})
+	return slices.DeleteFunc(g.LastPorts(), func(port uint16) bool { return slices.Contains(ofChecks, port) })
 }

@@ -20,9 +20,6 @@ import (
 //
 // vipd does not know what a hook starts, so it compares the host's listening sockets around the hooks.
 
-// firstEphemeralPort is where the ports of UDP clients begin, whose sockets look like those of servers.
-const firstEphemeralPort = 32768
-
 // port is an address on which a program listens.
 type port struct {
 	at  netip.AddrPort
@@ -106,7 +103,7 @@ func (x *Hooks) openPorts() []port {
 
 func portsOf(listeners []netstate.Listener) (all []port) {
 	for _, l := range listeners {
-		if !l.UDP || l.At.Port() < firstEphemeralPort {
+		if !l.UDP || l.At.Port() < netstate.FirstEphemeralPort {
 			all = append(all, port{l.At, l.UDP})
 		}
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/vipd/vipd/internal/fence"
 	"github.com/vipd/vipd/internal/fence/dirty"
 	"github.com/vipd/vipd/internal/hostreport"
+	"github.com/vipd/vipd/internal/netstate"
 	"github.com/vipd/vipd/internal/services"
 	"github.com/vipd/vipd/internal/services/ocf"
 	"github.com/vipd/vipd/internal/wait"
@@ -72,8 +73,10 @@ type Config struct {
 	SetUnserved func(why string)
 	// SetInterrupted is told when the items refuse their clients without having failed, and when that ends.
 	SetInterrupted func(services.Interruption)
-	// TestedPort returns the service's TCP port as the last holder has named it, or 0.
-	TestedPort func() uint16
+	// LastPorts returns a new list of the service's TCP ports, as the last holder has named them.
+	LastPorts func() []uint16
+	// Sockets returns those on which this host has lately listened. It is cheap.
+	Sockets func() []netstate.Listener
 }
 
 // Supervisor is one group's service on this host.
@@ -110,7 +113,7 @@ func New(c Config) *Supervisor {
 	g.Units.RequireProof(feature.IsExclusive(c.Active()))
 	g.Units.SetKilled(c.Node.Reporter.KilledUnits())
 	g.Units.Share(&c.Host.owners)
-	g.Interruptions = &services.Interruptions{Units: g.Units, Found: g.portsOfUnits, Report: c.SetInterrupted}
+	g.Interruptions = &services.Interruptions{Units: g.Units, Found: g.expectedPorts, Report: c.SetInterrupted}
 	g.setUnmanaged(c.Node.Paused() && c.Node.Orders.Unmanaged())
 	g.openDirty()
 	return g
