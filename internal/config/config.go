@@ -145,9 +145,6 @@ type Probe struct {
 	Listen netip.AddrPort
 	// WaitForHook makes the probe fail until the MASTER hook has succeeded.
 	WaitForHook bool
-	// Threshold is the number of consecutive successes that the load balancer
-	// requires before it sends traffic to a host, 1 … 10; 0 without a probe.
-	Threshold int
 	// OnlyHolder makes the probe fail on a host that only relays to the holder.
 	OnlyHolder bool
 }

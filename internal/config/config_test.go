@@ -152,7 +152,7 @@ func TestGoodFilesMeanThis(t *testing.T) {
 			ReleaseUnwell:  true,
 			Grace:          time.Minute,
 			DrainTime:      10 * time.Minute,
-			Probe:          Probe{Listen: netip.MustParseAddrPort("[::]:761"), WaitForHook: true, Threshold: 1},
+			Probe:          Probe{Listen: netip.MustParseAddrPort("[::]:761"), WaitForHook: true},
 			Log:            Log{Level: zapcore.ErrorLevel, JSON: true},
 			DrillProbe:     "http://[2001:db8::10]/healthz",
 			Admin: Admin{
@@ -184,7 +184,7 @@ func TestGoodFilesMeanThis(t *testing.T) {
 				Notify: []string{"/etc/vipd/notify.sh"}, Timeout: 30 * time.Second, Overtime: true, Instance: "relay", Interface: "lo",
 			}, "198.51.100.126"),
 			StopLast: true,
-			Probe:    Probe{Listen: netip.MustParseAddrPort("0.0.0.0:761"), OnlyHolder: true, Threshold: 2},
+			Probe:    Probe{Listen: netip.MustParseAddrPort("0.0.0.0:761"), OnlyHolder: true},
 			DataDir:  "/var/lib/vipd/relay",
 			Socket:   "/run/vipd/relay.sock",
 		},

@@ -170,7 +170,6 @@ data_dir: /srv/vipd
 		"vip.addresses[192.0.2.1]: 192.0.2.1/32 on eth0 -> ",
 		`checks[b]: /bin/sh -c "exit 0"; interval 1s, timeout 1s, fall 1, rise 1 -> /bin/sh -c exit 0; interval 2s, timeout 2s, fall 1, rise 1`,
 		"probe.listen:  -> 10.11.12.5:761",
-		"probe.threshold: 0 -> 1",
 		"data_dir: /var/lib/vipd -> /srv/vipd",
 		"vip.addresses[192.0.2.3]:  -> 192.0.2.3/32 on eth0",
 	}

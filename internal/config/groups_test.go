@@ -28,7 +28,7 @@ func groupsApart() Config {
 	web := ownOf(top, "web", address("192.0.2.10/32", "eth0"))
 	web.Hooks.Notify = []string{"/etc/vipd/web.sh"}
 	web.Hooks.Overtime = true
-	web.Probe, web.DrainTime = Probe{Listen: netip.MustParseAddrPort("10.11.12.4:761"), Threshold: 1}, 5*time.Second
+	web.Probe, web.DrainTime = Probe{Listen: netip.MustParseAddrPort("10.11.12.4:761")}, 5*time.Second
 	db := ownOf(top, "db_2", address("192.0.2.20/32", "eth0"))
 	db.Node.Priority, db.Hooks.Priority = 80, 80
 	db.Checks = []health.Check{usual("postgres", 0, health.TCP{Address: netip.MustParseAddrPort("127.0.0.1:5432")})}

@@ -172,8 +172,8 @@ func probeKeys() []key {
 			field: boolField(func(c *Config) *bool { return &c.Probe.WaitForHook }),
 		},
 		{
-			path: "probe.threshold", kind: "a whole number", example: "2", hosts: sameValue(),
-			field: shown(func(c *Config) string { return strconv.Itoa(c.Probe.Threshold) }),
+			path: "probe.threshold", kind: "a whole number", example: "1", hosts: ownValue(),
+			field: shown(func(*Config) string { return "" }), // has no effect
 		},
 		{
 			path: "probe.only_holder", kind: "true or false", example: "true", hosts: sameValue(),

@@ -38,11 +38,7 @@ func (r *reader) probe(v value, c *Config) {
 	if v.node == nil {
 		return
 	}
-	threshold := m.get("threshold")
-	c.Probe.Threshold = r.count(threshold, 10)
-	if threshold.node != nil && c.VIP.Relay != nil && !c.Probe.OnlyHolder {
-		r.refuse(threshold, "remove threshold, or add only_holder: true", "has no effect with relay, since no move waits for the load balancer")
-	}
+	r.count(m.get("threshold"), 10) // has no effect; the files of earlier releases may have it
 	listen := r.required(m, "listen")
 	r.places.listen = listen
 	c.Probe.Listen = r.listen(listen, "load balancers probe")

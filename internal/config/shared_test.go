@@ -93,7 +93,7 @@ hooks:
 groups:
   cloud:
     vip: {interface: lo, addresses: [192.0.2.30], announce: <true|false>}
-    probe: {listen: "0.0.0.0:763", threshold: <1|2>}
+    probe: {listen: "0.0.0.0:763", threshold: (1|2)}
     hooks: {notify: /bin/a, stop_last: <true|false>, ignore_failure: <true|false>, detach: <true|false>}
     cloud: {<script: /bin/a|aws: {}>, interval: <5s|6s>, timeout: <5s|6s>}
   aws:
