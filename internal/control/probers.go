@@ -51,6 +51,18 @@ func (p *Probers) Last() []Prober {
 	return last
 }
 
+// ProbeSilence is longer than the usual interval of a load balancer's probes.
+const ProbeSilence = 2 * time.Minute
+
+// ProbesAreMissing reports whether a daemon that has run for uptime should have been probed by now. last has the newest
+// prober first.
+func ProbesAreMissing(last []Prober, now time.Time, uptime time.Duration) bool {
+	if len(last) == 0 {
+		return uptime > ProbeSilence
+	}
+	return now.Sub(last[0].Last) > ProbeSilence
+}
+
 // Rhythm returns the load balancer's probe schedule: its address, its interval,
 // and the time until its next probe. All are zero if no host probes regularly.
 // The most frequent prober counts as the load balancer, since monitoring polls

@@ -18,8 +18,6 @@ var (
 		"this host cannot be told from its clones")
 	CodeVIPPrefixWide = declare("vip_prefix_wide",
 		"a VIP's prefix is wider than the host's subnet")
-	CodeAdminUnusable = declare("admin_unusable",
-		"`admin.listen` or its TLS files cannot be used")
 	CodeWitnessSlow = declare("witness_slow",
 		"a write to the witness's store takes too long for `detect`")
 )
@@ -68,10 +66,12 @@ func VIPPrefixWide(vip netip.Prefix, link string, own netip.Prefix) Diagnostic {
 	}
 }
 
-// AdminUnusable says why the admin endpoint could not start. The hint may be empty.
-func AdminUnusable(text, hint string) Diagnostic {
-	hint = cmp.Or(hint, "set admin.listen to an address of this host: `ip -brief address` shows them")
-	return Diagnostic{Code: CodeAdminUnusable, Severity: Warning, Text: text, Hint: hint}
+// VIPPrefixCoversMember is [VIPPrefixWide] on a host that reaches a member in that prefix through a router.
+func VIPPrefixCoversMember(host string, vip netip.Prefix, member string) Diagnostic {
+	d := VIPPrefixWide(vip, "", vip)
+	d.Subject = host
+	d.Text = fmt.Sprintf("%s may lose its route to %s once it holds %s, whose prefix is wider than its subnet", host, member, vip)
+	return d
 }
 
 // StoreUnusable says how a test of the witness's store has failed on this host, self. The hint may be empty.

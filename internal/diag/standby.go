@@ -1,6 +1,7 @@
 package diag
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 )
@@ -18,6 +19,10 @@ var (
 		"a member has the network of a VIP on `lo`, so its answers would reach no client there")
 	CodeMemberIsRealServer = declare("member_is_real_server",
 		"IPVS on a member forwards a VIP to another member without NAT")
+	CodeAdminUnusable = declare("admin_unusable",
+		"`admin.listen` or its TLS files cannot be used")
+	CodeHolderUnprobed = declare("holder_unprobed",
+		"a load balancer probes a standby, and has not probed the holder for two minutes")
 )
 
 func cannotStart(host, unit, why, hint string) Diagnostic {
@@ -67,8 +72,26 @@ func ServiceNeedsVIP(host, unit string, vip netip.Addr, where string) Diagnostic
 		Code: CodeServiceNeedsVIP, Severity: Warning, Subject: host,
 		Text: fmt.Sprintf("%s has failed on %s and listens on %s (%s), and nothing would start it in a failover",
 			unit, host, vip, where),
-		Hint: "list it in services, or let it bind the VIP on all hosts; `vipd doctor` there prints the command",
+		Hint: "list it in services, or let it bind the VIP on all hosts: " + AllowNonlocalBind(vip),
 	}
+}
+
+// ServiceBootsWithoutVIP is [ServiceNeedsVIP] for a unit that has not failed, or that a failover may start. It has no code.
+func ServiceBootsWithoutVIP(unit string, vip netip.Addr, where string) Diagnostic {
+	return Diagnostic{
+		Text: fmt.Sprintf("%s starts at boot and listens on %s (%s), which only the holder has", unit, vip, where),
+		Hint: "`systemctl disable " + word(unit) + "`, and let vipd start it with `services` or a notify script; " +
+			"if it is to run on all hosts: " + AllowNonlocalBind(vip),
+	}
+}
+
+// AllowNonlocalBind returns the remedy that lets programs bind a VIP that their host lacks.
+func AllowNonlocalBind(vip netip.Addr) string {
+	family := "ipv4"
+	if vip.Is6() {
+		family = "ipv6"
+	}
+	return "`sysctl -w net." + family + ".ip_nonlocal_bind=1`, and the same in a file in /etc/sysctl.d"
 }
 
 // ClientsOnLoopback says that a host takes the network of a VIP for itself, because of an address on a loopback
@@ -78,7 +101,34 @@ func ClientsOnLoopback(host string, address netip.Prefix, link string, vip netip
 		Code: CodeClientsOnLoopback, Severity: Warning, Subject: host,
 		Text: fmt.Sprintf("%s has %s on %s, so its answers would not reach the clients in the network of %s",
 			host, address, link, vip),
-		Hint: "remove that address, or give it a host prefix; `vipd doctor` there prints the command",
+		Hint: NetworkOnLoopback(address, link).Hint,
+	}
+}
+
+// NetworkOnLoopback is [ClientsOnLoopback] for a network that is not known to have clients. It has no code.
+func NetworkOnLoopback(address netip.Prefix, link string) Diagnostic {
+	single := netip.PrefixFrom(address.Addr(), address.Addr().BitLen())
+	return Diagnostic{
+		Text: fmt.Sprintf("%s is on %s with its whole network, so this host takes all of %s for itself", address, link, address.Masked()),
+		Hint: fmt.Sprintf("`ip address del %s dev %s` on that host; if it needs the address, and that does not float: `ip address add %s dev %[2]s`",
+			address, word(link), single),
+	}
+}
+
+// AdminUnusable says why the admin endpoint of a host does not work. The hint may be empty.
+func AdminUnusable(host, why, hint string) Diagnostic {
+	return Diagnostic{
+		Code: CodeAdminUnusable, Severity: Warning, Subject: host, Text: "monitoring cannot reach " + host + ": " + why,
+		Hint: cmp.Or(hint, "set admin.listen there to an address of that host: `ip -brief address` shows them"),
+	}
+}
+
+// HolderUnprobed says that a load balancer probes a standby, and not the holder.
+func HolderUnprobed(holder, standby string) Diagnostic {
+	return Diagnostic{
+		Code: CodeHolderUnprobed, Severity: Warning, Subject: holder,
+		Text: fmt.Sprintf("a load balancer probes %s, but not the holder %s, so it sends no clients there", standby, holder),
+		Hint: "add " + holder + " to the load balancer's backends, and let the probe through its firewall; or `vipd transfer " + word(standby) + "`",
 	}
 }
 

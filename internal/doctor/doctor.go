@@ -10,22 +10,13 @@ import (
 
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/control"
-	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/daemon/preflight"
 	"github.com/vipd/vipd/internal/display"
+	"github.com/vipd/vipd/internal/hostreport"
 	"github.com/vipd/vipd/internal/netstate"
 	"github.com/vipd/vipd/internal/program"
 	"github.com/vipd/vipd/internal/store"
 )
-
-// Finding is one problem. Its texts are single lines without a full stop.
-type Finding struct {
-	Check  string `json:"check"`  // the name of the check; [Host.Examine] sets it
-	What   string `json:"what"`   // what was observed
-	Why    string `json:"why"`    // its effect
-	Remedy string `json:"remedy"` // what to run or change; never empty
-
-	Code diag.Code `json:"code,omitempty"` // of the diagnostic, if the finding is one
-}
 
 // Unknown says what a check could not examine.
 type Unknown struct {
@@ -55,6 +46,10 @@ type Host struct {
 	listeners func() ([]netstate.Listener, error)
 	// tryStore tests the store of a witness.
 	tryStore func(ctx context.Context, at config.Witness) (store.Speed, error)
+	// dataDir is the daemon's test of the disk.
+	dataDir hostreport.Probe
+	// hasKeepalived says that a keepalived on this host manages a VIP.
+	hasKeepalived bool
 
 	// testPorts has the other members connect to this host; nil if the daemon does not respond.
 	testPorts func(context.Context, control.PortTest) ([]control.PortResult, error)
@@ -70,6 +65,7 @@ func NewHost(ctx context.Context, cfg *config.Config, daemon *control.Client, wa
 	h := &Host{
 		cfg: cfg, watch: watch, files: os.DirFS("/"), run: program.Output, clock: clockStatus,
 		listeners: netstate.Listeners, tryStore: openAndTry,
+		dataDir: hostreport.DataDir(cfg.Node.Name, cfg.DataDir), hasKeepalived: preflight.IsContested(cfg),
 	}
 	h.status, h.statusErr = control.GetStatus.Call(ctx, daemon)
 	if h.statusErr == nil {
@@ -88,12 +84,11 @@ type check struct {
 	run func(ctx context.Context, h *Host) ([]Finding, error)
 }
 
-// checks lists all checks, in the order of the report. To add one, write a
-// function in this package, list it here, and add a test in which it fails. What
-// needs no daemon and no other host belongs into [inspections] instead.
+// checks lists all checks, in the order of the report. A new one must take seconds or need an operator's judgement.
+// Any other problem is the daemon's to find, which the first check reports.
 func checks() []check {
 	all := []check{
-		{"daemon", daemonWarns},
+		{daemonCheck, daemonWarns},
 		{"configuration", configuration},
 		{"kernel", kernel},
 		{"ports", ports},
@@ -101,7 +96,7 @@ func checks() []check {
 		{"firewall", firewall},
 		{"other programs", otherPrograms},
 		{"services", checkServices},
-		{"networks on lo", loopbackNetworks},
+		{"networks on lo", onlyInspections},
 		{"IPVS", directRouting},
 		{"source check", reversePathFilter},
 		{"ARP", answersARP},
@@ -118,6 +113,12 @@ func checks() []check {
 	}
 	return all
 }
+
+// daemonCheck is the name of the check that reports the status.
+const daemonCheck = "daemon"
+
+// onlyInspections is a check that has nothing but its rows in [inspections].
+func onlyInspections(context.Context, *Host) ([]Finding, error) { return nil, nil }
 
 // checkTimeout is the timeout of a check, in addition to the time for watching the
 // heartbeats.
@@ -143,6 +144,7 @@ func (h *Host) Examine(ctx context.Context) Report {
 			r.Well = append(r.Well, c.name)
 		}
 	}
+	r.merge(h.cfg.Node.Name)
 	r.Watched = h.watched
 	return r
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
 	"os"
 	"os/exec"
 	"runtime"
@@ -16,13 +15,13 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/zap"
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/hint"
+	"github.com/vipd/vipd/internal/hostreport"
 	"github.com/vipd/vipd/internal/netstate"
 	"github.com/vipd/vipd/internal/store"
 	"github.com/vipd/vipd/test/testkit"
@@ -89,8 +88,8 @@ func illnesses() map[string]illness {
 			return put(h, file, "network:\n  ethernets:\n    eth0:\n      addresses: [42.159.241.126/32]\n", "network: {}\n")
 		},
 		"other programs: keepalived": func(_ *testing.T, h *Host) func() {
-			put(h, "etc/keepalived/keepalived.conf", "virtual_ipaddress {\n  42.159.241.126/32 dev eth0\n}\n", "")
-			return put(h, "proc/4711/comm", "keepalived\n", "sleep\n")
+			h.hasKeepalived = true
+			return func() { h.hasKeepalived = false }
 		},
 		"other programs: the agent of Google Cloud": func(_ *testing.T, h *Host) func() {
 			put(h, "proc/4711/comm", "google_guest_ag\n", "")
@@ -137,21 +136,16 @@ func illnesses() map[string]illness {
 				h.status.Probe.Probers = append(h.status.Probe.Probers, control.Prober{Address: "168.63.129.16", Last: h.status.Time.Add(-time.Second)})
 			}
 		},
-		"monitoring: another program has the port": func(t *testing.T, h *Host) func() {
-			h.cfg = load(t, "admin: {listen: 127.0.0.1:7610}\n")
-			l := listenHere(t, h.cfg.Admin.Listen.String())
-			other := &http.Server{Handler: http.NotFoundHandler()}
-			go func() { _ = other.Serve(l) }()
-			return func() {
-				_ = other.Close()
-				l := listenHere(t, h.cfg.Admin.Listen.String())
-				go func() {
-					_ = control.ServeAdmin(t.Context(), l, control.Admin{Page: http.NotFoundHandler()}, zap.NewNop())
-				}()
-			}
+		"monitoring: the certificate is missing": func(t *testing.T, h *Host) func() {
+			h.cfg = load(t, "admin: {listen: 127.0.0.1:7610, tls: {certificate: /absent/admin.pem, key: /absent/admin.key}}\n")
+			return func() { h.cfg = load(t, "admin: {listen: 127.0.0.1:7610}\n") }
 		},
-		"disk: doubles the time of a failover": func(_ *testing.T, h *Host) func() {
-			h.status.Cluster.Detect = 10 // nanoseconds
+		"disk: triples the time of a failover": func(t *testing.T, h *Host) func() {
+			h.status.Cluster.Detect = control.Millis(100 * time.Millisecond)
+			h.dataDir.Run = func(context.Context) []hostreport.Problem {
+				_ = h.dataDir.Timer.Measure(func() error { time.Sleep(100 * time.Millisecond); return nil })
+				return nil
+			}
 			return func() { h.status.Cluster.Detect = control.Millis(time.Minute) }
 		},
 		"clock: no time service": func(_ *testing.T, h *Host) func() {
@@ -235,8 +229,8 @@ func wellHost(t *testing.T) *Host {
 	}
 	floating := []string{"42.159.241.126/32"}
 	return &Host{
-		listeners: netstate.Listeners,
-		cfg:       load(t, ""), watch: 100 * time.Millisecond, files: tree{}, run: runHere, clock: func() (int32, error) { return 0, nil },
+		listeners: netstate.Listeners, dataDir: hostreport.DataDir("vm1", t.TempDir()),
+		cfg: load(t, ""), watch: 100 * time.Millisecond, files: tree{}, run: runHere, clock: func() (int32, error) { return 0, nil },
 		status: control.Status{
 			Time: time.Now(), Node: control.Node{Name: "vm1", Uptime: control.Millis(time.Hour)}, VIP: control.VIP{Addresses: floating},
 			Cluster: control.Cluster{ID: "3f9c2b7e", Detect: control.Millis(time.Minute), Members: []control.Member{
@@ -287,15 +281,6 @@ func nft(t *testing.T, rules string) {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s (package nftables)", err, out)
 	}
-}
-
-func listenHere(t *testing.T, address string) net.Listener {
-	t.Helper()
-	l, err := net.Listen("tcp", address)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return l
 }
 
 // listenThere listens on vm2. The socket stays in the namespace of the thread that has made it.

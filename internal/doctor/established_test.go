@@ -12,6 +12,7 @@ import (
 	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/hostreport"
 	"github.com/vipd/vipd/internal/netstate"
 	"github.com/vipd/vipd/test/testkit"
 	"github.com/vipd/vipd/vip"
@@ -83,7 +84,8 @@ func TestHeartbeatsReportLossThatTheLeaseSurvives(t *testing.T) {
 func TestDiskReportsAWriteThatFails(t *testing.T) {
 	h := standby()
 	h.cfg.DataDir = testkit.Script(t, "") // no directory
-	if got := result(disk(t.Context(), h)); !strings.HasPrefix(got, "! a test write fails") {
+	h.dataDir = hostreport.DataDir("vm1", h.cfg.DataDir)
+	if got := result(disk(t.Context(), h)); !strings.HasPrefix(got, "! vm1 cannot write to") {
 		t.Error(got)
 	}
 }

@@ -53,7 +53,7 @@ func fenceDevices(ctx context.Context, h *Host) ([]Finding, error) {
 	for i, host := range hosts {
 		if err := h.judgeFenceStatus(host, *results[i]); err != nil {
 			d := diag.FenceUnavailable(host, []string{h.cfg.Node.Name}, err.Error())
-			found = append(found, Finding{Code: d.Code, What: d.Text, Why: "this host could not take over after a failure of " + host, Remedy: d.Hint})
+			found = append(found, findingOf(d, "this host could not take over after a failure of "+host))
 		}
 	}
 	return found, nil

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/hostreport"
 )
 
@@ -23,7 +24,12 @@ func firewall(ctx context.Context, h *Host) ([]Finding, error) {
 	var unknown []string
 	for _, n := range needs {
 		closed, doubt := f.judge(n)
-		found = append(found, closed...)
+		for _, finding := range closed {
+			if n.from == clients {
+				finding = h.explaining(finding, diag.CodeServicePortBlocked, h.cfg.Node.Name)
+			}
+			found = append(found, finding)
+		}
 		if doubt != "" && !slices.Contains(unknown, doubt) {
 			unknown = append(unknown, doubt)
 		}

@@ -66,6 +66,9 @@ func (w *Watched) limitAdvice(present time.Duration) {
 	}
 }
 
+// changeDetect is the alternative remedy if the network cannot be improved.
+const changeDetect = "or raise detect with `vipd detect DURATION`"
+
 // judge returns the problems that the measurements imply for the cluster's
 // current detect.
 func (h *Host) judge(w *Watched) []Finding {

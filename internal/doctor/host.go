@@ -50,9 +50,11 @@ func (h *Host) peers() ([]peer, error) {
 	return nil, errAlone
 }
 
-// facts returns the part of the examination that the daemon shares.
+// facts returns this host as the daemon examines it.
 func (h *Host) facts() hostfacts.Machine {
-	return hostfacts.Machine{Node: h.cfg.Node.Address.Addr(), VIPs: h.cfg.Floating(), Files: h.files}
+	machine := hostfacts.Of(h.cfg, h.files)
+	machine.Members = h.members()
+	return machine
 }
 
 // read returns the text of a file, and "" if it can't be read.

@@ -2,13 +2,13 @@ package doctor
 
 import (
 	"context"
-	"io/fs"
 	"os"
 	"slices"
 	"time"
 
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/hostfacts"
 	"github.com/vipd/vipd/internal/store"
 )
 
@@ -16,6 +16,7 @@ import (
 //
 // `vipd check FILE` runs the rows that need only the file. `vipd check`, `vipd init`, `vipd join`, `vipd cutover` and
 // `vipd doctor` run all, so a new row reaches every command. Doctor adds what it measures in the running cluster.
+// A problem that can cost clients service belongs into [hostfacts.Facts], whose rows reach the status too.
 
 // access is what an inspection must be able to look at. Each includes those before it.
 type access int
@@ -35,18 +36,19 @@ type inspection struct {
 
 // inspections returns the table, in the order of the output.
 func inspections() []inspection {
-	return []inspection{
+	all := []inspection{
 		{"configuration", hostAccess, "two hosts may vote as one member", machineID},
-		{"configuration", hostAccess, "the holder may lose its peers, and with them the VIP", widePrefixes},
 		{"services", hostAccess, "a switchover or a reboot may not be clean", unitWarnings},
-		{"monitoring", hostAccess, "problems on this host raise no specific alert", adminPort},
 		{"witness", hostAccess, storeEffect, witness},
-		{"other programs", hostAccess, "the script was written for keepalived, and no longer does what it is meant to", scripts},
 		{"configuration", fileAccess, "a failover may not be safe, or may not happen", inEachGroup(settings)},
 		{"configuration", fileAccess, "systemd may kill vipd before the service has stopped", inEachGroup(stopTimeout)},
 		{"configuration", fileAccess, "clients may be sent to a host that does not hold", inEachGroup(probePort)},
 		{"configuration", fileAccess, "a slow start or stop would end in a reset", watchdogs},
 	}
+	for _, fact := range hostfacts.Facts() {
+		all = append(all, inspection{fact.Check, hostAccess, fact.Why, ofFact(fact.Find)})
+	}
+	return all
 }
 
 // Subject is what is inspected.
@@ -54,7 +56,7 @@ type Subject struct {
 	Config *config.Config
 	Has    access // what can be looked at; the fields below are required for the host
 
-	Files    fs.FS          // the host's file system, from its root
+	Host     hostfacts.Machine
 	Witness  config.Witness // a running cluster may have another witness and detect than the file
 	Detect   time.Duration
 	TryStore func(context.Context, config.Witness) (store.Speed, error)
@@ -67,18 +69,18 @@ func OfFile(cfg *config.Config) Subject { return Subject{Config: cfg, Has: fileA
 // agents appear only if [config.Config.CheckHost] has run.
 func OfHost(cfg *config.Config) Subject {
 	return Subject{
-		Config: cfg, Has: hostAccess, Files: os.DirFS("/"), Witness: cfg.Witness, Detect: cfg.Detect, TryStore: openAndTry,
+		Config: cfg, Has: hostAccess, Host: hostfacts.Of(cfg, os.DirFS("/")), Witness: cfg.Witness, Detect: cfg.Detect, TryStore: openAndTry,
 	}
 }
 
-// Inspect runs the inspections for which s has what they need.
+// Inspect runs the inspections for which s has what they need. It leaves the advice without a code to doctor.
 func (s Subject) Inspect(ctx context.Context) (found []diag.Diagnostic) {
 	for _, i := range inspections() {
 		if i.Needs <= s.Has {
 			found = append(found, i.Run(ctx, s)...)
 		}
 	}
-	return found
+	return slices.DeleteFunc(found, func(d diag.Diagnostic) bool { return d.Code == "" })
 }
 
 func inEachGroup(inspect func(*config.Config) []diag.Diagnostic) func(context.Context, Subject) []diag.Diagnostic {
@@ -98,23 +100,19 @@ func withInspections(c check) check {
 	}}
 }
 
-// inspect runs the inspections of a name. It leaves out what the check "daemon" reports from the status.
+// inspect runs the inspections of a name.
 func (h *Host) inspect(ctx context.Context, name string) (found []Finding) {
 	subject := OfHost(h.cfg)
-	subject.Files = h.files
+	subject.Host = h.facts()
 	subject.Witness = h.witness()
 	subject.Detect = h.detect()
 	subject.TryStore = h.tryStore
-	reported := h.status.AllDiagnostics()
 	for _, i := range inspections() {
 		if i.Name != name {
 			continue
 		}
 		for _, d := range i.Run(ctx, subject) {
-			isSame := func(r diag.Diagnostic) bool { return r.Code == d.Code && r.Subject == d.Subject }
-			if !slices.ContainsFunc(reported, isSame) {
-				found = append(found, Finding{Code: d.Code, What: d.Text, Why: i.Effect, Remedy: d.Hint})
-			}
+			found = append(found, findingOf(d, i.Effect))
 		}
 	}
 	return found

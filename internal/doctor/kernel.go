@@ -8,34 +8,15 @@ import (
 	"github.com/vipd/vipd/internal/hostfacts"
 )
 
-// loopbackNetworks finds whole subnets on a loopback interface.
-func loopbackNetworks(context.Context, *Host) ([]Finding, error) {
-	networks, err := hostfacts.LoopbackNetworks()
-	var found []Finding
-	for _, n := range networks {
-		p := n.Address
-		found = append(found, Finding{
-			What: fmt.Sprintf("%s is on %s with its whole network, so this host takes all of %s for itself", p, n.Link, p.Masked()),
-			Why:  "no packet of this host reaches another host in there",
-			Remedy: fmt.Sprintf("ip address del %s dev %s; if this host needs the address, and it does not float: ip address add %s/%d dev %s",
-				p, n.Link, p.Addr(), p.Addr().BitLen(), n.Link),
-		})
-	}
-	return found, err
-}
-
 // reversePathFilter finds interfaces on which strict reverse path filtering drops clients' packets. Such an interface
-// may serve only its own subnet, so it is reported only if packets have been dropped.
+// may serve only its own subnet, so it is reported only if packets have been dropped. The kernel does not count
+// whose they were, so the status only compares the setting between the hosts.
 func reversePathFilter(_ context.Context, h *Host) ([]Finding, error) {
 	facts := h.facts()
-	gateways := facts.GatewayLinks()
 	drops := facts.SourceDrops()
 	var unknown error
 	var found []Finding
-	for _, link := range facts.StrictLinks(h.cfg.Floating(), gateways) {
-		if h.bringsDefaultRoute(link) {
-			continue
-		}
+	for _, link := range facts.StrictLinks(h.cfg.Floating()) {
 		if drops == "" || drops == "0" {
 			unknown = fmt.Errorf("rp_filter would drop what clients behind a router send to %s, and none is known to have tried", link)
 			continue
@@ -43,25 +24,12 @@ func reversePathFilter(_ context.Context, h *Host) ([]Finding, error) {
 		found = append(found, Finding{
 			What: fmt.Sprintf("this host drops what clients behind a router send to %s, "+
 				"since its answer would leave on %s (rp_filter is 1; packets dropped since the boot: %s)",
-				link, gateways[0], drops),
+				link, facts.GatewayLinks()[0], drops),
 			Why:    "these clients get no answer from the VIP, nor do load balancers",
 			Remedy: "`sysctl -w net.ipv4.conf.all.rp_filter=2`, and the same in a file in /etc/sysctl.d",
 		})
 	}
 	return found, unknown
-}
-
-// bringsDefaultRoute reports whether a default route over an interface moves with a VIP on that interface, as on a
-// gateway. The holder's answers then leave there, and what the host has dropped as a standby means nothing.
-func (h *Host) bringsDefaultRoute(link string) bool {
-	for _, group := range h.cfg.All() {
-		for _, a := range group.VIP.Addresses {
-			if a.Interface == link && group.VIP.Routing.HasDefaultOver(link, a.Prefix) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // answersARP finds a holder that would answer ARP requests for a VIP on lo. In

@@ -4,7 +4,6 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"strings"
 
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/control"
@@ -138,14 +137,4 @@ func (h *Host) onLink(a vip.Address) bool {
 	ip := a.Prefix.Addr()
 	isItsSubnet := func(p netip.Prefix) bool { return p.Contains(ip) && !h.facts().IsVIP(p.Addr()) }
 	return err == nil && !ip.IsLinkLocalUnicast() && slices.ContainsFunc(hostfacts.PrefixesOn(*link), isItsSubnet)
-}
-
-// processesOf returns the process IDs in the control group of a unit. An instance of a template has a slice of its own.
-func (h *Host) processesOf(unit string) (pids []string) {
-	template, _, _ := strings.Cut(unit, "@")
-	for _, slice := range []string{"sys/fs/cgroup/system.slice/", "sys/fs/cgroup/systemd/system.slice/"} { // cgroup v2 and v1
-		own := slice + "system-" + strings.ReplaceAll(template, "-", `\x2d`) + ".slice/"
-		pids = append(pids, strings.Fields(h.read(slice+unit+"/cgroup.procs")+h.read(own+unit+"/cgroup.procs"))...)
-	}
-	return pids
 }

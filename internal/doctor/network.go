@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/vipd/vipd/election/peerport"
 	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/vip/lan"
 )
 
@@ -20,7 +20,8 @@ import (
 // 6298 §2).
 const connectTimeout = 2500 * time.Millisecond
 
-// ports connects to each other host's peer port, from the node IP as vipd does.
+// ports connects to each other host's peer port, from the node IP as vipd does. Unlike the status, it tells a stopped
+// daemon from a firewall, and works outside a cluster.
 func ports(ctx context.Context, h *Host) ([]Finding, error) {
 	peers, err := h.peers()
 	dial := peerport.DialFrom(h.cfg.Node.Address.Addr())
@@ -31,11 +32,13 @@ func ports(ctx context.Context, h *Host) ([]Finding, error) {
 			return found, context.Cause(ctx)
 		}
 		if err != nil {
-			found = append(found, Finding{
+			f := Finding{
 				What:   fmt.Sprintf("%s does not accept connections on %s: %v", p.name, p.address, err),
 				Why:    "the two hosts cannot vote for each other, so the cluster tolerates one failure less",
 				Remedy: h.remedyFor(p, err),
-			})
+			}
+			f = h.explaining(f, diag.CodeMemberUnreachable, p.name)
+			found = append(found, h.explaining(f, diag.CodePeerLinkBlocked, h.cfg.Node.Name))
 		}
 	}
 	if c := h.status.Cluster; c.Paired() {
@@ -86,12 +89,8 @@ func largePackets(ctx context.Context, h *Host) ([]Finding, error) {
 			silent = append(silent, p.name)
 		}
 		if size > 0 {
-			found = append(found, Finding{
-				What: fmt.Sprintf("packets of %d bytes to %s are lost, and small ones are not", size, p.name),
-				Why:  "connections of the service hang as soon as they send much data",
-				Remedy: "give the interfaces of all hosts, and the switches between them, the same MTU: `ip link` shows it, " +
-					"`ip link set dev INTERFACE mtu 1500` sets it",
-			})
+			lost := diag.LargePacketsLost(fmt.Sprintf("of %d bytes to %s", size, p.name))
+			found = append(found, findingOf(lost, "connections of the service hang as soon as they send much data"))
 		}
 	}
 	if len(silent) > 0 {
@@ -119,23 +118,10 @@ func answersPing(own, peer netip.Addr) bool {
 	return err == nil
 }
 
-// directRouting finds IPVS real servers that are also members. With direct routing or tunneling a real server
-// must accept packets for the VIP, which the gate of a standby drops.
+// directRouting says whether the inspections can judge IPVS, for which they need the members.
 func directRouting(_ context.Context, h *Host) ([]Finding, error) {
-	// The routes are read first, so that a host without any passes even if its daemon does not answer.
-	routes := h.facts().DirectRoutes()
-	if len(routes) > 0 && h.statusErr != nil {
+	if h.statusErr != nil && h.facts().RoutesDirectly() {
 		return nil, errNoDaemon
 	}
-	var found []Finding
-	for _, r := range routes {
-		if member := h.members()[r.Server]; member != "" {
-			found = append(found, Finding{
-				What:   fmt.Sprintf("IPVS forwards connections for %s to the member %s without NAT", r.Service, member),
-				Why:    "a standby drops all packets for the VIP, so those connections fail",
-				Remedy: "run the real servers on hosts that are not members, or use NAT for them (`ipvsadm -m`, lb_kind NAT)",
-			})
-		}
-	}
-	return slices.Compact(found), nil
+	return nil, nil
 }

@@ -8,16 +8,16 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/display"
 	"github.com/vipd/vipd/internal/hostfacts"
 )
 
-// probeQuiet is longer than the usual probe interval of load balancers.
-const probeQuiet = 2 * time.Minute
+// probeQuiet is the time without a probe after which a load balancer counts as gone.
+const probeQuiet = control.ProbeSilence
 
 // probe checks that a load balancer is probing this host.
 func probe(_ context.Context, h *Host) (found []Finding, err error) {
@@ -47,19 +47,21 @@ func remoteProbers(s control.Status) []control.Prober {
 // probed checks that a load balancer is probing one group.
 func (h *Host) probed(s control.Status) ([]Finding, error) {
 	others := remoteProbers(s)
-	what := "no load balancer has probed this host on " + s.Probe.Listen
-	switch {
-	case len(others) > 0 && s.Time.Sub(others[0].Last) < probeQuiet:
-		return nil, nil
-	case len(others) > 0:
-		what = fmt.Sprintf("%s has probed this host on %s, but not for %s", others[0].Address, s.Probe.Listen, display.Span(s.Time.Sub(others[0].Last)))
-	case s.Node.Uptime.Duration() < probeQuiet:
+	switch missing := control.ProbesAreMissing(others, s.Time, s.Node.Uptime.Duration()); {
+	case !missing && len(others) == 0:
 		return nil, errors.New("no load balancer has probed yet, and vipd has just started: check again in two minutes")
+	case !missing:
+		return nil, nil
 	}
-	return []Finding{{
-		What: what, Why: "a load balancer sends nothing to a host that does not answer its probe, also when that host holds",
+	f := Finding{
+		What:   "no load balancer has probed this host on " + s.Probe.Listen,
+		Why:    "a load balancer sends nothing to a host that does not answer its probe, also when that host holds",
 		Remedy: h.probeRemedy(s.Probe.Listen),
-	}}, nil
+	}
+	if len(others) > 0 {
+		f.What = fmt.Sprintf("%s has probed this host on %s, but not for %s", others[0].Address, s.Probe.Listen, display.Span(s.Time.Sub(others[0].Last)))
+	}
+	return []Finding{h.explaining(f, diag.CodeHolderUnprobed, s.Node.Name)}, nil
 }
 
 // azure is the DMI chassis asset tag of Azure VMs.

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/control"
 )
 
@@ -21,7 +22,7 @@ func TestTCPTimestampsAreNamedOnlyWhereAProbeOfAzureIsMissing(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			now := time.Now()
-			h := &Host{files: tree{}, status: control.Status{Time: now, Probe: control.Probe{
+			h := &Host{cfg: new(config.Config), files: tree{}, status: control.Status{Time: now, Probe: control.Probe{
 				Listen: "10.11.12.4:761", Probers: []control.Prober{{Address: "168.63.129.16", Last: now.Add(-time.Hour)}},
 			}}}
 			put(h, "sys/class/dmi/id/chassis_asset_tag", test.machine+"\n", "")

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"io/fs"
 	"regexp"
-	"slices"
 
 	"github.com/vipd/vipd/internal/config"
+	"github.com/vipd/vipd/internal/diag"
 )
 
 // networkFiles are patterns for the files in which the network of a host is configured.
@@ -25,22 +25,22 @@ func networkFiles() []string {
 // boot. The check "kernel" finds VIPs that are already present.
 func otherPrograms(_ context.Context, h *Host) ([]Finding, error) {
 	var found []Finding
-	add := func(pattern, remedy string) {
+	for _, pattern := range networkFiles() {
 		names, _ := fs.Glob(h.files, pattern) // the patterns are valid
 		for _, name := range names {
 			if line, ip := h.facts().LineWith(name, givesAddress); line > 0 {
 				found = append(found, Finding{
-					What: fmt.Sprintf("/%s:%d gives %s to this host", name, line, ip),
-					Why:  "only vipd may do that: the host would have the address also while another host holds it", Remedy: remedy,
+					What:   fmt.Sprintf("/%s:%d gives %s to this host", name, line, ip),
+					Why:    "only vipd may do that: the host would have the address also while another host holds it",
+					Remedy: "remove the VIP from that file and from the interface: `ip address show` says where it is",
 				})
 			}
 		}
 	}
-	for _, pattern := range networkFiles() {
-		add(pattern, "remove the VIP from that file and from the interface: `ip address show` says where it is")
-	}
-	for _, name := range h.keepalivedFiles() {
-		add(name, h.cutoverRemedy())
+	if h.hasKeepalived {
+		d := diag.KeepalivedRuns(h.cfg.Node.Name)
+		d.Hint = h.cutoverRemedy()
+		found = append(found, findingOf(d, "the host may have the address also while another host holds it"))
 	}
 	if h.runs("google_guest_agent") && len(h.cfg.Floating()) > 0 && !noForwarding.MatchString(h.read("etc/default/instance_configs.cfg")) {
 		found = append(found, Finding{
@@ -51,18 +51,6 @@ func otherPrograms(_ context.Context, h *Host) ([]Finding, error) {
 		})
 	}
 	return found, nil
-}
-
-// keepalivedFiles returns the files with which a running keepalived binds a VIP.
-func (h *Host) keepalivedFiles() []string {
-	if !h.runs("keepalived") {
-		return nil
-	}
-	names, _ := fs.Glob(h.files, "etc/keepalived/*.conf") // the pattern is valid
-	return slices.DeleteFunc(names, func(name string) bool {
-		line, _ := h.facts().LineWith(name, givesAddress)
-		return line == 0 || !bindsAddresses.MatchString(h.read(name)) // a virtual_server only names the VIP
-	})
 }
 
 // cutoverRemedy is the only safe advice for a host with keepalived. On its master, a stop of keepalived would cause a
@@ -77,7 +65,6 @@ func (h *Host) cutoverRemedy() string {
 func givesAddress(line string) bool { return !aboutRoutes.MatchString(line) }
 
 var (
-	aboutRoutes    = regexp.MustCompile(`(?i)\b(from|to|via|gateway\d?|routes?\d?|dns)\b`)
-	bindsAddresses = regexp.MustCompile(`(?m)^[^#!\n]*(virtual|static)_ipaddress`)
-	noForwarding   = regexp.MustCompile(`(?m)^\s*ip_forwarding\s*=\s*false`)
+	aboutRoutes  = regexp.MustCompile(`(?i)\b(from|to|via|gateway\d?|routes?\d?|dns)\b`)
+	noForwarding = regexp.MustCompile(`(?m)^\s*ip_forwarding\s*=\s*false`)
 )

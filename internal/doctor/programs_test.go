@@ -15,10 +15,7 @@ func TestRemedyBesideKeepalivedIsTheCutover(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &Host{cfg: cfg, statusErr: hint.New("the daemon is not running", "`systemctl start vipd`"), files: fstest.MapFS{
-		"proc/7/comm":                    {Data: []byte("keepalived\n")},
-		"etc/keepalived/keepalived.conf": {Data: []byte("virtual_ipaddress {\n10.11.12.20/24\n}\n")},
-	}}
+	h := &Host{cfg: cfg, statusErr: hint.New("the daemon is not running", "`systemctl start vipd`"), files: fstest.MapFS{}, hasKeepalived: true}
 	for _, c := range []check{{"daemon", daemonWarns}, {"other programs", otherPrograms}} {
 		found, err := c.run(t.Context(), h)
 		if err != nil || len(found) != 1 || !strings.HasPrefix(found[0].Remedy, "`vipd cutover") {

@@ -11,10 +11,8 @@ import (
 
 func TestScriptsWrittenForKeepalivedAreFound(t *testing.T) {
 	files := fstest.MapFS{
-		"etc/check":                      {Data: []byte("#!/bin/sh\npidof nginx || systemctl stop keepalived\n")},
-		"etc/notify":                     {Data: []byte("#!/bin/sh\nip address | grep 10.11.12.20/24\n")},
-		"proc/7/comm":                    {Data: []byte("keepalived\n")},
-		"etc/keepalived/keepalived.conf": {Data: []byte("virtual_server 10.11.12.20 80 {\n}\n")},
+		"etc/check":  {Data: []byte("#!/bin/sh\npidof nginx || systemctl stop keepalived\n")},
+		"etc/notify": {Data: []byte("#!/bin/sh\nip address | grep 10.11.12.20/24\n")},
 	}
 	for checks, want := range map[string][]diag.Code{
 		"":                                   {diag.CodeScriptUsesKeepalived, diag.CodeScriptExpectsPrefix},

@@ -68,8 +68,8 @@ func TestServicesAcceptsATransparentBindOfTheVIP(t *testing.T) {
 		}
 		vips := []vip.Address{{Prefix: netip.MustParsePrefix("10.11.12.20/32")}}
 		cfg := &config.Config{VIP: vip.Config{Addresses: vips}}
-		if found, err := checkServices(t.Context(), &Host{cfg: cfg, files: files}); err != nil || len(found) != want {
-			t.Errorf("found %+v, %v; want %d findings in\n%s", found, err, want, text)
+		if found := (&Host{cfg: cfg, files: files}).inspect(t.Context(), "services"); len(found) != want {
+			t.Errorf("found %+v; want %d findings in\n%s", found, want, text)
 		}
 	}
 }

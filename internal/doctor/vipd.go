@@ -21,7 +21,7 @@ func daemonWarns(_ context.Context, h *Host) ([]Finding, error) {
 	var found []Finding
 	if h.statusErr != nil {
 		remedy := cmp.Or(hint.Of(h.statusErr), "`journalctl -u "+config.Unit(h.cfg.Name)+"` says why")
-		if len(h.keepalivedFiles()) > 0 {
+		if h.hasKeepalived {
 			remedy = h.cutoverRemedy()
 		}
 		found = append(found, Finding{
@@ -29,8 +29,7 @@ func daemonWarns(_ context.Context, h *Host) ([]Finding, error) {
 		})
 	}
 	for _, d := range h.status.AllDiagnostics() {
-		remedy := cmp.Or(d.Hint, "see /usr/share/doc/vipd/docs/troubleshooting.md")
-		found = append(found, Finding{Code: d.Code, What: d.Text, Why: h.impact(), Remedy: remedy})
+		found = append(found, findingOf(d, h.impact()))
 	}
 	return found, nil
 }
@@ -58,20 +57,30 @@ func configuration(_ context.Context, h *Host) ([]Finding, error) {
 		return nil, fmt.Errorf("vipd runs as %s here, and files that are right for root may be wrong for that user: "+
 			"`sudo -u %s vipd check` compares them", name, name)
 	}
-	err := h.cfg.CheckHost()
+	return h.problemsOf(h.cfg.CheckHost(), func(p config.Problem) string {
+		if p.Prevents == config.Holding {
+			return "this host votes, but does not hold the VIP while another host can"
+		}
+		return "vipd does not start"
+	})
+}
+
+// problemsOf returns the problems in err that have a place in the file, or else err. why gives the effect of each.
+func (h *Host) problemsOf(err error, why func(config.Problem) string) (found []Finding, _ error) {
 	problems, ok := errors.AsType[*config.Errors](err)
 	if !ok {
 		return nil, err
 	}
-	var found []Finding
 	for _, p := range problems.Problems {
-		why := "vipd does not start"
-		if p.Prevents == config.Holding {
-			why = "this host votes, but does not hold the VIP while another host can"
-		}
-		found = append(found, Finding{What: fmt.Sprintf("%s:%d: %s", p.File, p.Line, p.Message), Why: why, Remedy: p.Hint})
+		what := fmt.Sprintf("%s:%d: %s", p.File, p.Line, p.Message)
+		found = append(found, Finding{What: what, Why: why(p), Remedy: cmp.Or(p.Hint, h.checkAgain())})
 	}
 	return found, nil
+}
+
+// checkAgain is the remedy for an error without a hint.
+func (h *Host) checkAgain() string {
+	return "`" + config.Command("vipd check", h.cfg.File) + "` shows whether it is fixed"
 }
 
 // daemonUser returns the name of the user that runs the daemon, who owns its socket; "" if that is
@@ -93,28 +102,13 @@ func (h *Host) daemonUser() string {
 // and the node IP. It also finds VIPs that another program has added to this
 // host.
 func kernel(ctx context.Context, h *Host) ([]Finding, error) {
-	err := preflight.Try(ctx, h.cfg)
-	// Try stops at the faults of the items, so a second try without the items finds the other faults.
-	if _, ofItems := errors.AsType[*config.Errors](err); ofItems {
-		err = preflight.Try(ctx, withoutServices(h.cfg))
-	}
+	err := preflight.TryHost(ctx, h.cfg)
 	if err == nil {
 		return nil, nil
 	}
-	remedy := cmp.Or(hint.Of(err), "`"+config.Command("vipd check", h.cfg.File)+"` shows whether it is fixed")
-	if errors.Is(err, cutover.ErrForeignVIP) && len(h.keepalivedFiles()) > 0 {
+	remedy := cmp.Or(hint.Of(err), h.checkAgain())
+	if errors.Is(err, cutover.ErrForeignVIP) && h.hasKeepalived {
 		remedy = h.cutoverRemedy()
 	}
 	return []Finding{{What: err.Error(), Why: "vipd can't do its work on this host", Remedy: remedy}}, nil
-}
-
-// withoutServices returns a copy of cfg without the items of the key services, which the check of that name examines.
-func withoutServices(cfg *config.Config) *config.Config {
-	bare := *cfg
-	bare.Services = nil
-	bare.Groups = nil
-	for _, group := range cfg.Groups {
-		bare.Groups = append(bare.Groups, withoutServices(group))
-	}
-	return &bare
 }

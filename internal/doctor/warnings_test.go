@@ -12,7 +12,7 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 )
 
-func TestFileWarningsAreFoundUnlessTheDaemonReportsThem(t *testing.T) {
+func TestWarningIsPrintedOnceWithAndWithoutADaemon(t *testing.T) {
 	const text = "node: {name: vm1, address: 10.11.12.4}\nvip: {interface: eth0, addresses: [192.0.2.10]}\n" +
 		"checks: [{name: web, tcp: 192.0.2.10:80}]\n"
 	file := filepath.Join(t.TempDir(), "vipd.yaml")
@@ -23,18 +23,31 @@ func TestFileWarningsAreFoundUnlessTheDaemonReportsThem(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &Host{cfg: cfg}
+	h := &Host{cfg: cfg, files: tree{}}
 	warning := diag.CheckTargetsVIP("web", netip.MustParseAddr("192.0.2.10"))
 	findings := func() []Finding {
-		all := h.inspect(t.Context(), "configuration")
-		return slices.DeleteFunc(all, func(f Finding) bool { return f.Code != warning.Code })
+		var all []Finding
+		for _, c := range []check{{daemonCheck, daemonWarns}, withInspections(check{"configuration", onlyInspections})} {
+			found, _ := c.run(t.Context(), h)
+			for _, f := range found {
+				f.Check = c.name
+				all = append(all, f)
+			}
+		}
+		r := Report{Findings: all}
+		r.merge("vm1")
+		return slices.DeleteFunc(r.Findings, func(f Finding) bool { return f.Code != warning.Code })
 	}
 	if found := findings(); len(found) != 1 || found[0].Remedy == "" {
 		t.Errorf("without a daemon: %+v", found)
 	}
 	h.status.Diagnostics = []control.Diagnostic{warning}
-	if found := findings(); len(found) != 0 {
+	if found := findings(); len(found) != 1 || found[0].Check != "configuration" {
 		t.Errorf("with a daemon: %+v", found)
+	}
+	h.status.Diagnostics[0].Subject = "another check"
+	if found := findings(); len(found) != 2 {
+		t.Errorf("with a daemon that warns of another check: %+v", found)
 	}
 }
 

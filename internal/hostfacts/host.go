@@ -1,8 +1,10 @@
-// Package hostfacts reads what the settings of this host mean for its VIPs. `vipd doctor` explains the facts, and the
-// daemon reports those that would spoil a failover, so the two cannot disagree. It changes nothing.
+// Package hostfacts judges what the settings of this host mean for its VIPs. Each of the [Facts] has one function, which
+// the daemon, `vipd check` and `vipd doctor` all call, so they cannot disagree. It changes nothing, starts no process,
+// and works in the daemon's sandbox.
 package hostfacts
 
 import (
+	"context"
 	"io/fs"
 	"net"
 	"net/netip"
@@ -10,16 +12,30 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/netstate"
+	"github.com/vipd/vipd/internal/services/systemd"
 	"github.com/vipd/vipd/vip"
 )
 
 // Machine is this host. The interfaces and their addresses are those of the calling thread.
 type Machine struct {
-	Node  netip.Addr    // the node IP
-	VIPs  []vip.Address // of all groups
-	Files fs.FS         // the host's file system, from its root
+	Config  *config.Config        // of all groups
+	Files   fs.FS                 // the host's file system, from its root
+	Members map[netip.Addr]string // the names of the other hosts that can hold, by their node IPs; nil if unknown
+	// FailedUnits returns the names of the services that have failed.
+	FailedUnits func(context.Context) ([]string, error)
+
+	vips     []vip.Address // of all groups
+	inDaemon bool          // so a fact need not do work that can only lead to [Advice]
 }
+
+// Of returns the host that has these files and runs cfg.
+func Of(cfg *config.Config, files fs.FS) Machine {
+	return Machine{Config: cfg, Files: files, FailedUnits: systemd.Bus{}.FailedServices, vips: cfg.Floating()}
+}
+
+func (h Machine) name() string { return h.Config.Node.Name }
 
 // Read returns the text of a file, and "" if it can't be read.
 func (h Machine) Read(name string) string {
@@ -95,5 +111,5 @@ func notInAddress(r rune) bool { return !strings.ContainsRune("0123456789abcdefA
 
 // IsVIP reports whether ip is a VIP.
 func (h Machine) IsVIP(ip netip.Addr) bool {
-	return slices.ContainsFunc(h.VIPs, func(a vip.Address) bool { return a.Prefix.Addr() == ip })
+	return slices.ContainsFunc(h.vips, func(a vip.Address) bool { return a.Prefix.Addr() == ip })
 }

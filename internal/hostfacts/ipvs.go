@@ -1,24 +1,40 @@
 package hostfacts
 
 import (
+	"context"
 	"encoding/hex"
 	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/hostreport"
 )
 
-// DirectRoute is a real server to which IPVS forwards the packets of a service without NAT.
-type DirectRoute struct{ Service, Server netip.Addr }
+// directRoute is a real server to which IPVS forwards the packets of a service without NAT.
+type directRoute struct{ Service, Server netip.Addr }
 
-// DirectRoutes returns this host's direct routes whose service is a VIP.
-func (h Machine) DirectRoutes() []DirectRoute {
-	routes := directRoutes(h.Read("proc/net/ip_vs"))
-	return slices.DeleteFunc(routes, func(r DirectRoute) bool { return !h.IsVIP(r.Service) })
+// realServers finds IPVS real servers that are also members. With direct routing or tunneling a real server must accept
+// packets for the VIP, which the gate of a standby drops.
+func (h Machine) realServers(context.Context) (found []hostreport.Problem) {
+	for _, r := range directRoutes(h.Read("proc/net/ip_vs")) {
+		for _, group := range h.Config.All() {
+			if member := h.Members[r.Server]; member != "" && hasVIP(group, r.Service) {
+				found = append(found, ofGroup(group, hostreport.Notice, diag.MemberIsRealServer(h.name(), r.Service, member)))
+			}
+		}
+	}
+	return found
+}
+
+// RoutesDirectly reports whether IPVS forwards packets for a VIP without NAT.
+func (h Machine) RoutesDirectly() bool {
+	return slices.ContainsFunc(directRoutes(h.Read("proc/net/ip_vs")), func(r directRoute) bool { return h.IsVIP(r.Service) })
 }
 
 // directRoutes parses /proc/net/ip_vs (ip_vs_info_seq_show in the kernel).
-func directRoutes(table string) []DirectRoute {
-	var routes []DirectRoute
+func directRoutes(table string) []directRoute {
+	var routes []directRoute
 	var service netip.Addr
 	for line := range strings.Lines(table) {
 		switch f := strings.Fields(line); {
@@ -26,7 +42,7 @@ func directRoutes(table string) []DirectRoute {
 		case f[0] != "->":
 			service = ipvsAddress(f[1])
 		case f[2] == "Route", f[2] == "Tunnel":
-			routes = append(routes, DirectRoute{service, ipvsAddress(f[1])})
+			routes = append(routes, directRoute{service, ipvsAddress(f[1])})
 		}
 	}
 	return routes

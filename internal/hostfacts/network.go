@@ -1,46 +1,53 @@
 package hostfacts
 
 import (
-	"net"
-	"net/netip"
 	"slices"
 	"strings"
 
+	"github.com/vipd/vipd/internal/hostreport"
 	"github.com/vipd/vipd/vip"
 )
 
-// This file reads the settings of the kernel that keep packets from some clients.
+// This file reads the reverse path filter, which may keep the packets of some clients from this host.
 
-// LoopbackNetwork is an address on a loopback interface whose prefix covers other addresses. The kernel treats them all
-// as local (fib_add_ifaddr in net/ipv4/fib_frontend.c).
-type LoopbackNetwork struct {
-	Link    string
-	Address netip.Prefix
-}
-
-// LoopbackNetworks returns the loopback networks of this host, other than 127.0.0.0/8.
-func LoopbackNetworks() (found []LoopbackNetwork, err error) {
-	links, err := net.Interfaces()
-	for _, link := range links {
-		if link.Flags&net.FlagLoopback == 0 {
-			continue
-		}
-		for _, p := range PrefixesOn(link) {
-			if !p.IsSingleIP() && !p.Addr().IsLoopback() {
-				found = append(found, LoopbackNetwork{link.Name, p})
-			}
+// sourceChecks says for each group with VIPs whether this host has [Machine.StrictLinks]. A group with routes or rules is
+// left out, since those make the holder differ from a standby with the same settings.
+func (h Machine) sourceChecks() map[string]hostreport.Evidence {
+	checks := make(map[string]hostreport.Evidence)
+	for _, group := range h.Config.All() {
+		switch routing := group.VIP.Routing; {
+		case len(group.VIP.Addresses) == 0, len(routing.Routes)+len(routing.Rules) > 0:
+		case len(h.StrictLinks(group.VIP.Addresses)) > 0:
+			checks[group.Group] = hostreport.Yes
+		default:
+			checks[group.Group] = hostreport.No
 		}
 	}
-	return found, err
+	return checks
 }
 
 // StrictLinks lists the interfaces on which strict reverse path filtering drops what clients behind a router send to
-// the VIPs, because the reply would leave on one of the gateways (rp_filter in ip-sysctl, RFC 3704 §2.2).
-func (h Machine) StrictLinks(vips []vip.Address, gateways []string) []string {
+// the VIPs, because the reply would leave on another interface (rp_filter in ip-sysctl, RFC 3704 §2.2).
+func (h Machine) StrictLinks(vips []vip.Address) []string {
 	const strict = 1
+	gateways := h.GatewayLinks()
 	return slices.DeleteFunc(h.clientLinks(vips), func(link string) bool {
-		return len(gateways) == 0 || slices.Contains(gateways, link) || h.LinkSetting(link, "rp_filter") != strict
+		answersThere := len(gateways) == 0 || slices.Contains(gateways, link) || h.bringsDefaultRoute(link)
+		return answersThere || h.LinkSetting(link, "rp_filter") != strict
 	})
+}
+
+// bringsDefaultRoute reports whether a default route over an interface moves with a VIP on that interface, as on a
+// gateway. The holder's answers then leave there, and what the host has dropped as a standby means nothing.
+func (h Machine) bringsDefaultRoute(link string) bool {
+	for _, group := range h.Config.All() {
+		for _, a := range group.VIP.Addresses {
+			if a.Interface == link && group.VIP.Routing.HasDefaultOver(link, a.Prefix) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // clientLinks lists the interfaces on which packets for the VIPs arrive. For a
@@ -50,7 +57,7 @@ func (h Machine) clientLinks(vips []vip.Address) []string {
 	for _, a := range vips {
 		link := a.Interface
 		if IsLoopback(link) {
-			link = LinkOf(h.Node)
+			link = LinkOf(h.Config.Node.Address.Addr())
 		}
 		if a.Prefix.Addr().Is4() && !slices.Contains(links, link) {
 			links = append(links, link)

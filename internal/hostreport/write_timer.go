@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/wait"
 )
 
@@ -16,7 +17,18 @@ const (
 	slowWrite = 200 * time.Millisecond
 	// flushesPerWrite is how often bbolt flushes in one write: its pages, and then the page that points to them.
 	flushesPerWrite = 2
+	// electionWrites is how many writes a failover waits for: the term and the vote, on the successor and on a voter.
+	// In a pair the successor makes as many alone.
+	electionWrites = 4
 )
+
+// SlowDisk warns of a member whose writes, as [SlowWrite] returns them, would at least triple the time of a failover.
+func SlowDisk(member string, write, detect time.Duration) []diag.Diagnostic {
+	if write == 0 || electionWrites*write < 2*detect {
+		return nil
+	}
+	return []diag.Diagnostic{diag.DiskSlow(member, write, detect+electionWrites*write)}
+}
 
 // SlowWrite returns the time of a write as reports have it: 0 for a fast one, and else rounded, so that a report does
 // not change with every write.

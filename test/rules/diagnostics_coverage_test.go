@@ -68,9 +68,11 @@ var raisedBy = map[string]string{
 	"TestCheckWarnsWhereAMachineCannotBeToldFromItsClones": "no_machine_id",
 	"TestInspectionsRunWhereTheyHaveWhatTheyNeed": "stop_timeout_short probe_port_unprivileged watchdog_timeout_short " +
 		"admin_unusable witness_slow",
-	"TestCheckWarnsOfANetworkThatCutsOffThePeers": "vip_prefix_wide",
-	"TestStatusKnowsWhateverDoctorFindsThatWouldBreakAFailover": "service_needs_vip clients_on_loopback " +
-		"member_is_real_server",
+	"TestCheckWarnsOfANetworkThatCutsOffThePeers":      "vip_prefix_wide",
+	"TestStatusHasWhatDoctorFinds":                     "clients_on_loopback",
+	"TestStatusHasWhatDoctorFindsAboutUnits":           "service_needs_vip",
+	"TestStatusGetsWhatIsCertainAndNoAdvice":           "member_is_real_server",
+	"TestHolderThatTheLoadBalancerLeavesOutIsAWarning": "holder_unprobed",
 	"TestDerive": "setup_bad_flag setup_vip_not_floating " +
 		"setup_vip_off_link setup_interface_ambiguous setup_address_ambiguous setup_peer_unreachable",
 	"TestSetupRefusesUnsuitableUnits":                            "setup_unit_unusable",

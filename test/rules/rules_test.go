@@ -26,11 +26,11 @@ var layers = [][]string{
 		"internal/journal", "internal/netstate", "internal/overtime", "internal/program", "internal/redact", "internal/wait",
 	},
 	{
-		"health", "hooks", "vip", "internal/cloud", "internal/fence", "internal/hostfacts", "internal/hostreport", "internal/scriptrunner",
+		"health", "hooks", "vip", "internal/cloud", "internal/fence", "internal/hostreport", "internal/scriptrunner",
 		"internal/services", "internal/store",
 	},
 	{"election"},
-	{"internal/agent", "internal/config", "internal/control", "internal/keepalived", "internal/serviceport", "internal/view"},
+	{"internal/agent", "internal/config", "internal/control", "internal/hostfacts", "internal/keepalived", "internal/serviceport", "internal/view"},
 	{"internal/daemon/"},
 	{"internal/daemon"},
 	{"cmd", "internal/doctor", "internal/setup"},

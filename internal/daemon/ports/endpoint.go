@@ -40,6 +40,9 @@ func (e *endpoint) open(ctx context.Context, at config.Admin) error {
 	e.at = at
 	e.close = func() {}
 	if !at.Listen.IsValid() {
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		e.err = nil // it was about an earlier address
 		return nil
 	}
 	var err error

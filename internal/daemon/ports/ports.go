@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"syscall"
 
 	"go.uber.org/zap"
 
@@ -34,12 +35,13 @@ type Ports struct {
 
 	probe, admin *endpoint // admin may be nil
 	tcpProbes    tcpProbes
+	host         string // the name of this host
 }
 
 // Open opens the ports that settings name, and retries in the background those that are in use.
 func Open(ctx context.Context, settings *config.Config, c Config) *Ports {
 	opened := make(chan struct{})
-	p := &Ports{Ready: sync.OnceFunc(func() { close(opened) })}
+	p := &Ports{Ready: sync.OnceFunc(func() { close(opened) }), host: settings.Node.Name}
 	p.tcpProbes.http = &p.Probers
 	p.probe = &endpoint{log: c.Log, process: c.Process, opened: opened, handle: func(ctx context.Context, l net.Listener) error {
 		defer p.tcpProbes.forget()
@@ -81,8 +83,19 @@ func (p *Ports) Checks() []health.Check {
 	}}}
 }
 
-// Diagnostics reports a load balancer that uses a TCP probe.
-func (p *Ports) Diagnostics() []diag.Diagnostic { return p.tcpProbes.diagnostics() }
+// Diagnostics reports a load balancer that uses a TCP probe, and an admin port that another program has.
+func (p *Ports) Diagnostics() []diag.Diagnostic {
+	found := p.tcpProbes.diagnostics()
+	if p.admin == nil {
+		return found
+	}
+	// An address that this host lacks may be a VIP. Package hostfacts judges that.
+	if err := p.admin.listenError(); err != nil && !errors.Is(err, syscall.EADDRNOTAVAIL) {
+		err = listenFailure("admin.listen", err)
+		found = append(found, diag.AdminUnusable(p.host, err.Error(), hint.Of(err)))
+	}
+	return found
+}
 
 // Reopen switches to the listen addresses in next, and returns their health checks. On error they stay where they were.
 func (p *Ports) Reopen(ctx context.Context, next *config.Config) ([]health.Check, error) {

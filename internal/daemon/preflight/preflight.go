@@ -27,9 +27,14 @@ import (
 // Try returns the first reason why a daemon with this configuration could not run on this host or, for root, could
 // not hold the VIPs.
 func Try(ctx context.Context, cfg *config.Config) error {
-	if err := checkUnits(ctx, cfg); err != nil {
+	if err := CheckUnits(ctx, cfg); err != nil {
 		return err
 	}
+	return TryHost(ctx, cfg)
+}
+
+// TryHost is [Try] without [CheckUnits].
+func TryHost(ctx context.Context, cfg *config.Config) error {
 	for _, group := range cfg.All() {
 		if err := kernel.CheckRoutes(group.VIP); err != nil {
 			return fmt.Errorf("this host can't add a route as configured: %w", err)
@@ -174,7 +179,7 @@ const (
 // Validate returns all problems of a configuration on this host, as `vipd
 // check` does.
 func Validate(ctx context.Context, c *config.Config) error {
-	problems := []error{c.CheckHost(), checkUnits(ctx, c), ports.TryAddress(ctx, c.Node.Address.Addr()), conflictWithInstances(c), c.Admin.TLS.Check()}
+	problems := []error{c.CheckHost(), CheckUnits(ctx, c), ports.TryAddress(ctx, c.Node.Address.Addr()), conflictWithInstances(c), c.Admin.TLS.Check()}
 	for _, g := range c.All() {
 		problems = append(problems, kernel.CheckRoutes(g.VIP))
 		if len(g.VIP.Addresses) > 0 {
@@ -185,8 +190,8 @@ func Validate(ctx context.Context, c *config.Config) error {
 	return errors.Join(problems...)
 }
 
-// checkUnits returns, with their places in the file, the units of c that cannot run on this host.
-func checkUnits(ctx context.Context, c *config.Config) error {
+// CheckUnits returns, with their places in the file, the units of c that cannot run on this host.
+func CheckUnits(ctx context.Context, c *config.Config) error {
 	all := config.Errors{Problems: c.CheckResources(ctx)}
 	for _, part := range c.All() {
 		for i, item := range part.Services {

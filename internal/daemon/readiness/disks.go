@@ -11,13 +11,8 @@ import (
 // This file warns of slow and hung disks on any member. Neither costs the holder its VIP, so nothing else would show
 // them before the next failover. The facts travel in the hosts' reports, which need no disk.
 
-const (
-	// electionWrites is how many writes a failover waits for: the term and the vote, on the successor and on a voter.
-	// In a pair the successor makes as many alone.
-	electionWrites = 4
-	// writesLast is how long real writes tell the speed of the disk. The test writes take over by then.
-	writesLast = hostreport.Interval * 3 / 2
-)
+// writesLast is how long real writes tell the speed of the disk. The test writes take over by then.
+const writesLast = hostreport.Interval * 3 / 2
 
 // diskState returns [hostreport.Part.DiskHangs] and [hostreport.Part.WriteTime].
 func diskState(n *election.Node) (hangs bool, write time.Duration) {
@@ -44,12 +39,12 @@ func testedWriteTime(probes []hostreport.Probe, parts map[string]hostreport.Part
 	return write
 }
 
-// slowDisks reports the members whose writes would at least triple the time of a failover.
+// slowDisks reports the members whose disks are too slow for a failover.
 func (v view) slowDisks() (found []diag.Diagnostic) {
 	for _, m := range v.Members {
 		write := max(v.part(m.Member).WriteTime, v.Reports[m.ID].WriteTime)
-		if write > 0 && electionWrites*write >= 2*v.Detect && v.runs(m.ID) {
-			found = append(found, diag.DiskSlow(m.Name, write, v.Detect+electionWrites*write))
+		if v.runs(m.ID) {
+			found = append(found, hostreport.SlowDisk(m.Name, write, v.Detect)...)
 		}
 	}
 	return found

@@ -13,11 +13,10 @@ import (
 	"github.com/vipd/vipd/internal/hostfacts"
 	"github.com/vipd/vipd/internal/hostreport"
 	"github.com/vipd/vipd/internal/services"
-	"github.com/vipd/vipd/internal/services/systemd"
 )
 
-// This file examines the host as a whole: whether its next boot would start vipd, and the settings that `vipd doctor`
-// examines too.
+// This file examines the host as a whole: whether its next boot would start vipd, and the table of
+// [hostfacts.Facts].
 
 const (
 	// hostInterval is the time between two looks at the host.
@@ -51,19 +50,13 @@ func (h HostCheck) look(ctx context.Context) (seen hostreport.SelfCheck) {
 	if h.Files == nil {
 		return seen
 	}
-	s := hostfacts.Surroundings{Self: cfg.Node.Name, Members: h.members()}
-	s.Failed, _ = systemd.Bus{}.FailedServices(ctx) // without systemd none has failed
-	for _, group := range cfg.All() {
-		starts := group.Hooks.Notifies() || len(group.Services) > 0
-		s.Groups = append(s.Groups, hostfacts.Group{Name: group.Group, VIP: group.VIP, StartsService: starts})
-	}
-	facts := hostfacts.Machine{Node: cfg.Node.Address.Addr(), VIPs: cfg.Floating(), Files: h.Files}
-	seen.Findings = append(seen.Findings, facts.Findings(s)...)
-	seen.DropsRouted = facts.SourceChecks(s.Groups)
+	machine := hostfacts.Of(cfg, h.Files)
+	machine.Members = h.members()
+	seen.Add(machine.SelfCheck(ctx))
 	return seen
 }
 
-// members is [hostfacts.Surroundings.Members].
+// members is [hostfacts.Machine.Members].
 func (h HostCheck) members() map[netip.Addr]string {
 	s := h.Status()
 	names := make(map[netip.Addr]string)

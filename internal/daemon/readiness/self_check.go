@@ -56,7 +56,22 @@ func (v view) foreseenWarnings() (all []diag.Diagnostic) {
 			all = slices.Concat(all, v.foreseenFailures(m), v.findings(m, hostreport.Notice))
 		}
 	}
-	return all
+	return append(all, v.unprobedHolder()...)
+}
+
+// unprobedHolder reports a holder that a load balancer leaves out. If no host is probed, there may be no load balancer
+// yet, and with the relay clients reach the holder through the standbys.
+func (v view) unprobedHolder() []diag.Diagnostic {
+	holder := v.part(v.Leader)
+	if holder.Probed != hostreport.No || slices.Contains(holder.Settings, "relay") || !v.runs(v.Leader.ID) {
+		return nil
+	}
+	for _, m := range v.Members {
+		if v.runs(m.ID) && v.part(m.Member).Probed == hostreport.Yes {
+			return []diag.Diagnostic{diag.HolderUnprobed(v.Leader.Name, m.Name)}
+		}
+	}
+	return nil
 }
 
 // HolderBinds returns [hostreport.SelfCheck.Binds] of another host that leads the group, and whether there is a report

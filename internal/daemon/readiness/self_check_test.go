@@ -50,3 +50,24 @@ func TestSelfCheckChangesTheVerdictAndNeverTheRank(t *testing.T) {
 		}
 	}
 }
+
+func TestHolderThatTheLoadBalancerLeavesOutIsAWarning(t *testing.T) {
+	for name, c := range map[string]struct {
+		holder  hostreport.Part
+		standby hostreport.Evidence
+		warns   bool
+	}{
+		"only a standby is probed": {hostreport.Part{Probed: hostreport.No}, hostreport.Yes, true},
+		"both are":                 {hostreport.Part{Probed: hostreport.Yes}, hostreport.Yes, false},
+		"neither is":               {hostreport.Part{Probed: hostreport.No}, hostreport.No, false},
+		"the holder has started":   {hostreport.Part{}, hostreport.Yes, false},
+		"the standby relays":       {hostreport.Part{Probed: hostreport.No, Settings: []string{"relay"}}, hostreport.Yes, false},
+	} {
+		s := newScene()
+		s.set("vm1", c.holder)
+		s.set("vm2", hostreport.Part{Probed: c.standby})
+		if v := Assess(s.Status, "", s.Knowledge); diag.Has(v.Warnings, diag.CodeHolderUnprobed) != c.warns {
+			t.Errorf("%s: %+v", name, v)
+		}
+	}
+}

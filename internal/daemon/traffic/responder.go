@@ -115,15 +115,12 @@ func (r *ProbeResponder) AwaitDrain(ctx context.Context) {
 	})
 }
 
-// probeSilence is longer than the usual interval of a load balancer's probes.
-const probeSilence = 2 * time.Minute
-
 // probed says whether a load balancer probes this host.
 func (r *ProbeResponder) probed() hostreport.Evidence {
 	if _, interval, _ := r.Probers.Rhythm(); interval > 0 {
 		return hostreport.Yes
 	}
-	if last := r.Probers.Last(); time.Since(r.Started) > probeSilence && (len(last) == 0 || time.Since(last[0].Last) > probeSilence) {
+	if control.ProbesAreMissing(r.Probers.Last(), time.Now(), time.Since(r.Started)) {
 		return hostreport.No
 	}
 	return ""
