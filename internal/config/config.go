@@ -67,6 +67,8 @@ type Config struct {
 	// SandboxScripts makes checks and hooks run as children of the daemon, in its
 	// sandbox, and never through the script runner.
 	SandboxScripts bool
+	// ScriptUmask is the umask of checks and hooks as four octal digits; empty for that of the unit that runs them.
+	ScriptUmask string
 	// Preempt makes this host take over from a lower-priority holder once it has
 	// outranked it for PreemptDelay (0 … 1 h).
 	Preempt      bool

@@ -89,6 +89,7 @@ func TestAGroupHasWhatTheHostHasOnce(t *testing.T) {
 	}
 	top := parsed(t, string(contents(t, "testdata/good/web.yaml")))
 	top.ScheduledEvents, top.StopLast, top.SandboxScripts, top.Spread = true, true, true, true
+	top.ScriptUmask = "0077"
 	top.Witness = Witness{CredentialsFile: "/etc/vipd/store"}
 	group := reflect.ValueOf(top.common("db")).Elem()
 	for i, f := range reflect.VisibleFields(group.Type()) {

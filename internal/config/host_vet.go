@@ -39,6 +39,7 @@ func (c *Config) route(d *scriptrunner.Dispatcher) {
 	for i, check := range c.Checks {
 		if s, ok := check.Probe.(health.Script); ok {
 			spec := scriptrunner.Spec{Group: c.Group, Key: "checks[" + check.Name + "]", Command: s.Command, User: s.User.Name, Sandboxed: c.SandboxScripts}
+			spec.Umask = c.ScriptUmask
 			s.Route = scriptrunner.Route{Spec: spec, Dispatcher: d}
 			s.Vet = func() (program.User, error) { return vet(spec.Command, spec.User) }
 			c.Checks[i].Probe = s
@@ -55,6 +56,7 @@ func (c *Config) route(d *scriptrunner.Dispatcher) {
 	c.Hooks.Routes = make(map[string]scriptrunner.Route)
 	for _, s := range c.Hooks.Scripts() {
 		spec := scriptrunner.Spec{Group: c.Group, Key: "hooks." + s.Name, Command: s.Command, User: user, Instance: c.Hooks.Instance, Sandboxed: c.SandboxScripts}
+		spec.Umask = c.ScriptUmask
 		if s.IsAgent() {
 			spec = scriptrunner.Spec{Group: c.Group, Key: "fencing", Command: s.Command, Sandboxed: c.SandboxScripts, Fence: c.Hooks.Agent}
 			c.Hooks.VetAgent = func() (program.User, error) { return vetSpec(spec) }

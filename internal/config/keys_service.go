@@ -346,6 +346,10 @@ func sandboxKeys() []key {
 			path: "sandbox_scripts", kind: "true or false", example: "true", scope: inherited, hosts: sameValue(),
 			field: boolField(func(c *Config) *bool { return &c.SandboxScripts }),
 		},
+		{
+			path: "script_umask", kind: "an octal mask", example: `"0077"`, scope: inherited, hosts: ownValue(),
+			field: plainField(func(c *Config) *string { return &c.ScriptUmask }, (*reader).umask, func(mask string) string { return mask }),
+		},
 	}
 }
 

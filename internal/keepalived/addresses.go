@@ -187,7 +187,7 @@ func bindable(line *statement, ip netip.Addr, link string) (text string, prefix 
 	case err != nil, edge, link == "lo", prefix.Bits() == 0:
 		line.changed("vip.addresses, without the prefix length, which vipd refuses here: if the host needs a route to that subnet, add it to vip.routes").review()
 	default:
-		line.changed("vip.addresses, bound as /%d, with a route to the subnet if the host has none", ip.BitLen())
+		line.changed("vip.addresses, bound as /%d if the host has its own address in that subnet", ip.BitLen())
 		return line.keyword(), prefix
 	}
 	return ip.String(), single

@@ -62,7 +62,7 @@ func TestTheMeaningIsKeptOrTheLineIsMarked(t *testing.T) {
 		}, {
 			name: "instances with different checks stay apart",
 			text: scriptText("a") + scriptText("b") + instanceText("A", 100, "track_script { a }") + instanceText("B", 101, "track_script { b }"),
-			has:  "script: /bin/a B: priority: 100",
+			has:  "script: /bin/a script_umask: '0177' B: priority: 100",
 		}, {
 			name: "instances that preempt differently stay apart", text: instanceText("A", 100, "nopreempt") + instanceText("B", 101),
 			has: "preempt: false B:",

@@ -35,7 +35,7 @@ func reasonTable() []reason { return append(harmless(), consequential()...) }
 func harmless() []reason {
 	return []reason{
 		{why: "no instance tracks it", keywords: `vrrp_script vrrp_track_process track_file vrrp_track_file`},
-		{why: "no script needs it", keywords: `script_user`},
+		{why: "no script needs it", keywords: `script_user umask`},
 		{
 			why: "no VIP uses it",
 			keywords: `garp_master_refresh vrrp_garp_master_refresh garp_interval gna_interval garp_group vrrp_garp_interval vrrp_gna_interval
@@ -166,7 +166,6 @@ func consequential() []reason {
 			keywords: `enable_snmp_vrrp enable_snmp_keepalived enable_snmp_rfc enable_snmp_rfcv2 enable_snmp_rfcv3 enable_traps enable_dbus`,
 		},
 		{why: "vipd reloads only when told to: schedule `vipd reload` with a timer", keywords: `reload_time_file reload_repeat`},
-		{why: "scripts get the umask of vipd-scripts.service: call umask in those that create files", keywords: `umask`},
 	}
 	for i := range all {
 		all[i].review = true

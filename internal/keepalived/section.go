@@ -29,6 +29,7 @@ func (s section) fill() error {
 	s.preemption()
 	s.checks(carriers)
 	s.hooks()
+	s.umask()
 	lead := s.instances[0]
 	for _, in := range s.instances {
 		switch {

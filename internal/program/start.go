@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/internal/hint"
 )
 
 // OutputGrace is how long vipd waits for the end of a program's output after the program's exit: a
@@ -34,6 +36,8 @@ type Command struct {
 	Env []string
 	// User is the account that runs the program.
 	User User
+	// Umask is the program's file mode creation mask in octal digits; empty for that of this process.
+	Umask string
 	// Input is the program's standard input.
 	Input string
 	// Detached lets the program outlive this process.
@@ -53,11 +57,11 @@ func Start(c Command, out io.Writer) (*Process, error) {
 	if err := c.User.validate(); err != nil {
 		return nil, err
 	}
-	if mayHang(c.Argv[0]) {
+	if c.Umask != "" || mayHang(c.Argv[0]) {
 		if err := Runnable(c.Argv[0]); err != nil {
 			return nil, err
 		}
-		c.Argv = append([]string{"/bin/sh", "-c", `exec "$0" "$@"`}, c.Argv...)
+		c.Argv = c.throughShell()
 	}
 	p, err := c.start(out)
 	if errors.Is(err, syscall.ENOEXEC) {
@@ -68,6 +72,16 @@ func Start(c Command, out io.Writer) (*Process, error) {
 		return c.start(out)
 	}
 	return p, err
+}
+
+// throughShell returns the arguments of a shell that replaces itself with the program. The shell sets the umask, which
+// this process could set only for all its threads.
+func (c Command) throughShell() []string {
+	script := `exec "$0" "$@"`
+	if c.Umask != "" {
+		script = "umask " + hint.Quote(c.Umask) + " && " + script
+	}
+	return append([]string{"/bin/sh", "-c", script}, c.Argv...)
 }
 
 // mayHang reports whether a program or its interpreter is on another disk than /bin/sh, or on a share. A shell

@@ -69,6 +69,7 @@ func (r Route) remote() bool {
 // left, except what a finished script has left in the background. On a dead file system that may be never, so call
 // it through program.Call. timeout is the time that the caller allows.
 func (r Route) Run(ctx context.Context, timeout time.Duration, j Job) error {
+	j.Command.Umask = r.Spec.Umask
 	if r.Dispatcher == nil {
 		return capture(j.Command.Detached, j.Read, func(out *os.File) error { return j.execute(ctx, out) })
 	}

@@ -139,6 +139,7 @@ func (r runner) answer(ctx context.Context, conn *net.UnixConn, req request, out
 	default:
 		command := program.Command{
 			Argv: slices.Concat(specs[0].Command, req.Args), Env: slices.Concat(specs[0].Agent, req.Env), Detached: req.Detached,
+			Umask: specs[0].Umask,
 		}
 		// The script runs even if the daemon is gone.
 		started := func() { _ = json.NewEncoder(conn).Encode(reply{Started: true}) }

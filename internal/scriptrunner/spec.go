@@ -21,6 +21,8 @@ type Spec struct {
 	Instance string   `json:"instance"` // the argument after INSTANCE, for a hook
 	// Sandboxed says that the file wants the script in the daemon's sandbox.
 	Sandboxed bool `json:"sandboxed"`
+	// Umask is that of the script in octal digits; empty for that of its parent.
+	Umask string `json:"umask,omitempty"`
 	// Agent is the environment of an OCF agent, and nil for a script. Only the runner sets Retired: an earlier daemon
 	// has used the agent or hook, and the file no longer has it.
 	Agent   []string `json:"agent,omitempty"`
@@ -33,6 +35,9 @@ type Spec struct {
 // a reload. A daemon and a runner of different releases must agree on it.
 func (s Spec) id() string {
 	words := slices.Concat([]string{s.User, s.Instance, strconv.FormatBool(s.Sandboxed)}, s.Command, s.Agent)
+	if s.Umask != "" {
+		words = append(words, "umask "+s.Umask)
+	}
 	if s.Fence != nil {
 		device, _ := json.Marshal(s.Fence) // it has nothing that could fail
 		words = append(words, string(device))

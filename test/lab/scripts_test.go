@@ -117,3 +117,15 @@ func TestScriptRunnerIsNotUsedAndTheSandboxIsNamed(t *testing.T) {
 		})
 	}
 }
+
+func TestScriptsGetTheirUmaskFromTheRunnerAndInTheSandbox(t *testing.T) {
+	t.Parallel()
+	s := bootScriptHost(t, "script_umask: \"0177\"\nchecks: [{name: db, script: /etc/vipd/db.sh, interval: 100ms, timeout: 20s}]\n", map[string]string{
+		"etc/vipd/db.sh": "#!/bin/sh\necho $(umask) $(grep -c vipd-scripts /proc/self/cgroup) >/run/vipd/umask\n",
+	})
+	s.until("grep -qx MASTER /etc/state && [ $(stat -c %a /etc/state) = 600 ] && grep -qx '0177 [1-9]' /run/vipd/umask")
+	s.must("sed -i s/0177/027/ /etc/vipd/vipd.yaml; vipd reload")
+	s.until("grep -qx '0027 [1-9]' /run/vipd/umask")
+	s.must("echo 'sandbox_scripts: true' >>/etc/vipd/vipd.yaml; vipd reload")
+	s.until("grep -qx '0027 0' /run/vipd/umask")
+}

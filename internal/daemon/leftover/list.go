@@ -49,6 +49,7 @@ type Service struct {
 	File      string `json:"file"`
 	Socket    string `json:"socket"`
 	Sandboxed bool   `json:"sandboxed"`
+	Umask     string `json:"umask,omitempty"`
 	Hooks     Hooks  `json:"hooks"`
 	Items     []Item `json:"items"` // in the order of their start
 	// Lenient says that the group has neither fencing nor storage, so that a stop needs no proof.
@@ -78,7 +79,7 @@ type Item struct {
 // ServiceOf returns the entry for a group that has these items.
 func ServiceOf(c *config.Config, items []config.Service) *Service {
 	h := c.Hooks
-	s := &Service{File: c.File, Socket: c.Socket, Sandboxed: c.SandboxScripts, Hooks: Hooks{
+	s := &Service{File: c.File, Socket: c.Socket, Sandboxed: c.SandboxScripts, Umask: c.ScriptUmask, Hooks: Hooks{
 		Notify: h.Notify, States: h.States, User: h.User.Name, Detach: h.Detach, Timeout: h.Timeout,
 		Instance: h.Instance, Priority: h.Priority, Addresses: h.Addresses, Interface: h.Interface,
 	}}
@@ -92,7 +93,7 @@ func ServiceOf(c *config.Config, items []config.Service) *Service {
 // config is the reverse of [ServiceOf].
 func (s *Service) config(group string) *config.Config {
 	h := s.Hooks
-	c := &config.Config{File: s.File, Group: group, Socket: s.Socket, SandboxScripts: s.Sandboxed, Hooks: hooks.Config{
+	c := &config.Config{File: s.File, Group: group, Socket: s.Socket, SandboxScripts: s.Sandboxed, ScriptUmask: s.Umask, Hooks: hooks.Config{
 		Notify: h.Notify, States: h.States, User: program.User{Name: h.User}, Detach: h.Detach, Timeout: h.Timeout,
 		Instance: h.Instance, Priority: h.Priority, Addresses: h.Addresses, Interface: h.Interface,
 	}}
