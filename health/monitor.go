@@ -25,6 +25,7 @@ type Monitor struct {
 	restarted      func(context.Context) time.Time // see SetRestarts; may be nil
 	holding        func() bool                     // see SetHolding; may be nil
 	linkTolerance  func() time.Duration            // see SetLinkTolerance; may be nil
+	shared         *Shared                         // see Share
 	changed        wait.Signal                     // signals Run to apply new checks
 	states         []*checkState                   // owned by the Run goroutine; nil before the first checks
 	appliedSession *holderSession                  // the holder session last applied; owned by the Run goroutine
@@ -64,7 +65,7 @@ type outcome struct {
 
 // NewMonitor returns a Monitor of checks. The checks start with Run.
 func NewMonitor(checks []Check, log *zap.Logger) *Monitor {
-	m := &Monitor{log: log, changed: wait.NewSignal()}
+	m := &Monitor{log: log, changed: wait.NewSignal(), shared: new(Shared)}
 	m.try = m.runProbe
 	results := make([]Result, len(checks))
 	for i, c := range checks {
@@ -132,10 +133,18 @@ func (m *Monitor) presumesHealthy(c Check) bool {
 
 // runProbe makes one run of a check.
 func (m *Monitor) runProbe(ctx context.Context, c Check, out io.Writer) error {
-	if script, ok := c.Probe.(Script); ok && m.env != nil {
-		return script.runWith(ctx, append(m.env(), "VIPD_CHECK="+c.Name), c.Timeout, out)
+	if script, ok := c.Probe.(Script); ok {
+		return script.runWith(ctx, m.environment(c), c.Timeout, out)
 	}
 	return try(ctx, c, out)
+}
+
+// environment returns the variables that the script of c gets now; nil for another probe.
+func (m *Monitor) environment(c Check) []string {
+	if _, isScript := c.Probe.(Script); !isScript || m.env == nil {
+		return nil
+	}
+	return append(m.env(), "VIPD_CHECK="+c.Name)
 }
 
 // RunInstead makes the Monitor call f instead of starting probes, for
@@ -252,41 +261,54 @@ func (m *Monitor) applyChecks(ctx context.Context) (begin []func(chan<- outcome)
 func (m *Monitor) runLoop(ctx context.Context, w, old *checkState, outcomes chan<- outcome) {
 	defer close(w.ended)
 	defer w.end()
+	command, leave := m.shared.join(w.runner.check.Probe)
+	defer leave()
 	if old != nil {
 		<-old.ended
 		w.runner.runs = old.runner.runs
+	}
+	if command.probe != nil { // a run that hangs holds the other checks of the command back too
+		w.runner.runs = &command.runs
 	}
 	r, end := w.runner.following(ctx)
 	defer end()
 	passing := false
 	var passed time.Time
+	var counted time.Time // a run that has begun by then is no news
+	if old != nil || w.session != nil {
+		counted = time.Now()
+	}
 	for ctx.Err() == nil {
-		next := time.After(r.check.nextDelay())
 		changed := r.changed()
-		began := time.Now()
-		output, err := m.suspension.run(ctx, r)
-		if err != nil && passing && m.awaitLink(ctx, r.check) {
-			output, err = m.suspension.run(ctx, r)
+		last := m.nextRun(ctx, command, r, counted)
+		if last == nil {
+			return
 		}
-		passing = err == nil
-		now := time.Now()
-		excused := err != nil && m.excuses(ctx, w, passed, began)
+		counted = last.began
+		o := outcome{of: w, ended: last.ended, output: last.output, err: last.resultFor(r.check)}
+		if o.err != nil && passing && m.awaitLink(ctx, r.check) {
+			o.output, o.err = m.suspension.run(ctx, r)
+			o.ended = time.Now()
+		}
+		passing = o.err == nil
+		o.took = o.ended.Sub(last.began)
+		o.excused = o.err != nil && m.excuses(ctx, w, passed, last.began)
 		if ctx.Err() != nil {
 			return // a cancelled run says nothing about the service
 		}
 		select {
-		case outcomes <- outcome{of: w, ended: now, took: now.Sub(began), output: output, err: err, excused: excused}:
+		case outcomes <- o:
 		case <-ctx.Done():
 			return
 		}
 		var sooner <-chan time.Time
-		if err == nil {
-			passed = began
-		} else if excused || (passed.IsZero() && w.inStartPeriod(began)) {
-			sooner = time.After(time.Until(began.Add(startInterval)))
+		if o.err == nil {
+			passed = last.began
+		} else if o.excused || (passed.IsZero() && w.inStartPeriod(last.began)) {
+			sooner = time.After(time.Until(last.began.Add(startInterval)))
 		}
 		select {
-		case <-next:
+		case <-time.After(time.Until(last.next)):
 		case <-changed:
 		case <-sooner:
 		case <-ctx.Done():

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/vipd/vipd/health"
 )
 
 // This file turns the script and notify lines of a keepalived.conf into argument lists.
@@ -86,9 +88,7 @@ func (c commandLine) Argv() []string {
 }
 
 // Negated returns Argv for a command that succeeds when c fails, and the reverse.
-func (c commandLine) Negated() []string {
-	return append([]string{"/bin/sh", "-c", `! "$@"`, "sh"}, c.Argv()...)
-}
+func (c commandLine) Negated() []string { return health.Negate(c.Argv()) }
 
 // ShellSyntax returns the first argument that only a shell would interpret; "" if there is none, or if
 // the program is a shell.
