@@ -14,6 +14,8 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
+
+	"github.com/vipd/vipd/internal/netstate"
 )
 
 // ErrNoSource means that this host has no address from which it could ask.
@@ -62,13 +64,29 @@ func (Linux) Ask(q Question) (net.HardwareAddr, error) {
 		return nil, fmt.Errorf("listen on %s: %w", q.Link, err)
 	}
 	defer closeLater(conn)
+	timeout := Timeout
+	if q.To == nil && !q.VIP {
+		// A host with proxy ARP would answer a broadcast too, and the kernel would take its reply for the machine's new
+		// hardware address. So a known machine is asked directly, and all are asked only if it is silent.
+		if known := cachedMAC(link.Index, q.Target); known != nil {
+			timeout /= 2
+			if mac, err := askAt(conn, r, q, known, timeout); mac != nil || err != nil {
+				return mac, err
+			}
+		}
+	}
 	if q.To == nil {
 		q.To = r.Destination()
 	}
-	if err := send(conn, r, q.To); err != nil {
+	return askAt(conn, r, q, q.To, timeout)
+}
+
+// askAt sends the request for q to a hardware address, and returns who has answered in time, or nil.
+func askAt(conn *packet.Conn, r Request, q Question, to net.HardwareAddr, timeout time.Duration) (net.HardwareAddr, error) {
+	if err := send(conn, r, to); err != nil {
 		return nil, fmt.Errorf("ask for %s on %s: %w", q.Target, q.Link, err)
 	}
-	_ = conn.SetReadDeadline(time.Now().Add(Timeout))
+	_ = conn.SetReadDeadline(time.Now().Add(timeout))
 	mac, err := receive(conn, func(reply []byte, from net.HardwareAddr) bool {
 		return r.Claimed(reply) == q.Target && q.Counts(from)
 	})
@@ -76,6 +94,17 @@ func (Linux) Ask(q Question) (net.HardwareAddr, error) {
 		return nil, nil
 	}
 	return mac, err
+}
+
+// cachedMAC returns the hardware address that the kernel has for a neighbour, or nil.
+func cachedMAC(index int, ip netip.Addr) net.HardwareAddr {
+	entries, _ := netstate.Neighbours(index) // none after an error
+	for _, entry := range entries {
+		if addressOf(entry.IP) == ip && len(entry.HardwareAddr) > 0 { // the kernel lists that only while it is valid
+			return entry.HardwareAddr
+		}
+	}
+	return nil
 }
 
 // closeLater does not wait, since closing a packet socket takes an RCU grace period. Nothing is buffered.
