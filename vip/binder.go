@@ -16,6 +16,7 @@ import (
 
 	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/internal/netstate"
+	"github.com/vipd/vipd/vip/lan"
 )
 
 // This file binds the VIPs, which means adding them to their interfaces, and unbinds them. Binding does not make the
@@ -68,16 +69,16 @@ func (b *Binder) Config() Config { return *b.cfg.Load() }
 // would break when it moves. It also skips duplicate address detection
 // (IFA_F_NODAD), since the lease already guarantees that no other host has it.
 //
-// Whatever the prefix length, Bind adds a host address, /32 or /128, without a
-// route (IFA_F_NOPREFIXROUTE). Otherwise the kernel would remove the subnet's
-// other addresses and routes along with the VIP. [networkRoute] provides the
-// route for a shorter prefix.
+// Bind adds a VIP without a route (IFA_F_NOPREFIXROUTE), and as a host address,
+// /32 or /128, if the host has its own address in that subnet; see prefix.go.
+// [networkRoute] provides the route for a shorter prefix.
 func (b *Binder) Bind(validFor time.Duration) error {
-	p, err := planFor(b.cfg.Load(), validFor, validFor)
+	p, err := planFor(b.cfg.Load(), validFor, validFor, nil)
 	if err != nil {
 		return err
 	}
-	return p.order().apply()
+	_, err = p.apply()
+	return err
 }
 
 func cannotBind(a Address, err error) error {
@@ -97,7 +98,7 @@ func (b *Binder) Bindable() error {
 	return nil
 }
 
-// desired returns the kernel's representation of a VIP, as `ip address show`
+// desired returns the kernel's representation of a VIP as a host address, as `ip address show`
 // would list it.
 func desired(a Address, link, seconds int) (netlink.Addr, error) {
 	scope, err := scopeOf(a.Scope)
@@ -107,7 +108,7 @@ func desired(a Address, link, seconds int) (netlink.Addr, error) {
 	ip := a.Prefix.Addr()
 	addr := netlink.Addr{
 		LinkIndex:   link,
-		IPNet:       &net.IPNet{IP: ip.AsSlice(), Mask: net.CIDRMask(ip.BitLen(), ip.BitLen())},
+		IPNet:       ipNetOf(hostPrefix(a.Prefix)),
 		Flags:       unix.IFA_F_NOPREFIXROUTE,
 		Label:       a.Label,
 		Scope:       int(scope),
@@ -253,7 +254,7 @@ func (b *Binder) Present() ([]string, error) {
 	return texts, err
 }
 
-// Bound asks the kernel whether every VIP is on its interface in the form that
+// Bound asks the kernel whether every VIP is on its interface in a form that
 // Bind adds.
 func (b *Binder) Bound() (bool, error) {
 	found, err := present(zoned(b.Config()))
@@ -263,7 +264,9 @@ func (b *Binder) Bound() (bool, error) {
 	bound := make(map[place]bool, len(found))
 	links := make(map[string]int)
 	for _, addr := range found {
-		bound[placeOf(addr)] = true
+		if p := prefixOf(addr); p.IsSingleIP() || lan.HasVIPForm(addr) {
+			bound[place{addr.LinkIndex, hostPrefix(p)}] = true
+		}
 	}
 	for _, a := range b.Config().Addresses {
 		if _, known := links[a.Interface]; !known {
@@ -319,6 +322,10 @@ type place struct {
 func placeOf(addr netlink.Addr) place { return place{addr.LinkIndex, prefixOf(addr)} }
 
 func hostPrefix(p netip.Prefix) netip.Prefix { return netip.PrefixFrom(p.Addr(), p.Addr().BitLen()) }
+
+func ipNetOf(p netip.Prefix) *net.IPNet {
+	return &net.IPNet{IP: p.Addr().AsSlice(), Mask: net.CIDRMask(p.Bits(), p.Addr().BitLen())}
+}
 
 // prefixOf converts a netlink address, or returns the zero Prefix if it is not
 // an IP address.

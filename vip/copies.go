@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/vishvananda/netlink"
-	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/vip/lan"
 )
@@ -39,7 +38,7 @@ func (b *Binder) Copies() (copies, rest []string, err error) {
 func isCopy(cfg Config) func(netlink.Addr) bool {
 	return func(addr netlink.Addr) bool {
 		prefix := prefixOf(addr)
-		if prefix.IsSingleIP() && addr.Flags&(unix.IFA_F_PERMANENT|unix.IFA_F_NOPREFIXROUTE) == unix.IFA_F_NOPREFIXROUTE {
+		if lan.HasVIPForm(addr) {
 			return false
 		}
 		return !slices.ContainsFunc(cfg.Addresses, func(a Address) bool {

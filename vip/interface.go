@@ -41,7 +41,7 @@ func CheckInterfaces(cfg Config) error {
 	isVIP := among(addresses(cfg))
 	own := slices.DeleteFunc(all, func(addr netlink.Addr) bool {
 		ip := prefixOf(addr).Addr()
-		return isVIP(ip) || isLinkLocal(ip)
+		return isVIP(ip) || isLinkLocal(ip) || (lan.MayBeVIP(addr) && !prefixOf(addr).IsSingleIP())
 	})
 	for _, a := range cfg.Addresses {
 		link, err := usableLink(a)

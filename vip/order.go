@@ -15,6 +15,9 @@ import (
 type binding struct {
 	vip  Address
 	addr netlink.Addr
+	// shared says that the host has its own address in the VIP's subnet. outdated are the VIP's other forms in the kernel.
+	shared   bool
+	outdated []netlink.Addr
 }
 
 // plan is what the kernel is to have of a configuration.
@@ -23,13 +26,13 @@ type plan struct {
 	routes   batch // to the subnets, see [networkRoute]
 }
 
-// planFor looks up the interfaces. It fails if one cannot carry its VIP.
-func planFor(cfg *Config, validFor, routesFor time.Duration) (plan, error) {
+// planFor looks up the interfaces. It fails if one cannot carry its VIP. before are the bindings of the last plan.
+func planFor(cfg *Config, validFor, routesFor time.Duration, before []binding) (plan, error) {
 	if validFor <= 0 {
 		return plan{}, fmt.Errorf("bind for %s: the lifetime must be positive", validFor)
 	}
 	links := make(usableLinks)
-	networks := make(ownNetworks)
+	networks := make(linkAddresses)
 	var bindings []binding
 	var routes []*nl.NetlinkRequest
 	for _, a := range cfg.Addresses {
@@ -41,14 +44,15 @@ func planFor(cfg *Config, validFor, routesFor time.Duration) (plan, error) {
 		if err != nil {
 			return plan{}, cannotBind(a, err)
 		}
-		bindings = append(bindings, binding{a, addr})
+		b := binding{vip: a, addr: addr}
 		if !a.Prefix.IsSingleIP() {
-			route, err := networks.routeFor(a.Prefix, link, wholeSeconds(routesFor))
-			if err != nil {
+			if err := networks.load(link.index); err != nil {
 				return plan{}, cannotBind(a, err)
 			}
-			routes = append(routes, route)
+			b = networks.shape(b, before)
+			routes = append(routes, networks.routeFor(a.Prefix, link, wholeSeconds(routesFor)))
 		}
+		bindings = append(bindings, b)
 	}
 	return plan{bindings, pack(routes)}, nil
 }
@@ -58,8 +62,21 @@ func wholeSeconds(d time.Duration) int { return int((d + time.Second - 1) / time
 
 // without returns p without the addresses that skip selects. Their routes stay.
 func (p plan) without(skip func(netlink.Addr) bool) plan {
-	p.bindings = slices.DeleteFunc(slices.Clone(p.bindings), func(b binding) bool { return skip(b.addr) })
+	p.bindings = slices.DeleteFunc(slices.Clone(p.bindings), func(b binding) bool { return skip(b.addr) && len(b.outdated) == 0 })
 	return p
+}
+
+// apply binds the VIPs, and removes their other forms. It returns the order that renews them.
+func (p plan) apply() (order, error) {
+	o := p.order()
+	if err := protectSecondaries(p.bindings); err != nil {
+		return o, err
+	}
+	if err := o.bindAddresses(); err != nil {
+		return o, err
+	}
+	removeOutdated(p.bindings)
+	return o, o.completeWithRoutes()
 }
 
 // order is a plan as netlink requests, which can be sent repeatedly.

@@ -14,12 +14,12 @@ func TestOrderBindsAVIPAgainThatWasRemovedBeforeItsRoute(t *testing.T) {
 	cfg := Config{Addresses: []Address{{Prefix: netip.MustParsePrefix("203.0.113.10/24"), Interface: "eth0"}}}
 	var o order
 	a.in(func() {
-		p, err := planFor(&cfg, time.Minute, time.Minute)
+		p, err := planFor(&cfg, time.Minute, time.Minute, nil)
 		must(t, err)
 		o = p.order()
 		must(t, o.bindAddresses())
 	})
-	a.ip("address del 203.0.113.10/32 dev eth0")
+	a.ip("address del 203.0.113.10/24 dev eth0")
 
 	a.in(func() { must(t, o.completeWithRoutes()) })
 

@@ -67,7 +67,7 @@ func TestRenewalsOfALongLifetimeCauseNoEvents(t *testing.T) {
 
 func TestRenewRenewsALongLifetimeAfterAMinute(t *testing.T) {
 	a, b, changes := quietHolder(t)
-	a.ip("address change 198.51.100.7/32 dev eth0 noprefixroute valid_lft 16 preferred_lft 16") // 59 s old
+	a.ip("address change 198.51.100.7/24 dev eth0 noprefixroute valid_lft 16 preferred_lft 16") // 59 s old
 	changes.Doubt()
 	renew := func() { must(t, b.Renew(longLifetime, changes)) }
 	start := time.Now()
@@ -94,13 +94,13 @@ func TestRenewRepairsAVIPWithALongLifetime(t *testing.T) {
 	if got := state(); !strings.Contains(got, "2001:db8:1::/64 dev eth0 metric 16777216 expires 4sec") {
 		t.Errorf("the route is not back with a short lifetime:\n%s", got)
 	}
-	a.ip("address del 198.51.100.7/32 dev eth0")
+	a.ip("address del 198.51.100.7/24 dev eth0")
 	if got := state(); !strings.Contains(got, "198.51.100.0/24") {
 		t.Errorf("the VIP is not back with its route:\n%s", got)
 	}
-	a.ip("address change 2001:db8:1::7/128 dev eth0 nodad noprefixroute valid_lft forever")
+	a.ip("address change 2001:db8:1::7/64 dev eth0 nodad noprefixroute valid_lft forever")
 	changes.Doubt()
-	if got := state(); !strings.Contains(got, "2001:db8:1::7/128 scope global nodad deprecated dynamic") {
+	if got := state(); !strings.Contains(got, "2001:db8:1::7/64 scope global nodad deprecated dynamic") {
 		t.Errorf("the VIP has no lifetime:\n%s", got)
 	}
 	a.in(func() { must(t, b.Unbind()) })

@@ -20,7 +20,8 @@ const (
 // renewal is what Renew resends while nothing changes.
 type renewal struct {
 	order
-	cfg         *Config // nil after Unbind
+	planned     []binding // all VIPs, also those that the order leaves alone
+	cfg         *Config   // nil after Unbind
 	validFor    time.Duration
 	changeCount uint64    // the change counter of Changes before the order was built
 	until       time.Time // when the kernel's state must be looked up again
@@ -39,6 +40,9 @@ func (b *Binder) Renew(validFor time.Duration, changes *Changes) (err error) {
 	if unchanged && now.Before(last.until) && last.apply() == nil {
 		return nil
 	}
+	if last != nil {
+		next.planned = last.planned
+	}
 	if validFor > QuietExtension {
 		unbound := last != nil && last.cfg == nil
 		err = next.renewDue(unbound)
@@ -55,21 +59,23 @@ func (b *Binder) Renew(validFor time.Duration, changes *Changes) (err error) {
 
 // renewAll binds all VIPs, and keeps that order.
 func (r *renewal) renewAll() error {
-	p, err := planFor(r.cfg, r.validFor, r.validFor)
+	p, err := planFor(r.cfg, r.validFor, r.validFor, r.planned)
 	if err != nil {
 		return err
 	}
-	r.order = p.order()
-	return r.apply()
+	r.planned = p.bindings
+	r.order, err = p.apply()
+	return err
 }
 
 // renewDue binds the VIPs that are missing or a minute old, and keeps an order for the routes alone. Those need no
 // extension, since their renewal causes no event. With unbound, all VIPs are known to be missing.
 func (r *renewal) renewDue(unbound bool) error {
-	p, err := planFor(r.cfg, r.validFor, r.validFor-QuietExtension)
+	p, err := planFor(r.cfg, r.validFor, r.validFor-QuietExtension, r.planned)
 	if err != nil {
 		return err
 	}
+	r.planned = p.bindings
 	var fresh map[place]time.Duration
 	if !unbound {
 		fresh = freshPlaces(*r.cfg, r.validFor)
@@ -84,10 +90,11 @@ func (r *renewal) renewDue(unbound bool) error {
 		return isFresh
 	})
 	r.order = order{routes: p.routes}
-	if err := due.order().apply(); err == nil || len(fresh) == 0 {
+	if _, err := due.apply(); err == nil || len(fresh) == 0 {
 		return err
 	}
-	return p.order().apply() // the source of a route may have been removed since the lookup
+	_, err = p.apply() // the source of a route may have been removed since the lookup
+	return err
 }
 
 // freshPlaces returns the VIPs that were bound for about validFor within the last minute, and for how much longer that

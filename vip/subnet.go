@@ -1,8 +1,6 @@
 package vip
 
 import (
-	"errors"
-	"fmt"
 	"net/netip"
 	"slices"
 
@@ -10,7 +8,7 @@ import (
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 
-	"github.com/vipd/vipd/internal/netstate"
+	"github.com/vipd/vipd/vip/lan"
 )
 
 // networkMetric is the metric of the routes from networkRoute. The host's own
@@ -22,11 +20,8 @@ const networkMetric = 1 << 24
 // main table. The kernel rejects the route if the address is in another VRF.
 //
 // The kernel would add such a route itself for an address with that prefix
-// length, but at a price. In IPv4, all addresses in a subnet depend on the
-// primary one and are removed with it (__inet_del_ifa in net/ipv4/devinet.c),
-// unless the sysctl promote_secondaries is set. That also hits the node IP if
-// it was removed and re-added while the VIP was bound. In IPv6, the addresses
-// share one route, which would get the VIP's lifetime
+// length. But a VIP does not always have that length (prefix.go), and in IPv6
+// the addresses of a subnet share one route, which would get the VIP's lifetime
 // (net/ipv6/addrconf.c).
 //
 // The kernel removes an IPv4 route along with its source address. It does not
@@ -53,29 +48,19 @@ func networkRoute(p netip.Prefix, link int, table uint32, seconds int) *nl.Netli
 	return request
 }
 
-// ownNetworks caches the addresses of one call, by the index of their interface.
-type ownNetworks map[int][]netlink.Addr
-
 // routeFor returns the request for the route to the subnet of p. If that is a part of a larger subnet of the
 // interface, the request deletes the route instead. It would win as the more specific one, and the host's own
 // connections to its neighbours would begin at the VIP.
-func (n ownNetworks) routeFor(p netip.Prefix, link usable, seconds int) (*nl.NetlinkRequest, error) {
-	if _, known := n[link.index]; !known {
-		addrs, err := netstate.Addresses(0, link.index, nil)
-		if err != nil && !errors.Is(err, netlink.ErrDumpInterrupted) { // the change causes another lookup
-			return nil, fmt.Errorf("list addresses: %w", err)
-		}
-		n[link.index] = slices.DeleteFunc(addrs, func(a netlink.Addr) bool { return prefixOf(a).IsSingleIP() })
-	}
+func (l linkAddresses) routeFor(p netip.Prefix, link usable, seconds int) *nl.NetlinkRequest {
 	request := networkRoute(p, link.index, link.table, seconds)
-	if slices.ContainsFunc(n[link.index], func(a netlink.Addr) bool {
+	if slices.ContainsFunc(l[link.index], func(a netlink.Addr) bool {
 		own := prefixOf(a)
-		return own.Bits() < p.Bits() && own.Contains(p.Addr())
+		return !lan.MayBeVIP(a) && own.Bits() < p.Bits() && own.Contains(p.Addr())
 	}) {
 		request.Type = unix.RTM_DELROUTE
 		request.Flags = unix.NLM_F_REQUEST | unix.NLM_F_ACK
 	}
-	return request, nil
+	return request
 }
 
 // tableOf returns the routing table of an interface's VRF, or 0 if it has none.
@@ -99,7 +84,7 @@ func tableIn(master netlink.Link) uint32 {
 // promote_secondaries on the interface to make the next address take its place.
 // The sysctl stays set.
 func keepSecondaries(addr netlink.Addr) error {
-	if prefix := prefixOf(addr); prefix.Addr().Is4() && !prefix.IsSingleIP() && addr.Flags&unix.IFA_F_SECONDARY == 0 {
+	if isPrimaryCandidate(addr) && addr.Flags&unix.IFA_F_SECONDARY == 0 {
 		return promoteSecondaries(addr.LinkIndex)
 	}
 	return nil

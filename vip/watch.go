@@ -83,14 +83,14 @@ func (c *Changes) noteAddress(address netip.Addr) {
 	c.mu.Unlock()
 	c.notify()
 	for _, other := range also {
-		if !address.IsValid() || slices.Contains(addresses(other.of.Config()), address) {
+		if !address.IsValid() || slices.Contains(addresses(other.of.Config()), address) || other.of.dependsOn(address) {
 			other.noteAddress(address)
 		}
 	}
 }
 
 // Share forwards the changes of c to other until stop is called, but address
-// changes only for b's VIPs. Initially, everything counts as changed.
+// changes only for b's VIPs and what their form depends on. Initially, everything counts as changed.
 //
 // One Watch can thus serve many gates, which matters because each address
 // renewal is a message to every Watch on the host. And when many groups move,

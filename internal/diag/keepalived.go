@@ -60,20 +60,20 @@ func ScriptUsesKeepalived(place string, use KeepalivedUse) Diagnostic {
 	return Diagnostic{CodeScriptUsesKeepalived, Warning, place, place + " " + does, hint}
 }
 
-// ScriptExpectsPrefix says that the command at a place has a VIP with a prefix length that vipd does not bind.
+// ScriptExpectsPrefix says that the command at a place has a VIP with a prefix length that vipd may not bind.
 func ScriptExpectsPrefix(place string, vip netip.Prefix) Diagnostic {
 	bound := netip.PrefixFrom(vip.Addr(), vip.Addr().BitLen())
 	return Diagnostic{
 		CodeScriptExpectsPrefix, Warning, place,
-		fmt.Sprintf("%s expects %s, but vipd binds the VIP as %s", place, vip, bound),
-		fmt.Sprintf("write `%s` instead", bound),
+		fmt.Sprintf("%s expects %s, but vipd binds the VIP as %s if the host has its own address in that subnet", place, vip, bound),
+		fmt.Sprintf("if it has, write `%s` instead", bound),
 	}
 }
 
 // ScriptExpectsSecondary says that the command at a place looks for a secondary address, which a /32 never is.
 func ScriptExpectsSecondary(place string) Diagnostic {
 	return Diagnostic{
-		CodeScriptExpectsPrefix, Warning, place, place + " looks for a secondary address, but vipd binds a VIP as /32, which is never secondary",
+		CodeScriptExpectsPrefix, Warning, place, place + " looks for a secondary address, but beside the host's own address vipd binds a VIP as /32, which is never secondary",
 		"test `[ \"$VIPD_STATE\" = MASTER ]` instead",
 	}
 }

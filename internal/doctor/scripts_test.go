@@ -7,6 +7,7 @@ import (
 
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/hostfacts"
 )
 
 func TestScriptsWrittenForKeepalivedAreFound(t *testing.T) {
@@ -32,5 +33,16 @@ func TestScriptsWrittenForKeepalivedAreFound(t *testing.T) {
 				t.Errorf("got %v, want %s", f, want[i])
 			}
 		}
+	}
+}
+
+func TestAScriptMayExpectTheLengthOfAVIPThatIsAloneInItsSubnet(t *testing.T) {
+	files := fstest.MapFS{"etc/notify": {Data: []byte("#!/bin/sh\nip address | grep 198.51.100.1/24\n")}}
+	cfg, err := config.Vet("-", strings.NewReader("node: {address: 10.11.12.4}\nvip: {interface: eth9, addresses: [198.51.100.1/24]}\nhooks: {notify: /etc/notify}\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if found := (Subject{Config: cfg, Host: hostfacts.Of(cfg, files)}).Scripts(t.Context()); len(found) > 0 {
+		t.Errorf("got %v", found)
 	}
 }

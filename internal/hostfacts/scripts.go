@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"io/fs"
+	"slices"
 	"strings"
 
 	"github.com/vipd/vipd/health"
@@ -12,6 +13,7 @@ import (
 	"github.com/vipd/vipd/internal/hostreport"
 	"github.com/vipd/vipd/internal/keepalived"
 	"github.com/vipd/vipd/internal/scriptrunner"
+	"github.com/vipd/vipd/vip"
 )
 
 // Scripts finds the commands in the checks and hooks that worked only under keepalived.
@@ -26,12 +28,19 @@ func (h Machine) Scripts(context.Context) []hostreport.Problem {
 	return <-result
 }
 
+// bindsAsHostAddress reports whether a VIP is bound as /32 or /128, whatever length a script expects.
+func (h Machine) bindsAsHostAddress(a vip.Address) bool {
+	return a.Prefix.IsSingleIP() || a.Prefix.Contains(h.Config.Node.Address.Addr()) || slices.ContainsFunc(h.subnetsOn(a.Interface), a.Prefix.Overlaps)
+}
+
 // scanScripts reads the scripts. One that stops keepalived meant to cause a failover. It may still do so by its exit
 // status, so that is only a doubt.
 func (h Machine) scanScripts() (found []hostreport.Problem) {
 	host := keepalived.ScriptHost{Read: h.ReadScript, Balances: h.watchesKeepalived()}
 	for _, a := range h.vips {
-		host.VIPs = append(host.VIPs, a.Prefix.Addr())
+		if h.bindsAsHostAddress(a) {
+			host.VIPs = append(host.VIPs, a.Prefix.Addr())
+		}
 	}
 	for _, group := range h.Config.All() {
 		for _, c := range commandsOf(group) {

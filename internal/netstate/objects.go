@@ -83,6 +83,7 @@ func Addresses(family uint8, index int, wanted func(netip.Addr) bool) ([]netlink
 			IPNet: &net.IPNet{IP: ip.AsSlice(), Mask: net.CIDRMask(bits, ip.BitLen())}, LinkIndex: int(number(header[4:])), Scope: int(header[3]),
 			Flags: int(header[2]) | int(number(Attribute(data, unix.IFA_FLAGS))), Label: unix.ByteSliceToString(Attribute(data, unix.IFA_LABEL)),
 		}
+		a.Broadcast = bytes.Clone(Attribute(data, unix.IFA_BROADCAST))
 		if times := Attribute(data, unix.IFA_CACHEINFO); len(times) >= 8 {
 			a.PreferedLft = int(number(times))
 			a.ValidLft = int(number(times[4:]))

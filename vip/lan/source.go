@@ -39,9 +39,25 @@ func Source(index int, targets []netip.Addr) netip.Addr {
 
 // isSettled reports whether an address is usable, and stays on this host.
 func isSettled(a netlink.Addr) bool {
-	ones, bits := a.Mask.Size()
-	mayBeVIP := ones == bits && a.Flags&unix.IFA_F_NOPREFIXROUTE != 0 && a.ValidLft <= longestVIPLifetime
-	return !mayBeVIP && a.Flags&(unix.IFA_F_TENTATIVE|unix.IFA_F_DADFAILED) == 0
+	return !MayBeVIP(a) && a.Flags&(unix.IFA_F_TENTATIVE|unix.IFA_F_DADFAILED) == 0
+}
+
+// MayBeVIP reports whether an address looks like one that a running vipd has bound, in any group or instance.
+func MayBeVIP(a netlink.Addr) bool { return HasVIPForm(a) && a.ValidLft <= longestVIPLifetime }
+
+// HasVIPForm reports whether an address has the attributes that vipd gives a VIP. A network manager's address from DHCP
+// or SLAAC has a lifetime and no route too, but it has a broadcast address, or is checked for duplicates.
+func HasVIPForm(a netlink.Addr) bool {
+	if a.Flags&(unix.IFA_F_PERMANENT|unix.IFA_F_NOPREFIXROUTE) != unix.IFA_F_NOPREFIXROUTE {
+		return false
+	}
+	switch ones, bits := a.Mask.Size(); {
+	case ones == bits:
+		return true
+	case addressOf(a.IP).Is4():
+		return a.Broadcast == nil
+	}
+	return a.Flags&unix.IFA_F_NODAD != 0 && a.PreferedLft == 0
 }
 
 // AddressBeside implements [Network].
