@@ -172,6 +172,8 @@ type Network struct {
 	// DialService connects to a TCP port as a client would, and ProbeOnce is [health.Once].
 	DialService func(ctx context.Context, address string) (net.Conn, error)
 	ProbeOnce   func(context.Context, health.Probe) error
+	// AwaitSender is [lan.AwaitSender]; nil if packets cannot be watched.
+	AwaitSender func(context.Context, lan.Senders) (net.HardwareAddr, error)
 	// StaticRoutes lists the routes that vipd does not manage.
 	StaticRoutes func() ([]string, error)
 }

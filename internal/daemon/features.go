@@ -19,6 +19,7 @@ import (
 	"github.com/vipd/vipd/internal/daemon/lanwatch"
 	"github.com/vipd/vipd/internal/daemon/readiness"
 	"github.com/vipd/vipd/internal/daemon/thirdvote"
+	"github.com/vipd/vipd/internal/daemon/traffic"
 	"github.com/vipd/vipd/internal/hostreport"
 	"github.com/vipd/vipd/vip"
 )
@@ -87,6 +88,7 @@ func (g *group) listFeatures() feature.List {
 			{Name: "cutover", Diagnose: feature.Local(g.diagnoseTrial)},
 			{Name: "installation", Diagnose: feature.Local(g.diagnoseInstallation)},
 		},
+		g.watchNeighbours(),
 		g.readiness.Features(),
 		g.selfChecks(),
 	)
@@ -183,6 +185,23 @@ func (g *group) runChecks(ctx context.Context, ready func()) error {
 			ready()
 		}
 	})
+}
+
+// watchNeighbours returns the feature that finds the neighbours which have missed a move.
+func (g *group) watchNeighbours() feature.List {
+	network := g.host.Network
+	if network.AwaitSender == nil {
+		return nil
+	}
+	stale := &traffic.StaleNeighbours{
+		VIPs:        g.cfg.Kernel.Config,
+		Status:      g.node.Outline,
+		Dropped:     g.cfg.Kernel.Dropped,
+		Links:       network.Links,
+		AwaitSender: network.AwaitSender,
+		AskHolder:   traffic.AskHolder(g.node.Peers),
+	}
+	return feature.List{stale.Feature()}
 }
 
 // probeRivals probes once for each VIP that this host holds.

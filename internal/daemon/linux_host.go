@@ -36,6 +36,7 @@ type linuxHost struct {
 	HostConfig
 	process *linuxProcess
 	clouds  cloud.Opener
+	checks  health.Shared
 	log     *zap.Logger
 }
 
@@ -86,6 +87,7 @@ func linuxNetwork() Network {
 		Owners:       func(c vip.Config) ([]vip.Owner, error) { return vip.NewBinder(c).Owners(vip.Questions) },
 		Contest:      vip.Contest,
 		Served:       vip.Served,
+		AwaitSender:  lan.AwaitSender,
 		ProbeOnce:    health.Once,
 		StaticRoutes: route.Static,
 		DialService: func(ctx context.Context, address string) (net.Conn, error) {

@@ -39,6 +39,7 @@ var raisedBy = map[string]string{
 	"TestFailuresAreForeseenAndExplained":                                     "route_failed",
 	"TestLeftoverRoutesAreReportedUntilTheyAreGone":                           "routes_not_removed",
 	"TestHostsFormAClusterThroughASwitchThatDropsTheirLargePackets":           "large_packets_lost",
+	"TestANeighbourIsStaleIfItKeepsSendingOnlyToAStandby":                     "neighbour_stale",
 	"TestFailedResetIsReportedForAWhile":                                      "reset_failed",
 	"TestRelayTableIsReportedWhenNearlyFull":                                  "relay_table_full",
 	"TestATCPProbeIsAWarningUntilItSendsRequests":                             "probe_without_request",
