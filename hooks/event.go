@@ -13,8 +13,9 @@ type Event struct {
 	Term uint64
 	// Reason is a human-readable reason for the change.
 	Reason string
-	// Leader is the name of the host that now holds the addresses; empty if no holder is known.
-	Leader string
+	// Leader returns the name of the host that now holds the addresses, or "" if no holder is known. It is called for
+	// each script, since some start long after their event. It may be nil.
+	Leader func() string
 	// OldHolder is the name of the previous holder that must be fenced; empty if
 	// there is none.
 	OldHolder string

@@ -313,6 +313,10 @@ func (r *Runner) execute(ctx context.Context, s Script, e Event) error {
 
 // env returns the VIPD_ variables of a script's environment.
 func (r *Runner) env(e Event) []string {
+	leader := ""
+	if e.Leader != nil {
+		leader = e.Leader()
+	}
 	env := []string{
 		"VIPD_STATE=" + e.State,
 		"VIPD_PREVIOUS=" + e.Previous,
@@ -320,7 +324,7 @@ func (r *Runner) env(e Event) []string {
 		"VIPD_REASON=" + truncateReason(e.Reason),
 		"VIPD_ADDRESSES=" + strings.Join(r.config().Addresses, " "),
 		"VIPD_INTERFACE=" + r.config().Interface,
-		"VIPD_LEADER=" + e.Leader,
+		"VIPD_LEADER=" + leader,
 		"VIPD_OLD_HOLDER=" + e.OldHolder,
 		"VIPD_OLD_ADDRESS=" + e.OldAddress,
 	}

@@ -286,7 +286,7 @@ func (a *Agent) lease() Event {
 // process passes e to [Step], performs the resulting actions, and processes their
 // results in turn. It skips nil events, which stand for no result.
 func (a *Agent) process(ctx context.Context, e Event) {
-	for queue := []Event{e}; len(queue) > 0; queue = queue[1:] {
+	for queue := []Event{a.causeOfLoss(e), e}; len(queue) > 0; queue = queue[1:] {
 		if queue[0] == nil {
 			continue
 		}

@@ -150,7 +150,8 @@ type (
 	// StopAsked is a shutdown request. Hasty skips the successor's warm-up and
 	// the drain time. A second Hasty request also stops waiting for hooks.
 	// With Resume the stop is a drill: the agent hands over and then continues as a standby.
-	StopAsked struct{ Hasty, Resume bool }
+	// Removed says that only the group stops, because it has left the configuration.
+	StopAsked struct{ Hasty, Resume, Removed bool }
 	// Tick occurs once a second.
 	Tick struct{}
 )

@@ -192,6 +192,20 @@ func (s State) RoleForChecks() Role {
 	return s.Hook.Role
 }
 
+// HolderForScripts returns the name that scripts get as the holder's, given the group's leader if that may hold. A host can
+// lead while the hook of another role than MASTER runs, and must not be told to follow itself.
+func (s State) HolderForScripts(leader string, isSelf bool) string {
+	switch m := s.Move; {
+	case leader != "" && !isSelf:
+		return leader
+	case s.Hook.Role == Master && s.mayHold():
+		return leader
+	case m.Stage >= Hooking && m.To != nil:
+		return m.To.Name
+	}
+	return ""
+}
+
 // roleWithoutLease returns this host's role when it does not hold the lease. The role is empty until every check has
 // reported a result.
 func (s State) roleWithoutLease() Role {
@@ -250,7 +264,7 @@ func (d *decision) startHook() {
 func (s State) reason() string {
 	_, problem := s.fitnessAndReason()
 	switch {
-	case s.Removal.Active:
+	case s.Removal.Active, s.Orders.Removed:
 		return reasonRemoved
 	case s.Move.Stage != Staying:
 		return s.Move.Reason

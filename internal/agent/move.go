@@ -1,6 +1,8 @@
 package agent
 
 import (
+	"time"
+
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/switchover"
 )
@@ -20,6 +22,7 @@ type Move struct {
 	Hasty   bool            `json:"Hasty"`
 	Clean   bool            `json:"Clean"` // the service stopped cleanly
 	Role    Role            `json:"Role"`  // the role for the hook that stops the service; set from Hooking on
+	Until   time.Time       `json:"-"`     // the end of that hook's head start; zero until it begins
 }
 
 // Stage is the progress of a switchover.
@@ -215,10 +218,42 @@ func (d *decision) advanceMove() {
 	// The lease is given up only when no client can reach the VIPs here, since the successor binds them at once.
 	if m.Stage == Unbinding && d.silenced() {
 		d.want(m.Role, 0) // already done, unless Policy.StopLast is set
+		if d.awaitsHeadStart() {
+			return
+		}
 		m.Stage = Moving
 		m.Clean = d.hasStopped()
 		d.transferLease()
 	}
+}
+
+// Under keepalived, the scripts of the old holder start before those of its successor: by a fraction of a second, and by
+// three seconds if the old holder has lost its carrier. Detached scripts were written for that order.
+const (
+	shortHeadStart = 100 * time.Millisecond
+	longHeadStart  = 3 * time.Second
+)
+
+// headStart returns how long the successor may have to wait for the hook that stops the service. Clients wait too, so it is
+// only enough to start a script, unless a link has failed.
+func (s State) headStart() time.Duration {
+	if s.Network.Faulty || (!s.Health.Healthy && s.Health.OnlyLinks) {
+		return longHeadStart
+	}
+	return shortHeadStart
+}
+
+// awaitsHeadStart reports whether a switchover that has removed the VIPs before the hook still waits for that.
+func (d *decision) awaitsHeadStart() bool {
+	m := &d.Move
+	if !d.Policy.Detached || m.To == nil || d.Hook.settled() || d.Orders.Urgent {
+		return false
+	}
+	if m.Until.IsZero() {
+		m.Until = d.now.Add(d.headStart())
+		d.do(Wait{For: d.headStart()}) // the result only wakes the agent
+	}
+	return d.now.Before(m.Until)
 }
 
 // cutDelaysShort cuts the warm-up or the wait short once it no longer benefits clients.

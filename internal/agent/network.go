@@ -3,6 +3,8 @@ package agent
 import (
 	"errors"
 	"time"
+
+	"github.com/vipd/vipd/internal/hint"
 )
 
 // Network tracks a fault of this host's interfaces, such as a lost carrier. A brief fault is no obstacle: a switchover,
@@ -68,4 +70,30 @@ func (s State) withWorkingNetwork() State {
 	}
 	s.Health.ignoreLinks()
 	return s
+}
+
+// lookTimeout is how long the end of a lease waits for a look at the interfaces, which any program can hold up.
+const lookTimeout = 20 * time.Millisecond
+
+// causeOfLoss returns the fault of the interfaces as an event if e is the expiry of a serving holder's lease; else nil. The
+// kernel reports a lost carrier up to a second late. The hook would get BACKUP then, and FAULT only after the successor
+// has started. A fault that has cost the lease is not tolerated any more.
+func (a *Agent) causeOfLoss(e Event) Event {
+	s := a.State()
+	next, isLease := e.(LeaseChanged)
+	isSurprise := s.serves() && s.Move.Stage == Staying && s.Addresses.Obstacle == ""
+	mayRegain := s.Policy.Grace > 0 || s.Restart.InProgress()
+	if !isLease || next.Held || !isSurprise || mayRegain {
+		return nil
+	}
+	found := make(chan error, 1)
+	a.background.Go(func() { found <- a.cfg.Kernel.Bindable() })
+	select {
+	case err := <-found:
+		if tolerance(err) > 0 {
+			return Bindable{Err: hint.Text(err), OfRoutes: isOfRoutes(err)}
+		}
+	case <-time.After(lookTimeout):
+	}
+	return nil
 }

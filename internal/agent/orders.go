@@ -7,6 +7,7 @@ type Orders struct {
 	Halted       bool `json:"-"`      // this host may not hold, see [Observed]
 	QuorumEnding bool `json:"-"`      // the end of the quorum, not an operator, is the cause of Halted
 	Stopping     bool `json:"Stopping"`
+	Removed      bool `json:"-"`      // the stop is that of a group which has left the configuration
 	Hasty        bool `json:"Hasty"`  // skip the successor's warm-up and the drain time
 	Urgent       bool `json:"Urgent"` // also do not wait for hooks
 	Resume       bool `json:"Resume"` // the stop is a drill: after the switchover the agent continues as a standby
@@ -54,6 +55,7 @@ func (d *decision) noteStop(e StopAsked) {
 	o.Urgent = o.Urgent || (o.Hasty && e.Hasty)
 	o.Hasty = o.Hasty || e.Hasty
 	o.Resume = e.Resume && (o.Resume || !o.Stopping)
+	o.Removed = o.Removed || e.Removed
 	o.Stopping = true
 	d.Search.restart()
 }

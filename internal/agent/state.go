@@ -36,6 +36,9 @@ type Policy struct {
 	Replaces      bool          `json:"Replaces"`      // with this change the service takes effect here, and an earlier holder may need fencing
 	Displaced     bool          `json:"Displaced"`     // this change alters an item that comes before the VIPs
 
+	// Detached says that no hook is awaited for long. With StopLast, the hook then gets a head start; see [State.headStart].
+	Detached bool `json:"-"`
+
 	Service   bool   `json:"Service"`   // there is a service, or fencing for one, so a start waits for the dirty hosts; see [Clearance]
 	Exclusive bool   `json:"Exclusive"` // this host is on record as dirty before it starts; otherwise only a failed stop is recorded
 	Items     string `json:"Items"`     // the names of the units and OCF resources, with a space between two

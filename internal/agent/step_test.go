@@ -103,6 +103,8 @@ func (s *scenario) parse(t *testing.T, command string) Event {
 		return GateChecked{Err: failure}
 	case "bindable":
 		return Bindable{Err: failure}
+	case "no-carrier":
+		return Bindable{Err: "no carrier", Tolerate: time.Second}
 	case "health":
 		return HealthChanged{Healthy: failure == "", Reason: failure}
 	case "exclusive":
@@ -159,6 +161,7 @@ func (s *scenario) policy(t *testing.T, words string) {
 	flags := map[string]*bool{
 		"witness": &p.Witness, "preempt": &p.Preempt, "prepare": &p.Prepare, "release": &p.Release, "fence": &p.Fence, "proceed": &p.FenceProceeds,
 		"wait-for-hook": &p.WaitForHook, "bequeath": &p.Bequeath, "await-probes": &p.AwaitProbes, "stop-last": &p.StopLast, "holder-checks": &p.HolderChecks,
+		"detached": &p.Detached,
 		"balanced": &p.Balanced, "replaces": &p.Replaces, "displaced": &p.Displaced, "service": &p.Service, "exclusive": &p.Exclusive, "vip-later": &p.VIPLater,
 	}
 	durations := map[string]*time.Duration{"grace": &p.Grace, "drain": &p.DrainTime, "preempt-delay": &p.PreemptDelay}

@@ -19,8 +19,9 @@ const shutdownFlushTimeout = 2 * time.Second
 
 // startEventHook runs the event script for each notable event, in order and in
 // the background, until stop is called, even after ctx is done. If the script
-// is slow, events queue in the recorder and the oldest may be dropped.
-func startEventHook(ctx context.Context, recorder *events.Recorder, scripts *hooks.Runner, log *zap.Logger) (stop func()) {
+// is slow, events queue in the recorder and the oldest may be dropped. present
+// returns the fields of a call that do not depend on its event.
+func startEventHook(ctx context.Context, recorder *events.Recorder, scripts *hooks.Runner, present func() hooks.Event, log *zap.Logger) (stop func()) {
 	calling, abort := context.WithCancel(context.WithoutCancel(ctx))
 	following, end := context.WithCancel(calling)
 	last := recorder.Last()
@@ -28,7 +29,11 @@ func startEventHook(ctx context.Context, recorder *events.Recorder, scripts *hoo
 		last = e.Number
 		text, err := json.Marshal(e)
 		if err == nil {
-			err = scripts.Tell(calling, hooks.Event{Kind: e.Kind, Reason: e.Message, JSON: string(text)})
+			call := present()
+			call.Kind = e.Kind
+			call.Reason = e.Message
+			call.JSON = string(text)
+			err = scripts.Tell(calling, call)
 		}
 		if err != nil {
 			log.Warn("the event script has failed", zap.String("event", e.Kind), zap.String("error", hint.Text(err)))

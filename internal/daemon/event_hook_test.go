@@ -34,7 +34,7 @@ func TestTheEventScriptIsToldOneEventAfterAnotherAndDelaysNobody(t *testing.T) {
 			return context.Cause(ctx)
 		})
 		log.Info("lease gained") // before the script is told anything
-		stop := startEventHook(t.Context(), recorder, scripts, log)
+		stop := startEventHook(t.Context(), recorder, scripts, func() hooks.Event { return hooks.Event{} }, log)
 		began := time.Now()
 		for _, message := range []string{"vipd is running", "not notable", "lease lost", "lease gained", "lease given up"} {
 			log.Info(message)

@@ -163,10 +163,10 @@ func (g *group) run(ctx context.Context, runAgent func(context.Context, *errgrou
 // stop is [Session.Stop] for this group alone.
 func (g *group) stop() { g.agent.Report(agent.StopAsked{Hasty: g.stops.Add(1) > 1}) }
 
-// stopOnce stops the group gracefully, unless it is already stopping.
+// stopOnce gracefully stops a group that has left the configuration, unless it is already stopping.
 func (g *group) stopOnce() {
 	if g.stops.CompareAndSwap(0, 1) {
-		g.agent.Report(agent.StopAsked{})
+		g.agent.Report(agent.StopAsked{Removed: true})
 	}
 }
 

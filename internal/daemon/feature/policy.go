@@ -30,7 +30,7 @@ func Policy(cfg *config.Config) agent.Policy {
 		Priority: cfg.Node.Priority, Witness: cfg.Node.Witness,
 		Preempt: cfg.Preempt, PreemptDelay: cfg.PreemptDelay, Grace: cfg.Grace, DrainTime: cfg.DrainTime, Release: cfg.ReleaseUnwell,
 		Prepare: len(cfg.Hooks.Prepare) > 0, PrepareLimit: cfg.Hooks.Timeout + prepareGrace,
-		AwaitProbes: cfg.LongestProbeWait() > 0, StopLast: cfg.StopLast, Bequeath: connectionsFollow(cfg),
+		AwaitProbes: cfg.LongestProbeWait() > 0, StopLast: cfg.StopLast, Detached: cfg.Hooks.Detach, Bequeath: connectionsFollow(cfg),
 		Balanced: cfg.Probe.Listen.IsValid() && cfg.VIP.Relay == nil,
 		Fence:    cfg.Fences(), FenceProceeds: cfg.FenceProceeds, WaitForHook: cfg.Probe.WaitForHook,
 		HolderChecks: len(cfg.Services) > 0 || cfg.Cloud != nil || slices.ContainsFunc(cfg.Checks, func(c health.Check) bool { return c.Holder }),

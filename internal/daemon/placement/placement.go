@@ -81,6 +81,7 @@ func (g *Placer) placeGranted(want *config.Config) *Placement {
 	case someGranted && mayWithhold():
 		active.VIP = config.WithoutVIPs(want, missing).VIP
 		active.Hooks.Addresses = config.Except(want.Hooks.Addresses, missing)
+		active.Hooks.Interface = active.VIP.Addresses[0].Interface
 		p.Active = &active
 		p.Withheld = want.VIP.Without(active.VIP).Addresses
 	case want.RunsService() && !before.Active.RunsService() && g.mayDisturb(missing):

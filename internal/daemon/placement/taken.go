@@ -65,6 +65,7 @@ func (g *Placer) withoutTaken(p *Placement) *Placement {
 	active := *p.Active
 	active.VIP = config.WithoutVIPs(p.Active, gone).VIP
 	active.Hooks.Addresses = config.Except(active.Hooks.Addresses, gone)
+	active.Hooks.Interface = active.VIP.Addresses[0].Interface
 	p.Withheld = p.Want.VIP.Without(active.VIP).Addresses
 	p.Taken = p.Active.VIP.Without(active.VIP).Addresses
 	p.Active = &active

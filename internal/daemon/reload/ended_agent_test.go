@@ -3,7 +3,7 @@ package reload
 import (
 	"context"
 	"fmt"
-	"slices"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -62,6 +62,7 @@ func TestRemovalStopsTheServiceOfAnAgentThatHasEnded(t *testing.T) {
 				s := r.serviceOfEndedAgent(&units, c.hooked, c.keys)
 				var got, want []hooks.Event
 				s.Scripts.RunInstead(func(_ context.Context, e hooks.Event) error {
+					e.Leader = nil // functions cannot be compared
 					got = append(got, e)
 					return c.hookErr
 				})
@@ -72,12 +73,12 @@ func TestRemovalStopsTheServiceOfAnAgentThatHasEnded(t *testing.T) {
 				units.Slow("app.service", c.stopTime)
 				if c.stops {
 					want = append(want, hooks.Event{
-						State: "STOP", Previous: "MASTER", Term: r.Cluster.Lease().Term, Leader: "vm1",
+						State: "STOP", Previous: "MASTER", Term: r.Cluster.Lease().Term,
 						Reason: "the group has left the configuration",
 					})
 				}
 				err := s.Remove(r.Context(), r.File())
-				if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) || !slices.Equal(got, want) {
+				if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) || !reflect.DeepEqual(got, want) {
 					r.Errorf("got %v, and the hooks get %+v", err, got)
 				}
 				if c.last != agent.Stop && units.Peek("app.service").Running() {

@@ -85,7 +85,7 @@ func (g *Supervisor) Environment() []string {
 		"VIPD_TERM=" + strconv.FormatUint(state.Lease.Term, 10),
 		"VIPD_ADDRESSES=" + strings.Join(hooks.Addresses, " "),
 		"VIPD_INTERFACE=" + hooks.Interface,
-		"VIPD_LEADER=" + g.Node.Status().Leader.Name,
+		"VIPD_LEADER=" + g.Holder(),
 	}
 }
 

@@ -11,6 +11,7 @@ package takeover
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -212,7 +213,14 @@ func (h *Watcher) stepApart(ctx context.Context, s pair.Status) time.Duration {
 	h.listenForIntents(ctx, s)
 	if early := firstProbeAt(s.Mode, detect) - s.Silent; early > 0 && !s.OneWay {
 		h.release(h.facts(s))
-		return min(early, pause)
+		return min(early, pause, h.untilRelease())
+	}
+	// A round would delay the release for links that are down.
+	if left := h.untilRelease(); left < lan.Timeout {
+		return left
+	}
+	if slices.ContainsFunc(h.watches, func(w *watch) bool { return w.linkDown != nil && w.status.Holds }) {
+		h.release(h.facts(s))
 	}
 	h.search.hurry = h.search.hurry || (s.Silent < limit && !s.OneWay && h.seeks(s))
 	h.round(ctx, s)
@@ -257,7 +265,7 @@ func (h *Watcher) stepApart(ctx context.Context, s pair.Status) time.Duration {
 	for _, w := range h.probed(s) {
 		pause = min(pause, time.Until(w.next))
 	}
-	return pause
+	return min(pause, h.untilRelease())
 }
 
 // consider decides, and says what this host waits for. The failure of the last attempt says more than the next one.

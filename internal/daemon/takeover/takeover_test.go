@@ -226,8 +226,12 @@ func TestHolderLetsGoOnlyForItsOwnLinkOrARival(t *testing.T) {
 			"ARP suppression":  {func(w *world) { w.suppressed = true }, 0},
 			"forged answers":   {func(w *world) { w.forged = true }, 0},
 			"a failed check":   {(*world).beUnhealthy, 0},
-			"no carrier":       {func(w *world) { w.noCarrier = true }, detect},
-			"a rival":          {func(w *world) { w.answered = true }, 6 * detect},
+			"no carrier":       {func(w *world) { w.noCarrier = true }, detect * 3 / 4}, // the peer takes over at 0.95
+			"a brief loss of carrier": {func(w *world) {
+				w.noCarrier = true
+				w.after(detect*6/10, func() { w.noCarrier = false }) // it has begun up to a heartbeat after the silence
+			}, 0},
+			"a rival": {func(w *world) { w.answered = true }, 6 * detect},
 			"a rival that goes first": {func(w *world) {
 				w.answered = true
 				w.after(5*detect, func() { w.answered = false })

@@ -28,7 +28,7 @@ type watch struct {
 	segments []*segment // the clients' networks
 	linkDown error      // why no interface leads to any of them; else nil
 
-	downSince time.Time // when linkDown was last set
+	downSince time.Time // when the links last went down
 	network   evidence  // at the end of the last round
 	troubled  time.Time // when the link was last down, or the network lost
 	wasLost   bool      // one of the networks was lost at the last look
@@ -208,7 +208,7 @@ func (h *Watcher) examine(w *watch, s pair.Status) {
 	if len(w.cfg.VIP.Addresses) == 0 {
 		attachRouted(false)
 	}
-	w.noteLinks(problems)
+	w.noteLinks(problems, h.surelyDownFor(s))
 	w.segments = nil
 	for _, key := range keys {
 		w.segments = append(w.segments, h.segment(key))
@@ -223,8 +223,30 @@ func (h *Watcher) segment(key segmentKey) *segment {
 	return h.segments[key]
 }
 
+// surelyDownFor returns for how long links that are found down now have been so. This host looks only once its peer is
+// silent, and a silence that has just begun has the same cause. Counting from the look would let the peer take over, and
+// start the service, before this host has begun to stop it.
+func (h *Watcher) surelyDownFor(s pair.Status) time.Duration {
+	if s.Silent >= s.Mode.SilenceLimit(h.Detect()) {
+		return 0
+	}
+	betweenHeartbeats := h.Detect() / 5
+	return max(0, s.Silent-betweenHeartbeats)
+}
+
+// untilRelease returns the time until a link has been down for long enough that this host gives a group up.
+func (h *Watcher) untilRelease() time.Duration {
+	soonest := forever
+	for _, w := range h.watches {
+		if left := time.Until(w.downSince.Add(h.Detect() / 2)); w.linkDown != nil && w.status.Holds && left > 0 {
+			soonest = min(soonest, left)
+		}
+	}
+	return soonest
+}
+
 // noteLinks records the problem of each interface. One that has none is enough.
-func (w *watch) noteLinks(problems []error) {
+func (w *watch) noteLinks(problems []error, downFor time.Duration) {
 	if w.linkDown != nil { // until some time after the last look
 		w.troubled = time.Now()
 	}
@@ -233,7 +255,7 @@ func (w *watch) noteLinks(problems []error) {
 		return
 	}
 	if w.linkDown == nil {
-		w.downSince = time.Now()
+		w.downSince = time.Now().Add(-downFor)
 	}
 	w.linkDown = problems[0]
 	w.troubled = time.Now()
