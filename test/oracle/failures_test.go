@@ -44,6 +44,23 @@ func (r *run) crashAndReturn() error {
 	return r.compare("the return of " + hostName(host))
 }
 
+// unplugAndReturn takes the master's carrier on both sides, and gives it back.
+func (r *run) unplugAndReturn() error {
+	host := r.master()
+	if !r.cable || host < 0 {
+		return nil
+	}
+	r.unplugged = hostName(host)
+	must(r.t, errors.Join(r.keepalived.Hosts[host].PullCable(), r.vipd.Hosts[host].PullCable()))
+	if err := r.compare("the pulled cable of " + r.unplugged); err != nil {
+		return err
+	}
+	must(r.t, errors.Join(r.keepalived.Hosts[host].PlugCable(), r.vipd.Hosts[host].PlugCable()))
+	r.unplugged = ""
+	r.expectsCalls = true
+	return r.compare("the return of the cable of " + hostName(host))
+}
+
 // killKeepalived kills the VRRP process first, which would otherwise stop gracefully when its parent ends.
 func (r *run) killKeepalived(host int) {
 	dir := r.keepalived.Hosts[host].Dir
@@ -101,7 +118,7 @@ func (r *run) waitingHost() string {
 		least := memberOf(status, holder.Name).Priority
 		for i, h := range r.vipd.Hosts {
 			m := memberOf(status, h.Name)
-			if r.vipd.daemons[i].PID() != 0 && m.Healthy && m.Preempt && m.Priority > least {
+			if r.vipd.daemons[i].PID() != 0 && h.Name != r.unplugged && m.Healthy && m.Preempt && m.Priority > least {
 				return h.Name + " is going to take " + in.vip()
 			}
 		}

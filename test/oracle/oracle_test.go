@@ -33,13 +33,17 @@ const (
 	limit    = 20 * time.Second        // for them to agree
 )
 
-// The scripts log when they were started, and their arguments. Only vipd sets VIPD_STATE, which tells
-// the two sides apart.
+// The scripts log when they were started, their umask and their arguments. Only keepalived's inherit SIDE. The check
+// names no VIPD_ variable, since vipd would then run it for each group.
 const (
 	record = `#!/bin/sh
 read -r pid _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ started _ </proc/$$/stat
-IFS='|' side=${VIPD_STATE:+vipd}
-printf '%012d%08d %s\n' "$started" "$pid" "$*" >>"${0%/*}/${side:-keepalived}.$1.$2"
+{ read -r _; read -r _ mask; } </proc/$$/status
+IFS='|' side=${SIDE:-vipd}
+printf '%012d%08d umask=%s|%s\n' "$started" "$pid" "$mask" "$*" >>"${0%/*}/$side.$1.$2"
+`
+	// saves writes the environment of a notify script to a file of its own.
+	saves = `case $2 in *.*) export ARGUMENTS="$*"; export -p >"${0%/*}/environment.$side.$started.$pid";; esac
 `
 	hangs = `while [ -e "${0%/*}/hanging.$1" ]; do sleep 0.3; done
 `
@@ -73,18 +77,40 @@ func TestRepeatedFailuresMoveTheVIPAsUnderKeepalived(t *testing.T) {
 	}
 }
 
+// No step is played again here, since the order must not depend on luck.
+func TestAHolderWithoutCarrierRunsItsScriptsFirstAsUnderKeepalived(t *testing.T) {
+	tier.Verify(t)
+	for name, s := range map[string]scenario{"a pair": pulledCable(2, true), "a witness": pulledCable(2, false), "three hosts": pulledCable(3, false)} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := start(t, s)
+			must(t, r.compare("the start"))
+			for range 3 {
+				must(t, r.unplugAndReturn())
+			}
+		})
+	}
+}
+
 // play takes the steps of the scenario, and returns the first disagreement.
 func (r *run) play() error {
 	if err := r.compare("the start"); err != nil {
 		return err
 	}
+	checksBefore := r.countChecks()
 	for i, f := range r.steps {
 		r.toggle(f)
 		if err := r.compare(fmt.Sprintf("step %d, %s on %s", i+1, f.check, hostName(f.host))); err != nil {
 			return err
 		}
 	}
+	if err := r.compareChecksSince(checksBefore); err != nil {
+		return err
+	}
 	if err := r.crashAndReturn(); err != nil {
+		return err
+	}
+	if err := r.unplugAndReturn(); err != nil {
 		return err
 	}
 	if err := r.changeWhileScriptsHang(); err != nil {
@@ -111,17 +137,23 @@ type run struct {
 	network          map[string]string     // before this step
 	keepalivedCalls  map[string]int        // how often each script had run before this step
 	vipdCalls        map[string]int
+	compared         map[*side]string // the start of the last script before this step
+	unplugged        string           // the name of the host without a cable, if any
 }
 
 func start(t *testing.T, s scenario) *run {
-	r := &run{scenario: s, t: t, groups: make(map[string]string)}
+	r := &run{scenario: s, t: t, groups: make(map[string]string), compared: make(map[*side]string)}
 	r.keepalived = newSide(t, "keepalived", s.hosts)
 	t.Cleanup(func() { must(t, r.keepalived.Close()) })
-	r.vipd = newSide(t, "vipd", 3)
+	voters := 3
+	if s.pair {
+		voters = 2
+	}
+	r.vipd = newSide(t, "vipd", voters)
 	t.Cleanup(func() { must(t, r.vipd.Close()) })
 	shared := r.keepalived.Client
 	r.dir = shared.Dir
-	_, err1 := shared.WriteFile("notify", record+hangs+map[bool]string{true: "exit 1"}[s.notifyFails], 0o755)
+	_, err1 := shared.WriteFile("notify", record+saves+hangs+map[bool]string{true: "exit 1"}[s.notifyFails], 0o755)
 	_, err2 := shared.WriteFile("check", record+verdict, 0o755)
 	must(t, errors.Join(err1, err2))
 	for host := range s.hosts {
@@ -144,7 +176,7 @@ func start(t *testing.T, s scenario) *run {
 		sources = append(sources, keepalived.Host{Config: in})
 	}
 	o := keepalived.Options{Read: keepalived.Files}
-	if s.hosts == 2 {
+	if s.hosts < voters {
 		o.Witness = hostAddress(2)
 		r.allow(quorum, "vipd gets a witness")
 	}
@@ -217,6 +249,7 @@ func (r *run) compare(step string) error {
 	network := r.vipd.network(r.t)
 	r.t.Logf("after %s: %v", step, network)
 	err := r.checkForExtraCalls(step, r.started && r.ignores == nil && !r.expectsCalls && maps.Equal(network, r.network)) // passingStates
+	err = errors.Join(err, r.compareOrder(step, network), r.compareEnvironments(step))
 	r.started, r.network = true, network
 	r.expectsCalls = false
 	return errors.Join(err, r.checkForFailback(step))

@@ -24,6 +24,8 @@ type scenario struct {
 	legacy      legacy
 	globals     []string // further lines of global_defs
 	crash       bool     // the master of the first instance crashes after the steps, and returns
+	cable       bool     // that master loses its carrier after the steps, and gets it back
+	pair        bool     // vipd gets no witness for two hosts
 	hang        string   // a check that then changes on that master while its notify scripts hang; "" if none
 	notifyFails bool     // the notify scripts exit with 1
 }
@@ -56,7 +58,8 @@ type instance struct {
 	priorities []int // of each host
 	master     int   // the host with state MASTER, or -1
 	preempt    bool
-	routed     bool // it has a route and a rule
+	routed     bool   // it has a route and a rule
+	gateway    string // a further line of virtual_ipaddress, in a subnet in which the hosts have no address; may be empty
 }
 
 func (in instance) vip() string { return fmt.Sprintf("10.11.12.%d", 200+in.id) }
@@ -123,7 +126,31 @@ func generate(seed uint64) scenario {
 	}
 	s.addForms(r)
 	s.addFailures(r)
+	s.addSurroundings(r)
 	return s
+}
+
+// addSurroundings adds what scripts and other programs notice besides the VIP's host.
+func (s *scenario) addSurroundings(r *rand.Rand) {
+	if r.IntN(2) == 0 {
+		s.globals = append(s.globals, pick(r, "umask 022", "umask 63", "umask 0x17", "umask IWGRP | IROTH|IWOTH"))
+	}
+	for i := range s.instances {
+		if r.IntN(2) == 0 {
+			s.instances[i].gateway = fmt.Sprintf("10.30.%d.%d%s", r.IntN(2), i+1, pick(r, "/24", "/24", "/24 label eth0:gw", "/25", ""))
+		}
+	}
+	if s.crash && r.IntN(2) == 0 { // in its place, so that the scenario takes no longer
+		s.crash = false
+		s.cable = true
+	}
+}
+
+// pulledCable returns a scenario with nothing but notify scripts and a master that loses its carrier.
+func pulledCable(hosts int, pair bool) scenario {
+	scripts := owner{name: "VI_0", notifies: []string{"notify_master", "notify_backup", "notify_fault"}}
+	in := instance{owner: scripts, priorities: []int{197, 114, 31}[:hosts], master: -1}
+	return scenario{hosts: hosts, pair: pair, instances: []instance{in}, cable: true}
 }
 
 // addForms adds scripts that depend on keepalived, and keywords that are converted into something else.
@@ -303,6 +330,9 @@ func (s scenario) files(host int, dir string) map[string]string {
 			fmt.Fprintf(&body, " }\n virtual_ipaddress { %s/24 }\n track_script { legacy }\n", in.vip())
 		} else {
 			fmt.Fprintf(&body, " }\n virtual_ipaddress { %s }\n", in.vip())
+		}
+		if in.gateway != "" {
+			fmt.Fprintf(&body, " virtual_ipaddress_excluded {\n  %s\n }\n", in.gateway)
 		}
 		if !in.preempt {
 			body.WriteString(" nopreempt\n")
