@@ -13,9 +13,10 @@ type Event struct {
 	Term uint64
 	// Reason is a human-readable reason for the change.
 	Reason string
-	// Leader returns the name of the host that now holds the addresses, or "" if no holder is known. It is called for
-	// each script, since some start long after their event. It may be nil.
-	Leader func() string
+	// Leader is the name of the host that now holds the addresses; empty if no holder is known.
+	Leader string
+	// Holders, if not nil, supplies Leader when a script starts, which can be long after its event.
+	Holders Holders
 	// OldHolder is the name of the previous holder that must be fenced; empty if
 	// there is none.
 	OldHolder string
@@ -26,4 +27,19 @@ type Event struct {
 	Kind, JSON string
 	// Agent is the call, if the script is a fence agent. The Runner sets it.
 	Agent *fence.Call
+}
+
+// Holders knows who holds the addresses.
+type Holders interface {
+	// Holder returns the present value of Event.Leader.
+	Holder() string
+}
+
+// now returns e as a script that starts now gets it.
+func (e Event) now() Event {
+	if e.Holders != nil {
+		e.Leader = e.Holders.Holder()
+		e.Holders = nil
+	}
+	return e
 }

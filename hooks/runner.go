@@ -243,7 +243,7 @@ func (r *Runner) runToEnd(ctx context.Context, s Script, e Event) error {
 // runAndTally runs a script until it exits or ctx is done, and records the outcome.
 func (r *Runner) runAndTally(ctx context.Context, s Script, e Event) error {
 	began := time.Now()
-	err := r.call(ctx, s, e)
+	err := r.call(ctx, s, e.now())
 	r.tallies.add(s.Name, time.Since(began), err)
 	if err == nil {
 		return nil
@@ -313,10 +313,6 @@ func (r *Runner) execute(ctx context.Context, s Script, e Event) error {
 
 // env returns the VIPD_ variables of a script's environment.
 func (r *Runner) env(e Event) []string {
-	leader := ""
-	if e.Leader != nil {
-		leader = e.Leader()
-	}
 	env := []string{
 		"VIPD_STATE=" + e.State,
 		"VIPD_PREVIOUS=" + e.Previous,
@@ -324,7 +320,7 @@ func (r *Runner) env(e Event) []string {
 		"VIPD_REASON=" + truncateReason(e.Reason),
 		"VIPD_ADDRESSES=" + strings.Join(r.config().Addresses, " "),
 		"VIPD_INTERFACE=" + r.config().Interface,
-		"VIPD_LEADER=" + leader,
+		"VIPD_LEADER=" + e.Leader,
 		"VIPD_OLD_HOLDER=" + e.OldHolder,
 		"VIPD_OLD_ADDRESS=" + e.OldAddress,
 	}

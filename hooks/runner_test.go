@@ -61,7 +61,7 @@ func TestScriptIsToldAllAndNothingElse(t *testing.T) {
 	script := "#!/bin/sh\n(for a in \"$@\"; do echo \"$a\"; done; pwd; tr '\\0' '\\n' </proc/$$/environ) >" + got + "\n"
 	r := runner(t, script)
 	r.cfg.Notify = append(r.cfg.Notify, "own argument")
-	event := Event{State: "MASTER", Previous: "BACKUP", Term: 7, Reason: "vm1 is\nsilent", Leader: func() string { return "vm2" }}
+	event := Event{State: "MASTER", Previous: "BACKUP", Term: 7, Reason: "vm1 is\nsilent", Leader: "vm2"}
 	if err := r.Notify(t.Context(), event); err != nil {
 		t.Fatal(err)
 	}

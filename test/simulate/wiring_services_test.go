@@ -163,7 +163,7 @@ func TestRemovedDefaultGroupStopsItsService(t *testing.T) {
 			r.t.Errorf("only the units of web should run; warnings: %s", warnings)
 		}
 		time.Sleep(time.Second)
-		want := hooks.Event{State: "STOP", Previous: "MASTER", Term: term, Leader: "vm1", Reason: "the group has left the configuration"}
+		want := hooks.Event{State: "STOP", Previous: "MASTER", Term: term, Reason: "the group has left the configuration"}
 		if all := r.callsThat(func(hooks.Event) bool { return true }); all[len(all)-1] != want {
 			r.t.Errorf("the hooks get %+v", all)
 		}

@@ -3,7 +3,7 @@ package reload
 import (
 	"context"
 	"fmt"
-	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -62,7 +62,6 @@ func TestRemovalStopsTheServiceOfAnAgentThatHasEnded(t *testing.T) {
 				s := r.serviceOfEndedAgent(&units, c.hooked, c.keys)
 				var got, want []hooks.Event
 				s.Scripts.RunInstead(func(_ context.Context, e hooks.Event) error {
-					e.Leader = nil // functions cannot be compared
 					got = append(got, e)
 					return c.hookErr
 				})
@@ -78,7 +77,7 @@ func TestRemovalStopsTheServiceOfAnAgentThatHasEnded(t *testing.T) {
 					})
 				}
 				err := s.Remove(r.Context(), r.File())
-				if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) || !reflect.DeepEqual(got, want) {
+				if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) || !slices.Equal(got, want) {
 					r.Errorf("got %v, and the hooks get %+v", err, got)
 				}
 				if c.last != agent.Stop && units.Peek("app.service").Running() {

@@ -147,8 +147,9 @@ func (g *Supervisor) runFence(ctx context.Context, o dirty.Order) error {
 	if a, err := netip.ParseAddrPort(address); err == nil {
 		address = a.Addr().String()
 	}
-	leader := func() string { return g.Node.Outline().Leader.Name } // it may hold only after the fence
-	err := g.Scripts.Fence(ctx, hooks.Event{Term: o.Term, Reason: o.Reason, Leader: leader, OldHolder: o.Host.Name, OldAddress: address})
+	err := g.Scripts.Fence(ctx, hooks.Event{
+		Term: o.Term, Reason: o.Reason, Leader: g.Node.Status().Leader.Name, OldHolder: o.Host.Name, OldAddress: address,
+	})
 	if err != nil {
 		g.Host.Devices.Doubt()
 		return err

@@ -3,7 +3,7 @@ package supervisor
 import (
 	"context"
 	"errors"
-	"reflect"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -107,15 +107,9 @@ func TestFenceScriptGetsTheOrderWithoutThePeerPort(t *testing.T) {
 			host := vm2
 			host.Address = address
 			r.must(r.Device(host).Off(r.t.Context(), dirty.Order{Host: host, Term: 7, Reason: "it is silent"}))
-			if len(r.calls) != 1 {
-				r.t.Fatalf("got the calls %+v, want one", r.calls)
-			}
-			got := r.calls[0]
-			leader := got.Leader()
-			got.Leader = nil
-			want := hooks.Event{State: "FENCE", Term: 7, Reason: "it is silent", OldHolder: "vm2", OldAddress: ip}
-			if !reflect.DeepEqual(got, want) || leader != "vm1" {
-				r.t.Errorf("got %+v with the leader %q, want %+v with vm1", got, leader, want)
+			want := []hooks.Event{{State: "FENCE", Term: 7, Reason: "it is silent", Leader: "vm1", OldHolder: "vm2", OldAddress: ip}}
+			if !slices.Equal(r.calls, want) {
+				r.t.Errorf("got %+v, want %+v", r.calls, want)
 			}
 		}
 	})

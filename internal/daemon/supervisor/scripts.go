@@ -65,7 +65,7 @@ func (x *Hooks) Run(ctx context.Context, role, previous agent.Role, term uint64,
 	}
 	x.notifying.Lock()
 	defer x.notifying.Unlock()
-	e := hooks.Event{State: string(role), Previous: string(previous), Term: term, Reason: reason, Leader: x.g.Holder}
+	e := hooks.Event{State: string(role), Previous: string(previous), Term: term, Reason: reason, Holders: x.g}
 	err := x.notifyAndTrace(ctx, e)
 	// After the stop, no status will report the script.
 	if _, goesOn := x.g.Scripts.Detached()[string(agent.Master)]; goesOn && role == agent.Stop {
@@ -107,7 +107,7 @@ func (x *Hooks) stopAfterAgent(ctx context.Context, reason string) (ofHooks, ofU
 	if x.last == string(agent.Stop) { // the daemon is shutting down
 		return cmp.Or(x.lastErr, missing), nil
 	}
-	e := hooks.Event{State: string(agent.Stop), Previous: x.last, Term: x.g.Agent.State().Lease.Term, Reason: reason, Leader: x.g.Holder}
+	e := hooks.Event{State: string(agent.Stop), Previous: x.last, Term: x.g.Agent.State().Lease.Term, Reason: reason, Holders: x.g}
 	if err := x.notify(ctx, e); err != nil && !errors.Is(err, dirty.ErrNoHook) {
 		ofHooks = fmt.Errorf("the STOP hook failed, so the service may still run on this host: %w", err)
 	}
@@ -131,7 +131,7 @@ func (g *Supervisor) HookWarnings(next *config.Config) []diag.Diagnostic {
 // Prepare runs the prepare script, which warms the service up.
 func (x *Hooks) Prepare(ctx context.Context, reason string) error {
 	x.g.Units.Allow()
-	return x.g.Scripts.Prepare(ctx, hooks.Event{Term: x.g.Node.Outline().Term, Reason: reason, Leader: x.g.Holder})
+	return x.g.Scripts.Prepare(ctx, hooks.Event{Term: x.g.Node.Outline().Term, Reason: reason, Holders: x.g})
 }
 
 // Holder returns the value of VIPD_LEADER.
