@@ -32,8 +32,7 @@ func readDrill(r *reader, v value, c *Config) {
 	}
 }
 
-// ExplicitDrillProbe returns DrillProbe.
-func (c *Config) ExplicitDrillProbe() string { return c.DrillProbe }
+
 
 // vipURL returns a tcp:// URL for port on the first VIP.
 func (c *Config) vipURL(port uint16) string {

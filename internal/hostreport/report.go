@@ -129,8 +129,8 @@ type Segment struct {
 	Proxied bool `json:"proxied,omitempty"`
 }
 
-// SelfCheck is what a host sees on itself without trying a start. It is only reported: unlike [Report.Problems], it
-// does not change how the election ranks the host. What concerns the whole host is in the default group's [Part].
+// SelfCheck is what a host sees on itself without trying a start. A finding with the effect [NoService] lowers the
+// host's rank. What concerns the whole host is in the default group's [Part].
 type SelfCheck struct {
 	// Findings have the effect [NoService], [Doubt] or [Notice], and name the groups that they concern.
 	Findings []Problem `json:"findings,omitempty"`

@@ -77,7 +77,7 @@ func NoService(s cluster.Status, group string, k Knowledge) string {
 		self = s.Members[i]
 	}
 	v := newView(s, group, k)
-	found := v.failures(self)
+	found := slices.Concat(v.failures(self), v.foreseenFailures(self))
 	// The answer keeps this host from preempting. With weighted checks that is the failover, which a mere forecast
 	// must not prevent.
 	if v.isOnlyRelief(self) {

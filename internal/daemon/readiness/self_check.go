@@ -8,8 +8,8 @@ import (
 	"github.com/vipd/vipd/internal/hostreport"
 )
 
-// The rules in this file read what the hosts have seen on themselves; see [hostreport.SelfCheck]. They feed the verdict
-// and the warnings, and never [NoService], by which the election ranks a host.
+// The rules in this file read what the hosts have seen on themselves; see [hostreport.SelfCheck]. They feed the verdict,
+// the warnings, and [NoService], by which the election ranks a host.
 
 // findings returns a member's findings for this group that have the given effect.
 func (v view) findings(m cluster.MemberStatus, effect hostreport.Effect) (found []diag.Diagnostic) {

@@ -19,7 +19,7 @@ func (s *scene) dropsRouted(holder, standby hostreport.Evidence) {
 	}
 }
 
-func TestSelfCheckChangesTheVerdictAndNeverTheRank(t *testing.T) {
+func TestSelfCheckChangesTheVerdictAndTheRank(t *testing.T) {
 	taken := diag.PortTaken("a host", "app.service", netip.MustParseAddrPort("0.0.0.0:80"))
 	disabled := diag.DaemonDisabled("a host", "vipd.service")
 	for name, c := range map[string]struct {
@@ -45,7 +45,7 @@ func TestSelfCheckChangesTheVerdictAndNeverTheRank(t *testing.T) {
 			t.Errorf("%s: %+v", name, v)
 		}
 		s.ID = "vm2"
-		if why := NoService(s.Status, "", s.Knowledge); why != "" {
+		if why := NoService(s.Status, "", s.Knowledge); (why != "") != (c.state == NotReady) {
 			t.Errorf("%s: the election is told that %s", name, why)
 		}
 	}
