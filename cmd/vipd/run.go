@@ -58,7 +58,7 @@ the configuration.`,
 				return final(err)
 			}
 			raiseProcessors(len(cfg.Groups), process.HasRecord())
-			collectRarely(len(cfg.Groups), process.HasRecord())
+			go collectWhenCalm(c.Context(), len(cfg.Groups), "/proc/loadavg")
 			process.Shield = caught().shield
 			level := zap.NewAtomicLevelAt(cfg.Log.Level)
 			json := new(atomic.Bool)

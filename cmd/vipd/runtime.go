@@ -3,7 +3,6 @@ package main
 import (
 	"os"
 	"runtime"
-	"runtime/debug"
 	"time"
 
 	"go.uber.org/zap"
@@ -27,26 +26,6 @@ func raiseProcessors(groups int, restarted bool) {
 	}
 }
 
-const (
-	// manyGroups is the number of named groups from which a garbage collection can cost a lease. Each collection stops
-	// all processors twice, and on a busy host each stop waits until the kernel has run every one of their threads.
-	manyGroups = 4
-	// manyGroupsPercent is the collector's setting then.
-	manyGroupsPercent = 400
-)
-
-// collectRarely trades memory for fewer collections during a failover of many groups.
-func collectRarely(groups int, restarted bool) {
-	switch {
-	case groups < manyGroups || os.Getenv("GOGC") != "":
-	case restarted:
-		// [pauseCollector] restores the earlier setting after resumeTime, and would overwrite a change before then.
-		time.AfterFunc(2*resumeTime, func() { debug.SetGCPercent(manyGroupsPercent) })
-	default:
-		debug.SetGCPercent(manyGroupsPercent)
-	}
-}
-
 // lockProgram keeps the daemon's code in memory. It does not block. The locking reads the program's whole file, and so
 // begins only after the start.
 func lockProgram(log *zap.Logger) {
@@ -60,8 +39,4 @@ func lockProgram(log *zap.Logger) {
 // resumeTime covers the start after `vipd restart`, in which the heap grows while the inherited leases run out.
 const resumeTime = time.Second / 2
 
-// pauseCollector turns the garbage collector off for resumeTime. It does not block.
-func pauseCollector() {
-	percent := debug.SetGCPercent(-1)
-	time.AfterFunc(resumeTime, func() { debug.SetGCPercent(percent) })
-}
+

@@ -2,8 +2,6 @@ package main
 
 import (
 	"runtime"
-	"runtime/debug"
-	"runtime/metrics"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,20 +33,4 @@ func TestProcessorsOfTheGroupsAreAddedAfterTheStartOfARestart(t *testing.T) {
 	})
 }
 
-func TestGarbageCollectionResumesAfterARestart(t *testing.T) {
-	defer debug.SetGCPercent(debug.SetGCPercent(150))
-	percent := func() uint64 {
-		sample := []metrics.Sample{{Name: "/gc/gogc:percent"}}
-		metrics.Read(sample)
-		return sample[0].Value.Uint64()
-	}
-	synctest.Test(t, func(t *testing.T) {
-		pauseCollector()
-		if time.Sleep(resumeTime / 2); percent() == 150 {
-			t.Error("the collector is not paused")
-		}
-		if time.Sleep(resumeTime); percent() != 150 {
-			t.Errorf("GOGC stays at %d", percent())
-		}
-	})
-}
+

@@ -107,3 +107,8 @@ func usageOf(d *lab.Daemon) (usage, error) {
 
 // cpuClock is clock_getcpuclockid(3).
 func cpuClock(pid int32) int32 { return ^pid<<3 | 2 }
+
+func idleTargets(r *results) []target {
+	limit := 2 * r.of(plain, idleMemory).max()
+	return []target{atMost("resident memory, MiB: "+twentyGroups, r.of(twentyGroups, idleMemory), idleSamples, samples.max, limit, 0)}
+}
