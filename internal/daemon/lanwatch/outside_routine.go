@@ -28,13 +28,14 @@ const (
 
 // routine is the part of a [record] that schedules the regular test.
 type routine struct {
-	asked     time.Time // when anybody last wanted to know about the target
-	queued    time.Time // when [Outside.Test] last found the target due, and could not send
-	due       time.Time // when the next routine knock should be sent
-	isMinor   bool      // see [Place]
-	isHurried bool      // the last result may be outdated, so the next knock does not wait for its interval
-	isRested  bool      // the last knock has been followed by restInterval
-	isUnsent  bool      // the last knock could not be sent
+	asked       time.Time // when anybody last wanted to know about the target
+	queued      time.Time // when [Outside.Test] last found the target due, and could not send
+	due         time.Time // when the next routine knock should be sent
+	isMinor     bool      // see [Place]
+	hasAnswered bool      // see [Order]
+	isHurried   bool      // the last result may be outdated, so the next knock does not wait for its interval
+	isRested    bool      // the last knock has been followed by restInterval
+	isUnsent    bool      // the last knock could not be sent
 }
 
 // Place says which of a service's ports a target has. The first is the main one, and the others are minor.
@@ -45,11 +46,12 @@ func (p Place) isMinor() bool { return p.Index > 0 }
 // Order asks for the regular test of a target.
 type Order struct {
 	Target
-	Place   Place
-	From    netip.Addr // see [lan.Knock]
-	MayRest bool       // nothing would be reported if the target stayed closed
-	Hurry   bool       // something has changed, so the last result may be outdated
-	Yields  bool       // no knock is sent this time, since another target needs the budget
+	Place       Place
+	From        netip.Addr // see [lan.Knock]
+	MayRest     bool       // nothing would be reported if the target stayed closed
+	Hurry       bool       // something has changed, so the last result may be outdated
+	HasAnswered bool       // the port has, if only under another holder
+	Yields      bool       // no knock is sent this time, since another target needs the budget
 	// Responds reports whether the host answers on the peer port. If not, its silence is not a firewall's.
 	Responds func() bool
 }
@@ -69,6 +71,7 @@ func (o *Outside) Test(order Order) Result {
 	r := o.recordOf(t)
 	r.isHurried = r.isHurried || order.Hurry || (r.isRested && !order.MayRest)
 	r.isMinor = order.Place.isMinor()
+	r.hasAnswered = order.HasAnswered
 	o.schedule(order, r)
 	switch idle := time.Since(r.tried); {
 	case order.Yields:
@@ -118,8 +121,9 @@ func (o *Outside) knock(order Order, r *record) {
 // isUrgent reports whether a target lacks a result that can be relied on. A minor port that has never worked can wait:
 // firewalls close many of those, and the main port needs the budget.
 func (o *Outside) isUrgent(t Target, r *record) bool {
-	isUnsure := r.tried.IsZero() || (r.failures > 0 && !o.isClosed(t, r))
-	return r.isHurried || (isUnsure && (r.hasWorked || !r.isMinor))
+	isFirst := r.tried.IsZero() && !r.isMinor
+	needsConfirmation := r.failures > 0 && !o.isClosed(t, r) && (!r.isMinor || r.hasWorked || r.hasAnswered)
+	return r.isHurried || isFirst || needsConfirmation
 }
 
 // isClosed reports whether enough knocks have failed. One is enough at an address that has never worked, if the same

@@ -141,6 +141,7 @@ func (p *portTest) knock(ctx context.Context, r *portRound) (isPending bool) {
 					order.Hurry = hurryAtVIP
 				}
 				order.Place = r.place
+				order.HasAnswered = p.hasAnswered
 				order.Responds = func() bool { return p.cfg.Responds(ctx, m.ID) }
 				result := p.cfg.Outside.Test(order)
 				mu.Lock()

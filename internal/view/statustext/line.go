@@ -13,7 +13,8 @@ import (
 // The limits of [Line], in characters. It has to fit into an alert.
 const (
 	lineLength    = 400
-	problemLength = 200 // of one diagnostic's text
+	firstLength   = 300 // of the first diagnostic's text
+	problemLength = 200 // of each other's
 	shortCause    = 20  // a cause of up to this length is repeated
 )
 
@@ -30,9 +31,11 @@ func Line(s control.Status) string {
 		return display.Plain(line + "; all is well")
 	}
 	said := ""
+	room := firstLength
 	for i, d := range all {
 		text := diag.WithoutHints(d.Text)
-		d.Text = display.Abridge(withoutCause(text, said), problemLength)
+		d.Text = display.Abridge(withoutCause(text, said), room)
+		room = problemLength
 		said = said + text + "\n"
 		if i > 0 || utf8.RuneCountInString(line+"; "+d.String()) > lineLength {
 			d.Hint = ""
