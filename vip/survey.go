@@ -73,14 +73,17 @@ func InSubnet(a Address) bool {
 	return (isLinkLocal(ip) && indexOf(a.Interface) != 0) || slices.ContainsFunc(PrefixesOn(a.Interface), func(p netip.Prefix) bool { return p.Contains(ip) })
 }
 
-// PrefixesOn lists the addresses of an interface, without the VIPs that vipd has bound for their subnets; none if it is missing or cannot be read.
+// PrefixesOn lists the addresses of an interface; none if it is missing or cannot be read. A VIP is listed as a host
+// address, since its subnet is none of the host's own.
 func PrefixesOn(name string) (prefixes []netip.Prefix) {
 	if index := indexOf(name); index != 0 {
 		own, _ := netstate.Addresses(0, index, nil)
 		for _, addr := range own {
-			if p := prefixOf(addr); p.IsSingleIP() || !lan.MayBeVIP(addr) {
-				prefixes = append(prefixes, p)
+			p := prefixOf(addr)
+			if lan.MayBeVIP(addr) {
+				p = hostPrefix(p)
 			}
+			prefixes = append(prefixes, p)
 		}
 	}
 	return prefixes
