@@ -35,7 +35,7 @@ func TestAKnownMachineIsAskedAtItsHardwareAddress(t *testing.T) {
 				frame = wire.hear()
 			}
 			if got := net.HardwareAddr(frame[:6]).String(); got != want {
-				t.Errorf("with %s in the cache: a request went to %s, want %s", c.cached, got, want)
+				t.Fatalf("with %s in the cache: a request went to %s, want %s", c.cached, got, want)
 			}
 		}
 	}
