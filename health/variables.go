@@ -119,7 +119,7 @@ func isUnchanged(before, now fs.FileInfo) bool {
 }
 
 func mentionsInFile(path string, info fs.FileInfo) (m mentions, err error) {
-	file, err := os.Open(path) //nolint:gosec // the operator's script
+	file, err := os.Open(path)
 	if err != nil {
 		return m, err
 	}
