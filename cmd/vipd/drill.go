@@ -68,6 +68,8 @@ func awaitDrill(ctx context.Context, daemon *control.Client, begun control.Drill
 		Message: "the member that runs the drill reported no result", Advice: "`vipd status` shows the current state", Code: control.CodeFailed,
 	})
 	defer cancel()
+	ctx, end := control.BeginProgress(ctx, "the drill to end, and all members to be healthy again")
+	defer end()
 	for {
 		drills, _ := control.GetDrills.Call(ctx, daemon)
 		i := slices.IndexFunc(drills, func(d control.Drill) bool { return d.Time.Equal(begun.Time) && d.Over })

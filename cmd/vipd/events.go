@@ -40,7 +40,8 @@ With -o json, each line is a JSON object.`,
 		if err != nil {
 			return err
 		}
-		for ; ; found, _ = eventsOf(c.Context(), parts, last) { // ignore errors while the daemon restarts
+		following := control.WithoutProgress(c.Context())
+		for ; ; found, _ = eventsOf(following, parts, last) { // ignore errors while the daemon restarts
 			if err := o.showEvents(c, found); err != nil || !*follow {
 				return err
 			}

@@ -27,6 +27,8 @@ func (o *options) reloadAll(ctx context.Context, c *cobra.Command, daemon *contr
 			}
 		}
 	}
+	ctx, end := control.BeginProgress(ctx, "all hosts to validate and reload their files")
+	defer end()
 	plan, err := control.PostReloadPlan.Call(ctx, daemon, control.NoArguments{})
 	if err != nil {
 		return err

@@ -55,6 +55,7 @@ daemon or an argument is wrong.`,
 		case *check && *watch, (*check || *watch) && o.format == formatJSON:
 			return control.UsageError("choose one", "--watch, --check and -o json are mutually exclusive")
 		case *check:
+			c.SetContext(control.WithoutProgress(c.Context())) // some monitoring systems take stderr for the result
 			return o.plugin(c)
 		}
 		daemon, err := o.statusClient(c.Context())
@@ -62,7 +63,7 @@ daemon or an argument is wrong.`,
 			return err
 		}
 		if *watch {
-			return watchStatus(c.Context(), c, daemon)
+			return watchStatus(control.WithoutProgress(c.Context()), c, daemon)
 		}
 		s, err := control.GetStatus.Call(c.Context(), daemon)
 		if err != nil {

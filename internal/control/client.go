@@ -108,7 +108,9 @@ func (c *Client) doOnce(ctx context.Context, method, name string, body arguments
 	if err != nil {
 		return fmt.Errorf("ask for %s: %w", name, err)
 	}
-	response, err := c.http.Do(askForWaits(request))
+	request, end := askForWaits(request)
+	defer end()
+	response, err := c.http.Do(request)
 	if err != nil {
 		return c.explain(ctx, err)
 	}

@@ -65,8 +65,6 @@ func commandHandler[Q arguments, A any](g *accessGuard, do func(context.Context,
 		events.OperatorCommand.Info(log)
 		began := time.Now()
 		respond(w, r, commandTimeout, func(ctx context.Context) (A, error) {
-			ctx, end := tellWaits(ctx, w, r)
-			defer end()
 			a, err := do(ctx, q)
 			took := zap.Duration("took", time.Since(began))
 			if err != nil {
@@ -82,7 +80,9 @@ func commandHandler[Q arguments, A any](g *accessGuard, do func(context.Context,
 func respond[A any](w http.ResponseWriter, r *http.Request, limit time.Duration, ask func(context.Context) (A, error)) {
 	ctx, cancel := context.WithTimeout(r.Context(), limit)
 	defer cancel()
+	ctx, end := tellWaits(ctx, w, r)
 	a, err := ask(ctx)
+	end()
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(ioTimeout)) // fails without a connection
 	if err != nil {
 		writeError(w, err)

@@ -9,13 +9,17 @@ import (
 	"strings"
 )
 
-// waitingHeader in a request asks what a slow command waits for. The server then sends it in interim responses with
+// waitingHeader in a request asks what it waits for, if it is slow. The server then sends it in interim responses with
 // the status 102, percent-encoded.
 const waitingHeader = "Vipd-Waiting"
 
-// usualWait returns what the command at a path waits for, unless the daemon knows better.
-func usualWait(path string) string {
-	switch strings.TrimPrefix(path, "/v1/") {
+// usualWait returns what a request waits for, unless its handler knows better. It is "" if that is only the daemon.
+func usualWait(r *http.Request) string {
+	name := strings.TrimPrefix(r.URL.Path, "/v1/")
+	if r.Method == http.MethodGet {
+		return usualQueryWait(name)
+	}
+	switch name {
 	case "init":
 		return "the test that no other machine has the VIPs, and the first election"
 	case "join":
@@ -46,32 +50,44 @@ func usualWait(path string) string {
 	return "the cluster's leader"
 }
 
-// tellWaits begins the wait of a command, of which the client is told if it has asked. end must be called before the
+func usualQueryWait(name string) string {
+	switch name {
+	case "status", "leader", "history", "simulate", "diff":
+		return "the cluster's leader"
+	case "evidence":
+		return "the events of all members"
+	case "witness":
+		return "each member's view of the witness"
+	}
+	return ""
+}
+
+// tellWaits begins the wait of a request, of which the client is told if it has asked. end must be called before the
 // response is written.
 func tellWaits(ctx context.Context, w http.ResponseWriter, r *http.Request) (_ context.Context, end func()) {
 	if r.Header.Get(waitingHeader) != "" {
-		ctx = WithProgress(ctx, func(what string) {
+		ctx = withRelayedProgress(ctx, func(what string) {
 			w.Header().Set(waitingHeader, url.PathEscape(what))
 			w.WriteHeader(http.StatusProcessing)
 			w.Header().Del(waitingHeader)
 		})
 	}
-	return BeginProgress(ctx, usualWait(r.URL.Path))
+	return BeginProgress(ctx, usualWait(r))
 }
 
-// askForWaits returns a request whose waits go to the listener of its context, if there is one.
-func askForWaits(r *http.Request) *http.Request {
-	tell := progressOf(r.Context())
-	if tell == nil {
-		return r
+// askForWaits begins the wait for the response to r, and returns a request for which the daemon names that wait.
+func askForWaits(r *http.Request) (_ *http.Request, end func()) {
+	ctx, end := BeginProgress(r.Context(), "the daemon")
+	if reporterOf(ctx) == nil {
+		return r, end
 	}
 	r.Header.Set(waitingHeader, "?")
-	return r.WithContext(httptrace.WithClientTrace(r.Context(), &httptrace.ClientTrace{
+	return r.WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		Got1xxResponse: func(_ int, header textproto.MIMEHeader) error {
 			if what, _ := url.PathUnescape(header.Get(waitingHeader)); what != "" { // it is empty after an error
-				tell(what)
+				SetProgress(ctx, what)
 			}
 			return nil
 		},
-	}))
+	})), end
 }
