@@ -100,14 +100,11 @@ const maxQueries = 3
 // leader whose heartbeats arrive has not answered: one lost packet can delay a new
 // connection by a second. A leader that was elected meanwhile is asked too.
 func (n *Node) StatusOfAll(ctx context.Context) cluster.Status {
-	applied := func(ctx context.Context, l cluster.LeaderView) {
-		n.group.Changed.Until(ctx, func() bool { return n.group.Raft.AppliedIndex() >= l.Commit })
-	}
 	s := n.Status()
 	asked := make(map[string]int) // by leader
 	for range maxQueries {
 		asked[s.Leader.ID]++
-		s = n.completeStatus(ctx, n.askTimeout(), applied)
+		s = n.completeStatus(ctx, n.askTimeout(), n.catchUp)
 		if !s.Unanswered() || asked[s.Leader.ID] == 2 {
 			break
 		}
@@ -120,7 +117,7 @@ func (n *Node) StatusOfAll(ctx context.Context) cluster.Status {
 // for at most T or one second, whichever is shorter. Without a response, those
 // fields stay unknown.
 func (n *Node) Ask(ctx context.Context) cluster.Status {
-	return n.completeStatus(ctx, n.askTimeout(), noWait)
+	return n.completeStatus(ctx, n.askTimeout(), n.peers.AskLeader)
 }
 
 // slowAnswerTimeout is how long AskPatiently waits for the second answer.
@@ -133,27 +130,39 @@ func (n *Node) AskPatiently(ctx context.Context) cluster.Status {
 	if s := n.Ask(ctx); !s.Unanswered() {
 		return s
 	}
-	return n.completeStatus(ctx, slowAnswerTimeout, noWait)
+	return n.completeStatus(ctx, slowAnswerTimeout, n.peers.AskLeader)
 }
 
 func (n *Node) askTimeout() time.Duration { return min(n.group.Detect(), group.BriefTimeout) }
 
-func noWait(context.Context, cluster.LeaderView) {}
+// catchUp asks the leader, and waits until this host has applied what that has committed, or ctx is done.
+func (n *Node) catchUp(ctx context.Context) (cluster.LeaderView, error) {
+	l, err := rpc.LeadCall.CallLeader(ctx, n.peers, rpc.LeadQuery{Applied: n.group.Raft.AppliedIndex()})
+	hasCaughtUp := func() bool { return n.group.Raft.AppliedIndex() >= l.Commit }
+	for err == nil && ctx.Err() == nil && !hasCaughtUp() {
+		briefly, cancel := context.WithTimeout(ctx, catchUpPoll)
+		n.group.Changed.Until(briefly, hasCaughtUp)
+		cancel()
+	}
+	return l, err
+}
 
-// completeStatus returns the status with the leader's answer, if that comes within the timeout. It calls wait with the
-// answer before it reads this host's part.
-func (n *Node) completeStatus(ctx context.Context, timeout time.Duration, wait func(context.Context, cluster.LeaderView)) cluster.Status {
+// catchUpPoll is how soon catchUp notices a barrier or a new leader's first entry, which signal no change.
+const catchUpPoll = 10 * time.Millisecond
+
+// completeStatus returns the status with the leader's answer, if ask gets that within the timeout. It reads this host's
+// part afterwards.
+func (n *Node) completeStatus(ctx context.Context, timeout time.Duration, ask func(context.Context) (cluster.LeaderView, error)) cluster.Status {
 	s := n.Status()
 	if s.Leading || s.Leader.ID == "" {
 		return s
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	l, err := n.peers.AskLeader(ctx)
+	l, err := ask(ctx)
 	if err != nil {
 		return n.Status() // the leader may have been lost meanwhile
 	}
-	wait(ctx, l)
 	s = n.Status()
 	if s.Leading {
 		return s
@@ -176,11 +185,16 @@ func (n *Node) ownHolding() cluster.Holding {
 }
 
 // answerLead serves a member's query for the leader-only state.
-func (n *Node) answerLead(ctx context.Context, _ rpc.None) (cluster.LeaderView, error) {
+func (n *Node) answerLead(ctx context.Context, q rpc.LeadQuery) (cluster.LeaderView, error) {
+	term := n.group.Raft.CurrentTerm()
+	commit := n.group.Raft.CommitIndex()
+	if server, _, known := n.group.Find(rpc.CallerOf(ctx).ID); known && q.Applied > 0 && q.Applied < commit {
+		go n.group.Guard.TellCommit(server.ID, server.Address, term, commit) // a slow disk there must not delay the answer
+	}
 	caller, _ := n.group.Machine.State().Member(rpc.CallerOf(ctx).ID)
 	return cluster.LeaderView{
 		Caller: caller,
-		ID:     n.group.Self, Term: n.group.Raft.CurrentTerm(), Holding: n.ownHolding(), Contacts: n.contacts(), Commit: n.group.Raft.CommitIndex(),
+		ID:     n.group.Self, Term: term, Holding: n.ownHolding(), Contacts: n.contacts(), Commit: commit,
 		Unheard: n.unheard(),
 	}, nil
 }

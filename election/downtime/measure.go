@@ -74,7 +74,7 @@ func (w *Tracker) measureAfter(ctx context.Context) bool {
 		return false
 	}
 	end := w.group.AwaitTurn(ctx)
-	l, err := rpc.LeadCall.CallLeader(ctx, w.peers, rpc.None{})
+	l, err := rpc.LeadCall.CallLeader(ctx, w.peers, rpc.LeadQuery{})
 	end()
 	if err != nil || !l.Holding.Held || l.Term <= last.term {
 		return false

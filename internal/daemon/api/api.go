@@ -177,7 +177,7 @@ func (g *GroupServer) Events(_ context.Context, after uint64) (control.EventLine
 
 // Simulate predicts which member would hold in a what-if scenario.
 func (g *GroupServer) Simulate(ctx context.Context, suppose control.Suppose) (control.Forecast, error) {
-	s := g.withSilentMembers(g.awaitAnswers(ctx))
+	s := g.Node.WithSilentMembers(g.awaitAnswers(ctx))
 	if s.Cluster == "" || s.Removed {
 		return control.Forecast{}, feature.WithExitCode(s.NoLeader())
 	}

@@ -15,11 +15,12 @@ import (
 // into it, newest first. All views take their figures from here. s is this host's status.
 func (g *GroupServer) review(s cluster.Status, r cluster.Record, now time.Time) (h control.History) {
 	failures := g.Node.Holders.Outages()
+	redact := g.redactor()
 	periods, sum := g.Node.Tenures.Ledger().AsSeen(s, now).Review(failures, r.Since, now)
 	h.Availability = control.Available(r.Since, heldUntil(s, now), publicSum(r.Sum)).
 		WithDowntime(now, control.Millis(sum.Planned), control.Millis(sum.Unplanned), control.Millis(sum.Longest))
 	for _, p := range slices.Backward(periods) {
-		g.redactor().Texts(&p.Reason, &p.Failure)
+		redact.Texts(&p.Reason, &p.Failure)
 		h.Downtime = append(h.Downtime, control.Downtime{
 			Time: p.Began, Lasted: control.Millis(p.Ended.Sub(p.Began)), Planned: control.Millis(p.Planned), Open: p.Open,
 			Measured: string(p.Measured), Host: p.Host, Reason: p.Reason, Failure: p.Failure, FromTerm: p.After, ToTerm: p.Term,
@@ -30,7 +31,7 @@ func (g *GroupServer) review(s cluster.Status, r cluster.Record, now time.Time) 
 		if ended.Before(r.Since) {
 			break
 		}
-		g.redactor().Texts(&o.Reason)
+		redact.Texts(&o.Reason)
 		h.Outages = append(h.Outages, control.Outage{
 			Time: o.Began, Lasted: control.Millis(max(0, ended.Sub(o.Began))), Open: o.Ended.IsZero(), Host: o.Host, Reason: o.Reason,
 		})

@@ -37,6 +37,8 @@ func (g *GroupServer) Evidence(ctx context.Context, p control.Period) (control.E
 
 // memberEvents fetches one member's events.
 func (g *GroupServer) memberEvents(ctx context.Context, m cluster.MemberStatus, p control.Period, names *strings.Replacer) control.Account {
+	ctx, cancel := g.Node.UnlessAbsent(ctx, m.ID)
+	defer cancel()
 	seen, err := g.Node.EventsOf(ctx, m.ID, p.From, p.To)
 	if err != nil {
 		return control.Account{Name: m.Name, Missing: hint.Text(err)}

@@ -33,7 +33,9 @@ const groupsTimeout = 2 * time.Second
 // Status returns the group's status. The default group's includes those of all
 // named groups, which are queried concurrently.
 func (g *GroupServer) Status(ctx context.Context) (control.Status, error) {
+	_, end := control.BeginProgress(ctx, "the witness's store")
 	g.Node.Witness.Probe(ctx) // all groups use the same store
+	end()
 	if !g.isDefault() {
 		status := g.describe(g.awaitAnswers(ctx))
 		status.Active = g.Active()
@@ -91,7 +93,7 @@ func (g *GroupServer) describe(s cluster.Status) control.Status {
 
 // describeNow is describe without the history.
 func (g *GroupServer) describeNow(s cluster.Status) control.Status {
-	s = g.withSilentMembers(s)
+	s = g.Node.WithSilentMembers(s)
 	status := control.Status{
 		Time: time.Now(), Instance: g.Settings().Name, Group: g.Settings().Group, Node: g.nodeStatus(s), Cluster: publicCluster(s), Holder: publicHolder(s),
 		Lease: publicLease(s), Trust: control.Trust(g.Node.PKI.Trust()),

@@ -36,6 +36,8 @@ func (g *GroupServer) Witness(ctx context.Context) ([]control.WitnessView, error
 }
 
 func (g *GroupServer) witnessView(ctx context.Context, of cluster.Member) control.WitnessView {
+	ctx, cancel := g.Node.UnlessAbsent(ctx, of.ID)
+	defer cancel()
 	w, err := g.Node.Witness.WitnessOf(ctx, of.ID)
 	if err != nil {
 		return control.WitnessView{Name: of.Name, Missing: hint.Text(err)}

@@ -42,6 +42,10 @@ func (h *Reloader) ReloadMember(ctx context.Context, r control.MemberReload) (co
 	}
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
+	if order.DryRun {
+		ctx, cancel = h.Cluster.UnlessAbsent(ctx, hosts[i].ID)
+		defer cancel()
+	}
 	return reloadCall.CallMember(ctx, h.Cluster.Peers(), hosts[i].ID, order)
 }
 
