@@ -10,9 +10,11 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/internal/config"
@@ -45,8 +47,11 @@ your scripts is included, so review the archive before you publish it.`,
 			}
 			name := fmt.Sprintf("vipd-report-%s-%s", b.cfg.Node.Name, b.now.Format("20060102-150405"))
 			file := cmp.Or(strings.Join(args, ""), name+".tar.gz")
-			parts := b.parts(c.Context())
-			if err := writeBundle(file, name, parts, b.now); err != nil {
+			ctx, end := control.BeginProgress(c.Context(), "the status, the log and the events of all members")
+			parts := b.parts(ctx)
+			err = writeBundle(file, name, parts, b.now)
+			end()
+			if err != nil {
 				return fmt.Errorf("write the report: %w", err)
 			}
 			names := make([]string, len(parts))
@@ -128,27 +133,37 @@ func (b bundle) parts(ctx context.Context) []part {
 			return redact.Options(b.cfg.RedactFenceLog(log)), err
 		}})
 	withoutSecrets := b.cfg.Redact()
-	var parts []part
-	for _, p := range sources {
-		text, err := p.make(ctx)
-		if err != nil {
-			text = "not available: " + hint.Text(err)
-		}
-		text = redact.Tokens(withoutSecrets(text)) // first, since an escaped secret would not be recognized
-		parts = append(parts, part{p.name, display.EscapeJSON(text) + "\n"})
+	parts := make([]part, len(sources))
+	var collecting errgroup.Group
+	collecting.SetLimit(concurrentParts)
+	for i, p := range sources {
+		collecting.Go(func() error {
+			text, err := p.make(ctx)
+			if err != nil {
+				text = "not available: " + hint.Text(err)
+			}
+			text = redact.Tokens(withoutSecrets(text)) // first, since an escaped secret would not be recognized
+			parts[i] = part{p.name, display.EscapeJSON(text) + "\n"}
+			return nil
+		})
 	}
+	_ = collecting.Wait() // a failure is the text of its part
 	return parts
 }
+
+// concurrentParts is how many parts are collected at once. With many groups, the waits for a silent member would add up.
+const concurrentParts = 6
 
 // eventSources returns the sources for all members' events in one group: those
 // around the last move, and those of the last few minutes.
 func (b bundle) eventSources(ctx context.Context, prefix string, daemon *control.Client) []source {
-	last, unexplained := incident(ctx, daemon, "", b.now)
+	lastMove := sync.OnceValues(func() (explain.Incident, error) { return incident(ctx, daemon, "", b.now) })
 	return []source{
 		{prefix + "explain.txt", func(context.Context) (string, error) {
+			last, unexplained := lastMove()
 			return statustext.Incident(last, time.Local, display.Style{}), unexplained
 		}},
-		{prefix + "events.json", func(context.Context) (string, error) { return inJSON(last, unexplained) }},
+		{prefix + "events.json", func(context.Context) (string, error) { return inJSON(lastMove()) }},
 		{prefix + "latest.json", func(ctx context.Context) (string, error) {
 			e, err := control.GetEvidence.Call(ctx, daemon, control.Period{From: b.now.Add(-explain.Before), To: b.now})
 			return inJSON(e, err)

@@ -27,7 +27,7 @@ detect in the configuration files.`,
 		Args:    optionalArgument("one duration", "1s", "to see the present value"),
 		RunE: o.withClient(func(ctx context.Context, c *cobra.Command, daemon *control.Client, args []string) error {
 			if len(args) == 0 {
-				s, err := control.GetStatus.Call(ctx, daemon)
+				s, err := o.statusOfAnyGroup(ctx)
 				if err != nil {
 					return err
 				}

@@ -120,6 +120,23 @@ func groupsAt(socket string) []string {
 	return names
 }
 
+// statusOfAnyGroup returns a status for what all groups have in common. It prefers a named group, since the default
+// group's status includes all others, and so asks all their leaders.
+func (o *options) statusOfAnyGroup(ctx context.Context) (control.Status, error) {
+	socket, unit, err := o.daemon()
+	if err != nil {
+		return control.Status{}, err
+	}
+	groups := groupsAt(socket)
+	if i := slices.IndexFunc(groups, func(name string) bool { return exists(config.GroupSocket(socket, name)) }); i >= 0 {
+		s, err := control.GetStatus.Call(ctx, control.NewClient(config.GroupSocket(socket, groups[i]), unit))
+		if err == nil && s.Holder != nil { // a group without a holder may be forming, or behind
+			return s, nil
+		}
+	}
+	return control.GetStatus.Call(ctx, control.NewClient(socket, unit))
+}
+
 // grouped is a client for one group.
 type grouped struct {
 	*control.Client
@@ -142,8 +159,8 @@ func (o *options) parts(ctx context.Context) ([]grouped, error) {
 	if len(groupsAt(socket)) == 0 {
 		return all, nil
 	}
-	s, err := control.GetStatus.Call(ctx, top)
-	all[0].group = s.GroupName()
+	s, err := o.statusOfAnyGroup(ctx)
+	all[0].group = s.Instance
 	for _, name := range s.Active {
 		all = append(all, grouped{control.NewClient(config.GroupSocket(socket, name), unit), name})
 	}
@@ -156,6 +173,8 @@ func (o *options) inGroups(ctx context.Context, order func(*control.Client) erro
 	if err != nil {
 		return err
 	}
+	_, end := control.BeginProgress(ctx, "each group in turn")
+	defer end()
 	var failures []error
 	texts := make(map[string]bool)
 	for _, p := range all {

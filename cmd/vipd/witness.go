@@ -119,7 +119,7 @@ A degraded host cannot reach another host, and holds with the witness's vote.`,
 				return err
 			}
 			if len(views) == 0 {
-				if s, err := control.GetStatus.Call(ctx, daemon); err == nil && s.Cluster.Pair != nil {
+				if s, err := o.statusOfAnyGroup(ctx); err == nil && s.Cluster.Pair != nil {
 					return o.show(c, views, noWitnessInPair(s)+"; `vipd pair` says what that means")
 				}
 			}
