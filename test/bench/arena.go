@@ -78,7 +78,7 @@ func (a *arena) build(ctx context.Context, vipd string) (err error) {
 		}
 		a.balancer = a.StartBalancer(lab.BalancerConfig{Port: port, Interval: probeInterval})
 	}
-	if !a.system.isVipd() {
+	if !a.system.isVipd() || a.system.byHand {
 		return nil
 	}
 	if a.system.witness {

@@ -70,13 +70,15 @@ func (m readme) headline(r *results) block {
 		t.row(cells...)
 	}
 	commits := strings.Join(headlineCommits(r), m.and)
-	return block{"headline", t.String() + "\n" + fmt.Sprintf(m.commit, commits) + "\n"}
+	return block{"headline", t.String() + "\n" + fmt.Sprintf(m.commit, commits) + "\n", headlineSections()}
 }
 
-// headlineCommits returns the commit of the run, and any other at which a section behind [headlineRows] was repeated.
-func headlineCommits(r *results) []string {
-	commits := []string{r.Commit}
-	for _, name := range []string{"crash", "pair-crash", "pair", "stop", "partition"} {
+// headlineSections provide the samples of [headlineRows].
+func headlineSections() []string { return []string{"crash", "pair-crash", "pair", "stop", "partition"} }
+
+// headlineCommits returns the commits at which [headlineSections] were measured.
+func headlineCommits(r *results) (commits []string) {
+	for _, name := range headlineSections() {
 		if s := r.Sections[name]; s != nil && !slices.Contains(commits, s.Commit) {
 			commits = append(commits, s.Commit)
 		}
@@ -84,30 +86,40 @@ func headlineCommits(r *results) []string {
 	return commits
 }
 
-// writeDocs writes the chart, and the generated parts of the page and the READMEs.
-func writeDocs(r *results) error {
-	problems := []error{os.WriteFile(chartPath, chart(r), 0o644), update(pagePath, blocks(r)...)}
-	for _, m := range readmes() {
-		problems = append(problems, update(m.path, m.headline(r)))
+// writeDocs writes those generated parts of the docs that a section provides samples for, if r has all their other samples too.
+func writeDocs(r *results, section string) (err error) {
+	isDue := func(sections []string) bool { return slices.Contains(sections, section) && r.has(sections) }
+	if !r.Sections[section].Alone {
+		err = update(pagePath, block{name: "origin", text: origin(r)})
 	}
-	return errors.Join(problems...)
+	if isDue(failoverSections()) {
+		err = errors.Join(err, os.WriteFile(chartPath, chart(r), 0o644))
+	}
+	for _, b := range blocks(r) {
+		if isDue(b.sections) {
+			err = errors.Join(err, update(pagePath, b))
+		}
+	}
+	for _, m := range readmes() {
+		if isDue(headlineSections()) {
+			err = errors.Join(err, update(m.path, m.headline(r)))
+		}
+	}
+	return err
 }
 
-// update replaces blocks in a file.
-func update(path string, blocks ...block) error {
+// update replaces a block in a file.
+func update(path string, b block) error {
 	content, err := os.ReadFile(path)
 	if err != nil {
 		return err
 	}
-	text := string(content)
-	for _, b := range blocks {
-		start, end := "<!-- "+b.name+" -->\n", "<!-- end of "+b.name+" -->"
-		before, rest, _ := strings.Cut(text, start)
-		_, after, found := strings.Cut(rest, end)
-		if !found {
-			return fmt.Errorf("%s has no block that ends with %s", path, end)
-		}
-		text = before + start + b.text + end + after
+	start := "<!-- " + b.name + " -->\n"
+	end := "<!-- end of " + b.name + " -->"
+	before, rest, _ := strings.Cut(string(content), start)
+	_, after, found := strings.Cut(rest, end)
+	if !found {
+		return fmt.Errorf("%s has no block that ends with %s", path, end)
 	}
-	return os.WriteFile(path, []byte(text), 0o644)
+	return os.WriteFile(path, []byte(before+start+b.text+end+after), 0o644)
 }

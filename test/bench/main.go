@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -38,7 +39,7 @@ type bench struct {
 
 // Flags implements [lab.Command].
 func (b *bench) Flags(f *flag.FlagSet) {
-	f.StringVar(&b.only, "only", "", "measure only these sections, separated by commas: "+strings.Join(sectionNames(), ", "))
+	f.StringVar(&b.only, "only", "", "measure only these sections, separated by commas, and write only their tables: "+strings.Join(sectionNames(), ", "))
 	f.Float64Var(&b.scale, "scale", 1, "multiply the numbers of runs by this factor; below 1 it also shrinks the busy host")
 	f.BoolVar(&b.docs, "docs", true, "write the results into docs/ and the READMEs; without it, the saved results stay as they are")
 	f.StringVar(&b.out, "out", "dist/bench", "directory for the samples and logs")
@@ -72,23 +73,29 @@ func (b *bench) Do(ctx context.Context, vipd string, stdout, stderr io.Writer) (
 		return 1, err
 	}
 	saved, all := filepath.Join(b.out, "results.json"), newResults(ctx, b.scale)
-	commit := all.Commit
+	now := *all
 	if !b.docs {
 		saved = filepath.Join(b.out, "trial.json")
 	} else if b.only != "" {
-		if all, err = load(saved, b.scale); err != nil {
-			return 1, hint.Add(fmt.Errorf("-only needs the results of a whole run: %w", err), "run everything first, or add -docs=false")
+		// A table may need other sections too, which an earlier run has saved.
+		switch earlier, err := load(saved, b.scale); {
+		case err == nil:
+			all = earlier
+		case !errors.Is(err, fs.ErrNotExist):
+			return 1, hint.Add(err, "choose another directory with -out, or add -docs=false")
 		}
 	}
 	for todo := b.chosen(); len(todo) > 0 && ctx.Err() == nil; todo = todo[1:] {
 		r := b.measure(ctx, todo[0])
-		r.Commit, all.Sections[todo[0].name] = commit, r
-		if err = all.save(saved); err == nil && b.docs {
-			err = writeDocs(all)
+		r.Commit = now.Commit
+		r.Date = now.Date
+		r.Alone = b.only != ""
+		all.Sections[todo[0].name] = r
+		failure := all.save(saved)
+		if b.docs && ctx.Err() == nil {
+			failure = errors.Join(failure, writeDocs(all, todo[0].name))
 		}
-		if err != nil {
-			lab.Complain(stderr, "bench", err) // the next section tries again
-		}
+		err = errors.Join(err, failure) // the other sections are still worth measuring
 	}
 	report := page(all)
 	fmt.Fprint(stdout, report)

@@ -9,32 +9,77 @@ import (
 )
 
 // block is a generated part of a page, between the comments <!-- name --> and <!-- end of name -->.
-type block struct{ name, text string }
+type block struct {
+	name, text string
+	sections   []string // that provide its samples
+}
 
-// blocks returns the generated parts of docs/benchmarks.md.
-func blocks(r *results) []block {
-	return []block{
-		{"origin", origin(r)},
-		{"failover", failoverTable(r)},
-		{"loaded groups", loadedGroupsTable(r)},
-		{"pair", pairTables(r)},
-		{"detection", detectionTables(r)},
-		{"busy", busyTable(r)},
-		{"restart", restartTable(r)},
-		{"balancer", balancerTables(r)},
-		{"throughput", throughputTable(r)},
-		{"programs", programTable(r)},
-		{"idle", idleTable(r)},
+// failoverSections provide the table of failovers, and the chart.
+func failoverSections() []string {
+	return []string{
+		"crash", "stop", "partition", "groups", "groups32", "groups32-keepalived", "faults", "relay", "witness", "pacemaker", "service",
 	}
 }
 
-// page returns the project's targets, all generated parts and the slowest failovers as one text.
+// blocks returns the tables of docs/benchmarks.md.
+func blocks(r *results) []block {
+	all := []block{
+		{"failover", failoverTable(r), failoverSections()},
+		{"loaded groups", loadedGroupsTable(r), []string{"groups32-loaded", "groups32-weighted", "groups32-loaded-keepalived"}},
+		{"pair", pairTables(r), []string{"pair-crash", "pair", "pair-faults"}},
+		{"detection", detectionTables(r), []string{"load", "short"}},
+		{"busy", busyTable(r), []string{"busy"}},
+		{"restart", restartTable(r), []string{"restart"}},
+		{"balancer", balancerTables(r), []string{"balancer", "switchover"}},
+		{"throughput", throughputTable(r), []string{"throughput"}},
+		{"programs", programTable(r), []string{"programs"}},
+		{"idle", idleTable(r), []string{"idle"}},
+		{"commands", commandTables(r, slowestRows), []string{"commands"}},
+	}
+	for i, b := range all {
+		all[i].text += ownOrigin(r, b.sections)
+	}
+	return all
+}
+
+// ownOrigin says when those of the sections were measured that are not from the whole run that the page names.
+func ownOrigin(r *results, sections []string) (text string) {
+	var origins []string
+	names := make(map[string][]string) // by origin
+	alone := &results{Sections: make(map[string]*record)}
+	for _, name := range sections {
+		s := r.Sections[name]
+		if s == nil || !s.Alone {
+			continue
+		}
+		alone.Sections[name] = s
+		at := s.Commit + ", " + s.Date
+		if names[at] == nil {
+			origins = append(origins, at)
+		}
+		names[at] = append(names[at], name)
+	}
+	for _, at := range origins {
+		text += fmt.Sprintf("\nCommit %s, `%s -only %s`.\n", at, goCommand(r), strings.Join(names[at], ","))
+	}
+	return text + problemList(alone)
+}
+
+func goCommand(r *results) string {
+	if r.Scale != 1 {
+		return fmt.Sprintf("sudo go run ./test/bench -scale %v", r.Scale)
+	}
+	return "sudo go run ./test/bench"
+}
+
+// page returns the project's targets, all generated parts, the time of each command and the slowest failovers as one text.
 func page(r *results) string {
 	var b strings.Builder
-	b.WriteString(targetTable(r) + "\n")
+	b.WriteString(targetTable(r) + "\n" + origin(r) + "\n")
 	for _, part := range blocks(r) {
 		b.WriteString(part.text + "\n")
 	}
+	b.WriteString(commandTables(r, math.MaxInt) + "\n")
 	return b.String() + tailTable(r)
 }
 
@@ -73,14 +118,9 @@ func withInterval(v, low, high float64) string {
 func origin(r *results) string {
 	command := "sudo make bench"
 	if r.Scale != 1 {
-		command = fmt.Sprintf("sudo go run ./test/bench -scale %v", r.Scale)
+		command = goCommand(r)
 	}
 	text := fmt.Sprintf("Commit %s, %s, `%s`. %s.", cmp.Or(r.Commit, "unknown"), r.Date, command, r.Machine)
-	for _, name := range sectionNames() {
-		if s := r.Sections[name]; s != nil && s.Commit != r.Commit {
-			text += fmt.Sprintf(" The section `%s` was repeated at %s.", name, s.Commit)
-		}
-	}
 	return text + "\n" + problemList(r)
 }
 

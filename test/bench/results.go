@@ -30,6 +30,8 @@ type record struct {
 	mu       sync.Mutex
 	Samples  map[string]samples `json:"samples"` // by key
 	Commit   string             `json:"commit"`
+	Date     string             `json:"date"`
+	Alone    bool               `json:"alone"` // measured with -only
 	Problems []string           `json:"problems"`
 	Slow     []slowFailover     `json:"slow"`
 }
@@ -97,6 +99,11 @@ func (r *results) save(path string) error {
 		return err
 	}
 	return os.WriteFile(path, text, 0o644)
+}
+
+// has reports whether all of the sections were measured.
+func (r *results) has(sections []string) bool {
+	return !slices.ContainsFunc(sections, func(name string) bool { return r.Sections[name] == nil })
 }
 
 // of returns a series of samples; it is empty if it was not measured.

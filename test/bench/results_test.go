@@ -1,17 +1,21 @@
 package main
 
 import (
+	"cmp"
 	"encoding/xml"
 	"errors"
 	"math"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/vipd/vipd/election/pair"
 	"github.com/vipd/vipd/test/lab"
+	"github.com/vipd/vipd/test/testkit"
 )
 
 // upTo returns the samples n, n-1, … 1.
@@ -154,7 +158,8 @@ func TestTheGapIsTheLongestTimeBetweenTwoPages(t *testing.T) {
 	}
 }
 
-func TestTheDocsHaveAPlaceForEachResult(t *testing.T) {
+// inCopyOfDocs changes to a directory with copies of the pages that have results, and returns their paths.
+func inCopyOfDocs(t *testing.T) []string {
 	dir, paths := t.TempDir(), []string{pagePath, "README.md", "README.zh-CN.md"}
 	if err := os.Mkdir(filepath.Join(dir, "docs"), 0o755); err != nil {
 		t.Fatal(err)
@@ -166,8 +171,54 @@ func TestTheDocsHaveAPlaceForEachResult(t *testing.T) {
 		}
 	}
 	t.Chdir(dir)
-	if err := writeDocs(withCrashes(samples{470, 98765, 98766})); err != nil {
+	return paths
+}
+
+func TestOneSectionRewritesOnlyTheTablesThatItCompletes(t *testing.T) {
+	paths := inCopyOfDocs(t)
+	read := func() (text string) {
+		for _, path := range paths {
+			text += testkit.Read(t, path)
+		}
+		return text
+	}
+	before := read()
+	r := withCrashes(samples{98765})
+	r.Sections["crash"].Alone = true
+	r.Sections["idle"] = &record{Commit: "def", Date: "2027-01-06", Alone: true, Samples: map[string]samples{key(plain, idleMemory): {54321}}}
+	if err := errors.Join(writeDocs(r, "crash"), writeDocs(r, "idle")); err != nil {
 		t.Fatal(err)
+	}
+	idle := regexp.MustCompile(`(?s)<!-- idle -->.*<!-- end of idle -->`)
+	if idle.ReplaceAllString(read(), "") != idle.ReplaceAllString(before, "") {
+		t.Error("another block has changed")
+	}
+	for _, want := range []string{"| 54321 |", "\nCommit def, 2027-01-06, `sudo go run ./test/bench -only idle`.\n"} {
+		if got := idle.FindString(read()); !strings.Contains(got, want) {
+			t.Errorf("want %q in\n%s", want, got)
+		}
+	}
+}
+
+func TestEachSectionProvidesATable(t *testing.T) {
+	var used []string
+	for _, b := range blocks(withCrashes(nil)) {
+		used = append(used, b.sections...)
+	}
+	slices.Sort(used)
+	if all := slices.Sorted(slices.Values(sectionNames())); !slices.Equal(slices.Compact(used), all) {
+		t.Errorf("the tables need %q, and the sections are %q", used, all)
+	}
+}
+
+func TestTheDocsHaveAPlaceForEachResult(t *testing.T) {
+	paths := inCopyOfDocs(t)
+	r := withCrashes(samples{470, 98765, 98766})
+	for _, name := range sectionNames() {
+		r.Sections[name] = cmp.Or(r.Sections[name], &record{Commit: "abc"})
+		if err := writeDocs(r, name); err != nil {
+			t.Fatal(err)
+		}
 	}
 	for _, path := range append(paths, chartPath) {
 		if text, err := os.ReadFile(path); err != nil || !strings.Contains(string(text), "98765") {

@@ -31,6 +31,7 @@ func sections() []section {
 		{"stop", 100, headline(stop(), cellRuns)},
 		{"partition", 120, headline(partition(), cellRuns)},
 		{"idle", 70, measureIdle},
+		{"commands", 240, measureCommands},
 		{"groups32-loaded", 330, inRounds(loadedCell(groupedVipd(loadedGroups, 32)))},
 		{"groups32-weighted", 330, inRounds(loadedCell(weightedVipd()))},
 		{"groups32-loaded-keepalived", 270, inRounds(loadedCell(loadedKeepalived()))},

@@ -75,6 +75,9 @@ type system struct {
 	pair              pair.Mode
 	fenced            bool // by an agent with a power switch
 
+	admin  bool // the hosts have an admin port
+	byHand bool // the arena forms no cluster
+
 	service  service
 	balancer bool
 }
@@ -213,6 +216,9 @@ func (s system) startVipd(h *lab.Host, cfg lab.VipdConfig, check string) (_ *lab
 	}
 	if check != "" {
 		cfg.More += fmt.Sprintf("\nchecks: [{name: web, script: %s, interval: 1s, fall: 1}]", check)
+	}
+	if s.admin {
+		cfg.More += fmt.Sprintf("\nadmin: {listen: '%s:%d'}", h.Address, adminPort)
 	}
 	if s.relay {
 		cfg.More += "\nrelay: true"

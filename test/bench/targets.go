@@ -51,7 +51,7 @@ func targets(r *results) []target {
 		atMost("switchover with relay: median outage, ms", r.of(relayed, underClients, outage), variantRuns, samples.median, 10, 0),
 		atLeast("restarts without a lost probe, %", r.of(plain, restarted, outage), restartRuns, unnoticed, 95, 0),
 		atMost("connections broken by restarts", r.of(plain, restarted, broken), restartRuns, samples.sum, 0, 0),
-	}, groupsTargets(r), idleTargets(r), pairTargets(r), []target{
+	}, groupsTargets(r), idleTargets(r), pairTargets(r), commandTargets(r), []target{
 		atLeast("busy host: clients reset", r.of(fullHost, clientsReset), resetRuns, samples.min, vipClients, 0),
 		atMost("two vipd hosts answer, ms", r.vipdOverlaps(), headlineRuns, samples.sum, 0, 0),
 	})

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -197,9 +198,16 @@ type Result struct {
 // is not an error but part of the Result. The error says that the program could not be run, was
 // killed, or that ctx ended.
 func (h *Host) Exec(ctx context.Context, args ...string) (Result, error) {
+	return h.exec(ctx, io.Discard, args)
+}
+
+// exec is Exec, and copies both streams to watcher.
+func (h *Host) exec(ctx context.Context, watcher io.Writer, args []string) (Result, error) {
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	var stdout, stderr bytes.Buffer
-	cmd.Dir, cmd.Stdout, cmd.Stderr = h.Dir, &stdout, &stderr
+	cmd.Dir = h.Dir
+	cmd.Stdout = io.MultiWriter(&stdout, watcher)
+	cmd.Stderr = io.MultiWriter(&stderr, watcher)
 	cmd.WaitDelay = time.Second
 	err := h.ns.start(cmd)
 	if err == nil {
