@@ -198,11 +198,11 @@ type Result struct {
 // is not an error but part of the Result. The error says that the program could not be run, was
 // killed, or that ctx ended.
 func (h *Host) Exec(ctx context.Context, args ...string) (Result, error) {
-	return h.exec(ctx, io.Discard, args)
+	return h.execWatched(ctx, io.Discard, args)
 }
 
-// exec is Exec, and copies both streams to watcher.
-func (h *Host) exec(ctx context.Context, watcher io.Writer, args []string) (Result, error) {
+// execWatched is Exec, and copies both streams to watcher.
+func (h *Host) execWatched(ctx context.Context, watcher io.Writer, args []string) (Result, error) {
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	var stdout, stderr bytes.Buffer
 	cmd.Dir = h.Dir

@@ -17,7 +17,7 @@ type Timed struct {
 func (h *Host) TimeVipd(ctx context.Context, args ...string) (t Timed, err error) {
 	began := time.Now()
 	endSilence := sync.OnceFunc(func() { t.Silence = time.Since(began) })
-	t.Result, err = h.exec(ctx, outputSignal(endSilence), h.vipdArgs(args...))
+	t.Result, err = h.execWatched(ctx, outputSignal(endSilence), h.vipdArgs(args...))
 	endSilence()
 	t.Took = time.Since(began)
 	return t, err
