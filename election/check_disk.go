@@ -1,9 +1,9 @@
 package election
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"net/netip"
 
 	"github.com/hashicorp/raft"
 
@@ -16,27 +16,32 @@ import (
 // CheckDisk returns why [Open] would refuse a data directory. It uses the fields Name, Address, Disk, Machine and
 // Log of cfg. It may write to the disk, and closes it.
 func CheckDisk(cfg Config) error {
-	self, members, err := readMembers(cfg)
+	stored, err := readMembers(cfg)
 	if err != nil {
 		return err
 	}
-	return checkAddress(members, self, cfg.Name, raft.ServerAddress(cfg.Address.String()))
+	return checkAddress(stored.members, stored.self, cfg.Name, raft.ServerAddress(cfg.Address.String()))
 }
 
-// MemberAddress returns the address at which its cluster knows the host of a data directory, or the zero value if the
-// host is no member. It uses cfg as [CheckDisk] does.
-func MemberAddress(cfg Config) (netip.AddrPort, error) {
-	self, members, err := readMembers(cfg)
-	for _, s := range members.Servers {
-		if s.ID == self {
-			return netip.ParseAddrPort(string(s.Address))
-		}
+// StoredMembers returns the ID of the host of a data directory, and the IDs, names and addresses of its cluster's
+// members. It uses the fields Disk, Machine and Log of cfg, as [CheckDisk] does.
+func StoredMembers(cfg Config) (self string, members []cluster.Member, err error) {
+	stored, err := readMembers(cfg)
+	for _, s := range stored.members.Servers {
+		members = append(members, cluster.Member{ID: string(s.ID), Name: stored.names[string(s.ID)], Address: string(s.Address)})
 	}
-	return netip.AddrPort{}, err
+	return string(stored.self), members, err
 }
 
-// readMembers returns this host's ID and the members of its cluster, and closes the disk.
-func readMembers(cfg Config) (self raft.ServerID, members raft.Configuration, err error) {
+// storedMembers is what a data directory has about the members.
+type storedMembers struct {
+	self    raft.ServerID
+	members raft.Configuration
+	names   map[string]string // by ID
+}
+
+// readMembers reads the disk, and closes it.
+func readMembers(cfg Config) (stored storedMembers, err error) {
 	st := &datadir.Store{Disk: cfg.Disk}
 	err = raftio.Contain(func() error {
 		id, err := st.Identify(cfg.Machine)
@@ -46,17 +51,22 @@ func readMembers(cfg Config) (self raft.ServerID, members raft.Configuration, er
 		if _, err := castingvote.Load(st); err != nil {
 			return err
 		}
-		self = raft.ServerID(id.ID)
+		stored.self = raft.ServerID(id.ID)
 		_, wire := raft.NewInmemTransport(raft.ServerAddress(cfg.Address.String()))
 		c := raft.DefaultConfig()
-		c.LocalID = self
+		c.LocalID = stored.self
 		c.Logger = raftio.NewLogger(cfg.Log)
-		if members, err = raft.GetConfiguration(c, cluster.NewMachine(nil), st, st, st, wire); err != nil {
+		snapshot := cluster.NewMachine(nil)
+		if stored.members, err = raft.GetConfiguration(c, snapshot, st, st, st, wire); err != nil {
 			return fmt.Errorf("data directory: open the log and the snapshots: %w", err)
+		}
+		stored.names = st.Names()
+		for _, m := range snapshot.State().Members {
+			stored.names[m.ID] = cmp.Or(stored.names[m.ID], m.Name)
 		}
 		return nil
 	})
-	return self, members, errors.Join(err, st.Close())
+	return stored, errors.Join(err, st.Close())
 }
 
 func checkAddress(members raft.Configuration, self raft.ServerID, name string, address raft.ServerAddress) error {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/daemon/ownaddress"
 	"github.com/vipd/vipd/internal/display"
 	"github.com/vipd/vipd/internal/doctor"
 )
@@ -45,7 +46,7 @@ The exit code is 0 if no problem was found, and 1 otherwise.`,
 		if c.Flags().Changed("watch") && (d < minWatch || d > maxWatch) {
 			return control.UsageError(c.CommandPath()+" --watch 10m", "--watch takes a time from 10s to 7d")
 		}
-		cfg, err := config.Load(o.config)
+		cfg, err := ownaddress.Load(c.Context(), o.config)
 		if err != nil {
 			return err
 		}

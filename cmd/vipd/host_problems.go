@@ -15,7 +15,8 @@ import (
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/control"
-	"github.com/vipd/vipd/internal/daemon/preflight"
+	"github.com/vipd/vipd/internal/daemon/ownaddress"
+	"github.com/vipd/vipd/internal/daemon/ports"
 )
 
 // finalError is a permanent error: the daemon cannot run until an operator
@@ -38,19 +39,8 @@ func final(err error) error {
 	return err
 }
 
-// loadMember loads the configuration and validates it against this host.
-// Problems that only prevent the host from holding are returned separately and
-// not as an error, because the cluster still needs its vote.
-func loadMember(file string) (cfg *config.Config, hostProblems *config.Errors, err error) {
-	if cfg, err = config.Load(file); err != nil {
-		return nil, nil, err
-	}
-	cfg.VetScripts()
-	hostProblems, err = checkMember(cfg)
-	return cfg, hostProblems, err
-}
-
-// checkMember validates a configuration against this host, see [loadMember].
+// checkMember validates a configuration against this host. Problems that only prevent the host from holding are
+// returned separately and not as an error, because the cluster still needs its vote.
 func checkMember(cfg *config.Config) (hostProblems *config.Errors, err error) {
 	err = cfg.CheckHost()
 	if problems, ok := errors.AsType[*config.Errors](err); ok && problems.Prevents() == config.Holding {
@@ -59,22 +49,54 @@ func checkMember(cfg *config.Config) (hostProblems *config.Errors, err error) {
 	return nil, err
 }
 
-// loadForStart is [loadMember] with the address that the cluster knows in place of an edited node.address, so that the
-// edit does not cost the cluster this host. It says so on stderr.
-func loadForStart(ctx context.Context, file string, stderr io.Writer) (cfg *config.Config, hostProblems *config.Errors, err error) {
-	cfg, hostProblems, err = loadMember(file)
-	if _, isFinal := errors.AsType[finalError](final(err)); cfg == nil || isFinal { // the data directory may be unsafe to open
-		return cfg, hostProblems, err
+// loadForStart loads the daemon's configuration, with this host's own address, and calls [checkMember]. In a restart,
+// the previous process has refused a file that is not this host's.
+func loadForStart(ctx context.Context, file string, isRestart bool, stderr io.Writer) (cfg *config.Config, hostProblems *config.Errors, err error) {
+	if cfg, err = config.Load(file); err != nil {
+		return nil, nil, err
 	}
-	known := preflight.MemberAddress(ctx, cfg)
-	if known == cfg.Node.Address {
-		return cfg, hostProblems, err
+	cfg.VetScripts()
+	var known ownaddress.Membership
+	if needsData := !isRestart || !cfg.NamesIP(); needsData && cfg.CheckDataDir() == nil { // checkMember reports an unsafe one
+		known = ownaddress.Stored(cfg.DataDir)
 	}
-	cfg.SetNodeAddress(known)
+	if err := ownaddress.Complete(cfg, known); err != nil {
+		return nil, nil, err
+	}
+	ignored := preferMembership(ctx, cfg, known)
 	if hostProblems, err = checkMember(cfg); err == nil {
-		_, _ = fmt.Fprintf(stderr, "vipd: node.address in %s is ignored, since the cluster knows this host at %s\n", file, known)
+		for _, what := range ignored {
+			_, _ = fmt.Fprintf(stderr, "vipd: %s in %s is ignored, since the cluster knows this host at %s\n", what, file, known.Own.Address)
+		}
 	}
 	return cfg, hostProblems, err
+}
+
+// preferMembership replaces an edited node.address, and the name and addresses of other members, so that a copied file
+// does not cost the cluster this host at its next boot. It returns what it has replaced.
+func preferMembership(ctx context.Context, cfg *config.Config, known ownaddress.Membership) (replaced []string) {
+	own := known.Own.Address
+	if !own.IsValid() {
+		return nil
+	}
+	if own != cfg.Node.Address && ports.TryAddress(ctx, own.Addr()) == nil {
+		cfg.SetNodeAddress(own)
+		replaced = append(replaced, "node.address")
+	}
+	return append(replaced, cfg.ReplaceOthers(known.Own, known.Others)...)
+}
+
+// loadOwn loads the configuration for a command that judges it, and refuses one that is meant for another member.
+func loadOwn(ctx context.Context, file string) (*config.Config, error) {
+	cfg, err := config.Load(file)
+	if err != nil {
+		return nil, err
+	}
+	known := ownaddress.Ask(ctx, cfg)
+	if err := ownaddress.Complete(cfg, known); err != nil {
+		return nil, err
+	}
+	return cfg, cfg.RefuseOthers(known.Own, known.Others)
 }
 
 // logHostProblems logs the problems that let this host vote but not hold.

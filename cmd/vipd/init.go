@@ -43,7 +43,7 @@ mean split brain. A host that has lost its disk must join, not bootstrap again. 
 // bootstrap creates the cluster. If the request has VIPs, it sets the host up first.
 func (o *options) bootstrap(c *cobra.Command, r setup.Request, f control.Founding) (formed control.Formed, err error) {
 	if !r.SetsUp() {
-		client, err := o.client()
+		client, err := o.readyToEnter(c.Context(), r, "")
 		if err != nil {
 			return formed, err
 		}

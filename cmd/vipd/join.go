@@ -44,11 +44,9 @@ standard input or in VIPD_TOKEN. Resuming an interrupted join needs no token.`,
 	c.RunE = func(c *cobra.Command, args []string) error {
 		join := o.join
 		if request.SetsUp() {
-			join = func(c *cobra.Command, peer, flag string) (control.Joined, error) {
-				return o.setUpAndJoin(c, *request, peer, flag)
-			}
+			join = o.setUpAndJoin
 		}
-		joined, err := join(c, strings.TrimSpace(args[0]), *flag)
+		joined, err := join(c, *request, strings.TrimSpace(args[0]), *flag)
 		if err != nil {
 			return err
 		}
@@ -66,8 +64,8 @@ standard input or in VIPD_TOKEN. Resuming an interrupted join needs no token.`,
 }
 
 // join makes the running daemon join. flag is the value of --token.
-func (o *options) join(c *cobra.Command, peer, flag string) (control.Joined, error) {
-	client, err := o.client()
+func (o *options) join(c *cobra.Command, r setup.Request, peer, flag string) (control.Joined, error) {
+	client, err := o.readyToEnter(c.Context(), r, peer)
 	if err != nil {
 		return control.Joined{}, err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/setup"
 )
 
 // options holds the flags that several commands share.
@@ -43,6 +44,9 @@ func (o *options) daemon() (socket, unit string, err error) {
 	}
 	socket = config.SocketOf(o.config)
 	if _, err := os.Stat(socket); err != nil { // the daemon is not running, perhaps because the file is invalid
+		if setup.HasExample(o.config) {
+			return "", "", notSetUp("the daemon is not running, and this host is not set up", o.config)
+		}
 		if _, err := config.Load(o.config); err != nil {
 			return "", "", fmt.Errorf("%w\nhint: a running daemon can be asked without its configuration: add --socket PATH", err)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -16,14 +17,18 @@ import (
 	"github.com/vipd/vipd/election/recovery"
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/daemon/ownaddress"
 	"github.com/vipd/vipd/internal/daemon/thirdvote"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/display"
+	"github.com/vipd/vipd/internal/setup"
 	"github.com/vipd/vipd/vip"
+	"github.com/vipd/vipd/vip/route"
 )
 
 func recoverCommand(o *options) *cobra.Command {
 	var without []string
+	var r setup.Request
 	c := &cobra.Command{
 		Use:     "recover [--without NODE,NODE]",
 		GroupID: groupHost,
@@ -41,8 +46,9 @@ The survivor of a pair rarely needs this: see vipd confirm-stopped.`,
 		Args:    noArguments,
 	}
 	c.Flags().StringSliceVar(&without, "without", nil, "recover without these `NODES`, which must be all other members")
+	c.Flags().StringVar(&r.Address, "address", "", "this host's new `IP`[:PORT], if it has lost the old one and the routing table does not tell")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		cfg, _, err := loadMember(o.config) // recovery needs the node IP, to check whether the other members respond
+		cfg, err := loadForRecovery(c.Context(), o.config, r) // recovery needs the node IP, to check whether the other members respond
 		if err != nil {
 			return err
 		}
@@ -53,6 +59,32 @@ The survivor of a pair rarely needs this: see vipd confirm-stopped.`,
 		return o.show(c, found, text)
 	}
 	return o.withOutputFlag(c)
+}
+
+// loadForRecovery loads the configuration with the address that the new cluster is to have for this host: the old one,
+// unless the host has lost it or the operator names another.
+func loadForRecovery(ctx context.Context, file string, r setup.Request) (*config.Config, error) {
+	cfg, err := ownaddress.Load(ctx, file)
+	if err != nil {
+		return nil, err
+	}
+	network, err := route.ReadNetwork()
+	if err != nil {
+		return nil, err
+	}
+	if !cfg.NamesIP() && (r.Address != "" || !network.Has(cfg.Node.Address.Addr())) {
+		address, err := r.AddressFor(cfg, netip.AddrPort{}, network)
+		if err != nil {
+			return nil, err
+		}
+		cfg.SetNodeAddress(address)
+	}
+	if err := r.CheckAddress(cfg.Node.Address, "node.address has another"); err != nil {
+		return nil, err
+	}
+	cfg.VetScripts()
+	_, err = checkMember(cfg)
+	return cfg, err
 }
 
 // storedState is the cluster state on a member's disk.

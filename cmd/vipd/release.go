@@ -19,7 +19,7 @@ import (
 func releaseCommand(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "release",
-		GroupID: groupHost,
+		GroupID: groupUnits,
 		Short:   "Remove the VIP and the gate that a stopped daemon left",
 		Long: `Remove the VIP and the gate that a stopped or crashed daemon left on this host. If
 another program then configures the VIP here, this host answers for it even while

@@ -96,14 +96,14 @@ func restartPlanCommand(o *options) *cobra.Command {
 		Short:  "Print how this binary would run with the configuration (the daemon does this)",
 		Args:   noArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
-			return json.NewEncoder(c.OutOrStdout()).Encode(restartPlan(o.config))
+			return json.NewEncoder(c.OutOrStdout()).Encode(restartPlan(c.Context(), o.config))
 		},
 	}
 }
 
 // restartPlan does not judge scripts: the script runner serves only the daemon itself.
-func restartPlan(file string) restart.Plan {
-	cfg, err := config.Load(file)
+func restartPlan(ctx context.Context, file string) restart.Plan {
+	cfg, err := loadOwn(ctx, file)
 	if err == nil {
 		err = cfg.CheckHost()
 	}

@@ -17,6 +17,7 @@ const (
 	groupCluster    = "cluster"
 	groupMonitoring = "look"
 	groupHost       = "host"
+	groupUnits      = "units"
 )
 
 // newRoot returns the root command with all subcommands.
@@ -48,6 +49,7 @@ https://github.com/vipd/vipd/blob/main/docs/limits.md`,
 		&cobra.Group{ID: groupCluster, Title: "Cluster and VIP:"},
 		&cobra.Group{ID: groupMonitoring, Title: "Monitoring:"},
 		&cobra.Group{ID: groupHost, Title: "This host:"},
+		&cobra.Group{ID: groupUnits, Title: "Called by the systemd units and the package's scripts:"},
 	)
 	root.SetHelpCommand(helpCommand())
 	defer o.withPairWaits(root)

@@ -20,8 +20,8 @@ import (
 func runCommand(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use:     "run",
-		GroupID: groupHost,
-		Short:   "Run the daemon (systemd does this)",
+		GroupID: groupUnits,
+		Short:   "Run the daemon",
 		Long: `Run the daemon in the foreground, logging to stderr. On SIGTERM or SIGINT it hands over
 its VIPs and exits. A second signal skips prepare and drain_time, and a third stops
 waiting for hooks. SIGQUIT also prints the stacks of all goroutines. SIGHUP reloads
@@ -39,10 +39,7 @@ the configuration.`,
 				return err
 			}
 			load := func() (*config.Config, *config.Errors, error) {
-				if process.HasRecord() { // the previous process has compared the addresses
-					return loadMember(o.config)
-				}
-				return loadForStart(c.Context(), o.config, c.ErrOrStderr())
+				return loadForStart(c.Context(), o.config, process.HasRecord(), c.ErrOrStderr())
 			}
 			cfg, hostProblems, err := load()
 			if err != nil && !process.HasRecord() && isRetried(c.Context(), o.config) {

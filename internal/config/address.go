@@ -28,9 +28,9 @@ func badAddressHint(text string) string {
 	return form
 }
 
-// badNodeAddress returns why ip cannot be a node IP that peers connect to, or
+// BadNodeAddress returns why ip cannot be a node IP that peers connect to, or
 // "" if it can.
-func badNodeAddress(ip netip.Addr) (problem, hint string) {
+func BadNodeAddress(ip netip.Addr) (problem, hint string) {
 	const own = "write the address of this host on the network that it shares with its peers; ip -brief address shows it"
 	switch {
 	case ip.Is4In6():

@@ -21,7 +21,8 @@ func (r *reader) cluster(v value, c *Config) {
 		return
 	}
 	m := r.mapping(v)
-	c.Formation.Expect = r.expect(r.required(m, "expect"), c)
+	r.places.expect = r.required(m, "expect")
+	c.Formation.Expect = r.expect(r.places.expect, c)
 	r.places.secret = r.required(m, "secret_file")
 	r.section(m, c)
 }
@@ -58,7 +59,7 @@ func (r *reader) checkExpected(v value, all []netip.AddrPort, own netip.AddrPort
 	case len(all) < minExpected || len(all) > maxExpected:
 		r.refuse(v, "list the node IPs of all hosts, including this one", "automatic bootstrap needs %d to %d hosts, not %d",
 			minExpected, maxExpected, len(all))
-	case own.IsValid() && !slices.Contains(all, own):
+	case own.IsValid() && own.Addr() != unknownIP && !slices.Contains(all, own):
 		r.refuse(v, fmt.Sprintf("add %s; the list is the same on all hosts", own), "node.address, %s, is not among them", own)
 	}
 }

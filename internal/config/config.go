@@ -122,7 +122,7 @@ type Config struct {
 type Node struct {
 	// Name is unique among the members; 1 … 63 letters, digits, '_', '.', '-'.
 	Name string
-	// Address is the node IP and the peer port.
+	// Address is the node IP and the peer port. If the file names no IP, see [Config.CompleteAddress].
 	Address netip.AddrPort
 	// Priority ranks this host as a holder, 1 … 254; higher is preferred.
 	Priority int
@@ -170,6 +170,9 @@ func (a Admin) URL(path string) string {
 // places records the file positions of the values that CheckHost examines.
 type places struct {
 	node       value            // node.address
+	name       value            // node.name
+	expect     value            // cluster.expect
+	admin      value            // admin.listen
 	addresses  []value          // each VIP
 	interfaces []value          // the interface of each address, from vip.interface or from the address
 	checks     []value          // the program, interface or CA file of each check

@@ -24,7 +24,6 @@ func TestTheSchemaForEditorsComesFromTheKeysAndTheManual(t *testing.T) {
 	file := schemaOf("", rows(t))
 	file["$schema"] = "https://json-schema.org/draft/2020-12/schema"
 	file["title"] = "The configuration of vipd"
-	file["required"] = []string{"node"}
 	var text bytes.Buffer
 	out := json.NewEncoder(&text)
 	out.SetEscapeHTML(false)
@@ -52,8 +51,7 @@ func TestTheSchemaForEditorsAcceptsGoodFiles(t *testing.T) {
 
 func TestTheSchemaForEditorsRefusesMistakes(t *testing.T) {
 	tests := map[string]struct{ text, want string }{
-		"no node":            {"quiet: true", "missing property 'node'"},
-		"no address":         {"node: {name: vm1}", "missing property 'address'"},
+		"no listen":          {"admin: {}", "missing property 'listen'"},
 		"unknown key":        {"node: {address: 10.11.12.4, prority: 100}", "'prority' not allowed"},
 		"unknown section":    {"node: {address: 10.11.12.4}\nhook: {}", "'hook' not allowed"},
 		"text for a number":  {"node: {address: 10.11.12.4, priority: high}", "at '/node/priority'"},

@@ -48,6 +48,17 @@ func (c *Config) CheckHost() error {
 	return c.checkAgainst(h)
 }
 
+// CheckDataDir is the part of [Config.CheckHost] that must pass before the data directory is opened.
+func (c *Config) CheckDataDir() error {
+	h, err := thisProcess()
+	if err != nil {
+		return err
+	}
+	files := c.newPermissionChecker(h)
+	files.checkDataDir(c.places.dataDir, c.DataDir)
+	return sortedErrors(files.problems)
+}
+
 // host holds the facts about this host that CheckHost needs.
 type host struct {
 	links        map[string]net.Flags
@@ -92,12 +103,18 @@ func thisProcess() (host, error) {
 	return host{uid: uint32(os.Geteuid()), cannotSetIDs: bound}, err //nolint:gosec // never negative
 }
 
-func (c *Config) checkAgainst(h host) error {
+func (c *Config) newPermissionChecker(h host) permissionChecker {
 	r := &reader{source: c.source}
 	files := permissionChecker{reader: r, uid: h.uid, reported: make(map[string]bool), guard: new(scriptrunner.Guard), timeout: new(scriptrunner.InspectTimeout)}
 	if c.dispatcher != nil {
 		files.guard = &c.dispatcher.Guard
 	}
+	return files
+}
+
+func (c *Config) checkAgainst(h host) error {
+	files := c.newPermissionChecker(h)
+	r := files.reader
 	if c.Group == "" {
 		c.checkNodeAgainst(h, files)
 	}
@@ -140,7 +157,7 @@ func (c *Config) checkGroupAgainst(h host, files permissionChecker) {
 		files.script(h, c.places.cloud, c.Cloud.Script.Command, c.Cloud.Script.Route, value{}, "")
 	}
 	if ip := c.Probe.Listen.Addr(); ip.IsValid() && !ip.IsUnspecified() && !ip.IsLoopback() && !slices.Contains(h.addresses, ip) {
-		r.refuse(c.places.listen, h.addressesHint(c), "%s is not an address of this host", ip)
+		r.refuse(c.places.listen, listener{at: c.Probe.Listen}.remedy(), "%s is not an address of this host", ip)
 	}
 }
 
@@ -148,10 +165,9 @@ func (c *Config) checkGroupAgainst(h host, files permissionChecker) {
 func (c *Config) checkNodeAgainst(h host, files permissionChecker) {
 	files.checkDataDir(c.places.dataDir, c.DataDir)
 	files.checkSocketDir(c.places.socket, c.Socket)
+	c.checkOwnAddress(files.reader)
 	files.prevents = StartingNow
-	if own := c.Node.Address.Addr(); !slices.Contains(h.addresses, own) {
-		files.refuse(c.places.node, h.addressesHint(c), "%s is not an address of this host", own)
-	}
+	c.checkAddressPresent(files.reader, h)
 	if file := c.Formation.SecretFile; file != "" {
 		files.checkSecret(c.places.secret, file)
 	}
@@ -218,7 +234,7 @@ func (h host) addressesHint(c *Config) string {
 	var usable []string
 	for _, ip := range h.addresses {
 		floats := slices.ContainsFunc(c.All(), func(group *Config) bool { return group.isVIP(ip) })
-		if problem, _ := badNodeAddress(ip); problem == "" && !floats && !slices.Contains(usable, ip.String()) {
+		if problem, _ := BadNodeAddress(ip); problem == "" && !floats && !slices.Contains(usable, ip.String()) {
 			usable = append(usable, ip.String())
 		}
 	}

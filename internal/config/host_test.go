@@ -39,7 +39,7 @@ func TestAHostIsRefusedWithThisText(t *testing.T) {
 			`vipd.yaml:1:17: node.address: 10.11.12.5 is not an address of this host
     node: {address: 10.11.12.5}
                     ^
-hint: this host has 10.11.12.4, fd00::4`,
+hint: this host has 10.11.12.4, fd00::4; without an IP here, the file fits all hosts`,
 		},
 		"one missing link for two addresses": {
 			"node: {address: 10.11.12.4}\nvip: {interface: ens3, addresses: [198.51.100.126, 198.51.100.127]}\n",
@@ -89,7 +89,7 @@ hint: sed -i 's/\r$//' DIR/windows.sh`,
 			`vipd.yaml:3:17: probe.listen: 10.11.12.5 is not an address of this host
     probe: {listen: 10.11.12.5:761}
                     ^
-hint: this host has 10.11.12.4, fd00::4`,
+hint: write only the port, 761, which means each host's own address`,
 		},
 		"what checks need and is not here": {
 			"node: {address: 10.11.12.4}\nvip: {interface: eth0, addresses: [198.51.100.126]}\n" +

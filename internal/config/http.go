@@ -2,6 +2,8 @@ package config
 
 import (
 	"fmt"
+	"net"
+	"net/netip"
 	"net/url"
 	"strconv"
 	"strings"
@@ -24,6 +26,9 @@ func (r *reader) http(v value) (probe health.HTTP, ca value) {
 		Body:   r.body(m.get("body")),
 		Host:   r.hostname(m.get("host"), ":[]"),
 	}
+	if u, err := url.Parse(probe.URL); err == nil && u.Hostname() == "" && u.Port() != "" {
+		probe.URL = withHost(probe.URL, r.ownIP)
+	}
 	probe.TLS, ca = r.tls(tls)
 	if tls.node != nil && strings.HasPrefix(strings.ToLower(probe.URL), "http:") {
 		r.refuse(tls, "leave tls out, or write https in url", "has no effect, because url does not begin with https://")
@@ -45,7 +50,7 @@ func (r *reader) url(v value) string {
 	switch {
 	case u.Scheme != "http" && u.Scheme != "https":
 		r.refuse(v, "write, for example, "+keyAt(v.path).assignment(), "%s does not begin with http:// or https://", quote(text))
-	case u.Hostname() == "":
+	case u.Hostname() == "" && u.Port() == "":
 		r.refuse(v, "write, for example, "+keyAt(v.path).assignment(), "%s names no host", quote(text))
 	case u.Port() != "" && !goodPort:
 		r.refuse(v, "write a port from 1 to 65535, or none", "%s is not a port", quote(u.Port()))
@@ -55,6 +60,12 @@ func (r *reader) url(v value) string {
 		r.refuse(v, "leave it out", "what follows # is for browsers and not sent to the server")
 	}
 	return text
+}
+
+// withHost returns a valid URL with another host, and the same port.
+func withHost(text string, ip netip.Addr) string {
+	u, _ := url.Parse(text) // it is valid
+	return strings.Replace(text, u.Host, net.JoinHostPort(ip.String(), u.Port()), 1)
 }
 
 // statuses reads one status or range, or a list of them.

@@ -30,7 +30,7 @@ const (
 // Hints for settings that a reload cannot apply.
 const (
 	restart  = "run `vipd restart`"
-	changeIt = "restore this host's own address, as after copying a file; to give the host another, follow the steps " +
+	changeIt = "remove node.address, since a member knows its own; to give the host another, follow the steps " +
 		"in /usr/share/doc/vipd/docs/hosts.md"
 )
 

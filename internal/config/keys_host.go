@@ -74,9 +74,9 @@ func witnessKeys() []key {
 
 func adminKeys() []key {
 	return []key{
-		{path: "admin", kind: "a mapping", example: "{listen: 10.11.12.4:7610}"},
+		{path: "admin", kind: "a mapping", example: "{listen: 7610}"},
 		{
-			path: "admin.listen", kind: "an IP address and a port", example: "10.11.12.4:7610", hosts: ownValue(),
+			path: "admin.listen", kind: "a port, or an IP address and a port", example: "7610", hosts: ownValue(),
 			field: shown(func(c *Config) string { return listenText(c.Admin.Listen) }),
 		},
 		{path: "admin.tls", kind: "a mapping", example: "{certificate: /etc/vipd/admin.pem, key: /etc/vipd/admin.key}"},

@@ -161,9 +161,9 @@ func cloudKeys() []key {
 
 func probeKeys() []key {
 	return []key{
-		{path: "probe", kind: "a mapping", example: "{listen: 10.11.12.4:761}", scope: perGroup},
+		{path: "probe", kind: "a mapping", example: "{listen: 761}", scope: perGroup},
 		{
-			path: "probe.listen", kind: "an IP address and a port", example: "10.11.12.4:761",
+			path: "probe.listen", kind: "a port, or an IP address and a port", example: "761",
 			hosts: sameAs(probePortValue),
 			field: shown(func(c *Config) string { return listenText(c.Probe.Listen) }),
 		},

@@ -18,8 +18,10 @@ const (
 
 func (r *reader) node(m mapping, c *Config, hostname string) {
 	c.Node.Name = r.nodeName(m, hostname)
-	address := r.required(m, "address")
-	c.Node.Address = r.nodeAddress(address)
+	r.places.name = m.get("name")
+	address := m.get("address")
+	c.Node.Address = r.ownAddress(address)
+	r.ownIP = c.Node.Address.Addr()
 	r.places.node = address
 	r.taken.addHostAddress(c.Node.Address.Addr(), address.path)
 	r.taken.ports[c.Node.Address.Port()] = address.path + ", which the other hosts connect to"
@@ -51,6 +53,17 @@ func (r *reader) nodeName(m mapping, hostname string) string {
 // unconfigured host.
 func isLocalhost(name string) bool { return strings.EqualFold(name, "localhost") }
 
+// ownAddress reads node.address, which may lack the IP or be absent.
+func (r *reader) ownAddress(v value) netip.AddrPort {
+	if v.node == nil {
+		return netip.AddrPortFrom(unknownIP, defaultPort)
+	}
+	if port, ok := portAlone(v.node.Value); ok {
+		return netip.AddrPortFrom(unknownIP, port)
+	}
+	return r.nodeAddress(v)
+}
+
 // nodeAddress reads the address at which members reach a host.
 func (r *reader) nodeAddress(v value) netip.AddrPort {
 	text, ok := r.text(v)
@@ -73,7 +86,7 @@ func parseNodeAddress(text string) (address netip.AddrPort, problem, hint string
 	if err != nil {
 		return address, quote(text) + " is not an IP address", badAddressHint(host)
 	}
-	if problem, hint := badNodeAddress(ip); problem != "" {
+	if problem, hint := BadNodeAddress(ip); problem != "" {
 		return address, problem, hint
 	}
 	number, ok := parsePort(port)
@@ -106,15 +119,4 @@ func cutPort(text string) (host, port string) {
 func parsePort(text string) (uint16, bool) {
 	port, err := strconv.ParseUint(text, 10, 16)
 	return uint16(port), err == nil && port > 0
-}
-
-// SetNodeAddress replaces node.address in c and its groups, with the settings that follow from it.
-func (c *Config) SetNodeAddress(address netip.AddrPort) {
-	for _, part := range c.All() {
-		part.Node.Address = address
-		if relay := part.VIP.Relay; relay != nil {
-			relay.Own = address.Addr()
-			relay.Port = address.Port()
-		}
-	}
 }

@@ -46,7 +46,8 @@ func (r *reader) probe(v value, c *Config) {
 
 // readAdmin reads the admin section.
 func readAdmin(r *reader, m mapping) Admin {
-	a := Admin{Listen: r.listen(r.required(m, "listen"), "monitoring connects")}
+	r.places.admin = r.required(m, "listen")
+	a := Admin{Listen: r.listen(r.places.admin, "monitoring connects")}
 	if v := m.get("tls"); v.node != nil {
 		tls := r.mapping(v)
 		a.TLS = trust.Files{
@@ -56,8 +57,8 @@ func readAdmin(r *reader, m mapping) Admin {
 	return a
 }
 
-// listen reads a listen address as IP:PORT, or returns the zero AddrPort if it
-// is invalid. who describes its clients, for messages.
+// listen reads a listen address as IP:PORT, or as a port on the node IP. It returns the zero AddrPort if
+// it is invalid. who describes its clients, for messages.
 func (r *reader) listen(v value, who string) netip.AddrPort {
 	text, ok := r.text(v)
 	if !ok {
@@ -65,7 +66,9 @@ func (r *reader) listen(v value, who string) netip.AddrPort {
 	}
 	at, err := netip.ParseAddrPort(text)
 	problem, hint := badListen(at.Addr())
-	switch {
+	switch port, isPort := portAlone(text); {
+	case isPort:
+		at = netip.AddrPortFrom(r.ownIP, port)
 	case err != nil:
 		problem = quote(text) + " is not " + keyAt(v.path).kind
 		hint = badListenHint(v.path, text)
@@ -94,15 +97,12 @@ func badListen(ip netip.Addr) (problem, hint string) {
 
 // badListenHint returns a hint for text that is not a valid IP:PORT.
 func badListenHint(path, text string) string {
-	example := netip.MustParseAddrPort(keyAt(path).example)
+	example, _ := portAlone(keyAt(path).example)
 	if ip, err := netip.ParseAddr(text); err == nil {
-		return fmt.Sprintf("add a port, for example %q", netip.AddrPortFrom(ip, example.Port()))
-	}
-	if _, ok := parsePort(strings.TrimPrefix(text, ":")); ok {
-		return fmt.Sprintf("write %q for all addresses of this host", "0.0.0.0:"+strings.TrimPrefix(text, ":"))
+		return fmt.Sprintf("add a port, for example %q", netip.AddrPortFrom(ip, example))
 	}
 	host, _ := cutPort(text)
-	if _, err := netip.ParseAddr(host); err != nil {
+	if _, err := netip.ParseAddr(host); err != nil && strings.Trim(text, ":0123456789") != "" {
 		return badAddressHint(host)
 	}
 	return "write a port from 1 to 65535, for example " + keyAt(path).assignment()
@@ -116,7 +116,7 @@ func (r *reader) reserveListen(v value, at netip.AddrPort, who string) {
 	}
 	r.taken.ports[at.Port()] = v.path + ", where " + who
 	if _, floats := r.taken.vips[at.Addr()]; floats {
-		r.refuse(v, "write this host's node IP, which does not move", "%s is a VIP", at.Addr())
+		r.refuse(v, "write only the port, which means this host's own address", "%s is a VIP", at.Addr())
 	}
 	r.taken.addHostAddress(at.Addr(), v.path)
 }

@@ -21,6 +21,7 @@ type reader struct {
 	prevents  Prevents         // copied to each new problem
 	group     string           // copied to each new problem
 	places    places
+	ownIP     netip.Addr // of node.address, which is read first
 	taken     taken
 	routes    []located[route.Route] // of all groups so far
 	rules     []located[route.Rule]

@@ -102,7 +102,9 @@ func (h *host) checkPlan(p restart.Plan) error {
 		return hint.New("version "+p.Version+" cannot take over from this one", "run `systemctl restart "+config.Unit(now.Name)+"`, which hands over first")
 	}
 	next := *now
-	next.Node.Address = p.Address
+	if h.node.Outline().Cluster != "" { // until then, `vipd init` and `vipd join` may choose another
+		next.Node.Address = p.Address
+	}
 	next.DataDir = p.DataDir
 	next.Socket = p.Socket
 	var problems []error

@@ -28,7 +28,7 @@ var (
 	CodeSetupInterfaceAmbiguous = declare("setup_interface_ambiguous",
 		"several interfaces are in the VIP's subnet")
 	CodeSetupAddressAmbiguous = declare("setup_address_ambiguous",
-		"not exactly one address suits as `node.address`")
+		"not exactly one address suits as the node IP")
 	CodeSetupPortInUse = declare("setup_port_in_use",
 		"the peer port is taken")
 	CodeSetupUnitUnusable = declare("setup_unit_unusable",

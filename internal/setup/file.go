@@ -81,6 +81,12 @@ func FlagsOf(path string) string {
 	return flagsIn(f.content)
 }
 
+// HasExample reports whether a configuration file is an unedited example.
+func HasExample(path string) bool {
+	f, _ := readFile(path) // without content it is none
+	return isExample(f.content)
+}
+
 // replaceable reports whether the file holds none of an operator's work.
 func (f file) replaceable() bool {
 	unedited := f.content == "" || isExample(f.content) || flagsIn(f.content) != ""

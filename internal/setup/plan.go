@@ -1,12 +1,12 @@
 package setup
 
 import (
-	"cmp"
 	"net/netip"
 	"slices"
 	"time"
 
 	"github.com/vipd/vipd/election/pair"
+	"github.com/vipd/vipd/internal/daemon/ownaddress"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/vip/route"
 )
@@ -53,23 +53,13 @@ func derive(r Request, peer netip.AddrPort, n route.Network) (p plan, err error)
 		}
 		p.vips = append(p.vips, v)
 	}
-	if _, own := interfaceWith(peer.Addr(), n); own {
-		return p, invalid(diag.SetupBadFlag("the peer", peer.Addr().String(), "that is this host; run the command on the host that is to join"))
+	var vips []ownaddress.VIP
+	for _, v := range p.vips {
+		vips = append(vips, ownaddress.VIP{IP: v.prefix.Addr(), Link: v.link})
 	}
-	ip, port, err := parseAddress(r.Address)
-	if err == nil && !ip.IsValid() {
-		ip, err = p.nodeIP(peer.Addr(), n)
-	}
-	if err != nil {
-		return p, err
-	}
-	link, own := interfaceWith(ip, n)
-	if !own {
-		return p, invalid(diag.SetupBadFlag("--address", r.Address, "this host does not have that IP; `ip -brief address` lists its addresses"))
-	}
-	p.node = netip.AddrPortFrom(ip, cmp.Or(port, peer.Port(), peerPort))
-	p.link = link
-	return p, nil
+	p.node, err = r.nodeAddress(vips, peer, n)
+	p.link, _ = interfaceWith(p.node.Addr(), n)
+	return p, err
 }
 
 // placeVIP finds the interface of a VIP: the one whose subnet contains it.
@@ -113,77 +103,6 @@ func placeVIP(text string, r Request, peer netip.Addr, n route.Network) (v vip, 
 		v.link = links[0]
 	}
 	return v, nil
-}
-
-// nodeIP chooses the address at which the peers reach this host: the one that faces the peer or, on the
-// first host, the VIPs. IPv4 is preferred.
-func (p plan) nodeIP(peer netip.Addr, n route.Network) (netip.Addr, error) {
-	var found []netip.Addr
-	if peer.IsValid() {
-		found = facing(peer, "", n)
-		if len(found) == 0 {
-			return peer, diag.SetupPeerUnreachable(peer.String(), "this host has no route to it").Err()
-		}
-	} else {
-		found = p.facingVIPs(n)
-	}
-	if v4 := slices.DeleteFunc(slices.Clone(found), netip.Addr.Is6); len(v4) > 0 {
-		found = v4
-	}
-	if len(found) != 1 {
-		return netip.Addr{}, invalid(diag.SetupAddressAmbiguous(found))
-	}
-	return found[0], nil
-}
-
-func (p plan) facingVIPs(n route.Network) (found []netip.Addr) {
-	for _, v := range p.vips {
-		switch ip := v.prefix.Addr(); {
-		case v.link != "lo":
-			found = appendNew(found, facing(ip, v.link, n)...)
-		case ip.Is4(): // the relay needs IPv4
-			found = appendNew(found, facing(ip, "", n)...)
-		}
-	}
-	if len(found) > 0 {
-		return found
-	}
-	for _, a := range n.Addresses { // no route leads to the VIPs
-		if a.Primary && slices.ContainsFunc(p.vips, func(v vip) bool { return v.link == a.Interface || v.link == "lo" }) {
-			found = appendNew(found, a.Prefix.Addr())
-		}
-	}
-	return found
-}
-
-// facing returns the primary addresses from which the routing table would reach target. If link is not
-// "", only that interface counts.
-func facing(target netip.Addr, link string, n route.Network) (found []netip.Addr) {
-	for _, path := range n.PathsTo(target) {
-		if link != "" && path.Interface != link {
-			continue
-		}
-		var named, near, all []netip.Addr
-		for _, a := range n.Addresses {
-			switch ip := a.Prefix.Addr(); {
-			case !a.Primary:
-			case ip == path.Source:
-				named = append(named, ip)
-			case a.Interface != path.Interface || ip.Is4() != target.Is4():
-			case a.Prefix.Contains(cmp.Or(path.Gateway, target)):
-				near = append(near, ip)
-			default:
-				all = append(all, ip)
-			}
-		}
-		for _, candidates := range [][]netip.Addr{named, near, all} {
-			if len(candidates) > 0 {
-				found = appendNew(found, candidates...)
-				break
-			}
-		}
-	}
-	return found
 }
 
 // interfaceWith returns the interface that has ip.

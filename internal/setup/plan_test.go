@@ -128,6 +128,10 @@ func checkText(t *testing.T, p plan) {
 	if err != nil {
 		t.Fatalf("%s%v", text, err)
 	}
+	if cfg.NamesIP() {
+		t.Errorf("the file fits only this host:\n%s", text)
+	}
+	cfg.CompleteAddress(netip.AddrPortFrom(p.node.Addr(), peerPort))
 	read := plan{
 		node:         cfg.Node.Address,
 		loadBalancer: cfg.VIP.Relay != nil && !cfg.VIP.Announce && cfg.Probe.Listen == netip.AddrPortFrom(p.node.Addr(), probePort),

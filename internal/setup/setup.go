@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/vipd/vipd/internal/daemon/ownaddress"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/internal/netstate"
@@ -24,6 +24,7 @@ type Host struct {
 	Unit    string         // the unit that runs vipd with File
 	DataDir string         // the default data directory of that instance
 	Peer    netip.AddrPort // the member to join; zero on the first host
+	Address netip.AddrPort // at which a cluster knows this host; zero if it is no member
 	Network route.Network
 	Run     Runner
 	Daemon  Daemon
@@ -36,8 +37,8 @@ type Host struct {
 type Daemon interface {
 	// Cluster returns the cluster that the host is in or has begun to join, or "".
 	Cluster(ctx context.Context) (string, error)
-	// Check returns why the host could not enter the cluster with this configuration. It changes nothing.
-	Check(ctx context.Context, text string) error
+	// Check returns why the host could not enter the cluster with this configuration and address. It changes nothing.
+	Check(ctx context.Context, text string, address netip.AddrPort) error
 	// Warnings returns what is unwise about the file that was written, or missing for it.
 	Warnings(ctx context.Context) []diag.Diagnostic
 	// Settle waits until the daemon, which has just started, is ready for Enter.
@@ -135,7 +136,7 @@ func (s *setup) prepare(ctx context.Context, r Request) (err error) {
 		return err
 	}
 	s.text = s.plan.text(r.Flags())
-	if err := s.Daemon.Check(ctx, s.text); err != nil {
+	if err := s.Daemon.Check(ctx, s.text, s.plan.node); err != nil {
 		return err
 	}
 	for _, f := range s.Run.firewalls(ctx, s.plan) {
@@ -159,14 +160,7 @@ func (s *setup) keyFile() string { return filepath.Join(filepath.Dir(s.File), "w
 
 // repeats reports whether the present file was generated from the same request.
 func (s *setup) repeats(r Request) bool {
-	if flagsIn(s.before.content) != r.Flags() {
-		return false
-	}
-	_, rest, _ := strings.Cut(s.before.content, addressPrefix)
-	node, _, _ := strings.Cut(rest, "\n")
-	hasIP, hasPort, _ := parseAddress(strings.Trim(node, `"`)) // vipd wrote it
-	ip, port, err := parseAddress(r.Address)
-	return err == nil && cmp.Or(ip, hasIP) == hasIP && (port == 0 || port == cmp.Or(hasPort, peerPort))
+	return flagsIn(s.before.content) == r.Flags() && r.CheckAddress(s.Address, "") == nil
 }
 
 func (s *setup) apply(ctx context.Context) error {
@@ -287,12 +281,23 @@ func (s *setup) startVipd(ctx context.Context) error {
 		if err := s.prepareCleanUp(ctx); err != nil {
 			return err
 		}
+		if err := s.storeAddress(); err != nil {
+			return err
+		}
 	}
 	if err := s.change(ctx, "start", "stop", s.vipd); err != nil {
 		return diag.SetupStartFailed(s.vipd.name()).Err()
 	}
 	s.changes = append(s.changes, "enabled and started "+s.vipd.name())
 	return nil
+}
+
+// storeAddress tells the daemon its address, which the file does not. A cutover plans none.
+func (s *setup) storeAddress() error {
+	if !s.plan.node.IsValid() {
+		return nil
+	}
+	return ownaddress.Choose(s.DataDir, s.plan.node)
 }
 
 // prepareCleanUp records how to remove what a start of vipd leaves: its data, its gate and its helper units.

@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 
 	"github.com/vipd/vipd/deploy"
+	"github.com/vipd/vipd/internal/daemon/ownaddress"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/test/testkit"
 )
@@ -118,12 +119,12 @@ func (m *machine) run(_ context.Context, argv ...string) (out string, err error)
 
 func (m *machine) change() error { m.changes++; return m.before() }
 
-func (m *machine) Cluster(context.Context) (string, error) { return m.cluster, m.call("Cluster") }
-func (m *machine) Check(context.Context, string) error     { return m.call("Check") }
-func (m *machine) Checks(context.Context) []string         { return m.checks }
-func (m *machine) Reload(context.Context) error            { return m.call("Reload") }
-func (m *machine) Settle(context.Context) error            { return m.change() }
-func (m *machine) Leave(context.Context) error             { return errors.Join(m.call("Leave"), m.leave) }
+func (m *machine) Cluster(context.Context) (string, error)             { return m.cluster, m.call("Cluster") }
+func (m *machine) Check(context.Context, string, netip.AddrPort) error { return m.call("Check") }
+func (m *machine) Checks(context.Context) []string                     { return m.checks }
+func (m *machine) Reload(context.Context) error                        { return m.call("Reload") }
+func (m *machine) Settle(context.Context) error                        { return m.change() }
+func (m *machine) Leave(context.Context) error                         { return errors.Join(m.call("Leave"), m.leave) }
 
 // Warnings reports an enabled umbrella, as the daemon's check does.
 func (m *machine) Warnings(context.Context) (all []diag.Diagnostic) {
@@ -186,6 +187,10 @@ func TestSetupRepeatedOnTheHolderChangesNothing(t *testing.T) {
 	m.setUp(t, r)
 	m.units["nginx.service"]["ActiveState"] = "active"
 	m.Network = network("eth0 10.11.12.4/24", "eth0 10.11.12.20/32")
+	m.Address = ownaddress.Chosen(m.DataDir)
+	if m.Address.String() != "10.11.12.4:7600" {
+		t.Fatalf("the daemon is to run with %s", m.Address)
+	}
 	state := m.state()
 	for _, r.Address = range []string{"", "10.11.12.4", ":7600"} {
 		if m.setUp(t, r); m.state() != state {

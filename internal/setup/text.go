@@ -3,7 +3,6 @@ package setup
 import (
 	"crypto/sha256"
 	"fmt"
-	"net/netip"
 	"regexp"
 	"slices"
 	"strconv"
@@ -16,15 +15,15 @@ const (
 	flagsPrefix  = "# Flags: "
 )
 
-const addressPrefix = "  address: "
-
-// text returns the configuration file. flags are those that led to it.
+// text returns the configuration file, which has no IP of this host, and so fits all. flags are those that led to it.
 func (p plan) text(flags string) string {
-	node := p.node.String()
-	if p.node.Port() == peerPort {
-		node = p.node.Addr().String()
+	lines := []string{flagsPrefix + flags}
+	if p.node.Port() != peerPort || p.witness {
+		lines = append(lines, "node:")
 	}
-	lines := []string{flagsPrefix + flags, "node:", addressPrefix + scalar(node)}
+	if p.node.Port() != peerPort {
+		lines = append(lines, "  address: "+strconv.Itoa(int(p.node.Port())))
+	}
 	if p.witness {
 		lines = append(lines, "  witness: true")
 	} else {
@@ -62,7 +61,7 @@ func (p plan) holderLines() []string {
 	}
 	lines = append(lines, "  addresses: ["+strings.Join(addresses, ", ")+"]")
 	if p.loadBalancer {
-		lines = append(lines, "  announce: false", "relay: true", "probe:", "  listen: "+scalar(netip.AddrPortFrom(p.node.Addr(), probePort).String()))
+		lines = append(lines, "  announce: false", "relay: true", "probe:", "  listen: "+strconv.Itoa(probePort))
 	}
 	if len(p.services) > 0 {
 		var units []string

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
@@ -71,6 +72,11 @@ func ReadNetwork() (n Network, err error) {
 		}
 	}
 	return n, nil
+}
+
+// Has reports whether ip is an address of this host.
+func (n Network) Has(ip netip.Addr) bool {
+	return slices.ContainsFunc(n.Addresses, func(a Address) bool { return a.Prefix.Addr() == ip })
 }
 
 // PathsTo returns the paths with the longest prefix that contains ip, whatever their metric.

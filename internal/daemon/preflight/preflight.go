@@ -16,6 +16,7 @@ import (
 	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/daemon/feature"
 	"github.com/vipd/vipd/internal/daemon/kernel"
+	"github.com/vipd/vipd/internal/daemon/ownaddress"
 	"github.com/vipd/vipd/internal/daemon/ports"
 	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/internal/keepalived/cutover"
@@ -53,7 +54,7 @@ func TryHost(ctx context.Context, cfg *config.Config) error {
 	if err := conflictWithMember(ctx, cfg); err != nil {
 		return err
 	}
-	if err := conflictWithInstances(cfg); err != nil {
+	if err := conflictWithInstances(ctx, cfg); err != nil {
 		return err
 	}
 	for _, group := range cfg.All() {
@@ -83,14 +84,17 @@ func conflictWithMember(ctx context.Context, cfg *config.Config) error {
 
 // conflictWithInstances checks for conflicts with this host's other instances,
 // whose files are in the same directory.
-func conflictWithInstances(cfg *config.Config) error {
+func conflictWithInstances(ctx context.Context, cfg *config.Config) error {
 	files, err := filepath.Glob(filepath.Join(filepath.Dir(cfg.File), "*.yaml"))
 	if err != nil {
 		return fmt.Errorf("look for other instances: %w", err)
 	}
 	for _, file := range files {
-		other, err := config.Load(file)
-		if err != nil || other.Name == cfg.Name {
+		if filepath.Base(file) == cfg.Name+".yaml" {
+			continue
+		}
+		other, err := ownaddress.Load(ctx, file)
+		if err != nil {
 			continue // the other instance reports an invalid file itself
 		}
 		if what := sharedResource(cfg, other); what != "" {
@@ -179,7 +183,7 @@ const (
 // Validate returns all problems of a configuration on this host, as `vipd
 // check` does.
 func Validate(ctx context.Context, c *config.Config) error {
-	problems := []error{c.CheckHost(), CheckUnits(ctx, c), ports.TryAddress(ctx, c.Node.Address.Addr()), conflictWithInstances(c), c.Admin.TLS.Check()}
+	problems := []error{c.CheckHost(), CheckUnits(ctx, c), ports.TryAddress(ctx, c.Node.Address.Addr()), conflictWithInstances(ctx, c), c.Admin.TLS.Check()}
 	for _, g := range c.All() {
 		problems = append(problems, kernel.CheckRoutes(g.VIP))
 		if len(g.VIP.Addresses) > 0 {

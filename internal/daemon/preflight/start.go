@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"os"
-	"path/filepath"
 	"strings"
 
 	"go.uber.org/zap"
@@ -14,6 +12,7 @@ import (
 	"github.com/vipd/vipd/election/datadir"
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/daemon/ownaddress"
 	"github.com/vipd/vipd/internal/daemon/ports"
 	"github.com/vipd/vipd/internal/hint"
 )
@@ -26,16 +25,13 @@ func tryStart(ctx context.Context, cfg *config.Config) error {
 	return tryDataDir(cfg)
 }
 
-// tryDataDir opens a copy, which neither changes the data nor locks a starting daemon out. It skips what it may not read.
-func tryDataDir(cfg *config.Config) error {
-	dir, err := os.MkdirTemp("", "vipd-check-")
-	if err != nil {
-		return nil // that says nothing about the data
-	}
-	defer os.RemoveAll(dir)
-	if !copyLog(cfg.DataDir, dir) {
-		return nil
-	}
+// tryDataDir opens a copy. It skips what it may not read.
+func tryDataDir(cfg *config.Config) (err error) {
+	ownaddress.WithCopy(cfg.DataDir, func(dir string) { err = tryCopy(cfg, dir) })
+	return err
+}
+
+func tryCopy(cfg *config.Config, dir string) error {
 	disk, err := datadir.Open(dir, zap.NewNop())
 	if err == nil {
 		err = election.CheckDisk(election.Config{
@@ -47,19 +43,4 @@ func tryDataDir(cfg *config.Config) error {
 	}
 	original := strings.NewReplacer(dir, cfg.DataDir)
 	return control.UsageError(original.Replace(hint.Of(err)), "%s", original.Replace(err.Error()))
-}
-
-// copyLog copies the files of the cluster's log, and reports whether there is one and that has worked.
-func copyLog(from, to string) bool {
-	for _, name := range []string{"raft.db", "format"} {
-		content, err := os.ReadFile(filepath.Join(from, name))
-		if name == "format" && errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		if err != nil || os.WriteFile(filepath.Join(to, name), content, 0o600) != nil { //nolint:gosec // the names are fixed
-			return false
-		}
-	}
-	err := os.CopyFS(filepath.Join(to, "snapshots"), os.DirFS(filepath.Join(from, "snapshots")))
-	return err == nil || errors.Is(err, fs.ErrNotExist)
 }

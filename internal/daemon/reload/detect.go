@@ -26,6 +26,7 @@ func (h *Reloader) ReadFile() (*config.Config, error) {
 	if err != nil {
 		return nil, err
 	}
+	file.CompleteAddress(h.File().Node.Address)
 	h.fileDetect.Store(int64(file.Detect))
 	if h.Cluster.Timing().Detect == 0 { // this host is in no cluster
 		return file, nil

@@ -12,6 +12,7 @@ import (
 	"github.com/vipd/vipd/election/pair"
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/internal/daemon/lanwatch"
+	"github.com/vipd/vipd/internal/daemon/ownaddress"
 	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/internal/wait"
 	"github.com/vipd/vipd/vip"
@@ -27,6 +28,9 @@ func (h *Reloader) validate(ctx context.Context, next *config.Config, changes []
 
 // validateOnHost returns the reasons not to apply next that would remain if the running members reloaded first.
 func (h *Reloader) validateOnHost(ctx context.Context, next *config.Config, changes []config.Change) (err error) {
+	if err := h.refuseOthers(next); err != nil {
+		return err
+	}
 	if problems := next.Obstacles(changes); len(problems) > 0 {
 		err = &config.Errors{Problems: problems}
 	}
@@ -39,6 +43,21 @@ func (h *Reloader) validateOnHost(ctx context.Context, next *config.Config, chan
 		return err
 	}
 	return errors.Join(h.refuseUnwritable(ctx, next), h.refuseFailingHolderChecks(ctx, next))
+}
+
+// refuseOthers returns an error if next is meant for another host.
+func (h *Reloader) refuseOthers(next *config.Config) error {
+	own := config.Member{Name: h.File().Node.Name, Address: h.File().Node.Address}
+	s := h.Cluster.Outline()
+	if expected := next.Formation.Expect; s.Cluster == "" && len(expected) > 0 && !slices.Contains(expected, next.Node.Address) {
+		return hint.New("cluster.expect lacks "+own.Address.String()+", the address with which vipd runs",
+			"add it; if the list has another address of this host, run `systemctl restart "+config.Unit(next.Name)+"`")
+	}
+	var members ownaddress.Membership
+	for _, m := range s.Hosts() {
+		members.Add(m.Name, m.Address, m.ID == s.ID)
+	}
+	return next.RefuseOthers(own, members.Others)
 }
 
 // refuseUnwritable returns an error if next moves a VIP that this host serves to another group, and a member cannot
