@@ -46,7 +46,7 @@ func TestTheMachinesOnAzureFormACluster(t *testing.T) {
 				machine := made[fmt.Sprintf("Compute/virtualMachines vipd%d", i+1)]
 				cfg := configured(t, machine["properties"].(object)["osProfile"].(object)["customData"].(string))
 				witness := i >= test.holders
-				if cfg.Node.Address.Addr().String() != address || cfg.Node.Witness != witness || len(cfg.Formation.Expect) != 3 {
+				if cfg.NamesIP() || cfg.Node.Witness != witness || len(cfg.Formation.Expect) != 3 || cfg.Formation.Expect[i].Addr().String() != address {
 					t.Errorf("%s: address %v, witness %v, cluster %v", address, cfg.Node.Address, cfg.Node.Witness, cfg.Formation.Expect)
 				}
 				if !witness && cfg.VIP.Addresses[0].Prefix.Addr().String() != test.floating {
@@ -158,7 +158,7 @@ func configured(t *testing.T, customData string) *config.Config {
 }
 
 func TestNewMachinesGetAValidConfiguration(t *testing.T) {
-	text := strings.Replace(testkit.Read(t, "cloud-init.yaml"), "OWN_ADDRESS", "10.11.12.5", 1)
+	text := testkit.Read(t, "cloud-init.yaml")
 	if cfg := configured(t, base64.StdEncoding.EncodeToString([]byte(text))); len(cfg.Formation.Expect) != 3 {
 		t.Errorf("the machines wait for %v, want all three", cfg.Formation.Expect)
 	}

@@ -5,8 +5,6 @@ write_files:
   - path: /etc/vipd/vipd.yaml
     permissions: "0640"
     content: |
-      node:
-        address: OWN_ADDRESS          # runcmd fills it in
       cluster:
         expect: [10.11.12.4, 10.11.12.5, 10.11.12.6]
         secret_file: /etc/vipd/secret
@@ -25,7 +23,6 @@ runcmd:
   - |
     set -e
     systemctl disable --now apache2 # vipd starts it on the holder
-    sed -i "s/OWN_ADDRESS/$(hostname --all-ip-addresses | cut -d ' ' -f 1)/" /etc/vipd/vipd.yaml
     for attempt in $(seq 60); do # the network may not be ready, and curl before 7.71 retries few errors
       curl --fail --silent --show-error --location --output /root/vipd.deb 'https://example.org/vipd.deb' && break
       sleep 5

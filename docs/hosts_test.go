@@ -229,7 +229,7 @@ func (s *site) try(ctx context.Context, t typed) error {
 
 func (s *site) save(ctx context.Context, b block, args []string) error {
 	for _, h := range s.Hosts {
-		own := strings.NewReplacer("name: vm1", "name: "+h.Name, "address: 10.11.12.4", "address: "+h.Address.String()).Replace(b.text)
+		own := strings.ReplaceAll(b.text, "name: vm1", "name: "+h.Name)
 		line := "mkdir -p " + filepath.Dir(args[0]) + "; cat >" + args[0] + " <<'END'\n" + own + "END\n"
 		if err := s.on(ctx, []string{h.Name, line}); err != nil {
 			return err
@@ -240,9 +240,6 @@ func (s *site) save(ctx context.Context, b block, args []string) error {
 
 func (s *site) check(ctx context.Context, b block, _ []string) error {
 	text := "\n" + b.text
-	if !strings.Contains(text, "\nnode:") {
-		text += "node: {address: 10.11.12.4}\n"
-	}
 	if !regexp.MustCompile(`\n(vip:|groups:|  witness: true)`).MatchString(text) {
 		text += "vip: {interface: eth0, addresses: [198.51.100.126]}\n"
 	}

@@ -8,10 +8,7 @@ vipd:
     ansible_user: root
     vipd_package: vipd.deb        # a file next to this one, or "vipd=1.2.3" to install from a repository
     # vipd_secret is in secret.yml, see docs/install.md.
-    vipd_config:                  # /etc/vipd/vipd.yaml
-      node:
-        name: "{{ inventory_hostname }}"
-        address: "{{ ansible_host }}"
+    vipd_config:                  # /etc/vipd/vipd.yaml, the same on all hosts; each needs its own host name
       cluster:                    # automatic bootstrap
         expect: "{{ groups.vipd | map('extract', hostvars, 'ansible_host') }}"
         secret_file: /etc/vipd/secret

@@ -5,7 +5,6 @@ write_files:
     permissions: "0640"
     content: |
       node:
-        address: ${address}
         witness: true
       cluster:
         expect: [${members}]

@@ -6,8 +6,6 @@ write_files:
   - path: /etc/vipd/vipd.yaml
     permissions: "0640"
     content: |
-      node:
-        address: ${address}
       cluster:                        # automatic bootstrap
         expect: [${members}]
         secret_file: /etc/vipd/secret
@@ -22,7 +20,7 @@ write_files:
         - {unit: apache2.service, liveness: ${service_port}}
       hooks: {stop_last: true}        # a web server may briefly run on two hosts, which shortens a switchover
       probe:
-        listen: ${address}:761
+        listen: 761
       azure:
         scheduled_events: true        # move the VIP off a host before scheduled maintenance
   - path: /etc/vipd/secret

@@ -353,7 +353,6 @@ resource "azurerm_linux_virtual_machine" "vipd" {
   admin_username        = var.admin_username
 
   custom_data = base64encode(templatefile("${path.module}/${count.index < local.holders ? "cloud-init.yaml" : "cloud-init-witness.yaml"}", {
-    address          = var.host_addresses[count.index]
     members          = join(", ", var.host_addresses)
     floating         = local.floating
     service          = base64encode(var.service)

@@ -1,14 +1,15 @@
-# vipd's configuration for this host. `vipd init --vip IP --service UNIT` replaces this file while it
-# is unedited. To write it yourself, edit the lines marked <-, then run:
+# vipd's configuration. `vipd init --vip IP --service UNIT` replaces this file while it is unedited.
+# To write it yourself, edit the lines marked <-, copy the file to all hosts, then run on each:
 #   vipd check
 #   systemctl enable --now vipd
 #   vipd init                     on the first host; it prints the join command for the others
-node:
-  address: 192.0.2.4              # <- this host's node IP; the port defaults to 7600
+
+# Only for a host that is to differ from the others.
+# node:
 #   name: vm1                     # default: the host name
 #   priority: 100                 # the eligible host with the highest priority takes over; 1 ... 254
-# A witness is a third host that only votes. Its file has node.address and "witness: true" under
-# node. The only other sections that it may have are cluster, detect, admin and azure.
+# A witness is a third host that only votes. Its file has "witness: true" under node. The only
+# other sections that it may have are cluster, detect, admin and azure.
 
 vip:
   interface: eth0                 # <- lo is allowed, and usual behind a load balancer with direct server return
@@ -48,7 +49,7 @@ vip:
 # HTTP endpoint for load balancer health probes. It returns 200 if this host may receive traffic,
 # and 503 if not.
 # probe:
-#   listen: 192.0.2.4:761
+#   listen: 761                   # a port on each host's own IP
 
 # How long open connections survive if the hosts lose contact. See vipd.yaml(5) for the trade-off.
 # grace: 5s
@@ -63,7 +64,7 @@ vip:
 
 # Where Prometheus scrapes metrics.
 # admin:
-#   listen: 192.0.2.4:7610
+#   listen: 7610
 
 # On Azure, move the VIPs off a host before scheduled maintenance. The same on all hosts.
 # azure:

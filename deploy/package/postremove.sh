@@ -6,6 +6,7 @@ set -e
 # The examples that a release has copied to /etc/vipd, by the start of their SHA-256.
 examples='
 vipd.yaml:e10cd08bc8188000 vipd.yaml:0e9ab2b7de63d487 vipd.yaml:7da45215a8b0886a vipd.yaml:1fc49377d9bf51fa vipd.yaml:83c450f21999678f
+vipd.yaml:a4ab8951ed65e87a
 notify.sh:0d479fa1a52c68b0 notify.sh:7df150b22c3b0fe3 notify.sh:cc02f41a8df17d85 notify.sh:d796105c435a0a0d
 check.sh:607a389d37419922 check.sh:8e6a471107f7be29 check.sh:92f676728fa7d286 check.sh:a7b32c8cc4258c43'
 

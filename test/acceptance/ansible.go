@@ -38,10 +38,7 @@ func (s *site) ansible(ctx context.Context) error {
 	if err := s.play(ctx, "vipd_*.deb"); err != nil {
 		return err
 	}
-	if _, err := s.whole(ctx); err != nil {
-		return err
-	}
-	return s.doctor(ctx)
+	return s.inTurn(ctx, func() error { return s.haveOneFile(ctx) }, func() error { return s.doctor(ctx) })
 }
 
 // ansiblePair edits the inventory as docs/install.md says.

@@ -105,7 +105,6 @@ func deploys(vote, image string, service azureService) func(*site, context.Conte
 			values[name] = base64.StdEncoding.EncodeToString([]byte(value))
 		}
 		for _, host := range s.hosts {
-			values["address"] = host.Host.Address.String()
 			data := strings.Replace(string(text), "package_update:", service.files+"package_update:", 1)
 			for name, value := range values {
 				data = strings.ReplaceAll(data, "${"+name+"}", value)

@@ -30,7 +30,7 @@ func (s *site) addVIPAndCheck(ctx context.Context) error {
 		return err
 	}
 	err = s.inTurn(ctx,
-		func() error { return s.onEach(ctx, guide, changeHeading, 1) },
+		func() error { return s.editAndCopy(ctx, guide) },
 		func() error { return s.refusesAllForOneMistake(ctx) },
 		func() error { return s.reloadAll(ctx, guide) },
 		func() error { return s.newCheckMovesBothVIPs(ctx) },
@@ -44,6 +44,18 @@ func (s *site) addVIPAndCheck(ctx context.Context) error {
 		restore(),
 		s.inTurn(ctx, func() error { return s.giveTo(ctx, first) }),
 	)
+}
+
+// editAndCopy edits the file of the first host, and copies it to the others.
+func (s *site) editAndCopy(ctx context.Context, guide manual.Page) error {
+	commands, err := guide.Block(changeHeading, 1)
+	if err != nil {
+		return err
+	}
+	if _, err := run(ctx, s.hosts[0], "set -e\n"+commands); err != nil {
+		return err
+	}
+	return s.spread(ctx)
 }
 
 // refusesAllForOneMistake breaks the file of the last host. The first host must name the place, and change no host.

@@ -58,6 +58,5 @@ func (s *site) firstBoot(ctx context.Context) error {
 			return err
 		}
 	}
-	_, err := s.whole(ctx)
-	return err
+	return s.inTurn(ctx, func() error { return s.haveOneFile(ctx) })
 }

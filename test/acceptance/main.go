@@ -135,6 +135,7 @@ var steps = []step{
 	{"freeze, until the watchdog", (*site).freeze},
 	{"all hosts off and on, in each order", (*site).allOff},
 	{"upgrade while serving", (*site).upgrade},
+	{"one file: form, and replace a host", (*site).formFromOneFile},
 	{"purge", (*site).purge},
 	{"install again, as README says", inPair((*site).again)},
 	{"notify script, as README says", inPair((*site).notify)},

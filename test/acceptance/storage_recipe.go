@@ -111,9 +111,6 @@ func (s *storage) install(ctx context.Context) error {
 	r.enter(ctx, recipeCommands(file, "On one host"), first)
 
 	const form = "Form the cluster"
-	for _, host := range s.hosts {
-		r.enter(ctx, fmt.Sprintf("sed -i s/10.11.12.4/%s/ /etc/vipd/vipd.yaml", host.Host.Address), host)
-	}
 	initAndJoin := r.code(recipesPage, form, "vm1# vipd init")
 	initPair := r.step("vipd init")
 	if len(s.hosts) == 2 {

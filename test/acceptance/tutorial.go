@@ -66,7 +66,10 @@ func (s *site) notify(ctx context.Context) error {
 	if err := eventually(ctx, time.Minute, stopped); err != nil {
 		return err
 	}
-	if err := s.everywhere(ctx, "cat >>/etc/vipd/vipd.yaml <<'END'\n"+keys+"END\n"); err != nil {
+	if _, err := run(ctx, s.hosts[0], "cat >>/etc/vipd/vipd.yaml <<'END'\n"+keys+"END\n"); err != nil {
+		return err
+	}
+	if err := s.spread(ctx); err != nil {
 		return err
 	}
 	if _, err := run(ctx, s.others(holder)[0], reload); err != nil {
@@ -88,6 +91,7 @@ func (s *site) form(ctx context.Context) error {
 	}
 	return s.inTurn(ctx,
 		func() error { return s.follow(ctx, s.tutorial, "4. Form the cluster", 2) },
+		func() error { return s.haveOneFile(ctx) },
 		func() error { return s.follow(ctx, s.tutorial, "5. See it work", 1) },
 		func() error { return s.follow(ctx, s.tutorial, "5. See it work", 2) },
 		func() error { return s.doctor(ctx) },
@@ -105,12 +109,21 @@ func (s *site) work(ctx context.Context) error {
 	)
 }
 
-// change adds a line to the configuration of vm1.
+// change adds a line to the configuration of vm1, and then copies the file to the other hosts.
 func (s *site) change(ctx context.Context) error {
-	if _, err := run(ctx, s.hosts[0], "echo 'admin: {listen: 10.11.12.4:7610}' >>/etc/vipd/vipd.yaml"); err != nil {
+	if _, err := run(ctx, s.hosts[0], "echo 'admin: {listen: 7610}' >>/etc/vipd/vipd.yaml"); err != nil {
 		return err
 	}
-	return s.follow(ctx, s.tutorial, "8. Reload the configuration", 1)
+	if err := s.follow(ctx, s.tutorial, "8. Reload the configuration", 1); err != nil {
+		return err
+	}
+	if err := s.spread(ctx); err != nil {
+		return err
+	}
+	if _, err := run(ctx, s.hosts[0], "vipd reload --all"); err != nil {
+		return err
+	}
+	return s.serveOwnMetrics(ctx)
 }
 
 // inTurn does one thing after the other, each when all is well.

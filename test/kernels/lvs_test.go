@@ -125,12 +125,13 @@ func (d directors) prepareNAT() {
 func (d directors) formCluster() {
 	steps := section(d.t, "Form the cluster")
 	for _, h := range d.Hosts {
-		edits := fmt.Sprintf("s/10.11.12.4/%s/; s/timeout: 10s/timeout: 1m/; $a detect: %s", h.Address, detect)
+		edits := fmt.Sprintf("s/timeout: 10s/timeout: 1m/; $a detect: %s", detect)
 		d.shell(h, "sed -i '"+edits+"' /etc/vipd/vipd.yaml")
 	}
 	enter := func(host, line string) (string, error) { return d.machines[d.Host(host)].enter(d.t.Context(), line) }
 	d.onEach(d.code(steps, "vipd check"))
-	d.must(manual.Follow(d.code(steps, "vm1# vipd init"), enter))
+	// With NAT, a director has an address beside each of the two VIPs.
+	d.must(manual.Follow(strings.Replace(d.code(steps, "vm1# vipd init"), "vipd init", "vipd init --address 10.11.12.4", 1), enter))
 	status := d.code(steps, "vm1# vipd status")
 	d.eventually("the status is quiet", func() error { return manual.Follow(status, enter) })
 	for _, h := range d.Hosts {

@@ -217,7 +217,7 @@ func TestRecipeConntrackdImported(t *testing.T) {
 	for i, h := range g.Hosts {
 		g.shell(h, "cat >/etc/vipd/vipd.yaml <<'END'\n"+made.Files[i].Text+"END")
 	}
-	g.startAndJoin()
+	g.formCluster()
 	g.startDownloads()
 	old, _ := g.keep("a partition", func(holder *Host) { g.must(holder.CutPeers(Both)) })
 	g.must(old.Heal())

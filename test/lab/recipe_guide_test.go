@@ -218,13 +218,6 @@ func (g *guided) personalize(file string) {
 // formCluster follows the section "Form the cluster".
 func (g *guided) formCluster() {
 	g.t.Helper()
-	g.personalize("/etc/vipd/vipd.yaml")
-	g.startAndJoin()
-}
-
-// startAndJoin is the rest of formCluster, for files that are complete.
-func (g *guided) startAndJoin() {
-	g.t.Helper()
 	steps := g.section("Form the cluster")
 	enter := func(host, line string) (string, error) {
 		if g.Host(host) == nil {

@@ -65,6 +65,9 @@ func (h *Host) StartVipd(cfg VipdConfig) (*Daemon, error) { return h.serve(cfg, 
 // StartImported is StartVipd with a file that `vipd import` has written. The hosts of a lab share one
 // host name and one file system.
 func (h *Host) StartImported(binary, text string) (*Daemon, error) {
+	if !strings.Contains(text, "node:") { // the hosts of the lab share a host name
+		text = "node:\n" + text
+	}
 	text = strings.Replace(text, "node:\n", "node:\n  name: "+h.Name+"\n", 1)
 	return h.serve(VipdConfig{Binary: binary}, text+fmt.Sprintf("data_dir: %[1]s/vipd\nsocket: %[1]s/vipd.sock\n", h.Dir))
 }

@@ -188,7 +188,6 @@ func (m *mirror) replaceHost(primary, standby *guest) {
 		m.install(standby)
 		files := primary.sh("tar -C /etc -cz vipd | base64 -w 0")
 		standby.sh("echo " + files + " | base64 -d | tar -C /etc -xz")
-		standby.sh(fmt.Sprintf("sed -i s/%s/%s/ /etc/vipd/vipd.yaml", primary.Address, standby.Address))
 		m.typeSession(adapt.Replace(steps.block(1)), terminals)
 		m.typeSession(adapt.Replace(steps.block(2)), terminals)
 		standby.sh("sync")

@@ -4,7 +4,6 @@ package setups
 
 import (
 	"cmp"
-	"fmt"
 	"strings"
 
 	"github.com/vipd/vipd/test/manual"
@@ -73,18 +72,13 @@ func (s *site) typeSession(block string, terminals prompts) {
 func (s *site) formSteps() section     { return s.section("recipes.md", "Form the cluster") }
 func (s *site) failoverSteps() section { return s.section("recipes.md", "Test the failover") }
 
-// writeOwnAddress returns the command that makes a copy of vm1's file fit the guest.
-func (g *guest) writeOwnAddress() string {
-	return fmt.Sprintf("sed -i s/10.11.12.4/%s/ /etc/vipd/vipd.yaml\n", g.Address)
-}
-
 // startVipd follows the steps that come before `vipd init`. A recipe's file must cause no warning.
 func (s *site) startVipd(guests []*guest) {
 	s.t.Helper()
 	const noWarnings = `vipd check --output json | tee check.json
 		tr -d ' \n' <check.json | grep -F '"warnings":[]'
 	`
-	s.onEach(guests, func(g *guest) string { return g.writeOwnAddress() + noWarnings + s.formSteps().block(1) })
+	s.onEach(guests, func(*guest) string { return noWarnings + s.formSteps().block(1) })
 }
 
 // transfer is the first step of the test of a failover.

@@ -156,7 +156,6 @@ func TestKubernetesInstallsWithThePod(t *testing.T) {
 	steps := n.podSteps()
 	for _, g := range []*guest{n.first, n.second} {
 		g.profile = steps.block(1)
-		g.sh(g.writeOwnAddress())
 	}
 	join := n.initFirst(steps.block(2))
 	createToken := steps.span("vipd token create")

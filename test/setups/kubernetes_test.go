@@ -108,8 +108,7 @@ func TestKubernetesServesThroughTheVIP(t *testing.T) {
 	s := newSite(t, "10.11.12.10")
 	terminals := prompts{}
 	for _, h := range s.Hosts {
-		file := strings.ReplaceAll(s.example("kubernetes/vipd.yaml"), "10.11.12.4", h.Address.String())
-		_, err := h.StartImported(binary(), file)
+		_, err := h.StartImported(binary(), s.example("kubernetes/vipd.yaml"))
 		s.must(err)
 		terminals[h.Name] = s.terminal(h)
 	}

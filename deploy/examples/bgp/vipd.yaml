@@ -1,6 +1,4 @@
-# /etc/vipd/vipd.yaml for a VIP that BIRD announces over BGP; see docs/recipes.md. Only node.address differs between hosts.
-node:
-  address: 10.11.12.4
+# /etc/vipd/vipd.yaml for a VIP that BIRD announces over BGP; see docs/recipes.md. It is the same on all hosts.
 vip:
   interface: lo
   addresses: [198.51.100.10]

@@ -1,8 +1,6 @@
-# /etc/vipd/vipd.yaml for two NAT gateways that keep their connections; see docs/recipes.md. Only node.address differs.
+# /etc/vipd/vipd.yaml for two NAT gateways that keep their connections; see docs/recipes.md. It is the same on all hosts.
 # Install conntrackd's script on both:
 #   install /usr/share/doc/conntrackd/examples/sync/primary-backup.sh /etc/conntrackd/
-node:
-  address: 10.11.12.4
 witness: {url: "pair://available"} # as with keepalived, both hold in a split; see docs/two-hosts.md
 vip:
   addresses:

@@ -1,5 +1,5 @@
-# /etc/vipd/vipd.yaml for PostgreSQL on DRBD, on two hosts with a witness; see docs/recipes.md. Only node.address
-# differs. Write your hosts' names and BMCs here and in switch-peer-off.sh, and their names, addresses and disk in
+# /etc/vipd/vipd.yaml for PostgreSQL on DRBD, on two hosts with a witness; see docs/recipes.md. It is the same on
+# both. Write your hosts' names and BMCs here and in switch-peer-off.sh, and their names, addresses and disk in
 # postgresql.res. The recipe needs DRBD 8.4, and does not work with DRBD 9.
 #
 # The data is only as safe as the fencing, which has not run against real devices. docs/recipes.md has the steps before
@@ -29,8 +29,6 @@
 #   cp -a /var/lib/postgresql/15/main /srv/db/
 #   umount /srv/db
 #   drbdadm secondary 0
-node:
-  address: 10.11.12.4
 vip:
   interface: eth0
   addresses: [10.11.12.20]

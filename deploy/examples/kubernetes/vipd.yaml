@@ -1,7 +1,5 @@
 # /etc/vipd/vipd.yaml for the three hosts of a Kubernetes control plane; see docs/recipes.md.
-# Only node.address differs.
-node:
-  address: 10.11.12.4
+# It is the same on all hosts.
 vip:
   interface: eth0
   addresses: [10.11.12.10] # kubeadm's --control-plane-endpoint

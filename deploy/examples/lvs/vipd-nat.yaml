@@ -1,6 +1,4 @@
-# /etc/vipd/vipd.yaml for LVS directors with NAT; see docs/recipes.md. Only node.address differs between hosts.
-node:
-  address: 10.11.12.4
+# /etc/vipd/vipd.yaml for LVS directors with NAT; see docs/recipes.md. It is the same on all hosts.
 vip:
   interface: eth0
   addresses:

@@ -1,6 +1,4 @@
-# /etc/vipd/vipd.yaml for a NAT gateway; see docs/recipes.md. Only node.address differs between hosts.
-node:
-  address: 10.11.12.4
+# /etc/vipd/vipd.yaml for a NAT gateway; see docs/recipes.md. It is the same on all hosts.
 vip:
   addresses:
     - {address: 10.11.12.1, interface: eth0}      # the default gateway of the LAN

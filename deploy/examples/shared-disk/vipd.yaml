@@ -1,4 +1,4 @@
-# /etc/vipd/vipd.yaml for PostgreSQL on a shared disk; see docs/recipes.md. Write each host's own address for 10.11.12.4,
+# /etc/vipd/vipd.yaml for PostgreSQL on a shared disk; see docs/recipes.md. It is the same on all hosts. Write
 # the disk's name in /dev/disk/by-id for /dev/disk/by-id/shared, and the names and BMCs of your hosts under targets.
 # With two hosts, form the cluster with `vipd init --pair fence`; see docs/two-hosts.md.
 #
@@ -20,8 +20,6 @@
 #   mount /dev/disk/by-id/shared /srv/db
 #   cp -a /var/lib/postgresql/15/main /srv/db/
 #   umount /srv/db
-node:
-  address: 10.11.12.4
 vip:
   interface: eth0
   addresses: [10.11.12.20]

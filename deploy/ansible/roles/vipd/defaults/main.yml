@@ -8,5 +8,5 @@ vipd_service: ""
 # The shared secret for cluster.secret_file. If empty, bootstrap manually (vipd init, vipd join).
 vipd_secret: ""
 
-# Contents of /etc/vipd/vipd.yaml; see docs/configuration.md. The keys node and vip are required.
+# Contents of /etc/vipd/vipd.yaml; see docs/configuration.md. The key vip or groups is required.
 vipd_config: {}
