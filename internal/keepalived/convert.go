@@ -58,6 +58,7 @@ func Import(of []Host, o Options) (*Result, error) {
 	}
 	c.allowDifferences()
 	c.announceWarnings()
+	c.shareFiles()
 	var r report
 	for _, h := range hosts {
 		// The report marks each statement without a fate as dropped, so the balancer first marks those that it keeps.
