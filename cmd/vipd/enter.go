@@ -104,7 +104,7 @@ func isStopped(socket string) bool {
 func notSetUp(what, file string) error {
 	return &control.Error{
 		Message: what + ": " + file + " is still the example, and names no VIP of yours",
-		Advice: "on the first host, run `" + config.Command("vipd init", file) + " --vip IP --service UNIT`; on the others, run the whole command, with --vip, " +
+		Advice: "on the first host, run `" + config.Command("vipd init --vip IP --service UNIT", file) + "`; on the others, run the whole command, with --vip, " +
 			"that `vipd token create` prints on a member, or copy a member's file here and start vipd",
 		Code: control.CodeFailed,
 	}

@@ -165,7 +165,7 @@ func (c *Config) checkGroupAgainst(h host, files permissionChecker) {
 func (c *Config) checkNodeAgainst(h host, files permissionChecker) {
 	files.checkDataDir(c.places.dataDir, c.DataDir)
 	files.checkSocketDir(c.places.socket, c.Socket)
-	c.checkOwnAddress(files.reader)
+	c.refuseContradictions(files.reader)
 	files.prevents = StartingNow
 	c.checkAddressPresent(files.reader, h)
 	if file := c.Formation.SecretFile; file != "" {

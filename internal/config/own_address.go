@@ -118,11 +118,11 @@ func (c *Config) LacksAddress() error {
 // CheckOwnAddress rejects what contradicts a completed address. For an IP in the file, [Load] has done so.
 func (c *Config) CheckOwnAddress() error {
 	r := &reader{source: c.source}
-	c.checkOwnAddress(r)
+	c.refuseContradictions(r)
 	return sortedErrors(r.problems)
 }
 
-func (c *Config) checkOwnAddress(r *reader) {
+func (c *Config) refuseContradictions(r *reader) {
 	own := c.Node.Address.Addr()
 	for _, part := range c.All() {
 		for i, a := range part.VIP.Addresses {
