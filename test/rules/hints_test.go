@@ -39,7 +39,7 @@ var hints = []hint{
 		"init, while another host answers for the address",
 		"TestOthersWithTheAddressAreNamed",
 	},
-	{"vipd init --vip IP --service UNIT", "a host whose file is the unedited example", ""},
+	{"vipd init --vip IP --service UNIT", "a host whose file is the unedited example", "TestSetupReplacesTheExampleOfThisOrAnEarlierRelease"},
 	{"run `vipd init` on one host only", "init, while another host creates a cluster for the address", "TestOfSeveralInitsAtOnceOneSucceeds"},
 	{"run the `vipd join` command again, or `vipd leave` to abandon the join", "init, after a join that was broken off", "TestAHostThatGivesAJoinUpMayJoinLater"},
 	{"or reset this host with `vipd leave`", "a join or a recovery that was broken off; a member that was removed", "TestAHostThatGivesAJoinUpMayJoinLater"},
