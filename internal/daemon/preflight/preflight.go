@@ -180,15 +180,19 @@ const (
 		" under [NetworkInterfaces] in /etc/default/instance_configs.cfg keeps the guest agent from adding local routes"
 )
 
-// Validate returns all problems of a configuration on this host, as `vipd
-// check` does.
-func Validate(ctx context.Context, c *config.Config) error {
+// Validate returns all problems of a configuration that is to replace the running one, as `vipd check` does. Without
+// a change it tries no gate: the daemon keeps those that it has, and each trial loads all programs into the kernel.
+func Validate(ctx context.Context, running, c *config.Config) error {
+	isChanged := len(config.Difference(running, c)) > 0
 	problems := []error{c.CheckHost(), CheckUnits(ctx, c), ports.TryAddress(ctx, c.Node.Address.Addr()), conflictWithInstances(ctx, c), c.Admin.TLS.Check()}
 	for _, g := range c.All() {
 		problems = append(problems, kernel.CheckRoutes(g.VIP))
 		if len(g.VIP.Addresses) > 0 {
+			if isChanged {
+				problems = append(problems, vip.Try(g.VIP))
+			}
 			b := vip.NewBinder(g.VIP)
-			problems = append(problems, vip.Try(g.VIP), b.Bindable(), CheckNotForeign(b))
+			problems = append(problems, b.Bindable(), CheckNotForeign(b))
 		}
 	}
 	return errors.Join(problems...)
