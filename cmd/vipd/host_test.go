@@ -217,7 +217,7 @@ func TestSetupRefusesAPeerPortInUse(t *testing.T) {
 	}
 	defer other.Close()
 	host := setupDaemon{defaults: &config.Config{File: config.DefaultFile}, client: control.NewClient(filepath.Join(t.TempDir(), "vipd.sock"), "vipd")}
-	err = host.Check(t.Context(), "node: {name: vm1, address: 10.11.12.4}\nvip: {interface: lo, addresses: [192.0.2.10]}\n")
+	err = host.Check(t.Context(), "node: {name: vm1}\nvip: {interface: lo, addresses: [192.0.2.10]}\n", netip.MustParseAddrPort("10.11.12.4:7600"))
 	if d, _ := diag.Of(err); d.Code != diag.CodeSetupPortInUse || d.Subject != "10.11.12.4:7600" {
 		t.Errorf("got %v", err)
 	}
