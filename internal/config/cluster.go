@@ -59,7 +59,7 @@ func (r *reader) checkExpected(v value, all []netip.AddrPort, own netip.AddrPort
 	case len(all) < minExpected || len(all) > maxExpected:
 		r.refuse(v, "list the node IPs of all hosts, including this one", "automatic bootstrap needs %d to %d hosts, not %d",
 			minExpected, maxExpected, len(all))
-	case own.IsValid() && own.Addr() != unknownIP && !slices.Contains(all, own):
+	case own.IsValid() && own.Addr() != unknownIP() && !slices.Contains(all, own):
 		r.refuse(v, fmt.Sprintf("add %s; the list is the same on all hosts", own), "node.address, %s, is not among them", own)
 	}
 }

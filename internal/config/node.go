@@ -56,10 +56,10 @@ func isLocalhost(name string) bool { return strings.EqualFold(name, "localhost")
 // ownAddress reads node.address, which may lack the IP or be absent.
 func (r *reader) ownAddress(v value) netip.AddrPort {
 	if v.node == nil {
-		return netip.AddrPortFrom(unknownIP, defaultPort)
+		return netip.AddrPortFrom(unknownIP(), defaultPort)
 	}
 	if port, ok := portAlone(v.node.Value); ok {
-		return netip.AddrPortFrom(unknownIP, port)
+		return netip.AddrPortFrom(unknownIP(), port)
 	}
 	return r.nodeAddress(v)
 }

@@ -14,8 +14,8 @@ import (
 // into node.address and into each listen address or URL that has only a port, and the package
 // ownaddress replaces it.
 
-// unknownIP is that placeholder. No host can have it (RFC 1122 §3.2.1.3), so nothing can listen on it by mistake.
-var unknownIP = netip.AddrFrom4([4]byte{0, 0, 0, 1})
+// unknownIP returns that placeholder. No host can have it (RFC 1122 §3.2.1.3), so nothing can listen on it by mistake.
+func unknownIP() netip.Addr { return netip.AddrFrom4([4]byte{0, 0, 0, 1}) }
 
 // Member is a host as its cluster knows it.
 type Member struct {
@@ -41,7 +41,7 @@ func (c *Config) NamesPort() bool { return c.places.node.node != nil }
 // CompleteAddress takes from own what the file leaves out of node.address.
 func (c *Config) CompleteAddress(own netip.AddrPort) {
 	switch {
-	case c.Node.Address.Addr() != unknownIP:
+	case c.Node.Address.Addr() != unknownIP():
 	case c.NamesPort():
 		c.SetNodeAddress(netip.AddrPortFrom(own.Addr(), c.Node.Address.Port()))
 	default:
