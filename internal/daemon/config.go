@@ -172,6 +172,9 @@ type Network struct {
 	// DialService connects to a TCP port as a client would, and ProbeOnce is [health.Once].
 	DialService func(ctx context.Context, address string) (net.Conn, error)
 	ProbeOnce   func(context.Context, health.Probe) error
+	// WatchProbe is [health.Watch], and WatchClaimants is [vip.WatchClaimants].
+	WatchProbe     func(context.Context, health.Probe) health.Watched
+	WatchClaimants func(context.Context, netip.Addr) (vip.Claimants, error)
 	// AwaitSender is [lan.AwaitSender]; nil if packets cannot be watched.
 	AwaitSender func(context.Context, lan.Senders) (net.HardwareAddr, error)
 	// StaticRoutes lists the routes that vipd does not manage.

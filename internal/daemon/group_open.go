@@ -257,17 +257,19 @@ func (g *group) connectOperators() {
 	cfg := &g.cfg
 	h := g.host
 	g.drills = drill.New(drill.Config{
-		Node:          g.node,
-		Agent:         g.agent,
-		Monitor:       cfg.Services.Checks,
-		Units:         g.service.Units,
-		Settings:      cfg.settings,
-		Target:        g.readiness.DrillTarget,
-		Forecast:      api.ForecastDrill,
-		Previous:      cfg.Previous.Rehearsed,
-		Ending:        g.ending,
-		Log:           cfg.Log,
-		CarriesGroups: func() bool { return g == h.main && len(h.activeGroups()) > 0 },
+		Node:           g.node,
+		Agent:          g.agent,
+		Monitor:        cfg.Services.Checks,
+		Units:          g.service.Units,
+		Settings:       cfg.settings,
+		Target:         g.readiness.DrillTarget,
+		WatchProbe:     h.Network.WatchProbe,
+		WatchClaimants: h.Network.WatchClaimants,
+		Forecast:       api.ForecastDrill,
+		Previous:       cfg.Previous.Rehearsed,
+		Ending:         g.ending,
+		Log:            cfg.Log,
+		CarriesGroups:  func() bool { return g == h.main && len(h.activeGroups()) > 0 },
 	})
 	g.evacuation = evacuate.Evacuee{
 		Node:     g.node,

@@ -83,13 +83,15 @@ func linuxPeers(cfg *config.Config, settings *atomic.Pointer[config.Config]) Pee
 
 func linuxNetwork() Network {
 	return Network{
-		Links:        lan.Linux{},
-		Owners:       func(c vip.Config) ([]vip.Owner, error) { return vip.NewBinder(c).Owners(vip.Questions) },
-		Contest:      vip.Contest,
-		Served:       vip.Served,
-		AwaitSender:  lan.AwaitSender,
-		ProbeOnce:    health.Once,
-		StaticRoutes: route.Static,
+		Links:          lan.Linux{},
+		Owners:         func(c vip.Config) ([]vip.Owner, error) { return vip.NewBinder(c).Owners(vip.Questions) },
+		Contest:        vip.Contest,
+		Served:         vip.Served,
+		AwaitSender:    lan.AwaitSender,
+		ProbeOnce:      health.Once,
+		WatchProbe:     health.Watch,
+		WatchClaimants: vip.WatchClaimants,
+		StaticRoutes:   route.Static,
 		DialService: func(ctx context.Context, address string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "tcp", address)
 		},

@@ -199,6 +199,7 @@ func (d *vipd) hostConfig() *daemon.HostConfig {
 		Network: daemon.Network{
 			Links: ethernet{d}, Owners: h.owners, Contest: p.Contest, Served: p.Served,
 			DialService: p.DialService, ProbeOnce: p.ProbeOnce, StaticRoutes: p.StaticRoutes,
+			WatchProbe: p.WatchProbe, WatchClaimants: p.WatchClaimants,
 		},
 	}
 	if h.group != nil {

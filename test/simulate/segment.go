@@ -135,6 +135,18 @@ func (p platform) ProbeOnce(_ context.Context, probe health.Probe) error {
 	return errKernel
 }
 
+// WatchProbe must not run the probe, which would connect to the VIP on the real network. It sees no loss, since the
+// invariants judge what the clients see.
+func (platform) WatchProbe(ctx context.Context, _ health.Probe) health.Watched {
+	<-ctx.Done()
+	return health.Watched{Asked: 1}
+}
+
+// WatchClaimants sees no host.
+func (platform) WatchClaimants(context.Context, netip.Addr) (vip.Claimants, error) {
+	return vip.Claimants{}, nil
+}
+
 // Contest finds no rival, and Served no server: a world has one cluster, and no load balancer.
 func (platform) Contest(context.Context, []vip.Config, netip.Addr) ([]vip.Owner, error) {
 	return nil, nil

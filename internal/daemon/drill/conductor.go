@@ -11,6 +11,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -28,6 +29,7 @@ import (
 	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/internal/services"
 	"github.com/vipd/vipd/internal/wait"
+	"github.com/vipd/vipd/vip"
 )
 
 const (
@@ -46,6 +48,9 @@ type Config struct {
 	Units    *services.Manager
 	Settings func() *config.Config
 	Target   func() string // what the members probe, as in drill.probe; "" if that is not known
+	// WatchProbe is [health.Watch], and WatchClaimants is [vip.WatchClaimants].
+	WatchProbe     func(context.Context, health.Probe) health.Watched
+	WatchClaimants func(context.Context, netip.Addr) (vip.Claimants, error)
 	// Forecast predicts the outcome of a drill, or says why it is refused.
 	Forecast func(s cluster.Status, kind, to string) (agent.Forecast, error)
 	// CarriesGroups reports whether other groups would stop with this one. Then a stop drill runs the STOP hook

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/agent"
 	"github.com/vipd/vipd/internal/config"
 	"github.com/vipd/vipd/vip"
@@ -52,7 +53,9 @@ func TestWhetherTwoHostsAnsweredMayNotBeKnown(t *testing.T) {
 }
 
 func TestAWatchEndsWithoutItsConductor(t *testing.T) {
-	s := New(Config{Settings: func() *config.Config { return new(config.Config) }})
+	s := New(Config{
+		Settings: func() *config.Config { return new(config.Config) }, WatchProbe: health.Watch, WatchClaimants: vip.WatchClaimants,
+	})
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { _ = s.Run(ctx) })

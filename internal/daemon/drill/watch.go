@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
-	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/daemon/lanwatch"
 	"github.com/vipd/vipd/internal/hint"
 	"github.com/vipd/vipd/vip"
@@ -64,9 +63,9 @@ func (r *Runner) watch(ctx context.Context, target string) cluster.DrillView {
 	}
 	two := make(chan string, 1)
 	go func() {
-		two <- haveTwoAnswered(vip.WatchClaimants(ctx, ip))
+		two <- haveTwoAnswered(r.WatchClaimants(ctx, ip))
 	}()
-	seen := health.Watch(ctx, probe)
+	seen := r.WatchProbe(ctx, probe)
 	v.Asked = seen.Asked
 	v.Lost = seen.Lost
 	v.Outage = seen.Outage
