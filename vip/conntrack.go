@@ -104,10 +104,14 @@ func explainConntrack(err error) error {
 	return explainNetlink(err)
 }
 
-// addUntranslated creates a short-lived entry without NAT in place of one that was removed. Otherwise the connection's
-// next packet would pass the firewall's NAT rules as a new one: a client's ACK would be redirected again, and a tickle
-// masqueraded.
-func (c conntrack) addUntranslated(t translated) error {
+// addUntranslated creates a short-lived entry without NAT, unless the connection has one. Otherwise its next packet would
+// pass the firewall's NAT rules as a new one: a client's ACK would be redirected, and a tickle masqueraded. zone is the
+// value of CTA_ZONE, or nil.
+func (c conntrack) addUntranslated(t Connection, zone []byte) error {
+	family := byte(unix.AF_INET6)
+	if t.Client.Addr().Is4() {
+		family = unix.AF_INET
+	}
 	const (
 		seconds   = 10
 		beLiberal = 0x08 // IP_CT_TCP_FLAG_BE_LIBERAL: the entry knows no sequence numbers, so none is invalid
@@ -118,13 +122,13 @@ func (c conntrack) addUntranslated(t translated) error {
 	tcp.AddRtAttr(nl.CTA_PROTOINFO_TCP_FLAGS_ORIGINAL, []byte{beLiberal, beLiberal}) // value and mask
 	tcp.AddRtAttr(nl.CTA_PROTOINFO_TCP_FLAGS_REPLY, []byte{beLiberal, beLiberal})
 	body := slices.Concat(
-		[]byte{t.entry[0], nl.NFNETLINK_V0, 0, 0}, // the address family comes first
+		[]byte{family, nl.NFNETLINK_V0, 0, 0},
 		tupleAttribute(nl.CTA_TUPLE_ORIG, t.Client, t.Address),
 		tupleAttribute(nl.CTA_TUPLE_REPLY, t.Address, t.Client),
 		nl.NewRtAttr(nl.CTA_TIMEOUT, binary.BigEndian.AppendUint32(nil, seconds)).Serialize(),
 		info.Serialize(),
 	)
-	if zone := netstate.Attribute(t.entry[nl.SizeofNfgenmsg:], nl.CTA_ZONE); len(zone) > 0 {
+	if len(zone) > 0 {
 		body = append(body, nl.NewRtAttr(nl.CTA_ZONE, zone).Serialize()...)
 	}
 	err := c.ask(nl.IPCTNL_MSG_CT_NEW, unix.NLM_F_CREATE|unix.NLM_F_EXCL|unix.NLM_F_ACK, body, func([]byte) bool { return true })
@@ -132,6 +136,29 @@ func (c conntrack) addUntranslated(t translated) error {
 		return fmt.Errorf("replace the translated connection of %s: %w", t.Client, explainConntrack(err))
 	}
 	return nil
+}
+
+// zone returns the value of CTA_ZONE, or nil.
+func (t translated) zone() []byte {
+	return netstate.Attribute(t.entry[nl.SizeofNfgenmsg:], nl.CTA_ZONE)
+}
+
+// keepFromNAT adds an untranslated entry for each connection, as far as it can. Most hosts masquerade nothing that
+// comes from a VIP, so a failure is no error.
+func keepFromNAT(connections []Connection) {
+	if !isTracking() {
+		return
+	}
+	call, err := openCall(unix.NETLINK_NETFILTER, time.Now().Add(resetLimit))
+	if err != nil {
+		return
+	}
+	defer call.socket.Close()
+	for _, c := range connections {
+		if (conntrack{call}).addUntranslated(c, nil) != nil {
+			return
+		}
+	}
 }
 
 // tupleAttribute encodes one direction of a TCP connection.

@@ -36,7 +36,7 @@ func (b *Binder) ResetTranslated() error {
 		if err := c.remove(t); err != nil {
 			return err
 		}
-		return c.addUntranslated(t)
+		return c.addUntranslated(t.Connection, t.zone())
 	})
 	if len(open) > 0 {
 		err = errors.Join(err, b.tickleAndWait(open))

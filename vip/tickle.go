@@ -76,6 +76,7 @@ func tickle(from Address, connections []Connection, cfg Config) (failed error) {
 		return fmt.Errorf("send to clients: %w", explainNetlink(err))
 	}
 	defer unix.Close(socket)
+	keepFromNAT(connections)
 	const half = 1 << 31
 	for _, c := range connections {
 		for _, to := range destinations(c, cfg) {

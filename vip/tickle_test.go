@@ -4,6 +4,7 @@ package vip
 
 import (
 	"errors"
+	"net"
 	"slices"
 	"testing"
 	"time"
@@ -49,6 +50,7 @@ func TestClientsOfAnotherHostLearnThatTheirConnectionsAreGone(t *testing.T) {
 func TestTickleReachesEveryClient(t *testing.T) {
 	for name, routes := range map[string]string{
 		"behind a firewall": "true",
+		"with masquerading": "nft 'table ip nat { chain post { type nat hook postrouting priority 100; masquerade; }; }' && ping -c 1 " + addrB,
 		"by a rule":         "ip route add 192.0.2.0/24 dev eth0 table 7 && ip rule add from " + float4 + " table 7 && ip route add unreachable " + addrB,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -61,7 +63,10 @@ func TestTickleReachesEveryClient(t *testing.T) {
 			l := a.listen("tcp", float4+":0")
 			var pairs []pair
 			for range 20 {
-				pairs = append(pairs, b.connect(l, float4))
+				p := b.connect(l, float4)
+				must(t, p.client.(*net.TCPConn).SetKeepAlive(false)) // whose probes would get a reset too
+				must(t, p.client.SetReadDeadline(time.Now().Add(waitLimit)))
+				pairs = append(pairs, p)
 			}
 			a.shell(routes)
 			a.in(func() {
