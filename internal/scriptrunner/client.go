@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/internal/fence"
+	"github.com/vipd/vipd/internal/wait"
 )
 
 // The daemon waits for the runner to accept a connection for half of the script's timeout, within these bounds.
@@ -45,14 +46,31 @@ func ask(ctx context.Context, socket string, acceptTimeout time.Duration, req re
 	}
 }
 
+// dial waits for a place in a full backlog, which only shows that the runner is behind.
+func dial(ctx context.Context, socket string, deadline time.Time) (*net.UnixConn, error) {
+	const pause = 5 * time.Millisecond
+	for {
+		conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: socket}) // never blocks
+		switch {
+		case err == nil:
+			return conn, nil
+		case !errors.Is(err, unix.EAGAIN):
+			return nil, fmt.Errorf("nothing accepts connections at %s", socket)
+		case time.Now().After(deadline) || !wait.Sleep(ctx, pause):
+			return nil, errSilent
+		}
+	}
+}
+
 func exchange(ctx context.Context, socket string, acceptTimeout time.Duration, req request, out *os.File) (r reply, err error) {
-	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: socket}) // never blocks
+	deadline := time.Now().Add(acceptTimeout)
+	conn, err := dial(ctx, socket, deadline)
 	if err != nil {
-		return r, fmt.Errorf("nothing accepts connections at %s", socket)
+		return r, err
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.CloseWrite() })()
-	_ = conn.SetReadDeadline(time.Now().Add(acceptTimeout))
+	_ = conn.SetReadDeadline(deadline)
 	waiting := context.AfterFunc(ctx, func() { _ = conn.CloseRead() })
 	_, err = conn.Read(make([]byte, 1))
 	if !waiting() || errors.Is(err, os.ErrDeadlineExceeded) {
