@@ -23,6 +23,10 @@ import (
 // take minutes.
 const settleTimeout = 10 * time.Second
 
+// answerTimeout replaces settleTimeout while no new leader answers, as on starved hosts. The command would otherwise report
+// a failure of a switchover that goes on.
+const answerTimeout = time.Minute
+
 // startWrites is how many writes, on either host, a new holder with fencing may wait for before it starts its service.
 const startWrites = 12
 
@@ -145,6 +149,9 @@ func (h handOver) awaitOutcome(ctx context.Context, ask func(context.Context) cl
 				late = time.After(settleTimeout)
 			}
 		}
+		if h.isUnknown(s) && time.Since(handedOver) < answerTimeout-settleTimeout {
+			late = time.After(settleTimeout + h.diskTime)
+		}
 		select {
 		case <-time.After(wait.Backoff(n, time.Millisecond, 100*time.Millisecond)):
 		case <-late:
@@ -166,6 +173,11 @@ func (h handOver) isOver(s cluster.Status) bool {
 		return s.History.Last().Term == s.Term // the last change then says why
 	}
 	return s.Holding.Starting == 0 && s.Holding.Failure == "" && !awaitsCloud(s)
+}
+
+// isUnknown reports whether s lacks the word of a leader since the hand-over.
+func (h handOver) isUnknown(s cluster.Status) bool {
+	return s.Leader.ID == "" || s.Term <= h.term || s.Unanswered()
 }
 
 // awaited says what is missing from the outcome in s.
@@ -190,7 +202,7 @@ func (h handOver) outcome(s cluster.Status) (control.Moved, error) {
 		return control.Moved{}, &control.Error{Message: fmt.Sprintf(format, args...), Advice: "`vipd status` shows more", Code: control.CodeFailed}
 	}
 	switch {
-	case s.Leader.ID == "" || s.Term <= h.term || s.Unanswered():
+	case h.isUnknown(s):
 		return failed("%s has handed over, and it is not known here who holds now", h.from)
 	case !holds:
 		return failed("%s has handed over, and nobody holds yet: %s %s", h.from, s.Leader.Name, s.WhyLeader())

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -36,6 +37,7 @@ func TestATransferIsAnsweredWithWhatBecameOfIt(t *testing.T) {
 		took time.Duration // at most
 	}{
 		"the service is up":     {[]cluster.Status{old, {}, at("vm2", 8, cluster.Holding{}), starting, up}, "vm2", time.Second},
+		"the answer takes long": {append(slices.Repeat([]cluster.Status{unanswered}, 300), up), "vm2", answerTimeout},
 		"its script takes long": {[]cluster.Status{starting}, "vm2, starting", settleTimeout},
 		"its script fails": {
 			[]cluster.Status{
@@ -59,16 +61,16 @@ func TestATransferIsAnsweredWithWhatBecameOfIt(t *testing.T) {
 			[]cluster.Status{at("vm3", 9, cluster.Holding{Held: true}, cluster.Change{From: "vm1", To: "vm3", Term: 9})},
 			"vm3 holds now, and not vm2, which did not take over in time", time.Second,
 		},
-		"nobody leads": {[]cluster.Status{{}}, "vm1 has handed over, and it is not known here who holds now", settleTimeout},
+		"nobody leads": {[]cluster.Status{{}}, "vm1 has handed over, and it is not known here who holds now", answerTimeout},
 		"nobody holds": {
 			[]cluster.Status{at("vm2", 8, cluster.Holding{})},
 			"vm1 has handed over, and nobody holds yet: vm2 leads, and does not hold yet",
 			settleTimeout,
 		},
 		"the new holder stops answering": {
-			[]cluster.Status{starting, unanswered}, "vm1 has handed over, and it is not known here who holds now", settleTimeout,
+			[]cluster.Status{starting, unanswered}, "vm1 has handed over, and it is not known here who holds now", answerTimeout,
 		},
-		"it never moved": {[]cluster.Status{old}, "vm1 has handed over, and it is not known here who holds now", settleTimeout},
+		"it never moved": {[]cluster.Status{old}, "vm1 has handed over, and it is not known here who holds now", answerTimeout},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
