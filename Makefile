@@ -158,15 +158,19 @@ recipes: root deps-test deps-recipes build package
 
 # Simulate clusters under random faults in virtual time; HOURS=… SEED=… PROFILE=…
 # HOURS is simulated time. SEED is the first seed: `make simulate SEED=17 SEEDS=1` runs only that one.
+# The timeline of a seed that fails is saved in dist/test.
 HOURS ?= $(if $(SEEDS),0,100)
 SEED  ?=
 SEEDS ?=
+simulate steady: export VIPD_TEST_RESULTS = $(CURDIR)/dist/test
 simulate:
+	@mkdir -p dist/test
 	$(GO) test ./test/simulate -count=1 -timeout 0 -run '^TestSimulate$$' -v -args -rule '$(PROFILE)' -hours $(HOURS) -seed $(or $(SEED),1) $(if $(SEEDS),-seeds $(SEEDS))
 
 # Check that simulated 5 % packet loss and CPU starvation cause no failover; HOURS=…
 steady: HOURS = 24
 steady:
+	@mkdir -p dist/test
 	$(GO) test ./test/simulate -count=1 -timeout 0 -run '^TestSteady$$' -v -args -hours $(HOURS) -seed $(or $(SEED),1)
 
 # Mutation tests of the safety code.
