@@ -45,13 +45,13 @@ func TestStandbyIsNotReadyIfItsSystemdShowsThatAUnitCannotStart(t *testing.T) {
 	s.run(s.vm2, "systemd-run --unit=other systemd-socket-activate --listen=8080 --accept true")
 	override("")
 	says(notReady + "web@80.service cannot start on vm2: another program listens on")
-	if status := s.run(s.vm1, "vipd status -o json"); strings.Contains(status, "no_service") {
-		t.Errorf("the election knows of it:\n%s", status)
-	}
+	s.eventually(s.vm1, "vipd status -o json | grep no_service")
+	s.run(s.vm1, "vipd transfer vm2 2>&1 | grep 'would not serve'")
 	s.run(s.vm2, "sed -i s/sleep/removed/ /"+units+"lazy.service && systemctl daemon-reload && systemctl stop other")
 	says("lazy.socket cannot start on vm2: its dependency lazy.service needs removed")
 	s.run(s.vm2, "sed -i s/removed/sleep/ /"+units+"lazy.service && systemctl daemon-reload")
 	says("all is well")
+	s.eventually(s.vm1, "! vipd status -o json | grep no_service")
 
 	s.run(s.vm1, "vipd transfer vm2")
 	says("vm1 last ran the service at")
