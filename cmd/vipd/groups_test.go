@@ -27,6 +27,16 @@ func TestOneDaemonRunsSeveralGroups(t *testing.T) {
 	if got := vipd(t, "leader", "--config", config); got.Code != 2 || !strings.Contains(got.Stderr, "add -g db, or -g web") {
 		t.Errorf("leader of no group in particular: %+v", got)
 	}
+	if got := vipd(t, "service", "stop", "--config", config); got.Code != 2 || !strings.Contains(got.Stderr, "add -g db, -g web, or --all") {
+		t.Errorf("service stop of no group in particular: %+v", got)
+	}
+	d.answers("service", "stop", "--all")
+	if got := d.answers("events"); strings.Count(got, "service/stop") < 2 {
+		t.Errorf("events after a stop of all groups:\n%s", got)
+	}
+	d.answers("service", "start")
+	d.answers("leader", "-g", "web")
+	d.answers("leader", "-g", "db")
 	d.answers("pause")
 	if got := d.answers("status", "-g", "db"); !strings.Contains(got, "THIS HOST IS PAUSED") {
 		t.Errorf("status after a pause of all groups:\n%s", got)
