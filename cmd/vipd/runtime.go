@@ -38,5 +38,3 @@ func lockProgram(log *zap.Logger) {
 
 // resumeTime covers the start after `vipd restart`, in which the heap grows while the inherited leases run out.
 const resumeTime = time.Second / 2
-
-

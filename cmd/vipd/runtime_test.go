@@ -32,5 +32,3 @@ func TestProcessorsOfTheGroupsAreAddedAfterTheStartOfARestart(t *testing.T) {
 		}
 	})
 }
-
-

@@ -32,8 +32,6 @@ func readDrill(r *reader, v value, c *Config) {
 	}
 }
 
-
-
 // vipURL returns a tcp:// URL for port on the first VIP.
 func (c *Config) vipURL(port uint16) string {
 	return fmt.Sprintf("tcp://%s:%d", bracketed(c.VIP.Addresses[0].Prefix.Addr()), port)
