@@ -73,7 +73,8 @@ func ScriptExpectsPrefix(place string, vip netip.Prefix) Diagnostic {
 // ScriptExpectsSecondary says that the command at a place looks for a secondary address, which a /32 never is.
 func ScriptExpectsSecondary(place string) Diagnostic {
 	return Diagnostic{
-		CodeScriptExpectsPrefix, Warning, place, place + " looks for a secondary address, but beside the host's own address vipd binds a VIP as /32, which is never secondary",
+		CodeScriptExpectsPrefix, Warning, place,
+		place + " looks for a secondary address, but beside the host's own address vipd binds a VIP as /32, which is never secondary",
 		"test `[ \"$VIPD_STATE\" = MASTER ]` instead",
 	}
 }

@@ -38,7 +38,8 @@ func TestScriptsWrittenForKeepalivedAreFound(t *testing.T) {
 
 func TestAScriptMayExpectTheLengthOfAVIPThatIsAloneInItsSubnet(t *testing.T) {
 	files := fstest.MapFS{"etc/notify": {Data: []byte("#!/bin/sh\nip address | grep 198.51.100.1/24\n")}}
-	cfg, err := config.Vet("-", strings.NewReader("node: {address: 10.11.12.4}\nvip: {interface: eth9, addresses: [198.51.100.1/24]}\nhooks: {notify: /etc/notify}\n"))
+	const file = "node: {address: 10.11.12.4}\nvip: {interface: eth9, addresses: [198.51.100.1/24]}\nhooks: {notify: /etc/notify}\n"
+	cfg, err := config.Vet("-", strings.NewReader(file))
 	if err != nil {
 		t.Fatal(err)
 	}
