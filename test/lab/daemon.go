@@ -225,7 +225,10 @@ func (d *Daemon) Signal(sig unix.Signal) error {
 
 // Stop ends the service as `systemctl stop` does: with SIGTERM, and after 20 s with SIGKILL, which
 // is an error. Restart can start a stopped service again.
-func (d *Daemon) Stop() error {
+func (d *Daemon) Stop() error { return d.StopWithin(stopTimeout) }
+
+// StopWithin is Stop with another limit.
+func (d *Daemon) StopWithin(limit time.Duration) error {
 	l := d.end(false)
 	select {
 	case <-l.ended:
@@ -236,11 +239,11 @@ func (d *Daemon) Stop() error {
 	select {
 	case <-l.ended:
 		return nil
-	case <-time.After(stopTimeout):
+	case <-time.After(limit):
 	}
 	_ = d.Signal(unix.SIGKILL)
 	<-l.ended
-	return fmt.Errorf("stop %s on %s: it was still there %v after SIGTERM", d.service.Name, d.host.Name, stopTimeout)
+	return fmt.Errorf("stop %s on %s: it was still there %v after SIGTERM", d.service.Name, d.host.Name, limit)
 }
 
 // Kill ends the service with SIGKILL and waits for its end. It is not restarted.

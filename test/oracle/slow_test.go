@@ -136,11 +136,11 @@ func (r slowRun) step(name string, do func() error, calls ...string) {
 	}
 }
 
-// stop stops a host's daemon on both sides at once.
+// stop stops a host's daemon on both sides at once. After it has handed over, vipd waits up to 30 s for a late script.
 func (r slowRun) stop(host int) error {
 	stopped := make(chan error)
 	go func() { stopped <- r.keepalived.daemons[host].Stop() }()
-	return errors.Join(r.vipd.daemons[host].Stop(), <-stopped)
+	return errors.Join(r.vipd.daemons[host].StopWithin(40*time.Second), <-stopped)
 }
 
 // awaitStart returns how long after a time the next such call starts.
