@@ -45,7 +45,8 @@ printf '%012d%08d umask=%s|%s\n' "$started" "$pid" "$mask" "$*" >>"${0%/*}/$side
 	// saves writes the environment of a notify script to a file of its own.
 	saves = `case $2 in *.*) export ARGUMENTS="$*"; export -p >"${0%/*}/environment.$side.$started.$pid";; esac
 `
-	hangs = `while [ -e "${0%/*}/hanging.$1" ]; do sleep 0.3; done
+	// hangs spares the check that logs its role through this script. Its timeout would move a VIP in the middle of a step.
+	hangs = `while [ "$2" != role ] && [ -e "${0%/*}/hanging.$1" ]; do sleep 0.3; done
 `
 	verdict = `[ ! -e "${0%/*}/failing.$1.$2" ]`
 )
