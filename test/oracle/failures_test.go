@@ -90,6 +90,8 @@ func (r *run) changeWhileScriptsHang() error {
 	if err != nil {
 		return err
 	}
+	r.allow(scripts, "those of the present state follow one that has outlasted its state")
+	r.expectsCalls = true
 	return r.compare("the end of the hang")
 }
 
