@@ -181,6 +181,8 @@ type Holding struct {
 	// neither.
 	Starting time.Duration `json:"starting,omitempty"`
 	Failure  string        `json:"failure,omitempty"` // why the host does not hold or start the service
+	// The host records downtime although it holds, as for a failing check or a blocked port.
+	Unserved bool `json:"unserved,omitempty"`
 	// The start has been waiting for the log or for another host, so the service does not run.
 	Waiting bool `json:"waiting,omitempty"`
 	// Failure is that the host cannot reach the cluster's leader. Other hosts are not told.

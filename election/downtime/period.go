@@ -117,7 +117,7 @@ func (l Ledger) AsSeen(s cluster.Status, now time.Time) Ledger {
 	last := l.Last()
 	holder, holds := s.Holder()
 	h := s.Holding
-	serves := holds && h.Starting == 0 && h.Failure == "" && h.Service != cluster.ServiceDown
+	serves := holds && h.Starting == 0 && h.Failure == "" && h.Service != cluster.ServiceDown && !h.Unserved
 	switch {
 	case len(l.Runs) == 0:
 	case !holds && !s.Unanswered():

@@ -98,6 +98,7 @@ func (g *group) holding() cluster.Holding {
 			h.Failure = diag.AwaitsAnswers(silent)
 		}
 	}
+	h.Unserved = h.Held && !g.tenure.isUp.Load()
 	return g.cloud.Complete(h)
 }
 

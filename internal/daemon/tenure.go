@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"cmp"
+	"sync/atomic"
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
@@ -20,6 +21,8 @@ type tenureReport struct {
 	unplugged   string         // why outside clients do not reach the bridge that has the VIP; else ""
 	unreachable bool           // the test of the port shows that clients do not get through to the service
 	attached    time.Time      // when a host that has lost the clients' network last had it for certain; else zero
+
+	isUp atomic.Bool // as last reported; it may be read without mu
 }
 
 func (g *group) setTenure(t cluster.Tenure) {
@@ -119,6 +122,7 @@ func (g *group) reportTenure() {
 		t.Up = false
 		t.Why = "the cloud provider had not confirmed the holder"
 	}
+	g.tenure.isUp.Store(t.Up)
 	g.node.Tenures.SetTenure(t)
 }
 
