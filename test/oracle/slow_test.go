@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -143,15 +144,15 @@ func (r slowRun) stop(host int) error {
 	return errors.Join(r.vipd.daemons[host].StopWithin(40*time.Second), <-stopped)
 }
 
-// awaitStart returns how long after a time the next such call starts.
+// awaitStart returns how long after a time the next such call starts. vipd may repeat it after a late script.
 func (r slowRun) awaitStart(s *side, call string, since time.Time) (delay time.Duration) {
 	testkit.Eventually(r.t, call+" starts under "+s.name, func() bool {
 		starts := r.starts(s, call)
-		if len(starts) == 0 {
-			return false
+		i := slices.IndexFunc(starts, func(at time.Time) bool { return at.Sub(since) >= -time.Millisecond }) // the log has milliseconds
+		if i >= 0 {
+			delay = starts[i].Sub(since).Round(time.Millisecond)
 		}
-		delay = starts[len(starts)-1].Sub(since).Round(time.Millisecond)
-		return delay >= -time.Millisecond // the log has milliseconds
+		return i >= 0
 	})
 	return delay
 }
