@@ -21,8 +21,9 @@ SOURCE_DATE := $(shell tools/version time)
 DESTDIR ?=
 PREFIX  ?= /usr/local
 
-# The tools have their own module, to keep their dependencies out of the main one.
+# The tools have their own modules, to keep their dependencies out of the main one.
 TOOL := $(GO) tool -modfile=tools/go.mod
+LINT := $(GO) tool -modfile=tools/lint/go.mod golangci-lint
 
 # A recipe stops at its first failing command, also in the middle of a loop.
 SHELL := /bin/bash
@@ -298,9 +299,9 @@ MUTATED := ./internal/daemon/reload ./election/group ./election/lease ./election
 check: ## static checks: formatting, vet, lint, vulnerabilities
 	@echo '== gofumpt'; files=$$($(TOOL) gofumpt -l .); test -z "$$files" || { echo "$$files: not formatted, run: $(TOOL) gofumpt -w ."; exit 1; }
 	@echo '== go vet'; $(GO) vet ./... && $(GO) vet -tags $(TAGS) ./... && $(GO) vet -tags $(TAGS),mutants $(MUTATED)
-	@echo '== golangci-lint'; $(TOOL) golangci-lint run ./... && $(TOOL) golangci-lint run --build-tags mutants $(MUTATED)
+	@echo '== golangci-lint'; $(LINT) run ./... && $(LINT) run --build-tags mutants $(MUTATED)
 	@echo '== govulncheck'; tools/vulncheck $(TOOL) govulncheck ./...
-	@echo '== go mod tidy'; $(GO) mod tidy -diff && $(GO) -C tools mod tidy -diff
+	@echo '== go mod tidy'; $(GO) mod tidy -diff && $(GO) -C tools mod tidy -diff && $(GO) -C tools/lint mod tidy -diff
 	@tools/evidence age
 
 # Install the dependencies of all targets; each target also installs its own.

@@ -135,7 +135,7 @@ const isUp = "systemctl is-system-running"
 
 // on types a line on each of the hosts until it succeeds.
 func (s *site) on(ctx context.Context, args []string) error {
-	for _, host := range strings.Fields(args[0]) {
+	for host := range strings.FieldsSeq(args[0]) {
 		var printed string
 		err := lab.WaitFor(timeout, func() (done bool, err error) {
 			printed, done, _ = s.enter(ctx, host, args[1]) // the host may still boot

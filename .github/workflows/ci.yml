@@ -13,6 +13,6 @@ jobs:
           fetch-depth: 0 # the version comes from the tags, and the compatibility checks build earlier releases
       - uses: actions/setup-go@v5
         with:
-          go-version: 1.26.x # go.mod names the oldest patch release, whose known vulnerabilities would fail the check
+          go-version: 1.27.x # go.mod names the oldest patch release, whose known vulnerabilities would fail the check
           check-latest: true
       - run: sudo --preserve-env=PATH,HOME,CI .ci/run

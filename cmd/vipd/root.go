@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -52,6 +53,7 @@ https://github.com/vipd/vipd/blob/main/docs/limits.md`,
 		&cobra.Group{ID: groupUnits, Title: "Called by the systemd units and the package's scripts:"},
 	)
 	root.SetHelpCommand(helpCommand())
+	root.SetUsageFunc(plainSwitches(root.UsageFunc()))
 	defer o.withPairWaits(root)
 	return group(root,
 		initCommand(o), joinCommand(o), leaveCommand(o), removeCommand(o), tokenCommand(o), rotateCommand(o), witnessCommand(o), pairCommand(o), detectCommand(o),
@@ -63,6 +65,22 @@ https://github.com/vipd/vipd/blob/main/docs/limits.md`,
 		logLevelCommand(o), checkCommand(o), importCommand(o), cutoverCommand(o), closeCommand(o), releaseCommand(o), recoverCommand(o),
 		versionCommand(o), completionCommand(),
 	)
+}
+
+// plainSwitches returns usage without the "[=true|false]" that pflag writes after each switch, and that nobody types.
+func plainSwitches(usage func(*cobra.Command) error) func(*cobra.Command) error {
+	const values = "[=true|false]"
+	return func(c *cobra.Command) error {
+		out := c.OutOrStderr()
+		defer c.SetOut(out)
+		var text strings.Builder
+		c.SetOut(&text)
+		if err := usage(c); err != nil {
+			return err
+		}
+		_, err := io.WriteString(out, strings.ReplaceAll(text.String(), values, strings.Repeat(" ", len(values))))
+		return err
+	}
 }
 
 // group sets up c as a command that only has subcommands.

@@ -1,7 +1,7 @@
 module github.com/boltdb/bolt
 
-go 1.26.0
+go 1.27.0
 
-require go.etcd.io/bbolt v1.5.0
+require go.etcd.io/bbolt v1.5.1
 
-require golang.org/x/sys v0.49.0 // indirect
+require golang.org/x/sys v0.51.0 // indirect

@@ -85,7 +85,7 @@ func Serve(ctx context.Context, listener net.Listener, identity *tls.Config, d D
 	if err := <-ended; !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}
-	if failed, ok := errors.AsType[*syncError](context.Cause(ctx)); ok {
+	if failed, ok := errors.AsType[syncError](context.Cause(ctx)); ok {
 		return fmt.Errorf("cannot sync to disk: %w", failed)
 	}
 	return nil
@@ -107,7 +107,7 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		return
 	}
-	if failed, ok := errors.AsType[*syncError](err); ok {
+	if failed, ok := errors.AsType[syncError](err); ok {
 		s.stop(failed)
 	}
 	f, ok := errors.AsType[failure](err)

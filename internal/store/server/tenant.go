@@ -171,7 +171,7 @@ func (t *tenant) remove(ctx context.Context, register string) error {
 // reading data that may not last.
 func (t *tenant) syncAndRelease() error {
 	if err := syncDir(t.folder); err != nil {
-		return &syncError{err}
+		return syncError{err}
 	}
 	<-t.lock
 	return nil
