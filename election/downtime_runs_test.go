@@ -17,7 +17,7 @@ func TestRunOfADiscardedTermNeitherBlocksNorEntersTheHistory(t *testing.T) {
 		_, hosts := form(t, 3, defaultDetect)
 		n := hosts[0].node
 		term := n.Lease().Term
-		n.Tenures.SaveRun(downtime.Run{Host: n.group.Name, Term: term + 20, Began: time.Now(), End: downtime.End{Ended: time.Now(), Reason: "split"}})
+		n.Tenures.SaveRun(downtime.Run{Host: n.group.Name, Term: term + 20, Began: time.Now(), Ended: time.Now(), Reason: "split"})
 		n.Tenures.LoadLastRun()
 		n.Tenures.SetTenure(cluster.Tenure{Held: true, Up: true, Term: term})
 		time.Sleep(5 * time.Second)

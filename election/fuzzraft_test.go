@@ -264,7 +264,7 @@ func FuzzRaftConnection(f *testing.F) {
 	vote := voteCall(f, raft.RequestVoteRequest{RPCHeader: from("c", "10.0.0.3:7600"), Term: 4, LastLogIndex: 5, LastLogTerm: 3})
 	preVote := preVoteCall(f, raft.RequestPreVoteRequest{RPCHeader: from("c", "10.0.0.3:7600"), Term: 4, LastLogIndex: 5, LastLogTerm: 3})
 	takeOver := takeOverCall(f, raft.TimeoutNowRequest{
-		RPCHeader: raft.RPCHeader{ProtocolVersion: 3, ID: []byte("\x00\x00\x00\x00\x00\x00\x00\x03a"), Addr: []byte("10.0.0.1:7600")},
+		ProtocolVersion: 3, ID: []byte("\x00\x00\x00\x00\x00\x00\x00\x03a"), Addr: []byte("10.0.0.1:7600"),
 	})
 	content := []byte(`{"cluster":"c","members":[{"id":"a"}]}`)
 	snapshot := snapshotCall(f, raft.InstallSnapshotRequest{
@@ -323,7 +323,7 @@ func FuzzRaftCalls(f *testing.F) {
 		case 2:
 			call = preVoteCall(t, raft.RequestPreVoteRequest{RPCHeader: leader, Term: term, LastLogIndex: index, LastLogTerm: logTerm})
 		case 3:
-			call = takeOverCall(t, raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: 3, ID: data, Addr: leader.Addr}})
+			call = takeOverCall(t, raft.TimeoutNowRequest{ProtocolVersion: 3, ID: data, Addr: leader.Addr})
 		default:
 			call = snapshotCall(t, raft.InstallSnapshotRequest{
 				RPCHeader: leader, SnapshotVersion: raft.SnapshotVersion(entryType % 3), Term: term, LastLogIndex: index, LastLogTerm: logTerm,

@@ -59,7 +59,7 @@ func (g *inGroups) open(ctx context.Context, node *Node, group cluster.GroupInfo
 	}
 	gate := &memoryGate{}
 	witness := !slices.Contains(g.cfg.Groups, group.Name)
-	n, err := node.OpenGroup(group, Config{Witness: witness, Disk: disk, Gate: gate, Log: g.cfg.Log.Named(group.Name), Settings: Settings{Fences: g.cfg.Fences}})
+	n, err := node.OpenGroup(group, Config{Witness: witness, Disk: disk, Gate: gate, Log: g.cfg.Log.Named(group.Name), Fences: g.cfg.Fences})
 	if err != nil {
 		g.t.Error(err)
 		g.end()

@@ -83,8 +83,7 @@ func (s *scripts) set(name string, b behaviour) {
 
 // after lets time pass, and returns what has been reported so far.
 func (s *scripts) after(d time.Duration) []Verdict {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.verdicts)

@@ -136,14 +136,14 @@ func processState(pid int) (name string, running bool) {
 // parseStat reads the beginning of a line as in "4711 (httpd) S 1 …" (proc_pid_stat(5)). A name may contain anything.
 func parseStat(stat []byte) (name string, running bool) {
 	_, rest, ok := bytes.Cut(stat, []byte(" ("))
-	end := bytes.LastIndex(rest, []byte(") "))
-	if !ok || end < 0 || end+2 >= len(rest) {
+	command, fields, closed := bytes.CutLast(rest, []byte(") "))
+	if !ok || !closed || len(fields) == 0 {
 		return "", false
 	}
 	const (
 		zombie = 'Z'
 		dead   = 'X'
 	)
-	state := rest[end+2]
-	return string(rest[:end]), state != zombie && state != dead
+	state := fields[0]
+	return string(command), state != zombie && state != dead
 }

@@ -19,7 +19,7 @@ const (
 // that is not empty.
 func logLines(r io.Reader, log *zap.Logger) (last string) {
 	lines := bufio.NewReaderSize(r, lineLimit)
-	for n := 0; n < linesLimit; n++ {
+	for range linesLimit {
 		line, err := readLine(lines)
 		if line != "" || err == nil {
 			log.Info("hook output", zap.String("line", line))

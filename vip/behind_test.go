@@ -37,7 +37,7 @@ func (h *host) nft(rules string) {
 func (h *host) bridge(name string, ports ...string) {
 	h.t.Helper()
 	h.in(func() {
-		bridge := &netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: name}}
+		bridge := &netlink.Bridge{Name: name}
 		must(h.t, netlink.LinkAdd(bridge))
 		for _, port := range ports {
 			must(h.t, netlink.LinkSetMaster(h.link(port), bridge))
@@ -138,8 +138,8 @@ func TestWhatIsBehindAHostWithoutLeaseReachesTheHolder(t *testing.T) {
 			guest := newHost(t)
 			a.in(func() {
 				must(t, netlink.LinkAdd(&netlink.Macvlan{
-					LinkAttrs: netlink.LinkAttrs{Name: "v0", ParentIndex: a.link("eth0").Attrs().Index, Namespace: netlink.NsFd(guest.ns.Fd())},
-					Mode:      netlink.MACVLAN_MODE_BRIDGE,
+					Name: "v0", ParentIndex: a.link("eth0").Attrs().Index, Namespace: netlink.NsFd(guest.ns.Fd()),
+					Mode: netlink.MACVLAN_MODE_BRIDGE,
 				}))
 			})
 			guest.in(func() { must(t, netlink.LinkSetUp(guest.link("v0"))) })

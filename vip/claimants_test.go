@@ -20,7 +20,7 @@ func TestTwoHostsThatHaveTheAddressAtTheSameTimeAreNoticed(t *testing.T) {
 			c := newHost(t)
 			cableAs(a, "eth1", c, "eth0")
 			a.in(func() {
-				must(t, netlink.LinkAdd(&netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: "br0"}}))
+				must(t, netlink.LinkAdd(&netlink.Bridge{Name: "br0"}))
 				must(t, netlink.LinkSetUp(a.link("br0")))
 				for _, port := range []string{"eth0", "eth1"} {
 					must(t, netlink.LinkSetMaster(a.link(port), a.link("br0")))

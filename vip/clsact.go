@@ -20,9 +20,9 @@ import (
 // converted by the operator, because the kernel cannot move filters to another
 // qdisc.
 func addClsact(link netlink.Link) error {
-	clsact := &netlink.Clsact{QdiscAttrs: netlink.QdiscAttrs{
+	clsact := &netlink.Clsact{
 		LinkIndex: link.Attrs().Index, Handle: netlink.MakeHandle(0xffff, 0), Parent: netlink.HANDLE_CLSACT,
-	}}
+	}
 	if err := netlink.QdiscAdd(clsact); !errors.Is(err, unix.EEXIST) {
 		return err
 	}

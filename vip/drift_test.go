@@ -37,13 +37,13 @@ func passAll(t *testing.T) *ebpf.Program {
 // bpfFilter is a tc filter as another program might add.
 func bpfFilter(t *testing.T, link netlink.Link, d direction, priority uint16, handle uint32, name string) *netlink.BpfFilter {
 	return &netlink.BpfFilter{
-		FilterAttrs: netlink.FilterAttrs{LinkIndex: link.Attrs().Index, Parent: parentOf(d), Handle: handle, Priority: priority, Protocol: unix.ETH_P_ALL},
-		Fd:          passAll(t).FD(), Name: name, DirectAction: true,
+		LinkIndex: link.Attrs().Index, Parent: parentOf(d), Handle: handle, Priority: priority, Protocol: unix.ETH_P_ALL,
+		Fd: passAll(t).FD(), Name: name, DirectAction: true,
 	}
 }
 
 func clsact(link netlink.Link) *netlink.Clsact {
-	return &netlink.Clsact{QdiscAttrs: netlink.QdiscAttrs{LinkIndex: link.Attrs().Index, Handle: netlink.MakeHandle(0xffff, 0), Parent: netlink.HANDLE_CLSACT}}
+	return &netlink.Clsact{LinkIndex: link.Attrs().Index, Handle: netlink.MakeHandle(0xffff, 0), Parent: netlink.HANDLE_CLSACT}
 }
 
 // attachTCX attaches another program's filter that lets everything through, at the given place.
@@ -254,9 +254,7 @@ func TestArmRefusesWhereSomethingComesBeforeIt(t *testing.T) {
 		{"foreign filter of another kind", func(t *testing.T, l netlink.Link) error {
 			must(t, netlink.QdiscAdd(clsact(l)))
 			return netlink.FilterAdd(&netlink.U32{
-				FilterAttrs: netlink.FilterAttrs{
-					LinkIndex: l.Attrs().Index, Parent: parentOf(ingress), Priority: 1, Protocol: unix.ETH_P_IP,
-				},
+				LinkIndex: l.Attrs().Index, Parent: parentOf(ingress), Priority: 1, Protocol: unix.ETH_P_IP,
 			})
 		}, "arm gate: gate on eth0: the ingress filter (u32) of priority 1 is not vipd's", "tc filter show dev eth0 ingress"},
 	} {
@@ -334,7 +332,7 @@ func TestCheckBearsLinksThatComeAndGo(t *testing.T) {
 					return
 				default:
 				}
-				link := &netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: fmt.Sprintf("c%d", i%10)}, PeerName: fmt.Sprintf("p%d", i%10)}
+				link := &netlink.Veth{Name: fmt.Sprintf("c%d", i%10), PeerName: fmt.Sprintf("p%d", i%10)}
 				if err := errors.Join(netlink.LinkAdd(link), netlink.LinkDel(link)); err != nil {
 					t.Errorf("churn: %v", err)
 				}
@@ -355,7 +353,7 @@ func TestCheckGatesALinkThatTookTheIndexOfAnother(t *testing.T) {
 	f := a.arm(testConfig(float4))
 	for _, name := range []string{"one", "two"} {
 		a.in(func() {
-			bridge := &netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: name, Index: 99}}
+			bridge := &netlink.Bridge{Name: name, Index: 99}
 			must(t, netlink.LinkAdd(bridge))
 			must(t, f.Check())
 			if got := a.gatedBy(name); len(got) != 2 {

@@ -234,8 +234,8 @@ func (h *host) countBehindGate(link string) func() uint64 {
 	h.in(func() {
 		must(h.t, addClsact(h.link(link)))
 		must(h.t, netlink.FilterAdd(&netlink.BpfFilter{
-			FilterAttrs: netlink.FilterAttrs{LinkIndex: h.link(link).Attrs().Index, Parent: parentOf(ingress), Handle: 1, Priority: 2, Protocol: unix.ETH_P_ALL},
-			Fd:          counter.FD(), Name: "counter", DirectAction: true,
+			LinkIndex: h.link(link).Attrs().Index, Parent: parentOf(ingress), Handle: 1, Priority: 2, Protocol: unix.ETH_P_ALL,
+			Fd: counter.FD(), Name: "counter", DirectAction: true,
 		}))
 	})
 	return func() uint64 {
@@ -459,7 +459,7 @@ func TestGateCoversABridge(t *testing.T) {
 	cable(a, b, "eth0")
 	b.address("eth0", addrB+"/24")
 	a.in(func() {
-		bridge := &netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: "br0"}}
+		bridge := &netlink.Bridge{Name: "br0"}
 		must(t, netlink.LinkAdd(bridge))
 		must(t, netlink.LinkSetMaster(a.link("eth0"), bridge))
 		must(t, netlink.LinkSetUp(bridge))

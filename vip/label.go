@@ -84,7 +84,7 @@ func programOf(filter netlink.Filter) ebpf.ProgramID {
 
 // ensureLabels ensures that lo has the labels of this gate's tcx programs.
 func (g *Gate) ensureLabels() error {
-	lo := &netlink.GenericLink{LinkAttrs: netlink.LinkAttrs{Index: loopback, Name: "lo"}}
+	lo := &netlink.GenericLink{Index: loopback, Name: "lo"}
 	if err := addClsact(lo); err != nil {
 		return explainTC(fmt.Errorf("add the clsact queueing discipline to lo: %w", err))
 	}
@@ -114,9 +114,7 @@ func attachLabels(program *ebpf.Program, all []label) error {
 	for _, l := range all {
 		chain := uint32(labelChain)
 		if err := netlink.FilterAdd(&netlink.BpfFilter{
-			FilterAttrs: netlink.FilterAttrs{
-				LinkIndex: loopback, Parent: parentOf(ingress), Priority: filterPriority, Protocol: unix.ETH_P_ALL, Chain: &chain,
-			},
+			LinkIndex: loopback, Parent: parentOf(ingress), Priority: filterPriority, Protocol: unix.ETH_P_ALL, Chain: &chain,
 			Fd: program.FD(), Name: l.String(), DirectAction: true,
 		}); err != nil {
 			return err

@@ -135,7 +135,7 @@ func cableAs(a *host, nameA string, b *host, nameB string) {
 	a.t.Helper()
 	a.in(func() {
 		must(a.t, netlink.LinkAdd(&netlink.Veth{
-			LinkAttrs: netlink.LinkAttrs{Name: nameA}, PeerName: nameB, PeerNamespace: netlink.NsFd(b.ns.Fd()),
+			Name: nameA, PeerName: nameB, PeerNamespace: netlink.NsFd(b.ns.Fd()),
 		}))
 	})
 	for h, name := range map[*host]string{a: nameA, b: nameB} {
@@ -266,7 +266,7 @@ func (h *host) tun(name string) *os.File {
 	h.t.Helper()
 	var tun *netlink.Tuntap
 	h.in(func() {
-		tun = &netlink.Tuntap{LinkAttrs: netlink.LinkAttrs{Name: name}, Mode: netlink.TUNTAP_MODE_TUN, Queues: 1, Flags: netlink.TUNTAP_NO_PI}
+		tun = &netlink.Tuntap{Name: name, Mode: netlink.TUNTAP_MODE_TUN, Queues: 1, Flags: netlink.TUNTAP_NO_PI}
 		must(h.t, netlink.LinkAdd(tun))
 		must(h.t, netlink.LinkSetUp(tun))
 	})

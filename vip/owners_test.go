@@ -53,7 +53,7 @@ func TestNobodyIsTakenForAnOwner(t *testing.T) {
 	a, b := neighbours(t)
 	cable(a, b, "eth1")
 	b.in(func() {
-		must(t, netlink.LinkAdd(&netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: "br0"}}))
+		must(t, netlink.LinkAdd(&netlink.Bridge{Name: "br0"}))
 		bridge := b.link("br0")
 		must(t, netlink.LinkSetUp(bridge))
 		must(t, netlink.LinkSetMaster(b.link("eth0"), bridge))
@@ -114,7 +114,7 @@ func TestOwnersIgnoresASwitchThatAnswersFromWhatItHasLearned(t *testing.T) {
 	var mac net.HardwareAddr
 	b.in(func() { mac = b.link("eth0").Attrs().HardwareAddr })
 	fabric.in(func() {
-		must(t, netlink.LinkAdd(&netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: "br0"}}))
+		must(t, netlink.LinkAdd(&netlink.Bridge{Name: "br0"}))
 		bridge, port := fabric.link("br0"), fabric.link("b")
 		must(t, netlink.LinkSetUp(bridge))
 		must(t, netlink.LinkSetMaster(fabric.link("a"), bridge))

@@ -40,10 +40,8 @@ func dropUnclaimed(tunnel netlink.Link) error {
 	defer p.Close()
 	if err = addClsact(tunnel); err == nil {
 		err = netlink.FilterReplace(&netlink.BpfFilter{
-			FilterAttrs: netlink.FilterAttrs{
-				LinkIndex: tunnel.Attrs().Index, Parent: parentOf(ingress), Handle: 1,
-				Priority: unclaimedPriority, Protocol: unix.ETH_P_ALL,
-			},
+			LinkIndex: tunnel.Attrs().Index, Parent: parentOf(ingress), Handle: 1,
+			Priority: unclaimedPriority, Protocol: unix.ETH_P_ALL,
 			Fd: p.FD(), Name: unclaimedName, DirectAction: true,
 		})
 	}

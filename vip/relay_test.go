@@ -334,8 +334,8 @@ func TestAGuestOfTheStandbyKeepsItsWay(t *testing.T) {
 	guest := newHost(t)
 	e.standby.in(func() {
 		must(t, netlink.LinkAdd(&netlink.Macvlan{
-			LinkAttrs: netlink.LinkAttrs{Name: "v0", ParentIndex: e.standby.link("eth0").Attrs().Index, Namespace: netlink.NsFd(guest.ns.Fd())},
-			Mode:      netlink.MACVLAN_MODE_BRIDGE,
+			Name: "v0", ParentIndex: e.standby.link("eth0").Attrs().Index, Namespace: netlink.NsFd(guest.ns.Fd()),
+			Mode: netlink.MACVLAN_MODE_BRIDGE,
 		}))
 	})
 	guest.in(func() { must(t, netlink.LinkSetUp(guest.link("v0"))) })
@@ -355,9 +355,9 @@ func TestTheRelayIsRestored(t *testing.T) {
 			if !e.closed.tcx { // the gate would go with the qdisc
 				return clearFilters(uplink, e.cfg[e.standby])
 			}
-			return netlink.QdiscDel(&netlink.Clsact{QdiscAttrs: netlink.QdiscAttrs{
+			return netlink.QdiscDel(&netlink.Clsact{
 				LinkIndex: uplink.Attrs().Index, Handle: netlink.MakeHandle(0xffff, 0), Parent: netlink.HANDLE_CLSACT,
-			}})
+			})
 		},
 		"the hardware address is another": func(uplink netlink.Link) error {
 			mac := net.HardwareAddr{2, 0, 0, 0, 0, 9}

@@ -41,10 +41,8 @@ func (g *Gate) attach(link netlink.Link) error {
 		}
 		for part, l := range labels(g.cfg) {
 			if err := netlink.FilterReplace(&netlink.BpfFilter{
-				FilterAttrs: netlink.FilterAttrs{
-					LinkIndex: link.Attrs().Index, Parent: parentOf(direction(d)), Handle: handle(g.cfg.Instance, part),
-					Priority: filterPriority, Protocol: unix.ETH_P_ALL,
-				},
+				LinkIndex: link.Attrs().Index, Parent: parentOf(direction(d)), Handle: handle(g.cfg.Instance, part),
+				Priority: filterPriority, Protocol: unix.ETH_P_ALL,
 				Fd: program.FD(), Name: l.String(), DirectAction: true,
 			}); err != nil {
 				return explainTC(fmt.Errorf("attach the %s filter: %w", direction(d), err))
@@ -186,7 +184,7 @@ func removeFilter(filter *netlink.BpfFilter) error {
 
 // linkAt returns a link for calls that need only the index.
 func linkAt(index int) netlink.Link {
-	return &netlink.GenericLink{LinkAttrs: netlink.LinkAttrs{Index: index}}
+	return &netlink.GenericLink{Index: index}
 }
 
 // filtersOn lists all filters of an interface for one direction.

@@ -19,7 +19,7 @@ import (
 )
 
 func ingressQdisc(l netlink.Link) netlink.Qdisc {
-	return &netlink.Ingress{QdiscAttrs: netlink.QdiscAttrs{LinkIndex: l.Attrs().Index, Handle: netlink.MakeHandle(0xffff, 0), Parent: netlink.HANDLE_INGRESS}}
+	return &netlink.Ingress{LinkIndex: l.Attrs().Index, Handle: netlink.MakeHandle(0xffff, 0), Parent: netlink.HANDLE_INGRESS}
 }
 
 func relayingConfig() Config {

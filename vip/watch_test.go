@@ -60,7 +60,7 @@ func TestWatchTellsWhatOthersChange(t *testing.T) {
 		{"link down", func(t *testing.T, l netlink.Link) error { return netlink.LinkSetDown(l) }},
 		{"link removed", func(t *testing.T, l netlink.Link) error { return netlink.LinkDel(l) }},
 		{"link added", func(t *testing.T, l netlink.Link) error {
-			return netlink.LinkAdd(&netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: "br0"}})
+			return netlink.LinkAdd(&netlink.Bridge{Name: "br0"})
 		}},
 		{"filter removed", func(t *testing.T, l netlink.Link) error {
 			return netlink.FilterDel(bpfFilter(t, l, ingress, 1, handle(cfg.Instance, 0), ""))
@@ -150,7 +150,7 @@ func TestOnlyTheLinksThatChangedAreLookedAt(t *testing.T) {
 	// before Watch hears that the old link has gone.
 	a.in(func() {
 		must(t, netlink.LinkDel(a.link("eth0")))
-		must(t, netlink.LinkAdd(&netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: "br0", Index: index}}))
+		must(t, netlink.LinkAdd(&netlink.Bridge{Name: "br0", Index: index}))
 	})
 	for range 2 {
 		a.heardOf(changes, "br0", true)

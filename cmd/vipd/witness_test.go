@@ -18,7 +18,7 @@ func TestTheWitnessIsSaidToVoteOnlyIfAHostReachesIt(t *testing.T) {
 		"votes":           views(control.Witness{}, away),
 		"CAN'T VOTE NOW":  views(away, away),
 		"IS LOST":         views(lost, control.Witness{}),
-		"has no vote yet": {{Name: "vm1", Witness: control.Witness{URL: "vipd://w/shop"}}},
+		"has no vote yet": {{Name: "vm1", URL: "vipd://w/shop"}},
 	} {
 		if got, _, _ := strings.Cut(witnessText(said, time.Now()), "\n"); got != "the witness in vipd://w/shop "+want {
 			t.Errorf("got %q, want %q", got, want)

@@ -152,7 +152,7 @@ func TestTheHistoryIsBounded(t *testing.T) {
 
 func TestOnlyWhatHappenedInTheWindowCounts(t *testing.T) {
 	s := State{
-		Past: Past{Days: []Day{{"2026-11-02", Sum{Unheld: 1}}, {"2026-11-04", Sum{Changes: Changes{Loss: 2}, Unheld: 10, Longest: 7}}}},
+		Past: Past{Days: []Day{{"2026-11-02", Sum{Unheld: 1}}, {"2026-11-04", Sum{Loss: 2, Unheld: 10, Longest: 7}}}},
 		History: History{
 			{Time: day(3), From: "a", To: "b", Unheld: 100, Measured: Exact},
 			{Time: day(5), From: "b", To: "a", Unheld: 72 * time.Hour, Measured: AtMost, Asked: true},

@@ -12,7 +12,7 @@ const defaultDetect = 500 * time.Millisecond
 func TestStatusSaysWhyEachMemberHoldsOrDoesNot(t *testing.T) {
 	now := time.Date(2026, 11, 27, 12, 0, 0, 0, time.UTC)
 	member := func(name string, change func(*MemberStatus)) MemberStatus {
-		m := MemberStatus{Member: Member{ID: name, Name: name, Able: true, Healthy: true}, Voter: true}
+		m := MemberStatus{ID: name, Name: name, Able: true, Healthy: true, Voter: true}
 		change(&m)
 		return m
 	}
@@ -104,7 +104,7 @@ func TestStatusSaysWhyTheLeaderHoldsOrDoesNot(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := Status{Detect: defaultDetect}
 			for _, name := range []string{"vm1", "vm2"} {
-				s.Members = append(s.Members, MemberStatus{Member: Member{ID: name, Name: name, Able: true, Healthy: true}, Voter: true})
+				s.Members = append(s.Members, MemberStatus{ID: name, Name: name, Able: true, Healthy: true, Voter: true})
 			}
 			s.Holding = &Holding{Held: true}
 			for _, change := range test.changes {
@@ -128,7 +128,7 @@ func TestWhoLetsAClusterBearALoss(t *testing.T) {
 		"runs, and two others vote": {well, true},
 		"has no vote":               {MemberStatus{}, false},
 		"is lost":                   {MemberStatus{Voter: true, Contact: time.Minute}, false},
-		"was stopped":               {MemberStatus{Voter: true, Member: Member{Stopped: true}}, false},
+		"was stopped":               {MemberStatus{Voter: true, Stopped: true}, false},
 		"is not known to run":       {MemberStatus{Voter: true, Contact: -1}, false},
 	}
 	for what, test := range tests {

@@ -10,7 +10,7 @@ import (
 func equals() Status {
 	var s Status
 	for _, name := range []string{"vm1", "vm2", "vm3", "vm4"} {
-		s.Members = append(s.Members, MemberStatus{Member: Member{ID: "id of " + name, Name: name, Able: true, Healthy: true}, Voter: true})
+		s.Members = append(s.Members, MemberStatus{ID: "id of " + name, Name: name, Able: true, Healthy: true, Voter: true})
 	}
 	s.Leader = s.Members[0].Member
 	return s

@@ -86,7 +86,7 @@ func (d *Members) Peers() (all []dirty.Peer) {
 				m.Name = known.Name
 			}
 			all = append(all, dirty.Peer{
-				Identity: dirty.Identity{ID: m.ID, Name: m.Name, Address: m.Address}, StopFailure: m.StopFailure,
+				ID: m.ID, Name: m.Name, Address: m.Address, StopFailure: m.StopFailure,
 				Held: LastTermOf(d.group.Machine.State().History, m.Name), Candidate: !m.Witness, Unmanaged: m.Unmanaged,
 				Heard: d.group.Reachable(s.ID), Absent: m.Stopped || d.group.Contact(s.ID, d.group.Leader()) > d.group.Detect(),
 			})

@@ -109,7 +109,7 @@ func TestLedgerKeepsItsTotalWhenItDropsPeriods(t *testing.T) {
 }
 
 func TestStoredHistoryWithoutALedgerKeepsItsDowntime(t *testing.T) {
-	history := cluster.Record{Days: []cluster.Day{{Date: "1970-01-01", Sum: cluster.Sum{Unheld: 7 * s, Asked: 3 * s}}}, Changes: cluster.History{
+	history := cluster.Record{Days: []cluster.Day{{Date: "1970-01-01", Unheld: 7 * s, Asked: 3 * s}}, Changes: cluster.History{
 		{Time: at(1), To: "vm1", Term: 1},
 		{Time: at(20), From: "vm1", To: "vm2", Term: 2, Asked: true, Measured: cluster.Exact, Stopping: 3 * s, Unheld: s, Started: 2 * s},
 		{Time: at(50), From: "vm2", To: "vm2", Term: 2, Again: true, Measured: cluster.Exact, Unheld: 10 * s},

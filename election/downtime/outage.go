@@ -74,7 +74,7 @@ func (o *Outage) end(at time.Time) {
 
 // noteSighting queues what a holder knows about its service, if that is new. The caller must hold w.mu.
 func (w *Tracker) noteSighting(t transition) {
-	s := Sighting{Outage: Outage{Began: time.Now(), Host: w.group.Name, Reason: cluster.Brief(diag.WithoutHints(t.Failure)), Term: t.Term}, Up: t.Up}
+	s := Sighting{Began: time.Now(), Host: w.group.Name, Reason: cluster.Brief(diag.WithoutHints(t.Failure)), Term: t.Term, Up: t.Up}
 	if (!t.Up && t.Failure == "") || (s.Up == w.sighted.Up && s.Term == w.sighted.Term) {
 		return
 	}

@@ -10,11 +10,11 @@ import (
 func outageAt(second int64) time.Time { return time.Unix(second, 0).UTC() }
 
 func down(term uint64, second int64) Sighting {
-	return Sighting{Outage: Outage{Began: outageAt(second), Term: term}}
+	return Sighting{Began: outageAt(second), Term: term}
 }
 
 func up(term uint64, second int64) Sighting {
-	return Sighting{Outage: Outage{Began: outageAt(second), Term: term}, Up: true}
+	return Sighting{Began: outageAt(second), Term: term, Up: true}
 }
 
 func TestOutageLastsUntilSomeHolderHasTheServiceUp(t *testing.T) {

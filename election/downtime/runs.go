@@ -91,7 +91,7 @@ func (w *Tracker) noteMissedExpiry() {
 	}
 	expired := w.group.Protocol.LastLoss().Ended
 	if term, until := w.group.Protocol.Current(); until != 0 && term == w.runs[n-1].Term {
-		w.noteRun(transition{Tenure: cluster.Tenure{Held: true, Up: true, Term: term}, at: w.group.Now(), expired: expired})
+		w.noteRun(transition{Held: true, Up: true, Term: term, at: w.group.Now(), expired: expired})
 	}
 }
 

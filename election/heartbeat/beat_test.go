@@ -109,8 +109,7 @@ func newPair() *pair {
 
 // pause lets d go by, and all goroutines come to rest.
 func pause(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 }
 
 func (p *pair) close() {

@@ -16,9 +16,7 @@ func campaigns(clock *Instant, ids ...raft.ServerID) map[raft.ServerID]*campaign
 	for _, id := range ids {
 		all[id] = &campaign{
 			self: id, detect: func() time.Duration { return defaultDetect }, now: func() Instant { return *clock },
-			Ranking: Ranking{
-				Order: func() []raft.ServerID { return ids }, Handicap: func() time.Duration { return 0 }, Grace: func() time.Duration { return 0 },
-			},
+			Order: func() []raft.ServerID { return ids }, Handicap: func() time.Duration { return 0 }, Grace: func() time.Duration { return 0 },
 			heard: func() (Instant, raft.ServerID) { return 0, "" },
 			lost:  func() (Instant, raft.ServerID) { return 0, "" },
 		}

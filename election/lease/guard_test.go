@@ -28,7 +28,7 @@ type scriptedWire struct {
 
 func (w *scriptedWire) RequestVote(id raft.ServerID, _ raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) (err error) {
 	err, w.votes, w.bound = w.votes[0], w.votes[1:], decodeBound(args.Candidate)
-	*resp = raft.RequestVoteResponse{RPCHeader: raft.RPCHeader{ID: []byte(id)}, Term: args.Term, Granted: err == nil, Peers: w.votersBound}
+	*resp = raft.RequestVoteResponse{ID: []byte(id), Term: args.Term, Granted: err == nil, Peers: w.votersBound}
 	return err
 }
 
@@ -395,7 +395,7 @@ func TestATakeOverCallIsObeyedOnlyInItsTerm(t *testing.T) {
 				t.Fatal(err)
 			}
 			g.raft.term = c.term
-			_, err := g.ask(&raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: 3, ID: c.id, Addr: []byte("10.0.0.1:7600")}})
+			_, err := g.ask(&raft.TimeoutNowRequest{ProtocolVersion: 3, ID: c.id, Addr: []byte("10.0.0.1:7600")})
 			if (err == nil) != c.want {
 				t.Errorf("got %v", err)
 			}

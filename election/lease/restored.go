@@ -41,6 +41,6 @@ func (p *Protocol) sponsors(candidate raft.ServerID) bool {
 func (g *Guard) SkipTo(term uint64) error {
 	g.serial.Lock()
 	defer g.serial.Unlock()
-	_, err := g.pass(raft.RPC{}, &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: term})
+	_, err := g.pass(raft.RPC{}, &raft.AppendEntriesRequest{ProtocolVersion: raft.ProtocolVersionMax, Term: term})
 	return err
 }

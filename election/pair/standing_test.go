@@ -12,7 +12,7 @@ func TestOutbidsPrefersTheHostThatServed(t *testing.T) {
 		{Holds: web, Healthy: web, Tenure: time.Minute},
 		{Holds: web, Healthy: web, Tenure: time.Second},
 		{Holds: web, Healthy: []string{"db"}, Tenure: time.Hour},
-		{Holds: web, Healthy: web, Tenure: 2 * time.Hour, Sight: Sight{CutOff: true}},
+		{Holds: web, Healthy: web, Tenure: 2 * time.Hour, CutOff: true},
 		{Healthy: web, Tenure: 3 * time.Hour},
 	}
 	for _, mode := range Modes() {

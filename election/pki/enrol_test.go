@@ -23,7 +23,7 @@ func TestFailedJoinsAreLimitedPerHostAndMinute(t *testing.T) {
 		if limiter.allowed(from) == nil {
 			t.Error("the host may try once more")
 		}
-		withSecret := rpc.Caller{Peer: trust.Peer{Protocol: trust.Form}, Host: from.Host}
+		withSecret := rpc.Caller{Protocol: trust.Form, Host: from.Host}
 		if err := errors.Join(limiter.allowed(withSecret), limiter.allowed(rpc.Caller{Host: "10.11.12.6"})); err != nil {
 			t.Errorf("a host with the secret, or another host: %v", err)
 		}

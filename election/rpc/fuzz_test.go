@@ -35,8 +35,7 @@ func FuzzAnswer(f *testing.F) {
 		case len(err.Error()) > 3*len(body)+1000: // a byte that is no UTF-8 becomes three bytes
 			t.Errorf("an error of %d bytes from an answer of %d", len(err.Error()), len(body))
 		}
-		var next redirect
-		if errors.As(err, &next) {
+		if next, ok := errors.AsType[redirect](err); ok {
 			if _, err := WithPort(string(next)); err == nil && strings.ContainsAny(string(next), "/@# \n") {
 				t.Errorf("the leader is said to be at %q", next)
 			}

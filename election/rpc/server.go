@@ -117,8 +117,7 @@ func toRefusal(err error) refusal {
 	r := refusal{Message: err.Error(), Hint: hint.Of(err), None: errors.Is(err, cluster.ErrNoLeader), Removed: errors.Is(err, cluster.ErrRemoved)}
 	r.Quarantine = errors.Is(err, lease.ErrQuarantine)
 	_, r.Unknown = errors.AsType[*cluster.UnknownError](err)
-	var leader redirect
-	if errors.As(err, &leader) {
+	if leader, ok := errors.AsType[redirect](err); ok {
 		r.Leader = string(leader)
 	}
 	return r

@@ -55,7 +55,7 @@ func TestTheWitnessAnswersLeadersAsAFollowerOfRaftDoes(t *testing.T) {
 			for range 4 {
 				from := rng.IntN(len(log) + 1)
 				args := &raft.AppendEntriesRequest{
-					RPCHeader:    raft.RPCHeader{ProtocolVersion: 3, ID: []byte("x"), Addr: []byte("x")},
+					ProtocolVersion: 3, ID: []byte("x"), Addr: []byte("x"),
 					Term:         term,
 					PrevLogEntry: uint64(from),
 				}
@@ -82,7 +82,7 @@ func TestTheWitnessAnswersLeadersAsAFollowerOfRaftDoes(t *testing.T) {
 // lastAfter returns the last entry of a follower: no follower has an entry far behind.
 func lastAfter(call func(*raft.AppendEntriesRequest) raft.AppendEntriesResponse, term uint64) uint64 {
 	return call(&raft.AppendEntriesRequest{
-		RPCHeader: raft.RPCHeader{ProtocolVersion: 3, ID: []byte("x"), Addr: []byte("x")}, Term: term,
+		ProtocolVersion: 3, ID: []byte("x"), Addr: []byte("x"), Term: term,
 		PrevLogEntry: 1 << 40, PrevLogTerm: 1,
 	}).LastLog
 }

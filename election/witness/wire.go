@@ -84,7 +84,7 @@ func (w Wire) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *
 	if !lease.IsStored(id) {
 		return w.Network.RequestPreVote(id, target, args, resp)
 	}
-	*resp = raft.RequestPreVoteResponse{RPCHeader: raft.RPCHeader{ID: []byte(id)}, Term: args.Term}
+	*resp = raft.RequestPreVoteResponse{ID: []byte(id), Term: args.Term}
 	if v, err := w.voter(id); err == nil {
 		*resp = v.RequestPreVote(args)
 	}

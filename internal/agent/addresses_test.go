@@ -96,10 +96,11 @@ func TestDriftDuringABriefNetworkFaultWaitsForItsEnd(t *testing.T) {
 		"after it":                {Network{Recovered: true}, false, 2},
 		"after it, without a VIP": {Network{Recovered: true}, true, 2},
 	} {
-		d := &decision{now: now, State: State{
+		d := &decision{
+			now:   now,
 			Lease: Lease{Held: true, Leading: true, Term: 2}, Gate: Gate{Armed: true}, Health: Health{Known: true, Healthy: true},
 			Addresses: Addresses{Bound: true, Complete: true}, Network: c.network,
-		}}
+		}
 		if d.noteDrift(Drifted{Missing: c.missing}); len(d.actions) != c.actions || d.Interference.Ever != 0 {
 			t.Errorf("%s: actions %#v, %+v", name, d.actions, d.Interference)
 		}
@@ -112,10 +113,10 @@ func TestRecoveredUnitIsAdoptedOnlyByAHolderThatHasStartedIt(t *testing.T) {
 		bound, adopts bool
 	}{{Master, true, true}, {Master, false, false}, {Backup, true, false}} {
 		hook := Hook{Role: c.role, Wanted: c.role, Term: 2, WantedTerm: 2, OfUnits: true}
-		d := &decision{State: State{
+		d := &decision{
 			Lease: Lease{Held: true, Leading: true, Term: 2}, Gate: Gate{Armed: true}, Health: Health{Known: true, Healthy: true},
 			Addresses: Addresses{Bound: c.bound, Complete: c.bound}, Hook: hook,
-		}}
+		}
 		if d.noteObserved(Observed{Recovered: true}); (d.Hook != hook) != c.adopts {
 			t.Errorf("%+v: the hook is %+v", c, d.Hook)
 		}
@@ -125,7 +126,7 @@ func TestRecoveredUnitIsAdoptedOnlyByAHolderThatHasStartedIt(t *testing.T) {
 // Another group's service may have had the new VIP, and the earlier claim did not ask about that.
 func TestAddedVIPVoidsTheClearance(t *testing.T) {
 	for _, added := range []bool{false, true} {
-		d := &decision{State: State{Policy: Policy{Service: true}, Clearance: Clearance{Marked: true, Granted: true}}}
+		d := &decision{Policy: Policy{Service: true}, Clearance: Clearance{Marked: true, Granted: true}}
 		if d.notePolicy(PolicyChanged{Policy: d.Policy, Added: added}); d.mayStart() == added {
 			t.Errorf("added %t: %+v", added, d.Clearance)
 		}

@@ -22,7 +22,7 @@ func (s *scenario) service(t *testing.T, word, rest string) Event {
 				t.Fatalf("unknown finding in %q", host)
 			}
 			e.Dirty = append(e.Dirty, dirty.Suspect{
-				Identity: dirty.Identity{ID: parts[0], Name: parts[0]}, Finding: dirty.Finding(finding),
+				ID: parts[0], Name: parts[0], Finding: dirty.Finding(finding),
 				Failure: parts[2], Limit: time.Minute,
 			})
 		}

@@ -205,10 +205,11 @@ func TestForecastRefusesWhatIsNotThere(t *testing.T) {
 func threeMembers() cluster.Status {
 	s := cluster.Status{ID: "id-vm1", Cluster: "c", Detect: time.Second, Needed: 2, Reachable: 3}
 	for _, name := range []string{"vm1", "vm2", "vm3"} {
-		s.Members = append(s.Members, cluster.MemberStatus{Voter: true, Member: cluster.Member{
-			Name: name, ID: "id-" + name, Able: true, Healthy: true, Priority: 100, Base: 80,
+		s.Members = append(s.Members, cluster.MemberStatus{
+			Voter: true,
+			Name:  name, ID: "id-" + name, Able: true, Healthy: true, Priority: 100, Base: 80,
 			Checks: []cluster.Check{{Name: "web", Healthy: true}, {Name: "disk", Healthy: true, Weight: -40}, {Name: "net", Healthy: true, Weight: 20}},
-		}})
+		})
 	}
 	s.Members[2].Priority, s.Members[2].Base = 150, 130
 	s.Leader = s.Members[0].Member

@@ -62,7 +62,7 @@ func TestLogHasTheResultOfEachFence(t *testing.T) {
 func TestLogNamesTheReloadThatRestartsTheService(t *testing.T) {
 	core, logs := observer.New(zap.InfoLevel)
 	a := Agent{cfg: Config{Log: zap.New(core)}}
-	a.logChanges(State{}, State{Service: Service{Restarting: true}}, PolicyChanged{Policy: Policy{Displaced: true}})
+	a.logChanges(State{}, State{Service: Service{Restarting: true}}, PolicyChanged{Displaced: true})
 	if all := logs.All(); len(all) != 1 || !strings.Contains(all[0].Message, "reload") {
 		t.Errorf("got %+v", all)
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/fence/dirty"
 	"github.com/vipd/vipd/internal/hint"
@@ -319,7 +318,7 @@ func (w *world) happen() Event {
 	case 14, 15:
 		w.requests++
 		w.asked[w.requests] = true
-		return TransferAsked{Request{ID: w.requests, Move: switchover.Move{Hasty: rapid.Bool().Draw(t, "hasty")}}}
+		return TransferAsked{Request{ID: w.requests, Hasty: rapid.Bool().Draw(t, "hasty")}}
 	case 16:
 		w.requests++
 		w.asked[w.requests] = true
@@ -420,12 +419,12 @@ func (w *world) claim(a Claim, err error) Event {
 	}
 	names := []string{"vm1", "vm2"}[rapid.IntRange(0, 2).Draw(w.t, "fenced already"):]
 	for _, name := range names {
-		c.Dirty = append(c.Dirty, dirty.Suspect{Identity: dirty.Identity{ID: name, Name: name}})
+		c.Dirty = append(c.Dirty, dirty.Suspect{ID: name, Name: name})
 	}
 	awaits := w.s.Policy.Service && rapid.IntRange(0, 3).Draw(w.t, "awaits") == 0
 	if awaits {
 		finding := rapid.SampledFrom([]dirty.Finding{dirty.Serving, dirty.Stopping}).Draw(w.t, "finding")
-		c.Dirty = append(c.Dirty, dirty.Suspect{Identity: dirty.Identity{ID: "vm3", Name: "vm3"}, Finding: finding, Limit: 1000 * time.Hour})
+		c.Dirty = append(c.Dirty, dirty.Suspect{ID: "vm3", Name: "vm3", Finding: finding, Limit: 1000 * time.Hour})
 	}
 	if w.void || a.Term != w.s.Lease.Term {
 		return c

@@ -3,8 +3,6 @@ package agent
 import (
 	"context"
 	"errors"
-
-	"github.com/vipd/vipd/election/switchover"
 )
 
 const reasonRemoved = "the group has left the configuration"
@@ -44,7 +42,7 @@ func (d *decision) want(role Role, term uint64) {
 func (d *decision) advanceRemoval() {
 	if d.Removal.Request != 0 && d.Hook.settled() {
 		d.endService()
-		d.answerRemoval(Reply{Moved: switchover.Moved{HookErr: d.Hook.stopFailure()}})
+		d.answerRemoval(Reply{HookErr: d.Hook.stopFailure()})
 	}
 }
 

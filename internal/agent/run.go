@@ -190,7 +190,7 @@ func (d *decision) noteConfirmed(e StopConfirmed) {
 // reportRun says what may run here, ahead of all other actions but [StopChecks], if that has changed. The order
 // matters: the record must know of a start before the action that makes it.
 func (d *decision) reportRun() {
-	x := SetRun{Report: dirty.Report{Items: d.Run.Items}}
+	x := SetRun{Items: d.Run.Items}
 	if p := d.Policy; p.Service {
 		x.Term = d.Release.Term
 		x.Service = d.Run.Service

@@ -12,7 +12,6 @@ import (
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/lease"
-	"github.com/vipd/vipd/election/switchover"
 	"github.com/vipd/vipd/health"
 	"github.com/vipd/vipd/internal/fence/dirty"
 	"github.com/vipd/vipd/internal/hint"
@@ -224,9 +223,9 @@ func (s *scenario) lease(word, rest string) Event {
 func (s *scenario) others(word, rest string, err error) Event {
 	switch word {
 	case "transfer":
-		return TransferAsked{Request{ID: 1, Move: switchover.Move{Target: rest, Reason: "asked for by an operator", Cause: cluster.ByOperator}}}
+		return TransferAsked{Request{ID: 1, Target: rest, Reason: "asked for by an operator", Cause: cluster.ByOperator}}
 	case "transfer-hasty":
-		return TransferAsked{Request{ID: 1, Move: switchover.Move{Target: rest, Reason: "asked for by an operator", Cause: cluster.ByOperator, Hasty: true}}}
+		return TransferAsked{Request{ID: 1, Target: rest, Reason: "asked for by an operator", Cause: cluster.ByOperator, Hasty: true}}
 	case "found":
 		return Found{Request: s.request(), To: &cluster.Member{Name: rest, Healthy: true, Addresses: []string{"192.0.2.10/32"}}}
 	case "found-no-address":
@@ -254,7 +253,7 @@ func (s *scenario) others(word, rest string, err error) Event {
 	case "claimed":
 		e := Claimed{Term: s.state.Lease.Term}
 		for name := range strings.FieldsSeq(rest) {
-			e.Dirty = append(e.Dirty, dirty.Suspect{Identity: dirty.Identity{Name: name}})
+			e.Dirty = append(e.Dirty, dirty.Suspect{Name: name})
 		}
 		return e
 	case "recorded":
@@ -421,7 +420,7 @@ func TestATransferThatTheLossOfTheLeadHasOvertakenIsAnswered(t *testing.T) {
 		LeaseChanged{Held: true, Leading: true, Term: 3},
 		Bound{},
 		HealthChanged{Reason: "sick"},
-		TransferAsked{Request{ID: 7, Move: switchover.Move{Target: "vm3"}}},
+		TransferAsked{Request{ID: 7, Target: "vm3"}},
 		LeaseChanged{Term: 3},
 		Found{Err: errors.New("led no longer")},
 	} {

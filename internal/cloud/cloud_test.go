@@ -9,7 +9,7 @@ import (
 
 func TestATargetInAWSGetsItsDriver(t *testing.T) {
 	aws := new(fake)
-	if got := Drivers(func(Target) Driver { return aws })(Target{Settings: Settings{AWS: new(AWS)}}); got != aws {
+	if got := Drivers(func(Target) Driver { return aws })(Target{AWS: new(AWS)}); got != aws {
 		t.Errorf("got %T", got)
 	}
 }
@@ -28,8 +28,8 @@ func TestTargetsThatMoveDifferentThingsDiffer(t *testing.T) {
 		{},
 		{Interface: "eth1"},
 		{Addresses: []netip.Addr{netip.MustParseAddr("192.0.2.1")}},
-		{Settings: Settings{AWS: &AWS{ElasticIP: "eipalloc-1"}}},
-		{Settings: Settings{Script: health.Script{Command: []string{"/bin/true"}}}},
+		{AWS: &AWS{ElasticIP: "eipalloc-1"}},
+		{Script: health.Script{Command: []string{"/bin/true"}}},
 	} {
 		if seen[target.identity()] {
 			t.Errorf("another target has the identity of %+v", target)

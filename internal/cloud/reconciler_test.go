@@ -91,8 +91,7 @@ func (f *fake) after(d time.Duration, change func()) (reads, writes int) {
 	close(f.changed)
 	f.changed = make(chan struct{})
 	f.mu.Unlock()
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 	return get(f, &f.reads), get(f, &f.writes)
 }
 
@@ -115,7 +114,7 @@ func reconciling(t *testing.T, test func(t *testing.T, f *fake)) {
 			Bound:       func() <-chan struct{} { return get(f, &f.changed) },
 			OthersReach: func(uint64) bool { return get(f, &f.others) }, Redact: func(s string) string { return s }, Log: zap.NewNop(),
 		})
-		f.Set(&Target{Settings: Settings{Interval: 30 * time.Second, Timeout: 2 * time.Minute}})
+		f.Set(&Target{Interval: 30 * time.Second, Timeout: 2 * time.Minute})
 		go f.Run(t.Context())
 		test(t, f)
 	})
@@ -217,7 +216,7 @@ func TestReconcilerConfirmsEachTermAndTarget(t *testing.T) {
 		f.after(time.Minute, func() { f.readErr = nil })
 		f.expect(t, Confirmed, false)
 		f.after(0, func() { f.readErr = errors.New("no answer") })
-		f.Set(&Target{Settings: Settings{Interval: time.Minute}, Interface: "eth1"})
+		f.Set(&Target{Interval: time.Minute, Interface: "eth1"})
 		f.expect(t, Pending, false)
 		f.Set(nil)
 		if reads, _ := f.after(time.Hour, func() {}); reads > 1 {
@@ -262,12 +261,12 @@ func TestReconcilerHandsOverOnlyIfThisHostCannotClaim(t *testing.T) {
 
 func TestReconcilerKeepsASecondaryIPThatItServesWhenAnotherIsRefused(t *testing.T) {
 	reconciling(t, func(t *testing.T, f *fake) {
-		f.Set(&Target{Settings: Settings{AWS: new(AWS), Interval: 30 * time.Second, Timeout: 2 * time.Minute}, Addresses: make([]netip.Addr, 2)})
+		f.Set(&Target{AWS: new(AWS), Interval: 30 * time.Second, Timeout: 2 * time.Minute, Addresses: make([]netip.Addr, 2)})
 		f.after(10*time.Minute, func() { f.hold(); f.secondErr, f.others = ErrRefused, true })
 		f.expect(t, Pending, false)
 		f.after(10*time.Minute, func() { f.here[0], f.writeErr = false, ErrRefused })
 		f.expect(t, Pending, true)
-		f.Set(&Target{Settings: Settings{AWS: &AWS{ElasticIP: "e"}, Interval: 30 * time.Second, Timeout: 2 * time.Minute}, Addresses: make([]netip.Addr, 2)})
+		f.Set(&Target{AWS: &AWS{ElasticIP: "e"}, Interval: 30 * time.Second, Timeout: 2 * time.Minute, Addresses: make([]netip.Addr, 2)})
 		f.after(10*time.Minute, func() { f.writeErr = nil })
 		f.expect(t, Pending, true) // a standby's dry run has shown that it would do better
 	})
@@ -276,7 +275,7 @@ func TestReconcilerKeepsASecondaryIPThatItServesWhenAnotherIsRefused(t *testing.
 func TestReconcilerWaitsForAReadIfItsDriverCannotClaimWithoutOne(t *testing.T) {
 	reconciling(t, func(t *testing.T, f *fake) {
 		f.cfg.Open = func(Target) Driver { return struct{ Driver }{f} }
-		f.Set(&Target{Settings: Settings{Interval: time.Minute}})
+		f.Set(&Target{Interval: time.Minute})
 		if _, writes := f.after(time.Minute, func() { f.hold(); f.blind, f.readErr = true, ErrThrottled }); writes != 0 {
 			t.Errorf("%d writes", writes)
 		}
@@ -305,7 +304,7 @@ func TestReconcilerClaimsOnceWhileTheProviderRejectsOnlyItsReads(t *testing.T) {
 func TestReconcilerRepeatsARefusedClaimWithoutAReadSlowly(t *testing.T) {
 	reconciling(t, func(t *testing.T, f *fake) {
 		f.after(0, func() { f.blind = true })
-		f.Set(&Target{Settings: Settings{Interval: time.Second, Timeout: time.Minute}})
+		f.Set(&Target{Interval: time.Second, Timeout: time.Minute})
 		if _, writes := f.after(10*time.Minute, func() { f.hold(); f.readErr, f.writeErr = ErrRefused, ErrRefused }); writes < 10 || writes > 16 {
 			t.Errorf("%d writes", writes)
 		}
@@ -328,11 +327,11 @@ func TestReconcilerKeepsItsResultsOnlyForTheSameTarget(t *testing.T) {
 		f.after(time.Minute, func() { f.view.Term = 4 })
 		f.after(time.Second, f.hold)
 		f.after(0, func() { f.readErr = errSilent })
-		f.Set(&Target{Settings: Settings{Interval: 30 * time.Second, Timeout: time.Hour}})
+		f.Set(&Target{Interval: 30 * time.Second, Timeout: time.Hour})
 		if f.expect(t, Confirmed, false); f.Access() != (Access{Known: true, Term: 4}) {
 			t.Errorf("with another timeout: %+v", f.Access())
 		}
-		if f.Set(&Target{Settings: Settings{Interval: time.Minute}, Interface: "eth1"}); f.Access().Known {
+		if f.Set(&Target{Interval: time.Minute, Interface: "eth1"}); f.Access().Known {
 			t.Errorf("with another interface: %+v", f.Access())
 		}
 	})
@@ -442,7 +441,7 @@ func TestConfirmationIsResumedOnlyForTheSameTarget(t *testing.T) {
 			kept = f.Confirmation()
 		})
 		reconciling(t, func(t *testing.T, f *fake) {
-			f.Set(&Target{Settings: Settings{Interval: 30 * time.Second, Timeout: 2 * time.Minute}, Interface: iface})
+			f.Set(&Target{Interval: 30 * time.Second, Timeout: 2 * time.Minute, Interface: iface})
 			f.Resume(kept)
 			f.after(time.Minute, func() { f.hold(); f.hold(); f.readErr, f.others = ErrRefused, true })
 			f.expect(t, want, want == Pending)
@@ -468,7 +467,7 @@ func TestReconcilerBeginsWhenAReloadAddsATarget(t *testing.T) {
 	reconciling(t, func(t *testing.T, f *fake) {
 		f.Set(nil)
 		f.after(time.Minute, func() {})
-		set := func() { go f.Set(&Target{Settings: Settings{Interval: 30 * time.Second, Timeout: 2 * time.Minute}}) }
+		set := func() { go f.Set(&Target{Interval: 30 * time.Second, Timeout: 2 * time.Minute}) }
 		if reads, _ := f.after(time.Minute, set); reads == 0 {
 			t.Error("the provider is not asked")
 		}

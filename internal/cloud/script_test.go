@@ -23,9 +23,9 @@ func TestScriptExitStatuses(t *testing.T) {
 		{"exit 1", "exit 75", "throttled"},
 	} {
 		d := Drivers(nil)(Target{
-			Settings: Settings{Timeout: time.Minute, Script: health.Script{Command: []string{
+			Timeout: time.Minute, Script: health.Script{Command: []string{
 				"/bin/sh", "-c", `case "$*" in status) ` + test.status + `;; claim) ` + test.claim + `;; *) exit 9;; esac`, "sh",
-			}}},
+			}},
 			Env: func() []string { return []string{"VIPD_NODE=a;b"} },
 		})
 		writes, err := d.Read(t.Context())
@@ -52,8 +52,8 @@ func TestScriptExitStatuses(t *testing.T) {
 
 func TestScriptThatHangsIsUnknown(t *testing.T) {
 	d := Drivers(nil)(Target{
-		Settings: Settings{Timeout: 50 * time.Millisecond, Script: health.Script{Command: []string{"/bin/sh", "-c", "sleep 1000"}}},
-		Env:      func() []string { return nil },
+		Timeout: 50 * time.Millisecond, Script: health.Script{Command: []string{"/bin/sh", "-c", "sleep 1000"}},
+		Env: func() []string { return nil },
 	})
 	if writes, err := d.Read(t.Context()); err == nil || len(writes) > 0 {
 		t.Errorf("%d writes, %v", len(writes), err)

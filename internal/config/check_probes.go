@@ -94,7 +94,7 @@ func (r *reader) unit(v value) string {
 		return ""
 	}
 	kinds := unitTypes()
-	name, kind := cutUnitType(text)
+	name, kind, _ := strings.CutLast(text, ".")
 	switch {
 	case strings.ContainsFunc(text, notInUnit), len(text) > maxUnitName, text == "":
 		r.refuse(v, "systemctl list-units shows the names of this host's units", "%s is not the name of a unit", quote(text))
@@ -114,14 +114,6 @@ const maxUnitName = 255 // UNIT_NAME_MAX
 
 func unitTypes() []string {
 	return []string{"service", "socket", "target", "mount", "automount", "swap", "timer", "path", "slice", "scope", "device"}
-}
-
-// cutUnitType splits the name of a unit at its last dot.
-func cutUnitType(unit string) (name, kind string) {
-	if i := strings.LastIndexByte(unit, '.'); i >= 0 {
-		return unit[:i], unit[i+1:]
-	}
-	return unit, ""
 }
 
 func notInUnit(c rune) bool {

@@ -17,8 +17,8 @@ func serviceKeys() []key {
 	return []key{
 		{
 			path: "services", kind: "a list", example: "[apache2.service]", scope: perGroup,
-			hosts: sameValues(serviceNames),
-			field: field{settings: serviceSettings},
+			hosts:    sameValues(serviceNames),
+			settings: serviceSettings,
 		},
 		{path: "services[]", kind: "the name of a unit", example: "apache2.service"},
 		{path: "services[].unit", kind: "the name of a unit", example: "apache2.service", hosts: inParent()},
@@ -73,8 +73,8 @@ func checkKeys() []key {
 	return []key{
 		{
 			path: "checks", kind: "a list", example: "[{name: appsvc, script: /etc/vipd/check.sh}]", scope: perGroup,
-			hosts: sameValues(checkNames),
-			field: field{settings: checkSettings},
+			hosts:    sameValues(checkNames),
+			settings: checkSettings,
 		},
 		{path: "checks[]", kind: "a mapping", example: "{name: appsvc, script: /etc/vipd/check.sh}"},
 		{path: "checks[].name", kind: "a name", example: "appsvc", hosts: inParent()},

@@ -15,7 +15,7 @@ func vipKeys() []key {
 		{path: "vip", kind: "a mapping", example: "{interface: eth0, addresses: [198.51.100.126]}", scope: perGroup},
 		{path: "vip.interface", kind: "an interface name", example: "eth0", hosts: ownValue()},
 		{
-			path: "vip.addresses", kind: "a list", example: "[198.51.100.126]", field: field{settings: addressSettings},
+			path: "vip.addresses", kind: "a list", example: "[198.51.100.126]", settings: addressSettings,
 			hosts: sameValues(addressValues),
 		},
 		{path: "vip.addresses[]", kind: "a VIP", example: "198.51.100.126"},

@@ -29,7 +29,7 @@ func onHostWithMounts(text string) (*Config, error) {
 	h := vm1()
 	h.uid = uint32(os.Geteuid())
 	h.mountOf = func(_ context.Context, unit string) (mount.Source, error) {
-		name, _ := cutUnitType(unit)
+		name, _, _ := strings.CutLast(unit, ".")
 		s, known := map[string]mount.Source{
 			"disk": {What: "/dev/sdb"}, "nas": {What: "nas:/db", Type: "nfs"}, "tmp": {What: "tmpfs", Type: "tmpfs"},
 		}[name]

@@ -97,7 +97,7 @@ func (r *reader) serviceUnit(v value) string {
 	if !ok {
 		return ""
 	}
-	name, kind := cutUnitType(text)
+	name, kind, _ := strings.CutLast(text, ".")
 	if near, typo := hint.Nearest(kind, unitTypes()); !slices.Contains(unitTypes(), kind) {
 		if typo && len(kind) > 3 {
 			r.refuse(v, fmt.Sprintf("write %s.%s, or %s.service if that is the name", name, near, text), "%s has no known unit type", quote(text))

@@ -32,7 +32,7 @@ func (r *reader) listedItem(v value, name string, list []Service) string {
 	for _, s := range list {
 		stem := s.Unit
 		if s.IsUnit() {
-			stem, _ = cutUnitType(s.Unit)
+			stem, _, _ = strings.CutLast(s.Unit, ".")
 		}
 		names = append(names, s.Unit)
 		stems = append(stems, stem)

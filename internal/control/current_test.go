@@ -25,10 +25,10 @@ func TestAHostThatCannotJoinSaysWhy(t *testing.T) {
 }
 
 func TestMetricsExportNoStaleHealthAndNoBlindSpot(t *testing.T) {
-	s := Scrape{Status: Status{Instance: "vipd", Node: Node{Uptime: Millis(5 * time.Minute)}, Cluster: Cluster{
+	s := Scrape{Instance: "vipd", Node: Node{Uptime: Millis(5 * time.Minute)}, Cluster: Cluster{
 		ID: "c", Detect: Millis(time.Second), Witness: &Witness{},
 		Members: []Member{{Name: "dead", Healthy: true, Contact: new(Millis(time.Hour))}, {Name: "unknown", Healthy: true}},
-	}}}
+	}}
 	text := string(exposition([]Scrape{s}))
 	for sample, want := range map[string]bool{
 		`vipd_member_healthy{group="vipd",cluster="c",member="dead"} 0`:  true,

@@ -170,8 +170,7 @@ func TestTheProbeHangsUpOnWhoIsSlow(t *testing.T) {
 				c := p.dial()
 				defer c.Close()
 				behave(c)
-				time.Sleep(2*publicTimeout - time.Since(began))
-				synctest.Wait()
+				synctest.Sleep(2*publicTimeout - time.Since(began))
 				if _, err := c.Write([]byte("x")); err == nil {
 					t.Errorf("%s later it still listens", time.Since(began))
 				}

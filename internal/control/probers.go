@@ -88,7 +88,7 @@ func (p *Probers) note(r *http.Request) {
 	if err != nil {
 		return
 	}
-	now := prober{Prober: Prober{Address: from.Addr().Unmap().String(), Last: time.Now()}}
+	now := prober{Address: from.Addr().Unmap().String(), Last: time.Now()}
 	same := func(o prober) bool { return o.Address == now.Address }
 	p.mu.Lock()
 	defer p.mu.Unlock()

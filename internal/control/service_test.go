@@ -48,7 +48,7 @@ func TestTheBackoffShowsItsEnd(t *testing.T) {
 	if got, want := (Backoff{Reason: "refused", Until: now}).Text(now.Add(time.Second)), "until the next attempt: refused"; got != want {
 		t.Errorf("after its end: %q, want %q", got, want)
 	}
-	if diff := cmp.Diff(one(60), backoffLeft(Scrape{Status: Status{Time: now, Node: Node{Backoff: &b}}}), cmp.AllowUnexported(sample{})); diff != "" {
+	if diff := cmp.Diff(one(60), backoffLeft(Scrape{Time: now, Node: Node{Backoff: &b}}), cmp.AllowUnexported(sample{})); diff != "" {
 		t.Errorf("vipd_backoff_seconds (-want +got):\n%s", diff)
 	}
 }

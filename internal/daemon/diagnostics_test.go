@@ -10,7 +10,7 @@ import (
 
 func TestAGroupThatASingleHostHasIsWarnedOf(t *testing.T) {
 	host := func(name string, witness bool) cluster.MemberStatus {
-		return cluster.MemberStatus{Member: cluster.Member{Name: name, Witness: witness}}
+		return cluster.MemberStatus{Name: name, Witness: witness}
 	}
 	for name, test := range map[string]struct {
 		members []cluster.MemberStatus

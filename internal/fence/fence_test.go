@@ -149,7 +149,7 @@ func TestInputChecksTheParametersOfTheConfiguration(t *testing.T) {
 
 func TestIdentityHasOnlyWhatSelectsAMachine(t *testing.T) {
 	var params []Param
-	for _, name := range strings.Fields("port login lanplus delay power_timeout power_wait password key ipaddr") {
+	for name := range strings.FieldsSeq("port login lanplus delay power_timeout power_wait password key ipaddr") {
 		params = append(params, Param{Name: name, Value: `"1"`})
 	}
 	if got := Identity(append(params, Param{Name: "empty"})); got != "ip=1\nkey=1\nplug=1" {

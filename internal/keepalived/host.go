@@ -112,7 +112,7 @@ func (h *host) load(c *syntax.Config) {
 // loadDirectives gives each directive its fate.
 func (h *host) loadDirectives(c *syntax.Config, files *includer, hosts []*host) {
 	add := func(at syntax.Place, order int, text string) *statement {
-		s := &statement{Statement: syntax.Statement{At: at, Order: order, Words: []string{text}}}
+		s := &statement{At: at, Order: order, Words: []string{text}}
 		h.directives = append(h.directives, s)
 		return s
 	}

@@ -66,7 +66,7 @@ func (s *statement) first(keyword string) *statement { return prevailing(keyword
 // prevailing returns the first of found, and drops the others.
 func prevailing(keyword string, found []*statement) *statement {
 	if len(found) == 0 {
-		return &statement{Statement: syntax.Statement{Words: []string{keyword}}}
+		return &statement{Words: []string{keyword}}
 	}
 	for _, other := range found[1:] {
 		if other.fate != Dropped {

@@ -19,7 +19,7 @@ func Links() ([]netlink.Link, error) {
 	const skipStatistics = 1 << 3 // RTEXT_FILTER_SKIP_STATS
 	q := query{unix.RTM_GETLINK, make([]byte, unix.SizeofIfInfomsg), []*nl.RtAttr{nl.NewRtAttr(unix.IFLA_EXT_MASK, nl.Uint32Attr(skipStatistics))}}
 	return list(q, LinkKey, func(header, data []byte) (netlink.Link, bool) {
-		l := &netlink.GenericLink{LinkAttrs: netlink.LinkAttrs{Index: int(number(header[4:])), RawFlags: number(header[8:])}}
+		l := &netlink.GenericLink{Index: int(number(header[4:])), RawFlags: number(header[8:])}
 		if l.RawFlags&unix.IFF_UP != 0 {
 			l.Flags |= net.FlagUp
 		}

@@ -17,14 +17,14 @@ type slowProvider struct {
 }
 
 func (p *slowProvider) identity() *identity {
-	return &identity{provider: provider{fetch: func(context.Context, string) (keys, time.Time, error) {
+	return &identity{fetch: func(context.Context, string) (keys, time.Time, error) {
 		n := p.calls.Add(1)
 		time.Sleep(time.Second)
 		if p.down.Load() {
 			return nil, time.Time{}, errors.New("down")
 		}
 		return keys{"bearer": fmt.Sprint(n)}, time.Now().Add(time.Hour), nil
-	}}}
+	}}
 }
 
 func TestCredentialsAreRenewedInTheBackground(t *testing.T) {
@@ -77,13 +77,13 @@ func TestATokenIsReplacedAsItExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var expires time.Time
 		calls := 0
-		i := &identity{provider: provider{fetch: func(context.Context, string) (keys, time.Time, error) {
+		i := &identity{fetch: func(context.Context, string) (keys, time.Time, error) {
 			calls++
 			if !time.Now().Before(expires) {
 				expires = time.Now().Add(45500 * time.Millisecond)
 			}
 			return keys{"bearer": expires.Format(time.RFC3339Nano)}, time.Now().Add(time.Until(expires).Round(time.Second)), nil
-		}}}
+		}}
 		for range 2000 {
 			k, err := i.keys(t.Context())
 			if until, _ := time.Parse(time.RFC3339Nano, k["bearer"]); err != nil || !time.Now().Before(until) {

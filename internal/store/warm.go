@@ -34,7 +34,7 @@ type warmRegister struct {
 }
 
 func newWarmRegister(s *Store, url string) *warmRegister {
-	w := &warmRegister{object: object{store: s, transport: s.transport.Clone(), url: url}}
+	w := &warmRegister{store: s, transport: s.transport.Clone(), url: url}
 	w.transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		c, err := s.transport.DialContext(ctx, network, address)
 		if err != nil {

@@ -60,8 +60,7 @@ func TestPollRunsOnlyInUseOrAfterAChange(t *testing.T) {
 			}
 		}()
 		runsWithin := func(d time.Duration) int32 {
-			time.Sleep(d)
-			synctest.Wait()
+			synctest.Sleep(d)
 			return runs.Swap(0)
 		}
 		if n := runsWithin(time.Minute); n != 0 {

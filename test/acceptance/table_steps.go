@@ -76,7 +76,7 @@ func acceptServices(ctx context.Context, chosen *regexp.Regexp, deb, cache strin
 }
 
 func try(ctx context.Context, p packaged, root, deb string, report, journals io.Writer) (err error) {
-	t := &trial{site: site{logs: " -u " + p.unit}, packaged: p}
+	t := &trial{logs: " -u " + p.unit, packaged: p}
 	if t.Lab, err = lab.New(lab.Config{Floating: floating}); err != nil {
 		return err
 	}

@@ -72,7 +72,7 @@ func (d *Disk) serve(files, at string) error {
 	if err != nil {
 		return err
 	}
-	if _, err := fusefs.Mount(connection, root, &fusefs.Options{MountOptions: fuse.MountOptions{DisableXAttrs: true}}); err != nil {
+	if _, err := fusefs.Mount(connection, root, &fusefs.Options{DisableXAttrs: true}); err != nil {
 		return err
 	}
 	return refusePoll(at)

@@ -8,7 +8,6 @@ import (
 	"strconv"
 
 	fusefs "github.com/hanwen/go-fuse/v2/fs"
-	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/internal/hint"
@@ -109,7 +108,7 @@ func (m *medium) serve(at string) (string, error) {
 	}
 	root := new(fusefs.Inode)
 	options := &fusefs.Options{
-		MountOptions: fuse.MountOptions{DisableXAttrs: true},
+		DisableXAttrs: true,
 		OnAdd: func(ctx context.Context) {
 			root.AddChild(name, root.NewPersistentInode(ctx, m, fusefs.StableAttr{Mode: unix.S_IFREG}), false)
 		},

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 
 	"github.com/vipd/vipd/internal/hint"
@@ -152,8 +153,8 @@ func (l *Lab) Close() error {
 	closers := l.closers
 	l.closers = nil
 	l.mu.Unlock()
-	for i := len(closers) - 1; i >= 0; i-- {
-		closers[i]()
+	for _, closer := range slices.Backward(closers) {
+		closer()
 	}
 	for _, h := range l.Hosts {
 		h.losePower()

@@ -32,7 +32,7 @@ func (h *Host) SignalAll(sig unix.Signal) error {
 func (h *Host) pids() ([]int, error) {
 	out, err := exec.Command("ip", "netns", "pids", h.ns.name).Output()
 	var pids []int
-	for _, field := range strings.Fields(string(out)) {
+	for field := range strings.FieldsSeq(string(out)) {
 		if pid, err := strconv.Atoi(field); err == nil && pid != os.Getpid() {
 			pids = append(pids, pid)
 		}

@@ -114,7 +114,7 @@ func (g memoryGroup) remove() error {
 		err = g.set(g.limit, "1T") // wakes processes that wait for memory
 		err = errors.Join(err, WaitFor(stopTimeout, func() (bool, error) {
 			text, err := os.ReadFile(filepath.Join(g.dir, "cgroup.procs"))
-			for _, field := range strings.Fields(string(text)) {
+			for field := range strings.FieldsSeq(string(text)) {
 				pid, _ := strconv.Atoi(field)
 				_ = move(pid, g.home) // the process may have ended
 			}

@@ -21,8 +21,8 @@ type scenario struct {
 
 func scenarios() []scenario {
 	return []scenario{
-		{name: "groups and relay", features: features{groups: true, relay: true}, holderFirst: true},
-		{name: "witness", features: features{witness: true}},
+		{name: "groups and relay", groups: true, relay: true, holderFirst: true},
+		{name: "witness", witness: true},
 	}
 }
 

@@ -207,7 +207,7 @@ func (s *scenario) addFailures(r *rand.Rand) {
 // the weight of its check moves the VIP. The standby has always just lost the VIP when it is needed.
 func repeatedFailures(weight string) scenario {
 	fault := result{1, "c0"} // vm1 forms the cluster, and so holds first
-	in := instance{owner: owner{name: "VI_0", tracked: []string{"c0"}, notifies: []string{"notify"}}, priorities: []int{111, 114}, master: -1, preempt: true}
+	in := instance{name: "VI_0", tracked: []string{"c0"}, notifies: []string{"notify"}, priorities: []int{111, 114}, master: -1, preempt: true}
 	return scenario{
 		hosts: 2, checks: []check{{name: "c0", weight: weight}}, instances: []instance{in},
 		failing: []result{fault}, steps: []result{fault, fault, fault, fault}, stop: 0,

@@ -56,7 +56,7 @@ func children(pid int) (all []int) {
 	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid)) // fails only for malformed patterns
 	for _, list := range lists {
 		text, _ := os.ReadFile(list) // a thread that has ended has no list
-		for _, field := range strings.Fields(string(text)) {
+		for field := range strings.FieldsSeq(string(text)) {
 			child, _ := strconv.Atoi(field)
 			all = append(append(all, child), children(child)...)
 		}

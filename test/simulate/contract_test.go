@@ -103,7 +103,7 @@ func TestTheContractOfInitAndJoin(t *testing.T) {
 		c.done("init", err)
 		again, err := c.vm(1).Init(ctx, control.Founding{})
 		c.done("init again", err)
-		want := control.Formed{Cluster: first.Cluster, Node: "vm1", Already: true, TokenUse: control.TokenUse{TTL: control.Millis(time.Hour), Uses: 2}}
+		want := control.Formed{Cluster: first.Cluster, Node: "vm1", Already: true, TTL: control.Millis(time.Hour), Uses: 2}
 		if d := cmp.Diff(want, again, cmpopts.IgnoreFields(want, "JoinCommand")); d != "" || first.Already || first.JoinCommand == again.JoinCommand {
 			t.Errorf("init: %+v, then (-want +got):\n%s", first, d)
 		}
@@ -153,8 +153,10 @@ func TestTheContractOfTransferRemoveAndLeave(t *testing.T) {
 		c.refused("simulate the loss of an unknown host", err, control.CodeUsage)
 		c.refused("remove an unknown host", c.vm(1).Remove(ctx, control.Removal{Node: "vm9"}), control.CodeUsage)
 		c.refused("remove the holder", c.vm(2).Remove(ctx, control.Removal{Node: "vm1"}), control.CodeFailed)
-		third := control.Removal{Node: "vm3"}
-		third.TwoVoters = true
+		third := control.Removal{
+			Node:      "vm3",
+			TwoVoters: true,
+		}
 		c.done("remove the third voter", c.vm(1).Remove(ctx, third))
 		c.done("leave", c.vm(1).Leave(ctx, control.Leaving{TwoVoters: true}))
 		c.done("leave again", c.vm(1).Leave(ctx, control.Leaving{}))

@@ -635,7 +635,7 @@ func cutOff(s *scene, h *host) func() {
 
 func removal(s *scene, h *host) func() {
 	return marking(diag.CodeRemoved, func(s *scene, h *host) func() {
-		s.must(s.serving(false).operators.Remove(s.t.Context(), control.Removal{Node: h.name, Leaving: control.Leaving{TwoVoters: true}}))
+		s.must(s.serving(false).operators.Remove(s.t.Context(), control.Removal{Node: h.name, TwoVoters: true}))
 		return func() { s.must(s.joinAll()) }
 	})(s, h)
 }

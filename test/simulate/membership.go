@@ -113,7 +113,7 @@ func (n *nemesis) remove() {
 		return
 	}
 	n.changeMember(d, h, "remove "+h.name, func(ctx context.Context) error {
-		return d.operators.Remove(ctx, control.Removal{Node: h.name, Leaving: control.Leaving{TwoVoters: true}})
+		return d.operators.Remove(ctx, control.Removal{Node: h.name, TwoVoters: true})
 	})
 }
 

@@ -213,7 +213,7 @@ func (h *host) reinstate() {
 
 // removeRetired removes a retired host from the cluster, and then replaces its disk.
 func (d *vipd) removeRetired(ctx context.Context, h *host) error {
-	err := d.operators.Remove(ctx, control.Removal{Node: h.name, Leaving: control.Leaving{TwoVoters: true}})
+	err := d.operators.Remove(ctx, control.Removal{Node: h.name, TwoVoters: true})
 	if err != nil && control.ErrorOf(err).Code != control.CodeUsage { // no such member: an attempt that failed has taken effect
 		return err
 	}

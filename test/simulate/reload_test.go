@@ -168,7 +168,7 @@ func TestNoAddressMovesWhileAHostThatClaimsItIsDown(t *testing.T) {
 			t.Error("the address has no holder")
 		}
 		holder := w.serving(true)
-		if err := holder.operators.Remove(t.Context(), control.Removal{Node: lost.name, Leaving: control.Leaving{TwoVoters: true}}); err != nil {
+		if err := holder.operators.Remove(t.Context(), control.Removal{Node: lost.name, TwoVoters: true}); err != nil {
 			t.Fatal(err)
 		}
 		for _, h := range append(slices.DeleteFunc(w.others(lost), func(h *host) bool { return h == holder.host }), holder.host) {

@@ -105,7 +105,7 @@ func (r *rig) remove(h, by *host) {
 	r.mu.Lock()
 	r.ledger.begins(h.ids...)
 	r.mu.Unlock()
-	r.must(by.session().operators.Remove(r.t.Context(), control.Removal{Node: h.name, Leaving: control.Leaving{TwoVoters: true}}))
+	r.must(by.session().operators.Remove(r.t.Context(), control.Removal{Node: h.name, TwoVoters: true}))
 }
 
 func TestRemovedHostStaysDirtyUntilItIsConfirmed(t *testing.T) {

@@ -81,7 +81,7 @@ func TestEachInvariantIsSeenToBeBroken(t *testing.T) {
 		"a removal is lost": {func(w *world, a, _ *vipd) {
 			w.ledger.ends(out, nil, "x")
 			open(a, time.Second)
-			w.checkStatus(a, cluster.Status{Lease: cluster.Lease{Held: true}, Members: []cluster.MemberStatus{{Member: cluster.Member{ID: "x"}}}}, time.Now())
+			w.checkStatus(a, cluster.Status{Lease: cluster.Lease{Held: true}, Members: []cluster.MemberStatus{{ID: "x"}}}, time.Now())
 		}, "x, whose leave or removal was acknowledged, is still a member"},
 		"a witness opens its gate": {func(_ *world, a, _ *vipd) {
 			a.host.settings.Node.Witness = true

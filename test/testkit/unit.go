@@ -19,7 +19,7 @@ func BoundingSet(t *testing.T, unit string) (set uint64) {
 	if len(lines) != 1 {
 		t.Fatalf("%s has %d lines CapabilityBoundingSet=, want one", unit, len(lines))
 	}
-	for _, word := range strings.Fields(lines[0][1]) {
+	for word := range strings.FieldsSeq(lines[0][1]) {
 		number, known := numbers[word]
 		if !known {
 			var err error

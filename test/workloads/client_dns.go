@@ -39,8 +39,10 @@ func (c dnsClient) ask(ctx context.Context, _ bool) error {
 		Type:  dnsmessage.TypeA,
 		Class: dnsmessage.ClassINET,
 	}
-	query := dnsmessage.Message{Questions: []dnsmessage.Question{question}}
-	query.ID = uint16(rand.Uint32())
+	query := dnsmessage.Message{
+		Questions: []dnsmessage.Question{question},
+		ID:        uint16(rand.Uint32()),
+	}
 	packet, err := query.Pack()
 	if err != nil {
 		return err

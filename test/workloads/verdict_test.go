@@ -25,15 +25,15 @@ func expectOne(t *testing.T, name string, reasons []string, want string) {
 func TestRowIsLostOnlyIfVipdDoesWorseThanTheControl(t *testing.T) {
 	requests := slices.Repeat([]string{"GET / 200"}, 20)
 	probes := slices.Repeat([]string{"GET /probe 400"}, 15)
-	control := observation{tally: tally{failed: 3, broken: 1}, log: requests}
+	control := observation{failed: 3, broken: 1, log: requests}
 	for name, c := range map[string]struct {
 		vipd observation
 		want string
 	}{
 		"the same":            {control, ""},
 		"better":              {observation{}, ""},
-		"one more failure":    {observation{tally: tally{failed: 4}}, "4 requests failed, against 3"},
-		"one more break":      {observation{tally: tally{broken: 2}}, "2 connections broke, against 1"},
+		"one more failure":    {observation{failed: 4}, "4 requests failed, against 3"},
+		"one more break":      {observation{broken: 2}, "2 connections broke, against 1"},
 		"a move":              {observation{movedTo: []string{"vm2"}}, "moved to vm2"},
 		"a wrong status":      {observation{status: statusRecord{wrong: []string{"it is down"}}}, "it is down"},
 		"a true warning":      {observation{status: statusRecord{overload: overloadCodes}}, ""},
@@ -56,10 +56,10 @@ func TestRowIsVoidIfTheControlDoesNotShowTheCondition(t *testing.T) {
 		"served":         {idle(), observation{}, ""},
 		"no set-up":      {idle(), observation{err: errors.New("set-up")}, "keepalived: set-up"},
 		"moved":          {idle(), observation{movedTo: []string{"vm2"}}, "moved"},
-		"never served":   {idle(), observation{tally: tally{failed: 2}}, "no request was served"},
-		"full, queued":   {full, observation{tally: tally{slowest: 2 * slowTime}}, ""},
-		"full, refused":  {full, observation{tally: tally{failed: 5, slowest: slowTime}}, ""},
-		"not full":       {full, observation{tally: tally{slowest: slowTime}}, "not full"},
+		"never served":   {idle(), observation{failed: 2}, "no request was served"},
+		"full, queued":   {full, observation{slowest: 2 * slowTime}, ""},
+		"full, refused":  {full, observation{failed: 5, slowest: slowTime}, ""},
+		"not full":       {full, observation{slowest: slowTime}, "not full"},
 		"a working ban":  {ban, observation{limited: true}, ""},
 		"a ban for show": {ban, observation{}, "not in force"},
 	} {

@@ -68,7 +68,7 @@ func (l Leader) Restart(t *testing.T) {
 
 // CalledBy returns the context in which a handler serves a call of the member with an ID.
 func CalledBy(ctx context.Context, id string) context.Context {
-	return rpc.WithCaller(ctx, rpc.Caller{Peer: trust.Peer{ID: id}})
+	return rpc.WithCaller(ctx, rpc.Caller{ID: id})
 }
 
 func newGroup(t *testing.T) *group.Group {

@@ -14,7 +14,7 @@ import (
 
 // threeHosts returns a cluster in which vm1 leads, vm2 has the next priority, and all links work. Names are IDs too.
 func threeHosts() *Facts {
-	f := &Facts{Status: cluster.Status{ID: "vm1", Detect: time.Second, Needed: 2}}
+	f := &Facts{ID: "vm1", Detect: time.Second, Needed: 2}
 	f.Reports = make(map[string]hostreport.Report)
 	for i, name := range []string{"vm1", "vm2", "vm3"} {
 		m := cluster.Member{ID: name, Name: name, Version: "1", Able: true, Healthy: true, Priority: 150 - i}
@@ -129,7 +129,7 @@ func TestLastRunIsNeverOnlyIfTheRecordReachesBack(t *testing.T) {
 func TestWaitsAreThoseThatTheSuccessorWouldHave(t *testing.T) {
 	withAgent := hostreport.Part{Settings: []string{hostreport.FenceKey}}
 	guarded := func(id, group string) []dirty.Record {
-		return []dirty.Record{{Writer: dirty.Writer{ID: id}, Runs: []dirty.Run{{Group: group, Watchdog: 10 * time.Second}}}}
+		return []dirty.Record{{ID: id, Runs: []dirty.Run{{Group: group, Watchdog: 10 * time.Second}}}}
 	}
 	for name, c := range map[string]struct {
 		part    hostreport.Part // of the successor

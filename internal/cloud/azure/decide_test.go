@@ -150,7 +150,7 @@ func TestDecide(t *testing.T) {
 		}, want{endangered: true, says: "since no other host can take over"}},
 		"the holder is evicted after many events for another host": {func(v *View) {
 			v.as("vm1")
-			for _, id := range strings.Split("abcdefgh", "") {
+			for id := range strings.SplitSeq("abcdefgh", "") {
 				v.Read = append(v.Read, reboot(id, "prod-vm2"))
 			}
 			v.Read = append(v.Read, Event{ID: "z", Kind: "Preempt", VMs: []string{"prod-vm1"}, NotBefore: now.Add(30 * time.Second)})

@@ -73,7 +73,7 @@ func open(t *testing.T, settings cloud.AWS, answers map[string]string, vips ...s
 	} {
 		t.Setenv(name, value)
 	}
-	target := cloud.Target{Settings: cloud.Settings{AWS: &settings}, Interface: "lo"}
+	target := cloud.Target{AWS: &settings, Interface: "lo"}
 	for _, vip := range vips {
 		target.Addresses = append(target.Addresses, netip.MustParseAddr(vip))
 	}

@@ -26,7 +26,7 @@ func TestADrillIsRunByAMemberThatHasNoPartInIt(t *testing.T) {
 	} {
 		s := cluster.Status{ID: "id-" + test.asked}
 		for name := range strings.FieldsSeq(test.members) {
-			s.Members = append(s.Members, cluster.MemberStatus{Member: cluster.Member{ID: "id-" + name, Name: name}})
+			s.Members = append(s.Members, cluster.MemberStatus{ID: "id-" + name, Name: name})
 		}
 		if got := Conductor(s, agent.Forecast{Before: test.before, After: test.after}); got != "id-"+test.want {
 			t.Errorf("%+v: %s", test, got)

@@ -29,7 +29,7 @@ type site struct {
 const siteDetect = 2 * time.Second
 
 func newSite() *site {
-	vm3 := dirty.Peer{Identity: dirty.Identity{ID: "vm3"}, Candidate: true, Heard: true}
+	vm3 := dirty.Peer{ID: "vm3", Candidate: true, Heard: true}
 	return &site{vm3: vm3, spareFor: 3, meanwhile: func() {}}
 }
 
@@ -44,7 +44,7 @@ func (s *site) prove() {
 }
 
 func (s *site) Peers() []dirty.Peer {
-	return []dirty.Peer{{Identity: dirty.Identity{ID: "vm1"}, Candidate: true, Heard: true}, s.vm3}
+	return []dirty.Peer{{ID: "vm1", Candidate: true, Heard: true}, s.vm3}
 }
 
 func (*site) Scope() dirty.Scope { return dirty.Scope{Detect: siteDetect} }

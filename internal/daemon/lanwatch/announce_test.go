@@ -78,7 +78,7 @@ func (h *holder) AwaitClaim(ctx context.Context) (vip.Owner, error) {
 
 func (h *holder) status() (s cluster.Status) {
 	h.set(func() {
-		other := cluster.MemberStatus{Member: cluster.Member{Name: "vm2"}, Contact: detect / 5}
+		other := cluster.MemberStatus{Name: "vm2", Contact: detect / 5}
 		if h.silent {
 			other.Contact = time.Since(h.began)
 		}

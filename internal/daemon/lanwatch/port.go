@@ -224,7 +224,7 @@ func (r *portRound) ordersFor(m cluster.Member, hasAnswered bool) (orders []Orde
 	}
 	mayRest := r.isClosedEverywhere() && told.Verdict != hostreport.Unreachable
 	at := netip.AddrPortFrom(to, r.own.Port)
-	return append(orders, Order{Target: Target{Host: m.ID, At: at}, From: from, MayRest: mayRest})
+	return append(orders, Order{Host: m.ID, At: at, From: from, MayRest: mayRest})
 }
 
 func nodeIP(m cluster.Member) netip.Addr {

@@ -40,7 +40,7 @@ func (n *segment) status() cluster.Status {
 	vm1 := cluster.Member{ID: "1", Name: "vm1", Addresses: []string{testVIP.Prefix.String()}, Reach: cluster.Reach{MACs: n.holderMACs}}
 	s := cluster.Status{
 		ID: "2", Term: 3, Detect: detect, Leader: vm1, Holding: &cluster.Holding{Held: true},
-		Members: []cluster.MemberStatus{{Member: vm1}, {Member: cluster.Member{ID: "2", Name: "vm2", Reach: n.reported}}},
+		Members: []cluster.MemberStatus{{Member: vm1}, {ID: "2", Name: "vm2", Reach: n.reported}},
 	}
 	if n.starting {
 		s.Holding.Starting = time.Second

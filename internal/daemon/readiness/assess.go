@@ -72,7 +72,7 @@ func Foresee(s cluster.Status, group string, k Knowledge) (successor.Prediction,
 
 // NoService returns why clients would not be served if this host held the group; empty if no reason is known.
 func NoService(s cluster.Status, group string, k Knowledge) string {
-	self := cluster.MemberStatus{Member: cluster.Member{ID: s.ID}}
+	self := cluster.MemberStatus{ID: s.ID}
 	if i := slices.IndexFunc(s.Members, func(m cluster.MemberStatus) bool { return m.ID == s.ID }); i >= 0 {
 		self = s.Members[i]
 	}

@@ -18,7 +18,7 @@ type scene struct {
 }
 
 func newScene() *scene {
-	s := &scene{Status: cluster.Status{ID: "vm1", Term: 2, Detect: time.Second, Needed: 2}, Knowledge: Knowledge{Reports: map[string]hostreport.Report{}}}
+	s := &scene{ID: "vm1", Term: 2, Detect: time.Second, Needed: 2, Reports: map[string]hostreport.Report{}}
 	for _, name := range []string{"vm1", "vm2", "vm3"} {
 		m := cluster.Member{ID: name, Name: name, Version: "1", Able: true, Healthy: true}
 		s.Members = append(s.Members, cluster.MemberStatus{Member: m, Voter: true})

@@ -200,7 +200,7 @@ func TestMonitorForgetsWhoNoLongerReports(t *testing.T) {
 func TestProbeIsReportedOnceConfirmedOrOverdue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		problem := func(code diag.Code) []hostreport.Problem {
-			return []hostreport.Problem{{Diagnostic: diag.Diagnostic{Code: code}}}
+			return []hostreport.Problem{{Code: code}}
 		}
 		results, ran := make(chan []hostreport.Problem), make(chan time.Time)
 		m := NewMonitor(Config{

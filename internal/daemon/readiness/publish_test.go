@@ -4,8 +4,6 @@ import (
 	"slices"
 	"testing"
 	"time"
-
-	"github.com/vipd/vipd/internal/config/drift"
 )
 
 func TestPublishDeliversAtOnceAndWaitsForNoPeerThatFails(t *testing.T) {
@@ -36,7 +34,7 @@ func TestPublishDeliversAtOnceAndWaitsForNoPeerThatFails(t *testing.T) {
 
 func TestKnowledgeHasTheListingsThatAHostOffers(t *testing.T) {
 	m := NewMonitor(Config{})
-	m.offer("id", storedListing{Listing: drift.Listing{MayDiffer: []string{"hooks"}}})
+	m.offer("id", storedListing{MayDiffer: []string{"hooks"}})
 	if got := m.Knowledge("vm1").Listings["id"]; !slices.Equal(got.MayDiffer, []string{"hooks"}) {
 		t.Errorf("got %+v", got)
 	}

@@ -142,8 +142,8 @@ func TestAssessGivesTheReasonsOfItsVerdict(t *testing.T) {
 func TestProblemOfANamedGroupIsABriefWarningThere(t *testing.T) {
 	s := newScene()
 	s.Reports["vm2"] = hostreport.Report{Problems: []hostreport.Problem{{
-		Diagnostic: diag.Diagnostic{Code: diag.Other, Severity: diag.Critical, Text: "two\nlines", Hint: "fix\nit"},
-		Effect:     hostreport.NoService, Groups: []string{"web"},
+		Code: diag.Other, Severity: diag.Critical, Text: "two\nlines", Hint: "fix\nit",
+		Effect: hostreport.NoService, Groups: []string{"web"},
 	}}}
 	want := diag.Diagnostic{Code: diag.Other, Severity: diag.Warning, Text: "two lines", Hint: "fix it"}
 	if v := Assess(s.Status, "web", s.Knowledge); v.State != NotReady || len(v.Reasons) != 1 || v.Reasons[0] != want {

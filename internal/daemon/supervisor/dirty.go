@@ -168,7 +168,7 @@ func (g *Supervisor) dirtyDiagnostics(s cluster.Status) (all []diag.Diagnostic) 
 	failed := g.Dirty.Failures()
 	for _, m := range s.Members {
 		if failure := dirty.Untag(m.StopFailure); failure != "" && !slices.ContainsFunc(failed, func(h dirty.Suspect) bool { return h.ID == m.ID }) {
-			failed = append(failed, dirty.Suspect{Identity: dirty.Identity{Name: m.Name}, Failure: failure})
+			failed = append(failed, dirty.Suspect{Name: m.Name, Failure: failure})
 		}
 	}
 	for _, h := range failed {

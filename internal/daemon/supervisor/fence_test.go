@@ -26,7 +26,7 @@ func TestDeviceSaysWhatItsCallProvesAndForHowLongItMayAct(t *testing.T) {
 		"an agent":                    {withAgent(), true, true, time.Minute},
 		"an agent that only observes": {observer, true, false, time.Minute},
 	} {
-		g := &Supervisor{Config: Config{Active: func() *config.Config { return c.file }}}
+		g := &Supervisor{Active: func() *config.Config { return c.file }}
 		d := g.Device(vm2)
 		if (d.Key != "") != c.shared || d.CutsPower != c.cutsPower || d.Horizon != c.horizon {
 			t.Errorf("%s: got %+v", name, d)

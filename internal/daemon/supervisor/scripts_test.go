@@ -17,7 +17,7 @@ func TestNotifyForgetsAStateThatNoScriptWasTold(t *testing.T) {
 	failure := errors.New("exit status 1")
 	runner := hooks.NewRunner(hooks.Config{Notify: []string{"notify"}, Timeout: time.Minute}, zap.NewNop())
 	runner.RunInstead(func(context.Context, hooks.Event) error { return failure })
-	x := &Hooks{g: &Supervisor{Config: Config{Scripts: runner, InTrial: func() bool { return false }}}}
+	x := &Hooks{g: &Supervisor{Scripts: runner, InTrial: func() bool { return false }}}
 	if err := x.notify(t.Context(), hooks.Event{State: "MASTER"}); !errors.Is(err, failure) {
 		t.Fatal(err)
 	}
@@ -29,7 +29,7 @@ func TestNotifyForgetsAStateThatNoScriptWasTold(t *testing.T) {
 }
 
 func TestNotifySaysThatNoHookHasRun(t *testing.T) {
-	x := &Hooks{g: &Supervisor{Config: Config{Scripts: hooks.NewRunner(hooks.Config{}, zap.NewNop()), InTrial: func() bool { return false }}}}
+	x := &Hooks{g: &Supervisor{Scripts: hooks.NewRunner(hooks.Config{}, zap.NewNop()), InTrial: func() bool { return false }}}
 	if err := x.notify(t.Context(), hooks.Event{State: "BACKUP"}); !errors.Is(err, dirty.ErrNoHook) || x.lastErr != nil {
 		t.Errorf("got %v, and %v is on record", err, x.lastErr)
 	}
@@ -42,7 +42,7 @@ func TestNotifyRunsNoHookDuringATrial(t *testing.T) {
 		t.Errorf("the hook runs for %s", e.State)
 		return nil
 	})
-	x := &Hooks{g: &Supervisor{Config: Config{Scripts: runner, InTrial: func() bool { return true }}}}
+	x := &Hooks{g: &Supervisor{Scripts: runner, InTrial: func() bool { return true }}}
 	if err := x.notify(t.Context(), hooks.Event{State: "BACKUP"}); err != nil || x.last != "" {
 		t.Errorf("error %v, last state %q", err, x.last)
 	}

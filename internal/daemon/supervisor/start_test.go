@@ -50,7 +50,7 @@ var stepsBeforeAStart = map[string]func(*rig) error{
 }
 
 func (r *rig) wantToStart() {
-	r.Record().Report(agent.SetRun{Report: dirty.Report{Service: dirty.Stopped, Marked: true, Exclusive: true, Fenced: true}})
+	r.Record().Report(agent.SetRun{Service: dirty.Stopped, Marked: true, Exclusive: true, Fenced: true})
 }
 
 func TestHostWithFencingBecomesDirtyOnceItHasItsVIPs(t *testing.T) {

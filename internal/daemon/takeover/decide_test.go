@@ -18,12 +18,12 @@ var errTest = errors.New("a test's cause")
 // crashed returns the facts of a healthy standby of the groups a and b whose peer has crashed.
 func crashed(mode pair.Mode) facts {
 	f := facts{
-		Status: pair.Status{Mode: mode, Peer: pair.Member{Name: "vm1"}, Silent: detect, Active: true, Lacks: []string{"a", "b"}},
+		Mode: mode, Peer: pair.Member{Name: "vm1"}, Silent: detect, Active: true, Lacks: []string{"a", "b"},
 		detect: detect, canFence: true, resumedFor: secondChance,
 	}
 	for _, name := range f.Lacks {
 		f.groups = append(f.groups, groupFacts{
-			Seat:   pair.Seat{Name: name, Lacks: true, Healthy: true},
+			Name: name, Lacks: true, Healthy: true,
 			wanted: true, peer: absent, network: reachable, weakest: reachable, intactFor: detect, releasedFor: handOverTime(detect),
 		})
 	}
@@ -249,8 +249,8 @@ func TestTurnsDifferAndEndWithinFiveDetects(t *testing.T) {
 	turns := []time.Duration{0}
 	for _, wasCutOff := range []bool{true, false} {
 		for _, host := range []struct{ challenger, lower bool }{{true, false}, {true, true}, {false, false}} {
-			f := facts{Status: pair.Status{Lower: host.lower}, detect: detect}
-			own := turn(f, groupFacts{Seat: pair.Seat{Challenger: host.challenger}, wasCutOff: wasCutOff})
+			f := facts{Lower: host.lower, detect: detect}
+			own := turn(f, groupFacts{Challenger: host.challenger, wasCutOff: wasCutOff})
 			if own <= slices.Max(turns)+probeInterval(detect) || own+probeInterval(detect) > 5*detect {
 				t.Errorf("%+v, cut off: %t: the turn comes after %s, and those before after %s", host, wasCutOff, own, turns)
 			}

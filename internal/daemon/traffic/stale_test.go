@@ -40,7 +40,7 @@ func TestANeighbourIsStaleIfItKeepsSendingOnlyToAStandby(t *testing.T) {
 			moved := time.Now()
 			s := cluster.Status{ID: "vm1", Term: 2, Leader: cluster.Member{ID: "vm2", Name: "vm2", Able: true}}
 			if c.isMember {
-				s.Members = []cluster.MemberStatus{{Member: cluster.Member{Reach: cluster.Reach{MACs: []string{mac.String()}}}}}
+				s.Members = []cluster.MemberStatus{{Reach: cluster.Reach{MACs: []string{mac.String()}}}}
 			}
 			w := &StaleNeighbours{
 				VIPs: func() vip.Config {

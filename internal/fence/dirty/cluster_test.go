@@ -93,7 +93,7 @@ func inSite(t *testing.T, test func(s *site)) {
 }
 
 func (s *site) newMachine(name string) *machine {
-	m := &machine{site: s, Writer: Writer{ID: "id-" + name, Name: name, Address: name + ":7600", Machine: name, Version: "2"}}
+	m := &machine{site: s, ID: "id-" + name, Name: name, Address: name + ":7600", Machine: name, Version: "2"}
 	m.addresses, m.hosts = []string{"192.0.2.1"}, []string{"vm1", "vm2", "vm3"}
 	m.start("first")
 	return m

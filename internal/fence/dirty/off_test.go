@@ -179,8 +179,7 @@ func TestLoopRepeatsTheProofForAPeerAfterAFailedWrite(t *testing.T) {
 		go func() { _ = s.vm2.keeper.Run(s.t.Context()) }()
 		synctest.Wait()
 		s.vm2.with(func() { s.noLeader = false })
-		time.Sleep(retryInterval)
-		synctest.Wait()
+		synctest.Sleep(retryInterval)
 		if left := s.vm3.keeper.dirtyRecords(s.vm1.ID); len(left) > 0 {
 			t.Errorf("the log has %+v", left)
 		}

@@ -192,7 +192,7 @@ func TestRunBlocksOnlyItsOwnResources(t *testing.T) {
 
 func TestWriterOwnsOnlyTheDirtyRecordOfItsMachineAndAddress(t *testing.T) {
 	self, runs := Writer{ID: "new", Address: "a:1"}, []Run{{Service: true}}
-	if self.owns(Record{Writer: Writer{ID: "old", Address: "a:1"}}) || self.owns(Record{Writer: Writer{ID: "old", Address: "b:1"}, Runs: runs}) {
+	if self.owns(Record{ID: "old", Address: "a:1"}) || self.owns(Record{ID: "old", Address: "b:1", Runs: runs}) {
 		t.Error("it owns a clean record of an earlier ID, or that of another host without a machine ID")
 	}
 }

@@ -61,8 +61,7 @@ const rounded = 12 * time.Second
 
 func (m *machine) after(d, wantTimeout time.Duration, wantResets int) {
 	m.t.Helper()
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 	if timeout, resets := m.dog.State(); timeout != wantTimeout || resets != wantResets {
 		m.t.Errorf("%s: the timeout is %s after %d resets, want %s after %d", m.Name, timeout, resets, wantTimeout, wantResets)
 	}
@@ -192,7 +191,7 @@ func TestProofByWatchdogCoversOneGroup(t *testing.T) {
 }
 
 func TestWatchdogIsArmedForNoIdleOrConfirmedHost(t *testing.T) {
-	idle, confirmed := part{Report: Report{Failure: "busy"}}, part{Report: failed(), wasFenced: true}
+	idle, confirmed := part{Failure: "busy"}, part{Report: failed(), wasFenced: true}
 	if idle.needsGuard("") || confirmed.needsGuard("") {
 		t.Errorf("idle: %t; confirmed: %t", idle.needsGuard(""), confirmed.needsGuard(""))
 	}

@@ -1,6 +1,7 @@
 package watchdog
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -22,9 +23,7 @@ func machine(t *testing.T, changes map[string]string) string {
 		device: "->/dev/null", "sys/dev/char/1:3": "->../../devices/virtual/watchdog/watchdog1", "dev/zero": "->/dev/zero",
 		attributes + "nowayout": "0\n", attributes + "options": "0x8180\n", attributes + "state": "inactive\n", attributes + "identity": "Software Watchdog\n",
 	}
-	for name, text := range changes {
-		files[name] = text
-	}
+	maps.Copy(files, changes)
 	for name, text := range files {
 		path := filepath.Join(root, name)
 		err := os.MkdirAll(filepath.Dir(path), 0o755)
@@ -97,11 +96,11 @@ func TestNoteBelongsToOneInstance(t *testing.T) {
 	root := machine(t, nil)
 	a, b := &System{Instance: "a", Root: root}, &System{Instance: "b", Root: root}
 	for _, actual := range []time.Duration{0, time.Second} {
-		if err := a.Save(Note{Settings: Settings{Device: device}, Actual: actual}); err != nil || a.Load().Actual != actual {
+		if err := a.Save(Note{Device: device, Actual: actual}); err != nil || a.Load().Actual != actual {
 			t.Fatalf("%v, %+v", err, a.Load())
 		}
 	}
-	other := Note{Settings: Settings{Device: device}}
+	other := Note{Device: device}
 	if err := b.Save(other); err == nil || b.Remove() != nil || b.Load().Device != "" || a.Load().Device != device {
 		t.Errorf("b has taken the note: %v", err)
 	}

@@ -110,11 +110,8 @@ func (r result) unusable() bool {
 
 // reason returns the agent's last exit reason, or "".
 func (r result) reason() string {
-	at := strings.LastIndex(r.Output, reasonPrefix)
-	if at < 0 {
-		return ""
-	}
-	line, _, _ := strings.Cut(r.Output[at+len(reasonPrefix):], "\n")
+	_, rest, _ := strings.CutLast(r.Output, reasonPrefix)
+	line, _, _ := strings.Cut(rest, "\n")
 	return fmt.Sprintf("%.200s", strings.TrimSpace(line))
 }
 

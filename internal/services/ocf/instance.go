@@ -436,6 +436,6 @@ func (i *Instance) stopAndVerify(ctx context.Context) error {
 	if s.Phase == Stopped || s.Silence != nil {
 		return s.Silence
 	}
-	err := cmp.Or(s.Err, result{Call: Call{Action: "monitor"}, Code: codeSuccess}.err())
+	err := cmp.Or(s.Err, result{Action: "monitor", Code: codeSuccess}.err())
 	return hint.Add(fmt.Errorf("stop succeeded, but %w", err), hint.Of(err))
 }

@@ -39,7 +39,7 @@ type Lack struct {
 // Needs returns what the start of a unit would meet. A unit that runs needs nothing.
 func (Bus) Needs(ctx context.Context, unit string) (n Needs, err error) {
 	err = attempt(ctx, func(c *conn) error {
-		w := &startWalk{reader: reader{conn: c}, needs: Needs{Mounts: make(map[string]string)}}
+		w := &startWalk{conn: c, needs: Needs{Mounts: make(map[string]string)}}
 		if w.isStartable(ctx, unit) {
 			w.visit(ctx, unit, listed)
 		}

@@ -51,7 +51,7 @@ func TestTimelineListsOnlyCommandsThatChangeSomething(t *testing.T) {
 		`{"order": "/v1/reload-plan", "arguments": {}}`:              "",
 		`{"order": "/v1/test-ports", "arguments": {"targets": []}}`:  "",
 	} {
-		e := memberEvent{Event: events.Event{Type: string(events.OperatorCommand), Details: []byte(details)}}
+		e := memberEvent{Type: string(events.OperatorCommand), Details: []byte(details)}
 		if got := e.sentence(); got != want {
 			t.Errorf("%s: %q", details, got)
 		}

@@ -31,15 +31,17 @@ func notes(lines ...string) control.Account {
 }
 
 func TestAHolderThatHadNeitherTheOtherHostNorTheStoreSaysSo(t *testing.T) {
-	i := Incident{Change: control.Change{From: "vm1", To: "vm1", Term: 8, Reason: "a majority is in contact again"}, Detect: 500}
-	i.Members = []control.Account{notes(
-		`1 holder changed {"term": 7}`,
-		`10 this host can't use the store of the witness {"reason": "no answer from w:7610"}`,
-		`15 state changed {"state": "BACKUP", "previous": "MASTER"}`,
-		`15 lease lost {"reason": "no answer from vm2 since 00:00:05.000 and witness since 00:00:07.500: look at the network"}`,
-		`40 lease gained {"term": 8}`,
-		`41 hook finished {"state": "MASTER"}`,
-	)}
+	i := Incident{
+		Change: control.Change{From: "vm1", To: "vm1", Term: 8, Reason: "a majority is in contact again"}, Detect: 500,
+		Members: []control.Account{notes(
+			`1 holder changed {"term": 7}`,
+			`10 this host can't use the store of the witness {"reason": "no answer from w:7610"}`,
+			`15 state changed {"state": "BACKUP", "previous": "MASTER"}`,
+			`15 lease lost {"reason": "no answer from vm2 since 00:00:05.000 and witness since 00:00:07.500: look at the network"}`,
+			`40 lease gained {"term": 8}`,
+			`41 hook finished {"state": "MASTER"}`,
+		)},
+	}
 	want := `vm1 held again at 2026-11-23 00:00:40: a majority is in contact again.
 vm1 says: no answer from vm2 since 00:00:05.000 and witness since 00:00:07.500.
 The move itself caused at most 26 s of downtime.
@@ -63,16 +65,17 @@ func TestAHolderThatHadNoLeaseForAMomentSaysWhy(t *testing.T) {
 			Reason: "no answer from vm2 since 00:01:09.600: look at the network", Unheld: 1000, Measured: "exact",
 		},
 		Detect: 500,
+
+		Members: []control.Account{notes(
+			`1 lease gained {"term": 2}`,
+			`30 handing over {"reason": "the holder was stopped"}`,
+			`40 lease lost {"reason": "another time"}`,
+			`41 lease gained {"term": 2}`,
+			`70 lease lost {"reason": "no answer from vm2 since 00:01:09.600"}`,
+			`71 lease gained {"term": 2}`,
+			`72 hook finished {"state": "MASTER"}`,
+		)},
 	}
-	i.Members = []control.Account{notes(
-		`1 lease gained {"term": 2}`,
-		`30 handing over {"reason": "the holder was stopped"}`,
-		`40 lease lost {"reason": "another time"}`,
-		`41 lease gained {"term": 2}`,
-		`70 lease lost {"reason": "no answer from vm2 since 00:01:09.600"}`,
-		`71 lease gained {"term": 2}`,
-		`72 hook finished {"state": "MASTER"}`,
-	)}
 	want := []string{
 		"vm1 held again at 2026-11-23 00:01:11. It had lost the VIP: no answer from vm2 since 00:01:09.600.",
 		"The move itself caused at most 2.0 s of downtime.",
@@ -86,12 +89,14 @@ func TestAHolderThatHadNoLeaseForAMomentSaysWhy(t *testing.T) {
 }
 
 func TestAnElectionThatWaitedForTheWitnessSaysSo(t *testing.T) {
-	i := Incident{Change: control.Change{From: "vm2", To: "vm1", Term: 8}, Detect: 500}
-	i.Members = []control.Account{notes(
-		`1 raft: heartbeat timeout reached, starting election {}`,
-		`2 this host waits for the vote of the witness {"reason": "it is promised to vm2"}`,
-		`11 lease gained {"term": 8}`,
-	)}
+	i := Incident{
+		Change: control.Change{From: "vm2", To: "vm1", Term: 8}, Detect: 500,
+		Members: []control.Account{notes(
+			`1 raft: heartbeat timeout reached, starting election {}`,
+			`2 this host waits for the vote of the witness {"reason": "it is promised to vm2"}`,
+			`11 lease gained {"term": 8}`,
+		)},
+	}
 	want := []string{"The election took 10 s, since vm1 had to wait for the vote of the witness: it is promised to vm2."}
 	if d := cmp.Diff(want, i.Story(time.UTC).Advice); d != "" {
 		t.Errorf("(-want +got):\n%s", d)
@@ -99,12 +104,14 @@ func TestAnElectionThatWaitedForTheWitnessSaysSo(t *testing.T) {
 }
 
 func TestATakeoverInAPairIsNoSlowElection(t *testing.T) {
-	i := Incident{Change: control.Change{From: "vm2", To: "vm1", Term: 8}, Detect: 500}
-	i.Members = []control.Account{notes(
-		`1 raft: heartbeat timeout reached, starting election {}`,
-		`10 this host takes over without the other {"reason": "vm2 was silent, and was switched off"}`,
-		`11 lease gained {"term": 8}`,
-	)}
+	i := Incident{
+		Change: control.Change{From: "vm2", To: "vm1", Term: 8}, Detect: 500,
+		Members: []control.Account{notes(
+			`1 raft: heartbeat timeout reached, starting election {}`,
+			`10 this host takes over without the other {"reason": "vm2 was silent, and was switched off"}`,
+			`11 lease gained {"term": 8}`,
+		)},
+	}
 	want := []string{"vm1 waited 10 s for the evidence that the mode of its pair needs: vm2 was silent, and was switched off."}
 	if d := cmp.Diff(want, i.Story(time.UTC).Advice); d != "" {
 		t.Errorf("(-want +got):\n%s", d)

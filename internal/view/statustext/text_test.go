@@ -191,7 +191,7 @@ func TestTheHistoryFitsInto80Columns(t *testing.T) {
 			},
 			{Time: at("2026-11-20 11:00:00"), To: "vm1", Term: 5, Reason: "the first holder"},
 		},
-		Days: []control.Day{{Date: "2026-03-04", Sum: control.Sum{Changes: control.Changes{Loss: 212, Holder: 3}, Unheld: 99_000 * ms, Longest: 612 * ms}}},
+		Days: []control.Day{{Date: "2026-03-04", Changes: control.Changes{Loss: 212, Holder: 3}, Unheld: 99_000 * ms, Longest: 612 * ms}},
 	}
 	h.Availability = h.Availability.WithDowntime(h.Time, 4004*ms, 471_947*ms, 372_000*ms)
 	h.Downtime = []control.Downtime{
