@@ -17,7 +17,7 @@ var (
 	CodeRemoved = declare("removed",
 		"this host was removed from its cluster")
 	CodeNotMember = declare("not_member",
-		"this host's join was interrupted, it was removed, or it waits for the cluster's log")
+		"this host's join was interrupted, it was removed, or it waits for the Raft log")
 	CodeRefused = declare("refused",
 		"another host rejects this one: a second `vipd init`, an old member after `vipd recover`, or a wrong clock")
 	CodeNameTaken = declare("name_taken",
@@ -39,7 +39,7 @@ var (
 	CodeTooFewVoters = declare("too_few_voters",
 		"fewer than three members vote, and they are no [pair](two-hosts.md)")
 	CodeFrozen = declare("frozen",
-		"the cluster is frozen")
+		"`vipd freeze` keeps the VIP on its holder")
 	CodeRotationWaiting = declare("rotation_waiting",
 		"a rotation of the CA waits for a member")
 )

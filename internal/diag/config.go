@@ -9,9 +9,9 @@ import (
 // The codes about the configuration.
 var (
 	CodeConfigInvalid = declare("config_invalid",
-		"vipd could not restart with the file as it is now")
+		"vipd could not restart with the configuration file as it is now")
 	CodeConfigPending = declare("config_pending",
-		"the file has changes that were not reloaded")
+		"the configuration file has changes that were not reloaded")
 	CodeCheckTargetsVIP = declare("check_targets_vip",
 		"a check connects to the VIP from every host")
 	CodeVIPDisputed = declare("vip_disputed",

@@ -12,7 +12,7 @@ var (
 	CodeDetectChanging = declare("detect_changing",
 		"a change of `detect` waits for a member")
 	CodeDetectIgnored = declare("detect_ignored",
-		"the file's `detect` is not the cluster's")
+		"the `detect` in the configuration is not the cluster's")
 )
 
 // DetectTooShort says that the network cannot carry a value of detect. least is the shortest that it can.

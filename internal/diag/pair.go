@@ -8,7 +8,7 @@ import (
 // The codes about the state of a pair.
 var (
 	CodePairUnmet = declare("pair_unmet", // the subject is the other host
-		"this host has not met the other host of its [pair](two-hosts.md) since it started")
+		"this host has had no contact with the other host of its [pair](two-hosts.md) since vipd started")
 	CodePairUndone = declare("pair_undone",
 		"commands were lost in a takeover in a [pair](two-hosts.md#what-happens-in-a-pair); shown for an hour")
 )

@@ -9,12 +9,12 @@ import (
 // The codes about this host's disk and other resources.
 var (
 	CodeDiskTrouble = declare("disk_trouble",
-		"writes to the data directory [fail, hang or were late](design.md#slow-and-failing-disks); check the disk and `dmesg`",
+		"writes to the data directory [fail, hang or were late](troubleshooting.md#a-slow-or-failing-disk); check the disk and `dmesg`",
 		hidesSubject(CodeMemberUnhealthy))
 	CodeDiskSlow = declare("disk_slow",
-		"a member's disk is [so slow](design.md#slow-and-failing-disks) that a failover takes at least three times `detect`; the text says how long")
+		"a member's disk is [so slow](troubleshooting.md#a-slow-or-failing-disk) that a failover takes at least three times `detect`; the text says how long")
 	CodeLogStalled = declare("log_stalled",
-		"the disk of the leader hangs or fails, or those of so many members that the log cannot advance; the holder keeps the VIP, but commands and failovers wait")
+		"writes to the Raft log hang or fail on the leader, or on too many members; the holder keeps the VIP, but commands and failovers wait")
 	CodeDiskSpaceLow = declare("disk_space_low",
 		"the data directory's file system is almost full")
 	CodeInodesLow = declare("inodes_low",

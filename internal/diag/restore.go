@@ -2,7 +2,7 @@ package diag
 
 // DataRestored is about the member that reports it.
 var DataRestored = declare("data_restored",
-	"this host was [restored from a backup](restore.md#a-restored-host), or its log contradicts that of "+
+	"this host was [restored from a backup](restore.md#a-restored-host), or its Raft log contradicts that of "+
 		"a restored leader; it neither votes nor holds until it has caught up")
 
 // Restored says that a peer knows a later state of this host's data directory.

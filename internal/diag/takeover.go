@@ -9,15 +9,15 @@ import (
 // The codes of a pair's takeover. Each is about the member that reports it.
 var (
 	PairWaits = declare("pair_waits",
-		"the other host of a [pair](two-hosts.md) is silent, and this one has not taken over; the text says "+
+		"the other host of a [pair](two-hosts.md) is unreachable, and this one has not taken over; the text says "+
 			"what it waits for",
 		hides(CodeNoLeader))
 	PairBlocked = declare("pair_blocked",
 		"a host of a [pair](two-hosts.md) would not take over by itself; the text says why")
 	PairUnchecked = declare("pair_unchecked",
-		"the standby of a [pair](two-hosts.md) in the mode `available` cannot see the holder answer for a VIP, so a blocked port gives two holders")
+		"the standby of a [pair](two-hosts.md) in `available` mode cannot see the holder answer for a VIP, so a blocked port gives two holders")
 	PairNoReference = declare("pair_no_reference",
-		"a host of a [pair](two-hosts.md#networks) in the mode `fence` could not tell that it has lost the clients' network")
+		"a host of a [pair](two-hosts.md#networks) in `fence` mode could not tell that it has lost the clients' network")
 )
 
 func confirmHint(peer string) string {
