@@ -9,13 +9,15 @@ import (
 	"github.com/vipd/vipd/test/testkit"
 )
 
-// To regenerate the page after a change of the manual: go test ./deploy -run ManualPage -update
-func TestTheManualPageOfTheConfigurationIsTheManual(t *testing.T) {
-	testkit.Golden(t, "vipd.yaml.5", manualPage(testkit.Read(t, "../docs/configuration.md")))
+// To regenerate the pages after a change of the manual: go test ./deploy -run ManualPage -update
+func TestTheManualPagesAreTheManual(t *testing.T) {
+	testkit.Golden(t, "vipd.yaml.5", manualPage(configurationBegin, testkit.Read(t, "../docs/configuration.md"), configurationEnd))
+	testkit.Golden(t, "vipd.8", manualPage(commandsBegin, testkit.Read(t, "../docs/commands.md"), commandsEnd))
 }
 
+// What stands before and after the text of each page.
 const (
-	pageBegin = `.\" Made from docs/configuration.md: go test ./deploy -run ManualPage -update
+	configurationBegin = `.\" Made from docs/configuration.md: go test ./deploy -run ManualPage -update
 .TH VIPD.YAML 5 "" "vipd" "File Formats"
 .nh
 .ad l
@@ -23,14 +25,46 @@ const (
 vipd.yaml \- the configuration of vipd
 .SH DESCRIPTION
 `
-	pageEnd = `.SH SEE ALSO
+	configurationEnd = `.SH SEE ALSO
 .BR vipd (8),
 /usr/share/doc/vipd/docs/operations.md
+`
+	commandsBegin = `.\" Made from docs/commands.md: go test ./deploy -run ManualPage -update
+.TH VIPD 8 "" "vipd" "System Administration"
+.nh
+.ad l
+.SH NAME
+vipd \- keeps a virtual IP (VIP) on one of several hosts, and runs your service there
+.SH SYNOPSIS
+.B vipd
+[\fB\-\-config\fR \fIFILE\fR] \fICOMMAND\fR [\fIARGUMENTS\fR]
+.SH DESCRIPTION
+`
+	commandsEnd = `.SH EXIT STATUS
+0: success. 1: failure, or \fBdoctor\fR found a problem. 2: invalid command or configuration.
+3: there is no leader now. 78: \fBrun\fR cannot start until you fix the reported problem.
+.SH FILES
+.TP
+.I /etc/vipd/vipd.yaml
+the configuration; an example is in /usr/share/doc/vipd/examples
+.TP
+.I /var/lib/vipd
+this host's cluster state and keys
+.TP
+.I /run/vipd/vipd.sock
+the daemon's control socket;
+.I /run/vipd/vipd+NAME.sock
+for the group NAME
+.SH SEE ALSO
+.BR vipd.yaml (5),
+/usr/share/doc/vipd/docs/troubleshooting.md,
+.BR systemctl (1),
+.BR journalctl (1)
 `
 )
 
 // manualPage turns a document in Markdown into a page for man(1), in the macros of man(7).
-func manualPage(document string) string {
+func manualPage(begin, document, end string) string {
 	var b strings.Builder
 	var header []string // of the table around the line
 	code := false
@@ -61,13 +95,16 @@ func manualPage(document string) string {
 		}
 	}
 	afterHeading := regexp.MustCompile(`(?m)^(\.S[HS] .*\n)\.PP\n`)
-	return afterHeading.ReplaceAllString(pageBegin+b.String()+pageEnd, "$1")
+	return afterHeading.ReplaceAllString(begin+b.String()+end, "$1")
 }
 
+// tableCell is the text between two bars of a table's row. A bar after a backslash belongs to it.
+var tableCell = regexp.MustCompile(`(\\\||[^|])+`)
+
 func columns(row string) []string {
-	cells := strings.Split(strings.Trim(row, "|"), "|")
+	cells := tableCell.FindAllString(row, -1)
 	for i := range cells {
-		cells[i] = strings.TrimSpace(cells[i])
+		cells[i] = strings.ReplaceAll(strings.TrimSpace(cells[i]), `\|`, "|")
 	}
 	return cells
 }

@@ -16,11 +16,11 @@ fencing until that host has reported its stop or is fenced. If vipd cannot get t
 give it with this command, for this host or for NODE, which may have been removed.
 
 If vipd runs on that host, this covers only what has failed to stop, and nothing that vipd
-sees running. vipd then stops the rest. If vipd is silent there, it covers everything: make
+sees running. vipd then stops the rest. If vipd does not answer there, it covers everything: make
 sure that the host is off, or that vipd has exited and no part of the service runs or is
 mounted. A wrong confirmation can destroy data.
 
-In a pair, run it on the host that is left, for the silent one: it then takes over, in every
+In a pair, run it on the host that is left, for the unreachable one: it then takes over, in every
 mode and for all groups. That is refused while that host still answers for a VIP.
 
 Run it on any member. It does not affect the holder. This applies to all groups, unless -g

@@ -31,7 +31,7 @@ become groups of one file. A host is named after its file, or after its director
 have one name; @host lines use that name. Scripts are searched for commands that need
 keepalived, if they are beside the file or at their path on this machine.
 
-Two hosts without --witness become a pair in the mode available: as with VRRP, both can
+Two hosts without --witness become a pair in available mode: as with VRRP, both can
 hold the VIP while the network between them is split. See vipd pair --help.
 
 With --to DIR, the files for a host go into a folder of DIR that is named after the

@@ -30,7 +30,7 @@ argument, show the mode. Run it on either host while both are up; the VIP does n
 
 In every mode, a shutdown, a pause or a failed check is a switchover, and the holder
 keeps serving if the standby fails. The mode says when the standby takes over from a
-holder that has fallen silent:
+holder that does not answer:
 
   confirm    after you run vipd confirm-stopped; one holder in a split, unless you
              confirm a host that still runs

@@ -60,8 +60,8 @@ func (o *options) sayTakeover(c *cobra.Command) {
 	}
 }
 
-const silentPeerWarning = "warning: the other host of the pair is silent, and does not know of this; " +
-	"if it takes over before the two meet, it acts as before"
+const silentPeerWarning = "warning: the other host of the pair is unreachable, and does not know of this; " +
+	"if it takes over before the two reconnect, it acts as before"
 
 // warnOfSilentHosts says after a command if a host that could act against it has not heard of it.
 func (o *options) warnOfSilentHosts(c *cobra.Command, _ []string) {

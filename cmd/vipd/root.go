@@ -29,13 +29,14 @@ func newRoot() *cobra.Command {
 		Short: "vipd keeps a virtual IP (VIP) on one of several hosts, and runs your service there",
 		Long: `vipd keeps a virtual IP (VIP) on one of several hosts, and runs your service there.
 
-The hosts form a cluster. Its leader binds the VIP and starts the service,
-as systemd units and OCF agents or through your notify script. If the leader
-fails, another host takes over, as long as a majority is left.
+The hosts form a cluster and elect a holder. The holder binds the VIP and starts the
+service, as systemd units and OCF agents or through your notify script. If the holder
+fails, another host takes over, as long as a majority is left. If something is wrong,
+run vipd status, and then vipd doctor.
 
 The kernel drops the VIP's packets on a host without a lease, which prevents split
 brain. The exceptions are a VM that is paused with its clock, some restores from a
-backup, and two hosts in the mode available, if you choose it (see vipd pair --help).
+backup, and two hosts in available mode, if you choose it (see vipd pair --help).
 A service that must never run twice needs fencing. All limits are listed in
 https://github.com/vipd/vipd/blob/main/docs/limits.md`,
 		Version:       versionText(),

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"os"
 	"regexp"
 	"runtime"
 	"strings"
@@ -44,18 +43,6 @@ func TestVersionSaysWhatThisProgramIs(t *testing.T) {
 	for _, how := range []string{"version", "--version", "-v"} {
 		if d := cmp.Diff(want, vipd(t, how)); d != "" {
 			t.Errorf("vipd %s (-want +got):\n%s", how, d)
-		}
-	}
-}
-
-func TestTheManualPageNamesEveryCommand(t *testing.T) {
-	page, err := os.ReadFile("../../deploy/vipd.8")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, c := range newRoot().Commands() {
-		if !c.Hidden && !strings.Contains(strings.ReplaceAll(string(page), `\-`, "-"), `\fB`+c.Name()+`\fR`) {
-			t.Errorf("vipd %s is not in vipd.8", c.Name())
 		}
 	}
 }

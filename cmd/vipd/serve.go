@@ -25,7 +25,7 @@ const witnessDir = "/var/lib/vipd-witness"
 
 // withDirFlag adds the flag --dir to c.
 func withDirFlag(c *cobra.Command, dir *string) *cobra.Command {
-	c.Flags().StringVar(dir, "dir", witnessDir, "where the server keeps its data, `DIRECTORY`")
+	c.Flags().StringVar(dir, "dir", witnessDir, "the `DIRECTORY` in which the server keeps its data")
 	return c
 }
 
@@ -43,7 +43,7 @@ it uses yours, which the clusters' hosts must trust.`,
 		Example: "  systemctl enable --now vipd-witness",
 		Args:    noArguments,
 	}, &dir)
-	c.Flags().StringVar(&listen, "listen", ":"+store.Port, "where to listen, `ADDRESS:PORT`")
+	c.Flags().StringVar(&listen, "listen", ":"+store.Port, "listen on `ADDRESS:PORT`")
 	c.Flags().StringVar(&own.Certificate, "certificate", "", "use the PEM certificate in `FILE`")
 	c.Flags().StringVar(&own.Key, "key", "", "the key of the certificate, in `FILE`")
 	c.MarkFlagsRequiredTogether("certificate", "key")

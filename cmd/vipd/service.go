@@ -15,8 +15,8 @@ func serviceCommand(o *options) *cobra.Command {
 		Short: "Keep the service stopped on all hosts",
 		Long: `Stop the service and remove the VIP, and let no host take over until vipd service start.
 The command succeeds once no host is known to run the service. It fails, and the stop stays
-in effect, if a stop fails or an unmanaged host runs the service. A pair in the mode fence
-refuses it while the other host is silent and not known to be off. Run it on any member.
+in effect, if a stop fails or an unmanaged host runs the service. A pair in fence mode
+refuses it while the other host is unreachable and not known to be off. Run it on any member.
 
 With several groups, name one with -g, or stop them all with --all.`,
 	}, control.PostServiceStop, "the service of %[1]s is stopped on all hosts; vipd service start%[2]s ends it")
@@ -25,7 +25,7 @@ With several groups, name one with -g, or stop them all with --all.`,
 		Use:   "start",
 		Short: "Let the service run again",
 		Long: `Let a host take the VIP and start the service after vipd service stop. The command has all
-hosts probe the service again, and fails while a copy runs or an unmanaged host is silent.
+hosts probe the service again, and fails while a copy runs or an unmanaged host is unreachable.
 Run it on any member.`,
 	}, control.PostServiceStart, "the service of %[1]s may run again; vipd status%[2]s shows where it starts")
 	// The leader has committed the start, so all hosts will learn of it. With fencing the start causes an election, and

@@ -19,11 +19,14 @@ func witnessCommand(o *options) *cobra.Command {
 	return group(&cobra.Command{
 		Use:     "witness",
 		GroupID: groupCluster,
-		Short:   "Give two hosts a third vote, without a third machine",
+		Short:   "Keep the third vote of two hosts in an object store",
 		Long: `Two hosts cannot tell a failure from a network partition, so neither may continue
-alone. A witness breaks the tie. These commands keep its vote in an object store that
-both hosts can reach: Azure Blob Storage, Amazon S3, or a machine that runs vipd
-witness serve. If you can have no witness, see vipd pair --help.`,
+alone. A witness breaks the tie. The best one is a third host, which can be small: run
+vipd join with --witness on it.
+
+Without such a host, these commands keep the witness's vote in an object store that both
+hosts can reach: Azure Blob Storage, Amazon S3, or a machine that runs vipd witness serve.
+If you can have no witness, see vipd pair --help.`,
 	}, witnessAddCommand(o), witnessStatusCommand(o), witnessRemoveCommand(o), witnessServeCommand(), witnessTokenCommand(o))
 }
 
