@@ -69,7 +69,7 @@ func TestSlowScriptsStartAndEndAsUnderKeepalived(t *testing.T) {
 			r.step("vm1 fails", func() error { return os.WriteFile(failing, nil, 0o644) }, "vm1.fault", "vm2.master")
 			r.step("vm1 recovers", func() error { return os.Remove(failing) }, "vm1.backup")
 			r.step("vm2 stops", func() error { return r.stop(1) }, "vm2.stop", "vm1.master")
-			time.Sleep(time.Duration(seconds) * time.Second)
+			time.Sleep(2 * time.Duration(seconds) * time.Second) // after a late script, vipd runs that of the present state again
 			r.compareEnds()
 		})
 	}
