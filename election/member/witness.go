@@ -135,7 +135,7 @@ func (w witnessAdmin) create(ctx context.Context, at string) (made cluster.Witne
 		return made, fmt.Errorf("%q is not a valid store URL: %w", at, err)
 	}
 	made.ID = lease.StoredPrefix + datadir.NewID()
-	made.URL = u.JoinPath(made.ID).String()
+	made.URL = u.JoinPath(made.ID).String() //nolint:gosec // the ID is made above, and has no slash
 	made.Key = witness.NewKey()
 	r, err := w.vote.Register(made.URL)
 	if err != nil {

@@ -66,7 +66,7 @@ func (w TLS) clientConfig(protocol string, keys Keys) (*tls.Config, error) {
 	own := keys.Shown(protocol)
 	c.NextProtos = []string{protocol}
 	if protocol == Join {
-		c.InsecureSkipVerify = true // only the root's fingerprint is known; verified by [verifyPinned]
+		c.InsecureSkipVerify = true //nolint:gosec // only the root's fingerprint is known; verified by [verifyPinned]
 		c.VerifyConnection = func(state tls.ConnectionState) error { return verifyPinned(state, keys.Root, c.Time()) }
 		return c, nil
 	}

@@ -40,7 +40,7 @@ func (s System) Run(ctx context.Context, r *Resource, c Call) (code int, output 
 			return 0, "", err
 		}
 	} else if os.Mkdir(stateDirectory, 0o755) == nil { //nolint:gosec // the mode of the agents' own package
-		_ = os.Chmod(stateDirectory, fs.ModeSticky|0o755) // an agent that needs it reports the rest
+		_ = os.Chmod(stateDirectory, fs.ModeSticky|0o755) //nolint:gosec // the same mode; an agent that needs it reports a failure
 	}
 	out := program.Tail{Limit: 256 << 10} // enough for the metadata
 	spec := Spec(s.Group, r)
