@@ -48,7 +48,7 @@ func record(kind byte, body []byte) []byte {
 // 64 KiB.
 func hugeHello() speech {
 	cfg := joiner()
-	for range 250 {
+	for range 248 { // this leaves 2 KiB for the rest of the hello
 		cfg.NextProtos = append(cfg.NextProtos, strings.Repeat("x", 255))
 	}
 	return say(string(clientHello(cfg)))
