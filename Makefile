@@ -51,35 +51,7 @@ bin/vipd-%: FORCE
 	@$(call give_back,bin)
 
 install: build ## install into DESTDIR/PREFIX (/usr/local); an existing configuration is kept
-	install -D -m 0755 bin/vipd $(DESTDIR)$(PREFIX)/bin/vipd
-	install -d $(DESTDIR)$(PREFIX)/lib/systemd/system
-	for unit in vipd{,-close,-scripts}{,@}.service vipd-scripts{,@}.socket vipd-{witness,reboot,sleep}.service; do \
-		sed 's|/usr/bin/vipd|$(PREFIX)/bin/vipd|; s|/usr/share/doc|$(PREFIX)/share/doc|' deploy/$$unit >$(DESTDIR)$(PREFIX)/lib/systemd/system/$$unit; done
-	cd $(DESTDIR)$(PREFIX)/lib/systemd/system && \
-		for link in {reboot,kexec}.target.wants/vipd-reboot.service sleep.target.requires/vipd-sleep.service; do \
-		install -d $${link%/*}; ln -sf ../$${link#*/} $$link; done
-	install -D -m 0644 -t $(DESTDIR)$(PREFIX)/share/doc/vipd README.md README.zh-CN.md
-	install -D -m 0644 -t $(DESTDIR)$(PREFIX)/share/doc/vipd/docs docs/*.md docs/*.png docs/*.svg
-	install -D -m 0755 -t $(DESTDIR)$(PREFIX)/share/doc/vipd/examples deploy/examples/*.sh
-	install -m 0644 -t $(DESTDIR)$(PREFIX)/share/doc/vipd/examples deploy/examples/*.conf deploy/examples/50-vipd.rules deploy/examples/vipd.yaml
-	for recipe in deploy/examples/*/; do install -D -m 0644 -t $(DESTDIR)$(PREFIX)/share/doc/vipd/$${recipe#deploy/} $$recipe*; done
-	install -m 0644 -t $(DESTDIR)$(PREFIX)/share/doc/vipd/examples/kubernetes deploy/container/vipd-pod.yaml
-	install -m 0644 deploy/prometheus/alerts.yml $(DESTDIR)$(PREFIX)/share/doc/vipd/examples/prometheus-alerts.yml
-	install -m 0644 deploy/grafana/vipd.json $(DESTDIR)$(PREFIX)/share/doc/vipd/examples/grafana-dashboard.json
-	install -D -m 0644 deploy/vipd.8 $(DESTDIR)$(PREFIX)/share/man/man8/vipd.8
-	install -D -m 0644 deploy/vipd.yaml.5 $(DESTDIR)$(PREFIX)/share/man/man5/vipd.yaml.5
-	install -D -m 0644 deploy/vipd.schema.json $(DESTDIR)$(PREFIX)/share/vipd/vipd.schema.json
-	install -m 0755 deploy/examples/event-mail.sh $(DESTDIR)$(PREFIX)/share/vipd/event-mail.sh
-	install -D -m 0644 deploy/completion.bash $(DESTDIR)$(PREFIX)/share/bash-completion/completions/vipd
-	install -D -m 0644 deploy/completion.zsh $(DESTDIR)$(PREFIX)/share/zsh/site-functions/_vipd
-	install -D -m 0644 deploy/completion.fish $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d/vipd.fish
-	install -D -m 0644 deploy/sysusers.conf $(DESTDIR)$(PREFIX)/lib/sysusers.d/vipd.conf
-	@if [ -z "$(DESTDIR)" ]; then systemd-sysusers deploy/sysusers.conf || getent group vipd >/dev/null || groupadd --system vipd; fi
-	install -d $(DESTDIR)/etc/vipd
-	test -e $(DESTDIR)/etc/vipd/vipd.yaml || install -m 0640 $(if $(DESTDIR),,-g vipd) deploy/examples/vipd.yaml $(DESTDIR)/etc/vipd/vipd.yaml
-	for script in notify.sh check.sh; do test -e $(DESTDIR)/etc/vipd/$$script || \
-		install -m 0755 deploy/examples/$$script $(DESTDIR)/etc/vipd/$$script; done
-	@if [ -z "$(DESTDIR)" ] && [ -d /run/systemd/system ]; then systemctl daemon-reload; fi
+	tools/install bin/vipd '$(DESTDIR)' '$(PREFIX)'
 
 # The architectures of the packages, as Go names them; by default that of this machine.
 ALL    := amd64 arm64 loong64 ppc64le riscv64 s390x

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -16,7 +17,6 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
-	"go.yaml.in/yaml/v4"
 
 	"github.com/vipd/vipd/test/lab"
 	"github.com/vipd/vipd/test/testkit"
@@ -278,7 +278,6 @@ func installed(t *testing.T) map[string]string {
 		t.Fatal(err)
 	}
 	files := map[string]string{
-		"usr/bin/vipd":                  testkit.Read(t, vipd),
 		"etc/systemd/system/lab.target": "[Unit]\nWants=dbus.socket\n",
 		"etc/profile":                   profile,
 		"root/.profile":                 "",
@@ -290,40 +289,27 @@ func installed(t *testing.T) map[string]string {
 	}
 	files["usr/local/bin/make"] += `exec grep --quiet "^$1:" /root/Makefile`
 	files["root/Makefile"] = testkit.Read(t, "../Makefile")
-	addPackage(t, files)
+	addPackage(t, files, vipd)
 	return files
 }
 
 // addPackage adds what the package brings, and in /root/deploy what a checkout has there.
-func addPackage(t *testing.T, files map[string]string) {
+func addPackage(t *testing.T, files map[string]string, vipd string) {
 	t.Helper()
-	err := fs.WalkDir(os.DirFS(".."), "deploy", func(path string, entry fs.DirEntry, err error) error {
-		if err == nil && !entry.IsDir() {
-			files["root/"+path] = testkit.Read(t, "../"+path)
+	root := t.TempDir()
+	if out, err := exec.Command("../tools/install", vipd, root, "/usr").CombinedOutput(); err != nil {
+		t.Fatalf("tools/install: %v\n%s", err, out)
+	}
+	if err := os.CopyFS(filepath.Join(root, "root/deploy"), os.DirFS("../deploy")); err != nil {
+		t.Fatal(err)
+	}
+	err := fs.WalkDir(os.DirFS(root), ".", func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.Type().IsRegular() {
+			files[path] = testkit.Read(t, filepath.Join(root, path))
 		}
 		return err
 	})
 	if err != nil {
 		t.Fatal(err)
-	}
-	var list struct{ Contents []struct{ Src, Dst string } }
-	if err := yaml.Unmarshal([]byte(files["root/deploy/nfpm.yaml"]), &list); err != nil {
-		t.Fatal(err)
-	}
-	for _, c := range list.Contents {
-		found, err := filepath.Glob("../" + c.Src)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if c.Src == "" {
-			continue // an empty directory
-		}
-		for _, file := range found {
-			to := c.Dst[1:]
-			if strings.HasSuffix(to, "/") {
-				to += filepath.Base(file)
-			}
-			files[to] = testkit.Read(t, file)
-		}
 	}
 }
