@@ -53,7 +53,7 @@ func analyze(t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := exec.CommandContext(t.Context(), "systemd-analyze", args...).CombinedOutput()
 	if err != nil {
-		t.Errorf("systemd-analyze %s: %v (not installed? sudo make deps)\n%s", args[0], err, out)
+		t.Errorf("systemd-analyze %s: %v (not installed? sudo tools/deps quick)\n%s", args[0], err, out)
 	}
 	return string(out)
 }

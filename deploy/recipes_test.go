@@ -9,7 +9,7 @@ import (
 	"github.com/vipd/vipd/test/testkit"
 )
 
-// `make recipes` runs the recipes against the real programs.
+// `make verify STAGES=recipes` runs the recipes against the real programs.
 func TestTheFilesOfTheRecipesAreValidAndDocumented(t *testing.T) {
 	files, err := filepath.Glob("examples/*/*")
 	if err != nil || len(files) == 0 {

@@ -26,14 +26,14 @@ import (
 // elsewhere are the programs that do nothing on the hosts of this test, and why. All else in the
 // lines around them is done, also each vipd.
 var elsewhere = map[string]string{
-	"apt":              "`make acceptance` installs the package; here the hosts have its files",
-	"firewall-cmd":     "`make acceptance` has hosts with firewalld",
-	"dnf":              "the hosts are Debian; `make reproduce` looks into the package for rpm",
-	"chcon":            "`make selinux` has a guest with SELinux",
-	"restorecon":       "`make selinux` has a guest with SELinux",
+	"apt":              "`make verify STAGES=acceptance` installs the package; here the hosts have its files",
+	"firewall-cmd":     "`make verify STAGES=acceptance` has hosts with firewalld",
+	"dnf":              "the hosts are Debian; `make verify STAGES=reproduce` looks into the package for rpm",
+	"chcon":            "`make verify STAGES=selinux` has a guest with SELinux",
+	"restorecon":       "`make verify STAGES=selinux` has a guest with SELinux",
 	"bpftool":          "looks at what the tests of vip look at",
 	"make":             "takes minutes; it only looks whether there is such a target",
-	"ansible-playbook": "`make acceptance` runs the playbook",
+	"ansible-playbook": "`make verify STAGES=acceptance` runs the playbook",
 	"az":               "needs an account at Azure; the tests of deploy check the templates",
 	"terraform":        "needs an account at Azure",
 	"aws":              "needs an account at Amazon",
@@ -66,7 +66,7 @@ const timeout = time.Minute // of each wait and each command; generous for a bus
 //	save PAGE BLOCK FILE       a block is written into a file on all hosts
 //	check PAGE BLOCK           vipd check finds nothing wrong with a block, or part of a configuration
 //	read PAGE BLOCK            vipd reads the commands of a block, and does not obey
-//	leave PAGE BLOCK TARGET    that target of the Makefile types a block, on hosts that have what the block needs
+//	leave PAGE BLOCK PART      that part of `make verify` types a block, on hosts that have what the block needs
 func TestDocuments(t *testing.T) {
 	tier.Verify(t)
 	files, all := installed(t), map[string][]block{}
@@ -254,9 +254,9 @@ func (s *site) read(ctx context.Context, b block, _ []string) error {
 	return s.on(ctx, []string{"vm1", strings.Join(lines, "\n")})
 }
 
-// leave only checks that the target exists, as the hosts' make does.
+// leave only checks that the part exists.
 func (s *site) leave(ctx context.Context, _ block, args []string) error {
-	return s.on(ctx, []string{"vm1", "make " + args[0]})
+	return s.on(ctx, []string{"vm1", "grep '^part " + args[0] + " ' /root/stages.sh"})
 }
 
 // profile lets vipd doctor see a clock that a time service keeps right. The clock is that of this machine.
@@ -289,6 +289,7 @@ func installed(t *testing.T) map[string]string {
 	}
 	files["usr/local/bin/make"] += `exec grep --quiet "^$1:" /root/Makefile`
 	files["root/Makefile"] = testkit.Read(t, "../Makefile")
+	files["root/stages.sh"] = testkit.Read(t, "../tools/stages.sh")
 	addPackage(t, files, vipd)
 	return files
 }

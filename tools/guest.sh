@@ -49,7 +49,7 @@ begin_root() {
 	mkdir -p "$root"/{bin,sbin,etc,proc,sys,dev,run,tmp,var}
 	CGO_ENABLED=0 go build -ldflags '-s -w' -o "$root/bin/vipd" ./cmd/vipd
 	for program in busybox bash modprobe "$@"; do
-		program=$(command -v "$program") || fail "a program is missing: sudo make deps"
+		program=$(command -v "$program") || fail "a program is missing: sudo tools/deps qemu kernels"
 		cp "$program" "$root/bin"
 		{ ldd "$program" 2>/dev/null || true; } | awk '{ for (i = 1; i <= NF; i++) if ($i ~ /^\//) print $i }' | xargs -r cp --parents -t "$root"
 	done

@@ -37,7 +37,7 @@ race_kernel() {
 	raced kernel -tags integration "${one_thread[@]}" -p 3 -parallel 2 -run "$tests" "${dirs[@]}"
 }
 
-# The seeds that have once failed take minutes each under the race detector, so they have their own stage.
+# The seeds that have once failed take minutes each under the race detector, so they have their own part.
 failed_seeds='^TestSeedsThatHaveFailed$'
 
 # race_simulator PART runs every fourth test of the simulator, from that one on.

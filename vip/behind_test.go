@@ -28,7 +28,7 @@ func (h *host) nft(rules string) {
 		cmd := exec.CommandContext(h.t.Context(), "nft", "-f", "-")
 		cmd.Stdin = strings.NewReader(rules)
 		if out, err := cmd.CombinedOutput(); err != nil {
-			h.t.Fatalf("nft: %v (not installed? sudo make deps)\n%s", err, out)
+			h.t.Fatalf("nft: %v (not installed? sudo tools/deps quick)\n%s", err, out)
 		}
 	})
 }

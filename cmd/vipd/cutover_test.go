@@ -25,7 +25,7 @@ import (
 	"github.com/vipd/vipd/test/tier"
 )
 
-// `make takeover` runs the whole command, with keepalived and systemd.
+// `make verify STAGES=acceptance STEPS=^cutover` runs the whole command, with keepalived and systemd.
 func TestTrialLeavesTheVIPToItsOwnerUntilItEnds(t *testing.T) {
 	tier.CI(t)
 	must := func(err error) {

@@ -8,7 +8,8 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 )
 
-// Each of these is refused before the host is examined. make acceptance runs the setups that get further.
+// Each of these is refused before the host is examined. `make verify STAGES=acceptance` runs the setups that get
+// further.
 func TestSetupFlagsThatCannotWorkAreRefused(t *testing.T) {
 	elsewhere := " --config " + t.TempDir() + "/vipd.yaml"
 	for line, want := range map[string]string{

@@ -1,4 +1,4 @@
-# `make templates` runs these plans against a mock of the provider.
+# `make verify STAGES=templates` runs these plans against a mock of the provider.
 mock_provider "azurerm" {}
 
 override_resource {

@@ -17,7 +17,8 @@ import (
 	"github.com/vipd/vipd/test/testkit"
 )
 
-// This file models two hosts with keepalived and vipd, for the real [Cutover]. `make takeover` has the real hosts.
+// This file models two hosts with keepalived and vipd, for the real [Cutover].
+// `make verify STAGES=acceptance STEPS=^cutover` has the real hosts.
 
 const (
 	keepalivedUnit = "keepalived.service"

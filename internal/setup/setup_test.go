@@ -19,7 +19,7 @@ import (
 	"github.com/vipd/vipd/test/testkit"
 )
 
-// machine stands in for systemctl and the daemon. make acceptance runs the setup against the real ones.
+// machine stands in for systemctl and the daemon. `make verify STAGES=acceptance` runs the setup against the real ones.
 type machine struct {
 	Host
 	units    map[string]unit

@@ -131,7 +131,7 @@ func serve(t *testing.T, command []string) {
 	}
 	c.Stdout, c.Stderr = log, log
 	if err := c.Start(); err != nil {
-		t.Fatalf("%v (make stores installs it)", err)
+		t.Fatalf("%v (`make verify STAGES=stores` installs it)", err)
 	}
 	t.Cleanup(func() {
 		_ = c.Process.Kill()

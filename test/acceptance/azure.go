@@ -84,7 +84,7 @@ func (s *site) startAzure(ctx context.Context) error {
 }
 
 // deploys returns a step that prepares the image, and boots it with the templates' cloud-init. The tests of deploy and
-// `make templates` check that the templates fill in such values.
+// `make verify STAGES=templates` check that the templates fill in such values.
 func deploys(vote, image string, service azureService) func(*site, context.Context) error {
 	return func(s *site, ctx context.Context) error {
 		text, err := os.ReadFile("deploy/azure/cloud-init.yaml")

@@ -6,7 +6,7 @@ import (
 	"github.com/vipd/vipd/test/manual"
 )
 
-// The hosts boot only in `make acceptance`, which is not part of the tests. Whoever changes a heading
+// The hosts boot only in `make verify STAGES=acceptance`, which is not part of the tests. Whoever changes a heading
 // or a block that the steps follow must learn of it before.
 func TestTheDocumentsHaveWhatTheStepsType(t *testing.T) {
 	tests := []struct {

@@ -10,7 +10,7 @@ import (
 	"github.com/vipd/vipd/test/tier"
 )
 
-// Bounds of time are left to `make attack`, since other tests run on the machine.
+// Bounds of time are left to the command itself, since other tests run on the machine.
 func TestAShortAttack(t *testing.T) {
 	tier.Verify(t)
 	only := []string{

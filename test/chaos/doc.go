@@ -1,6 +1,7 @@
 // Command chaos causes faults of all kinds at the same time, at random, and checks whether two
-// hosts ever answer for the floating address. It needs root; `make chaos SEED=7 MINUTES=10` runs
-// it.
+// hosts ever answer for the floating address. It needs root:
+//
+//	sudo go run ./test/chaos -seed 7 -minutes 10
 //
 // A run is a series of rounds. In each round several faults happen at once for some seconds. Then
 // all faults are repaired, and one holder must come back. The seed decides which faults happen,

@@ -2,7 +2,7 @@
 // their stored data opens whole.
 //
 // The directory testdata has the data that each release wrote, see [Fixture] and [Restart]. Package surface keeps
-// the list of public names, and `make upgrade` runs mixed clusters.
+// the list of public names, and `make verify STAGES=upgrade/upgrade` runs mixed clusters.
 package compat
 
 // The commits that count as released, the oldest first.

@@ -22,8 +22,8 @@ import (
 //go:embed testdata
 var fixtures embed.FS
 
-// Fixture is a copy of what a cluster of a released build has left on its disks. `sudo make fixtures
-// FROM=COMMIT` records the archive of a release. Never record an archive again to make a test pass. The keys
+// Fixture is a copy of what a cluster of a released build has left on its disks. `sudo tools/fixtures COMMIT`
+// records the archive of a release. Never record an archive again to make a test pass. The keys
 // and tokens in the archives belong to no real cluster.
 type Fixture struct {
 	// Dir has the data directory of each host under the name of the host. If the cluster has a witness, it

@@ -20,11 +20,11 @@ import (
 
 // The emulators run on the lab's balancer. No namespace of a lab has a route out.
 
-// cloudRecipe returns a lab for `make clouds`, which installs the programs.
+// cloudRecipe returns a lab for `make verify STAGES=clouds`, which installs the programs.
 func cloudRecipe(t *testing.T, name string, programs ...string) *recipe {
 	for _, program := range programs {
 		if _, err := exec.LookPath(program); err != nil {
-			t.Fatalf("%v; `make clouds` installs it", err)
+			t.Fatalf("%v; `make verify STAGES=clouds` installs it", err)
 		}
 	}
 	return newRecipe(t, name, "10.99.0.1", nil)

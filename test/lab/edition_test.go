@@ -38,7 +38,7 @@ func history(t *testing.T, args ...string) string {
 	out, err := git.Output()
 	if err != nil {
 		t.Fatalf("git %s: %v\n%s\nhint: this test needs a checkout with its history: in a shallow clone, run `git fetch --unshallow`; without git, "+
-			"run `make upgrade` in a clone. If git speaks of dubious ownership, do what it says", strings.Join(args, " "), err, &stderr)
+			"run this test in a clone. If git speaks of dubious ownership, do what it says", strings.Join(args, " "), err, &stderr)
 	}
 	return strings.TrimSpace(string(out))
 }

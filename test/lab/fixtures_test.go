@@ -21,7 +21,7 @@ import (
 // TestRecordFixture writes the fixtures of the commit FROM. It takes up to five minutes, since raft decides when it
 // writes a snapshot:
 //
-//	sudo make fixtures FROM=ff67d76
+//	sudo tools/fixtures ff67d76
 func TestRecordFixture(t *testing.T) {
 	if os.Getenv("FROM") == "" {
 		t.Fatal("name a released commit with FROM")

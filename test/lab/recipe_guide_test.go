@@ -101,7 +101,7 @@ const loadConntrack = "install nf_conntrack nft --check 'table ip probe { chain 
 func (g *guided) boot(machines ...*Host) {
 	deb := os.Getenv("VIPD_TEST_PACKAGE")
 	if deb == "" {
-		g.t.Fatal("VIPD_TEST_PACKAGE must be the absolute path of vipd's .deb, as in `make recipes`")
+		g.t.Fatal("VIPD_TEST_PACKAGE must be the absolute path of vipd's .deb, as in `make verify STAGES=recipes`")
 	}
 	script := testkit.Read(g.t, "testdata/debian-recipes")
 	root, err := debian.Root(g.t.Context(), script, debian.DefaultCache(), g.t.Output())

@@ -99,7 +99,7 @@ var raisedBy = map[string]string{
 	"TestSetupKeepsTheDataOfAHostThatCannotLeave":                "setup_incomplete",
 }
 
-// needSystemd are refusals of a setup that need root and a booted host. `make acceptance` provokes them.
+// needSystemd are refusals of a setup that need root and a booted host. `make verify STAGES=acceptance` provokes them.
 var needSystemd = []string{"setup_unsupported", "setup_vip_in_use"}
 
 func TestEveryCodeIsRaisedByATest(t *testing.T) {

@@ -18,8 +18,8 @@ import (
 	"github.com/vipd/vipd/internal/diag"
 )
 
-// The tests in the files wiring_*_test.go check how package daemon connects the features. `make mutate` runs them
-// hundreds of times, so each has as few hosts as it can, and waits for events rather than for fixed times.
+// The tests in the files wiring_*_test.go check how package daemon connects the features.
+// `make verify STAGES=mutate` runs them hundreds of times, so each has as few hosts as it can, and waits for events rather than for fixed times.
 
 // rig is a cluster whose first host serves, with a record of the default group's scripts.
 type rig struct {

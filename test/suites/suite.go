@@ -28,7 +28,7 @@ type suite struct {
 	flags string         // more arguments of `go test`
 
 	short    bool // -short selects its tests, whose names would not fit into an argument
-	external bool // the make target of this name runs its tests, not tools/test
+	external bool // its tests have another command than tools/test
 }
 
 func (s suite) accepts(t test) bool {

@@ -41,18 +41,18 @@ func TestEachTestBelongsToATier(t *testing.T) {
 
 func TestEachSuiteIsRunByItsTier(t *testing.T) {
 	lists := map[tier]struct{ file, pattern string }{
-		tierTest:   {"Makefile", `(?m)^test: SUITES = (.*)`},
+		tierTest:   {"Makefile", `\(or \$\(SUITES\),(.*)\)`},
 		tierCI:     {".ci/run", `SUITES='(.*)'`},
-		tierVerify: {"tools/verify", `(?s)\nvirtual=(.*?)\nresults=`},
-		notATest:   {"Makefile", `(?m)^(fixtures):`},
+		tierVerify: {"tools/stages.sh", `(?m)^part (\S+)`},
+		notATest:   {"test/README.md", `sudo tools/(fixtures)`},
 	}
 	for _, s := range suites {
 		list := lists[s.tier]
-		found := regexp.MustCompile(list.pattern).FindStringSubmatch(testkit.Read(t, filepath.Join(root, list.file)))
-		if found == nil {
-			t.Fatalf("%s has nothing like %s", list.file, list.pattern)
+		text := testkit.Read(t, filepath.Join(root, list.file))
+		var names []string
+		for _, found := range regexp.MustCompile(list.pattern).FindAllStringSubmatch(text, -1) {
+			names = append(names, regexp.MustCompile(`[a-z]+(-[a-z]+)*`).FindAllString(found[1], -1)...)
 		}
-		names := regexp.MustCompile(`[a-z]+(-[a-z]+)*`).FindAllString(found[1], -1)
 		if !slices.Contains(names, s.name) {
 			t.Errorf("%s does not run the suite %s", list.file, s.name)
 		}

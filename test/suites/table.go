@@ -30,7 +30,7 @@ var mainJob = []string{
 	"PairNeedsEachOfItsRules",
 }
 
-// suites is searched from the top. A suite of `make verify` is the stage of that name.
+// suites is searched from the top. A suite of `make verify` is run by the part of that name in tools/stages.sh.
 var suites = []suite{
 	// A test of the lab or the simulator is in `make ci` unless it says otherwise.
 	{name: "main-job", tier: tierTest, tags: "integration", dirs: slices.Concat(lab, simulator), names: named(mainJob...), flags: "-parallel=6"},

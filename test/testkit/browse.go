@@ -18,7 +18,7 @@ func browser(t testing.TB) string {
 			return path
 		}
 	}
-	t.Fatalf("this test needs one of %q: sudo make deps", names)
+	t.Fatalf("this test needs one of %q: sudo tools/deps browser", names)
 	return ""
 }
 
