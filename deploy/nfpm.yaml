@@ -27,7 +27,7 @@ rpm:
   buildhost: vipd # hide the builder's host name
 # What only one kind of package has. This key must be the last.
 contents:
-  - {src: deploy/package/copyright, dst: /usr/share/doc/vipd/copyright, file_info: {mode: 0644}, packager: deb}
+  - {src: dist/.package/copyright, dst: /usr/share/doc/vipd/copyright, file_info: {mode: 0644}, packager: deb}
   - {src: dist/.package/changelog.gz, dst: /usr/share/doc/vipd/changelog.gz, file_info: {mode: 0644}, packager: deb}
   - {src: deploy/package/lintian-overrides, dst: /usr/share/lintian/overrides/vipd, file_info: {mode: 0644}, packager: deb}
   - {src: deploy/package/needrestart.conf, dst: /etc/needrestart/conf.d/vipd.conf, type: config, file_info: {mode: 0644}, packager: deb}
