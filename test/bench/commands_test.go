@@ -24,7 +24,7 @@ var untimed = map[string]string{
 	"vipd close":                "the unit runs it while no daemon runs",
 	"vipd release":              "the unit runs it while no daemon runs",
 	"vipd recover":              "it needs a stopped daemon whose cluster is lost for good",
-	"vipd cutover":              "it needs systemd and keepalived; make acceptance measures its outage",
+	"vipd cutover":              "it needs systemd and keepalived; the part acceptance measures its outage",
 	"vipd import":               "it converts a file, and involves no cluster",
 	"vipd witness token create": "it edits a file of the store, and involves no cluster",
 	"vipd witness token list":   "it reads a file of the store, and involves no cluster",
