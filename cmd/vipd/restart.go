@@ -96,7 +96,8 @@ func restartPlanCommand(o *options) *cobra.Command {
 		Short:  "Print how this binary would run with the configuration (the daemon does this)",
 		Args:   noArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
-			return json.NewEncoder(c.OutOrStdout()).Encode(restartPlan(c.Context(), o.config))
+			ctx := control.WithoutProgress(c.Context()) // the daemon reads stderr as part of the plan
+			return json.NewEncoder(c.OutOrStdout()).Encode(restartPlan(ctx, o.config))
 		},
 	}
 }

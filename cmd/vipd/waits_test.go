@@ -2,15 +2,20 @@ package main
 
 import (
 	"context"
+	"encoding/json"
+	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/daemon/restart"
 	"github.com/vipd/vipd/test/tier"
 )
 
@@ -49,5 +54,22 @@ func TestSlowCommandSaysOnStderrWhatItWaitsFor(t *testing.T) {
 	code := run(ctx, []string{"freeze", "--socket", socket, "-o", "json"}, strings.NewReader(""), &stdout, io.MultiWriter(&stderr, d))
 	if code != 0 || stdout.String() != "{}\n" || stderr.String() != "waiting for vm1 → vm2, 100%\n" {
 		t.Errorf("exit code %d, stdout %q, stderr %q", code, &stdout, &stderr)
+	}
+}
+
+// A daemon reads the plan from stdout and stderr together, so another word would make it refuse the restart.
+func TestRestartPlanPrintsNothingElseWhileTheDaemonIsSlow(t *testing.T) {
+	tier.CI(t)
+	dir := t.TempDir()
+	socket, file := filepath.Join(dir, "vipd.sock"), filepath.Join(dir, "vipd.yaml")
+	defer claim(t, socket).Close() // nobody answers
+	if err := os.WriteFile(file, fmt.Appendf(nil, "node: {witness: true}\nsocket: %s\ndata_dir: %s\n", socket, dir), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var out strings.Builder
+	began := time.Now()
+	code := run(t.Context(), []string{restart.PlanCommand, "--config", file}, strings.NewReader(""), &out, &out)
+	if code != 0 || !json.Valid([]byte(out.String())) || time.Since(began) < control.ProgressDelay {
+		t.Errorf("exit code %d after %v: %s", code, time.Since(began), &out)
 	}
 }
