@@ -167,11 +167,15 @@ func ailments() map[string]ailment {
 				return "admin: {listen: 127.0.0.1:7610}"
 			},
 		},
-		"admin.listen is copied from another host": {
+		"the host has lost the address in admin.listen": {
 			symptom: symptom{"monitoring", diag.CodeAdminUnusable},
 			keys: func(t *testing.T, h *Host) string {
 				execute(t, h, "sysctl", "net.ipv4.ip_nonlocal_bind=1")
-				return "admin: {listen: 10.11.12.4:7610}"
+				execute(t, h, "ip", "address", "add", "192.0.2.1/32", "dev", "lo")
+				return "admin: {listen: 192.0.2.1:7610}"
+			},
+			provoke: func(t *testing.T, ill *Host, _ *Daemon) {
+				execute(t, ill, "ip", "address", "delete", "192.0.2.1/32", "dev", "lo")
 			},
 		},
 		"a disk is read-only": {
