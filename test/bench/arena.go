@@ -27,11 +27,10 @@ const (
 
 // arena is a lab in which a system runs.
 type arena struct {
-	*lab.Lab
+	*lab.Stage
 	system   system
-	daemons  map[*lab.Host]*lab.Daemon
 	apaches  map[*lab.Host]*lab.Daemon // of a monitored service
-	probers  []*lab.Prober             // one for each group
+	probers  []*lab.Prober             // one for each group; the first is that of the stage
 	balancer *lab.Balancer
 	power    *lab.PowerSwitch // nil without fencing
 	// Of a weighted system: the parent of the daemons' groups, and its child for the busy loops. The probers are outside,
@@ -45,7 +44,7 @@ func openArena(ctx context.Context, s system, vipd string) (*arena, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &arena{Lab: l, system: s, daemons: make(map[*lab.Host]*lab.Daemon), apaches: make(map[*lab.Host]*lab.Daemon)}
+	a := &arena{Stage: lab.NewStage(l), system: s, apaches: make(map[*lab.Host]*lab.Daemon)}
 	if err := a.build(ctx, vipd); err != nil {
 		return nil, errors.Join(fmt.Errorf("start %s: %w", s.name, err), l.Close())
 	}
@@ -67,7 +66,7 @@ func (a *arena) build(ctx context.Context, vipd string) (err error) {
 		}
 	}
 	for i, h := range a.Hosts {
-		if a.daemons[h], err = a.start(ctx, i, vipd); err != nil {
+		if a.Daemons[h], err = a.start(ctx, i, vipd); err != nil {
 			return err
 		}
 	}
@@ -81,50 +80,41 @@ func (a *arena) build(ctx context.Context, vipd string) (err error) {
 	if !a.system.isVipd() || a.system.byHand {
 		return nil
 	}
+	if err := a.form(ctx); err != nil {
+		return errors.Join(err, errors.New(a.logs()))
+	}
+	return nil
+}
+
+// form forms the cluster.
+func (a *arena) form(ctx context.Context) error {
+	if err := a.FormCluster(ctx); err != nil {
+		return err
+	}
 	if a.system.witness {
-		if err := a.FormCluster(ctx); err != nil {
-			return err
-		}
 		store, err := a.StartStore(storeDelay)
 		if err != nil {
 			return err
 		}
 		return a.AddWitness(ctx, store)
 	}
-	return a.form(ctx)
-}
-
-// form forms the cluster.
-func (a *arena) form(ctx context.Context) error {
-	if err := command(ctx, a.Hosts[0], "init"); err != nil {
-		return err
-	}
-	for _, h := range a.Hosts[1:] {
-		if err := h.Join(ctx, a.Hosts[0]); err != nil {
-			return errors.Join(err, errors.New(string(a.logs())))
-		}
-	}
 	if a.system.pair != "" {
 		if err := command(ctx, a.Hosts[0], "pair", string(a.system.pair)); err != nil {
-			return errors.Join(err, errors.New(string(a.logs())))
+			return err
 		}
 	}
-	if err := poll(ctx, "all hosts vote in all groups", func() bool { return a.allVote(ctx) }); err != nil {
-		return errors.Join(err, errors.New(string(a.logs())))
-	}
-	return nil
+	return poll(ctx, "all hosts vote in all groups", func() bool { return a.allVote(ctx) })
 }
 
 func (a *arena) allVote(ctx context.Context) bool {
 	for i := range a.vips() {
-		args := []string{"status", "-o", "json"}
+		var args []string
 		if a.system.groups > 0 {
-			args = append(args, "-g", groupName(i))
+			args = []string{"-g", groupName(i)}
 		}
-		var status control.Status
-		r, err := a.Hosts[0].Vipd(ctx, args...)
-		if err != nil || json.Unmarshal([]byte(r.Stdout), &status) != nil || status.Holder == nil ||
-			len(slices.DeleteFunc(status.Cluster.Members, func(m control.Member) bool { return !m.Voter })) < len(a.Hosts) {
+		status, err := a.Hosts[0].Status(ctx, args...)
+		voters := slices.DeleteFunc(status.Cluster.Members, func(m control.Member) bool { return !m.Voter })
+		if err != nil || status.Holder == nil || len(voters) < len(a.Hosts) {
 			return false
 		}
 	}
@@ -152,19 +142,13 @@ func (a *arena) startProbers() error {
 		}
 		a.probers = append(a.probers, p)
 	}
+	a.Prober = a.probers[0]
 	return nil
 }
 
 // poll waits until done reports true.
 func poll(ctx context.Context, what string, done func() bool) error {
-	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
-	defer cancel()
-	for !done() {
-		if lab.Pause(ctx, pollInterval); ctx.Err() != nil {
-			return fmt.Errorf("waiting until %s: %w", what, ctx.Err())
-		}
-	}
-	return nil
+	return lab.Until(ctx, settleTimeout, pollInterval, what, done)
 }
 
 // holder waits until the hosts agree on the holder, and returns it. It moves all groups there.
@@ -234,7 +218,7 @@ func (a *arena) groupsNotOn(ctx context.Context, h *lab.Host) (missing []int) {
 func (a *arena) settle(ctx context.Context) (*lab.Host, error) {
 	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
-	holder, err := a.probers[0].Whole(ctx, max(a.system.detection()*6/5, 2*aftermath), a.holder)
+	holder, err := a.Prober.Whole(ctx, max(a.system.detection()*6/5, 2*aftermath), a.holder)
 	if err != nil || a.balancer == nil {
 		return holder, err
 	}
@@ -265,12 +249,4 @@ func command(ctx context.Context, h *lab.Host, args ...string) error {
 }
 
 // logs returns the end of each daemon's log.
-func (a *arena) logs() []byte {
-	const most = 32 << 10
-	var text []byte
-	for _, h := range a.Hosts {
-		log := a.daemons[h].Log()
-		text = fmt.Appendf(text, "--- %s\n%s\n", h, log[max(0, len(log)-most):])
-	}
-	return text
-}
+func (a *arena) logs() string { return a.Logs(32 << 10) }

@@ -57,7 +57,7 @@ func measureBusyHost(ctx context.Context, b *bench, r *record) (err error) {
 		return err
 	}
 	defer func() {
-		err = errors.Join(err, os.WriteFile(filepath.Join(b.out, "busy.log"), a.logs(), 0o644), a.Close())
+		err = errors.Join(err, os.WriteFile(filepath.Join(b.out, "busy.log"), []byte(a.logs()), 0o644), a.Close())
 		lab.Pause(ctx, 3*time.Second) // the kernel removes the ballast in the background
 	}()
 	if err := errors.Join(a.startProbers(), a.Client.IP("route replace "+a.Floating.String()+" dev eth0")); err != nil {
@@ -88,11 +88,11 @@ func (l *busyLab) measure(ctx context.Context, extra *ballast) error {
 		return err
 	}
 	l.record.observed(counts, l.size)
-	stop, began := extra.changeLinks(ctx), l.probers[0].Now()
+	stop, began := extra.changeLinks(ctx), l.Prober.Now()
 	l.repeat(ctx, 1, l.idle)
 	l.repeat(ctx, resetRuns, l.resetClients)
 	l.repeat(ctx, busyRuns, l.operate)
-	l.record.add(key(l.system.name, l.size, anyOverlap), ms(l.probers[0].Timeline(began).Overlap()))
+	l.record.add(key(l.system.name, l.size, anyOverlap), ms(l.Prober.Timeline(began).Overlap()))
 	return errors.Join(stop(), ctx.Err())
 }
 
@@ -111,7 +111,7 @@ func (l *busyLab) repeat(ctx context.Context, runs int, run func(context.Context
 			continue
 		}
 		failures++
-		l.record.fail(fmt.Errorf("%s: %w", l.size, errors.Join(err, crash().repair(ctx, l.arena, l.peer), l.daemons[l.busy].Restart())))
+		l.record.fail(fmt.Errorf("%s: %w", l.size, errors.Join(err, crash().repair(ctx, l.arena, l.peer), l.Daemons[l.busy].Restart())))
 	}
 }
 
@@ -169,7 +169,7 @@ func (l *busyLab) move(ctx context.Context, figure string, from *lab.Host, f fau
 
 // start measures the time until the daemon reports that it is ready.
 func (l *busyLab) start(ctx context.Context) error {
-	d := l.daemons[l.busy]
+	d := l.Daemons[l.busy]
 	if err := d.Stop(); err != nil {
 		return err
 	}
@@ -182,13 +182,13 @@ func (l *busyLab) start(ctx context.Context) error {
 }
 
 func (l *busyLab) idle(ctx context.Context) error {
-	last, err := usageOf(l.daemons[l.busy])
+	last, err := usageOf(l.Daemons[l.busy])
 	if err != nil {
 		return err
 	}
 	for range l.bench.runs(idleSeconds) {
 		lab.Pause(ctx, time.Second)
-		now, err := usageOf(l.daemons[l.busy])
+		now, err := usageOf(l.Daemons[l.busy])
 		if err := errors.Join(err, ctx.Err()); err != nil {
 			return err
 		}

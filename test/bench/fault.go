@@ -50,9 +50,7 @@ type fault struct {
 
 // crash cuts the host off, and reboots it after the failover. Its peers' connections to it go stale.
 func crash() fault {
-	halt := func(_ context.Context, a *arena, h *lab.Host) error { // a dead host uses no CPU time
-		return errors.Join(h.Crash(), a.daemons[h].Signal(unix.SIGSTOP))
-	}
+	halt := func(_ context.Context, a *arena, h *lab.Host) error { return a.Halt(h) }
 	return fault{crashed, halt, probe, func(_ context.Context, _ *arena, h *lab.Host) error { return errors.Join(h.Reboot(), h.Heal()) }}
 }
 
@@ -60,8 +58,8 @@ func switchover() fault { return fault{switchedOver, transfer, probe, nothing} }
 
 func stop() fault {
 	return fault{
-		stopped, func(_ context.Context, a *arena, h *lab.Host) error { return a.daemons[h].Stop() },
-		probe, func(_ context.Context, a *arena, h *lab.Host) error { return a.daemons[h].Restart() },
+		stopped, func(_ context.Context, a *arena, h *lab.Host) error { return a.Daemons[h].Stop() },
+		probe, func(_ context.Context, a *arena, h *lab.Host) error { return a.Daemons[h].Restart() },
 	}
 }
 
@@ -77,7 +75,7 @@ func heal(_ context.Context, _ *arena, h *lab.Host) error       { return h.Heal(
 func transfer(ctx context.Context, _ *arena, h *lab.Host) error { return command(ctx, h, "transfer") }
 
 func signal(sig unix.Signal) action {
-	return func(_ context.Context, a *arena, h *lab.Host) error { return a.daemons[h].Signal(sig) }
+	return func(_ context.Context, a *arena, h *lab.Host) error { return a.Daemons[h].Signal(sig) }
 }
 
 // probe causes a fault at a random phase, and returns what the probers see until another host
@@ -89,7 +87,7 @@ func probe(ctx context.Context, a *arena, holder *lab.Host, cause action) (obser
 		return nil, err
 	}
 	for _, p := range a.probers {
-		for !takenOver(a, p.Timeline(p.At(began)), holder) && time.Since(began) < takeOverTimeout && ctx.Err() == nil {
+		for !takenOver(p.Timeline(p.At(began)), holder) && time.Since(began) < takeOverTimeout && ctx.Err() == nil {
 			lab.Pause(ctx, aftermath/2)
 		}
 	}
@@ -102,13 +100,6 @@ func probe(ctx context.Context, a *arena, holder *lab.Host, cause action) (obser
 	return seen, ctx.Err()
 }
 
-func takenOver(a *arena, t lab.Timeline, from *lab.Host) bool {
-	for _, h := range a.Others(from) {
-		if t.First(h.Name) >= 0 {
-			return true
-		}
-	}
-	return false
-}
+func takenOver(t lab.Timeline, from *lab.Host) bool { return len(t.Successors(from.Name)) > 0 }
 
 func ms(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }

@@ -42,7 +42,7 @@ func measureIdle(ctx context.Context, b *bench, r *record) (err error) {
 		if failure != nil {
 			return failure
 		}
-		daemons[s.name] = a.daemons[holder]
+		daemons[s.name] = a.Daemons[holder]
 	}
 	lab.Pause(ctx, 15*time.Second) // until the hosts have opened the connections that they keep
 	before := make(map[string]usage)

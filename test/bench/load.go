@@ -69,7 +69,7 @@ func underLoad(ctx context.Context, arenas []*arena, level int, length time.Dura
 	defer cancel()
 	var settling sync.WaitGroup
 	for _, a := range arenas {
-		settling.Go(func() { _, _ = a.probers[0].Settled(calm, 2*detect, nil) }) // one that never settles is measured too
+		settling.Go(func() { _, _ = a.Prober.Settled(calm, 2*detect, nil) }) // one that never settles is measured too
 	}
 	settling.Wait()
 	began := time.Now()
@@ -82,7 +82,7 @@ func underLoad(ctx context.Context, arenas []*arena, level int, length time.Dura
 	err = stop()
 	lab.Pause(ctx, aftermath)
 	for _, a := range arenas {
-		p := a.probers[0]
+		p := a.Prober
 		seen := disturbances(p.Timeline(p.At(began)).Between(0, p.At(ended)))
 		seen[loadedFor] = ended.Sub(began).Seconds()
 		r.observed(seen, a.system.name, loadName(level))
@@ -93,11 +93,10 @@ func underLoad(ctx context.Context, arenas []*arena, level int, length time.Dura
 // disturbances counts a false failover whenever a host begins to answer, unless it was among the
 // last that did.
 func disturbances(t lab.Timeline) observation {
-	seen := observation{falseFailovers: 0, unanswered: 0, anyOverlap: ms(t.Overlap())}
+	seen := observation{falseFailovers: 0, unanswered: ms(t.Unanswered()), anyOverlap: ms(t.Overlap())}
 	var last lab.Answers
 	for _, s := range t.Spans() {
 		if s.Answered == 0 {
-			seen[unanswered] += ms(s.Length())
 			continue
 		}
 		if last != 0 && s.Answered&^last != 0 {

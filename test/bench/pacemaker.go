@@ -136,7 +136,7 @@ func (a *arena) startPacemaker(h *lab.Host, check string) (*lab.Daemon, error) {
 
 // onNode runs a command of Pacemaker in the namespaces of a node.
 func (a *arena) onNode(ctx context.Context, h *lab.Host, args ...string) (string, error) {
-	ns := fmt.Sprintf("/proc/%d/ns/", a.daemons[h].PID())
+	ns := fmt.Sprintf("/proc/%d/ns/", a.Daemons[h].PID())
 	if own, err := os.Readlink("/proc/self/ns/mnt"); err != nil {
 		return "", err
 	} else if its, err := os.Readlink(ns + "mnt"); err != nil || its == own {
@@ -150,7 +150,7 @@ func (a *arena) onNode(ctx context.Context, h *lab.Host, args ...string) (string
 func (a *arena) pacemakerHolder(ctx context.Context) (holder *lab.Host, err error) {
 	err = poll(ctx, "Pacemaker is idle with all nodes", func() bool {
 		lab.Pause(ctx, 3*pollInterval) // its commands are expensive
-		if holder = a.probers[0].Answering(); holder == nil {
+		if holder = a.Prober.Answering(); holder == nil {
 			return false
 		}
 		for _, h := range a.Hosts {

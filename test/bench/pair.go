@@ -115,7 +115,7 @@ func pairFaults() []fault {
 	onHost := func(do func(*lab.Host) error) action {
 		return func(_ context.Context, _ *arena, h *lab.Host) error { return do(h) }
 	}
-	kill := func(_ context.Context, a *arena, h *lab.Host) error { a.daemons[h].Kill(); return nil }
+	kill := func(_ context.Context, a *arena, h *lab.Host) error { a.Daemons[h].Kill(); return nil }
 	all := []fault{
 		crash(),
 		{name: standbyCrashed, cause: onStandby(crash().cause), repair: onStandby(crash().repair)},
@@ -144,7 +144,7 @@ func unlessFenced(repair action) action {
 // endure causes a fault at a random phase, and returns what the prober sees in [faultTime].
 func endure(ctx context.Context, a *arena, holder *lab.Host, cause action) (observation, error) {
 	lab.Pause(ctx, rand.N(a.system.phase))
-	p := a.probers[0]
+	p := a.Prober
 	from := p.Now()
 	if err := cause(ctx, a, holder); err != nil {
 		return nil, err
@@ -161,7 +161,7 @@ func endure(ctx context.Context, a *arena, holder *lab.Host, cause action) (obse
 // endureAndHeal is endure, and then measures the end of a split.
 func endureAndHeal(ctx context.Context, a *arena, holder *lab.Host, cause action) (observation, error) {
 	seen, err := endure(ctx, a, holder, cause)
-	p := a.probers[0]
+	p := a.Prober
 	from := p.Now()
 	if err := errors.Join(err, holder.Heal()); err != nil {
 		return nil, err

@@ -50,7 +50,7 @@ func measureRestarts(ctx context.Context, b *bench, r *record) error {
 		if err = restartRepeatedly(ctx, a, b.runs(c.runs), upgrade, r); err != nil {
 			err = fmt.Errorf("%s: %w", c.system.name, err)
 		}
-		err = errors.Join(err, os.WriteFile(filepath.Join(b.out, "restart "+c.system.name+".log"), a.logs(), 0o644), a.Close())
+		err = errors.Join(err, os.WriteFile(filepath.Join(b.out, "restart "+c.system.name+".log"), []byte(a.logs()), 0o644), a.Close())
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -135,7 +135,7 @@ func restartOnce(ctx context.Context, a *arena, holder *lab.Host) (observation, 
 		t := p.Timeline(p.At(began))
 		t = t.Between(0, p.Now()-2*t.Interval)
 		seen[outage], seen[anyOverlap] = max(seen[outage], ms(t.Longest())), max(seen[anyOverlap], ms(t.Overlap()))
-		if err != nil || takenOver(a, t, holder) {
+		if err != nil || takenOver(t, holder) {
 			seen[moved] = 1
 		}
 	}

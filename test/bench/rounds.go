@@ -147,7 +147,7 @@ func (l *lane) saveLogs(why string) {
 		return
 	}
 	path := filepath.Join(l.bench.out, time.Now().Format("150405.000-")+why+".log")
-	err := os.WriteFile(path, l.arena.logs(), 0o644)
+	err := os.WriteFile(path, []byte(l.arena.logs()), 0o644)
 	l.record.mu.Lock() // the lanes share the writer
 	defer l.record.mu.Unlock()
 	if err != nil {

@@ -56,7 +56,7 @@ func restartApache(ctx context.Context, a *arena, h *lab.Host) error {
 // untilTakenOver is [probe] for a fault after which the holder still answers probes, but serves
 // nobody. The outage lasts until another host answers.
 func untilTakenOver(ctx context.Context, a *arena, holder *lab.Host, cause action) (observation, error) {
-	p := a.probers[0]
+	p := a.Prober
 	var began time.Duration
 	seen, err := probe(ctx, a, holder, func(ctx context.Context, a *arena, h *lab.Host) error {
 		began = p.Now()

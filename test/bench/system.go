@@ -15,9 +15,6 @@ const (
 	storeDelay    = 2 * time.Millisecond   // of each request to the witness's store
 	probeInterval = 5 * time.Second        // of the load balancer: the shortest that Azure allows
 	probePort     = 761
-
-	// With priority 100, keepalived detects a failure after 3.6 intervals (RFC 9568 §6.1): 505 ms.
-	tunedInterval = 140 * time.Millisecond
 )
 
 // The names of the systems, in samples and on the page.
@@ -85,7 +82,9 @@ type system struct {
 func (s system) isVipd() bool { return !s.keepalived && !s.pacemaker }
 
 // detection returns the detection time of vipd, or of a keepalived that is tuned to compare with it.
-func (s system) detection() time.Duration { return cmp.Or(s.detect, s.advert*36/10, detect) }
+func (s system) detection() time.Duration {
+	return cmp.Or(s.detect, lab.KeepalivedDetection(s.advert), detect)
+}
 
 func plainVipd() system {
 	return system{name: plain, hosts: 3, phase: detect * 15 / 100, stagger: 80 * time.Millisecond}
@@ -127,7 +126,8 @@ func defaultKeepalived() system {
 }
 
 func tunedKeepalived() system {
-	return system{name: keepTuned, hosts: 3, phase: 5 * tunedInterval, keepalived: true, advert: tunedInterval}
+	advert := lab.KeepalivedAdvertInt(detect)
+	return system{name: keepTuned, hosts: 3, phase: 5 * advert, keepalived: true, advert: advert}
 }
 
 func groupedKeepalived(name string, instances int) system {
@@ -186,9 +186,8 @@ func (a *arena) start(ctx context.Context, index int, vipd string) (_ *lab.Daemo
 	case s.pacemaker:
 		return a.startPacemaker(h, check)
 	case s.keepalived:
-		// With adjacent priorities, both backups would take over at once.
 		return h.StartKeepalived(lab.KeepalivedConfig{
-			Priority: 150 - 50*index, AdvertInt: s.advert, Notify: notify, Check: check, Fall: 1, Groups: s.groups, PreemptDelay: s.preemptDelay,
+			Priority: lab.Priority(index), AdvertInt: s.advert, Notify: notify, Check: check, Fall: 1, Groups: s.groups, PreemptDelay: s.preemptDelay,
 		})
 	case s.votesOnly && index == s.hosts-1:
 		return h.StartWitness(lab.VipdConfig{Binary: vipd, Detect: s.detection()})

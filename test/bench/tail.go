@@ -38,7 +38,7 @@ func (r *record) noteSlow(f slowFailover) {
 
 // explain collects the evidence on the lane's last run.
 func (l *lane) explain(outage float64, ended time.Time) slowFailover {
-	f := slowFailover{System: l.system.name, Outage: outage, Stages: slowestStages(string(l.arena.logs()), l.faulted), Disk: ms(l.disk.longest(l.faulted, ended))}
+	f := slowFailover{System: l.system.name, Outage: outage, Stages: slowestStages(l.arena.logs(), l.faulted), Disk: ms(l.disk.longest(l.faulted, ended))}
 	for _, p := range l.arena.probers {
 		f.CPU = max(f.CPU, ms(longestDelay(p.Timeline(p.At(l.faulted)).Between(0, p.At(ended)))))
 	}

@@ -23,6 +23,24 @@ type KeepalivedConfig struct {
 	Launcher     []string      // starts the daemon's command line, see [Cgroup.Launcher]
 }
 
+// detectionTenths is how many tenths of an advertisement interval a backup with priority 100 waits before it takes over
+// (RFC 9568 §6.1).
+const detectionTenths = 36
+
+// KeepalivedDetection returns the detection time that an advertisement interval gives.
+func KeepalivedDetection(advertInt time.Duration) time.Duration {
+	return advertInt * detectionTenths / 10
+}
+
+// KeepalivedAdvertInt returns the advertisement interval that comes nearest to a detection time. VRRP counts in centiseconds.
+func KeepalivedAdvertInt(detect time.Duration) time.Duration {
+	return (detect * 10 / detectionTenths).Round(10 * time.Millisecond)
+}
+
+// Priority returns the priority of the host at an index, of up to three. With adjacent priorities, both of keepalived's
+// backups would take over at once.
+func Priority(index int) int { return 150 - 50*index }
+
 // StartKeepalived starts keepalived with one instance for the floating address, or for each group, and all
 // other hosts as unicast peers. As with Debian's unit, a dead keepalived is not restarted.
 func (h *Host) StartKeepalived(cfg KeepalivedConfig) (*Daemon, error) {

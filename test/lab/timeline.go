@@ -100,6 +100,15 @@ func (t Timeline) Longest() time.Duration {
 	return longest
 }
 
+// Unanswered returns the total length of the periods without an answer.
+func (t Timeline) Unanswered() time.Duration {
+	var sum time.Duration
+	for _, s := range t.Outages(0) {
+		sum += s.Length()
+	}
+	return sum
+}
+
 // Overlaps lists the periods in which two or more hosts accepted packets for the floating address.
 //
 // Two answers in one tick prove an overlap if the tick took no longer than the interval. If a busy
@@ -179,6 +188,11 @@ func (t Timeline) Last(host string) time.Duration {
 		}
 	}
 	return -1
+}
+
+// Successors lists the hosts other than the holder that have answered.
+func (t Timeline) Successors(holder string) []string {
+	return slices.DeleteFunc(slices.Clone(t.Hosts), func(name string) bool { return name == holder || t.First(name) < 0 })
 }
 
 // set returns the set with only this host; the empty set if the timeline does not know the host.

@@ -14,11 +14,10 @@ import (
 
 // arena is one system on one topology.
 type arena struct {
-	*Lab
+	*Stage
 	topology
 	t               *testing.T
 	holder, standby *Host
-	daemons         map[*Host]*Daemon
 	disks           map[*Host]*Disk
 	servers         map[*Host]*echoServer
 	client          *echoClient
@@ -34,8 +33,8 @@ func (a *arena) must(err error) {
 func newArena(t *testing.T, n topology, withDisks bool) *arena {
 	l := newTestLab(t, Config{Hosts: 2})
 	a := &arena{
-		Lab: l, topology: n, t: t, holder: l.Hosts[0], standby: l.Hosts[1],
-		daemons: map[*Host]*Daemon{}, disks: map[*Host]*Disk{}, servers: map[*Host]*echoServer{},
+		Stage: NewStage(l), topology: n, t: t, holder: l.Hosts[0], standby: l.Hosts[1],
+		disks: map[*Host]*Disk{}, servers: map[*Host]*echoServer{},
 	}
 	if n.wire != nil {
 		n.wire(a)
@@ -106,7 +105,7 @@ func (a *arena) startVipd() {
 	for _, h := range a.Hosts {
 		notify, check := a.installScripts(h)
 		text := fmt.Sprintf(versusVipd, h, a.nodeAddress(h), a.detect(), h.Dir, a.vipLink(), a.vipdAddresses(), !a.cloud, notify, check)
-		a.daemons[h] = started(a.t, h, func() (*Daemon, error) { return h.serve(VipdConfig{Binary: vipdOf(a.t)}, text) })
+		a.Daemons[h] = started(a.t, h, func() (*Daemon, error) { return h.serve(VipdConfig{Binary: vipdOf(a.t)}, text) })
 	}
 	_, err := a.holder.orders(a.t.Context(), "init")
 	a.must(err)
@@ -118,7 +117,7 @@ func (a *arena) startVipd() {
 	err = WaitFor(long, func() (_ bool, err error) {
 		time.Sleep(a.detect())
 		s, err = statusOf(a.t.Context(), a.holder)
-		return s.Failover != nil && s.Failover.State == control.FailoverReady && len(s.Warnings) == 0, err
+		return FailoverIsReady(s) && len(s.Warnings) == 0, err
 	})
 	if err != nil {
 		a.t.Fatalf("waiting for a healthy pair: %v; %q, %+v", err, s.Warnings, s.Failover)
@@ -155,19 +154,23 @@ vrrp_instance vipd {
 }
 `
 
-// startKeepalived starts the holder first, since nobody preempts. A backup waits for 3.6 intervals.
+// startKeepalived starts the holder first, since nobody preempts.
 func (a *arena) startKeepalived() {
+	advertInt := KeepalivedAdvertInt(a.detect()).Seconds()
 	for i, h := range a.Hosts {
 		notify, check := a.installScripts(h)
 		peer := a.Others(h)[0]
-		text := fmt.Sprintf(versusKeepalived, check, 101-i, a.detect().Seconds()/3.6, a.addressOf(h), a.addressOf(peer), a.vip(), a.keepalivedLink(), notify)
-		a.daemons[h] = started(a.t, h, func() (*Daemon, error) { return h.runKeepalived(text) })
-		want := []string{"MASTER", "BACKUP"}[i]
-		a.must(WaitFor(long, func() (bool, error) {
-			time.Sleep(a.detect() / 10)
-			return a.state(h) == want, nil
-		}))
+		text := fmt.Sprintf(versusKeepalived, check, 101-i, advertInt, a.addressOf(h), a.addressOf(peer), a.vip(), a.keepalivedLink(), notify)
+		a.Daemons[h] = started(a.t, h, func() (*Daemon, error) { return h.runKeepalived(text) })
+		a.awaitState(h, []string{"MASTER", "BACKUP"}[i])
 	}
+}
+
+func (a *arena) awaitState(h *Host, want string) {
+	a.must(WaitFor(long, func() (bool, error) {
+		time.Sleep(a.detect() / 10)
+		return a.state(h) == want, nil
+	}))
 }
 
 // state returns what the notify script of a host was told last.
@@ -197,10 +200,7 @@ type outcome struct {
 func replaced(begin func(*arena) func()) func(*arena) func() {
 	return func(a *arena) func() {
 		repair := begin(a)
-		a.must(WaitFor(long, func() (bool, error) {
-			time.Sleep(a.detect() / 10)
-			return a.state(a.standby) == "MASTER", nil
-		}))
+		a.awaitState(a.standby, "MASTER")
 		a.holder, a.standby = a.standby, a.holder
 		return repair
 	}

@@ -93,7 +93,7 @@ func (a *arena) crash(h *Host) func() {
 
 // cutPower takes the carrier from a crossover cable too. The caller has cut the host off.
 func (a *arena) cutPower(h *Host) (boot func()) {
-	a.daemons[h].Kill()
+	a.Daemons[h].Kill()
 	a.must(h.SignalAll(unix.SIGKILL))
 	a.must(h.IP("addr flush to "+a.vip().String(), "addr flush to "+secondVIP))
 	if a.peerLink {
@@ -104,7 +104,7 @@ func (a *arena) cutPower(h *Host) (boot func()) {
 			a.must(h.IP("link set eth1 up"))
 		}
 		a.ifup(h)
-		a.must(a.daemons[h].Restart())
+		a.must(a.Daemons[h].Restart())
 	}
 }
 
@@ -138,8 +138,8 @@ func (a *arena) bootBehindLatePort(h *Host) func() {
 }
 
 func (a *arena) shutDown(h *Host) func() {
-	a.must(a.daemons[h].Stop())
-	return func() { a.must(a.daemons[h].Restart()) }
+	a.must(a.Daemons[h].Stop())
+	return func() { a.must(a.Daemons[h].Restart()) }
 }
 
 func (a *arena) stall(h *Host) func() {

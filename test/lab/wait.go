@@ -23,6 +23,35 @@ func WaitFor(limit time.Duration, done func() (bool, error)) error {
 	}
 }
 
+// Eventually calls try until it succeeds, with a pause between two calls. It gives up after the limit or at the end of ctx,
+// and its error then includes the last one of try.
+func Eventually(ctx context.Context, limit, pause time.Duration, try func() error) error {
+	end := time.Now().Add(limit)
+	for {
+		err := try()
+		if err == nil {
+			return nil
+		}
+		if time.Now().After(end) {
+			return fmt.Errorf("after %v: %w", limit, err)
+		}
+		Pause(ctx, pause)
+		if ctx.Err() != nil {
+			return fmt.Errorf("%w: %w", ctx.Err(), err)
+		}
+	}
+}
+
+// Until is [Eventually] for a condition, which what describes.
+func Until(ctx context.Context, limit, pause time.Duration, what string, done func() bool) error {
+	return Eventually(ctx, limit, pause, func() error {
+		if !done() {
+			return fmt.Errorf("waiting until %s", what)
+		}
+		return nil
+	})
+}
+
 // Pause waits for d, or until ctx ends.
 func Pause(ctx context.Context, d time.Duration) {
 	select {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -159,18 +160,18 @@ func (c cell) onSite(ctx context.Context, sys system, image lab.DriveImage, use 
 	if err != nil {
 		return "", err
 	}
-	s := &site{Lab: l, system: sys, detect: c.detect}
+	s := &site{Stage: lab.NewStage(l), system: sys, detect: c.detect}
 	err = s.start(ctx, image, c.probeInterval())
 	if err == nil {
 		err = use(s)
 	}
-	logs = s.logs()
+	logs = s.Logs(math.MaxInt)
 	return logs, errors.Join(err, l.Close())
 }
 
 // observe takes a healthy site through the condition and the event.
 func (c cell) observe(ctx context.Context, s *site) (experience, error) {
-	began := s.prober.Now()
+	began := s.Prober.Now()
 	var repairs []func() error
 	for _, m := range s.chosen(c.victims) {
 		repair, err := c.condition.begin(ctx, m)
@@ -189,26 +190,26 @@ func (c cell) observe(ctx context.Context, s *site) (experience, error) {
 	// A command may wait as long as the condition lasts, or fail. The client is to judge, so its answer is only noted.
 	commanding, cancel := context.WithTimeout(ctx, c.eventTime()+c.recoveryTime())
 	defer cancel()
-	happened := s.prober.Now()
+	happened := s.Prober.Now()
 	var said string
 	var err error
 	var operator sync.WaitGroup
 	operator.Go(func() { said, err = c.operate(commanding, s) })
 	lab.Pause(ctx, c.eventTime())
 
-	repaired := s.prober.Now()
+	repaired := s.Prober.Now()
 	var repairErr error
 	for _, repair := range repairs {
 		repairErr = errors.Join(repairErr, repair())
 	}
 	lab.Pause(ctx, c.recoveryTime())
-	ended := s.prober.Now()
+	ended := s.Prober.Now()
 	operator.Wait()
 	lab.Pause(ctx, lastAnswers)
 
-	seen := experienceOf(s.prober.Timeline(began).Between(began, ended), s.holder.Name, happened, repaired)
+	seen := experienceOf(s.Prober.Timeline(began).Between(began, ended), s.holder.Name, happened, repaired)
 	seen.said = said
-	return seen, errors.Join(err, repairErr, s.prober.Stop())
+	return seen, errors.Join(err, repairErr, s.Prober.Stop())
 }
 
 // commandInterval is the time between two commands on disks with errors.

@@ -24,18 +24,16 @@ const (
 func (keepalived) cpuWeight() int { return lab.DefaultWeight }
 
 func (keepalived) start(ctx context.Context, s *site) error {
-	// With priority 100, a backup waits for 3.6 intervals (RFC 9568 §6.1). VRRP counts in centiseconds.
-	interval := (s.detect * 10 / 36).Round(10 * time.Millisecond)
 	for i, m := range s.machines {
 		own := filepath.Join(m.drive.Dir, programs)
 		tracked, err := m.WriteFile(trackFile, inService, 0o644)
 		if err != nil {
 			return err
 		}
-		m.daemon, err = m.StartKeepalived(lab.KeepalivedConfig{
-			Priority:  priority(i),
+		s.Daemons[m.Host], err = m.StartKeepalived(lab.KeepalivedConfig{
+			Priority:  lab.Priority(i),
 			TrackFile: tracked,
-			AdvertInt: interval,
+			AdvertInt: lab.KeepalivedAdvertInt(s.detect),
 			Launcher:  append(m.unit.Launcher(), "env", "PATH="+own+":"+os.Getenv("PATH"), "LD_LIBRARY_PATH="+own),
 		})
 		if err != nil {
@@ -44,16 +42,6 @@ func (keepalived) start(ctx context.Context, s *site) error {
 	}
 	lab.Pause(ctx, 2*time.Second+s.detect) // keepalived does not report that it has started
 	return nil
-}
-
-// command reloads the configuration.
-func (keepalived) command(_ context.Context, holder *machine) (string, error) {
-	return "", unix.Kill(holder.daemon.PID(), unix.SIGHUP)
-}
-
-// switchover stops the daemon, which then tells the backups to take over. keepalived has no command for that.
-func (keepalived) switchover(_ context.Context, holder *machine) (string, error) {
-	return "", unix.Kill(holder.daemon.PID(), unix.SIGTERM)
 }
 
 func (keepalived) makeSnapshotDue(context.Context, *machine) error { return nil }
@@ -73,12 +61,13 @@ func (keepalived) prepare(ctx context.Context, s *site, next event) error {
 	return s.awaitHolder(ctx, s.detect, func(h *lab.Host) bool { return h == holder.Host })
 }
 
-func (k keepalived) move(ctx context.Context, s *site, e event) (said string, err error) {
+func (keepalived) perform(_ context.Context, s *site, e event) (said string, err error) {
+	pid := s.Daemons[s.holder.Host].PID()
 	switch e {
-	case restart: // a reload is the only way to renew keepalived that keeps the VIP
-		return k.command(ctx, s.holder)
-	case stop:
-		return k.switchover(ctx, s.holder)
+	case command, restart: // a reload is the only way to renew keepalived that keeps the VIP
+		err = unix.Kill(pid, unix.SIGHUP)
+	case switchover, stop: // keepalived has no command for a switchover, but tells the backups to take over when it stops
+		err = unix.Kill(pid, unix.SIGTERM)
 	case preemption:
 		_, err = s.machines[0].WriteFile(trackFile, inService, 0o644)
 	default:

@@ -124,7 +124,7 @@ func (c cell) moveOn(ctx context.Context, sys system, image lab.DriveImage, even
 			}
 			seen[e] = got
 		}
-		return s.prober.Stop()
+		return s.Prober.Stop()
 	})
 	return seen, logs, err
 }
@@ -147,9 +147,9 @@ func (c cell) observeMove(ctx context.Context, s *site, e event) (experience, er
 	moving, cancel := context.WithTimeout(ctx, moveTimeout)
 	defer cancel()
 	old := s.holder
-	began := s.prober.Now()
+	began := s.Prober.Now()
 	lab.Pause(ctx, steady) // an outage is measured from the last answer before it
-	said, err := s.system.move(moving, s, e)
+	said, err := s.system.perform(moving, s, e)
 	if err != nil {
 		return experience{}, err
 	}
@@ -157,10 +157,10 @@ func (c cell) observeMove(ctx context.Context, s *site, e event) (experience, er
 		_ = s.awaitHolder(moving, steady, func(h *lab.Host) bool { return h != old.Host }) // the probes show a move that fails
 	}
 	lab.Pause(ctx, 2*c.detect+lateWrites*c.condition.step)
-	ended := s.prober.Now()
+	ended := s.Prober.Now()
 	lab.Pause(ctx, lastAnswers)
 
-	seen := experienceOf(s.prober.Timeline(began).Between(began, ended), old.Name, began, ended)
+	seen := experienceOf(s.Prober.Timeline(began).Between(began, ended), old.Name, began, ended)
 	seen.said = said
 	return seen, nil
 }

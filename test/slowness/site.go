@@ -3,13 +3,9 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/test/lab"
 )
@@ -28,18 +24,16 @@ type machine struct {
 	resources *lab.Cgroup // of the whole host; it has the next two
 	unit      *lab.Cgroup // of the daemon
 	neighbour *lab.Cgroup // of another program
-	daemon    *lab.Daemon
 }
 
 // site is a lab in which one system runs.
 type site struct {
-	*lab.Lab
+	*lab.Stage
 	system   system
 	detect   time.Duration
 	machines []*machine
 	holder   *machine // before the event
 	paused   *machine // by the last planned move; else nil
-	prober   *lab.Prober
 }
 
 // start starts the system, and waits until it is healthy and one host answers.
@@ -57,7 +51,7 @@ func (s *site) start(ctx context.Context, image lab.DriveImage, probeEvery time.
 		return err
 	}
 	var err error
-	if s.prober, err = s.StartProberFor(s.Floating, probeEvery); err != nil {
+	if s.Prober, err = s.StartProberFor(s.Floating, probeEvery); err != nil {
 		return err
 	}
 	return s.awaitHolder(ctx, time.Second+s.detect, nil)
@@ -65,7 +59,7 @@ func (s *site) start(ctx context.Context, image lab.DriveImage, probeEvery time.
 
 // awaitHolder waits until one wanted host alone has answered for the time steady, and notes it as the holder.
 func (s *site) awaitHolder(ctx context.Context, steady time.Duration, wanted func(*lab.Host) bool) error {
-	holder, err := s.prober.Settled(ctx, steady, wanted)
+	holder, err := s.Prober.Settled(ctx, steady, wanted)
 	if err != nil {
 		return err
 	}
@@ -93,10 +87,6 @@ func (s *site) standbys() []*machine {
 	return slices.DeleteFunc(slices.Clone(s.machines), func(m *machine) bool { return m == s.holder })
 }
 
-// priority returns the priority of the machine at an index, in both systems. With adjacent priorities, both of
-// keepalived's backups would take over at once.
-func priority(index int) int { return 150 - 50*index }
-
 // chosen returns the machines that are to have a condition.
 func (s *site) chosen(v victims) []*machine {
 	switch v {
@@ -114,18 +104,16 @@ func (s *site) chosen(v victims) []*machine {
 // cause makes an event happen, and returns what the operator was told, if anything went wrong.
 func (s *site) cause(ctx context.Context, e event) (said string, err error) {
 	switch e {
-	case command:
-		return s.system.command(ctx, s.holder)
-	case switchover:
-		return s.system.switchover(ctx, s.holder)
+	case command, switchover:
+		return s.system.perform(ctx, s, e)
 	case crash:
-		return "", errors.Join(s.holder.Crash(), s.holder.daemon.Signal(unix.SIGSTOP)) // a dead host uses no CPU time
+		return "", s.Halt(s.holder.Host)
 	case shutdown:
 		standbys := s.standbys()
-		return complaint(standbys[len(standbys)-1].daemon.Stop()), nil
+		return complaint(s.Daemons[standbys[len(standbys)-1].Host].Stop()), nil
 	case restarts:
 		for _, m := range s.standbys() {
-			said = cmp.Or(said, complaint(m.daemon.Restart()))
+			said = cmp.Or(said, complaint(s.Daemons[m.Host].Restart()))
 			lab.Pause(ctx, restartPause)
 		}
 		return said, nil
@@ -141,14 +129,4 @@ func complaint(err error) string {
 	}
 	line, _, _ := strings.Cut(err.Error(), "\n")
 	return line
-}
-
-func (s *site) logs() string {
-	var b strings.Builder
-	for _, m := range s.machines {
-		if m.daemon != nil {
-			fmt.Fprintf(&b, "--- %s\n%s\n", m.Name, m.daemon.Log())
-		}
-	}
-	return b.String()
 }

@@ -19,16 +19,13 @@ type system interface {
 	cpuWeight() int
 	// start starts a daemon on each machine, and waits until the hosts are ready for a failover.
 	start(ctx context.Context, s *site) error
-	// command gives the holder an everyday command that moves nothing. It returns a refusal as text.
-	command(ctx context.Context, holder *machine) (said string, err error)
-	// switchover asks the holder to hand the VIP over. It returns a refusal as text.
-	switchover(ctx context.Context, holder *machine) (said string, err error)
+	// perform begins what the operator does, or the system's equivalent: an everyday command that moves nothing, a
+	// switchover or a planned move. It returns a refusal as text.
+	perform(ctx context.Context, s *site, e event) (said string, err error)
 	// makeSnapshotDue gives so many commands that the system, if it has a log, compacts it at its next start.
 	makeSnapshotDue(ctx context.Context, holder *machine) error
 	// prepare undoes what is left of the last planned move, and waits until the hosts are ready for the next.
 	prepare(ctx context.Context, s *site, next event) error
-	// move begins a planned move, or the system's equivalent. It returns a refusal as text.
-	move(ctx context.Context, s *site, e event) (said string, err error)
 }
 
 // systems are the two that the table compares.

@@ -29,17 +29,17 @@ type experience struct {
 // experienceOf evaluates the probes from the start of the condition on.
 func experienceOf(t lab.Timeline, holder string, happened, repaired time.Duration) experience {
 	t = withoutUnsentEnds(t)
-	e := experience{outages: len(t.Outages(noticeable)), overlap: t.Overlap(), timeline: t.Summary()}
+	e := experience{
+		outage:   t.Unanswered(),
+		outages:  len(t.Outages(noticeable)),
+		overlap:  t.Overlap(),
+		moved:    len(t.Between(t.Start, repaired).Successors(holder)) > 0,
+		timeline: t.Summary(),
+	}
 	for _, s := range t.Spans() {
 		e.served = s.Answered != 0
 		if !e.served {
-			e.outage += s.Length()
 			e.unrepaired += max(0, min(s.To, repaired)-max(s.From, happened))
-		}
-	}
-	for _, name := range t.Hosts {
-		if name != holder && t.Between(t.Start, repaired).First(name) >= 0 {
-			e.moved = true
 		}
 	}
 	return e

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -11,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/test/lab"
 )
 
@@ -23,14 +21,14 @@ func (vipd) cpuWeight() int { return lab.UnitWeight }
 func (v vipd) start(ctx context.Context, s *site) (err error) {
 	for i, m := range s.machines {
 		cfg := lab.VipdConfig{
-			Binary: v.binary, Detect: s.detect, Node: priorityKey(priority(i)),
+			Binary: v.binary, Detect: s.detect, Node: priorityKey(lab.Priority(i)),
 			LocksMemory: true, Pins: true, Launcher: m.unit.Launcher(),
 			Installed: filepath.Join(m.drive.Dir, programs, "vipd"), DataDir: filepath.Join(m.drive.Dir, "data"),
 		}
 		if len(s.machines) == 2 {
 			cfg.More = `witness: {url: "pair://available"}`
 		}
-		if m.daemon, err = m.StartVipd(cfg); err != nil {
+		if s.Daemons[m.Host], err = m.StartVipd(cfg); err != nil {
 			return err
 		}
 	}
@@ -44,21 +42,16 @@ func priorityKey(value int) string { return fmt.Sprintf("priority: %d", value) }
 
 // awaitReady waits until the status says that a failover would work.
 func awaitReady(ctx context.Context, s *site) error {
-	for {
-		lab.Pause(ctx, time.Second)
-		r, err := s.Hosts[0].Vipd(ctx, "status", "-o", "json")
-		if err != nil {
-			return fmt.Errorf("wait until the next failover is ready: %w", err)
-		}
-		var status control.Status
-		if json.Unmarshal([]byte(r.Stdout), &status) == nil && status.Failover != nil && status.Failover.State == control.FailoverReady {
-			return nil
-		}
-	}
+	const interval = time.Second
+	lab.Pause(ctx, interval)
+	return lab.Until(ctx, startTimeout, interval, "the next failover is ready", func() bool {
+		status, err := s.Hosts[0].Status(ctx)
+		return err == nil && lab.FailoverIsReady(status)
+	})
 }
 
-// command writes two entries to the log.
-func (vipd) command(ctx context.Context, holder *machine) (string, error) {
+// freezeAndThaw writes two entries to the log.
+func freezeAndThaw(ctx context.Context, holder *machine) (string, error) {
 	said, err := order(ctx, holder, "freeze")
 	if said != "" || err != nil {
 		return said, err
@@ -66,16 +59,12 @@ func (vipd) command(ctx context.Context, holder *machine) (string, error) {
 	return order(ctx, holder, "thaw")
 }
 
-func (vipd) switchover(ctx context.Context, holder *machine) (string, error) {
-	return order(ctx, holder, "transfer")
-}
-
-func (v vipd) makeSnapshotDue(ctx context.Context, holder *machine) error {
+func (vipd) makeSnapshotDue(ctx context.Context, holder *machine) error {
 	const commands = 70 // a snapshot is due after 128 entries
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	for range commands {
-		said, err := v.command(ctx, holder)
+		said, err := freezeAndThaw(ctx, holder)
 		if err != nil {
 			return err
 		}
@@ -100,10 +89,14 @@ func (vipd) prepare(ctx context.Context, s *site, _ event) error {
 	return awaitReady(ctx, s)
 }
 
-func (vipd) move(ctx context.Context, s *site, e event) (said string, err error) {
+func (vipd) perform(ctx context.Context, s *site, e event) (said string, err error) {
 	switch e {
+	case command:
+		return freezeAndThaw(ctx, s.holder)
+	case switchover:
+		return order(ctx, s.holder, "transfer")
 	case stop:
-		return complaint(s.holder.daemon.Stop()), nil
+		return complaint(s.Daemons[s.holder.Host].Stop()), nil
 	case preemption:
 		return promote(ctx, s, s.standbys()[0])
 	case pause:
@@ -121,8 +114,8 @@ func promote(ctx context.Context, s *site, m *machine) (said string, err error) 
 	if err != nil {
 		return "", err
 	}
-	old := priority(slices.Index(s.machines, m))
-	text := strings.Replace(string(file), priorityKey(old), priorityKey(priority(0)+1), 1)
+	old := lab.Priority(slices.Index(s.machines, m))
+	text := strings.Replace(string(file), priorityKey(old), priorityKey(lab.Priority(0)+1), 1)
 	if _, err := m.WriteFile(name, text+"preempt: true\npreempt_delay: 0s\n", 0o644); err != nil {
 		return "", err
 	}

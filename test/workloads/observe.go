@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -31,10 +30,7 @@ func (o observation) isDisturbed() bool {
 func (s *site) observe(ctx context.Context, c condition) (o observation) {
 	from := s.prober.Now()
 	o.err = s.underCondition(ctx, c, &o)
-	seen := s.prober.Timeline(from)
-	o.movedTo = slices.DeleteFunc(slices.Clone(seen.Hosts), func(name string) bool {
-		return name == s.holder.Host.Name || seen.First(name) < 0
-	})
+	o.movedTo = s.prober.Timeline(from).Successors(s.holder.Host.Name)
 	if o.isDisturbed() {
 		return o
 	}

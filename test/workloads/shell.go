@@ -33,15 +33,5 @@ func appendTo(path, text string) string {
 
 // eventually calls f until it succeeds, for at most [patience].
 func eventually(ctx context.Context, f func() error) error {
-	deadline := time.Now().Add(patience)
-	for {
-		err := f()
-		if err == nil || ctx.Err() != nil {
-			return err
-		}
-		if time.Now().After(deadline) {
-			return fmt.Errorf("after %v: %w", patience, err)
-		}
-		lab.Pause(ctx, 250*time.Millisecond)
-	}
+	return lab.Eventually(ctx, patience, 250*time.Millisecond, f)
 }
