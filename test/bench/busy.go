@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/test/lab"
+	"github.com/vipd/vipd/test/versus"
 )
 
 const (
@@ -235,9 +236,9 @@ func (l *busyLab) resetClients(ctx context.Context) error {
 }
 
 func busyTable(r *results) string {
-	t := newTable("busy host", "n", idleHost, fullHost)
+	t := versus.NewMarkdown("busy host", "n", idleHost, fullHost)
 	row := func(title, figure string, text func(samples) string) {
-		t.row(title, count(r.of(fullHost, figure)), text(r.of(idleHost, figure)), text(r.of(fullHost, figure)))
+		t.Row(title, count(r.of(fullHost, figure)), text(r.of(idleHost, figure)), text(r.of(fullHost, figure)))
 	}
 	largest := func(s samples) string { return whole(s.max()) }
 	for _, figure := range []string{socketCount, conntrackCount, routeCount, interfaceCount} {

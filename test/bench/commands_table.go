@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/vipd/vipd/test/versus"
 )
 
 // The targets of the section commands, in milliseconds.
@@ -63,13 +65,13 @@ func callTable(r *results, title string, calls []call, rows int) string {
 	for _, col := range columns {
 		heads = append(heads, col.title)
 	}
-	t := newTable(append(heads, "longest silence")...)
+	t := versus.NewMarkdown(append(heads, "longest silence")...)
 	row := func(name string, calls ...call) {
 		cells := []string{name}
 		for _, col := range columns {
 			cells = append(cells, whole(medians(r, took, calls, col).max()))
 		}
-		t.row(append(cells, whole(medians(r, silence, calls, columns...).max()))...)
+		t.Row(append(cells, whole(medians(r, silence, calls, columns...).max()))...)
 	}
 	slowestOf := func(c call) float64 { return medians(r, took, []call{c}, columns...).max() }
 	slices.SortStableFunc(calls, func(a, b call) int { return cmp.Compare(slowestOf(b), slowestOf(a)) })

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/vipd/vipd/election/pair"
+	"github.com/vipd/vipd/test/versus"
 )
 
 const (
@@ -56,7 +57,7 @@ func headlineRows() [4]headlineRow {
 }
 
 func (m readme) headline(r *results) block {
-	t := newTable(m.heads...)
+	t := versus.NewMarkdown(m.heads...)
 	for i, row := range headlineRows() {
 		cells := []string{m.events[i]}
 		for _, name := range row.systems {
@@ -67,7 +68,7 @@ func (m readme) headline(r *results) block {
 			}
 			cells = append(cells, text)
 		}
-		t.row(cells...)
+		t.Row(cells...)
 	}
 	commits := strings.Join(headlineCommits(r), m.and)
 	return block{"headline", t.String() + "\n" + fmt.Sprintf(m.commit, commits) + "\n", headlineSections()}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/test/lab"
+	"github.com/vipd/vipd/test/versus"
 )
 
 const (
@@ -108,17 +109,17 @@ func disturbances(t lab.Timeline) observation {
 }
 
 func detectionTables(r *results) string {
-	crashes := newTable("holder crashes", "detection time, ms", "n", "median", "max", "split brains")
+	crashes := versus.NewMarkdown("holder crashes", "detection time, ms", "n", "median", "max", "split brains")
 	for _, s := range shortSystems() {
 		outages := r.of(s.name, crashed, outage)
-		crashes.row(s.name, whole(ms(s.detection())), count(outages), whole(outages.median()), whole(outages.max()),
+		crashes.Row(s.name, whole(ms(s.detection())), count(outages), whole(outages.median()), whole(outages.max()),
 			whole(float64(r.of(s.name, crashed, overlap).positive())))
 	}
 	heads := []string{"under load (false failovers / ms without an answer / ms with two)"}
 	for _, level := range loadLevels() {
 		heads = append(heads, loadName(level))
 	}
-	load := newTable(append(heads, "seconds of each")...)
+	load := versus.NewMarkdown(append(heads, "seconds of each")...)
 	for _, s := range loadedSystems() {
 		title := s.name
 		if s.name == plain { // the other rows name their detection time, too
@@ -131,7 +132,7 @@ func detectionTables(r *results) string {
 			cells = append(cells, whole(of(falseFailovers))+" / "+whole(of(unanswered))+" / "+whole(of(anyOverlap)))
 			seconds = min(seconds, of(loadedFor))
 		}
-		load.row(append(cells, whole(seconds))...)
+		load.Row(append(cells, whole(seconds))...)
 	}
 	return crashes.String() + "\n" + load.String()
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/test/lab"
+	"github.com/vipd/vipd/test/versus"
 )
 
 const (
@@ -77,11 +78,11 @@ func crashAndReturn(ctx context.Context, a *arena, holder *lab.Host, cause actio
 }
 
 func loadedGroupsTable(r *results) string {
-	t := newTable("system", "n", "last outage ends after, ms (median / max)", "crashes with a further outage", "further outages", "split brains")
+	t := versus.NewMarkdown("system", "n", "last outage ends after, ms (median / max)", "crashes with a further outage", "further outages", "split brains")
 	for _, name := range []string{loadedGroups, weightedGroups, keepLoaded} {
 		settled := r.of(name, crashed, settledAfter)
 		further := r.of(name, crashed, relapses)
-		t.row(name, count(settled), medianAndMax(settled), whole(further.countPositive()), whole(further.sum()),
+		t.Row(name, count(settled), medianAndMax(settled), whole(further.countPositive()), whole(further.sum()),
 			whole(r.of(name, crashed, overlap).countPositive()))
 	}
 	return t.String()

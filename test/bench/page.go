@@ -6,6 +6,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"github.com/vipd/vipd/test/versus"
 )
 
 // block is a generated part of a page, between the comments <!-- name --> and <!-- end of name -->.
@@ -83,18 +85,6 @@ func page(r *results) string {
 	return b.String() + tailTable(r)
 }
 
-// table is a Markdown table.
-type table struct{ strings.Builder }
-
-func newTable(heads ...string) *table {
-	t := new(table)
-	t.row(heads...)
-	t.WriteString(strings.Repeat("|---", len(heads)) + "|\n")
-	return t
-}
-
-func (t *table) row(cells ...string) { t.WriteString("| " + strings.Join(cells, " | ") + " |\n") }
-
 // number formats a statistic, or a dash if there is none.
 func number(v float64, decimals int) string {
 	if math.IsNaN(v) {
@@ -125,13 +115,13 @@ func origin(r *results) string {
 }
 
 func targetTable(r *results) string {
-	t := newTable("figure", "n", "result", "target", "verdict")
+	t := versus.NewMarkdown("figure", "n", "result", "target", "verdict")
 	for _, x := range targets(r) {
 		relation := "≤ "
 		if x.atLeast {
 			relation = "≥ "
 		}
-		t.row(x.what, strconv.Itoa(x.n), number(x.value, x.decimals), fmt.Sprintf("%s%.5g", relation, x.limit), x.verdict())
+		t.Row(x.what, strconv.Itoa(x.n), number(x.value, x.decimals), fmt.Sprintf("%s%.5g", relation, x.limit), x.verdict())
 	}
 	return t.String()
 }
@@ -151,12 +141,12 @@ func crashedSystems() []string {
 }
 
 func failoverTable(r *results) string {
-	t := newTable("event", "system", "n", "median", "max", "split brains")
+	t := versus.NewMarkdown("event", "system", "n", "median", "max", "split brains")
 	for _, event := range []string{crashed, switchedOver, serviceDied, stopped, frozen, partitioned} {
 		title := event
 		for _, name := range crashedSystems() {
 			if s := r.of(name, event, outage); len(s) > 0 {
-				t.row(title, name, count(s), whole(s.median()), whole(s.max()),
+				t.Row(title, name, count(s), whole(s.median()), whole(s.max()),
 					strconv.Itoa(r.of(name, event, overlap).positive()))
 				title = ""
 			}
@@ -166,19 +156,19 @@ func failoverTable(r *results) string {
 }
 
 func balancerTables(r *results) string {
-	crashes := newTable("holder crashes (median / max)", "n", "no new connection served, ms", "failed connections")
+	crashes := versus.NewMarkdown("holder crashes (median / max)", "n", "no new connection served, ms", "failed connections")
 	for _, name := range []string{plain, relayed, keepDefault} {
 		gaps := r.of(name, crashBalanced, gap)
-		crashes.row(name, count(gaps), medianAndMax(gaps), medianAndMax(r.of(name, crashBalanced, failed)))
+		crashes.Row(name, count(gaps), medianAndMax(gaps), medianAndMax(r.of(name, crashBalanced, failed)))
 	}
-	moves := newTable("switchover (median / max)", "n", "outage, ms", "slowest client, ms", "failed connects in all runs")
+	moves := versus.NewMarkdown("switchover (median / max)", "n", "outage, ms", "slowest client, ms", "failed connects in all runs")
 	outages := r.of(relayed, underClients, outage)
-	moves.row(relayed, count(outages), medianAndMax(outages), medianAndMax(r.of(relayed, underClients, away)), whole(r.of(relayed, underClients, retries).sum()))
+	moves.Row(relayed, count(outages), medianAndMax(outages), medianAndMax(r.of(relayed, underClients, away)), whole(r.of(relayed, underClients, retries).sum()))
 	return crashes.String() + "\n" + moves.String()
 }
 
 func throughputTable(r *results) string {
-	t := newTable("path", "n", "Gbit/s", "relative (95 % interval)")
+	t := versus.NewMarkdown("path", "n", "Gbit/s", "relative (95 % interval)")
 	row := func(name, base string) {
 		s, relative := r.of(name, offloaded), "1"
 		if name != base {
@@ -186,7 +176,7 @@ func throughputTable(r *results) string {
 			low, high := ratios.interval()
 			relative = withInterval(ratios.median(), low, high)
 		}
-		t.row(name, count(s), number(s.median()*8/1e9, 2), relative)
+		t.Row(name, count(s), number(s.median()*8/1e9, 2), relative)
 	}
 	row(bare, bare)
 	row(bareAgain, bare)
@@ -200,7 +190,7 @@ func throughputTable(r *results) string {
 }
 
 func programTable(r *results) string {
-	t := newTable("program and packet", "n", "ns with 1 IPv4 VIP", "ns with 1,000")
+	t := versus.NewMarkdown("program and packet", "n", "ns with 1 IPv4 VIP", "ns with 1,000")
 	for _, p := range [][2]string{
 		{"empty/other4", "empty program, for comparison"},
 		{"gate/other4", "gate, other IPv4 traffic"},
@@ -211,16 +201,16 @@ func programTable(r *results) string {
 		{"relay/vip4", "relay's egress filter, IPv4 VIP"},
 	} {
 		one := r.of(p[0], "1")
-		t.row(p[1], count(one), whole(one.median()), whole(r.of(p[0], "1000").median()))
+		t.Row(p[1], count(one), whole(one.median()), whole(r.of(p[0], "1000").median()))
 	}
 	return t.String()
 }
 
 func idleTable(r *results) string {
-	t := newTable("holder", "n", "mean CPU, % of a core", "max resident memory, MiB")
+	t := versus.NewMarkdown("holder", "n", "mean CPU, % of a core", "max resident memory, MiB")
 	for _, s := range idleSystems() {
 		cpu := r.of(s.name, idleCPU)
-		t.row(s.name, count(cpu), number(cpu.mean(), 2), whole(r.of(s.name, idleMemory).max()))
+		t.Row(s.name, count(cpu), number(cpu.mean(), 2), whole(r.of(s.name, idleMemory).max()))
 	}
 	return t.String()
 }

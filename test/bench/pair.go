@@ -9,6 +9,7 @@ import (
 
 	"github.com/vipd/vipd/election/pair"
 	"github.com/vipd/vipd/test/lab"
+	"github.com/vipd/vipd/test/versus"
 )
 
 const (
@@ -172,9 +173,9 @@ func endureAndHeal(ctx context.Context, a *arena, holder *lab.Host, cause action
 }
 
 func pairTables(r *results) string {
-	moves := newTable("event", "system", "n", "median", "max")
+	moves := versus.NewMarkdown("event", "system", "n", "median", "max")
 	row := func(title, name string, s samples) {
-		moves.row(title, name, count(s), whole(s.median()), whole(s.max()))
+		moves.Row(title, name, count(s), whole(s.median()), whole(s.max()))
 	}
 	for _, name := range []string{pairName(pair.Available), keepPairTuned, keepPairDefault} {
 		row(crashed, name, r.of(name, crashed, outage))
@@ -190,13 +191,13 @@ func pairTables(r *results) string {
 	for _, s := range pairSystems() {
 		heads = append(heads, s.name)
 	}
-	faults := newTable(heads...)
+	faults := versus.NewMarkdown(heads...)
 	for _, f := range pairFaults() {
 		cells := []string{f.name}
 		for _, s := range pairSystems() {
 			cells = append(cells, outageAndOverlap(r, s.name, f.name))
 		}
-		faults.row(cells...)
+		faults.Row(cells...)
 	}
 	return moves.String() + "\n" + faults.String()
 }

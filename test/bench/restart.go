@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/test/lab"
+	"github.com/vipd/vipd/test/versus"
 )
 
 const (
@@ -143,14 +144,14 @@ func restartOnce(ctx context.Context, a *arena, holder *lab.Host) (observation, 
 }
 
 func restartTable(r *results) string {
-	t := newTable("system", "n", "without a lost probe", "longest pause, ms", "broken connections", "moves")
+	t := versus.NewMarkdown("system", "n", "without a lost probe", "longest pause, ms", "broken connections", "moves")
 	for _, c := range restartCells() {
 		of := func(metric string) samples { return r.of(c.system.name, restarted, metric) }
 		pauses, connections := of(outage), whole(of(broken).sum())
 		if c.system.service == noService {
 			connections = "–"
 		}
-		t.row(c.system.name, count(pauses), fmt.Sprint(len(pauses)-pauses.positive()), whole(pauses.max()), connections, whole(of(moved).sum()))
+		t.Row(c.system.name, count(pauses), fmt.Sprint(len(pauses)-pauses.positive()), whole(pauses.max()), connections, whole(of(moved).sum()))
 	}
 	return t.String()
 }

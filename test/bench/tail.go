@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/vipd/vipd/test/lab"
+	"github.com/vipd/vipd/test/versus"
 )
 
 // slowFailover is a crash whose outage exceeded [slowest], with what the daemon and the lab saw. Times are in milliseconds.
@@ -128,7 +129,7 @@ func (w *diskWatch) longest(from, to time.Time) (d time.Duration) {
 const tailRows = 5
 
 func tailTable(r *results) string {
-	t := newTable(slices.Concat([]string{"system", "outage"}, stageNames(), []string{"lab: CPU", "lab: disk"})...)
+	t := versus.NewMarkdown(slices.Concat([]string{"system", "outage"}, stageNames(), []string{"lab: CPU", "lab: disk"})...)
 	var all []slowFailover
 	for _, section := range r.Sections {
 		all = append(all, section.Slow...)
@@ -146,7 +147,7 @@ func tailTable(r *results) string {
 				}
 				cells = append(cells, cell)
 			}
-			t.row(append(cells, whole(f.CPU), whole(f.Disk))...)
+			t.Row(append(cells, whole(f.CPU), whole(f.Disk))...)
 			title = ""
 		}
 	}

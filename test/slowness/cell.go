@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -119,55 +118,6 @@ func (c cell) eventTime() time.Duration {
 
 // recoveryTime is how long the client watches after the condition has ended.
 func (c cell) recoveryTime() time.Duration { return 2*time.Second + 2*c.detect }
-
-// result is what came of a cell.
-type result struct {
-	vipd, keepalived experience
-	err              error  // the cell did not run to its end
-	logs             string // of vipd
-	// yardstick is the outage of keepalived with which that of a planned move is compared.
-	yardstick time.Duration
-}
-
-// run runs both systems at the same time, so that both meet the same load of the machine.
-func (c cell) run(ctx context.Context, s systems) (r result) {
-	var control sync.WaitGroup
-	var controlErr error
-	control.Go(func() { r.keepalived, _, controlErr = c.runOn(ctx, s.keepalived, s.image) })
-	r.vipd, r.logs, r.err = c.runOn(ctx, s.vipd, s.image)
-	control.Wait()
-	if controlErr != nil {
-		r.err = errors.Join(r.err, fmt.Errorf("keepalived: %w", controlErr))
-	}
-	return r
-}
-
-func (c cell) runOn(ctx context.Context, sys system, image lab.DriveImage) (seen experience, logs string, err error) {
-	logs, err = c.onSite(ctx, sys, image, func(s *site) (err error) {
-		seen, err = c.observe(ctx, s)
-		return err
-	})
-	return seen, logs, err
-}
-
-// onSite calls use with a healthy site for the cell, and removes the site afterwards.
-func (c cell) onSite(ctx context.Context, sys system, image lab.DriveImage, use func(*site) error) (logs string, err error) {
-	hosts := 3
-	if c.cluster == pair {
-		hosts = 2
-	}
-	l, err := lab.New(lab.Config{Hosts: hosts, Gateway: true})
-	if err != nil {
-		return "", err
-	}
-	s := &site{Stage: lab.NewStage(l), system: sys, detect: c.detect}
-	err = s.start(ctx, image, c.probeInterval())
-	if err == nil {
-		err = use(s)
-	}
-	logs = s.Logs(math.MaxInt)
-	return logs, errors.Join(err, l.Close())
-}
 
 // observe takes a healthy site through the condition and the event.
 func (c cell) observe(ctx context.Context, s *site) (experience, error) {

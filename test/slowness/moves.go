@@ -3,10 +3,8 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/vipd/vipd/test/lab"
@@ -53,80 +51,22 @@ func (c cell) probeInterval() time.Duration {
 	return probeInterval
 }
 
-// series are the planned moves that share a site.
-type series []cell
-
-// seriesOf groups the planned moves among some cells, which are in the order of the table.
-func seriesOf(cells []cell) (all []series) {
-	for _, c := range cells {
-		if !c.isPlanned() {
-			continue
-		}
-		last := len(all) - 1
-		if last >= 0 && all[last][0].cluster == c.cluster && all[last][0].condition.name == c.condition.name {
-			all[last] = append(all[last], c)
-		} else {
-			all = append(all, series{c})
+// observeMoves makes some moves on a healthy site, under the condition of c. It returns those that it has measured.
+func (c cell) observeMoves(ctx context.Context, s *site, events []event) (map[event]experience, error) {
+	for _, m := range s.machines {
+		if _, err := c.condition.begin(ctx, m); err != nil { // it ends with the site
+			return nil, err
 		}
 	}
-	return all
-}
-
-// run runs both systems at the same time, and returns the result of each cell.
-func (moves series) run(ctx context.Context, s systems) (results []result) {
-	var events []event
-	for _, c := range moves {
-		events = append(events, c.event)
-	}
-	// When keepalived preempts, the new master takes the VIP before the old one gives it up. That has no outage, but two
-	// holders, which vipd never allows. So a preemption is held against keepalived's stop, which has one holder.
-	controlEvents := events
-	if !slices.Contains(events, stop) {
-		controlEvents = slices.Concat(events, []event{stop})
-	}
-	var control sync.WaitGroup
-	var theirs map[event]experience
-	var controlErr error
-	control.Go(func() { theirs, _, controlErr = moves[0].moveOn(ctx, s.keepalived, s.image, controlEvents) })
-	ours, logs, err := moves[0].moveOn(ctx, s.vipd, s.image, events)
-	control.Wait()
-	if controlErr != nil {
-		err = errors.Join(err, fmt.Errorf("keepalived: %w", controlErr))
-	}
-	for i, e := range events {
-		r := result{vipd: ours[e], keepalived: theirs[e], yardstick: theirs[e].outage, logs: logs}
-		// An error does not void the moves before it. One that comes after all moves is charged to the last.
-		if controlErr != nil || i >= min(len(ours), len(events)-1) {
-			r.err = err
-		}
-		if e == preemption {
-			r.yardstick = theirs[stop].outage
-		}
-		results = append(results, r)
-	}
-	return results
-}
-
-// moveOn makes some moves on a site with the cluster and the condition of c. It returns those that it has measured, and
-// the daemons' logs.
-func (c cell) moveOn(ctx context.Context, sys system, image lab.DriveImage, events []event) (map[event]experience, string, error) {
 	seen := map[event]experience{}
-	logs, err := c.onSite(ctx, sys, image, func(s *site) error {
-		for _, m := range s.machines {
-			if _, err := c.condition.begin(ctx, m); err != nil { // it ends with the site
-				return err
-			}
+	for _, e := range events {
+		got, err := c.observeMove(ctx, s, e)
+		if err != nil {
+			return seen, fmt.Errorf("%s: %w", e, err)
 		}
-		for _, e := range events {
-			got, err := c.observeMove(ctx, s, e)
-			if err != nil {
-				return fmt.Errorf("%s: %w", e, err)
-			}
-			seen[e] = got
-		}
-		return s.Prober.Stop()
-	})
-	return seen, logs, err
+		seen[e] = got
+	}
+	return seen, s.Prober.Stop()
 }
 
 // observeMove makes one move, and watches until the writes that follow it have ended.

@@ -3,94 +3,86 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
+
+	"github.com/vipd/vipd/test/versus"
 )
 
-// report prints and keeps the results. It is safe for concurrent use.
+// report also saves the logs of the cells that fail, and a summary. It is safe for concurrent use.
 type report struct {
-	stdout io.Writer
-	dir    string
+	versus.Report
+	dir string
 
 	mu      sync.Mutex
-	results map[string]result // by the name of the cell
-	err     error
+	results []result
 }
 
-func (v verdict) passes() bool { return v != lost && v != broken }
-
-// add prints the line of a cell. For one that has not passed it also prints why, and saves the logs.
-func (r *report) add(c cell, got result) {
+// add judges and prints the results of a series.
+func (r *report) add(results []result) (err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.results[c.name()] = got
-	v, why := c.judge(got)
-	fmt.Fprintf(r.stdout, "%-6s %-42s vipd: %v; keepalived: %v\n", v, c.name(), got.vipd, got.keepalived)
-	if got.vipd.said != "" {
-		fmt.Fprintf(r.stdout, "       %s\n", got.vipd.said)
-	}
-	if v.passes() {
-		return
-	}
-	path := filepath.Join(r.dir, strings.ReplaceAll(c.name(), "/", "_")+".log")
-	logs := got.logs
-	if got.err != nil {
-		logs += fmt.Sprintf("--- error\n%v\n", got.err)
-	}
-	r.err = errors.Join(r.err, os.WriteFile(path, []byte(logs), 0o644))
-	fmt.Fprintf(r.stdout, "       %s\n       answered: %s\n       logs: %s\n", why, got.vipd.timeline, path)
-}
-
-// finish saves the summary and prints the totals. It returns an error unless all cells that ran have passed.
-func (r *report) finish(chosen []cell) error {
-	counts := map[verdict]int{}
-	for _, c := range chosen {
-		if got, ran := r.results[c.name()]; ran {
-			v, _ := c.judge(got)
-			counts[v]++
+	r.results = append(r.results, results...)
+	for _, got := range results {
+		v, why := got.cell.judge(got)
+		line := versus.Result{Name: got.cell.name(), Verdict: string(v), Figures: fmt.Sprintf("vipd: %v; keepalived: %v", got.vipd, got.keepalived)}
+		if got.vipd.said != "" {
+			line.Notes = []string{got.vipd.said}
 		}
-	}
-	path := filepath.Join(r.dir, "summary.md")
-	summary := r.summary(chosen, conditions(), events()) + "\n" + r.summary(chosen, flushConditions(), plannedMoves())
-	err := errors.Join(r.err, os.WriteFile(path, []byte(summary), 0o644))
-	failed := counts[lost] + counts[broken]
-	fmt.Fprintf(r.stdout, "%d equal, %d slower, %d waiting for a disk, %d lost, %d broken; see %s\n",
-		counts[equal], counts[slower], counts[waits], counts[lost], counts[broken], path)
-	fmt.Fprintf(r.stdout, "%d passed, %d failed\n", len(r.results)-failed, failed)
-	if failed > 0 {
-		err = errors.Join(err, fmt.Errorf("%d of %d cells have failed", failed, len(r.results)))
+		if v == lost || v == broken {
+			path, saveErr := r.saveLogs(got)
+			err = errors.Join(err, saveErr)
+			line.Reasons = []string{why}
+			line.Notes = append(line.Notes, "answered: "+got.vipd.timeline, "logs: "+path)
+		}
+		r.Add(line)
 	}
 	return err
 }
 
-// summary returns a table for docs/benchmarks.md: for each condition and event, the longest outage of each system in
-// any cluster and on any hosts.
-func (r *report) summary(chosen []cell, rows []condition, columns []event) string {
-	var b strings.Builder
-	b.WriteString("| longest outage, ms (vipd / keepalived) |")
-	for _, e := range columns {
-		fmt.Fprintf(&b, " %s |", e)
+func (r *report) saveLogs(got result) (path string, err error) {
+	path = filepath.Join(r.dir, strings.ReplaceAll(got.cell.name(), "/", "_")+".log")
+	logs := got.logs
+	if got.err != nil {
+		logs += fmt.Sprintf("--- error\n%v\n", got.err)
 	}
-	b.WriteString("\n" + strings.Repeat("|---", 1+len(columns)) + "|\n")
-	for _, condition := range rows {
-		fmt.Fprintf(&b, "| %s |", condition.name)
-		for _, e := range columns {
-			fmt.Fprintf(&b, " %s |", r.worst(chosen, condition.name, e))
-		}
-		b.WriteString("\n")
-	}
-	return b.String()
+	return path, os.WriteFile(path, []byte(logs), 0o644)
 }
 
-func (r *report) worst(chosen []cell, condition string, e event) string {
+// finish saves the summary and prints the totals. It returns an error unless all cells that ran have passed.
+func (r *report) finish() error {
+	path := filepath.Join(r.dir, "summary.md")
+	summary := r.summary(conditions(), events()) + "\n" + r.summary(flushConditions(), plannedMoves())
+	fmt.Fprintln(r.Out, "summary:", path)
+	return errors.Join(os.WriteFile(path, []byte(summary), 0o644), r.Finish())
+}
+
+// summary returns a table for docs/benchmarks.md: for each condition and event, the longest outage of each system in
+// any cluster and on any hosts.
+func (r *report) summary(rows []condition, columns []event) string {
+	heads := []string{"longest outage, ms (vipd / keepalived)"}
+	for _, e := range columns {
+		heads = append(heads, string(e))
+	}
+	t := versus.NewMarkdown(heads...)
+	for _, condition := range rows {
+		row := []string{condition.name}
+		for _, e := range columns {
+			row = append(row, r.worst(condition.name, e))
+		}
+		t.Row(row...)
+	}
+	return t.String()
+}
+
+func (r *report) worst(condition string, e event) string {
 	var ours, theirs int64
 	var measured, waited bool
-	for _, c := range chosen {
-		got, ran := r.results[c.name()]
-		if !ran || got.err != nil || c.condition.name != condition || c.event != e {
+	for _, got := range r.results {
+		c := got.cell
+		if got.err != nil || c.condition.name != condition || c.event != e {
 			continue
 		}
 		measured = true

@@ -8,11 +8,10 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"regexp"
-	"time"
 
 	"github.com/vipd/vipd/test/debian"
 	"github.com/vipd/vipd/test/lab"
+	"github.com/vipd/vipd/test/versus"
 )
 
 //go:embed debian
@@ -22,24 +21,18 @@ func main() { lab.Main(command) }
 
 // options are the flags.
 type options struct {
+	versus.Table
 	deb, cache string
-	rows       string
-	detect     time.Duration
-	parallel   int
-	list       bool
 }
 
 // command is a [lab.Program].
 func command(ctx context.Context, args []string, stdout, stderr io.Writer) int {
-	var o options
+	o := options{Noun: "row", Form: "PROGRAM/CONDITION", Parallel: 4}
 	f := flag.NewFlagSet("workloads", flag.ContinueOnError)
 	f.SetOutput(stderr)
 	f.StringVar(&o.deb, "package", "", "the .deb to install")
 	f.StringVar(&o.cache, "cache", debian.DefaultCache(), "the directory in which the Debian of the hosts is kept")
-	f.StringVar(&o.rows, "rows", "", "run only the rows whose names, PROGRAM/CONDITION, match this `regexp`")
-	f.DurationVar(&o.detect, "detect", 0, "the detection time of both systems; 0 leaves each its default")
-	f.IntVar(&o.parallel, "parallel", 4, "how many programs run at the same time")
-	f.BoolVar(&o.list, "list", false, "print the names of the rows instead of running them")
+	o.Flags(f)
 	if f.Parse(args) != nil {
 		return 2 // f has said why
 	}
@@ -51,18 +44,11 @@ func command(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 }
 
 func (o options) run(ctx context.Context, stdout, stderr io.Writer) error {
-	names, err := regexp.Compile(o.rows)
-	if err != nil {
+	if err := o.Choose(rowNames()); err != nil {
 		return err
 	}
-	chosen := choose(programs(), names)
-	switch {
-	case len(chosen) == 0:
-		return fmt.Errorf("no row matches %q; -list prints their names", o.rows)
-	case o.parallel < 1:
-		return errors.New("-parallel must be at least 1")
-	case o.list:
-		list(chosen, stdout)
+	if o.Lists {
+		o.List(stdout)
 		return nil
 	}
 	deb, err := os.ReadFile(o.deb)
@@ -75,10 +61,12 @@ func (o options) run(ctx context.Context, stdout, stderr io.Writer) error {
 	}
 	t := &table{
 		root:    root,
-		vipd:    vipd{deb: string(deb), detect: o.detect},
-		control: keepalived{detect: o.detect},
-		report:  &report{stdout: stdout, stderr: stderr},
+		vipd:    vipd{deb: string(deb), detect: o.Detect},
+		control: keepalived{detect: o.Detect},
+		report:  versus.Report{Out: stdout},
+		stderr:  stderr,
 	}
-	err = t.run(ctx, chosen, o.parallel)
-	return errors.Join(err, t.report.finish())
+	fmt.Fprintln(stdout, "Each pair of figures is vipd / keepalived.")
+	err = versus.Run(ctx, t.jobs(ctx, o.Has), o.Parallel, 0)
+	return errors.Join(err, context.Cause(ctx), t.report.Finish())
 }

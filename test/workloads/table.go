@@ -5,52 +5,43 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"sync"
 
-	"golang.org/x/sync/errgroup"
+	"github.com/vipd/vipd/test/versus"
 )
 
 func rowName(p program, c condition) string { return p.name + "/" + c.name }
 
-// choose returns the programs that have a row with a matching name, with only those rows.
-func choose(all []program, names *regexp.Regexp) (chosen []program) {
-	for _, p := range all {
-		unwanted := func(c condition) bool { return !names.MatchString(rowName(p, c)) }
-		p.conditions = slices.DeleteFunc(slices.Clone(p.conditions), unwanted)
-		if len(p.conditions) > 0 {
-			chosen = append(chosen, p)
-		}
-	}
-	return chosen
-}
-
-func list(programs []program, w io.Writer) {
-	for _, p := range programs {
+func rowNames() (names []string) {
+	for _, p := range programs() {
 		for _, c := range p.conditions {
-			fmt.Fprintln(w, rowName(p, c))
+			names = append(names, rowName(p, c))
 		}
 	}
+	return names
 }
 
 // table runs rows.
 type table struct {
 	root          string // the file system of the hosts
 	vipd, control manager
-	report        *report
+	report        versus.Report
+	stderr        io.Writer // for the journals of the sites that have gone wrong
 
 	starving sync.Mutex // held by the one row that may take a core for itself
 }
 
-// run runs the rows of several programs at a time. Its error is about the labs, not about a row.
-func (t *table) run(ctx context.Context, programs []program, parallel int) error {
-	var all errgroup.Group
-	all.SetLimit(parallel)
-	for _, p := range programs {
-		all.Go(func() error { return t.runProgram(ctx, p) })
+// jobs returns one for each program that has a chosen row.
+func (t *table) jobs(ctx context.Context, isChosen func(row string) bool) (jobs []versus.Job) {
+	for _, p := range programs() {
+		unwanted := func(c condition) bool { return !isChosen(rowName(p, c)) }
+		p.conditions = slices.DeleteFunc(slices.Clone(p.conditions), unwanted)
+		if len(p.conditions) > 0 {
+			jobs = append(jobs, func() error { return t.runProgram(ctx, p) })
+		}
 	}
-	return errors.Join(all.Wait(), context.Cause(ctx))
+	return jobs
 }
 
 // runProgram runs the rows of a program one after the other, on the same two sites.
@@ -65,7 +56,8 @@ func (t *table) runProgram(ctx context.Context, p program) (err error) {
 		if ctx.Err() != nil {
 			break
 		}
-		t.report.add(r)
+		t.report.Add(r.result())
+		fmt.Fprint(t.stderr, r.journals)
 		// A site that has gone wrong would decide the next row too.
 		if r.vipd.isDisturbed() {
 			err = errors.Join(err, ours.close())
@@ -79,21 +71,23 @@ func (t *table) runProgram(ctx context.Context, p program) (err error) {
 
 func (t *table) runRow(ctx context.Context, c condition, ours, control *site) row {
 	r := row{name: rowName(ours.program, c), condition: c}
-	var both sync.WaitGroup
-	both.Go(func() { r.vipd.err = ours.prepare(ctx) })
-	both.Go(func() { r.control.err = control.prepare(ctx) })
-	both.Wait()
+	var ourErr, controlErr error
+	versus.Both(
+		func() { ourErr = ours.prepare(ctx) },
+		func() { controlErr = control.prepare(ctx) })
 	if c.starves {
 		t.starving.Lock()
 		defer t.starving.Unlock()
 	}
-	if r.vipd.err == nil {
-		both.Go(func() { r.vipd = ours.observe(ctx, c) })
+	observe := func(s *site, unprepared error) observation {
+		if unprepared != nil {
+			return observation{err: unprepared}
+		}
+		return s.observe(ctx, c)
 	}
-	if r.control.err == nil {
-		both.Go(func() { r.control = control.observe(ctx, c) })
-	}
-	both.Wait()
+	versus.Both(
+		func() { r.vipd = observe(ours, ourErr) },
+		func() { r.control = observe(control, controlErr) })
 	if r.vipd.isDisturbed() {
 		r.journals += ours.journals(ctx)
 	}

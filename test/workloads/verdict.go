@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/vipd/vipd/test/versus"
 )
 
 // row is a condition with what both sites have shown under it.
@@ -12,6 +14,31 @@ type row struct {
 	condition     condition
 	vipd, control observation
 	journals      string // of the sites that have gone wrong
+}
+
+// result judges the row.
+func (r row) result() versus.Result {
+	result := versus.Result{Name: r.name, Verdict: "ok", Figures: r.figures()}
+	if flaws := r.flaws(); len(flaws) > 0 {
+		result.Verdict = "VOID"
+		result.Reasons = flaws
+	} else if losses := r.losses(); len(losses) > 0 {
+		result.Verdict = "LOST"
+		result.Reasons = losses
+	}
+	return result
+}
+
+func (r row) figures() string {
+	a := r.vipd
+	b := r.control
+	text := fmt.Sprintf("%3d requests, failed %d/%d, slowest %.1f/%.1f s, log lines %d/%d, switchover %.1f/%.1f s",
+		r.condition.load.total(), a.failed, b.failed, a.slowest.Seconds(), b.slowest.Seconds(),
+		len(a.log), len(b.log), a.switchover.Seconds(), b.switchover.Seconds())
+	for _, code := range a.status.overload {
+		text += ", " + string(code)
+	}
+	return text
 }
 
 // losses returns the reasons for which vipd loses the row.
