@@ -77,7 +77,7 @@ func (r *recipe) awaitOwner(owner func() *Host, h *Host) {
 func (r *recipe) settleAt(owner func() *Host) *Host {
 	r.allOK()
 	testkit.Eventually(r.t, "a failover would work", func() bool {
-		s, err := statusOf(r.t.Context(), r.Hosts[0])
+		s, err := r.Hosts[0].Status(r.t.Context())
 		return err == nil && s.Failover != nil && s.Failover.State == "ready"
 	})
 	holder := awaitVIP(r.t, r.Hosts, r.Floating)

@@ -3,8 +3,6 @@
 package lab
 
 import (
-	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -95,27 +93,13 @@ func allVote(t *testing.T, l *Lab, args ...string) control.Status {
 	var status control.Status
 	var last error
 	err := WaitFor(long, func() (bool, error) {
-		status, last = statusOf(t.Context(), l.Hosts[0], args...)
+		status, last = l.Hosts[0].Status(t.Context(), args...)
 		return last == nil && status.Holder != nil && voters(status) == len(l.Hosts), nil
 	})
 	if err != nil {
 		t.Fatalf("waiting for the hosts to form a cluster: %v; the last status: %+v, %v", err, status, last)
 	}
 	return status
-}
-
-// statusOf returns the status of a host. args are further arguments of `vipd status`.
-func statusOf(ctx context.Context, h *Host, args ...string) (status control.Status, err error) {
-	ctx, cancel := context.WithTimeout(ctx, long)
-	defer cancel()
-	r, err := h.Vipd(ctx, append([]string{"status", "-o", "json"}, args...)...)
-	if err != nil {
-		return status, err
-	}
-	if err := json.Unmarshal([]byte(r.Stdout), &status); err != nil {
-		return status, fmt.Errorf("%s# vipd status: %w: %s%s", h, err, r.Stdout, r.Stderr)
-	}
-	return status, nil
 }
 
 func voters(s control.Status) (n int) {

@@ -79,7 +79,7 @@ func TestADownloadGoesOnAfterAShortLossOfQuorum(t *testing.T) {
 func heldTerm(t *testing.T, h *Host) (term uint64) {
 	t.Helper()
 	err := WaitFor(long, func() (bool, error) {
-		s, err := statusOf(t.Context(), h)
+		s, err := h.Status(t.Context())
 		term = s.Lease.Term
 		calls := notified(t, h)
 		return s.Lease.Held && s.Holder != nil && s.Holder.Term == term && s.Holder.Starting == 0 && calls[len(calls)-1].State == "MASTER", err

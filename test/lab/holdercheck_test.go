@@ -71,7 +71,7 @@ func TestAHolderCheckMovesTheAddressAwayFromADeadApache(t *testing.T) {
 	rename("www/index.html", "gone.html")
 	testkit.Eventually(t, "each host has failed", func() bool {
 		return !slices.ContainsFunc(s.Hosts, func(h *Host) bool {
-			status, err := statusOf(t.Context(), h)
+			status, err := h.Status(t.Context())
 			return err != nil || status.Node.Backoff == nil
 		})
 	})

@@ -51,7 +51,7 @@ func joinAll(t *testing.T, l *Lab, founded Result) {
 // wantOwn requires that a running host has its name and an IP, and serves its metrics there.
 func wantOwn(t *testing.T, h *Host, ip string) {
 	t.Helper()
-	s, err := statusOf(t.Context(), h)
+	s, err := h.Status(t.Context())
 	if err != nil || s.Node.Name != h.Name || s.Node.Address != ip+":7600" {
 		t.Fatalf("%s is %s at %s, want %s: %v", h, s.Node.Name, s.Node.Address, ip, err)
 	}

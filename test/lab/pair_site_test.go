@@ -105,7 +105,7 @@ func (s *pairSite) ready() (holder, standby *Host) {
 // follow returns an error unless all hosts with a daemon name the holder.
 func (s *pairSite) follow(holder *Host) error {
 	for h := range s.daemons {
-		if status, err := statusOf(s.t.Context(), h); err != nil || status.Holder == nil || status.Holder.Name != holder.Name {
+		if status, err := h.Status(s.t.Context()); err != nil || status.Holder == nil || status.Holder.Name != holder.Name {
 			return errors.Join(err, fmt.Errorf("%s names the holder %+v: %q", h, status.Holder, status.Warnings))
 		}
 	}
@@ -117,7 +117,7 @@ func (s *pairSite) await(h *Host, what string, wanted func(control.Status) bool)
 	s.t.Helper()
 	var last error
 	if err := WaitFor(long, func() (bool, error) {
-		status, last = statusOf(s.t.Context(), h)
+		status, last = h.Status(s.t.Context())
 		return last == nil && wanted(status), nil
 	}); err != nil {
 		s.t.Fatalf("waiting until %s %s: %v; its warnings: %q; its history: %+v", h, what, last, status.Warnings, status.History)

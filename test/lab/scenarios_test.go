@@ -202,7 +202,7 @@ func (c *testbed) awaitHealthy(t *testing.T) {
 		var s control.Status
 		var last error
 		err := WaitFor(long, func() (bool, error) {
-			s, last = statusOf(t.Context(), h)
+			s, last = h.Status(t.Context())
 			return last == nil && len(s.Groups) == 1 && len(s.AllWarnings()) == 0, nil
 		})
 		if err != nil {
@@ -215,7 +215,7 @@ func (c *testbed) awaitHealthy(t *testing.T) {
 func (c *testbed) bystanderState(t *testing.T) (state []string) {
 	t.Helper()
 	for _, h := range c.Hosts {
-		s, err := statusOf(t.Context(), h, "-g", c.bystander.name)
+		s, err := h.Status(t.Context(), "-g", c.bystander.name)
 		must(t, err)
 		state = append(state, fmt.Sprintf("%s: holds %t in term %d, paused %t, frozen %t, %v, hooks %q",
 			h, s.Lease.Held, s.Lease.Term, s.Node.Paused, s.Cluster.Frozen != nil, s.VIP.Addresses, c.bystander.hookCalls(t, h)))

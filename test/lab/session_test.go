@@ -128,7 +128,7 @@ func (s *session) hasAnswered(h *Host) error {
 // membersReady returns an error for each member that could not vote or take over now, unless the
 // test has caused that.
 func (s *session) membersReady(ctx context.Context, leader *Host) error {
-	status, err := statusOf(ctx, leader)
+	status, err := leader.Status(ctx)
 	if err != nil {
 		return err
 	}

@@ -83,7 +83,7 @@ func (s *upgradeSite) holderLast(holder *Host) (order []*Host) {
 // wantVersion fails the test unless the daemon of the host is of that edition.
 func (s *upgradeSite) wantVersion(h *Host, e edition) {
 	s.t.Helper()
-	status, err := statusOf(s.t.Context(), h)
+	status, err := h.Status(s.t.Context())
 	if err != nil || status.Node.Version != e.version {
 		s.t.Fatalf("%s runs version %q, want %s: %v", h, status.Node.Version, e.version, err)
 	}

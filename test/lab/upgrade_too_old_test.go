@@ -97,7 +97,7 @@ func TestTooOldHostIsRefusedInAJoin(t *testing.T) {
 	}
 	staysAlone := func(s *upgradeSite) {
 		s.t.Helper()
-		if status, err := statusOf(s.t.Context(), s.vm1); err != nil || len(status.Cluster.Members) != 1 {
+		if status, err := s.vm1.Status(s.t.Context()); err != nil || len(status.Cluster.Members) != 1 {
 			s.t.Errorf("after the refusal, the members are %+v: %v", status.Cluster.Members, err)
 		}
 	}
@@ -173,7 +173,7 @@ func TestTooOldClusterIsUpgradedWithAllHostsStopped(t *testing.T) {
 			t.Parallel()
 			s := newUpgradeSite(t, l, old)
 			holder, _ := s.ready()
-			before, err := statusOf(t.Context(), holder)
+			before, err := holder.Status(t.Context())
 			s.must(err)
 			for _, h := range s.holderLast(holder) {
 				s.must(s.daemons[h].Stop())

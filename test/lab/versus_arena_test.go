@@ -116,7 +116,7 @@ func (a *arena) startVipd() {
 	var s control.Status
 	err = WaitFor(long, func() (_ bool, err error) {
 		time.Sleep(a.detect())
-		s, err = statusOf(a.t.Context(), a.holder)
+		s, err = a.holder.Status(a.t.Context())
 		return FailoverIsReady(s) && len(s.Warnings) == 0, err
 	})
 	if err != nil {
@@ -248,9 +248,9 @@ func (a *arena) suffer(m mishap) (o outcome) {
 
 // history returns vipd's status, from a host that is on.
 func (a *arena) history() control.Status {
-	s, err := statusOf(a.t.Context(), a.standby)
+	s, err := a.standby.Status(a.t.Context())
 	if err != nil {
-		s, err = statusOf(a.t.Context(), a.holder)
+		s, err = a.holder.Status(a.t.Context())
 	}
 	a.must(err)
 	if s.Availability == nil {
