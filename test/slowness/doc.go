@@ -9,6 +9,8 @@
 // the same detection time. The condition begins on some hosts, the event happens, and later the condition ends. Only
 // what a client sees counts: whether a host answers for the VIP, and whether two do.
 //
+// The detection time is vipd's default, or what a condition is known to need, unless -detect sets it.
+//
 // The planned moves run last, and those with the same cluster and condition share their labs.
 //
 // The command prints a line for each cell, and exits with 1 if vipd loses one. The daemons' logs of such a cell are saved
