@@ -111,17 +111,7 @@ func (s *site) up(ctx context.Context) error {
 
 // eventually calls f until f succeeds, or until the limit has passed.
 func eventually(ctx context.Context, limit time.Duration, f func() error) error {
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	for {
-		err := f()
-		if err == nil {
-			return nil
-		}
-		if lab.Pause(ctx, 100*time.Millisecond); ctx.Err() != nil {
-			return fmt.Errorf("after %v: %w", limit, err)
-		}
-	}
+	return lab.Eventually(ctx, limit, 100*time.Millisecond, f)
 }
 
 // run types a line on a host, and returns what the line has printed. The line must succeed.

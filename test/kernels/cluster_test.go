@@ -5,6 +5,7 @@ package kernels
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -112,12 +113,9 @@ func (c *cluster) must(err error) {
 
 func (c *cluster) eventually(what string, try func() error) {
 	c.t.Helper()
-	for end := time.Now().Add(limit); ; lab.Pause(c.t.Context(), 500*time.Millisecond) {
-		if err := try(); err == nil {
-			return
-		} else if time.Now().After(end) {
-			c.t.Fatalf("%s: not within %v: %v", what, limit, err)
-		}
+	ctx := context.Background() // that of the test has ended during a cleanup
+	if err := lab.Eventually(ctx, limit, 500*time.Millisecond, try); err != nil {
+		c.t.Fatalf("%s: %v", what, err)
 	}
 }
 

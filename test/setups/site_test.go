@@ -93,12 +93,8 @@ func (s *site) start(h *lab.Host, name string, args ...string) *lab.Daemon {
 // eventually repeats try until it succeeds. It pauses, since questions take the CPU from the guests.
 func (s *site) eventually(what string, try func() error) {
 	s.t.Helper()
-	end := time.Now().Add(limit)
-	for err := try(); err != nil; err = try() {
-		if time.Now().After(end) {
-			s.t.Fatalf("not within %s: %s: %v", limit, what, err)
-		}
-		time.Sleep(2 * time.Second)
+	if err := lab.Eventually(context.Background(), limit, 2*time.Second, try); err != nil {
+		s.t.Fatalf("%s: %v", what, err)
 	}
 }
 
