@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/test/lab"
+	"github.com/vipd/vipd/test/versus"
 )
 
 const (
@@ -69,7 +70,7 @@ func underLoad(ctx context.Context, arenas []*arena, level int, length time.Dura
 	defer cancel()
 	var settling sync.WaitGroup
 	for _, a := range arenas {
-		settling.Go(func() { _, _ = a.probers[0].Settled(calm, 2*detect, nil) }) // one that never settles is measured too
+		settling.Go(func() { _, _ = a.Prober.Settled(calm, 2*detect, nil) }) // one that never settles is measured too
 	}
 	settling.Wait()
 	began := time.Now()
@@ -82,7 +83,7 @@ func underLoad(ctx context.Context, arenas []*arena, level int, length time.Dura
 	err = stop()
 	lab.Pause(ctx, aftermath)
 	for _, a := range arenas {
-		p := a.probers[0]
+		p := a.Prober
 		seen := disturbances(p.Timeline(p.At(began)).Between(0, p.At(ended)))
 		seen[loadedFor] = ended.Sub(began).Seconds()
 		r.observed(seen, a.system.name, loadName(level))
@@ -93,11 +94,10 @@ func underLoad(ctx context.Context, arenas []*arena, level int, length time.Dura
 // disturbances counts a false failover whenever a host begins to answer, unless it was among the
 // last that did.
 func disturbances(t lab.Timeline) observation {
-	seen := observation{falseFailovers: 0, unanswered: 0, anyOverlap: ms(t.Overlap())}
+	seen := observation{falseFailovers: 0, unanswered: ms(t.Unanswered()), anyOverlap: ms(t.Overlap())}
 	var last lab.Answers
 	for _, s := range t.Spans() {
 		if s.Answered == 0 {
-			seen[unanswered] += ms(s.Length())
 			continue
 		}
 		if last != 0 && s.Answered&^last != 0 {
@@ -109,17 +109,17 @@ func disturbances(t lab.Timeline) observation {
 }
 
 func detectionTables(r *results) string {
-	crashes := newTable("holder crashes", "detection time, ms", "n", "median", "max", "split brains")
+	crashes := versus.NewMarkdown("holder crashes", "detection time, ms", "n", "median", "max", "split brains")
 	for _, s := range shortSystems() {
 		outages := r.of(s.name, crashed, outage)
-		crashes.row(s.name, whole(ms(s.detection())), count(outages), whole(outages.median()), whole(outages.max()),
+		crashes.Row(s.name, whole(ms(s.detection())), count(outages), whole(outages.median()), whole(outages.max()),
 			whole(float64(r.of(s.name, crashed, overlap).positive())))
 	}
 	heads := []string{"under load (false failovers / ms without an answer / ms with two)"}
 	for _, level := range loadLevels() {
 		heads = append(heads, loadName(level))
 	}
-	load := newTable(append(heads, "seconds of each")...)
+	load := versus.NewMarkdown(append(heads, "seconds of each")...)
 	for _, s := range loadedSystems() {
 		title := s.name
 		if s.name == plain { // the other rows name their detection time, too
@@ -132,7 +132,7 @@ func detectionTables(r *results) string {
 			cells = append(cells, whole(of(falseFailovers))+" / "+whole(of(unanswered))+" / "+whole(of(anyOverlap)))
 			seconds = min(seconds, of(loadedFor))
 		}
-		load.row(append(cells, whole(seconds))...)
+		load.Row(append(cells, whole(seconds))...)
 	}
 	return crashes.String() + "\n" + load.String()
 }

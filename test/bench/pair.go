@@ -9,6 +9,7 @@ import (
 
 	"github.com/vipd/vipd/election/pair"
 	"github.com/vipd/vipd/test/lab"
+	"github.com/vipd/vipd/test/versus"
 )
 
 const (
@@ -115,7 +116,7 @@ func pairFaults() []fault {
 	onHost := func(do func(*lab.Host) error) action {
 		return func(_ context.Context, _ *arena, h *lab.Host) error { return do(h) }
 	}
-	kill := func(_ context.Context, a *arena, h *lab.Host) error { a.daemons[h].Kill(); return nil }
+	kill := func(_ context.Context, a *arena, h *lab.Host) error { a.Daemons[h].Kill(); return nil }
 	all := []fault{
 		crash(),
 		{name: standbyCrashed, cause: onStandby(crash().cause), repair: onStandby(crash().repair)},
@@ -144,7 +145,7 @@ func unlessFenced(repair action) action {
 // endure causes a fault at a random phase, and returns what the prober sees in [faultTime].
 func endure(ctx context.Context, a *arena, holder *lab.Host, cause action) (observation, error) {
 	lab.Pause(ctx, rand.N(a.system.phase))
-	p := a.probers[0]
+	p := a.Prober
 	from := p.Now()
 	if err := cause(ctx, a, holder); err != nil {
 		return nil, err
@@ -161,7 +162,7 @@ func endure(ctx context.Context, a *arena, holder *lab.Host, cause action) (obse
 // endureAndHeal is endure, and then measures the end of a split.
 func endureAndHeal(ctx context.Context, a *arena, holder *lab.Host, cause action) (observation, error) {
 	seen, err := endure(ctx, a, holder, cause)
-	p := a.probers[0]
+	p := a.Prober
 	from := p.Now()
 	if err := errors.Join(err, holder.Heal()); err != nil {
 		return nil, err
@@ -172,9 +173,9 @@ func endureAndHeal(ctx context.Context, a *arena, holder *lab.Host, cause action
 }
 
 func pairTables(r *results) string {
-	moves := newTable("event", "system", "n", "median", "max")
+	moves := versus.NewMarkdown("event", "system", "n", "median", "max")
 	row := func(title, name string, s samples) {
-		moves.row(title, name, count(s), whole(s.median()), whole(s.max()))
+		moves.Row(title, name, count(s), whole(s.median()), whole(s.max()))
 	}
 	for _, name := range []string{pairName(pair.Available), keepPairTuned, keepPairDefault} {
 		row(crashed, name, r.of(name, crashed, outage))
@@ -190,13 +191,13 @@ func pairTables(r *results) string {
 	for _, s := range pairSystems() {
 		heads = append(heads, s.name)
 	}
-	faults := newTable(heads...)
+	faults := versus.NewMarkdown(heads...)
 	for _, f := range pairFaults() {
 		cells := []string{f.name}
 		for _, s := range pairSystems() {
 			cells = append(cells, outageAndOverlap(r, s.name, f.name))
 		}
-		faults.row(cells...)
+		faults.Row(cells...)
 	}
 	return moves.String() + "\n" + faults.String()
 }

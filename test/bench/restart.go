@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/test/lab"
+	"github.com/vipd/vipd/test/versus"
 )
 
 const (
@@ -50,7 +51,7 @@ func measureRestarts(ctx context.Context, b *bench, r *record) error {
 		if err = restartRepeatedly(ctx, a, b.runs(c.runs), upgrade, r); err != nil {
 			err = fmt.Errorf("%s: %w", c.system.name, err)
 		}
-		err = errors.Join(err, os.WriteFile(filepath.Join(b.out, "restart "+c.system.name+".log"), a.logs(), 0o644), a.Close())
+		err = errors.Join(err, os.WriteFile(filepath.Join(b.out, "restart "+c.system.name+".log"), []byte(a.logs()), 0o644), a.Close())
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -135,7 +136,7 @@ func restartOnce(ctx context.Context, a *arena, holder *lab.Host) (observation, 
 		t := p.Timeline(p.At(began))
 		t = t.Between(0, p.Now()-2*t.Interval)
 		seen[outage], seen[anyOverlap] = max(seen[outage], ms(t.Longest())), max(seen[anyOverlap], ms(t.Overlap()))
-		if err != nil || takenOver(a, t, holder) {
+		if err != nil || takenOver(t, holder) {
 			seen[moved] = 1
 		}
 	}
@@ -143,14 +144,14 @@ func restartOnce(ctx context.Context, a *arena, holder *lab.Host) (observation, 
 }
 
 func restartTable(r *results) string {
-	t := newTable("system", "n", "without a lost probe", "longest pause, ms", "broken connections", "moves")
+	t := versus.NewMarkdown("system", "n", "without a lost probe", "longest pause, ms", "broken connections", "moves")
 	for _, c := range restartCells() {
 		of := func(metric string) samples { return r.of(c.system.name, restarted, metric) }
 		pauses, connections := of(outage), whole(of(broken).sum())
 		if c.system.service == noService {
 			connections = "–"
 		}
-		t.row(c.system.name, count(pauses), fmt.Sprint(len(pauses)-pauses.positive()), whole(pauses.max()), connections, whole(of(moved).sum()))
+		t.Row(c.system.name, count(pauses), fmt.Sprint(len(pauses)-pauses.positive()), whole(pauses.max()), connections, whole(of(moved).sum()))
 	}
 	return t.String()
 }
