@@ -111,8 +111,9 @@ func (s *site) cutOver(ctx context.Context) error {
 		}
 	}
 	review, err := run(ctx, witness, fmt.Sprintf("vipd import vm1.conf vm2.conf --witness %s --to new 2>&1 | grep '^!'", witness.Host.Address))
-	if err != nil || strings.Count(review, "\n") != 1 || !strings.Contains(review, "sendmail") {
-		return errors.Join(err, fmt.Errorf("only the mail server should need a review:\n%s", review))
+	namesBoth := strings.Contains(review, "sendmail") && strings.Contains(review, "chk_appsvc")
+	if err != nil || strings.Count(review, "\n") != 2 || !namesBoth {
+		return errors.Join(err, fmt.Errorf("only the mail server and the check should need a review:\n%s", review))
 	}
 	for i, name := range []string{"vm1", "vm2", "witness"} {
 		if err := copyFile(ctx, witness, "new/"+name+"/vipd.yaml", s.hosts[i], "/etc/vipd/vipd.yaml"); err != nil {
