@@ -11,7 +11,7 @@ import (
 
 // This file limits what clients can cost before they have authenticated. A TLS handshake takes CPU time that the
 // heartbeats need, so a flood of connections could otherwise cause a failover. At this point only the source address is
-// known. It selects a limit, and grants no access.
+// known. It selects a limit, and grants no access. A connection stops counting once it has proved to be a member's.
 
 // Limits for unauthenticated clients. Connections from a member's IP address
 // have their own limits, so a flood from other addresses cannot lock members
@@ -21,7 +21,7 @@ const (
 	unauthenticatedRate          = 50  // connections per second, all non-members together
 	hostRate                     = 25  // connections per second, each non-member
 	maxMemberHandshakes          = 128 // concurrent handshakes, each member; the calls of all its groups may wait for their turn
-	memberRate                   = 200 // connections per second, each member; members retry aggressively
+	memberRate                   = 200 // connections per second, each member's address, without those that it has authenticated
 )
 
 // admission limits the rate and concurrency of incoming handshakes. The rates
@@ -95,4 +95,20 @@ func (a *admission) allowRate(from netip.Prefix, unauthenticated bool) bool {
 	}
 	a.bySource[from]++
 	return true
+}
+
+// forgive takes a connection out of the rates, since it has authenticated as a member's. Each call between hosts opens
+// one, so a few commands on a host with many groups would otherwise use up its rate and cut it off.
+func (a *admission) forgive(caller net.Addr) {
+	from := connlimit.Origin(caller)
+	isOutsider := a.limiter(caller) == a.unauthenticated
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.bySource[from] == 0 { // it was counted in an earlier window
+		return
+	}
+	a.bySource[from]--
+	if isOutsider {
+		a.counted--
+	}
 }

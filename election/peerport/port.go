@@ -154,6 +154,7 @@ func (p *Port) serveConn(caller *unauthenticated, conn *trackedConn) {
 	// The client has a certificate, so the limits for unauthenticated clients end, and its handshake slot is freed.
 	if trust.IsRaft(peer.Protocol) || peer.Protocol == trust.Members {
 		caller.liftLimits()
+		p.admission.forgive(conn.RemoteAddr())
 		conn.release()
 	}
 	known := &authenticatedConn{Conn: secure, peer: peer}
