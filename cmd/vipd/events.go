@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/display"
@@ -58,19 +59,23 @@ With -o json, each line is a JSON object.`,
 // eventsOf returns the new events of all parts, oldest first. last holds, for
 // each part, the number of the last event already returned, and is updated.
 func eventsOf(ctx context.Context, parts []grouped, last []uint64) ([]events.Event, error) {
-	var all []events.Event
+	byPart := make([][]events.Event, len(parts))
+	var asking errgroup.Group
+	asking.SetLimit(concurrentParts)
 	for i, p := range parts {
-		found, err := control.GetEvents.Call(ctx, p.Client, last[i])
-		if err != nil {
-			return all, err
-		}
-		if len(found) > 0 {
-			last[i] = found[len(found)-1].Number
-		}
-		all = append(all, found...)
+		asking.Go(func() error {
+			found, err := control.GetEvents.Call(ctx, p.Client, last[i])
+			if err == nil && len(found) > 0 {
+				last[i] = found[len(found)-1].Number
+				byPart[i] = found
+			}
+			return err
+		})
 	}
+	err := asking.Wait()
+	all := slices.Concat(byPart...)
 	slices.SortStableFunc(all, func(a, b events.Event) int { return a.Time.Compare(b.Time) })
-	return all, nil
+	return all, err
 }
 
 func (o *options) showEvents(c *cobra.Command, found []events.Event) error {

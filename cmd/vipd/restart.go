@@ -45,6 +45,8 @@ systemctl restart vipd hands over instead, and stops the service.`,
 			_, err := control.GetRestart.Call(ctx, daemon)
 			return err
 		}
+		ctx, end := control.BeginProgress(ctx, "the daemon to restart")
+		defer end()
 		if err := daemon.RefuseOutdated(ctx, programVersion()); err != nil {
 			return err
 		}
