@@ -44,10 +44,11 @@ func (s *site) formPair(ctx context.Context) error {
 	)
 }
 
-// cutPower is [site.crash] for a host that could go on holding alone: its programs stop too.
+// cutPower is [site.crash] for a host that could go on holding alone: its programs stop too. They stop first, or
+// the daemon would renew its lease behind the cut cable, and its gate could still be open when the cable returns.
 func (s *site) cutPower(ctx context.Context) error {
 	halt := func(holder *lab.System) error {
-		return errors.Join(holder.Host.Crash(), holder.Host.SignalAll(unix.SIGSTOP))
+		return errors.Join(holder.Host.SignalAll(unix.SIGSTOP), holder.Host.Crash())
 	}
 	if err := s.loses(ctx, halt, s.powerOn); err != nil {
 		return err
