@@ -232,8 +232,9 @@ var variable = regexp.MustCompile(
 var (
 	wrapped  = regexp.MustCompile(`(.{85,})\n +`)
 	repeated = regexp.MustCompile(`·[ ·]*`)
-	// explain gives the precision of the clocks only if it is poor, and the units' start time only if it is long.
-	ifSlow = regexp.MustCompile(`(?m)^ *(The order of events on different hosts|The units took).*\n`)
+	// explain gives the precision of the clocks only if it is poor, and the units' start time only if it is long. Any
+	// command says what it waits for only if that lasts.
+	ifSlow = regexp.MustCompile(`(?m)^ *(The order of events on different hosts|The units took|waiting for ).*\n`)
 )
 
 // general returns the lines of an output in order of the alphabet, without what differs each time: two hosts

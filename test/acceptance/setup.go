@@ -89,7 +89,7 @@ func (s *site) refusals(ctx context.Context) error {
 
 var (
 	joinLine     = regexp.MustCompile(`vipd join .*`)
-	firewallLine = regexp.MustCompile("`((firewall-cmd|ufw) .*)`")
+	firewallLine = regexp.MustCompile("run `((firewall-cmd|ufw) .*)` on each host")
 )
 
 // bootstrap runs vipd init behind a closed firewall, and returns the two commands that it prints.
