@@ -52,12 +52,20 @@ func (g *groups) start(state string, checks ...Check) (m *Monitor, stop func()) 
 func (g *groups) runsIn(d time.Duration) int {
 	g.t.Helper()
 	g.after(0)
-	before := len(g.starts["web"])
+	before, _ := g.runs()
 	g.after(d)
-	if g.most > 1 {
-		g.t.Errorf("%d runs at once", g.most)
+	begun, atOnce := g.runs()
+	if atOnce > 1 {
+		g.t.Errorf("%d runs at once", atOnce)
 	}
-	return len(g.starts["web"]) - before
+	return begun - before
+}
+
+// runs returns how many runs have begun, and the most that have overlapped.
+func (g *groups) runs() (begun, atOnce int) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return len(g.starts["web"]), g.most
 }
 
 func TestEqualChecksRunOnceAndEachJudgesForItself(t *testing.T) {
@@ -150,8 +158,8 @@ func TestANegatedScriptSharesItsRuns(t *testing.T) {
 		g.after(0)
 		reader, _ := g.start("BACKUP", negated)
 		g.after(0)
-		if len(g.starts["web"]) != 1 || !plain.Verdict().Healthy || reader.Verdict().Healthy {
-			t.Errorf("runs at %v: %+v, and negated %+v", g.starts["web"], plain.Verdict(), reader.Verdict())
+		if begun, _ := g.runs(); begun != 1 || !plain.Verdict().Healthy || reader.Verdict().Healthy {
+			t.Errorf("%d runs: %+v, and negated %+v", begun, plain.Verdict(), reader.Verdict())
 		}
 	})
 	if err := opposite(exec.CommandContext(t.Context(), "false").Run()); err != nil {
