@@ -52,7 +52,7 @@ var (
 	exSlowStart = exempt(exemption{
 		name:   "server that opens its port late",
 		reason: "A retry would end a start that may still finish.",
-		limit:  "The back-off keeps growing",
+		limit:  "the back-off keeps growing",
 	})
 	exFenceProceeds = exempt(exemption{
 		name:   "fence_failure: proceed",
@@ -129,7 +129,7 @@ var (
 	exLostReport = exempt(exemption{
 		name:   "service that was never recorded",
 		reason: "Only the holder knows when it served. If its daemon dies before a leader has recorded that, the history errs towards downtime.",
-		limit:  "dies before its service is recorded",
+		limit:  "dies before the start of its service is recorded",
 	})
 	exSplitPair = exempt(exemption{
 		name:   "split of a pair in the mode available",
@@ -144,12 +144,12 @@ var (
 	exSlowClock = exempt(exemption{
 		name:   "takeover by a slow clock",
 		reason: "Until the hosts of a pair meet, only the time of day tells one of them about the other's terms.",
-		limit:  "`VIPD_TERM` can fall until the hosts reconnect",
+		limit:  "the later holder can get a lower `VIPD_TERM`",
 	})
 	exTakeoverUndoes = exempt(exemption{
 		name:   "takeover in a pair",
 		reason: "A host that takes over lacks what its peer has recorded alone.",
-		limit:  "the commands that only it had are lost",
+		limit:  "the commands that were run on it during the split",
 	})
 	exOnlyVoter = exempt(exemption{
 		name:   "only voter",
