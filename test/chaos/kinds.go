@@ -82,7 +82,7 @@ func kinds() []kind {
 		{name: "disk hangs", group: disk, begin: diskHangs},
 		{name: "no files", group: limit, begin: noFiles},
 		{name: "no memory", group: limit, begin: noMemory},
-		{name: memoryPressure, group: limit, begin: throttled},
+		{name: memoryPressure, group: limit, begin: evicted},
 		{name: "no processor", group: machine, wide: true, begin: starved},
 		{name: "garbage", group: input, begin: garbage},
 		{name: "local garbage", group: input, begin: localGarbage},
@@ -299,10 +299,10 @@ func noMemory(r *rig, b blow) (func() error, string, error) {
 	return repair, "", err
 }
 
-func throttled(r *rig, b blow) (func() error, string, error) {
-	mebibytes := 1 + b.random.IntN(4)
-	repair, err := r.Daemons[b.host].ThrottleMemory(mebibytes)
-	return repair, fmt.Sprintf("%d MiB for its code", mebibytes), err
+func evicted(r *rig, b blow) (func() error, string, error) {
+	interval := time.Duration(1+b.random.IntN(4)) * 5 * time.Millisecond
+	repair, err := r.Daemons[b.host].EvictCode(interval)
+	return repair, fmt.Sprintf("its code leaves the memory every %v", interval), err
 }
 
 func starved(r *rig, b blow) (func() error, string, error) {

@@ -83,7 +83,7 @@ func (r *rig) start(h *lab.Host, vipd string) (d *lab.Daemon, err error) {
 		return nil, err
 	}
 	cfg := lab.VipdConfig{Detect: r.detect, RestartDelay: restartDelay}
-	if cfg.Binary, err = h.WriteFile("program", string(program), 0o755); err != nil { // its own, for [lab.Daemon.ThrottleMemory]
+	if cfg.Binary, err = h.WriteFile("program", string(program), 0o755); err != nil { // its own, for [lab.Daemon.EvictCode]
 		return nil, err
 	}
 	cfg.More = fmt.Sprintf("grace: %s\nrelay: true\nprobe: {listen: %q}", r.grace, netip.AddrPortFrom(h.Address, lab.ProbePort))
@@ -112,7 +112,7 @@ func (r *rig) kinds() []kind {
 // possible returns the kinds of faults that this machine can have, and prints which are left out.
 func (r *rig) possible(progress io.Writer) ([]kind, error) {
 	all := r.kinds()
-	repair, err := r.Daemons[r.Hosts[0]].ThrottleMemory(1024)
+	repair, err := r.Daemons[r.Hosts[0]].EvictCode(time.Hour)
 	if err == nil {
 		return all, repair()
 	}

@@ -20,6 +20,9 @@ const (
 	UnitWeight    = 1000 // of deploy/vipd.service
 )
 
+// unified is where control groups of version 2 are, and below which version 1 has a directory for each controller.
+const unified = "/sys/fs/cgroup"
+
 // quotaPeriod is the kernel's default period of a CPU quota, in microseconds.
 const quotaPeriod = 100_000
 

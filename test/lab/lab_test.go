@@ -6,6 +6,7 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -104,8 +105,12 @@ func TestMain(m *testing.M) {
 	if err := bequeath("/dev/fuse"); err != nil {
 		panic(err)
 	}
+	group, err := l.NewCgroup("writer")
+	if err != nil {
+		panic(err)
+	}
 	writer := sleeper
-	writer.Start = []string{"/bin/sh", "-c", "trap '' TERM INT HUP; echo x >data/file; sleep 1000"}
+	writer.Start = append(group.Launcher(), "/bin/sh", "-c", "trap '' TERM INT HUP; echo x >data/file; sleep 1000")
 	d, err := l.Hosts[0].StartService(writer)
 	if err != nil {
 		panic(err)
@@ -115,9 +120,6 @@ func TestMain(m *testing.M) {
 		return strings.HasPrefix(string(call), fmt.Sprintf("%d ", unix.SYS_WRITE)), err
 	}
 	if err := WaitFor(long, writes); err != nil {
-		panic(err)
-	}
-	if _, err := d.ThrottleMemory(1); err != nil {
 		panic(err)
 	}
 	os.Stdout.WriteString(l.prefix + " " + strconv.Itoa(d.PID()) + " " + strconv.Itoa(l.reaper.cmd.Process.Pid) + "\n")
@@ -173,11 +175,22 @@ func doomed(t *testing.T) (cmd *exec.Cmd, prefix string, service, reaper int) {
 	return cmd, fields[0], service, reaper
 }
 
+// controlGroups lists the control groups that a lab has made.
+func controlGroups(prefix string) (found []string) {
+	_ = filepath.WalkDir(unified, func(path string, _ fs.DirEntry, _ error) error { // other groups come and go
+		if strings.HasPrefix(filepath.Base(path), prefix) {
+			found = append(found, path)
+		}
+		return nil
+	})
+	return found
+}
+
 func TestDeathOfTheProcessLeavesNothing(t *testing.T) {
 	for _, sig := range []unix.Signal{unix.SIGKILL, unix.SIGINT, unix.SIGTERM} {
 		t.Run(unix.SignalName(sig), func(t *testing.T) {
 			cmd, prefix, service, _ := doomed(t)
-			if len(memoryGroups(t, prefix)) == 0 {
+			if len(controlGroups(prefix)) == 0 {
 				t.Error("the test would not see a control group")
 			}
 			if err := cmd.Process.Signal(sig); err != nil {
@@ -188,7 +201,7 @@ func TestDeathOfTheProcessLeavesNothing(t *testing.T) {
 			if err != nil {
 				t.Errorf("left: %v, service alive: %v", traces(prefix), alive(service))
 			}
-			if left := memoryGroups(t, prefix); len(left) > 0 {
+			if left := controlGroups(prefix); len(left) > 0 {
 				t.Errorf("left: %v", left)
 			}
 		})

@@ -47,7 +47,7 @@ for path in ` + netnsDir + `/"$1"-*; do
   ip netns del "$ns"
 done
 left=
-for group in $(find "$2/$1"/*/memory ` + unified + ` -type d -name "$1-*" 2>/dev/null); do
+for group in $(find ` + unified + ` -type d -name "$1-*" 2>/dev/null); do
   for try in $(seq 100); do
     find "$group" -depth -type d -exec rmdir {} + 2>/dev/null
     [ -d "$group" ] || continue 2
