@@ -108,9 +108,13 @@ func (w TLS) rejectingConfig() *tls.Config {
 }
 
 // config returns the base configuration. Session tickets are disabled so that
-// certificates are verified on every connection.
+// certificates are verified on every connection. With Go's default curves, each client
+// would also generate a P-384 key that no member uses.
 func (w TLS) config() *tls.Config {
-	return &tls.Config{MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true, Time: func() time.Time { return w.Now().UTC() }}
+	return &tls.Config{
+		MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true, Time: func() time.Time { return w.Now().UTC() },
+		CurvePreferences: []tls.CurveID{tls.X25519MLKEM768, tls.X25519},
+	}
 }
 
 // soleProtocol returns the sole element of protocols, or "" if there is not exactly
