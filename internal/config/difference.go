@@ -126,9 +126,11 @@ func (c *Config) ofGroup(all []setting) []setting {
 	own := []setting{{key: path, text: "a group"}}
 	keys := keysOfGroup()
 	for _, s := range all {
+		section, _, _ := strings.Cut(s.key, ".")
+		section, _, _ = strings.Cut(section, "[")
 		if s.key == "node.priority" {
 			own = append(own, setting{key: path + ".priority", text: s.text, restart: s.restart})
-		} else if slices.Contains(keys, strings.FieldsFunc(s.key, func(r rune) bool { return r == '.' || r == '[' })[0]) {
+		} else if slices.Contains(keys, section) {
 			s.key = path + "." + s.key
 			own = append(own, s)
 		}

@@ -104,8 +104,12 @@ func (h *Reloader) obeyLocked(ctx context.Context, order rollout.Order) rollout.
 	case order.Plan != "" && order.Plan != answer.Plan:
 		err = hint.New(next.File+" was changed after it was validated", "run the command again")
 	default:
+		reload := h.ReloadWith
+		if order.Plan != "" && len(changes) == 0 { // the dry run has just validated the file, and nothing is applied
+			reload = h.reloadValid
+		}
 		var reloaded control.Reloaded
-		reloaded, err = h.ReloadWith(ctx, next, changes, false)
+		reloaded, err = reload(ctx, next, changes, false)
 		warnings = reloaded.Warnings
 	}
 	redact := redactBoth(now, next)

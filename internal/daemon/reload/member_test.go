@@ -1,6 +1,7 @@
 package reload
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -56,6 +57,25 @@ func TestAnswerToAMemberFitsIntoACall(t *testing.T) {
 			t.Errorf("%d changes and %d more in %d bytes", len(answer.Changes), answer.Omitted, len(text))
 		}
 	})
+}
+
+func TestAFileIsValidatedAgainAfterItsDryRunOnlyIfItHasChanges(t *testing.T) {
+	for file, want := range map[string]int{"top 1": 1, "top 1 | checks: [{name: a, script: /bin/a}]": 2} {
+		withRig(t, "top 1", func(r *rig) {
+			validations := 0
+			r.Fit = func(context.Context, *config.Config) error {
+				validations++
+				return nil
+			}
+			r.write(file)
+			planned, _ := r.rehearsed()
+			applied, err := r.ObeyMember(r.Context(), "peer", rollout.Order{Plan: planned.Plan})
+			r.must(err)
+			if validations != want || len(applied.Refusals) > 0 {
+				t.Errorf("%s: %d validations, want %d; refusals: %q", file, validations, want, applied.Refusals)
+			}
+		})
+	}
 }
 
 func TestDryRunTriesNewChecksExceptScripts(t *testing.T) {

@@ -38,14 +38,15 @@ func (h *Reloader) outlooks(ctx context.Context, file *config.Config) (all []rol
 			}
 		}
 	}
+	var moving []string
+	for _, g := range groups {
+		moving = append(moving, config.LeavingVIPs(g.Current.Load(), file)...)
+	}
 	for _, g := range groups {
 		next := file.In(g.Name)
 		o := g.outlook(next, results[g.Name], h.doubtAbout(ctx, g, next))
 		o.Spreads = next.Spread && redistributes(h.File(), file)
-		for _, other := range groups {
-			moving := config.LeavingVIPs(other.Current.Load(), file)
-			o.Gains = o.Gains || len(config.Except(moving, config.VIPAddresses(file.In(g.Name)))) < len(moving)
-		}
+		o.Gains = len(config.Except(moving, config.VIPAddresses(next))) < len(moving)
 		all = append(all, o)
 	}
 	return all, warnings

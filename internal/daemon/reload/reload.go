@@ -115,6 +115,11 @@ func (h *Reloader) ReloadWith(ctx context.Context, next *config.Config, changes 
 	if err := h.validate(ctx, next, changes); err != nil {
 		return control.Reloaded{}, err
 	}
+	return h.reloadValid(ctx, next, changes, dryRun)
+}
+
+// reloadValid applies a file that has been validated.
+func (h *Reloader) reloadValid(ctx context.Context, next *config.Config, changes []config.Change, dryRun bool) (control.Reloaded, error) {
 	answer := control.Reloaded{File: next.File, Changes: SettingsOf(changes), Warnings: []string{}}
 	if !dryRun && len(changes) > 0 {
 		// The routes are listed before the change, so that those that it removes can be named afterwards.
