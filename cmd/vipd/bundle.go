@@ -151,7 +151,8 @@ func (b bundle) parts(ctx context.Context) []part {
 	return parts
 }
 
-// concurrentParts is how many parts are collected at once. With many groups, the waits for a silent member would add up.
+// concurrentParts is how many parts of a report, or groups' events, are collected at once.
+// With many groups, the waits for a silent member would add up.
 const concurrentParts = 6
 
 // eventSources returns the sources for all members' events in one group: those
