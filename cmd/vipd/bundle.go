@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -113,50 +114,52 @@ type source struct {
 	make func(context.Context) (string, error)
 }
 
-// parts collects all parts, with secrets removed. An unavailable part contains
-// the reason instead.
+// collect returns the part, or the reason why it is unavailable, with secrets removed.
+func (s source) collect(ctx context.Context, withoutSecrets func(string) string) part {
+	text, err := s.make(ctx)
+	if err != nil {
+		text = "not available: " + hint.Text(err)
+	}
+	text = redact.Tokens(withoutSecrets(text)) // first, since an escaped secret would not be recognized
+	return part{s.name, display.EscapeJSON(text) + "\n"}
+}
+
+// parts collects all parts.
 func (b bundle) parts(ctx context.Context) []part {
-	sources := []source{
-		{"versions.txt", b.versions},
-		{"status.json", func(ctx context.Context) (string, error) {
-			s, err := control.GetStatus.Call(ctx, b.daemon)
-			return inJSON(s, err)
-		}},
-	}
-	sources = append(sources, b.eventSources(ctx, "", b.daemon)...)
+	status := func(ctx context.Context) (string, error) { return inJSON(control.GetStatus.Call(ctx, b.daemon)) }
+	// The sources of one batch depend on each other, and so are collected in turn.
+	batches := [][]source{{{"versions.txt", b.versions}, {"status.json", status}}, b.eventSources(ctx, "", b.daemon)}
 	for _, g := range b.cfg.Groups {
-		sources = append(sources, b.eventSources(ctx, g.Group+"-", control.NewClient(g.Socket, config.Unit(g.Name)))...)
+		batches = append(batches, b.eventSources(ctx, g.Group+"-", control.NewClient(g.Socket, config.Unit(g.Name))))
 	}
-	sources = append(sources, source{"vipd.yaml", b.configuration},
-		source{"log.txt", func(ctx context.Context) (string, error) {
-			log, err := program.Output(ctx, "journalctl", "--no-pager", "--output=short-iso-precise", "--lines=5000", "--unit="+b.unit)
-			return redact.Options(b.cfg.RedactFenceLog(log)), err
-		}})
+	batches = append(batches, []source{{"vipd.yaml", b.configuration}, {"log.txt", b.log}})
 	withoutSecrets := b.cfg.Redact()
-	parts := make([]part, len(sources))
+	parts := make([][]part, len(batches))
 	var collecting errgroup.Group
-	collecting.SetLimit(concurrentParts)
-	for i, p := range sources {
+	collecting.SetLimit(concurrentGroups)
+	for i, batch := range batches {
 		collecting.Go(func() error {
-			text, err := p.make(ctx)
-			if err != nil {
-				text = "not available: " + hint.Text(err)
+			for _, s := range batch {
+				parts[i] = append(parts[i], s.collect(ctx, withoutSecrets))
 			}
-			text = redact.Tokens(withoutSecrets(text)) // first, since an escaped secret would not be recognized
-			parts[i] = part{p.name, display.EscapeJSON(text) + "\n"}
 			return nil
 		})
 	}
 	_ = collecting.Wait() // a failure is the text of its part
-	return parts
+	return slices.Concat(parts...)
 }
 
-// concurrentParts is how many parts of a report, or groups' events, are collected at once.
-// With many groups, the waits for a silent member would add up.
-const concurrentParts = 6
+// concurrentGroups is how many groups are asked for their events at once. With many groups, the waits for a silent
+// member would add up.
+const concurrentGroups = 6
+
+func (b bundle) log(ctx context.Context) (string, error) {
+	log, err := program.Output(ctx, "journalctl", "--no-pager", "--output=short-iso-precise", "--lines=5000", "--unit="+b.unit)
+	return redact.Options(b.cfg.RedactFenceLog(log)), err
+}
 
 // eventSources returns the sources for all members' events in one group: those
-// around the last move, and those of the last few minutes.
+// around the last move, and the later ones of the last few minutes.
 func (b bundle) eventSources(ctx context.Context, prefix string, daemon *control.Client) []source {
 	lastMove := sync.OnceValues(func() (explain.Incident, error) { return incident(ctx, daemon, "", b.now) })
 	return []source{
@@ -165,11 +168,24 @@ func (b bundle) eventSources(ctx context.Context, prefix string, daemon *control
 			return statustext.Incident(last, time.Local, display.Style{}), unexplained
 		}},
 		{prefix + "events.json", func(context.Context) (string, error) { return inJSON(lastMove()) }},
-		{prefix + "latest.json", func(ctx context.Context) (string, error) {
-			e, err := control.GetEvidence.Call(ctx, daemon, control.Period{From: b.now.Add(-explain.Before), To: b.now})
-			return inJSON(e, err)
+		{prefix + "later.json", func(ctx context.Context) (string, error) {
+			last, _ := lastMove() // without one, all recent events count as later
+			period := laterThan(last.Change, b.now)
+			if !period.From.Before(period.To) {
+				return inJSON(control.Evidence{Members: []control.Account{}}, nil)
+			}
+			return inJSON(control.GetEvidence.Call(ctx, daemon, period))
 		}},
 	}
+}
+
+// laterThan returns the last few minutes, without the time that belongs to a move.
+func laterThan(move control.Change, now time.Time) control.Period {
+	period := control.Period{From: now.Add(-explain.Before), To: now}
+	if end := explain.Around(move).To; end.After(period.From) {
+		period.From = end
+	}
+	return period
 }
 
 func (b bundle) versions(context.Context) (string, error) {

@@ -10,9 +10,28 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/vipd/vipd/internal/control"
+	"github.com/vipd/vipd/internal/view/explain"
 )
+
+func TestAReportHasEachRecentEventOnce(t *testing.T) {
+	now := time.Now()
+	for name, c := range map[string]struct {
+		moved, from time.Time
+	}{
+		"no move":       {time.Time{}, now.Add(-explain.Before)},
+		"an old move":   {now.Add(-time.Hour), now.Add(-explain.Before)},
+		"a recent move": {now.Add(-explain.After - time.Minute), now.Add(-time.Minute)},
+	} {
+		if got := laterThan(control.Change{Time: c.moved}, now); !got.From.Equal(c.from) || !got.To.Equal(now) {
+			t.Errorf("%s: the later events are those from %v to %v, want from %v", name, got.From, got.To, c.from)
+		}
+	}
+}
 
 func TestAReportHasNoSecretAndOnlyItsOwnerCanReadIt(t *testing.T) {
 	dir := t.TempDir()
@@ -53,12 +72,12 @@ socket: DIR/vm1.sock
 			}
 		}
 	}
-	if d := cmp.Diff([]string{"versions.txt", "status.json", "explain.txt", "events.json", "latest.json", "vipd.yaml", "log.txt"}, names); d != "" {
+	if d := cmp.Diff([]string{"versions.txt", "status.json", "explain.txt", "events.json", "later.json", "vipd.yaml", "log.txt"}, names); d != "" {
 		t.Errorf("(-want +got):\n%s", d)
 	}
 	for i, want := range []string{
 		"Linux", `"name": "vm1"`, "vm1 became the first holder", `"kind": "holder_changed"`,
-		`"kind": "holder_changed"`, "/etc/vipd/db.sh",
+		`"members": []`, "/etc/vipd/db.sh",
 	} {
 		if !strings.Contains(parts[i].text, want) {
 			t.Errorf("%s lacks %s:\n%s", names[i], want, parts[i].text)

@@ -61,7 +61,7 @@ With -o json, each line is a JSON object.`,
 func eventsOf(ctx context.Context, parts []grouped, last []uint64) ([]events.Event, error) {
 	byPart := make([][]events.Event, len(parts))
 	var asking errgroup.Group
-	asking.SetLimit(concurrentParts)
+	asking.SetLimit(concurrentGroups)
 	for i, p := range parts {
 		asking.Go(func() error {
 			found, err := control.GetEvents.Call(ctx, p.Client, last[i])
