@@ -72,6 +72,22 @@ func TestTheBestMemberSucceeds(t *testing.T) {
 	})
 }
 
+// When all hosts run their checks at once, the call that asks the best member can take longer than T/4.
+func TestABusyMomentDoesNotPassTheBestMemberOver(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		w, hosts := form(t, 3, defaultDetect)
+		settle(t, hosts, 100, 50, 60)
+		w.mu.Lock()
+		w.stallEnds = time.Now().Add(defaultDetect * 2 / 5)
+		w.mu.Unlock()
+		if m, err := hosts[0].node.Mover.Successor(t.Context(), "", lease.Ready); err != nil || m.Name != "vm3" {
+			t.Errorf("got %q, %v", m.Name, err)
+		}
+		haltAll(t, hosts)
+	})
+}
+
 func TestAnUnhealthyMemberThatMustLeadBeginsNoLeaseUntilItIsTheLastResort(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {

@@ -251,7 +251,10 @@ func (v *Mover) Ready(ctx context.Context, m cluster.Member, least lease.Fitness
 		return m, NoSuccessor(m.Name, diag.HaltReason, "run `vipd service start`")
 	}
 	timeout := max(v.group.Detect()/4, v.callTime(raft.ServerID(m.ID)))
-	if _, until := v.group.Protocol.Current(); until == 0 && v.reporter.Reported().Able {
+	switch _, until := v.group.Protocol.Current(); {
+	case until != 0: // a busy moment must not cost the best member its turn; half of the search is left for the next
+		timeout = max(timeout, 2*v.briefLag())
+	case v.reporter.Reported().Able:
 		timeout = v.group.Detect()
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
