@@ -51,6 +51,8 @@ when a host has returned.`,
 
 // spread performs the switchovers, and stops at the first that fails.
 func (o *options) spread(ctx context.Context, dryRun bool) (spreadResult, error) {
+	ctx, end := control.BeginProgress(ctx, "the groups to move, one at a time")
+	defer end()
 	result := spreadResult{Moves: []groupMove{}, Holds: make(map[string]int)}
 	clients, err := o.parts(ctx)
 	if err != nil {
@@ -72,8 +74,6 @@ func (o *options) spread(ctx context.Context, dryRun bool) (spreadResult, error)
 		groups = append(groups, spread.Group{Name: part.GroupName(), Holder: part.Holder.Name, Equals: equalsOfHolder(part)})
 		result.Holds[part.Holder.Name]++
 	}
-	ctx, end := control.BeginProgress(ctx, "the groups to move, one at a time")
-	defer end()
 	for _, m := range spread.Plan(groups) {
 		at := slices.IndexFunc(clients, func(c grouped) bool { return c.group == m.Group })
 		if at < 0 {
