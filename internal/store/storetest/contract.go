@@ -1,10 +1,9 @@
 package storetest
 
 import (
+	"crypto/rand"
 	"errors"
-	"fmt"
 	"sync"
-	"sync/atomic"
 	"testing"
 
 	"github.com/vipd/vipd/internal/store"
@@ -33,30 +32,43 @@ func Contract(t *testing.T, r store.Register) {
 	if _, v, err := r.Read(t.Context(), first); err != nil || v != third {
 		t.Errorf("reading after a change: got version %q (%v), want %q", v, err, third)
 	}
-	oneWins(t, r, third)
+	latest := third
+	for range 5 {
+		latest = oneWins(t, r, latest)
+	}
 }
 
-// oneWins verifies that exactly one of many concurrent writers replaces a
-// version.
-func oneWins(t *testing.T, r store.Register, is store.Version) {
+// oneWins verifies that exactly one of several concurrent writers replaces a version, and returns the new one.
+func oneWins(t *testing.T, r store.Register, is store.Version) store.Version {
 	t.Helper()
-	var writers sync.WaitGroup
-	var won atomic.Int32
-	for i := range 8 {
-		writers.Go(func() {
-			_, err := r.Swap(t.Context(), is, fmt.Append(nil, i))
+	// That is twice the writers of a witness. SeaweedFS answers concurrent writers one at a time, after growing pauses,
+	// and needs longer for eight than a request may take.
+	const writers = 4
+	type write struct {
+		content string
+		version store.Version
+	}
+	won := make(chan write, writers)
+	var all sync.WaitGroup
+	for range writers {
+		all.Go(func() {
+			content := rand.Text()
+			version, err := r.Swap(t.Context(), is, []byte(content))
 			switch {
 			case err == nil:
-				won.Add(1)
+				won <- write{content, version}
 			case !errors.Is(err, store.ErrConflict):
 				t.Errorf("writing at once: %v", err)
 			}
 		})
 	}
-	writers.Wait()
-	if n := won.Load(); n != 1 {
-		t.Errorf("%d of 8 writers have replaced the same version", n)
+	all.Wait()
+	if len(won) != 1 {
+		t.Fatalf("%d of %d writers have replaced the same version", len(won), writers)
 	}
+	winner := <-won
+	holds(t, r, winner.content, winner.version)
+	return winner.version
 }
 
 func swapped(t *testing.T, r store.Register, is store.Version, content string) store.Version {
