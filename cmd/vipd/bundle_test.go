@@ -33,6 +33,44 @@ func TestAReportHasEachRecentEventOnce(t *testing.T) {
 	}
 }
 
+func TestAReportHasTheEventsLongAfterTheLastMove(t *testing.T) {
+	dir := t.TempDir()
+	cluster := newSimulated(t)
+	cluster.listen(t, filepath.Join(dir, "vm1.sock"), "vm1", "")
+	config := filepath.Join(dir, "vm1.yaml")
+	write(t, config, strings.ReplaceAll(`node: {name: vm1, address: 10.11.12.4}
+vip: {interface: eth0, addresses: [42.159.241.126]}
+data_dir: DIR/data
+socket: DIR/vm1.sock
+`, "DIR", dir))
+	typed := func(args ...string) {
+		t.Helper()
+		var errs strings.Builder
+		if cluster.run(t, append([]string{"--config", config}, args...), strings.NewReader(""), io.Discard, &errs) != 0 {
+			t.Fatal(errs.String())
+		}
+	}
+	typed("init")
+	for end := cluster.Now().Add(explain.After + time.Minute); cluster.Now().Before(end); {
+		cluster.Wait()
+	}
+	typed("freeze")
+	file := filepath.Join(dir, "report.tar.gz")
+	typed("report", file)
+
+	texts := make(map[string]string)
+	for _, p := range unpack(t, file) {
+		texts[p.name] = p.text
+	}
+	const move, freeze = `"kind": "holder_changed"`, `"code": "frozen"`
+	if text := texts["events.json"]; !strings.Contains(text, move) || strings.Contains(text, freeze) {
+		t.Errorf("events.json should have the move, and not the freeze:\n%s", text)
+	}
+	if text := texts["later.json"]; !strings.Contains(text, freeze) || strings.Contains(text, move) {
+		t.Errorf("later.json should have the freeze, and not the move:\n%s", text)
+	}
+}
+
 func TestAReportHasNoSecretAndOnlyItsOwnerCanReadIt(t *testing.T) {
 	dir := t.TempDir()
 	cluster := newSimulated(t)
