@@ -134,13 +134,12 @@ func serviceTruths() map[diag.Code]truth {
 			return judged(slow, slow)
 		}},
 		diag.CodeHookFailed: {onHolder: true, combines: true, cause: failStop, holds: func(_ *scene, v, _ *host) verdict {
-			failed := runs(v) && v.daemon.script.failed
-			// A stop that fails after a failed start counts as done, since the service has ended.
-			return judged(failed && v.daemon.script.last != string(agent.Master) && !v.tenure().hasCrashed, failed)
+			return judged(hasFailedStop(v), runs(v) && v.daemon.script.failed)
 		}},
 		diag.CodeServiceNotStopped: {ofMember: true, onHolder: true, cause: failStop, holds: func(s *scene, v, h *host) verdict {
 			failed := runs(h) && h.daemon.script.failed && h.daemon.script.last != string(agent.Master)
-			return judged(v != h && failed && h.daemon.script.term > 0 && s.current(v, h), failed || s.stale(v, h) || h.unitRuns() != "" && !holdsVIP(h))
+			due := v != h && hasFailedStop(h) && h.daemon.script.term > 0 && s.current(v, h)
+			return judged(due, failed || s.stale(v, h) || h.unitRuns() != "" && !holdsVIP(h))
 		}},
 		diag.CodeUnitCannotStart: {
 			ofMember: true, profile: Profile{Units: true}, lag: selfCheckLag,
@@ -691,4 +690,10 @@ func (s *scene) edit(h *host, change func(*config.Config)) (undo func()) {
 // awaitsFailedStop reports whether h has not started its service, which another host has failed to stop.
 func awaitsFailedStop(h *host) bool {
 	return !h.daemon.script.up && slices.ContainsFunc(h.otherMachines(), func(o *host) bool { return o.tenure().hasFailed })
+}
+
+// hasFailedStop reports whether the last hook of h has failed to stop the service. A stop that fails after a failed
+// start counts as done, since the service has ended.
+func hasFailedStop(h *host) bool {
+	return runs(h) && h.daemon.script.failed && h.daemon.script.last != string(agent.Master) && !h.tenure().hasCrashed
 }
