@@ -55,18 +55,25 @@ bit runs = 1;		/* on a */
 bit visible;		/* a can see the end of the service, by its processes or ports */
 bit vipd = 1;		/* runs on a, and is not shutting down */
 bit reachable = 1;
+bit leased = 1;		/* b has the lease; without it, b is cut off itself */
 bit failed;		/* in a's memory */
 bit recorded;		/* the log has the failure, and with it the items of a's file */
 bit started;		/* on b */
 bit wasAway;		/* a has been unreachable or without vipd */
 
-#define ANSWERS		(vipd && reachable)
+#define ANSWERS		(vipd && reachable && leased)
 #define STORAGE		(storageA || storageB)
 
 #if defined(WITHOUT_SIGN_OF_END)		/* only a successful stop counts */
 #define TAKES_SIGN	false
 #else
 #define TAKES_SIGN	(visible && !runs && !storageA)
+#endif
+
+#if defined(WITHOUT_LEASED_JUDGE)	/* b takes its own isolation for the silence of a */
+#define JUDGES		true
+#else
+#define JUDGES		leased
 #endif
 
 #if defined(WITHOUT_LAPSE_OF_FAILURE)	/* a failed stop outlives its host */
@@ -92,12 +99,15 @@ active proctype hosts() {
 	:: d_step { ANSWERS && recorded != failed -> recorded = failed; printf("| a writes its record\n") }
 	:: d_step { vipd -> vipd = 0; wasAway = 1; printf("| vipd ends on a\n") }
 	:: d_step { reachable -> reachable = 0; wasAway = 1; printf("| a is cut off\n") }
-	:: d_step { !started && recorded && LAPSES -> recorded = 0; printf("| b clears the record of a\n") }
-	:: d_step { !started && (!recorded || ANSWERS && !failed) ->
+	:: d_step { leased -> leased = 0; printf("| b is cut off\n") }
+	:: d_step { !leased -> leased = 1; printf("| b has the lease again\n") }
+	:: d_step { !started && recorded && JUDGES && LAPSES -> recorded = 0; printf("| b clears the record of a\n") }
+	:: d_step { !started && leased && (!recorded || ANSWERS && !failed) ->
 		started = 1; printf("| b starts the service\n"); assert(!runs || !STORAGE && wasAway) }
 	/* The faults may end at any time. What b and a then still have to do must happen. */
 	:: break
 	od;
+	leased = 1;
 	do
 	:: d_step { vipd && failed && TAKES_SIGN -> failed = 0 }
 	:: d_step { recorded && LAPSES -> recorded = 0 }
