@@ -125,6 +125,12 @@ func (d *Members) Scope() dirty.Scope {
 	return s
 }
 
+// HasLease reports whether this host has the group's lease.
+func (d *Members) HasLease() bool {
+	_, until := d.group.Protocol.Current()
+	return until != 0
+}
+
 // Outage returns how long this host had heard no leader when it was elected, beyond what an ordinary failover takes,
 // and how long it has led since. After a long outage the other hosts may be merely starting up.
 func (d *Members) Outage() (lasted, led time.Duration) {

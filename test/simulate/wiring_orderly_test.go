@@ -9,6 +9,7 @@ import (
 	"github.com/vipd/vipd/election/pair"
 	"github.com/vipd/vipd/hooks"
 	"github.com/vipd/vipd/internal/agent"
+	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/daemon"
 	"github.com/vipd/vipd/internal/diag"
 	"github.com/vipd/vipd/internal/services/systemd"
@@ -70,6 +71,32 @@ func TestFailedStopLapsesWhenItsHostIsOff(t *testing.T) {
 				r.vm1.retire()
 				r.within(4*r.detect, "another host serves", r.anotherServes)
 				r.within(r.detect, "no critical warning stays", func() bool { return r.says(r.vm2, diag.CodeResourceNotStopped).Code == "" })
+			})
+		})
+	}
+}
+
+// To a host that is cut off, all others are silent.
+func TestFailedStopOutlastsTheIsolationOfItsSuccessor(t *testing.T) {
+	for name, c := range map[string]struct {
+		profile Profile
+		fail    func(*rig)
+	}{
+		"a hook":                {Profile{Nodes: 3}, failStopHook},
+		"a hook, with groups":   {Profile{Nodes: 3, Groups: true}, failStopHook},
+		"a hook, on slow disks": {Profile{Nodes: 3, Slow: true}, failStopHook},
+		"a unit":                {Profile{Nodes: 3, Units: true}, leaveProcess},
+	} {
+		t.Run(name, func(t *testing.T) {
+			wired(t, c.profile, func(r *rig) {
+				c.fail(r)
+				r.moveTo(r.vm2)
+				r.throughout(5*time.Second, "nobody serves while vm1 answers", r.nobodyServes)
+				r.must(r.vm1.session().operators.Pause(t.Context(), control.Target{})) // or it would take the service back
+				r.isolate(r.vm2.session())
+				time.Sleep(5 * r.detect)
+				r.network.heal()
+				r.throughout(20*time.Second, "nobody serves after the isolation", r.nobodyServes)
 			})
 		})
 	}

@@ -37,10 +37,12 @@ type Log interface {
 
 // Members is one group of the cluster, as one host sees it. The election implements it.
 type Members interface {
-	// Peers returns the other hosts. It does not block, like the next two.
+	// Peers returns the other hosts. It does not block, like the next three.
 	Peers() []Peer
 	// Scope returns the group's present state.
 	Scope() Scope
+	// HasLease reports whether this host has the group's lease.
+	HasLease() bool
 	// Outage returns how long this host had heard no leader when it was elected, beyond an ordinary failover, and how long
 	// it has led since.
 	Outage() (lasted, led time.Duration)

@@ -58,7 +58,7 @@ type machine struct {
 	note, stopFailure                string
 	addresses, hosts                 []string
 	silent, mute, removed, lags      bool
-	unmanaged                        bool
+	unmanaged, leaseLost             bool
 	witness, absent                  bool
 	stateErr, confirmErr, releaseErr error
 	confirmations, questionsSent     int
@@ -311,6 +311,8 @@ func (m *machine) Scope() Scope {
 		Voters: m.voters, Leader: m.leader, Term: 4, Detect: detect,
 	}
 }
+
+func (m *machine) HasLease() bool { return !m.leaseLost }
 
 func (m *machine) Outage() (lasted, led time.Duration) { return m.outage, time.Since(m.elected) }
 func (m *machine) AwaitState(context.Context) error    { return m.stateErr }

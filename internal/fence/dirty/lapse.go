@@ -14,6 +14,10 @@ import (
 // lapse removes the findings of the silent hosts whose failed stop no longer counts. found has the finding for each of
 // list, or nil. The caller's group is not exclusive.
 func (g *Access) lapse(list []*suspect, found []*Suspect, want Run) {
+	// A survey can outlast the lease. This host may then be the one that is cut off, to which all others are silent.
+	if !g.members.HasLease() {
+		return
+	}
 	term := g.members.Scope().Term
 	for i, s := range list {
 		if found[i] == nil || found[i].Finding != Silent || s.needsProof() {

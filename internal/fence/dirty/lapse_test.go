@@ -72,6 +72,15 @@ func TestCancelledSurveyLeavesAFailedStopOnRecord(t *testing.T) {
 	})
 }
 
+func TestFailedStopDoesNotLapseForAHostWithoutTheLease(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.vm1.tell("", failedUnit("app.service"))
+		s.vm1.silent = true
+		s.vm2.leaseLost = true
+		s.vm2.finds("", plain(marked()), "vm1 silent: busy")
+	})
+}
+
 func TestFailedStopDoesNotLapseIfTheGroupsLogShowsFencingOrStorage(t *testing.T) {
 	for name, evidence := range map[string]func(*site){
 		"a holder without a release": func(s *site) { s.unreleased = []Identity{s.vm1.identity()} },
