@@ -52,6 +52,10 @@ type truth struct {
 // usualLag covers a check's interval, an election, a report to the leader and a query's timeout.
 const usualLag = 10 * time.Second
 
+// catchUpLag is how long a host that was cut off may have an old log: Raft's back-off grows to 10.24 s, after a request
+// that has timed out.
+const catchUpLag = 12 * time.Second
+
 // scene is a world in which each host's diagnostics are compared with the truths.
 type scene struct {
 	*nemesis
@@ -240,6 +244,7 @@ func (s *scene) sample() {
 		clear(s.due)
 	}
 	s.leader, s.cuts = leader, cuts
+	s.inspectContacts() // the invariants must know when a failed stop may lapse
 	for code, t := range s.truths {
 		for _, v := range s.hosts {
 			for _, h := range s.subjects(t, v) {
@@ -276,16 +281,17 @@ func (s *scene) compare(d *vipd, status control.Status) {
 		s.failLocked(fmt.Sprintf("%s has a warning without a code: %q", v.name, status.Warnings))
 	}
 	for code, t := range s.truths {
+		limit := max(usualLag+t.lag, catchUpLag)
 		for _, h := range s.subjects(t, v) {
 			c := claim{code, v, h}
 			i := slices.IndexFunc(all, func(x diag.Diagnostic) bool { return x.Code == code && (!t.ofMember || x.Subject == h.name) })
 			since, due := s.due[c]
 			switch {
-			case i >= 0 && time.Since(s.allowed[c]) > usualLag+t.lag:
+			case i >= 0 && time.Since(s.allowed[c]) > limit:
 				s.failLocked(fmt.Sprintf("%s says what is untrue: %s", v.name, all[i].Labelled()))
 			case i >= 0:
 				s.raised[code], s.shown[code] = s.raised[code] || due, time.Now()
-			case due && time.Since(since) > usualLag+t.lag && !isHidden(diag.Diagnostic{Code: code, Subject: h.name}, all):
+			case due && time.Since(since) > limit && !isHidden(diag.Diagnostic{Code: code, Subject: h.name}, all):
 				s.failLocked(fmt.Sprintf("%s lacks %s of %s, and has %q", v.name, code, h.name, status.Warnings))
 			}
 		}
