@@ -281,7 +281,8 @@ func (s *setup) startVipd(ctx context.Context) error {
 		if err := s.prepareCleanUp(ctx); err != nil {
 			return err
 		}
-		if err := s.storeAddress(); err != nil {
+		// The file does not tell the daemon its address.
+		if err := ownaddress.Choose(s.DataDir, s.plan.node); err != nil {
 			return err
 		}
 	}
@@ -290,14 +291,6 @@ func (s *setup) startVipd(ctx context.Context) error {
 	}
 	s.changes = append(s.changes, "enabled and started "+s.vipd.name())
 	return nil
-}
-
-// storeAddress tells the daemon its address, which the file does not. A cutover plans none.
-func (s *setup) storeAddress() error {
-	if !s.plan.node.IsValid() {
-		return nil
-	}
-	return ownaddress.Choose(s.DataDir, s.plan.node)
 }
 
 // prepareCleanUp records how to remove what a start of vipd leaves: its data, its gate and its helper units.
