@@ -20,8 +20,12 @@ func TestAnUnhealthyHostThatWasChosenNeedNotLookForASuccessor(t *testing.T) {
 		"merely leads": {State{}, LeaseChanged{Leading: true, Term: 4}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if s, _ := Step(c.state, c.lease, time.Now()); s.Search.Alone != c.alone {
+			s, _ := Step(c.state, c.lease, time.Now())
+			if s.Search.Alone != c.alone {
 				t.Errorf("alone %t, want %t", s.Search.Alone, c.alone)
+			}
+			if want := c.alone && !c.state.Health.Healthy; s.Health.Unrelieved != want {
+				t.Errorf("unrelieved %t, want %t", s.Health.Unrelieved, want)
 			}
 		})
 	}

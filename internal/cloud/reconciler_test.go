@@ -30,6 +30,7 @@ type fake struct {
 	onRead            func(context.Context)
 	onWrite           func(context.Context)
 	reads, writes     int
+	updated           State // what the last call of Config.Updated has seen
 }
 
 func (f *fake) Read(ctx context.Context) (writes []Write, err error) {
@@ -95,6 +96,13 @@ func (f *fake) after(d time.Duration, change func()) (reads, writes int) {
 	return get(f, &f.reads), get(f, &f.writes)
 }
 
+func (f *fake) noteUpdate() {
+	state, _ := f.State(get(f, &f.view).Term)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.updated = state
+}
+
 func (f *fake) hold() { f.view.Term, f.view.Serving = f.view.Term+1, true }
 
 func (f *fake) expect(t *testing.T, want State, handsOver bool) {
@@ -108,7 +116,7 @@ func reconciling(t *testing.T, test func(t *testing.T, f *fake)) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fake{view: View{Member: true}, changed: make(chan struct{})}
 		f.Reconciler = New(Config{
-			Updated: func() {},
+			Updated: f.noteUpdate,
 			Open:    func(Target) Driver { return f }, View: func() View { time.Sleep(get(f, &f.lag)); return get(f, &f.view) },
 			Changed:     func() <-chan struct{} { return nil },
 			Bound:       func() <-chan struct{} { return get(f, &f.changed) },
@@ -131,6 +139,15 @@ func TestReconcilerWritesOnlyWhileItServes(t *testing.T) {
 		f.onWrite = func(context.Context) { f.mu.Lock(); f.view.Serving = false; f.mu.Unlock() } // without a signal
 		if _, writes := f.after(time.Minute, f.hold); writes != 1 {
 			t.Errorf("%d writes, and the lease ended during the first", writes)
+		}
+	})
+}
+
+func TestReconcilerAnnouncesItsConfirmation(t *testing.T) {
+	reconciling(t, func(t *testing.T, f *fake) {
+		f.after(time.Minute, f.hold)
+		if got := get(f, &f.updated); got != Confirmed {
+			t.Errorf("the last update has shown the state %q", got)
 		}
 	})
 }

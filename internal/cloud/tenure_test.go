@@ -11,7 +11,7 @@ import (
 var errSilent = errors.New("no answer")
 
 // tenureAfter returns the tenure after a history, and whether the last read made a claim due. A word of the history is a read
-// (here, away), a claim that is accepted, a failure of either such as read:refused, or a pause.
+// (here, away), a claim that is accepted, a failure of either such as read:refused, the next term, or a pause.
 func tenureAfter(t *testing.T, history string) (ten *tenure, due bool) {
 	ten = new(tenure)
 	for word := range strings.FieldsSeq(history) {
@@ -22,6 +22,8 @@ func tenureAfter(t *testing.T, history string) (ten *tenure, due bool) {
 			ten.found()
 		case "away":
 			due = ten.missed()
+		case "next":
+			*ten = ten.in(ten.term + 1)
 		case "read":
 			ten.unanswered(err)
 		case "claim":
@@ -109,6 +111,9 @@ func TestTenureStateAndPauseFollowTheLastAnswers(t *testing.T) {
 		"here 1h away":                 {Pending, nil, fastInterval},
 		"here 1h away away here":       {Repaired, nil, fastInterval},
 		"here away here 1m here":       {Confirmed, nil, time.Minute},
+		"here next away":               {Confirmed, nil, fastInterval},
+		"here 25s away 6s away":        {Pending, nil, fastInterval},
+		"here away claim:refused":      {Pending, ErrRefused, fastInterval},
 		"here 1h read:silent":          {Unknown, errSilent, time.Minute},
 		"away claim:refused":           {Pending, ErrRefused, fastInterval},
 		"read:silent away":             {Pending, nil, fastInterval},

@@ -126,6 +126,15 @@ func TestRunnerPassesArgumentsEnvironmentAndResult(t *testing.T) {
 	}
 }
 
+func TestRunnerGivesAScriptItsUmask(t *testing.T) {
+	check := shell("checks[a]", "echo $HOME; umask")
+	check.Umask = "0177"
+	f := newFixture(t, check)
+	if got, err := f.run(t.Context(), check, nil); got != "/runner\n0177" || err != nil {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
+
 func TestRunnerReportsWhyAScriptDidNotStart(t *testing.T) {
 	missing := Spec{Key: "checks[a]", Command: []string{"/nonexistent"}}
 	f := newFixture(t, missing)
@@ -147,6 +156,8 @@ func TestRunnerRefusesWhatTheFileDoesNotSay(t *testing.T) {
 	sandboxed.Sandboxed = true
 	otherUser := check
 	otherUser.User = "nobody"
+	otherUmask := check
+	otherUmask.Umask = "0000"
 	f := newFixture(t, notify, check, sandboxed)
 	r, pipe, err := os.Pipe()
 	if err != nil {
@@ -160,6 +171,7 @@ func TestRunnerRefusesWhatTheFileDoesNotSay(t *testing.T) {
 	for name, req := range map[string]request{
 		"another command":      run(shell("checks[a]", "true; touch "+ran), ""),
 		"another user":         run(otherUser, ""),
+		"another umask":        run(otherUmask, ""),
 		"a sandboxed script":   run(sandboxed, ""),
 		"arguments to a check": run(check, "INSTANCE web MASTER 100"),
 		"no arguments":         run(notify, ""),

@@ -2,6 +2,7 @@ package setup
 
 import (
 	"errors"
+	"io/fs"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -121,7 +122,7 @@ func TestSetupEndsAtAFailedStep(t *testing.T) {
 		"vipd does not stop":         func(m *machine) { m.units[m.Unit]["ActiveState"], m.failing = "active", "stop vipd.service" },
 		"its gate stays":             func(m *machine) { m.units[m.Unit]["ActiveState"], m.failing = "active", "Release" },
 		"the file cannot be written": func(m *machine) { m.File = filepath.Join(m.DataDir, "missing", "vipd.yaml") },
-		"the data cannot be listed":  func(m *machine) { create(t, m.DataDir) },
+		"the address is not stored":  func(m *machine) { create(t, filepath.Join(m.DataDir, "address", "file")) },
 	} {
 		m := newMachine(t)
 		arrange(m)
@@ -129,6 +130,16 @@ func TestSetupEndsAtAFailedStep(t *testing.T) {
 		if d, _ := diag.Of(err); err == nil || d.Code != "" || m.cluster != "" {
 			t.Errorf("%s: %v after %s", name, err, m.actions())
 		}
+	}
+}
+
+// A rollback could not tell the earlier data from its own.
+func TestSetupWritesNoDataIntoADirectoryThatItCannotList(t *testing.T) {
+	m := newMachine(t)
+	create(t, m.DataDir)
+	_, err := Run(t.Context(), serving(), m.Host)
+	if failed, _ := errors.AsType[*fs.PathError](err); failed == nil || failed.Path != m.DataDir || m.cluster != "" {
+		t.Errorf("%v after %s", err, m.actions())
 	}
 }
 
@@ -150,7 +161,10 @@ func TestSetupReplacesTheExampleOfThisOrAnEarlierRelease(t *testing.T) {
 	for _, example := range []string{deploy.Configuration, testkit.Read(t, "testdata/earlier-example.txt")} {
 		m := newMachine(t)
 		m.write(t, example)
-		if m.setUp(t, serving()); FlagsOf(m.File) == "" {
+		if !HasExample(m.File) {
+			t.Errorf("%.60q does not count as an example", example)
+		}
+		if m.setUp(t, serving()); FlagsOf(m.File) == "" || HasExample(m.File) {
 			t.Errorf("the file contains %.60q", testkit.Read(t, m.File))
 		}
 	}

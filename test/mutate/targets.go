@@ -114,6 +114,7 @@ var leaseTargets = []target{
 		dir: "vip", files: []string{"gate.go", "binder.go"},
 		tests: []string{
 			"program_test.go", "subnet_test.go", "binder_test.go", "clear_test.go", "drift_test.go", "linklocal_test.go", "copies_test.go",
+			"prefix_test.go",
 		},
 		slow:      "Renewed|Expire",
 		functions: []string{"arm", "SetDeadline", "Close", "Bind", "Unbind", "unbindExcept", "unbind", "Bound", "present"},

@@ -35,7 +35,7 @@ var internalTargets = []target{
 		tests: []string{
 			"own_test.go", "keeper_test.go", "survey_test.go", "proof_test.go", "watchdog_test.go", "answers_test.go",
 			"confirm_test.go", "hook_test.go", "clean_test.go", "leave_test.go", "fence_test.go", "off_test.go", "unmanaged_test.go",
-			"rejoin_test.go", "unlisted_test.go", "lapse_test.go", "lapse_test.go", "stored_test.go",
+			"rejoin_test.go", "unlisted_test.go", "lapse_test.go", "stored_test.go",
 		},
 	},
 	{
@@ -45,7 +45,7 @@ var internalTargets = []target{
 	{
 		dir: "internal/fence", wiring: true, plain: true, files: []string{"fence.go", "watcher.go", "output.go", "param.go"},
 		functions: []string{"Check", "Input", "Result", "Recheck", "Doubt", "Run", "record", "SaysOff", "CheckName", "CheckValue", "Identity", "Hider"},
-		tests:     []string{"fence_test.go", "watcher_test.go"},
+		tests:     []string{"fence_test.go", "limit_test.go", "watcher_test.go"},
 	},
 	{
 		dir: "internal/fence/watchdog", wiring: true, plain: true, files: []string{"watchdog.go", "check.go", "drivers.go", "timeout.go"},

@@ -79,6 +79,27 @@ func TestCloudDriverGetsTheSettingsOfTheGroup(t *testing.T) {
 		}))
 }
 
+// A host whose disk hangs could not be elected, and still holds.
+func TestScriptOfAHolderWithAHangingDiskGetsItsName(t *testing.T) {
+	var got reconciler.Target
+	wired(t, Profile{Nodes: 1, Cloud: true}, func(r *rig) {
+		r.awaitClaim(outside, r.vm1)
+		d := r.vm1.session()
+		r.stallDisk(r.vm1)
+		r.running.Go(func() { _ = d.operators.Freeze(r.t.Context()) }) // it only has to begin a write
+		r.within(time.Minute, "vm1 notices", func() bool { return !d.node.Status().Leader.Able })
+		if env := got.Env(); !slices.Contains(env, "VIPD_LEADER=vm1") {
+			r.t.Errorf("the script gets %q", env)
+		}
+	}, quickProvider, rewiring(func(_ *vipd, cfg *daemon.Config) {
+		open := cfg.Services.Cloud
+		cfg.Services.Cloud = func(t reconciler.Target) reconciler.Driver {
+			got = t
+			return open(t)
+		}
+	}))
+}
+
 func TestCloudIsLeftAloneOnceItsKeyIsRemoved(t *testing.T) {
 	var monitor *health.Monitor
 	wired(t, Profile{Nodes: 1, Cloud: true}, func(r *rig) {
@@ -133,6 +154,22 @@ func TestCloudRefusalOfAllHostsMovesNothing(t *testing.T) {
 			r.t.Errorf("vm1 reports %+v", h)
 		}
 	}, quickProvider, func(h *host) { h.world.provider.set(callsRefused, h) })
+}
+
+func TestUnconfirmedClaimIsDowntimeUntilItsKeyIsRemoved(t *testing.T) {
+	wired(t, Profile{Nodes: 1, Cloud: true}, func(r *rig) {
+		isDown := func() bool { return hasOpenDowntime(r.vm1.status(r.t)) }
+		r.awaitClaim(outside, r.vm1)
+		time.Sleep(reconciler.SettleTime)
+		r.provider.set(callsLost, r.vm1)
+		r.provider.steal()
+		r.within(time.Minute, "a downtime begins", isDown)
+		r.provider.set(callsRefused, r.vm1) // so that no call is under way, whose end would be announced too
+		time.Sleep(2 * callTimeout)
+		r.vm1.edited.Store(true)
+		r.vm1.reloads(r.t)
+		r.within(time.Second/10, "it ends", func() bool { return !isDown() })
+	}, quickProvider)
 }
 
 func TestCloudThatAStandbyCannotReachRefusesATransferToIt(t *testing.T) {

@@ -127,3 +127,20 @@ func TestDetachedPromotionIsAWarningOnEveryHostUntilItEnds(t *testing.T) {
 		}
 	}, slowPromotions(true, &isSlow))
 }
+
+func TestHooksAreToldOfNoLeaderThatHasReleasedTheVIPs(t *testing.T) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true}, func(r *rig) {
+		r.vm2.unhealthy.Store(true)
+		time.Sleep(5 * time.Second)
+		r.letGo()
+		time.Sleep(5 * time.Second)
+		if leader := r.vm2.session().node.Status().Leader; leader.Name != "vm1" || leader.Able {
+			r.t.Fatalf("vm2 knows the leader as %+v", leader)
+		}
+		r.vm2.stopForGood()
+		time.Sleep(5 * time.Second)
+		if calls := r.calls(string(agent.Stop)); len(calls) != 1 || calls[0].Leader != "" {
+			r.t.Errorf("the STOP hooks are %+v", calls)
+		}
+	}, releasesUnhealthy)
+}

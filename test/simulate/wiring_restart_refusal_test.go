@@ -65,6 +65,32 @@ func TestRestartIsRefusedIfTheBinaryCouldNotContinue(t *testing.T) {
 	}, b.install)
 }
 
+func TestRestartOutsideAClusterMayChangeTheAddress(t *testing.T) {
+	b := binary{plan: func(p *restart.Plan) error { p.Address = netip.MustParseAddrPort("10.11.12.99:7600"); return nil }}
+	wired(t, alone, func(r *rig) { r.must(r.dryRun(r.addHost("vm2", b.install))) })
+}
+
+// The new process would have to be elected, which needs a write on the other host.
+func TestRestartOfAHolderIsRefusedIfAVoterCannotWrite(t *testing.T) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true}, func(r *rig) {
+		r.vm2.disk.set(diskFaults{readOnly: true})
+		r.refusesRestart(r.vm1, "too few members can write")
+	})
+}
+
+func TestRestartOfAHolderIsRefusedIfItsDiskHangsAtTheLastMoment(t *testing.T) {
+	var b binary
+	wired(t, Profile{Nodes: 2, TwoVoters: true}, func(r *rig) {
+		b.flushed = func() {
+			r.stallDisk(r.vm1)
+			operators := r.vm1.session().operators
+			r.running.Go(func() { _ = operators.Freeze(r.t.Context()) }) // it only has to begin a write
+			time.Sleep(2 * time.Second)                                  // the restart holds commits back for a second
+		}
+		r.refusesRestart(r.vm1, "data directory hangs")
+	}, b.install)
+}
+
 func TestRestartIsRefusedIfTheReloadIs(t *testing.T) {
 	var unfit error
 	wired(t, alone, func(r *rig) {

@@ -42,6 +42,19 @@ func TestEndpointTakesItsPortOnceThatIsFree(t *testing.T) {
 	})
 }
 
+func TestEndpointThatIsSwitchedOffForgetsItsError(t *testing.T) {
+	at, _ := occupy(t)
+	synctest.Test(t, func(t *testing.T) {
+		e := idle(new(int))
+		if e.open(t.Context(), config.Admin{Listen: at}) == nil {
+			t.Error("a port in use is accepted")
+		}
+		if err := errors.Join(e.reopen(t.Context(), config.Admin{}), e.listenError()); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 func TestEndpointStopsWaitingForAPortThatItWasRefused(t *testing.T) {
 	at, other := occupy(t)
 	synctest.Test(t, func(t *testing.T) {

@@ -1,10 +1,12 @@
 package readiness
 
 import (
+	"net/netip"
 	"testing"
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/internal/hostreport"
+	"github.com/vipd/vipd/vip/lan"
 )
 
 // knocks gives each host the results of a test of port 80 without drill.probe. closed has the hosts that admit no other.
@@ -33,20 +35,38 @@ func TestPortIsUntestedOnlyIfNoHostGetsThrough(t *testing.T) {
 	}
 }
 
+func TestVerdictSaysIfTheHolderKnowsNoPort(t *testing.T) {
+	for port, want := range map[uint16]bool{lan.Echo: true, 80: false} {
+		s := newScene()
+		s.set("vm1", hostreport.Part{PortTest: &hostreport.PortTest{Port: port, Holder: "vm1", VIP: netip.MustParseAddr("192.0.2.1")}})
+		if got := Assess(s.Status, "", s.Knowledge).NoPort; got != want {
+			t.Errorf("with port %d, NoPort is %t", port, got)
+		}
+	}
+}
+
 func TestBlockedStandbyRanksLastUnlessOnlyItCanRelieveTheHolder(t *testing.T) {
-	for name, c := range map[string]struct{ holderFails, otherPreempts, ranksLast bool }{
-		"a healthy holder":         {ranksLast: true},
-		"a holder that fails":      {holderFails: true},
-		"another would relieve it": {holderFails: true, otherPreempts: true, ranksLast: true},
+	const blocked, other = 1, 2
+	for name, c := range map[string]struct {
+		holderFails      bool
+		member, priority int // of the standby that differs from the defaults
+		preempts         bool
+		ranksLast        bool
+	}{
+		"a healthy holder":               {member: other, ranksLast: true},
+		"a holder that fails":            {holderFails: true, member: other},
+		"it would preempt itself":        {holderFails: true, member: blocked, priority: 200, preempts: true},
+		"another would relieve it":       {holderFails: true, member: other, priority: 200, preempts: true, ranksLast: true},
+		"another does not preempt":       {holderFails: true, member: other, priority: 200},
+		"another is outranked after all": {holderFails: true, member: other, priority: 1, preempts: true},
 	} {
 		s := newScene()
 		s.knocks("vm2")
 		s.ID = "vm2"
+		s.Leader.Priority = 100
 		s.Leader.Checks = []cluster.Check{{Name: "web", Weight: 2, Healthy: !c.holderFails}}
-		if c.otherPreempts {
-			s.Members[2].Priority = 200
-			s.Members[2].Preempt = true
-		}
+		s.Members[c.member].Priority = c.priority
+		s.Members[c.member].Preempt = c.preempts
 		if why := NoService(s.Status, "", s.Knowledge); (why != "") != c.ranksLast {
 			t.Errorf("%s: the election is told %q", name, why)
 		}
