@@ -86,7 +86,7 @@ func (p *Pairing) Run(ctx context.Context) {
 	for {
 		changed := n.Changed.Next()
 		p.writing.Lock()
-		if err := p.begin(); err != nil {
+		if err := p.begin(pair.Ledger{}); err != nil {
 			n.Log.Debug("this host cannot use the votes of the pair", zap.Error(err))
 		}
 		p.writing.Unlock()
@@ -289,7 +289,7 @@ func (p *Pairing) answer(ctx context.Context, call pairCall) (pairReport, error)
 	defer p.writing.Unlock()
 	before := p.state.Load()
 	// The ledger of a new pair must exist before the report is learned, and the report be stored before the meeting.
-	if err := errors.Join(p.begin(), p.learn(from, call.Report)); err != nil {
+	if err := errors.Join(p.begin(call.Report.Ledger), p.learn(from, call.Report)); err != nil {
 		p.host.Cluster.Log.Debug("cannot take the votes that the other host reports", zap.Error(err))
 	} else if from == p.peer(before.Ledger) {
 		p.meet(call.Report.Ledger, call.Report.Echo)
@@ -342,8 +342,10 @@ func (p *Pairing) learn(from raft.ServerID, theirs pairReport) error {
 	if theirs.Standing.Rank != s.standing.Rank { // the report may be a late one
 		p.due.Send()
 	}
-	_, isPair := p.current() // a restored peer may be in a pair that has ended
-	if !isPair || !s.Ledger.SamePair(theirs.Ledger) {
+	// A restored peer may be in a pair that has ended. A log that was discarded cannot tell, and only gets its entries
+	// back from a peer that has met this host.
+	_, isPair := p.current()
+	if (!isPair && !p.hasDiscarded()) || !s.Ledger.SamePair(theirs.Ledger) {
 		return nil
 	}
 	defer p.updateLead() // its write must not delay the closing of a gate

@@ -310,10 +310,16 @@ func (p *Pairing) current() (*pairState, bool) {
 }
 
 // begin starts a ledger if the cluster's voters are a new pair. Both hosts derive the same one from the voters. The
-// host is not active in the new pair, and forgets what it knew of the old one. The caller must hold p.writing.
-func (p *Pairing) begin() error {
+// host is not active in the new pair, and forgets what it knew of the old one. reported is the ledger of the peer's
+// call, if there is one. The caller must hold p.writing.
+func (p *Pairing) begin(reported pair.Ledger) error {
 	first, isPair := pair.New(p.host.Cluster.View.Voters())
 	if !isPair || p.state.Load().Ledger.SamePair(first) || !slices.Contains(first.Hosts[:], string(p.host.Cluster.Self)) {
+		return nil
+	}
+	// A log that catches up passes through the earlier pairs. With the ledger of one of those, this host could not meet
+	// its peer, which may need that to send the rest.
+	if p.host.Cluster.Restored() && p.state.Load().Ledger.Voter != "" && !reported.SamePair(first) {
 		return nil
 	}
 	return p.store(Stored{Ledger: first}, func(s *pairState) {
