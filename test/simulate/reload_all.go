@@ -27,6 +27,11 @@ func (h *host) checkReady() error {
 	return nil
 }
 
+// failsReadyCheck reports whether the file of h has [readyCheck], and that fails.
+func (h *host) failsReadyCheck(file config.Config) bool {
+	return h.notReady.Load() && slices.ContainsFunc(file.Checks, func(c health.Check) bool { return c.Name == readyCheck })
+}
+
 // checkReloadForecast draws an edit for all hosts, judges the forecast for it, and takes the edit back.
 func (w *world) checkReloadForecast(c *random) {
 	isHeldDown := func(h *host) bool { return !w.waitsUntil(h).IsZero() } // then a preemption may take an hour
