@@ -78,9 +78,10 @@ func (d *decision) seekSuccessor() {
 
 // minSuccessorFitness returns the minimum fitness of a successor. A host that is stopping or
 // ineligible hands over even to an unhealthy successor, unless Policy.Release
-// is set.
+// is set. A witness leaves that decision to the successor, since its own file may lack the group.
 func (s State) minSuccessorFitness() lease.Fitness {
-	if (s.Orders.Stopping || s.fitness() == lease.Unable) && !s.Policy.Release {
+	releases := s.Policy.Release && !s.Policy.Witness
+	if (s.Orders.Stopping || s.fitness() == lease.Unable) && !releases {
 		return lease.Unwell
 	}
 	return lease.Ready

@@ -52,6 +52,8 @@ var failedSeeds = []struct {
 	{"slow", 121060041},    // a restart counted on a casting vote that the peer kept
 	{"pair", 101},          // the simulator expected a probe to find a holder that has no VIP in the group
 	{"pair", 104},          // the simulator counted clients as served by a host without a cable
+	{"", 44927665},         // the simulator counted clients as served by a holder that stays with a failing check
+	{"", 44927677},         // a host without the group led it, and went by its own all_unhealthy
 }
 
 func TestSeedsThatHaveFailed(t *testing.T) {

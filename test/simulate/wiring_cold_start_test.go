@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/internal/agent"
+	"github.com/vipd/vipd/internal/control"
 )
 
 // prefersVM2 is a set-up in which vm2 has the highest priority, and nobody preempts.
@@ -128,4 +129,28 @@ func TestColdStartDoesNotWaitForAHostThatStaysOff(t *testing.T) {
 		})
 		r.within(r.detect/2, "a host serves", func() bool { return r.serving(true) != nil })
 	}, prefersVM2)
+}
+
+// A host is a witness in each group that its file lacks, and so cannot know that group's all_unhealthy.
+func TestWitnessLeavesAllUnhealthyToTheHosts(t *testing.T) {
+	for name, c := range map[string]struct{ hostsRelease, serves bool }{"hold": {false, true}, "release": {true, false}} {
+		t.Run(name, func(t *testing.T) {
+			wired(t, Profile{Nodes: 3}, func(r *rig) {
+				r.vm2.unhealthy.Store(true)
+				r.must(r.vm2.session().operators.Pause(r.t.Context(), control.Target{}))
+				r.isolate(r.vm2.session())
+				r.must(r.vm1.session().operators.Freeze(r.t.Context())) // so that only the witness has the whole log
+				r.must(r.vm1.session().operators.Thaw(r.t.Context()))
+				r.vm1.retire()
+				r.network.heal()
+				r.within(8*r.detect, "the witness leads", func() bool { return r.vm3.session().node.Leading() })
+				r.must(r.vm2.session().operators.Resume(r.t.Context(), control.Target{}))
+				if c.serves {
+					r.within(15*time.Second, "vm2 serves", r.vm2.isServing)
+				} else {
+					r.throughout(15*time.Second, "nobody serves", r.nobodyServes)
+				}
+			}, witnessOnVM3, func(h *host) { h.settings.ReleaseUnwell = c.hostsRelease || h.name == "vm3" })
+		})
+	}
 }
