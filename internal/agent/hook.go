@@ -77,6 +77,15 @@ func (h Hook) LastNotified() Role {
 	return h.Role
 }
 
+// Ended returns h as the last finished hook has left it, also while the next one runs.
+func (h Hook) Ended() Hook {
+	if h.Running {
+		h.Running = false
+		h.Role = h.Previous
+	}
+	return h
+}
+
 // stopFailure returns the error of the last hook if that hook had to stop the
 // service, or "".
 func (h Hook) stopFailure() string {
@@ -84,6 +93,14 @@ func (h Hook) stopFailure() string {
 		return ""
 	}
 	return h.failure()
+}
+
+// standingStopFailure is stopFailure until another stop has ended, or a start has begun.
+func (h Hook) standingStopFailure() string {
+	if h.Role == Master {
+		return ""
+	}
+	return h.Ended().stopFailure()
 }
 
 // ownStopFailure is stopFailure without the failures of the units.

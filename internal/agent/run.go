@@ -168,14 +168,6 @@ func (d *decision) repeatIdleHook() {
 	}
 }
 
-// retriedFailure returns the failure of the last stop while a hook tries again, or "".
-func (s State) retriedFailure() string {
-	if !s.Hook.Running || !s.Policy.Service {
-		return ""
-	}
-	return s.Run.Failure
-}
-
 // noteConfirmed applies an operator's confirmation. A confirmation only excuses a stop that has failed, and not a
 // service that nobody has tried to stop.
 func (d *decision) noteConfirmed(e StopConfirmed) {

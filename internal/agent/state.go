@@ -143,7 +143,7 @@ func (s State) condition() fitness.Condition {
 	return fitness.Condition{
 		Fitness: level, Reason: reason, Preempt: s.Policy.Preempt, Paused: s.Orders.Paused, Excluded: s.onlyExcluded(),
 		Priority: cluster.Priority(base, s.Health.Checks), Base: base, Checks: s.Health.Checks,
-		StopFailure:   cmp.Or(dirty.Tagged(s.Run.Items), s.Hook.stopFailure(), s.retriedFailure()),
+		StopFailure:   cmp.Or(dirty.Tagged(s.Run.Items), s.Hook.standingStopFailure()),
 		ServiceFailed: s.Risks.ServiceFailed, SlowHook: string(s.Risks.SlowHook), RetryAt: s.retryAt(),
 	}
 }

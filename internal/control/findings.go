@@ -192,7 +192,7 @@ func (s Status) hookFindings() []Diagnostic {
 	switch h := s.Hooks; {
 	case h.Running != "" && Millis(s.Time.Sub(h.Last)) > slowHook:
 		return []Diagnostic{diag.HookSlow(h.Running, s.inZone(h.Last), s.Lease.Held)}
-	case h.Running != "" || h.LastError == "":
+	case h.LastError == "":
 		return nil
 	case h.LastState == StateMaster && s.Node.Backoff != nil && s.reports(s.Node.Name, diag.CodeNoSuccessor, diag.CodeNoHolder):
 		return nil // that diagnostic gives the error as its reason

@@ -276,7 +276,7 @@ type Hooks struct {
 	Last       time.Time `json:"last,omitzero"` // when the last run began
 	LastState  string    `json:"last_state"`    // the state given to the last run
 	LastTook   Millis    `json:"last_took_ms"`  // of the last run that ended
-	LastError  string    `json:"last_error"`    // of that run, "" after a success
+	LastError  string    `json:"last_error"`    // of that run if it was for LastState; "" after a success
 }
 
 // Trust is the state of this host's certificate and of the cluster's CA.

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/diag"
 )
 
@@ -107,5 +108,19 @@ func TestServerThatOpensItsPortLateFinishesItsStart(t *testing.T) {
 		r.moveTo(r.vm2)
 		time.Sleep(slowStart)
 		r.within(10*time.Minute, "a host serves", func() bool { return r.answering() != nil })
+	})
+}
+
+// A warning that ends with each retry makes an alert flap, or never fire.
+func TestWarningsOfAFailedHookLastWhileItIsRetried(t *testing.T) {
+	wired(t, Profile{Nodes: 2, TwoVoters: true}, func(r *rig) {
+		r.vm2.scripts.notify.fails.Store(true)
+		r.vm2.scripts.notify.hangs.Store(int64(time.Second / 2))
+		r.vm2.unhealthy.Store(true)
+		bothWarn := func() bool {
+			return r.says(r.vm2, diag.CodeHookFailed).Subject == control.StateFault && r.says(r.vm1, diag.CodeServiceNotStopped).Code != ""
+		}
+		r.within(10*time.Second, "both hosts warn", bothWarn)
+		r.throughout(time.Minute, "both hosts warn", bothWarn)
 	})
 }

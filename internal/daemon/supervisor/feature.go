@@ -61,7 +61,7 @@ func (g *Supervisor) hooksStatus() control.Hooks {
 		Configured: g.Settings().Hooks.Notifies(), Last: feature.CorrectForClockStep(state.Hook.Since), LastState: string(state.Hook.Role),
 		LastTook: control.Millis(state.Hook.Took), LastError: state.Hook.Err,
 	}
-	if state.Hook.OfUnits {
+	if state.Hook.OfUnits || state.Hook.Ended().Role != state.Hook.Role {
 		h.LastError = ""
 	}
 	if state.Hook.Running && !state.Hook.AtVIPs && !g.Units.Busy() {
