@@ -69,6 +69,7 @@ type scene struct {
 	due     map[claim]time.Time     // since when it has been yes
 	raised  map[diag.Code]bool      // codes that were raised while they were due
 	shown   map[diag.Code]time.Time // when a status last had the code
+	away    map[*host]time.Time     // when a host last had no link to a leader
 	leader  *host                   // as of the last sample; nil if there is none
 	cuts    map[[2]*host]bool
 	differs disagreements
@@ -161,7 +162,7 @@ func inScene(t *testing.T, seed uint64, p Profile, test func(s *scene)) {
 		s := &scene{
 			nemesis: newNemesis(w, seed), t: t, cloud: &cloud{t: t, world: w, dead: make(map[string]bool)}, truths: truths(),
 			marks: make(map[claim]bool), allowed: make(map[claim]time.Time), due: make(map[claim]time.Time),
-			raised: make(map[diag.Code]bool), shown: make(map[diag.Code]time.Time),
+			raised: make(map[diag.Code]bool), shown: make(map[diag.Code]time.Time), away: make(map[*host]time.Time),
 			differs: disagreements{make(map[*host]time.Time), make(map[*host]time.Time)},
 		}
 		s.rng = newRandom(seed, 2)
@@ -244,6 +245,11 @@ func (s *scene) sample() {
 		clear(s.due)
 	}
 	s.leader, s.cuts = leader, cuts
+	for _, h := range s.hosts {
+		if !s.linked(h, leader) {
+			s.away[h] = time.Now()
+		}
+	}
 	s.inspectContacts() // the invariants must know when a failed stop may lapse
 	for code, t := range s.truths {
 		for _, v := range s.hosts {
@@ -281,21 +287,27 @@ func (s *scene) compare(d *vipd, status control.Status) {
 		s.failLocked(fmt.Sprintf("%s has a warning without a code: %q", v.name, status.Warnings))
 	}
 	for code, t := range s.truths {
-		limit := max(usualLag+t.lag, catchUpLag)
+		limit := usualLag + t.lag
 		for _, h := range s.subjects(t, v) {
 			c := claim{code, v, h}
 			i := slices.IndexFunc(all, func(x diag.Diagnostic) bool { return x.Code == code && (!t.ofMember || x.Subject == h.name) })
 			since, due := s.due[c]
+			settled := !s.catchesUp(v) && !s.catchesUp(h)
 			switch {
-			case i >= 0 && time.Since(s.allowed[c]) > limit:
+			case i >= 0 && settled && time.Since(s.allowed[c]) > limit:
 				s.failLocked(fmt.Sprintf("%s says what is untrue: %s", v.name, all[i].Labelled()))
 			case i >= 0:
 				s.raised[code], s.shown[code] = s.raised[code] || due, time.Now()
-			case due && time.Since(since) > limit && !isHidden(diag.Diagnostic{Code: code, Subject: h.name}, all):
+			case due && settled && time.Since(since) > limit && !isHidden(diag.Diagnostic{Code: code, Subject: h.name}, all):
 				s.failLocked(fmt.Sprintf("%s lacks %s of %s, and has %q", v.name, code, h.name, status.Warnings))
 			}
 		}
 	}
+}
+
+// catchesUp reports whether h has only just found a leader, so that its log, or its record in the log, may be old.
+func (s *scene) catchesUp(h *host) bool {
+	return s.linked(h, s.leader) && time.Since(s.away[h]) < catchUpLag
 }
 
 // isHidden reports whether one of all would hide d.

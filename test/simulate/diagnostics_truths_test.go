@@ -43,7 +43,7 @@ func holderTruths() map[diag.Code]truth {
 		diag.CodeNoHolder: {
 			profile: Profile{Fenced: true}, onHolder: true, cause: failFencing,
 			holds: func(s *scene, v, _ *host) verdict {
-				return judged(s.informed(v) && !holdsVIP(s.leader), !s.linked(v, s.leader) || !holdsVIP(s.leader) || s.moving())
+				return judged(s.informed(v) && !holdsVIP(s.leader), !s.linked(v, s.leader) || !holdsVIP(s.leader) || !s.leader.kernel.armed || s.moving())
 			},
 		},
 		diag.CodeHolderUnknown: {
@@ -134,7 +134,8 @@ func serviceTruths() map[diag.Code]truth {
 			return judged(slow, slow)
 		}},
 		diag.CodeHookFailed: {onHolder: true, combines: true, cause: failStop, holds: func(_ *scene, v, _ *host) verdict {
-			return judged(hasFailedStop(v), runs(v) && v.daemon.script.failed)
+			inSameState := func(s script) bool { return s.running == "" || s.running == s.last }
+			return judged(hasFailedStop(v) && inSameState(v.daemon.script), runs(v) && v.daemon.script.failed)
 		}},
 		diag.CodeServiceNotStopped: {ofMember: true, onHolder: true, cause: failStop, holds: func(s *scene, v, h *host) verdict {
 			failed := runs(h) && h.daemon.script.failed && h.daemon.script.last != string(agent.Master)
