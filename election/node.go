@@ -235,6 +235,9 @@ func (n *Node) start() error {
 		// Requests for pre-votes and failed heartbeats change nothing, and come most often when the host is busiest.
 		switch o.Data.(type) {
 		case raft.FailedHeartbeatObservation, raft.RequestPreVoteRequest:
+		case raft.LeaderObservation:
+			n.Reporter.Wake() // a report that has waited for a leader would otherwise be up to a second late
+			n.group.Changed.Send()
 		default:
 			n.group.Changed.Send()
 		}

@@ -54,6 +54,7 @@ var failedSeeds = []struct {
 	{"pair", 104},          // the simulator counted clients as served by a host without a cable
 	{"", 44927665},         // the simulator counted clients as served by a holder that stays with a failing check
 	{"", 44927677},         // a host without the group led it, and went by its own all_unhealthy
+	{"", 758451058},        // a new holder served while its member record still had a failed stop, and crashed
 }
 
 func TestSeedsThatHaveFailed(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/internal/daemon"
 	"github.com/vipd/vipd/internal/diag"
+	"github.com/vipd/vipd/internal/services/ocf/ocftest"
 	"github.com/vipd/vipd/internal/services/systemd"
 )
 
@@ -51,6 +52,40 @@ func TestFailedStopEndsWithItsDaemon(t *testing.T) {
 				r.within(r.detect, "no critical warning stays", func() bool { return r.says(r.vm2, diag.CodeResourceNotStopped).Code == "" })
 			})
 		})
+	}
+}
+
+// With storage, a failed stop does not lapse. One that is over must therefore leave the record before the host serves.
+func TestStopThatSucceedsWithoutALeaderDoesNotBlockTheNextFailover(t *testing.T) {
+	for name, reboots := range map[string]bool{"the leader reboots": true, "the leader stays off": false} {
+		for _, phase := range []time.Duration{0, time.Second / 3, 2 * time.Second / 3} {
+			t.Run(name, func(t *testing.T) {
+				wired(t, Profile{Nodes: 3, Units: true, OCF: true, Detect: 4 * time.Second}, func(r *rig) {
+					breakStop := func(fault ocftest.Fault) {
+						r.mu.Lock()
+						defer r.mu.Unlock()
+						r.vm1.breakAgent("stop", fault)
+					}
+					time.Sleep(phase)
+					breakStop(1)
+					r.moveTo(r.vm2)
+					time.Sleep(1500 * time.Millisecond)
+					r.within(0, "all know of the failed stop", r.saysEverywhere(diag.CodeResourceNotStopped, "vm1"))
+					r.vm2.retire()
+					if reboots {
+						r.vm2.reinstate()
+					}
+					breakStop(ocftest.None) // the next attempt comes before the election
+
+					r.within(2*r.detect, "vm1 serves", r.vm1.isServing)
+					r.vm1.retire()
+					if !reboots {
+						r.vm2.reinstate()
+					}
+					r.within(10*r.detect, "another host serves", r.anotherServes)
+				})
+			})
+		}
 	}
 }
 
