@@ -50,7 +50,8 @@ func (w *world) inspectClients() {
 			v.ailing = true
 		case v.failed:
 			started := d != nil && d.script.up && d.script.running == ""
-			started = started && !h.failsReadyCheck(file) // the history counts that as downtime, although the service answers
+			// The history counts a failing check as downtime, although the service answers.
+			started = started && !h.unhealthy.Load() && !h.failsReadyCheck(file)
 			if v.failed = false; started && h.kernel.armed && !h.isStalled() && !h.isUnplugged() && (file.Cloud == nil || h.hasCloudAddresses()) {
 				v.served = d
 			}

@@ -55,6 +55,8 @@ var failedSeeds = []struct {
 	{"", 44927665},         // the simulator counted clients as served by a holder that stays with a failing check
 	{"", 44927677},         // a host without the group led it, and went by its own all_unhealthy
 	{"", 758451058},        // a new holder served while its member record still had a failed stop, and crashed
+	{"fencing", 161002012}, // the simulator counted clients as served by a holder that started with a failing check
+	{"fencing", 161002030}, // the simulator expected proof of a stop from a group that gets its fencing later
 }
 
 func TestSeedsThatHaveFailed(t *testing.T) {

@@ -15,7 +15,13 @@ import (
 const repairBound = 45 * time.Second
 
 // needsProof reports whether the group of h has fencing or storage.
-func (h *host) needsProof() bool { return h.settings.Fences() || !mayNeedNoProof(h.world.profile) }
+func (h *host) needsProof() bool {
+	p := h.world.profile
+	if h.machine().lacksFencing.Load() {
+		return p.OCF || p.VIPAfter
+	}
+	return h.settings.Fences() || !mayNeedNoProof(p)
+}
 
 // mayCountAsCrashed reports whether a failed stop on h may have lapsed for another host, because h has not been
 // answering.
