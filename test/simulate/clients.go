@@ -66,9 +66,11 @@ func (w *world) inspectClients() {
 	c.visits = append(c.visits, v)
 }
 
-// hasCloudAddresses reports whether the provider sends the clients to h. The caller holds world.mu.
+// hasCloudAddresses reports whether the provider sends the clients to h, and has let h see that since its gate opened.
+// Until then the history counts downtime. The caller holds world.mu.
 func (h *host) hasCloudAddresses() bool {
-	return !slices.ContainsFunc(h.kernel.gated, func(a string) bool { return h.world.provider.target(a) != h.name })
+	p := h.world.provider
+	return p.hasAnswered(h, h.kernel.opened) && !slices.ContainsFunc(h.kernel.gated, func(a string) bool { return p.target(a) != h.name })
 }
 
 // hasFailed reports whether an item of the service is down or faulty on h. The caller holds world.mu.

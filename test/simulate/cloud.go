@@ -20,6 +20,7 @@ type provider struct {
 	delay    time.Duration        // until an accepted write takes effect
 	targets  map[string]string    // the host at which each address points
 	faults   map[string]callFault // by host
+	answered map[*host]time.Time  // when a read of each host last succeeded
 	inFlight int                  // writes that have not taken effect
 	calls    int
 }
@@ -46,7 +47,7 @@ var errNoAnswer = errors.New("no answer in time")
 func newProvider(c *random) *provider {
 	return &provider{
 		interval: c.between(time.Second, 30*time.Second), delay: c.between(time.Millisecond, 5*time.Second),
-		targets: make(map[string]string), faults: make(map[string]callFault),
+		targets: make(map[string]string), faults: make(map[string]callFault), answered: make(map[*host]time.Time),
 	}
 }
 
@@ -106,6 +107,8 @@ func (c cloudCalls) Read(ctx context.Context) (writes []reconciler.Write, err er
 		err = reconciler.ErrThrottled
 	case f == callsFail, f == callsLost && c.vipd.host.world.random.in(3):
 		err = errNoAnswer
+	default:
+		c.noteAnswer(c.vipd.host)
 	}
 	for _, a := range c.addresses {
 		if c.target(a) != c.vipd.host.name {
@@ -170,6 +173,18 @@ func (p *provider) target(address string) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.targets[address]
+}
+
+func (p *provider) noteAnswer(h *host) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.answered[h] = time.Now()
+}
+
+func (p *provider) hasAnswered(h *host, since time.Time) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return !p.answered[h].Before(since)
 }
 
 func (p *provider) busy() bool {

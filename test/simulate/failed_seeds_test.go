@@ -57,6 +57,7 @@ var failedSeeds = []struct {
 	{"", 758451058},        // a new holder served while its member record still had a failed stop, and crashed
 	{"fencing", 161002012}, // the simulator counted clients as served by a holder that started with a failing check
 	{"fencing", 161002030}, // the simulator expected proof of a stop from a group that gets its fencing later
+	{"", 783935197},        // the simulator expected a holder to know where an address points while its calls were throttled
 }
 
 func TestSeedsThatHaveFailed(t *testing.T) {
