@@ -33,8 +33,10 @@ func (n *nemesis) forceDiscard(winner *host) {
 	appendEntries(loser, castingvote.MaxRewind/2+10)
 	time.Sleep(5 * time.Minute) // for a snapshot
 	n.setSplit(false)
-	for loser.session() != nil && !n.failed() {
-		time.Sleep(time.Millisecond)
+	for end := time.Now().Add(time.Minute); loser.session() != nil && !n.failed(); time.Sleep(time.Millisecond) {
+		if time.Now().After(end) {
+			n.fail("%s has not discarded its log", loser.name)
+		}
 	}
 }
 
