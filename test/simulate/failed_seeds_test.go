@@ -58,6 +58,7 @@ var failedSeeds = []struct {
 	{"fencing", 161002012}, // the simulator counted clients as served by a holder that started with a failing check
 	{"fencing", 161002030}, // the simulator expected proof of a stop from a group that gets its fencing later
 	{"", 783935197},        // the simulator expected a holder to know where an address points while its calls were throttled
+	{"pair", 109210402},    // the simulator began a procedure while a preemption was draining
 }
 
 func TestSeedsThatHaveFailed(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/vipd/vipd/internal/agent"
 	"github.com/vipd/vipd/internal/control"
 )
 
@@ -64,7 +65,8 @@ func (h *host) isCalm() bool {
 		return false
 	}
 	s := d.agent.State()
-	return s.Backoff.Failure == "" && s.Hook.Obstacle == "" && !s.Hook.Running && s.MayRun() == (d == holder)
+	isIdle := !s.Hook.Running && s.Move.Stage == agent.Staying
+	return isIdle && s.Backoff.Failure == "" && s.Hook.Obstacle == "" && s.MayRun() == (d == holder)
 }
 
 func (w *world) checkServed(after string) {
