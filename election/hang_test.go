@@ -174,15 +174,16 @@ func TestAHolderWhoseDiskHangsIsReplaced(t *testing.T) {
 				if old.node.Leading() {
 					t.Error("it still says that it leads")
 				}
-				if s := old.node.Status(); s.Leader.ID != "" || s.Members[0].Healthy {
+				if s := old.node.Status(); s.Leader.Name == old.cfg.Name || s.Members[0].Healthy {
 					t.Errorf("its status has the leader %q and calls it well: %v", s.Leader.Name, s.Members[0].Healthy)
 				}
+				await(t, "the heartbeats tell it the new leader", func() bool { return old.node.Status().Leader.Name == now.cfg.Name })
 				if trouble := strings.Join(old.node.Status().Trouble, " "); !strings.Contains(trouble, "a write hangs since") {
 					t.Errorf("its status says %q", trouble)
 				}
 
 				old.drive.repair()
-				await(t, "it follows", func() bool { return old.node.Status().Leader.Name == now.cfg.Name })
+				await(t, "it follows", func() bool { return old.node.Status().Term == now.node.Status().Term })
 				time.Sleep(calmTime / 2)
 				if m := old.node.Reporter.Reported(); m.Healthy || !m.Able {
 					t.Errorf("soon after, it says of itself %+v", m)
