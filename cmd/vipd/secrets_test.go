@@ -11,8 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime/debug"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -30,11 +28,7 @@ func TestNoOutputHasASecret(t *testing.T) {
 		noOutputHasASecret(t, "{script: [SCRIPT, --password, SECRET-cloud]}", "cloud.script claim: exit status 1")
 	})
 	t.Run("AWS", func(t *testing.T) {
-		failure := "EC2 refuses: AuthFailure"
-		if build, _ := debug.ReadBuildInfo(); slices.Contains(build.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
-			failure = "lacks the driver" // see aws_race.go
-		}
-		noOutputHasASecret(t, `{aws: {network_interface: eni-1, region: eu-central-1, endpoint: "http://ECHO"}}`, failure)
+		noOutputHasASecret(t, `{aws: {network_interface: eni-1, region: eu-central-1, endpoint: "http://ECHO"}}`, "EC2 refuses: AuthFailure")
 	})
 }
 
