@@ -27,6 +27,15 @@ func Restores(seed uint64) Profile {
 // backup is a copy of the disks of a host, in the order of [host.parts].
 type backup []*data
 
+// inspectDisk lets look read the disk of h, while its daemon writes nothing.
+func (h *host) inspectDisk(look func(*data)) {
+	if d := h.world.daemonOf(h); d != nil {
+		d.handle.mu.Lock()
+		defer d.handle.mu.Unlock()
+	}
+	look(h.disk.contents())
+}
+
 // backUp takes a snapshot of a running host.
 func (h *host) backUp() (b backup) {
 	for _, part := range h.parts() {

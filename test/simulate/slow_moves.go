@@ -65,7 +65,11 @@ func (r slowRound) switchOver() {
 	r.mustNotWaitForDisks("a switchover", func() {
 		moved := make(chan error, 1)
 		r.running.Go(func() { moved <- r.askTransfer(asked, to) })
-		if crashes && r.within(r.patience(), func() bool { return bystander.disk.contents().numbers[group.KeyTerm] >= term }) {
+		hasTerm := func() (has bool) {
+			bystander.inspectDisk(func(stored *data) { has = stored.numbers[group.KeyTerm] >= term })
+			return has
+		}
+		if crashes && r.within(r.patience(), hasTerm) {
 			bystander.retire()
 			defer time.Sleep(r.patience())
 			defer bystander.reinstate()
@@ -83,12 +87,13 @@ func (r slowRound) switchOver() {
 func (r slowRound) checkVotesAreStored(term uint64) {
 	bound := 0
 	for _, h := range r.hosts {
-		stored := h.disk.contents()
-		var vote struct{ Term uint64 }
-		_ = json.Unmarshal(stored.values[lease.VoteKey], &vote) // a member may never have voted
-		if stored.numbers[group.KeyTerm] > term || vote.Term >= term {
-			bound++
-		}
+		h.inspectDisk(func(stored *data) {
+			var vote struct{ Term uint64 }
+			_ = json.Unmarshal(stored.values[lease.VoteKey], &vote) // a member may never have voted
+			if stored.numbers[group.KeyTerm] > term || vote.Term >= term {
+				bound++
+			}
+		})
 	}
 	// The witness may have voted in the place of a host.
 	r.judge(invVotesSurvive, bound > len(r.hosts)/2 || (r.profile.Stored && bound > 0)).

@@ -179,7 +179,10 @@ func TestCleanStopWithoutAQuorumDoesNotDecideTheNextElection(t *testing.T) {
 		time.Sleep(2 * r.detect)
 		r.isolate(r.vm1.session())
 		time.Sleep(3 * r.detect)
-		if own, other := r.vm1.disk.contents().high, r.vm2.disk.contents().high; own != other || !r.vm1.unitsRest() {
+		var own, other uint64
+		r.vm1.inspectDisk(func(stored *data) { own = stored.high })
+		r.vm2.inspectDisk(func(stored *data) { other = stored.high })
+		if own != other || !r.vm1.unitsRest() {
 			r.t.Errorf("the logs end at %d and %d; the service has stopped: %t", own, other, r.vm1.unitsRest())
 		}
 		r.network.heal()
