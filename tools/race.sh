@@ -37,7 +37,7 @@ race_kernel() {
 	raced kernel -tags integration "${one_thread[@]}" -p 3 -parallel 2 -run "$tests" "${dirs[@]}"
 }
 
-# The seeds that have once failed take minutes each under the race detector, so they have their own part.
+# The seeds that have once failed take minutes each under the race detector, so they have their own parts.
 failed_seeds='^TestSeedsThatHaveFailed$'
 
 # race_simulator PART runs every fourth test of the simulator, from that one on.
@@ -47,17 +47,17 @@ race_simulator() {
 	raced "simulator-$1" "${one_thread[@]}" -run "$tests" -skip "$failed_seeds" $simulator
 }
 
-# race_simulators PART PART runs two parts side by side, since each uses one thread.
-race_simulators() {
-	race_simulator "$1" &
-	race_simulator "$2"
-	wait $!
+# race_seeds PART runs every sixth of those seeds, from that one on.
+race_seeds() {
+	local seeds
+	seeds=$(sed -nE 's/^\t\{"([a-z]*)", ([0-9]+)\}.*/\1\2/p' $simulator/failed_seeds_test.go | sed -n "$1~6p" | paste -sd '|')
+	raced "seeds-$1" "${one_thread[@]}" -run "$failed_seeds/^(${seeds:?})\$" $simulator
 }
 
-# race_failed_seeds runs those seeds in two processes, divided by their last digit.
-race_failed_seeds() {
-	raced seeds-1 "${one_thread[@]}" -run "$failed_seeds/[0-3]\$" $simulator &
-	raced seeds-2 "${one_thread[@]}" -run "$failed_seeds/[4-9]\$" $simulator
+# side_by_side FUNCTION PART PART runs two parts at once, since each uses one thread.
+side_by_side() {
+	"$1" "$2" &
+	"$1" "$3"
 	wait $!
 }
 
@@ -72,9 +72,11 @@ race() {
 	unit) race_units -run . ;;
 	election) raced election "${one_thread[@]}" -run . ./election ;;
 	kernel) race_kernel ;;
-	simulator-1) race_simulators 1 2 ;;
-	simulator-2) race_simulators 3 4 ;;
-	simulator-3) race_failed_seeds ;;
+	simulator-1) side_by_side race_simulator 1 2 ;;
+	simulator-2) side_by_side race_simulator 3 4 ;;
+	seeds-1) side_by_side race_seeds 1 2 ;;
+	seeds-2) side_by_side race_seeds 3 4 ;;
+	seeds-3) side_by_side race_seeds 5 6 ;;
 	*) echo "tools/test has no suite race-$1: see tools/race.sh" >&2 && exit 2 ;;
 	esac
 }
