@@ -103,7 +103,11 @@ func (e ethernet) Knock(k lan.Knock) lan.Reply {
 	e.process.pass()
 	defer e.process.pass()
 	owners := e.owners(k.To.Addr())
-	for _, h := range e.host.otherMachines() {
+	w := e.host.machine().world
+	w.mu.Lock()
+	others := e.host.otherMachines()
+	w.mu.Unlock()
+	for _, h := range others {
 		atVIP := slices.ContainsFunc(owners, func(mac net.HardwareAddr) bool { return slices.Equal(mac, h.mac()) })
 		isAddressed := atVIP || h.settings.Node.Address.Addr() == k.To.Addr()
 		if isAddressed && !h.isApartFrom(e.host) && h.admits(k.To.Port(), atVIP) {
