@@ -85,11 +85,13 @@ func (p *Pairing) Run(ctx context.Context) {
 	next := n.Now()
 	for {
 		changed := n.Changed.Next()
-		p.writing.Lock()
-		if err := p.begin(pair.Ledger{}); err != nil {
-			n.Log.Debug("this host cannot use the votes of the pair", zap.Error(err))
+		if _, isPair := p.current(); !isPair { // otherwise the calls go on during a write
+			p.writing.Lock()
+			if err := p.begin(pair.Ledger{}); err != nil {
+				n.Log.Debug("this host cannot use the votes of the pair", zap.Error(err))
+			}
+			p.writing.Unlock()
 		}
-		p.writing.Unlock()
 		s, isPair := p.current()
 		if isPair && !wasPair {
 			p.announce() // the other loops of a pair wait for that
@@ -113,8 +115,10 @@ func (p *Pairing) Run(ctx context.Context) {
 			switch {
 			case quiet > 0 && p.isSettled(s) && !urgent:
 			case urgent || n.Now() >= next:
-				// A lost SYN must not delay the next call, but more handshakes would only starve a slow peer.
-				if urgent || p.talking.Load() == 0 {
+				// A lost SYN must not delay the next call, but more handshakes would only starve a slow peer. A host that
+				// is writing answers no call, so its own must show that it runs (Rule "contact"). On slow disks, each
+				// host would otherwise void the other's takeover with one of its own.
+				if urgent || p.talking.Load() == 0 || p.writing.IsHeld() {
 					calls.Go(func() { p.countedExchange(ctx) })
 				}
 				pause = p.callInterval(s)
@@ -150,7 +154,7 @@ func (p *Pairing) countedExchange(ctx context.Context) {
 		p.update(func(s *pairState) { s.calling = 0 })
 	}
 	p.noteCall()
-	_ = p.exchange(rpc.WhenConnected(ctx, reached)) // [Pairing.Run] repeats it
+	_ = p.exchange(rpc.WhenConnected(ctx, reached), true) // [Pairing.Run] repeats it
 	count()
 	p.talking.Add(-1)
 }
@@ -177,7 +181,7 @@ func (p *Pairing) isSettled(s *pairState) bool {
 	awaitsWholePeer := mayFence && !p.isPeerWhole(s)
 	sameLedger := s.Ledger.Agrees(s.theirs) && p.isLeadAgreed(s)
 	agreed := s.active && sameLedger && s.told.Equal(s.sight) && s.isRankKnown()
-	bothWays := s.calling == 0 && !s.standing.Unanswered && !s.mute
+	bothWays := s.calling == 0 && !s.standing.Unanswered && !s.mute && s.seen <= s.heard
 	hasQuietGroup := slices.ContainsFunc(p.votes(), func(c *Casting) bool {
 		return c.hasVIPs() && n.Now().Sub(max(p.lastContactIn(c, s), s.heard)) > n.Detect()
 	})
@@ -194,10 +198,23 @@ func (p *Pairing) callInterval(s *pairState) time.Duration {
 	return detect / 4
 }
 
-var errCannotVote = errors.New("a host cannot vote while its disk hangs")
+var (
+	errCannotVote = errors.New("a host cannot vote while its disk hangs")
+	errWrites     = errors.New("this host is still storing the votes")
+)
 
-// exchange sends this host's report to the peer, and acts on the peer's.
-func (p *Pairing) exchange(ctx context.Context) error {
+// noteRunning records a contact with the peer before its report is read, which may have to wait for a write.
+func (p *Pairing) noteRunning(from raft.ServerID) {
+	p.update(func(s *pairState) {
+		if s.Ledger.Voter != "" && from == p.peer(s.Ledger) {
+			s.seen = p.host.Cluster.Now()
+		}
+	})
+}
+
+// exchange sends this host's report to the peer, and acts on the peer's. If hurried, it drops the peer's report
+// instead of waiting for a slow write on this host.
+func (p *Pairing) exchange(ctx context.Context, hurried bool) error {
 	if p.isMute() {
 		return errCannotVote
 	}
@@ -220,7 +237,14 @@ func (p *Pairing) exchange(ctx context.Context) error {
 		s.told = before.sight
 		s.calling = 0
 	})
-	p.writing.Lock()
+	p.noteRunning(peer.ID)
+	var limit <-chan time.Time
+	if hurried {
+		limit = time.After(n.Detect() / 10)
+	}
+	if !p.writing.LockBefore(limit) {
+		return errWrites
+	}
 	defer p.writing.Unlock()
 	// The peer's ledger is applied before the meeting, so that this host becomes active only with the peer's moves and
 	// takeover on its disk.
@@ -285,6 +309,7 @@ func (p *Pairing) answer(ctx context.Context, call pairCall) (pairReport, error)
 	if p.isMute() {
 		return pairReport{Mute: true}, nil
 	}
+	p.noteRunning(from)
 	p.writing.Lock()
 	defer p.writing.Unlock()
 	before := p.state.Load()

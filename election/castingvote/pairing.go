@@ -108,6 +108,8 @@ type pairState struct {
 	// heard is the time of the last exchange of reports, in either direction, or else of the start of a new ledger. It
 	// is 0 if this process has seen neither.
 	heard lease.Instant
+	// seen is when the peer last called or answered, even if a write kept its report from being read.
+	seen lease.Instant
 	// theirs is the peer's ledger from that exchange.
 	theirs pair.Ledger
 	// standing is what the peer has said there about its service: which groups it holds, and for how long.

@@ -17,7 +17,7 @@ import (
 
 // lastContact returns the time of the last sign of the peer, in any group, or else of the start.
 func (p *Pairing) lastContact(s *pairState) lease.Instant {
-	last := max(p.started, s.heard)
+	last := max(p.started, s.heard, s.seen)
 	for _, c := range p.votes() {
 		last = max(last, p.lastContactIn(c, s))
 	}

@@ -3,6 +3,7 @@ package lease
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/vipd/vipd/internal/wait"
 )
@@ -27,17 +28,28 @@ type Mutex struct {
 }
 
 // Lock acquires the mutex.
-func (m *Mutex) Lock() {
+func (m *Mutex) Lock() { m.LockBefore(nil) }
+
+// LockBefore acquires the mutex and returns true, unless limit fires first. A nil limit never does.
+func (m *Mutex) LockBefore(limit <-chan time.Time) bool {
 	if m.tryLock() {
-		return
+		return true
 	}
 	m.made.Do(func() { m.freed = wait.NewSignal() })
 	m.waiters.Add(1) // before the attempt, so that an Unlock after it sees this waiter
 	defer m.waiters.Add(-1)
 	for !m.tryLock() {
-		<-m.freed
+		select {
+		case <-m.freed:
+		case <-limit:
+			return false
+		}
 	}
+	return true
 }
+
+// IsHeld reports whether any goroutine holds the mutex at this moment.
+func (m *Mutex) IsHeld() bool { return m.held.Load() }
 
 // tryLock acquires the mutex if it is free.
 func (m *Mutex) tryLock() bool { return m.held.CompareAndSwap(false, true) }
