@@ -113,12 +113,12 @@ func (p *Pairing) Run(ctx context.Context) {
 			quiet := n.Detect()/2 - p.silentFor(s)
 			pause = quiet
 			switch {
-			case quiet > 0 && p.isSettled(s) && !urgent:
+			case quiet > 0 && p.isSettled(s) && !urgent && !p.seemsSilent(s):
 			case urgent || n.Now() >= next:
-				// A lost SYN must not delay the next call, but more handshakes would only starve a slow peer. A host that
-				// is writing answers no call, so its own must show that it runs (Rule "contact"). On slow disks, each
-				// host would otherwise void the other's takeover with one of its own.
-				if urgent || p.talking.Load() == 0 || p.writing.IsHeld() {
+				// A lost SYN must not delay the next call, but more handshakes would only starve a slow peer.
+				if !urgent && p.seemsSilent(s) {
+					calls.Go(func() { p.showRunning(ctx) })
+				} else if urgent || p.talking.Load() == 0 {
 					calls.Go(func() { p.countedExchange(ctx) })
 				}
 				pause = p.callInterval(s)
@@ -154,7 +154,7 @@ func (p *Pairing) countedExchange(ctx context.Context) {
 		p.update(func(s *pairState) { s.calling = 0 })
 	}
 	p.noteCall()
-	_ = p.exchange(rpc.WhenConnected(ctx, reached), true) // [Pairing.Run] repeats it
+	_ = p.exchange(rpc.WhenConnected(ctx, reached)) // [Pairing.Run] repeats it
 	count()
 	p.talking.Add(-1)
 }
@@ -181,7 +181,7 @@ func (p *Pairing) isSettled(s *pairState) bool {
 	awaitsWholePeer := mayFence && !p.isPeerWhole(s)
 	sameLedger := s.Ledger.Agrees(s.theirs) && p.isLeadAgreed(s)
 	agreed := s.active && sameLedger && s.told.Equal(s.sight) && s.isRankKnown()
-	bothWays := s.calling == 0 && !s.standing.Unanswered && !s.mute && s.seen <= s.heard
+	bothWays := s.calling == 0 && !s.standing.Unanswered && !s.mute
 	hasQuietGroup := slices.ContainsFunc(p.votes(), func(c *Casting) bool {
 		return c.hasVIPs() && n.Now().Sub(max(p.lastContactIn(c, s), s.heard)) > n.Detect()
 	})
@@ -198,23 +198,10 @@ func (p *Pairing) callInterval(s *pairState) time.Duration {
 	return detect / 4
 }
 
-var (
-	errCannotVote = errors.New("a host cannot vote while its disk hangs")
-	errWrites     = errors.New("this host is still storing the votes")
-)
+var errCannotVote = errors.New("a host cannot vote while its disk hangs")
 
-// noteRunning records a contact with the peer before its report is read, which may have to wait for a write.
-func (p *Pairing) noteRunning(from raft.ServerID) {
-	p.update(func(s *pairState) {
-		if s.Ledger.Voter != "" && from == p.peer(s.Ledger) {
-			s.seen = p.host.Cluster.Now()
-		}
-	})
-}
-
-// exchange sends this host's report to the peer, and acts on the peer's. If hurried, it drops the peer's report
-// instead of waiting for a slow write on this host.
-func (p *Pairing) exchange(ctx context.Context, hurried bool) error {
+// exchange sends this host's report to the peer, and acts on the peer's.
+func (p *Pairing) exchange(ctx context.Context) error {
 	if p.isMute() {
 		return errCannotVote
 	}
@@ -238,13 +225,7 @@ func (p *Pairing) exchange(ctx context.Context, hurried bool) error {
 		s.calling = 0
 	})
 	p.noteRunning(peer.ID)
-	var limit <-chan time.Time
-	if hurried {
-		limit = time.After(n.Detect() / 10)
-	}
-	if !p.writing.LockBefore(limit) {
-		return errWrites
-	}
+	p.writing.Lock()
 	defer p.writing.Unlock()
 	// The peer's ledger is applied before the meeting, so that this host becomes active only with the peer's moves and
 	// takeover on its disk.

@@ -81,9 +81,9 @@ func (c *Casting) giveAtEnd(ctx context.Context) {
 		return
 	}
 	// A call times out while a slow disk stores the move, and the next one then confirms it.
-	err = p.exchange(ctx, false)
+	err = p.exchange(ctx)
 	for err != nil && isNews && !errors.Is(err, errCannotVote) && wait.Sleep(ctx, c.group.Detect()/10) {
-		err = p.exchange(ctx, false)
+		err = p.exchange(ctx)
 	}
 	if err != nil && isNews {
 		c.group.Log.Warn("the other host may not have got the casting vote", zap.Error(err))

@@ -3,7 +3,6 @@ package lease
 import (
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/vipd/vipd/internal/wait"
 )
@@ -28,24 +27,16 @@ type Mutex struct {
 }
 
 // Lock acquires the mutex.
-func (m *Mutex) Lock() { m.LockBefore(nil) }
-
-// LockBefore acquires the mutex and returns true, unless limit fires first. A nil limit never does.
-func (m *Mutex) LockBefore(limit <-chan time.Time) bool {
+func (m *Mutex) Lock() {
 	if m.tryLock() {
-		return true
+		return
 	}
 	m.made.Do(func() { m.freed = wait.NewSignal() })
 	m.waiters.Add(1) // before the attempt, so that an Unlock after it sees this waiter
 	defer m.waiters.Add(-1)
 	for !m.tryLock() {
-		select {
-		case <-m.freed:
-		case <-limit:
-			return false
-		}
+		<-m.freed
 	}
-	return true
 }
 
 // IsHeld reports whether any goroutine holds the mutex at this moment.

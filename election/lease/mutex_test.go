@@ -52,21 +52,3 @@ func TestMutexIsFreeUntilItsWaiterRuns(t *testing.T) {
 		}
 	})
 }
-
-func TestMutexIsLockedBeforeALimitOnlyIfItIsFreeByThen(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var m Mutex
-		m.Lock()
-		time.AfterFunc(2*time.Second, m.Unlock)
-		if m.LockBefore(time.After(time.Second)) || !m.IsHeld() {
-			t.Fatal("a waiter has got a held mutex, or has freed it")
-		}
-		if !m.LockBefore(time.After(time.Minute)) {
-			t.Fatal("a waiter has not got a mutex that was freed in time")
-		}
-		m.Unlock()
-		if m.IsHeld() {
-			t.Error("the mutex is held after Unlock")
-		}
-	})
-}
