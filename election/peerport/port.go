@@ -264,18 +264,18 @@ func (p *Port) Close() {
 }
 
 // Drop closes the connections to peers for which trusted returns false. It spares those whose peer has no ID, or is not
-// known yet.
+// known yet. trusted may wait for other locks, so it is called without the port's.
 func (p *Port) Drop(trusted func(trust.Peer) bool) {
 	p.mu.Lock()
-	var dropped []net.Conn
-	for conn, peer := range p.open {
-		if peer.ID != "" && !trusted(peer) {
-			dropped = append(dropped, conn)
-			delete(p.open, conn)
-		}
-	}
+	open := maps.Clone(p.open)
 	p.mu.Unlock()
-	for _, conn := range dropped {
+	for conn, peer := range open {
+		if peer.ID == "" || trusted(peer) {
+			continue
+		}
+		p.mu.Lock()
+		delete(p.open, conn)
+		p.mu.Unlock()
 		_ = conn.Close()
 	}
 }
