@@ -182,6 +182,10 @@ func (v *Mover) HandOver(ctx context.Context, to cluster.Member, term uint64) er
 				return hint.New("this host has made way for "+to.Name+", and cannot follow another leader while it cannot write",
 					"`vipd status` on "+to.Name+" shows who holds")
 			}
+			id := raft.ServerID(to.ID)
+			v.group.Log.Warn("the successor has not taken over", zap.String("member", to.Name),
+				zap.Duration("silent_for", v.group.Now().Sub(v.group.Protocol.LastAcked(id))),
+				zap.Uint64("its_last_entry", v.group.Guard.Matched(id)), zap.Uint64("last_entry", v.group.View.LastIndex()))
 			return fmt.Errorf("hand over to %s: nobody has taken over: %w", to.Name, context.Cause(ctx))
 		}
 	}
