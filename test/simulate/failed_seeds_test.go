@@ -59,6 +59,7 @@ var failedSeeds = []struct {
 	{"fencing", 161002030}, // the simulator expected proof of a stop from a group that gets its fencing later
 	{"", 783935197},        // the simulator expected a holder to know where an address points while its calls were throttled
 	{"pair", 109210402},    // the simulator began a procedure while a preemption was draining
+	{"slow", 988856542},    // a host that probed for a drill refused `vipd restart` after the conductor had crashed
 }
 
 func TestSeedsThatHaveFailed(t *testing.T) {

@@ -108,6 +108,22 @@ func TestRestartWaitsForADrill(t *testing.T) {
 	})
 }
 
+// Only the conductor tells the other members that a drill is over.
+func TestRestartDoesNotWaitForADrillWhoseConductorHasCrashed(t *testing.T) {
+	wired(t, Profile{Nodes: 5}, func(r *rig) {
+		conductor := r.hosts[4]
+		_, err := conductor.session().operators.Drill(r.t.Context(), control.DrillOrder{Kind: cluster.DrillTransfer, Node: "vm2"})
+		r.must(err)
+		time.Sleep(time.Second / 2) // the members probe for a second before the move
+		r.isBusy(conductor, "a drill is in progress")
+		conductor.retire()
+		time.Sleep(30 * time.Second) // the holder gives the drill up
+		for _, h := range r.hosts[:4] {
+			r.restart(h)
+		}
+	})
+}
+
 // The new process takes all items of its file for started.
 func TestRestartWaitsForTheStartOfAnAddedResource(t *testing.T) {
 	wired(t, pairWithResource, func(r *rig) {

@@ -66,6 +66,7 @@ type Runner struct {
 	Config
 	jobs     chan func(context.Context)  // see [Runner.background]
 	drilling atomic.Bool                 // this host holds, and is about to hand over in a drill
+	conducts atomic.Int32                // the drills that this host is following
 	watching atomic.Pointer[activeWatch] // nil unless this host is probing for a drill
 	restart  atomic.Bool                 // see Restarts
 	resumed  atomic.Bool                 // the last stop drill restarted nothing, so Previous is older
@@ -161,6 +162,8 @@ func (r *Runner) conduct(ctx context.Context, c Request) (Answer, error) {
 		return begun, err
 	}
 	return begun, r.background(func(ctx context.Context) {
+		r.conducts.Add(1)
+		defer r.conducts.Add(-1)
 		following, cancel := context.WithTimeout(ctx, control.DrillLimit)
 		defer cancel()
 		d := r.follow(following, begun, c.Back)

@@ -97,5 +97,6 @@ func (r *Runner) tell(d cluster.Drill) (Answer, error) {
 	return Answer{Steps: steps, View: r.endWatch()}, nil
 }
 
-// Busy reports whether this host has a part in a drill that is in progress.
-func (r *Runner) Busy() bool { return r.drilling.Load() || r.watching.Load() != nil || r.Restarts() }
+// Busy reports whether a drill that is in progress needs this process. It does not need a host that only probes, which
+// never hears of the end if the conductor fails.
+func (r *Runner) Busy() bool { return r.drilling.Load() || r.conducts.Load() > 0 || r.Restarts() }
