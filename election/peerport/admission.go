@@ -97,7 +97,7 @@ func (a *admission) allowRate(from netip.Prefix, unauthenticated bool) bool {
 	return true
 }
 
-// forgive takes a connection out of the rates, since it has authenticated as a member's. Each call between hosts opens
+// forgive takes a connection out of the rates, since it has authenticated as a member's. A call between hosts may open
 // one, so a few commands on a host with many groups would otherwise use up its rate and cut it off.
 func (a *admission) forgive(caller net.Addr) {
 	from := connlimit.Origin(caller)

@@ -38,6 +38,7 @@ type Client struct {
 	port     *peerport.Lane
 	protocol string
 	keys     trust.Keys
+	idle     *idleConns
 	Via      string // the address of the member through which to reach others; empty for none
 }
 
@@ -83,19 +84,41 @@ func (c Client) Call(ctx context.Context, address string, r Route, in, out any) 
 	}
 	ctx, cancel := c.CallContext(ctx, address, r)
 	defer cancel()
-	// Dial with the RPC's context, because the one from net/http would outlive
-	// it.
-	var accepted atomic.Bool
-	dialing := WhenConnected(ctx, func() { accepted.Store(true) })
-	err = post(ctx, address, r, func() (net.Conn, error) { return c.Dial(dialing, address) }, in, out)
-	if silent, ok := errors.AsType[*UnreachableError](err); ok {
-		silent.accepted = accepted.Load()
+	to := link{address: address, own: c.keys.Member}
+	// Only a member's direct connections are shared. While a drill has muted this host, the dial fails at once.
+	mayShare := c.protocol == trust.Members && c.Via == "" && !c.port.IsMute()
+	var conn *http.ClientConn
+	if mayShare {
+		conn = c.idle.take(to)
+	}
+	if conn == nil {
+		if conn, err = c.connect(ctx, address); err != nil {
+			return err
+		}
+	}
+	if err = post(ctx, conn, address, r, in, out); err == nil && mayShare {
+		c.idle.put(to, conn)
+	} else {
+		_ = conn.Close()
 	}
 	return err
 }
 
-// post makes one request over the connection that connect returns.
-func post(ctx context.Context, address string, r Route, connect func() (net.Conn, error), in, out any) error {
+// connect opens a new connection for requests.
+func (c Client) connect(ctx context.Context, address string) (*http.ClientConn, error) {
+	var accepted atomic.Bool
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return c.Dial(WhenConnected(ctx, func() { accepted.Store(true) }), address)
+	}
+	conn, err := (&http.Transport{DialContext: dial}).NewClientConn(ctx, "http", address)
+	if err != nil {
+		return nil, failure(ctx, &UnreachableError{address: address, err: err, accepted: accepted.Load()})
+	}
+	return conn, nil
+}
+
+// post makes one request over conn.
+func post(ctx context.Context, conn *http.ClientConn, address string, r Route, in, out any) error {
 	body, err := json.Marshal(in)
 	if err != nil {
 		return err
@@ -104,20 +127,26 @@ func post(ctx context.Context, address string, r Route, connect func() (net.Conn
 	if err != nil {
 		return err
 	}
-	dial := func(context.Context, string, string) (net.Conn, error) { return connect() }
-	once := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: dial}}
-	response, err := once.Do(request)
+	response, err := conn.RoundTrip(request)
 	if err != nil {
-		if refused, ok := errors.AsType[*peerport.RefusedError](err); ok {
-			return refused
-		}
-		if errors.Is(err, cluster.ErrNoLeader) { // see watchLeader
-			return cluster.ErrNoLeader
-		}
-		return &UnreachableError{address: address, err: errors.Unwrap(err)}
+		return failure(ctx, &UnreachableError{address: address, err: err, accepted: true})
 	}
 	defer response.Body.Close()
 	return decode(response, out)
+}
+
+// failure returns the error of a call that got no response.
+func failure(ctx context.Context, silent *UnreachableError) error {
+	if refused, ok := errors.AsType[*peerport.RefusedError](silent.err); ok {
+		return refused
+	}
+	if ctx.Err() != nil {
+		silent.err = context.Cause(ctx)
+	}
+	if errors.Is(silent.err, cluster.ErrNoLeader) { // see watchLeader
+		return cluster.ErrNoLeader
+	}
+	return silent
 }
 
 // CallTimeout limits an RPC that needs at most a few commits.
@@ -216,7 +245,7 @@ func (e *UnreachableError) Hint() string {
 	return "is vipd running there, and is the port open between the hosts?"
 }
 
-// Dial opens an authenticated connection for one request. A member's connection to itself stays in the process.
+// Dial opens an authenticated connection. A member's connection to itself stays in the process.
 func (c Client) Dial(ctx context.Context, address string) (net.Conn, error) {
 	if c.protocol == trust.Members && address == c.group.Address.String() {
 		return c.port.Inside(string(c.group.Self))

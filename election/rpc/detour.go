@@ -78,9 +78,20 @@ func (e Endpoint[Request, Response]) callByDetour(ctx context.Context, p *Peers,
 // reachedKey has a func() in the context of a call, which runs when TCP has connected, before the handshake.
 type reachedKey struct{}
 
-// WhenConnected returns a context for a call that runs reached when TCP has connected, before the handshake.
+// WhenConnected returns a context for a call that runs reached when TCP has connected, before the handshake. Only
+// [Endpoint.CallFresh] always connects.
 func WhenConnected(ctx context.Context, reached func()) context.Context {
-	return context.WithValue(ctx, reachedKey{}, reached)
+	return context.WithValue(ctx, reachedKey{}, func() {
+		noteConnected(ctx)
+		reached()
+	})
+}
+
+// noteConnected runs the functions that [WhenConnected] has added to ctx.
+func noteConnected(ctx context.Context) {
+	if reached, asked := ctx.Value(reachedKey{}).(func()); asked {
+		reached()
+	}
 }
 
 // Dialer returns a dialer that takes the detour which its context names, if there is one.
@@ -89,8 +100,8 @@ func (p *Peers) Dialer(direct peerport.Dialer) peerport.Dialer {
 		via, _ := ctx.Value(viaKey{}).(string)
 		if via == "" || via == address {
 			conn, err := direct(ctx, address)
-			if reached, asked := ctx.Value(reachedKey{}).(func()); asked && err == nil {
-				reached()
+			if err == nil {
+				noteConnected(ctx)
 			}
 			return conn, err
 		}

@@ -3,15 +3,14 @@ package rpc
 import (
 	"context"
 	"errors"
-	"net"
 	"net/http"
 
 	"github.com/vipd/vipd/election/cluster"
 	"github.com/vipd/vipd/election/group"
 )
 
-// Hosts call each other over HTTP on the shared port, with JSON bodies and one request per connection. A package
-// declares each of its calls once. The types in this file derive the caller's side and the handler from that declaration.
+// Hosts call each other over HTTP on the shared port, with JSON bodies. A package declares each of its calls once. The
+// types in this file derive the caller's side and the handler from that declaration.
 
 // Route is the part of a call's declaration that does not depend on its types.
 type Route struct {
@@ -78,18 +77,18 @@ func (e Endpoint[Request, Response]) CallMember(ctx context.Context, p *Peers, w
 	return e.Call(ctx, p, address, in)
 }
 
-// CallFresh is like call for a member's address, but builds the request only when the connection is open, which takes
-// seconds after a lost SYN.
+// CallFresh is like call for a member's address, but always opens a connection. It builds the request only when that is
+// open, which takes seconds after a lost SYN.
 func (e Endpoint[Request, Response]) CallFresh(ctx context.Context, p *Peers, address string, in func() Request) (out Response, err error) {
 	c := p.in(e.Scope).AsMember()
 	ctx, cancel := c.CallContext(ctx, address, Route(e))
 	defer cancel()
-	conn, err := c.Dial(ctx, address)
+	conn, err := c.connect(ctx, address)
 	if err != nil {
-		return out, &UnreachableError{address: address, err: err}
+		return out, err
 	}
 	defer conn.Close()
-	err = post(ctx, address, Route(e), func() (net.Conn, error) { return conn, nil }, in(), &out)
+	err = post(ctx, conn, address, Route(e), in(), &out)
 	return out, err
 }
 

@@ -22,6 +22,7 @@ type Peers struct {
 	Port   *peerport.Lane
 	ofHost *Peers // those of the default group
 	Secret func() *trust.Credentials
+	idle   idleConns
 }
 
 // NewPeers returns the peers of the default group. The caller sets the port and the secret before the first call.
@@ -57,7 +58,7 @@ func (p *Peers) Keys() trust.Keys {
 
 // As returns a client that speaks a protocol of package trust with other keys than a member's.
 func (p *Peers) As(protocol string, keys trust.Keys) Client {
-	return Client{group: p.group, port: p.Port, protocol: protocol, keys: keys}
+	return Client{group: p.group, port: p.Port, protocol: protocol, keys: keys, idle: &p.idle}
 }
 
 // AsMember returns a client with this host's own credentials.

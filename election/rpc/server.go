@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
@@ -24,10 +26,9 @@ import (
 // Serve serves requests from a listener until ctx is done.
 func Serve(ctx context.Context, from net.Listener, handler http.Handler) error {
 	server := &http.Server{
-		Handler: handler, ReadHeaderTimeout: peerport.HandshakeTimeout, ReadTimeout: peerport.HandshakeTimeout, MaxHeaderBytes: 4 << 10,
+		Handler: closeWhenOld(handler), ReadHeaderTimeout: peerport.HandshakeTimeout, ReadTimeout: peerport.HandshakeTimeout, MaxHeaderBytes: 4 << 10,
 		ErrorLog: zap.NewStdLog(zap.NewNop()), BaseContext: func(net.Listener) context.Context { return ctx }, ConnContext: withPeer,
 	}
-	server.SetKeepAlivesEnabled(false)
 	stop := context.AfterFunc(ctx, func() { _ = server.Close() })
 	defer stop()
 	if err := server.Serve(from); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
@@ -36,16 +37,31 @@ func Serve(ctx context.Context, from net.Listener, handler http.Handler) error {
 	return nil
 }
 
+// maxAge is how long after its handshake a connection may begin a call that is not its last. The caller must then show its
+// certificate again, which the cluster may no longer trust.
+const maxAge = 5 * time.Second
+
+// closeWhenOld enforces maxAge.
+func closeWhenOld(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if time.Since(CallerOf(r.Context()).since) >= maxAge {
+			w.Header().Set("Connection", "close")
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
 type peerKey struct{}
 
 // Caller is the host that sent a request.
 type Caller struct {
 	trust.Peer
-	Host string
+	Host  string
+	since time.Time // when it connected
 }
 
 func withPeer(ctx context.Context, conn net.Conn) context.Context {
-	return WithCaller(ctx, Caller{peerport.PeerOf(conn), peerport.HostOf(conn.RemoteAddr())})
+	return WithCaller(ctx, Caller{Peer: peerport.PeerOf(conn), Host: peerport.HostOf(conn.RemoteAddr()), since: time.Now()})
 }
 
 // WithCaller returns the context for a handler that serves a request of c.
@@ -149,6 +165,8 @@ func ifMember(m *group.Group, next http.Handler) http.Handler {
 		switch from := CallerOf(r.Context()); {
 		case !from.Joins && m.InConfiguration(raft.ServerID(from.ID)):
 			next.ServeHTTP(w, r)
+		case slices.Contains(m.Host.Cluster.Machine.State().Removed, from.ID): // since its handshake
+			answer(w, nil, cluster.ErrRemoved)
 		case !from.Joins && !m.Leading():
 			answer(w, nil, cluster.ErrNoLeader) // makes the caller retry
 		default:

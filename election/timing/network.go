@@ -70,7 +70,7 @@ func (t *Stepper) askForLongerTimeouts(ctx context.Context, limit time.Duration)
 		var raftDetect time.Duration
 		t.callAll(ctx, func(ctx context.Context, address string) {
 			began := n.Now()
-			if _, err := rpc.ClusterCall.Call(ctx, t.peers, address, rpc.None{}); err == nil {
+			if _, err := rpc.ClusterCall.CallFresh(ctx, t.peers, address, func() rpc.None { return rpc.None{} }); err == nil {
 				took := n.Now().Sub(began) // three round trips, with the handshakes
 				mu.Lock()
 				defer mu.Unlock()
