@@ -12,36 +12,39 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// This file says when the daemon collects its garbage. With many groups a collection can cost a lease: it stops all
-// processors twice, and on a busy host each stop waits until the kernel has run every one of their threads. So the
-// runtime gets room for a whole failover, and the daemon collects by itself while the host has a core to spare.
+// This file says when the daemon collects its garbage. A collection during an election can cost a lease: it takes as much
+// CPU time as a small quota allows in a period. It also stops all processors twice, and on a busy host each stop waits
+// until the kernel has run every one of their threads. So the runtime gets room for a whole failover, and the daemon
+// collects by itself afterwards, while the host has a core to spare.
 
 const (
-	// manyGroups is the number of named groups from which that applies.
-	manyGroups = 4
-	// manyGroupsPercent is the collector's setting then.
-	manyGroupsPercent = 400
-	// maxGarbage is how many bytes may be allocated on a calm host before the next collection.
+	// roomPercent is the collector's setting.
+	roomPercent = 400
+	// maxGarbage is how many bytes may be allocated before the daemon plans a collection.
 	maxGarbage = 4 << 20
-	// calmInterval is out of step with the daemon's other timers, whose work would make the host look busy.
-	calmInterval = 430 * time.Millisecond
+	// calmInterval outlasts the work that follows an election. It is out of step with the daemon's other timers, whose
+	// work would make the host look busy.
+	calmInterval = 3430 * time.Millisecond
 )
 
-// collectWhenCalm runs until ctx ends, unless the groups are few or GOGC is set. loadFile is /proc/loadavg.
-func collectWhenCalm(ctx context.Context, groups int, loadFile string) {
+// collectWhenCalm runs until ctx ends, unless GOGC is set. loadFile is /proc/loadavg.
+func collectWhenCalm(ctx context.Context, loadFile string) {
 	// [pauseCollector] restores the earlier setting after resumeTime, and would overwrite a change before then.
-	if groups < manyGroups || os.Getenv("GOGC") != "" || !wait.Sleep(ctx, 2*resumeTime) {
+	if os.Getenv("GOGC") != "" || !wait.Sleep(ctx, 2*resumeTime) {
 		return
 	}
-	debug.SetGCPercent(manyGroupsPercent)
+	debug.SetGCPercent(roomPercent)
 	allocated := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
 	collected := uint64(0)
+	isDue := false // since the last round at least, because the work that has made the garbage may still go on
 	for wait.Sleep(ctx, calmInterval) {
 		metrics.Read(allocated)
-		if now := allocated[0].Value.Uint64(); now-collected >= maxGarbage && isCalm(loadFile) {
+		now := allocated[0].Value.Uint64()
+		if isDue && isCalm(loadFile) {
 			debug.FreeOSMemory()
 			collected = now
 		}
+		isDue = now-collected >= maxGarbage
 	}
 }
 

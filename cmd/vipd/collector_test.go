@@ -29,7 +29,7 @@ func TestGarbageCollectionResumesAfterARestart(t *testing.T) {
 	})
 }
 
-func TestGarbageOfManyGroupsIsCollectedEarlyOnlyOnACalmHost(t *testing.T) {
+func TestGarbageIsCollectedOnlyAfterTheWorkAndOnACalmHost(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(100))
 	t.Setenv("GOGC", "")
 	forced := func() uint64 {
@@ -44,8 +44,11 @@ func TestGarbageOfManyGroupsIsCollectedEarlyOnlyOnACalmHost(t *testing.T) {
 				t.Fatal(err)
 			}
 			before := forced()
-			go collectWhenCalm(t.Context(), manyGroups, file)
+			go collectWhenCalm(t.Context(), file)
 			runtime.KeepAlive(make([]byte, maxGarbage))
+			if time.Sleep(5 * time.Second); forced() > before {
+				t.Errorf("with the load %q, it has collected as soon as it found the garbage", load)
+			}
 			time.Sleep(5 * time.Second)
 			if got := forced() > before; got != want {
 				t.Errorf("with the load %q, it has collected: %t", load, got)

@@ -55,7 +55,7 @@ the configuration.`,
 				return final(err)
 			}
 			raiseProcessors(len(cfg.Groups), process.HasRecord())
-			go collectWhenCalm(c.Context(), len(cfg.Groups), "/proc/loadavg")
+			go collectWhenCalm(c.Context(), "/proc/loadavg")
 			process.Shield = caught().shield
 			level := zap.NewAtomicLevelAt(cfg.Log.Level)
 			json := new(atomic.Bool)
