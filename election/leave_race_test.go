@@ -30,6 +30,7 @@ func TestLeaveThatOverlapsARotationIsNotTakenForARemoval(t *testing.T) {
 				return dial(ctx, to)
 			}
 		})
+		awaitNoConnections()
 		leaver, left := hosts[1], make(chan error)
 		go func() {
 			left <- leaver.node.Joiner.Leave(context.WithValue(t.Context(), ofLeave{}, true), holdsNothing)

@@ -10,6 +10,10 @@ import (
 	"github.com/vipd/vipd/test/tier"
 )
 
+// awaitNoConnections waits until the calls that follow a join have ended and their connections have closed. The next
+// call then dials.
+func awaitNoConnections() { time.Sleep(10 * time.Second) }
+
 // A command can open a connection for each group. So a few commands on a host with many groups exceed the rate that the
 // leader allows an address, which must not cut that host off.
 func TestAMemberMayCallTheLeaderHundredsOfTimesInASecond(t *testing.T) {
@@ -38,7 +42,7 @@ func TestCallsShareAConnectionForAFewSeconds(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 3, defaultDetect)
-		time.Sleep(20 * time.Second) // the calls that follow a join have ended
+		awaitNoConnections()
 		for _, c := range []struct {
 			calls, connections int
 			pause              time.Duration
@@ -68,7 +72,7 @@ func TestAnOpenConnectionTellsAHostOfItsRemoval(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		_, hosts := form(t, 4, defaultDetect)
-		time.Sleep(20 * time.Second) // no other call takes the connection
+		awaitNoConnections()
 		member := hosts[3].node.peers.AsMember()
 		call := func() error {
 			_, err := rpc.LeadCall.CallAs(t.Context(), member, hosts[0].cfg.Address.String(), rpc.LeadQuery{})

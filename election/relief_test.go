@@ -82,6 +82,7 @@ func TestALeaderThatCouldHoldWaitsForTheWordOfASuccessor(t *testing.T) {
 				return dial(ctx, address)
 			}
 		})
+		awaitNoConnections()
 		_, recorded, _ := hosts[0].node.group.Find("vm2")
 		hosts[1].node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unwell, Reason: "its check fails"})
 		hosts[0].node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unable, Reason: "just started"})
@@ -113,6 +114,7 @@ func TestSuccessorIsNotAMemberThatHasJustRefused(t *testing.T) {
 				return dial(ctx, address)
 			}
 		})
+		awaitNoConnections()
 		for _, h := range hosts[1:] {
 			h.node.group.Protocol.SetFitness(lease.Unable) // and its record still says that it is healthy
 		}

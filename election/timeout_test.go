@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/vipd/vipd/election/cluster"
+	"github.com/vipd/vipd/election/rpc"
 	"github.com/vipd/vipd/internal/hint"
 )
 
@@ -21,12 +22,18 @@ func TestTimeoutBlamesThePortOnlyWithoutAConnection(t *testing.T) {
 			defer cancel()
 			return hint.Of(hosts[0].node.Mover.Bequeath(ctx, cluster.Member{Address: address}, make([]cluster.Connection, 1)))
 		}
+		awaitNoConnections()
 		if got := advice(); !strings.Contains(got, "overloaded") {
 			t.Errorf("beside a slow host: %q", got)
 		}
+		if _, err := rpc.ClusterCall.Call(t.Context(), hosts[0].node.peers, address, rpc.None{}); err != nil {
+			t.Error(err)
+		}
 		w.isolate(address, true)
-		if got := advice(); !strings.Contains(got, "is the port open") {
-			t.Errorf("beside a silent host: %q", got)
+		for _, connection := range []string{"the last call's", "a new"} {
+			if got := advice(); !strings.Contains(got, "is the port open") {
+				t.Errorf("beside a silent host, with %s connection: %q", connection, got)
+			}
 		}
 		haltAll(t, hosts)
 	})

@@ -91,12 +91,17 @@ func (c Client) Call(ctx context.Context, address string, r Route, in, out any) 
 	if mayShare {
 		conn = c.idle.take(to)
 	}
-	if conn == nil {
+	isNew := conn == nil
+	if isNew {
 		if conn, err = c.connect(ctx, address); err != nil {
 			return err
 		}
 	}
-	if err = post(ctx, conn, address, r, in, out); err == nil && mayShare {
+	err = post(ctx, conn, address, r, in, out)
+	if silent, ok := errors.AsType[*UnreachableError](err); ok {
+		silent.accepted = isNew
+	}
+	if err == nil && mayShare {
 		c.idle.put(to, conn)
 	} else {
 		_ = conn.Close()
@@ -129,7 +134,7 @@ func post(ctx context.Context, conn *http.ClientConn, address string, r Route, i
 	}
 	response, err := conn.RoundTrip(request)
 	if err != nil {
-		return failure(ctx, &UnreachableError{address: address, err: err, accepted: true})
+		return failure(ctx, &UnreachableError{address: address, err: err})
 	}
 	defer response.Body.Close()
 	return decode(response, out)
