@@ -1,6 +1,7 @@
 package election
 
 import (
+	"bytes"
 	"context"
 	"net"
 	"sync"
@@ -11,6 +12,7 @@ import (
 	"github.com/vipd/vipd/election/fitness"
 	"github.com/vipd/vipd/election/group"
 	"github.com/vipd/vipd/election/lease"
+	"github.com/vipd/vipd/election/switchover"
 )
 
 func TestASuccessorIsAskedHowItIsNow(t *testing.T) {
@@ -66,6 +68,33 @@ func TestAHostThatIsUnhealthyTakesOverAtOnceFromAHolderThatFoundNobodyBetter(t *
 	})
 }
 
+// slowReadyCalls delays each question whether a member is ready, while slow is set.
+func slowReadyCalls(slow *atomic.Bool, delay time.Duration) func(*host) {
+	return func(h *host) {
+		dial := h.cfg.Dial
+		h.cfg.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+			conn, err := dial(ctx, address)
+			if err != nil {
+				return nil, err
+			}
+			return slowReadyConn{Conn: conn, slow: slow, delay: delay}, nil
+		}
+	}
+}
+
+type slowReadyConn struct {
+	net.Conn
+	slow  *atomic.Bool
+	delay time.Duration
+}
+
+func (c slowReadyConn) Write(b []byte) (int, error) {
+	if c.slow.Load() && bytes.HasPrefix(b, []byte("POST "+switchover.ReadyCall.Path+" ")) {
+		time.Sleep(c.delay)
+	}
+	return c.Conn.Write(b)
+}
+
 // After a power cut all members are unhealthy, and remember each other as well. A leader that could
 // hold itself does not hand over to a member that merely takes long to answer: that member would do
 // the same.
@@ -73,16 +102,7 @@ func TestALeaderThatCouldHoldWaitsForTheWordOfASuccessor(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var slow atomic.Bool
-		_, hosts := form(t, 3, defaultDetect, func(h *host) {
-			dial := h.cfg.Dial
-			h.cfg.Dial = func(ctx context.Context, address string) (net.Conn, error) {
-				if slow.Load() {
-					time.Sleep(defaultDetect / 2)
-				}
-				return dial(ctx, address)
-			}
-		})
-		awaitNoConnections()
+		_, hosts := form(t, 3, defaultDetect, slowReadyCalls(&slow, defaultDetect/2))
 		_, recorded, _ := hosts[0].node.group.Find("vm2")
 		hosts[1].node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unwell, Reason: "its check fails"})
 		hosts[0].node.Reporter.SetCondition(fitness.Condition{Fitness: lease.Unable, Reason: "just started"})
@@ -105,16 +125,7 @@ func TestSuccessorIsNotAMemberThatHasJustRefused(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
 		var slow atomic.Bool
-		_, hosts := form(t, 3, defaultDetect, func(h *host) {
-			dial := h.cfg.Dial
-			h.cfg.Dial = func(ctx context.Context, address string) (net.Conn, error) {
-				if slow.Load() {
-					time.Sleep(defaultDetect / 5)
-				}
-				return dial(ctx, address)
-			}
-		})
-		awaitNoConnections()
+		_, hosts := form(t, 3, defaultDetect, slowReadyCalls(&slow, defaultDetect/5))
 		for _, h := range hosts[1:] {
 			h.node.group.Protocol.SetFitness(lease.Unable) // and its record still says that it is healthy
 		}
