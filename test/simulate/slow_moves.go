@@ -2,12 +2,10 @@ package simulate
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 	"time"
 
 	"github.com/vipd/vipd/election/group"
-	"github.com/vipd/vipd/election/lease"
 )
 
 // This file has the events of the profile [Slowness] that plan an election. Without fencing, clients wait only for the
@@ -88,9 +86,7 @@ func (r slowRound) checkVotesAreStored(term uint64) {
 	bound := 0
 	for _, h := range r.hosts {
 		h.inspectDisk(func(stored *data) {
-			var vote struct{ Term uint64 }
-			_ = json.Unmarshal(stored.values[lease.VoteKey], &vote) // a member may never have voted
-			if stored.numbers[group.KeyTerm] > term || vote.Term >= term {
+			if stored.numbers[group.KeyTerm] > term || voteIn(stored).Term >= term {
 				bound++
 			}
 		})
