@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/netip"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"go.uber.org/zap"
@@ -211,14 +210,17 @@ func (d *vipd) hostConfig() *daemon.HostConfig {
 // dial connects to another host.
 func (d *vipd) dial(ctx context.Context, address string) (net.Conn, error) {
 	if d.host.noDescriptors.Load() {
-		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.EMFILE}
+		return nil, errNoDescriptors()
 	}
 	w := d.host.world
 	conn, err := w.network.dial(ctx, d.process, d.host.address, address)
-	if err == nil && w.pairing != nil {
+	if err != nil {
+		return nil, err
+	}
+	if w.pairing != nil {
 		w.pairing.noteContact(d.host, w.at(netip.MustParseAddrPort(address).Addr()))
 	}
-	return conn, err
+	return dialedConn{Conn: conn, host: d.host}, nil
 }
 
 // serve makes the API for operators available until the daemon ends or is killed.
