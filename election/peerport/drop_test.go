@@ -1,8 +1,11 @@
 package peerport
 
 import (
+	"errors"
+	"io"
 	"net"
 	"testing"
+	"time"
 
 	"github.com/vipd/vipd/election/trust"
 )
@@ -20,7 +23,8 @@ func TestDropTestsAPeerWithoutLockingThePort(t *testing.T) {
 		defer p.mu.Unlock()
 		return len(p.open) == 0
 	})
-	if _, err := there.Write([]byte{0}); err == nil || len(p.open) > 0 {
+	_ = there.SetDeadline(time.Now().Add(time.Second)) // fails if the pipe is closed
+	if _, err := there.Write([]byte{0}); !errors.Is(err, io.ErrClosedPipe) || len(p.open) > 0 {
 		t.Error("the connection is still open")
 	}
 }
