@@ -150,3 +150,24 @@ func TestStopWaitsForAWriteThatIsNotYetHung(t *testing.T) {
 		haltAll(t, hosts[1:])
 	})
 }
+
+// Raft chooses at random between an expired timeout and the vote that is waiting, so each round could be lost.
+func TestTheOnlyVoterRepeatsItsElectionAtMostOnceOnASlowDisk(t *testing.T) {
+	t.Parallel()
+	for range 25 {
+		bubble(t, func(t *testing.T) {
+			h := newHost(t, newNetwork(), 1, defaultDetect)
+			h.start()
+			h.drive.slow(3 * defaultDetect)
+			if _, err := h.node.Joiner.Init(t.Context()); err != nil {
+				t.Error(err)
+			}
+			const first = 2 // term 1 is that of the bootstrap
+			if term := h.node.group.Raft.CurrentTerm(); term > first+1 {
+				t.Errorf("it has needed %d elections", term-first+1)
+			}
+			h.drive.slow(0)
+			haltAll(t, []*host{h})
+		})
+	}
+}

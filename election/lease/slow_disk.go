@@ -90,6 +90,11 @@ func (g *Guard) noteVote(term uint64) {
 		s.votedIn = term
 		s.votedAt = now
 	})
+	// The only voter asks nobody for a pre-vote, so nothing has suspended its timeout. If that has expired during the writes,
+	// Raft may begin another election at once, which then gets the time for its own.
+	if len(Voters(g.raft.Configuration())) == 1 {
+		time.AfterFunc(g.protocol.Detect()/5, g.SuspendElectionTimeout())
+	}
 }
 
 // suspendForOwnWrites suspends the election timeout of a candidate that is about to count a pre-vote. Raft starts the

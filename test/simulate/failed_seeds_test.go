@@ -60,6 +60,7 @@ var failedSeeds = []struct {
 	{"", 783935197},        // the simulator expected a holder to know where an address points while its calls were throttled
 	{"pair", 109210402},    // the simulator began a procedure while a preemption was draining
 	{"slow", 988856542},    // a host that probed for a drill refused `vipd restart` after the conductor had crashed
+	{"slow", 955385959},    // the only voter repeated its election until `vipd init` timed out
 }
 
 func TestSeedsThatHaveFailed(t *testing.T) {
