@@ -139,7 +139,7 @@ var (
 var (
 	invSlowHolderStays  = declare("A holder that serves keeps its VIP while disks are slow, and while the standbys' disks or all disks stall", isSlow)
 	invHungHolderYields = declare("If only the holder's disk hangs or fails, a host that can write takes over", isSlow, isNoPair)
-	invSlowFailover     = declare("On slow disks, a failover without a split vote takes at most detect plus twelve flushes, and is the only outage", isSlow)
+	invSlowFailover     = declare("On slow disks, a failover takes at most detect plus twelve flushes, and no second outage follows", isSlow)
 	invSlowProcedures   = declare("On slow disks, a switchover, a start of all hosts and a join finish", isSlow)
 	invMoveNeedsNoFlush = declare("Without fencing, clients wait for no flush in a switchover, a stop or a restart", isSlow, isNotFenced)
 	invVotesSurvive     = declare("When a switchover ends, the disks of a majority rule out another vote in its term", isSlow)

@@ -149,8 +149,7 @@ func (r slowRound) hangHolder() {
 // when a successor has served for a while, and must not disturb it.
 func (r slowRound) crashHolder() {
 	holder := r.holder()
-	election := 12*r.slowestFlush(r.others(holder)) + r.margin()
-	bound := r.detect + election
+	bound := r.detect + 12*r.slowestFlush(r.others(holder)) + r.margin()
 	if rate := r.announceRate(); rate > 0 && r.profile.Pair != "" { // each group's probes wait for the operator's limit
 		bound += time.Duration(vip.Questions*len(r.worlds())) * time.Second / time.Duration(rate)
 	}
@@ -160,18 +159,11 @@ func (r slowRound) crashHolder() {
 	holder.retire()
 	began := time.Now()
 	defer holder.reinstate()
-	wasSplit := false
 	hasHolders := func() bool {
-		wasSplit = wasSplit || slices.ContainsFunc(r.worlds(), (*world).hasSplitVote)
 		return !slices.ContainsFunc(r.worlds(), func(w *world) bool { return w.serving(false) == nil })
 	}
 	time.Sleep(r.detect / 2)
 	took := r.within(bound-time.Since(began), hasHolders)
-	if !took && wasSplit { // Raft repeats the election after its timeout
-		r.timeline.add("run", "the vote was split")
-		bound += 2*r.detect + election
-		took = r.within(bound-time.Since(began), hasHolders)
-	}
 	if r.judge(invSlowFailover, took).orFail("a group has no holder %s after the crash", bound) {
 		return
 	}

@@ -2,10 +2,12 @@ package simulate
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 	"time"
 
 	"github.com/vipd/vipd/election/group"
+	"github.com/vipd/vipd/election/lease"
 )
 
 // This file has the events of the profile [Slowness] that plan an election. Without fencing, clients wait only for the
@@ -86,7 +88,9 @@ func (r slowRound) checkVotesAreStored(term uint64) {
 	bound := 0
 	for _, h := range r.hosts {
 		h.inspectDisk(func(stored *data) {
-			if stored.numbers[group.KeyTerm] > term || voteIn(stored).Term >= term {
+			var vote struct{ Term uint64 }
+			_ = json.Unmarshal(stored.values[lease.VoteKey], &vote) // a member may never have voted
+			if stored.numbers[group.KeyTerm] > term || vote.Term >= term {
 				bound++
 			}
 		})
