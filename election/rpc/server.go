@@ -26,7 +26,7 @@ import (
 // Serve serves requests from a listener until ctx is done.
 func Serve(ctx context.Context, from net.Listener, handler http.Handler) error {
 	server := &http.Server{
-		Handler: closeWhenOld(handler), ReadHeaderTimeout: peerport.HandshakeTimeout, ReadTimeout: peerport.HandshakeTimeout, MaxHeaderBytes: 4 << 10,
+		Handler: limitReuse(handler), ReadHeaderTimeout: peerport.HandshakeTimeout, ReadTimeout: peerport.HandshakeTimeout, MaxHeaderBytes: 4 << 10,
 		ErrorLog: zap.NewStdLog(zap.NewNop()), BaseContext: func(net.Listener) context.Context { return ctx }, ConnContext: withPeer,
 	}
 	stop := context.AfterFunc(ctx, func() { _ = server.Close() })
@@ -41,10 +41,11 @@ func Serve(ctx context.Context, from net.Listener, handler http.Handler) error {
 // certificate again, which the cluster may no longer trust.
 const maxAge = 5 * time.Second
 
-// closeWhenOld enforces maxAge.
-func closeWhenOld(next http.Handler) http.Handler {
+// limitReuse enforces maxAge. Any caller but a member gets one call, since the port limits it by its handshakes.
+func limitReuse(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if time.Since(CallerOf(r.Context()).since) >= maxAge {
+		from := CallerOf(r.Context())
+		if from.Protocol != trust.Members || from.Joins || time.Since(from.since) >= maxAge {
 			w.Header().Set("Connection", "close")
 		}
 		next.ServeHTTP(w, r)
