@@ -108,10 +108,10 @@ func newMemoryDisk() memoryDisk {
 	return memoryDisk{raft.NewInmemStore(), raft.NewInmemSnapshotStore()}
 }
 
-func (memoryDisk) Close() error       { return nil }
-func (memoryDisk) Remove() error      { return nil }
-func (memoryDisk) Stamp() error       { return nil }
-func (memoryDisk) Stamped() time.Time { return time.Time{} }
+func (memoryDisk) Close() error           { return nil }
+func (memoryDisk) Remove() error          { return nil }
+func (memoryDisk) Stamp(uint64) error     { return nil }
+func (memoryDisk) Stamped() datadir.Stamp { return datadir.Stamp{} }
 
 // trio is the configuration of the cluster of a, b and c.
 func trio() raft.Configuration {

@@ -38,10 +38,9 @@ type Disk interface {
 	Close() error
 	Remove() error // removes all data; call Close first
 
-	// Stamp records the current time. It does not sync, but may block on a hung
-	// disk.
-	Stamp() error
-	Stamped() time.Time // the last time that Stamp recorded, even before a restart; zero if none
+	// Stamp records the current time with the term of a holder. It does not sync, but may block on a hung disk.
+	Stamp(term uint64) error
+	Stamped() Stamp // what Stamp recorded last, even before a restart; zero if nothing
 }
 
 // dataDir is a Disk in one directory, which holds format, snapshots/ and
@@ -55,7 +54,7 @@ type dataDir struct {
 const (
 	fileName    = "raft.db"
 	newFileName = "raft.db.new" // temporary name while the database is created
-	stampName   = "held"        // an empty file whose mtime says when there last was a holder
+	stampName   = "held"        // its mtime says when there last was a holder, and its text in which term
 )
 
 // Open opens or creates a member's data in dir and locks it. It fails if the
@@ -225,27 +224,6 @@ func removeAuxiliaryFiles(dir string) error {
 		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
 	}
 	return err
-}
-
-// Stamp records the current time, as the last moment at which the group is known to have had a holder. It only serves
-// to measure downtime, and so is not synced.
-func (d *dataDir) Stamp() error {
-	path := filepath.Join(d.path, stampName)
-	now := time.Now()
-	err := os.Chtimes(path, now, now)
-	if errors.Is(err, fs.ErrNotExist) {
-		return os.WriteFile(path, nil, 0o600)
-	}
-	return err
-}
-
-// Stamped returns the last recorded time.
-func (d *dataDir) Stamped() time.Time {
-	info, err := os.Stat(filepath.Join(d.path, stampName))
-	if err != nil {
-		return time.Time{} // there is none yet
-	}
-	return info.ModTime()
 }
 
 // makeDir creates a directory and any missing parents, durably.

@@ -295,8 +295,8 @@ func TestALossOfPowerWhileTheDirectoryIsMadeOrEmptiedLeavesAFreshOne(t *testing.
 				t.Fatal(err)
 			}
 			s := mustOpen(t, dir)
-			if snapshots, err := s.List(); recall(s).Identity.ID != "" || len(snapshots) > 0 || err != nil || !s.Stamped().IsZero() {
-				t.Errorf("it is not fresh: %+v, %d snapshots, %v, stamped %s", recall(s), len(snapshots), err, s.Stamped())
+			if snapshots, err := s.List(); recall(s).Identity.ID != "" || len(snapshots) > 0 || err != nil || !s.Stamped().Time.IsZero() {
+				t.Errorf("it is not fresh: %+v, %d snapshots, %v, stamped %v", recall(s), len(snapshots), err, s.Stamped())
 			}
 			if _, err := s.Identify("m"); err != nil {
 				t.Error(err)

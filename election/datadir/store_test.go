@@ -169,12 +169,12 @@ func TestAnEntryOfTheDiskThatIsNoneIsToldFromOne(t *testing.T) {
 func TestTheStampSurvivesARestartAndNoNewMembership(t *testing.T) {
 	dir := t.TempDir()
 	s := mustOpen(t, dir)
-	if at := s.Stamped(); !at.IsZero() {
+	if at := s.Stamped().Time; !at.IsZero() {
 		t.Errorf("a fresh directory has the stamp %s", at)
 	}
 	before := time.Now().Add(-time.Second) // file systems cut times
-	for range 2 {
-		if err := s.Stamp(); err != nil {
+	for _, term := range []uint64{12345, 7} {
+		if err := s.Stamp(term); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -182,13 +182,19 @@ func TestTheStampSurvivesARestartAndNoNewMembership(t *testing.T) {
 		t.Fatal(err)
 	}
 	s = mustOpen(t, dir)
-	if at := s.Stamped(); at.Before(before) || at.After(time.Now().Add(time.Second)) {
-		t.Errorf("the stamp is %s", at)
+	if got := s.Stamped(); got.Time.Before(before) || got.Time.After(time.Now().Add(time.Second)) || got.Term != 7 {
+		t.Errorf("the stamp is %v", got)
+	}
+	if err := os.Truncate(filepath.Join(dir, stampName), 0); err != nil {
+		t.Fatal(err)
+	}
+	if got := s.Stamped(); got.Time.Before(before) || got.Term != 0 {
+		t.Errorf("an empty file, as of 0.9.0, is the stamp %v", got)
 	}
 	if err := errors.Join(s.Close(), s.Remove()); err != nil {
 		t.Fatal(err)
 	}
-	if at := mustOpen(t, dir).Stamped(); !at.IsZero() {
+	if at := mustOpen(t, dir).Stamped().Time; !at.IsZero() {
 		t.Errorf("a host that has left has the stamp %s", at)
 	}
 }

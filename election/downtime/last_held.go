@@ -34,7 +34,7 @@ func (w *Tracker) heldUntil(history cluster.History) (lease.Instant, cluster.Acc
 		// This host had a lease in that term but never held, or has restarted
 		// since.
 	}
-	if off := time.Since(w.stamped); !w.stamped.IsZero() && off > 0 {
+	if off := time.Since(w.stamped.Time); !w.stamped.Time.IsZero() && off > 0 {
 		return w.group.Now().Add(-off), cluster.About
 	}
 	return w.started, cluster.AtLeast
@@ -64,6 +64,10 @@ func (l lastHeld) fits(h cluster.History) bool {
 func (w *Tracker) answerLastHeld(_ context.Context, term uint64) (lastHeld, error) {
 	before := slices.DeleteFunc(slices.Clone(w.group.Machine.State().History), func(c cluster.Change) bool { return c.Term >= term })
 	until, accuracy := w.heldUntil(before)
+	if accuracy == cluster.About && w.stampedTerm() >= term { // the history of the host that asks may lack that holder
+		until = w.started
+		accuracy = cluster.AtLeast
+	}
 	return lastHeld{w.group.Now().Sub(until), accuracy, before.Last().Time}, nil
 }
 

@@ -13,9 +13,9 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// This file keeps the timestamp on disk that says when the group last had a holder. The timestamp does not name that
-// holder, and is taken to be about the last one in the log. So a host of a pair that removes the end of its log must
-// correct it, or the downtime before the removed holders would count as service.
+// This file keeps the timestamp on disk that says when the group last had a holder, and in which term. It says nothing
+// about earlier holders. So a host of a pair that removes the end of its log replaces it with the end of the last holder
+// that is left, or the downtime before the removed holders would count as service.
 
 // stampInterval is how often a member records on disk that there is a holder.
 const stampInterval = time.Minute
@@ -32,11 +32,12 @@ func (w *Tracker) Stamp(ctx context.Context) {
 // stampIfHeld renews the timestamp if this process has just held, or heard the holder. The other estimates, the last
 // timestamp and the start of this process, are recent after any restart, even if nobody has held for hours.
 func (w *Tracker) stampIfHeld() {
-	until, accuracy := w.heldUntil(w.group.Machine.State().History)
+	history := w.group.Machine.State().History
+	until, accuracy := w.heldUntil(history)
 	if !accuracy.Betters(cluster.About) || w.group.Now().Sub(until) > w.group.Detect() {
 		return
 	}
-	if err := w.disk.Stamp(); err != nil {
+	if err := w.disk.Stamp(history.Last().Term); err != nil {
 		w.group.Log.Debug("cannot record the time on disk", zap.Error(err))
 	}
 }
@@ -54,7 +55,7 @@ type stampCorrection struct {
 // CorrectStamp prepares a disk for the removal of some commands from its log, which then ends in term. The removed
 // ledger still knows when the last run up to that term has ended.
 func CorrectStamp(st *datadir.Store, term uint64, removed []cluster.Command) error {
-	c := stampCorrection{Stamp: st.Stamped()}
+	c := stampCorrection{Stamp: st.Stamped().Time}
 	for _, r := range slices.Backward(LastWritten(removed).Runs) {
 		if r.Term <= term {
 			c.Instead = r.Ended
@@ -72,10 +73,17 @@ func (w *Tracker) LoadStamp() {
 	text, _ := w.disk.Get([]byte(keyStampCorrection))
 	_ = json.Unmarshal(text, &c) // usually there is none
 	stamp := w.disk.Stamped()
-	if stamp.Equal(c.Stamp) {
-		stamp = c.Instead
+	if stamp.Time.Equal(c.Stamp) {
+		stamp = datadir.Stamp{Time: c.Instead}
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.stamped = stamp
+}
+
+// stampedTerm returns the term of the holder that the timestamp from [Tracker.LoadStamp] is about, or 0 if that is unknown.
+func (w *Tracker) stampedTerm() uint64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.stamped.Term
 }

@@ -30,7 +30,7 @@ type Tracker struct {
 	writing    chan struct{} // semaphore: held from reading the ledger until its successor is committed
 	disk       datadir.Disk
 	started    lease.Instant // when the daemon started
-	stamped    time.Time     // the last timestamp on disk before that; zero if there is none
+	stamped    datadir.Stamp // the last timestamp on disk before that; zero if there is none
 	due        wait.Signal   // sent when there may be something to measure or report
 
 	measurements outbox[cluster.Measurement] // that the leader lacks

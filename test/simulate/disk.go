@@ -45,7 +45,7 @@ type data struct {
 	logs      map[uint64]raft.Log
 	low, high uint64
 	snapshots []savedSnapshot // the newest last
-	stamped   time.Time
+	stamped   datadir.Stamp
 }
 
 type savedSnapshot struct {
@@ -291,16 +291,16 @@ func (d *data) bounds() {
 // Close does nothing: completed writes stay on the disk.
 func (h *handle) Close() error { return nil }
 
-// Stamp notes the time.
-func (h *handle) Stamp() error {
+// Stamp notes the time and a term.
+func (h *handle) Stamp(term uint64) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.data.stamped = time.Now().Round(0)
+	h.data.stamped = datadir.Stamp{Time: time.Now().Round(0), Term: term}
 	return nil
 }
 
-// Stamped returns the time that was noted last.
-func (h *handle) Stamped() time.Time {
+// Stamped returns what was noted last.
+func (h *handle) Stamped() datadir.Stamp {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.data.stamped

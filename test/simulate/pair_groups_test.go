@@ -177,3 +177,31 @@ func TestPairCountsTheDowntimeOfAGroupFromBeforeADiscardedTenure(t *testing.T) {
 		}
 	}, laidOut(withWeb))
 }
+
+// vm1 serves alone, and yields while it stops, when its named group has ended already. So it does not rewind that log,
+// and is back with the timestamp of its own tenure when vm2 asks since when the group has had no holder.
+func TestPairCountsTheDowntimeOfAGroupThatWasClosedDuringAYield(t *testing.T) {
+	const allOff, alone = 5 * time.Minute, 90 * time.Second
+	wired(t, Profile{Nodes: 2, Pair: pair.Available, Detect: 8 * time.Second}, func(r *rig) {
+		r.awaitService(r.vm1.group)
+		time.Sleep(alone)
+		r.vm2.retire()
+		r.vm1.retire()
+		time.Sleep(allOff)
+		r.vm1.reinstate()
+		r.within(2*time.Minute, "vm1 takes over", r.vm1.group.isServing)
+		time.Sleep(alone)
+		r.closeFirewall(r.vm2)
+		r.failGroup(r.vm1.group)
+		r.vm2.reinstate()
+		stopping := r.vm1.session()
+		r.running.Go(func() { stopping.session.Stop() })
+		time.Sleep(r.detect / 4)
+		r.vm1.group.staysFailed.Store(false)
+		r.within(2*time.Minute, "vm2 takes over", func() bool { return r.vm2.session().node.Lease().Held })
+		r.recable(func(c *cabling) { c.firewalled = "" })
+		r.within(2*time.Minute, "the group is served", func() bool { return r.vm1.group.isServing() || r.vm2.group.isServing() })
+		time.Sleep(alone)
+		r.checkDowntime()
+	}, laidOut(withWeb))
+}
