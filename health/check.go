@@ -140,6 +140,8 @@ type Verdict struct {
 	Excluded string
 	// OnlyLinks reports whether failing [Link] checks are the only reason why Healthy is false.
 	OnlyLinks bool
+	// Drill reports whether [Monitor.Fail] is the only reason why Healthy is false.
+	Drill bool
 }
 
 // Once tries p a single time, with the timeout of [Watch].

@@ -2,6 +2,7 @@ package health
 
 import (
 	"errors"
+	"slices"
 	"time"
 )
 
@@ -36,4 +37,12 @@ func (d *drill) markUnhealthy(now time.Time) {
 	if d.until.IsZero() {
 		d.until = now.Add(d.duration)
 	}
+}
+
+// onlyDrillFails reports whether a drill has failed all checks that make the host unhealthy.
+func (m *Monitor) onlyDrillFails() bool {
+	return !slices.ContainsFunc(m.states, func(w *checkState) bool {
+		r := w.result
+		return !w.drilled && !r.Healthy && r.Weight == 0 && !r.Holder && !r.Exclusive
+	})
 }

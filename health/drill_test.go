@@ -2,6 +2,8 @@ package health
 
 import (
 	"context"
+	"errors"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -58,4 +60,32 @@ func TestADrillThatIsOverMakesNoCheckFail(t *testing.T) {
 			t.Errorf("the address would move an hour after the drill: %s", v.Reason)
 		}
 	})
+}
+
+func TestAVerdictTellsADrillFromARealFailure(t *testing.T) {
+	for _, broken := range []string{"web", "db"} {
+		synctest.Test(t, func(t *testing.T) {
+			m := NewMonitor([]Check{
+				{Name: "web", Interval: time.Second, Timeout: time.Minute},
+				{Name: "db", Interval: time.Second, Timeout: time.Minute},
+			}, zap.NewNop())
+			var isBroken, isDrill atomic.Bool
+			m.RunInstead(func(_ context.Context, c Check) error {
+				if c.Name == broken && isBroken.Load() {
+					return errors.New("refused")
+				}
+				return nil
+			})
+			go func() { _ = m.Run(t.Context(), func(v Verdict) { isDrill.Store(v.Drill) }) }()
+			time.Sleep(10 * time.Second)
+			m.Fail("web", time.Minute, 20*time.Second)
+			if time.Sleep(10 * time.Second); !isDrill.Load() {
+				t.Error("the drill counts as a real failure")
+			}
+			isBroken.Store(true)
+			if time.Sleep(time.Minute); isDrill.Load() || m.Verdict().Healthy {
+				t.Errorf("the failure of %s, which has begun during the drill, is not reported as real", broken)
+			}
+		})
+	}
 }

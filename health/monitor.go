@@ -341,7 +341,7 @@ func (m *Monitor) record(o outcome) (changed bool) {
 		changed = j.add(o.err == nil)
 	}
 	if o.err != nil {
-		changed = changed || (w.session != nil && !j.healthy && w.drilled != injected)
+		changed = changed || (!j.healthy && w.drilled != injected)
 		w.drilled = injected
 	}
 	r.Starting = r.Starting && !w.passed && j.healthy
@@ -387,6 +387,7 @@ func (m *Monitor) publish() {
 	m.verdict = summarize(results)
 	m.verdict.Known = m.verdict.Known || known
 	m.verdict.OnlyLinks = !m.verdict.Healthy && m.onlyLinksFail()
+	m.verdict.Drill = !m.verdict.Healthy && m.onlyDrillFails()
 	m.verdict.Service = serviceVerdict(m.appliedSession, m.states)
 }
 

@@ -41,6 +41,8 @@ func TestTheElectionKnowsWhetherThisHostHolds(t *testing.T) {
 		wantTenure(cluster.Tenure{Held: true, Term: 3, Why: "the service was being started"})
 		time.Sleep(time.Second)
 		wantTenure(cluster.Tenure{Held: true, Term: 3, Started: true, Up: true})
+		h.agent.Report(HealthChanged{Reason: "appsvc: this is a drill", Drill: true})
+		wantTenure(cluster.Tenure{Held: true, Term: 3, Started: true, Up: true})
 		h.agent.Report(HealthChanged{Reason: "appsvc fails"}) // and no other host is there
 		wantTenure(cluster.Tenure{Held: true, Term: 3, Started: true, Why: "appsvc fails"})
 		h.elect(3, false)

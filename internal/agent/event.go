@@ -23,6 +23,7 @@ type (
 		Service   health.ServiceVerdict
 		Excluded  string // see [Health]
 		OnlyLinks bool   // see [Health]
+		Drill     bool   // see [Health]
 	}
 	// PolicyChanged carries the new policy after a reload. Added means that there
 	// are new VIPs, which are bound if the others are. Untold means that the

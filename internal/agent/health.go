@@ -10,16 +10,14 @@ type Health struct {
 	Checks    []cluster.Check `json:"Checks"`    // the result of each check
 	Excluded  string          `json:"Excluded"`  // why an exclusive check fails; empty if none does
 	OnlyLinks bool            `json:"OnlyLinks"` // nothing but link checks makes the host unhealthy
-
-	// Unrelieved says that a search has found no successor since the checks began to fail.
-	Unrelieved bool `json:"-"`
+	Drill     bool            `json:"-"`         // nothing but a drill does
 }
 
 // ignoreLinks makes the host healthy if only link checks fail.
 func (h *Health) ignoreLinks() { h.Healthy = h.Healthy || h.OnlyLinks }
 
-// noteNoSuccessor records that no other host can take over.
-func (h *Health) noteNoSuccessor() { h.Unrelieved = !h.Healthy }
+// fails reports whether a check has found a fault. On the holder that is downtime, however long the VIPs stay.
+func (h Health) fails() bool { return h.Known && !h.Healthy && !h.Drill }
 
 // noteHealth records a health result. The first result, and every change
 // between healthy and unhealthy, restarts the search for a successor.
@@ -27,8 +25,6 @@ func (d *decision) noteHealth(e HealthChanged) {
 	if !d.Health.Known || d.Health.Healthy != e.Healthy || (d.Health.Excluded == "") != (e.Excluded == "") {
 		d.Search.restart()
 	}
-	unrelieved := d.Health.Unrelieved && !e.Healthy
-	d.Health = Health{Known: true, Healthy: e.Healthy, Reason: e.Reason, Checks: e.Checks, Excluded: e.Excluded, OnlyLinks: e.OnlyLinks}
-	d.Health.Unrelieved = unrelieved
+	d.Health = Health{Known: true, Healthy: e.Healthy, Reason: e.Reason, Checks: e.Checks, Excluded: e.Excluded, OnlyLinks: e.OnlyLinks, Drill: e.Drill}
 	d.noteService(e.Service)
 }

@@ -37,7 +37,6 @@ func (d *decision) noteLease(e LeaseChanged) {
 		d.Search.restart()
 		if e.Leading && e.Chosen && (!d.Health.Healthy || d.Backoff.Failure != "") {
 			d.Search.markAlone() // the previous holder already searched for a better host
-			d.Health.noteNoSuccessor()
 		}
 	}
 	if e.Ending != was.Ending && d.resetsBeforeExpiry() {

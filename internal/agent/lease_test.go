@@ -24,9 +24,6 @@ func TestAnUnhealthyHostThatWasChosenNeedNotLookForASuccessor(t *testing.T) {
 			if s.Search.Alone != c.alone {
 				t.Errorf("alone %t, want %t", s.Search.Alone, c.alone)
 			}
-			if want := c.alone && !c.state.Health.Healthy; s.Health.Unrelieved != want {
-				t.Errorf("unrelieved %t, want %t", s.Health.Unrelieved, want)
-			}
 		})
 	}
 }

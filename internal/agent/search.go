@@ -109,6 +109,5 @@ func (d *decision) noteFound(e Found) {
 		d.startMove(nil, nil)
 	default:
 		d.Search.markAlone()
-		d.Health.noteNoSuccessor()
 	}
 }

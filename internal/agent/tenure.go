@@ -19,17 +19,12 @@ func (s State) tenure() cluster.Tenure {
 	if t.Held {
 		t.Started = s.hasStarted() || s.Service.Renotified
 		t.Up = s.isUpForClients() || (t.Started && s.Service.Drill) // a drill only fails the check
-		t.Up = t.Up && !s.Addresses.areUnreachable() && !s.holdsWithFailingCheck()
+		t.Up = t.Up && !s.Addresses.areUnreachable() && !s.Health.fails()
 	}
 	if !t.Up {
 		t.Why, t.Planned = s.interruption()
 	}
 	return t
-}
-
-// holdsWithFailingCheck reports whether a check fails here, and the VIPs have stayed all the same.
-func (s State) holdsWithFailingCheck() bool {
-	return s.Health.Known && !s.Health.Healthy && (s.Health.Unrelieved || s.Lease.Frozen)
 }
 
 // fencingFailure returns why the service can't start although this host has the lease, if a failed fence is the cause.
@@ -59,7 +54,7 @@ func (s State) interruption() (why string, planned bool) {
 		return diag.ReloadRestartReason, true
 	case s.serves() && s.Addresses.areUnreachable():
 		return s.Addresses.Obstacle, false
-	case s.serves() && s.holdsWithFailingCheck():
+	case s.serves() && s.Health.fails():
 		return s.Health.Reason, false
 	case s.serves():
 		return diag.StartReason, false

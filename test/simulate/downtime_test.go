@@ -281,3 +281,24 @@ func TestDowntimeLeavesOutAMissingRoute(t *testing.T) {
 		}
 	}, func(h *host) { h.clock.rate = 1 })
 }
+
+// The holder keeps the VIP until its successor has written, and clients have no service meanwhile.
+func TestDowntimeBeginsWithAFailedCheckAlthoughTheSwitchoverWaitsForDisks(t *testing.T) {
+	const stall = 3 * time.Second
+	wired(t, Profile{Nodes: 3, Detect: time.Second}, func(r *rig) {
+		time.Sleep(time.Minute)
+		for _, h := range r.hosts {
+			h.disk.set(diskFaults{hang: make(chan struct{})})
+		}
+		r.vm1.unhealthy.Store(true)
+		r.within(time.Minute, "the check fails", func() bool { return !r.vm1.session().agent.State().Health.Healthy })
+		time.Sleep(stall)
+		for _, h := range r.hosts {
+			h.disk.set(diskFaults{})
+		}
+		time.Sleep(time.Minute)
+		if down := r.vm2.status(r.t).Availability.ServiceDown.Duration(); down < stall {
+			t.Errorf("a switchover that waits for %s after a failed check counts as %s", stall, down)
+		}
+	}, func(h *host) { h.clock.rate = 1 })
+}

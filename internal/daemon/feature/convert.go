@@ -13,7 +13,7 @@ import (
 
 // HealthChanged converts a verdict for the agent and the cluster.
 func HealthChanged(v health.Verdict) agent.HealthChanged {
-	e := agent.HealthChanged{Healthy: v.Healthy, Reason: v.Reason, Excluded: v.Excluded, OnlyLinks: v.OnlyLinks, Service: v.Service}
+	e := agent.HealthChanged{Healthy: v.Healthy, Reason: v.Reason, Excluded: v.Excluded, OnlyLinks: v.OnlyLinks, Drill: v.Drill, Service: v.Service}
 	for _, c := range v.Checks {
 		e.Checks = append(e.Checks, cluster.Check{Name: c.Name, Healthy: c.Healthy, Weight: c.Weight, Reason: c.Reason, Holder: c.Holder})
 	}
