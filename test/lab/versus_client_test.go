@@ -121,6 +121,7 @@ const (
 type echoRound struct {
 	sent     time.Time
 	answered [ways]bool
+	took     [ways]time.Duration // until the answer, even a late one; 0 without an answer
 }
 
 // echoClient asks for the VIP as any client does, and at each host's hardware address to count the holders.
@@ -180,7 +181,8 @@ func (c *echoClient) receive(conn *net.UDPConn, way int) {
 		}
 		c.mu.Lock()
 		r := &c.rounds[binary.BigEndian.Uint32(buffer)]
-		r.answered[way] = time.Since(r.sent) < c.late
+		r.took[way] = time.Since(r.sent)
+		r.answered[way] = r.took[way] < c.late
 		c.mu.Unlock()
 	}
 }
@@ -190,6 +192,7 @@ type experience struct {
 	outage  time.Duration // in all
 	overlap time.Duration // the same for two hosts that answer
 	served  bool          // at the end
+	missed  []echoRound   // the rounds of the outage
 }
 
 func (e experience) String() string {
@@ -213,6 +216,7 @@ func (c *echoClient) between(from, to time.Time) (e experience) {
 		}
 		if !e.served {
 			e.outage += next.sent.Sub(r.sent)
+			e.missed = append(e.missed, r)
 		}
 		if both(r) && both(next) {
 			e.overlap += next.sent.Sub(r.sent)

@@ -99,6 +99,9 @@ func runCell(t *testing.T, n topology, m mishap) {
 		t.Error("this fault is no longer lost: remove it from the list and from the manual")
 	case !known && len(losses) > 0:
 		t.Error(strings.Join(losses, "; "))
+		for _, r := range slices.Concat(ours.during.missed, ours.after.missed) {
+			t.Logf("the request of %s took %v by the neighbour cache and at each host (0s: lost)", r.sent.UTC().Format("15:04:05.000"), r.took)
+		}
 	}
 }
 
