@@ -16,6 +16,9 @@ func (w *world) stageRareCases(c *random) {
 	if c.in(2) && invReleaseAlone.applies(w.profile) && w.hosts[0].settings.Fences() {
 		w.excludeAll()
 	}
+	if c.in(2) && invDeadServiceSeen.applies(w.profile) {
+		w.killFrozenService()
+	}
 }
 
 // transferStuckAddress asks for a switchover while the holder's kernel refuses to remove the address.
@@ -53,5 +56,19 @@ func (w *world) excludeAll() {
 	for _, h := range w.hosts {
 		h.replica.Store(false)
 	}
+	w.settled()
+}
+
+// killFrozenService makes the service hang while a freeze keeps its holder in place, until that must have reported it.
+func (w *world) killFrozenService() {
+	d := w.serving(true)
+	if d == nil || w.failed() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), w.commandTimeout())
+	defer cancel()
+	w.timeline.add(d.host.name, "operator: freeze: %s; then its service dies", orDone(d.node.Orders.Freeze(ctx)))
+	d.host.killService()
+	time.Sleep(w.deadServiceBound() + w.detect)
 	w.settled()
 }

@@ -96,6 +96,12 @@ func (w *world) checksService(ctx context.Context, d *vipd) bool {
 	return answers
 }
 
+// deadServiceBound is how long an undisturbed holder may take to notice that its service is dead.
+func (w *world) deadServiceBound() time.Duration {
+	c := w.holderCheck()
+	return c.StartPeriod + time.Duration(c.Fall+1)*c.Interval + hookTimeout + w.tolerance()
+}
+
 // inspectService checks that an undisturbed holder notices in time that its service is dead: it reports
 // the service as down, and hands over to any host that is ready. The caller holds w.mu.
 func (w *world) inspectService(h *host) {
@@ -112,9 +118,8 @@ func (w *world) inspectService(h *host) {
 	if s.dead.IsZero() || !d.script.up || !holding.Held || state.Move.Stage != agent.Staying {
 		return
 	}
-	c := w.holderCheck()
 	dead := min(time.Since(s.dead), time.Since(s.checkedSince), time.Since(d.script.since), time.Since(h.disturbed))
-	if dead <= c.StartPeriod+time.Duration(c.Fall+1)*c.Interval+hookTimeout+w.tolerance() {
+	if dead <= w.deadServiceBound() {
 		return
 	}
 	if w.judgeLocked(invDeadServiceSeen, holding.Service == cluster.ServiceDown && !state.Told.Of(cluster.Member{}).Healthy).

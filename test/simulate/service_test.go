@@ -277,3 +277,12 @@ func TestTheInvariantsOfTheServiceAreSeenToBeBroken(t *testing.T) {
 		w.broken = nil
 	})
 }
+
+func TestTheStagedDeathOfAServiceLastsUntilItsVerdict(t *testing.T) {
+	monitored(t, Profile{Nodes: 3}, defaults, func(t *testing.T, w *world, _ *host) {
+		w.killFrozenService()
+		if w.tally.verdicts[invDeadServiceSeen.index].Load() == 0 {
+			t.Error("the invariant has no verdict")
+		}
+	})
+}
