@@ -39,11 +39,12 @@ func (v *Mover) Arrange(ctx context.Context, to cluster.Member, m Move) (cluster
 		if err != nil && !errors.Is(err, group.ErrOwnDisk) {
 			return err
 		}
-		// A holder that cannot serve makes way even then, so that an operator may confirm the takeover.
+		to, err = v.awaitSuccessor(ctx, t, to, m)
+		// This comes last, since any of the writes may be the one that hangs. A holder that cannot serve makes way even
+		// then, so that an operator may confirm the takeover.
 		if !m.isUrgent() && v.disks.awaitsOperator() {
 			return ErrNoElection
 		}
-		to, err = v.awaitSuccessor(ctx, t, to, m)
 		return err
 	})
 	return to, err
@@ -59,7 +60,7 @@ func (v *Mover) ArrangeOwn(ctx context.Context, term uint64, keepsVote bool) err
 		if i := slices.IndexFunc(t.voters, pair.IsVoter); i >= 0 && !keepsVote {
 			t.note(t.voters[i], ErrNoElection)
 		}
-		return v.awaitElectable(ctx, t, v.group.Self, group.CommitTimeout)
+		return v.awaitElectable(ctx, t, v.group.Self, group.CommitTimeout, false)
 	})
 }
 
@@ -97,7 +98,7 @@ func (v *Mover) awaitSuccessor(ctx context.Context, t *turnout, to cluster.Membe
 		limit = v.briefLag()
 	}
 	for began := time.Now(); ; {
-		err := v.awaitElectable(ctx, t, raft.ServerID(to.ID), limit)
+		err := v.awaitElectable(ctx, t, raft.ServerID(to.ID), limit, m.isUrgent())
 		if err == nil || errors.Is(err, ErrNoElection) || errors.Is(err, cluster.ErrNoLeader) || ctx.Err() != nil {
 			return to, err
 		}
@@ -126,7 +127,10 @@ func (v *Mover) otherSuccessor(ctx context.Context, t *turnout, to cluster.Membe
 
 // awaitElectable waits until candidate can be elected without a write. After limit, it fails if the candidate is not
 // ready. Otherwise it then accepts voters that are still busy with entries, which only delays the election.
-func (v *Mover) awaitElectable(ctx context.Context, t *turnout, candidate raft.ServerID, limit time.Duration) error {
+//
+// Going on without this leader's own disk costs a pair's clients a takeover. So a write that is just overdue is awaited
+// like any other, unless the election is urgent.
+func (v *Mover) awaitElectable(ctx context.Context, t *turnout, candidate raft.ServerID, limit time.Duration, isUrgent bool) error {
 	g := v.group
 	began := time.Now()
 	needed := g.Raft.LastIndex()
@@ -136,7 +140,7 @@ func (v *Mover) awaitElectable(ctx context.Context, t *turnout, candidate raft.S
 			needed = g.Raft.LastIndex()
 		}
 		hasLog := func(id raft.ServerID) bool { return id == g.Self || g.Guard.Matched(id) >= needed }
-		hangs := g.Data.Condition().Hangs
+		hangs := g.Data.Condition().Hangs && (isUrgent || v.disks.isHopeless())
 		isStuck := func(id raft.ServerID) bool { return id == g.Self && hangs }
 		isAwaited := func(id raft.ServerID) bool { return g.Reachable(id) && !isStuck(id) }
 		isIdle := func(id raft.ServerID) bool { return (isLate || hasLog(id)) && !isStuck(id) }
