@@ -27,7 +27,7 @@ import (
 //
 // Safety rests only on steps 2 and 3. If the others fail, the lease expires as after a crash.
 
-// RestartTimeout is how long the members wait for a leader that has announced its restart.
+// RestartTimeout is how much longer than detect the members wait for a leader that has announced its restart.
 const RestartTimeout = 3 * time.Second
 
 // errForeignRecord refuses a record whose promises and lease are not this member's.
@@ -112,7 +112,7 @@ func (n *Node) AnnounceRestart(ctx context.Context) {
 
 // handleRestart answers [Node.AnnounceRestart]. It has an effect only if the caller is this member's leader.
 func (n *Node) handleRestart(ctx context.Context, _ rpc.None) error {
-	n.group.Protocol.AwaitRestart(raft.ServerID(rpc.CallerOf(ctx).ID), RestartTimeout)
+	n.group.Protocol.AwaitRestart(raft.ServerID(rpc.CallerOf(ctx).ID), RestartTimeout+n.Detect())
 	return nil
 }
 

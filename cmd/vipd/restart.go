@@ -31,8 +31,7 @@ It first applies what a reload can, and waits for running hooks.
 
 If the binary or the file cannot start, or a host runs a release before 0.9.0, the daemon
 keeps running, and the exit code is 2. It is 1 if the new process fails or loses a VIP.
-The other hosts then take over, about 3 s after the restart, or after detect if that is
-longer.
+The other hosts wait for the new process for detect + 3 s, and then take over.
 
 systemctl restart vipd hands over instead, and stops the service.`,
 		Example: "  vipd restart --dry-run\n  vipd restart",

@@ -1,11 +1,13 @@
 package simulate
 
 import (
+	"cmp"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/vipd/vipd/election"
+	"github.com/vipd/vipd/election/pair"
 	"github.com/vipd/vipd/internal/control"
 	"github.com/vipd/vipd/test/tier"
 )
@@ -13,7 +15,8 @@ import (
 // restartWorld runs test in a calm cluster with a named group, units, a holder check and a fence hook.
 func restartWorld(t *testing.T, p Profile, test func(t *testing.T, w *world, holder *host)) {
 	t.Helper()
-	p.Detect, p.Groups, p.Units, p.Monitored, p.Fenced = 500*time.Millisecond, true, true, true, true
+	p.Detect = cmp.Or(p.Detect, 500*time.Millisecond)
+	p.Groups, p.Units, p.Monitored, p.Fenced = true, true, true, true
 	setRandom(t, 1)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(1, p)
@@ -102,6 +105,25 @@ func TestRestartLateKeepsServiceBehindClosedGate(t *testing.T) {
 			t.Errorf("%+v\nbefore: %s\nafter: %s", outcome, before, after)
 		}
 	})
+}
+
+// A host that needs a long detect is slow to start a process too, so the wait for it must not be used up by detect.
+func TestRestartIsAwaitedBeyondDetect(t *testing.T) {
+	for name, p := range map[string]Profile{"three hosts": {Nodes: 3}, "a pair": pairOf(pair.Fence)} {
+		for _, detect := range []time.Duration{500 * time.Millisecond, 3 * time.Second} {
+			p.Detect = detect
+			t.Run(name+"/"+detect.String(), func(t *testing.T) {
+				restartWorld(t, p, func(t *testing.T, w *world, holder *host) {
+					before := w.effects()
+					outcome := w.restartTaking(t, holder, election.RestartTimeout+detect/2)
+					after := w.effects()
+					if before.Openings = after.Openings; after != before || len(outcome.Kept) == 0 || len(outcome.Lost) > 0 {
+						t.Errorf("%+v\nbefore: %s\nafter: %s", outcome, before, after)
+					}
+				})
+			})
+		}
+	}
 }
 
 func TestRestartTooLateFailsOverAndFences(t *testing.T) {
