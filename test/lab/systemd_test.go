@@ -176,6 +176,7 @@ func bootSystemd(t *testing.T, h *Host, binary string, more map[string]string) *
 		dropIns + "a.conf":              "[Service]\nStandardError=append:/out/log\n",
 		"etc/systemd/system/lab.target": "[Unit]\nWants=dbus.socket vipd.service init.service vipd-witness.service witness.service\n",
 		"out/log":                       "",
+		"root/.bash_profile":            "", // that of this machine would run for each typed line
 		"etc/systemd/system/witness.service": "[Unit]\nAfter=vipd-witness.service\n[Service]\nStandardOutput=append:/out/witness\nStandardError=append:/out/log\n" +
 			"ExecStart=vipd witness token create shop\nRestart=on-failure\nRestartSec=100ms\n",
 		"etc/systemd/system/apache2.service": "[Service]\nExecStart=sleep infinity\n" +
