@@ -49,7 +49,8 @@ var suites = []suite{
 
 	// A test with another build tag needs a line here.
 	{
-		name: "upgrade", tier: tierCI, tags: "integration,upgrade", dirs: lab, flags: "-parallel=5",
+		// A restart must get its CPU time within a lease. Five of these labs need more than a slow machine has.
+		name: "upgrade", tier: tierCI, tags: "integration,upgrade", dirs: lab, flags: "-parallel=3",
 		names: named("RollingUpgrade.*", "RestartBetweenReleases.*", "TooOld.*"),
 	},
 	{name: "operations", tier: tierVerify, tags: "integration,upgrade", dirs: lab, names: named("RandomOperations"), external: true},
