@@ -15,6 +15,8 @@ import (
 type clients struct {
 	visits []visit
 	ailing time.Time // since when a started service has not answered; zero if it does
+	// used has the items of the service that were running on the host that has answered the last visit.
+	used map[*host][]string
 }
 
 // visit is one attempt of a client.
@@ -33,6 +35,7 @@ func (w *world) hasVIP() bool {
 // inspectClients lets a client try all hosts. The caller holds w.mu.
 func (w *world) inspectClients() {
 	c, v := &w.clients, visit{at: time.Now(), failed: w.hasVIP()}
+	used := make(map[*host][]string)
 	for _, h := range w.hosts {
 		d, now := h.daemon, h.clock.now()
 		if !h.kernel.has(now) || h.kernel.armed && !h.kernel.isOpen(now) {
@@ -46,10 +49,13 @@ func (w *world) inspectClients() {
 		switch {
 		case len(file.Hooks.Notify) > 0 && h.service.listens.IsZero() && !d.script.detached:
 		case len(file.Services) > 0 && time.Now().Before(h.units.listensFrom):
-		case checked && !h.service.answers(), slices.ContainsFunc(file.Services, h.hasFailed):
+		case checked && !h.service.answers(), c.missAnItem(h, file.Services):
 			v.ailing = true
 		case v.failed:
-			started := d != nil && d.script.up && d.script.running == ""
+			if d != nil && d.ready.Load() {
+				used[h] = h.runningItems(file.Services)
+			}
+			started := d != nil && d.script.up && d.script.running == "" && !slices.ContainsFunc(file.Services, h.hasFailed)
 			// The history counts a failing check as downtime, although the service answers.
 			started = started && !h.unhealthy.Load() && !h.failsReadyCheck(file)
 			if v.failed = false; started && h.kernel.armed && !h.isStalled() && !h.isUnplugged() && (file.Cloud == nil || h.hasCloudAddresses()) {
@@ -64,6 +70,26 @@ func (w *world) inspectClients() {
 	}
 	v.ailing = v.ailing && time.Since(c.ailing) <= w.noticeTime()
 	c.visits = append(c.visits, v)
+	c.used = used
+}
+
+// missAnItem reports whether an item that clients need is down or faulty on h. While h goes on answering, they do not
+// need one that a reload has added and that has yet to run. The caller holds world.mu.
+func (c *clients) missAnItem(h *host, items []config.Service) bool {
+	used, answered := c.used[h]
+	return slices.ContainsFunc(items, func(s config.Service) bool {
+		return (!answered || slices.Contains(used, s.Unit)) && h.hasFailed(s)
+	})
+}
+
+// runningItems returns the names of the items that work on h. The caller holds world.mu.
+func (h *host) runningItems(items []config.Service) (names []string) {
+	for _, s := range items {
+		if !h.hasFailed(s) {
+			names = append(names, s.Unit)
+		}
+	}
+	return names
 }
 
 // hasCloudAddresses reports whether the provider sends the clients to h, and has let h see that since its gate opened.

@@ -130,6 +130,22 @@ func TestDowntimeLacksAReloadThatLeavesTheServerRunning(t *testing.T) {
 	})
 }
 
+// The unit that clients have been using runs on, however long an added one waits for its start.
+func TestClientsDoNotMissAUnitThatAReloadHasAdded(t *testing.T) {
+	const slowStart = 80 * time.Second
+	wired(t, Profile{Nodes: 1, Units: true}, func(r *rig) {
+		r.reloadUnits(0)
+		time.Sleep(time.Minute)
+		r.vm1.units.systemd.Slow(r.vm1.unitNames()[2], slowStart)
+		r.reloadUnits(0, 2, 1)
+		r.mu.Lock()
+		r.vm1.units.touched = time.Now().Add(slowStart)
+		r.mu.Unlock()
+		time.Sleep(2 * slowStart)
+		r.wantNoDowntime()
+	})
+}
+
 func TestDowntimeLacksAReloadThatAddsTheFirstHook(t *testing.T) {
 	wired(t, aloneWithPort, func(r *rig) {
 		r.vm1.rewrites(func(c *config.Config) { c.Hooks.Notify = nil })

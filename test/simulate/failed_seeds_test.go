@@ -61,6 +61,7 @@ var failedSeeds = []struct {
 	{"pair", 109210402},    // the simulator began a procedure while a preemption was draining
 	{"slow", 988856542},    // a host that probed for a drill refused `vipd restart` after the conductor had crashed
 	{"slow", 955385959},    // the only voter repeated its election until `vipd init` timed out
+	{"", 244489926},        // the simulator's clients missed a resource that a reload had added, and that had never run
 }
 
 func TestSeedsThatHaveFailed(t *testing.T) {
