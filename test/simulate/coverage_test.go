@@ -77,12 +77,18 @@ func TestLongRunFailsForAnInvariantWithoutAVerdict(t *testing.T) {
 	if missing := missingVerdicts(longRun, c); !slices.Equal(missing, []string{invUnitStopOrder.statement}) {
 		t.Errorf("a long run lacks %q", missing)
 	}
+	if isEnough(longRun, 2*longRun, c) || !isEnough(longRun, 3*longRun, c) {
+		t.Error("a long run that lacks a verdict should go on for three times its hours")
+	}
 	if missing := missingVerdicts(longRun-1, c); len(missing) > 0 {
 		t.Errorf("a short run lacks %q", missing)
 	}
 	c.Add(allBut(Profile{Units: true}, nil))
 	if missing := missingVerdicts(longRun, c); len(missing) > 0 {
 		t.Errorf("after a verdict in another seed, it lacks %q", missing)
+	}
+	if isEnough(longRun, longRun-1, c) || !isEnough(longRun, longRun, c) {
+		t.Error("a long run with all verdicts should end after its hours")
 	}
 }
 
