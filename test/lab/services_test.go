@@ -172,6 +172,7 @@ func TestServicesStayThroughAdministration(t *testing.T) {
 	s.traces(s.vm1, "start extra", "stop app", "start app") // app now depends on it
 	s.run(s.vm1, "sed -i 's/ extra,//' /etc/vipd/vipd.yaml && vipd reload")
 	s.traces(s.vm1, "stop app", "stop extra", "start app")
+	s.eventually(s.vm1, "vipd status --check") // the service is up only once its checks have passed again
 
 	if drill := s.run(s.vm1, "vipd drill transfer --yes"); !strings.Contains(drill, "stop data.service") || !strings.Contains(drill, "start app.service") {
 		s.fatal("the drill does not show the units:\n%s", drill)
