@@ -121,8 +121,6 @@ func installLine(file string) string {
 func (s *releaseSite) restartInto(e edition) {
 	s.Helper()
 	s.Logf("restart from %s into %s", s.runs.version, e.version)
-	s.run(s.vm1, ": >/out/log") // a failure then shows this restart alone
-	s.run(s.vm2, ": >/out/log")
 	for _, g := range s.groups {
 		var outcome control.Restarted
 		out := s.run(g.holder, installLine("/opt/"+e.version)+" && vipd restart -o json")
