@@ -118,7 +118,7 @@ func (s *System) CopyIn(dir string) error {
 	return run("cp", "--archive", "--no-target-directory", dir, to)
 }
 
-// first returns process 1 of the system, by its id on this machine.
+// first returns process 1 of the system, by its id on this machine. It fails until systemd listens for commands.
 func (s *System) first() (int, error) {
 	pid := s.boot.PID()
 	children, err := os.ReadFile(fmt.Sprintf("/proc/%[1]d/task/%[1]d/children", pid))
@@ -128,6 +128,9 @@ func (s *System) first() (int, error) {
 	first := strings.Fields(string(children))[0]
 	if name, _ := os.ReadFile("/proc/" + first + "/comm"); string(name) != "systemd\n" {
 		return 0, fmt.Errorf("%s makes its file system", s.Host.Name) // a shell would still see that of this machine
+	}
+	if _, err := os.Stat("/proc/" + first + "/root/run/systemd/private"); err != nil {
+		return 0, fmt.Errorf("%s starts systemd: %w", s.Host.Name, err)
 	}
 	return strconv.Atoi(first)
 }
