@@ -37,8 +37,8 @@ func TestAMemberTellsWhatItHasNoticed(t *testing.T) {
 			if n := len(account.Events); n != 1011 || account.Events[9].Detail("line") != long || !account.Events[9].Time.Equal(to) {
 				t.Errorf("%d events came", n)
 			}
-			if account.Ahead != 0 || !account.Complete.Before(from) {
-				t.Errorf("%+v", account)
+			if account.Ahead != 0 || account.Within != 0 || !account.Complete.Before(from) {
+				t.Errorf("the clock is ahead by %v ± %v, and the events are complete since %v", account.Ahead, account.Within, account.Complete)
 			}
 		}
 		hosts[1].net.isolate(hosts[1].cfg.Address.String(), true)

@@ -102,3 +102,29 @@ func TestTwoHostsWithTheOnlyVotesAreWorthAWordOnceTheyHaveThemForLong(t *testing
 		haltAll(t, hosts[:2])
 	})
 }
+
+// A member that is cut off only from the leader counts as unreachable, but the other members reach it.
+func TestQueryGoesOnOnceAnAbsentMemberHasAcceptedIt(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		w, hosts := form(t, 3, defaultDetect)
+		leader, absent, querier := hosts[0], hosts[1], hosts[2]
+		id := string(absent.node.group.Self)
+		w.part(leader.cfg.Address.String(), absent.cfg.Address.String(), true)
+		time.Sleep(10 * defaultDetect)
+		if !querier.node.isAbsent(t.Context(), id) {
+			t.Fatal("the member does not count as unreachable")
+		}
+		for _, connection := range []string{"new", "shared"} {
+			ctx, cancel := querier.node.UnlessAbsent(t.Context(), id)
+			_, err := querier.node.EventsOf(ctx, id, time.Now(), time.Now())
+			time.Sleep(4 * signOfLife)
+			if err != nil || ctx.Err() != nil {
+				t.Errorf("over a %s connection, the query returns %v and its context %v", connection, err, ctx.Err())
+			}
+			cancel()
+		}
+		w.part(leader.cfg.Address.String(), absent.cfg.Address.String(), false)
+		haltAll(t, hosts)
+	})
+}

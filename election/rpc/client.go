@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"net/netip"
 	"os"
 	"sync/atomic"
@@ -96,6 +97,10 @@ func (c Client) Call(ctx context.Context, address string, r Route, in, out any) 
 		if conn, err = c.connect(ctx, address); err != nil {
 			return err
 		}
+	}
+	// Unlike an http.Transport, a ClientConn does not report this step to the caller's trace.
+	if trace := httptrace.ContextClientTrace(ctx); trace != nil && trace.GotConn != nil {
+		trace.GotConn(httptrace.GotConnInfo{Reused: !isNew})
 	}
 	err = post(ctx, conn, address, r, in, out)
 	if silent, ok := errors.AsType[*UnreachableError](err); ok {
