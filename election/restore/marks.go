@@ -108,6 +108,14 @@ type MarkReport struct {
 	Pair  PairGreeting          `json:"pair,omitzero"`  // only in a greeting
 	// Behind has the IDs of the named groups in which the host has not caught up. A greeting has none.
 	Behind []string `json:"behind,omitempty"`
+	// Run identifies the sender's process, as its marks do. A greeting has none.
+	Run string `json:"run,omitempty"`
+}
+
+// showsRestoreSince reports whether the sender's disk has gone back to before one of its marks. Calls and answers travel
+// on different connections, so a report from the process that has made the mark may simply have been overtaken.
+func (r MarkReport) showsRestoreSince(mark datadir.Mark) bool {
+	return !r.Own.Has(mark) && r.Run != mark.Run
 }
 
 // PairGreeting is a pair's part of the greeting. The hosts of a pair exchange no Raft request while they disagree on
@@ -351,6 +359,7 @@ func (m *Marks) FullReport(to raft.ServerID) MarkReport {
 	r := m.report(to)
 	r.Logs = m.summarizeLogs()
 	r.Behind = m.RestoreState().Groups
+	r.Run = m.run
 	return r
 }
 
@@ -385,7 +394,7 @@ func (m *Marks) Learn(peer raft.ServerID, theirs MarkReport) {
 	m.mu.Lock()
 	m.behind[peer] = theirs.Behind
 	for group, log := range theirs.Logs {
-		if log.Leads && !theirs.Own.Has(m.peers[peer]) {
+		if log.Leads && theirs.showsRestoreSince(m.peers[peer]) {
 			m.suspect[group] = log.Term
 		}
 	}
