@@ -105,7 +105,8 @@ func (p *Protocol) noteHeard(term uint64, now Instant) {
 	}
 	if n := len(r.terms); n == 0 || r.terms[n-1].term != term {
 		contact := termContact{term: term}
-		if r.heard == 0 || now.Sub(r.heard) > 3*p.Detect() {
+		// A leader hears no other, so the time in which this member had a lease is no silence.
+		if last := max(r.heard, r.lastQueried); last == 0 || now.Sub(last) > 3*p.Detect() {
 			contact.first = now
 		}
 		r.terms = append(r.terms[max(0, n+1-heardTerms):], contact)
