@@ -215,9 +215,9 @@ func (p *Protocol) LastLoss() Loss {
 	return p.report.loss
 }
 
-// Changed returns a channel that is signalled when a lease is acquired or given
-// up, and when this member becomes the leader of a term. It supports one
-// reader. Expiry is not signalled, because the reader knows the deadline.
+// Changed returns a channel that is signalled when a lease is acquired, shortened
+// or given up, and when this member becomes the leader of a term. It supports
+// one reader. Expiry is not signalled, because the reader knows the deadline.
 func (p *Protocol) Changed() <-chan struct{} { return p.changed }
 
 func (p *Protocol) signal() {

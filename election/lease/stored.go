@@ -203,6 +203,7 @@ func (s *Stored) Cut() {
 	// The hosts support a shorter lease, so the deadline moves back without closing the gate.
 	case until < p.held.until:
 		p.open(until, now)
+		p.signal() // the reader is waiting for the later deadline
 	}
 }
 

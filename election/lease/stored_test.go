@@ -95,6 +95,22 @@ func TestCutTheGateClosesWhenWhatTheOthersHaveAcknowledgedIsOver(t *testing.T) {
 	}
 }
 
+// The reader of Changed sleeps until the deadline that it knows.
+func TestCutSignalsAnEarlierDeadline(t *testing.T) {
+	b := newStoredBench(t)
+	b.Acknowledged(7, "a", 9_800)
+	b.Stored.Degrade()
+	b.Stored.Written(object, 7, 9_900, b.Stored.Degraded())
+	<-b.Changed() // the lease has begun
+	b.Stored.Cut()
+	b.wantGate(9_800 + 750)
+	select {
+	case <-b.Changed():
+	default:
+		t.Error("the service would outlast the lease")
+	}
+}
+
 // The gate may be open by a lease of an earlier term, which this member does not extend any more.
 func TestCutClosesAGateThatALeaseOfAnEarlierTermHasOpened(t *testing.T) {
 	b := newStoredBench(t)
