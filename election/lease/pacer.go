@@ -59,7 +59,7 @@ type outcome struct {
 // one that it saw, which must not be before the lease from a later one expires. Heartbeats leave every 0.15 T, so Raft
 // sees every second acknowledgement.
 func (pc *pacer) ackReportInterval() time.Duration {
-	return promiseFor(pc.detect()) - leaseFor(pc.detect())
+	return promiseFor(pc.detect()) - LengthFor(pc.detect())
 }
 
 // awaitBatchedAck delegates one of Raft's heartbeats to the batches. It blocks

@@ -25,15 +25,15 @@ type timing struct {
 
 func timingFor(detect, bound time.Duration) *timing {
 	return &timing{
-		detect: detect, bound: bound, promise: promiseFor(bound), lease: leaseFor(detect), storedLease: leaseFor(StoredDetect(detect)),
+		detect: detect, bound: bound, promise: promiseFor(bound), lease: LengthFor(detect), storedLease: LengthFor(StoredDetect(detect)),
 	}
 }
 
 // promiseFor returns the length of a promise under a given T.
 func promiseFor(detect time.Duration) time.Duration { return detect * 95 / 100 }
 
-// leaseFor returns the length of a lease under a given T.
-func leaseFor(detect time.Duration) time.Duration { return detect * 75 / 100 }
+// LengthFor returns the length of a lease under a given T.
+func LengthFor(detect time.Duration) time.Duration { return detect * 75 / 100 }
 
 // Detect returns this member's present T.
 func (p *Protocol) Detect() time.Duration { return p.times.Load().detect }

@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/vipd/vipd/election/pair"
 	"github.com/vipd/vipd/election/switchover"
 )
 
@@ -70,6 +71,27 @@ func TestCarrierLossOnAllHostsIsCoveredByGrace(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 	})
+}
+
+// The peer takes over after 0.95 T. The holder's stop must begin as soon as the lease no longer rests on the peer, whatever
+// the phase of the heartbeats and of the daemon's timers.
+func TestPairsHolderWithoutCarrierStopsWithinALease(t *testing.T) {
+	for _, detect := range []time.Duration{500 * time.Millisecond, 900 * time.Millisecond, 3 * time.Second} {
+		t.Run(detect.String(), func(t *testing.T) {
+			wired(t, Profile{Nodes: 2, Pair: pair.Available, Detect: detect}, func(r *rig) {
+				n := &nemesis{world: r.world, healed: make(chan struct{}), rng: newRandom(1, 1000)}
+				for i := range 10 {
+					time.Sleep(n.rng.between(10*detect, 11*detect))
+					before := len(r.calls("FAULT"))
+					n.loseCarrier(3*detect, r.serving(true).host)
+					time.Sleep(n.times(0.77))
+					if len(r.calls("FAULT")) == before {
+						t.Errorf("loss %d: the FAULT hook has not begun", i)
+					}
+				}
+			}, func(h *host) { h.clock.rate = 1 })
+		})
+	}
 }
 
 // A client that the new holder resets reconnects at once, through any member.

@@ -222,7 +222,8 @@ func TestWhyRelease(t *testing.T) {
 		releases bool
 	}{
 		"a lost network":               {all(inA(withNetwork(lost)), downFor(time.Hour)), false},
-		"no link":                      {all(inA(unplugged), downFor(detect/2), silentFor(detect/2)), true},
+		"no link":                      {all(inA(unplugged), downFor(detect/2), silentFor(detect*3/4)), true},
+		"no link, and a running lease": {all(inA(unplugged), downFor(time.Hour), silentFor(detect*3/4-1)), false},
 		"no link for a moment":         {all(inA(unplugged), downFor(detect/2-1)), false},
 		"no link, and a crossover":     {all(inA(unplugged), downFor(time.Hour), silentFor(0)), false},
 		"a rival":                      {rival(0), true},

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/vipd/vipd/election/lease"
 	"github.com/vipd/vipd/election/pair"
 	"github.com/vipd/vipd/vip/lan"
 )
@@ -19,7 +20,7 @@ func whyRelease(f facts, g groupFacts) string {
 	case f.Mode != pair.Available, !g.Holds:
 		return ""
 	// The first two reasons need no offer: a host without a link serves nobody, and a rival already serves.
-	case g.linkDown != nil && min(g.downFor, f.Silent) >= f.detect/2:
+	case g.linkDown != nil && untilLinkRelease(g.downFor, f.Silent, f.detect) <= 0:
 		return g.linkDown.Error()
 	case !f.isApart():
 		return ""
@@ -33,6 +34,12 @@ func whyRelease(f facts, g groupFacts) string {
 		return "a weighted check fails, and " + f.Peer.Name + " has the higher priority"
 	}
 	return g.unserved
+}
+
+// untilLinkRelease returns the time until a holder gives up a group whose links are down. A release cannot end a lease that
+// still rests on the peer's last answer, and the next heartbeat would renew that lease with the casting vote.
+func untilLinkRelease(downFor, silent, detect time.Duration) time.Duration {
+	return max(detect/2-downFor, lease.LengthFor(detect)-silent)
 }
 
 // turn returns for how long a holder keeps a VIP for which its peer answers too (Rule "turns", test/model/rivals.pml). The two

@@ -213,10 +213,10 @@ func (h *Watcher) stepApart(ctx context.Context, s pair.Status) time.Duration {
 	h.listenForIntents(ctx, s)
 	if early := firstProbeAt(s.Mode, detect) - s.Silent; early > 0 && !s.OneWay {
 		h.release(h.facts(s))
-		return min(early, pause, h.untilRelease())
+		return min(early, pause, h.untilRelease(s))
 	}
 	// A round would delay the release for links that are down.
-	if left := h.untilRelease(); left < lan.Timeout {
+	if left := h.untilRelease(s); left < lan.Timeout && !s.OneWay {
 		return left
 	}
 	if slices.ContainsFunc(h.watches, func(w *watch) bool { return w.linkDown != nil && w.status.Holds }) {
@@ -265,7 +265,7 @@ func (h *Watcher) stepApart(ctx context.Context, s pair.Status) time.Duration {
 	for _, w := range h.probed(s) {
 		pause = min(pause, time.Until(w.next))
 	}
-	return min(pause, h.untilRelease())
+	return min(pause, h.untilRelease(s))
 }
 
 // consider decides, and says what this host waits for. The failure of the last attempt says more than the next one.

@@ -235,10 +235,10 @@ func (h *Watcher) surelyDownFor(s pair.Status) time.Duration {
 }
 
 // untilRelease returns the time until a link has been down for long enough that this host gives a group up.
-func (h *Watcher) untilRelease() time.Duration {
+func (h *Watcher) untilRelease(s pair.Status) time.Duration {
 	soonest := forever
 	for _, w := range h.watches {
-		if left := time.Until(w.downSince.Add(h.Detect() / 2)); w.linkDown != nil && w.status.Holds && left > 0 {
+		if left := untilLinkRelease(time.Since(w.downSince), s.Silent, h.Detect()); w.linkDown != nil && w.status.Holds && left > 0 {
 			soonest = min(soonest, left)
 		}
 	}
