@@ -74,7 +74,7 @@ func TestOnATerminalTheWarningOfTwoVotersComesBeforeTheQuestion(t *testing.T) {
 	}
 	var stderr strings.Builder
 	code := run(t.Context(), []string{"leave", "--socket", socket}, command, io.Discard, &stderr)
-	got := stderr.String()
+	got := waitLine.ReplaceAllString(stderr.String(), "")
 	if code != control.CodeFailed || !strings.HasPrefix(got, "warning: without vm1 ") ||
 		!strings.HasSuffix(got, "[y/N] vipd: nothing was done\n") {
 		t.Errorf("exit %d, and %q", code, got)

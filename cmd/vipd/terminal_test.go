@@ -130,7 +130,7 @@ func TestOnATerminalTheUserIsAsked(t *testing.T) {
 			}
 			var stdout, stderr strings.Builder
 			run(t.Context(), append([]string{"remove", "vm9", "--config", w.config("vm1")}, test.flags...), command, &stdout, &stderr)
-			if rest, ok := strings.CutPrefix(stderr.String(), test.asked); !ok || !strings.HasPrefix(rest, test.want) {
+			if rest, ok := strings.CutPrefix(stderr.String(), test.asked); !ok || !strings.HasPrefix(waitLine.ReplaceAllString(rest, ""), test.want) {
 				t.Errorf("got %q, want %q and then %q", stderr.String(), test.asked, test.want)
 			}
 		})
