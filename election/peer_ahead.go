@@ -8,8 +8,9 @@ import (
 	"github.com/vipd/vipd/internal/wait"
 )
 
-// A member that crashes during a reservation starts in a later term than its leader, and cannot follow it. Raft would
-// depose the leader. A holder instead has itself elected above that term while its lease goes on, as in `vipd restart`.
+// A member can be in a later term than its leader, and then cannot follow it: after a crash during a reservation, or if it
+// has lost its vote while it went on alone. Raft would depose the leader. A holder instead has itself elected above that
+// term while its lease goes on, as in `vipd restart`.
 
 // passPeersAhead does that for each such member, until ctx is done.
 func (n *Node) passPeersAhead(ctx context.Context) {

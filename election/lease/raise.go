@@ -2,14 +2,16 @@ package lease
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/hashicorp/raft"
 )
 
-// This file moves a leader to a later term without closing its gate. A holder needs that in two cases:
+// This file moves a leader to a later term without closing its gate. A holder needs that in three cases:
 //
 //   - The peer of a pair has reached higher terms alone. Hooks use the term as a fencing token, so it must not fall.
 //   - A member has crashed during a reservation (reservation.go), and has started above the holder's term.
+//   - A member without a vote is in any later term. No election asks it, so it would depose one leader after another.
 //
 // Raft changes its term only through an election, and a new term normally starts without a lease. So the protocol
 // treats this like `vipd restart` (Rule "restart"): the old lease runs on without extensions, and the new term inherits
@@ -65,8 +67,11 @@ var errPeerAhead = errors.New("this member is in a later term, which the holder 
 // holdsAgainst reports whether this member, the leader of term, should hold on although a peer has answered from a
 // later one. Raft would step down, and clients would wait for an election. Withholding the answer is safe, since a
 // network may lose it too. The lease ends by itself if the peer's term has a leader, and Raft then gets the answer.
-func (g *Guard) holdsAgainst(term, answered uint64) bool {
-	if answered <= term || answered > term+2 { // a reservation stores term+2
+func (g *Guard) holdsAgainst(peer raft.ServerID, term, answered uint64) bool {
+	if answered <= term {
+		return false
+	}
+	if answered > term+2 && slices.Contains(Voters(g.raft.Configuration()), peer) { // a reservation stores term+2
 		return false
 	}
 	if held, until := g.protocol.Current(); held != term || until == 0 {

@@ -134,7 +134,7 @@ func (g *Guard) AppendEntries(id raft.ServerID, target raft.ServerAddress, args 
 	if err == nil && g.isStaleResponse(own.Term, resp.Term) {
 		return errStaleTerm
 	}
-	if err == nil && g.holdsAgainst(own.Term, resp.Term) {
+	if err == nil && g.holdsAgainst(id, own.Term, resp.Term) {
 		return errPeerAhead
 	}
 	// A heartbeat carries no log position.

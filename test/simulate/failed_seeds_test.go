@@ -62,6 +62,7 @@ var failedSeeds = []struct {
 	{"slow", 988856542},    // a host that probed for a drill refused `vipd restart` after the conductor had crashed
 	{"slow", 955385959},    // the only voter repeated its election until `vipd init` timed out
 	{"", 244489926},        // the simulator's clients missed a resource that a reload had added, and that had never run
+	{"pair", 769073168},    // a member without a vote was in a later term
 }
 
 func TestSeedsThatHaveFailed(t *testing.T) {
